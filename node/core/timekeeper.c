@@ -2,6 +2,7 @@
 #include "node/core/shard_state.h"
 
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 
 void timekeeper_turn(struct shard *s, uint64_t wall_ms)
 {
@@ -20,6 +21,21 @@ static const struct told_clock *told_by(struct shard *s, uint32_t node,
     struct peer *p = peers_with(s, node, group);
 
     return p ? &p->told : NULL;
+}
+
+/* Of all nodes that have told theirs, and this one: how many they are. */
+static unsigned median_of_nodes(const struct shard *s, int64_t *offset)
+{
+    int64_t offsets[NODE_COUNT_MAX + 1];
+    unsigned n = 0;
+
+    offsets[n++] = s->timekeeper.own.offset;
+    for (unsigned i = 0; i < s->n_peers && n < NODE_COUNT_MAX; i++)
+        if (s->peers[i].shard == 0 && s->peers[i].node != s->o.node &&
+            told_clock_offset(&s->peers[i].told, &offsets[n]))
+            n++;
+    *offset = clock_median(offsets, n);
+    return n;
 }
 
 bool timekeeper_offset(struct shard *s, const struct replica *r,
@@ -45,6 +61,11 @@ bool timekeeper_offset(struct shard *s, const struct replica *r,
         if (told && told_clock_offset(told, &offsets[n]))
             n++;
     }
+    /* A clock never goes back, and goes along with slots: one that is ahead at
+     * a group's birth would let all keys expire that come there later. */
+    if (voters <= 1 && g && g->state == GROUP_BORN &&
+        !PLANTED(BORN_WITH_OWN_CLOCK))
+        return median_of_nodes(s, offset) > s->map->groups[0].n_replicas / 2;
     if (voters <= 1) {
         *offset = s->timekeeper.own.steady;
         return true;
@@ -93,16 +114,11 @@ void timekeeper_told(struct shard *s, struct peer *p, uint64_t wall_ms)
 
 uint64_t shard_clock(const struct shard *s)
 {
-    int64_t offsets[NODE_COUNT_MAX + 1];
     struct group_clock none = {.at = s->now};
-    unsigned n = 0;
+    int64_t offset;
 
-    offsets[n++] = s->timekeeper.own.offset;
-    for (unsigned i = 0; i < s->n_peers && n < NODE_COUNT_MAX; i++)
-        if (s->peers[i].shard == 0 && s->peers[i].node != s->o.node &&
-            told_clock_offset(&s->peers[i].told, &offsets[n]))
-            n++;
-    return clock_peek(&none, s->now, clock_median(offsets, n));
+    median_of_nodes(s, &offset);
+    return clock_peek(&none, s->now, offset);
 }
 
 const char *shard_clock_note(const struct shard *s)

@@ -1,7 +1,8 @@
 /* timekeeper.h - whose clocks the groups' clocks are made of (clock.h).
  *
  * Of a group's voters: the median of their wall clocks, as their nodes tell
- * them. Nothing here emits effects. */
+ * them. A group that is being born has one voter, but will have more: until
+ * then all nodes' clocks count. Nothing here emits effects. */
 #ifndef NODE_CORE_TIMEKEEPER_H
 #define NODE_CORE_TIMEKEEPER_H
 

@@ -144,6 +144,10 @@
     X(COUNTED_TWICE, "the source goes on counting what it gave")               \
     X(WATCH_PASSES_MARK, "a watch hears of a key's new group before the old")  \
     X(SCAN_IGNORES_OWNERSHIP, "pages of any two moments make one scan")        \
+    X(BORN_WITH_OWN_CLOCK, "a new group believes its first node's clock")      \
+    X(HOLD_EXPIRED_UNSEEN, "a group that went on says that it held still")     \
+    X(HOLD_UNCONFIRMED, "who may lead no more says that his group held still") \
+    X(LEVEL_BY_CONSTANT, "a replica stores the level that its program knows")  \
     /* a majority that is lost for ever */                                     \
     X(SEALED_VOTES, "a replica that was sealed goes on taking part")           \
     X(APART_ALL_THE_SAME, "a transaction looks for each key's own slot where " \
