@@ -42,8 +42,8 @@ enum backup_what {
     /* As PIN, and from now on the group executes no write, until RELEASE or for
      * BACKUP_HOLD_MS. `view` is a number of the asker's for this. */
     BACKUP_HOLD,
-    /* Go on. OK: since that HOLD was answered it has executed nothing. NOT_MET:
-     * it may have. */
+    /* Go on. OK: it has executed nothing since the view whose version is
+     * `known`. NOT_MET: it may have. */
     BACKUP_RELEASE,
     BACKUP_WHAT_LAST = BACKUP_RELEASE,
 };
@@ -53,7 +53,8 @@ struct backup_ask {
     uint32_t group;
     uint64_t view;
     uint64_t known;   /* of PAGE: of values with this version or an earlier one
-                         only the header is wanted (COPY_SAME) */
+                         only the header is wanted (COPY_SAME). Of RELEASE:
+                         backup_view.version */
     uint32_t bytes;   /* of the page, about; 0: BACKUP_PAGE_BYTES */
     struct slice at;  /* copy_behind() of the last item; borrowed */
 };

@@ -57,6 +57,7 @@ struct taking {
     unsigned n;
     uint64_t epoch;     /* of the map that they are of */
     bool all;           /* every slot has its view: they are read */
+    bool fresh;         /* ... and on_views() has not heard of these */
     uint64_t hold;      /* our number for holding still */
     instant not_before; /* rate, pauses */
     struct progress progress;
@@ -71,13 +72,14 @@ static void step(struct taking *x);
 static void fail(struct taking *x, enum coat_status status, const char *detail,
                  const struct source *s)
 {
-    char what[64];
+    char what[64] = "backup";
 
     if (x->over)
         return;
-    snprintf(what, sizeof what, "backup: group %u", s->file.row.group);
-    if (status == COAT_BUSY)
-        detail = "earlier backups of it have ended less than a minute ago";
+    if (s)
+        snprintf(what, sizeof what, "backup: group %u", s->file.row.group);
+    if (status == COAT_BUSY && s && s->state == NO_VIEW)
+        detail = "other backups of it run, or died less than a minute ago";
     x->code = cli_fail(x->t->cli, what, status, detail);
     x->over = true;
 }
@@ -106,7 +108,8 @@ static void ask(struct source *s, enum backup_what what)
     bool holds = what == BACKUP_HOLD || what == BACKUP_RELEASE;
     const struct backup_ask a = {.what = what, .group = s->file.row.group,
                                  .view = holds ? x->hold : s->view.id,
-                                 .known = s->known, .at = buf_slice(&s->at),
+                                 .known = holds ? s->view.version : s->known,
+                                 .at = buf_slice(&s->at),
                                  .bytes = page_bytes(x->t)};
     struct buf value = {0}, payload = {0};
     struct operate_request m = {
@@ -154,6 +157,7 @@ static void forget(struct source *s)
     buf_clear(&s->at);
 }
 
+/* `s` NULL: all groups. */
 static void count_again(struct taking *x, const struct source *s,
                         const char *why)
 {
@@ -169,7 +173,7 @@ static void all_again(struct taking *x, const char *why)
     map_fetch_want(x->client);
     for (unsigned i = 0; i < x->n; i++)
         forget(&x->sources[i]);
-    count_again(x, &x->sources[0], why);
+    count_again(x, NULL, why);
 }
 
 /* The view has gone, with its leader or because nobody asked. */
@@ -216,6 +220,7 @@ static void take_view(struct source *s, struct slice bytes)
     }
     s->view = v;
     s->state = PINNED;
+    x->fresh = true;
     s->known = known_of(x->t->base, &v.slots);
     s->file.row.version = v.version;
     s->file.row.clock = v.clock;
@@ -293,6 +298,8 @@ static void on_answer(const struct coat_reply *reply, void *user)
     }
     if (reply->status == COAT_NOT_FOUND)
         lost(s);
+    else if (reply->status == COAT_INVALID) /* it was removed */
+        all_again(x, "groups come and go all the time");
     else if (reply->status == COAT_NOT_MET)
         all_again(x, "the groups did not hold still at the same time");
     else if (reply->status)
@@ -439,7 +446,7 @@ static void step(struct taking *x)
     if (!x->over && !x->all &&
         instant_reached(engine_now(x->client), x->not_before))
         gather(x);
-    if (!x->over && x->all)
+    if (!x->over && x->all && !x->fresh)
         read_on(x);
 }
 
@@ -469,6 +476,18 @@ static bool reach(struct taking *x)
     if (x->session)
         x->client = session_client(x->session);
     return x->session;
+}
+
+/* Outside of callbacks: it may block. */
+static void tell_views(struct taking *x)
+{
+    if (!x->all || !x->fresh || x->code)
+        return;
+    x->fresh = false;
+    if (x->t->on_views)
+        x->code = x->t->on_views(x->t);
+    x->over |= x->code != 0;
+    step(x);
 }
 
 static void keep_rows(struct taking *x)
@@ -513,8 +532,10 @@ int backup_take(struct backup_take *t)
     x.flow.on_close = on_close;
     if (flow_open(&x.flow, x.client) != STATUS_OK)
         x.over = true;
-    while (!x.over)
+    while (!x.over) {
         session_turn(x.session);
+        tell_views(&x);
+    }
     progress_clear(&x.progress);
     let_go(&x);
     if (!x.code)

@@ -18,6 +18,10 @@ struct backup_take {
     const struct backup_manifest *base; /* NULL: values of all keys */
     bool consistent;
     uint64_t rate;           /* bytes a second; 0: as fast as may be */
+    /* All groups have a view: called when that is so, and whenever one got
+     * another, before these are read. 0, or the exit code with which all ends.
+     * May be NULL. */
+    int (*on_views)(struct backup_take *t);
     /* what came of it */
     uint64_t keys, bytes;    /* users' keys; of files */
     unsigned again;          /* times that a group, or all, began again */

@@ -6,6 +6,7 @@
 #include "node/core/requests.h"
 #include "node/core/shard_state.h"
 #include "proto/backup.h"
+#include "proto/base/planted.h"
 
 static bool lasts(const struct shard *s, const struct replica *r)
 {
@@ -35,18 +36,29 @@ void hold_turn(struct shard *s)
             shard_mark(s, s->replicas[i]); /* propose_submit() looks anew */
 }
 
-static void release(struct shard *s, struct replica *r, const struct routed *q,
-                    uint64_t id, struct effects *fx)
+/* Is nothing committed behind the entry with this version, as far as this
+ * leader knows? */
+static bool stands_at(const struct replica *r, uint64_t version)
 {
-    struct reply reply = {.status = STATUS_NOT_MET};
+    uint64_t index;
 
-    if (r->hold.id == id) {
-        if (lasts(s, r))
-            reply.status = STATUS_OK;
+    return group_read_index(r->raft, &index) && index == r->applied &&
+           machine_version(&r->machine, index) == version;
+}
+
+static void release(struct shard *s, struct replica *r, const struct request *q,
+                    const struct backup_ask *ask, struct effects *fx)
+{
+    if (r->hold.id == ask->view) {
         r->hold.id = 0;
         shard_mark(s, r);
     }
-    replies_send(s, q->from, OP_BACKUP, &reply, fx);
+    if (!stands_at(r, ask->known) && !PLANTED(HOLD_EXPIRED_UNSEEN))
+        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_NOT_MET, fx);
+    else if (PLANTED(HOLD_UNCONFIRMED))
+        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_OK, fx);
+    else
+        readpath_confirm(s, r, q, fx);
 }
 
 bool hold_asked(struct shard *s, struct replica *r, const struct routed *q,
@@ -60,7 +72,7 @@ bool hold_asked(struct shard *s, struct replica *r, const struct routed *q,
         (ask.what != BACKUP_HOLD && ask.what != BACKUP_RELEASE))
         return false;
     if (ask.what == BACKUP_RELEASE) {
-        release(s, r, q, ask.view, fx);
+        release(s, r, &read, &ask, fx);
         return true;
     }
     r->hold.id = ask.view;

@@ -2,10 +2,11 @@
  * same moment of all groups.
  *
  * Its leader submits nothing that comes after HOLD, has applied what came
- * before, pins a view and answers. When all leaders have answered there was a
- * moment at which each of their views was its group's state. RELEASE tells
- * whether the group held still until then: who leads a later term, or got it
- * too late, says no, and the backup tries again. What is not released goes on
+ * before, pins a view and answers. When all leaders have answered each gets
+ * RELEASE, which is a linearizable read: is the view still the group's state?
+ * If all say so there was a moment at which each view was; else the backup
+ * tries again. So holding only makes that likely: no clock is believed, and a
+ * HOLD that comes late or twice does no harm. What is not released goes on
  * after BACKUP_HOLD_MS (proto/backup.h). */
 #ifndef NODE_CORE_HOLD_H
 #define NODE_CORE_HOLD_H

@@ -139,6 +139,25 @@ void readpath_take(struct shard *s, struct replica *r, const struct request *q,
     shard_mark(s, r);
 }
 
+void readpath_confirm(struct shard *s, struct replica *r,
+                      const struct request *q, struct effects *fx)
+{
+    struct read *x = read_new(&s->read_pool, 0);
+
+    if (!x) {
+        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_BUSY, fx);
+        return;
+    }
+    x->op = OP_BACKUP;
+    x->from = q->from;
+    x->group = r->group;
+    x->deadline = q->deadline;
+    x->after = x->index = 0;
+    shard_wake_by(&s->earliest, q->deadline);
+    read_list_add(&r->reads.next, x);
+    shard_mark(s, r);
+}
+
 /* Ask voters about the asking set: `count` of those whose channel is up,
  * beginning behind this node in the list so that nodes share the work. */
 static void ask(struct shard *s, struct replica *r, unsigned count)
@@ -211,12 +230,15 @@ void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
     struct read *x;
 
     while ((x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
-        if (x->op != OP_WATCH) {
+        if (x->op == OP_GET || x->op == OP_SCAN) {
             read_store(s, r, x, false, fx);
             continue;
         }
-        watches_begin(s, r, x->from, x->keyspace,
-                      slice_of(x->key, x->key_size), fx);
+        if (x->op == OP_WATCH)
+            watches_begin(s, r, x->from, x->keyspace,
+                          slice_of(x->key, x->key_size), fx);
+        else
+            replies_send(s, x->from, x->op, &(struct reply){0}, fx);
         read_free(&s->read_pool, x);
     }
 }

@@ -22,6 +22,10 @@ struct shard;
 void readpath_take(struct shard *s, struct replica *r, const struct request *q,
                    uint32_t keyspace, uint16_t slot, uint64_t after,
                    struct effects *fx);
+/* Answer `q` with OK when a round has confirmed that this replica still led
+ * after it came. Nothing is read. BUSY if too many wait. */
+void readpath_confirm(struct shard *s, struct replica *r,
+                      const struct request *q, struct effects *fx);
 /* The turn ends: begin a round for what waits, unless one is under way. */
 void readpath_start(struct shard *s, struct replica *r, struct effects *fx);
 /* Ask more voters if those that were asked are slow. */

@@ -192,6 +192,11 @@ MUST_CHECK enum status machine_load(struct machine *m, struct slice slots,
 /* The highest version that a record can have in the state whose slot table and
  * applied index these are. `slots` is one that machine_load_slots() likes. */
 uint64_t machine_version_at(struct slice slots, uint64_t index);
+/* The same of this machine. */
+static inline uint64_t machine_version(const struct machine *m, uint64_t index)
+{
+    return (index + m->version_offset) << 10 | 1023;
+}
 /* Only which slots are the group's, for whoever needs no more of the state.
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: `slots` is as it was. */
 MUST_CHECK enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],

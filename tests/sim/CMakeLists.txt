@@ -6,7 +6,7 @@ set(COAT_SIM_SOURCES fail.c cluster.c cluster_loop.c cluster_effects.c cluster_s
   workload.c clients.c callers.c writers.c history.c check.c invariants.c lists.c durable.c
   promises.c planted.c trial.c course.c asker.c rows.c row_count.c row_condition.c row_bank.c
   row_expiry.c row_lock.c row_scan.c row_watch.c row_tenant.c row_large.c truth.c steward.c
-  homes.c)
+  homes.c row_backup.c restored.c)
 # Pure parts of the client library.
 list(APPEND COAT_SIM_SOURCES ${CMAKE_SOURCE_DIR}/client/routes.c
   ${CMAKE_SOURCE_DIR}/client/retry.c ${CMAKE_SOURCE_DIR}/client/order.c
@@ -53,7 +53,7 @@ endfunction()
 foreach(test group group_send group_receive group_forgot guard_states)
   planted_test(raft ${test} tests/unit/raft/one.c tests/unit/raft/raw_raft.c)
 endforeach()
-foreach(test hello placement replies readpath scan_moving)
+foreach(test hello hold placement replies readpath scan_moving)
   planted_test(node/core ${test})
 endforeach()
 foreach(test spread members roster verify tenancy recover)

@@ -124,11 +124,17 @@ static void new_sequence(struct asker *x)
     x->stamped = false;
 }
 
+/* It names a group, not a key; what comes back has no clock or version. */
+static bool is_of_group(enum op op)
+{
+    return op == OP_SCAN || op == OP_BACKUP;
+}
+
 static unsigned heard_of(const struct asker *x, uint32_t group, enum op op)
 {
     if (!x->of->c->o.slots || !group)
         return group;
-    if (op == OP_SCAN)
+    if (is_of_group(op))
         return HEARD_IN_PAGES + group;
     return x->kind->together ? HEARD_TOGETHER : group;
 }
@@ -342,7 +348,7 @@ static void not_before_it_was_asked(struct asker *x, const struct reply *r)
 {
     bool write = operation_is_write(x->o.op);
 
-    if (x->o.op == OP_SCAN || x->o.flags & OPERATION_STALE)
+    if (is_of_group(x->o.op) || x->o.flags & OPERATION_STALE)
         return;
     if (r->clock < x->floor_clock)
         bad(x, r, "the group clock went back");
@@ -362,7 +368,7 @@ static void finish(struct asker *x, const struct reply *r)
         r->status != STATUS_TOO_LARGE) { /* a door or a leader said so */
         not_before_it_was_asked(x, r);
         rows_heard(x, r);
-        if (x->o.op != OP_SCAN)
+        if (!is_of_group(x->o.op))
             h->leader = x->of->c->nodes[x->at].id;
     }
     x->busy = x->out = false;
@@ -412,7 +418,9 @@ static bool outcome(const struct asker *x, enum status st)
 {
     if (st == STATUS_NO_KEYSPACE && x->keyspace.size)
         return false; /* any node may say so, of a request that is executed */
-    return status_retry(st) == RETRY_NO && st != STATUS_INVALID;
+    if (st == STATUS_INVALID) /* the group is not in that node's map */
+        return is_of_group(x->o.op) && x->of->c->o.regroups;
+    return status_retry(st) == RETRY_NO;
 }
 
 void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
@@ -423,7 +431,8 @@ void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
 
     if (e->reply.to.id != x->id || !x->busy)
         return; /* to one that has been answered */
-    if (e->reply.op != x->o.op)
+    if (e->reply.op != x->o.op &&
+        (x->o.op != OP_BACKUP || e->reply.op != OP_SCAN)) /* it is read so */
         bad(x, r, "an answer to something else");
     if (!current && (!write || !outcome(x, r->status)))
         return;

@@ -76,8 +76,8 @@ void asker_init(struct asker *x, struct rows *of, unsigned place,
 void asker_release(struct asker *x);
 /* Begin to ask now and again. */
 void asker_run(struct asker *x);
-/* Ask for a key that was the group's at first (a scan: the group itself);
- * copies `o`. Only from next() or told(). */
+/* Ask for a key that was the group's at first (a scan, a backup: the group
+ * itself); copies `o`. Only from next() or told(). */
 void asker_ask(struct asker *x, uint32_t group, const struct operation *o);
 /* In this keyspace, a borrowed name. If it `exists`, as was answered, nobody
  * may say that there is NO_KEYSPACE. */

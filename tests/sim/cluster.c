@@ -260,8 +260,10 @@ static uint64_t all_go_on(const struct cluster *c)
 
 void cluster_heal(struct cluster *c)
 {
-    for (unsigned i = 0; i < c->o.nodes; i++)
-        c->nodes[i].crash_after = c->nodes[i].lost_until = 0;
+    for (unsigned i = 0; i < c->o.nodes; i++) {
+        c->nodes[i].crash_after = 0;
+        c->nodes[i].lost_until = c->nodes[i].stale_until = 0;
+    }
     /* A pause ends when it ends: what was to happen in it happens then. That
      * may be another pause, which had been waiting for its moment. */
     do

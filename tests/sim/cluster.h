@@ -12,7 +12,7 @@
  *   cluster_nodes.c     machines become nodes, and are removed
  *   cluster_snapshot.c  checkpoints made, served, installed
  *   cluster_stream.c    pages of scans, parts of watches
- *   cluster_copy.c      what a move of slots copies
+ *   cluster_copy.c      what a move of slots, or a backup, copies
  *   cluster_due.c       looks into the index of deadlines
  *   backup.c            older copies of data directories
  *   network.c           connections: order kept, broken when anything is lost
@@ -42,7 +42,8 @@
 
 enum {
     CLUSTER_NODES_MAX = 7, /* machines, also those that are no nodes yet */
-    CLUSTER_GROUPS_MAX = 9, /* the meta group included */
+    CLUSTER_FIRST_GROUPS_MAX = 8, /* data groups that a cluster begins with */
+    CLUSTER_GROUPS_MAX = 20, /* ids: the meta group's, and those that come */
     CLUSTER_LOOPS_MAX = 3,  /* shards of a node */
     CLUSTER_NOBODY = CLUSTER_NODES_MAX,
     SEGMENT_BYTES = WAL_SEGMENT_MIN,
@@ -153,6 +154,7 @@ struct sim_node {
     uint64_t paused_until;
     uint64_t slow_disk_until; /* writes end only then */
     uint64_t lost_until;      /* its doors have a wrong map until then */
+    uint64_t stale_until;     /* it takes no newer map until then */
     bool nearly_full;
     unsigned level;           /* that its program knows; 0: FEATURE_LEVEL */
     bool deaf;               /* what comes to it comes ever later */
@@ -207,6 +209,7 @@ struct cluster_options {
                                 parts */
     bool moves;              /* nodes and replicas come and go (steward.h) */
     bool slots;              /* ... and so do slots, between the groups */
+    bool regroups;           /* ... which come and go themselves */
     size_t copy_bytes;       /* of a page of what moves with them, at most;
                                 0: as many as are asked for */
     bool uneven;             /* each start has caches of another size */
@@ -455,6 +458,8 @@ void stream_part(struct cluster *c, struct sim_loop *l,
 /* ---- cluster_copy.c ---- */
 
 void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e);
+/* No views are kept here: PIN and HOLD are answered with what tells of the view
+ * (BACKUP_VIEW_BYTES), and behind it the items of all its pages. */
 void copy_backup(struct cluster *c, struct sim_loop *l, const struct effect *e);
 
 /* ---- cluster_due.c ---- */

@@ -1,5 +1,5 @@
-/* cluster_copy.c - what a move of slots copies and leaves behind. See
- * cluster.h. */
+/* cluster_copy.c - what a move of slots copies and leaves behind; what a backup
+ * gets. See cluster.h. */
 #include "node/machine/waste.h"
 #include "proto/backup.h"
 #include "tests/sim/cluster.h"
@@ -98,27 +98,61 @@ static struct copy_source source_of(struct copying *k)
                                 key_here, value_here, size_here, enough};
 }
 
-/* No views are kept here: whatever a backup asks, the answer is a page (as a
- * move has it) of the state as it is, from `at` on. */
+static void tell_view(struct copying *k)
+{
+    struct slice slots = mem_table_single(k->t, LAYOUT_SLOTS);
+    struct group_record record = mem_table_record(k->t);
+    struct backup_view v = {
+        .id = 1, .clock = record.clock_ms,
+        .version = machine_version_at(slots, record.applied_index)};
+
+    k->status = machine_load_slots(v.slots.bits, slots);
+    backup_view_encode(&v, &k->bytes);
+}
+
+static void add_pages(struct copying *k)
+{
+    const struct copy_source from = source_of(k);
+    struct buf page = {0}, at = {0};
+    bool end = false;
+
+    while (!end && k->status == STATUS_OK) {
+        const struct copy_ask ask = {.move = 1, .pass = 1, .owned = true,
+                                     .bytes = k->c->o.copy_bytes,
+                                     .at = buf_slice(&at)};
+        struct copy_reader in;
+        struct copy_item i;
+        buf_clear(&page);
+        k->status = copy_run(&from, &ask, &page);
+        in = copy_reader_of(buf_slice(&page));
+        end = in.head.flags & COPY_END;
+        while (copy_next(&in, &i)) {
+            if (i.kind != COPY_HERE)
+                copy_item_append(&i, &k->bytes);
+            copy_behind(&i, &at);
+        }
+    }
+    buf_release(&page);
+    buf_release(&at);
+}
+
 void copy_backup(struct cluster *c, struct sim_loop *l, const struct effect *e)
 {
     struct sim_replica *r = cluster_replica(l->node, e->group);
     struct copying *k = xcalloc(1, sizeof *k);
-    const struct copy_source from = source_of(k);
-    struct copy_ask ask = {.move = 1, .pass = 1, .owned = true};
     struct backup_ask asked;
 
     if (!r)
         cluster_fail(c, "node %u has no group %u", l->node->id, e->group);
-    if (backup_ask_decode(e->scan.request, &asked) != STATUS_OK)
-        cluster_fail(c, "%s", "a question of a backup that was not checked");
+    if (backup_ask_decode(e->scan.request, &asked) != STATUS_OK ||
+        (asked.what != BACKUP_PIN && asked.what != BACKUP_HOLD))
+        cluster_fail(c, "%s", "a question of a backup that has no answer here");
     k->c = c;
     k->t = &r->open->live;
     k->backup = true;
     k->token = e->scan.token;
-    ask.at = asked.at;
-    ask.known = asked.known;
-    k->status = copy_run(&from, &ask, &k->bytes);
+    tell_view(k);
+    add_pages(k);
     cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), copy_done,
                   k);
 }

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "proto/base/planted.h"
 #include "tests/sim/cluster.h"
 
 /* ---- the log, on loop 0 ---- */
@@ -226,6 +227,21 @@ static uint64_t store_delay(struct cluster *c)
                : cluster_draw(c, STREAM_STORE, c->store_max);
 }
 
+/* What a program would do that stores a constant of its own for a level. */
+static void plant_level(const struct sim_node *n, struct mem_store *s)
+{
+    struct group_record record = mem_table_record(&s->live);
+    struct write_set set = {0};
+
+    record.format_level = n->level ? n->level : FEATURE_LEVEL;
+    group_record_write(write_set_put_reserve(&set,
+                                             layout_single_key(LAYOUT_GROUP),
+                                             group_record_bytes(&record)),
+                       &record);
+    mem_table_apply(&s->live, &set);
+    write_set_release(&set);
+}
+
 static void apply_done(struct cluster *c, struct sim_loop *l, void *arg,
                        bool dropped)
 {
@@ -241,6 +257,8 @@ static void apply_done(struct cluster *c, struct sim_loop *l, void *arg,
             done.applied.status = STATUS_STALLED;
         } else {
             mem_store_apply(r->open, e->apply.set);
+            if (PLANTED(LEVEL_BY_CONSTANT))
+                plant_level(l->node, r->open);
             if (c->judge.applied)
                 c->judge.applied(c->judge.arg, l->node, r);
         }
@@ -464,6 +482,7 @@ static void map_event(struct cluster *c, struct sim_loop *l, void *arg,
 static void map_run(struct cluster *c, struct sim_loop *l, void *arg,
                     bool dropped)
 {
+    enum { AGAIN_MS = 100 };
     struct sim_node *n = l->node;
     struct cluster_map *map = arg;
 
@@ -471,6 +490,12 @@ static void map_run(struct cluster *c, struct sim_loop *l, void *arg,
         map_free(map);
         return;
     }
+    if (n->stale_until > c->now) {
+        cluster_later(c, l, AGAIN_MS, map_run, map);
+        return;
+    }
+    if (map->next_group > CLUSTER_GROUPS_MAX)
+        cluster_fail(c, "more groups than the simulator has room for");
     if (node_is_removed(n, map)) {
         map_free(map);
         node_removed(c, n);

@@ -107,6 +107,21 @@ static void draw_slots(struct course *x, uint64_t seed, enum wanders what)
     x->o.copy_bytes = rng_below(&rng, 3) ? 200u << rng_below(&rng, 6) : 16384;
 }
 
+/* Groups do in every second trial in which slots do; backups are taken then. */
+static void draw_groups(struct course *x, uint64_t seed, enum wanders what)
+{
+    struct rng rng;
+
+    rng_init(&rng, seed * 0xd1342543de82ef95u + 17);
+    x->o.regroups = what == WANDER_GROUPS
+                        ? x->o.moves
+                        : what == WANDER_SOME && x->o.slots &&
+                              !rng_below(&rng, 2);
+    x->o.slots |= x->o.regroups;
+    if (x->o.regroups)
+        x->askers[ROW_backups] = ASKERS_OF_ROW_MAX;
+}
+
 static struct course draw(uint64_t seed, enum wanders what)
 {
     static const unsigned nodes[] = {3, 3, 5, 3, 1, 5, 3, 5};
@@ -119,7 +134,7 @@ static struct course draw(uint64_t seed, enum wanders what)
     o->loops = 1 + (unsigned)rng_below(&rng, 3);
     o->groups = 1 + (unsigned)rng_below(&rng, 4);
     if (rng_below(&rng, 8) == 0)
-        o->groups = CLUSTER_GROUPS_MAX - 1;
+        o->groups = CLUSTER_FIRST_GROUPS_MAX;
     o->replicas = o->nodes == 1 ? 1 : 3;
     if (o->nodes == 5 && rng_below(&rng, 2))
         o->replicas = 5;
@@ -153,6 +168,7 @@ static struct course draw(uint64_t seed, enum wanders what)
     draw_newest(&x, seed);
     draw_moves(&x, seed, what != WANDER_SOME);
     draw_slots(&x, seed, what);
+    draw_groups(&x, seed, what);
     return x;
 }
 
@@ -177,6 +193,7 @@ struct course course_large(uint64_t seed)
     x.o.victims = (unsigned)(seed % 2);
     x.o.moves &= !x.o.victims;
     x.o.slots &= x.o.moves;
+    x.o.regroups &= x.o.moves;
     x.o.level = x.o.moves ? FEATURE_LEVEL : 1;
     return x;
 }
@@ -278,7 +295,7 @@ static void converge(struct trial *t)
            !invariants_converged(&t->invariants)) {
         if (t->c.now >= end) {
             network_say(&t->c);
-            for (uint32_t g = 0; g <= t->c.o.groups; g++)
+            for (uint32_t g = 0; g < CLUSTER_GROUPS_MAX; g++)
                 say_group(t, g);
             cluster_fail(&t->c, "waited in vain: %s",
                          steward_waits(&t->c) ? steward_waits(&t->c)

@@ -32,11 +32,12 @@ struct course {
 /* The trial of this seed. */
 struct course course_of(uint64_t seed);
 /* What comes and goes: in some trials nodes and replicas, in some of these
- * slots, too; or always, wherever it may, ... */
+ * slots, in some of these groups, too; or always, wherever it may, ... */
 enum wanders {
     WANDER_SOME,
     WANDER_NODES, /* nodes and replicas; slots never */
-    WANDER_SLOTS, /* all three */
+    WANDER_SLOTS, /* ... and slots; groups never */
+    WANDER_GROUPS, /* all four */
 };
 struct course course_wandering(uint64_t seed, enum wanders what);
 /* The cluster that speed is measured with: 5 nodes, 8 groups. */

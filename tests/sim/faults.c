@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/steward.h"
+
 const char *const fault_names[FAULT_KINDS] = {
 #define X(name, weight) #name,
     FAULT_LIST(X)
@@ -11,6 +13,7 @@ const char *const fault_names[FAULT_KINDS] = {
     FAULT_LOSS_LIST(X)
     FAULT_MOVE_LIST(X)
     FAULT_SLOT_LIST(X)
+    FAULT_GROUP_LIST(X)
 #undef X
 };
 
@@ -21,6 +24,7 @@ static const unsigned weights[FAULT_KINDS] = {
     FAULT_LOSS_LIST(X)
     FAULT_MOVE_LIST(X)
     FAULT_SLOT_LIST(X)
+    FAULT_GROUP_LIST(X)
 #undef X
 };
 
@@ -45,6 +49,15 @@ struct sim_node *any_victim(struct happening *h)
     return n->stranger ? NULL : n;
 }
 
+uint32_t any_group(struct happening *h, unsigned first)
+{
+    const struct cluster_map *map = steward_map(h->c);
+
+    if (!map)
+        map = h->c->initial;
+    return map->groups[first + draw(h, map->n_groups - 1 - first)].id;
+}
+
 struct replica *leader_on(struct sim_node *n, uint32_t group)
 {
     struct replica *r =
@@ -57,7 +70,7 @@ struct sim_node *any_leader(struct happening *h, uint32_t *group)
 {
     unsigned first = (unsigned)draw(h, h->c->o.nodes - 1);
 
-    *group = (uint32_t)draw(h, h->c->o.groups);
+    *group = any_group(h, 0);
     for (unsigned i = 0; i < h->c->o.nodes; i++) {
         struct sim_node *n = &h->c->nodes[(first + i) % h->c->o.nodes];
         if (leader_on(n, *group))
@@ -138,6 +151,7 @@ static void (*const functions[FAULT_KINDS])(struct happening *h) = {
     FAULT_LOSS_LIST(X)
     FAULT_MOVE_LIST(X)
     FAULT_SLOT_LIST(X)
+    FAULT_GROUP_LIST(X)
 #undef X
 };
 
@@ -219,6 +233,7 @@ void faults_init(struct faults *f, struct cluster *c)
     rng_init(&f->last, c->o.seed * 0xd1342543de82ef95u + 99);
     rng_init(&f->move, c->o.seed * 0xd1342543de82ef95u + 111);
     rng_init(&f->slots, c->o.seed * 0xd1342543de82ef95u + 133);
+    rng_init(&f->groups, c->o.seed * 0xd1342543de82ef95u + 155);
 }
 
 void faults_release(struct faults *f)
@@ -259,10 +274,13 @@ static void plan_from(struct faults *f, struct rng *rng, unsigned first,
 
 static void plan_slots(struct faults *f, uint64_t ms)
 {
-    enum { EVERY_MS = 600 };
+    enum { EVERY_MS = 600, GROUPS_EVERY_MS = 1500 };
 
     if (f->c->o.slots)
-        plan_from(f, &f->slots, FAULT_SLOTS, FAULT_KINDS, ms, EVERY_MS);
+        plan_from(f, &f->slots, FAULT_SLOTS, FAULT_GROUPS, ms, EVERY_MS);
+    if (f->c->o.regroups)
+        plan_from(f, &f->groups, FAULT_GROUPS, FAULT_KINDS, ms,
+                  GROUPS_EVERY_MS);
 }
 
 void faults_plan(struct faults *f, uint64_t ms, uint64_t every)

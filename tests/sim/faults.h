@@ -77,6 +77,11 @@
     X(move, 5)         /* some go to another group */                          \
     X(cancel, 1)       /* ... or, after all, do not */
 
+/* The same: groups come and go (cluster_options.regroups). */
+#define FAULT_GROUP_LIST(X)                                                    \
+    X(group, 3)        /* one is to come, go, stay, or weigh something else */ \
+    X(stale_map, 1)    /* a node takes no newer map for a while */
+
 enum fault_kind {
 #define X(name, weight) FAULT_##name,
     FAULT_LIST(X)
@@ -92,6 +97,9 @@ enum fault_kind {
     FAULT_SLOTS,
     FAULT_LAST_MOVE = FAULT_SLOTS - 1,
     FAULT_SLOT_LIST(X)
+    FAULT_GROUPS,
+    FAULT_LAST_SLOTS = FAULT_GROUPS - 1,
+    FAULT_GROUP_LIST(X)
 #undef X
     FAULT_KINDS,
 };
@@ -115,6 +123,7 @@ struct faults {
     struct rng last;    /* of finales */
     struct rng move;    /* of the one of nodes and replicas */
     struct rng slots;   /* of the one of slots */
+    struct rng groups;  /* of the one of groups */
     bool with_strange, with_loss;
     unsigned weights[FAULT_KINDS]; /* of this seed */
     struct fault *v[FAULTS_MAX];

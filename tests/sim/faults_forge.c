@@ -137,7 +137,7 @@ static void forge_to(struct happening *h, struct sim_node *n,
 
 void fault_forge(struct happening *h)
 {
-    uint32_t group = (uint32_t)draw(h, h->c->o.groups);
+    uint32_t group = any_group(h, 0);
     struct sim_node *n = any_node(h);
     struct replica *r =
         n->up ? shard_find(loop_of(n, group)->shard, group) : NULL;

@@ -5,7 +5,7 @@
  *   faults_network.c  connections and weather
  *   faults_disk.c     disks and stores
  *   faults_move.c     nodes and replicas come and go
- *   faults_slots.c    so do slots
+ *   faults_slots.c    so do slots, and groups
  *   faults_loss.c     what is lost of a log, older copies of directories
  *   beside.c          copies that run beside their originals
  *   faults_forge.c    messages that no Raft would send */
@@ -27,6 +27,7 @@ FAULT_STRANGE_LIST(X)
 FAULT_LOSS_LIST(X)
 FAULT_MOVE_LIST(X)
 FAULT_SLOT_LIST(X)
+FAULT_GROUP_LIST(X)
 #undef X
 
 /* 0 .. max */
@@ -44,6 +45,8 @@ static inline bool over(const struct happening *h)
 struct sim_node *any_node(struct happening *h);
 /* A node whose disk may be damaged, or NULL. */
 struct sim_node *any_victim(struct happening *h);
+/* One that there is, from `first` on: 0 with the meta group, 1 without. */
+uint32_t any_group(struct happening *h, unsigned first);
 /* NULL: it does not lead. */
 struct replica *leader_on(struct sim_node *n, uint32_t group);
 /* A node that leads some group, or NULL. */

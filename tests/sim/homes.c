@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/map_group.h"
 #include "proto/slot.h"
 #include "tests/sim/invariants.h"
 
@@ -57,9 +58,30 @@ static const struct owned *present(struct homes *o, uint32_t group)
     return &g->past[g->n - 1];
 }
 
+/* No group has ever had a higher id. */
+static uint32_t highest(const struct homes *o)
+{
+    return MAX_OF(o->highest, o->c->o.groups);
+}
+
+static struct group_ids groups_in(const struct cluster_map *map)
+{
+    struct group_ids ids = {0};
+
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (map_group_is_there(&map->groups[i]))
+            ids.v[ids.n++] = map->groups[i].id;
+    return ids;
+}
+
+struct group_ids homes_groups(const struct homes *o)
+{
+    return o->now.n ? o->now : groups_in(o->c->initial);
+}
+
 uint32_t homes_of(struct homes *o, uint16_t slot)
 {
-    for (uint32_t g = 1; g <= o->c->o.groups; g++)
+    for (uint32_t g = 1; g <= highest(o); g++)
         if (slots_own(present(o, g)->slots, slot))
             return g;
     return 0;
@@ -85,7 +107,7 @@ int homes_had(struct homes *o, uint32_t group, uint64_t index, uint16_t slot)
 /* J1 */
 static void one_owner(struct homes *o, uint32_t group, const uint8_t *slots)
 {
-    for (uint32_t other = 1; other <= o->c->o.groups; other++) {
+    for (uint32_t other = 1; other <= highest(o); other++) {
         const uint8_t *has = present(o, other)->slots;
         for (unsigned s = 0; s < SLOT_COUNT && other != group; s++)
             if (slots_own(slots, (uint16_t)s) && slots_own(has, (uint16_t)s))
@@ -154,6 +176,8 @@ static void look_at_map(struct homes *o, struct sim_node *n)
     grows(o, 0, &o->next_replica, map->next_replica, "ids of replicas");
     grows(o, 0, &o->next_node, map->next_node, "ids of nodes");
     grows(o, 0, &o->next_move, map->next_move, "ids of moves");
+    grows(o, 0, &o->next_group, map->next_group, "ids of groups");
+    o->now = groups_in(map);
 }
 
 void homes_applied(struct homes *o, struct sim_node *n,
@@ -167,6 +191,7 @@ void homes_applied(struct homes *o, struct sim_node *n,
     if (record.applied_index <= g->index)
         return;
     g->index = record.applied_index;
+    o->highest = MAX_OF(o->highest, r->group);
     grows(o, r->group, &g->clock, record.clock_ms, "its clock");
     if (r->group) {
         look_at_slots(o, r->group, after, mem_table_single(t, LAYOUT_SLOTS));
@@ -185,7 +210,7 @@ void homes_healed(struct homes *o)
 
 void homes_calm(const struct homes *o)
 {
-    for (unsigned i = 1; i <= o->c->o.groups; i++) {
+    for (unsigned i = 1; i <= highest(o); i++) {
         const struct homes_group *g = &o->group[i];
         uint64_t since = MAX_OF(g->frozen_at, o->healed_at);
         if (g->frozen_at && o->c->now > since + FROZEN_MS)
@@ -238,12 +263,27 @@ static void records_are_at_home(struct homes *o, uint32_t group)
     }
 }
 
+/* A group that has gone is on no node's disk. */
+static void nothing_is_left(struct homes *o, const struct cluster_map *map)
+{
+    for (unsigned i = 0; i < o->c->o.nodes; i++) {
+        const struct sim_node *n = &o->c->nodes[i];
+        for (unsigned k = 0; !cluster_is_out(n) && k < n->n_replicas; k++)
+            if (!map_group_find(map, n->replicas[k].group))
+                cluster_fail(o->c, "node %u still has group %u", n->id,
+                             n->replicas[k].group);
+    }
+}
+
 void homes_quiet(struct homes *o, const struct cluster_map *map)
 {
+    const struct group_ids groups = homes_groups(o);
+
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (homes_of(o, (uint16_t)s) != map->owner[s])
             cluster_fail(o->c, "slot %u is of group %u, but the map says %u", s,
                          homes_of(o, (uint16_t)s), map->owner[s]);
-    for (uint32_t g = 1; g <= o->c->o.groups; g++)
-        records_are_at_home(o, g);
+    for (unsigned i = 0; i < groups.n; i++)
+        records_are_at_home(o, groups.v[i]);
+    nothing_is_left(o, map);
 }

@@ -18,6 +18,11 @@ struct owned {
     uint8_t slots[SLOT_TABLE_BYTES];
 };
 
+struct group_ids {
+    uint32_t v[CLUSTER_GROUPS_MAX];
+    unsigned n;
+};
+
 struct homes {
     struct cluster *c;
     uint64_t healed_at;
@@ -29,8 +34,10 @@ struct homes {
         uint64_t frozen;    /* by which move */
         uint32_t pass;      /* ... and in which pass of it */
     } group[CLUSTER_GROUPS_MAX];
+    uint32_t highest; /* id of a group that has applied anything */
     /* Of the newest map. */
-    uint64_t epoch, next_replica, next_node, next_move;
+    uint64_t epoch, next_replica, next_node, next_move, next_group;
+    struct group_ids now; /* n is 0: as at first */
 };
 
 /* With a cluster that may not have begun yet. */
@@ -46,6 +53,8 @@ void homes_calm(const struct homes *o);
 /* All replicas are equal, no slot moves. */
 void homes_quiet(struct homes *o, const struct cluster_map *map);
 
+/* The data groups that have been born, and not removed, by the newest map. */
+struct group_ids homes_groups(const struct homes *o);
 /* The group that has this slot; 0: nobody, it is frozen. */
 uint32_t homes_of(struct homes *o, uint16_t slot);
 /* Had the group this slot behind the entry `index`? 1, 0; -1: nobody knows. */

@@ -31,6 +31,7 @@ static const char usage[] =
     "  --moves          nodes and replicas come and go in every seed in which\n"
     "                   they may, not in some; slots in none\n"
     "  --slots          the same, and slots go from group to group\n"
+    "  --regroup        the same, groups come and go, and backups are taken\n"
     "  --verify MS      replicas compare all they have, so often\n"
     "  --tally FILE     append a line per 100 seeds and per failure\n"
     "  --pause-file F   wait while F exists\n"
@@ -50,7 +51,7 @@ enum {
     OPT_HASHES, OPT_LARGE, OPT_TALLY, OPT_PAUSE, OPT_SKIP, OPT_NODES,
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY,
-    OPT_MOVES, OPT_SLOTS,
+    OPT_MOVES, OPT_SLOTS, OPT_REGROUP,
     OPT_HELP,
 };
 
@@ -79,6 +80,7 @@ static const struct option options[] = {
     {"plant", required_argument, NULL, OPT_PLANT},
     {"moves", no_argument, NULL, OPT_MOVES},
     {"slots", no_argument, NULL, OPT_SLOTS},
+    {"regroup", no_argument, NULL, OPT_REGROUP},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"help", no_argument, NULL, OPT_HELP},
     {0},
@@ -180,6 +182,7 @@ static void take(struct run *r, int option)
     case OPT_LARGE: r->large = true; break;
     case OPT_MOVES: r->wanders = WANDER_NODES; break;
     case OPT_SLOTS: r->wanders = WANDER_SLOTS; break;
+    case OPT_REGROUP: r->wanders = WANDER_GROUPS; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_TALLY: r->tally = optarg; break;
     case OPT_PAUSE: r->pause_file = optarg; break;
@@ -203,7 +206,7 @@ static void take(struct run *r, int option)
     case OPT_HELP: fputs(usage, stdout); exit(0);
     default: bad_usage("unknown option");
     }
-    if (s->nodes > CLUSTER_NODES_MAX || s->groups >= CLUSTER_GROUPS_MAX)
+    if (s->nodes > CLUSTER_NODES_MAX || s->groups > CLUSTER_FIRST_GROUPS_MAX)
         bad_usage("at most 7 nodes and 8 groups");
     if (r->jobs < 1 || r->jobs > ATTEMPTS_MAX)
         bad_usage("--jobs wants 1 to 64");
@@ -277,7 +280,7 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
     struct course x = course_for(r, seed);
     static const char *const wanders[] = {
         [WANDER_SOME] = "", [WANDER_NODES] = " --moves",
-        [WANDER_SLOTS] = " --slots",
+        [WANDER_SLOTS] = " --slots", [WANDER_GROUPS] = " --regroup",
     };
     const char *large = r->large ? " --large" : wanders[r->wanders];
     char again[2048];

@@ -264,13 +264,15 @@ static void is_elsewhere(struct rows *r, const struct bank *s, uint32_t group)
 
 static void quiet(struct rows *r, void *row)
 {
+    const struct group_ids now = homes_groups(r->homes);
     struct bank *s = row;
 
+    for (unsigned i = 0; s->keyspace && i < now.n; i++)
+        if (now.v[i] != rows_owner(r, s->keyspace, slice_of(NULL, 0)))
+            is_elsewhere(r, s, now.v[i]);
     for (uint32_t g = 1; g <= r->c->o.groups; g++) {
         struct layout_value v[BANK_ACCOUNTS + 1], text;
         int64_t sum = 0;
-        if (s->keyspace && g != rows_owner(r, s->keyspace, slice_of(NULL, 0)))
-            is_elsewhere(r, s, g);
         if (s->together && g != s->home)
             continue;
         for (unsigned i = 0; i <= BANK_ACCOUNTS; i++) {

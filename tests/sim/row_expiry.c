@@ -297,8 +297,10 @@ static void swept(struct rows *r, uint32_t group)
 
 static void quiet(struct rows *r, void *row UNUSED)
 {
-    for (uint32_t g = 1; g <= r->c->o.groups; g++)
-        swept(r, g);
+    const struct group_ids now = homes_groups(r->homes);
+
+    for (unsigned i = 0; i < now.n; i++)
+        swept(r, now.v[i]);
 }
 
 const struct row_kind row_expiry = {

@@ -39,6 +39,7 @@ struct scanning {
     unsigned flags, keys_max;
     struct buf begin, end;    /* of all */
     struct source source[SOURCES_MAX];
+    uint32_t only;            /* the one group that is scanned; 0: all are */
     unsigned n, asked;        /* sources; the one that was asked */
     bool moved;               /* slots did: keys may be missing, or twice */
     unsigned anew;            /* how often it began anew for that */
@@ -72,6 +73,18 @@ static bool reverse(const struct scanning *k)
 static struct slice standing(const struct rows *r, uint32_t group, unsigned i)
 {
     return rows_key(r, group, "standing%02u", i);
+}
+
+/* Whose keys at first are looked for in the pages of this group: its own, or
+ * for one that came later another's. */
+static uint32_t first_of(const struct rows *r, uint32_t group)
+{
+    return 1 + (group - 1) % r->c->o.groups;
+}
+
+static unsigned client_key(const struct rows *r, uint32_t group, unsigned i)
+{
+    return (first_of(r, group) - 1) * KEYS_PER_GROUP + i;
 }
 
 static void set_buf(struct buf *b, struct slice s)
@@ -135,7 +148,7 @@ static void ask_page(struct asker *x, struct scanning *k, unsigned at)
     k->asked = at;
     for (unsigned i = 0; i < KEYS_PER_GROUP; i++)
         k->reads[i] = history_ask(h, OP_GET, READ_LINEARIZABLE,
-                                  (f->group - 1) * KEYS_PER_GROUP + i,
+                                  client_key(x->of, f->group, i),
                                   CALLER_READS + h->n);
     asker_ask(x, f->group, &o);
     k->floor_index = x->floor_index;
@@ -145,10 +158,14 @@ static void ask_page(struct asker *x, struct scanning *k, unsigned at)
 
 /* Nothing of any group has come yet: all begin at the bounds, or behind the key
  * that came out last. */
-static void open_sources(struct scanning *k)
+static void open_sources(const struct rows *r, struct scanning *k)
 {
+    const struct group_ids all = homes_groups(r->homes);
+
+    k->n = k->only ? 1 : all.n;
     for (unsigned i = 0; i < k->n; i++) {
         struct source *f = &k->source[i];
+        f->group = k->only ? k->only : all.v[i];
         f->has = f->done = f->told = false;
         buf_clear(&f->bound);
         if (!k->has_last)
@@ -168,7 +185,7 @@ static void begin_scan(struct asker *x, struct scanning *k)
     struct scans *s = x->row;
     struct rows *r = x->of;
     bool all = asker_below(x, 3) == 0;
-    uint32_t group = rows_group(x);
+    uint32_t group = rows_group_now(r, &x->rng);
 
     k->flags = asker_below(x, 2) ? SCAN_REVERSE : 0;
     if (!asker_below(x, 5))
@@ -179,18 +196,17 @@ static void begin_scan(struct asker *x, struct scanning *k)
     buf_clear(&k->begin);
     buf_clear(&k->end);
     if (!all && asker_below(x, 2)) { /* all of the tag's, from a key on */
-        set_buf(&k->begin, rows_key(r, group, "b"));
-        set_buf(&k->end, rows_key(r, group, "t"));
+        set_buf(&k->begin, rows_key(r, first_of(r, group), "b"));
+        set_buf(&k->end, rows_key(r, first_of(r, group), "t"));
     }
-    k->n = all ? r->c->o.groups : 1;
-    for (unsigned i = 0; i < k->n; i++) {
-        uint32_t g = k->source[i].group = all ? i + 1 : group;
-        k->stood[g] = s->stands[g];
+    k->only = all ? 0 : group;
+    for (uint32_t g = 1; g <= r->c->o.groups; g++) {
+        k->stood[g] = all || g == first_of(r, group) ? s->stands[g] : 0;
         k->seen[g] = 0;
     }
     k->has_last = false;
     k->anew = 0;
-    open_sources(k);
+    open_sources(r, k);
     ask_page(x, k, 0);
 }
 
@@ -285,7 +301,7 @@ struct accounts {
 static void look_at_account(struct asker *x, struct accounts *a,
                             const struct scan_record *e)
 {
-    struct slice name = name_of(x->of, x->group, e->key);
+    struct slice name = name_of(x->of, first_of(x->of, x->group), e->key);
 
     if (name.size != 5 || memcmp(name.data, "bank", 4) != 0 ||
         name.data[4] >= '0' + BANK_ACCOUNTS)
@@ -325,7 +341,7 @@ static void check_page(struct asker *x, struct scanning *k, struct source *f)
         if (page.flags & SCAN_PAGE_VALUES)
             look_at_account(x, &a, &e);
         for (unsigned i = 0; i < KEYS_PER_GROUP; i++) {
-            unsigned key = (f->group - 1) * KEYS_PER_GROUP + i;
+            unsigned key = client_key(x->of, f->group, i);
             if (!slice_equal(e.key, slice_str(x->of->clients->keys[key])))
                 continue;
             found[i] = true;
@@ -365,8 +381,8 @@ static void look_at_owners(struct asker *x, struct scanning *k,
     k->moved |= f->told && f->owns != f->page.ownership;
     f->told = true;
     f->owns = f->page.ownership;
-    if (k->n == 1) {
-        k->moved |= !had(x, f, standing(x->of, f->group, 0));
+    if (k->only) {
+        k->moved |= !had(x, f, standing(x->of, first_of(x->of, f->group), 0));
         return;
     }
     for (unsigned i = 0; i < k->n && k->source[i].told; i++, told++)
@@ -399,8 +415,8 @@ static void came_out(struct asker *x, struct scanning *k,
 
 static void ended(struct asker *x, struct scanning *k)
 {
-    for (unsigned i = 0; i < k->n && !k->moved; i++) {
-        uint32_t group = k->source[i].group;
+    for (uint32_t group = 1; group <= x->of->c->o.groups && !k->moved;
+         group++) {
         unsigned missing = k->stood[group] & ~(unsigned)k->seen[group];
         if (k->flags & SCAN_COUNT_ONLY) {
             if (k->counted < (unsigned)__builtin_popcount(k->stood[group]))
@@ -435,10 +451,10 @@ static void go_on(struct asker *x, struct scanning *k)
                 ask_page(x, k, i);
                 return;
             }
-        if (k->moved && k->n > 1) {
+        if (k->moved && !k->only) {
             if (k->anew++ == ANEW_MAX)
                 return;
-            open_sources(k);
+            open_sources(x->of, k);
             continue;
         }
         if (!k->merge.n)
@@ -458,6 +474,11 @@ static void told_page(struct asker *x, struct scanning *k,
 {
     struct source *f = &k->source[k->asked];
 
+    if (r->status == STATUS_INVALID) { /* no such group there: it gives up */
+        for (unsigned i = 0; i < KEYS_PER_GROUP; i++)
+            history_gone(&x->of->clients->h, k->reads[i]);
+        return;
+    }
     if (r->status != STATUS_OK)
         rows_fail(x, "told %s", status_name(r->status));
     set_buf(&f->bytes, r->value);

@@ -589,18 +589,20 @@ static void is_as_known(struct rows *r, uint32_t group,
 
 static void quiet(struct rows *r, void *row)
 {
+    const struct group_ids now = homes_groups(r->homes);
     struct tenants_row *s = row;
 
-    for (uint32_t g = 1; g <= r->c->o.groups; g++) {
-        const struct mem_table *t = homes_table(r->c, g);
-        all_counted(r, s, g, t);
+    for (unsigned g = 0; g < now.n; g++) {
+        const struct mem_table *t = homes_table(r->c, now.v[g]);
+        all_counted(r, s, now.v[g], t);
         for (unsigned i = 0; i < s->n_dropped; i++)
             if (s->dropped[i].at + SETTLED_MS <= r->c->now)
-                has_gone(r, g, t, &s->dropped[i]);
+                has_gone(r, now.v[g], t, &s->dropped[i]);
+    }
+    for (uint32_t g = 1; g <= r->c->o.groups; g++)
         for (unsigned i = 0; i < ASKERS_OF_ROW_MAX; i++)
             if (s->of[i].life == LIFE_ACTIVE)
                 is_as_known(r, g, &s->of[i], i);
-    }
 }
 
 static void release(void *row)

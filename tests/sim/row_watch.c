@@ -253,6 +253,14 @@ static uint64_t on_part(struct rows *r, void *row, struct sim_node *n,
     return r->running && w->slow ? rng_below(&w->rng, w->slow) : 0;
 }
 
+static void begin_anew(struct watcher *w)
+{
+    row_of(w)->resyncs++;
+    w->known = false;
+    w->count = 0;
+    w->in_progress = 0;
+}
+
 static bool on_replied(struct rows *r, void *row, struct sim_node *n,
                        const struct effect *e)
 {
@@ -271,13 +279,16 @@ static bool on_replied(struct rows *r, void *row, struct sim_node *n,
     if (m->hint_node && m->hint_group < CLUSTER_GROUPS_MAX)
         r->heard[m->hint_group].leader = m->hint_node;
     switch (m->status) {
+    case STATUS_INVALID: /* the node's map has no such group */
+        if (!r->c->o.regroups)
+            wrong(w, "its group is not known", 0);
+        w->group = rows_group_now(r, &w->rng);
+        begin_anew(w);
+        break;
     case STATUS_COMPACTED:
         if (!w->known && !r->c->o.slots)
             wrong(w, "from now on is compacted", 0);
-        s->resyncs++;
-        w->known = false;
-        w->count = 0;
-        w->in_progress = 0;
+        begin_anew(w);
         break;
     case STATUS_NOT_LEADER:
     case STATUS_UNAVAILABLE:

@@ -241,11 +241,18 @@ uint32_t rows_group(struct asker *x)
     return 1 + (uint32_t)asker_below(x, x->of->c->o.groups);
 }
 
+uint32_t rows_group_now(const struct rows *r, struct rng *rng)
+{
+    const struct group_ids groups = homes_groups(r->homes);
+
+    return groups.v[rng_below(rng, groups.n)];
+}
+
 uint64_t rows_latest(const struct rows *r, uint32_t group)
 {
     uint64_t latest = r->clock[group];
 
-    for (unsigned g = 1; g <= r->c->o.groups && r->c->o.slots; g++)
+    for (unsigned g = 1; g < CLUSTER_GROUPS_MAX && r->c->o.slots; g++)
         latest = MAX_OF(latest, r->clock[g]);
     return latest;
 }

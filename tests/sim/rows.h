@@ -11,6 +11,7 @@
  *   moments     counters, by clients of a moment's life         row_count.c
  *   together    the bank, in a keyspace that is all in one group row_bank.c
  *   large       values of which an entry can look at few        row_large.c
+ *   backups     of one moment, and whole in another cluster     row_backup.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -33,7 +34,8 @@
     X(tenants)                                                                 \
     X(moments)                                                                 \
     X(large)                                                                   \
-    X(together)
+    X(together)                                                                \
+    X(backups)
 
 enum row_number {
 #define X(name) ROW_##name,
@@ -138,7 +140,8 @@ uint64_t rows_latest(const struct rows *r, uint32_t group);
  * used again after several calls. */
 struct slice rows_key(const struct rows *r, uint32_t group, const char *fmt,
                       ...) PRINTF(3, 4);
-uint32_t rows_group(struct asker *x); /* any */
+uint32_t rows_group(struct asker *x); /* any that there was at first */
+uint32_t rows_group_now(const struct rows *r, struct rng *rng); /* that is */
 /* The group that has this key; 0: nobody, its slot is on its way. */
 uint32_t rows_owner(const struct rows *r, uint32_t keyspace, struct slice key);
 /* What its store holds under this key; false: nothing that is there by the

@@ -307,9 +307,13 @@ const char *steward_waits(struct cluster *c)
         if (why)
             return why;
     }
-    for (unsigned i = 0; i < map->n_groups; i++)
-        if (!group_is_done(c, &map->groups[i]))
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        if (g->state != GROUP_SERVING || g->placing)
+            return "a group comes or goes";
+        if (!group_is_done(c, g))
             return "a group has other members than the map";
+    }
     if (map->n_moves)
         return "slots are on their way";
     return is_planned(c, map) ? NULL : "the map is to change";

@@ -114,6 +114,7 @@ static bool is_default(struct slice key)
 
 void truth_equals(const struct truth_keys *k, struct homes *o)
 {
+    const struct group_ids groups = homes_groups(o);
     unsigned there = 0, rows = 0;
 
     for (unsigned i = 0; i < k->n; i++) {
@@ -136,8 +137,8 @@ void truth_equals(const struct truth_keys *k, struct homes *o)
             cluster_fail(o->c, "group %u: %.*s is not what its last event said",
                          group, (int)x->size, (const char *)x->bytes);
     }
-    for (uint32_t g = 1; g <= o->c->o.groups; g++) {
-        const struct mem_table *table = homes_table(o->c, g);
+    for (unsigned g = 0; g < groups.n; g++) {
+        const struct mem_table *table = homes_table(o->c, groups.v[g]);
         for (unsigned i = 0; i < table->n; i++)
             rows += is_default(mem_row_key(&table->v[i]));
     }

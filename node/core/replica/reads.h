@@ -23,7 +23,7 @@ struct read {
     struct read *next;
     struct read *out_next, **out_slot; /* the pool's list of all that are out */
     struct origin from;
-    enum op op;          /* OP_GET, OP_SCAN, OP_WATCH */
+    enum op op;          /* OP_GET, OP_SCAN, OP_WATCH; OP_BACKUP: a round */
     bool backup;         /* OP_SCAN: it is an OP_BACKUP */
     instant deadline;
     uint32_t group;

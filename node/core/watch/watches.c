@@ -12,12 +12,6 @@
 #include "proto/scan.h"
 #include "proto/slot.h"
 
-/* The highest version that a change of this entry can have. */
-static uint64_t version_of(const struct replica *r, uint64_t index)
-{
-    return (index + r->machine.version_offset) << 10 | 1023;
-}
-
 /* ---- life ---- */
 
 struct watches *watches_new(void)
@@ -428,7 +422,7 @@ void watches_changed(struct shard *s, struct replica *r,
         m.event = recent_event(c, bytes_max);
         watch_index_find(&d->index, c->keyspace, c->key, on_match, &m);
     }
-    recent_reached(&d->recent, version_of(r, r->applied));
+    recent_reached(&d->recent, machine_version(&r->machine, r->applied));
     if (r->apply.steps[r->apply.step].reowned)
         d->owned = watch_owned(r->slots);
     d->listed_until = r->machine.remember_until;
@@ -438,7 +432,7 @@ void watches_changed(struct shard *s, struct replica *r,
 
 void watches_reset(struct replica *r)
 {
-    recent_reset(&r->watched->recent, version_of(r, r->applied));
+    recent_reset(&r->watched->recent, machine_version(&r->machine, r->applied));
     r->watched->listed_until = r->machine.remember_until;
     r->watched->owned = watch_owned(r->slots);
 }

@@ -1,8 +1,8 @@
 /* test_hold.c - groups hold still for a backup, and go on. */
 #include "tests/unit/node/core/asking.h"
 
-#include "node/machine/copy_page.h"
 #include "proto/backup.h"
+#include "proto/copy_item.h"
 
 static struct trial t;
 
@@ -21,33 +21,41 @@ static void end(void)
     asking_end();
 }
 
-/* HOLD or RELEASE of group 1, by this number. */
+static struct backup_view view; /* of the last HOLD */
+
+/* Of group 1, by this number; once. */
 static const struct reply *ask(struct sim_node *n, enum backup_what what,
                                uint64_t id)
 {
-    const struct backup_ask a = {.what = what, .group = 1, .view = id};
+    const struct backup_ask a = {.what = what, .group = 1, .view = id,
+                                 .known = view.version};
     struct operation o = {.op = OP_BACKUP, .key = slice_str("-")};
     struct buf value = {0};
 
     backup_ask_encode(&a, &value);
     o.value = buf_slice(&value);
-    ask_op(n, "", o, NULL);
+    asking_send(n, "", &o, NULL);
     buf_release(&value);
-    return &asking.reply;
+    return asking_wait();
 }
 
-/* Users' records on the page that the simulator answers with. */
-static unsigned records(const struct reply *r)
+/* Gives how many users' records the view has. */
+static unsigned hold(struct sim_node *n, uint64_t id)
 {
-    struct copy_reader page = copy_reader_of(r->value);
+    const struct reply *r = ask(n, BACKUP_HOLD, id);
+    struct reader in = reader_of(r->value);
     struct copy_item i;
-    unsigned n = 0;
+    unsigned records = 0;
 
     assert_int_equal(r->status, STATUS_OK);
-    while (copy_next(&page, &i))
-        n += copy_item_is_data(&i);
-    assert_int_equal(page.status, STATUS_OK);
-    return n;
+    assert_int_equal(
+        backup_view_decode(reader_bytes(&in, BACKUP_VIEW_BYTES), &view),
+        STATUS_OK);
+    while (reader_left(&in)) {
+        assert_int_equal(copy_item_read(&in, &i), STATUS_OK);
+        records += copy_item_is_data(&i);
+    }
+    return records;
 }
 
 static bool is_pending(size_t number)
@@ -74,7 +82,7 @@ static void nothing_is_written_until_the_release(void **state)
     get.key = slice_str(t.clients.keys[0]);
     assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status, STATUS_OK);
     trial_ask(&t, leader, OP_SET, 1); /* on its way: in the view, or later */
-    assert_true(records(ask(leader, BACKUP_HOLD, 7)) >= 1);
+    assert_true(hold(leader, 7) >= 1);
     write = trial_ask(&t, leader, OP_SET, 2);
     trial_run(&t, 200);
     assert_true(is_pending(write));
@@ -96,16 +104,38 @@ static void a_hold_ends_by_itself_and_says_so(void **state)
     (void)state;
     start();
     leader = trial_elect(&t, 1);
-    ask(leader, BACKUP_HOLD, 7);
+    hold(leader, 7);
     write = trial_ask(&t, leader, OP_SET, 2);
     trial_wait(&t, UINT64_C(2) * BACKUP_HOLD_MS, is_answered, &write,
                "the write");
     assert_int_equal(trial_past(&t, write)->status, STATUS_OK);
     assert_int_equal(ask(leader, BACKUP_RELEASE, 7)->status, STATUS_NOT_MET);
-    /* Another one's release is not ours. */
-    ask(leader, BACKUP_HOLD, 8);
+    /* A copy of the HOLD that comes late does not make up for that. */
+    ask(leader, BACKUP_HOLD, 7);
     assert_int_equal(ask(leader, BACKUP_RELEASE, 7)->status, STATUS_NOT_MET);
+    /* Another one's release is not ours. */
+    hold(leader, 8);
+    write = trial_ask(&t, leader, OP_SET, 2);
+    ask(leader, BACKUP_RELEASE, 7);
+    trial_run(&t, 200);
+    assert_true(is_pending(write));
     assert_int_equal(ask(leader, BACKUP_RELEASE, 8)->status, STATUS_OK);
+    trial_wait(&t, 2000, is_answered, &write, "the write");
+    end();
+}
+
+/* Broken: a leader that is cut off vouches for a group that has another one. */
+static void who_is_not_heard_vouches_for_nothing(void **state)
+{
+    struct sim_node *leader;
+
+    (void)state;
+    start();
+    leader = trial_elect(&t, 1);
+    hold(leader, 7);
+    trial_isolate(&t, leader, true);
+    assert_int_not_equal(ask(leader, BACKUP_RELEASE, 7)->status, STATUS_OK);
+    trial_isolate(&t, leader, false);
     end();
 }
 
@@ -114,6 +144,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_is_written_until_the_release),
         cmocka_unit_test(a_hold_ends_by_itself_and_says_so),
+        cmocka_unit_test(who_is_not_heard_vouches_for_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
