@@ -138,6 +138,7 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
     buf_u64(out, m->created_ms);
     buf_u64(out, m->version);
     buf_u64(out, m->clock);
+    buf_u64(out, m->recovered);
     buf_u32(out, m->flags);
     buf_u32(out, m->next_keyspace);
     buf_u32(out, m->next_together);
@@ -234,6 +235,7 @@ static bool take_body(struct reader *r, struct backup_manifest *m)
     m->created_ms = reader_u64(r);
     m->version = reader_u64(r);
     m->clock = reader_u64(r);
+    m->recovered = reader_u64(r);
     m->flags = reader_u32(r);
     m->next_keyspace = reader_u32(r);
     m->next_together = reader_u32(r);

@@ -8,8 +8,9 @@
  *             u32 size | u32 0 | u32 crc32c | items (copy_item.h), `size` bytes
  *   manifest  "coatcheck backup" | u32 format | u32 crc32c | body
  *   body      id[16] | cluster[16] | base id[16] | u64 created | u64 version |
- *             u64 clock | u32 flags | u32 next keyspace | u32 next together |
- *             u32 keyspaces | u32 groups | u32 size, base | keyspaces | groups
+ *             u64 clock | u64 recovered | u32 flags | u32 next keyspace |
+ *             u32 next together | u32 keyspaces | u32 groups |
+ *             u32 size, base | keyspaces | groups
  *   keyspace  u32 id | u32 flags | u64 keys | u64 bytes | u64 ttl |
  *             u32 size, name
  *   group     u32 group | u32 chunks | u64 keys | u64 bytes | u64 version |
@@ -83,6 +84,7 @@ struct backup_manifest {
     char *base;                /* where that one was; owned; NULL: none */
     uint64_t created_ms;       /* since 1970 */
     uint64_t version, clock;   /* the highest of all groups */
+    uint64_t recovered;        /* as the cluster map said */
     unsigned flags;
     uint32_t next_keyspace, next_together;
     struct map_keyspace *keyspaces; /* state and epochs are not kept; owned */

@@ -322,6 +322,15 @@ static enum status restore(struct cluster_map *map, const struct map_change *c,
         return refuse(o, STATUS_INVALID,
                       "the cluster was not made with `cluster init "
                       "--for-restore`, or has been restored");
+    if (c->kind == MAP_RESTORE_BEGIN) {
+        if (map->backup && map->backup != c->value)
+            return refuse(o, STATUS_EXISTS, "it has begun with another backup: "
+                                            "go on with that, or make the "
+                                            "cluster anew");
+        o->same = map->backup == c->value;
+        map->backup = c->value;
+        return STATUS_OK;
+    }
     if (c->kind == MAP_RESTORE_KEYSPACE) {
         rv = keyspace_restore(map, &c->keyspace, &o->same);
         return rv ? refuse(o, rv, rv == STATUS_EXISTS
@@ -334,6 +343,13 @@ static enum status restore(struct cluster_map *map, const struct map_change *c,
     map->next_together = MAX_OF(map->next_together, (uint32_t)c->replica);
     map->restoring = false;
     return STATUS_OK;
+}
+
+/* What a group gets of a backup is told by the slots that the map gives it. */
+static bool moves_slots(enum map_change_kind kind)
+{
+    return kind == MAP_MOVE_BEGIN ||
+           (kind >= MAP_GROUP_ADD && kind <= MAP_GROUP_REMOVE);
 }
 
 unsigned map_change_level(enum map_change_kind kind)
@@ -354,11 +370,14 @@ enum status map_change_apply(struct cluster_map *map,
         rv = refuse(&o, STATUS_BUSY, "the map has changed meanwhile");
     else if ((unsigned)c->kind >= MAP_NODE_LOST)
         rv = map_recover_change(map, c, &o.id, &o.same, &o.why);
+    else if (map->restoring && moves_slots(c->kind))
+        rv = refuse(&o, STATUS_INVALID,
+                    "this new cluster waits for `coatcheck restore`");
     else if (c->kind <= MAP_NODE_REMOVE)
         rv = node_change(map, c, &o);
     else if (c->kind >= MAP_MOVE_BEGIN && c->kind <= MAP_MOVE_END)
         rv = map_move_change(map, c, &o.id, &o.same, &o.why);
-    else if (c->kind == MAP_RESTORE_KEYSPACE || c->kind == MAP_RESTORED)
+    else if (c->kind >= MAP_RESTORE_BEGIN && c->kind <= MAP_RESTORED)
         rv = restore(map, c, &o);
     else if (c->kind >= MAP_GROUP_ADD)
         rv = map_group_change(map, c, &o.id, &o.same, &o.why);

@@ -66,8 +66,12 @@ enum map_change_kind {
     MAP_GROUP_KEEP,
     MAP_GROUP_PLACED,
     MAP_GROUP_REMOVE,
+    /* The backup whose id begins with `value` comes. EXISTS: another one has
+     * begun to. INVALID, of all three: the cluster gets no backup. Until it is
+     * there no slot moves, and no group comes or goes: INVALID */
+    MAP_RESTORE_BEGIN,
     /* `keyspace`, of a backup, is there again, with its id. EXISTS: another one
-     * has its name. INVALID, of both: the cluster gets no backup */
+     * has its name */
     MAP_RESTORE_KEYSPACE,
     /* All groups have what the backup has: clients are served. The next ids of
      * keyspaces are `value` and, for those that are together, `replica`. */

@@ -244,6 +244,8 @@ static void settings_fill(const struct cluster_map *from,
     to->has_level = (to->level = from->level) != 1;
     to->has_paused = to->paused = from->paused;
     to->has_restoring = to->restoring = from->restoring;
+    to->has_backup = (to->backup = from->backup) != 0;
+    to->has_recovered = (to->recovered = from->recovered) != 0;
     to->replace_after = from->replace_after_ms;
     to->has_replace_after = to->replace_after != REPLACE_AFTER_MS;
     to->has_copies = (to->copies = from->copies) != COPIES_USUAL;
@@ -441,6 +443,8 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->level = from->level;
     to->paused = from->paused;
     to->restoring = from->restoring;
+    to->backup = from->backup;
+    to->recovered = from->recovered;
     to->replace_after_ms =
         from->has_replace_after ? from->replace_after : REPLACE_AFTER_MS;
     to->copies = from->copies;

@@ -113,8 +113,10 @@ enum status map_recover_change(struct cluster_map *map,
         return STATUS_OK;
     } else {
         rv = go_on(map, g, c->replica, id, same, why);
-        if (!rv && !*same)
+        if (!rv && !*same) {
             g->floor = c->value;
+            map->recovered = map->epoch + 1;
+        }
     }
     if (!rv && !*same)
         g->changed = map->epoch + 1;

@@ -22,14 +22,25 @@ static PRINTF(2, 3) bool fail(struct backup_chain *c, const char *fmt, ...)
 
 /* ---- which ones ---- */
 
-/* Where the base is: where it was, or in the folder in which `path` is. */
+static bool is_base(const struct backup_dir *d, const char *path)
+{
+    struct backup_dir other;
+    bool is = backup_dir_open(&other, path) &&
+              !memcmp(other.m.id, d->m.base_id, ID_BYTES);
+
+    backup_dir_close(&other);
+    return is;
+}
+
+/* Where the base is: in the folder in which `d` is, or where it was; there
+ * another one may have got its name since. */
 static void find_base(const struct backup_dir *d, char at[PATH_MAX])
 {
     char *own = xstrdup(d->path), *base = xstrdup(d->m.base);
 
-    snprintf(at, PATH_MAX, "%s", d->m.base);
-    if (access(at, F_OK))
-        snprintf(at, PATH_MAX, "%s/%s", dirname(own), basename(base));
+    snprintf(at, PATH_MAX, "%s/%s", dirname(own), basename(base));
+    if (!is_base(d, at) && !access(d->m.base, F_OK))
+        snprintf(at, PATH_MAX, "%s", d->m.base);
     free(own);
     free(base);
 }
@@ -349,4 +360,19 @@ bool backup_walk_next(struct backup_walk *w, struct copy_item *item,
     *place = w->place;
     w->place.item++;
     return item->kind != COPY_SAME || complete(w, item);
+}
+
+bool backup_chain_fits(struct backup_chain *c)
+{
+    struct backup_walk *w;
+    struct backup_place place;
+    struct copy_item item;
+
+    if (c->n == 1)
+        return true;
+    w = backup_walk_new(c);
+    while (backup_walk_next(w, &item, &place))
+        ;
+    backup_walk_free(w);
+    return !c->why[0];
 }

@@ -30,6 +30,9 @@ typedef void backup_tell(uint64_t chunks, const char *damage, void *user);
 unsigned backup_chain_check(struct backup_chain *c, backup_tell *tell,
                             void *user);
 uint64_t backup_chain_chunks(const struct backup_chain *c);
+/* Of whole ones: is every value there that the newest one needs of the others?
+ * False: `why`. */
+MUST_CHECK bool backup_chain_fits(struct backup_chain *c);
 
 /* ---- all that is in it ---- */
 

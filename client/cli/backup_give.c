@@ -59,6 +59,7 @@ struct giving {
     unsigned n;
     uint16_t owner[SLOT_COUNT]; /* place among the targets */
     size_t page_bytes;
+    size_t bytes;               /* of all pages that are not done with */
     uint64_t version, clock;    /* of the whole backup */
     uint64_t keys;              /* in the backup */
     struct progress progress;
@@ -176,7 +177,8 @@ static void send_out(struct target *t, struct page *p)
 
 static void drop_first(struct target *t)
 {
-    buf_clear(&page_at(t, 0)->items);
+    t->of->bytes -= page_at(t, 0)->items.size;
+    buf_release(&page_at(t, 0)->items);
     t->first = (t->first + 1) % PAGES;
     t->n--;
 }
@@ -312,7 +314,7 @@ static void send_page(struct target *t, struct backup_place next, bool last)
                                    .key = slice_of(key, sizeof key)};
     struct page *p;
 
-    while (t->n == PAGES && !x->failed)
+    while ((t->n == PAGES || x->bytes > ALL_BYTES) && !x->failed)
         turn(x);
     if (x->failed)
         return;
@@ -324,9 +326,9 @@ static void send_page(struct target *t, struct backup_place next, bool last)
     copy_behind(&here, &t->at);
     buf_clear(&p->behind);
     buf_append(&p->behind, t->at.data, t->at.size);
-    buf_clear(&p->items);
-    buf_append(&p->items, t->items.data, t->items.size);
-    buf_clear(&t->items);
+    p->items = t->items;
+    t->items = (struct buf){0};
+    x->bytes += p->items.size;
     p->last = last;
     p->sent = false;
     if (!t->doubt) /* else it goes when that is settled */
@@ -343,6 +345,9 @@ static void give_item(struct target *t, const struct copy_item *i,
     if (t->items.size && t->items.size + size > t->of->page_bytes)
         send_page(t, place, false);
     copy_item_append(i, &t->items);
+    place.item++;
+    if (size > t->of->page_bytes) /* it does not wait in memory for the next */
+        send_page(t, place, false);
 }
 
 /* Can nobody ask for it any more? Its time is over, and groups refuse such
@@ -382,9 +387,10 @@ static void give_all(struct giving *x)
         if (copy_item_owner(&item, &owner, &slot, &keyspace) != STATUS_OK)
             continue; /* checked before */
         if (owner == COPY_OF_SLOT) {
+            if (is_dropped(m, keyspace))
+                continue;
             x->g->keys += copy_item_is_data(&item);
-            if (!is_dropped(m, keyspace))
-                give_item(&x->targets[x->owner[slot]], &item, place);
+            give_item(&x->targets[x->owner[slot]], &item, place);
             continue;
         }
         for (unsigned i = 0; i < x->n && !is_late(x, &item); i++)
@@ -396,7 +402,7 @@ static void give_all(struct giving *x)
                             x->g->chain->why);
         x->failed = true;
     }
-    place.item++;
+    place.item = UINT32_MAX; /* behind wherever a page has ended */
     for (unsigned i = 0; i < x->n && !x->failed; i++)
         if (x->targets[i].phase == RESTORE_COPYING)
             send_page(&x->targets[i], place, true);

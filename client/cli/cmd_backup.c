@@ -114,19 +114,27 @@ static int youngest_map(struct cli *cli, struct survey *s)
     return code;
 }
 
-/* Once the records are there: so each keyspace that they are of is known. */
-static int keep_keyspaces(struct cli *cli, struct backup_manifest *m)
+/* Just after the views were taken: each keyspace that they have records of is
+ * known, and one that is not being dropped is whole in them. */
+static int keep_keyspaces(struct backup_take *t)
 {
+    struct backup_manifest *m = &t->dir->m;
+    struct cli *cli = t->cli;
     struct survey s;
     int code = youngest_map(cli, &s);
 
     if (!code && memcmp(m->cluster, s.map->cluster, ID_BYTES) != 0)
         code = cli_error(cli, EXIT_REFUSED, "backup: another cluster answers "
                          "at %s than before", cli->endpoints);
+    if (!code && m->recovered != s.map->recovered)
+        code = cli_error(cli, EXIT_REFUSED, "backup: groups were recovered "
+                         "meanwhile: begin again");
     if (!code) {
         m->next_keyspace = s.map->next_keyspace;
         m->next_together = s.map->next_together;
-        m->keyspaces = xcalloc(s.map->n_keyspaces, sizeof *m->keyspaces);
+        m->keyspaces = xrealloc(m->keyspaces,
+                                s.map->n_keyspaces * sizeof *m->keyspaces);
+        m->n_keyspaces = 0;
         for (unsigned i = 0; i < s.map->n_keyspaces; i++)
             if (s.map->keyspaces[i].state == KEYSPACE_ACTIVE)
                 m->keyspaces[m->n_keyspaces++] = s.map->keyspaces[i];
@@ -144,6 +152,7 @@ static int begin(struct cli *cli, struct backup_manifest *m)
         code = cli_fail(cli, "backup", COAT_NOT_INITIALISED, "");
     if (!code) {
         memcpy(m->cluster, s.map->cluster, ID_BYTES);
+        m->recovered = s.map->recovered;
         m->created_ms = wall_ms();
         if (getrandom(m->id, ID_BYTES, 0) != ID_BYTES)
             abort(); /* so few bytes come whole */
@@ -152,17 +161,27 @@ static int begin(struct cli *cli, struct backup_manifest *m)
     return code;
 }
 
-/* Only its manifest is needed here. */
-static int open_base(struct cli *cli, const char *path, struct backup_dir *base,
-                     struct backup_manifest *m)
+/* Only manifests are read; but what could not be restored is not made. */
+static int open_base(struct cli *cli, const char *path,
+                     struct backup_chain *bases, struct backup_manifest *m)
 {
-    if (!backup_dir_open(base, path))
-        return cli_error(cli, EXIT_USAGE, "backup: %s", base->why);
-    if (memcmp(base->m.cluster, m->cluster, ID_BYTES) != 0)
+    const struct backup_manifest *base;
+
+    if (!backup_chain_open(bases, path))
+        return cli_error(cli, EXIT_USAGE, "backup: %s", bases->why);
+    base = &bases->dirs[0].m;
+    if (memcmp(base->cluster, m->cluster, ID_BYTES) != 0)
         return cli_error(cli, EXIT_REFUSED, "backup: %s is a backup of another "
                          "cluster, or from before this one was restored: make "
                          "one without --base", path);
-    memcpy(m->base_id, base->m.id, ID_BYTES);
+    if (base->recovered != m->recovered)
+        return cli_error(cli, EXIT_REFUSED, "backup: %s is from before groups "
+                         "were recovered: make one without --base", path);
+    if (bases->n == BACKUP_CHAIN_MAX)
+        return cli_error(cli, EXIT_REFUSED, "backup: at most %d backups build "
+                         "on each other: name an earlier one as --base, or "
+                         "none", BACKUP_CHAIN_MAX);
+    memcpy(m->base_id, base->id, ID_BYTES);
     m->base = realpath(path, NULL);
     return 0;
 }
@@ -199,7 +218,8 @@ static int write_to(struct cli *cli, const struct backup_args *a,
 {
     struct backup_dir d;
     struct backup_take t = {.cli = cli, .dir = &d, .consistent = a->consistent,
-                            .base = base, .rate = a->rate};
+                            .base = base, .rate = a->rate,
+                            .on_views = keep_keyspaces};
     int code = backup_dir_make(&d, a->path)
                    ? 0
                    : cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
@@ -209,8 +229,6 @@ static int write_to(struct cli *cli, const struct backup_args *a,
         d.m.flags |= BACKUP_CONSISTENT;
     if (!code)
         code = backup_take(&t);
-    if (!code)
-        code = keep_keyspaces(cli, &d.m);
     if (!code && !backup_dir_finish(&d))
         code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
     if (!code)
@@ -222,16 +240,16 @@ static int write_to(struct cli *cli, const struct backup_args *a,
 static int make(struct cli *cli, const struct backup_args *a)
 {
     struct backup_manifest m = {0};
-    struct backup_dir base = {.fd = -1};
+    struct backup_chain bases = {0};
     int code = begin(cli, &m);
 
     if (!code && a->base)
-        code = open_base(cli, a->base, &base, &m);
+        code = open_base(cli, a->base, &bases, &m);
     if (!code)
-        code = write_to(cli, a, &m, a->base ? &base.m : NULL);
+        code = write_to(cli, a, &m, a->base ? &bases.dirs[0].m : NULL);
     else
         backup_manifest_release(&m);
-    backup_dir_close(&base);
+    backup_chain_close(&bases);
     return code;
 }
 
@@ -250,19 +268,6 @@ static void tell(uint64_t chunks, const char *damage, void *user)
     if (damage)
         (void)cli_error(v->cli, EXIT_REFUSED, "backup verify: %s", damage);
     progress_at(&v->progress, chunks, chunks, v->whole);
-}
-
-/* Every value that the newest one needs of earlier ones is there. */
-static bool fits_together(struct backup_chain *c)
-{
-    struct backup_walk *w = backup_walk_new(c);
-    struct backup_place place;
-    struct copy_item item;
-
-    while (backup_walk_next(w, &item, &place))
-        ;
-    backup_walk_free(w);
-    return !c->why[0];
 }
 
 static void tell_whole(struct cli *cli, const struct backup_chain *c)
@@ -321,7 +326,7 @@ static int verify(struct cli *cli, const char *path)
     progress_clear(&v.progress);
     if (damaged)
         code = EXIT_REFUSED; /* each was named */
-    else if (c.n > 1 && !fits_together(&c))
+    else if (!backup_chain_fits(&c))
         code = cli_error(cli, EXIT_REFUSED, "backup verify: %s", c.why);
     else
         tell_whole(cli, &c);

@@ -38,7 +38,14 @@ static const struct argp argp = {
     "interrupted goes on where it was when it is called again.",
     cli_common, NULL, NULL};
 
-/* Is it a cluster that waits for a backup? */
+/* As the cluster map knows it. */
+static uint64_t number_of(const struct backup_chain *chain)
+{
+    return get_u64(chain->dirs[0].m.id) | 1;
+}
+
+/* Is it a cluster that waits for a backup? CHANGED_ALREADY: it has got this
+ * one. */
 static int look_at_cluster(struct cli *cli, struct backup_give *g)
 {
     struct survey s;
@@ -46,6 +53,8 @@ static int look_at_cluster(struct cli *cli, struct backup_give *g)
 
     if (!code && !s.map)
         code = cli_fail(cli, "restore", COAT_NOT_INITIALISED, "");
+    else if (!code && !s.map->restoring && s.map->backup == number_of(g->chain))
+        code = CHANGED_ALREADY;
     else if (!code && !s.map->restoring)
         code = cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster is "
                          "in use; a backup goes into a new one, made with "
@@ -80,6 +89,9 @@ static int check(struct cli *cli, struct backup_chain *chain)
     progress_begin(&c.progress, cli->err, cli->err_is_terminal, "chunks read");
     damaged = backup_chain_check(chain, tell, &c);
     progress_clear(&c.progress);
+    if (!damaged && !backup_chain_fits(chain))
+        return cli_error(cli, EXIT_REFUSED, "restore: nothing was brought in: "
+                         "%s", chain->why);
     return damaged ? cli_error(cli, EXIT_REFUSED, "restore: nothing was "
                                "brought in: %u chunk%s of the backup %s "
                                "damaged", damaged, damaged == 1 ? "" : "s",
@@ -88,6 +100,16 @@ static int check(struct cli *cli, struct backup_chain *chain)
 }
 
 /* ---- the map ---- */
+
+/* From now on it takes no other one. */
+static int announce(struct cli *cli, const struct backup_chain *chain)
+{
+    struct change_map c = {.what = "restore",
+                           .change = {.kind = MAP_RESTORE_BEGIN,
+                                      .value = number_of(chain)}};
+
+    return change_map(cli, &c);
+}
 
 static int give_keyspaces(struct cli *cli, const struct backup_manifest *m)
 {
@@ -141,6 +163,15 @@ static void tell_done(struct cli *cli, const struct backup_give *g)
     json_print(j, cli->out);
 }
 
+static void tell_already(struct cli *cli)
+{
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_pack("{sb}", "changed", false), cli->out);
+    else
+        fputs("the cluster has got this backup before; nothing was changed\n",
+              cli->out);
+}
+
 int cmd_restore(struct cli *cli, int argc, char **argv)
 {
     struct backup_chain chain;
@@ -159,6 +190,8 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
     if (!code)
         code = check(cli, &chain);
     if (!code)
+        code = announce(cli, &chain);
+    if (!code)
         code = give_keyspaces(cli, &chain.dirs[0].m);
     if (!code)
         code = backup_give(&g);
@@ -166,6 +199,8 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
         code = open_doors(cli, &chain.dirs[0].m);
     if (!code)
         tell_done(cli, &g);
+    if (code == CHANGED_ALREADY)
+        tell_already(cli);
     backup_chain_close(&chain);
-    return code;
+    return code == CHANGED_ALREADY ? 0 : code;
 }

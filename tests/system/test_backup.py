@@ -34,6 +34,13 @@ def everything(c):
     return ask(c, "dump", "--all-keyspaces", "-")
 
 
+def is_as(c, before):
+    now = everything(c)
+    differ = sorted(set(now.splitlines()) ^ set(before.splitlines()))
+    expect(now == before, f"all is back, and nothing else: {len(differ)} lines "
+           f"differ, as {[line[:100] for line in differ[:3]]}")
+
+
 def fill(c):
     """Some of all that there is."""
     ask(c, "keyspace", "create", "carts", "--default-ttl", "3h")
@@ -63,7 +70,7 @@ def comes_back(nodes, groups):
                 "--timeout", "500", "get", "default-1").err, 60,
                 "it says what it waits for")
             ask(c, "restore", path)
-            expect(everything(c) == before, "all is back, and nothing else")
+            is_as(c, before)
             ask(c, "set", "default-1", "new")
             after = json.loads(ask(c, "-o", "json", "get", "default-1"))
             expect(int(after["version"]) > version + 2**49,
@@ -201,3 +208,38 @@ def backups_and_restores_outlive_leaders():
     finally:
         remove(path)
         remove(path + ".journal")
+
+
+@test
+def a_backup_of_what_is_younger_comes_back_as_it_was():
+    """Breaks if what was deleted, moved or given another deadline since the
+    base comes back as it was then; if a fence is forgotten; or if a keyspace
+    that is dropped while the backup is written is missing in it."""
+    with Cluster(1, 3) as c:  # no other leader, for whom it would begin again
+        fill(c)
+        c.set("stays", b"0123456789abcdef" * 20000)
+        base, path = folder(c), folder(c) + ".more"
+        ask(c, "backup", base)
+        ask(c, "del", "default-8")
+        ask(c, "expire", "stays", "7h")
+        ask(c, "set", "fenced", "x", "--if-fence", "500")
+        c.set("large", b"fedcba9876543210" * 40000)
+        ask(c, "move", "slots", "0-8000", "--to", "2", "--wait")
+        ask(c, "set", "default-9", "younger")
+        before = everything(c)
+        child = begin(c, "backup", path, "--base", base, "--consistent",
+                      "--rate", "200K")
+        wait_until(lambda: any(os.path.exists(f"{path}/group-{g}")
+                               for g in (1, 2, 3)), 60, "it reads")
+        ask(c, "keyspace", "drop", "carts")
+        end(child, "backup")
+    try:
+        with Cluster(1, 2, init=WAITING) as c:
+            ask(c, "restore", path)
+            is_as(c, before)
+            done = c.cli("set", "fenced", "y", "--if-fence", "499")
+            expect(done.code == 4 and "newer fencing token" in done.err,
+                   f"an old token: {done.code} {done.err}")
+    finally:
+        remove(base)
+        remove(path)

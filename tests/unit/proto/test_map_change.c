@@ -240,6 +240,39 @@ static void keyspaces_of_a_backup_keep_their_ids(void **state)
     map_free(m);
 }
 
+/* Broken: two backups would be mixed; or a group that has got other slots
+ * meanwhile would pass for restored, and all its keys be missing. */
+static void one_backup_comes_and_no_slot_moves_meanwhile(void **state)
+{
+    struct cluster_map *m = sample_map(3, 2, 3), *back;
+    struct map_change begin = {.kind = MAP_RESTORE_BEGIN, .value = 77};
+    struct map_change moves[] = {
+        {.kind = MAP_GROUP_ADD},
+        {.kind = MAP_GROUP_WEIGHT, .group = 1, .value = 50},
+        {.kind = MAP_GROUP_LEAVE, .group = 2},
+        {.kind = MAP_MOVE_BEGIN, .group = m->owner[0], .to = 3 - m->owner[0]},
+    };
+    struct buf bytes = {0};
+
+    (void)state;
+    slot_set_add(&moves[3].slots, 0);
+    m->restoring = true;
+    assert_int_equal(apply(m, begin), STATUS_OK);
+    for (unsigned i = 0; i < ARRAY_LEN(moves); i++)
+        assert_int_equal(apply(m, moves[i]), STATUS_INVALID);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_int_equal(apply(back, begin), STATUS_OK);
+    begin.value++;
+    assert_int_equal(apply(back, begin), STATUS_EXISTS);
+    assert_int_equal(apply(back, (struct map_change){.kind = MAP_RESTORED}),
+                     STATUS_OK);
+    assert_int_equal(apply(back, moves[3]), STATUS_OK);
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
 static struct map_change any(struct rng *g, const struct cluster_map *m)
 {
     struct map_change c = {
@@ -313,6 +346,7 @@ int main(void)
         cmocka_unit_test(levels_only_grow_up_to_what_is_known),
         cmocka_unit_test(copies_have_a_bound_and_read_back),
         cmocka_unit_test(keyspaces_of_a_backup_keep_their_ids),
+        cmocka_unit_test(one_backup_comes_and_no_slot_moves_meanwhile),
         cmocka_unit_test(whatever_is_asked_the_map_stays_right),
     };
 

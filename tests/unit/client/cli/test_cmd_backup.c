@@ -1,6 +1,10 @@
 /* test_cmd_backup.c - the command backup, against a real daemon. */
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/cli/backup_chain.h"
 #include "tests/unit/client/cli/backup_rig.h"
 
 /* Broken: nobody would know whether there is a backup. */
@@ -20,6 +24,41 @@ static void a_backup_is_made_and_verified(void **state)
     SAYS(shared, 4, "group-2: group 2, chunk 1 of 1 is damaged", "backup",
          "verify", path);
     SAYS(shared, 4, "is damaged", "backup", "verify", more);
+}
+
+/* Broken: backups would be made, hour after hour, that nobody can restore. */
+static void what_could_not_be_restored_is_not_made(void **state)
+{
+    char base[PATH_MAX], next[PATH_MAX];
+
+    snprintf(next, sizeof next, "%s/1", (const char *)*state);
+    SAYS(shared, 0, NULL, "backup", next);
+    for (unsigned i = 2; i <= BACKUP_CHAIN_MAX + 1; i++) {
+        memcpy(base, next, sizeof base);
+        snprintf(next, sizeof next, "%s/%u", (const char *)*state, i);
+        if (i <= BACKUP_CHAIN_MAX)
+            SAYS(shared, 0, NULL, "backup", next, "--base", base);
+    }
+    SAYS(shared, 0, "is whole", "backup", "verify", base);
+    SAYS(shared, 4, "at most 64 backups", "backup", next, "--base", base);
+    assert_int_equal(rename(path_of(*state, "1"), path_of(*state, "gone")), 0);
+    SAYS(shared, 2, "which is not there", "backup", next, "--base",
+         path_of(*state, "2"));
+}
+
+/* Broken: last week's pair is refused because this week's have their names. */
+static void a_base_is_found_beside_it(void **state)
+{
+    const char *full = path_of(*state, "full"), *more = path_of(*state, "more");
+    const char *old = path_of(*state, "old");
+
+    SAYS(shared, 0, NULL, "backup", full);
+    SAYS(shared, 0, NULL, "backup", more, "--base", full);
+    assert_int_equal(mkdir(old, 0700), 0);
+    assert_int_equal(rename(full, path_of(old, "full")), 0);
+    assert_int_equal(rename(more, path_of(old, "more")), 0);
+    SAYS(shared, 0, NULL, "backup", full);
+    SAYS(shared, 0, "is whole", "backup", "verify", path_of(old, "more"));
 }
 
 /* Broken: a mistyped command would leave something behind. */
@@ -43,6 +82,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_backup_is_made_and_verified,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(what_could_not_be_restored_is_not_made,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_base_is_found_beside_it,
                                         scratch_setup, scratch_teardown),
         cmocka_unit_test_setup_teardown(what_is_wrong_is_said, scratch_setup,
                                         scratch_teardown),

@@ -26,12 +26,17 @@ static void a_new_cluster_gets_all(void **state)
     SAYS(shared, 0, NULL, "backup", path);
     d = rig_waiting("5");
     wait_for_reason(d);
+    SAYS(d, 4, "waits for `coatcheck restore`", "group", "remove", "5");
     SAYS(d, 0, "301 keys are back in 5 groups", "restore", path);
     rig_has_all(d);
     SAYS(d, 0, "1", "-k", "limited", "get", "a");
     SAYS(d, 0, "limited", "keyspace", "list");
-    SAYS(d, 4, "this cluster is in use", "restore", path);
     SAYS(d, 0, NULL, "set", "k1", "another");
+    SAYS(d, 0, "nothing was changed", "restore", path);
+    SAYS(d, 0, "another", "get", "k1");
+    path = path_of(*state, "other");
+    SAYS(shared, 0, NULL, "backup", path);
+    SAYS(d, 4, "this cluster is in use", "restore", path);
     rig_end(d);
 }
 
