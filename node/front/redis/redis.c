@@ -91,8 +91,9 @@ void redis_status_error(struct buf *out, enum status why)
         redis_error(out, "ERR DB index is out of range");
         return;
     case STATUS_WRONG_VERSION:
-        redis_error(out, "ERR databases from 1 on can be used when all nodes "
-                         "of the cluster have been upgraded");
+        redis_error(out,
+        "ERR not executed: this command or database can be used when all nodes "
+        "of the cluster have been upgraded");
         return;
     case STATUS_CROSS_GROUP:
         redis_error(out,

@@ -450,6 +450,22 @@ static void a_silent_leader_is_left_unless_it_is_here(void **state)
     assert_int_equal(redis_attempt_ends(&cmd, &large, false, now).ms, 11000);
 }
 
+/* Would break: COPY, RENAME or SETBIT beside an older node would be told of
+ * databases, or with a prefix on which clients send them again. */
+static void what_an_older_node_cannot_do_is_refused_for_good(void **state)
+{
+    struct buf out = {0};
+
+    (void)state;
+    redis_status_error(&out, STATUS_WRONG_VERSION);
+    buf_u8(&out, 0);
+    assert_string_equal((const char *)out.data,
+                        "-ERR not executed: this command or database can be "
+                        "used when all nodes of the cluster have been "
+                        "upgraded\r\n");
+    buf_release(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -467,6 +483,7 @@ int main(void)
         cmocka_unit_test(a_read_is_early_while_a_write_of_its_key_is_out),
         cmocka_unit_test(a_get_behind_a_set_ends_with_it),
         cmocka_unit_test(a_silent_leader_is_left_unless_it_is_here),
+        cmocka_unit_test(what_an_older_node_cannot_do_is_refused_for_good),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
