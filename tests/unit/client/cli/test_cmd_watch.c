@@ -209,6 +209,39 @@ static void wrong_options_are_refused(void **state)
     RUN_CODE(2, "-e", e, "watch", "--tag", "");
 }
 
+/* Broken: who means a prefix would watch one key that never comes, in
+ * silence. */
+static void a_key_that_is_only_a_prefix_gets_a_hint(void **state)
+{
+    struct nodes *t = nodes_start(3);
+    char text[512];
+    int err[2];
+    FILE *said;
+    pid_t child;
+
+    (void)state;
+    e = t->f.endpoints;
+    RUN_CODE(0, "-e", e, "mset", "s:1", "v", "s:2", "v", "t", "v");
+    assert_int_equal(pipe(err), 0);
+    child = fork();
+    assert_true(child >= 0);
+    if (!child) {
+        dup2(err[1], 2);
+        alarm(100); /* ends a watch that says nothing */
+        execl(COATCHECK, COATCHECK, "-e", e, "watch", "s:", (char *)NULL);
+        _exit(127);
+    }
+    close(err[1]);
+    said = fdopen(err[0], "r");
+    assert_non_null(fgets(text, sizeof text, said));
+    assert_int_equal(kill(child, SIGINT), 0);
+    assert_int_equal(waitpid(child, NULL, 0), child);
+    fclose(said);
+    assert_has(text, "there is no key 's:' yet, but 2 ");
+    assert_has(text, "'s:*' watches them");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -218,6 +251,7 @@ int main(void)
         cmocka_unit_test(an_interrupt_ends_it_with_a_cursor),
         cmocka_unit_test(of_patterns_only_a_prefix_can_be_watched),
         cmocka_unit_test(wrong_options_are_refused),
+        cmocka_unit_test(a_key_that_is_only_a_prefix_gets_a_hint),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

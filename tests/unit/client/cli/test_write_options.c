@@ -84,6 +84,54 @@ static void nonsense_is_refused_with_a_reason(void **state)
     EXPECT(2, "", "get", "k", "--ttl", "1s");
 }
 
+/* A command whose standard error is a terminal; what it wrote is in `out`. */
+static struct run *on_a_terminal(const char *words)
+{
+    char line[100];
+    struct run *r;
+    int master, slave;
+
+    snprintf(line, sizeof line, "exec \"$0\" -e \"$1\" %s 2>&1", words);
+    assert_int_equal(openpty(&master, &slave, NULL, NULL, NULL), 0);
+    r = run_child("/bin/sh",
+                  (const char *const[]){"-c", line, COATCHECK, e, NULL}, NULL,
+                  0, slave);
+    close(slave);
+    r->out_size = read_terminal(master, r->out);
+    return r;
+}
+
+/* Broken: who means seconds would lose the key at once, without a word; or
+ * scripts, and who has named the unit, would be bothered. */
+static void a_short_plain_ttl_gets_a_note_on_a_terminal(void **state)
+{
+    static const struct {
+        const char *words;
+        bool noted;
+    } ways[] = {{"set k v --ttl 60", true},
+                {"expire k 60", true},
+                {"set k v --ttl 60ms", false},
+                {"set k v --ttl 1000", false}};
+    struct nodes *t = nodes_start(1);
+    struct run *r;
+
+    (void)state;
+    e = t->f.endpoints;
+    for (unsigned i = 0; i < sizeof ways / sizeof *ways; i++) {
+        r = on_a_terminal(ways[i].words);
+        if (ways[i].noted)
+            assert_has(r->out, "60 is 60 milliseconds; 60s would be seconds");
+        else
+            assert_string_equal(r->out, "ok\r\n");
+        free(r);
+    }
+    r = RUN("-e", e, "set", "k", "v", "--ttl", "60");
+    assert_int_equal(r->code, 0);
+    assert_string_equal(r->err, "");
+    free(r);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -91,6 +139,7 @@ int main(void)
         cmocka_unit_test(deadlines_are_set_kept_and_dropped),
         cmocka_unit_test(a_deadline_that_is_over_has_to_be_meant),
         cmocka_unit_test(nonsense_is_refused_with_a_reason),
+        cmocka_unit_test(a_short_plain_ttl_gets_a_note_on_a_terminal),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -242,6 +242,42 @@ static void the_cluster_can_be_discovered(void **state)
     talk(fd, "cluster shards\r\n",
          "*1\r\n*4\r\n$5\r\nslots\r\n*2\r\n:0\r\n:16383\r\n$5\r\nnodes\r\n");
     talk_close(fd);
+    /* In RESP3 a node's further names are an empty map, not an empty array. */
+    fd = talk_open();
+    talk_send(fd, "hello 3\r\nping\r\n");
+    do
+        talk_read_reply(fd, reply, sizeof reply);
+    while (strcmp(reply, "+PONG\r\n") != 0);
+    snprintf(expect, sizeof expect,
+             "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$9\r\n127.0.0.1\r\n:%u\r\n"
+             "$40\r\n%s\r\n%%0\r\n",
+             redis_daemon->redis_port, id);
+    talk(fd, "cluster slots\r\n", expect);
+    talk_close(fd);
+}
+
+/* Would break: clients that cut the address at its last colon, and look up what
+ * stands before it. The address is only told; nobody connects to it. */
+static void cluster_nodes_has_ipv6_without_brackets(void **state)
+{
+    static char address[32];
+    char expect[32], reply[2000];
+    int fd;
+
+    (void)state;
+    snprintf(address, sizeof address, "[::1]:%u", redis_daemon->redis_port);
+    daemon_stop(redis_daemon);
+    redis_daemon->args[0] = "--advertise-redis";
+    redis_daemon->args[1] = address;
+    daemon_start(redis_daemon);
+    fd = talk_open();
+    do { /* the map gets the address soon after the start */
+        talk_send(fd, "cluster nodes\r\n");
+        talk_read_reply(fd, reply, sizeof reply);
+    } while (!strstr(reply, "::1"));
+    snprintf(expect, sizeof expect, " ::1:%u@", redis_daemon->redis_port);
+    must_contain(reply, expect);
+    talk_close(fd);
 }
 
 int main(void)
@@ -254,6 +290,7 @@ int main(void)
         cmocka_unit_test(a_refused_transaction_is_refused_as_a_whole),
         cmocka_unit_test(the_table_of_commands_can_be_read),
         cmocka_unit_test(the_cluster_can_be_discovered),
+        cmocka_unit_test(cluster_nodes_has_ipv6_without_brackets),
     };
     return cmocka_run_group_tests(tests, redis_daemon_start,
                                   redis_daemon_stop);

@@ -3,6 +3,8 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 enum { PIPELINE = 1000 };
 
@@ -34,10 +36,41 @@ static void who_has_all_answers_sees_the_end_and_no_error(void **state)
     daemon_start(redis_daemon); /* for its teardown */
 }
 
+/* Would break: a client that goes on sending would be told to run `cluster
+ * init` by a node that is merely restarted. */
+static void who_goes_on_sending_is_not_told_of_no_cluster(void **state)
+{
+    static const char more[] = "incr m\r\ntime\r\n";
+    int fd = talk_open();
+    FILE *replies = fdopen(dup(fd), "r");
+    bool signalled = false;
+    char line[256];
+
+    (void)state;
+    assert_non_null(replies);
+    for (unsigned i = 0; i < PIPELINE; i++)
+        talk_send(fd, more);
+    while (fgets(line, sizeof line, replies)) {
+        if (strstr(line, "no cluster"))
+            fail_msg("%s", line);
+        if (line[0] != ':' && line[0] != '-')
+            continue; /* the time */
+        if (!signalled)
+            assert_int_equal(kill(redis_daemon->pid, SIGTERM), 0);
+        signalled = true;
+        (void)send(fd, more, sizeof more - 1, MSG_NOSIGNAL); /* until its end */
+    }
+    fclose(replies);
+    talk_close(fd);
+    assert_int_equal(daemon_ended(redis_daemon), 0);
+    daemon_start(redis_daemon); /* for its teardown */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_has_all_answers_sees_the_end_and_no_error),
+        cmocka_unit_test(who_goes_on_sending_is_not_told_of_no_cluster),
     };
     return cmocka_run_group_tests(tests, redis_daemon_start,
                                   redis_daemon_stop);
