@@ -93,57 +93,57 @@ enum {
 
 static const struct argp_option options[] = {
     {"config", 'c', "FILE", 0, "YAML file with any of the settings below", 0},
-    {"data", OPT_DATA, "DIR", 0, "data directory (needed)", 0},
+    {"data", OPT_DATA, "DIR", 0, "data directory (required)", 0},
     {"listen", OPT_LISTEN, "HOST:PORT", 0,
      "where clients connect (127.0.0.1:7410)", 0},
     {"peer-listen", OPT_PEER_LISTEN, "HOST:PORT", 0,
      "where other nodes connect (127.0.0.1:7411)", 0},
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
-     "where Redis clients connect (nowhere, if it is not given)", 0},
+     "where Redis clients connect (off unless given)", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
      "reserved for health and metrics; nothing listens there yet", 0},
     {"advertise-client", OPT_ADVERTISE_CLIENT, "HOST:PORT", 0,
-     "address that clients are told (as --listen)", 0},
+     "address advertised to clients (same as --listen)", 0},
     {"advertise-peer", OPT_ADVERTISE_PEER, "HOST:PORT", 0,
-     "address that other nodes are told (as --peer-listen)", 0},
+     "address advertised to other nodes (same as --peer-listen)", 0},
     {"advertise-redis", OPT_ADVERTISE_REDIS, "HOST:PORT", 0,
-     "address that Redis clients are told (as --redis-listen)", 0},
+     "address advertised to Redis clients (same as --redis-listen)", 0},
     {"log-level", OPT_LOG_LEVEL, "LEVEL", 0, "debug, info, warn or error", 0},
     {"unsafe-disk", OPT_UNSAFE_DISK, NULL, 0,
-     "accept a file system that does not keep what is synced", 0},
+     "accept a file system on which fsync does not make data durable", 0},
     {"refused-data", OPT_REFUSED_DATA, "HOW", 0,
      "what to do with a data directory that the other nodes have refused as an "
-     "older copy: refuse (the default), catch-up (it votes when a leader has "
-     "brought it everything), lose-writes (it votes at once, and what only it "
-     "had acknowledged is lost)", 0},
+     "older copy: refuse (the default), catch-up (the node votes once it has "
+     "caught up with a leader), lose-writes (it votes at once; writes that "
+     "only it had acknowledged are lost)", 0},
     {"skip-entry", OPT_SKIP_ENTRY, "GROUP:INDEX,...", 0,
-     "pass over log entries that no replica of their groups can apply, as "
-     "status says; the same on all nodes", 0},
+     "skip log entries that no replica of their group can apply, as reported "
+     "by status; give the same list to all nodes", 0},
     {"segment-mib", OPT_SEGMENT_MIB, "N", 0, "size of a log segment (64)", 0},
     {"memory-mib", OPT_MEMORY_MIB, "N", 0,
-     "what caches and unflushed data may take (an eighth of the machine's)", 0},
+     "memory for caches and unflushed data (an eighth of the machine's)", 0},
     {"cache-mib", OPT_CACHE_MIB, "N", 0,
-     "of this, the cache of the files' blocks (about half)", 0},
+     "the part of it for the block cache (about half)", 0},
     {"connections-max", OPT_CONNECTIONS_MAX, "N", 0,
-     "client connections at once (10000)", 0},
+     "maximum of client connections (10000)", 0},
     {"election-ms", OPT_ELECTION_MS, "N", 0, "election timeout (500)", 0},
     {"disk-reserve-mib", OPT_DISK_RESERVE_MIB, "N", 0,
-     "refuse sets when less is free on the disk (256)", 0},
+     "refuse sets when free disk space is below this (256)", 0},
     {"disk-quota-mib", OPT_DISK_QUOTA_MIB, "N", 0,
-     "what the data directory may take of the disk (all of it)", 0},
+     "maximum size of the data directory (the whole disk)", 0},
     {"snapshot-mib", OPT_SNAPSHOT_MIB, "N", 0,
-     "send and take whole stores with so many MiB/s at most (128)", 0},
+     "maximum rate of sending and receiving snapshots, in MiB/s (128)", 0},
     {"threads", OPT_THREADS, "N", 0,
-     "loop threads, one shard of groups each (1)", 0},
+     "event loop threads; each serves a share of the groups (1)", 0},
     {"join", OPT_JOIN, "HOST:PORT,...", 0,
-     "while the data directory is empty, ask these nodes to be let into their "
-     "running cluster; a node that belongs to one ignores it", 0},
+     "if the data directory is empty, join the running cluster of these nodes; "
+     "ignored by a node that already belongs to a cluster", 0},
     {"zone", OPT_ZONE, "NAME", 0,
-     "of a node that joins: what fails together with it (none)", 0},
+     "for a joining node: its failure domain, such as a rack (none)", 0},
     {"weight", OPT_WEIGHT, "N", 0,
-     "of a node that joins: its share of the replicas (100)", 0},
-    {"check-config", OPT_CHECK, NULL, 0, "read the settings, then exit", 0},
-    {NULL, 'h', NULL, 0, "As --help", -1}, /* argp's own letter is '?' */
+     "for a joining node: its share of the replicas (100)", 0},
+    {"check-config", OPT_CHECK, NULL, 0, "check the settings, then exit", 0},
+    {NULL, 'h', NULL, 0, "same as --help", -1}, /* argp's own letter is '?' */
     {0},
 };
 

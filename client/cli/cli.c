@@ -20,40 +20,40 @@ static const struct command commands[] = {
     {"mset", "write many keys", cmd_mset},
     {"incr", "add to a number", cmd_incr},
     {"append", "append to a value", cmd_append},
-    {"expire", "let a key expire", cmd_expire},
-    {"persist", "let a key never expire", cmd_persist},
-    {"ttl", "how long a key has left", cmd_ttl},
-    {"scan", "keys in order, by prefix, pattern or range", cmd_scan},
-    {"count", "how many keys there are", cmd_count},
-    {"watch", "changes as they happen", cmd_watch},
-    {"load", "JSON lines into the cluster", cmd_load},
-    {"dump", "keys as JSON lines", cmd_dump},
-    {"backup", "all of a cluster into a folder", cmd_backup},
-    {"restore", "a backup into a new cluster", cmd_restore},
-    {"txn", "compare, then or else, atomically", cmd_txn},
-    {"lock", "take a lock, maybe for a command", cmd_lock},
+    {"expire", "set when a key expires", cmd_expire},
+    {"persist", "remove a key's expiry", cmd_persist},
+    {"ttl", "show a key's remaining time to live", cmd_ttl},
+    {"scan", "list keys by prefix, pattern or range", cmd_scan},
+    {"count", "count keys", cmd_count},
+    {"watch", "print changes as they happen", cmd_watch},
+    {"load", "import JSON lines, CSV or TSV", cmd_load},
+    {"dump", "export keys as JSON lines", cmd_dump},
+    {"backup", "back up the cluster into a folder", cmd_backup},
+    {"restore", "restore a backup into a new cluster", cmd_restore},
+    {"txn", "run an if-then-else transaction", cmd_txn},
+    {"lock", "take a lock, or run a command under one", cmd_lock},
     {"unlock", "release a lock", cmd_unlock},
     {"keyspace", "create, alter, drop and list keyspaces", cmd_keyspace},
-    {"status", "nodes, groups and leaders as they are", cmd_status},
-    {"map", "the cluster map: who keeps what", cmd_map},
-    {"cluster", "cluster init: make a cluster of blank nodes", cmd_cluster},
-    {"group", "the groups of replicas: list, add, remove, weigh", cmd_group},
+    {"status", "show the state of all nodes and groups", cmd_status},
+    {"map", "show the cluster map: nodes, groups and slots", cmd_map},
+    {"cluster", "cluster init: form a cluster of empty nodes", cmd_cluster},
+    {"group", "list, add, remove and configure groups", cmd_group},
     {"node", "list, add, drain, remove and replace nodes", cmd_node},
     {"replica", "move a group's replica to another node", cmd_replica},
-    {"leader", "let another node lead a group", cmd_leader},
+    {"leader", "transfer a group's leadership", cmd_leader},
     {"move", "move slots to another group", cmd_move},
     {"rebalance", "give each group its share of the slots", cmd_rebalance},
-    {"plan", "what the cluster changes by itself, and next", cmd_plan},
-    {"pause", "move and replace nothing", cmd_pause},
-    {"resume", "move and replace again", cmd_resume},
-    {"replace-after", "when a silent node is replaced", cmd_replace_after},
-    {"copies", "how many replicas are copied at once", cmd_copies},
-    {"upgrade", "use what all nodes know after a new release", cmd_upgrade},
-    {"recover", "what is left after most machines were lost", cmd_recover},
+    {"plan", "show running, waiting and planned changes", cmd_plan},
+    {"pause", "pause automatic moves and replacements", cmd_pause},
+    {"resume", "resume automatic moves and replacements", cmd_resume},
+    {"replace-after", "set when a silent node is replaced", cmd_replace_after},
+    {"copies", "set how many replicas are copied at once", cmd_copies},
+    {"upgrade", "enable the features of a new release", cmd_upgrade},
+    {"recover", "recover groups that lost their majority", cmd_recover},
     {"bench", "measure throughput and latency", cmd_bench},
-    {"shell", "many commands, one per line", cmd_shell},
-    {"help", "what a command does", cmd_help},
-    {"completion", "completion for bash, zsh or fish", cmd_completion},
+    {"shell", "run many commands, one per line", cmd_shell},
+    {"help", "describe a command", cmd_help},
+    {"completion", "print a shell completion script", cmd_completion},
 };
 
 const char *cli_command_name(unsigned i)
@@ -267,8 +267,9 @@ static const struct argp_option options[] = {
      "Nodes to contact first (default: $COATCHECK_ENDPOINTS, else "
      "127.0.0.1:7410)", 0},
     {"keyspace", 'k', "NAME", 0, "Keyspace (default: default)", 0},
-    {"output", 'o', "table|json|raw", 0, "How results are written", 0},
-    {"timeout", KEY_TIMEOUT, "MS", 0, "For each request (default: 5000)", 0},
+    {"output", 'o', "table|json|raw", 0, "Output format", 0},
+    {"timeout", KEY_TIMEOUT, "MS", 0,
+     "Timeout of each request (default: 5000)", 0},
     {0},
 };
 
@@ -369,7 +370,7 @@ const struct argp_child cli_common[] = {
 
 /* argp's own --help has no letter but '?'. */
 static const struct argp_option help_options[] = {
-    {NULL, 'h', NULL, 0, "As --help", -1},
+    {NULL, 'h', NULL, 0, "Same as --help", -1},
     {0},
 };
 
@@ -454,7 +455,7 @@ static char *help_filter(int key, const char *text, void *input UNUSED)
     fprintf(f, "\nExit codes: 0 done, 1 not found or condition not met, "
                "2 usage,\n3 unavailable or timed out, 4 refused, 5 outcome "
                "unknown.\n"
-               "`coatcheck COMMAND --help` tells more; so does docs/CLI.md.");
+               "For more, see `coatcheck COMMAND --help` and docs/CLI.md.");
     fclose(f);
     return list;
 }

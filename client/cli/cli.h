@@ -29,7 +29,7 @@ struct cli;
 /* The common options as children of a command's own argp: -e, -k, -o and
  * --timeout behind the command. */
 extern const struct argp cli_common_argp;
-#define CLI_COMMON_TITLE "Common options, before or behind the command:"
+#define CLI_COMMON_TITLE "Common options, before or after the command:"
 extern const struct argp_child cli_common[]; /* only these */
 
 /* argp_parse(), but that -h is --help. `flags` are argp's. */

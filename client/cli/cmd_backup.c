@@ -25,13 +25,14 @@ struct backup_args {
 
 static const struct argp_option options[] = {
     {"base", KEY_BASE, "OLD", 0,
-     "Only values that are younger than the backup in OLD, which restore needs "
-     "as well", 0},
+     "Incremental: only values written since the backup in OLD; a restore "
+     "needs both", 0},
     {"consistent", KEY_CONSISTENT, NULL, 0,
-     "All groups at one moment: what was acknowledged before something in the "
-     "backup began is in it. Writes wait for some milliseconds", 0},
+     "Capture all groups at one point in time: if a write is in the backup, so "
+     "is every write acknowledged before it began. Writes pause for a few "
+     "milliseconds", 0},
     {"rate", KEY_RATE, "SIZE", 0,
-     "Read at most so much a second, as 20M (default: as fast as may be)", 0},
+     "Read at most SIZE bytes per second, such as 20M (default: no limit)", 0},
     {0},
 };
 
@@ -73,10 +74,10 @@ static const struct argp argp = {
     "Write a backup of the whole cluster into the new folder DIR, from which "
     "restore makes a cluster of any size. `verify` reads a backup and names "
     "what is damaged.\v"
-    "In it are all keyspaces with their settings, all keys with deadlines and "
-    "versions, fencing tokens, and what clients need to repeat a write safely. "
-    "Only the owner of DIR can read it. It is a backup when `manifest` is "
-    "there, which comes last.",
+    "A backup contains all keyspaces with their settings, all keys with "
+    "deadlines and versions, fencing tokens, and what clients need to repeat a "
+    "write safely. Only the owner of DIR can read it. The backup is complete "
+    "once the file `manifest` exists, which is written last.",
     cli_common, NULL, NULL};
 
 /* ---- a new one ---- */

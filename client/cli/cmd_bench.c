@@ -15,31 +15,34 @@ enum { KEY_VALUE = 300, KEY_KEYS, KEY_CONSISTENCY, KEY_LOAD, KEY_SEED,
 
 static const struct argp_option options[] = {
     {"op", 't', "get|set|mixed|incr|setif|txn", 0,
-     "What to do (default: set); setif sets keys that are there, txn does the "
-     "same as a transaction", 0},
+     "Operation (default: set); setif sets a key if it exists, txn does that "
+     "in a transaction", 0},
     {"at-most-once", KEY_AT_MOST_ONCE, NULL, 0,
      "Writes without ids: not repeated when their outcome is unknown", 0},
-    {"clients", 'c', "N", 0, "Independent users (default: 50)", 0},
-    {"pipeline", 'P', "N", 0, "Requests each has under way (default: 1)", 0},
+    {"clients", 'c', "N", 0, "Number of independent clients (default: 50)", 0},
+    {"pipeline", 'P', "N", 0,
+     "Outstanding requests per client (default: 1)", 0},
     {"connections", 'C', "N", 0,
-     "Connections to each node that they share (default: one per client)", 0},
+     "Connections to each node, shared by the clients (default: one per "
+     "client)", 0},
     {"value-size", KEY_VALUE, "BYTES", 0, "Size of values (default: 128)", 0},
-    {"keys", KEY_KEYS, "N", 0, "Different keys (default: 1000000)", 0},
+    {"keys", KEY_KEYS, "N", 0, "Number of distinct keys (default: 1000000)", 0},
     {"duration", 'd', "SECONDS", 0,
-     "How long (default: 10; 0 with --load: only load)", 0},
+     "Length of the run (default: 10; 0 with --load: only load)", 0},
     {"consistency", KEY_CONSISTENCY, "linearizable|stale", 0,
-     "Of reads (default: linearizable)", 0},
+     "Consistency of reads (default: linearizable)", 0},
     {"reads", KEY_READS, "PERCENT", 0, "Share of gets in mixed (default: 90)",
      0},
     {"rate", 'r', "N", 0,
-     "Requests per second in all (default: as fast as they are answered). "
-     "Latency then counts from the intended time, so that a stall is felt by "
-     "everything that should have been sent meanwhile (no coordinated "
-     "omission)", 0},
+     "Total requests per second (default: as fast as they are answered). "
+     "Latency is then measured from the scheduled send time, so a stall counts "
+     "for every request that it delays (no coordinated omission)", 0},
     {"load", KEY_LOAD, NULL, 0, "First write every key once", 0},
-    {"threads", KEY_THREADS, "N", 0, "Loops, each in a thread (default: 1)",
+    {"threads", KEY_THREADS, "N", 0,
+     "Threads, each with its own event loop (default: 1)",
      0},
-    {"seed", KEY_SEED, "N", 0, "Of keys and their order (default: 1)", 0},
+    {"seed", KEY_SEED, "N", 0,
+     "Random seed for keys and their order (default: 1)", 0},
     {0},
 };
 

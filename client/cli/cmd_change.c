@@ -70,16 +70,17 @@ static error_t incr_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option incr_options[] = {
     {"nx", KEY_NX, NULL, 0,
-     "The --ttl or --deadline only if KEY has none yet: so the first hit "
-     "begins a period in which all are counted", 0},
+     "Apply --ttl or --deadline only if KEY has no expiry yet, so that the "
+     "first increment starts the counting window", 0},
     {0},
 };
 
 static const struct argp incr_argp = {
     incr_options, incr_take, "KEY [DELTA]",
     "Add DELTA (default: 1) to the number under KEY and print the new one; a "
-    "missing key counts as 0. With a point or an exponent in DELTA in floating "
-    "point, else in 64 bits. KEY keeps its deadline unless one is given.",
+    "missing key counts as 0. Uses floating point if DELTA has a decimal point "
+    "or an exponent, otherwise 64-bit integers. KEY keeps its deadline unless "
+    "one is given.",
     set_children, NULL, NULL};
 
 static enum coat_status incr_submit(struct keys *k, const char *key,
@@ -157,7 +158,7 @@ static error_t append_take(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp_option append_options[] = {
-    {"file", 'f', "PATH", 0, "The value is this file's content", 0},
+    {"file", 'f', "PATH", 0, "Read the value from this file", 0},
     {0},
 };
 
@@ -204,10 +205,13 @@ int cmd_append(struct cli *cli, int argc, char **argv)
 /* ---- expire, persist ---- */
 
 static const struct argp_option expire_options[] = {
-    {"nx", KEY_NX, NULL, 0, "Only if it has no deadline yet", 0},
-    {"xx", KEY_XX, NULL, 0, "Only if it has one", 0},
-    {"gt", KEY_GT, NULL, 0, "Only for a later one (none is the latest)", 0},
-    {"lt", KEY_LT, NULL, 0, "Only for an earlier one", 0},
+    {"nx", KEY_NX, NULL, 0, "Only if the key has no deadline", 0},
+    {"xx", KEY_XX, NULL, 0, "Only if the key has a deadline", 0},
+    {"gt", KEY_GT, NULL, 0,
+     "Only if the new deadline is later than the current one (no deadline "
+     "counts as infinite)", 0},
+    {"lt", KEY_LT, NULL, 0,
+     "Only if the new deadline is earlier than the current one", 0},
     {0},
 };
 
@@ -266,7 +270,8 @@ static error_t persist_take(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp persist_argp = {NULL, persist_take, "KEY",
-                                         "Let KEY never expire.",
+                                         "Remove KEY's deadline, so that it "
+                                         "never expires.",
                                          write_children, NULL, NULL};
 
 static int expire_run(struct cli *cli, const char *verb,

@@ -35,10 +35,11 @@ static const struct argp_option init_options[] = {
     {"groups", 'g', "N", 0,
      "Data groups, 1 to 1024 (default: two per node)", 0},
     {"replicas", 'r', "R", 0,
-     "Replicas of each, at most one per node (default: 3, or as many as there "
-     "are nodes)", 0},
+     "Replicas of each group, at most one per node (default: 3, or as many as "
+     "there are nodes)", 0},
     {"for-restore", KEY_FOR_RESTORE, NULL, 0,
-     "It gets a backup first, and serves nobody before: see restore", 0},
+     "Serve no clients until a backup has been restored into the cluster (see "
+     "restore)", 0},
     {0},
 };
 
@@ -77,8 +78,8 @@ static error_t init_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp init_argp = {
     init_options, init_take, "",
-    "Make one cluster of the nodes given with -e, all of them. May be "
-    "repeated, also after it was interrupted.", cli_common, NULL,
+    "Form one cluster of all the nodes given with -e. Safe to repeat, also "
+    "after an interruption.", cli_common, NULL,
     NULL};
 
 /* ---- the nodes ---- */
@@ -583,7 +584,8 @@ static error_t cluster_take(int key, char *arg, struct argp_state *state)
 static const struct argp cluster_argp = {
     NULL, cluster_take, "init [ARGUMENTS...]",
     "Commands about the whole cluster.\v"
-    "Commands:\n  init       make a cluster of blank nodes", NULL, NULL, NULL};
+    "Commands:\n"
+    "  init       form a cluster of empty nodes", NULL, NULL, NULL};
 
 int cmd_cluster(struct cli *cli, int argc, char **argv)
 {

@@ -29,10 +29,10 @@ struct dump_args {
 
 static const struct argp_option options[] = {
     {"resume", KEY_RESUME, NULL, 0,
-     "Go on where an earlier dump of the same keys to this file ended "
-     "(FILE.dumped says where)", 0},
+     "Continue an earlier dump of the same keys to this file (the position is "
+     "kept in FILE.dumped)", 0},
     {"all-keyspaces", KEY_ALL, NULL, 0,
-     "All keyspaces with their settings, so that load makes them again", 0},
+     "Dump all keyspaces with their settings, so that load recreates them", 0},
     {0},
 };
 
@@ -77,7 +77,7 @@ static const struct argp argp = {
     "Write all keys, or some, as JSON lines that load reads: "
     "{\"key\":\"k\",\"value\":\"v\"}, in key order; with deadline_ms if the "
     "key expires. FILE is replaced when all is written.\v"
-    "A dump is not one moment: each page of keys is linearizable, see "
+    "A dump is not a snapshot: each page of keys is linearizable, see "
     "coatcheck scan --help.",
     children, NULL, NULL};
 

@@ -12,8 +12,8 @@ static const struct argp_option options[] = {
     {"weight", KEY_WEIGHT, "N", 0,
      "With add: its share of the slots, 1 to 1000 (default: 100)", 0},
     {"linger", KEY_LINGER, "TIME", 0,
-     "With remove: how long its replicas stay when its slots have gone, for "
-     "those who still ask them (default: 5m)", 0},
+     "With remove: how long the group's replicas stay after its slots have "
+     "moved, to redirect clients with an old map (default: 5m)", 0},
     {0},
 };
 
@@ -131,16 +131,16 @@ static const struct argp argp = {
     options, take,
     "list\nadd [N]\nremove|keep GROUP\nweight GROUP N\nreplicas GROUP N",
     "Keys are spread over groups, each of which has replicas on several nodes; "
-    "writes to one group follow each other, so more groups take more writes. "
-    "add makes N new ones (default: 1), which get their share of the slots "
-    "from all others; remove has the others take a group's slots, and its data "
-    "goes some minutes later; until then keep takes that back. weight gives a "
-    "group a larger or smaller share (100 is usual). replicas lets a group "
-    "have N replicas, 3 to 7: with 3 it goes on while one node is down, with 5 "
-    "while two are.\v"
-    "Clients go on meanwhile. Slots move in the background: see `coatcheck "
-    "group list` and `coatcheck plan`. What could not end well is refused "
-    "before anything is changed: exit code 4.",
+    "a group executes its writes in sequence, so more groups give more write "
+    "throughput. add makes N new ones (default: 1), which get their share of "
+    "the slots from all others; remove moves a group's slots to the others and "
+    "deletes its data a few minutes later; until then, keep cancels the "
+    "removal. weight gives a group a larger or smaller share (default: 100). "
+    "replicas sets a group's number of replicas, 3 to 7: 3 tolerate one failed "
+    "node, 5 tolerate two.\v"
+    "Clients are served throughout. Slots move in the background: see "
+    "`coatcheck group list` and `coatcheck plan`. A change that cannot be "
+    "completed safely is refused before anything is changed: exit code 4.",
     wait_children, NULL, NULL};
 
 int cmd_group(struct cli *cli, int argc, char **argv)

@@ -134,7 +134,7 @@ int cmd_help(struct cli *cli, int argc, char **argv)
 {
     static const struct argp argp = {
         help_options, help_take, "[COMMAND [SUBCOMMAND]]",
-        "Tell what COMMAND does, or which commands there are.", NULL, NULL,
+        "Describe COMMAND, or list all commands.", NULL, NULL,
         NULL};
     struct help_args a = {0};
     struct buf text = {0};

@@ -21,8 +21,8 @@ struct set_args {
 enum { KEY_KEEP_TTL = 300 };
 
 static const struct argp_option set_options[] = {
-    {"file", 'f', "PATH", 0, "The value is this file's content", 0},
-    {"keep-ttl", KEY_KEEP_TTL, NULL, 0, "Keep the deadline the key has", 0},
+    {"file", 'f', "PATH", 0, "Read the value from this file", 0},
+    {"keep-ttl", KEY_KEEP_TTL, NULL, 0, "Keep the key's current deadline", 0},
     {0},
 };
 
@@ -72,8 +72,8 @@ static error_t set_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp set_argp = {
     set_options, set_take, "KEY VALUE|-",
-    "Write VALUE, or what comes on standard input, under KEY. (Before a VALUE "
-    "that begins with - but is no number put --.)", children_of_set,
+    "Write VALUE, or what comes on standard input, under KEY. (Put -- before a "
+    "VALUE that begins with - and is not a number.)", children_of_set,
     NULL, NULL};
 
 /* What a write answered; with --previous the old value. */
@@ -134,7 +134,7 @@ struct get_args {
 static const struct argp_option get_options[] = {
     {"file", 'f', "PATH", 0, "Write the value into this file", 0},
     {"stale", 's', NULL, 0,
-     "Read from any replica; cheaper, maybe a little old", 0},
+     "Read from any replica; cheaper, but may be out of date", 0},
     {0},
 };
 
@@ -164,8 +164,8 @@ static error_t get_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp get_argp = {
     get_options, get_take, "KEY",
-    "Print KEY's value, byte by byte; on a terminal a newline follows unless "
-    "-o raw.", cli_common, NULL,
+    "Print KEY's value unchanged; on a terminal a newline follows unless -o "
+    "raw.", cli_common, NULL,
     NULL};
 
 static void get_print(struct cli *cli, const char *key,
@@ -325,9 +325,9 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
 
 static const struct argp del_argp = {
     del_options, del_take, "[KEY...]",
-    "Delete each KEY; exits with 1 if one of them was not there. With a "
-    "condition, one by one. Or delete all keys of a prefix, pattern or range: "
-    "key by key, not at one moment.", del_children, NULL, NULL};
+    "Delete each KEY; exits with 1 if one of them did not exist. With a "
+    "condition, keys are deleted one by one. Or delete all keys of a prefix, "
+    "pattern or range: key by key, not atomically.", del_children, NULL, NULL};
 
 static int delete_range(struct keys *k, const struct del_args *a)
 {

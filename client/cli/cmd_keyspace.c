@@ -16,12 +16,13 @@ struct keyspace_args {
 };
 
 static const struct argp_option options[] = {
-    {"keys-max", KEY_KEYS, "N", 0, "At most so many keys (0: no limit)", 0},
+    {"keys-max", KEY_KEYS, "N", 0, "Maximum number of keys (0: no limit)", 0},
     {"bytes-max", KEY_BYTES, "SIZE", 0,
-     "At most so many bytes of keys and values, as 1500000, 64K, 20M, 3G (0: "
+     "Maximum total size of keys and values, such as 1500000, 64K, 20M, 3G (0: "
      "no limit)", 0},
     {"default-ttl", KEY_TTL, "TIME", 0,
-     "For sets that give none: 1500, 90s, 30m, 12h, 7d (0: none)", 0},
+     "Time to live of keys that are set without one: 1500, 90s, 30m, 12h, 7d "
+     "(0: none)", 0},
     {"together", KEY_TOGETHER, 0, 0,
      "With create: keep all keys in one group, so that a transaction may name "
      "any of them", 0},
@@ -88,13 +89,13 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "create|alter|drop NAME\nlist",
-    "Keyspaces are namespaces of keys of their own; every command works in one "
-    "with -k NAME. create makes one, alter changes its limits and default ttl, "
-    "drop removes it with all its data, list shows all.\v"
-    "Only a keyspace that was created with --keys-max or --bytes-max (0 will "
-    "do) can be limited later. Keys are spread over all groups; with "
-    "--together they are in one, and stay there: that is what a transaction "
-    "over several keys needs, and it is as fast as one group.",
+    "A keyspace is a separate namespace of keys; -k NAME selects one for any "
+    "command. create makes one, alter changes its limits and default ttl, drop "
+    "removes it with all its data, list shows all.\v"
+    "Only a keyspace that was created with --keys-max or --bytes-max (even 0) "
+    "can be limited later. Keys are spread over all groups; with --together "
+    "they always share one group, so a transaction can use any of them, but "
+    "throughput is limited to that of one group.",
     cli_common, NULL, NULL};
 
 /* What the cluster means by its refusal. */

@@ -49,9 +49,11 @@ struct load_args {
 
 static const struct argp_option options[] = {
     {"resume", KEY_RESUME, NULL, 0,
-     "Go on where an earlier load of this file ended (FILE.loaded says where)",
+     "Continue an earlier load of this file (the position is kept in "
+     "FILE.loaded)",
      0},
-    {"window", KEY_WINDOW, "N", 0, "Writes under way at once (default: 2048)",
+    {"window", KEY_WINDOW, "N", 0,
+     "Maximum of outstanding writes (default: 2048)",
      0},
     {"key", KEY_KEY, "FIELD", 0,
      "The field that is the key (default: key)", 1},
@@ -59,9 +61,9 @@ static const struct argp_option options[] = {
      "The field that is the value (default: value; with --key the whole row "
      "as a JSON object)", 1},
     {"encoding", KEY_ENCODING, "NAME", 0,
-     "What the file is if it is not Unicode: windows-1252, latin1, ...", 1},
+     "The file's encoding, if it is not Unicode: windows-1252, latin1, ...", 1},
     {"past", KEY_PAST, NULL, 0,
-     "Also take rows whose deadline is over: they remove their keys", 2},
+     "Accept rows whose deadline has passed; they delete their keys", 2},
     {0},
 };
 
@@ -111,13 +113,13 @@ static const struct argp argp = {
     options, take, "FILE|-",
     "Write the keys of a file: JSON lines as dump makes them, "
     "{\"key\":\"k\",\"value\":\"v\"}, with key_base64 and value_base64 for "
-    "bytes that are no text, and deadline_ms or ttl_ms if the key expires; a "
-    "JSON array of such objects; or a table (CSV, TSV) whose first line has "
-    "these names. Others are named with --key and --value. A file may be "
-    "packed with gzip, and in UTF-16. Rows with a field keyspace go there; "
-    "those of dump --all-keyspaces make keyspaces as they were.\v"
+    "binary data, and deadline_ms or ttl_ms if the key expires; a JSON array "
+    "of such objects; or a table (CSV, TSV) whose first line has these names. "
+    "Use --key and --value for other field names. The file may be compressed "
+    "with gzip, and may be UTF-16. A row with a keyspace field goes to that "
+    "keyspace; the output of dump --all-keyspaces recreates its keyspaces.\v"
     "Stops at the first row that cannot be written, and says which; all rows "
-    "before it were written. With --resume it goes on there.",
+    "before it were written. --resume continues from that row.",
     cli_common, NULL, NULL};
 
 struct load {

@@ -32,9 +32,9 @@ static const struct argp_option options[] = {
     {"ttl", KEY_TTL, "TIME", 0,
      "The lock expires after this time unless renewed (default: 30s)", 0},
     {"wait", KEY_WAIT, "TIME", 0,
-     "Wait so long while somebody else has it (default: not at all)", 0},
+     "Wait up to this time if the lock is held (default: do not wait)", 0},
     {"owner", KEY_OWNER, "TEXT", 0,
-     "What others see as its holder (default: host and process)", 0},
+     "The holder's name, as others see it (default: host and process)", 0},
     {0},
 };
 
@@ -75,9 +75,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
 static const struct argp argp = {
     options, take, "NAME [COMMAND [ARGUMENT...]]",
     "Take the lock NAME and print its fencing token; exits with 1 if somebody "
-    "else has it. With a COMMAND the lock is held, and kept, while that runs "
-    "(the token is in $COATCHECK_TOKEN), then released; the exit code is the "
-    "command's.\v"
+    "else has it. With a COMMAND the lock is held and renewed while the "
+    "command runs (the token is in $COATCHECK_TOKEN), then released; the exit "
+    "code is the command's.\v"
     "A lock is a key with a deadline: `get NAME` shows its holder. Present the "
     "token with each write that the lock protects: `set KEY VALUE --if-fence "
     "TOKEN`.",

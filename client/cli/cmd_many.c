@@ -38,8 +38,8 @@ static error_t mget_take(int key, char *arg UNUSED, struct argp_state *state)
 
 static const struct argp mget_argp = {
     NULL, mget_take, "KEY...",
-    "Print KEY TAB VALUE for each key that is there, in the order given; exits "
-    "with 1 if one was not. The keys are read in parallel, not at one moment.",
+    "Print KEY TAB VALUE for each key that exists, in the order given; exits "
+    "with 1 if one is missing. The keys are read in parallel, not atomically.",
     cli_common, NULL, NULL};
 
 static void mget_print(struct cli *cli, const char *key,

@@ -386,11 +386,12 @@ static const struct argp_option move_options[] = {
 static const struct argp move_argp = {
     move_options, take, "slots SLOTS --to=GROUP\nlist\ncancel MOVE",
     "Move slots, and the keys in them, from the groups that have them to "
-    "another one, while they are used. SLOTS are numbers and ranges, as "
-    "0-99,500, or group=2: all that group 2 has.\v"
-    "Clients go on. A group takes part in one move at a time, the others wait "
-    "for their turn. What was not taken over yet can be cancelled: then the "
-    "slots stay where they are. All may be repeated.",
+    "another one, while they are in use. SLOTS are numbers and ranges, such as "
+    "0-99,500, or group=2 for all slots of group 2.\v"
+    "Clients are served throughout. A group takes part in one move at a time, "
+    "the others wait for their turn. A move can be cancelled until the target "
+    "has taken over; the slots then stay where they are. All of these commands "
+    "are safe to repeat.",
     wait_children, NULL, NULL};
 
 int cmd_move(struct cli *cli, int argc, char **argv)
@@ -419,10 +420,10 @@ static error_t take_balance(int key, char *arg, struct argp_state *state)
 
 static const struct argp balance_argp = {
     NULL, take_balance, "",
-    "Give each group its share of the slots, by its weight. Moves as few as "
-    "that takes; `coatcheck move list` shows them.\v"
+    "Give each group its share of the slots, by its weight. Moves as few slots "
+    "as possible; `coatcheck move list` shows the moves.\v"
     "Shares that differ by up to a quarter stay as they are, unless a slot is "
-    "elsewhere than the hash ring has it.",
+    "not in the group that the hash ring assigns it to.",
     wait_children, NULL, NULL};
 
 int cmd_rebalance(struct cli *cli, int argc, char **argv)

@@ -12,12 +12,13 @@ enum { KEY_ZONE = 300, KEY_WEIGHT, KEY_WITH };
 
 static const struct argp_option options[] = {
     {"zone", KEY_ZONE, "NAME", 0,
-     "With add: what fails together with it, as a rack or a room; replicas are "
-     "spread over zones", 0},
+     "With add: its failure domain, such as a rack; replicas are spread over "
+     "zones", 0},
     {"weight", KEY_WEIGHT, "N", 0,
      "With add: its share of the replicas, 1 to 1000 (default: 100)", 0},
     {"with", KEY_WITH, "NODE", 0,
-     "With replace: who gets its replicas (default: whoever has least)", 0},
+     "With replace: the node that gets its replicas (default: the nodes with "
+     "the fewest)", 0},
     {0},
 };
 
@@ -118,14 +119,14 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "list\nadd HOST:PORT\ndrain|undrain|remove|replace NODE",
-    "The nodes of a running cluster. add lets one in that runs with an empty "
-    "data directory; drain hands over all that a node leads, so that it can be "
-    "restarted without a gap, and lasts until then or until undrain; remove "
-    "has others take its replicas, then it ends; replace is the same, also for "
-    "a node whose data is gone.\v"
-    "A node that does not answer can be removed and replaced, too. All may be "
-    "repeated. What could not end well is refused before anything is changed: "
-    "exit code 4.",
+    "Manage the nodes of a running cluster. add admits a node that runs with "
+    "an empty data directory; drain moves all leaderships off a node, so that "
+    "it can be restarted without interruption, and lasts until that restart or "
+    "undrain; remove moves a node's replicas to others, then the node exits; "
+    "replace is the same, also for a node whose data is gone.\v"
+    "A node that does not answer can be removed and replaced, too. All of "
+    "these commands are safe to repeat. A change that cannot be completed "
+    "safely is refused before anything is changed: exit code 4.",
     wait_children, NULL, NULL};
 
 void node_say(struct cli *cli, uint32_t node, const char *state,

@@ -12,16 +12,14 @@ static const struct argp pause_argp = {
     .args_doc = "",
     .children = cli_common,
     .doc =
-    "Let the cluster move and replace nothing until `coatcheck resume`. What "
-    "has begun is finished; `coatcheck plan` goes on showing what would be "
-    "done.",
+    "Pause automatic moves and replacements until `coatcheck resume`. Running "
+    "changes are finished; `coatcheck plan` still shows what would be done.",
 };
 
 static const struct argp resume_argp = {
     .args_doc = "",
     .children = cli_common,
-    .doc = "Let the cluster move and replace replicas again, after `coatcheck "
-           "pause`.",
+    .doc = "Resume automatic moves and replacements after `coatcheck pause`.",
 };
 
 static int set(struct cli *cli, bool paused)
@@ -83,9 +81,10 @@ static const struct argp after_argp = {
     .args_doc = "[TIME]",
     .children = cli_common,
     .doc =
-    "Replace the replicas of a node that has been silent for TIME, as 30m "
-    "(at first: 10m). Without TIME, print what is set.\v"
-    "For repairs that take longer, `coatcheck pause` replaces nothing at all.",
+    "Replace the replicas of a node that has been silent for TIME, such as 30m "
+    "(default: 10m). Without TIME, print the current setting.\v"
+    "For repairs that take longer, `coatcheck pause` suspends all "
+    "replacements.",
 };
 
 /* One of the two settings. */
@@ -175,10 +174,11 @@ static const struct argp copies_argp = {
     .args_doc = "[N]",
     .children = cli_common,
     .doc =
-    "Let the cluster copy N replicas at a time to other nodes, 1 to 64 (at "
-    "first: 2). Without N, print what is set.\v"
-    "More are done sooner, and take more of disks and network meanwhile. A "
-    "node gets one at a time, so N beyond the number of nodes changes nothing.",
+    "Let the cluster copy N replicas at a time to other nodes, 1 to 64 "
+    "(default: 2). Without N, print the current setting.\v"
+    "A higher N finishes sooner, but loads disks and network more. A node "
+    "receives one replica at a time, so N beyond the number of nodes changes "
+    "nothing.",
 };
 
 static uint64_t read_copies(const struct cluster_map *map)

@@ -7,9 +7,9 @@ static const struct argp argp = {
     .args_doc = "",
     .children = cli_common,
     .doc =
-    "What the cluster changes by itself: replicas that come and go (now), what "
-    "waits and for what (waiting), and the steps that will follow (next).\v"
-    "`coatcheck pause` has it wait, `coatcheck resume` go on.",
+    "Show the cluster's automatic changes: those that are running (now), those "
+    "that are blocked and why (waiting), and the planned steps (next).\v"
+    "`coatcheck pause` suspends them, `coatcheck resume` continues.",
 };
 
 int cmd_plan(struct cli *cli, int argc, char **argv)

@@ -71,18 +71,20 @@ static const struct argp_option options[] = {
     {"lost", KEY_LOST, "NODE,...", 0,
      "The nodes that will never come back, by number", 0},
     {"force", KEY_FORCE, 0, 0,
-     "Let those groups go on with what is left: what is missing is lost", 0},
+     "Restart the affected groups from their surviving replicas; writes that "
+     "those lack are lost", 0},
     {0},
 };
 
 static const struct argp argp = {
     options, take, "",
-    "After machines were lost for ever: which groups have lost the majority of "
-    "their replicas, what is left of them, and from which moment on writes "
-    "that were acknowledged may be missing there. Changes nothing without "
-    "--force.\vRefused while a node that is called lost answers or is heard by "
-    "another one, and while another node does not answer. After --force keep "
-    "the lost nodes off. It may be repeated: it goes on where it stopped.",
+    "After machines were lost permanently: show which groups have lost the "
+    "majority of their replicas, which replicas survive, and from what time on "
+    "acknowledged writes may be missing. Changes nothing without --force.\v"
+    "Refused while a node named in --lost answers or is in contact with "
+    "another node, and while any other node does not answer. After --force, "
+    "keep the lost nodes switched off. Safe to repeat: it continues where it "
+    "stopped.",
     cli_common, NULL, NULL};
 
 /* ---- what is told ---- */

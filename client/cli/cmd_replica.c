@@ -197,10 +197,11 @@ static const struct argp move_argp = {
     .args_doc = "move GROUP FROM TO",
     .children = wait_children,
     .doc =
-    "Move a group's replica from node FROM to node TO. The new one gets all "
-    "data and votes before the old one goes; `coatcheck plan` shows how far it "
-    "is. May be repeated.\vThe cluster spreads replicas by itself and may move "
-    "it again: `coatcheck pause` keeps it from that.",
+    "Move a group's replica from node FROM to node TO. The new replica gets "
+    "all data and becomes a voter before the old one is removed; `coatcheck "
+    "plan` shows the progress. Safe to repeat.\v"
+    "The cluster spreads replicas by itself and may move it again; `coatcheck "
+    "pause` prevents that.",
 };
 
 /* The old one goes when the new one votes. */
@@ -240,10 +241,10 @@ static const struct argp transfer_argp = {
     .args_doc = "transfer GROUP NODE",
     .children = wait_children,
     .doc =
-    "Let another node lead a group, now and whenever it can. Takes a few "
-    "seconds; writes wait for some milliseconds meanwhile.\vThe node needs a "
-    "replica of the group. The cluster spreads leaders by itself and may "
-    "change that again: `coatcheck pause` keeps it from that.",
+    "Transfer a group's leadership to NODE and make that its preferred leader. "
+    "Takes a few seconds; writes wait for some milliseconds meanwhile.\v"
+    "The node needs a replica of the group. The cluster spreads leaders by "
+    "itself and may change that again; `coatcheck pause` prevents that.",
 };
 
 static bool leads(const struct waiting_look *l, void *user, unsigned *left)

@@ -30,12 +30,12 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     NULL, take, "DIR",
-    "Bring the backup in the folder DIR into a new cluster, made with "
+    "Restore the backup in the folder DIR into a new cluster, made with "
     "`coatcheck cluster init --for-restore`, of any number of nodes and "
-    "groups. Until then it serves nobody.\v"
-    "First the whole backup is read, and those that it needs; if something is "
-    "damaged that is named, and nothing is brought in. A restore that was "
-    "interrupted goes on where it was when it is called again.",
+    "groups. The cluster serves no clients until the restore is complete.\v"
+    "The backup and its base backups are verified first; any damage is "
+    "reported, and then nothing is restored. Run the command again to continue "
+    "an interrupted restore.",
     cli_common, NULL, NULL};
 
 /* Is it a cluster that waits for a backup? */

@@ -18,16 +18,15 @@ struct scan_args {
 };
 
 static const struct argp_option scan_options[] = {
-    {"limit", KEY_LIMIT, "N", 0, "At most so many keys", 0},
+    {"limit", KEY_LIMIT, "N", 0, "Print at most N keys", 0},
     {"limit-bytes", KEY_LIMIT_BYTES, "SIZE", 0,
-     "End with the entry that makes it so many bytes of keys and values, as "
-     "64K, 20M", 0},
+     "Stop once keys and values add up to SIZE, such as 64K or 20M", 0},
     {"reverse", 'r', NULL, 0, "From the last key to the first", 0},
     {"keys", KEY_KEYS, NULL, 0, "Only the keys, no values", 0},
     {"cursor", KEY_CURSOR, "TEXT", 0,
-     "Go on where another scan of the same keys ended", 0},
+     "Continue an earlier scan of the same keys", 0},
     {"show-cursor", KEY_SHOW, NULL, 0,
-     "At the end tell on standard error where it ended", 0},
+     "Print the final cursor on standard error", 0},
     {0},
 };
 
@@ -91,11 +90,11 @@ static const struct argp scan_argp = {
     scan_options, scan_take, "[PREFIX|PATTERN]",
     "Print KEY TAB VALUE for all keys in their order, or for those that begin "
     "with PREFIX, or match PATTERN (an argument with * ? or [ in it). Tabs, "
-    "line ends and bytes that are no text are escaped unless -o raw; -o json "
-    "writes one object per line.\v"
-    "Keys come page by page: each page is linearizable, all together are not "
-    "one moment. If it cannot go on, or is interrupted by Ctrl-C, it tells on "
-    "standard error the cursor with which another scan goes on.",
+    "line ends and binary bytes are escaped unless -o raw; -o json writes one "
+    "object per line.\v"
+    "Keys come page by page: each page is linearizable, but the scan as a "
+    "whole is not a snapshot. If it fails or is interrupted by Ctrl-C, it "
+    "prints a cursor on standard error; pass that to --cursor to continue.",
     children, NULL, NULL};
 
 static void entry_print(struct cli *cli, const struct coat_entry *e, bool keys)
@@ -205,8 +204,8 @@ static error_t count_take(int key, char *arg, struct argp_state *state)
 static const struct argp count_argp = {
     NULL, count_take, "[PREFIX|PATTERN]",
     "Print how many keys there are, or how many begin with PREFIX, or match "
-    "PATTERN (an argument with * ? or [ in it). They are counted where they "
-    "are.",
+    "PATTERN (an argument with * ? or [ in it). The nodes do the counting; no "
+    "keys are transferred.",
     children, NULL, NULL};
 
 int cmd_count(struct cli *cli, int argc, char **argv)

@@ -9,10 +9,10 @@ enum { KEY_FORCE = 300, KEY_DRY_RUN };
 
 static const struct argp_option options[] = {
     {"force", KEY_FORCE, 0, 0,
-     "Also if a node does not answer: it has to be upgraded before it can take "
-     "part again", 0},
+     "Proceed even if a node does not answer; it has to be upgraded before it "
+     "can take part again", 0},
     {"dry-run", KEY_DRY_RUN, 0, 0,
-     "Change nothing: say whether a node is in the way", 0},
+     "Change nothing; report whether any node prevents the upgrade", 0},
     {0},
 };
 
@@ -37,9 +37,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "",
-    "After a new release runs on every node: let the cluster use what is new "
-    "in it. Until then any node may go back to the release before; afterwards "
-    "none can.\vRefused while a node runs an older program, which is named.",
+    "Enable the features of a new release, once it runs on every node. Until "
+    "then any node may go back to the previous release; afterwards none can.\v"
+    "Refused while a node runs an older release; the error names that node.",
     cli_common, NULL, NULL};
 
 int cmd_upgrade(struct cli *cli, int argc, char **argv)

@@ -20,15 +20,16 @@ struct watch_args {
 };
 
 static const struct argp_option options[] = {
-    {"prefix", KEY_PREFIX, "PREFIX", 0, "Keys that begin so", 0},
+    {"prefix", KEY_PREFIX, "PREFIX", 0, "Keys that begin with PREFIX", 0},
     {"from", KEY_FROM, "KEY", 0, "This key and those after it", 0},
     {"to", KEY_TO, "KEY", 0, "Keys before this one", 0},
-    {"tag", KEY_TAG, "KEY", 0, "Only in the group of this key, as {cart7}", 0},
-    {"cursor", KEY_CURSOR, "TEXT", 0, "Go on where another watch ended", 0},
+    {"tag", KEY_TAG, "KEY", 0,
+     "Only in the group of this key, such as {cart7}", 0},
+    {"cursor", KEY_CURSOR, "TEXT", 0, "Continue an earlier watch", 0},
     {"after", KEY_AFTER, "VERSION", 0, "Changes after this version, from "
      "get -o json or an event; needs a KEY or --tag", 0},
     {"previous", KEY_PREVIOUS, NULL, 0, "Print the previous value, too", 0},
-    {"count", 'n', "N", 0, "End after so many events", 0},
+    {"count", 'n', "N", 0, "Exit after N events", 0},
     {0},
 };
 
@@ -126,13 +127,12 @@ static const struct argp argp = {
     options, take, "[KEY|PREFIX*]",
     "Print each change of KEY, of the keys that begin with PREFIX, or of all "
     "keys, from now on: EVENT TAB KEY TAB VERSION TAB VALUE, where EVENT is "
-    "put, delete or expire. \\* stands for the * of a key itself. With "
-    "--previous the previous value is the last column, "
-    "unless there was none; \\... if it is larger than 1 MiB. "
-    "-o json writes one object per line.\v"
-    "When it ends, also by Ctrl-C, it tells on standard error the cursor with "
-    "which another watch goes on. Changes of one group come in their order; "
-    "none is left out: if they are too old, it ends instead, and says so.",
+    "put, delete or expire. \\* stands for a literal * in a key. With "
+    "--previous the previous value is the last column, unless there was none; "
+    "\\... if it is larger than 1 MiB. -o json writes one object per line.\v"
+    "When it ends, also by Ctrl-C, it prints a cursor on standard error; pass "
+    "that to --cursor to continue. Changes of one group come in order and none "
+    "is skipped: if they are no longer kept, the watch ends with an error.",
     cli_common, NULL, NULL};
 
 static volatile sig_atomic_t stopped;

@@ -8,15 +8,17 @@
 enum { KEY_PREFIX = 700, KEY_MATCH, KEY_FROM, KEY_TO, KEY_TAG, KEY_STALE };
 
 static const struct argp_option options[] = {
-    {"prefix", KEY_PREFIX, "PREFIX", 0, "Keys that begin so", 0},
+    {"prefix", KEY_PREFIX, "PREFIX", 0, "Keys that begin with PREFIX", 0},
     {"match", KEY_MATCH, "PATTERN", 0,
-     "Keys that match: * any bytes, ? one, [a-c] [^a] one of, \\x itself", 0},
+     "Keys that match: * any bytes, ? one byte, [a-c] or [^a] one byte of a "
+     "set, \\x a literal x", 0},
     {"from", KEY_FROM, "KEY", 0, "This key and those after it", 0},
     {"to", KEY_TO, "KEY", 0, "Keys before this one", 0},
     {"tag", KEY_TAG, "KEY", 0,
-     "Only in the group of this key, as {cart7}: cheaper than the whole "
+     "Only in the group of this key, such as {cart7}: cheaper than the whole "
      "cluster", 0},
-    {"stale", KEY_STALE, NULL, 0, "From any replicas; maybe a little old", 0},
+    {"stale", KEY_STALE, NULL, 0,
+     "Read from any replica; may be out of date", 0},
     {0},
 };
 

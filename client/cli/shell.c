@@ -324,9 +324,9 @@ int cmd_shell(struct cli *cli, int argc, char **argv)
     static const struct argp argp = {
         NULL, NULL, "",
         "Read commands from standard input, one per line, without "
-        "\"coatcheck\"; on a terminal with history and completion. Words with "
-        "blanks stand in quotes. Besides all commands: use [KEYSPACE], exit. "
-        "The exit code is the last command's.",
+        "\"coatcheck\"; on a terminal with history and completion. Quote words "
+        "that contain spaces. Additional commands: use [KEYSPACE], exit. The "
+        "exit code is the last command's.",
         cli_common, NULL, NULL};
     struct shell sh = {.cli = cli};
     void (*before)(int);

@@ -8,8 +8,8 @@ enum { KEY_WAIT = 800, KEY_DRY_RUN };
 
 static const struct argp_option options[] = {
     {"wait", KEY_WAIT, "TIME", OPTION_ARG_OPTIONAL,
-     "Until it is done, at most for TIME, as 90s or 10m; tells how far it is. "
-     "Ctrl-C ends the waiting, not the work", 0},
+     "Wait until the change is complete, at most for TIME (such as 90s or "
+     "10m), and show its progress. Ctrl-C ends the waiting, not the work", 0},
     {"dry-run", KEY_DRY_RUN, 0, 0,
      "Change nothing, show the steps that it would take", 0},
     {0},

@@ -25,8 +25,8 @@ static const struct argp_option condition_options[] = {
     {"if-absent", KEY_ABSENT, NULL, 0, "Only if the key does not exist", 0},
     {"if-present", KEY_PRESENT, NULL, 0, "Only if the key exists", 0},
     {"if-version", KEY_VERSION, "VERSION", 0,
-     "Only if the key has this version; 0: is absent", 0},
-    {"if-value", KEY_VALUE, "VALUE", 0, "Only if this is its value", 0},
+     "Only if the key has this version; 0: only if it does not exist", 0},
+    {"if-value", KEY_VALUE, "VALUE", 0, "Only if the key has this value", 0},
     {"if-fence", KEY_FENCE, "TOKEN", 0,
      "Only if no higher fencing token was presented for the key before (see "
      "coatcheck lock)", 0},
@@ -92,10 +92,10 @@ static const struct argp_option deadline_options[] = {
     {"ttl", KEY_TTL, "TIME", 0,
      "The key expires after this time: 1500 or 1500ms, 90s, 30m, 12h, 7d", 0},
     {"deadline", KEY_DEADLINE, "MOMENT", 0,
-     "The key expires then: milliseconds since 1970, or "
+     "The key expires at this time: milliseconds since 1970, or "
      "2030-01-31T12:00:00Z", 0},
     {"past", KEY_PAST, NULL, 0,
-     "Take a --deadline that is over: it removes the key", 0},
+     "Accept a --deadline in the past; it deletes the key", 0},
     {0},
 };
 
