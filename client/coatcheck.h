@@ -27,10 +27,10 @@
  *  - Any get that is submitted after that sees it, from any client, unless the
  *    get asked for COAT_STALE.
  *  - A request ends exactly once, with one status.
- *  - The library repeats a request until its time is over. A write carries an
+ *  - The library retries a request until its timeout expires. A write has an
  *    id, so however often it is sent, it is executed at most once. If time runs
  *    out before an answer came the write ends COAT_UNKNOWN: it may have been
- *    executed, or may yet be within the next half minute, but never twice. With
+ *    executed, or may be executed in the next 30 s, but never twice. With
  *    the option at_most_once writes carry no id, and are repeated only if they
  *    were certainly not executed.
  *  - Writes to one key on one lane (see struct coat_call) are executed in the
@@ -40,7 +40,7 @@
  *    transaction is ordered by one key only: that of its fence, or else the
  *    first one that it names.
  *  - A get that is not COAT_STALE sees the writes to its key that were
- *    submitted before it on its lane, ended or not, but for those that are
+ *    submitted before it on its lane, ended or not, except those that are
  *    refused.
  *  - A write that ended COAT_UNKNOWN is never executed after a later write of
  *    the same client to its key: the later write is held back until the cluster
@@ -49,7 +49,7 @@
  *
  * SIZES. Keys are 1 to 65,535 bytes, values 0 to 16 MiB, of any content.
  *
- * TIMES are in milliseconds, kept to about 10.
+ * TIMES are in milliseconds, accurate to about 10 ms.
  *
  * MEMORY. Pointers that a function takes need to be valid only until it
  * returns, unless it says otherwise: keys and values are copied. The memory of
@@ -59,8 +59,8 @@
  *
  * THREADS. Use a client only on the thread of its loop, and a session on one
  * thread at a time. Different clients and sessions can be used in different
- * threads at once. Functions without either are safe on any thread. The library
- * starts threads only to look up host names.
+ * threads at once. Functions that take neither are safe on any thread. The
+ * library starts threads only to look up host names.
  *
  * FORK. A child process cannot use its parent's clients and sessions: requests
  * give COAT_CLOSED, and closing does nothing. It can make its own, and it can
@@ -136,9 +136,9 @@ static inline struct coat_bytes coat_bytes_of(const void *data, size_t size)
 /* ---- options ---- */
 
 enum coat_consistency {
-    COAT_DEFAULT = 0,  /* as the client's options say; there: linearizable */
+    COAT_DEFAULT = 0,  /* the client's option; by default linearizable */
     COAT_LINEARIZABLE, /* sees every write that ended before the read began */
-    COAT_STALE,        /* from any replica, maybe a little old; cheaper */
+    COAT_STALE,        /* from any replica; cheaper, may be out of date */
 };
 
 /* Begin with COAT_OPTIONS and set what you need; 0 means the default. */
@@ -152,10 +152,10 @@ struct coat_options {
     enum coat_consistency consistency;
 
     unsigned timeout;         /* of a request with all its retries; 5000 */
-    unsigned attempt_timeout; /* then a read is tried elsewhere; 1000 */
+    unsigned attempt_timeout; /* until a read tries another node; 1000 */
     unsigned connect_timeout; /* to look a host up, then to connect to any of
                                  its addresses; 2000, or half of `timeout` */
-    unsigned attempts_max;    /* a request is sent so often at most; 64 */
+    unsigned attempts_max;    /* most attempts of one request; 64 */
 
     unsigned connections_per_node; /* 1..1024, opened when first used; 1 */
     unsigned requests_max;         /* outstanding, then COAT_BUSY; 65536 */
@@ -164,13 +164,13 @@ struct coat_options {
     uint64_t seed; /* of the random pauses between retries; for tests */
 
     unsigned at_most_once; /* 1: writes carry no ids, see above */
-    unsigned not_used;
+    unsigned not_used;     /* reserved; leave 0 */
 
     /* 1: a request ends COAT_CONNECTION as soon as every known node has refused
      * a connection or did not answer since it was submitted, and coat_connect()
-     * gives up likewise. 0: they wait until their time is over, for a node may
-     * come back. (Endpoints at which something else answers, such as an HTTP
-     * server, are never waited for.) */
+     * gives up likewise. 0: they wait for their whole timeout, because a node
+     * may come back. (Endpoints at which something else answers, such as an
+     * HTTP server, are never waited for.) */
     unsigned fail_fast;
 };
 
@@ -215,7 +215,7 @@ struct coat_client *coat_client_new(struct uv_loop_s *loop,
                                     const struct coat_options *options,
                                     char *error, size_t error_size);
 
-/* Something has ended: a client, an election, or a request for many keys. */
+/* Called when a client, an election, or a request for many keys has ended. */
 typedef void coat_on_close(void *user);
 
 /* Close a client, once. Returns at once; run the loop until `on_close` (may be
@@ -233,7 +233,7 @@ const char *coat_client_refusal(const struct coat_client *client);
 /* How many requests have not ended. Watches count, once for each group. */
 unsigned coat_outstanding(const struct coat_client *client);
 
-/* Since the client was made; they only grow. */
+/* Totals since the client was created. */
 struct coat_counters {
     uint64_t requests;      /* submitted */
     uint64_t replies;       /* ended, with whatever status */
@@ -253,11 +253,11 @@ void coat_client_counters(const struct coat_client *client,
  *   client    not closed; on the thread of its loop
  *   how       timeout, consistency and lane of this request; NULL: defaults
  *   on_reply  called once, when the request has ended: from the loop, never
- *             from inside the submitting function. NULL: nobody is told
+ *             from inside the submitting function. NULL: no callback
  *   user      passed on to on_reply
  *
- * All that is submitted during one loop iteration leaves in one write for each
- * connection, so submit as much as you have.
+ * All requests submitted during one loop iteration are sent in one write per
+ * connection, so submit as many as you have.
  *
  * The function returns COAT_OK if the request was accepted. On any other status
  * nothing is sent, and on_reply is not called:
@@ -266,7 +266,7 @@ void coat_client_counters(const struct coat_client *client,
  *   COAT_INVALID  arguments that are out of range or exclude each other: see
  *                 coat_client_refusal()
  *   COAT_BUSY     requests_max or bytes_max is reached, by outstanding requests
- *                 or, for a write, by writes that ended COAT_UNKNOWN lately
+ *                 or, for a write, by writes that recently ended COAT_UNKNOWN
  *   COAT_CLOSED   the client is being closed, or belongs to the parent process
  *
  * The reply has the request's outcome: COAT_OK, a status that is listed with
@@ -280,11 +280,11 @@ void coat_client_counters(const struct coat_client *client,
  *   COAT_QUOTA            the write would exceed the keyspace's limits
  *   COAT_DISK_FULL        a disk is nearly full; deletes still work
  *   COAT_CONNECTION       no node can be reached: see the option fail_fast
- *   COAT_NOT_INITIALISED  the nodes form no cluster yet
+ *   COAT_NOT_INITIALISED  the cluster has not been initialised
  *   COAT_WRONG_VERSION    some nodes are too old for this request
  *   COAT_CANCELLED        the client was closed
  *
- * coat_status_retry() knows which of all statuses allow a write to be sent
+ * coat_status_retry() tells for every status whether a write may be sent
  * again. */
 
 /* How to do one request; all zero is the default. */
@@ -297,21 +297,21 @@ struct coat_call {
     unsigned lane;
 };
 
-/* Valid with all it points to until on_reply returns. */
+/* A reply, and everything it points to, is valid until on_reply returns. */
 struct coat_reply {
     enum coat_status status;
     struct coat_bytes value;
     uint64_t version;        /* of what was read or written; 0: none. It grows
                                 with every change of the value */
-    const char *detail;      /* more about the status, for people; maybe "" */
+    const char *detail;      /* human-readable details; may be "" */
     unsigned attempts;       /* how often the request was sent */
     int has_value;           /* there is a value, maybe an empty one */
     int64_t number;          /* see coat_incr, coat_append, coat_set_range,
                                 coat_look and coat_transact */
     uint64_t deadline;       /* when the key expires, ms since 1970; 0: never.
-                                Of get, look and expire */
-    uint64_t clock;          /* the time of the key's group then, ms since 1970;
-                                0: unknown. Of get and look */
+                                Set by get, look and expire */
+    uint64_t clock;          /* the group's clock at the read, ms since 1970;
+                                0: unknown. Set by get and look */
 };
 
 /* May submit more requests, and close the client. */
@@ -324,7 +324,7 @@ enum coat_status coat_get(struct coat_client *client, struct coat_bytes key,
                           const struct coat_call *how, coat_on_reply *on_reply,
                           void *user);
 
-/* Read all but the value: version, deadline, and the value's size in `number`.
+/* Read only metadata: version, deadline, and the value's size in `number`.
  *
  *   COAT_NOT_FOUND  there is no such key */
 enum coat_status coat_look(struct coat_client *client, struct coat_bytes key,
@@ -347,7 +347,7 @@ enum coat_status coat_delete(struct coat_client *client, struct coat_bytes key,
 /* ---- conditions, deadlines, and changes of a value ---- */
 
 /* The first five are conditions. All that are given have to hold; else the
- * write ends COAT_NOT_MET, and the reply has the version that is there. */
+ * write ends COAT_NOT_MET, and the reply has the key's current version. */
 enum coat_flag {
     COAT_IF_ABSENT = 1 << 0,
     COAT_IF_PRESENT = 1 << 1,
@@ -364,7 +364,7 @@ enum coat_flag {
                                   (coat_incr: see there), */
     COAT_EXPIRE_XX = 1 << 11,  /* ... only if it has one, */
     COAT_EXPIRE_GT = 1 << 12,  /* ... only if the new one is later, */
-    COAT_EXPIRE_LT = 1 << 13,  /* ... or earlier; no deadline is the latest */
+    COAT_EXPIRE_LT = 1 << 13,  /* ... or earlier; none counts as infinite */
 };
 
 /* How to do a write; all zero, or NULL, is without conditions and deadline. */
@@ -397,7 +397,7 @@ enum coat_status coat_delete_with(struct coat_client *client,
 /* Add `delta` to a value that is a decimal integer; a missing key counts as 0.
  * The reply has the new number, in `number` and as text in `value`. The key's
  * deadline stays, unless `with` gives another one; with COAT_EXPIRE_NX it is
- * given only to a key that has none. So the first hit starts the minute:
+ * given only to a key that has none. To count hits per minute:
  *
  *     struct coat_write minute = {.flags = COAT_EXPIRE_NX, .ttl = 60000};
  *     coat_incr(client, COAT_STR("hits:10.0.0.7"), 1, &minute, NULL, on_reply,
@@ -463,9 +463,9 @@ enum coat_status coat_expire(struct coat_client *client, struct coat_bytes key,
  *     coat_transact(client, t, NULL, on_reply, user);
  *     coat_transaction_free(t);
  *
- * All its keys have to be in one group. Keys that share a hash tag, such as
- * "{cart7}a" and "{cart7}b", are; so are all keys of a keyspace created with
- * COAT_KEYSPACE_TOGETHER.
+ * All its keys have to be in one group. That is true of keys that share a hash
+ * tag, such as "{cart7}a" and "{cart7}b", and of all keys of a keyspace created
+ * with COAT_KEYSPACE_TOGETHER.
  *
  * The functions that add conditions and operations copy their arguments and
  * report no errors: coat_transact() returns the first one. */
@@ -494,7 +494,7 @@ void coat_transaction_if_value(struct coat_transaction *t,
 
 /* Conditions on the value as a number: 10 is greater than 9, and "2.50" equal
  * to "2.5". `decimal` is a text of at most 64 bytes such as "2.5" or "-1e6".
- * Comparisons are exact. If the key's value is no such text the transaction
+ * Comparisons are exact. If the key's value is not a number the transaction
  * ends COAT_NOT_A_NUMBER. */
 void coat_transaction_if_number(struct coat_transaction *t,
                                 struct coat_bytes key,
@@ -513,8 +513,8 @@ void coat_transaction_if_fence(struct coat_transaction *t,
 /* Operations that are added after this belong to the second list. */
 void coat_transaction_else(struct coat_transaction *t);
 
-/* Operations, as the functions of these names. Each sees what the ones before
- * it did. */
+/* Operations, like coat_get(), coat_set() and so on. Each sees the effects of
+ * the earlier ones. */
 void coat_transaction_get(struct coat_transaction *t, struct coat_bytes key);
 void coat_transaction_set(struct coat_transaction *t, struct coat_bytes key,
                           struct coat_bytes value,
@@ -530,9 +530,10 @@ void coat_transaction_expire(struct coat_transaction *t, struct coat_bytes key,
                              const struct coat_write *with);
 
 /* Execute a transaction. `t` can be used again, or freed at once. If an
- * operation fails the transaction ends with the status of that, and `number` is
- * the operation's place in its list: 0, 1, ... (COAT_NOT_FOUND is no failure.)
- * If it was a condition, `number` is -1 for the first, -2 for the second, ...
+ * operation fails the transaction ends with its status, and `number` is the
+ * operation's index in its list: 0, 1, ... (COAT_NOT_FOUND is not a failure.)
+ * If a condition caused the error, `number` is -1 for the first, -2 for the
+ * second, ...
  *
  *   COAT_CROSS_GROUP  the keys are in several groups
  *   COAT_TOO_LARGE    more than 128 conditions and operations, 4 MiB in all, 32
@@ -562,9 +563,9 @@ typedef void coat_on_each(size_t place, const struct coat_reply *reply,
 /* Get, set or delete `n` keys, of any groups, each with a request of its own.
  * `on_done` (may be NULL) is called after the last on_each, also if n is 0.
  *
- * The result is that of submitting. If one key is refused, it and those after
- * it are not sent: on_each comes for the first `*submitted` keys (may be NULL)
- * only, then on_done. */
+ * Returns the status of the submission. If one key is refused, it and those
+ * after it are not sent: on_each is called only for the first `*submitted` keys
+ * (`submitted` may be NULL), then on_done. */
 enum coat_status coat_mget(struct coat_client *client,
                            const struct coat_bytes *keys, size_t n,
                            const struct coat_call *how, coat_on_each *on_each,
@@ -592,7 +593,7 @@ enum coat_keyspace_set {
     COAT_KEYSPACE_BYTES = 1 << 1, /* ... bytes_max, */
     COAT_KEYSPACE_TTL = 1 << 2,   /* ... default_ttl */
     /* Only to create one: keep all its keys in one group, so that a transaction
-     * can use any of them. It is then as fast as one group, and no larger.
+     * can use any of them. Its speed and size are then those of one group.
      * (Libraries older than this flag cannot watch a single key there:
      * COAT_WRONG_VERSION, nor scan or watch by a tag.) */
     COAT_KEYSPACE_TOGETHER = 1 << 3,
@@ -605,7 +606,7 @@ struct coat_keyspace {
                              and BYTES if its keys are counted */
     uint64_t keys_max;    /* 0: no limit */
     uint64_t bytes_max;   /* of keys and values; 0: no limit */
-    uint64_t default_ttl; /* of sets that give none, ms; 0: none */
+    uint64_t default_ttl; /* for sets without a ttl, ms; 0: none */
     uint32_t id;          /* output only */
     int dropping;         /* output only: its data is being deleted */
 };
@@ -618,7 +619,7 @@ struct coat_keyspace {
  *
  *   COAT_EXISTS         it exists with other settings (with the same: COAT_OK)
  *   COAT_INVALID        a name is at most 64 of A-Z a-z 0-9 . _ -
- *   COAT_TOO_LARGE      there are 1,024 keyspaces
+ *   COAT_TOO_LARGE      there are already 1,024 keyspaces
  *   COAT_WRONG_VERSION  TOGETHER needs all nodes to be upgraded */
 enum coat_status coat_keyspace_create(struct coat_client *client,
                                       const char *name,
@@ -629,7 +630,7 @@ enum coat_status coat_keyspace_create(struct coat_client *client,
 /* Change the settings that `set` names.
  *
  *   COAT_NO_KEYSPACE  there is none of this name
- *   COAT_INVALID      a limit, but it was created without one */
+ *   COAT_INVALID      a limit is given, but it was created without one */
 enum coat_status coat_keyspace_alter(struct coat_client *client,
                                      const char *name,
                                      const struct coat_keyspace *settings,
@@ -641,7 +642,7 @@ enum coat_status coat_keyspace_alter(struct coat_client *client,
  *
  *   COAT_NO_KEYSPACE  there is none of this name
  *   COAT_INVALID      "default" cannot be dropped
- *   COAT_BUSY         64 are being deleted */
+ *   COAT_BUSY         64 keyspaces are already being deleted */
 enum coat_status coat_keyspace_drop(struct coat_client *client,
                                     const char *name,
                                     const struct coat_call *how,

@@ -68,7 +68,7 @@ enum coat_scan_flag {
 };
 
 /* Which keys. Begin with COAT_SCAN_OPTIONS, which means all; each option that
- * you set leaves out some. Bytes and texts are copied. */
+ * you set narrows the range. Bytes and texts are copied. */
 struct coat_scan_options {
     size_t size; /* set by COAT_SCAN_OPTIONS */
 
@@ -81,7 +81,7 @@ struct coat_scan_options {
     const char *keyspace;      /* default: the client's */
     unsigned flags;            /* enum coat_scan_flag */
 
-    uint64_t limit;       /* stop after so many entries; 0: no limit */
+    uint64_t limit;       /* stop after this many entries; 0: no limit */
     unsigned page_keys;   /* entries of a page; 0: as many as fit */
     unsigned page_bytes;  /* at most 1 MiB; 0: the library chooses */
     unsigned timeout;     /* of each page, with retries; 0: the client's */
@@ -90,8 +90,8 @@ struct coat_scan_options {
     const char *cursor; /* resume here. The options that choose keys, and
                            COAT_REVERSE, have to be the same as before */
 
-    uint64_t limit_bytes; /* stop after the entry that brings keys and values
-                             to so many bytes; 0: no limit */
+    uint64_t limit_bytes; /* stop once keys and values add up to this many
+                             bytes; 0: no limit */
 };
 
 #ifdef __cplusplus
@@ -139,17 +139,18 @@ enum coat_status coat_scan_start(struct coat_client *client,
                                  coat_on_entry *on_entry, coat_on_end *on_end,
                                  void *user, struct coat_scan **scan);
 
-/* Let no entries come until the scan is resumed. They then come from the loop,
+/* Deliver no entries until the scan is resumed. They then come from the loop,
  * not from inside coat_scan_resume(). */
 void coat_scan_pause(struct coat_scan *scan);
 void coat_scan_resume(struct coat_scan *scan);
 
-/* End a scan before its time. No callback will come, on_end neither. Do not use
+/* End a scan early. No more callbacks are called, not even on_end. Do not use
  * `scan` after this, or after on_end. */
 void coat_scan_cancel(struct coat_scan *scan);
 
-/* The place after the last entry delivered, as a text of letters, digits, - and
- * _ that is a little longer than that entry's key. Free it with free(). */
+/* The position after the last entry delivered, as a text of letters, digits, -
+ * and _ that is a little longer than that entry's key. Free it with
+ * free(). */
 char *coat_scan_cursor(const struct coat_scan *scan);
 
 /* Blocking: start a scan on a session. Errors as coat_scan_start(). */
@@ -169,13 +170,13 @@ void coat_scan_close(struct coat_scan *scan);
 
 /* ---- counting and deleting what a scan would find ---- */
 
-/* The end. After an error `count` is that of the part that was done. */
+/* Called once at the end. After an error `count` covers the part done. */
 typedef void coat_on_count(enum coat_status status, uint64_t count,
                            const char *detail, void *user);
 
 /* Count keys. The nodes do that, so no keys are sent. limit, COAT_REVERSE and
  * cursor have no effect. Errors as coat_scan_start(). The blocking form sets
- * *count, as on_count would be told. */
+ * *count to what on_count would get. */
 enum coat_status coat_count(struct coat_client *client,
                             const struct coat_scan_options *options,
                             coat_on_count *on_count, void *user);
@@ -186,9 +187,10 @@ enum coat_status coat_count_wait(struct coat_session *session,
 /* Delete the keys that a scan finds, one after the other: this is not atomic,
  * and a key is deleted even if its value has changed since it was found. With
  * `dry_run` keys are only counted. Keys that somebody else has deleted
- * meanwhile are not. The first error ends it. Errors as coat_scan_start(), and:
+ * meanwhile are not counted. It stops at the first error. Errors as
+ * coat_scan_start(), and:
  *
- *   COAT_INVALID  `keyspace` is another one than the client's */
+ *   COAT_INVALID  `keyspace` differs from the client's */
 enum coat_status coat_delete_range(struct coat_client *client,
                                    const struct coat_scan_options *options,
                                    int dry_run, coat_on_count *on_count,
@@ -204,10 +206,10 @@ struct coat_watch;
 enum coat_watch_flag {
     /* Every change comes with the previous value: `before` is never
      * COAT_BEFORE_UNKNOWN. This costs the group one more read for each write,
-     * and it can keep fewer changes. It does so while there are such watches,
-     * and for four minutes after the last one: resume such a watch within that
-     * time. With an older cursor, or one of a watch without this flag, it may
-     * end with COAT_COMPACTED. */
+     * and it can keep fewer changes. Previous values are kept while there are
+     * such watches, and for four minutes after the last one: resume such a
+     * watch within that time. With an older cursor, or one of a watch without
+     * this flag, it may end with COAT_COMPACTED. */
     COAT_WATCH_PREVIOUS = 1 << 0,
     /* coat_watch_next() returns COAT_EVENT_PROGRESS, too. */
     COAT_WATCH_PROGRESS = 1 << 1,
@@ -279,7 +281,7 @@ struct coat_event {
 typedef void coat_on_event(const struct coat_event *event, void *user);
 
 /* Start a watch: on_event is called for each event, from the loop, until the
- * watch is stopped or something ends it for good; then on_end is called. Lost
+ * watch is stopped or fails permanently; then on_end is called. Lost
  * connections do not end it. *watch is for the functions below; `watch` may be
  * NULL.
  *
@@ -305,11 +307,11 @@ enum coat_status coat_watch_start(struct coat_client *client,
                                   coat_on_event *on_event, coat_on_end *on_end,
                                   void *user, struct coat_watch **watch);
 
-/* End a watch. No callback will come, on_end neither. Do not use `watch` after
- * this, or after on_end. */
+/* End a watch. No more callbacks are called, not even on_end. Do not use
+ * `watch` after this, or after on_end. */
 void coat_watch_stop(struct coat_watch *watch);
 
-/* The place after the last event delivered, as text: a version for each group.
+/* The position after the last event delivered, as text: a version per group.
  * Free it with free(). */
 char *coat_watch_cursor(const struct coat_watch *watch);
 
@@ -328,7 +330,7 @@ enum coat_status coat_watch_open(struct coat_session *session,
 /* Wait for the next change (or progress event, with COAT_WATCH_PROGRESS). It is
  * valid until the next call on the session.
  *
- *   COAT_TIMEOUT  there was none within `timeout` ms: go on
+ *   COAT_TIMEOUT  there was none within `timeout` ms: call again
  *   others        the watch has ended, as for on_end */
 enum coat_status coat_watch_next(struct coat_watch *watch, unsigned timeout,
                                  struct coat_event *event);

@@ -7,7 +7,7 @@
  * waits.
  *
  * Every function with a session that returns a status waits until the request
- * has ended. The status is then the request's, or says why it was not even
+ * has ended. The status is then the request's, or says why it was not
  * sent: see REQUESTS in coatcheck.h. coat_session_detail() has more. */
 #ifndef CLIENT_COATCHECK_WAIT_H
 #define CLIENT_COATCHECK_WAIT_H
@@ -23,23 +23,23 @@ extern "C" {
 /* Connect to a cluster. `options` may be NULL.
  *
  * Returns NULL if no node has answered within the options' `timeout`; at once
- * if waiting is of no use: an option is wrong, the nodes form no cluster yet,
- * or no endpoint is a node of Coatcheck (see also fail_fast). `error` says
- * which. */
+ * if waiting cannot help: an option is wrong, the cluster has not been
+ * initialised, or no endpoint is a Coatcheck node (see also fail_fast). `error`
+ * says which. */
 struct coat_session *coat_connect(const struct coat_options *options,
                                   char *error, size_t error_size);
 
-/* End a session; NULL is legal. Close its scans and watches before. */
+/* End a session; NULL is legal. Close its scans and watches first. */
 void coat_disconnect(struct coat_session *session);
 
-/* More about the last call's status, in one line for people; "" if there is
- * nothing more to say. Valid until the next call on the session. */
+/* Details of the last call's status, as one human-readable line; "" if there is
+ * none. Valid until the next call on the session. */
 const char *coat_session_detail(const struct coat_session *session);
 
 /* ---- get, set, delete ---- */
 
-/* A value that was read. Begin with all zero; the next get into it uses its
- * memory again; free that with coat_value_release(). */
+/* A value that was read. Initialise it to zero. Each get into it reuses its
+ * memory; free that with coat_value_release(). */
 struct coat_value {
     void *data;
     size_t size;
@@ -75,14 +75,14 @@ enum coat_status coat_delete_wait(struct coat_session *session,
 /* ---- all other requests ---- */
 
 /* coat_NAME_wait() does what coat_NAME() does: see there, also for its errors.
- * *reply has all that came back, whatever the status is. It is valid until the
+ * *reply is the complete reply, whatever the status is. It is valid until the
  * next call on the session; `reply` may be NULL.
  *
  *     struct coat_write once = {.flags = COAT_IF_ABSENT, .ttl = 60000};
  *     const struct coat_reply *reply;
  *     rv = coat_set_with_wait(s, key, value, &once, NULL, &reply);
  *     if (rv == COAT_NOT_MET)
- *         printf("it is there since version %" PRIu64 "\n", reply->version);
+ *         printf("it exists with version %" PRIu64 "\n", reply->version);
  */
 enum coat_status coat_set_with_wait(struct coat_session *session,
                                     struct coat_bytes key,
@@ -174,7 +174,7 @@ enum coat_status coat_mdelete_wait(struct coat_session *session,
  * before the function returns.
  *
  *   COAT_TIMEOUT          no node has answered
- *   COAT_NOT_INITIALISED  the nodes form no cluster yet */
+ *   COAT_NOT_INITIALISED  the cluster has not been initialised */
 typedef void coat_on_keyspace(const char *name,
                               const struct coat_keyspace *keyspace,
                               void *user);
@@ -202,7 +202,7 @@ enum coat_status coat_session_wait(struct coat_session *session,
 /* ---- locks ---- */
 
 /* A lock is a key that expires: whoever creates it holds the lock until it is
- * released or its time (`ttl`) is over. Renew it before that.
+ * released or its `ttl` expires. Renew it before that.
  *
  *     uint64_t token;
  *     rv = coat_lock_wait(s, COAT_STR("lock:7"), COAT_STR("me"), 10000, 5000,
@@ -215,9 +215,9 @@ enum coat_status coat_session_wait(struct coat_session *session,
  *
  * A process can be stopped for longer than the ttl, and go on without knowing
  * that it has lost the lock. Therefore each holder gets a fencing TOKEN, which
- * is higher than all before: present it with every write that the lock protects
- * (COAT_IF_FENCE, or coat_transaction_if_fence() in a transaction). Once the
- * next holder has written a key, writes to it with an old token end
+ * is higher than all earlier ones: present it with every write that the lock
+ * protects (COAT_IF_FENCE, or coat_transaction_if_fence() in a transaction).
+ * Once the next holder has written a key, writes to it with an old token end
  * COAT_FENCED. If the lock and the data share a hash tag you can be safe even
  * before that: in a transaction with the condition that the lock's version is
  * the token. */
@@ -227,8 +227,8 @@ enum coat_status coat_session_wait(struct coat_session *session,
  * people can see who it is. `ttl` is at least 10 ms. *token becomes the fencing
  * token.
  *
- * COAT_OK means that the lock is ours when the call returns, and for `ttl` less
- * a tenth from when the request was sent.
+ * COAT_OK means that the lock is ours when the call returns, and for 90% of
+ * `ttl`, counted from when the request was sent.
  *
  *   COAT_NOT_MET  somebody else has it; *token is theirs
  *   COAT_TIMEOUT  no answer in time, or not within `ttl`: use a longer one
@@ -260,9 +260,9 @@ enum coat_status coat_unlock(struct coat_session *session,
  * the asynchronous API, and runs on the client's loop. */
 struct coat_election;
 
-/* We have become the leader, with this fencing token, or with 0: we are not any
- * more. The latter comes when our time is over by this machine's clock at the
- * latest, or as soon as a process that was stopped runs again. */
+/* Called with a fencing token when we become the leader, and with 0 when we
+ * lose leadership: at the latest when our lease expires by this machine's
+ * clock, or as soon as a process that was stopped runs again. */
 typedef void coat_on_election(uint64_t token, void *user);
 
 /* Take part in the election `name`, a key, until coat_election_end(). `owner`
@@ -274,8 +274,8 @@ struct coat_election *coat_election_new(struct coat_client *client,
                                         coat_on_election *on_change,
                                         void *user);
 
-/* Take part no more; if we are the leader another one can follow at once.
- * `on_end` (may be NULL) is called when the election is gone. Wait for that
+/* Leave the election; if we are the leader, another can take over at once.
+ * `on_end` (may be NULL) is called when the election is freed. Wait for that
  * before you close the client. */
 void coat_election_end(struct coat_election *election, coat_on_close *on_end,
                        void *user);
