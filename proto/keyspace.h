@@ -11,7 +11,8 @@
  * keyspace's id; its version the map's epoch. All actions may be repeated.
  *
  * An answer is given when it holds at every node and in every group; UNKNOWN:
- * it was done, but a group has no leader who could know it (core/spread.c).
+ * it was done, but a group has no leader who could know it
+ * (node/core/jobs/spread.c).
  *
  *   CREATE  OK, also if it exists with the same settings; EXISTS with others;
  *           INVALID: a name that is not allowed; TOO_LARGE: too many

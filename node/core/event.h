@@ -30,7 +30,7 @@
  *     connection loses the rest). What must not leave before something is
  *     durable is not emitted before.
  *  4. EVENT_TURN ends each burst of events: only there batches are submitted,
- *     read rounds are started and frames to peers are emitted.
+ *     ReadIndex rounds are started and frames to peers are emitted.
  *  5. Bytes that an event points to are borrowed until shard_step returns,
  *     those of an effect until it has been carried out, except where a field
  *     says otherwise.

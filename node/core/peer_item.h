@@ -1,7 +1,7 @@
 /* peer_item.h - what nodes say to each other: a frame is a list of items.
  *
  * One frame per peer, channel and loop turn carries the items of all groups:
- * heartbeats, votes, entries and acknowledgements, read rounds, forwarded
+ * heartbeats, votes, entries and acknowledgements, ReadIndex rounds, forwarded
  * requests, gossip. An item is
  *
  *   u32 size of the body | u8 type | u8 0 | u16 0 | body

@@ -1,9 +1,9 @@
 /* requests.c - from a request to its group: here, elsewhere, refused.
  *
  * A request whose group is led here joins that group's open batch or its next
- * read round. One for another node's group is passed on once, to the leader as
- * far as it is known; one that was passed on already is never passed on again,
- * it gets NOT_LEADER with a hint. */
+ * ReadIndex round. One for another node's group is passed on once, to the
+ * leader as far as it is known. One that was passed on already gets NOT_LEADER
+ * with a hint; it is passed on again only if its slot has just moved. */
 #include "node/core/requests.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* rounds.h - read rounds: "are you still in this term?", shared by all groups.
+/* rounds.h - ReadIndex rounds: "are you still in this term?", for all groups.
  *
  * ReadIndex (Ongaro's thesis, section 6.4) needs, for a read that arrived at
  * time t, that a majority of the voters was still in the leader's term after t.

@@ -76,7 +76,7 @@ uint64_t proposals_add(struct proposals *p, const struct command *c,
                        const struct waiter *w);
 
 /* The open batch as an entry payload (a new reference), stamped. The batch
- * stays open until proposals_submitted() or proposals_refused(). */
+ * stays open until proposals_submitted() or proposals_refuse_open(). */
 struct blob *proposals_payload(struct proposals *p, uint64_t clock_ms);
 
 /* The open batch went to the log at (index, term). Room for it was checked with

@@ -344,7 +344,7 @@ void fake_cluster_init(struct fake_cluster *f, uv_loop_t *loop, unsigned nodes,
                             .data_groups = groups};
     struct listener_options o = {.conns_max = FAKE_CONNS_MAX};
 
-    signal(SIGPIPE, SIG_IGN); /* as coatcheck.h demands of every program */
+    signal(SIGPIPE, SIG_IGN); /* for the fake nodes' sockets */
     memset(f, 0, sizeof *f);
     f->loop = loop;
     f->n_nodes = nodes;
