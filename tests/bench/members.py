@@ -8,7 +8,10 @@ replace   a node is killed and its disk is gone: until a blank one votes in all
           groups
 grow      3 to 5 nodes and back to 3
 restart   each node in turn is drained and restarted, also beside a Redis client
-          per node, which goes to the next one when its connection breaks"""
+          per node, which goes to the next one when its connection breaks
+groups    twice as many groups, with twice --keys keys, which are counted
+          afterwards"""
+import argparse
 import contextlib
 import os
 import shutil
@@ -129,8 +132,21 @@ def restart(o):
               f"{sum(r.broken for r in redis)} broken connections, no error")
 
 
+def groups(o):
+    o = argparse.Namespace(**{**vars(o), "keys": 2 * o.keys})
+    with Cluster(nodes=3, groups=o.groups) as c:
+        bench(c, o, "set", 50, 16, 0, "--load")
+        with measured(c, o, f"{o.groups} to {2 * o.groups} groups, {o.keys} "
+                      f"keys of {o.value_size} bytes"):
+            done = c.cli("group", "add", str(o.groups), "--wait", seconds=1800)
+            expect(done.code == 0, f"group add: {done.text}{done.err}")
+        counted = c.cli("count", "key:", seconds=300).text.strip()
+        expect(counted == str(o.keys), f"{counted} of {o.keys} keys are there")
+
+
 def main():
-    parts = {"replace": replace, "grow": grow, "restart": restart}
+    parts = {"replace": replace, "grow": grow, "restart": restart,
+             "groups": groups}
     p = common.arguments(__doc__.split("\n")[0])
     p.add_argument("only", nargs="*", help=f"of {', '.join(parts)}")
     p.add_argument("--clients", type=int, default=50)
