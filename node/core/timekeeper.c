@@ -38,6 +38,13 @@ static unsigned median_of_nodes(const struct shard *s, int64_t *offset)
     return n;
 }
 
+/* It is being born, or was to go before that was over: it may yet stay. */
+static bool is_unused(const struct cluster_map *map, const struct map_group *g)
+{
+    return !g || g->state == GROUP_BORN ||
+           (g->state == GROUP_LEAVING && !map_slots_of(map, g->id));
+}
+
 bool timekeeper_offset(struct shard *s, const struct replica *r,
                        int64_t *offset)
 {
@@ -63,8 +70,7 @@ bool timekeeper_offset(struct shard *s, const struct replica *r,
     }
     /* A clock never goes back, and goes along with slots: one that is ahead at
      * a group's birth would let all keys expire that come there later. */
-    if (voters <= 1 && g && g->state == GROUP_BORN &&
-        !PLANTED(BORN_WITH_OWN_CLOCK))
+    if (voters <= 1 && is_unused(s->map, g) && !PLANTED(BORN_WITH_OWN_CLOCK))
         return median_of_nodes(s, offset) > s->map->groups[0].n_replicas / 2;
     if (voters <= 1) {
         *offset = s->timekeeper.own.steady;

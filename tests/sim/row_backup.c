@@ -192,8 +192,9 @@ static void told_of_group(struct asker *x, struct backups_row *s,
 {
     unsigned all = s->groups.n * (s->consistent ? 2 : 1);
 
+    /* A node may not know the group, or run a release without backups. */
     if (r->status != STATUS_OK && r->status != STATUS_NOT_MET &&
-        r->status != STATUS_INVALID)
+        r->status != STATUS_INVALID && r->status != STATUS_WRONG_VERSION)
         rows_fail(x, "told %s", status_name(r->status));
     s->taking = r->status == STATUS_OK &&
                 (s->answers >= s->groups.n || take_view(x, s, r->value));
