@@ -12,7 +12,6 @@
 #include "node/machine/copy_page.h"
 #include "node/machine/waste.h"
 #include "proto/base/planted.h"
-#include "proto/base/sorted.h"
 #include "proto/slot.h"
 
 /* Watches that ask what was before go on with it where the slots go: as if that
@@ -59,28 +58,10 @@ enum status machine_import_need(struct machine *m, struct machine_step *s,
 
 /* ---- records ---- */
 
-/* What this keyspace holds of the slots; it is made if need be. */
-static struct move_held *held(struct move *m, uint32_t keyspace)
-{
-    unsigned at = SORTED_PLACE(m->held, m->n_held, keyspace, keyspace);
-
-    if (at < m->n_held && m->held[at].keyspace == keyspace)
-        return &m->held[at];
-    if (m->n_held == m->cap_held) {
-        m->cap_held = m->cap_held ? m->cap_held * 2 : 8;
-        m->held = xrealloc(m->held, m->cap_held * sizeof *m->held);
-    }
-    memmove(m->held + at + 1, m->held + at,
-            (m->n_held - at) * sizeof *m->held);
-    m->n_held++;
-    m->held[at] = (struct move_held){.keyspace = keyspace};
-    return &m->held[at];
-}
-
 /* The key's record becomes another one (size 0: none), or is no more. */
 static void count(struct doing *d, size_t key, size_t before, size_t after)
 {
-    struct move_held *h = held(&d->m->move, d->keyspace);
+    struct move_held *h = move_held_of(&d->m->move, d->keyspace);
 
     if (before) {
         h->keys -= MIN_OF(h->keys, UINT64_C(1));
@@ -278,6 +259,19 @@ enum status machine_discard_known(const struct machine *m,
     return r.failed ? STATUS_WRONG_VERSION : STATUS_OK;
 }
 
+/* Is it a record whose size matters? The target of a move hears of a keyspace
+ * behind its keys, so it cannot tell yet which ones are counted. */
+static bool is_weighed(const struct machine *m, struct slice key, bool all)
+{
+    uint32_t keyspace;
+
+    if (key.size < LAYOUT_DATA_PREFIX_BYTES || key.data[0] != LAYOUT_DATA)
+        return false;
+    keyspace = get_be32(key.data + 1);
+    return all || machine_counted(m, keyspace) ||
+           (keyspace && m->move.phase != MOVE_GIVEN);
+}
+
 enum status machine_discard_need(struct machine *m, struct machine_step *s,
                                  uint32_t keyspace, const struct operation *o)
 {
@@ -285,9 +279,28 @@ enum status machine_discard_need(struct machine *m, struct machine_step *s,
     struct slice key;
 
     (void)keyspace;
-    while (waste_next(&r, &key))
+    while (waste_next(&r, &key)) {
         written_note(&m->written, key, s->needs_index);
+        if (is_weighed(m, key, s->needs_all))
+            view_need(&s->view, key, LAYOUT_VALUE_HEADER_BYTES);
+    }
     return STATUS_OK;
+}
+
+/* A record of the waste goes. True: the state of the move has changed. */
+static bool count_down(struct doing *d, struct slice key,
+                       const struct view_row *row)
+{
+    struct slice user = slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
+                                 key.size - LAYOUT_DATA_PREFIX_BYTES);
+
+    d->keyspace = get_be32(key.data + 1);
+    if (move_waste_is_counted(&d->m->move)) {
+        machine_count(d, user, row, -1);
+        return false;
+    }
+    count(d, user.size, row->now.size, 0);
+    return true;
 }
 
 void machine_discard(struct doing *d, const struct operation *o,
@@ -295,6 +308,7 @@ void machine_discard(struct doing *d, const struct operation *o,
 {
     struct reader in = reader_of(o->value);
     const struct move *m = &d->m->move;
+    bool changed = false;
     struct slice key;
     uint16_t slot;
 
@@ -307,7 +321,12 @@ void machine_discard(struct doing *d, const struct operation *o,
         if (!waste_slot(key, &slot) || !machine_is_away(d->m, slot))
             continue;
         write_set_delete(&d->s->set, key);
-        if (row) /* a sweep has asked */
-            row->now = (struct view_state){.present = false};
+        if (!row)
+            continue;
+        if (row->now.present && is_weighed(d->m, key, false))
+            changed |= count_down(d, key, row);
+        row->now = (struct view_state){.present = false};
     }
+    if (changed)
+        machine_put_move(d);
 }

@@ -168,6 +168,9 @@ static enum status given(struct doing *d, const struct move_step *s)
     d->s->moved_first = m->version = s->version;
     if (!PLANTED(COUNTED_TWICE))
         count(d, s->held, s->n_held, -1);
+    for (unsigned i = 0; i < s->n_held; i++)
+        if (machine_counted(d->m, s->held[i].keyspace))
+            *move_held_of(m, s->held[i].keyspace) = s->held[i];
     drop_marks(d, UINT32_MAX);
     d->s->moved = true;
     return STATUS_OK;
@@ -247,7 +250,6 @@ static enum status refuse(struct doing *d, const struct move_step *s)
         return STATUS_NOT_MET;
     m->phase = MOVE_REFUSED;
     m->whole = false;
-    m->n_held = 0;
     buf_clear(&m->at);
     return STATUS_OK;
 }
@@ -274,6 +276,9 @@ void machine_settle(struct doing *d, const uint8_t slots[SLOT_TABLE_BYTES],
     bool waste = m->move.phase != MOVE_NONE ||
                  memcmp(m->slots, slots, SLOT_TABLE_BYTES) != 0;
 
+    /* All that is in the store is counted from here on, whosever it is. */
+    if (m->move.phase != MOVE_TAKEN)
+        count(d, m->move.held, m->move.n_held, 1);
     drop_marks(d, UINT32_MAX);
     end(&m->move);
     m->move.last = id;

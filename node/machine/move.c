@@ -10,6 +10,8 @@
 
 #include <stdlib.h>
 
+#include "proto/base/sorted.h"
+
 enum { FORMAT = 1, HELD_BYTES = 20 };
 
 void move_release(struct move *m)
@@ -37,6 +39,23 @@ void move_copy(struct move *to, const struct move *from)
     to->at = at;
     buf_clear(&to->at);
     buf_append(&to->at, from->at.data, from->at.size);
+}
+
+struct move_held *move_held_of(struct move *m, uint32_t keyspace)
+{
+    unsigned at = SORTED_PLACE(m->held, m->n_held, keyspace, keyspace);
+
+    if (at < m->n_held && m->held[at].keyspace == keyspace)
+        return &m->held[at];
+    if (m->n_held == m->cap_held) {
+        m->cap_held = m->cap_held ? m->cap_held * 2 : 8;
+        m->held = xrealloc(m->held, m->cap_held * sizeof *m->held);
+    }
+    memmove(m->held + at + 1, m->held + at,
+            (m->n_held - at) * sizeof *m->held);
+    m->n_held++;
+    m->held[at] = (struct move_held){.keyspace = keyspace};
+    return &m->held[at];
 }
 
 static void held_encode(const struct move_held *held, unsigned n,

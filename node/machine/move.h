@@ -110,7 +110,8 @@ struct move {
     uint64_t clock;    /* ms. Source: of FREEZE; target: of the youngest page */
     bool whole;        /* target: nothing is missing */
     struct buf at;     /* target: how far the pass is copied; empty: not yet */
-    struct move_held *held; /* target: what was copied; by keyspace */
+    struct move_held *held; /* by keyspace. Target: what was copied; of waste:
+                               what is left of it, and is counted nowhere */
     unsigned n_held, cap_held;
 };
 
@@ -139,6 +140,16 @@ static inline bool move_has_waste(const struct move *m)
 {
     return m->phase == MOVE_GIVEN || m->phase == MOVE_REFUSED;
 }
+
+/* Waste that no move has left, but a RECOVER: keyspaces count it until it is
+ * discarded, for nobody knows how much it is. */
+static inline bool move_waste_is_counted(const struct move *m)
+{
+    return m->phase == MOVE_GIVEN && !m->pass;
+}
+
+/* What this keyspace holds of the slots; the row is made if need be. */
+struct move_held *move_held_of(struct move *m, uint32_t keyspace);
 
 /* ---- steps: the value of an OP_MOVE ---- */
 

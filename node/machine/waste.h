@@ -3,8 +3,9 @@
  * Keys do not lie by slot, so somebody has to walk: a worker of the leader,
  * over a view whose record 'v' says that there is waste (move_has_waste()).
  * What it finds goes into the group's log as OP_DISCARD, page by page, and is
- * deleted there without being read, counted or told. A walk from the first key
- * to the last one that finds nothing is what CLEAN asks for.
+ * deleted there without being told. Of counted keyspaces the sizes are read: a
+ * recovery may make what is left the group's again (move.h, `held`). A walk
+ * from the first key to the last one that finds nothing is what CLEAN asks for.
  *
  * An OP_DISCARD: `argument` is the move; `value` the store keys, of records 'd'
  * and 'f' and of their lines 'x', each as u32 size | key. Of another move than

@@ -1,5 +1,7 @@
 /* test_machine_recover.c - a group goes on with what one replica had. */
-#include "tests/unit/node/core/machine_rig.h"
+#include "tests/unit/node/machine/two_groups.h"
+
+#include <stdio.h>
 
 #include "tests/unit/proto/map_sample.h"
 
@@ -78,6 +80,125 @@ static void slots_are_what_the_map_says(void **state)
     assert_int_equal(r.m.move.id, 6);
 }
 
+/* ---- counts, when a move is cut off ---- */
+
+enum { FEW = 3, KEYS = 40 };
+
+static void side_recover(struct side *g, uint64_t number, uint8_t pattern)
+{
+    uint8_t value[SLOT_TABLE_BYTES + 8] = {0};
+    const struct operation o = {.op = OP_RECOVER, .argument = number,
+                                .value = slice_of(value, sizeof value)};
+
+    memset(value, pattern, SLOT_TABLE_BYTES);
+    assert_int_equal(side_do(g, NOW, &o)->status, STATUS_OK);
+}
+
+/* Only the first `n` keys of the waste go. */
+static void discard_some(struct side *g, unsigned n)
+{
+    struct table_walk w = {.t = &g->r.store};
+    struct copy_source source = table_source(&w);
+    struct operation o = {.op = OP_DISCARD, .argument = g->r.m.move.id};
+    struct buf value = {0}, next = {0};
+    struct reader in;
+    struct slice key;
+
+    if (!move_has_waste(&g->r.m.move))
+        return;
+    assert_int_equal(waste_run(&source, o.argument, slice_str(""), &value,
+                               &next),
+                     STATUS_OK);
+    in = reader_of(buf_slice(&value));
+    while (n-- && waste_next(&in, &key))
+        ;
+    o.value = slice_of(value.data, value.size - reader_left(&in));
+    for (unsigned twice = 0; o.value.size && twice < 2; twice++)
+        assert_int_equal(side_do(g, NOW, &o)->status, STATUS_OK);
+    side_restart(g);
+    buf_release(&value);
+    buf_release(&next);
+}
+
+static void side_limit(struct side *g)
+{
+    struct operation o = {.op = OP_KEYSPACE};
+    struct buf value = {0};
+
+    keyspace_limits_encode(&(struct keyspace_limits){.keyspace = FEW,
+                                                     .changed = 1,
+                                                     .keys_max = 1000},
+                           &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(side_do(g, NOW, &o)->status, STATUS_OK);
+    buf_release(&value);
+}
+
+static void assert_counts_what_it_has(struct side *g, uint8_t pattern)
+{
+    const struct group_keyspace *k;
+    uint64_t keys = 0;
+
+    side_limit(g);
+    discard_some(g, 3);
+    side_recover(g, 20, (uint8_t)(pattern | 1));
+    discard_some(g, 2);
+    side_recover(g, 21, pattern); /* one recovery after another */
+    if (move_has_waste(&g->r.m.move))
+        side_discard(g, NOW);
+    for (unsigned i = 0; i < g->r.store.n; i++)
+        keys += mem_row_key(&g->r.store.v[i]).data[0] == LAYOUT_DATA;
+    k = keyspaces_find(&g->r.m.keyspaces, FEW);
+    assert_int_equal(k->keys, keys);
+    assert_int_equal(k->bytes, keys * strlen("k00" "value"));
+}
+
+/* False: the move was over before. */
+static bool cut_off(unsigned steps, unsigned cancel_at, uint8_t pattern)
+{
+    static struct side a, b;
+    uint8_t slots[MOVE_SLOT_BYTES];
+    struct move_wish w = {.id = 1, .from = 1, .to = 2, .slots = slots};
+    bool going = true;
+
+    memset(slots, 0x3f, sizeof slots);
+    side_init(&a, 1, 100);
+    side_init(&b, 2, 100);
+    side_limit(&a);
+    for (unsigned i = 0; i < KEYS; i++) {
+        char key[8];
+        struct operation o;
+        snprintf(key, sizeof key, "k%02u", i);
+        o = rig_op(OP_SET, key, "value", 0);
+        side_add(&a, FEW, &o, NULL);
+        rig_close(&a.r, NOW);
+        side_run(&a);
+    }
+    for (unsigned i = 0; i < steps && going; i++) {
+        w.cancelled = i >= cancel_at;
+        going = sides_go_on(&a, &b, &w, NOW, true);
+    }
+    discard_some(&b, 1); /* before it may know the keyspace */
+    assert_counts_what_it_has(&a, (uint8_t)~pattern);
+    assert_counts_what_it_has(&b, pattern);
+    side_release(&a);
+    side_release(&b);
+    return going;
+}
+
+/* Broken: limits refuse too early, or too late, for ever. At every step of a
+ * move, and whoever gets the slots. */
+static void keyspaces_count_what_is_left_of_a_move(void **state)
+{
+    static const uint8_t patterns[] = {0, 0x3f, 0x0f};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(patterns); i++)
+        for (unsigned cancel_at = 4; cancel_at < 2000; cancel_at += 1000)
+            for (unsigned n = 0; cut_off(n, cancel_at, patterns[i]); n++)
+                ;
+}
+
 /* Broken: the meta group goes on with a map that is older than the nodes'. */
 static void the_meta_group_takes_the_younger_map(void **state)
 {
@@ -107,6 +228,7 @@ int main(void)
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
         TEST(versions_are_beyond_all_that_were_lost),
         TEST(slots_are_what_the_map_says),
+        TEST(keyspaces_count_what_is_left_of_a_move),
         TEST(the_meta_group_takes_the_younger_map),
 #undef TEST
     };
