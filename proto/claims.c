@@ -1,10 +1,16 @@
 /* claims.c - see claims.h.
  *
  * Wire: u8 format | u32 group | u64 version | u64 move | u32 other | u64 frozen
- * | u8 sent | owned and moving, each: u32 size | slot_set.h. */
+ * | u8 flags | owned and moving, each: u32 size | slot_set.h. */
 #include "proto/claims.h"
 
+#include <stdlib.h>
+
+#include "proto/map_group.h"
+#include "proto/place_slots.h"
+
 enum { FORMAT = 1 };
+enum { SENT = 1, SENT_ALL = 2, FINAL = 4, OPEN = 8 };
 
 static void put_slots(const struct slot_set *s, struct buf *out)
 {
@@ -24,7 +30,8 @@ void claim_encode(const struct claim *c, struct buf *out)
     buf_u64(out, c->move);
     buf_u32(out, c->other);
     buf_u64(out, c->frozen);
-    buf_u8(out, c->sent);
+    buf_u8(out, (uint8_t)((c->sent ? SENT : 0) | (c->sent_all ? SENT_ALL : 0) |
+                          (c->final ? FINAL : 0) | (c->open ? OPEN : 0)));
     put_slots(&c->owned, out);
     put_slots(&c->moving, out);
 }
@@ -33,6 +40,7 @@ enum status claim_decode(struct slice bytes, struct claim *out)
 {
     struct reader r = reader_of(bytes);
     struct slice owned, moving;
+    uint8_t flags;
 
     if (reader_u8(&r) != FORMAT)
         return STATUS_BAD_MESSAGE;
@@ -41,7 +49,11 @@ enum status claim_decode(struct slice bytes, struct claim *out)
     out->move = reader_u64(&r);
     out->other = reader_u32(&r);
     out->frozen = reader_u64(&r);
-    out->sent = reader_u8(&r);
+    flags = reader_u8(&r);
+    out->sent = flags & SENT;
+    out->sent_all = flags & SENT_ALL;
+    out->final = flags & FINAL;
+    out->open = flags & OPEN;
     owned = reader_bytes(&r, reader_u32(&r));
     moving = reader_bytes(&r, reader_u32(&r));
     return r.failed || reader_left(&r) ||
@@ -75,11 +87,43 @@ static uint32_t whose(const struct cluster_map *map, const struct claim *v,
             sent = &v[i];
     }
     said->disputed += claims > 1;
-    if (best)
+    if (best) {
+        said->unsure += best->open && (best->group != map->owner[slot] ||
+                                       slot_set_has(&best->moving, slot));
         return best->group;
-    said->sent += sent != NULL;
+    }
+    said->sent += sent && sent->sent_all;
+    said->partly += sent && !sent->sent_all;
     said->empty += !sent;
     return sent ? sent->group : map->owner[slot];
+}
+
+static bool has_claim(const struct claim *v, unsigned n, uint32_t group)
+{
+    for (unsigned i = 0; i < n; i++)
+        if (v[i].group == group)
+            return true;
+    return false;
+}
+
+/* What is left to groups that are gone goes to those that serve. */
+static void inherit(const struct cluster_map *map, const struct claim *v,
+                    unsigned n, uint32_t owner[SLOT_COUNT])
+{
+    struct ring_member *heirs = xcalloc(map->n_groups, sizeof *heirs);
+    uint32_t *wanted = xcalloc(SLOT_COUNT, sizeof *wanted);
+    unsigned serving = map_groups_sharing(map, heirs), left = 0;
+
+    for (unsigned i = 0; i < serving; i++)
+        if (has_claim(v, n, heirs[i].group))
+            heirs[left++] = heirs[i];
+    if (left)
+        place_slots(owner, heirs, left, wanted);
+    for (unsigned s = 0; left && s < SLOT_COUNT; s++)
+        if (!has_claim(v, n, owner[s]))
+            owner[s] = wanted[s];
+    free(wanted);
+    free(heirs);
 }
 
 static bool is_moving(const struct cluster_map *map, unsigned slot)
@@ -119,5 +163,7 @@ uint64_t claims_settle(const struct cluster_map *map, const struct claim *v,
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         owner[s] = is_moving(map, s) ? map->owner[s]
                                      : whose(map, v, n, s, said);
+    if (n + 1 < map->n_groups)
+        inherit(map, v, n, owner);
     return highest;
 }

@@ -9,17 +9,21 @@
  * them up (node/machine/move.h): who had a slot later has a higher one. Both
  * are true prefixes of what happened, so the later owner is the right one.
  *
- * A slot that nobody claims goes to who has been sent its records, which may
- * lack the last ones; else it stays whose it was by the map. So do those that
- * the map lists as moving: their groups see to that themselves. Pure. */
+ * A slot that nobody claims goes to who has been sent records of it; else it
+ * stays whose it was by the map, or, if that group is gone, goes to one that
+ * serves. Those that the map lists as moving stay: their groups see to that
+ * themselves. Pure. */
 #ifndef PROTO_CLAIMS_H
 #define PROTO_CLAIMS_H
 
 #include "proto/map.h"
 
-/* What a group's leader says of its state. */
+/* What a replica says of its group's state, as far as it has applied. */
 struct claim {
     uint32_t group;
+    bool final;             /* it leads, and no step of a move is in its log
+                               that it has not applied */
+    bool open;              /* it does not, and has entries beyond this state */
     uint64_t version;       /* of its last entry; of a group that goes on alone:
                                of the last that it had before */
     struct slot_set owned;
@@ -28,7 +32,8 @@ struct claim {
     uint32_t other;         /* the group at its other end */
     uint64_t frozen;        /* the slots below were its own up to this version,
                                and it has all that is in them. 0: not so */
-    bool sent;              /* it was sent records of them */
+    bool sent;              /* it was sent records of them, ... */
+    bool sent_all;          /* ... of each key that they had when that began */
     struct slot_set moving;
 };
 
@@ -37,9 +42,14 @@ void claim_encode(const struct claim *c, struct buf *out);
 MUST_CHECK enum status claim_decode(struct slice bytes, struct claim *out);
 
 struct claims_said {
-    unsigned disputed; /* slots that two groups claimed, ... */
-    unsigned sent;     /* ... that nobody did, but somebody had records of, */
-    unsigned empty;    /* ... and those of which nobody has anything */
+    unsigned disputed; /* slots that two groups claim */
+    /* Nobody claims these. Somebody has ... */
+    unsigned sent;     /* ... a copy, which lacks what was written meanwhile */
+    unsigned partly;   /* ... a part of a copy: any key may be missing */
+    unsigned empty;    /* ... or nobody has anything */
+    /* Slots that were on their way, and go by a claim that is `open`: what
+     * comes of them depends on entries that are not applied yet. */
+    unsigned unsure;
 };
 
 /* Fill `owner`, by slot; the claims are those of all data groups of the map,

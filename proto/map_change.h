@@ -82,7 +82,9 @@ enum {
                            INVALID: it is not sealed */
     MAP_GROUP_SLOTS,    /* `slots` are `group`'s, whoever had them */
     MAP_GROUP_SETTLE,   /* `group` serves them, with versions above `value` */
-    MAP_RECOVER_LAST = MAP_GROUP_SETTLE,
+    MAP_GROUP_DROP,     /* `group` leaves the map. INVALID: it is not sealed, or
+                           has slots */
+    MAP_RECOVER_LAST = MAP_GROUP_DROP,
 };
 static inline bool map_change_is_known(uint32_t kind)
 {

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "proto/map_recover.h"
+
 const struct map_move *map_move_find(const struct cluster_map *map,
                                      uint64_t move)
 {
@@ -52,14 +54,6 @@ static bool owns(const struct cluster_map *map, uint32_t group,
     return true;
 }
 
-/* Is it not known yet which slots are its own? See map_recover.h. */
-static bool is_open(const struct cluster_map *map, uint32_t group)
-{
-    const struct map_group *g = map_group_find(map, group);
-
-    return g->sealed || g->settle == UINT64_MAX;
-}
-
 static enum status begin(struct cluster_map *map, const struct map_change *c,
                          uint64_t *id, bool *same, const char **why)
 {
@@ -85,8 +79,8 @@ static enum status begin(struct cluster_map *map, const struct map_change *c,
     if (map_group_find(map, c->to)->state != GROUP_SERVING)
         return refuse(STATUS_INVALID, "that group is to go, or not ready yet",
                       why);
-    if (is_open(map, c->group) || is_open(map, c->to))
-        return refuse(STATUS_INVALID, "that group is being recovered", why);
+    if (map_is_recovering(map))
+        return refuse(STATUS_INVALID, "a group is being recovered", why);
     if (!slot_set_count(&c->slots))
         return refuse(STATUS_INVALID, "no slot is named", why);
     if (!owns(map, c->group, &c->slots))

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "proto/map_group.h"
+
 enum {
     NUMBERS = 1 << 20,   /* of replicas and moves that may have been given */
     NODES = 16,          /* ... of nodes */
@@ -32,14 +34,24 @@ static enum status lose(struct cluster_map *map, uint32_t node, bool *same,
     return STATUS_OK;
 }
 
-static void end_moves(struct cluster_map *map, uint32_t group)
+bool map_is_recovering(const struct cluster_map *map)
 {
-    unsigned kept = 0;
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (map->groups[i].sealed || map->groups[i].settle == UINT64_MAX)
+            return true;
+    return false;
+}
 
-    for (unsigned i = 0; i < map->n_moves; i++)
-        if (map->moves[i].from != group && map->moves[i].to != group)
-            map->moves[kept++] = map->moves[i];
-    map->n_moves = kept;
+static enum status drop(struct cluster_map *map, struct map_group *g,
+                        uint64_t *id, bool *same, const char **why)
+{
+    const struct map_change remove = {.kind = MAP_GROUP_REMOVE, .group = g->id};
+
+    if (!g->sealed || map_slots_of(map, g->id))
+        return refuse(STATUS_INVALID, "the group is not sealed, or has slots",
+                      why);
+    g->state = GROUP_LEAVING;
+    return map_group_change(map, &remove, id, same, why);
 }
 
 static void own(struct cluster_map *map, struct map_group *g,
@@ -100,10 +112,13 @@ enum status map_recover_change(struct cluster_map *map,
         return refuse(STATUS_NOT_FOUND, "there is no such group", why);
     if (!g->id && kind > MAP_GROUP_ALONE)
         return refuse(STATUS_INVALID, "the meta group has no slots", why);
+    if (kind == MAP_GROUP_DROP)
+        return drop(map, g, id, same, why);
     if (kind == MAP_GROUP_SEAL) {
         *same = g->sealed;
         g->sealed = true;
-        end_moves(map, g->id);
+        if (g->id)
+            map->n_moves = 0;
     } else if (kind == MAP_GROUP_SLOTS) {
         own(map, g, &c->slots, same);
         return STATUS_OK; /* its replicas are the same */

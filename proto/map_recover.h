@@ -12,11 +12,14 @@
  *   MAP_GROUP_SLOTS  the slots that are the group's, when all groups have said
  *                    what they have (claims.h)
  *   MAP_GROUP_SETTLE it may serve them; said when all slots have their group
+ *   MAP_GROUP_DROP   a sealed group of which nothing is left leaves the map,
+ *                    when others have its slots
  *
  * It serves when its log has the number `settle`: behind that entry versions
  * are beyond all that were ever given, and its slots are those of the map.
- * Moves of slots from and to a sealed group are over: what comes of them is
- * decided with the others. So a group at their other end settles, too.
+ * All moves of slots are over when a data group is sealed, and none begins
+ * until all have settled: any group may get or lose slots, and who settles
+ * forgets its half of a move. What comes of them is decided with the others.
  *
  * While the meta group itself has lost its majority there is no log that such a
  * change could stand in. Then a map is made of the youngest that is left, and
@@ -35,6 +38,9 @@ MUST_CHECK enum status map_recover_change(struct cluster_map *map,
                                           const struct map_change *c,
                                           uint64_t *id, bool *same,
                                           const char **why);
+
+/* Is it not known of some data group which slots are its own? */
+bool map_is_recovering(const struct cluster_map *map);
 
 /* This map shall be younger than any that was made. */
 void map_recover_leap(struct cluster_map *map);

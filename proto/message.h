@@ -139,7 +139,7 @@ struct replica_status {
     uint64_t clock_ms;  /* the group's, as of applied_index */
     uint64_t voters[REPLICA_ROWS_MAX]; /* by the latest list that it has */
     unsigned n_voters;
-    struct slice claim; /* on a leader, if it was asked for: claims.h */
+    struct slice claim; /* if it was asked for: claims.h */
 };
 
 /* What one node reports of itself; see client.proto, NodeStatus. */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { LEVEL_THAT_TELLS = 3 }; /* earlier releases do not tell of their logs */
@@ -180,24 +181,54 @@ static void count(const struct recover_ask *q, const struct map_group *g,
         out->voters = g->n_replicas;
 }
 
-struct recover_group recover_group(const struct recover_ask *q,
-                                   const struct map_group *g)
+/* Of a replica that tells of no data: may it have some all the same? One that
+ * goes on alone does, though its node may not have heard of its new id yet. */
+static bool may_have_data(const struct recover_ask *q,
+                          const struct map_group *g,
+                          const struct map_replica *row)
 {
-    struct recover_group out = {.group = g->id, .state = RECOVER_GONE};
+    static const char *const roles[] = {"failed", "refused", "installing"};
+    const struct replica_status *r = replica_of(q, g, row);
+
+    if (is_lost(q, row->node))
+        return false;
+    return r ? is_one_of(r->role, roles, ARRAY_LEN(roles))
+             : row->state == REPLICA_ACTIVE;
+}
+
+static const struct replica_status *
+furthest(const struct recover_ask *q, const struct map_group *g, uint32_t *node)
+{
     const struct replica_status *most = NULL;
 
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
         if (r && has_data(r) && (!most || is_further(r, most))) {
             most = r;
-            out.node = g->replicas[i].node;
+            *node = g->replicas[i].node;
         }
     }
+    return most;
+}
+
+struct recover_group recover_group(const struct recover_ask *q,
+                                   const struct map_group *g)
+{
+    struct recover_group out = {.group = g->id, .state = RECOVER_GONE};
+    const struct replica_status *most = furthest(q, g, &out.node);
+
     count(q, g, most, &out);
     if (most)
         out.state = out.left > out.voters / 2 ? RECOVER_FINE : RECOVER_LOST;
     if (out.state != RECOVER_LOST) {
         out.node = 0;
+        for (unsigned i = 0; !most && i < g->n_replicas; i++) {
+            if (!may_have_data(q, g, &g->replicas[i]))
+                continue;
+            out.awaited = g->replicas[i].node;
+            out.not_yet = "a replica that does not run may have its data: see "
+                          "`coatcheck status`";
+        }
         return out;
     }
     if (most->leader && !g->sealed)
@@ -217,8 +248,40 @@ struct recover_group recover_group(const struct recover_ask *q,
     return out;
 }
 
-bool recover_has_say(const struct recover_ask *q, const struct map_group *g)
+/* ---- whose slots they would be ---- */
+
+static bool claim_of(const struct recover_ask *q, const struct map_group *g,
+                     struct claim *out)
 {
-    return g->id && (g->settle == UINT64_MAX ||
-                     recover_group(q, g).state != RECOVER_GONE);
+    uint32_t node;
+    const struct replica_status *most = furthest(q, g, &node);
+
+    return !claim_decode(most->claim, out) && out->group == g->id;
+}
+
+bool recover_foresee(const struct recover_ask *q, struct claims_said *said)
+{
+    struct cluster_map *map = map_copy(q->map);
+    struct claim *v = xcalloc(map->n_groups, sizeof *v);
+    uint32_t *owner = xcalloc(SLOT_COUNT, sizeof *owner);
+    bool told = true;
+    unsigned n = 0;
+
+    for (unsigned i = 1; i < map->n_groups && told; i++) {
+        const struct map_group *g = &q->map->groups[i];
+        enum recover_state state = recover_group(q, g).state;
+        if (state != RECOVER_FINE)
+            map->n_moves = 0; /* as sealing it will */
+        if (state == RECOVER_GONE)
+            continue;
+        told = claim_of(q, g, &v[n]);
+        v[n++].open &= state == RECOVER_LOST; /* else nothing goes back */
+    }
+    *said = (struct claims_said){0};
+    if (told)
+        claims_settle(map, v, n, owner, said);
+    free(owner);
+    free(v);
+    map_free(map);
+    return told;
 }

@@ -12,6 +12,7 @@
 #ifndef PROTO_RECOVER_H
 #define PROTO_RECOVER_H
 
+#include "proto/claims.h"
 #include "proto/map.h"
 #include "proto/message.h"
 
@@ -44,6 +45,8 @@ struct recover_group {
     uint32_t group;
     enum recover_state state;
     unsigned voters, left; /* that it had, and those of them that are left */
+    uint32_t awaited;      /* of RECOVER_GONE: this node may have something
+                              after all, see `not_yet`; 0: none */
     /* of RECOVER_LOST */
     uint32_t node;
     uint64_t replica;
@@ -54,17 +57,17 @@ struct recover_group {
     uint64_t certain;
     uint64_t since_ms; /* when that was, by the group's clock: what was
                           acknowledged later may be missing. 0: not known */
-    const char *not_yet; /* why it cannot go on like that now; NULL: it can.
-                            Static text */
+    const char *not_yet; /* why it cannot go on like that now, or be given up;
+                            NULL: it can. Static text */
 };
 
 /* The group's state, if recover_possible(). */
 struct recover_group recover_group(const struct recover_ask *q,
                                    const struct map_group *g);
 
-/* Before any group's slots are settled: has this one to say which it has? All
- * do but those that are gone. One that goes on alone is not gone, though its
- * node may not have heard of it yet, or be reading its log. */
-bool recover_has_say(const struct recover_ask *q, const struct map_group *g);
+/* What would become of the slots if all went on with what is left now; the
+ * replicas were asked for their claims. False: not all have told. */
+MUST_CHECK bool recover_foresee(const struct recover_ask *q,
+                                struct claims_said *said);
 
 #endif

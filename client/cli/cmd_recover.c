@@ -132,10 +132,57 @@ static void say_lost(const struct cli *cli, const struct recover_group *g,
         fprintf(cli->out, "  it has %u of %d slots\n", slots, SLOT_COUNT);
 }
 
-static void say(const struct cli *cli, const struct cluster_map *map,
-                const struct recover_group *all, bool forced)
+static void say_gone(const struct cli *cli, const struct recover_group *g,
+                     const char *name, unsigned slots)
 {
-    unsigned fine = 0, lost = 0;
+    fprintf(cli->out, "%s is gone: nobody who is left has its data (%u of %d "
+            "slots)\n", name, slots, SLOT_COUNT);
+    if (g->not_yet)
+        fprintf(cli->out, "  but look at node %" PRIu32 ": %s\n", g->awaited,
+                g->not_yet);
+    else if (g->group)
+        fprintf(cli->out, "  --force takes it out of the cluster, and gives "
+                "its slots to the others without their keys\n");
+}
+
+static void say_of_slots(const struct cli *cli, unsigned n, const char *text)
+{
+    if (n)
+        fprintf(cli->out, "%u slot%s: %s\n", n, n == 1 ? "" : "s", text);
+}
+
+/* What is missing beyond the last writes of each group. */
+static void say_slots(const struct cli *cli, const struct claims_said *said)
+{
+    say_of_slots(cli, said->disputed, "two groups claim them; they belong to "
+                 "the one that had them last");
+    say_of_slots(cli, said->sent, "only a move's copy is left; whatever was "
+                 "written since that move began may be missing");
+    say_of_slots(cli, said->partly, "only a part of a move's copy is left; any "
+                 "of their keys may be missing, however old");
+    say_of_slots(cli, said->empty, "no group that is left has them; their keys "
+                 "are gone, however old");
+    say_of_slots(cli, said->unsure, "they were moving, and entries that are "
+                 "not applied yet decide; any of their keys may be missing, "
+                 "however old");
+}
+
+/* Moves that --force ends: all, unless only the meta group needs it. */
+static unsigned moves_ended(const struct cluster_map *map,
+                            const struct recover_group *all)
+{
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (all[i].state != RECOVER_FINE)
+            return map->n_moves;
+    return 0;
+}
+
+/* `said`: NULL if nobody knows. */
+static void say(const struct cli *cli, const struct cluster_map *map,
+                const struct recover_group *all,
+                const struct claims_said *said, bool forced)
+{
+    unsigned fine = 0, lost = 0, moves = moves_ended(map, all);
     char name[32];
 
     for (unsigned i = 0; i < map->n_groups; i++) {
@@ -147,14 +194,20 @@ static void say(const struct cli *cli, const struct cluster_map *map,
         if (g->state == RECOVER_LOST)
             say_lost(cli, g, name, slots);
         else if (g->state == RECOVER_GONE)
-            fprintf(cli->out, "%s is gone: nobody who is left has its data (%u "
-                    "of %d slots)\n", name, slots, SLOT_COUNT);
+            say_gone(cli, g, name, slots);
     }
     for (unsigned i = 0; i < map->n_groups; i++) {
         name_group(all[i].group, name, sizeof name);
         if (all[i].state == RECOVER_FINE)
             fprintf(cli->out, "%s has its majority, and all its data\n", name);
     }
+    if (moves)
+        fprintf(cli->out, "--force ends all moves of slots (%u)\n", moves);
+    if (said)
+        say_slots(cli, said);
+    else
+        fprintf(cli->out, "not all groups tell which slots they have: of slots "
+                "that have moved any key may be missing, however old\n");
     fprintf(cli->out, "%u of %u groups have their majority, %u have lost it, "
             "%u are gone%s\n", fine, map->n_groups, lost,
             map->n_groups - fine - lost,
@@ -187,18 +240,21 @@ static json_t *group_json(const struct cluster_map *map,
 
 static void say_json(const struct cli *cli, const struct cluster_map *map,
                      const struct recover_group *all,
-                     const struct claims_said *said)
+                     const struct claims_said *said, bool changed)
 {
     json_t *j = json_object(), *groups = json_array();
 
     for (unsigned i = 0; i < map->n_groups; i++)
         json_array_append_new(groups, group_json(map, &all[i]));
     json_object_set_new(j, "groups", groups);
-    json_object_set_new(j, "changed", json_boolean(said != NULL));
+    json_object_set_new(j, "changed", json_boolean(changed));
+    json_object_set_new(j, "moves_ended", json_integer(moves_ended(map, all)));
     if (said) {
         json_object_set_new(j, "slots_disputed", json_integer(said->disputed));
         json_object_set_new(j, "slots_sent", json_integer(said->sent));
+        json_object_set_new(j, "slots_partly", json_integer(said->partly));
         json_object_set_new(j, "slots_empty", json_integer(said->empty));
+        json_object_set_new(j, "slots_unsure", json_integer(said->unsure));
     }
     json_print(j, cli->out);
 }
@@ -227,8 +283,13 @@ static int refuse(struct cli *cli, const struct buf *why)
 static int check(struct cli *cli, const struct recover_ask *q,
                  const struct recover_group *all)
 {
+    unsigned gone = 0, heirs = 0;
+
     for (unsigned i = 0; i < q->map->n_groups; i++) {
         char name[32];
+        gone += all[i].state == RECOVER_GONE;
+        heirs += i && all[i].state != RECOVER_GONE &&
+                 q->map->groups[i].state == GROUP_SERVING;
         name_group(all[i].group, name, sizeof name);
         if (all[i].state == RECOVER_GONE && !all[i].group)
             return cli_error(cli, EXIT_REFUSED, "recover: refused: nobody who "
@@ -237,11 +298,16 @@ static int check(struct cli *cli, const struct recover_ask *q,
             return cli_error(cli, EXIT_REFUSED, "recover: refused: %s cannot "
                              "go on yet: %s", name, all[i].not_yet);
     }
+    if (gone && !heirs)
+        return cli_error(cli, EXIT_REFUSED, "recover: refused: no group that "
+                         "serves is left to take the slots: restore a backup "
+                         "into a new cluster");
     return 0;
 }
 
 static int force(struct cli *cli, const struct survey *s,
-                 const struct recover_ask *q, const struct recover_group *all)
+                 const struct recover_ask *q, const struct recover_group *all,
+                 const struct claims_said *foreseen)
 {
     struct claims_said said = {0};
     int code = check(cli, q, all);
@@ -249,28 +315,22 @@ static int force(struct cli *cli, const struct survey *s,
     if (code)
         return code;
     if (cli->output != OUTPUT_JSON)
-        say(cli, q->map, all, true);
+        say(cli, q->map, all, foreseen, true);
     fflush(cli->out);
     code = recover_force(cli, s, q, &said);
     if (code)
         return code;
     if (cli->output == OUTPUT_JSON) {
-        say_json(cli, q->map, all, &said);
+        say_json(cli, q->map, all, &said, true);
         return 0;
     }
-    if (said.disputed)
-        fprintf(cli->out, "%u slots that two groups claimed have gone to the "
-                "one that had them last.\n", said.disputed);
-    if (said.sent)
-        fprintf(cli->out, "%u slots that moved have gone to the group that had "
-                "been sent their keys: the last ones may be missing.\n",
-                said.sent);
-    if (said.empty)
-        fprintf(cli->out, "Nobody has anything of %u slots: their keys are "
-                "gone.\n", said.empty);
+    if (said.disputed || said.sent || said.partly || said.empty)
+        fprintf(cli->out, "This has come of the slots:\n");
+    say_slots(cli, &said);
     fprintf(cli->out,
-            "They serve again, with one replica each until there are nodes for "
-            "others (`coatcheck plan`).\n"
+            "All slots are served again. Groups that had lost their majority "
+            "have one replica each until there are nodes for others "
+            "(`coatcheck plan`).\n"
             "Keep the lost nodes off. Each is refused when it comes back, and "
             "its data is kept; but several of them together, cut off from the "
             "others, would serve what there was.\n");
@@ -294,6 +354,8 @@ static int judge(struct cli *cli, const struct survey *s,
 {
     const struct cluster_map *map = q->map;
     struct recover_group *all = xcalloc(map->n_groups, sizeof *all);
+    const struct claims_said *foreseen;
+    struct claims_said said;
     struct buf why = {0};
     unsigned fine = 0;
     int code = 0;
@@ -306,17 +368,18 @@ static int judge(struct cli *cli, const struct survey *s,
         all[i] = recover_group(q, &map->groups[i]);
         fine += all[i].state == RECOVER_FINE;
     }
+    foreseen = recover_foresee(q, &said) ? &said : NULL;
     if (forced && (fine < map->n_groups || is_begun(map)))
-        code = force(cli, s, q, all);
+        code = force(cli, s, q, all, foreseen);
     else if (fine == map->n_groups)
         code = cli_error(cli, EXIT_REFUSED,
                          "recover: refused: there is nothing to do: every "
                          "group has its majority; `coatcheck node replace` or "
                          "`node remove` deals with nodes that are lost");
     else if (cli->output == OUTPUT_JSON)
-        say_json(cli, map, all, NULL);
+        say_json(cli, map, all, foreseen, false);
     else
-        say(cli, map, all, false);
+        say(cli, map, all, foreseen, false);
 out:
     buf_release(&why);
     free(all);
@@ -337,6 +400,7 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
         code = cli_fail(cli, "recover", COAT_NOT_INITIALISED, "");
     if (code)
         goto out;
+    s.claims = true;
     survey_nodes(cli, &s);
     told = recover_answers(&s);
     code = judge(cli, &s,

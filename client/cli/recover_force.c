@@ -131,7 +131,7 @@ static bool have_map(const struct waiting_look *l, void *user, unsigned *left)
     return !*left;
 }
 
-/* Do all groups that go on with one replica's data serve? */
+/* Do all groups serve that go on alone, or whose slots were settled? */
 static bool serve(const struct waiting_look *l, void *user, unsigned *left)
 {
     const struct forcing *f = user;
@@ -143,7 +143,8 @@ static bool serve(const struct waiting_look *l, void *user, unsigned *left)
         bool alone = false;
         for (unsigned k = 0; k < g->n_replicas; k++)
             alone |= g->replicas[k].was != 0;
-        *left += (alone && !survey_group(l->s, i).leader) || g->sealed;
+        *left += ((alone || g->settle) && !survey_group(l->s, i).leader) ||
+                 g->sealed;
     }
     return !*left;
 }
@@ -174,7 +175,7 @@ static int begin(struct forcing *f, const struct recover_ask *q)
                                                  .node = f->lost[i]});
     for (unsigned i = 0; i < q->map->n_groups && !code; i++) {
         const struct map_group *g = &q->map->groups[i];
-        if (recover_group(q, g).state == RECOVER_LOST)
+        if (recover_group(q, g).state != RECOVER_FINE)
             code = change(f, (struct map_change){.kind = (int)MAP_GROUP_SEAL,
                                                  .group = g->id});
     }
@@ -217,6 +218,9 @@ static int choose(struct forcing *f, const struct recover_ask *before,
             continue;
         if (old)
             had = recover_group(before, old);
+        if (old && had.state == RECOVER_GONE && r.state == RECOVER_GONE &&
+            !r.not_yet)
+            continue; /* it stays sealed until it is dropped */
         if (r.state != RECOVER_LOST || has_less(&r, &had)) {
             code = cli_error(f->cli, EXIT_UNAVAILABLE,
                              "recover: nobody tells what is left of group %u "
@@ -251,19 +255,20 @@ static bool claim_of(const struct survey *s, const struct map_group *g,
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct replica_status *r =
             survey_replica(s, g->replicas[i].node, g->id);
-        if (r && r->claim.size && r->term > term &&
-            !claim_decode(r->claim, out))
-            term = r->term;
+        struct claim c;
+        if (!r || r->term <= term || claim_decode(r->claim, &c) || !c.final)
+            continue;
+        term = r->term;
+        *out = c;
     }
     return term != 0;
 }
 
-/* Have all groups said what they have, and can the map be changed? */
+/* Have all groups said what they have, and can the map be changed? Those that
+ * are still sealed are gone. */
 static bool collect(struct forcing *f, struct claims *c)
 {
     const struct waiting_look look = {.s = &c->s};
-    struct recover_told *told;
-    struct recover_ask q;
     unsigned silent;
     bool all = !survey_map(f->cli, &c->s) && c->s.map &&
                c->s.map->epoch >= f->epoch;
@@ -272,16 +277,13 @@ static bool collect(struct forcing *f, struct claims *c)
         return false;
     c->s.claims = true;
     survey_nodes(f->cli, &c->s);
-    told = recover_answers(&c->s);
-    q = (struct recover_ask){c->s.map, told, c->s.n_nodes, f->lost, f->n_lost};
     c->v = xcalloc(c->s.map->n_groups, sizeof *c->v);
     all = have_map(&look, f, &silent) && survey_group(&c->s, 0).leader != 0;
     for (unsigned i = 0; i < c->s.map->n_groups && all; i++) {
         const struct map_group *g = &c->s.map->groups[i];
-        if (recover_has_say(&q, g))
+        if (g->id && !g->sealed)
             all = claim_of(&c->s, g, &c->v[c->n++]);
     }
-    free(told);
     return all;
 }
 
@@ -312,8 +314,26 @@ static int tell_slots(struct forcing *f, const struct claims *c)
     return code;
 }
 
+/* Those that go on alone, or the others. */
+static int let_serve(struct forcing *f, const struct claims *c, bool alone,
+                     uint64_t highest)
+{
+    int code = 0;
+
+    for (unsigned i = 0; i < c->n && !code; i++) {
+        const struct map_group *g = map_group_find(c->s.map, c->v[i].group);
+        if (g && (g->settle == UINT64_MAX) == alone &&
+            !claim_is_settled(c->s.map, &c->v[i]))
+            code = change(f, (struct map_change){.kind = (int)MAP_GROUP_SETTLE,
+                                                 .group = g->id,
+                                                 .value = highest});
+    }
+    return code;
+}
+
 /* First the map has it all, then each group hears of its own: so none takes
- * what is about to be another one's. */
+ * what is about to be another one's. Moves begin again with the last group that
+ * went on alone, or is gone: so these come last. */
 static int settle(struct forcing *f, struct claims_said *said)
 {
     uint64_t end = meta_now() + (f->cli->timeout_given ? f->cli->timeout
@@ -334,11 +354,15 @@ static int settle(struct forcing *f, struct claims_said *said)
     highest = claims_settle(c.s.map, c.v, c.n, c.owner, said);
     code = tell_slots(f, &c);
     memcpy(c.s.map->owner, c.owner, sizeof c.owner);
-    for (unsigned i = 0; i < c.n && !code; i++)
-        if (!claim_is_settled(c.s.map, &c.v[i]))
-            code = change(f, (struct map_change){.kind = (int)MAP_GROUP_SETTLE,
-                                                 .group = c.v[i].group,
-                                                 .value = highest});
+    if (!code)
+        code = let_serve(f, &c, false, highest);
+    if (!code)
+        code = let_serve(f, &c, true, highest);
+    for (unsigned i = 1; i < c.s.map->n_groups && !code; i++)
+        if (c.s.map->groups[i].sealed)
+            code = change(f, (struct map_change){
+                                 .kind = (int)MAP_GROUP_DROP,
+                                 .group = c.s.map->groups[i].id});
     forget(&c);
     return code;
 }

@@ -25,7 +25,7 @@ struct survey {
     uint64_t clock_ms;       /* the groups' clocks, about; 0 unknown */
     struct survey_node *nodes;
     unsigned n_nodes;
-    bool claims;             /* survey_nodes() asks leaders for their groups'
+    bool claims;             /* survey_nodes() asks replicas for their groups'
                                 slots, too: proto/claims.h */
     struct arena arena; /* holds the statuses */
 };

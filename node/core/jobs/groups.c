@@ -5,6 +5,7 @@
 
 #include "proto/base/sorted.h"
 #include "proto/map_group.h"
+#include "proto/map_recover.h"
 
 /* Of one group, and so many are enough to keep it busy. */
 enum { MOVES_AHEAD = 3 };
@@ -121,7 +122,7 @@ static struct plan place(const struct places *p, const struct map_group *g)
     bool later, more;
 
     if (moves_of(p->map, g->id) >= MOVES_AHEAD ||
-        p->map->n_moves == MOVE_COUNT_MAX)
+        p->map->n_moves == MOVE_COUNT_MAX || map_is_recovering(p->map))
         return wait_for(g, PLAN_SLOTS);
     x = xcalloc(1, sizeof *x);
     map_place_groups(p->map, x->owner, x->wanted);
@@ -145,6 +146,8 @@ static struct plan next_of(const struct places *p, const struct map_group *g)
 {
     struct plan w;
 
+    if (g->sealed) /* whoever recovers it says what becomes of it */
+        return (struct plan){0};
     if (g->state == GROUP_BORN && (!map_group_is_there(g) || is_orphan(p, g)))
         return birth(p, g);
     if (g->state == GROUP_BORN)

@@ -70,16 +70,20 @@ bool recover_claim(const struct shard *s, const struct replica *r,
                    struct claim *out)
 {
     const struct move *m = &r->machine.move;
+    bool leads = !r->sealed && mover_leads(r);
 
-    if (!r->group || r->sealed || !mover_leads(r))
+    if (!r->group || !r->raft)
         return false;
     *out = (struct claim){
         .group = r->group,
+        .final = leads && !r->jobs->mover.proposed,
+        .open = !leads && group_last(r->raft) > r->applied,
         .version = (last_said(s, r) + r->machine.version_offset) << 10,
         .move = m->phase == MOVE_NONE ? 0 : m->id,
         .other = m->phase == MOVE_NONE ? 0 : m->other,
         .frozen = m->phase == MOVE_FROZEN ? m->version : 0,
         .sent = m->phase == MOVE_IN,
+        .sent_all = m->phase == MOVE_IN && m->done,
     };
     memcpy(out->owned.bits, r->slots, SLOT_TABLE_BYTES);
     if (out->move)
@@ -96,6 +100,20 @@ static bool has_lone_waste(const struct shard *s, const struct replica *r)
            !map_move_find(s->map, m->id);
 }
 
+/* Records that a move has brought are counted from RECOVER on: by then the
+ * group has to know their keyspaces. */
+static bool tell_keyspaces(struct shard *s, struct replica *r,
+                           struct effects *fx)
+{
+    for (unsigned i = 0; i < r->machine.move.n_held; i++) {
+        const struct map_keyspace *k =
+            map_keyspace_find(s->map, r->machine.move.held[i].keyspace);
+        if (k && k->state == KEYSPACE_ACTIVE && tenancy_tell(s, r, k, fx))
+            return false;
+    }
+    return true;
+}
+
 void recover_turn(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct operation o = {.op = OP_RECOVER, .argument = r->settle};
@@ -104,7 +122,8 @@ void recover_turn(struct shard *s, struct replica *r, struct effects *fx)
     if (has_lone_waste(s, r))
         mover_look(s, s->now);
     if (!recover_waits(s, r) || r->settle == UINT64_MAX || !mover_leads(r) ||
-        !instant_reached(s->now, r->jobs->recover_again))
+        !instant_reached(s->now, r->jobs->recover_again) ||
+        !tell_keyspaces(s, r, fx))
         return;
     if (r->group)
         add_slots(s->map, r->group, &value);

@@ -23,8 +23,8 @@ bool recover_waits(const struct shard *s, const struct replica *r);
 /* Every now and then: propose it, if this replica leads. */
 void recover_turn(struct shard *s, struct replica *r, struct effects *fx);
 
-/* Which slots does the group say are its own? False: this replica cannot tell,
- * as it does not lead. */
+/* Which slots are the group's, by what this replica has applied? False: it
+ * cannot tell, as it does not run. */
 MUST_CHECK bool recover_claim(const struct shard *s, const struct replica *r,
                               struct claim *out);
 

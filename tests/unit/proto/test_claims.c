@@ -94,14 +94,36 @@ static void what_nobody_claims_goes_to_who_was_sent_it(void **state)
     slot_set_add(&v[2].moving, 5);
     assert_int_equal(claims_settle(map, v, GROUPS, owner, &said), 10);
     assert_int_equal(owner[5], 3);
-    assert_int_equal(said.sent, 1);
+    assert_int_equal(said.partly, 1);
     assert_int_equal(said.empty, SLOT_COUNT - 1);
     /* Its source has frozen them, and has all: it takes them back. */
     v[1].frozen = 4;
     slot_set_add(&v[1].moving, 5);
     claims_settle(map, v, GROUPS, owner, &said);
     assert_int_equal(owner[5], 2);
-    assert_int_equal(said.sent, 0);
+    assert_int_equal(said.partly, 0);
+    map_free(map);
+}
+
+/* Broken: slots stay with a group that will never serve them; or others, which
+ * have their keys, change hands. */
+static void slots_of_who_is_gone_go_to_the_others(void **state)
+{
+    struct cluster_map *map = sample_map(3, GROUPS, 3);
+
+    (void)state;
+    for (unsigned g = 0; g < GROUPS; g++)
+        v[g] = (struct claim){.group = g + 1, .version = 10};
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        slot_set_add(&v[map->owner[s] - 1].owned, s);
+    map->groups[1].state = GROUP_LEAVING;
+    claims_settle(map, v, GROUPS - 1, owner, &said);
+    assert_int_equal(said.empty, map_slots_of(map, GROUPS));
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (map->owner[s] == GROUPS)
+            assert_in_range(owner[s], 2, GROUPS - 1);
+        else
+            assert_int_equal(owner[s], map->owner[s]);
     map_free(map);
 }
 
@@ -131,6 +153,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_later_owner_has_it),
         cmocka_unit_test(what_nobody_claims_goes_to_who_was_sent_it),
+        cmocka_unit_test(slots_of_who_is_gone_go_to_the_others),
         cmocka_unit_test(a_claim_reads_back),
     };
 

@@ -117,10 +117,12 @@ static void slots_are_told_then_served(void **state)
         slot++;
     slot_set_add(&c.slots, slot);
     assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
-    assert_int_equal(apply(m, MAP_GROUP_SEAL, 0, 3, 0), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_SEAL, 0, 0, 0), STATUS_OK);
     assert_int_equal(m->n_moves, 1);
+    assert_int_equal(apply(m, MAP_GROUP_SEAL, 0, 3, 0), STATUS_OK);
+    assert_int_equal(m->n_moves, 0); /* its groups may get slots of 3 */
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_INVALID);
     assert_int_equal(apply(m, MAP_GROUP_SEAL, 0, 1, 0), STATUS_OK);
-    assert_int_equal(m->n_moves, 0);
     assert_int_equal(apply(m, MAP_GROUP_ALONE, 0, 1, old), STATUS_OK);
     c.kind = (enum map_change_kind)MAP_GROUP_SLOTS;
     c.group = 2;
@@ -134,6 +136,15 @@ static void slots_are_told_then_served(void **state)
     assert_reads_back(m);
     c.group = 0;
     assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_INVALID);
+    /* Nothing is left of group 3. */
+    assert_int_equal(apply(m, MAP_GROUP_DROP, 0, 3, 0), STATUS_INVALID);
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        m->owner[s] = 1;
+    assert_int_equal(apply(m, MAP_GROUP_DROP, 0, 2, 0), STATUS_INVALID);
+    assert_true(map_is_recovering(m));
+    assert_int_equal(apply(m, MAP_GROUP_DROP, 0, 3, 0), STATUS_OK);
+    assert_null(map_group_find(m, 3));
+    assert_false(map_is_recovering(m));
     map_free(m);
 }
 

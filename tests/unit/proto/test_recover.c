@@ -253,25 +253,75 @@ static void nonsense_is_borne(void **state)
     }
 }
 
-/* Broken: the slots of a group that is just beginning to go on alone are given
- * to others, with what they had been sent of them. */
-static void who_goes_on_alone_is_waited_for(void **state)
+/* Broken: a group is given up, and its data deleted, though a node that is left
+ * has it: as one that is just beginning to go on alone. */
+static void who_may_have_data_is_waited_for(void **state)
 {
     struct map_group *g;
 
     (void)state;
     begin(3, 2);
     g = &c.map->groups[1];
-    assert_true(recover_has_say(&c.q, g));
+    replica(1, 1)->role = slice_str("failed");
+    assert_int_equal(look(1).state, RECOVER_GONE);
+    assert_non_null(look(1).not_yet);
+    assert_int_equal(look(1).awaited, 1);
+    replica(1, 1)->role = slice_str("lost");
+    assert_null(look(1).not_yet);
     g->n_replicas = 1;
-    g->replicas[0].was = g->replicas[0].id;
-    g->replicas[0].id = 999; /* its node does not know yet */
-    g->settle = UINT64_MAX;
-    assert_int_equal(look(g->id).state, RECOVER_GONE);
-    assert_true(recover_has_say(&c.q, g));
-    g->settle = 0; /* of any other group nobody is left then */
-    assert_false(recover_has_say(&c.q, g));
-    assert_false(recover_has_say(&c.q, &c.map->groups[0]));
+    g->replicas[0] = (struct map_replica){.id = 999, .node = 1, .was = 5,
+                                          .state = REPLICA_ACTIVE};
+    assert_non_null(look(1).not_yet); /* its node does not know yet */
+    g->replicas[0].node = 2;
+    assert_null(look(1).not_yet);
+    end();
+}
+
+static struct claims_said foresee(const struct claim v[2])
+{
+    struct buf b[2] = {{0}};
+    struct claims_said said;
+
+    for (unsigned i = 0; i < 2; i++) {
+        claim_encode(&v[i], &b[i]);
+        replica(1, i + 1)->claim = buf_slice(&b[i]);
+    }
+    assert_true(recover_foresee(&c.q, &said));
+    buf_release(&b[0]);
+    buf_release(&b[1]);
+    return said;
+}
+
+/* Broken: the operator hears of the last writes only, and old keys go. */
+static void what_a_move_has_left_is_foreseen(void **state)
+{
+    static struct claim v[2] = {{.group = 1, .version = 9},
+                                {.group = 2, .version = 9}};
+    struct claims_said said;
+    unsigned slot = 0;
+
+    (void)state;
+    begin(3, 2);
+    assert_false(recover_foresee(&c.q, &said));
+    while (c.map->owner[slot] != 2)
+        slot++;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (s != slot) /* 1 has discarded it, 2 is from before it came */
+            slot_set_add(&v[c.map->owner[s] - 1].owned, s);
+    assert_int_equal(foresee(v).empty, 1);
+    v[1].sent = true;
+    slot_set_add(&v[1].moving, slot);
+    said = foresee(v);
+    assert_true(said.partly == 1 && !said.sent && !said.empty);
+    v[1].sent_all = true;
+    said = foresee(v);
+    assert_true(said.sent == 1 && !said.partly && !said.unsure);
+    slot_set_add(&v[0].owned, slot);
+    v[0].open = true; /* the rest of its log may give it away */
+    said = foresee(v);
+    assert_true(said.unsure == 1 && !said.sent);
+    replica(1, 1)->role = slice_str("lost");
+    assert_int_equal(foresee(v).empty, map_slots_of(c.map, 1));
     end();
 }
 
@@ -285,7 +335,8 @@ int main(void)
         cmocka_unit_test(who_is_heard_is_not_lost),
         cmocka_unit_test(all_others_have_to_answer),
         cmocka_unit_test(nonsense_is_borne),
-        cmocka_unit_test(who_goes_on_alone_is_waited_for),
+        cmocka_unit_test(who_may_have_data_is_waited_for),
+        cmocka_unit_test(what_a_move_has_left_is_foreseen),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

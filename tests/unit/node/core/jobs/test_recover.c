@@ -120,6 +120,26 @@ static void give(const struct cluster_map *map)
     trial_run(&t, 100);
 }
 
+/* What is told before anything is changed. */
+static struct claims_said foresee(void)
+{
+    static struct left x;
+    struct buf claims[CLUSTER_GROUPS_MAX] = {{0}};
+    struct claims_said said;
+
+    look(&x);
+    for (unsigned i = 0; i < x.told[0].status.n_replicas; i++) {
+        struct replica_status *r = &x.replicas[0][i];
+        shard_claim(t.c.nodes[0].loops[0].shard, r->group, &claims[i]);
+        r->claim = buf_slice(&claims[i]);
+    }
+    assert_true(recover_foresee(&x.q, &said));
+    for (unsigned i = 0; i < CLUSTER_GROUPS_MAX; i++)
+        buf_release(&claims[i]);
+    map_free(x.map);
+    return said;
+}
+
 static void seal(struct left *x)
 {
     struct buf why = {0};
@@ -189,7 +209,8 @@ static bool collect(struct trial *x, void *arg)
         bool told;
         if (n)
             shard_claim(loop_of(n, g)->shard, g, &b);
-        told = b.size && !claim_decode(buf_slice(&b), &v[g - 1]);
+        told = b.size && !claim_decode(buf_slice(&b), &v[g - 1]) &&
+               v[g - 1].final;
         buf_release(&b);
         if (!told)
             return false;
@@ -348,12 +369,13 @@ static void slots_that_moved_have_one_owner(void **state)
         lose_most();
         trial_isolate(&t, &t.c.nodes[0], false);
         trial_run(&t, 1000);
+        said = foresee();
         seal(&x);
         go_on(&x, since);
-        said = settle();
+        settle();
         trial_wait(&t, 20000, serves, NULL, "groups that serve");
         since[1] = since[2] = MIN_OF(since[1], since[2]);
-        if (!said.sent && !said.empty)
+        if (!said.sent && !said.partly && !said.empty && !said.unsure)
             assert_nothing_older_is_missing(since);
         trial_wait(&t, 60000, is_settled, NULL, "one owner of each slot");
         end();
