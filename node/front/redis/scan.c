@@ -156,12 +156,14 @@ static bool random_gather(struct redis_cmd *cmd, uint32_t part,
                           const struct operation_reply *r)
 {
     struct walk *w = cmd->state;
-    struct scan_page page;
+    struct scan_page page = {0};
     struct scan_record k;
     bool found;
 
-    if (r->status != STATUS_OK ||
-        scan_page_decode(r->value, &page) != STATUS_OK)
+    /* INVALID: the group has just gone, and is as good as empty. */
+    if (r->status != STATUS_INVALID &&
+        (r->status != STATUS_OK ||
+         scan_page_decode(r->value, &page) != STATUS_OK))
         return false;
     found = scan_page_record(&page, &k);
     if (!found && page.flags & SCAN_PAGE_MORE && !(w->flags & SCAN_REVERSE)) {

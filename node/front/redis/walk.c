@@ -123,6 +123,11 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
     struct walk *w = cmd->state;
     struct walk_part *p = &w->v[part];
 
+    if (r->status == STATUS_INVALID && p->group) {
+        *page = (struct scan_page){0};
+        w->unknown = true;
+        return true;
+    }
     if (r->status != STATUS_OK ||
         scan_page_decode(r->value, page) != STATUS_OK)
         return false;
@@ -150,7 +155,7 @@ static bool is_whole(const struct walk *w)
     for (unsigned i = 0; i < REDIS_DATABASES; i++)
         if (w->there >> i & 1 && !scan_cover_whole(&w->covers[i]))
             return false;
-    return true;
+    return !w->unknown;
 }
 
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
@@ -166,6 +171,7 @@ void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
     parts_free(w);
     memset(w->covers, 0, sizeof w->covers);
     w->there = 0;
+    w->unknown = false;
     add_parts(cmd, w, shard_map(cmd->client->door->l->shard));
     cmd->n_parts = w->n;
     buf_clear(&cmd->gathered);

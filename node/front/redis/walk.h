@@ -39,6 +39,8 @@ struct walk {
     struct scan_cover covers[REDIS_DATABASES];
     uint32_t there;     /* databases of which a group has made a page: a bit
                            each */
+    bool unknown;       /* a group was not known to who was asked: it has just
+                           gone, or come */
     unsigned in_vain;   /* so often had some slot moved */
     uint32_t group;     /* of RANDOMKEY: its place in the map */
     unsigned tries;     /* of RANDOMKEY: groups found empty */
@@ -65,7 +67,8 @@ struct walk *redis_walk_all(struct redis_cmd *cmd,
                             bool told);
 /* A redis_part_of: the next page, from v[i].next on. */
 void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o);
-/* A page has come. False: it has not, or is none. */
+/* A page has come; an empty one of a group that is not known. False: it has
+ * not, or is none. */
 bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
                      const struct operation_reply *r, struct scan_page *page);
 /* ... go on behind it. */
