@@ -76,9 +76,29 @@ def groups_come_and_go_under_load():
         hammer.wait_acknowledged(hammer.acknowledged() + 500)
         for group in (1, 4):
             ask(c, "group", "remove", str(group), "--linger", "1s")
+        leader = c.nodes[c.wait_leader(2)]  # who drives moves to that group
+        leader.kill()
+        leader.start().wait_ready()
         wait_until(lambda: shared_by(c, [2, 3]), 300, "two groups")
         hammer.wait_acknowledged(hammer.acknowledged() + 500)
         hammer.interrupt()
         hammer.verify()
         each_key_once(c)
         keyspaces_hold(c)
+
+
+@test
+def a_group_is_kept_and_weighed():
+    """Breaks if a group that was to go cannot be taken back, or if a weight
+    moves no slots."""
+    with Cluster(nodes=1, groups=2) as c:
+        ask(c, "mset", *PAIRS)
+        ask(c, "group", "remove", "2", "--wait=3m")
+        expect(listed(c)[2]["slots"] == 0, "group 2 has given all away")
+        ask(c, "group", "keep", "2", "--wait=3m")
+        kept = listed(c)[2]
+        expect(kept["state"] == "serving" and kept["slots"] > 6000, f"{kept}")
+        ask(c, "group", "weight", "2", "400", "--wait=3m")
+        expect(listed(c)[2]["slots"] > 11000, f"most are its own: {listed(c)}")
+        each_key_once(c)
+        expect(int(ask(c, "count")) == 200, "all keys are there")

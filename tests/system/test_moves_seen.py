@@ -6,6 +6,7 @@ import threading
 from cluster import Cluster, Hammer, expect, wait_until
 from harness import test
 from resp import Resp
+from test_groups import listed
 from test_watch import MANY, Watch, _begin, _same, _stored
 
 
@@ -22,7 +23,7 @@ def over(c):
 @test
 def a_watch_goes_along_with_slots():
     """Breaks if a change is lost, told twice or too early when its key goes to
-    another group, or when a leader of these dies meanwhile."""
+    another group, also a new one, or when a leader of these dies meanwhile."""
     with Cluster(groups=3) as c:
         watch, one = Watch(c), Watch(c, "begin", name="one")
         _begin(c, watch)
@@ -37,6 +38,10 @@ def a_watch_goes_along_with_slots():
             wait_until(lambda: over(c), 60, f"group {start} is empty")
             c.set("begin", str(start).encode())
             watch.take()
+        for change in (("add", "1"), ("remove", "3", "--linger", "1m")):
+            ask(c, "group", *change, "--wait=3m")
+            hammer.wait_acknowledged(hammer.acknowledged() + 200)
+            watch.take()
         hammer.interrupt()
         ask(c, "rebalance", "--wait=3m")
         c.set("begin", b"end")
@@ -49,13 +54,22 @@ def a_watch_goes_along_with_slots():
         one.interrupt()
 
 
-def _move_about(c, failures):
+def _move_about(c, failures, ways=((1, 2), (2, 3), (3, 1))):
     """Until everything was in each of the groups."""
-    for start, end in ((1, 2), (2, 3), (3, 1)):
+    for start, end in ways:
         done = c.cli("move", "slots", f"group={start}", "--to", str(end),
                      "--wait=3m")
         if done.code:
             failures.append(done.err)
+
+
+def _change_groups(c, failures):
+    """One comes, and the one that had everything goes."""
+    for change in (("add", "1"), ("remove", "1", "--linger", "1s")):
+        done = c.cli("group", *change, "--wait=3m", seconds=200)
+        if done.code:
+            failures.append(done.err)
+    wait_until(lambda: 1 not in listed(c), 120, "group 1 has left the map")
 
 
 def _redis_scan(r):
@@ -77,7 +91,8 @@ def scans_have_every_key_while_slots_move():
         model = {k.encode() for k in keys}
         expect(r.ask("MSET", *[w for k in keys for w in (k, "v")]) == "OK",
                "MSET")
-        mover = threading.Thread(target=_move_about, args=(c, failures))
+        mover = threading.Thread(target=lambda: (_move_about(c, failures),
+                                                 _change_groups(c, failures)))
         mover.start()
         while True:
             last = not mover.is_alive()
@@ -90,7 +105,8 @@ def scans_have_every_key_while_slots_move():
             if last:
                 break
         expect(not failures, f"moves failed: {failures}")
-        mover = threading.Thread(target=_move_about, args=(c, failures))
+        mover = threading.Thread(target=_move_about,
+                                 args=(c, failures, ((2, 3), (3, 4), (4, 2))))
         mover.start()
         ask(c, "del", "--prefix", "k")
         expect(int(ask(c, "count")) == 0, "del of a pattern leaves nothing")
