@@ -58,6 +58,9 @@ void plan_reply_encode(const struct plan_reply *m, struct buf *out)
         rows[i].has_replica = (rows[i].replica = from->replica) != 0;
         rows[i].has_in_ms = (rows[i].in_ms = from->in_ms) != 0;
         rows[i].has_bytes = (rows[i].bytes = from->bytes) != 0;
+        rows[i].has_move = (rows[i].move = from->move) != 0;
+        rows[i].has_pass = (rows[i].pass = from->pass) != 0;
+        rows[i].has_copied = (rows[i].copied = from->copied) != 0;
         list[i] = &rows[i];
     }
     coat__wire__plan_reply__pack(
@@ -85,6 +88,9 @@ enum status plan_reply_decode(struct slice bytes, struct plan_reply *out)
             .replica = from->replica,
             .in_ms = from->in_ms,
             .bytes = from->bytes,
+            .move = from->move,
+            .pass = from->pass,
+            .copied = from->copied,
         };
         plan_reply_add(out, &about, "%s", from->text);
     }

@@ -140,6 +140,7 @@ struct cluster_map {
     uint64_t replace_after_ms; /* a node silent for so long is replaced */
     uint64_t next_move;        /* the next move's id */
     uint32_t copies;           /* replicas that are made at a time */
+    uint64_t move_rate;        /* bytes a second that a move of slots copies */
     unsigned n_nodes, n_groups, n_keyspaces, n_purged, n_moves;
     struct map_node *nodes;         /* sorted by id; so are the others */
     struct map_group *groups;
@@ -158,6 +159,7 @@ enum {
     MAP_WEIGHT_MAX = 1000,
     REPLACE_AFTER_MS = 600000,
     COPIES_USUAL = 2,
+    MOVE_RATE_USUAL = 64 << 20,
 };
 
 struct cluster_map *map_copy(const struct cluster_map *map);

@@ -299,6 +299,13 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
         o->same = map->copies == c->value;
         map->copies = (uint32_t)c->value;
         return STATUS_OK;
+    case MAP_MOVE_RATE:
+        if (c->value < MOVE_RATE_MIN || c->value > MOVE_RATE_MAX)
+            return refuse(o, STATUS_INVALID,
+                          "a move copies 64 KiB to 16 GiB a second");
+        o->same = map->move_rate == c->value;
+        map->move_rate = c->value;
+        return STATUS_OK;
     default:
         if (c->value < map->level || c->value > FEATURE_LEVEL)
             return refuse(o, STATUS_INVALID,
@@ -360,7 +367,7 @@ enum status map_change_apply(struct cluster_map *map,
         rv = map_move_change(map, c, &o.id, &o.same, &o.why);
     else if (c->kind == MAP_RESTORE_KEYSPACE || c->kind == MAP_RESTORED)
         rv = restore(map, c, &o);
-    else if (c->kind >= MAP_GROUP_ADD)
+    else if (c->kind >= MAP_GROUP_ADD && c->kind <= MAP_GROUP_REMOVE)
         rv = map_group_change(map, c, &o.id, &o.same, &o.why);
     else if (c->kind >= MAP_PAUSE)
         rv = setting(map, c, &o);

@@ -72,7 +72,8 @@ enum map_change_kind {
     /* All groups have what the backup has: clients are served. The next ids of
      * keyspaces are `value` and, for those that are together, `replica`. */
     MAP_RESTORED,
-    MAP_CHANGE_LAST = MAP_RESTORED,
+    MAP_MOVE_RATE,     /* `value` bytes a second. INVALID: see below */
+    MAP_CHANGE_LAST = MAP_MOVE_RATE,
 };
 /* Groups that have lost their majority: map_recover.h. */
 enum {
@@ -96,6 +97,8 @@ unsigned map_change_level(enum map_change_kind kind);
 
 enum { MAP_CHANGE_BYTES_MAX = 4096 }; /* as a message */
 enum { COPIES_MAX = 64 };              /* 1 to ... */
+#define MOVE_RATE_MIN (UINT64_C(64) << 10)
+#define MOVE_RATE_MAX (UINT64_C(16) << 30)
 #define REPLACE_AFTER_MIN_MS 1000u
 #define REPLACE_AFTER_MAX_MS (365 * UINT64_C(86400000))
 

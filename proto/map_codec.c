@@ -247,6 +247,7 @@ static void settings_fill(const struct cluster_map *from,
     to->replace_after = from->replace_after_ms;
     to->has_replace_after = to->replace_after != REPLACE_AFTER_MS;
     to->has_copies = (to->copies = from->copies) != COPIES_USUAL;
+    to->has_move_rate = (to->move_rate = from->move_rate) != MOVE_RATE_USUAL;
 }
 
 static void encode(const struct cluster_map *map, bool for_clients,
@@ -444,6 +445,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->replace_after_ms =
         from->has_replace_after ? from->replace_after : REPLACE_AFTER_MS;
     to->copies = from->copies;
+    to->move_rate = from->move_rate;
     to->n_nodes = (unsigned)from->n_nodes;
     to->nodes = xcalloc(to->n_nodes, sizeof *to->nodes);
     to->n_groups = (unsigned)from->n_groups;

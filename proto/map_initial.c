@@ -119,6 +119,7 @@ static struct cluster_map *build(const struct map_plan *p)
     m->level = p->level ? p->level : FEATURE_LEVEL;
     m->replace_after_ms = REPLACE_AFTER_MS;
     m->copies = COPIES_USUAL;
+    m->move_rate = MOVE_RATE_USUAL;
     m->n_groups = p->data_groups + 1;
     m->groups = xcalloc(m->n_groups, sizeof *m->groups);
     /* The meta group is led by the node whose turn it is after the others. */

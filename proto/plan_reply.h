@@ -31,6 +31,10 @@ struct plan_line {
                               or nobody knows */
     uint64_t come;         /* ... of which have come. Not sent: its node's
                               status has it */
+    uint64_t move;         /* a move of slots that is under way: how far it is,
+                              or why it waits. 0: about none */
+    uint32_t pass;         /* ... that it copies; 0: none, or nobody knows */
+    uint64_t copied;       /* ... bytes of keys and values that have come */
     char text[PLAN_TEXT_MAX + 1];
 };
 

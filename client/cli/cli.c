@@ -48,6 +48,7 @@ static const struct command commands[] = {
     {"resume", "move and replace again", cmd_resume},
     {"replace-after", "when a silent node is replaced", cmd_replace_after},
     {"copies", "how many replicas are copied at once", cmd_copies},
+    {"move-rate", "how fast slots are copied to another group", cmd_move_rate},
     {"upgrade", "use what all nodes know after a new release", cmd_upgrade},
     {"recover", "what is left after most machines were lost", cmd_recover},
     {"bench", "measure throughput and latency", cmd_bench},

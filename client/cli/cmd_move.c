@@ -6,6 +6,7 @@
 
 #include "client/cli/change_map.h"
 #include "client/cli/parse.h"
+#include "client/cli/plan.h"
 #include "client/cli/report.h"
 #include "client/cli/survey.h"
 #include "client/cli/wait_options.h"
@@ -14,7 +15,7 @@
 #include "proto/map_move.h"
 #include "proto/place_slots.h"
 
-enum { KEY_TO = 300 };
+enum { KEY_TO = 300, PLAN_MS = 1000 };
 
 struct move_args {
     struct cli *cli;
@@ -26,8 +27,9 @@ struct move_args {
     uint64_t id;           /* of cancel */
     struct wait_options how;
     /* moves that bring what is wanted, whoever began them */
-    uint64_t *moves;
+    struct map_move *moves;
     unsigned n_moves;
+    unsigned astray;       /* their slots that are not where they should be */
 };
 
 /* ---- what is wanted ---- */
@@ -129,23 +131,49 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 /* ---- waiting ---- */
 
-/* Has the map none of our moves any more? */
+static unsigned slots_elsewhere(const struct cluster_map *map,
+                                const struct slot_set *slots, uint32_t group)
+{
+    unsigned n = 0;
+
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        n += slot_set_has(slots, s) && map->owner[s] != group;
+    return n;
+}
+
+/* Has the map none of our moves any more? Each is judged when it is first
+ * missed: later its slots may be on their next way. */
 static bool are_over(const struct waiting_look *l, void *user, unsigned *left)
 {
-    const struct move_args *a = user;
+    const struct cluster_map *map = l->s->map;
+    struct move_args *a = user;
 
-    *left = 0;
-    for (unsigned i = 0; i < a->n_moves; i++)
-        *left += map_move_find(l->s->map, a->moves[i]) != NULL;
+    for (unsigned i = a->n_moves; i-- > 0;) {
+        struct map_move *m = &a->moves[i];
+        if (m->id >= map->next_move || map_move_find(map, m->id))
+            continue;
+        a->astray += slots_elsewhere(map, &m->slots, a->id ? m->from : m->to);
+        *m = a->moves[--a->n_moves];
+    }
+    *left = a->n_moves;
     return !*left;
 }
 
 static int wait_for(struct cli *cli, struct move_args *a)
 {
     const struct waiting w = {.what = a->what, .unit = "moves",
-                              .ms = a->how.ms, .done = are_over, .user = a};
+                              .ms = a->how.ms, .of_moves = true,
+                              .done = are_over, .user = a};
+    int code = wait_until(cli, &w);
 
-    return wait_until(cli, &w);
+    if (code || !a->astray)
+        return code;
+    if (a->id)
+        return cli_error(cli, EXIT_REFUSED, "%s: it was too late: the slots "
+                         "have been taken over", a->what);
+    return cli_error(cli, EXIT_REFUSED, "%s: %u slot%s not moved: a move was "
+                     "cancelled meanwhile", a->what, a->astray,
+                     a->astray == 1 ? " has" : "s have");
 }
 
 /* ---- beginning ---- */
@@ -182,7 +210,7 @@ static void note_moves(struct move_args *a, const struct cluster_map *map)
                       (a->all_of ? m->from == a->group
                                  : slot_set_meets(&m->slots, &a->slots)));
         if (asked && !m->cancelled)
-            a->moves[a->n_moves++] = m->id;
+            a->moves[a->n_moves++] = *m;
     }
 }
 
@@ -321,46 +349,98 @@ static const char *state_of(const struct cluster_map *map,
                                             : "waiting";
 }
 
+/* What the plan says of it; an empty line if nothing. */
+static const struct plan_line *line_of(const struct plan_reply *plan,
+                                       uint64_t move, enum plan_line_kind kind)
+{
+    static const struct plan_line none;
+
+    for (unsigned i = 0; i < plan->n; i++)
+        if (plan->lines[i].move == move && plan->lines[i].kind == kind)
+            return &plan->lines[i];
+    return &none;
+}
+
+static void list_one(struct cli *cli, const struct cluster_map *map,
+                     const struct map_move *m, const struct plan_reply *plan,
+                     json_t *all)
+{
+    const struct plan_line *now = line_of(plan, m->id, PLAN_LINE_NOW);
+    const struct plan_line *waits = line_of(plan, m->id, PLAN_LINE_WAITING);
+    unsigned slots = slot_set_count(&m->slots);
+    char progress[PLAN_PROGRESS_SIZE];
+    json_t *j;
+
+    if (cli->output != OUTPUT_JSON) {
+        plan_progress(now, progress);
+        fprintf(cli->out, "move %lu: %u slot%s of group %u to group %u: %s%s\n",
+                (unsigned long)m->id, slots, slots == 1 ? "" : "s", m->from,
+                m->to, state_of(map, m), progress);
+        if (waits->move)
+            fprintf(cli->out, "  %s\n", waits->text);
+        return;
+    }
+    j = json_object();
+    json_object_set_new(j, "move", json_integer((json_int_t)m->id));
+    json_object_set_new(j, "from", json_integer(m->from));
+    json_object_set_new(j, "to", json_integer(m->to));
+    json_object_set_new(j, "slots", json_integer(slots));
+    json_object_set_new(j, "state", json_string(state_of(map, m)));
+    plan_progress_json(now, j);
+    if (waits->move)
+        json_object_set_new(j, "waits", json_string(waits->text));
+    json_array_append_new(all, j);
+}
+
 static int list(struct cli *cli)
 {
-    json_t *all = json_array(), *j;
+    struct plan_reply plan = {0};
+    json_t *all = json_array();
     struct survey s;
     int code = survey_map(cli, &s);
 
     if (!code && !s.map)
         code = cli_fail(cli, "move list", COAT_NOT_INITIALISED, "");
-    for (unsigned i = 0; !code && i < s.map->n_moves; i++) {
-        const struct map_move *m = &s.map->moves[i];
-        unsigned slots = slot_set_count(&m->slots);
-        if (cli->output != OUTPUT_JSON) {
-            fprintf(cli->out, "move %lu: %u slot%s of group %u to group %u: "
-                              "%s\n", (unsigned long)m->id, slots,
-                    slots == 1 ? "" : "s", m->from, m->to, state_of(s.map, m));
-            continue;
-        }
-        j = json_object();
-        json_object_set_new(j, "move", json_integer((json_int_t)m->id));
-        json_object_set_new(j, "from", json_integer(m->from));
-        json_object_set_new(j, "to", json_integer(m->to));
-        json_object_set_new(j, "slots", json_integer(slots));
-        json_object_set_new(j, "state", json_string(state_of(s.map, m)));
-        json_array_append_new(all, j);
-    }
+    /* Without a leader of the meta group the map has to do. */
+    if (!code && s.map->n_moves &&
+        plan_of(&s, 0, MIN_OF(cli->timeout, (unsigned)PLAN_MS), &plan))
+        plan_reply_release(&plan);
+    for (unsigned i = 0; !code && i < s.map->n_moves; i++)
+        list_one(cli, s.map, &s.map->moves[i], &plan, all);
     if (!code && cli->output == OUTPUT_JSON)
         json_print(json_incref(all), cli->out);
     json_decref(all);
+    plan_reply_release(&plan);
     survey_release(&s);
     return code;
 }
 
+static int note_cancelled(const struct cluster_map *map, struct map_change *c,
+                          void *user)
+{
+    const struct map_move *m = map_move_find(map, c->value);
+    struct move_args *a = user;
+
+    if (m) {
+        a->moves[0] = *m;
+        a->n_moves = 1;
+    }
+    return 0;
+}
+
 static int cancel(struct cli *cli, struct move_args *a)
 {
-    struct change_map m = {.what = a->what,
+    struct change_map m = {.what = a->what, .plan = note_cancelled, .user = a,
                            .change = {.kind = MAP_MOVE_CANCEL,
                                       .value = a->id}};
-    int code = change_map(cli, &m);
     json_t *j;
+    int code;
 
+    a->moves = xcalloc(1, sizeof *a->moves);
+    code = change_map(cli, &m);
+    if (!code && a->how.wait)
+        code = wait_for(cli, a);
+    free(a->moves);
     if (code)
         return code;
     if (cli->output == OUTPUT_JSON) {
@@ -371,9 +451,7 @@ static int cancel(struct cli *cli, struct move_args *a)
     } else {
         fprintf(cli->out, "move %lu is cancelled\n", (unsigned long)a->id);
     }
-    a->moves = &a->id;
-    a->n_moves = 1;
-    return a->how.wait ? wait_for(cli, a) : EXIT_DONE;
+    return EXIT_DONE;
 }
 
 /* ---- the commands ---- */

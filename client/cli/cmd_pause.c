@@ -1,6 +1,6 @@
-/* cmd_pause.c - the commands pause, resume, replace-after and copies: may the
- * cluster move replicas by itself, when does it give up a silent node, and how
- * many are copied at once? */
+/* cmd_pause.c - the commands pause, resume, replace-after, copies, move-rate:
+ * may the cluster move replicas by itself, when does it give up a silent node,
+ * how many are copied at once, and how fast are slots? */
 #include <argp.h>
 
 #include "client/cli/change_map.h"
@@ -88,7 +88,7 @@ static const struct argp after_argp = {
     "For repairs that take longer, `coatcheck pause` replaces nothing at all.",
 };
 
-/* One of the two settings. */
+/* One of the settings. */
 struct setting {
     struct map_change change;
     uint64_t (*read)(const struct cluster_map *map);
@@ -203,4 +203,57 @@ int cmd_copies(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &copies_argp, argc, argv, &t.change))
         return EXIT_USAGE;
     return set_or_tell(cli, "copies", &t);
+}
+
+/* ---- move-rate ---- */
+
+static error_t take_rate(int key, char *arg, struct argp_state *state)
+{
+    struct map_change *c = state->input;
+
+    if (key != ARGP_KEY_ARG)
+        return ARGP_ERR_UNKNOWN;
+    if (c->value)
+        argp_error(state, "one size, please");
+    if (!parse_size(arg, &c->value) || c->value < MOVE_RATE_MIN ||
+        c->value > MOVE_RATE_MAX)
+        argp_error(state, "a size of 64K to 16G, as 8M, not '%.50s'", arg);
+    return 0;
+}
+
+static const struct argp rate_argp = {
+    .parser = take_rate,
+    .args_doc = "[SIZE]",
+    .children = cli_common,
+    .doc =
+    "Limit each move of slots to SIZE bytes a second, 64K to 16G (default: "
+    "64M). Without SIZE, print the limit.\v"
+    "It also applies to moves that are under way. The last pass of a move, "
+    "during which its slots wait, is not limited.",
+};
+
+static uint64_t read_rate(const struct cluster_map *map)
+{
+    return map->move_rate;
+}
+
+static void print_rate(struct cli *cli, uint64_t bytes)
+{
+    char text[16];
+
+    size_format(bytes, text);
+    if (cli->output == OUTPUT_JSON)
+        print_number(cli, "move_rate", bytes);
+    else
+        fprintf(cli->out, "a move of slots copies at most %s a second\n", text);
+}
+
+int cmd_move_rate(struct cli *cli, int argc, char **argv)
+{
+    struct setting t = {.change = {.kind = MAP_MOVE_RATE}, .read = read_rate,
+                        .print = print_rate};
+
+    if (cli_parse(cli, &rate_argp, argc, argv, &t.change))
+        return EXIT_USAGE;
+    return set_or_tell(cli, "move-rate", &t);
 }

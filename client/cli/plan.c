@@ -110,6 +110,25 @@ static const char *when(enum plan_line_kind kind)
                                        : "next";
 }
 
+void plan_progress(const struct plan_line *l, char text[PLAN_PROGRESS_SIZE])
+{
+    char bytes[16];
+
+    text[0] = 0;
+    size_format(l->copied, bytes);
+    if (l->pass)
+        snprintf(text, PLAN_PROGRESS_SIZE, ", pass %u, %s copied", l->pass,
+                 bytes);
+}
+
+void plan_progress_json(const struct plan_line *l, json_t *row)
+{
+    if (!l->pass)
+        return;
+    json_object_set_new(row, "pass", json_integer(l->pass));
+    json_object_set_new(row, "bytes_copied", json_u64(l->copied));
+}
+
 /* What is still to be copied. */
 static uint64_t bytes_ahead(const struct plan_reply *m)
 {
@@ -143,6 +162,9 @@ static void print_json(struct cli *cli, const struct plan_reply *m)
             json_object_set_new(row, "bytes", json_u64(l->bytes));
         if (l->bytes && is_made(l))
             json_object_set_new(row, "bytes_come", json_u64(l->come));
+        if (l->move)
+            json_object_set_new(row, "move", json_integer((json_int_t)l->move));
+        plan_progress_json(l, row);
         json_array_append_new(lines, row);
     }
     json_object_set_new(j, "epoch", json_u64(m->epoch));
@@ -155,9 +177,10 @@ static void print_json(struct cli *cli, const struct plan_reply *m)
 
 static void print_line(struct cli *cli, const struct plan_line *l)
 {
-    char of[16];
+    char of[16], progress[PLAN_PROGRESS_SIZE];
 
-    fprintf(cli->out, "%-8s %s", when(l->kind), l->text);
+    plan_progress(l, progress);
+    fprintf(cli->out, "%-8s %s%s", when(l->kind), l->text, progress);
     if (l->bytes && is_made(l)) {
         size_format(l->bytes, of);
         fprintf(cli->out, " (%.0f%% of %s)",

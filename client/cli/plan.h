@@ -2,6 +2,8 @@
 #ifndef CLIENT_CLI_PLAN_H
 #define CLIENT_CLI_PLAN_H
 
+#include <jansson.h>
+
 #include "client/cli/survey.h"
 #include "proto/plan_reply.h"
 
@@ -18,6 +20,12 @@ MUST_CHECK enum status plan_of(const struct survey *s, unsigned turn,
 /* Ask the nodes how much has come of the replicas that are being made, and how
  * much there is of those that will be. */
 void plan_measure(struct cli *cli, struct plan_reply *m);
+
+/* ", pass 2, 1.5 MiB copied", of a move of slots that copies; else empty. */
+enum { PLAN_PROGRESS_SIZE = 64 };
+void plan_progress(const struct plan_line *l, char text[PLAN_PROGRESS_SIZE]);
+/* The same as fields of `row`. */
+void plan_progress_json(const struct plan_line *l, json_t *row);
 
 /* As lines or JSON. `dry_run`: as steps that something would lead to. */
 void plan_print(struct cli *cli, const struct plan_reply *m, bool dry_run);

@@ -17,7 +17,9 @@ enum {
     ANSWER_MS = 1000,     /* who is slower is asked again */
     SILENCE_MS = 60000,   /* of all nodes: nobody knows whether it goes on */
     HELD_UP_LOOKS = 5,    /* map and plan may be of two moments */
+    LONG_MS = 1000,       /* a move that takes longer is asked about */
     TEXT_SIZE = 512,
+    BUSY_SIZE = PLAN_TEXT_MAX + PLAN_PROGRESS_SIZE,
 };
 
 /* ---- Ctrl-C ---- */
@@ -73,25 +75,39 @@ static bool is_new(const struct survey *s, const struct plan_line *l)
     return l->kind == PLAN_LINE_NOW && r && r->state == REPLICA_CREATING;
 }
 
+/* How much a line says to who waits; 0: nothing. */
+static unsigned worth_of(const struct waiting *w, const struct survey *s,
+                         const struct plan_line *l)
+{
+    bool waits = l->kind == PLAN_LINE_WAITING;
+
+    if (l->move)
+        return waits ? 3 : 2;
+    if (w->of_moves)
+        return 0;
+    return is_new(s, l)                             ? 6
+           : waits && l->replica                    ? 5
+           : l->kind == PLAN_LINE_NOW && l->replica ? 4
+                                                    : waits;
+}
+
 /* What the cluster is at; if it makes no replica, what is in the way of one, or
- * of all. */
-static const char *busy_with(const struct waiting_look *look)
+ * of all. `text` has BUSY_SIZE bytes. */
+static const char *busy_with(const struct waiting *w,
+                             const struct waiting_look *look, char *text)
 {
     const struct plan_reply *m = look->plan;
-    const char *text = "";
+    char progress[PLAN_PROGRESS_SIZE];
     unsigned best = 0;
 
+    text[0] = 0;
     for (unsigned i = 0; m && i < m->n; i++) {
-        const struct plan_line *l = &m->lines[i];
-        unsigned worth = is_new(look->s, l)                           ? 4
-                         : l->kind == PLAN_LINE_WAITING && l->replica ? 3
-                         : l->kind == PLAN_LINE_NOW && l->replica     ? 2
-                         : l->kind == PLAN_LINE_WAITING               ? 1
-                                                                      : 0;
-        if (worth > best) {
-            best = worth;
-            text = l->text;
-        }
+        unsigned worth = worth_of(w, look->s, &m->lines[i]);
+        if (worth <= best)
+            continue;
+        best = worth;
+        plan_progress(&m->lines[i], progress);
+        snprintf(text, BUSY_SIZE, "%s%s", m->lines[i].text, progress);
     }
     return text;
 }
@@ -108,7 +124,8 @@ bool plan_is_quiet(const struct plan_reply *m)
 static bool is_held_up(const struct plan_reply *m)
 {
     for (unsigned i = 0; i < m->n; i++)
-        if (m->lines[i].kind == PLAN_LINE_NOW && m->lines[i].replica)
+        if (m->lines[i].kind == PLAN_LINE_NOW &&
+            (m->lines[i].replica || m->lines[i].move))
             return false;
     return m->paused;
 }
@@ -118,6 +135,7 @@ struct state {
     struct progress progress;
     unsigned left, most; /* of what is counted */
     enum output output;
+    bool plans;          /* the plan is asked for */
     unsigned turn;       /* whom to ask for the plan */
     unsigned held_up;    /* looks that found it so */
     struct buf others;   /* addresses of all nodes, as -e takes them */
@@ -130,12 +148,12 @@ static void tell(struct state *st, const struct waiting *w,
                  const struct waiting_look *look)
 {
     char copying[COPIES_TEXT_SIZE], count[64] = "", bar[PROGRESS_BAR_SIZE],
-        line[TEXT_SIZE];
+        line[TEXT_SIZE], busy[BUSY_SIZE];
     const char *more = copying;
 
     copies_text(&st->copies, copying);
     if (!copying[0])
-        more = busy_with(look);
+        more = busy_with(w, look, busy);
     if (st->most > 1)
         snprintf(count, sizeof count, "%s %u/%u", w->unit, st->most - st->left,
                  st->most);
@@ -207,13 +225,13 @@ static bool look(struct cli *cli, struct cli *quiet, const struct waiting *w,
     *code = find_map(quiet, st, &s);
     if (!*code && s.map) {
         survey_nodes(quiet, &s);
-        if (w->by_plan && !plan_of(&s, st->turn, ANSWER_MS, &plan))
+        if (st->plans && !plan_of(&s, st->turn, ANSWER_MS, &plan))
             l.plan = &plan;
-        st->turn += w->by_plan && !l.plan; /* who knows it is asked again */
+        st->turn += st->plans && !l.plan; /* who knows it is asked again */
         over = w->done(&l, w->user, &st->left);
         st->most = MAX_OF(st->most, st->left);
         copies_look(&st->copies, &s, meta_now());
-        if (l.plan)
+        if (l.plan && w->by_plan)
             st->held_up = is_held_up(l.plan) ? st->held_up + 1 : 0;
         if (!over && st->held_up == HELD_UP_LOOKS) {
             progress_clear(&st->progress);
@@ -252,7 +270,8 @@ static int wait_on(struct cli *cli, struct cli *quiet, const struct waiting *w,
                              "%s: no node has answered for a minute: see "
                              "`coatcheck status`", w->what);
         }
-        meta_pause(w->by_plan ? PLAN_EVERY_MS : LOOK_EVERY_MS);
+        st->plans |= w->of_moves && now - began >= LONG_MS;
+        meta_pause(st->plans ? PLAN_EVERY_MS : LOOK_EVERY_MS);
     }
     progress_clear(&st->progress);
     return code;
@@ -260,7 +279,7 @@ static int wait_on(struct cli *cli, struct cli *quiet, const struct waiting *w,
 
 int wait_until(struct cli *cli, const struct waiting *w)
 {
-    struct state st = {.output = cli->output};
+    struct state st = {.output = cli->output, .plans = w->by_plan};
     struct sigaction before;
     struct cli quiet = *cli;
     FILE *nowhere = fopen("/dev/null", "w");

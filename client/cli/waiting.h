@@ -26,6 +26,8 @@ struct waiting {
      * the way. This is what waits if it is paused: "its replicas move"; NULL:
      * the plan does not matter. */
     const char *by_plan;
+    bool of_moves;     /* if it takes long, tell what the plan says of moves of
+                          slots; they go on in a paused cluster */
     /* Is it done? If not, how many are left to do; who cannot tell this time
      * leaves it as it was. */
     bool (*done)(const struct waiting_look *look, void *user, unsigned *left);

@@ -5,6 +5,7 @@ import contextlib
 import json
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import (Cluster, Hammer, die_with_parent, expect, program,
                      wait_until)
@@ -70,6 +71,46 @@ def a_move_of_slots_survives_the_leaders_of_both_groups():
             expect(slots_of(c, start) == 0, f"group {start} is empty")
         hammer.interrupt()
         hammer.verify()
+
+
+def fill(c, keys, size=100_000):
+    """So much that a move at the lowest rate takes minutes."""
+    door = Resp(c.nodes[1].redis_port)
+    for i in range(keys):
+        expect(door.ask("SET", f"large {i}", b"v" * size) == "OK", "SET")
+    door.close()
+
+
+def copying(c):
+    """The first move, once something of it has come."""
+    def told():
+        moves = json.loads(ask(c, "-o", "json", "move", "list"))
+        return moves and int(moves[0].get("bytes_copied", 0)) and moves[0]
+    return wait_until(told, 60, "a move tells what it has copied")
+
+
+@test
+def a_slow_move_tells_how_far_it_is_and_how_it_ended():
+    """Breaks if the rate is not heeded, if a long move looks like one that
+    stands, or if who waits for a move takes its cancelling for success."""
+    with Cluster(nodes=1, groups=2) as c, ThreadPoolExecutor(1) as pool:
+        fill(c, keys=300)
+        ask(c, "move-rate", "64K")
+        waits = pool.submit(c.cli, "move", "slots", "group=1", "--to", "2",
+                            "--wait=3m", seconds=200)
+        move = copying(c)
+        expect(move["pass"] == 1 and "waits" not in move, f"{move}")
+        expect(", pass 1, " in ask(c, "plan"), "the plan tells the pass")
+        wait_until(lambda: ", pass 1, " in c.cli(
+            "move", "slots", "group=1", "--to", "2", "--wait=2s").err, 60,
+            "who waits is told the pass")
+        ask(c, "move", "cancel", str(move["move"]), "--wait=3m")
+        done = waits.result()
+        expect(done.code == 4 and "was cancelled meanwhile" in done.err,
+               f"{done.code} {done.err}")
+        ask(c, "move-rate", "1G")
+        ask(c, "move", "slots", "group=1", "--to", "2", "--wait=3m")
+        expect(int(ask(c, "count")) == 300, "all keys are there")
 
 
 @contextlib.contextmanager

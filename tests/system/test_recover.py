@@ -1,11 +1,13 @@
 """test_recover.py - two of three machines are lost for ever: the last one goes
-on, and others join it."""
+on, and others join it. Or a group is, with all its replicas."""
 import json
+import os
 import shutil
 
 import cluster
 from cluster import Cluster, Node, expect, wait_until
 from harness import test
+from test_moves import ask, copying, fill, over, slots_of
 
 
 def recover(c, *more, code=0, words=""):
@@ -71,3 +73,46 @@ def the_last_of_three_goes_on():
         expect(c.get("newer", endpoint=second.endpoint) == b"2" and
                c.get("new", endpoint=second.endpoint) == b"1",
                "reads and writes go on")
+
+
+@test
+def slots_of_a_group_that_is_gone_are_served_again():
+    """Breaks if its slots never serve, or a move from it never ends; or if the
+    operator is not told before that old keys go. The meta group lives."""
+    with Cluster(nodes=3, groups=3, replicas=1) as c:
+        keys = [f"k{i}" for i in range(200)]
+        ask(c, "mset", *[word for key in keys for word in (key, "v")])
+        fill(c, keys=300)
+        gone = next(g for g in (1, 2, 3) if c.wait_leader(g) == 3)
+        heir = gone % 3 + 1
+        ask(c, "move-rate", "64K")
+        had = slots_of(c, gone)
+        rows = json.loads(ask(c, "-o", "json", "map"))["slots"]
+        its = [f"{r['first']}-{r['last']}" for r in rows
+               if int(r["group"]) == gone]
+        ask(c, "move", "slots", ",".join(its[20:]), "--to", str(heir))
+        partly = copying(c)["slots"]
+        c.nodes[3].kill()
+        shutil.rmtree(c.nodes.pop(3).data)
+        wait_until(lambda: f"group {gone} has no leader" in
+                   ask(c, "move", "list"), 60, "the move says why it waits")
+
+        def told():
+            done = c.cli("recover", "--lost", "3")
+            return done.code == 0 and done.text
+        text = wait_until(told, 60, "what is missing is told")
+        for words in ("the meta group has its majority",
+                      f"group {gone} is gone", "takes it out of the cluster",
+                      f"{partly} slots: only a part of a move's copy is left",
+                      f"{had - partly} slots: no group that is left has"):
+            expect(words in text, f"'{words}' is not in: {text}")
+        wait_until(lambda: c.cli("recover", "--lost", "3", "--force",
+                                 seconds=150).code == 0, 120, "it goes on")
+        groups = json.loads(ask(c, "-o", "json", "group", "list"))
+        expect({g["group"] for g in groups} == {1, 2, 3} - {gone} and over(c),
+               f"the group and its move have gone: {groups}")
+        left = ask(c, "scan", "--keys", "--prefix", "k").split()
+        expect(100 < len(left) and set(left) <= set(keys), f"left: {left}")
+        ask(c, "mset", *[word for key in keys for word in (key, "new")])
+        expect(int(ask(c, "count", "--prefix", "k")) == len(keys), "all serve")
+        ask(c, "backup", os.path.join(c.folder, "backup"))

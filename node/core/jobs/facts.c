@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/core/jobs/members.h"
+#include "node/core/jobs/mover.h"
 #include "node/core/shard_state.h"
 
 enum {
@@ -34,7 +35,7 @@ static void encode_group(const struct group_facts *f, struct buf *out)
     buf_u8(out, f->changing);
     buf_u8(out, (uint8_t)f->n);
     buf_u8(out, (uint8_t)f->why);
-    buf_u8(out, 0);
+    buf_u8(out, f->move.id != 0);
     for (unsigned i = 0; i < f->n; i++) {
         const struct replica_facts *r = &f->replicas[i];
         buf_u64(out, r->replica);
@@ -44,6 +45,12 @@ static void encode_group(const struct group_facts *f, struct buf *out)
                               (r->broken ? BROKEN : 0) |
                               (r->replica == f->awaited ? AWAITED : 0)));
     }
+    if (!f->move.id)
+        return;
+    buf_u64(out, f->move.id);
+    buf_u32(out, f->move.pass);
+    buf_u64(out, f->move.copied);
+    buf_u8(out, (uint8_t)f->move.why);
 }
 
 void told_facts_encode(const struct told_facts *t, struct buf *out)
@@ -72,8 +79,21 @@ static unsigned rows(struct reader *in, size_t size)
     return in->failed ? 0 : n;
 }
 
+static void decode_move(struct reader *in, struct move_facts *m)
+{
+    uint8_t why;
+
+    m->id = reader_u64(in);
+    m->pass = reader_u32(in);
+    m->copied = reader_u64(in);
+    why = reader_u8(in);
+    if (why <= MOVE_REASON_LAST)
+        m->why = (enum move_reason)why;
+}
+
 static void decode_group(struct reader *in, struct group_facts *f)
 {
+    bool has_move;
     uint8_t why;
 
     /* One by one: an initializer's parts may be evaluated in any order. */
@@ -84,7 +104,7 @@ static void decode_group(struct reader *in, struct group_facts *f)
     f->changing = reader_u8(in);
     f->n = reader_u8(in);
     why = reader_u8(in);
-    reader_u8(in);
+    has_move = reader_u8(in);
     if (f->n > REPLICA_ROWS_MAX) {
         in->failed = true;
         f->n = 0;
@@ -98,6 +118,8 @@ static void decode_group(struct reader *in, struct group_facts *f)
         if (flags & AWAITED)
             f->awaited = replica;
     }
+    if (has_move)
+        decode_move(in, &f->move);
     /* A later release may know more reasons. */
     if (f->awaited && why <= ROSTER_REASON_LAST)
         f->why = (enum roster_reason)why;
@@ -158,7 +180,9 @@ void told_facts_collect(struct shard *s, struct told_facts *out)
         if (r->mode == REPLICA_QUARANTINED || r->mode == REPLICA_LOST)
             out->broken[out->n_broken++] =
                 (struct broken_replica){r->group, r->id};
-        if (r->raft && r->role == GROUP_LEADER)
-            members_facts(s, r, &out->groups[out->n_groups++]);
+        if (!r->raft || r->role != GROUP_LEADER)
+            continue;
+        members_facts(s, r, &out->groups[out->n_groups]);
+        mover_facts(s, r, &out->groups[out->n_groups++].move);
     }
 }

@@ -8,9 +8,10 @@
  * Item FACTS: u64 free bytes | u32 n | n x u32 node that is heard | u32 n | n x
  * {u32 group, u64 replica} damaged or lost | u32 n | n x group: u32 group |
  * u64 term | u64 epoch | u64 bytes | u8 changing | u8 replicas | u8 why members
- * wait | u8 0 | each {u64 replica | u8 flags}. Only to nodes that know feature
- * level 2, the first of which pass over that reason, and over flags that they
- * do not know. */
+ * wait | u8 has a move | each {u64 replica | u8 flags} | of a move that brings
+ * it slots: u64 id | u32 pass | u64 bytes copied | u8 why it waits. Only to
+ * nodes that know feature level 2, the first of which pass over the members'
+ * reason, and over flags that they do not know; moves are of level 3. */
 #ifndef NODE_CORE_JOBS_FACTS_H
 #define NODE_CORE_JOBS_FACTS_H
 

@@ -3,6 +3,7 @@
 
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/move_item.h"
+#include "node/core/jobs/planner.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/propose.h"
 #include "node/core/shard_state.h"
@@ -14,6 +15,7 @@
 enum {
     AGAIN_MS = 200,       /* without an answer; what waits is looked at */
     PAGE_AGAIN_MS = 1000, /* without a page; while slots are frozen as above */
+    UNHEARD_MS = 3000,    /* without any: operators are told */
     BUSY_MS = 20,
     BARRIER_MS = 20,      /* a new leader has not applied all yet */
     /* The slots are frozen for the last pass when this little has changed
@@ -87,6 +89,9 @@ static void ask(struct shard *s, struct replica *r, uint32_t source,
         mover_send(s, way, &(struct move_item){.about = about, .to = source,
                                                .from = r->group,
                                                .body = body});
+    if (!g->unheard)
+        g->asked_at = s->now;
+    g->unheard = true;
     g->out = about == MOVE_ABOUT_PAGE ? MOVE_OUT_PAGE : MOVE_OUT_QUESTION;
     rest(s, g, g->out == MOVE_OUT_PAGE && g->source.phase != MOVE_FROZEN
                    ? PAGE_AGAIN_MS
@@ -258,7 +263,8 @@ static void drive(struct shard *s, struct replica *r, struct effects *fx)
         return;
     if (g->id != m->id) {
         g->id = m->id;
-        g->knows = false;
+        g->knows = g->unheard = false;
+        move_release(&g->source);
         g->out = MOVE_OUT_NOTHING;
         g->until = s->now;
         g->ended = g->frozen_pass = 0;
@@ -323,7 +329,9 @@ static bool take_page(struct shard *s, struct replica *r,
     mover_look(s, s->now);
     if (!move_pages_fits(&g->pages, own, &head))
         return true; /* of another one who asked, or of an earlier question */
-    g->page_at = instant_add(s->now, MS(m->body.size * 1000 / MOVE_RATE));
+    g->page_at = instant_add(
+        s->now,
+        MS(m->body.size * 1000 / MAX_OF(s->map->move_rate, MOVE_RATE_MIN)));
     if (!propose_page(s, r, m->body, fx))
         buf_append(&g->pages.kept, m->body.data, m->body.size);
     return true;
@@ -365,6 +373,7 @@ static bool take(struct shard *s, struct move_way from, struct slice body,
     if (r->jobs->mover.id == 0 || !map_move_of(s->map, r->group) ||
         map_move_of(s->map, r->group)->from != m.from)
         return true;
+    r->jobs->mover.unheard = false;
     return m.about == MOVE_ABOUT_PAGE ? take_page(s, r, &m, fx)
                                       : take_half(s, r, &m);
 }
@@ -435,6 +444,37 @@ void mover_turn(struct shard *s, struct effects *fx)
         if (PLANTED(THAW_BY_TIMEOUT))
             thaw_by_timeout(s, r, fx);
     }
+}
+
+/* ---- what operators are told ---- */
+
+static bool is_in_another(const struct move *half, uint64_t id)
+{
+    return half->phase != MOVE_NONE && half->id < id;
+}
+
+void mover_facts(const struct shard *s, const struct replica *r,
+                 struct move_facts *out)
+{
+    const struct map_move *m = map_move_of(s->map, r->group);
+    const struct group_mover *g = &r->jobs->mover;
+    const struct move *own = &r->machine.move;
+
+    *out = (struct move_facts){0};
+    if (!m || m->to != r->group || g->id != m->id)
+        return;
+    out->id = m->id;
+    if (own->id == m->id && own->phase == MOVE_IN) {
+        out->pass = own->pass;
+        for (unsigned i = 0; i < own->n_held; i++)
+            out->copied += own->held[i].bytes;
+    }
+    if (out->pass && s->nearly_full)
+        out->why = MOVE_FULL;
+    else if (g->unheard && instant_since(s->now, g->asked_at).ms > UNHEARD_MS)
+        out->why = MOVE_UNHEARD;
+    else if (is_in_another(own, m->id) || is_in_another(&g->source, m->id))
+        out->why = MOVE_EARLIER;
 }
 
 /* ---- what it has to hear of ---- */

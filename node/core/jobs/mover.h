@@ -18,7 +18,7 @@
  * leader has them looked for and discarded.
  *
  * Pages are small, so that what clients write goes between them, and a target
- * takes at most MOVE_RATE bytes a second. */
+ * takes at most the map's `move_rate` bytes a second. */
 #ifndef NODE_CORE_JOBS_MOVER_H
 #define NODE_CORE_JOBS_MOVER_H
 
@@ -26,12 +26,12 @@
 #include "node/core/jobs/move_pages.h"
 #include "node/machine/move.h"
 
+struct move_facts;
 struct peer;
 struct replica;
 struct shard;
 
 enum {
-    MOVE_RATE = 64 << 20,
     MOVE_PAGE_BYTES = 240 << 10, /* as one log entry: limits.h */
     MOVE_COPIES_MAX = 8,         /* pages that a shard has made at once */
     MOVE_CONTROL_BYTES = 16 << 10, /* of an item among the urgent ones */
@@ -70,6 +70,8 @@ struct group_mover {
     bool knows;              /* ... if it was */
     enum move_out out;       /* no answer yet ... */
     instant until;           /* ... and until then none is missed; also: rest */
+    bool unheard;            /* no question has had an answer ... */
+    instant asked_at;        /* ... since this one */
     instant page_at;         /* for the rate's sake no page before this */
     bool proposed;           /* a step is in our log */
     struct move_pages pages; /* so are these, or they will be */
@@ -94,6 +96,10 @@ void group_mover_release(struct group_mover *g);
 void mover_release(struct mover *m);
 
 void mover_turn(struct shard *s, struct effects *fx);
+
+/* As its leader: how far the move is that brings the group slots. */
+void mover_facts(const struct shard *s, const struct replica *r,
+                 struct move_facts *out);
 
 /* ---- between its files ---- */
 

@@ -76,17 +76,34 @@ static void row_under_way(const struct map_group *g,
                                     : "gets the data");
 }
 
-/* Moves of slots that are under way, or those that wait. */
-static void moves(const struct cluster_map *map, enum plan_line_kind kind,
-                  struct plan_reply *out)
+/* NULL: no leader of it has told anything lately. */
+static const struct group_facts *told_lately(const struct facts *facts,
+                                             uint32_t group, uint64_t clock_ms)
+{
+    const struct group_facts *f =
+        SORTED_FIND(facts->groups, facts->n_groups, group, group);
+
+    return f && f->told_ms + FACTS_OLD_MS >= clock_ms ? f : NULL;
+}
+
+/* Moves of slots that are under way, or those that wait for their turn. */
+static void moves(const struct cluster_map *map, const struct facts *facts,
+                  enum plan_line_kind kind, struct plan_reply *out)
 {
     for (unsigned i = 0; i < map->n_moves; i++) {
         const struct map_move *m = &map->moves[i];
+        const struct group_facts *f =
+            SORTED_FIND(facts->groups, facts->n_groups, group, m->to);
         bool now = map_move_of(map, m->from) == m;
         unsigned slots = slot_set_count(&m->slots);
-        const struct plan_line at = {.kind = kind, .group = m->from};
+        struct plan_line at = {.kind = kind, .group = m->from,
+                               .move = now ? m->id : 0};
         if (now != (kind == PLAN_LINE_NOW))
             continue;
+        if (f && f->move.id == m->id && !m->taken && !m->cancelled) {
+            at.pass = f->move.pass;
+            at.copied = f->move.copied;
+        }
         plan_reply_add(out, &at, "move %lu: %u slot%s of group %u to group "
                        "%u%s", (unsigned long)m->id, slots,
                        slots == 1 ? "" : "s", m->from, m->to,
@@ -100,7 +117,7 @@ static void moves(const struct cluster_map *map, enum plan_line_kind kind,
 static void under_way(const struct cluster_map *map, const struct facts *facts,
                       struct plan_reply *out)
 {
-    moves(map, PLAN_LINE_NOW, out);
+    moves(map, facts, PLAN_LINE_NOW, out);
     for (unsigned i = 0; i < map->n_groups; i++) {
         const struct map_group *g = &map->groups[i];
         const struct group_facts *f =
@@ -269,6 +286,36 @@ static void members_wait(const struct map_group *g,
                        "data", name, r->node);
 }
 
+/* What keeps a move of slots that is under way from going on. */
+static void move_waits(const struct map_move *m, const struct facts *facts,
+                       uint64_t clock_ms, struct plan_reply *out)
+{
+    const struct group_facts *to = told_lately(facts, m->to, clock_ms);
+    enum move_reason why =
+        to && to->move.id == m->id ? to->move.why : MOVE_NO_REASON;
+    struct plan_line at = {.kind = PLAN_LINE_WAITING, .move = m->id,
+                           .group = to ? m->from : m->to};
+    unsigned long id = (unsigned long)m->id;
+
+    if (!to || !told_lately(facts, m->from, clock_ms)) {
+        if (facts->since_ms + FACTS_OLD_MS < clock_ms) /* else: not heard yet */
+            plan_reply_add(out, &at, "move %lu waits: group %u has no leader "
+                           "that is heard of", id, at.group);
+    } else if (why == MOVE_FULL) {
+        at.group = m->to;
+        at.node = to->leader;
+        plan_reply_add(out, &at, "move %lu waits: the disk of node %u, which "
+                       "leads group %u, is nearly full: make space, or "
+                       "`coatcheck move cancel %lu`", id, at.node, m->to, id);
+    } else if (why == MOVE_UNHEARD) {
+        plan_reply_add(out, &at, "move %lu waits: the leader of group %u does "
+                       "not answer node %u", id, m->from, to->leader);
+    } else if (why == MOVE_EARLIER) {
+        plan_reply_add(out, &at, "move %lu waits: what an earlier one has left "
+                       "is deleted first", id);
+    }
+}
+
 static void waiting(const struct cluster_map *map, const struct facts *facts,
                     uint64_t clock_ms, struct plan_reply *out)
 {
@@ -277,7 +324,10 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
     struct places places;
 
     places_count(&places, map, facts, clock_ms);
-    moves(map, PLAN_LINE_WAITING, out);
+    for (unsigned i = 0; i < map->n_moves; i++)
+        if (map_move_of(map, map->moves[i].from) == &map->moves[i])
+            move_waits(&map->moves[i], facts, clock_ms, out);
+    moves(map, facts, PLAN_LINE_WAITING, out);
     if (map->level < 2)
         plan_reply_add(out, &all, "nodes of an earlier release may still take "
                        "part, so nothing is moved or replaced: run `coatcheck "
@@ -291,9 +341,9 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
                     out);
     hidden(map, facts, clock_ms, out);
     for (unsigned i = 0; i < map->n_groups; i++) {
-        const struct group_facts *f = SORTED_FIND(
-            facts->groups, facts->n_groups, group, map->groups[i].id);
-        if (f && f->told_ms + FACTS_OLD_MS >= clock_ms)
+        const struct group_facts *f =
+            told_lately(facts, map->groups[i].id, clock_ms);
+        if (f)
             members_wait(&map->groups[i], f, out);
     }
     reason(&p, clock_ms, out);

@@ -56,6 +56,22 @@ struct replica_facts {
     bool broken;   /* its log or store is damaged or lost */
 };
 
+/* Why a move of slots does not go on, as its target's leader sees it. */
+enum move_reason {
+    MOVE_NO_REASON,
+    MOVE_FULL,    /* its node's disk is nearly full */
+    MOVE_UNHEARD, /* the source's leader does not answer */
+    MOVE_EARLIER, /* one of the two has not done with an earlier move */
+    MOVE_REASON_LAST = MOVE_EARLIER,
+};
+
+struct move_facts {
+    uint64_t id;     /* of the move that brings the group slots; 0: none */
+    uint32_t pass;   /* 0: nothing is copied yet, or any more */
+    uint64_t copied; /* bytes of keys and values that have come */
+    enum move_reason why;
+};
+
 struct group_facts {
     uint32_t group;
     uint64_t term;         /* of the leader that told */
@@ -68,6 +84,7 @@ struct group_facts {
     uint64_t bytes;        /* of its store */
     unsigned n;
     struct replica_facts replicas[REPLICA_ROWS_MAX];
+    struct move_facts move;
 };
 
 struct facts {

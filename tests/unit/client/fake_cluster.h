@@ -113,6 +113,7 @@ struct fake_cluster {
     uv_loop_t *loop;
     struct conn_set *set;
     struct cluster_map *map;
+    bool cancels_too_late; /* a move that is cancelled takes place at once */
     uint32_t leaders[64]; /* node id per group index; 0 unknown */
     uint32_t keyspace;    /* id of the one that all keys are in */
     struct fake_node nodes[FAKE_NODES_MAX];

@@ -79,6 +79,15 @@ static void keyspace_execute(struct fake_cluster *f,
     m->version = f->map->epoch;
 }
 
+static void finish_move(struct cluster_map *map, uint64_t move)
+{
+    struct map_change c = {.kind = MAP_MOVE_TAKEN, .value = move};
+
+    assert_int_equal(map_change_apply(map, &c, NULL, NULL), STATUS_OK);
+    c.kind = MAP_MOVE_END;
+    assert_int_equal(map_change_apply(map, &c, NULL, NULL), STATUS_OK);
+}
+
 static void map_execute(struct fake_cluster *f, const struct operation *o,
                         struct operation_reply *m)
 {
@@ -89,6 +98,8 @@ static void map_execute(struct fake_cluster *f, const struct operation *o,
     m->status = map_change_decode(o->value, &c);
     if (!m->status)
         m->status = map_change_apply(f->map, &c, &m->argument, &why);
+    if (!m->status && c.kind == MAP_MOVE_CANCEL && f->cancels_too_late)
+        finish_move(f->map, c.value);
     m->version = f->map->epoch;
     m->has_value = why; /* as the reason of a refusal comes */
     m->value = slice_str(why ? why : "");

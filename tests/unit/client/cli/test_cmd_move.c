@@ -54,6 +54,28 @@ static void slots_are_moved_by_their_numbers(void **state)
     nodes_stop(t);
 }
 
+/* Broken: a script goes on as if the slots had stayed. */
+static void a_cancel_that_comes_too_late_is_an_error(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    struct run *r;
+
+    (void)state;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        t->f.map->owner[s] = 1;
+    t->f.cancels_too_late = true;
+    fake_thread_start(&t->f);
+    e = t->f.endpoints;
+    EXPECT(0, "move 1: 1 slot of group 1 goes to group 2\n", "move", "slots",
+           "7", "--to", "2");
+    r = RUN("-e", e, "move", "cancel", "1", "--wait");
+    assert_int_equal(r->code, 4);
+    assert_string_equal(r->out, "");
+    assert_has(r->err, "it was too late");
+    free(r);
+    nodes_stop(t);
+}
+
 /* Broken: groups that have nothing stay empty. */
 static void a_rebalance_moves_what_is_missing_once(void **state)
 {
@@ -101,6 +123,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(slots_are_moved_by_their_numbers),
+        cmocka_unit_test(a_cancel_that_comes_too_late_is_an_error),
         cmocka_unit_test(a_rebalance_moves_what_is_missing_once),
         cmocka_unit_test(nonsense_is_a_usage_error),
     };

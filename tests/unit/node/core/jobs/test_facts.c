@@ -20,7 +20,8 @@ static struct told_facts sample(void)
                                        .bytes = 5, .changing = true};
     t.groups[1] = (struct group_facts){.group = 9, .term = 1, .n = 2,
                                        .bytes = 0x123456789a,
-                                       .why = ROSTER_SILENT, .awaited = 22};
+                                       .why = ROSTER_SILENT, .awaited = 22,
+                                       .move = {6, 2, 1234, MOVE_FULL}};
     t.groups[1].replicas[0] = (struct replica_facts){21, true, true, true,
                                                      false};
     t.groups[1].replicas[1] = (struct replica_facts){22, true, false, false,
@@ -53,6 +54,11 @@ static void what_is_told_is_heard(void **state)
     assert_int_equal(got.groups[0].why, ROSTER_NO_REASON);
     assert_int_equal(got.groups[1].why, ROSTER_SILENT);
     assert_int_equal(got.groups[1].awaited, 22);
+    assert_int_equal(got.groups[0].move.id, 0);
+    assert_int_equal(got.groups[1].move.id, 6);
+    assert_int_equal(got.groups[1].move.pass, 2);
+    assert_int_equal(got.groups[1].move.copied, 1234);
+    assert_int_equal(got.groups[1].move.why, MOVE_FULL);
     told_facts_release(&got);
     told_facts_release(&t);
     buf_release(&b);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/core/jobs/jobs.h"
+#include "node/core/jobs/planner.h"
 #include "node/core/readpath.h"
 #include "proto/slot.h"
 
@@ -100,6 +101,38 @@ static void whoever_falls_a_move_goes_on(void **state)
         moves_wait(1);
         end();
     }
+}
+
+static void fill_disks(bool full)
+{
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        struct sim_node *n = &t.c.nodes[i];
+        n->nearly_full = n->loops[0].shard->nearly_full = full;
+    }
+}
+
+static enum move_reason why_it_waits(struct sim_node *n)
+{
+    struct move_facts f;
+
+    mover_facts(n->loops[0].shard, trial_replica(n, 2), &f);
+    assert_true(f.id == 1 && f.pass == 1);
+    return f.why;
+}
+
+/* Broken: a move that stands looks like one that goes on. */
+static void a_move_says_why_it_waits(void **state)
+{
+    (void)state;
+    start(1, 1);
+    fill_disks(true);
+    moves_all(1, 2);
+    trial_run(&t, 1000);
+    assert_int_equal(why_it_waits(trial_elect(&t, 2)), MOVE_FULL);
+    fill_disks(false);
+    assert_int_equal(why_it_waits(trial_elect(&t, 2)), MOVE_NO_REASON);
+    moves_wait(1);
+    end();
 }
 
 /* Broken: what was not taken yet cannot be stopped, or leaves something. */
@@ -319,6 +352,7 @@ int main(void)
         cmocka_unit_test(slots_take_their_keys_along),
         cmocka_unit_test(clients_go_on_meanwhile),
         cmocka_unit_test(whoever_falls_a_move_goes_on),
+        cmocka_unit_test(a_move_says_why_it_waits),
         cmocka_unit_test(a_move_can_be_cancelled),
         cmocka_unit_test(who_writes_to_the_former_group_is_served),
     };

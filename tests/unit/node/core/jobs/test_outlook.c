@@ -197,6 +197,18 @@ static void slots_that_move_are_told(void **state)
     assert_line(0, PLAN_LINE_NOW, "move 1: 1 slot of group 1 to group 2");
     assert_line(1, PLAN_LINE_WAITING, "move 2: 1 slot of group 1 to group 2 "
                                       "when another move is over");
+    groups[2].leader = 3;
+    groups[2].move = (struct move_facts){1, 2, 5000, MOVE_FULL};
+    look(NULL);
+    assert_true(got.lines[0].move == 1 && got.lines[0].pass == 2 &&
+                got.lines[0].copied == 5000);
+    assert_line(1, PLAN_LINE_WAITING,
+                "move 1 waits: the disk of node 3, which leads group 2, is "
+                "nearly full: make space, or `coatcheck move cancel 1`");
+    groups[1].told_ms -= FACTS_OLD_MS + 1;
+    look(NULL);
+    assert_line(1, PLAN_LINE_WAITING,
+                "move 1 waits: group 1 has no leader that is heard of");
     end();
 }
 
