@@ -48,6 +48,7 @@ static const struct command commands[] = {
     {"resume", "resume automatic moves and replacements", cmd_resume},
     {"replace-after", "set when a silent node is replaced", cmd_replace_after},
     {"copies", "set how many replicas are copied at once", cmd_copies},
+    {"move-rate", "set how fast slots are copied", cmd_move_rate},
     {"upgrade", "enable the features of a new release", cmd_upgrade},
     {"recover", "recover groups that lost their majority", cmd_recover},
     {"bench", "measure throughput and latency", cmd_bench},
