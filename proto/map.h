@@ -138,8 +138,8 @@ struct cluster_map {
     bool restoring;         /* its groups own no slots until they have those of
                                a backup: no client is served */
     uint64_t backup;        /* how the id of that one begins; 0: none yet */
-    uint64_t recovered;     /* the epoch at which a group last went on without
-                               its majority (map_recover.h); 0: never */
+    uint64_t recovered;     /* the epoch at which a group was last sealed
+                               (map_recover.h); 0: never */
     uint64_t replace_after_ms; /* a node silent for so long is replaced */
     uint64_t next_move;        /* the next move's id */
     uint32_t copies;           /* replicas that are made at a time */

@@ -117,6 +117,8 @@ enum status map_recover_change(struct cluster_map *map,
     if (kind == MAP_GROUP_SEAL) {
         *same = g->sealed;
         g->sealed = true;
+        if (!*same)
+            map->recovered = map->epoch + 1;
         if (g->id)
             map->n_moves = 0;
     } else if (kind == MAP_GROUP_SLOTS) {
@@ -128,10 +130,8 @@ enum status map_recover_change(struct cluster_map *map,
         return STATUS_OK;
     } else {
         rv = go_on(map, g, c->replica, id, same, why);
-        if (!rv && !*same) {
+        if (!rv && !*same)
             g->floor = c->value;
-            map->recovered = map->epoch + 1;
-        }
     }
     if (!rv && !*same)
         g->changed = map->epoch + 1;

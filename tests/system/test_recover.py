@@ -83,6 +83,8 @@ def slots_of_a_group_that_is_gone_are_served_again():
         keys = [f"k{i}" for i in range(200)]
         ask(c, "mset", *[word for key in keys for word in (key, "v")])
         fill(c, keys=300)
+        base, later = (os.path.join(c.folder, n) for n in ("base", "later"))
+        ask(c, "backup", base)
         gone = next(g for g in (1, 2, 3) if c.wait_leader(g) == 3)
         heir = gone % 3 + 1
         ask(c, "move-rate", "64K")
@@ -115,4 +117,7 @@ def slots_of_a_group_that_is_gone_are_served_again():
         expect(100 < len(left) and set(left) <= set(keys), f"left: {left}")
         ask(c, "mset", *[word for key in keys for word in (key, "new")])
         expect(int(ask(c, "count", "--prefix", "k")) == len(keys), "all serve")
-        ask(c, "backup", os.path.join(c.folder, "backup"))
+        done = c.cli("backup", later, "--base", base)
+        expect(done.code == 4 and "before groups were recovered" in done.err,
+               f"keys may have gone back since the base: {done.err}")
+        ask(c, "backup", later)
