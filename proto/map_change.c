@@ -187,22 +187,28 @@ static enum status replica_add(struct cluster_map *map, struct map_group *g,
 }
 
 static enum status replica_leave(struct cluster_map *map, struct map_group *g,
-                                 struct map_replica *r, uint32_t heir,
-                                 struct outcome *o)
+                                 struct map_replica *r,
+                                 const struct map_change *c, struct outcome *o)
 {
+    const struct map_replica *stays = map_replica_find(g, c->value);
+    uint32_t heir = c->node;
     enum status rv;
 
     if (r->state == REPLICA_LEAVING) {
         o->same = true;
         return STATUS_OK;
     }
-    if (!heir && staying(g) == 1)
+    if (c->value && (!stays || stays->state != REPLICA_LEAVING))
+        return refuse(o, STATUS_INVALID, "who is to stay is not leaving");
+    if (!heir && !stays && staying(g) == 1)
         return refuse(o, STATUS_INVALID, "it is the group's last replica");
     if (heir) {
         rv = replica_add(map, g, heir, o);
         if (rv)
             return rv;
     }
+    if (stays)
+        g->replicas[stays - g->replicas].state = REPLICA_ACTIVE;
     r->state = REPLICA_LEAVING;
     return STATUS_OK;
 }
@@ -235,7 +241,7 @@ static enum status replica_change(struct cluster_map *map, struct map_group *g,
     o->id = r->id;
     switch (c->kind) {
     case MAP_REPLICA_LEAVE:
-        return replica_leave(map, g, r, c->node, o);
+        return replica_leave(map, g, r, c, o);
     case MAP_REPLICA_ACTIVE:
         o->same = r->state != REPLICA_CREATING;
         if (r->state == REPLICA_CREATING)

@@ -34,7 +34,8 @@ enum map_change_kind {
      * there. TOO_LARGE: REPLICA_ROWS_MAX */
     MAP_REPLICA_ADD,
     /* `replica` of `group` is to go; `node` (0: nobody) gets its heir at once.
-     * As MAP_REPLICA_ADD; INVALID: it is the last one */
+     * The replica `value` (0: none), which was to go, stays after all.
+     * As MAP_REPLICA_ADD; INVALID: it is the last one, `value` is not to go */
     MAP_REPLICA_LEAVE,
     /* It votes: from now on missing data is lost. */
     MAP_REPLICA_ACTIVE,

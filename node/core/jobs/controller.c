@@ -25,6 +25,7 @@ enum {
 struct heard_node {
     uint32_t node;
     instant at;
+    uint64_t before_ms; /* not heard then, but so long before */
     uint64_t free_bytes;
     uint32_t *hears; /* nodes, as it told itself, */
     unsigned n_hears;
@@ -125,6 +126,7 @@ static struct heard_node *heard_node(struct shard *s, uint32_t node,
                                            .free_bytes = UINT64_MAX};
     }
     c->nodes[at].at = s->now;
+    c->nodes[at].before_ms = 0;
     if (free_bytes != UINT64_MAX)
         c->nodes[at].free_bytes = free_bytes;
     return &c->nodes[at];
@@ -304,7 +306,9 @@ struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
     for (unsigned i = 0; i < c->n_nodes; i++)
         nodes[i] = (struct node_facts){
             .node = c->nodes[i].node,
-            .heard_ms = by_clock(s, clock_ms, c->nodes[i].at),
+            .heard_ms = by_clock(s, clock_ms - MIN_OF(clock_ms,
+                                                      c->nodes[i].before_ms),
+                                 c->nodes[i].at),
             .free_bytes = c->nodes[i].free_bytes};
     find_hidden(s, nodes);
     for (unsigned i = 0; i < c->n_groups; i++) {
@@ -360,6 +364,40 @@ static bool leads(struct shard *s, struct replica *r, uint64_t *clock_ms)
     return now;
 }
 
+/* Silences that earlier leaders wrote down are put on our own clock, too; they
+ * are no longer than since we heard the node ourselves. */
+static void take_over_silences(struct shard *s, const struct cluster_map *map,
+                               uint64_t clock_ms)
+{
+    const struct controller *c = s->jobs->controller;
+
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *n = &map->nodes[i];
+        const struct peer *p;
+        uint64_t ms = clock_ms - MIN_OF(clock_ms, n->silent_since);
+        if (!n->silent_since || SORTED_FIND(c->nodes, c->n_nodes, node, n->id))
+            continue;
+        p = peers_with(s, n->id, 0);
+        if (p && p->heard.ms)
+            ms = MIN_OF(ms, instant_since(s->now, p->heard).ms);
+        heard_node(s, n->id, UINT64_MAX)->before_ms = ms;
+    }
+}
+
+struct facts controller_facts_now(struct shard *s, uint64_t *clock_ms)
+{
+    struct told_facts t;
+
+    if (!leads(s, shard_find(s, 0), clock_ms)) {
+        *clock_ms = 0;
+        return (struct facts){0};
+    }
+    told_facts_collect(s, &t);
+    heard(s, s->o.node, s->o.shard, &t);
+    told_facts_release(&t);
+    return controller_facts(s, *clock_ms);
+}
+
 static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
                  struct effects *fx)
 {
@@ -371,6 +409,7 @@ static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
         (c->proposed && instant_since(s->now, c->proposed_at).ms < DECIDED_MS))
         return;
     forget_nodes(c, r->machine.map);
+    take_over_silences(s, r->machine.map, clock_ms);
     facts = controller_facts(s, clock_ms);
     p = planner_next(r->machine.map, &facts, clock_ms);
     controller_facts_free(&facts);

@@ -44,6 +44,9 @@ bool controller_is_broken(const struct shard *s, uint64_t replica);
  * For the leader of the meta group; others know nothing. Given back by
  * controller_facts_free(). */
 struct facts controller_facts(const struct shard *s, uint64_t clock_ms);
+/* The same with whom this node hears at this very moment, by the meta group's
+ * clock. While that is not known `*clock_ms` is 0, and there are no facts. */
+struct facts controller_facts_now(struct shard *s, uint64_t *clock_ms);
 void controller_facts_free(struct facts *f);
 
 /* For the text of an answer, which borrows it until it has been carried out.

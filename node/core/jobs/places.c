@@ -8,6 +8,8 @@
 /* Stores that are smaller are not moved to even out disks. */
 #define BYTES_MATTER (UINT64_C(1) << 30)
 
+enum { STANDS_STILL_MS = 2 * FACTS_OLD_MS };
+
 static unsigned place_of(const struct places *p, uint32_t node)
 {
     return SORTED_PLACE(p->map->nodes, p->map->n_nodes, id, node);
@@ -93,6 +95,16 @@ static void sort_by_load(struct places *p)
     }
 }
 
+/* Nobody has led it for longer than an election takes: no data is sent. The
+ * first replica of a new group needs none. */
+static bool stands_still(const struct places *p, const struct map_group *g)
+{
+    const struct group_facts *f = facts_of(p, g->id);
+    uint64_t told = MAX_OF(f ? f->told_ms : 0, p->facts->since_ms);
+
+    return g->n_replicas > 1 && told + STANDS_STILL_MS < p->clock_ms;
+}
+
 void places_count(struct places *p, const struct cluster_map *map,
                   const struct facts *facts, uint64_t clock_ms)
 {
@@ -101,14 +113,15 @@ void places_count(struct places *p, const struct cluster_map *map,
         const struct map_group *g = &map->groups[i];
         const struct map_replica *first = places_preferred(g);
         const struct group_facts *f = facts_of(p, g->id);
+        bool goes_on = !stands_still(p, g);
         for (unsigned k = 0; k < g->n_replicas; k++) {
             const struct map_replica *r = &g->replicas[k];
             unsigned at = place_of(p, r->node);
             if (f && r->state != REPLICA_LEAVING)
                 p->bytes[at] += f->bytes;
             p->replicas[at] += r->state != REPLICA_LEAVING;
-            p->creating[at] += r->state == REPLICA_CREATING;
-            p->copies += r->state == REPLICA_CREATING;
+            p->creating[at] += goes_on && r->state == REPLICA_CREATING;
+            p->copies += goes_on && r->state == REPLICA_CREATING;
             p->leads[at] += r == first;
         }
     }
@@ -138,9 +151,8 @@ bool places_well(const struct places *p, unsigned place)
            f->heard_ms + FACTS_OLD_MS >= p->clock_ms;
 }
 
-/* Do most others reach it, and is there room? */
-static bool is_fit(const struct places *p, unsigned place,
-                   const struct map_group *g)
+bool places_fit(const struct places *p, unsigned place,
+                const struct map_group *g)
 {
     const struct node_facts *n = SORTED_FIND(
         p->facts->nodes, p->facts->n_nodes, node, p->map->nodes[place].id);
@@ -176,7 +188,8 @@ static bool can_take(const struct places *p, unsigned place,
                      const struct map_group *g)
 {
     return places_well(p, place) && !p->creating[place] &&
-           !map_replica_on(g, p->map->nodes[place].id) && is_fit(p, place, g);
+           !map_replica_on(g, p->map->nodes[place].id) &&
+           places_fit(p, place, g);
 }
 
 uint32_t places_heir(const struct places *p, const struct map_group *g,

@@ -18,8 +18,9 @@ struct places {
     unsigned replicas[NODE_COUNT_MAX];    /* without those that are leaving */
     unsigned leads[NODE_COUNT_MAX];       /* preferred leaders */
     uint64_t bytes[NODE_COUNT_MAX];       /* of these replicas' stores */
-    unsigned creating[NODE_COUNT_MAX];
-    unsigned copies;                      /* being made in the whole cluster */
+    unsigned creating[NODE_COUNT_MAX];    /* being made, by groups that have a
+                                             leader, */
+    unsigned copies;                      /* ... and in the whole cluster */
     uint16_t order[NODE_COUNT_MAX];       /* of nodes, who has least first */
 };
 
@@ -44,6 +45,10 @@ bool places_many_silent(const struct places *p);
 
 /* Does the node serve and answer? `place`: in the map. */
 bool places_well(const struct places *p, unsigned place);
+
+/* Do most others reach it, and is there room for a replica of `g`? */
+bool places_fit(const struct places *p, unsigned place,
+                const struct map_group *g);
 
 /* The node that shall get a replica of `g`, in exchange for its row `out`
  * (NULL: for none): who has least of those that can, spread over zones; 0:

@@ -69,6 +69,20 @@ static uint64_t heard_at(const struct thought *t, uint32_t node)
     return f ? MAX_OF(f->heard_ms, t->facts->since_ms) : t->facts->since_ms;
 }
 
+/* Has the group's clock jumped since its silence was written down? Then the map
+ * makes that longer than it is. */
+static bool is_misdated(const struct thought *t, const struct map_node *n,
+                        uint64_t *heard)
+{
+    const struct node_facts *f =
+        SORTED_FIND(t->facts->nodes, t->facts->n_nodes, node, n->id);
+
+    if (!n->silent_since || !f || f->heard_ms <= n->silent_since + FACTS_OLD_MS)
+        return false;
+    *heard = f->heard_ms;
+    return true;
+}
+
 static bool has_replicas(const struct thought *t, uint32_t node)
 {
     for (unsigned i = 0; i < t->map->n_groups; i++)
@@ -94,6 +108,10 @@ static struct plan nodes(struct thought *t)
             heard > t->facts->since_ms && heard + FACTS_OLD_MS >= t->clock_ms) {
             c.kind = MAP_NODE_SILENT;
             return change(c, PLAN_BEGUN);
+        }
+        if (is_misdated(t, n, &c.value)) {
+            c.kind = MAP_NODE_SILENT;
+            return change(c, PLAN_DEAD);
         }
         if (n->state == NODE_LEAVING && !has_replicas(t, n->id)) {
             c.kind = MAP_NODE_REMOVE;
@@ -210,7 +228,8 @@ static uint32_t heir_of(const struct thought *t, const struct map_group *g,
     unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, named);
 
     if (named && at < t->map->n_nodes && t->map->nodes[at].id == named &&
-        places_well(&t->places, at) && !map_replica_on(g, named))
+        places_well(&t->places, at) && places_fit(&t->places, at, g) &&
+        !map_replica_on(g, named))
         return t->places.creating[at] ? 0 : named;
     return places_heir(&t->places, g, r);
 }
@@ -236,8 +255,26 @@ static bool votes_alone(const struct map_group *g)
     return voted == 1;
 }
 
-/* It was never finished. Another one comes for it at once, if there is a place:
- * whom it was to replace goes as soon as nobody is awaited any more. */
+/* A replica that is to go, and still votes; rather one whose node is well. 0:
+ * there is none. */
+static uint64_t could_stay(const struct thought *t, const struct map_group *g)
+{
+    uint64_t found = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        const struct replica_facts *x = told_of(told(t, g), r->id);
+        unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, r->node);
+        if (r->state == REPLICA_LEAVING && x && x->voter && !x->broken &&
+            (!found || places_well(&t->places, at)))
+            found = r->id;
+    }
+    return found;
+}
+
+/* It was never finished. Whom it was to replace goes as soon as nobody is
+ * awaited any more: so another one comes for it at once, or, if there is no
+ * place, that one stays (docs/decisions/0040). */
 static struct plan replace_heir(struct thought *t, const struct map_group *g,
                                 const struct map_replica *r,
                                 enum plan_reason why)
@@ -254,6 +291,8 @@ static struct plan replace_heir(struct thought *t, const struct map_group *g,
                         (why == PLAN_DEAD && votes_alone(g))))
             return wait_for(t, w);
     }
+    if (!c.node && places_staying(g) <= places_wanted(t->map, g))
+        c.value = could_stay(t, g);
     p = change(c, why);
     p.node = r->node;
     return p;
@@ -279,11 +318,16 @@ static struct plan replace(struct thought *t, const struct map_group *g,
                            .replica = r->id, .epoch = t->map->epoch};
     struct plan p, w = {.node = r->node, .group = g->id, .replica = r->id,
                         .why = PLAN_NO_ROOM};
+    bool is_heir = r->state == REPLICA_CREATING && places_staying(g) > 1;
 
-    if (r->state == REPLICA_CREATING && places_staying(g) > 1)
-        return replace_heir(t, g, r, why);
-    if (!is_settled(g) && !holds_up(t, g, r))
+    if (!is_heir && !is_settled(g) && !holds_up(t, g, r))
         return (struct plan){0};
+    if (!told(t, g)) { /* without a leader no heir would ever be finished */
+        w.why = PLAN_FACTS;
+        return wait_for(t, w);
+    }
+    if (is_heir)
+        return replace_heir(t, g, r, why);
     if (t->places.copies >= t->map->copies) {
         w.why = PLAN_COPYING;
         return wait_for(t, w);

@@ -21,7 +21,7 @@
  * a quarter of the nodes are silent (and more than one) replaces none by
  * itself: that looks like a network's fault. A dead node that has been replaced
  * does not count any more, so the next one may be. Paused, it only finishes
- * what was begun.
+ * what was begun. A group without a leader waits, and holds up no other.
  *
  * Pure: the same map and facts give the same answer. `coatcheck plan` and
  * --dry-run ask this very code. */

@@ -301,6 +301,31 @@ static void whatever_is_asked_the_map_stays_right(void **state)
     assert_true(taken > 200);
 }
 
+static void who_was_to_go_stays_when_its_heir_goes(void **state)
+{
+    struct cluster_map *m = sample_map(4, 4, 3);
+    const struct map_group *g = map_group_find(m, 2);
+    uint64_t old = g->replicas[0].id, made;
+    uint32_t heir = 1;
+
+    (void)state;
+    while (map_replica_on(g, heir))
+        heir++;
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, heir, 2, old, 0)),
+                     STATUS_OK);
+    made = map_replica_on(g, heir)->id;
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, 0, 2, made, made)),
+                     STATUS_INVALID);
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, 0, 2, made, 999)),
+                     STATUS_INVALID);
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, 0, 2, made, old)),
+                     STATUS_OK);
+    assert_int_equal(map_replica_find(g, old)->state, REPLICA_ACTIVE);
+    assert_int_equal(map_replica_find(g, made)->state, REPLICA_LEAVING);
+    assert_int_equal(map_check(m, NULL), STATUS_OK);
+    map_free(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -314,6 +339,7 @@ int main(void)
         cmocka_unit_test(copies_have_a_bound_and_read_back),
         cmocka_unit_test(keyspaces_of_a_backup_keep_their_ids),
         cmocka_unit_test(whatever_is_asked_the_map_stays_right),
+        cmocka_unit_test(who_was_to_go_stays_when_its_heir_goes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

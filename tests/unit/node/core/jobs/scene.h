@@ -30,6 +30,25 @@ static inline void all_well(struct scene *s)
                               .since_ms = NOW - 3600000};
 }
 
+/* Each group's leader tells that all vote who are not being made. */
+static inline void all_told(struct scene *s)
+{
+    assert_true(s->map->n_groups <= ARRAY_LEN(s->groups));
+    for (unsigned i = 0; i < s->map->n_groups; i++) {
+        const struct map_group *g = &s->map->groups[i];
+        s->groups[i] = (struct group_facts){.group = g->id, .told_ms = NOW,
+                                            .n = g->n_replicas};
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            bool votes = g->replicas[k].state != REPLICA_CREATING;
+            s->groups[i].replicas[k] = (struct replica_facts){
+                .replica = g->replicas[k].id, .listed = true, .voter = votes,
+                .in_step = votes};
+        }
+    }
+    s->facts.groups = s->groups;
+    s->facts.n_groups = s->map->n_groups;
+}
+
 static inline struct scene *scene(unsigned nodes, unsigned groups)
 {
     struct scene *s = xcalloc(1, sizeof *s);

@@ -374,6 +374,76 @@ static void a_plan_for_a_change_that_is_refused_tells_why(void **state)
     end();
 }
 
+/* Broken: clocks that are set forward have a node replaced that was away for a
+ * minute. */
+static void a_clock_that_jumps_has_nobody_replaced_early(void **state)
+{
+    (void)state;
+    for (unsigned anew = 0; anew < 2; anew++) {
+        struct sim_node *gone, *leader;
+        start(4);
+        replace_after(120000);
+        leader = trial_leader(&t, 0);
+        gone = trial_other(&t, leader);
+        start_crash(&t.c, gone);
+        trial_run(&t, 35000);
+        for (unsigned i = 0; anew && i < 4; i++) { /* nobody has met it */
+            if (!t.c.nodes[i].up)
+                continue;
+            start_crash(&t.c, &t.c.nodes[i]);
+            start_node(&t.c, &t.c.nodes[i]);
+        }
+        trial_run(&t, 35000);
+        for (unsigned i = 0; i < 4; i++)
+            cluster_skew(&t.c.nodes[i], INT64_C(3) * 3600 * 1000);
+        trial_run(&t, 30000);
+        assert_false(is_replaced(&t, gone));
+        trial_wait(&t, 60000, is_replaced, gone, "the node is replaced");
+        start_node(&t.c, gone);
+        trial_run(&t, 20000);
+        end();
+    }
+}
+
+static bool has_left_three_voters(struct trial *of, void *node)
+{
+    struct sim_node *n = trial_leader(&t, 1);
+
+    if (n)
+        assert_int_equal(
+            members_voters(group_members(trial_replica(n, 1)->raft)), 3);
+    return has_left(of, node);
+}
+
+/* Broken: a new replica is given up, and the healthy one that it came for goes
+ * all the same: two voters are left. */
+static void whose_heir_fails_goes_on_voting(void **state)
+{
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1, .node = 1};
+    const struct map_group *g;
+    struct sim_node *heir;
+
+    (void)state;
+    start(4);
+    trial_run(&t, 10000);
+    g = map_group_find(newest(), 1);
+    c.replica = g->replicas[1].id;
+    while (map_replica_on(g, c.node))
+        c.node++;
+    heir = &t.c.nodes[c.node - 1];
+    change_map(c);
+    start_crash(&t.c, heir);
+    trial_run(&t, 5000);
+    change_map((struct map_change){.kind = MAP_NODE_STATE, .node = heir->id,
+                                   .value = NODE_LEAVING});
+    trial_wait(&t, 120000, has_left_three_voters, heir, "the heir leaves");
+    assert_true(is_replaced(&t, heir));
+    assert_non_null(map_replica_find(map_group_find(newest(), 1), c.replica));
+    start_node(&t.c, heir);
+    trial_run(&t, 5000);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -386,6 +456,8 @@ int main(void)
         cmocka_unit_test(the_map_is_reached_from_anywhere),
         cmocka_unit_test(a_clock_that_jumps_silences_nobody),
         cmocka_unit_test(a_plan_for_a_change_that_is_refused_tells_why),
+        cmocka_unit_test(a_clock_that_jumps_has_nobody_replaced_early),
+        cmocka_unit_test(whose_heir_fails_goes_on_voting),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -225,6 +225,36 @@ static void an_older_map_changes_nothing(void **state)
     end();
 }
 
+/* Broken: a replica stays after all, but a leader with the older map has taken
+ * it out already: it never votes again, or the group has two voters. */
+static void who_stays_after_all_comes_back_if_it_was_out(void **state)
+{
+    (void)state;
+    for (unsigned dies = 0; dies < 2; dies++) {
+        struct sim_node *from, *to;
+        struct wanted w;
+        begin(1);
+        from = trial_elect(&t, 1);
+        to = node_without(1);
+        w = replace(from, to);
+        trial_wait(&t, 20000, is_so, &w, "the heir votes, the old one is out");
+        for (unsigned key = 0; key < KEYS_PER_GROUP; key++)
+            assert_int_equal(trial_answer(&t, to, OP_SET, key)->status,
+                             STATUS_OK);
+        if (dies)
+            start_crash(&t.c, to);
+        change_map((struct map_change){.kind = MAP_REPLICA_LEAVE, .group = 1,
+                                       .replica = w.in, .value = w.out});
+        w = (struct wanted){.in = w.out, .out = w.in};
+        trial_wait(&t, 20000, is_so, &w, "the old one votes, the heir is out");
+        if (dies)
+            start_node(&t.c, to);
+        forget(w.out);
+        trial_run(&t, 3000);
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +262,7 @@ int main(void)
         cmocka_unit_test(a_dead_voter_is_replaced),
         cmocka_unit_test(nobody_goes_while_he_is_needed),
         cmocka_unit_test(an_older_map_changes_nothing),
+        cmocka_unit_test(who_stays_after_all_comes_back_if_it_was_out),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -130,6 +130,7 @@ static void who_votes_alone_waits_for_both_others(void **state)
     assert_int_equal(planner_next(s->map, &s->facts, NOW).verdict, PLAN_WAIT);
     join(s, 4, "");
     s->nodes[2].heard_ms = 1;
+    all_told(s);
     p = planner_next(s->map, &s->facts, NOW);
     assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
     assert_int_equal(p.change.node, 4);
@@ -233,7 +234,7 @@ static void a_silent_node_is_replaced_when_its_time_is_over(void **state)
     assert_int_equal(p.change.value, NOW - SILENT_AFTER_MS - 1);
     run(s);
     assert_int_equal(copies(s), 0);
-    node(s, 2)->silent_since = NOW - REPLACE_AFTER_MS;
+    s->nodes[1].heard_ms = node(s, 2)->silent_since = NOW - REPLACE_AFTER_MS;
     s->facts.since_ms = NOW - 1000; /* who has just begun to listen waits */
     run(s);
     assert_int_equal(copies(s), 0);
@@ -333,6 +334,7 @@ static void an_heir_that_fails_gets_an_heir(void **state)
     node(s, c.node)->silent_since = NOW - REPLACE_AFTER_MS;
     s->nodes[c.node - 1].heard_ms = 1;
     other = node_without(g);
+    all_told(s);
     p = planner_next(s->map, &s->facts, NOW);
     assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
     assert_int_equal(p.change.replica, id);
@@ -341,8 +343,21 @@ static void an_heir_that_fails_gets_an_heir(void **state)
     for (unsigned i = 0; i < s->map->groups[0].n_replicas; i++)
         if (s->map->groups[0].replicas[i].node == other)
             s->map->groups[0].replicas[i].state = REPLICA_CREATING;
+    all_told(s);
     p = planner_next(s->map, &s->facts, NOW);
     assert_int_equal(p.verdict, PLAN_WAIT);
+    /* There is nobody: whom it came for stays, unless that is damaged. */
+    node(s, other)->state = NODE_DRAINING;
+    s->facts.groups = &s->groups[1];
+    s->facts.n_groups = 1;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.replica, id);
+    assert_int_equal(p.change.node, 0);
+    assert_int_equal(p.change.value, c.replica);
+    s->groups[1].replicas[0].broken = true;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.replica, id);
+    assert_int_equal(p.change.value, 0);
     release(s);
 }
 
@@ -523,6 +538,54 @@ static void who_does_not_know_all_nodes_yet_is_not_done(void **state)
     release(s);
 }
 
+/* Broken: groups without a majority take all places for copies, and those that
+ * could be repaired are not. */
+static void a_group_without_a_leader_holds_up_no_other(void **state)
+{
+    struct scene *s = scene(3, 2);
+    struct map_change c = {.kind = MAP_REPLICA_ADD, .group = 1, .node = 4};
+    struct plan p;
+
+    (void)state;
+    join(s, 4, "");
+    node(s, 3)->state = NODE_LEAVING;
+    node(s, 3)->heir = 4;
+    s->map->copies = 1;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.verdict, PLAN_WAIT);
+    assert_int_equal(p.why, PLAN_FACTS);
+    /* It had begun before the leader was lost. */
+    assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
+    s->groups[0] = (struct group_facts){.group = 1, .told_ms = NOW - 1000};
+    s->groups[1] = (struct group_facts){.group = 2, .told_ms = NOW};
+    s->facts.groups = s->groups;
+    s->facts.n_groups = 2;
+    assert_int_equal(planner_next(s->map, &s->facts, NOW).verdict, PLAN_WAIT);
+    s->groups[0].told_ms = NOW - 60000;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
+    assert_int_equal(p.change.group, 2);
+    assert_int_equal(p.change.node, 4);
+    release(s);
+}
+
+/* Broken: a replica is begun on a disk that cannot hold it. */
+static void an_heir_that_was_named_needs_space_too(void **state)
+{
+    struct scene *s = scene(3, 1);
+
+    (void)state;
+    join(s, 4, "");
+    join(s, 5, "");
+    node(s, 3)->state = NODE_LEAVING;
+    node(s, 3)->heir = 4;
+    s->nodes[3].free_bytes = 0;
+    run(s);
+    assert_null(map_node_find(s->map, 3));
+    assert_int_equal(replicas_on(s, 4), 0);
+    release(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -547,6 +610,8 @@ int main(void)
         cmocka_unit_test(from_any_map_it_comes_to_an_end),
         cmocka_unit_test(one_lost_node_of_many_costs_few_copies),
         cmocka_unit_test(who_does_not_know_all_nodes_yet_is_not_done),
+        cmocka_unit_test(a_group_without_a_leader_holds_up_no_other),
+        cmocka_unit_test(an_heir_that_was_named_needs_space_too),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
