@@ -8,7 +8,7 @@
 #include "client/cli/report.h"
 #include "proto/join.h"
 
-enum { KEY_ZONE = 300, KEY_WEIGHT, KEY_WITH };
+enum { KEY_ZONE = 300, KEY_WEIGHT, KEY_WITH, KEY_FORCE };
 
 static const struct argp_option options[] = {
     {"zone", KEY_ZONE, "NAME", 0,
@@ -18,21 +18,24 @@ static const struct argp_option options[] = {
      "With add: its share of the replicas, 1 to 1000 (default: 100)", 0},
     {"with", KEY_WITH, "NODE", 0,
      "With replace: who gets its replicas (default: whoever has least)", 0},
+    {"force", KEY_FORCE, 0, 0,
+     "With drain, remove, replace: even if a group has no majority, or would "
+     "have none while the node is stopped, or the node of --with is unfit", 0},
     {0},
 };
 
 static const struct verb {
     const char *name;
-    bool zone, with;
+    bool zone, with, force;
     bool later; /* it takes steps, which one may look at, and wait for */
     int (*run)(struct cli *cli, const struct node_args *a);
 } verbs[] = {
-    {"list", false, false, false, NULL},
-    {"add", true, false, true, node_add},
-    {"drain", false, false, true, node_change},
-    {"undrain", false, false, false, node_change},
-    {"remove", false, false, true, node_change},
-    {"replace", false, true, true, node_replace},
+    {"list", false, false, false, false, NULL},
+    {"add", true, false, false, true, node_add},
+    {"drain", false, false, true, true, node_change},
+    {"undrain", false, false, false, false, node_change},
+    {"remove", false, false, true, true, node_change},
+    {"replace", false, true, true, true, node_replace},
 };
 
 static const struct verb *verb_of(const char *name)
@@ -71,6 +74,8 @@ static void check(struct node_args *a, struct argp_state *state)
         argp_error(state, "--zone and --weight belong to add");
     if (a->with && !v->with)
         argp_error(state, "--with belongs to replace");
+    if (a->force && !v->force)
+        argp_error(state, "--force belongs to drain, remove and replace");
     if (a->how.wait && !v->later)
         argp_error(state, "list and undrain have nothing to wait for");
     if (a->how.dry_run && !v->later)
@@ -102,6 +107,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_WITH:
         a->with = number(arg, UINT32_MAX, "--with is the number of a node",
                          state);
+        return 0;
+    case KEY_FORCE:
+        a->force = true;
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1)

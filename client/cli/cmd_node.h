@@ -11,6 +11,7 @@ struct node_args {
     uint32_t with;           /* replace: the heir; 0: any */
     const char *zone;        /* NULL: not given */
     uint32_t weight;         /* 0: not given */
+    bool force;              /* although a group lacks its majority */
     struct wait_options how;
 };
 

@@ -87,6 +87,9 @@ static int plan(const struct cluster_map *map, struct map_change *c,
     if (is_to_go(w->a)) {
         c->value = NODE_LEAVING;
         c->heir = w->a->with ? w->a->with : n->heir;
+        if (n->state == NODE_LEAVING && c->heir < map->next_node &&
+            !map_node_find(map, c->heir))
+            c->heir = 0; /* it has gone since */
     } else if (n->state == NODE_LEAVING) {
         return cli_error(w->cli, EXIT_REFUSED,
                          "%s: refused: it is being removed; that is not taken "
@@ -131,7 +134,8 @@ int node_change(struct cli *cli, const struct node_args *a)
     struct wish w = {.cli = cli, .a = a, .what = what};
     struct change_map m = {.what = what, .plan = plan, .user = &w,
                            .dry_run = a->how.dry_run,
-                           .change = {.kind = MAP_NODE_STATE}};
+                           .change = {.kind = MAP_NODE_STATE,
+                                      .forced = a->force}};
     int code;
 
     snprintf(what, sizeof what, "node %s %u", a->verb, a->node);

@@ -19,7 +19,7 @@ target_sources(coat_core PRIVATE jobs/jobs.c jobs/reaper.c jobs/leaving.c
 target_sources(coat_core PRIVATE jobs/roster.c jobs/places.c jobs/planner.c
   jobs/planner_run.c jobs/planner_spare.c jobs/admit.c jobs/leaders.c
   jobs/members.c jobs/facts.c jobs/controller.c jobs/outlook.c jobs/asked.c
-  jobs/verify.c)
+  jobs/verify.c jobs/objection.c)
 # Groups come and go.
 target_sources(coat_core PRIVATE jobs/groups.c)
 # Slots move from group to group.

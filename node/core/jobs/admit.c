@@ -6,6 +6,7 @@
 
 #include "node/core/jobs/controller.h"
 #include "node/core/jobs/groups.h"
+#include "node/core/jobs/objection.h"
 #include "node/core/jobs/planner.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
@@ -110,6 +111,20 @@ static enum status admit_leaving(struct shard *s, const struct cluster_map *map,
                   why.silent ? " beside those that do not answer" : "");
 }
 
+static enum status admit_by_facts(struct shard *s,
+                                  const struct cluster_map *map,
+                                  const struct map_change *c)
+{
+    uint64_t clock_ms;
+    struct facts facts = controller_facts_now(s, &clock_ms);
+    struct objection o = objection_to(c, map, &facts, clock_ms);
+
+    controller_facts_free(&facts);
+    if (o.status && !clock_ms)
+        return refuse(s, STATUS_BUSY, "the meta group has just got a leader");
+    return o.status ? refuse(s, o.status, "%s", o.text) : STATUS_OK;
+}
+
 static enum status admit_group_leaving(struct shard *s,
                                        const struct cluster_map *map,
                                        uint32_t group)
@@ -135,7 +150,8 @@ static bool is_finding(const struct map_change *c)
            c->kind == MAP_REPLICA_ACTIVE || c->kind == MAP_REPLICA_REMOVE ||
            c->kind == MAP_MOVE_TAKEN || c->kind == MAP_MOVE_END ||
            c->kind == MAP_GROUP_SERVES || c->kind == MAP_GROUP_PLACED ||
-           c->kind == MAP_GROUP_REMOVE;
+           c->kind == MAP_GROUP_REMOVE ||
+           (c->kind == MAP_REPLICA_LEAVE && c->value);
 }
 
 /* Would it be refused as it is? Then it need not be proposed, and the reason
@@ -170,6 +186,9 @@ static enum status admit(struct shard *s, const struct cluster_map *map,
     st = c.kind == MAP_LEVEL ? admit_level(s, map, &c) : STATUS_OK;
     if (st == STATUS_OK)
         st = try_out(s, map, &c);
+    if (st == STATUS_OK &&
+        (c.kind == MAP_NODE_STATE || c.kind == MAP_REPLICA_LEAVE))
+        st = admit_by_facts(s, map, &c);
     if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value == NODE_LEAVING)
         st = admit_leaving(s, map, c.node);
     if (st == STATUS_OK && c.kind == MAP_GROUP_LEAVE)

@@ -48,6 +48,7 @@ static void what_makes_no_sense_is_refused_by_name(void **state)
         {{"node", "add", "a:1", "--zone=rack 7"}, "a zone is named"},
         {{"node", "add", "a:1", "--weight=0"}, "1 to 1000"},
         {{"node", "add", "a:1", "--with=3"}, "belongs to replace"},
+        {{"node", "undrain", "3", "--force"}, "belongs to drain"},
         {{"node", "undrain", "3", "--wait"}, "nothing to wait for"},
         {{"node", "replace", "3", "--with=3"}, "replace itself"},
         {{"node", "drain", "3", "--wait=soon"}, "90s"},
@@ -72,11 +73,16 @@ static void who_has_gone_may_be_removed_again(void **state)
 
     (void)state;
     t->f.map->next_node = 9;
+    t->f.map->nodes[2].state = NODE_LEAVING;
+    t->f.map->nodes[2].heir = 7;
     fake_thread_start(&t->f);
     EXPECT(0, "node 7 is no part of the cluster any more\n", "node", "remove",
            "7", "--wait");
     EXPECT(0, "node 7 is no part of the cluster any more\n", "node", "replace",
            "7", "--with", "2");
+    RUN_CODE(0, "-e", e, "node", "remove", "3"); /* its heir has gone */
+    RUN_CODE(0, "-e", e, "node", "replace", "3", "--with", "7");
+    EXPECT(4, "", "node", "replace", "2", "--with", "7");
     EXPECT(1, "", "node", "drain", "7");
     EXPECT(1, "", "node", "remove", "9");
     nodes_stop(t);

@@ -129,6 +129,9 @@ static void what_the_cluster_finds_out_nobody_says(void **state)
     assert_refused((struct map_change){.kind = MAP_REPLICA_ACTIVE,
                                        .replica = 1},
                    STATUS_DENIED, "only the cluster itself");
+    assert_refused((struct map_change){.kind = MAP_REPLICA_LEAVE, .replica = 1,
+                                       .value = 2},
+                   STATUS_DENIED, "only the cluster itself");
     assert_refused((struct map_change){.kind = MAP_CHANGE_LAST + 1},
                    STATUS_INVALID, "does not know that change");
     end();
@@ -177,6 +180,95 @@ static void a_level_is_raised_when_all_know_it(void **state)
         raise_from(earlier);
 }
 
+static struct sim_node *holder(uint32_t group, unsigned place)
+{
+    const struct map_group *g = map_group_find(newest(), group);
+
+    return &t.c.nodes[g->replicas[place].node - 1];
+}
+
+static uint32_t node_without(uint32_t group, uint32_t after)
+{
+    do
+        after++;
+    while (map_replica_on(map_group_find(newest(), group), after));
+    return after;
+}
+
+/* Broken: a removal is begun that no leader can carry out. */
+static void a_node_of_a_group_without_majority_stays(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
+    struct sim_node *dead[2];
+
+    (void)state;
+    start(5, 0);
+    for (unsigned i = 0; i < 2; i++)
+        dead[i] = holder(1, i);
+    for (unsigned i = 0; i < 2; i++)
+        start_crash(&t.c, dead[i]);
+    trial_run(&t, 8000);
+    c.node = holder(1, 2)->id; /* its last healthy voter */
+    assert_refused(c, STATUS_DENIED, "group 1 has no majority: 1 of its 3");
+    c.node = dead[0]->id;
+    assert_refused(c, STATUS_DENIED, "coatcheck recover");
+    start_node(&t.c, dead[1]);
+    trial_run(&t, 5000);
+    assert_int_equal(change(c), STATUS_OK);
+    start_node(&t.c, dead[0]);
+    trial_run(&t, 30000);
+    end();
+}
+
+/* Broken: a rolling restart goes on while a node is down, and stops all. */
+static void who_makes_the_majority_is_not_drained(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 2,
+                           .value = NODE_DRAINING};
+
+    (void)state;
+    start(3, 0);
+    start_crash(&t.c, &t.c.nodes[2]);
+    trial_run(&t, 4000);
+    assert_refused(c, STATUS_DENIED, "node 3 does not answer");
+    c.forced = true;
+    assert_int_equal(change(c), STATUS_OK);
+    start_node(&t.c, &t.c.nodes[2]);
+    trial_run(&t, 3000);
+    end();
+}
+
+/* Broken: replicas are sent where they never arrive. */
+static void a_replica_moves_only_where_it_can_arrive(void **state)
+{
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1};
+    struct map_change replace = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
+    struct sim_node *dead;
+
+    (void)state;
+    start(5, 0);
+    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
+                     STATUS_OK);
+    trial_run(&t, 10000);
+    c.replica = map_group_find(newest(), 1)->replicas[0].id;
+    replace.heir = c.node = node_without(1, 0);
+    replace.node = holder(1, 0)->id;
+    dead = &t.c.nodes[c.node - 1];
+    start_crash(&t.c, dead);
+    trial_run(&t, 40000);
+    assert_refused(c, STATUS_DENIED, "does not answer");
+    assert_refused(replace, STATUS_DENIED, "does not answer");
+    start_node(&t.c, dead);
+    trial_run(&t, 5000);
+    assert_int_equal(change(c), STATUS_OK);
+    assert_int_equal(change(c), STATUS_OK); /* it may be repeated */
+    c.replica = map_group_find(newest(), 1)->replicas[1].id;
+    c.node = node_without(1, c.node);
+    assert_int_equal(change(c), STATUS_DENIED);
+    trial_run(&t, 10000);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +277,9 @@ int main(void)
         cmocka_unit_test(what_fits_nowhere_stays),
         cmocka_unit_test(what_the_cluster_finds_out_nobody_says),
         cmocka_unit_test(a_level_is_raised_when_all_know_it),
+        cmocka_unit_test(a_node_of_a_group_without_majority_stays),
+        cmocka_unit_test(who_makes_the_majority_is_not_drained),
+        cmocka_unit_test(a_replica_moves_only_where_it_can_arrive),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
