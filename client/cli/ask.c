@@ -18,7 +18,19 @@ struct asking {
     bool late;
     ask_tell *tell;
     void *user;
+    ask_suffices *suffices;
+    duration grace;
 };
+
+static void on_timer(uv_timer_t *timer);
+
+static void end_soon(struct asking *s)
+{
+    if (uv_now(&s->loop) + s->grace.ms >= s->end)
+        return;
+    s->end = uv_now(&s->loop) + s->grace.ms;
+    uv_timer_start(&s->timer, on_timer, s->grace.ms, s->grace.ms + 1);
+}
 
 static void done(struct ask *a, enum status status, struct slice detail)
 {
@@ -86,6 +98,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
     }
     buf_append(&a->reply, payload.data, payload.size);
     done(a, STATUS_OK, slice_str(""));
+    if (a->asking->suffices && a->asking->suffices(a))
+        end_soon(a->asking);
 }
 
 static void on_down(struct dialer *d, enum status why, const char *detail)
@@ -112,6 +126,46 @@ static void on_timer(uv_timer_t *timer)
         s->tell(s->n - s->left, s->user);
 }
 
+static void run(struct asking *s, struct ask *asks, unsigned n,
+                duration timeout)
+{
+    enum { TELL_EVERY_MS = 100 };
+    uint64_t first = s->tell ? MIN_OF(timeout.ms, (uint64_t)TELL_EVERY_MS)
+                             : timeout.ms;
+
+    s->timeout = timeout;
+    s->n = s->left = n;
+    if (uv_loop_init(&s->loop) || uv_timer_init(&s->loop, &s->timer))
+        abort();
+    s->timer.data = s;
+    s->end = uv_now(&s->loop) + timeout.ms;
+    uv_timer_start(&s->timer, on_timer, first, TELL_EVERY_MS);
+    s->set = conn_set_new(&s->loop, conn_options_default());
+    conn_set_drive(s->set);
+    for (unsigned i = 0; i < n; i++) {
+        struct ask *a = &asks[i];
+        struct dialer_options o = dialer_options_default(&a->address, i + 1);
+        o.connect_timeout = timeout;
+        a->asking = s;
+        a->done = false;
+        a->reply = (struct buf){0};
+        a->dialer = dialer_new(s->set, &o, &events, a);
+        dialer_start(a->dialer);
+    }
+    while (s->left && !s->late)
+        uv_run(&s->loop, UV_RUN_ONCE);
+    for (unsigned i = 0; i < n; i++) {
+        done(&asks[i], STATUS_TIMEOUT, slice_str("no answer came in time"));
+        dialer_free(asks[i].dialer);
+    }
+    conn_set_free(s->set);
+    uv_close((uv_handle_t *)&s->timer, NULL);
+    while (uv_run(&s->loop, UV_RUN_DEFAULT))
+        ;
+    if (uv_loop_close(&s->loop))
+        abort();
+}
+
 void ask_all(struct ask *asks, unsigned n, duration timeout)
 {
     ask_all_telling(asks, n, timeout, NULL, NULL);
@@ -120,41 +174,17 @@ void ask_all(struct ask *asks, unsigned n, duration timeout)
 void ask_all_telling(struct ask *asks, unsigned n, duration timeout,
                      ask_tell *tell, void *user)
 {
-    enum { TELL_EVERY_MS = 100 };
-    uint64_t first = tell ? MIN_OF(timeout.ms, (uint64_t)TELL_EVERY_MS)
-                          : timeout.ms;
-    struct asking s = {.timeout = timeout, .n = n, .left = n, .tell = tell,
-                       .user = user};
+    struct asking s = {.tell = tell, .user = user};
 
-    if (uv_loop_init(&s.loop) || uv_timer_init(&s.loop, &s.timer))
-        abort();
-    s.timer.data = &s;
-    s.end = uv_now(&s.loop) + timeout.ms;
-    uv_timer_start(&s.timer, on_timer, first, TELL_EVERY_MS);
-    s.set = conn_set_new(&s.loop, conn_options_default());
-    conn_set_drive(s.set);
-    for (unsigned i = 0; i < n; i++) {
-        struct ask *a = &asks[i];
-        struct dialer_options o = dialer_options_default(&a->address, i + 1);
-        o.connect_timeout = timeout;
-        a->asking = &s;
-        a->done = false;
-        a->reply = (struct buf){0};
-        a->dialer = dialer_new(s.set, &o, &events, a);
-        dialer_start(a->dialer);
-    }
-    while (s.left && !s.late)
-        uv_run(&s.loop, UV_RUN_ONCE);
-    for (unsigned i = 0; i < n; i++) {
-        done(&asks[i], STATUS_TIMEOUT, slice_str("no answer came in time"));
-        dialer_free(asks[i].dialer);
-    }
-    conn_set_free(s.set);
-    uv_close((uv_handle_t *)&s.timer, NULL);
-    while (uv_run(&s.loop, UV_RUN_DEFAULT))
-        ;
-    if (uv_loop_close(&s.loop))
-        abort();
+    run(&s, asks, n, timeout);
+}
+
+void ask_any(struct ask *asks, unsigned n, duration timeout,
+             ask_suffices *suffices, duration grace)
+{
+    struct asking s = {.suffices = suffices, .grace = grace};
+
+    run(&s, asks, n, timeout);
 }
 
 void ask_release(struct ask *asks, unsigned n)

@@ -35,6 +35,11 @@ void ask_all(struct ask *asks, unsigned n, duration timeout);
 typedef void ask_tell(unsigned ended, void *user);
 void ask_all_telling(struct ask *asks, unsigned n, duration timeout,
                      ask_tell *tell, void *user);
+/* The same; but after an answer that `suffices` the others have only `grace`
+ * more. */
+typedef bool ask_suffices(const struct ask *a);
+void ask_any(struct ask *asks, unsigned n, duration timeout,
+             ask_suffices *suffices, duration grace);
 /* Free the replies. */
 void ask_release(struct ask *asks, unsigned n);
 

@@ -29,14 +29,13 @@ int change_map(struct cli *cli, struct change_map *m)
     int code = 0;
 
     for (unsigned turn = 0;; turn++) {
-        uint64_t now = meta_now();
         struct survey s;
         code = prepare(cli, m, &s);
         if (!code) {
             buf_clear(&value);
             map_change_encode(&m->change, &value);
             meta_ask(&s, turn, op, buf_slice(&value),
-                     now < end ? MIN_OF(end - now, (uint64_t)TRY_MS) : 1, &a);
+                     MIN_OF(cli->timeout, (unsigned)TRY_MS), &a);
         }
         survey_release(&s);
         if (code || !meta_is_open(&a) || meta_now() >= end)

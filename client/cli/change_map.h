@@ -11,7 +11,7 @@
  *                            .change = {.kind = MAP_NODE_STATE}};
  *     int code = change_map(cli, &m);
  *
- * Blocking, for at most --timeout. */
+ * Blocking; no try begins after --timeout. */
 #ifndef CLIENT_CLI_CHANGE_MAP_H
 #define CLIENT_CLI_CHANGE_MAP_H
 

@@ -24,8 +24,11 @@ void meta_pause(unsigned ms)
 static const struct survey_node *whom(const struct survey *s, unsigned turn)
 {
     for (unsigned i = 0; !turn && i < s->n_nodes; i++)
-        if (s->nodes[i].in_map->id == s->leaders[0])
+        if (s->nodes[i].in_map->id == s->leaders[0] && !s->nodes[i].mute)
             return &s->nodes[i];
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        if (!s->nodes[(turn + i) % s->n_nodes].mute)
+            return &s->nodes[(turn + i) % s->n_nodes];
     return &s->nodes[turn % s->n_nodes];
 }
 

@@ -15,8 +15,8 @@ struct meta_answer {
 };
 
 /* Ask once, for at most `ms`. First (`turn` 0) the node that leads the group,
- * as far as is known, then the others in turn. `s` has a map. Keeps the memory
- * of `out->value`, which is the caller's. */
+ * as far as is known, then the others in turn; none that is `mute`. `s` has a
+ * map. Keeps the memory of `out->value`, which is the caller's. */
 void meta_ask(const struct survey *s, unsigned turn, enum op op,
               struct slice value, uint64_t ms, struct meta_answer *out);
 

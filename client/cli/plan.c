@@ -35,14 +35,12 @@ int plan_ask(struct cli *cli, const char *what, struct plan_reply *out)
 
     *out = (struct plan_reply){0};
     for (unsigned turn = 0;; turn++) {
-        uint64_t now = meta_now();
         struct survey s;
         code = survey_map(cli, &s);
         if (!code && !s.map)
             code = cli_fail(cli, what, COAT_NOT_INITIALISED, "");
         if (!code)
-            (void)ask(&s, turn,
-                      now < end ? MIN_OF(end - now, (uint64_t)TRY_MS) : 1, &a,
+            (void)ask(&s, turn, MIN_OF(cli->timeout, (unsigned)TRY_MS), &a,
                       out);
         survey_release(&s);
         if (code || !meta_is_open(&a) || meta_now() >= end)

@@ -7,7 +7,10 @@
 #include "proto/codec.h"
 #include "rpc/types.h"
 
-enum { LEADERS_BYTES_MAX = 64 * 1024 };
+enum {
+    LEADERS_BYTES_MAX = 64 * 1024,
+    GRACE_PARTS = 10, /* of the timeout: for newer maps, once there is one */
+};
 
 /* ---- the map ---- */
 
@@ -34,7 +37,7 @@ static void take_map(struct survey *s, const struct map_reply *m)
 }
 
 /* OK, NOT_INITIALISED, or what went wrong. */
-static enum status read_map(struct survey *s, struct ask *a)
+static enum status read_map(struct survey *s, const struct ask *a)
 {
     struct map_reply m;
     struct arena arena;
@@ -50,6 +53,25 @@ static enum status read_map(struct survey *s, struct ask *a)
         take_map(s, &m);
     arena_release(&arena);
     return rv;
+}
+
+static bool has_map(const struct ask *a)
+{
+    struct survey s = {0};
+    bool has = !read_map(&s, a) && s.map;
+
+    map_free(s.map);
+    free(s.leaders);
+    return has;
+}
+
+static void note_mute(struct survey *s, const struct ask *a)
+{
+    char asked[ADDRESS_MAX + 1];
+
+    address_format(&a->address, asked);
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        s->nodes[i].mute |= !strcmp(s->nodes[i].text, asked);
 }
 
 static void add_node(struct survey *s, const char *text,
@@ -80,7 +102,8 @@ int survey_map(struct cli *cli, struct survey *s)
         asks[i].address = addresses[i];
         asks[i].type = MESSAGE_MAP;
     }
-    ask_all(asks, n, MS(cli->timeout));
+    ask_any(asks, n, MS(cli->timeout), has_map,
+            MS(cli->timeout / GRACE_PARTS));
     for (unsigned i = 0; i < n; i++) {
         enum status rv = read_map(s, &asks[i]);
         if (rv == STATUS_OK || rv == STATUS_NOT_INITIALISED)
@@ -100,6 +123,9 @@ int survey_map(struct cli *cli, struct survey *s)
         address_format(&addresses[i], text);
         add_node(s, text, NULL);
     }
+    for (unsigned i = 0; i < n; i++)
+        if (asks[i].status == STATUS_TIMEOUT)
+            note_mute(s, &asks[i]);
     ask_release(asks, n);
     return code;
 }

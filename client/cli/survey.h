@@ -14,6 +14,7 @@ struct survey_node {
     struct address address;
     char text[ADDRESS_MAX + 1];
     const struct map_node *in_map; /* NULL without a map */
+    bool mute;                     /* survey_map() has waited for it in vain */
     bool answered;
     struct node_status status;     /* if answered */
     char trouble[256];             /* if not */
@@ -31,7 +32,8 @@ struct survey {
 };
 
 /* 0, or the exit code when no endpoint answered; the error has been printed.
- * survey_release() in either case. */
+ * survey_release() in either case. Once an endpoint has given a map the others
+ * have a tenth of the timeout for a newer one. */
 MUST_CHECK int survey_map(struct cli *cli, struct survey *s);
 /* After survey_map: ask every node. */
 void survey_nodes(struct cli *cli, struct survey *s);

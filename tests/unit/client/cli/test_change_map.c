@@ -3,6 +3,7 @@
 #include "tests/unit/client/cli/run_cli.h"
 
 #include "client/cli/change_map.h"
+#include "client/cli/survey.h"
 
 static struct nodes *t;
 static struct cli cli;
@@ -83,6 +84,29 @@ static void a_refusal_tells_its_reason_and_has_its_exit_code(void **state)
                                  "group has 3 to 7 replicas\n"));
 }
 
+/* Broken: an endpoint that says nothing uses up the time, and the one try that
+ * is left meets a newer map. */
+static void a_mute_endpoint_leaves_time_to_look_again(void **state)
+{
+    unsigned asked = 0;
+    struct change_map m = {.what = "pause", .plan = pause_late, .user = &asked,
+                           .change = {.kind = MAP_PAUSE}};
+    struct survey s;
+
+    (void)state;
+    nodes_stop(t);
+    t = nodes_prepare(3);
+    t->f.nodes[t->f.leaders[0] - 1].map_silent = true;
+    fake_thread_start(&t->f);
+    cli.endpoints = t->f.endpoints;
+    cli.timeout = 8000;
+    assert_int_equal(change_map(&cli, &m), 0);
+    assert_true(asked >= 2);
+    assert_int_equal(survey_map(&cli, &s), 0);
+    assert_true(s.nodes[t->f.leaders[0] - 1].mute);
+    survey_release(&s);
+}
+
 static void without_anybody_it_ends_in_time(void **state)
 {
     struct change_map m = {.what = "pause", .change = {.kind = MAP_PAUSE}};
@@ -100,6 +124,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(who_was_too_slow_looks_again),
         TEST(a_refusal_tells_its_reason_and_has_its_exit_code),
+        TEST(a_mute_endpoint_leaves_time_to_look_again),
         TEST(without_anybody_it_ends_in_time),
     };
 
