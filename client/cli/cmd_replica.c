@@ -22,7 +22,10 @@ struct wish {
     struct cli *cli;
     const char *what;
     uint32_t group, from, to;
-    bool over; /* it has been done before */
+    uint64_t replica; /* that is to go from `from`; 0: it has */
+    uint64_t epoch;   /* of a map that has the wish */
+    bool over;        /* it has been done before */
+    bool undone;      /* the cluster has decided otherwise since */
 };
 
 static error_t take(int key, char *arg, struct argp_state *state,
@@ -104,12 +107,15 @@ static int plan_move(const struct cluster_map *map, struct map_change *c,
     const struct map_replica *r;
     int code;
 
+    w->epoch = map->epoch;
+    w->replica = 0;
     w->over = there && !map_replica_on(g, w->from) && w->from < map->next_node;
     if (w->over)
         return CHANGED_ALREADY;
     r = find(map, w, w->from, &code);
     if (!r)
         return code;
+    w->replica = r->id;
     if (r->state == REPLICA_LEAVING)
         return there ? CHANGED_ALREADY
                      : cli_error(w->cli, EXIT_REFUSED,
@@ -186,7 +192,13 @@ static int ask(struct cli *cli, struct wish *w, struct change_map *m,
     }
     if ((code && code != CHANGED_ALREADY) || how->dry_run)
         return code;
+    w->epoch = MAX_OF(w->epoch, m->epoch);
     code = how->wait ? wait_until(cli, &wait) : EXIT_DONE;
+    if (!code && w->undone)
+        return cli_error(cli, EXIT_REFUSED,
+                         "%s: the cluster has decided otherwise since: see "
+                         "`coatcheck map`; after `coatcheck pause` it spreads "
+                         "nothing by itself", w->what);
     if (!code)
         say(cli, w, how->wait || w->over ? t->over : t->begun);
     return code;
@@ -203,14 +215,19 @@ static const struct argp move_argp = {
     "it again: `coatcheck pause` keeps it from that.",
 };
 
-/* The old one goes when the new one votes. */
+/* The old one goes when the new one votes, and stays if that fails. Its node
+ * may have another one by the next look. */
 static bool has_moved(const struct waiting_look *l, void *user, unsigned *left)
 {
-    const struct wish *w = user;
+    struct wish *w = user;
     const struct map_group *g = map_group_find(l->s->map, w->group);
+    const struct map_replica *old = g ? map_replica_find(g, w->replica) : NULL;
 
     *left = 1;
-    return !g || !map_replica_on(g, w->from);
+    if (l->s->map->epoch < w->epoch || (old && old->state == REPLICA_LEAVING))
+        return false;
+    w->undone = g && (old || !map_replica_on(g, w->to));
+    return true;
 }
 
 int cmd_replica(struct cli *cli, int argc, char **argv)
@@ -248,12 +265,17 @@ static const struct argp transfer_argp = {
 
 static bool leads(const struct waiting_look *l, void *user, unsigned *left)
 {
-    const struct wish *w = user;
-    const struct map_group *g = map_group_find(l->s->map, w->group);
+    struct wish *w = user;
+    const struct cluster_map *map = l->s->map;
+    const struct map_group *g = map_group_find(map, w->group);
 
     *left = 1;
-    return !g || survey_group(l->s, (unsigned)(g - l->s->map->groups)).leader ==
-                     w->to;
+    if (!g || survey_group(l->s, (unsigned)(g - map->groups)).leader == w->to)
+        return true;
+    w->undone = map->epoch >= w->epoch &&
+                (g->replicas[0].node != w->to ||
+                 g->replicas[0].state == REPLICA_LEAVING);
+    return w->undone;
 }
 
 int cmd_leader(struct cli *cli, int argc, char **argv)

@@ -310,6 +310,22 @@ static void print_json(struct cli *cli, const struct survey *s, bool healthy)
 
 /* ---- the command ---- */
 
+/* Does no replica lack more than what is on its way while clients write? Each
+ * figure is of one node at one moment: nodes answer at different ones. */
+static bool is_in_step(const struct survey *s, const struct map_group *g,
+                       const struct survey_group *v)
+{
+    enum { IN_STEP_ENTRIES = 256 };
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r =
+            survey_replica(s, g->replicas[i].node, g->id);
+        if (!r || r->last_index > r->applied_index + IN_STEP_ENTRIES)
+            return false;
+    }
+    return v->lag_known && v->lag <= IN_STEP_ENTRIES;
+}
+
 static bool is_healthy(const struct survey *s)
 {
     if (!s->map)
@@ -318,8 +334,10 @@ static bool is_healthy(const struct survey *s)
         if (!s->nodes[i].answered)
             return false;
     for (unsigned i = 0; i < s->map->n_groups; i++) {
+        const struct map_group *g = &s->map->groups[i];
         struct survey_group v = survey_group(s, i);
-        if (!v.leader || v.replicas_up < s->map->groups[i].n_replicas)
+        if (!v.leader || v.replicas_up < g->n_replicas ||
+            !is_in_step(s, g, &v))
             return false;
     }
     return true;

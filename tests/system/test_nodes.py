@@ -208,6 +208,39 @@ def a_drained_node_leads_nothing_until_it_starts_again():
 
 
 @test
+def a_node_that_answers_nothing_holds_up_no_command():
+    """A machine that is off would use up each command's time; or the next node
+    of a rolling restart would be stopped beside it."""
+    with Cluster(nodes=3, groups=1) as c:
+        asleep = c.wait_home(0)
+        other = str(asleep % 3 + 1)
+        c.nodes[asleep].pause()
+
+        def run(*command, timeout="8000"):
+            return c.cli("--timeout", timeout, *command)
+        wait_until(lambda: "has not been heard" in run("plan").text or
+                   "silent" in run("plan").text, 30, "it is missed")
+        done = run("node", "drain", other)
+        expect(done.code == 4 and f"node {asleep} does not answer" in done.err,
+               f"drain: {done.code} {done.err}")
+        done = run("node", "drain", other, "--force")
+        expect(done.code == 0, f"drain --force: {done.code} {done.err}")
+        done = run("node", "add", c.nodes[asleep].endpoint, timeout="2000")
+        expect(done.code == 3 and "answers" in done.err,
+               f"node add: {done.code} {done.err}")
+
+
+@test
+def who_waits_for_a_leader_is_told_when_another_is_chosen():
+    """--wait would never end, as leaders are spread again meanwhile."""
+    with Cluster(nodes=3, groups=2) as c:
+        away = c.nodes[c.homes()[2]]  # it would lead two of three groups
+        away.kill()  # so it cannot lead in between
+        done = c.cli("leader", "transfer", "1", str(away.number), "--wait=2m")
+        expect(done.code == 4, f"leader transfer: {done.code} {done.err}")
+
+
+@test
 def who_cannot_leave_yet_says_for_whom_it_waits():
     """Of a removal that stands still nobody could tell why."""
     with Cluster(nodes=5, groups=1, replicas=3) as c:

@@ -38,9 +38,10 @@ void fake_status(struct fake_node *n, struct conn *c,
             .group = g->id, .replica = p->id, .term = 3,
             .role = slice_str(n->install_of ? "installing"
                               : leads       ? "leader" : "follower"),
-            .leader = f->leaders[i], .last_index = 12, .commit_index = 11,
+            .leader = f->leaders[i], .last_index = 12 + n->unapplied,
+            .commit_index = 11,
             .applied_index = 10, .lag_known = leads && !n->hears_nobody,
-            .lag_max = 2,
+            .lag_max = 2 + n->lag,
             .install_bytes = n->install_of / 10 * MIN_OF(n->looks, 10u),
             .install_of = n->install_of,
             .last_term = 3, .clock_ms = FAKE_CLOCK};

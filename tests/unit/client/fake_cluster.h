@@ -68,6 +68,8 @@ struct fake_node {
     bool active;         /* its accepted map was activated */
     bool init_fails;     /* CREATE ends with IO_ERROR */
     bool has_no_room;    /* CHECK ends with DENIED */
+    uint64_t lag, unapplied; /* more than is usual: of its followers; entries
+                                of its own log */
     bool hears_nobody;   /* as leader: knows no follower's lag */
     uint64_t install_of; /* its replicas get stores of this size; each look
                             finds a tenth more of it */

@@ -170,6 +170,24 @@ static void nobody_there_exits_with_3(void **state)
     free(r);
 }
 
+/* Broken: a rolling restart goes on while the last node still catches up. */
+static void who_is_behind_makes_it_unhealthy(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        struct nodes *t = nodes_prepare(3);
+        struct run *r;
+        t->f.nodes[0].lag = i == 0 ? 5000 : 0;
+        t->f.nodes[0].unapplied = i == 1 ? 5000 : 0;
+        t->f.nodes[0].hears_nobody = i == 2;
+        fake_thread_start(&t->f);
+        r = RUN("-e", t->f.endpoints, "-o", "json", "status");
+        assert_has(r->out, "\"healthy\": false");
+        free(r);
+        nodes_stop(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -181,6 +199,7 @@ int main(void)
         cmocka_unit_test(what_only_a_leader_knows_is_not_made_up),
         cmocka_unit_test(blank_nodes_are_shown_with_what_to_do),
         cmocka_unit_test(nobody_there_exits_with_3),
+        cmocka_unit_test(who_is_behind_makes_it_unhealthy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
