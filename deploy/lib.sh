@@ -101,6 +101,13 @@ node_pid() { # N
     echo "$pid"
 }
 
+# Has node N ended because its cluster has removed it?
+was_removed() { # N
+    ! node_pid "$1" >/dev/null &&
+        [[ $(grep -Eas 'was removed from its cluster|node_ready' \
+            "$(node_dir "$1")/log" | tail -n 1) == *'was removed'* ]]
+}
+
 # Start node N in the background; its output goes to its log. Does not wait.
 # With `join` set it asks these nodes to be let into their cluster.
 start_node() { # N
@@ -135,6 +142,7 @@ wait_node() { # N SECONDS
         # Right after the fork it is not the daemon yet: look twice.
         if ! node_pid "$1" >/dev/null && sleep 0.3 &&
             ! node_pid "$1" >/dev/null; then
+            ! was_removed "$1" || return 0
             die "node $1 did not start: $(tail -n 1 "$dir/log")" \
                 "(log: $dir/log)"
         fi
@@ -144,7 +152,8 @@ wait_node() { # N SECONDS
         "(log: $dir/log)"
 }
 
-# Start node N if it does not run, and wait until it listens.
+# Start node N if it does not run, and wait until it listens, or says that it
+# was removed.
 ensure_node() { # N
     local pid
     if pid=$(node_pid "$1"); then
@@ -153,6 +162,7 @@ ensure_node() { # N
     fi
     start_node "$1"
     wait_node "$1" $((60 + groups)) # it opens a store for each
+    ! was_removed "$1" || return 0
     say "node $1 started (pid $(node_pid "$1"))," \
         "clients on 127.0.0.1:$(port_of "$1" 0)"
 }
@@ -188,7 +198,7 @@ slot_of_key() { # KEY
 }
 
 # Does `coatcheck status` call the cluster healthy? Every node answers, every
-# group has a leader and all of its replicas.
+# group has a leader and all of its replicas, in step.
 healthy() {
     [[ $("$cli" -o json status 2>/dev/null | tr -d '[:space:]') == \
         *'"healthy":true'* ]]

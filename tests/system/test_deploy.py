@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 import cluster
-from cluster import expect, free_base_port, program
+from cluster import expect, free_base_port, program, wait_until
 from harness import test
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -42,10 +42,17 @@ class Deployment:
         expect(code == 0, f"{command} {arguments}: {code}: {out[-1500:]}")
         return out
 
+    def runs(self, node):
+        with open(os.path.join(self.run, f"n{node}", "pid")) as f:
+            pid = f.read().strip()
+        with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline") as f:
+            return self.run in f.read()
+        return False
+
     def cli(self, *arguments):
         return subprocess.run(
             [program("coatcheck"), "-e", f"127.0.0.1:{self.port + 10}",
-             *arguments], capture_output=True, text=True, timeout=60)
+             *arguments], capture_output=True, text=True, timeout=300)
 
 
 @contextlib.contextmanager
@@ -124,8 +131,12 @@ def another_number_of_nodes_grows_and_shrinks_the_cluster():
         expect("node 5 has joined" in out, out[-800:])
         nodes = json.loads(d.cli("-o", "json", "node", "list").stdout)
         expect(len(nodes) == 5, f"{nodes}")
+        # As after a Ctrl-C: the cluster has gone on, and up knows nothing.
+        done = d.cli("node", "remove", "5", "--wait")
+        expect(done.returncode == 0, f"node remove: {done.stderr}")
+        wait_until(lambda: not d.runs(5), 30, "node 5 ends")
         out = d.good("up", "--nodes", "3", "--no-tour")
-        expect("node 4 is gone" in out, out[-800:])
+        expect("node 5 is gone" in out and "node 4 is gone" in out, out[-800:])
         nodes = json.loads(d.cli("-o", "json", "node", "list").stdout)
         expect(len(nodes) == 3, f"{nodes}")
         for i in range(20):
