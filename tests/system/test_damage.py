@@ -117,6 +117,43 @@ def a_damaged_log_is_mended_by_the_cluster():
 
 
 @test
+def a_damaged_table_of_a_store_is_mended_by_the_cluster():
+    """Breaks if a replica goes on with a table that it cannot read, or stays
+    out for ever. This build compares replicas all the time."""
+    with Cluster(groups=1, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = "coatcheckd_failpoints"
+        c.start()
+        hammer = Hammer(c, keys=3000)
+        hammer.wait()
+        c.wait_healthy()
+        victim = c.nodes[c.wait_home(1)]  # it will be asked for these keys
+
+        def replica():
+            return c.replicas_seen().get((1, victim.number), {})
+        old = wait_until(replica, 30, "it tells its replica")["replica"]
+        expect(victim.stop() == 0, "the victim stops")
+        tables = glob.glob(os.path.join(victim.data, "groups/1/store-*/*.sst"))
+        expect(tables, "its store has tables")
+        for path in tables:
+            with open(path, "r+b") as f:
+                f.seek(os.path.getsize(path) // 3)
+                some = f.read(16)
+                f.seek(-len(some), os.SEEK_CUR)
+                f.write(bytes(b ^ 0x40 for b in some))
+        victim.start().wait_ready()
+
+        def rebuilt():
+            r = replica()
+            return r.get("replica", old) != old and r["role"] in (
+                "leader", "follower")
+        wait_until(rebuilt, 90, "another replica is in its place")
+        c.wait_home(1)
+        hammer.verify()
+        hammer.verify(endpoint=victim.number)
+
+
+@test
 def a_node_whose_data_was_deleted_never_becomes_an_empty_voter():
     """Breaks if a blank node under a known address counts for a majority: it
     has forgotten what it voted for and what it acknowledged."""
