@@ -86,7 +86,8 @@ void fault_rows(struct happening *h)
 {
     enum { PATIENCE_MS = 3000 };
     const struct cluster_map *map = steward_map(h->c);
-    struct map_change change = {.kind = MAP_REPLICA_LEAVE};
+    struct map_change change = {.kind = MAP_REPLICA_LEAVE,
+                                .forced = draw(h, 3)};
     const struct map_group *g;
     struct early_end *e;
 
@@ -121,7 +122,8 @@ void fault_join(struct happening *h)
 void fault_leave(struct happening *h)
 {
     const struct sim_node *n = any_member(h);
-    struct map_change change = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
+    struct map_change change = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING,
+                                .forced = draw(h, 3)};
 
     if (!n)
         return;
