@@ -14,7 +14,7 @@ static const struct argp status_argp = {
     .doc =
     "Show the state of all nodes and groups. Exits with 3 if no node answers; "
     "\"healthy\" of -o json is true if every node answers and every group has "
-    "a leader and all of its replicas.",
+    "a leader and all of its replicas, none of them far behind.",
 };
 
 static const char *text_of(struct slice s, char *to, size_t size)
