@@ -494,7 +494,7 @@ static void map_run(struct cluster *c, struct sim_loop *l, void *arg,
         cluster_later(c, l, AGAIN_MS, map_run, map);
         return;
     }
-    if (map->next_group > CLUSTER_GROUPS_MAX)
+    if (map->groups[map->n_groups - 1].id >= CLUSTER_GROUPS_MAX)
         cluster_fail(c, "more groups than the simulator has room for");
     if (node_is_removed(n, map)) {
         map_free(map);
