@@ -34,13 +34,9 @@ struct run {
 static bool find(const struct copy_source *in, struct slice key,
                  struct slice *value)
 {
-    struct slice at;
+    size_t size;
 
-    in->seek(in->of, key);
-    if (!in->key(in->of, &at) || !slice_equal(at, key))
-        return false;
-    *value = in->value(in->of);
-    return true;
+    return in->get(in->of, key, value, &size);
 }
 
 /* A backup's: what the group owns goes as the slots of a frozen source do. */
@@ -280,7 +276,8 @@ static void step_on(struct run *r, struct slice key)
     const uint8_t sessions = LAYOUT_SESSION;
     struct slice at;
 
-    if (key.data[0] == LAYOUT_SESSION) /* the walk was elsewhere */
+    if (key.data[0] == LAYOUT_SESSION && /* the walk may have been elsewhere */
+        !(r->in->key(r->in->of, &at) && slice_equal(at, key)))
         r->in->seek(r->in->of, key);
     if (r->in->key(r->in->of, &at) && slice_equal(at, key))
         r->in->next(r->in->of);
@@ -362,6 +359,7 @@ static bool take_marked(struct run *r, struct slice key, unsigned done)
     if (key.data[0] != LAYOUT_KEYSPACE)
         return add(r, COPY_GONE, key, slice_of("", 0));
     /* Purged ones share a record, that of the last. */
+    r->in->seek(r->in->of, key);
     return !r->in->key(r->in->of, &at) || at.data[0] != LAYOUT_KEYSPACE ||
            add(r, COPY_RECORD, at, r->in->value(r->in->of));
 }
@@ -439,9 +437,9 @@ static void count_marks(struct run *r, struct copy_head *h)
     while (reader_left(&in)) {
         struct slice mark = reader_bytes(&in, reader_u32(&in));
         struct slice key = slice_of(mark.data + 5, mark.size - 5);
-        r->in->seek(r->in->of, key);
-        if (r->in->key(r->in->of, &at) && slice_equal(at, key))
-            bytes += r->in->size(r->in->of);
+        size_t size;
+        if (r->in->get(r->in->of, key, NULL, &size))
+            bytes += size;
         bytes += key.size;
     }
     h->marked_bytes = (uint32_t)MIN_OF(bytes, (uint64_t)UINT32_MAX);

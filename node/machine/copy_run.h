@@ -42,6 +42,11 @@ struct copy_source {
     bool (*key)(void *of, struct slice *key);
     struct slice (*value)(void *of);
     size_t (*size)(void *of); /* of the value, without reading a large one */
+    /* The record of exactly this key; the walk stays where it is. `value` NULL:
+     * its size is enough; else borrowed until the next value is asked for. What
+     * may be missing is never sought: a seek passes over all that was deleted
+     * behind it, and most marks are of records that have gone. */
+    bool (*get)(void *of, struct slice key, struct slice *value, size_t *size);
     /* Has it taken long enough? NULL: never. */
     bool (*enough)(void *of);
     /* The value's first COPY_VALUE_HEADER_BYTES, or more, without reading a

@@ -86,6 +86,24 @@ static size_t size_here(void *of)
     return store_iter_size(w->it);
 }
 
+static bool get(void *of, struct slice key, struct slice *value, size_t *size)
+{
+    struct copy_walk *w = of;
+    struct store *store = store_view_store(w->view);
+    enum status st;
+
+    store_value_release(w->whole);
+    st = value ? store_get(store, w->view, key, STORE_ANY, w->whole)
+               : store_get_some(store, w->view, key, LAYOUT_VALUE_HEADER_BYTES,
+                                STORE_ANY, w->whole);
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND && w->status == STATUS_OK)
+        w->status = st;
+    if (value)
+        *value = w->whole->bytes;
+    *size = w->whole->size;
+    return st == STATUS_OK;
+}
+
 static bool enough(void *of)
 {
     const struct copy_walk *w = of;
@@ -111,6 +129,7 @@ struct copy_source copy_walk_begin(struct copy_walk *w)
                                 .value = value_here,
                                 .head = head_here,
                                 .size = size_here,
+                                .get = get,
                                 .enough = enough};
 }
 

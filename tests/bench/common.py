@@ -5,6 +5,7 @@ import argparse
 import os
 import platform
 import sys
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "system"))
@@ -43,11 +44,21 @@ def resident(node):
         return int(f.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
 
 
+def settle(c, most=120):
+    """Until the nodes have compacted what they were given: less than a tenth of
+    a core for two seconds."""
+    for _ in range(most // 2):
+        before = sum(n.cpu_seconds() for n in c.nodes.values())
+        time.sleep(2)
+        if sum(n.cpu_seconds() for n in c.nodes.values()) - before < 0.2:
+            return
+    print(f"note: the nodes are still at work after {most} s")
+
+
 class Snapshot:
     """CPU seconds, fdatasyncs and the clock at one moment."""
 
     def __init__(self, c):
-        import time
         self.at = time.monotonic()
         self.cpu = {n: node.cpu_seconds() for n, node in c.nodes.items()}
         status = c.status() or {"nodes": []}

@@ -36,23 +36,23 @@ def begin(c, slots, to):
     expect(done.code == 0, f"move {slots} to {to}: {done.text}{done.err}")
 
 
-def is_over(c):
-    return not json.loads(c.cli("-o", "json", "move", "list").text)
+def moves_of(c):
+    return json.loads(c.cli("-o", "json", "move", "list").text)
 
 
-def move(c, slots, to, slot):
-    """Seconds until the map says that `slot` is in `to`; waits until the move
-    is over."""
+def move(c, slots, to):
+    """Seconds until the map says that the slots are in `to`; waits until the
+    move is over. Asking takes processors, too: ten times a second."""
     start = time.monotonic()
     begin(c, slots, to)
-    while owner_of(c, slot) != to:
-        time.sleep(0.01)
+    while any(m["state"] != "taken" for m in moves_of(c)):
+        time.sleep(0.1)
     took = time.monotonic() - start
-    wait_until(lambda: is_over(c), 600, f"{slots} are in {to}")
+    wait_until(lambda: not moves_of(c), 600, f"{slots} are in {to}")
     return took
 
 
-def there_and_back(c, o, what):
+def there_and_back(c, o, what, rested=False):
     """All of group 1 goes to group 2, and comes back."""
     held = map_of(c)["slots"]
     mine = [r for r in held if int(r["group"]) == 1]
@@ -60,13 +60,15 @@ def there_and_back(c, o, what):
     count = sum(int(r["last"]) - int(r["first"]) + 1 for r in mine)
     size = o.keys * (o.value_size + 16) * count / 16384 / 1e6
     for to in (2, 1):
-        took = move(c, slots, to, int(mine[0]["first"]))
+        if rested:
+            common.settle(c)
+        took = move(c, slots, to)
         print(f"{what}: {size:.0f} MB to group {to} in {took:.2f} s, "
               f"{size / took:.0f} MB/s", flush=True)
 
 
 def speed(c, o):
-    there_and_back(c, o, "alone")
+    there_and_back(c, o, "alone", rested=True)
 
 
 def clients(c, o):
@@ -117,7 +119,7 @@ def frozen(c, o):
     time.sleep(1)
     for _ in range(o.moves):
         start = time.monotonic_ns()
-        move(c, str(slot), 3 - owner_of(c, slot), slot)
+        move(c, str(slot), 3 - owner_of(c, slot))
         ends.append((start, time.monotonic_ns()))
     pulse.send_signal(signal.SIGTERM)
     expect(pulse.wait(60) == 0, "hammer pulse failed")

@@ -84,6 +84,11 @@ static size_t size_here(void *of)
     return value_here(of).size;
 }
 
+static bool get(void *of, struct slice key, struct slice *value, size_t *size)
+{
+    return mem_table_value(((struct copying *)of)->t, key, value, size);
+}
+
 /* Now and then it takes too long. */
 static bool enough(void *of)
 {
@@ -94,8 +99,8 @@ static bool enough(void *of)
 
 static struct copy_source source_of(struct copying *k)
 {
-    return (struct copy_source){k,        seek,       seek_back, next,
-                                key_here, value_here, size_here, enough};
+    return (struct copy_source){k, seek, seek_back, next, key_here, value_here,
+                                size_here, get, enough};
 }
 
 static void tell_view(struct copying *k)

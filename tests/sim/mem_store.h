@@ -47,6 +47,17 @@ void mem_table_kept(const struct mem_table *t, struct write_set *out);
 /* NULL: not there. */
 const struct mem_row *mem_table_get(const struct mem_table *t,
                                     struct slice key);
+/* The same as copy_source.get has it (node/machine/copy_run.h). */
+static inline bool mem_table_value(const struct mem_table *t, struct slice key,
+                                   struct slice *value, size_t *size)
+{
+    const struct mem_row *row = mem_table_get(t, key);
+
+    if (row && value)
+        *value = mem_row_value(row);
+    *size = row ? mem_row_value(row).size : 0;
+    return row;
+}
 /* The value of a one-byte key; empty when it is not there. */
 struct slice mem_table_single(const struct mem_table *t,
                               enum layout_kind kind);

@@ -17,6 +17,7 @@ enum {
     PAGE_AGAIN_MS = 1000, /* without a page; while slots are frozen as above */
     UNHEARD_MS = 3000,    /* without any: operators are told */
     BUSY_MS = 20,
+    CREDIT_MS = 50,
     BARRIER_MS = 20,      /* a new leader has not applied all yet */
     /* The slots are frozen for the last pass when this little has changed
      * during the one before, and for so long at most. Where more is written
@@ -307,6 +308,18 @@ static bool take_half(struct shard *s, struct replica *r,
     return true;
 }
 
+/* The time that a page was on its way counts for the rate, up to CREDIT_MS. */
+static void pace(const struct shard *s, struct group_mover *g, size_t bytes)
+{
+    uint64_t rate = MAX_OF(s->map->move_rate, MOVE_RATE_MIN);
+
+    if (instant_since(s->now, g->page_at).ms > CREDIT_MS)
+        g->page_at.ms = s->now.ms - CREDIT_MS;
+    g->unpaced += bytes * 1000;
+    g->page_at = instant_add(g->page_at, MS(g->unpaced / rate));
+    g->unpaced %= rate;
+}
+
 static bool take_page(struct shard *s, struct replica *r,
                       const struct move_item *m, struct effects *fx)
 {
@@ -329,9 +342,7 @@ static bool take_page(struct shard *s, struct replica *r,
     mover_look(s, s->now);
     if (!move_pages_fits(&g->pages, own, &head))
         return true; /* of another one who asked, or of an earlier question */
-    g->page_at = instant_add(
-        s->now,
-        MS(m->body.size * 1000 / MAX_OF(s->map->move_rate, MOVE_RATE_MIN)));
+    pace(s, g, m->body.size);
     if (!propose_page(s, r, m->body, fx))
         buf_append(&g->pages.kept, m->body.data, m->body.size);
     return true;

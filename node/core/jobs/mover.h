@@ -73,6 +73,7 @@ struct group_mover {
     bool unheard;            /* no question has had an answer ... */
     instant asked_at;        /* ... since this one */
     instant page_at;         /* for the rate's sake no page before this */
+    uint64_t unpaced;        /* ... less than a ms of it: bytes times 1000 */
     bool proposed;           /* a step is in our log */
     struct move_pages pages; /* so are these, or they will be */
     uint32_t ended;          /* the last pass whose end was seen here, ... */

@@ -224,6 +224,40 @@ static void copy_run_goes_on_behind_a_client(void **state)
     assert_int_equal(seen[i], 2); /* for the mark of each pass */
 }
 
+static unsigned seeks;
+
+static void counted_seek(void *of, struct slice key)
+{
+    seeks++;
+    table_seek(of, key);
+}
+
+/* Broken: in a real store each such seek passes over all that was deleted, each
+ * pass takes longer than the one before, and a move under load never ends. */
+static void copy_run_does_not_seek_what_has_gone(void **state)
+{
+    struct table_walk w = {.t = &a.r.store};
+    struct copy_source from = table_source(&w);
+    struct copy_reader r;
+    struct copy_item item;
+    unsigned gone = 0;
+
+    (void)state;
+    from.seek = counted_seek;
+    for (unsigned i = 0; i < KEYS; i++)
+        side_do(&a, NOW, &(struct operation){.op = OP_DELETE,
+                                             .key = key_of(i)});
+    assert_int_equal(step(MOVE_STEP_PASS, 2, 0), STATUS_OK);
+    assert_int_equal(
+        copy_run(&from, &(struct copy_ask){.move = 3, .pass = 2}, &page),
+        STATUS_OK);
+    r = copy_reader_of(buf_slice(&page));
+    while (copy_next(&r, &item))
+        gone += item.kind == COPY_GONE;
+    assert_in_range(gone, KEYS / 4, KEYS);
+    assert_in_range(seeks, 1, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -236,6 +270,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             copy_run_tells_of_results_that_have_gone, setup, teardown),
         cmocka_unit_test_setup_teardown(copy_run_goes_on_behind_a_client,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(copy_run_does_not_seek_what_has_gone,
                                         setup, teardown),
     };
 

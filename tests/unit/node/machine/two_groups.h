@@ -71,6 +71,12 @@ static inline size_t table_size(void *of)
     return table_value(of).size;
 }
 
+static inline bool table_get(void *of, struct slice key, struct slice *value,
+                             size_t *size)
+{
+    return mem_table_value(((struct table_walk *)of)->t, key, value, size);
+}
+
 static inline struct copy_source table_source(struct table_walk *w)
 {
     return (struct copy_source){.of = w,
@@ -79,7 +85,8 @@ static inline struct copy_source table_source(struct table_walk *w)
                                 .next = table_next,
                                 .key = table_key,
                                 .value = table_value,
-                                .size = table_size};
+                                .size = table_size,
+                                .get = table_get};
 }
 
 /* ---- groups ---- */
