@@ -136,6 +136,7 @@ def groups(o):
     o = argparse.Namespace(**{**vars(o), "keys": 2 * o.keys})
     with Cluster(nodes=3, groups=o.groups) as c:
         bench(c, o, "set", 50, 16, 0, "--load")
+        common.settle(c)
         with measured(c, o, f"{o.groups} to {2 * o.groups} groups, {o.keys} "
                       f"keys of {o.value_size} bytes"):
             done = c.cli("group", "add", str(o.groups), "--wait", seconds=1800)

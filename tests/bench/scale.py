@@ -71,6 +71,8 @@ def main():
             Cluster(nodes=3, groups=o.groups if by_keys else many) as b:
         sides = [Side(o, a, few if by_keys else o.keys),
                  Side(o, b, many if by_keys else o.keys)]
+        common.settle(a)
+        common.settle(b, 300)
         for _ in range(o.rounds):
             for kind in KINDS:
                 for side in sides:

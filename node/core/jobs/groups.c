@@ -164,12 +164,25 @@ static struct plan next_of(const struct places *p, const struct map_group *g)
     return w;
 }
 
+static bool any_is_born(const struct cluster_map *map)
+{
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (map->groups[i].state == GROUP_BORN)
+            return true;
+    return false;
+}
+
 struct plan groups_next(const struct places *p)
 {
+    bool more_come = any_is_born(p->map);
     struct plan first = {0};
 
     for (unsigned i = 1; i < p->map->n_groups; i++) {
-        struct plan next = next_of(p, &p->map->groups[i]);
+        const struct map_group *g = &p->map->groups[i];
+        struct plan next;
+        if (more_come && g->state == GROUP_SERVING)
+            continue; /* what it got now it would have to pass on */
+        next = next_of(p, g);
         if (next.verdict == PLAN_CHANGE)
             return next;
         if (!first.verdict)

@@ -8,7 +8,8 @@
  *   2. Who has as many voters as the cluster has room for SERVES.
  *   3. Slots go to or from a group while `placing` is set: place_slots() says
  *      which, and those between two groups of which that is not said stay. Few
- *      moves are begun ahead, as a group takes part in one at a time.
+ *      moves are begun ahead, as a group takes part in one at a time. Who
+ *      serves waits for those that are being born: no slot moves twice.
  *   4. A leaving one that is empty goes when its time is over.
  *
  * It ends: each move brings a group nearer to its share, or a leaving one

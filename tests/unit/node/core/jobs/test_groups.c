@@ -128,6 +128,23 @@ static void who_joins_gets_its_share_and_no_more(void **state)
     }
 }
 
+/* Broken: who is ready first takes a large share, and passes most of it on. */
+static void who_join_together_get_no_slot_twice(void **state)
+{
+    struct scene *s = begin(3, 6);
+    unsigned theirs = 0;
+
+    (void)state;
+    for (unsigned k = 0; k < 6; k++)
+        add(s);
+    settle(s, 0);
+    for (uint32_t id = 7; id <= 12; id++)
+        theirs += map_slots_of(s->map, id);
+    assert_in_range(moved_slots, theirs, theirs * 21 / 20);
+    assert_in_range(theirs, SLOT_COUNT * 2 / 5, SLOT_COUNT * 21 / 40);
+    release(s);
+}
+
 /* Broken: a group goes with keys in it, or never. */
 static void who_goes_gives_all_away_first(void **state)
 {
@@ -271,6 +288,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_joins_gets_its_share_and_no_more),
+        cmocka_unit_test(who_join_together_get_no_slot_twice),
         cmocka_unit_test(who_goes_gives_all_away_first),
         cmocka_unit_test(a_weight_is_a_share),
         cmocka_unit_test(who_cannot_be_born_here_is_born_there),
