@@ -67,6 +67,7 @@ struct shard {
     instant stop_at_most;
     uint64_t next_token;
     uint64_t requests;
+    instant used_at; /* the last request for a data group; 0: none yet */
     struct shard_waits waits;
 
     struct watches *watches;   /* watch/watches.h */

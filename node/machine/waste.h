@@ -15,7 +15,7 @@
 
 #include "node/machine/copy_run.h"
 
-enum { WASTE_BYTES = 128 * 1024 };
+enum { WASTE_BYTES = 32 * 1024 };
 
 /* Walk on from the store key `from` (empty: from the first one); append the
  * value of an OP_DISCARD to `out`, nothing if there is nothing to discard, and

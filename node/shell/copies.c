@@ -16,7 +16,7 @@
 #include "node/store/store_iter.h"
 #include "node/store/store_view.h"
 
-enum { PAGE_MS_MAX = 50 }; /* then the page ends where it is */
+enum { PAGE_MS_MAX = 10 }; /* then the page ends where it is */
 
 /* ---- a view, walked over ---- */
 

@@ -5,7 +5,8 @@ not, beside 50 clients whose acknowledged writes are read back afterwards. Gaps
 are the longest times of any group between two acknowledged writes.
 
 replace   a node is killed and its disk is gone: until a blank one votes in all
-          groups
+          groups. Waits are counted from when the others lead all groups: the
+          election is what failover.py measures
 grow      3 to 5 nodes and back to 3
 restart   each node in turn is drained and restarted, also beside a Redis client
           per node, which goes to the next one when its connection breaks
@@ -72,14 +73,16 @@ def told(rows, begin, end):
 
 @contextlib.contextmanager
 def measured(c, o, what):
-    """The load, some seconds before the block and while it runs."""
+    """The load, some seconds before the block and while it runs. The block gets
+    a list: a moment that it adds is where the waits begin to count."""
     hammer = Hammer(c, keys=MANY, concurrency=o.clients, value_size=128)
     pulse = Pulse(c, o.rate)
     time.sleep(2)
     start = time.monotonic_ns()
     time.sleep(o.before)
     begin = time.monotonic_ns()
-    yield
+    moments = [begin]
+    yield moments
     end = time.monotonic_ns()
     rows = pulse.stop()
     hammer.interrupt()
@@ -87,15 +90,22 @@ def measured(c, o, what):
     print(f"{what}: {(end - begin) / 1e9:.1f} s; nothing lost of "
           f"{hammer.acknowledged()} acknowledged keys")
     print(f"    before: {told(rows, start, begin)}")
-    print(f"    meanwhile: {told(rows, begin, end)}", flush=True)
+    print(f"    meanwhile: {told(rows, moments[-1], end)}", flush=True)
+    if len(moments) > 1:
+        print(f"    all of it: {told(rows, begin, end)}", flush=True)
 
 
 def replace(o):
     with Cluster(nodes=3, groups=o.groups) as c:
         day = Day(c, 1)
         bench(c, o, "set", 50, 16, 0, "--load")
-        with measured(c, o, f"replace, {o.keys} keys of {o.value_size} bytes"):
+        common.settle(c)
+        with measured(c, o, f"replace, {o.keys} keys of {o.value_size} "
+                      "bytes") as moments:
             c.nodes[3].kill()
+            for group in range(o.groups + 1):
+                c.wait_leader(group, other_than=3)
+            moments.append(time.monotonic_ns())
             shutil.rmtree(c.nodes[3].data)
             day.members.remove(3)
             heir = joined(day)

@@ -82,13 +82,62 @@ void mover_send(struct shard *s, struct move_way to, const struct move_item *m)
 
 /* ---- workers ---- */
 
+enum {
+    CLIENTS_MS = 1000, /* so long after a request the shard is in use */
+    RESTS = 2,         /* times as long as a page took */
+    REST_MAX_MS = 100,
+    URGENT_PLACES = 2, /* are left to later passes */
+};
+
+static void begin(struct move_copy *c, uint32_t bytes, struct effects *fx)
+{
+    struct effect *e = effects_add(fx, EFFECT_COPY, c->group);
+
+    c->waits = false;
+    e->copy.token = c->token;
+    e->copy.waste = c->waste;
+    e->copy.move = c->move;
+    e->copy.pass = c->pass;
+    e->copy.bytes = bytes;
+    e->copy.at = buf_slice(&c->at);
+}
+
+static bool is_wanted(const struct shard *s, const struct move_copy *c)
+{
+    const struct replica *r = shard_find(s, c->group);
+
+    return r && r->term == c->term && mover_leads(r);
+}
+
+void mover_copy_next(struct shard *s, struct effects *fx)
+{
+    struct mover *m = &s->jobs->mover;
+    struct move_copy *first = NULL;
+
+    for (struct move_copy *c = m->copies; c < m->copies + MOVE_COPIES_MAX; c++)
+        if (c->token && c->waits && !is_wanted(s, c))
+            c->token = 0;
+        else if (c->token && c->waits && (!first || c->token < first->token))
+            first = c;
+    if (!first || m->yielding)
+        return;
+    if (!instant_reached(s->now, m->rested)) {
+        mover_look(s, m->rested);
+        return;
+    }
+    m->yielding = first->token;
+    m->since = s->now;
+    begin(first, MOVE_SMALL_BYTES, fx);
+}
+
 bool mover_copy(struct shard *s, const struct move_copy *what, uint64_t move,
                 uint32_t pass, struct slice at, struct effects *fx)
 {
+    bool yields = pass <= 1 && s->used_at.ms &&
+                  instant_since(s->now, s->used_at).ms < CLIENTS_MS;
     struct move_copy *c = s->jobs->mover.copies;
-    struct move_copy *end = c + MOVE_COPIES_MAX;
+    struct move_copy *end = c + MOVE_COPIES_MAX - (yields ? URGENT_PLACES : 0);
     struct buf kept;
-    struct effect *e;
 
     while (c < end && c->token)
         c++;
@@ -101,28 +150,37 @@ bool mover_copy(struct shard *s, const struct move_copy *what, uint64_t move,
     buf_append(&c->at, at.data, at.size);
     c->token = ++s->next_token;
     c->term = shard_find(s, what->group)->term;
-    e = effects_add(fx, EFFECT_COPY, what->group);
-    e->copy.token = c->token;
-    e->copy.waste = what->waste;
-    e->copy.move = move;
-    e->copy.pass = pass;
-    e->copy.bytes = MOVE_PAGE_BYTES;
-    e->copy.at = buf_slice(&c->at);
+    c->move = move;
+    c->pass = pass;
+    c->waits = yields;
+    if (yields)
+        mover_copy_next(s, fx);
+    else
+        begin(c, MOVE_PAGE_BYTES, fx);
     return true;
+}
+
+static void rest(struct shard *s, struct mover *m)
+{
+    uint64_t ms = instant_since(s->now, m->since).ms * RESTS;
+
+    m->yielding = 0;
+    m->rested = instant_add(s->now, MS(MIN_OF(ms, (uint64_t)REST_MAX_MS)));
+    mover_look(s, m->rested);
 }
 
 void mover_on_copied(struct shard *s, const struct event *e, struct effects *fx)
 {
     struct move_copy *c = s->jobs->mover.copies;
     struct move_copy *end = c + MOVE_COPIES_MAX;
-    struct replica *r;
 
     while (c < end && c->token != e->copied.token)
         c++;
     if (c == end)
         return;
+    if (c->token == s->jobs->mover.yielding)
+        rest(s, &s->jobs->mover);
     c->token = 0;
-    r = shard_find(s, c->group);
     if (!c->waste)
         mover_send(s, c->way,
                    &(struct move_item){.about = MOVE_ABOUT_PAGE,
@@ -130,6 +188,6 @@ void mover_on_copied(struct shard *s, const struct event *e, struct effects *fx)
                                        .from = c->group,
                                        .status = e->copied.status,
                                        .body = e->copied.bytes});
-    else if (r && r->term == c->term && mover_leads(r))
-        move_waste_found(s, r, e, fx);
+    else if (is_wanted(s, c))
+        move_waste_found(s, shard_find(s, c->group), e, fx);
 }

@@ -440,6 +440,7 @@ void mover_turn(struct shard *s, struct effects *fx)
         return;
     j->next = INSTANT_NEVER;
     deliver(s, fx);
+    mover_copy_next(s, fx);
     for (unsigned i = 0; i < s->n_replicas && !s->stopping; i++) {
         struct replica *r = s->replicas[i];
         if (!r->group || !r->raft || r->role != GROUP_LEADER)

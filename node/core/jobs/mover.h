@@ -33,6 +33,7 @@ struct shard;
 
 enum {
     MOVE_PAGE_BYTES = 240 << 10, /* as one log entry: limits.h */
+    MOVE_SMALL_BYTES = 64 << 10, /* ... of one that gives way to clients */
     MOVE_COPIES_MAX = 8,         /* pages that a shard has made at once */
     MOVE_CONTROL_BYTES = 16 << 10, /* of an item among the urgent ones */
 };
@@ -43,12 +44,15 @@ struct move_way {
     unsigned shard;
 };
 
-/* A page, or a look for waste, that is being made. */
+/* A page, or a look for waste, that is being made, or waits for its turn. */
 struct move_copy {
     uint64_t token;    /* 0: free */
     uint32_t group, asker;
     uint64_t term;     /* in which it was asked for */
     bool waste;
+    bool waits;
+    uint64_t move;
+    uint32_t pass;
     struct move_way way;
     struct buf at;     /* which the effect points to */
 };
@@ -58,6 +62,9 @@ struct mover {
     instant next;
     struct buf mail;   /* for groups of this very shard: u32 size | item */
     struct move_copy copies[MOVE_COPIES_MAX];
+    uint64_t yielding; /* the token of the one that gives way; 0: none */
+    instant since;     /* ... when it began */
+    instant rested;    /* the next such one not before this */
 };
 
 enum move_out { MOVE_OUT_NOTHING, MOVE_OUT_QUESTION, MOVE_OUT_PAGE };
@@ -133,9 +140,14 @@ void move_waste_turn(struct shard *s, struct replica *r, struct effects *fx);
 void move_waste_found(struct shard *s, struct replica *r,
                       const struct event *e, struct effects *fx);
 
-/* Have a worker make a page, or look for waste; false: enough do already. */
+/* Have a worker make a page, or look for waste; false: enough do already.
+ * First passes and looks walk a whole store, and nobody waits for them. While
+ * clients use the shard they give way: small pages, one at a time however many
+ * moves there are, and after each a rest twice as long as it took. */
 bool mover_copy(struct shard *s, const struct move_copy *what, uint64_t move,
                 uint32_t pass, struct slice at, struct effects *fx);
+/* Begin the one that has waited longest, if its time has come. */
+void mover_copy_next(struct shard *s, struct effects *fx);
 
 /* ---- what it has to hear of ---- */
 
