@@ -56,7 +56,7 @@ def one_kill(c, keys, rate):
     with open(path, "wb") as out:
         pulse = subprocess.Popen(
             [program("hammer"), "pulse", "--endpoint", c.endpoints, "--rate",
-             str(rate), "--seconds", "8", *(keys[g] for g in groups)],
+             str(rate), "--seconds", "4", *(keys[g] for g in groups)],
             stdout=out)
     time.sleep(1)
     # Asked last: leaderships are balanced for a while after a restart.
@@ -77,7 +77,7 @@ def one_kill(c, keys, rate):
     c.nodes[victim].start().wait_ready()
     c.wait_healthy()
     for group in led[victim]:
-        expect(group in first, f"group {group} took no write within 7 s")
+        expect(group in first, f"group {group} took no write within 3 s")
     return victim, {g: (first[g] - at) / 1e6 for g in led[victim]}
 
 

@@ -103,6 +103,54 @@ static void whoever_falls_a_move_goes_on(void **state)
     }
 }
 
+/* Looks for waste, of a move that is none, as if three groups wanted to. */
+static unsigned begun_of_three(struct shard *s, uint32_t *bytes)
+{
+    const struct move_copy what = {.group = 1, .waste = true};
+    struct effects fx = {0};
+    unsigned begun;
+
+    for (unsigned i = 0; i < 3; i++)
+        assert_true(mover_copy(s, &what, 9, 0, slice_str(""), &fx));
+    begun = fx.n;
+    *bytes = fx.v[0].copy.bytes;
+    effects_release(&fx);
+    return begun;
+}
+
+/* Broken: several moves take all processors, and clients wait ten times as
+ * long; or a cluster that nobody uses moves its slots as slowly. */
+static void walks_give_way_to_clients(void **state)
+{
+    struct event copied = {.type = EVENT_COPIED, .copied.status = STATUS_BUSY};
+    struct effects fx = {0};
+    struct sim_node *n;
+    struct shard *s;
+    uint32_t bytes;
+
+    (void)state;
+    start(1, 1);
+    n = trial_elect(&t, 1);
+    s = n->loops[0].shard;
+    assert_int_equal(begun_of_three(s, &bytes), 3);
+    assert_int_equal(bytes, MOVE_PAGE_BYTES);
+    trial_answer(&t, n, OP_GET, 0);
+    assert_int_equal(begun_of_three(s, &bytes), 1);
+    assert_int_equal(bytes, MOVE_SMALL_BYTES);
+    copied.copied.token = s->jobs->mover.yielding;
+    s->now.ms += 10;
+    mover_on_copied(s, &copied, &fx);
+    s->now.ms += 19;
+    mover_copy_next(s, &fx);
+    assert_int_equal(fx.n, 0);
+    s->now.ms += 1;
+    mover_copy_next(s, &fx);
+    assert_int_equal(fx.n, 1);
+    effects_release(&fx);
+    trial_release(&t);
+    asking_end();
+}
+
 static void fill_disks(bool full)
 {
     for (unsigned i = 0; i < t.c.o.nodes; i++) {
@@ -352,6 +400,7 @@ int main(void)
         cmocka_unit_test(slots_take_their_keys_along),
         cmocka_unit_test(clients_go_on_meanwhile),
         cmocka_unit_test(whoever_falls_a_move_goes_on),
+        cmocka_unit_test(walks_give_way_to_clients),
         cmocka_unit_test(a_move_says_why_it_waits),
         cmocka_unit_test(a_move_can_be_cancelled),
         cmocka_unit_test(who_writes_to_the_former_group_is_served),
