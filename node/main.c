@@ -13,6 +13,7 @@
 #include "node/front/doors.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/lines.h"
+#include "node/shell/loop.h"
 
 /* For jemalloc. Memory of 8 MiB and more would go back to the system at once;
  * large values and RocksDB's blocks take it again and again, and each time its
@@ -77,6 +78,7 @@ int main(int argc, char **argv)
     setvbuf(stderr, NULL, _IOLBF, 0);
     log_set(to_stderr, c.log_level);
     log_versions();
+    node_clock_shift();
     c.node.doors = doors_all;
     c.node.n_doors = DOORS;
     return node_run(&c.node);

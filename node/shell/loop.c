@@ -46,14 +46,22 @@ static uint64_t clock_ns(clockid_t id)
     return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
+static uint64_t shift_ns;
+
+void node_clock_shift(void)
+{
+    /* Below a second. Where in a millisecond it is now is as good as chance. */
+    shift_ns = clock_ns(CLOCK_MONOTONIC) % 1000000 * 1000;
+}
+
 instant node_now(void)
 {
-    return (instant){clock_ns(CLOCK_MONOTONIC) / 1000000u};
+    return (instant){(clock_ns(CLOCK_MONOTONIC) + shift_ns) / 1000000u};
 }
 
 wal_instant node_now_us(void)
 {
-    return (wal_instant){clock_ns(CLOCK_MONOTONIC) / 1000u};
+    return (wal_instant){(clock_ns(CLOCK_MONOTONIC) + shift_ns) / 1000u};
 }
 
 uint64_t node_wall_ms(void)

@@ -64,6 +64,10 @@ struct loop {
     bool closing, answered;       /* the doors begin nothing; owe nothing */
 };
 
+/* Once, before any thread: the monotonic clocks below are ahead by chance.
+ * Raft's timers lie on a grid; nodes of one machine would share it, stand for
+ * election in the same instant, and split the vote. */
+void node_clock_shift(void);
 /* Clocks; any thread. */
 instant node_now(void);
 wal_instant node_now_us(void);
