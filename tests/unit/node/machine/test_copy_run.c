@@ -240,7 +240,7 @@ static void copy_run_does_not_seek_what_has_gone(void **state)
     struct copy_source from = table_source(&w);
     struct copy_reader r;
     struct copy_item item;
-    unsigned gone = 0;
+    unsigned deleted = 0;
 
     (void)state;
     from.seek = counted_seek;
@@ -253,8 +253,8 @@ static void copy_run_does_not_seek_what_has_gone(void **state)
         STATUS_OK);
     r = copy_reader_of(buf_slice(&page));
     while (copy_next(&r, &item))
-        gone += item.kind == COPY_GONE;
-    assert_in_range(gone, KEYS / 4, KEYS);
+        deleted += item.kind == COPY_GONE;
+    assert_in_range(deleted, KEYS / 4, KEYS);
     assert_in_range(seeks, 1, 2);
 }
 
