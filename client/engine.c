@@ -77,6 +77,16 @@ static unsigned group_of(const struct coat_client *c, const struct request *r)
              : c->routes.group_at[engine_slot(c, r)];
 }
 
+/* A leader that is cut off from the others may go on naming itself, and others
+ * on its side may name it: who has been sent on in vain asks all in turn. */
+static bool doubts_leader(const struct request *r)
+{
+    enum { PAUSES = 3 };
+
+    return r->pauses >= PAUSES && (r->refusal == STATUS_UNAVAILABLE ||
+                                   r->refusal == STATUS_NOT_LEADER);
+}
+
 /* The best node that is not suspect; the best one if all are. */
 static struct peer *choose_peer(struct coat_client *c, const struct request *r)
 {
@@ -84,8 +94,10 @@ static struct peer *choose_peer(struct coat_client *c, const struct request *r)
     bool leader_first = r->consistency == CONSISTENCY_LINEARIZABLE;
     /* Stale reads spread over the replicas; so do tries without a leader. */
     unsigned turn = leader_first ? r->attempts : (unsigned)c->rng.state >> 7;
-    unsigned n = routes_of_group(&c->routes, group_of(c, r), leader_first,
-                                 turn + r->pauses, nodes);
+    bool doubts = leader_first && doubts_leader(r);
+    unsigned n = routes_of_group(&c->routes, group_of(c, r),
+                                 leader_first && !doubts,
+                                 (doubts ? 0 : turn) + r->pauses, nodes);
 
     if (!leader_first)
         (void)rng_next(&c->rng);

@@ -57,6 +57,24 @@ static void requests_go_straight_to_the_leader(void **state)
     stop(t);
 }
 
+/* Broken: a leader that is cut off keeps its clients for as long as that lasts,
+ * although the others have elected another one. */
+static void who_names_itself_in_vain_is_not_asked_for_ever(void **state)
+{
+    struct fixture *t = begin(3);
+    struct fake_node *old = fake_leader(&t->f, "k");
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++)
+        t->f.nodes[i].mode = FAKE_FORWARD;
+    old->mode = FAKE_REFUSE;
+    old->refusal = STATUS_UNAVAILABLE;
+    old->refusals = UINT32_MAX;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    assert_int_not_equal(t->f.log[0].node, old->id);
+    stop(t);
+}
+
 /* Broken: each request would take a detour through the node that has the key's
  * own slot. */
 static void keys_that_live_together_have_one_leader(void **state)
@@ -478,6 +496,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_set_is_found_and_deleted),
         cmocka_unit_test(requests_go_straight_to_the_leader),
+        cmocka_unit_test(who_names_itself_in_vain_is_not_asked_for_ever),
         cmocka_unit_test(keys_that_live_together_have_one_leader),
         cmocka_unit_test(a_redirect_is_followed_at_once_and_remembered),
         cmocka_unit_test(without_a_hint_the_map_tells_the_leader),
