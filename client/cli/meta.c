@@ -77,14 +77,15 @@ void meta_ask(const struct survey *s, unsigned turn, enum op op,
 int meta_fail(struct cli *cli, const char *what, const struct meta_answer *a)
 {
     const char *why = a->why[0] ? a->why : status_text(a->status);
-    char old[80];
+    char old[128];
 
     if (a->status == STATUS_NOT_FOUND)
         return cli_error(cli, EXIT_NOT_FOUND, "%s: %s", what, why);
     if (a->status == STATUS_BAD_MESSAGE ||
         (a->status == STATUS_WRONG_VERSION && !a->why[0])) {
-        snprintf(old, sizeof old, "node %u's program is too old for that: "
-                 "upgrade it", a->node);
+        /* It may have been asked to pass it on: leaders change. */
+        snprintf(old, sizeof old, "node %u's program is too old for that, or "
+                 "that of the meta group's leader: upgrade it", a->node);
         why = old;
     } else if (meta_is_open(a)) {
         return cli_fail(cli, what, (enum coat_status)a->status, a->why);

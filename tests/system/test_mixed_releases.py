@@ -44,9 +44,13 @@ def change(c, number, daemon):
 
 
 def upgrade_is_refused(c, number):
-    done = c.cli("upgrade")
-    expect(done.code == 4 and f"node {number}" in done.err,
-           f"node {number} is too old: {done.code} {done.text}{done.err}")
+    """Always. While the meta group changes its leader the answer may be late,
+    or cannot tell who is too old."""
+    def names_it():
+        done = c.cli("upgrade")
+        expect(done.code != 0, f"upgraded beside node {number}: {done.text}")
+        return done.code == 4 and f"node {number}" in done.err
+    cluster.wait_until(names_it, 60, f"node {number} is named as too old")
 
 
 @test
