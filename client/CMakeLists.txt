@@ -1,8 +1,8 @@
 # client: the library (shared, static, pkg-config, CMake package) and the CLI.
 
 # enum coat_status is written from the one list of statuses.
-set(status_h ${CMAKE_BINARY_DIR}/coatcheck_status.h)
-set(status_list ${CMAKE_SOURCE_DIR}/proto/base/status.h)
+set(status_h ${PROJECT_BINARY_DIR}/coatcheck_status.h)
+set(status_list ${PROJECT_SOURCE_DIR}/proto/base/status.h)
 add_custom_command(
   OUTPUT ${status_h}
   COMMAND ${CMAKE_COMMAND} -DIN=${status_list} -DOUT=${status_h}
@@ -15,6 +15,8 @@ set(client_sources status.c options.c order.c retry.c routes.c request.c link.c
   map_fetch.c client.c session.c wait.c environment.c
   operate.c transact.c batch.c lock.c election.c keyspace.c)
 
+list(APPEND client_sources login.c run.c answer.c)
+
 # Scans and watches.
 list(APPEND client_sources cursor.c merge.c flow.c scan.c scan_tools.c
   watch.c watch_places.c watch_tools.c follow.c)
@@ -26,7 +28,7 @@ set_target_properties(coat_client PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_client PUBLIC coat_rpc)
 
 # libcoatcheck.so: only coat_* is visible.
-add_library(coatcheck_shared SHARED ${client_sources})
+add_library(coatcheck_shared SHARED $<TARGET_OBJECTS:coat_client>)
 add_dependencies(coatcheck_shared coat_status_header)
 set_target_properties(coatcheck_shared PROPERTIES OUTPUT_NAME coatcheck
   VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}
@@ -40,4 +42,7 @@ target_link_options(coatcheck_shared PRIVATE
 
 include(static.cmake)
 include(install.cmake)
-add_subdirectory(cli)
+include(embed.cmake)
+if(COAT_CLI)
+  add_subdirectory(cli)
+endif()

@@ -85,6 +85,21 @@ static void add_endpoints(struct coat_client *c)
     }
 }
 
+static bool secure(struct coat_client *c, uv_loop_t *loop, char *error)
+{
+    struct tls_context *context;
+
+    if (!c->settings.tls)
+        return true;
+    context = tls_context_client(&c->settings.tls_files, error);
+    c->settings.tls_files = (struct tls_files){0}; /* they are the caller's */
+    if (!context)
+        return false;
+    c->tls = tls_hub_new(loop, context);
+    tls_context_unref(context);
+    return true;
+}
+
 struct coat_client *coat_client_new(struct uv_loop_s *loop,
                                     const struct coat_options *options,
                                     char *error, size_t error_size)
@@ -93,7 +108,8 @@ struct coat_client *coat_client_new(struct uv_loop_s *loop,
     struct conn_options conn = conn_options_default();
     char why[COAT_ERROR_MAX] = "";
 
-    if (settings_from(options, &c->settings, why)) {
+    if (settings_from(options, &c->settings, why) ||
+        login_from(options, &c->login, why) || !secure(c, loop, why)) {
         snprintf(error, error_size, "%s", why);
         free(c);
         return NULL;
@@ -129,11 +145,13 @@ static void on_tick_closed(uv_handle_t *handle)
 
     calls_release(&c->calls);
     given_ups_release(&c->given_ups);
+    buf_release(&c->void_payload);
     identities_release(&c->identities);
     order_release(&c->order);
     routes_release(&c->routes);
     request_pool_release(&c->pool);
     free(c->node_peers);
+    explicit_bzero(&c->login, sizeof c->login);
     free(c);
     if (on_close)
         on_close(user);
@@ -152,6 +170,7 @@ static void on_links_closing(uv_timer_t *timer)
     if (conn_set_count(c->set))
         return;
     conn_set_free(c->set);
+    tls_hub_free(c->tls);
     uv_timer_start(timer, on_set_gone, 0, 0);
 }
 
@@ -159,7 +178,7 @@ static void end_call(void *context, uint64_t id UNUSED, void *user)
 {
     struct request *r = user;
     bool may_be_executed = request_is_write(r) &&
-                           (r->place == REQUEST_SENT || r->maybe_executed);
+                           (r->place == REQUEST_SENT || r->order.doubtful);
     struct outcome o = {
         .status = may_be_executed ? STATUS_UNKNOWN : STATUS_CANCELLED,
         .detail = slice_str("the client was closed"),
@@ -286,7 +305,8 @@ enum coat_status operate_submit(struct coat_client *c,
     if (rv)
         return (enum coat_status)rv;
     r = request_take(&c->pool);
-    r->consistency = write ? CONSISTENCY_LINEARIZABLE : consistency_of(c, how);
+    r->consistency = write || o.op == OP_LOOK ? CONSISTENCY_LINEARIZABLE
+                                              : consistency_of(c, how);
     r->op = message_for(c, &o);
     r->operation = o.op;
     if (r->op == REQUEST_OPERATE && r->consistency == CONSISTENCY_STALE)
@@ -307,6 +327,7 @@ enum coat_status operate_submit(struct coat_client *c,
     r->order.hash = crc32c(r->lane, o.key.data, o.key.size);
     if (write)
         order_add(&c->order, &r->order, r->order.hash);
+    r->order.alone = operation_is(o.op, KIND_META); /* no key is there */
     c->outstanding++;
     c->bytes += r->payload.size;
     c->counters.requests++;

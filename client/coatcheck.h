@@ -20,7 +20,8 @@
  * and end with coat_client_close(). What a request does is described here, for
  * the blocking API too.
  *
- * Scans and watches are in coatcheck_stream.h. This file includes both others.
+ * Scans and watches are in coatcheck_stream.h, Redis' data types in
+ * coatcheck_run.h. This file includes the three others.
  *
  * WHAT IS PROMISED
  *  - A write that ended COAT_OK is on the disks of a majority of its replicas.
@@ -36,9 +37,10 @@
  *  - Writes to one key on one lane (see struct coat_call) are executed in the
  *    order in which they were submitted; there is no need to wait between them.
  *    If an earlier write was refused, and a later one has been executed, the
- *    earlier one is not repeated: it ends with the status of its refusal. A
- *    transaction is ordered by one key only: that of its fence, or else the
- *    first one that it names.
+ *    earlier one is not repeated: it ends with the status of its refusal, or
+ *    COAT_TIMEOUT if that was lost. The same if the later one has ended
+ *    COAT_UNKNOWN. A transaction is ordered by one key only: that of its fence,
+ *    or else the first one that it names.
  *  - A get that is not COAT_STALE sees the writes to its key that were
  *    submitted before it on its lane, ended or not, except those that are
  *    refused.
@@ -67,6 +69,9 @@
  * exit(). It must not run the parent's loop.
  *
  * SIGNALS. The library handles no signals, and its sockets raise no SIGPIPE.
+ *
+ * OPENSSL is called only by clients that use TLS. They change none of its
+ * global settings, but may empty the thread's queue of errors.
  *
  * C++ from C++11 on can include this file; write `= {}` for a struct of zeros.
  */
@@ -146,7 +151,8 @@ struct coat_options {
     size_t size; /* set by COAT_OPTIONS */
 
     /* Nodes to contact first, as "host:port,[v6]:port", at most 64. The others
-     * are learned from them. Default "127.0.0.1:7410". */
+     * are learned from them. Default "127.0.0.1:7410". Or "unix:/PATH", a
+     * node's admin socket: then all goes through that node. */
     const char *endpoints;
     const char *keyspace; /* default "default" */
     enum coat_consistency consistency;
@@ -172,6 +178,25 @@ struct coat_options {
      * may come back. (Endpoints at which something else answers, such as an
      * HTTP server, are never waited for.) */
     unsigned fail_fast;
+
+    /* TLS: on if one of these four is set; then nothing is ever sent without.
+     * A node's certificate has to be for the host that is dialled. The files
+     * are PEM, and are read once, when the client is made. Nodes that are
+     * refused, or refuse, are not waited for: COAT_CONNECTION says why. */
+    const char *tls_ca;   /* authorities and their CRLs; default the system's */
+    const char *tls_cert; /* a certificate to show to the nodes; default none */
+    const char *tls_key;  /* its key, without a password */
+    unsigned tls;         /* 0 or 1 */
+    unsigned tls_not_used; /* reserved; leave 0 */
+
+    /* Log in as `user`, on each connection: with `password`, which may be a
+     * token, or with the first line of `password_file`, read when the client is
+     * made. A cluster without users takes any login. In one with users requests
+     * end COAT_UNAUTHENTICATED if it is missing or wrong, and COAT_DENIED if
+     * the user may not do that; so does a watch whose right is withdrawn. */
+    const char *user;
+    const char *password;
+    const char *password_file;
 };
 
 #ifdef __cplusplus
@@ -192,7 +217,16 @@ enum {
 };
 
 /* Take options from the environment, as the command line does:
- * COATCHECK_ENDPOINTS becomes `endpoints`, unless the program has set that.
+ *
+ *     COATCHECK_ENDPOINTS             endpoints
+ *     COATCHECK_CA                    tls_ca
+ *     COATCHECK_CERT, COATCHECK_KEY   tls_cert and tls_key, both or neither
+ *     COATCHECK_TLS                   tls: 0 or 1
+ *     COATCHECK_USER                  user
+ *     COATCHECK_PASSWORD, or else     password
+ *     COATCHECK_PASSWORD_FILE         password_file; both only for that user
+ *
+ * What the program has set stays as it is.
  *
  *     struct coat_options options = COAT_OPTIONS;
  *     if (coat_options_from_env(&options, error, sizeof error))
@@ -201,7 +235,8 @@ enum {
  * The text stays in the environment: do not change that before you connect.
  * Programs that run with more rights than their user (setuid) get nothing.
  *
- *   COAT_INVALID  the variable is malformed, or `options` did not begin with
+ *   COAT_INVALID  a variable is malformed, asks for TLS of a program built
+ *                 with a header that has none, or `options` did not begin with
  *                 COAT_OPTIONS; `error` says which */
 enum coat_status coat_options_from_env(struct coat_options *options,
                                        char *error, size_t error_size);
@@ -210,7 +245,8 @@ enum coat_status coat_options_from_env(struct coat_options *options,
 
 /* Make a client on `loop`, which has to outlive it. Nothing is sent before the
  * loop runs; connections are made when requests need them. `options` may be
- * NULL. Returns NULL if an option is wrong: `error` says which. */
+ * NULL. Returns NULL if an option is wrong, or a file of TLS cannot be used:
+ * `error` says which. */
 struct coat_client *coat_client_new(struct uv_loop_s *loop,
                                     const struct coat_options *options,
                                     char *error, size_t error_size);
@@ -319,12 +355,14 @@ typedef void coat_on_reply(const struct coat_reply *reply, void *user);
 
 /* Read a key: its value, version and deadline.
  *
- *   COAT_NOT_FOUND  there is no such key */
+ *   COAT_NOT_FOUND   there is no such key
+ *   COAT_WRONG_TYPE  it holds a collection: see coatcheck_run.h */
 enum coat_status coat_get(struct coat_client *client, struct coat_bytes key,
                           const struct coat_call *how, coat_on_reply *on_reply,
                           void *user);
 
-/* Read only metadata: version, deadline, and the value's size in `number`.
+/* Read only metadata: version, deadline, and the value's size in `number`. Of a
+ * collection `value` is a byte: 1 hash, 2 set, 3 sorted set, 4 list, 5 stream.
  *
  *   COAT_NOT_FOUND  there is no such key */
 enum coat_status coat_look(struct coat_client *client, struct coat_bytes key,
@@ -654,5 +692,6 @@ enum coat_status coat_keyspace_drop(struct coat_client *client,
 
 #include "coatcheck_wait.h"   /* the blocking API; locks, elections */
 #include "coatcheck_stream.h" /* scans, watches */
+#include "coatcheck_run.h"    /* hashes, sets, sorted sets, lists */
 
 #endif

@@ -108,7 +108,8 @@ static inline struct coat_scan_options coat_scan_options_make(void)
 
 struct coat_entry {
     struct coat_bytes key;
-    struct coat_bytes value; /* empty with COAT_KEYS_ONLY */
+    struct coat_bytes value; /* empty with COAT_KEYS_ONLY, and for other types
+                                than strings: coat_scan_type() */
     size_t value_size;
     uint64_t version;
     uint64_t deadline; /* when it expires, ms since 1970; 0: never */
@@ -152,6 +153,11 @@ void coat_scan_cancel(struct coat_scan *scan);
  * and _ that is a little longer than that entry's key. Free it with
  * free(). */
 char *coat_scan_cursor(const struct coat_scan *scan);
+
+/* The type of the last entry delivered, as Redis' TYPE names it: "string",
+ * "hash", "set", "zset", "list" or "stream". Only strings have a value in their
+ * entry. The text is static. */
+const char *coat_scan_type(const struct coat_scan *scan);
 
 /* Blocking: start a scan on a session. Errors as coat_scan_start(). */
 enum coat_status coat_scan_open(struct coat_session *session,
@@ -274,6 +280,8 @@ struct coat_event {
     struct coat_bytes key;    /* of PUT, DELETE, EXPIRE */
     struct coat_bytes value;  /* of PUT */
     enum coat_before before;
+    uint32_t type;            /* of PUT: 0 a string; else as coat_look() tells
+                                 it, and there is no value */
     struct coat_bytes previous;
 };
 

@@ -18,11 +18,17 @@ void engine_wake(struct coat_client *c)
     uv_timer_start(&c->tick, engine_on_tick, 0, TICK);
 }
 
-/* A write of this hash went out, came back or ended: the oldest that is not on
- * its way may have waited for that. */
-void engine_wake_key(struct coat_client *c, uint32_t hash)
+static struct request *request_of(struct order_write *w)
 {
-    struct order_write *w = order_first_unsent(&c->order, hash);
+    return w ? CONTAINER_OF(w, struct request, order) : NULL;
+}
+
+/* A write of this hash went out, came back or ended: the oldest that is not on
+ * its way may have waited for that, and so may the doubtful one before it. That
+ * needs no pause of its own: the youngest void finds the way for all. */
+static void wake(struct coat_client *c, uint32_t hash,
+                 struct order_write *doubt)
+{
     struct request *r, *next;
 
     for (r = c->readers.first; r; r = next) {
@@ -30,11 +36,17 @@ void engine_wake_key(struct coat_client *c, uint32_t hash)
         if (r->order.hash == hash)
             request_move(r, REQUEST_READY, &c->ready);
     }
-    if (!w)
-        return;
-    r = CONTAINER_OF(w, struct request, order);
-    if (r->place == REQUEST_PARKED)
+    r = request_of(doubt);
+    if (r && (r->place == REQUEST_PARKED || r->place == REQUEST_DELAYED))
         request_move(r, REQUEST_READY, &c->ready);
+    r = request_of(order_first_unsent(&c->order, hash));
+    if (r && r->place == REQUEST_PARKED)
+        request_move(r, REQUEST_READY, &c->ready);
+}
+
+void engine_wake_key(struct coat_client *c, const struct request *r)
+{
+    wake(c, r->order.hash, order_next_doubt(&c->order, &r->order));
 }
 
 /* `r` is not on its way any more, and was not executed. */
@@ -44,7 +56,7 @@ static void come_back(struct coat_client *c, struct request *r)
     if (!request_is_write(r) || !r->order.sent_on)
         return;
     order_refused(&c->order, &r->order);
-    engine_wake_key(c, r->order.hash);
+    engine_wake_key(c, r);
 }
 
 void engine_ready(struct coat_client *c, struct request *r)
@@ -107,17 +119,21 @@ static struct peer *choose_peer(struct coat_client *c, const struct request *r)
     return c->node_peers[nodes[0]];
 }
 
-static void finish_refused(struct coat_client *c, struct request *r)
+/* It was not executed, and sent again it would undo a later write. */
+static bool is_overtaken(const struct request *r)
 {
-    struct outcome o = {.status = r->refusal,
-                        .detail = slice_str(r->refusal_detail)};
-
-    engine_finish(c, r, &o);
+    return r->order.overtaken && !r->order.doubtful;
 }
 
-static struct request *request_of(struct order_write *w)
+/* Its refusal alone would have been no reason to give up: name the cause. */
+static void finish_overtaken(struct coat_client *c, struct request *r,
+                             struct outcome o)
 {
-    return w ? CONTAINER_OF(w, struct request, order) : NULL;
+    if (!o.status)
+        o.status = STATUS_TIMEOUT; /* its refusal was lost */
+    o.detail = slice_str("not executed: a later write to its key was, or may "
+                         "have been");
+    engine_finish(c, r, &o);
 }
 
 /* The node answers reads behind the writes that came before them by the same
@@ -129,7 +145,7 @@ static bool may_read(struct coat_client *c, const struct request *r,
 
     while (w && w->number > r->number)
         w = request_of(order_older(&w->order));
-    return !w || (w->link == l &&
+    return !w || (w->link == l && !order_wants_void(&w->order) &&
                   (w->place == REQUEST_SENT || w->place == REQUEST_QUEUED));
 }
 
@@ -144,7 +160,8 @@ static bool is_early(struct coat_client *c, const struct request *r)
     if (r->turn < c->repeated[r->order.hash % CLIENT_REPEATED])
         return true;
     w = request_of(order_youngest(&c->order, r->order.hash));
-    while (w && (w->number > r->number || w->place == REQUEST_SENT))
+    while (w && (w->number > r->number ||
+                 (w->place == REQUEST_SENT && !w->order.voided)))
         w = request_of(order_older(&w->order));
     return w;
 }
@@ -158,7 +175,8 @@ bool engine_may_send(struct coat_client *c, struct request *r,
         request_move(r, REQUEST_PARKED, &c->readers);
         return false;
     }
-    if (c->given_ups.count && settle_first(c, r))
+    if (c->given_ups.count && !order_wants_void(&r->order) &&
+        settle_first(c, r))
         return false;
     if (order_may_send(&c->order, &r->order, l))
         return true;
@@ -172,8 +190,8 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     unsigned lane, group;
 
     assert(r->place == REQUEST_READY);
-    if (request_is_write(r) && r->order.overtaken && r->refusal) {
-        finish_refused(c, r);
+    if (is_overtaken(r)) {
+        finish_overtaken(c, r, (struct outcome){.status = r->refusal});
         return;
     }
     if (!c->routes.map) {
@@ -214,22 +232,27 @@ static const char *text_of(struct slice s, char *text, size_t size)
 static void leave_order(struct coat_client *c, struct request *r,
                         enum status status)
 {
-    /* What was not refused may have been executed. */
-    if (r->order.sent_on && status_retry(status) != RETRY_SAFE)
+    struct order_write *doubt = order_next_doubt(&c->order, &r->order);
+
+    if (status_retry(status) != RETRY_SAFE)
         order_executed(&r->order);
     order_remove(&c->order, &r->order);
-    engine_wake_key(c, r->order.hash);
+    wake(c, r->order.hash, doubt);
 }
 
 /* A refusal is true of the last try only; so is INVALID, which an id gets whose
- * time seems too far ahead, and a limit that the group was not asked about. */
+ * time seems too far ahead, and a limit that the group was not asked about.
+ * What else keeps a void from its group says nothing of the write. */
 static enum status status_for_caller(const struct request *r,
                                      const struct outcome *o)
 {
-    if (r->maybe_executed &&
+    if (r->order.doubtful &&
         (status_retry(o->status) == RETRY_SAFE ||
-         o->status == STATUS_INVALID ||
+         o->status == STATUS_INVALID || o->status == STATUS_DENIED ||
+         o->status == STATUS_UNAUTHENTICATED ||
          (o->status == STATUS_QUOTA && !o->clock)))
+        return STATUS_UNKNOWN;
+    if (r->order.voided && !o->clock && o->status != STATUS_NO_KEYSPACE)
         return STATUS_UNKNOWN;
     return o->status;
 }
@@ -240,7 +263,7 @@ static void leave_identity(struct coat_client *c, struct request *r,
 {
     if (!r->by)
         return;
-    if (r->maybe_executed)
+    if (r->order.doubtful)
         identity_has_copies(r->by, &r->session);
     if (identity_is_decided(o->status, o->clock))
         identity_answered(r->by, &r->session, o->status);
@@ -254,7 +277,7 @@ static void leave_identity(struct coat_client *c, struct request *r,
  * try was refused, so it may go out again with another time. */
 static bool mistimed(const struct request *r, const struct outcome *o)
 {
-    return r->by && !r->maybe_executed &&
+    return r->by && !r->order.doubtful &&
            identity_mistimed(&r->session, o->status, o->clock);
 }
 
@@ -340,14 +363,14 @@ static void refused(struct coat_client *c, struct request *r,
         map_fetch_want(c);
     }
     if (is_write && status_retry(o->status) == RETRY_UNSAFE)
-        r->maybe_executed = r->order.doubtful = true;
+        order_doubt(&c->order, &r->order);
     if (verdict == VERDICT_DONE || r->attempts >= c->settings.attempts_max) {
         engine_finish(c, r, o);
         return;
     }
     note_refusal(r, o);
-    if (is_write && r->order.overtaken) {
-        engine_finish(c, r, o);
+    if (is_overtaken(r)) {
+        finish_overtaken(c, r, *o);
         return;
     }
     if (verdict == VERDICT_ROUTE && elsewhere && r->quick < QUICK_MAX) {
@@ -408,6 +431,11 @@ void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
     if (o->clock && r->by) {
         identity_told(r->by, engine_now(c), o->clock);
         identity_told(&c->identities.time, engine_now(c), o->clock);
+    }
+    if (r->order.voided && settle_void_won(r, o)) {
+        engine_ready(c, r);
+        settle_renew(c, r);
+        return;
     }
     if (o->status == STATUS_OK || o->status == STATUS_NOT_FOUND) {
         if (is_early(c, r))

@@ -17,6 +17,7 @@
 
 #include "proto/given_up.h"
 #include "proto/identity.h"
+#include "client/login.h"
 #include "client/options.h"
 #include "client/request.h"
 #include "client/routes.h"
@@ -34,7 +35,8 @@ struct link {
     struct coat_client *client;
     struct peer *peer;
     struct dialer *dialer;
-    bool up;
+    bool up;             /* ... and logged in */
+    bool shut_out;       /* its last login was wrong */
     bool heard;          /* a frame since it came up */
     instant hurried_at;  /* when its pause was cut short */
     enum status refused; /* the node refused the whole connection */
@@ -57,6 +59,7 @@ struct peer {
      * only carry watches. */
     struct link **links;
     unsigned n_links;
+    struct dial_line line; /* of their handshakes */
 };
 
 struct map_fetch {
@@ -70,7 +73,9 @@ struct map_fetch {
 struct coat_client {
     uv_loop_t *loop;
     struct settings settings;
+    struct login login;
     struct conn_set *set;
+    struct tls_hub *tls; /* NULL: plain */
     struct rng rng;
     unsigned forks; /* when it was made */
 
@@ -88,6 +93,7 @@ struct coat_client {
     struct request_pool pool;
     struct identities identities;
     struct given_ups given_ups;
+    struct buf void_payload; /* of settle_void_of() */
     struct request_list ready, unrouted, parked, delayed;
     struct request_list readers; /* PARKED, too: reads behind a write */
     uint64_t turns;       /* requests sent */
@@ -154,8 +160,8 @@ void engine_finish(struct coat_client *c, struct request *r,
 /* A request that was not sent goes its way again a little later. */
 void engine_delay(struct coat_client *c, struct request *r);
 void engine_ready(struct coat_client *c, struct request *r);
-/* The next write to a key may have waited for what just happened to another. */
-void engine_wake_key(struct coat_client *c, uint32_t hash);
+/* Others of its key may have waited for what just happened to the write `r`. */
+void engine_wake_key(struct coat_client *c, const struct request *r);
 /* Have the tick run while there is something to do. */
 void engine_wake(struct coat_client *c);
 void engine_on_tick(uv_timer_t *timer);
@@ -176,6 +182,14 @@ bool settle_first(struct coat_client *c, struct request *r);
 /* A REQUEST_VOID ended. */
 void settle_ended(struct coat_client *c, struct request *r,
                   const struct outcome *o);
+/* What is sent in the place of the write `r`, which has been stamped, when its
+ * order wants a void. Borrowed until the next call. */
+struct slice settle_void_of(struct coat_client *c, const struct request *r);
+/* Does this answer to the write `r` say that its void was executed instead? */
+bool settle_void_won(const struct request *r, const struct outcome *o);
+/* Then `r`, which has come back, is as if it had been refused, and has no id.
+ */
+void settle_renew(struct coat_client *c, struct request *r);
 /* So much is unsettled that no more writes are taken. */
 bool settle_is_full(const struct coat_client *c);
 /* Now and then: forget what is settled, make room. */
@@ -243,6 +257,8 @@ void map_fetch_reply(struct coat_client *c, struct link *l, uint64_t id,
 void peers_let_go(struct coat_client *c);
 /* There will be no answer. */
 void map_fetch_failed(struct coat_client *c, const struct outcome *o);
+/* Nobody will give us one, for this reason: who waits for it is told. */
+void map_fetch_denied(struct coat_client *c, const struct outcome *o);
 /* From now on all goes to the keyspace of this name ("": the default one).
  * Nothing may be outstanding. */
 void map_fetch_keyspace(struct coat_client *c, const char *name);

@@ -4,6 +4,7 @@
  * header. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/options.h"
 
@@ -31,13 +32,60 @@ static enum coat_status take_endpoints(struct coat_options *options,
 
     if (!value || options->endpoints)
         return COAT_OK;
-    if (address_parse_list(slice_str(value), 7410, parsed, ENDPOINTS_MAX, &n,
-                           why)) {
+    if (address_parse_endpoints(slice_str(value), parsed, ENDPOINTS_MAX, &n,
+                                why)) {
         snprintf(error, error_size, "%s: %s", name, why);
         return COAT_INVALID;
     }
     options->endpoints = value;
     return COAT_OK;
+}
+
+static enum coat_status take_tls(struct coat_options *options, char *error,
+                                 size_t error_size)
+{
+    const char *tls = variable("COATCHECK_TLS"), *ca = variable("COATCHECK_CA");
+    const char *cert = variable("COATCHECK_CERT");
+    const char *key = variable("COATCHECK_KEY");
+    bool on = tls && !strcmp(tls, "1");
+    const char *why = NULL;
+
+    if (tls && !on && strcmp(tls, "0") != 0)
+        why = "COATCHECK_TLS is 0 or 1";
+    else if (!on && !ca && !cert && !key)
+        return COAT_OK;
+    else if (!REACHES(options, tls)) /* it would speak plainly, and not say */
+        why = "the environment asks for TLS: build this program anew, with a "
+              "coatcheck.h that has it";
+    else if (!cert != !key && !options->tls_cert && !options->tls_key)
+        why = "COATCHECK_CERT and COATCHECK_KEY go together";
+    if (why) {
+        snprintf(error, error_size, "%s", why);
+        return COAT_INVALID;
+    }
+    if (on)
+        options->tls = 1;
+    if (!options->tls_ca)
+        options->tls_ca = ca;
+    if (!options->tls_cert && !options->tls_key) {
+        options->tls_cert = cert;
+        options->tls_key = key;
+    }
+    return COAT_OK;
+}
+
+static void take_login(struct coat_options *options)
+{
+    const char *user = variable("COATCHECK_USER");
+
+    if (!options->user)
+        options->user = user;
+    if (!options->user || options->password || options->password_file ||
+        (user && strcmp(user, options->user) != 0))
+        return;
+    options->password = variable("COATCHECK_PASSWORD");
+    if (!options->password)
+        options->password_file = variable("COATCHECK_PASSWORD_FILE");
 }
 
 enum coat_status coat_options_from_env(struct coat_options *options,
@@ -47,5 +95,9 @@ enum coat_status coat_options_from_env(struct coat_options *options,
         snprintf(error, error_size, "initialise the options with COAT_OPTIONS");
         return COAT_INVALID;
     }
+    if (take_tls(options, error, error_size))
+        return COAT_INVALID;
+    if (REACHES(options, password_file))
+        take_login(options);
     return take_endpoints(options, error, error_size);
 }

@@ -65,7 +65,9 @@ static bool link_send(struct link *l, struct request *r)
         return false;
     if (r->has_session)
         stamp(c, r, now, header.remaining);
-    payload = buf_slice(&r->payload);
+    payload = r->order.doubtful && order_wants_void(&r->order)
+                  ? settle_void_of(c, r)
+                  : buf_slice(&r->payload);
     if (conn_send(conn, &header, &payload, 1, CONN_NORMAL))
         return false;
     c->counters.retries += r->attempts > 0 && r->op != REQUEST_MAP;
@@ -78,7 +80,7 @@ static bool link_send(struct link *l, struct request *r)
         order_sent(&c->order, &r->order, l);
         if (r->order.refused)
             c->repeated[r->order.hash % CLIENT_REPEATED] = r->turn;
-        engine_wake_key(c, r->order.hash);
+        engine_wake_key(c, r);
     }
     return true;
 }
@@ -212,6 +214,47 @@ static void on_part(struct link *l, const struct frame_header *header,
     engine_run(c);
 }
 
+static void let_in(struct link *l)
+{
+    l->up = true;
+    map_fetch_up(l->client, l);
+    link_flush(l);
+    engine_run(l->client);
+}
+
+/* Another try would be another wrong guess: only a new request makes one. */
+static void shut_out(struct link *l, const struct outcome *o)
+{
+    struct coat_client *c = l->client;
+
+    l->shut_out = true;
+    dialer_stop(l->dialer);
+    c->map_fetch.wanted = false;
+    for (unsigned n = l->queue.count; n > 0 && l->queue.first; n--)
+        engine_finish(c, l->queue.first, o);
+    map_fetch_denied(c, o);
+    engine_run(c);
+}
+
+static void on_login(struct link *l, const struct frame_header *header,
+                     struct slice payload)
+{
+    struct outcome o = {0};
+    char why[120];
+
+    o.status = login_answer(header, payload, &o.detail);
+    if (o.status == STATUS_OK) {
+        let_in(l);
+    } else if (o.status == STATUS_UNAUTHENTICATED) {
+        shut_out(l, &o);
+    } else if (dialer_conn(l->dialer)) {
+        snprintf(why, sizeof why, "%.*s",
+                 (int)MIN_OF(o.detail.size, sizeof why),
+                 o.detail.size ? (const char *)o.detail.data : "");
+        conn_close(dialer_conn(l->dialer), STATUS_BUSY, why);
+    }
+}
+
 static void on_frame(struct dialer *d, const struct frame_header *header,
                      struct slice payload)
 {
@@ -240,6 +283,10 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
                    "on this port nodes speak to each other");
         return;
     }
+    if (!l->up && header->id == LOGIN_ID) {
+        on_login(l, header, payload);
+        return;
+    }
     r = calls_find(&c->calls, header->id);
     if (header->kind != FRAME_REPLY || !read_reply(header, payload, &o) ||
         (r && !type_answers(r, header->type))) {
@@ -248,6 +295,11 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
         return;
     }
     if (!header->id) {
+        if (first && o.status == STATUS_DENIED && !c->tls && dialer_conn(d)) {
+            l->heard = false;
+            conn_close(dialer_conn(d), STATUS_DENIED,
+                       "it speaks TLS only, and this client is not set to");
+        }
         /* Said before it read anything: too many connections. */
         if (first && o.status == STATUS_BUSY)
             l->refused = STATUS_BUSY;
@@ -259,18 +311,18 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
 
 /* ---- up and down ---- */
 
-static void on_up(struct dialer *d, struct conn *conn UNUSED)
+static void on_up(struct dialer *d, struct conn *conn)
 {
     struct link *l = dialer_user(d);
 
-    l->up = true;
-    l->heard = false;
+    l->heard = l->shut_out = false;
     l->refused = STATUS_OK;
     l->peer->suspect_until = (instant){0};
     l->client->counters.connects++;
-    map_fetch_up(l->client, l);
-    link_flush(l);
-    engine_run(l->client);
+    if (l->client->login.user[0])
+        login_send(&l->client->login, conn);
+    else
+        let_in(l);
 }
 
 static void on_drain(struct dialer *d)
@@ -307,6 +359,8 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
     char text[2 * ADDRESS_MAX];
 
     l->up = false;
+    if (why == STATUS_DENIED && !l->heard) /* by TLS: it has read nothing */
+        l->refused = STATUS_UNAVAILABLE;
     c->counters.disconnects++;
     snprintf(text, sizeof text,
              stranger ? "%s is no node that this library can speak to: %s"
@@ -318,15 +372,14 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
     /* A callback may submit, but nothing is sent on this link any more. */
     while (l->sent.first)
         engine_lost(c, l->sent.first, slice_str(text));
-    if (!c->closing)
+    if (!c->closing && !l->shut_out)
         map_fetch_want(c);
     if (!l->heard && why != STATUS_CANCELLED) /* not stopped by us */
-        reach_failed(c, l->peer, stranger);
+        reach_failed(c, l->peer, stranger || why == STATUS_DENIED);
     engine_run(c);
 }
 
-static void on_failed(struct dialer *d, enum status why UNUSED,
-                      const char *detail)
+static void on_failed(struct dialer *d, enum status why, const char *detail)
 {
     struct link *l = dialer_user(d);
     struct coat_client *c = l->client;
@@ -335,7 +388,7 @@ static void on_failed(struct dialer *d, enum status why UNUSED,
     peer_suspect(c, l->peer, SUSPECT_FAILED);
     delay_queue(l);
     map_fetch_hurry(c);
-    reach_failed(c, l->peer, false);
+    reach_failed(c, l->peer, why == STATUS_DENIED);
     engine_run(c);
 }
 
@@ -354,17 +407,19 @@ struct peer *peer_at(struct coat_client *c, const char *text)
     struct peer *p;
     struct address address;
     char error[ADDRESS_ERROR_SIZE];
+    unsigned n;
 
     for (p = c->peers; p; p = p->next)
         if (!strcmp(p->text, text))
             return p;
-    if (address_parse(slice_str(text), 7410, &address, error))
+    if (address_parse_endpoints(slice_str(text), &address, 1, &n, error))
         return NULL;
     p = xcalloc(1, sizeof *p);
     snprintf(p->text, sizeof p->text, "%s", text);
     p->address = address;
     p->n_links = c->settings.connections_per_node;
     p->links = xcalloc(p->n_links, sizeof(struct link *));
+    dial_line_init(&p->line);
     p->next = c->peers;
     c->peers = p;
     return p;
@@ -403,6 +458,8 @@ struct link *peer_link(struct coat_client *c, struct peer *p, unsigned index)
         return l;
     o = dialer_options_default(&p->address, rng_next(&c->rng));
     o.connect_timeout = c->settings.connect_timeout;
+    o.tls.hub = c->tls;
+    o.line = c->tls ? &p->line : NULL;
     l = xcalloc(1, sizeof *l);
     l->client = c;
     l->peer = p;
@@ -469,7 +526,7 @@ static void link_check(struct link *l, instant too_old)
             r->attempts >= c->settings.attempts_max)
             continue; /* its deadline ends it */
         if (request_is_write(r))
-            r->maybe_executed = r->order.doubtful = true;
+            order_doubt(&c->order, &r->order);
         peer_suspect(c, l->peer, SUSPECT_SILENT);
         map_fetch_want(c);
         engine_ready(c, r);

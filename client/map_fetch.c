@@ -162,8 +162,13 @@ static void peers_follow_map(struct coat_client *c)
     free(c->node_peers);
     c->node_peers = xcalloc(map->n_nodes, sizeof(struct peer *));
     for (unsigned i = 0; i < map->n_nodes; i++) {
-        struct peer *n = peer_at(c, map->nodes[i].client_address);
-        /* A node with an unreadable address is asked through the others. */
+        const char *at = map->nodes[i].client_address;
+        struct peer *n =
+            address_is_path(c->settings.endpoints) || strchr(at, '/')
+                ? NULL
+                : peer_at(c, at);
+        /* A node with an unreadable address is asked through the others; all
+         * are, by who has come through a socket. */
         c->node_peers[i] = n ? n : c->peers;
         c->node_peers[i]->in_map = true;
     }
@@ -192,21 +197,29 @@ static void routed(struct coat_client *c)
         engine_ready(c, c->unrouted.first);
 }
 
-void map_fetch_failed(struct coat_client *c, const struct outcome *o)
+void map_fetch_denied(struct coat_client *c, const struct outcome *o)
 {
     struct request_list *list = &c->unrouted;
+    struct slice why = o->status == STATUS_UNAUTHENTICATED ? o->detail
+                                                           : slice_of("", 0);
 
-    c->denied[0] = 0;
-    engine_finish(c, c->map_fetch.pending, o);
-    map_fetch_want(c);
-    if (o->status != STATUS_NOT_INITIALISED)
-        return;
-    snprintf(c->denied, sizeof c->denied, "%s",
-             status_text(STATUS_NOT_INITIALISED));
+    snprintf(c->denied, sizeof c->denied, "%s%s%.*s", status_text(o->status),
+             why.size ? ": " : "", (int)MIN_OF(why.size, (size_t)200),
+             why.size ? (const char *)why.data : "");
     /* Waiting does not help: say so. Only those here now: a callback may ask
      * again. */
     for (unsigned n = list->count; n > 0 && list->first; n--)
         engine_finish(c, list->first, o);
+}
+
+void map_fetch_failed(struct coat_client *c, const struct outcome *o)
+{
+    c->denied[0] = 0;
+    engine_finish(c, c->map_fetch.pending, o);
+    map_fetch_want(c);
+    if (o->status == STATUS_NOT_INITIALISED ||
+        o->status == STATUS_UNAUTHENTICATED)
+        map_fetch_denied(c, o);
 }
 
 static void take_reply(struct coat_client *c, const struct map_reply *m)

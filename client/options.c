@@ -7,6 +7,7 @@
 #include "proto/codec.h"
 
 _Static_assert((int)COAT_ERROR_MAX >= (int)ADDRESS_ERROR_SIZE, "too short");
+_Static_assert((int)COAT_ERROR_MAX >= (int)TLS_ERROR_SIZE, "too short");
 
 static unsigned or_default(unsigned given, unsigned otherwise)
 {
@@ -31,9 +32,9 @@ static enum status refuse(char *error, const char *text)
 static enum status endpoints_read(const char *text, struct settings *out,
                                   char *error)
 {
-    return address_parse_list(slice_str(text ? text : "127.0.0.1:7410"), 7410,
-                              out->endpoints, ENDPOINTS_MAX,
-                              &out->n_endpoints, error);
+    return address_parse_endpoints(slice_str(text ? text : "127.0.0.1:7410"),
+                                   out->endpoints, ENDPOINTS_MAX,
+                                   &out->n_endpoints, error);
 }
 
 static enum status numbers_check(const struct settings *s, char *error)
@@ -72,9 +73,13 @@ enum status settings_from(const struct coat_options *options,
         .seed = o.seed,
         .at_most_once = o.at_most_once,
         .fail_fast = o.fail_fast,
+        .tls = o.tls || o.tls_ca || o.tls_cert || o.tls_key,
+        .tls_files = {.cert = o.tls_cert, .key = o.tls_key, .ca = o.tls_ca},
     };
     if (o.at_most_once > 1)
         return refuse(error, "at_most_once is 0 or 1");
+    if (o.tls > 1)
+        return refuse(error, "tls is 0 or 1");
     if (o.fail_fast > 1)
         return refuse(error, "fail_fast is 0 or 1");
     if ((unsigned)o.consistency > COAT_STALE)

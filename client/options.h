@@ -9,6 +9,7 @@
 #include "proto/limits.h"
 #include "proto/message.h"
 #include "rpc/address.h"
+#include "rpc/tls_context.h"
 
 enum { ENDPOINTS_MAX = 64, CONNECTIONS_MAX = 1024 };
 
@@ -22,6 +23,8 @@ struct settings {
     size_t bytes_max;
     uint64_t seed; /* 0: the caller has to find one */
     bool at_most_once, fail_fast;
+    bool tls;
+    struct tls_files tls_files; /* borrowed from the options */
 };
 
 /* STATUS_INVALID: `error` (COAT_ERROR_MAX bytes) says which option is wrong.

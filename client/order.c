@@ -111,6 +111,35 @@ void order_remove(struct order *o, struct order_write *w)
         b->youngest = w->older;
     w->listed = false;
     o->count--;
+    o->doubts -= w->doubtful;
+}
+
+/* Has it been executed, or may it be, without being sent again? */
+static bool is_open(const struct order_write *w)
+{
+    return w->sent_on || (w->doubtful && !PLANTED(BEFORE_A_DOUBT));
+}
+
+/* The next younger one of which that is true. Behind one that was never sent
+ * none was. */
+static const struct order_write *younger_open(const struct order_write *w)
+{
+    for (const struct order_write *x = w->refused ? w->younger : NULL; x;
+         x = x->younger) {
+        if (x->hash != w->hash)
+            continue;
+        if (is_open(x))
+            return x;
+        if (!x->refused)
+            break;
+    }
+    return NULL;
+}
+
+bool order_wants_void(const struct order_write *w)
+{
+    return w->doubtful && (w->voided || w->overtaken ||
+                           (order_older(w) && !PLANTED(BEFORE_A_DOUBT)));
 }
 
 /* The nearest older one that is on its way tells for all of them: a write only
@@ -122,25 +151,24 @@ bool order_may_send(const struct order *o, const struct order_write *w,
     const struct order_write *x;
 
     assert(w->listed && !w->sent_on);
+    if (order_wants_void(w)) {
+        x = younger_open(w);
+        return !x || (x->voided && x->sent_on == connection);
+    }
     if (order_first_unsent(o, w->hash) != w)
         return false;
-    for (x = w->older; x; x = x->older) {
-        if (x->hash != w->hash)
-            continue;
-        if (x->sent_on != connection ||
-            (x->doubtful && !PLANTED(BEHIND_A_DOUBT)))
-            return false;
-        break;
-    }
-    for (x = w->refused ? w->younger : NULL; x; x = x->younger)
-        if (x->hash == w->hash && x->sent_on)
-            return false;
-    return true;
+    x = order_older(w);
+    if (x && (x->sent_on != connection || x->alone || w->alone ||
+              (x->doubtful && !PLANTED(BEHIND_A_DOUBT))))
+        return false;
+    return !younger_open(w);
 }
 
 void order_sent(struct order *o, struct order_write *w, const void *connection)
 {
     assert(connection && !w->sent_on);
+    w->voided = order_wants_void(w);
+    assert(w->voided || !w->overtaken);
     unlink_unsent(bucket_of(o, w->hash), w);
     w->sent_on = connection;
 }
@@ -169,11 +197,37 @@ void order_refused(struct order *o, struct order_write *w)
     y->older_unsent = w;
 }
 
+void order_doubt(struct order *o, struct order_write *w)
+{
+    assert(w->listed);
+    o->doubts += !w->doubtful;
+    w->doubtful = true;
+}
+
+void order_renew(struct order *o, struct order_write *w)
+{
+    assert(w->doubtful && w->voided && !w->sent_on);
+    w->doubtful = w->voided = false;
+    o->doubts--;
+}
+
+/* All before one that is overtaken are. */
 void order_executed(struct order_write *w)
 {
-    for (struct order_write *o = w->older; o; o = o->older)
-        if (o->hash == w->hash)
-            o->overtaken = true;
+    if (!is_open(w))
+        return;
+    for (w = order_older(w); w && !w->overtaken; w = order_older(w))
+        w->overtaken = true;
+}
+
+struct order_write *order_next_doubt(const struct order *o,
+                                     const struct order_write *w)
+{
+    struct order_write *x = o->doubts ? order_older(w) : NULL;
+
+    while (x && !is_open(x))
+        x = order_older(x);
+    return x && !x->sent_on ? x : NULL;
 }
 
 struct order_write *order_first_unsent(const struct order *o, uint32_t hash)

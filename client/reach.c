@@ -24,15 +24,15 @@ static bool answers(const struct peer *p)
 static uint64_t all_failed_since(const struct coat_client *c)
 {
     uint64_t oldest = UINT64_MAX;
-    bool strangers = true;
 
     for (const struct peer *p = c->peers; p; p = p->next) {
         if (!p->endpoint && !p->in_map)
             continue;
-        oldest = MIN_OF(oldest, answers(p) ? 0 : p->failed);
-        strangers = strangers && p->stranger;
+        if (!(c->settings.fail_fast || p->stranger) || answers(p))
+            return 0;
+        oldest = MIN_OF(oldest, p->failed);
     }
-    return c->settings.fail_fast || strangers ? oldest : 0;
+    return oldest;
 }
 
 bool reach_is_hopeless(const struct coat_client *c, uint64_t since)
@@ -70,6 +70,8 @@ void reach_failed(struct coat_client *c, struct peer *p, bool stranger)
     p->failed = ++c->failures;
     p->stranger = stranger;
     failure = all_failed_since(c);
+    if (!failure) /* each of a thousand links would walk past all requests */
+        return;
     end_before(c, &c->unrouted, failure);
     end_before(c, &c->delayed, failure);
     end_before(c, &c->parked, failure);

@@ -68,7 +68,6 @@ struct request {
     uint64_t turn;            /* ... with each sending */
     enum status refusal;      /* the last one, OK if none */
     char refusal_detail[96];
-    bool maybe_executed;      /* an earlier try may have been */
     bool has_session;          /* a write that carries an id */
     struct identity *by;       /* whose; NULL: it was not sent yet */
     struct request_id session;
@@ -99,7 +98,8 @@ static inline bool request_is_ordered_read(const struct request *r)
 {
     return r->consistency == CONSISTENCY_LINEARIZABLE &&
            (r->op == REQUEST_GET ||
-            (r->op == REQUEST_OPERATE && r->operation == OP_GET));
+            (r->op == REQUEST_OPERATE &&
+             (r->operation == OP_GET || r->operation == OP_LOOK)));
 }
 
 /* May it be sent again although an earlier try may have been executed? */

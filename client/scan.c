@@ -440,6 +440,7 @@ enum pulled scan_pull(struct coat_scan *s, struct coat_entry *entry)
             break;
     }
     remember(s, r->key);
+    s->type = r->type;
     s->delivered++;
     s->delivered_bytes += r->key.size + r->value.size;
     *entry = (struct coat_entry){
@@ -591,6 +592,11 @@ void coat_scan_cancel(struct coat_scan *scan)
         scan->gone = true;
     else
         scan_free(scan);
+}
+
+const char *coat_scan_type(const struct coat_scan *s)
+{
+    return scan_type_name(s->type);
 }
 
 char *coat_scan_cursor(const struct coat_scan *s)

@@ -64,6 +64,7 @@ struct coat_scan {
     bool taken;             /* the top was handed out and has to move on */
     struct buf last;        /* the key handed out last, or the cursor's */
     bool has_last;
+    uint8_t type;           /* of the entry handed out last */
     uint64_t counted;       /* with SCAN_COUNT_ONLY */
 
     bool paused, pumping, gone;

@@ -1,5 +1,7 @@
-/* settle.c - what was given up is decided before a later write goes out: the
- * engine's side of proto/given_up.h. */
+/* settle.c - what was given up is decided before a later write goes out, and
+ * what is doubtful before an older one goes again (order.h): the engine's side
+ * of proto/given_up.h. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "client/engine.h"
@@ -80,13 +82,15 @@ static void wake(struct coat_client *c, struct given_up *e, bool at_once)
     e->waiting = NULL;
 }
 
-/* A transaction may write several keys: each may have something open. */
+/* Transactions and calls may write several keys: each may have something
+ * open. */
 static struct given_up *unsettled(struct coat_client *c,
                                   const struct request *r)
 {
     struct operate_request m;
 
-    if (r->operation != OP_TRANSACT ||
+    if ((r->operation != OP_TRANSACT && r->operation != OP_CALL &&
+         r->operation != OP_EVAL) ||
         operate_request_decode(buf_slice(&r->payload), &m, NULL) != STATUS_OK)
         return given_up_find(&c->given_ups, r->slot, engine_now(c));
     return given_up_find_operation(&c->given_ups, &m.operation,
@@ -133,6 +137,58 @@ void settle_ended(struct coat_client *c, struct request *r,
             continue;
     if (!e->n && !e->asked && !e->waiting)
         given_up_drop(&c->given_ups, e);
+}
+
+/* ---- voids of writes that go on ---- */
+
+static struct operate_request decoded(const struct request *r)
+{
+    struct operate_request m;
+
+    assert(r->has_session);
+    if (operate_request_decode(buf_slice(&r->payload), &m, NULL) != STATUS_OK)
+        assert(!"a request that was admitted, and cannot be read");
+    return m;
+}
+
+struct slice settle_void_of(struct coat_client *c, const struct request *r)
+{
+    struct operate_request m = decoded(r);
+    struct buf room = {0};
+
+    m.operation = given_up_void_of(&m.operation, &room);
+    buf_clear(&c->void_payload);
+    operate_request_encode(&m, &c->void_payload);
+    buf_release(&room);
+    return buf_slice(&c->void_payload);
+}
+
+bool settle_void_won(const struct request *r, const struct outcome *o)
+{
+    const struct operation_reply reply = {.status = o->status,
+                                          .version = o->version,
+                                          .clock = o->clock,
+                                          .argument = o->argument};
+    struct operate_request m = decoded(r);
+
+    return given_up_void_won(&m.operation, &reply);
+}
+
+void settle_renew(struct coat_client *c, struct request *r)
+{
+    identity_has_copies(r->by, &r->session);
+    identity_answered(r->by, &r->session, STATUS_NOT_MET);
+    identity_forget(r->by, &r->session);
+    r->by = NULL;
+    /* Its old copies may still be answered, with the void's result. */
+    (void)calls_take(&c->calls, r->id);
+    if (calls_add(&c->calls, r->deadline, r, &r->id))
+        assert(!"no room for a call where one was taken");
+    r->attempts--; /* that void was none of its own */
+    r->pauses = r->quick = 0;
+    r->refusal = STATUS_OK;
+    order_renew(&c->order, &r->order);
+    engine_wake_key(c, r);
 }
 
 /* ---- now and then ---- */

@@ -103,6 +103,20 @@ enum coat_status coat_transact_wait(struct coat_session *s,
     return WAIT(s, reply, coat_transact, t, how);
 }
 
+enum coat_status coat_run_wait(struct coat_session *s,
+                               const struct coat_bytes *words, size_t n,
+                               const struct coat_call *how,
+                               struct coat_answer **answer)
+{
+    const struct coat_reply *reply;
+    enum coat_status rv = WAIT(s, &reply, coat_run, words, n, how);
+
+    if (!answer)
+        return rv;
+    *answer = rv ? NULL : coat_answer_of(reply->value);
+    return rv || *answer ? rv : COAT_BAD_MESSAGE;
+}
+
 enum coat_status coat_keyspace_create_wait(
     struct coat_session *s, const char *name,
     const struct coat_keyspace *settings, const struct coat_call *how,

@@ -356,6 +356,7 @@ static void show(const struct strand *x, const struct watch_event *e,
         .version = e->version,
         .key = {e->key.data, e->key.size},
         .value = {e->value.data, e->value.size},
+        .type = e->type,
         .previous = {e->previous.data, e->previous.size},
         .before = e->flags & WATCH_HAD_PREVIOUS  ? COAT_BEFORE_VALUE
                   : e->flags & WATCH_HAD_NOTHING ? COAT_BEFORE_NOTHING

@@ -26,18 +26,20 @@ check_number() { # OPTION VALUE LOW HIGH
 
 # ---- what the data in run/ was made with ----
 
-# Sets recorded_nodes, recorded_groups, recorded_base_port and
-# recorded_initialised; empty where there is no data yet.
+# Sets recorded_nodes, recorded_groups, recorded_base_port, recorded_secure
+# and recorded_initialised; empty where there is no data yet.
 read_conf() {
     local key value
     recorded_nodes='' recorded_groups='' recorded_base_port=''
-    recorded_initialised=''
+    recorded_initialised='' recorded_secure=''
     [ -e "$conf" ] || return 0
+    recorded_secure=no
     while IFS='=' read -r key value; do
         case $key in
         nodes) recorded_nodes=$value ;;
         groups) recorded_groups=$value ;;
         base_port) recorded_base_port=$value ;;
+        secure) recorded_secure=$value ;;
         initialised) recorded_initialised=$value ;;
         esac
     done <"$conf"
@@ -53,6 +55,7 @@ write_conf() { # INITIALISED
 nodes=$nodes
 groups=$groups
 base_port=$base_port
+secure=$secure
 initialised=$1
 END
     mv "$conf.new" "$conf"
@@ -78,6 +81,60 @@ find_program() { # NAME
         2>/dev/null)
     [ -n "$found" ] || die "$1 is not in $build: run deploy/up"
     echo "$found"
+}
+
+# ---- TLS ----
+
+# What is called from here on speaks to this cluster as it has to, whichever the
+# caller's environment was for.
+trust_cluster() {
+    unset COATCHECK_CA COATCHECK_CERT COATCHECK_KEY COATCHECK_TLS
+    [ "$secure" = yes ] || return 0
+    export COATCHECK_CA=$run/ca/ca.crt
+    [ -e "$COATCHECK_CA" ] ||
+        "$cli" cert ca --dir "$run/ca" --force >/dev/null ||
+        die "no authority can be made in $run/ca"
+    unset COATCHECK_PASSWORD
+    export COATCHECK_USER=admin COATCHECK_PASSWORD_FILE=$run/admin.password
+    [ -s "$COATCHECK_PASSWORD_FILE" ] ||
+        (umask 077 && head -c 24 /dev/urandom | base64 >"$run/admin.password")
+}
+
+# A secure cluster has the user admin; until it has, any login will do.
+ensure_admin() {
+    [ "$secure" = yes ] || return 0
+    [ "$("$cli" user whoami)" = admin ] ||
+        "$cli" --timeout 60000 user add admin --role admin \
+            --new-password-file "$COATCHECK_PASSWORD_FILE" >/dev/null ||
+        die "the user admin cannot be made, or $run/admin.password is not its"
+}
+
+# Sets `tls` to node N's options. Each start gets a year.
+certify_node() { # N
+    local file=$run/ca/node-n$1 how=(node "n$1" 127.0.0.1 localhost --force)
+    tls=()
+    [ "$secure" = yes ] || return 0
+    [ ! -e "$file.crt" ] || how=(renew "$file.crt")
+    "$cli" cert "${how[@]}" --dir "$run/ca" >/dev/null ||
+        die "node $1 gets no certificate"
+    tls=(--name "n$1" --tls-cert "$file.crt" --tls-key "$file.key"
+        --tls-ca "$run/ca/ca.crt")
+}
+
+write_env() {
+    {
+        echo "# For clients of this cluster; written by deploy/up. Source it."
+        echo "unset COATCHECK_CA COATCHECK_CERT COATCHECK_KEY COATCHECK_TLS"
+        echo "export COATCHECK_ENDPOINTS=$COATCHECK_ENDPOINTS"
+        if [ "$secure" = yes ]; then
+            printf 'export COATCHECK_CA=%q\n' "$(realpath "$COATCHECK_CA")"
+            echo "unset COATCHECK_PASSWORD"
+            printf 'export COATCHECK_USER=admin COATCHECK_PASSWORD_FILE=%q\n' \
+                "$(realpath "$COATCHECK_PASSWORD_FILE")"
+        fi
+        printf 'export PATH="%s":%q\n' "\$PATH" "$(realpath "${cli%/*}")"
+    } >"$run/env.new"
+    mv "$run/env.new" "$run/env"
 }
 
 # ---- processes ----
@@ -111,12 +168,13 @@ was_removed() { # N
 # Start node N in the background; its output goes to its log. Does not wait.
 # With `join` set it asks these nodes to be let into their cluster.
 start_node() { # N
-    local dir threads
+    local dir threads tls
     dir=$(node_dir "$1")
     mkdir -p "$dir/data"
     # The nodes share the machine's cores.
     threads=$(($(nproc) / nodes))
     threads=$((threads < 1 ? 1 : threads > 16 ? 16 : threads))
+    certify_node "$1"
     touch "$dir/log"
     log_start=$(stat -c %s "$dir/log")
     # Descriptor 9 is the lock of `up`: a daemon must not keep it.
@@ -124,7 +182,8 @@ start_node() { # N
         --listen "127.0.0.1:$(port_of "$1" 0)" \
         --peer-listen "127.0.0.1:$(port_of "$1" 1)" \
         --redis-listen "127.0.0.1:$(port_of "$1" 2)" --threads "$threads" \
-        ${join:+--join "$join"} \
+        --http-listen "127.0.0.1:$(port_of "$1" 3)" \
+        ${join:+--join "$join"} "${tls[@]}" \
         >>"$dir/log" 2>&1 </dev/null 9>&- &
     echo $! >"$dir/pid"
     disown
@@ -164,7 +223,8 @@ ensure_node() { # N
     wait_node "$1" $((60 + groups)) # it opens a store for each
     ! was_removed "$1" || return 0
     say "node $1 started (pid $(node_pid "$1"))," \
-        "clients on 127.0.0.1:$(port_of "$1" 0)"
+        "clients on 127.0.0.1:$(port_of "$1" 0)," \
+        "HTTP on 127.0.0.1:$(port_of "$1" 3)"
 }
 
 # Wait until node N has ended, which it was asked to; kill it when SECONDS reach

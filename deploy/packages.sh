@@ -6,13 +6,26 @@ BUILD_PACKAGES=(
     gcc g++ make cmake ninja-build pkg-config ca-certificates
     libuv1-dev libprotobuf-c-dev protobuf-c-compiler librocksdb-dev
     libcyaml-dev libyaml-dev libjansson-dev libsmartcols-dev libedit-dev
-    libisal-dev libxxhash-dev zlib1g-dev
+    libisal-dev libxxhash-dev zlib1g-dev libssl-dev libcrypt-dev
     uthash-dev libbsd-dev libjemalloc-dev libsystemd-dev
+    liblua5.1-0-dev lua-cjson-dev lua-bitop-dev
+)
+# Those of them that the library and the command line do without.
+SERVER_PACKAGES=(
+    g++ librocksdb-dev libcyaml-dev libyaml-dev libjemalloc-dev libsystemd-dev
+    liblua5.1-0-dev lua-cjson-dev lua-bitop-dev
 )
 TEST_PACKAGES=(
     libcmocka-dev clang clang-format libclang-rt-dev python3 git strace
-    debootstrap procps curl psmisc iproute2 libfaketime valgrind
-    redis-server redis-tools libhiredis-dev python3-redis nodejs
+    debootstrap procps curl psmisc iproute2 libfaketime valgrind openssl
+    redis-server redis-tools libhiredis-dev python3-redis nodejs tcl
+    python3-celery ruby-sidekiq
     clang-tidy shellcheck pyflakes3
     autoconf automake libtool liblz4-dev dpkg-dev zsh fish
 )
+# Tests use promtool alone; in Debian 12 it comes with the server.
+if grep -qs '^VERSION_ID="12"' /etc/os-release; then
+    TEST_PACKAGES+=(prometheus)
+else
+    TEST_PACKAGES+=(promtool)
+fi

@@ -2,6 +2,7 @@
 add_subdirectory(store)
 add_subdirectory(machine)
 add_subdirectory(core)
+add_subdirectory(script)
 
 pkg_check_modules(CYAML REQUIRED IMPORTED_TARGET libcyaml)
 
@@ -10,13 +11,28 @@ add_library(coat_shell STATIC shell/node.c shell/lines.c shell/loop.c
   shell/walfiles.c shell/walopen.c shell/disk.c shell/logread.c
   shell/log_trim.c shell/stores.c shell/fetched.c shell/expiry_scan.c shell/verify.c
   shell/usage.c shell/memory_share.c shell/scans.c shell/copies.c shell/checkpoints.c
-  shell/installs.c shell/halves.c
+  shell/installs.c shell/halves.c shell/looks.c
   shell/background.c shell/pace.c shell/heed.c shell/failpoint.c shell/links.c
   shell/doubt.c shell/heal.c shell/greet.c shell/items.c shell/start.c
   shell/owner.c shell/relics.c shell/replicas.c
-  shell/doors.c)
+  shell/doors.c shell/gather.c)
+# What is counted, and how the node is doing.
+target_sources(coat_shell PRIVATE shell/meter.c shell/vitals.c)
+# What systemd is told.
+target_sources(coat_shell PRIVATE shell/service.c)
+# Who reads the stores' files, and when.
+target_sources(coat_shell PRIVATE shell/near.c shell/ahead.c)
+# TLS, and where it is missing.
+target_sources(coat_shell PRIVATE shell/security.c shell/renewal.c
+  shell/exposure.c)
+# Threads that run scripts.
+target_sources(coat_shell PRIVATE shell/scripts.c)
+target_link_libraries(coat_shell PUBLIC coat_script)
 # Views that backups are made of.
 target_sources(coat_shell PRIVATE shell/backups.c)
+# Users, and their passwords.
+target_sources(coat_shell PRIVATE shell/users.c shell/secrets.c)
+target_link_libraries(coat_shell PUBLIC coat_secret)
 # Nodes and groups come and go.
 target_sources(coat_shell PRIVATE shell/birth.c)
 target_sources(coat_shell PRIVATE shell/join.c shell/meet.c
@@ -34,15 +50,34 @@ add_library(coat_front STATIC front/doors.c front/backpressure.c
   front/native/native.c front/native/backpressure.c front/native/guests.c
   front/native/translate.c front/native/admin.c front/native/status.c
   front/native/watch.c front/native/join.c)
+# Who may do what.
+target_sources(coat_front PRIVATE front/guard.c front/logins.c front/throttle.c
+  front/audit.c front/native/auth.c front/redis/auth.c front/redis/rights.c
+  front/redis/acl.c front/redis/acl_rules.c front/redis/acl_change.c)
+target_sources(coat_front PRIVATE front/health.c front/http/http.c
+  front/http/pages.c front/http/access.c front/http/metrics.c
+  front/http/exposition.c front/http/process.c)
+target_link_libraries(coat_shell PUBLIC resolv) # base64; failpoints get it so
 target_sources(coat_front PRIVATE front/redis/redis.c front/redis/cmd.c
-  front/redis/retry.c front/redis/keys.c front/redis/dedup.c
-  front/redis/void.c front/redis/backpressure.c front/redis/database.c
+  front/redis/retry.c front/redis/behind.c front/redis/keys.c
+  front/redis/dedup.c front/redis/void.c front/redis/backpressure.c front/redis/database.c
   front/redis/table.c front/redis/meta.c front/redis/string.c
   front/redis/key.c front/redis/move.c front/redis/bits.c
   front/redis/object.c front/redis/scan.c front/redis/page.c
   front/redis/walk.c
   front/redis/cursor.c front/redis/tour.c front/redis/server.c
   front/redis/info.c front/redis/cluster.c front/redis/stopping.c)
+target_sources(coat_front PRIVATE front/redis/answer.c front/redis/call.c
+  front/redis/multi.c front/redis/watch.c front/redis/redis_texts.c
+  front/redis/tuning.c)
+# Messages, and commands that block.
+target_sources(coat_front PRIVATE front/redis/channels.c front/redis/question.c
+  front/redis/everywhere.c front/redis/publish.c front/redis/pubsub.c
+  front/redis/push.c front/redis/letters.c front/redis/notify.c
+  front/redis/notify_set.c front/redis/block_words.c front/redis/block.c
+  front/redis/kill.c)
+# EVAL and SCRIPT.
+target_sources(coat_front PRIVATE front/redis/script.c)
 target_link_libraries(coat_front PUBLIC coat_shell)
 
 add_executable(coatcheckd main.c config.c)

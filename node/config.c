@@ -3,6 +3,7 @@
 #include "node/config.h"
 
 #include <argp.h>
+#include <ctype.h>
 #include <cyaml/cyaml.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,6 +21,10 @@ struct file {
     char *data;
     char *listen, *peer_listen, *redis_listen, *http_listen;
     char *advertise_client, *advertise_peer, *advertise_redis;
+    char *tls_cert, *tls_key, *tls_ca, *tls_peer_ca, *tls_mode;
+    char *name, *insecure;
+    char *admin_socket;
+    char *http_names, *http_cert, *http_key, *metrics_open;
     char *log_level;
     char *unsafe_disk, *refused_data, *skip_entry;
     char *segment_mib, *memory_mib, *cache_mib, *connections_max, *election_ms;
@@ -37,9 +42,21 @@ static const cyaml_schema_field_t fields[] = {
     TEXT("peer-listen", peer_listen),
     TEXT("redis-listen", redis_listen),
     TEXT("http-listen", http_listen),
+    TEXT("admin-socket", admin_socket),
+    TEXT("http-names", http_names),
+    TEXT("http-cert", http_cert),
+    TEXT("http-key", http_key),
+    TEXT("metrics-open", metrics_open),
     TEXT("advertise-client", advertise_client),
     TEXT("advertise-peer", advertise_peer),
     TEXT("advertise-redis", advertise_redis),
+    TEXT("tls-cert", tls_cert),
+    TEXT("tls-key", tls_key),
+    TEXT("tls-ca", tls_ca),
+    TEXT("tls-peer-ca", tls_peer_ca),
+    TEXT("tls-mode", tls_mode),
+    TEXT("name", name),
+    TEXT("insecure", insecure),
     TEXT("log-level", log_level),
     TEXT("unsafe-disk", unsafe_disk),
     TEXT("refused-data", refused_data),
@@ -69,9 +86,21 @@ enum {
     OPT_PEER_LISTEN,
     OPT_REDIS_LISTEN,
     OPT_HTTP_LISTEN,
+    OPT_ADMIN_SOCKET,
+    OPT_HTTP_NAMES,
+    OPT_HTTP_CERT,
+    OPT_HTTP_KEY,
+    OPT_METRICS_OPEN,
     OPT_ADVERTISE_CLIENT,
     OPT_ADVERTISE_PEER,
     OPT_ADVERTISE_REDIS,
+    OPT_TLS_CERT,
+    OPT_TLS_KEY,
+    OPT_TLS_CA,
+    OPT_TLS_PEER_CA,
+    OPT_TLS_MODE,
+    OPT_NAME,
+    OPT_INSECURE,
     OPT_LOG_LEVEL,
     OPT_UNSAFE_DISK,
     OPT_REFUSED_DATA,
@@ -101,13 +130,39 @@ static const struct argp_option options[] = {
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
      "where Redis clients connect (off unless given)", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
-     "reserved for health and metrics; nothing listens there yet", 0},
+     "where /livez, /readyz and /metrics are served (off unless given)", 0},
+    {"http-names", OPT_HTTP_NAMES, "NAME,...", 0,
+     "host names by which the HTTP port may be asked, beside addresses, "
+     "localhost and the advertised hosts", 0},
+    {"metrics-open", OPT_METRICS_OPEN, NULL, 0,
+     "serve /metrics to everybody, not only to loopback", 0},
     {"advertise-client", OPT_ADVERTISE_CLIENT, "HOST:PORT", 0,
      "address advertised to clients (same as --listen)", 0},
     {"advertise-peer", OPT_ADVERTISE_PEER, "HOST:PORT", 0,
      "address advertised to other nodes (same as --peer-listen)", 0},
     {"advertise-redis", OPT_ADVERTISE_REDIS, "HOST:PORT", 0,
      "address advertised to Redis clients (same as --redis-listen)", 0},
+    {"tls-cert", OPT_TLS_CERT, "FILE", 0,
+     "this node's certificate (PEM); turns TLS on for all ports", 0},
+    {"tls-key", OPT_TLS_KEY, "FILE", 0, "its key", 0},
+    {"tls-ca", OPT_TLS_CA, "FILE", 0,
+     "authorities whose certificates are accepted, and their CRLs", 0},
+    {"tls-peer-ca", OPT_TLS_PEER_CA, "FILE", 0,
+     "authorities that sign nodes only; then no other one can (none)", 0},
+    {"http-cert", OPT_HTTP_CERT, "FILE", 0,
+     "another certificate for the HTTP port, of any authority (--tls-cert)", 0},
+    {"http-key", OPT_HTTP_KEY, "FILE", 0, "its key", 0},
+    {"tls-mode", OPT_TLS_MODE, "HOW", 0,
+     "require (the default), or allow: plain connections too, while a cluster "
+     "changes over", 0},
+    {"name", OPT_NAME, "NAME", 0,
+     "the name that this node's certificate proves to other nodes (host of "
+     "--advertise-peer)", 0},
+    {"insecure", OPT_INSECURE, NULL, 0,
+     "serve addresses beyond loopback without TLS", 0},
+    {"admin-socket", OPT_ADMIN_SOCKET, "PATH", 0,
+     "a socket by which root and the daemon's user are admin (off unless "
+     "given)", 0},
     {"log-level", OPT_LOG_LEVEL, "LEVEL", 0, "debug, info, warn or error", 0},
     {"unsafe-disk", OPT_UNSAFE_DISK, NULL, 0,
      "accept a file system on which fsync does not make data durable", 0},
@@ -169,9 +224,21 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case OPT_PEER_LISTEN: f->peer_listen = arg; break;
     case OPT_REDIS_LISTEN: f->redis_listen = arg; break;
     case OPT_HTTP_LISTEN: f->http_listen = arg; break;
+    case OPT_ADMIN_SOCKET: f->admin_socket = arg; break;
+    case OPT_HTTP_NAMES: f->http_names = arg; break;
+    case OPT_HTTP_CERT: f->http_cert = arg; break;
+    case OPT_HTTP_KEY: f->http_key = arg; break;
+    case OPT_METRICS_OPEN: f->metrics_open = yes; break;
     case OPT_ADVERTISE_CLIENT: f->advertise_client = arg; break;
     case OPT_ADVERTISE_PEER: f->advertise_peer = arg; break;
     case OPT_ADVERTISE_REDIS: f->advertise_redis = arg; break;
+    case OPT_TLS_CERT: f->tls_cert = arg; break;
+    case OPT_TLS_KEY: f->tls_key = arg; break;
+    case OPT_TLS_CA: f->tls_ca = arg; break;
+    case OPT_TLS_PEER_CA: f->tls_peer_ca = arg; break;
+    case OPT_TLS_MODE: f->tls_mode = arg; break;
+    case OPT_NAME: f->name = arg; break;
+    case OPT_INSECURE: f->insecure = yes; break;
     case OPT_LOG_LEVEL: f->log_level = arg; break;
     case OPT_UNSAFE_DISK: f->unsafe_disk = yes; break;
     case OPT_REFUSED_DATA: f->refused_data = arg; break;
@@ -245,9 +312,21 @@ static void take_over(const struct file *f, struct file *over)
     TAKE(peer_listen);
     TAKE(redis_listen);
     TAKE(http_listen);
+    TAKE(admin_socket);
+    TAKE(http_names);
+    TAKE(http_cert);
+    TAKE(http_key);
+    TAKE(metrics_open);
     TAKE(advertise_client);
     TAKE(advertise_peer);
     TAKE(advertise_redis);
+    TAKE(tls_cert);
+    TAKE(tls_key);
+    TAKE(tls_ca);
+    TAKE(tls_peer_ca);
+    TAKE(tls_mode);
+    TAKE(name);
+    TAKE(insecure);
     TAKE(log_level);
     TAKE(unsafe_disk);
     TAKE(refused_data);
@@ -311,6 +390,16 @@ static bool take_redis(const struct file *f, struct node_options *o)
                            &o->redis_listen, o->redis_advertise);
 }
 
+static bool take_socket(const char *path, struct node_options *o)
+{
+    if (path && (path[0] != '/' || strlen(path) >= sizeof o->admin_socket ||
+                 strchr(path, ',')))
+        return bad("admin-socket", "give a path that begins with /, of up to "
+                                   "107 bytes and without a comma");
+    snprintf(o->admin_socket, sizeof o->admin_socket, "%s", path ? path : "");
+    return true;
+}
+
 static bool take_level(const char *text, enum log_level *out)
 {
     static const char *const names[] = {"debug", "info", "warn", "error"};
@@ -338,6 +427,43 @@ static bool take_flag(const char *name, const char *text, bool *out)
             return true;
         }
     return !text || bad(name, "use true or false");
+}
+
+/* "a.example, B.example" becomes "a.example,b.example". */
+static bool take_http_names(const char *text, char *out, size_t size)
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyz"
+                                  "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._";
+    size_t at = 0;
+
+    while (text) {
+        const char *name = text + strspn(text, " ");
+        size_t n = strspn(name, letters);
+        const char *end = name + n + strspn(name + n, " ");
+        if (!n || (*end && *end != ','))
+            return bad("http-names", "use host names without ports, separated "
+                                     "by commas");
+        if (at + n >= size)
+            return bad("http-names", "that is too long");
+        for (size_t i = 0; i < n; i++)
+            out[at++] = (char)tolower((unsigned char)name[i]);
+        out[at++] = *end;
+        text = *end ? end + 1 : NULL;
+    }
+    return true;
+}
+
+static bool take_http(const struct file *f, struct node_options *o)
+{
+    if (!take_flag("metrics-open", f->metrics_open, &o->metrics_open) ||
+        !take_http_names(f->http_names, o->http_names, sizeof o->http_names))
+        return false;
+    if (f->http_listen)
+        return take_address("http-listen", f->http_listen, &o->http_listen);
+    return (!f->http_names && !f->http_cert && !o->metrics_open) ||
+           bad(f->http_names  ? "http-names"
+               : f->http_cert ? "http-cert" : "metrics-open",
+               "there is no HTTP port: http-listen says where it shall be");
 }
 
 static bool take_refused(const char *text, enum refused_data *out)
@@ -438,6 +564,45 @@ static bool take_numbers(const struct file *f, struct node_options *o)
     return quota_holds(o);
 }
 
+static bool take_path(const char *name, const char *text, char *out)
+{
+    if (text && (!*text || strlen(text) >= SECURITY_PATH_SIZE))
+        return bad(name, "that is no file's name");
+    snprintf(out, SECURITY_PATH_SIZE, "%s", text ? text : "");
+    return true;
+}
+
+static bool take_security(const struct file *f, struct node_options *o)
+{
+    struct security_options *s = &o->security;
+    bool any = f->tls_cert || f->tls_key || f->tls_ca || f->tls_peer_ca ||
+               f->tls_mode || f->http_cert;
+    struct address peer;
+
+    if (any && !(f->tls_cert && f->tls_key && f->tls_ca))
+        return bad(!f->tls_cert ? "tls-cert"
+                   : f->tls_key ? "tls-ca" : "tls-key",
+                   "it is missing: TLS needs tls-cert, tls-key and tls-ca");
+    if (!f->http_cert != !f->http_key)
+        return bad(f->http_cert ? "http-key" : "http-cert",
+                   "it is missing: http-cert and http-key go together");
+    s->plain_too = f->tls_mode && !strcmp(f->tls_mode, "allow");
+    if (f->tls_mode && !s->plain_too && strcmp(f->tls_mode, "require") != 0)
+        return bad("tls-mode", "use require or allow");
+    if (f->name && !address_is_host(f->name))
+        return bad("name", "use a host name or an IP address, without a port");
+    if (!take_address("advertise-peer", o->peer_advertise, &peer))
+        return false;
+    snprintf(s->name, sizeof s->name, "%s", f->name ? f->name : peer.host);
+    return take_path("tls-cert", f->tls_cert, s->cert) &&
+           take_path("tls-key", f->tls_key, s->key) &&
+           take_path("tls-ca", f->tls_ca, s->ca) &&
+           take_path("tls-peer-ca", f->tls_peer_ca, s->peer_ca) &&
+           take_path("http-cert", f->http_cert, s->http_cert) &&
+           take_path("http-key", f->http_key, s->http_key) &&
+           take_flag("insecure", f->insecure, &s->insecure);
+}
+
 /* Whom to join, and as what. */
 static bool take_joining(const struct file *f, struct node_options *o)
 {
@@ -466,23 +631,24 @@ static bool take_joining(const struct file *f, struct node_options *o)
 static bool take(const struct file *f, struct config *c)
 {
     struct node_options *o = &c->node;
-    struct address unused;
 
     if (!f->data || !*f->data || strlen(f->data) >= sizeof o->data)
         return bad("data", "a data directory is needed (--data DIR)");
     snprintf(o->data, sizeof o->data, "%s", f->data);
+    if (!take_socket(f->admin_socket, o))
+        return false;
     if (!take_address("listen", f->listen ? f->listen : "127.0.0.1:7410",
                       &o->client_listen) ||
         !take_address("peer-listen",
                       f->peer_listen ? f->peer_listen : "127.0.0.1:7411",
                       &o->peer_listen) ||
         !take_redis(f, o) ||
-        (f->http_listen &&
-         !take_address("http-listen", f->http_listen, &unused)) ||
+        !take_http(f, o) ||
         !take_advertised("advertise-client", f->advertise_client,
                          &o->client_listen, o->client_advertise) ||
         !take_advertised("advertise-peer", f->advertise_peer,
                          &o->peer_listen, o->peer_advertise) ||
+        !take_security(f, o) ||
         !take_level(f->log_level, &c->log_level) ||
         !take_flag("unsafe-disk", f->unsafe_disk, &o->unsafe_disk) ||
         !take_refused(f->refused_data, &o->refused_data) ||

@@ -11,9 +11,11 @@
 
 #include "node/config.h"
 #include "node/front/doors.h"
+#include "node/shell/exposure.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/lines.h"
 #include "node/shell/loop.h"
+#include "node/shell/service.h"
 
 /* For jemalloc. Memory of 8 MiB and more would go back to the system at once;
  * large values and RocksDB's blocks take it again and again, and each time its
@@ -63,6 +65,7 @@ static void log_versions(void)
 
 int main(int argc, char **argv)
 {
+    char error[SECURITY_ERROR_SIZE];
     struct config c;
     int rv;
 
@@ -70,14 +73,23 @@ int main(int argc, char **argv)
     rv = config_read(argc, argv, &c);
     if (rv)
         return rv;
+    if (!exposure_check(&c.node, error) ||
+        !security_check(&c.node.security, error)) {
+        fprintf(stderr, "coatcheckd: %s\n", error);
+        return 2;
+    }
     if (c.check_only) {
         printf("the settings are good\n");
         return 0;
     }
+    if (service_lacks_directory(c.node.data, stderr))
+        return 2;
     signal(SIGPIPE, SIG_IGN);
+    signal(SIGHUP, SIG_IGN); /* until there is a loop to answer it */
     setvbuf(stderr, NULL, _IOLBF, 0);
     log_set(to_stderr, c.log_level);
     log_versions();
+    service_starting(SERVICE_PATIENCE);
     node_clock_shift();
     c.node.doors = doors_all;
     c.node.n_doors = DOORS;

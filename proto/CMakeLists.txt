@@ -1,6 +1,6 @@
 # proto: what two processes must agree on. base/ includes libc only.
 add_library(coat_base STATIC base/status.c base/bytes.c base/blob.c
-  base/arena.c base/log.c)
+  base/arena.c base/hashed.c base/log.c)
 set_property(TARGET coat_base PROPERTY POSITION_INDEPENDENT_CODE ON)
 
 find_program(PROTOC_C NAMES protoc-c REQUIRED)
@@ -27,7 +27,18 @@ add_library(coat_proto STATIC crc.c slot.c codec.c codec_fast.c codec_map.c
   join.c map_change.c map_codec.c map_initial.c map_move.c
   slot_set.c place_slots.c codec_plan.c recover.c map_recover.c claims.c
   $<TARGET_OBJECTS:coat_pb>)
+target_sources(coat_proto PRIVATE alarm.c)
 target_sources(coat_proto PRIVATE map_group.c)
+# Users, and what they may do.
+target_sources(coat_proto PRIVATE access.c access_change.c rights.c login.c
+  rights_lack.c)
+# Redis' commands as operations.
+target_sources(coat_proto PRIVATE answer.c calls.c exec.c call_keys.c
+  call_check.c)
+# Waiting until there is something.
+target_sources(coat_proto PRIVATE await.c)
+# Scripts.
+target_sources(coat_proto PRIVATE eval.c)
 # Backups, and how they come back.
 target_sources(coat_proto PRIVATE copy_item.c backup.c backup_file.c restore.c)
 add_dependencies(coat_proto coat_pb)

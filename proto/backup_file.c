@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/access.h"
 #include "proto/codec.h"
 #include "proto/copy_item.h"
 #include "proto/crc.h"
@@ -81,11 +82,16 @@ enum status backup_chunk_check(struct slice head, struct slice items)
 
 /* ---- the manifest ---- */
 
+/* A flag. An earlier release refuses it, and so restores no keys without the
+ * users that guard them. */
+enum { HAS_ACCESS = 2 };
+
 void backup_manifest_release(struct backup_manifest *m)
 {
     free(m->base);
     free(m->keyspaces);
     free(m->groups);
+    buf_release(&m->access);
     *m = (struct backup_manifest){0};
 }
 
@@ -139,7 +145,7 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
     buf_u64(out, m->version);
     buf_u64(out, m->clock);
     buf_u64(out, m->recovered);
-    buf_u32(out, m->flags);
+    buf_u32(out, m->flags | (m->access.size ? HAS_ACCESS : 0));
     buf_u32(out, m->next_keyspace);
     buf_u32(out, m->next_together);
     buf_u32(out, m->n_keyspaces);
@@ -149,6 +155,10 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
         put_keyspace(&m->keyspaces[i], out);
     for (unsigned i = 0; i < m->n_groups; i++)
         put_group(&m->groups[i], out);
+    if (m->access.size) {
+        buf_u32(out, (uint32_t)m->access.size);
+        buf_append(out, m->access.data, m->access.size);
+    }
     crc = crc32c(0, out->data + begun, NAME_BYTES + 4);
     put_u32(out->data + body - 4,
             crc32c(crc, out->data + body, out->size - body));
@@ -222,7 +232,20 @@ static bool take_rows(struct reader *r, struct backup_manifest *m)
         if (!take_group(r, &m->groups[i], &all) ||
             (i && m->groups[i].group <= m->groups[i - 1].group))
             return false;
-    return !reader_left(r) && slot_set_count(&all) == SLOT_COUNT;
+    return slot_set_count(&all) == SLOT_COUNT;
+}
+
+static bool take_access(struct reader *r, struct backup_manifest *m)
+{
+    struct slice bytes = reader_bytes(r, reader_u32(r));
+    struct access a;
+
+    if (!bytes.size || access_decode(bytes, &a, NULL) != STATUS_OK)
+        return false;
+    access_release(&a);
+    buf_append(&m->access, bytes.data, bytes.size);
+    m->flags &= ~(unsigned)HAS_ACCESS;
+    return true;
 }
 
 static bool take_body(struct reader *r, struct backup_manifest *m)
@@ -246,7 +269,9 @@ static bool take_body(struct reader *r, struct backup_manifest *m)
         m->base = xcalloc(1, base.size + 1);
         memcpy(m->base, base.data, base.size);
     }
-    return !(m->flags & ~(unsigned)BACKUP_CONSISTENT) && take_rows(r, m);
+    return !(m->flags & ~(unsigned)(BACKUP_CONSISTENT | HAS_ACCESS)) &&
+           take_rows(r, m) && (!(m->flags & HAS_ACCESS) || take_access(r, m)) &&
+           !reader_left(r);
 }
 
 enum status backup_manifest_decode(struct slice bytes,

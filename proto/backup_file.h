@@ -10,7 +10,8 @@
  *   body      id[16] | cluster[16] | base id[16] | u64 created | u64 version |
  *             u64 clock | u64 recovered | u32 flags | u32 next keyspace |
  *             u32 next together | u32 keyspaces | u32 groups |
- *             u32 size, base | keyspaces | groups
+ *             u32 size, base | keyspaces | groups |
+ *             with the flag 2: u32 size, users and roles (access.h)
  *   keyspace  u32 id | u32 flags | u64 keys | u64 bytes | u64 ttl |
  *             u32 size, name
  *   group     u32 group | u32 chunks | u64 keys | u64 bytes | u64 version |
@@ -19,11 +20,11 @@
  * A checksum is of all bytes but itself: those before it, then those behind it.
  * Chunks are numbered from 0 on and have the backup's id, so none can take
  * another's place. The keys of a group's file are in the order of its store:
- * all records of users, then fences, keyspaces, and first results.
+ * all records of users, then fences, keyspaces, first results, and trees.
  *
  * A backup with a BASE has all keys, but values only where these are younger
  * than the base: COPY_SAME stands for the others, whose value is in the base,
- * or in that one's base, with the same version.
+ * or in that one's base, with the same version. So it does for a whole tree.
  *
  * Pure. */
 #ifndef PROTO_BACKUP_FILE_H
@@ -91,6 +92,7 @@ struct backup_manifest {
     unsigned n_keyspaces;
     struct backup_group *groups;    /* sorted by group; owned */
     unsigned n_groups;
+    struct buf access;              /* empty: the cluster never had users */
 };
 void backup_manifest_release(struct backup_manifest *m);
 void backup_manifest_encode(const struct backup_manifest *m, struct buf *out);

@@ -119,6 +119,44 @@ static void node_fill_lists(struct arena *a, const struct node_status *from,
         to->notes[i] = text(a, from->notes[i]);
 }
 
+static Coat__Wire__NodeMemory *memory_fill(struct arena *a,
+                                           const struct node_memory *from)
+{
+    Coat__Wire__NodeMemory *to = take(a, 1, sizeof *to);
+
+    coat__wire__node_memory__init(to);
+    to->has_unflushed = to->has_block_cache = to->has_row_caches = 1;
+    to->unflushed = from->unflushed;
+    to->block_cache = from->block_cache;
+    to->row_caches = from->row_caches;
+    to->has_entry_cache = to->has_watches = to->has_sessions = 1;
+    to->entry_cache = from->entry_cache;
+    to->watches = from->watches;
+    to->sessions = from->sessions;
+    return to;
+}
+
+static Coat__Wire__NodeHealth *health_fill(struct arena *a,
+                                           const struct node_health *from)
+{
+    Coat__Wire__NodeHealth *to = take(a, 1, sizeof *to);
+    Coat__Wire__Alarm *rows = take(a, from->n_alarms, sizeof *rows);
+
+    coat__wire__node_health__init(to);
+    to->unready = from->unready.size ? text(a, from->unready) : NULL;
+    to->n_alarms = from->n_alarms;
+    to->alarms = take(a, from->n_alarms, sizeof(void *));
+    for (unsigned i = 0; i < from->n_alarms; i++) {
+        coat__wire__alarm__init(&rows[i]);
+        rows[i].name = text(a, from->alarms[i].name);
+        rows[i].severity = text(a, from->alarms[i].severity);
+        rows[i].detail = text(a, from->alarms[i].detail);
+        rows[i].advice = text(a, from->alarms[i].advice);
+        to->alarms[i] = &rows[i];
+    }
+    return to;
+}
+
 static void node_fill(struct arena *a, const struct node_status *from,
                       Coat__Wire__NodeStatus *to)
 {
@@ -132,6 +170,7 @@ static void node_fill(struct arena *a, const struct node_status *from,
     to->boot_count = from->boot_count;
     to->client_address = text(a, from->client_address);
     to->peer_address = text(a, from->peer_address);
+    to->name = from->name.size ? text(a, from->name) : NULL;
     to->map_epoch = from->map_epoch;
     to->has_wal_bytes = to->has_wal_syncs = 1;
     to->wal_bytes = from->wal_bytes;
@@ -141,6 +180,8 @@ static void node_fill(struct arena *a, const struct node_status *from,
     to->requests = from->requests;
     to->state = from->state.size ? text(a, from->state) : NULL;
     to->has_level = (to->level = from->level) != 0;
+    to->memory = from->has_memory ? memory_fill(a, &from->memory) : NULL;
+    to->health = from->has_health ? health_fill(a, &from->health) : NULL;
     node_fill_lists(a, from, to);
 }
 
@@ -228,6 +269,38 @@ static enum status node_read_lists(const Coat__Wire__NodeStatus *from,
     return STATUS_OK;
 }
 
+static struct node_memory memory_read(const Coat__Wire__NodeMemory *from)
+{
+    return (struct node_memory){
+        .unflushed = from->unflushed,
+        .block_cache = from->block_cache,
+        .row_caches = from->row_caches,
+        .entry_cache = from->entry_cache,
+        .watches = from->watches,
+        .sessions = from->sessions,
+    };
+}
+
+static bool health_read(const Coat__Wire__NodeHealth *from, struct arena *arena,
+                        struct node_health *to)
+{
+    struct alarm_status *alarms =
+        arena_alloc(arena, from->n_alarms * sizeof *alarms);
+
+    if (!alarms)
+        return false;
+    for (size_t i = 0; i < from->n_alarms; i++) {
+        const Coat__Wire__Alarm *a = from->alarms[i];
+        alarms[i] = (struct alarm_status){of_text(a->name),
+                                          of_text(a->severity),
+                                          of_text(a->detail),
+                                          of_text(a->advice)};
+    }
+    *to = (struct node_health){of_text(from->unready), alarms,
+                               (unsigned)from->n_alarms};
+    return true;
+}
+
 static enum status node_read(const Coat__Wire__NodeStatus *from,
                              struct arena *arena, struct node_status *to)
 {
@@ -243,6 +316,7 @@ static enum status node_read(const Coat__Wire__NodeStatus *from,
         .boot_count = from->boot_count,
         .client_address = of_text(from->client_address),
         .peer_address = of_text(from->peer_address),
+        .name = of_text(from->name),
         .map_epoch = from->map_epoch,
         .wal_bytes = from->wal_bytes,
         .wal_syncs = from->wal_syncs,
@@ -250,7 +324,13 @@ static enum status node_read(const Coat__Wire__NodeStatus *from,
         .requests = from->requests,
         .state = of_text(from->state),
         .level = from->level,
+        .has_memory = from->memory != NULL,
     };
+    if (from->memory)
+        to->memory = memory_read(from->memory);
+    to->has_health = from->health != NULL;
+    if (from->health && !health_read(from->health, arena, &to->health))
+        return STATUS_BAD_MESSAGE;
     return node_read_lists(from, arena, to);
 }
 

@@ -2,6 +2,7 @@
  * codec_fast.c. The operation inside has its own codec (operation.h). */
 #include "proto/codec.h"
 #include "proto/codec_parts.h"
+#include "proto/eval.h"
 
 void operate_request_encode(const struct operate_request *m, struct buf *out)
 {
@@ -34,6 +35,10 @@ static enum status decode_operation(struct slice bytes, struct operation *o,
     if (st != STATUS_OK) {
         *why = "a malformed operation";
         return st;
+    }
+    if (eval_is_of_shelf(o)) {
+        *why = "scripts are loaded through the Redis port";
+        return STATUS_INVALID;
     }
     return operation_check(o, why);
 }

@@ -1,9 +1,10 @@
 /* copy_item.c - see copy_item.h. */
 #include "proto/copy_item.h"
 
+#include "proto/limits.h"
 #include "proto/slot.h"
 
-enum { DATA = 'd', FENCE = 'f', USER_KEY_AT = 5 };
+enum { DATA = 'd', FENCE = 'f', TREE = 't', USER_KEY_AT = 5 };
 
 void copy_item_append(const struct copy_item *i, struct buf *out)
 {
@@ -39,11 +40,39 @@ void copy_behind(const struct copy_item *i, struct buf *at)
     buf_append(at, i->key.data, i->key.size);
 }
 
+static bool is_record(const struct copy_item *i)
+{
+    return i->kind == COPY_RECORD || i->kind == COPY_GONE ||
+           i->kind == COPY_SAME;
+}
+
 static bool has_slot(const struct copy_item *i)
 {
-    return (i->kind == COPY_RECORD || i->kind == COPY_GONE ||
-            i->kind == COPY_SAME) &&
-           (i->key.data[0] == DATA || i->key.data[0] == FENCE);
+    return is_record(i) && (i->key.data[0] == DATA || i->key.data[0] == FENCE);
+}
+
+bool copy_item_is_tree(const struct copy_item *i)
+{
+    return is_record(i) && i->key.data[0] == TREE;
+}
+
+static enum status owner_of_tree(const struct copy_item *i, uint16_t *slot,
+                                 uint32_t *keyspace)
+{
+    struct slice v = i->value;
+
+    if ((i->key.size != COPY_TREE_KEY_BYTES &&
+         i->key.size != COPY_PAGE_KEY_BYTES) || v.size < COPY_PAGE_SLOT_BYTES)
+        return STATUS_CORRUPT;
+    *keyspace = get_be32(i->key.data + 1);
+    if (i->key.size == COPY_TREE_KEY_BYTES) {
+        *slot = slot_in(*keyspace, slice_of(v.data + 1, v.size - 1));
+        return STATUS_OK;
+    }
+    if (i->kind != COPY_RECORD || get_u16(v.data) >= SLOT_COUNT)
+        return STATUS_CORRUPT;
+    *slot = get_u16(v.data);
+    return STATUS_OK;
 }
 
 bool copy_item_is_data(const struct copy_item *i)
@@ -57,6 +86,10 @@ enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
     *owner = COPY_OF_ALL;
     *slot = 0;
     *keyspace = 0;
+    if (copy_item_is_tree(i)) {
+        *owner = COPY_OF_SLOT;
+        return owner_of_tree(i, slot, keyspace);
+    }
     if (!has_slot(i))
         return STATUS_OK;
     if (i->key.size <= USER_KEY_AT)

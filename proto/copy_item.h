@@ -6,7 +6,16 @@
  * Little-endian. Keys and values are those of a group's store, as
  * node/store/layout.h has them; what others have to know of them is here. A
  * move's pages are made of items (node/machine/copy_page.h), and so are the
- * chunks of a backup. Pure. */
+ * chunks of a backup.
+ *
+ * TREES, which large collections are, come behind all else. Their items have
+ * keys of the kind 't' and say whose they are, which pages in a store do not:
+ *
+ *   't' keyspace tree        the value of its record 'w': u8 0 | the user's key
+ *   't' keyspace tree page   u16 slot | the page
+ *
+ * The former comes before any page of its tree. As COPY_SAME it stands for the
+ * tree with all its pages. Pure. */
 #ifndef PROTO_COPY_ITEM_H
 #define PROTO_COPY_ITEM_H
 
@@ -21,10 +30,13 @@ enum {
     /* Of a key's record: how it begins, and where its version stands. */
     COPY_VALUE_HEADER_BYTES = 20,
     COPY_VALUE_VERSION_AT = 4,
+    COPY_TREE_KEY_BYTES = 13,
+    COPY_PAGE_KEY_BYTES = 17,
+    COPY_PAGE_SLOT_BYTES = 2,
 };
 
 enum copy_kind {
-    COPY_RECORD = 1,   /* this key has this value: 'd', 'f', 'k' */
+    COPY_RECORD = 1,   /* this key has this value: 'd', 'f', 'k', 'n', 't' */
     COPY_GONE,         /* it has none */
     /* Of a record 'r', behind whose key stands u16be how many of its results
      * were looked at: */
@@ -54,8 +66,9 @@ void copy_behind(const struct copy_item *i, struct buf *at);
 
 /* Whose it is. */
 enum copy_owner {
-    COPY_OF_SLOT,  /* the record of a key, or of its fence */
-    COPY_OF_ALL,   /* of a keyspace, or of who writes: any group may need it */
+    COPY_OF_SLOT,  /* the record of a key, of its fence, of its tree */
+    COPY_OF_ALL,   /* of a keyspace, of who writes, the next tree's number: any
+                      group may need it */
 };
 /* `*slot` and `*keyspace` of the former. CORRUPT: a key that is none. */
 MUST_CHECK enum status copy_item_owner(const struct copy_item *i,
@@ -63,5 +76,7 @@ MUST_CHECK enum status copy_item_owner(const struct copy_item *i,
                                        uint32_t *keyspace);
 /* Is it the record of a user's key (not a fence)? */
 bool copy_item_is_data(const struct copy_item *i);
+/* ... of a tree, or of one of its pages? */
+bool copy_item_is_tree(const struct copy_item *i);
 
 #endif

@@ -18,6 +18,57 @@ struct operation given_up_void(struct slice key)
                               .if_version = UINT64_MAX};
 }
 
+/* Where the void of `o` fails; 0: it is a plain one. */
+static unsigned place_of_void(const struct operation *o)
+{
+    const uint32_t conditions =
+        (TAKES_IF & ~OPERATION_IF_FENCE) | OPERATION_EXPIRE_NX |
+        OPERATION_EXPIRE_XX | OPERATION_EXPIRE_GT | OPERATION_EXPIRE_LT;
+    const struct operation last = given_up_void(o->key);
+    struct transaction t;
+    unsigned n;
+
+    if (o->op != OP_TRANSACT)
+        return o->flags & conditions ? 1 : 0;
+    if (transaction_decode(o->value, &t) != STATUS_OK)
+        return 0;
+    n = MAX_OF(t.n_then, t.n_else);
+    return n < TRANSACT_OPERATIONS_MAX &&
+                   (n + 2) * operation_bytes(&last) <= TRANSACT_BYTES_MAX
+               ? n
+               : 0;
+}
+
+struct operation given_up_void_of(const struct operation *o, struct buf *room)
+{
+    const struct operation last = given_up_void(o->key);
+    const struct operation look = {.op = OP_GET, .key = o->key,
+                                   .flags = OPERATION_META};
+    unsigned place = place_of_void(o);
+
+    assert(!operation_is(o->op, KIND_META));
+    if (!place)
+        return last;
+    buf_clear(room);
+    transaction_begin(room, 0, place + 1, 0);
+    for (unsigned i = 0; i < place; i++)
+        operation_encode(&look, room);
+    operation_encode(&last, room);
+    return (struct operation){.op = OP_TRANSACT, .key = o->key,
+                              .value = buf_slice(room)};
+}
+
+/* A transaction that fails has no version. A rename to its own name that does
+ * has one, and its size for an argument. */
+bool given_up_void_won(const struct operation *o,
+                       const struct operation_reply *r)
+{
+    unsigned place = place_of_void(o);
+
+    return r->status == STATUS_NOT_MET && r->clock && r->argument == place &&
+           (!place || !r->version);
+}
+
 static struct given_up **bucket_of(const struct given_ups *g, uint16_t slot)
 {
     return &g->buckets[slot % BUCKETS];

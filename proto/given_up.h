@@ -55,6 +55,21 @@ void given_ups_release(struct given_ups *g);
  * a nearly full disk takes it. */
 struct operation given_up_void(struct slice key);
 
+/* The void of a write `o` that is not given up, but whose answer is lost, for
+ * who has to know: was it executed? The answer is its first result, or one that
+ * `o` cannot have: then it was not, and no copy of it ever will be.
+ *
+ * That is given_up_void() unless `o` has conditions. Then it is a transaction,
+ * in `room`, that fails at a place where `o` does not; a nearly full disk
+ * refuses that. (A transaction may be too large to be outdone so. If that fails
+ * at its first operation it has changed nothing, and counts as not executed.)
+ *
+ * `o` is one that operation_check() likes, and not KIND_META. */
+struct operation given_up_void_of(const struct operation *o, struct buf *room);
+/* Is `r`, the answer to that, the void's own? */
+bool given_up_void_won(const struct operation *o,
+                       const struct operation_reply *r);
+
 /* `id` of `by` is given up; `key` is copied. Also tells the identity. Gives its
  * entry. What may write several keys is to be found by the slot of each. */
 struct given_up *given_up_add(struct given_ups *g, struct identity *by,

@@ -10,6 +10,25 @@ enum { LEVEL_OF_JOINING = 2 };
 
 /* ---- messages ---- */
 
+static void ticket_put(const struct join_ticket *t, struct buf *out)
+{
+    uint8_t *at = buf_reserve(out, sizeof t->bytes + WIRE_FIELD_MAX);
+
+    if (t->given)
+        at = wire_put_bytes(at, 30, slice_of(t->bytes, sizeof t->bytes));
+    encode_end(out, at);
+}
+
+static void ticket_take(struct reader *r, const struct wire_field *f,
+                        struct join_ticket *t)
+{
+    t->given = f->type == WIRE_BYTES && f->bytes.size == sizeof t->bytes;
+    if (t->given)
+        memcpy(t->bytes, f->bytes.data, sizeof t->bytes);
+    else
+        r->failed = true;
+}
+
 void invite_encode(const struct invite *m, struct buf *out)
 {
     uint8_t *at = buf_reserve(out, ID_BYTES + m->members.size + ZONE_NAME_MAX +
@@ -23,6 +42,7 @@ void invite_encode(const struct invite *m, struct buf *out)
     if (m->place_of)
         at = wire_put_number(at, 5, m->place_of);
     encode_end(out, at);
+    ticket_put(&m->ticket, out);
 }
 
 static bool id_take(struct slice bytes, uint8_t *to)
@@ -58,6 +78,7 @@ enum status invite_decode(struct slice bytes, struct invite *m)
         case 3: wire_take_bytes(&r, &f, &zone); break;
         case 4: wire_take_u32(&r, &f, &m->weight); break;
         case 5: wire_take_u32(&r, &f, &m->place_of); break;
+        case 30: ticket_take(&r, &f, &m->ticket); break;
         }
     }
     if (r.failed || !id_take(cluster, m->cluster) || !m->members.size)
@@ -82,6 +103,7 @@ void join_request_encode(const struct join_request *m, struct buf *out)
     if (m->only)
         at = wire_put_bytes(at, 4, slice_of(m->cluster, ID_BYTES));
     encode_end(out, at);
+    ticket_put(&m->ticket, out);
     buf_release(&row);
 }
 
@@ -105,6 +127,7 @@ enum status join_request_decode(struct slice bytes, struct join_request *m)
             wire_take_bytes(&r, &f, &cluster);
             m->only = true;
             break;
+        case 30: ticket_take(&r, &f, &m->ticket); break;
         }
     }
     if (r.failed || !knows || !row.size || map_node_decode(row, &m->row) ||

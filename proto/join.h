@@ -15,6 +15,13 @@
 
 enum { JOIN_WHY_SIZE = 3 * ADDRESS_MAX };
 
+/* What a node without a login shows to a cluster with users: an admin has made
+ * it known there (ACCESS_TICKET), and has sent it with the invitation. */
+struct join_ticket {
+    bool given;
+    uint8_t bytes[32];
+};
+
 /* See client.proto, InviteRequest. */
 struct invite {
     uint8_t cluster[ID_BYTES];
@@ -22,6 +29,7 @@ struct invite {
     char zone[ZONE_NAME_MAX + 1];
     uint32_t weight;      /* 0: the usual one */
     uint32_t place_of;    /* a node whose data is gone; 0: none */
+    struct join_ticket ticket;
 };
 
 /* See client.proto, JoinRequest. */
@@ -31,6 +39,7 @@ struct join_request {
     uint32_t place_of;
     bool only;                 /* it was told to join `cluster` */
     uint8_t cluster[ID_BYTES];
+    struct join_ticket ticket;
 };
 
 /* Answers both. */

@@ -7,6 +7,7 @@
 
 #include "proto/base/sorted.h"
 #include "proto/codec.h"
+#include "proto/eval.h"
 #include "proto/slot.h"
 
 enum { CHANGE_BYTES = 28, PURGED_BYTES = CHANGE_BYTES + 8 };
@@ -156,7 +157,7 @@ static enum status create(struct cluster_map *m, struct slice name,
                    : STATUS_EXISTS;
     }
     if (m->n_keyspaces == KEYSPACE_COUNT_MAX ||
-        m->next_keyspace == KEYSPACE_TOGETHER ||
+        m->next_keyspace >= EVAL_SHELF_KEYSPACE ||
         m->next_together == KEYSPACE_TOGETHER_MAX)
         return STATUS_TOO_LARGE;
     if (together)

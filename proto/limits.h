@@ -33,7 +33,9 @@ enum { PROTOCOL_VERSION = 1 };
  * which is when all its nodes know them.
  *   1  the first release
  *   2  nodes, replicas and their settings change in a running cluster
- *   3  slots move from group to group */
-enum { FEATURE_LEVEL = 3 };
+ *   3  slots move from group to group
+ *   4  nodes have names, which their certificates prove; users and roles
+ *   5  values have types: calls (calls.h), scripts, messages */
+enum { FEATURE_LEVEL = 5 };
 
 #endif

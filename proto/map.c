@@ -309,6 +309,9 @@ const struct map_node *map_node_at_client_address(
 const struct map_group *map_group_find(const struct cluster_map *map,
                                        uint32_t group)
 {
+    /* As long as none has gone its id is its place. */
+    if (group < map->n_groups && map->groups[group].id == group)
+        return &map->groups[group];
     return SORTED_FIND(map->groups, map->n_groups, id, group);
 }
 
@@ -383,6 +386,14 @@ void map_activate(struct cluster_map *map)
     map->epoch += changed;
 }
 
+bool map_node_is_renamed(const struct cluster_map *map,
+                         const struct map_node *known,
+                         const struct map_node *told)
+{
+    return map->level >= LEVEL_OF_NAMES && told->name[0] &&
+           strcmp(known->name, told->name) != 0;
+}
+
 enum status map_node_update(struct cluster_map *map,
                             const struct map_node *node)
 {
@@ -402,7 +413,8 @@ enum status map_node_update(struct cluster_map *map,
                          !strcmp(o->peer_address, node->peer_address)))
             return STATUS_INVALID;
     }
-    if (strcmp(own->client_address, node->client_address) ||
+    if (map_node_is_renamed(map, own, node) ||
+        strcmp(own->client_address, node->client_address) ||
         strcmp(own->peer_address, node->peer_address) ||
         strcmp(own->redis_address, node->redis_address)) {
         memcpy(own->client_address, node->client_address,
@@ -411,6 +423,8 @@ enum status map_node_update(struct cluster_map *map,
                sizeof own->peer_address);
         memcpy(own->redis_address, node->redis_address,
                sizeof own->redis_address);
+        if (map_node_is_renamed(map, own, node))
+            memcpy(own->name, node->name, sizeof own->name);
         map->epoch++;
     }
     return STATUS_OK;

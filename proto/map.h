@@ -37,12 +37,16 @@ enum node_state {
     NODE_LEAVING = 2,  /* its replicas go elsewhere, then it goes */
 };
 
+enum { LEVEL_OF_NAMES = 4 }; /* limits.h */
+
 struct map_node {
     uint32_t id;                          /* 1..., never reused */
     uint8_t directory[ID_BYTES];
     char client_address[ADDRESS_MAX + 1]; /* "host:port" */
     char peer_address[ADDRESS_MAX + 1];
     char redis_address[ADDRESS_MAX + 1];  /* empty: no Redis door */
+    char name[ADDRESS_MAX + 1];   /* that its certificate has to have; empty: it
+                                     has not told one. From LEVEL_OF_NAMES on */
     char zone[ZONE_NAME_MAX + 1]; /* what fails together; empty: none */
     uint32_t weight;              /* share of the replicas; 1..1000 */
     enum node_state state;
@@ -140,10 +144,14 @@ struct cluster_map {
     uint64_t backup;        /* how the id of that one begins; 0: none yet */
     uint64_t recovered;     /* the epoch at which a group was last sealed
                                (map_recover.h); 0: never */
+    uint64_t access_epoch;  /* the epoch at which users and roles last changed
+                               (access.h); 0: never */
     uint64_t replace_after_ms; /* a node silent for so long is replaced */
     uint64_t next_move;        /* the next move's id */
     uint32_t copies;           /* replicas that are made at a time */
     uint64_t move_rate;        /* bytes a second that a move of slots copies */
+    uint32_t notify;           /* Redis' notify-keyspace-events, as bits: see
+                                  node/front/redis/letters.h. Level 5 */
     unsigned n_nodes, n_groups, n_keyspaces, n_purged, n_moves;
     struct map_node *nodes;         /* sorted by id; so are the others */
     struct map_group *groups;
@@ -240,12 +248,17 @@ MUST_CHECK enum status map_initial(const struct map_plan *plan,
 void map_activate(struct cluster_map *map);
 
 /* A node has new addresses: change them, and the epoch by one if they differ.
+ * So with its name, if it tells one and the map's level has names.
  *
  * NOT_FOUND   no such node
  * WRONG_NODE  its directory id is another
  * INVALID     an address is empty or another node's */
 MUST_CHECK enum status map_node_update(struct cluster_map *map,
                                        const struct map_node *node);
+/* Would that give `known` another name? */
+bool map_node_is_renamed(const struct cluster_map *map,
+                         const struct map_node *known,
+                         const struct map_node *told);
 
 /* One MapNode message, the payload of a command that updates a node.
  * BAD_MESSAGE as above. */

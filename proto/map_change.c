@@ -96,6 +96,8 @@ static enum status node_add(struct cluster_map *map, const struct map_change *c,
     n.state = NODE_SERVING;
     n.silent_since = 0;
     n.heir = 0;
+    if (map->level < LEVEL_OF_NAMES)
+        memset(n.name, 0, sizeof n.name);
     if (c->node)
         make_way(node_of(map, c->node), &n);
     map->nodes = xrealloc(map->nodes, (map->n_nodes + 1) * sizeof *map->nodes);
@@ -312,6 +314,12 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
         o->same = map->move_rate == c->value;
         map->move_rate = c->value;
         return STATUS_OK;
+    case MAP_NOTIFY:
+        if (c->value > UINT32_MAX)
+            return refuse(o, STATUS_INVALID, "no such notifications");
+        o->same = map->notify == c->value;
+        map->notify = (uint32_t)c->value;
+        return STATUS_OK;
     default:
         if (c->value < map->level || c->value > FEATURE_LEVEL)
             return refuse(o, STATUS_INVALID,
@@ -367,6 +375,8 @@ static bool moves_slots(enum map_change_kind kind)
 
 unsigned map_change_level(enum map_change_kind kind)
 {
+    if (kind == MAP_NOTIFY)
+        return 5;
     return kind == MAP_LEVEL ? 1 : kind >= MAP_MOVE_BEGIN ? 3 : 2;
 }
 

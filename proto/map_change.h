@@ -78,7 +78,8 @@ enum map_change_kind {
      * keyspaces are `value` and, for those that are together, `replica`. */
     MAP_RESTORED,
     MAP_MOVE_RATE,     /* `value` bytes a second. INVALID: see below */
-    MAP_CHANGE_LAST = MAP_MOVE_RATE,
+    MAP_NOTIFY,        /* `value`. INVALID: more than 32 bits */
+    MAP_CHANGE_LAST = MAP_NOTIFY,
 };
 /* Groups that have lost their majority: map_recover.h. */
 enum {

@@ -51,6 +51,8 @@ static void node_fill(const struct map_node *from, Coat__Wire__MapNode *to)
     to->peer_address = text_of(from->peer_address);
     if (from->redis_address[0])
         to->redis_address = text_of(from->redis_address);
+    if (from->name[0])
+        to->name = text_of(from->name);
     if (from->zone[0])
         to->zone = text_of(from->zone);
     to->has_weight = from->weight != MAP_WEIGHT_USUAL;
@@ -246,10 +248,12 @@ static void settings_fill(const struct cluster_map *from,
     to->has_restoring = to->restoring = from->restoring;
     to->has_backup = (to->backup = from->backup) != 0;
     to->has_recovered = (to->recovered = from->recovered) != 0;
+    to->has_access_epoch = (to->access_epoch = from->access_epoch) != 0;
     to->replace_after = from->replace_after_ms;
     to->has_replace_after = to->replace_after != REPLACE_AFTER_MS;
     to->has_copies = (to->copies = from->copies) != COPIES_USUAL;
     to->has_move_rate = (to->move_rate = from->move_rate) != MOVE_RATE_USUAL;
+    to->has_notify = (to->notify = from->notify) != 0;
 }
 
 static void encode(const struct cluster_map *map, bool for_clients,
@@ -314,6 +318,7 @@ static bool node_read(const Coat__Wire__MapNode *from, struct map_node *to)
     to->lost = from->lost;
     return id_read(from->directory, to->directory) &&
            text_read(from->zone ? from->zone : "", to->zone, ZONE_NAME_MAX) &&
+           text_read(from->name ? from->name : "", to->name, ADDRESS_MAX) &&
            text_read(from->client_address, to->client_address, ADDRESS_MAX) &&
            text_read(from->peer_address, to->peer_address, ADDRESS_MAX) &&
            text_read(from->redis_address ? from->redis_address : "",
@@ -446,10 +451,12 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->restoring = from->restoring;
     to->backup = from->backup;
     to->recovered = from->recovered;
+    to->access_epoch = from->access_epoch;
     to->replace_after_ms =
         from->has_replace_after ? from->replace_after : REPLACE_AFTER_MS;
     to->copies = from->copies;
     to->move_rate = from->move_rate;
+    to->notify = from->notify;
     to->n_nodes = (unsigned)from->n_nodes;
     to->nodes = xcalloc(to->n_nodes, sizeof *to->nodes);
     to->n_groups = (unsigned)from->n_groups;

@@ -142,6 +142,28 @@ struct replica_status {
     struct slice claim; /* if it was asked for: claims.h */
 };
 
+/* Bytes of a node's memory, by what holds them; client.proto, NodeMemory. */
+struct node_memory {
+    uint64_t unflushed;
+    uint64_t block_cache;
+    uint64_t row_caches;
+    uint64_t entry_cache;
+    uint64_t watches;
+    uint64_t sessions;
+};
+
+/* An alarm that is on; client.proto, Alarm. */
+struct alarm_status {
+    struct slice name, severity, detail, advice;
+};
+
+/* client.proto, NodeHealth. */
+struct node_health {
+    struct slice unready; /* why it is not ready; empty: it is */
+    const struct alarm_status *alarms;
+    unsigned n_alarms;
+};
+
 /* What one node reports of itself; see client.proto, NodeStatus. */
 struct node_status {
     uint32_t node; /* 0 before cluster init */
@@ -152,12 +174,17 @@ struct node_status {
     uint64_t boot_count;
     struct slice client_address;
     struct slice peer_address;
+    struct slice name; /* that its certificate has; empty: no TLS */
     uint64_t map_epoch;
     const struct replica_status *replicas;
     unsigned n_replicas;
     uint64_t wal_bytes;
     uint64_t wal_syncs;
     uint64_t resident_bytes;
+    bool has_memory; /* earlier programs do not tell it */
+    struct node_memory memory;
+    bool has_health; /* nor this */
+    struct node_health health;
     uint64_t requests;
     const uint32_t *peers_up;
     unsigned n_peers_up;

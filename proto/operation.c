@@ -4,6 +4,9 @@
 
 #include <assert.h>
 
+#include "proto/call_keys.h"
+#include "proto/eval.h"
+
 enum {
     COMPARE_HEADER_BYTES = 16,
     TRANSACTION_HEADER_BYTES = 8,
@@ -199,6 +202,10 @@ bool operation_written_keys(const struct operation *o, operation_key *visit,
     struct transaction t = {0};
     struct operation inside;
 
+    if (operation_has_calls(o->op))
+        return operation_named_keys(o, visit, arg);
+    if (o->op == OP_EVAL)
+        return visit(arg, o->key) && eval_keys(o, visit, arg);
     if (!visit_one(o, visit, arg))
         return false;
     if (o->op != OP_TRANSACT ||

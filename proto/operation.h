@@ -56,6 +56,12 @@
  *              reply's argument. Not a command: never in the log, but inside of
  *              transactions
  *
+ * A COLLECTION (calls.h) is WRONG_TYPE to all that reads or compares a value.
+ * SET replaces it; DELETE, EXPIRE, RENAME, COPY, fences and other conditions
+ * work as on a string (a large one is TOO_LARGE to copy in a transaction). GET
+ * with META is OK: operation_reply_type() tells the type, and the size is what
+ * quotas count of its elements.
+ *
  * CONDITIONS are looked at before anything changes; all given must hold, else
  * NOT_MET and nothing is changed (with PREVIOUS the present value comes back
  * all the same; the reply's version is that of what is there).
@@ -218,6 +224,12 @@ bool operation_written_keys(const struct operation *o, operation_key *visit,
 struct operation_reply {
     OPERATION_REPLY_FIELDS
 };
+/* Of a GET with META that is OK: enum layout_type, 0 for a string. Only the
+ * reply of a collection has a value: this one byte. */
+static inline unsigned operation_reply_type(const struct operation_reply *m)
+{
+    return m->has_value && m->value.size ? m->value.data[0] : 0;
+}
 size_t operation_reply_bytes(const struct operation_reply *m);
 void operation_reply_encode(const struct operation_reply *m, struct buf *out);
 uint8_t *operation_reply_write(const struct operation_reply *m, uint8_t *at);

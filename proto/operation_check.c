@@ -3,8 +3,11 @@
 
 #include <math.h>
 
+#include "proto/access_change.h"
 #include "proto/backup.h"
+#include "proto/call_check.h"
 #include "proto/decimal.h"
+#include "proto/eval.h"
 #include "proto/keyspace.h"
 #include "proto/map_change.h"
 #include "proto/restore.h"
@@ -175,6 +178,15 @@ static enum status check_map(const struct operation *o, const char **why)
                    why);
 }
 
+static enum status check_access(const struct operation *o, const char **why)
+{
+    struct access_change c;
+
+    return invalid(access_change_decode(o->value, &c) ? "no change of users"
+                                                      : NULL,
+                   why);
+}
+
 static enum status check_backup(const struct operation *o, const char **why)
 {
     struct backup_ask ask;
@@ -191,6 +203,14 @@ static enum status check_restore(const struct operation *o, const char **why)
     return invalid(restore_ask_decode(o->value, &ask) ? "no step of a restore"
                                                       : NULL,
                    why);
+}
+
+static enum status check_eval(const struct operation *o, const char **why)
+{
+    struct eval e;
+
+    *why = "a malformed script, or one with too many parts";
+    return eval_decode(o, &e);
 }
 
 static enum status check_keyspace(const struct operation *o, const char **why)

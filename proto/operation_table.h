@@ -29,7 +29,7 @@ enum operation_flag {
     OPERATION_EXPIRE_GT = 1u << 12,  /* ... a later one (none is latest), */
     OPERATION_EXPIRE_LT = 1u << 13,  /* ... an earlier one */
     OPERATION_META = 1u << 14,       /* GET: without the value */
-    OPERATION_STALE = 1u << 15,      /* GET, SCAN: any replica's state */
+    OPERATION_STALE = 1u << 15,      /* GET, SCAN, LOOK: any replica's state*/
 };
 enum { OPERATION_FLAGS_ALL = (1u << 16) - 1 };
 
@@ -66,6 +66,8 @@ enum operation_since {
     SINCE_2 = 2,       /* from here on: used from that feature level on
                           (limits.h) */
     SINCE_3 = 3,
+    SINCE_4 = 4,
+    SINCE_5 = 5,
 };
 
 /* In the order of their numbers: name, number on the wire and in logs, since,
@@ -149,7 +151,31 @@ enum operation_since {
        and IMPORTs of it. May be repeated */                                   \
     X(RESTORE, 32, SINCE_3,                                                    \
       KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE | KIND_ADDS, 0,        \
-      check_restore)
+      check_restore)                                                           \
+    /* one change of users and roles: access_change.h. The reply's version is  \
+       the epoch of their document then */                                     \
+    X(ACCESS, 33, SINCE_4, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_META,  \
+      0, check_access)                                                         \
+    /* that document (access.h), as the reply's value; never in a log */       \
+    X(ACCESS_READ, 34, SINCE_4,                                                \
+      KIND_CLIENT | KIND_READ | KIND_ALONE | KIND_META, 0, NULL)               \
+    /* one of Redis' commands that may write; one that reads: calls.h */       \
+    X(CALL, 35, SINCE_5,                                                       \
+      KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE | KIND_PARTS, 0,   \
+      call_check)                                                              \
+    X(LOOK, 36, SINCE_5,                                                       \
+      KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,       \
+      OPERATION_STALE, call_check)                                             \
+    /* several of them at one moment: exec.h */                                \
+    X(EXEC, 37, SINCE_5, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_PARTS,   \
+      0, call_check)                                                           \
+    /* the leader's: pages of dead trees are removed */                        \
+    X(RECLAIM, 38, SINCE_5, 0, 0, NULL)                                        \
+    /* asks a leader to say when there is something: await.h; in no log */     \
+    X(AWAIT, 39, SINCE_5, KIND_READ, 0, NULL)                                  \
+    /* a script, which the leader runs: eval.h; never in a log */              \
+    X(EVAL, 40, SINCE_5,                                                       \
+      KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE, 0, check_eval)
 
 enum op {
 #define X(name, number, since, traits, flags, rules) OP_##name = number,

@@ -10,7 +10,7 @@ void scan_encode(const struct scan *s, struct buf *out)
     uint8_t *at = buf_grow(out, SCAN_HEADER_BYTES);
 
     at[0] = (uint8_t)s->flags;
-    at[1] = 0;
+    at[1] = !s->typeless;
     put_u16(at + 2, (uint16_t)s->key.size);
     put_u32(at + 4, s->group);
     put_u32(at + 8, s->keys_max);
@@ -31,7 +31,7 @@ enum status scan_decode(struct slice bytes, struct scan *out)
     uint32_t begin_size, end_size, pattern_size;
 
     *out = (struct scan){.flags = reader_u8(&r)};
-    reader_u8(&r);
+    out->typeless = !reader_u8(&r);
     key_size = reader_u16(&r);
     out->group = reader_u32(&r);
     out->keys_max = reader_u32(&r);
@@ -71,6 +71,14 @@ void scan_prefix_end(struct slice prefix, struct buf *out)
 
 /* ---- pages ---- */
 
+const char *scan_type_name(uint8_t type)
+{
+    static const char *const names[] = {"string", "hash", "set",
+                                        "zset",   "list", "stream"};
+
+    return type < ARRAY_LEN(names) ? names[type] : "unknown";
+}
+
 enum status scan_page_decode(struct slice bytes, struct scan_page *out)
 {
     struct reader r = reader_of(bytes);
@@ -99,6 +107,8 @@ bool scan_page_record(struct scan_page *p, struct scan_record *out)
     if (!reader_left(&p->rows))
         return false;
     key_size = reader_u32(&p->rows);
+    out->type = (uint8_t)(key_size >> 24);
+    key_size &= 0xffffff;
     out->value_size = reader_u32(&p->rows);
     out->version = reader_u64(&p->rows);
     out->expire_at = reader_u64(&p->rows);
@@ -122,7 +132,7 @@ void scan_writer_add(struct scan_writer *w, const struct scan_record *r)
     uint8_t *at =
         buf_grow(w->out, SCAN_RECORD_BYTES + r->key.size + value_size);
 
-    put_u32(at, (uint32_t)r->key.size);
+    put_u32(at, (uint32_t)r->key.size | (uint32_t)r->type << 24);
     put_u32(at + 4, r->value_size);
     put_u64(at + 8, r->version);
     put_u64(at + 16, r->expire_at);

@@ -5,15 +5,19 @@
  * The same bytes travel from a client to its node, from node to node (passed
  * on) and to the worker that reads. Little-endian:
  *
- *   request  u8 flags | u8 0 | u16 key size | u32 group | u32 keys max |
+ *   request  u8 flags | u8 1 | u16 key size | u32 group | u32 keys max |
  *            u32 bytes max | u32 begin size | u32 end size | u32 pattern size |
  *            key | begin | end | pattern
  *
  *   page     u8 flags (scan_page_flag) | 3 x 0 | u32 records | u64 counted |
  *            u64 index | u64 clock | u64 ownership | u32 next size | u32 0 |
  *            records | next
- *   record   u32 key size | u32 value size | u64 version | u64 expire at |
- *            key | value (unless SCAN_KEYS_ONLY)
+ *   record   u16 key size | u8 0 | u8 type | u32 value size | u64 version |
+ *            u64 expire at | key | value (unless SCAN_KEYS_ONLY)
+ *
+ * A collection (hash, set, ...) is a key with its type and no value. Releases
+ * that know no types have 0 for the request's second byte, or do not look at
+ * it: to them it is an empty string.
  *
  * A page is linearizable as a whole: it shows what the group held at one moment
  * between the request and its reply (`index`: the log index of that moment).
@@ -63,6 +67,7 @@ struct scan {
     struct slice begin;    /* inclusive; empty: the first key */
     struct slice end;      /* exclusive; empty: behind the last key */
     struct slice pattern;  /* glob_check() likes it; empty: all */
+    bool typeless;         /* who asks knows no types */
 };
 
 void scan_encode(const struct scan *s, struct buf *out);
@@ -87,7 +92,11 @@ struct scan_record {
     uint32_t value_size;     /* as stored */
     uint64_t version;
     uint64_t expire_at;      /* ms since 1970 on the group clock; 0: never */
+    uint8_t type;            /* as stores number them; 0: a string */
 };
+
+/* As Redis' TYPE calls it: "string", "hash", ...; "unknown". */
+const char *scan_type_name(uint8_t type);
 
 struct scan_page {
     unsigned flags;

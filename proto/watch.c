@@ -86,7 +86,10 @@ void watch_event_encode(const struct watch_event *e, struct buf *out)
     put_u16(at + 2, (uint16_t)e->key.size);
     put_u32(at + 4, (uint32_t)e->value.size);
     put_u32(at + 8, (uint32_t)e->previous.size);
-    put_u32(at + 12, 0);
+    at[12] = e->deed;
+    at[13] = e->then;
+    at[14] = e->type;
+    at[15] = 0;
     put_u64(at + 16, e->version);
     buf_append(out, e->key.data, e->key.size);
     buf_append(out, e->value.data, e->value.size);
@@ -179,12 +182,15 @@ bool watch_part_event(struct watch_part *p, struct watch_event *out)
     key_size = reader_u16(r);
     value_size = reader_u32(r);
     previous_size = reader_u32(r);
-    reader_u32(r);
+    out->deed = reader_u8(r);
+    out->then = reader_u8(r);
+    out->type = reader_u8(r);
+    reader_u8(r);
     out->version = reader_u64(r);
     out->key = reader_bytes(r, key_size);
     out->value = reader_bytes(r, value_size);
     out->previous = reader_bytes(r, previous_size);
-    if (out->kind < CHANGE_PUT || out->kind > CHANGE_TAKEN ||
+    if (out->kind < CHANGE_PUT || out->kind > CHANGE_DEED ||
         !key_size != watch_is_mark(out->kind))
         r->failed = true;
     return !r->failed;

@@ -15,8 +15,8 @@
  *
  *   part     u64 through | u64 clock | u32 events | u32 owned | events
  *   event    u8 kind | u8 flags | u16 key size | u32 value size |
- *            u32 previous size | u32 0 | u64 version | key | value |
- *            previous
+ *            u32 previous size | u8 deed | u8 then | u8 type | u8 0 |
+ *            u64 version | key | value | previous
  *
  * Events come in the order of their versions, each once, none left out; equal
  * versions (of one transaction) in the order in which they were made.
@@ -26,6 +26,12 @@
  * `after` = `through` goes on exactly behind; events of the part with higher
  * versions come again then (a transaction that did not fit), in the same
  * order.
+ *
+ * `deed` (deed.h) is what was done, `then` a second one of the same moment
+ * (lpop, then del), or 0. `type` (enum layout_type) is what the key holds then:
+ * the PUT of a collection has no value, and what one held before is LARGE. Only
+ * a watch with DEEDS is told what changes no value, as a new deadline: events
+ * of the kind DEED, without value and without what was before.
  *
  * PREVIOUS: every event tells what was there before: a value of up to
  * WATCH_PREVIOUS_BYTES_MAX, nothing, or that it was LARGE: larger than that, or
@@ -74,8 +80,9 @@ enum watch_flag {
     WATCH_FOLLOWS = 1u << 2,  /* since feature level 3 */
     WATCH_OWNER = 1u << 3,    /* with FOLLOWS and a slot: MOVED unless the group
                                  owns it */
+    WATCH_DEEDS = 1u << 4,    /* since feature level 5 */
 };
-enum { WATCH_FLAGS_ALL = (1u << 4) - 1 };
+enum { WATCH_FLAGS_ALL = (1u << 5) - 1 };
 
 enum watch_kind {
     WATCH_KEY = 1,    /* begin: the key */
@@ -121,11 +128,12 @@ enum change_kind {
     /* Marks: */
     CHANGE_GIVEN = 4,
     CHANGE_TAKEN = 5,
+    CHANGE_DEED = 6, /* no mark, and no change of the value */
 };
 
 static inline bool watch_is_mark(enum change_kind kind)
 {
-    return kind >= CHANGE_GIVEN;
+    return kind == CHANGE_GIVEN || kind == CHANGE_TAKEN;
 }
 
 enum watch_event_flag {
@@ -142,6 +150,7 @@ struct watch_event {
     struct slice value;    /* of PUT */
     struct slice previous;
     uint64_t version;
+    uint8_t deed, then, type;
 };
 
 static inline size_t watch_event_bytes(const struct watch_event *e)

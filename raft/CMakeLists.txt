@@ -1,11 +1,17 @@
 # raft: one replicated group on libraft's I/O-free core, and the log on disk.
 # Older versions of libraft can lose acknowledged writes: refuse them.
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET GLOBAL raft>=0.22.1)
+if(COAT_PACKAGES)
+  # Debian 12 has it only in its backports: who installs shall not need them.
+  find_library(RAFT_STATIC libraft.a HINTS ${RAFT_LIBDIR} REQUIRED)
+  set_property(TARGET PkgConfig::RAFT PROPERTY INTERFACE_LINK_LIBRARIES
+    ${RAFT_STATIC})
+endif()
 
 set(COAT_RAFT_SOURCES members.c heap.c tail.c message.c guard.c group.c
   group_effects.c group_start.c group_step.c group_send.c group_receive.c
   group_lead.c group_snapshot.c group_forgot.c
-  group_check.c)
+  group_rest.c group_check.c)
 add_library(coat_raft STATIC ${COAT_RAFT_SOURCES})
 set_property(TARGET coat_raft PROPERTY POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_raft PUBLIC coat_base PRIVATE PkgConfig::RAFT)

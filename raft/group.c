@@ -166,7 +166,11 @@ void group_applied(struct group *g, uint64_t index)
         return;
     assert(index <= g->commit);
     g->applied = index;
-    tail_trim(&g->tail, MIN_OF(index, g->durable));
+    index = MIN_OF(index, g->durable);
+    tail_trim(&g->tail, index);
+    for (unsigned i = 0; g->role == GROUP_LEADER && i < g->n_peers; i++)
+        index = MIN_OF(index, group_match(g, g->peers[i].replica));
+    tail_spare(&g->tail, index);
 }
 
 /* ---- questions ---- */

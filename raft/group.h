@@ -361,6 +361,22 @@ MUST_CHECK enum status group_change(struct group *g, instant now,
 bool group_caught_up(const struct group *g, instant now, uint64_t replica,
                      uint64_t lag);
 
+/* ---- heartbeats that are left out, as the caller knows better ---- */
+
+/* As leader: every member has everything, and nothing is under way. */
+bool group_quiet(const struct group *g);
+/* As leader: when `replica` answered last; 0: not in this leadership. */
+instant group_heard(const struct group *g, uint64_t replica);
+/* In place of group_timeout(), while it is quiet: as if all had answered a
+ * heartbeat at `heard`, and had been sent the next one now. */
+void group_rest(struct group *g, instant now, instant heard);
+/* Before the first group_timeout() after that, if a majority has fallen silent:
+ * as if it had been sent a heartbeat at `asked`. It is still given half an
+ * election timeout to answer a real one. */
+void group_wake(struct group *g, instant now, instant asked);
+/* As follower: as if a heartbeat of its leader had come at `heard`. */
+void group_vouch(struct group *g, instant now, instant heard);
+
 /* ---- questions; no effects ---- */
 
 /* A linearizable read may be answered once `*index` is applied AND a majority

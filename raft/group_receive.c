@@ -1,6 +1,5 @@
 /* group_receive.c - incoming messages, through the guard into libraft. */
 #include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/base/bytes.h"
@@ -16,6 +15,17 @@ struct received {
     char address[24];
 };
 
+/* libraft tells leaders apart by these. Not by snprintf(), which costs as much
+ * as the step itself. */
+static const char *address_of(uint64_t replica, char *text, size_t size)
+{
+    text[--size] = 0;
+    do
+        text[--size] = (char)('0' + replica % 10);
+    while (replica /= 10);
+    return text + size;
+}
+
 static void begin(struct received *x, const struct group *g,
                   const struct message *m, enum raft_message_type type)
 {
@@ -23,11 +33,9 @@ static void begin(struct received *x, const struct group *g,
     x->step.event.receive.message = &x->raw;
     x->step.from = m->from;
     x->step.stale = m->term < g->term;
-    snprintf(x->address, sizeof x->address, "%llu",
-             (unsigned long long)m->from);
     x->raw.type = type;
     x->raw.server_id = m->from;
-    x->raw.server_address = x->address;
+    x->raw.server_address = address_of(m->from, x->address, sizeof x->address);
 }
 
 /* ---- AppendEntries ---- */

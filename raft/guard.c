@@ -113,6 +113,46 @@ bool guard_forget_match(struct raft *r, uint64_t replica, uint64_t next)
     return false;
 }
 
+bool guard_in_step(const struct raft *r, uint64_t last)
+{
+    bool in_step = progress_known(r);
+
+    for (unsigned i = 0; in_step && i < r->configuration.n; i++) {
+        const struct raft_progress *p = &r->leader_state.progress[i];
+        in_step = r->configuration.servers[i].id == r->id ||
+                  (p->state != 2 && p->match_index == last);
+    }
+    return in_step;
+}
+
+void guard_skip_heartbeat(struct raft *r, instant now, instant heard)
+{
+    assert(r->state == RAFT_LEADER);
+    r->election_timer_start = heard.ms; /* answers count from then on */
+    for (unsigned i = 0; i < r->configuration.n; i++) {
+        struct raft_progress *p = &r->leader_state.progress[i];
+        if (r->configuration.servers[i].id == r->id)
+            continue;
+        /* libraft probes who has once missed a heartbeat until it is given a
+         * new entry, and that only when the next heartbeat is due. */
+        p->state = 1;
+        p->last_send = now.ms;
+        p->last_recv = heard.ms;
+    }
+}
+
+void guard_await_answers(struct raft *r, instant asked)
+{
+    assert(r->state == RAFT_LEADER);
+    r->election_timer_start = MAX_OF(r->election_timer_start, asked.ms);
+}
+
+void guard_heard_leader(struct raft *r, instant heard)
+{
+    if (r->state == RAFT_FOLLOWER && r->follower_state.current_leader.id)
+        r->election_timer_start = MAX_OF(r->election_timer_start, heard.ms);
+}
+
 static int take_role(struct raft *r, int role)
 {
     for (unsigned i = 0; i < r->configuration.n; i++) {

@@ -66,6 +66,16 @@ MUST_CHECK bool guard_forget_match(struct raft *r, uint64_t replica,
  * for votes. During a TIMEOUT it is a standby; then guard_vote_done. */
 int guard_no_candidate(struct raft *r);
 
+/* libraft knows no groups that rest (group_rest.c). Does it lead, and know
+ * that all others have everything up to `last`? */
+bool guard_in_step(const struct raft *r, uint64_t last);
+/* Then: it has sent them a heartbeat now, and had their answers at `heard`. */
+void guard_skip_heartbeat(struct raft *r, instant now, instant heard);
+/* Answers that a leader had before `asked` keep it in office no more. */
+void guard_await_answers(struct raft *r, instant asked);
+/* A follower has heard its leader at `heard`, if it knows one. */
+void guard_heard_leader(struct raft *r, instant heard);
+
 /* L6: writes of entries under way. A completion counts only for what has not
  * been truncated since it was asked for. */
 struct guard_write {

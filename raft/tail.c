@@ -125,6 +125,16 @@ void tail_trim(struct tail *t, uint64_t upto)
     }
 }
 
+void tail_spare(struct tail *t, uint64_t upto)
+{
+    assert(upto <= t->last);
+    while (t->budget && t->payload_from < upto &&
+           tail_bytes(t, t->payload_from + 1, upto) >= TAIL_SPARE_BYTES) {
+        drop_payload(t, slot(t, t->payload_from));
+        t->payload_from++;
+    }
+}
+
 const struct group_entry *tail_at(const struct tail *t, uint64_t index)
 {
     return known(t, index) ? &slot(t, index)->entry : NULL;

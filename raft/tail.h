@@ -57,6 +57,11 @@ void tail_forget(struct tail *t, uint64_t upto);
 /* Drop payloads up to and including `upto`, oldest first, while the budget is
  * exceeded. Those entries must be readable from the wal. */
 void tail_trim(struct tail *t, uint64_t upto);
+/* Hardly anybody will ask for entries up to `upto`: keep the payloads of their
+ * last TAIL_SPARE_BYTES only, however much room the budget has, if there is
+ * one. Memory that is used again soon is still in the processor's caches. */
+enum { TAIL_SPARE_BYTES = 256 * 1024 };
+void tail_spare(struct tail *t, uint64_t upto);
 
 /* NULL when the index is not here; valid until the tail changes. */
 const struct group_entry *tail_at(const struct tail *t, uint64_t index);

@@ -203,16 +203,53 @@ enum status address_parse_list(struct slice text, uint16_t port_default,
     return STATUS_OK;
 }
 
+enum status address_parse_endpoints(struct slice text, struct address *out,
+                                    unsigned max, unsigned *n, char *error)
+{
+    enum { SCHEME = 5, PATH_BYTES_MAX = 107 }; /* of struct sockaddr_un */
+
+    if (text.size <= SCHEME || memcmp(text.data, "unix:/", SCHEME + 1) != 0)
+        return address_parse_list(text, 7410, out, max, n, error);
+    if (find(text, ',') || find(text, 0) || !max)
+        return refuse(error, text, "a socket is the only endpoint");
+    if (text.size - SCHEME > PATH_BYTES_MAX)
+        return refuse(error, text, "a socket's path has at most 107 bytes");
+    *out = (struct address){0};
+    memcpy(out->host, text.data + SCHEME, text.size - SCHEME);
+    *n = 1;
+    return STATUS_OK;
+}
+
 void address_format(const struct address *a, char *text)
 {
     bool v6 = strchr(a->host, ':') != NULL;
-    int n = snprintf(text, ADDRESS_MAX + 1, v6 ? "[%s]:%u" : "%s:%u", a->host,
-                     a->port);
+    int n = address_is_path(a)
+                ? snprintf(text, ADDRESS_MAX + 1, "unix:%s", a->host)
+                : snprintf(text, ADDRESS_MAX + 1, v6 ? "[%s]:%u" : "%s:%u",
+                           a->host, a->port);
 
     assert(n > 0 && n <= ADDRESS_MAX);
+}
+
+bool address_is_host(const char *text)
+{
+    char whole[ADDRESS_MAX + 8], error[ADDRESS_ERROR_SIZE];
+    bool v6 = strchr(text, ':') != strrchr(text, ':'); /* two at least */
+    struct address a;
+
+    snprintf(whole, sizeof whole, "%s%s%s:1", v6 ? "[" : "", text,
+             v6 ? "]" : "");
+    return address_parse(slice_str(whole), 0, &a, error) == STATUS_OK &&
+           !strcmp(a.host, text);
 }
 
 bool address_equal(const struct address *a, const struct address *b)
 {
     return a->port == b->port && !strcmp(a->host, b->host);
+}
+
+bool address_is_loopback(const char *peer)
+{
+    return !strncmp(peer, "127.", 4) || !strncmp(peer, "[::1]", 5) ||
+           !strncmp(peer, "[::ffff:127.", 12);
 }

@@ -36,10 +36,31 @@ MUST_CHECK enum status address_parse_list(struct slice text,
                                           struct address *out, unsigned max,
                                           unsigned *n, char *error);
 
+/* Where a client begins: such a list, with 7410 as the usual port; or
+ * "unix:/PATH" alone, a socket in the file system (pipe.h). Nothing that comes
+ * from the network is read with this. */
+MUST_CHECK enum status address_parse_endpoints(struct slice text,
+                                               struct address *out,
+                                               unsigned max, unsigned *n,
+                                               char *error);
+
+/* Is it such a socket? Then `host` is its path. */
+static inline bool address_is_path(const struct address *a)
+{
+    return a->host[0] == '/';
+}
+
 /* "host:port", IPv6 in brackets, into text[ADDRESS_MAX + 1]. Every parsed
  * address fits. */
 void address_format(const struct address *a, char *text);
 
+/* Is this a host as an address may have it, an IPv6 one without brackets? */
+bool address_is_host(const char *text);
+
 bool address_equal(const struct address *a, const struct address *b);
+
+/* Is this peer on our own machine? Only for the text of conn_peer(), which has
+ * numbers and never a name. */
+bool address_is_loopback(const char *peer);
 
 #endif

@@ -56,12 +56,14 @@ void conn_update_reading(struct conn *c)
     if (now && (c->stashed || owes_end(c)))
         conn_set_mark_ready(c);
     if (!c->ended && (read || conn_reads_ahead(c))) {
-        if (c->stream->ops->read_start(c->stream) != STATUS_OK)
+        if (c->in_line_as == LINE_PARKED)
+            c->stream->ops->read_stop(c->stream);
+        else if (c->stream->ops->read_start(c->stream) != STATUS_OK)
             conn_close(c, STATUS_CONNECTION, "reading cannot start");
         return;
     }
     c->stream->ops->read_stop(c->stream);
-    conn_set_end_reading(c);
+    conn_line_leave(c);
 }
 
 void conn_pause(struct conn *c)
@@ -230,6 +232,8 @@ void conn_write_out(struct conn *c)
         }
         c->set->stats.bytes_out += taken;
         c->sent += taken;
+        if (c->traffic)
+            c->traffic->sent += taken;
     }
     if (taken < c->out.size) {
         c->flight = c->out;
@@ -266,6 +270,8 @@ static void on_wrote(struct stream *s, enum status result)
     c->set->stats.writes++;
     c->set->stats.bytes_out += c->flight.size - c->flight_at;
     c->sent += c->flight.size - c->flight_at;
+    if (c->traffic)
+        c->traffic->sent += c->flight.size - c->flight_at;
     conn_set_return(c->set, &c->flight);
     if (c->out.size)
         conn_set_mark_dirty(c);
@@ -471,7 +477,7 @@ static uint8_t *on_space(struct stream *s, size_t *size)
     size_t room = c->in.cap - c->in.size;
 
     *size = 0;
-    if (!conn_set_may_read(c))
+    if (!conn_line_may_read(c))
         return NULL;
     if (c->stashed && room >= READ_SIZE) { /* ahead, behind what waits */
         *size = READ_SIZE;
@@ -528,6 +534,8 @@ static void on_bytes(struct stream *s, uint8_t *data, size_t size)
 
     c->set->stats.bytes_in += size;
     c->received += size;
+    if (c->traffic)
+        c->traffic->received += size;
     c->read_now += size;
     if (c->deaf) {
         c->dropped = true;
@@ -606,6 +614,7 @@ static void on_closed(struct stream *s)
     struct conn *c = s->user;
 
     c->closing = true;
+    conn_count_end(c);
     c->events->on_close(c, c->why, c->detail);
     buf_release(&c->out);
     buf_release(&c->flight);
@@ -638,6 +647,7 @@ struct conn *conn_new(struct conn_set *set, struct stream *stream,
     stream->events = &conn_stream_events;
     stream->user = c;
     conn_set_add(set, c);
+    set->stats.opened++;
     conn_update_reading(c);
     return c;
 }
@@ -671,6 +681,11 @@ void conn_finish(struct conn *c, enum status why, const char *detail)
     if (c->out.size)
         conn_set_mark_dirty(c);
     output_changed(c);
+}
+
+struct stream *conn_stream(const struct conn *c)
+{
+    return c->stream;
 }
 
 void conn_peer(const struct conn *c, char *text)

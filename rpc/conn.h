@@ -89,7 +89,7 @@ struct conn_options {
     bool gate_reads;
     /* For a loop with other work than these connections: how long, in ms, what
      * arrives may be read and handed out before conn_set_flush is called. What
-     * is left then waits for the next poll, and goes first there. It ends
+     * is left then waits in line, and goes before what comes later. It ends
      * between two reads, so one read's frames may come on top. A message of
      * more than 256 KiB comes in such pieces, one in each turn. 0: no bound. */
     unsigned reading_ms;
@@ -136,6 +136,8 @@ struct conn_stats {
     uint64_t bytes_out;
     uint64_t writes;  /* system calls that wrote or tried to */
     uint64_t refused; /* sends that got BUSY */
+    uint64_t opened;
+    uint64_t malformed; /* have ended with BAD_FRAME or WRONG_VERSION */
 };
 struct conn_stats conn_set_stats(const struct conn_set *set);
 
@@ -143,6 +145,14 @@ struct conn_stats conn_set_stats(const struct conn_set *set);
  * once. `events` is borrowed until on_close, `user` is the owner's own. */
 struct conn *conn_new(struct conn_set *set, struct stream *stream,
                       const struct conn_events *events, void *user);
+
+/* The same for some connections of a set, those of one protocol, say. */
+struct conn_traffic {
+    uint64_t opened, closed, malformed;
+    uint64_t received, sent; /* bytes */
+};
+/* Count `c`, which is new, in `t` too. Borrows `t` until on_close. */
+void conn_count_in(struct conn *c, struct conn_traffic *t);
 
 void *conn_user(const struct conn *c);
 void conn_set_user(struct conn *c, void *user);
@@ -218,6 +228,15 @@ void conn_finish(struct conn *c, enum status why, const char *detail);
 
 /* Whether conn_close or conn_finish has been called or the peer is gone. */
 bool conn_closing(const struct conn *c);
+
+/* What carries its bytes, to ask who the peer is. Borrowed. */
+struct stream *conn_stream(const struct conn *c);
+
+/* Has the peer ended or gone, even if that is not read yet? Asks the kernel. */
+bool conn_peer_has_ended(const struct conn *c);
+
+/* How long its peer takes to acknowledge, smoothed; 0: not known. */
+uint32_t conn_round_trip_us(const struct conn *c);
 
 /* The peer's "host:port" into text[ADDRESS_MAX + 1]; "" when it is gone. */
 void conn_peer(const struct conn *c, char *text);

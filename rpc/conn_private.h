@@ -1,5 +1,4 @@
-/* conn_private.h - what conn.c, conn_set.c and conn_slow.c share. Not for
- * anybody else. */
+/* conn_private.h - what conn.c and conn_*.c share. Not for anybody else. */
 #ifndef RPC_CONN_PRIVATE_H
 #define RPC_CONN_PRIVATE_H
 
@@ -15,6 +14,16 @@ enum {
     SPARES_MAX = 32,
     HELD_LISTS = 32,        /* by powers of two: 2 GiB and more in the last */
     DETAIL_SIZE = 120,
+    CALLED_MAX = 512,  /* together less than one poll of libuv takes, */
+    WAITING_MAX = 256, /* which is 1,024 */
+};
+
+/* Where a connection stands that had something to read, and no time for it. */
+enum line_place {
+    LINE_NONE,
+    LINE_WAITING, /* its stream reads, and is told "not now" */
+    LINE_PARKED,  /* its stream does not read */
+    LINE_CALLED,  /* nobody else reads before it has */
 };
 
 #define NO_FRAME SIZE_MAX
@@ -35,9 +44,10 @@ struct conn_set {
     struct conn_stats stats;
 
     /* With options.reading_ms: when reading began after the last flush, on the
-     * clock of uv_hrtime(), 0: not yet; and how many are `put_off`. */
+     * clock of uv_hrtime(), 0: not yet; and who is in line. */
     uint64_t reading_since;
-    unsigned put_off;
+    struct conn_list line; /* who waits or is parked, oldest first */
+    unsigned line_count, parked_count, called_count;
     uint64_t turn; /* flushes so far */
 
     /* Runs while `ready` is not empty: the loop does not wait then. */
@@ -60,10 +70,12 @@ struct conn {
     TAILQ_ENTRY(conn) in_ready;
     TAILQ_ENTRY(conn) in_held; /* while `held_list` is not 0 */
     TAILQ_ENTRY(conn) in_slow;
+    TAILQ_ENTRY(conn) in_line; /* while it waits, or is parked */
     struct conn_set *set;
     struct stream *stream;
     const struct conn_events *events;
     void *user;
+    struct conn_traffic *traffic; /* or NULL */
 
     /* Output: frames are appended to `out`; what a flush could not write at
      * once moves to `flight`, which stays as it is until it is written. */
@@ -87,7 +99,7 @@ struct conn {
 
     bool is_dirty;
     bool is_ready;
-    bool put_off; /* there was something to read, and no time */
+    enum line_place in_line_as;
     uint64_t read_in; /* the set's turn in which it was read from, */
     size_t read_now;  /* ... and how much */
     bool flying; /* a write of `flight` is under way */
@@ -123,11 +135,6 @@ void conn_set_mark_ready(struct conn *c);
 /* Take it off both; it has no turn at reading to come, and its memory is about
  * to be free. */
 void conn_set_forget(struct conn *c);
-/* Is there time to read from `c` before the next flush? If not it has its turn
- * behind that one, before whoever reads now. */
-bool conn_set_may_read(struct conn *c);
-/* `c` does not read any more. */
-void conn_set_end_reading(struct conn *c);
 /* Count the memory of `c->in` anew. */
 void conn_set_note_held(struct conn *c);
 /* Who holds most for a frame's missing rest, within a factor of two; NULL:
@@ -141,6 +148,18 @@ void conn_set_add(struct conn_set *set, struct conn *c);
 /* Takes `c` out; the set may be gone on return. */
 void conn_set_remove(struct conn_set *set, struct conn *c);
 
+/* conn_line.c: whose turn it is to be read, with options.reading_ms */
+
+/* Is there time to read from `c` before the next flush? If not it has its turn
+ * behind that one, before whoever reads now. */
+bool conn_line_may_read(struct conn *c);
+/* `c` does not read any more. */
+void conn_line_leave(struct conn *c);
+/* A flush begins. No callback runs. */
+void conn_line_turn(struct conn_set *set);
+/* Is the time for reading over that began at `since`, by uv_hrtime()? */
+bool conn_line_is_over(const struct conn_set *set, uint64_t since);
+
 /* conn_input.c: all that changes the memory of `in` */
 
 /* Copy to its end. */
@@ -150,6 +169,9 @@ void conn_input_consume(struct conn *c, size_t n);
 /* Drop everything, and the memory; back to the pool, if it is from there. */
 void conn_input_drop(struct conn *c);
 void conn_input_return(struct conn *c);
+
+/* conn_count.c: it has ended. */
+void conn_count_end(const struct conn *c);
 
 /* conn_slow.c */
 

@@ -22,10 +22,12 @@ struct conn_set *conn_set_new(uv_loop_t *loop, struct conn_options options)
     assert(options.payload_max <= FRAME_PAYLOAD_MAX);
     set->loop = loop;
     set->options = options;
+    set->turn = 1; /* no connection was read from in it */
     TAILQ_INIT(&set->all);
     TAILQ_INIT(&set->dirty);
     TAILQ_INIT(&set->ready);
     TAILQ_INIT(&set->slow);
+    TAILQ_INIT(&set->line);
     for (unsigned i = 0; i < HELD_LISTS; i++)
         TAILQ_INIT(&set->held[i]);
     set->space = xmalloc(READ_SIZE);
@@ -97,8 +99,7 @@ void conn_set_flush(struct conn_set *set)
 {
     struct conn *c;
 
-    set->reading_since = 0;
-    set->turn++;
+    conn_line_turn(set);
     /* Writing runs no callback, so nothing is added meanwhile. */
     while ((c = TAILQ_FIRST(&set->dirty))) {
         TAILQ_REMOVE(&set->dirty, c, in_dirty);
@@ -136,57 +137,6 @@ void conn_set_drive(struct conn_set *set)
     uv_unref((uv_handle_t *)&set->check);
 }
 
-/* ---- turns at reading ---- */
-
-static bool is_over(const struct conn_set *set, uint64_t since)
-{
-    uint64_t ns_max = (uint64_t)set->options.reading_ms * 1000000;
-
-    return ns_max && uv_hrtime() - since >= ns_max;
-}
-
-/* The rest of a large message comes as fast as it is read, for tens of
- * milliseconds: whoever wants little waits behind one piece of it, not all. */
-static bool has_had_its_piece(const struct conn *c)
-{
-    return c->read_in == c->set->turn && c->read_now >= TURN_SIZE &&
-           c->in.size && c->wanted > TURN_SIZE;
-}
-
-bool conn_set_may_read(struct conn *c)
-{
-    struct conn_set *set = c->set;
-
-    if (!set->options.reading_ms)
-        return true;
-    if (has_had_its_piece(c))
-        return false;
-    /* The system names them in the same order each time: without this the
-     * first ones could keep the last ones waiting for ever. */
-    if (set->put_off && !c->put_off)
-        return false;
-    if (!set->reading_since) {
-        set->reading_since = uv_hrtime(); /* the first one always may */
-    } else if (is_over(set, set->reading_since)) {
-        if (!c->put_off && c->read_in != set->turn) {
-            c->put_off = true;
-            set->put_off++;
-        }
-        return false;
-    }
-    if (c->read_in != set->turn)
-        c->read_now = 0;
-    c->read_in = set->turn;
-    conn_set_end_reading(c);
-    return true;
-}
-
-void conn_set_end_reading(struct conn *c)
-{
-    c->set->put_off -= c->put_off;
-    c->put_off = false;
-}
-
 /* ---- deferred work ---- */
 
 static void on_idle(uv_idle_t *handle)
@@ -197,7 +147,7 @@ static void on_idle(uv_idle_t *handle)
 
     /* Only those that are there now: a connection may be put back. */
     for (unsigned n = set->ready_count;
-         n > 0 && set->ready_count > 0 && !is_over(set, since); n--) {
+         n > 0 && set->ready_count > 0 && !conn_line_is_over(set, since); n--) {
         struct conn *c = TAILQ_FIRST(&set->ready);
         TAILQ_REMOVE(&set->ready, c, in_ready);
         c->is_ready = false;
@@ -239,7 +189,7 @@ void conn_set_forget(struct conn *c)
     }
     c->is_dirty = false;
     c->is_ready = false;
-    conn_set_end_reading(c);
+    conn_line_leave(c);
     conn_slow_forget(c);
     leave_held(c);
 }

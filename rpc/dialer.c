@@ -7,6 +7,7 @@
 
 #include "proto/base/rng.h"
 #include "rpc/lookup.h"
+#include "rpc/pipe.h"
 #include "rpc/tcp.h"
 
 enum { DETAIL_SIZE = 400 };
@@ -21,6 +22,7 @@ struct dialer {
     struct rng rng;
     duration pause; /* the next one; its jitter is still to be taken */
     uv_timer_t timer;
+    struct dial_ticket ticket; /* of options.line; placed for one try */
 
     /* RESOLVING; or WAITING, when it takes longer than a try: what it finds is
      * used as soon as it is there. */
@@ -29,6 +31,8 @@ struct dialer {
     unsigned next;
     instant give_up_at;    /* CONNECTING: the time for all of them is over */
     struct stream *stream; /* CONNECTING */
+    bool plainly;          /* ... to one that has said that it speaks no TLS */
+    bool denied;           /* ... one of them was there, and TLS failed */
     /* UP, or one that was and whose on_close is still to come: no new try is
      * begun before that, so downs and ups are told in their order. */
     struct conn *conn;
@@ -85,6 +89,23 @@ static duration take_pause(struct dialer *d)
 static void forget_found(struct dialer *d)
 {
     d->found.n = d->next = 0;
+    d->plainly = d->denied = false;
+}
+
+/* Its place goes to the next, who begins from the loop. */
+static void leave_line(struct dialer *d)
+{
+    struct dial_line *line = d->options.line;
+    struct dial_ticket *t;
+
+    if (!line)
+        return;
+    dial_line_leave(line, &d->ticket);
+    while ((t = dial_line_next(line))) {
+        struct dialer *next = CONTAINER_OF(t, struct dialer, ticket);
+        assert(next->state == DIALER_WAITING);
+        uv_timer_start(&next->timer, on_timer, 0, 0);
+    }
 }
 
 /* This try came to nothing. */
@@ -92,13 +113,17 @@ static void fail(struct dialer *d, const char *why)
 {
     char detail[DETAIL_SIZE];
     char text[ADDRESS_MAX + 1];
+    enum status status = d->denied ? STATUS_DENIED : STATUS_CONNECTION;
 
     address_format(&d->options.address, text);
     snprintf(detail, sizeof detail, "cannot connect to %s: %s", text, why);
     forget_found(d);
+    if (d->options.line)
+        dial_line_failed(d->options.line);
+    leave_line(d);
     wait_for(d, take_pause(d));
     if (d->events->on_failed)
-        d->events->on_failed(d, STATUS_CONNECTION, detail);
+        d->events->on_failed(d, status, detail);
 }
 
 /* ---- up and down ---- */
@@ -142,22 +167,66 @@ static const struct conn_events dialer_conn_events = {
     .dialled = true,
 };
 
+/* The try at one address is over. Gives its stream. */
+static struct stream *end_try(struct dialer *d)
+{
+    struct stream *s = d->stream;
+
+    d->stream = NULL;
+    d->plainly = false;
+    uv_timer_stop(&d->timer);
+    return s;
+}
+
+static void come_up(struct dialer *d)
+{
+    struct stream *s = end_try(d);
+    duration limit = d->options.connect_timeout;
+    duration left = instant_since(d->give_up_at, (instant){uv_now(d->loop)});
+
+    if (d->options.line)
+        dial_line_succeeded(d->options.line, MS(limit.ms - left.ms), limit);
+    leave_line(d);
+    forget_found(d);
+    move(d, DIALER_UP);
+    d->conn = conn_new(d->set, s, &dialer_conn_events, d);
+    d->events->on_up(d, d->conn);
+}
+
+static void on_shaken(struct stream *s, enum tls_result result, const char *why)
+{
+    struct dialer *d = s->user;
+
+    assert(d->stream == s);
+    if (result == TLS_DONE) {
+        come_up(d);
+        return;
+    }
+    s->ops->close(end_try(d));
+    if (result == TLS_PLAIN && d->options.tls.plain_too) {
+        d->plainly = true;
+        d->next--; /* the same address again */
+    } else if (result != TLS_BROKEN) {
+        d->denied = true;
+    }
+    try_next(d, why);
+}
+
 static void on_connect(struct stream *s, enum status result, const char *detail)
 {
     struct dialer *d = s->user;
 
     assert(d->stream == s);
-    d->stream = NULL;
-    uv_timer_stop(&d->timer);
     if (result != STATUS_OK) {
-        s->ops->close(s);
+        s->ops->close(end_try(d));
         try_next(d, detail);
-        return;
+    } else if (d->options.tls.hub && !d->plainly) {
+        d->stream =
+            tls_dial(&d->options.tls, d->options.address.host, s, on_shaken);
+        d->stream->user = d;
+    } else {
+        come_up(d);
     }
-    forget_found(d);
-    move(d, DIALER_UP);
-    d->conn = conn_new(d->set, s, &dialer_conn_events, d);
-    d->events->on_up(d, d->conn);
 }
 
 /* ---- trying ---- */
@@ -178,8 +247,10 @@ static const char *try_at(struct dialer *d, const struct sockaddr *at)
     const char *why = NULL;
 
     d->stream = tcp_connect(d->loop, at, on_connect, &why);
-    if (!d->stream)
+    if (!d->stream) {
+        d->plainly = false;
         return why;
+    }
     d->stream->user = d;
     uv_timer_start(&d->timer, on_timer, take_share(d).ms, 0);
     return NULL;
@@ -243,12 +314,35 @@ static void look_up(struct dialer *d)
         fail(d, why);
 }
 
+/* A socket in the file system is there at once, or not at all. */
+static void try_path(struct dialer *d)
+{
+    const char *why = NULL;
+    struct stream *s = pipe_connect(d->loop, d->options.address.host, &why);
+
+    if (!s) {
+        fail(d, why);
+        return;
+    }
+    leave_line(d);
+    move(d, DIALER_CONNECTING);
+    move(d, DIALER_UP);
+    d->conn = conn_new(d->set, s, &dialer_conn_events, d);
+    d->events->on_up(d, d->conn);
+}
+
 static void begin_try(struct dialer *d)
 {
     const struct address *a = &d->options.address;
     union lookup_address at;
 
+    if (d->options.line && !dial_line_enter(d->options.line, &d->ticket))
+        return;
     move(d, DIALER_RESOLVING);
+    if (address_is_path(a)) {
+        try_path(d);
+        return;
+    }
     if (!uv_ip4_addr(a->host, a->port, &at.v4) ||
         !uv_ip6_addr(a->host, a->port, &at.v6)) {
         d->found.at[0] = at;
@@ -270,8 +364,7 @@ static void on_timer(uv_timer_t *timer)
     } else if (d->state == DIALER_RESOLVING) {
         fail(d, "its name is still being looked up");
     } else if (d->state == DIALER_CONNECTING) {
-        d->stream = NULL;
-        late->ops->close(late);
+        late->ops->close(end_try(d));
         try_next(d, "no answer in time");
     }
 }
@@ -282,6 +375,7 @@ static void drop(struct dialer *d, const char *why)
     uv_timer_stop(&d->timer);
     lookup_free(d->lookup);
     d->lookup = NULL;
+    leave_line(d);
     forget_found(d);
     if (d->stream)
         d->stream->ops->close(d->stream);

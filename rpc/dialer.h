@@ -11,7 +11,7 @@
  *                  ^            |              |          |
  *                  +------------+--------------+----------+
  *
- * and from everywhere back to STOPPED.
+ * and from everywhere back to STOPPED. A TLS handshake is part of CONNECTING.
  *
  * Everything on the loop's thread; callbacks come from the loop only. */
 #ifndef RPC_DIALER_H
@@ -22,6 +22,8 @@
 #include "proto/base/time.h"
 #include "rpc/address.h"
 #include "rpc/conn.h"
+#include "rpc/dial_line.h"
+#include "rpc/tls.h"
 
 struct dialer;
 
@@ -40,6 +42,9 @@ struct dialer_options {
     duration backoff_min;     /* above 0 */
     duration backoff_max;
     uint64_t seed; /* of the jitter */
+    struct tls_dialling tls;
+    struct dial_line *line; /* it is WAITING until it has a place there; NULL:
+                               it takes no turns. Borrowed until dialer_free */
 };
 
 /* `address` with 2 s to connect, pauses of 50 ms to 2 s. */
@@ -57,7 +62,9 @@ struct dialer_events {
     /* The connection is gone; exactly once after each on_up. */
     void (*on_down)(struct dialer *d, enum status why, const char *detail);
     /* A try failed without coming up: every address of the name. `why` is
-     * STATUS_CONNECTION; `detail` names the address. May be NULL. */
+     * STATUS_CONNECTION, or STATUS_DENIED if somebody is there with whom TLS
+     * is not possible as things are; `detail` names the address. May be
+     * NULL. */
     void (*on_failed)(struct dialer *d, enum status why, const char *detail);
 };
 
@@ -67,7 +74,8 @@ struct dialer *dialer_new(struct conn_set *set,
                           const struct dialer_options *options,
                           const struct dialer_events *events, void *user);
 
-/* Begin; nothing when it runs already. In WAITING: try now. */
+/* Begin; nothing when it runs already. In WAITING: try now, or when it is its
+ * turn. */
 void dialer_start(struct dialer *d);
 
 /* Drop the connection or the try and stay STOPPED until dialer_start. A

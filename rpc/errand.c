@@ -49,7 +49,8 @@ static void on_frame(struct dialer *d, const struct frame_header *h,
 
 static void on_failed(struct dialer *d, enum status why, const char *detail)
 {
-    end(dialer_user(d), why, detail, NULL, (struct slice){0});
+    (void)why;
+    end(dialer_user(d), STATUS_CONNECTION, detail, NULL, (struct slice){0});
 }
 
 static void on_down(struct dialer *d, enum status why, const char *detail)
@@ -87,6 +88,7 @@ struct errand *errand_new(struct conn_set *set, const struct errand_how *how)
 
     e->how = *how;
     o.connect_timeout = how->timeout;
+    o.tls = how->tls;
     e->dialer = dialer_new(set, &o, &events, e);
     uv_timer_init(conn_set_loop(set), &e->timer);
     e->timer.data = e;

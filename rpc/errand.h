@@ -8,12 +8,14 @@
 #include "proto/base/time.h"
 #include "rpc/address.h"
 #include "rpc/conn.h"
+#include "rpc/tls.h"
 
 struct errand;
 
 struct errand_how {
     struct address to;
     duration timeout;   /* for all of it */
+    struct tls_dialling tls;
     /* Connected: send one request. */
     void (*say)(struct conn *c, void *arg);
     /* The end, exactly once, from the loop; the errand is gone.

@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "rpc/handshakes.h"
 #include "rpc/tcp.h"
 
 enum { BACKLOG = 1024, REFUSED_MAX = 32, SINK_SIZE = 1024 };
@@ -38,6 +39,8 @@ struct listener {
     TAILQ_HEAD(, refused) refused; /* oldest first; not those being closed */
     unsigned refused_count;
     unsigned parts; /* handle and refused that are not closed yet */
+    struct handshakes *handshakes; /* NULL: plain */
+    unsigned extras;               /* of them, only to be refused */
     bool freeing;
     uint8_t sink[SINK_SIZE];
 };
@@ -111,12 +114,11 @@ static const struct stream_events refused_events = {
     .on_closed = refused_on_closed,
 };
 
-static void refuse(struct listener *l, struct stream *s)
+static void see_off(struct listener *l, struct stream *s, struct slice word)
 {
     struct refused *r = xcalloc(1, sizeof *r);
     size_t taken;
 
-    l->refused_total++;
     if (l->refused_count == REFUSED_MAX)
         dismiss(TAILQ_FIRST(&l->refused));
     r->listener = l;
@@ -127,13 +129,41 @@ static void refuse(struct listener *l, struct stream *s)
     l->refused_count++;
     l->parts++;
     /* A line or a frame fits into the buffer of a fresh socket. */
-    if (l->refusal.size &&
-        s->ops->try_write(s, l->refusal, &taken) != STATUS_OK) {
+    if (word.size && s->ops->try_write(s, word, &taken) != STATUS_OK) {
         dismiss(r);
         return;
     }
     if (s->ops->shutdown(s) != STATUS_OK || s->ops->read_start(s) != STATUS_OK)
         dismiss(r);
+}
+
+/* ---- accepting ---- */
+
+static void on_handshake(void *user, const struct handshake_end *end)
+{
+    struct listener *l = user;
+
+    l->extras -= end->extra;
+    if (end->good && !end->extra) {
+        l->on_accept(l, end->stream, l->user);
+        return;
+    }
+    l->count -= !end->extra;
+    if (end->stream)
+        see_off(l, end->stream, end->good ? l->refusal : end->word);
+}
+
+static void refuse(struct listener *l, struct stream *s)
+{
+    l->refused_total++;
+    if (!l->handshakes) {
+        see_off(l, s, l->refusal);
+    } else if (l->refusal.size && l->extras < REFUSED_MAX) {
+        l->extras++;
+        handshakes_add(l->handshakes, s, true);
+    } else {
+        s->ops->close(s);
+    }
 }
 
 static void on_connection(uv_stream_t *server, int result)
@@ -154,7 +184,10 @@ static void on_connection(uv_stream_t *server, int result)
         return;
     }
     l->count++;
-    l->on_accept(l, s, l->user);
+    if (l->handshakes)
+        handshakes_add(l->handshakes, s, false);
+    else
+        l->on_accept(l, s, l->user);
 }
 
 /* ---- binding ---- */
@@ -290,6 +323,8 @@ struct listener *listener_new(uv_loop_t *loop,
     }
     l->on_accept = on_accept;
     l->user = user;
+    if (options->tls.hub)
+        l->handshakes = handshakes_new(loop, &options->tls, on_handshake, l);
     return l;
 }
 
@@ -299,6 +334,7 @@ void listener_free(struct listener *l)
         return;
     assert(!l->freeing);
     l->freeing = true;
+    handshakes_free(l->handshakes);
     while (!TAILQ_EMPTY(&l->refused))
         dismiss(TAILQ_FIRST(&l->refused));
     uv_close((uv_handle_t *)&l->handle, on_handle_closed);

@@ -10,6 +10,7 @@
 #include "proto/base/status.h"
 #include "rpc/address.h"
 #include "rpc/stream.h"
+#include "rpc/tls.h"
 
 struct listener;
 
@@ -28,6 +29,9 @@ struct listener_options {
     /* What one connection too many is told before it is closed; borrowed until
      * the listener is gone. May be empty. */
     struct slice refusal;
+    /* With a hub, on_accept comes after the handshake (handshakes.h). A
+     * connection counts from its beginning. */
+    struct tls_accepting tls;
 };
 
 /* A connection; takes over the stream: make a conn of it, or close it. It

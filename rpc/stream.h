@@ -1,7 +1,7 @@
 /* stream.h - the seam between connections and what carries their bytes.
  *
- * conn.c speaks only to this; plain TCP (tcp.h) is one implementation, TLS can
- * become another one that owns a TCP stream below itself. A stream belongs to
+ * conn.c speaks only to this; plain TCP (tcp.h) is one implementation, TLS
+ * (tls.h) another one that owns a TCP stream below itself. A stream belongs to
  * one uv loop; everything here is called on that loop's thread. A stream is
  * made connected, by a listener or a dialer, and given to exactly one user.
  *
@@ -23,7 +23,8 @@ struct stream_events {
     /* Where shall the next bytes go? Give memory that stays valid until the
      * on_bytes or on_end that follows; or NULL: not now, what there is to read
      * waits for the loop's next poll. Whether there is anything but the end is
-     * not known yet, so memory must not be made for it. */
+     * not known yet, so memory must not be made for it. Who gives NULL may
+     * have called read_stop. */
     uint8_t *(*on_space)(struct stream *s, size_t *size);
     /* `size` bytes, above 0, stand at `data`: the start of the space. */
     void (*on_bytes)(struct stream *s, uint8_t *data, size_t size);
@@ -45,6 +46,21 @@ struct stream_look {
     /* It has not even acknowledged for 20 s: its machine, or the way there, is
      * gone. Who merely does not read is not lost. */
     bool lost;
+    bool ended;    /* it sends no more, though that may not have been read */
+    uint32_t round_trip_us; /* smoothed; 0: not known */
+};
+
+/* Who the peer has proved to be, by a certificate. */
+enum stream_party {
+    STREAM_NOBODY, /* it has shown none, or one that says neither of these */
+    STREAM_NODE,
+    STREAM_USER,
+};
+enum { STREAM_NAME_MAX = 255 };
+
+struct stream_identity {
+    enum stream_party party;
+    char name[STREAM_NAME_MAX + 1]; /* of a node the first one it has; "" */
 };
 
 struct stream_ops {
@@ -69,6 +85,9 @@ struct stream_ops {
     void (*peer)(struct stream *s, char *text, size_t size);
     /* How it stands now; NULL: not to be had. */
     struct stream_look (*look)(struct stream *s);
+    /* Who the peer is; borrowed until on_closed. NULL: the stream is plain,
+     * others may read and change its bytes. */
+    const struct stream_identity *(*identity)(struct stream *s);
 };
 
 struct stream {

@@ -2,12 +2,14 @@
 #include "rpc/tcp.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "rpc/quiet.h"
 
@@ -27,6 +29,7 @@ struct tcp {
     uv_connect_t connect;
     tcp_on_connect *on_connect;
     bool reading;
+    bool asking; /* inside on_space, where libuv must not be stopped */
     bool closing;
     struct quiet quiet; /* writes of a dialled one */
     bool cut;           /* ... closing ended one of these, */
@@ -44,10 +47,13 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     struct tcp *t = handle->data;
     size_t size = 0;
-    uint8_t *at = t->stream.events->on_space(&t->stream, &size);
+    uint8_t *at;
 
     (void)suggested;
-    assert(!at == !size);
+    t->asking = true;
+    at = t->stream.events->on_space(&t->stream, &size);
+    t->asking = false;
+    assert(!at == !size && (t->reading || !at));
     *buf = uv_buf_init((char *)at, (unsigned)size);
 }
 
@@ -59,6 +65,8 @@ static void on_read(uv_stream_t *handle, ssize_t n, const uv_buf_t *buf)
         t->stream.events->on_bytes(&t->stream, (uint8_t *)buf->base, (size_t)n);
         return;
     }
+    if (n == UV_ENOBUFS && !t->reading)
+        uv_read_stop(handle);
     if (n == 0 || n == UV_ENOBUFS) /* nothing there after all; not now */
         return;
     t->reading = false;
@@ -91,7 +99,19 @@ static void tcp_read_stop(struct stream *s)
     if (!t->reading)
         return;
     t->reading = false;
-    uv_read_stop((uv_stream_t *)&t->handle);
+    if (!t->asking)
+        uv_read_stop((uv_stream_t *)&t->handle);
+}
+
+bool tcp_peek(struct stream *s, uint8_t *to, size_t *size)
+{
+    uv_os_fd_t fd;
+    ssize_t n = 0;
+
+    if (!uv_fileno((uv_handle_t *)&tcp_of(s)->handle, &fd))
+        n = recv(fd, to, *size, MSG_PEEK | MSG_DONTWAIT);
+    *size = n > 0 ? (size_t)n : 0;
+    return n >= 0 || (errno != EAGAIN && errno != EINTR);
 }
 
 /* ---- writing ---- */
@@ -224,9 +244,13 @@ static struct stream_look tcp_look(struct stream *s)
         return out;
     out.unread = !ioctl(fd, FIONREAD, &unread) && unread > 0;
     /* A peer whose window is closed still acknowledges each probe. */
-    if (!getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size))
+    if (!getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size)) {
         out.lost = info.tcpi_last_ack_recv > UNACKED_MS_MAX &&
                    (info.tcpi_unacked || info.tcpi_probes >= PROBES_MAX);
+        out.ended = info.tcpi_state == TCP_CLOSE_WAIT ||
+                    info.tcpi_state == TCP_CLOSE;
+        out.round_trip_us = info.tcpi_rtt;
+    }
     return out;
 }
 
@@ -282,6 +306,13 @@ static enum status dialled_shutdown(struct stream *s)
     return STATUS_OK;
 }
 
+/* The kernel gives up on its peer: nothing else has to be known. */
+static struct stream_look dialled_look(struct stream *s)
+{
+    return (struct stream_look){.unsent = SIZE_MAX,
+                                .round_trip_us = tcp_look(s).round_trip_us};
+}
+
 static const struct stream_ops dialled_ops = {
     .read_start = tcp_read_start,
     .read_stop = tcp_read_stop,
@@ -290,6 +321,7 @@ static const struct stream_ops dialled_ops = {
     .shutdown = dialled_shutdown,
     .close = tcp_close,
     .peer = tcp_peer,
+    .look = dialled_look,
 };
 
 /* ---- beginning ---- */
@@ -337,6 +369,20 @@ struct stream *tcp_accept(uv_stream_t *server, bool always_reads)
     }
     tune(t, always_reads);
     return &t->stream;
+}
+
+struct stream *tcp_adopt(uv_loop_t *loop, int fd, bool dialled)
+{
+    struct tcp *t = tcp_new(loop);
+
+    if (t && !uv_tcp_open(&t->handle, fd)) {
+        t->stream.ops = dialled ? &dialled_ops : &tcp_ops;
+        return &t->stream;
+    }
+    close(fd);
+    if (t)
+        tcp_close(&t->stream);
+    return NULL;
 }
 
 static void on_connected(uv_connect_t *req, int result)

@@ -20,6 +20,15 @@
  * descriptors ran out. */
 struct stream *tcp_accept(uv_stream_t *server, bool always_reads);
 
+/* Copy what has arrived of an accepted stream, at most `*size` bytes, and leave
+ * it to be read. `*size` becomes how many: 0 if the peer has ended or is gone.
+ * False: nothing has happened yet. */
+MUST_CHECK bool tcp_peek(struct stream *s, uint8_t *to, size_t *size);
+
+/* The stream of any connected socket; takes `fd`. `dialled`: it is written to
+ * without SIGPIPE. NULL: descriptors ran out. */
+struct stream *tcp_adopt(uv_loop_t *loop, int fd, bool dialled);
+
 /* Called once per tcp_connect, from the loop: STATUS_OK, or STATUS_CONNECTION
  * with the reason in `detail` (borrowed); then close the stream. After
  * stream close it is not called any more. */

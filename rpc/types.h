@@ -45,11 +45,15 @@ enum frame_kind {
     X(JOIN_REPLY, 0x0017, REPLY)   /* JoinReply */                             \
     X(INVITE, 0x0018, REQUEST)     /* InviteRequest */                         \
     X(INVITE_REPLY, 0x0019, REPLY) /* JoinReply */                             \
+    X(AUTH, 0x0020, REQUEST)       /* AuthRequest */                           \
+    X(AUTH_REPLY, 0x0021, REPLY)   /* AuthReply */                             \
     X(ERROR, 0x00ff, REPLY)        /* ErrorReply, for any request; with        \
                                       id 0 it is about the connection */       \
     X(HELLO, 0x0100, REQUEST)      /* who dials, first on a connection */      \
     X(HELLO_REPLY, 0x0101, REPLY)                                              \
-    X(ITEMS, 0x0110, ONEWAY)       /* all else (node/core/peer_item.h) */
+    X(ITEMS, 0x0110, ONEWAY)       /* all else (node/core/peer_item.h) */     \
+    X(MAIL, 0x0111, ONEWAY)        /* from a door to those of its kind, which  \
+                                      the id names; feature level 5 */
 
 enum frame_type {
 #define X(name, number, kind) MESSAGE_##name = number,

@@ -48,7 +48,10 @@ add_test(NAME tidy_finds_each_mistake
   COMMAND ${CMAKE_SOURCE_DIR}/tests/tidy_test.py)
 add_test(NAME lint_finds_each_mistake
   COMMAND ${CMAKE_SOURCE_DIR}/tests/lint_test.py)
+add_test(NAME last_lines_tell_each_failure
+  COMMAND ${CMAKE_SOURCE_DIR}/tests/failed_test.py)
 set_tests_properties(tidy tidy_finds_each_mistake lint_finds_each_mistake
+  last_lines_tell_each_failure
   PROPERTIES TIMEOUT 600
   LABELS tidy)
 

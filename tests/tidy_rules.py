@@ -26,6 +26,7 @@ COLUMNS_MAX = 80
 PURE = [
     "proto/", "raft/", "node/machine/", "node/core/",
     "rpc/frame.", "rpc/calls.", "rpc/address.", "rpc/types.", "rpc/resp",
+    "rpc/http.", "rpc/dial_line.",
     "node/store/layout.", "node/store/write_set.", "node/store/table.",
     "node/store/table_", "node/store/row_cache.",
 ]
@@ -54,7 +55,8 @@ MAY_INCLUDE = {
                         "node/core/shard_state.h", "node/core/jobs/"],
     "node/store/": ["proto/", "node/store/"],
     "node/shell/": ["proto/", "rpc/", "raft/", "node/machine/", "node/core/",
-                    "node/store/", "node/shell/"],
+                    "node/store/", "node/script/", "node/shell/"],
+    "node/script/": ["proto/", "node/machine/", "node/script/"],
     "node/": ["proto/", "rpc/", "raft/", "node/"],
     "client/": ["proto/", "rpc/", "client/"],
     "tests/sim/": ["proto/", "raft/", "node/machine/", "node/core/",
@@ -84,6 +86,10 @@ SHARED_BY_PARTS = ["node/core/"]
 # A header of somebody else's: (pattern, where it may appear).
 FOREIGN = [
     (r"raft\.h", ["raft/", "tests/unit/raft/", "tests/fuzz/"]),
+    (r"openssl/.*", ["rpc/tls", "client/cli/cert", "client/cli/cmd_cert",
+                     "rpc/secret.c", "node/script/sha.c", "tests/unit/",
+                     "tests/fuzz/"]),
+    (r"lua.*\.h|lauxlib\.h", ["node/script/"]),
     (r"rocksdb/.*", ["node/store/", "tests/unit/node/store/",
                      "tests/bench/"]),
     (r".*\.pb-c\.h|protobuf-c/.*", ["proto/codec", "proto/map_codec.c",
@@ -114,6 +120,12 @@ BANNED_IN_PURE = {
         "pthread_mutex_lock")
 }
 
+# Names that only one file of a folder has: (name, folder, file, instead).
+ONLY_IN = [
+    ("EVENT_REQUEST", "node/front/", "node/front/guard.c",
+     "guard_request(), which looks at who asks"),
+]
+
 # ---- purity of what was really linked (nm -u) ----
 
 PURE_LIBRARIES = ["coat_base", "coat_proto", "coat_rpc_pure", "coat_wal",
@@ -125,6 +137,7 @@ PURE_SYMBOLS = (
     r"v?snprintf|__v?snprintf_chk|__mem(cpy|move|set)_chk|qsort|bsearch|"
     r"strto(u?ll?|ull)|__isoc23_strtou?ll?|__ctype_b_loc|"
     r"strtod|"  # no locale is ever set: node/machine/machine_number.c
+    r"__errno_location|"  # for the range of what strtod has read
     r"XXH.*|crc32_iscsi|crc16_t10dif.*|protobuf_c_.*|raft_.*|"
     r"__udivti3|__umodti3|__popcountdi2|__tls_get_addr")
 

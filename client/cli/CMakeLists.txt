@@ -8,9 +8,17 @@ add_library(coat_cli STATIC cli.c report.c ask.c survey.c histogram.c bench.c
   operands.c suggest.c parse.c words.c keys.c near.c write_options.c
   range_options.c jsonl.c text_in.c json_parts.c csv.c fields.c rows.c columns.c
   progress.c beside.c cmd_keys.c cmd_many.c cmd_change.c
-  cmd_scan.c cmd_watch.c cmd_load.c cmd_dump.c cmd_txn.c cmd_lock.c
+  cmd_scan.c cmd_watch.c cmd_load.c cmd_dump.c cmd_txn.c cmd_run.c
+  cmd_lock.c
   cmd_keyspace.c cmd_status.c cmd_map.c cmd_cluster.c cmd_bench.c shell.c cmd_help.c)
-target_sources(coat_cli PRIVATE part_file.c space_rows.c)
+target_sources(coat_cli PRIVATE alarms.c cmd_health.c)
+target_sources(coat_cli PRIVATE part_file.c space_rows.c collection_rows.c)
+# Certificates.
+target_sources(coat_cli PRIVATE cert.c cert_file.c cmd_cert.c cmd_cert_show.c)
+# Users, and logging in.
+target_sources(coat_cli PRIVATE password.c users.c user_list.c cmd_user.c
+  cmd_role.c backup_users.c)
+target_link_libraries(coat_cli PUBLIC coat_secret)
 # Backups of whole clusters.
 target_sources(coat_cli PRIVATE backup_dir.c backup_chain.c backup_take.c
   backup_session.c backup_give.c cmd_backup.c cmd_restore.c)
@@ -47,7 +55,11 @@ install(FILES ${cli_texts}/coatcheck.1 COMPONENT cli
   DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${cli_texts}/coatcheck COMPONENT cli
   DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
+set(zsh_folder site-functions)
+if(COAT_PACKAGES)
+  set(zsh_folder vendor-completions) # below /usr, Debian's zsh looks there
+endif()
 install(FILES ${cli_texts}/_coatcheck COMPONENT cli
-  DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions)
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/${zsh_folder})
 install(FILES ${cli_texts}/coatcheck.fish COMPONENT cli
   DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)

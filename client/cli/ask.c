@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <uv.h>
 
+#include "client/login.h"
 #include "proto/codec.h"
 #include "rpc/dialer.h"
 
@@ -12,6 +13,7 @@ struct asking {
     uv_loop_t loop;
     uv_timer_t timer;
     struct conn_set *set;
+    struct tls_hub *tls;
     duration timeout;
     unsigned n, left; /* not done yet */
     uint64_t end;
@@ -21,6 +23,13 @@ struct asking {
     ask_suffices *suffices;
     duration grace;
 };
+
+static struct login login;
+
+void ask_login(const struct login *l)
+{
+    login = *l;
+}
 
 static void on_timer(uv_timer_t *timer);
 
@@ -63,9 +72,8 @@ static enum status send_to(struct conn *c, const struct ask *a,
     return rv;
 }
 
-static void on_up(struct dialer *d, struct conn *c)
+static void put_question(struct ask *a, struct conn *c)
 {
-    struct ask *a = dialer_user(d);
     struct frame_header header = {
         .id = 1,
         .remaining = a->asking->timeout,
@@ -77,6 +85,28 @@ static void on_up(struct dialer *d, struct conn *c)
         done(a, STATUS_INVALID, slice_str("the request is too large"));
 }
 
+static void on_up(struct dialer *d, struct conn *c)
+{
+    struct ask *a = dialer_user(d);
+
+    if (login.user[0] && !a->anonymous)
+        login_send(&login, c);
+    else
+        put_question(a, c);
+}
+
+static void on_login(struct ask *a, const struct frame_header *header,
+                     struct slice payload)
+{
+    struct slice detail;
+    enum status st = login_answer(header, payload, &detail);
+
+    if (st != STATUS_OK)
+        done(a, st, detail);
+    else if (dialer_conn(a->dialer))
+        put_question(a, dialer_conn(a->dialer));
+}
+
 static void on_frame(struct dialer *d, const struct frame_header *header,
                      struct slice payload)
 {
@@ -85,9 +115,15 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
 
     if (a->done)
         return;
+    if (header->id == LOGIN_ID) {
+        on_login(a, header, payload);
+        return;
+    }
     if (header->type == MESSAGE_ERROR) {
         if (error_reply_decode(payload, &error))
             done(a, STATUS_BAD_MESSAGE, slice_str("unreadable reply"));
+        else if (!header->id && error.status == STATUS_DENIED && !a->tls)
+            done(a, STATUS_CONNECTION, error.detail); /* it speaks TLS only */
         else
             done(a, error.status, error.detail);
         return;
@@ -104,7 +140,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
 
 static void on_down(struct dialer *d, enum status why, const char *detail)
 {
-    bool no_node = why == STATUS_CLOSED || why == STATUS_BAD_FRAME;
+    bool no_node = why == STATUS_CLOSED || why == STATUS_BAD_FRAME ||
+                   why == STATUS_DENIED; /* by TLS */
 
     done(dialer_user(d), no_node ? STATUS_CONNECTION : why,
          slice_str(detail ? detail : ""));
@@ -142,10 +179,12 @@ static void run(struct asking *s, struct ask *asks, unsigned n,
     uv_timer_start(&s->timer, on_timer, first, TELL_EVERY_MS);
     s->set = conn_set_new(&s->loop, conn_options_default());
     conn_set_drive(s->set);
+    s->tls = n && asks->tls ? tls_hub_new(&s->loop, asks->tls) : NULL;
     for (unsigned i = 0; i < n; i++) {
         struct ask *a = &asks[i];
         struct dialer_options o = dialer_options_default(&a->address, i + 1);
         o.connect_timeout = timeout;
+        o.tls.hub = s->tls;
         a->asking = s;
         a->done = false;
         a->reply = (struct buf){0};
@@ -159,6 +198,7 @@ static void run(struct asking *s, struct ask *asks, unsigned n,
         dialer_free(asks[i].dialer);
     }
     conn_set_free(s->set);
+    tls_hub_free(s->tls);
     uv_close((uv_handle_t *)&s->timer, NULL);
     while (uv_run(&s->loop, UV_RUN_DEFAULT))
         ;

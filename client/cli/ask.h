@@ -11,12 +11,17 @@
 #include "proto/base/status.h"
 #include "proto/base/time.h"
 #include "rpc/address.h"
+#include "rpc/tls_context.h"
+
+struct login;
 
 struct ask {
     /* the question */
     struct address address;
+    struct tls_context *tls; /* NULL: plain. The same in all of one call */
     uint16_t type;        /* MESSAGE_MAP, _STATUS, _INIT */
     struct slice payload; /* borrowed */
+    bool anonymous;       /* without a login */
     /* the answer */
     enum status status;   /* OK: `reply` is the answer's payload; CONNECTION,
                              TIMEOUT, or what an ErrorReply said */
@@ -27,6 +32,9 @@ struct ask {
     struct dialer *dialer;
     bool done;
 };
+
+/* From now on each connection of this process logs in first. Copies. */
+void ask_login(const struct login *l);
 
 /* Ask all `n`. Returns when each has an answer or `timeout` has passed. */
 void ask_all(struct ask *asks, unsigned n, duration timeout);

@@ -149,6 +149,8 @@ struct backup_walk {
     struct reader items;
     bool reading;
     struct buf value;              /* of what was put together */
+    struct cursor *tree;           /* stands in a tree that is being given, */
+    uint8_t tree_key[COPY_TREE_KEY_BYTES]; /* ... this one */
 };
 
 struct backup_walk *backup_walk_new(struct backup_chain *c)
@@ -248,10 +250,11 @@ static uint64_t version_of(const struct copy_item *i)
     return get_u64(i->value.data + COPY_VALUE_VERSION_AT);
 }
 
-/* The value of `same`, behind its header, from an earlier backup. */
+/* Who stands at what `same` stands for, in an earlier backup. A tree's version
+ * is its key's, which was compared. */
 static bool look_up(struct backup_walk *w, struct file *f, unsigned level,
                     const struct copy_item *same, uint16_t slot,
-                    struct slice *value)
+                    struct cursor **found)
 {
     struct cursor *k;
     int order = -1;
@@ -267,13 +270,13 @@ static bool look_up(struct backup_walk *w, struct file *f, unsigned level,
             return false;
         order = k->has ? slice_compare(k->item.key, same->key) : 1;
     }
-    if (order || version_of(&k->item) != version_of(same))
+    if (order || (copy_item_is_data(same) &&
+                  version_of(&k->item) != version_of(same)))
         return fail(w->c, "%s does not have a value that %s needs",
                     w->c->dirs[level].path, w->c->dirs[0].path);
     if (k->item.kind == COPY_SAME)
-        return look_up(w, f, level + 1, same, slot, value);
-    *value = slice_of(k->item.value.data + COPY_VALUE_HEADER_BYTES,
-                      k->item.value.size - COPY_VALUE_HEADER_BYTES);
+        return look_up(w, f, level + 1, same, slot, found);
+    *found = k;
     return true;
 }
 
@@ -283,16 +286,25 @@ static bool complete(struct backup_walk *w, struct copy_item *i)
 {
     struct file *f = &w->files[w->place.group];
     enum copy_owner owner;
-    struct slice value;
+    struct cursor *k = NULL;
     uint32_t keyspace;
     uint16_t slot;
 
     if (copy_item_owner(i, &owner, &slot, &keyspace) != STATUS_OK ||
-        !look_up(w, f, 1, i, slot, &value))
+        !(copy_item_is_data(i) || copy_item_is_tree(i)))
+        return fail(w->c, "%s", "an item that was not checked");
+    if (!look_up(w, f, 1, i, slot, &k) || !k)
         return false;
+    if (copy_item_is_tree(i)) {
+        memcpy(w->tree_key, i->key.data, sizeof w->tree_key);
+        w->tree = k;
+        *i = k->item;
+        return true;
+    }
     buf_clear(&w->value);
     buf_append(&w->value, i->value.data, COPY_VALUE_HEADER_BYTES);
-    buf_append(&w->value, value.data, value.size);
+    buf_append(&w->value, k->item.value.data + COPY_VALUE_HEADER_BYTES,
+               k->item.value.size - COPY_VALUE_HEADER_BYTES);
     i->kind = COPY_RECORD;
     i->value = buf_slice(&w->value);
     return true;
@@ -349,9 +361,31 @@ static bool next_chunk(struct backup_walk *w)
     }
 }
 
+/* Go to the next page of the tree that is being given; w->tree NULL: there is
+ * none. False: c->why. */
+static bool next_page(struct backup_walk *w)
+{
+    struct cursor *k = w->tree;
+
+    if (!cursor_next(w, k))
+        return false;
+    if (!k->has || k->item.key.size != COPY_PAGE_KEY_BYTES ||
+        memcmp(k->item.key.data, w->tree_key, sizeof w->tree_key) != 0)
+        w->tree = NULL;
+    return true;
+}
+
 bool backup_walk_next(struct backup_walk *w, struct copy_item *item,
                       struct backup_place *place)
 {
+    if (w->tree && !next_page(w))
+        return false;
+    if (w->tree) {
+        *item = w->tree->item;
+        *place = w->place;
+        w->place.item++;
+        return true;
+    }
     while (!w->reading || !reader_left(&w->items))
         if (!next_chunk(w))
             return false;

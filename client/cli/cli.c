@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "client/cli/operands.h"
+#include "client/cli/password.h"
 #include "client/cli/report.h"
 #include "client/cli/suggest.h"
 #include "client/cli/words.h"
@@ -30,13 +31,19 @@ static const struct command commands[] = {
     {"dump", "export keys as JSON lines", cmd_dump},
     {"backup", "back up the cluster into a folder", cmd_backup},
     {"restore", "restore a backup into a new cluster", cmd_restore},
+    {"run", "run a Redis command: hashes, sets, lists ...", cmd_run},
     {"txn", "run an if-then-else transaction", cmd_txn},
     {"lock", "take a lock, or run a command under one", cmd_lock},
     {"unlock", "release a lock", cmd_unlock},
     {"keyspace", "create, alter, drop and list keyspaces", cmd_keyspace},
+    {"user", "add, change, remove and list users", cmd_user},
+    {"role", "define what users may do", cmd_role},
+    {"token", "create and revoke tokens for programs", cmd_token},
     {"status", "show the state of all nodes and groups", cmd_status},
+    {"health", "ask whether a node is alive, or ready", cmd_health},
     {"map", "show the cluster map: nodes, groups and slots", cmd_map},
     {"cluster", "cluster init: form a cluster of empty nodes", cmd_cluster},
+    {"cert", "make, show and renew certificates for TLS", cmd_cert},
     {"group", "list, add, remove and configure groups", cmd_group},
     {"node", "list, add, drain, remove and replace nodes", cmd_node},
     {"replica", "move a group's replica to another node", cmd_replica},
@@ -131,14 +138,15 @@ static const char *advice(enum coat_status status)
         [COAT_VALUE_TOO_LARGE] = sizes,
         [COAT_NOT_INITIALISED] = "see `coatcheck cluster init --help`",
         [COAT_NO_KEYSPACE] = "check -k and `coatcheck keyspace list`",
+        [COAT_UNAUTHENTICATED] = "check --user and --password-file, or --cert",
         [COAT_DISK_FULL] = "nothing was done: delete keys or add disk space",
         [COAT_NOT_A_NUMBER] =
             "nothing was changed: `coatcheck get` shows what is there; with a "
             "point in DELTA (1.0) fractions are numbers, too",
         [COAT_OVERFLOW] = "nothing was changed: whole numbers have 64 bits, "
                           "others stay finite",
-        [COAT_WRONG_TYPE] = "nothing was changed: delete it, or use another "
-                            "key",
+        [COAT_WRONG_TYPE] = "nothing was changed: `coatcheck run TYPE KEY` "
+                            "tells its type, and run works on it",
         [COAT_CROSS_GROUP] = "nothing was done: give all keys one hash tag, "
                              "as {cart7}a {cart7}b",
         [COAT_TOO_LARGE] = "nothing was done: make several of it",
@@ -161,7 +169,10 @@ static const char *advice(enum coat_status status)
 int cli_fail(struct cli *cli, const char *what, enum coat_status status,
              const char *detail)
 {
-    const char *hint = advice(status);
+    const char *hint = status == COAT_CONNECTION && strstr(detail, "TLS")
+                           ? "check --ca, --cert and --key, or COATCHECK_CA "
+                             "and the like (docs/SECURITY.md)"
+                           : advice(status);
     const char *text = coat_status_text(status);
     bool says_it = !strncmp(detail, text, strlen(text));
     bool more = detail[0] && !says_it;
@@ -239,8 +250,8 @@ bool cli_endpoints(struct cli *cli, struct address *out, unsigned *n)
 {
     char error[ADDRESS_ERROR_SIZE];
 
-    if (address_parse_list(slice_str(cli->endpoints), 7410, out,
-                           CLI_NODES_MAX, n, error)) {
+    if (address_parse_endpoints(slice_str(cli->endpoints), out, CLI_NODES_MAX,
+                                n, error)) {
         (void)cli_error(cli, EXIT_USAGE, "-e: %s", error);
         return false;
     }
@@ -254,6 +265,14 @@ struct coat_options cli_options(const struct cli *cli)
     o.endpoints = cli->endpoints;
     o.keyspace = cli->keyspace;
     o.timeout = cli->timeout;
+    o.tls = cli->tls;
+    o.tls_ca = cli->tls_ca;
+    o.tls_cert = cli->tls_cert;
+    o.tls_key = cli->tls_key;
+    if (cli->login.user[0]) {
+        o.user = cli->login.user;
+        o.password = cli->login.secret;
+    }
     return o;
 }
 
@@ -262,12 +281,31 @@ struct coat_options cli_options(const struct cli *cli)
 const char *argp_program_version = "coatcheck " COAT_VERSION;
 
 enum { KEY_TIMEOUT = 256 };
+enum { KEY_TLS = 280, KEY_TLS_CA, KEY_TLS_CERT, KEY_TLS_KEY };
+enum { KEY_USER = 290, KEY_PASSWORD_FILE, KEY_PASSWORD };
 
 static const struct argp_option options[] = {
     {"endpoints", 'e', "HOST:PORT,...", 0,
      "Nodes to contact first (default: $COATCHECK_ENDPOINTS, else "
      "127.0.0.1:7410)", 0},
+    {"ca", KEY_TLS_CA, "FILE", 0,
+     "Use TLS, and trust these authorities (default: $COATCHECK_CA)", 0},
+    {"cert", KEY_TLS_CERT, "FILE", 0,
+     "Use TLS, and show this certificate (default: $COATCHECK_CERT)", 0},
+    {"key", KEY_TLS_KEY, "FILE", 0,
+     "That certificate's key (default: $COATCHECK_KEY)", 0},
+    {"tls-key", 0, NULL, OPTION_ALIAS, NULL, 0}, /* load has its own --key */
+    {"tls", KEY_TLS, NULL, 0,
+     "Use TLS; without --ca the system's authorities are trusted (default: "
+     "$COATCHECK_TLS)", 0},
     {"keyspace", 'k', "NAME", 0, "Keyspace (default: default)", 0},
+    {"user", KEY_USER, "NAME", 0, "Log in as NAME (default: $COATCHECK_USER)",
+     0},
+    {"password-file", KEY_PASSWORD_FILE, "FILE", 0,
+     "Its first line is the password or a token (default: $COATCHECK_PASSWORD, "
+     "$COATCHECK_PASSWORD_FILE, else ask at the terminal)", 0},
+    /* Or it would be short for the other, and an error would show it. */
+    {"password", KEY_PASSWORD, "TEXT", OPTION_HIDDEN, NULL, 0},
     {"output", 'o', "table|json|raw", 0, "Output format", 0},
     {"timeout", KEY_TIMEOUT, "MS", 0,
      "Timeout of each request (default: 5000)", 0},
@@ -342,6 +380,28 @@ static error_t take_common(struct cli *cli, int key, char *arg,
             argp_error(state, "-k is empty (leave it out for 'default')");
         cli->keyspace = arg;
         return 0;
+    case KEY_TLS:
+        cli->tls = true;
+        return 0;
+    case KEY_TLS_CA:
+        cli->tls_ca = arg;
+        return 0;
+    case KEY_TLS_CERT:
+        cli->tls_cert = arg;
+        return 0;
+    case KEY_TLS_KEY:
+        cli->tls_key = arg;
+        return 0;
+    case KEY_USER:
+        cli->user = arg;
+        return 0;
+    case KEY_PASSWORD_FILE:
+        cli->password_file = arg;
+        return 0;
+    case KEY_PASSWORD:
+        argp_error(state, "a password is never an argument, which `ps` shows: "
+                          "give --password-file, or COATCHECK_PASSWORD");
+        return 0;
     case 'o':
         return take_output(cli, arg, state);
     case KEY_TIMEOUT:
@@ -356,8 +416,42 @@ static error_t take_common(struct cli *cli, int key, char *arg,
  * that is reached by name: set by cli_main() for its duration. */
 static struct cli *behind_command;
 
+/* All options are read: what they leave open the environment says. */
+static error_t take_tls(struct cli *cli)
+{
+    struct coat_options o = cli_options(cli);
+    char error[COAT_ERROR_MAX];
+    bool good = !coat_options_from_env(&o, error, sizeof error);
+
+    cli->tls = o.tls || o.tls_ca || o.tls_cert || o.tls_key;
+    cli->tls_ca = o.tls_ca;
+    cli->tls_cert = o.tls_cert;
+    cli->tls_key = o.tls_key;
+    if (good && cli->tls) {
+        const struct tls_files files = {o.tls_cert, o.tls_key, o.tls_ca};
+        tls_context_unref(cli->secure);
+        cli->secure = tls_context_client(&files, error);
+        good = cli->secure != NULL;
+    }
+    if (!good)
+        (void)cli_error(cli, EXIT_USAGE, "TLS: %s", error);
+    return good ? 0 : EINVAL;
+}
+
+static error_t take_login(struct cli *cli)
+{
+    char error[COAT_ERROR_MAX];
+
+    if (password_settle(cli, error))
+        return 0;
+    (void)cli_error(cli, EXIT_USAGE, "login: %s", error);
+    return EINVAL;
+}
+
 static error_t take_behind(int key, char *arg, struct argp_state *state)
 {
+    if (key == ARGP_KEY_SUCCESS && !behind_command->offline)
+        return take_tls(behind_command) ? EINVAL : take_login(behind_command);
     return take_common(behind_command, key, arg, state);
 }
 
@@ -489,7 +583,9 @@ int cli_main(struct cli *cli, int argc, char **argv)
     }
     argv[p.at] = name;
     code = p.command->run(cli, argc - p.at, argv + p.at);
+    tls_context_unref(cli->secure);
+    cli->secure = NULL;
     free(cli->sorted);
     cli->sorted = NULL;
-    return code;
+    return cli->denied ? EXIT_REFUSED : code;
 }

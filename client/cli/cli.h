@@ -11,9 +11,11 @@
 #include <stdio.h>
 
 #include "client/coatcheck.h"
+#include "client/login.h"
 #include "proto/base/bytes.h"
 #include "proto/base/macros.h"
 #include "rpc/address.h"
+#include "rpc/tls_context.h"
 
 enum exit_code {
     EXIT_DONE = 0,
@@ -26,8 +28,8 @@ enum exit_code {
 
 struct cli;
 
-/* The common options as children of a command's own argp: -e, -k, -o and
- * --timeout behind the command. */
+/* The common options as children of a command's own argp: -e, -k, -o,
+ * --timeout and those of TLS behind the command. */
 extern const struct argp cli_common_argp;
 #define CLI_COMMON_TITLE "Common options, before or after the command:"
 extern const struct argp_child cli_common[]; /* only these */
@@ -54,6 +56,14 @@ struct cli {
     enum output output;
     unsigned timeout;     /* ms */
     bool timeout_given;   /* the user has said it */
+    bool tls;             /* as in struct coat_options, like these: */
+    const char *tls_ca, *tls_cert, *tls_key;
+    struct tls_context *secure; /* made of them once the command's options are
+                                   read; NULL: plain */
+    bool offline;         /* the command dials nobody: none is made */
+    const char *user, *password_file; /* as the options say, ... */
+    struct login login;   /* ... and what has become of them: password.h */
+    bool denied;          /* a node would not tell its status */
     FILE *out;            /* results; stdout */
     FILE *err;            /* one line per error; stderr */
     bool out_is_terminal, err_is_terminal, in_is_terminal;
@@ -83,11 +93,16 @@ int cmd_load(struct cli *cli, int argc, char **argv);
 int cmd_dump(struct cli *cli, int argc, char **argv);
 int cmd_backup(struct cli *cli, int argc, char **argv);
 int cmd_restore(struct cli *cli, int argc, char **argv);
+int cmd_run(struct cli *cli, int argc, char **argv);
 int cmd_txn(struct cli *cli, int argc, char **argv);
 int cmd_lock(struct cli *cli, int argc, char **argv);
 int cmd_unlock(struct cli *cli, int argc, char **argv);
 int cmd_keyspace(struct cli *cli, int argc, char **argv);
+int cmd_user(struct cli *cli, int argc, char **argv);
+int cmd_role(struct cli *cli, int argc, char **argv);
+int cmd_token(struct cli *cli, int argc, char **argv);
 int cmd_status(struct cli *cli, int argc, char **argv);
+int cmd_health(struct cli *cli, int argc, char **argv);
 int cmd_map(struct cli *cli, int argc, char **argv);
 int cmd_cluster(struct cli *cli, int argc, char **argv);
 int cmd_group(struct cli *cli, int argc, char **argv);
@@ -100,6 +115,7 @@ int cmd_copies(struct cli *cli, int argc, char **argv);
 int cmd_move_rate(struct cli *cli, int argc, char **argv);
 int cmd_upgrade(struct cli *cli, int argc, char **argv);
 int cmd_recover(struct cli *cli, int argc, char **argv);
+int cmd_cert(struct cli *cli, int argc, char **argv);
 int cmd_replica(struct cli *cli, int argc, char **argv);
 int cmd_move(struct cli *cli, int argc, char **argv);
 int cmd_rebalance(struct cli *cli, int argc, char **argv);

@@ -10,6 +10,7 @@
 
 #include "client/cli/backup_chain.h"
 #include "client/cli/backup_take.h"
+#include "client/cli/backup_users.h"
 #include "client/cli/parse.h"
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
@@ -75,8 +76,9 @@ static const struct argp argp = {
     "restore makes a cluster of any size. `verify` reads a backup and names "
     "what is damaged.\v"
     "A backup contains all keyspaces with their settings, all keys with "
-    "deadlines and versions, fencing tokens, and what clients need to repeat a "
-    "write safely. Only the owner of DIR can read it. The backup is complete "
+    "deadlines and versions, fencing tokens, what clients need to repeat a "
+    "write safely, and the users with the hashes of their secrets. "
+    "Only the owner of DIR can read it. The backup is complete "
     "once the file `manifest` exists, which is written last.",
     cli_common, NULL, NULL};
 
@@ -124,6 +126,13 @@ static int keep_keyspaces(struct backup_take *t)
     struct survey s;
     int code = youngest_map(cli, &s);
 
+    if (!code && s.map->access_epoch) {
+        /* Then the map again: a rule must not name an id that is given anew. */
+        code = backup_users_take(cli, m);
+        survey_release(&s);
+        if (!code)
+            code = youngest_map(cli, &s);
+    }
     if (!code && memcmp(m->cluster, s.map->cluster, ID_BYTES) != 0)
         code = cli_error(cli, EXIT_REFUSED, "backup: another cluster answers "
                          "at %s than before", cli->endpoints);

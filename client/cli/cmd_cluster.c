@@ -173,7 +173,8 @@ static int read_status(struct init *in, unsigned i, const struct ask *a)
     if (status_reply_decode(buf_slice(&a->reply), &arena, &m) || m.status ||
         !m.has_node ||
         !copy_address(m.node.client_address, n->node.client_address) ||
-        !copy_address(m.node.peer_address, n->node.peer_address)) {
+        !copy_address(m.node.peer_address, n->node.peer_address) ||
+        (m.node.name.size && !copy_address(m.node.name, n->node.name))) {
         code = cli_error(in->cli, EXIT_REFUSED,
                          "%s: its status cannot be read; is it another "
                          "version?", n->text);
@@ -202,6 +203,7 @@ static int ask_nodes(struct init *in)
         in->nodes[i].address = asks[i].address = addresses[i];
         address_format(&addresses[i], in->nodes[i].text);
         asks[i].type = MESSAGE_STATUS;
+        asks[i].tls = in->cli->secure;
     }
     in->groups = in->args.groups ? in->args.groups : 2 * in->n;
     in->doing = "asking the nodes";
@@ -286,6 +288,7 @@ static void ask_step(struct init *in, enum init_step step, struct ask *asks)
         struct init_request m = {step, buf_slice(&in->nodes[i].map)};
         init_request_encode(&m, &payloads[i]);
         asks[i] = (struct ask){.address = in->nodes[i].address,
+                               .tls = in->cli->secure,
                                .type = MESSAGE_INIT,
                                .payload = buf_slice(&payloads[i])};
     }
@@ -302,7 +305,8 @@ static int accepted_map(struct init *in, struct init_node *n,
 {
     struct init_request m = {INIT_ACCEPT, proposal};
     struct buf payload = {0};
-    struct ask a = {.address = n->address, .type = MESSAGE_INIT};
+    struct ask a = {.address = n->address, .tls = in->cli->secure,
+                    .type = MESSAGE_INIT};
     struct init_reply reply;
     int code = 0;
 

@@ -12,12 +12,14 @@
 #include <unistd.h>
 
 #include "client/cli/beside.h"
+#include "client/cli/collection_rows.h"
 #include "client/cli/jsonl.h"
 #include "client/cli/keys.h"
 #include "client/cli/part_file.h"
 #include "client/cli/progress.h"
 #include "client/cli/range_options.h"
 #include "client/cli/space_rows.h"
+#include "client/session.h"
 
 enum { KEY_RESUME = 300, KEY_ALL, SAVE_EVERY = 50000 };
 
@@ -76,7 +78,9 @@ static const struct argp argp = {
     options, take, "FILE|-",
     "Write all keys, or some, as JSON lines that load reads: "
     "{\"key\":\"k\",\"value\":\"v\"}, in key order; with deadline_ms if the "
-    "key expires. FILE is replaced when all is written.\v"
+    "key expires. Hashes, lists and the other collections have a type and "
+    "elements in the place of the value. FILE is replaced when all is "
+    "written.\v"
     "A dump is not a snapshot: each page of keys is linearizable, see "
     "coatcheck scan --help.",
     children, NULL, NULL};
@@ -91,6 +95,10 @@ struct dump {
     struct cli *cli;
     const struct dump_args *args;
     struct keys keys;
+    struct keys runs;     /* for collections, in the keyspace under way; made
+                             with the first one */
+    struct cli its;       /* ... whose this is */
+    int code;             /* one of them could not be written */
     struct part_file file;
     FILE *out;
     struct space *spaces; /* of --all-keyspaces */
@@ -183,6 +191,49 @@ static int file_open(struct dump *d)
     return EXIT_DONE;
 }
 
+static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
+                            struct coat_answer **answer)
+{
+    return coat_run_wait(((struct keys *)arg)->session, words, n, NULL, answer);
+}
+
+static enum coat_status version_of(void *arg, struct slice key, uint64_t *out)
+{
+    struct keys *k = arg;
+    const struct coat_reply *reply;
+    enum coat_status rv = keys_wait(
+        k, coat_look(session_client(k->session), COAT_BYTES(key.data, key.size),
+                     NULL, coat_session_reply, k->session),
+        &reply);
+
+    *out = rv ? 0 : reply->version;
+    return rv == COAT_NOT_FOUND ? COAT_OK : rv;
+}
+
+/* Gives the exit code. */
+static int collection_write(struct dump *d, const char *keyspace,
+                            const char *type, const struct coat_entry *e)
+{
+    const struct collection_dump c = {
+        keyspace, type, slice_of(e->key.data, e->key.size), e->deadline,
+        run, version_of, &d->runs};
+    enum coat_status rv;
+
+    if (!d->runs.session) {
+        d->its = *d->cli;
+        if (d->keyspace)
+            d->its.keyspace = d->keyspace;
+        if (!keys_open_lasting(&d->runs, &d->its))
+            return EXIT_USAGE;
+    }
+    rv = collection_rows_write(&c, d->out);
+    if (rv == COAT_BUSY)
+        return keys_fail_with(&d->runs, "dump", c.key, rv,
+                              "a long list that changes all the time cannot be "
+                              "dumped: take a `coatcheck backup`");
+    return rv ? keys_fail(&d->runs, "dump", c.key, rv) : EXIT_DONE;
+}
+
 /* `rv` and `e`: what the scan gave first. */
 static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
                                       enum coat_status rv, struct coat_entry e)
@@ -190,9 +241,15 @@ static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
     bool named = d->keyspace && strcmp(d->keyspace, "default") != 0;
 
     for (; !rv && !ferror(d->out); rv = coat_scan_next(scan, &e)) {
-        jsonl_write(d->out, named ? d->keyspace : NULL,
-                    slice_of(e.key.data, e.key.size),
-                    slice_of(e.value.data, e.value.size), e.deadline);
+        const char *type = coat_scan_type(scan);
+        if (strcmp(type, "string") != 0)
+            d->code = collection_write(d, named ? d->keyspace : NULL, type, &e);
+        else
+            jsonl_write(d->out, named ? d->keyspace : NULL,
+                        slice_of(e.key.data, e.key.size),
+                        slice_of(e.value.data, e.value.size), e.deadline);
+        if (d->code)
+            return COAT_OK; /* the cursor is behind what is not written */
         d->count++;
         if (d->count % SAVE_EVERY == 0)
             state_save(d, scan);
@@ -241,8 +298,12 @@ static int space_dump(struct dump *d, const struct space *space)
         if (space && !goes_on)
             space_row_write(d->out, space->name, &space->settings);
         rv = entries_write(d, scan, rv, first);
+        code = d->code;
     }
     coat_scan_close(scan);
+    if (d->runs.session)
+        keys_close(&d->runs);
+    d->runs.session = NULL;
     if (!code && rv == COAT_BAD_CURSOR)
         code = misfit(d);
     else if (!code && rv && rv != COAT_NOT_FOUND)

@@ -95,7 +95,13 @@ static bool print_man(FILE *f)
         ok = roff_section(f, cli_command_name(i)) && ok;
     fputs(".SH FILES\n.TP\n~/.coatcheck_history\nthe shell's history, or "
           "$COATCHECK_HISTORY\n.SH ENVIRONMENT\n.TP\nCOATCHECK_ENDPOINTS\n"
-          "nodes to contact first, if \\-e is not given\n", f);
+          "nodes to contact first, if \\-e is not given\n.TP\n"
+          "COATCHECK_CA, COATCHECK_CERT, COATCHECK_KEY, COATCHECK_TLS\n"
+          "files of TLS, and 1 for TLS without any, if the options of these "
+          "names are not given\n"
+          ".TP\nCOATCHECK_USER\nwho logs in, if \\-\\-user is not given\n"
+          ".TP\nCOATCHECK_PASSWORD, COATCHECK_PASSWORD_FILE\n"
+          "that user's password or token, or a file that begins with it\n", f);
     return ok;
 }
 

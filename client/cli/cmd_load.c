@@ -1,7 +1,8 @@
 /* cmd_load.c - the command load: a file's rows into the cluster, many at once.
  *
  * Rows are written in any order, so what is remembered for --resume is the
- * first row that is not known to be written. Loading one twice is harmless. */
+ * first row that is not known to be written. Loading one twice is harmless; of
+ * a collection that has several rows all are loaded again. */
 #include <argp.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +16,7 @@
 
 #include "client/cli/beside.h"
 #include "client/cli/cli.h"
+#include "client/cli/collection_rows.h"
 #include "client/cli/columns.h"
 #include "client/cli/parse.h"
 #include "client/cli/progress.h"
@@ -138,11 +140,17 @@ struct load {
     uint64_t size;          /* of the file; 0: unknown */
     uint64_t count;         /* rows read so far */
     uint64_t first_open;    /* rows before it are written */
+    uint64_t whole;         /* ... and before this one whole collections */
+    struct collection_load collection;
+    bool passed;            /* ... whose deadline was over */
+    uint64_t further;       /* rows that are not their collection's first */
     struct slot {
         struct load *load;
         uint64_t row, line; /* its number from 0, and where it begins */
         bool done;
         struct buf stays;   /* this key of it never expires; else empty */
+        bool more;          /* its collection goes on in the next row */
+        unsigned out;       /* ... commands that are not answered, or made */
     } *ring;                /* by row mod window */
     uint64_t saved;         /* first_open when it was remembered */
     uint64_t over;          /* rows whose deadline was over */
@@ -183,7 +191,7 @@ static void state_save(struct load *l)
         return;
     /* The second number was once a place in the file. */
     beside_write(l->args->path, "loaded",
-                 "%" PRIu64 " %" PRIu64 " %" PRIu64 "\n", l->first_open,
+                 "%" PRIu64 " %" PRIu64 " %" PRIu64 "\n", l->whole,
                  l->rows.in.offset, l->size);
     l->saved = l->first_open;
 }
@@ -242,7 +250,7 @@ static int state_load(struct load *l)
         return cli_error(l->cli, EXIT_USAGE,
                          "load: %s.loaded does not fit %s: delete it to begin "
                          "anew", l->args->path, l->args->path);
-    l->first_open = l->saved = rows;
+    l->first_open = l->whole = l->saved = rows;
     return EXIT_DONE;
 }
 
@@ -253,7 +261,8 @@ static void row_done(struct load *l, struct slot *s)
     s->done = true;
     while (l->first_open < l->count &&
            l->ring[l->first_open % l->args->window].done)
-        l->first_open++;
+        if (!l->ring[l->first_open++ % l->args->window].more)
+            l->whole = l->first_open;
 }
 
 static void row_failed(struct load *l, const struct slot *s,
@@ -307,21 +316,74 @@ static void drain(struct load *l)
         uv_run(&l->loop, UV_RUN_ONCE);
 }
 
-static int row_write(struct load *l)
+static void on_run(const struct coat_reply *r, void *user)
+{
+    struct coat_answer *a = r->status ? NULL : coat_answer_of(r->value);
+    struct slot *s = user;
+
+    if (r->status != COAT_CONNECTION)
+        s->load->client->settings.fail_fast = false;
+    if (r->status)
+        row_failed(s->load, s, r->status, r->detail);
+    else if (a && a->kind == COAT_ANSWER_ERROR)
+        row_failed(s->load, s, COAT_INVALID, a->bytes.data);
+    else if (!--s->out)
+        row_done(s->load, s);
+    coat_answer_free(a);
+}
+
+/* The library keeps the order of one key's commands. */
+static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
+                            struct coat_answer **answer UNUSED)
+{
+    struct slot *s = arg;
+    struct load *l = s->load;
+    enum coat_status rv;
+
+    while ((rv = coat_run(l->client, words, n, NULL, on_run, s)) == COAT_BUSY &&
+           coat_outstanding(l->client))
+        uv_run(&l->loop, UV_RUN_ONCE);
+    s->out += !rv;
+    return rv;
+}
+
+static void collection_write(struct load *l, struct slot *s)
+{
+    enum coat_status rv;
+
+    s->out = 1;
+    l->count++;
+    rv = collection_row_run(&l->collection, &l->record, run, s);
+    if (rv)
+        row_failed(l, s, rv, "");
+    else if (!--s->out)
+        row_done(l, s);
+}
+
+static int row_write(struct load *l, bool collection)
 {
     struct record *r = &l->record;
     struct coat_write with = {.deadline = r->deadline, .ttl = r->ttl};
     struct slot *s = &l->ring[l->count % l->args->window];
+    bool first = !collection || l->collection.first;
     enum coat_status rv;
 
-    *s = (struct slot){l, l->count, l->rows.line, false, {0}};
-    if (r->deadline && !l->args->past && r->deadline <= wall_ms()) {
+    *s = (struct slot){.load = l, .row = l->count, .line = l->rows.line,
+                       .more = l->collection.more};
+    l->further += !first;
+    if (first)
+        l->passed = r->deadline && !l->args->past && r->deadline <= wall_ms();
+    if (l->passed) {
         if (r->deadline < DEADLINE_IS_SECONDS)
             return row_error(l, "deadline_ms is over since 1970: are these "
                                 "seconds? (--past takes it as it is)");
-        l->over++;
+        l->over += first;
         l->count++;
         row_done(l, s);
+        return EXIT_DONE;
+    }
+    if (collection) {
+        collection_write(l, s);
         return EXIT_DONE;
     }
     if (l->fades && !r->deadline && !r->ttl)
@@ -402,8 +464,8 @@ static int space_write(struct load *l)
     space_make(l, name, &k, &m);
     if (!m.status) {
         l->ring[l->count % l->args->window] =
-            (struct slot){l, l->count, l->rows.line, true, {0}};
-        l->first_open = ++l->count;
+            (struct slot){.load = l, .row = l->count, .done = true};
+        l->first_open = l->whole = ++l->count;
         l->made++;
         return EXIT_DONE;
     }
@@ -427,22 +489,35 @@ static void name_unused(struct load *l)
     }
 }
 
+static const char unfinished[] = "the last rows of a collection are missing";
+
 /* One row, whatever it is. */
 static int row_take(struct load *l)
 {
+    const struct fields *f = &l->rows.fields;
+    bool collection =
+        !l->columns.key && !l->columns.value && collection_row_is(f);
+    const char *why = NULL;
     int code;
 
+    if (l->collection.more && !collection)
+        return row_error(l, unfinished);
     if (is_space(l))
         return space_write(l);
-    if (!columns_read(&l->columns, &l->rows.fields, &l->record))
-        return row_error(l, l->columns.why);
+    if (!(collection ? columns_read_key
+                     : columns_read)(&l->columns, f, &l->record))
+        why = l->columns.why;
+    else if (collection)
+        why = collection_row_read(&l->collection, f, buf_slice(&l->record.key));
+    if (why)
+        return row_error(l, why);
     if (!l->columns.one_keyspace &&
         strcmp(l->record.keyspace, l->keyspace) != 0) {
         drain(l);
         keyspace_enter(l, l->record.keyspace);
     }
-    code = l->failed ? EXIT_DONE : row_write(l);
-    if (!code)
+    code = l->failed ? EXIT_DONE : row_write(l, collection);
+    if (!code && !collection)
         name_unused(l);
     return code;
 }
@@ -467,6 +542,8 @@ static int rows_write(struct load *l)
     if (!code && !l->failed && rows_failed(&l->rows, why, sizeof why))
         code = cli_error(l->cli, EXIT_USAGE, "load: %s: %s", l->args->path,
                          why);
+    if (!code && !l->failed && l->collection.more)
+        code = row_error(l, unfinished);
     drain(l);
     return code;
 }
@@ -525,6 +602,7 @@ static void load_close(struct load *l)
         rows_close(&l->rows);
     columns_release(&l->columns);
     record_release(&l->record);
+    collection_load_release(&l->collection);
     for (uint64_t i = 0; l->ring && i < l->args->window; i++)
         buf_release(&l->ring[i].stays);
     free(l->ring);
@@ -534,7 +612,9 @@ static int finish(struct load *l, int code)
 {
     char what[64];
 
-    progress_end(&l->progress, l->first_open - l->over - l->made);
+    progress_end(&l->progress,
+                 l->first_open - MIN_OF(l->first_open,
+                                        l->over + l->made + l->further));
     if (l->over)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
                 "and were not written (--past removes them)\n", l->over);

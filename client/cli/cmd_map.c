@@ -110,6 +110,8 @@ static json_t *nodes_json(const struct cluster_map *map)
         json_object_set_new(j, "client_address",
                             json_string(n->client_address));
         json_object_set_new(j, "peer_address", json_string(n->peer_address));
+        if (n->name[0])
+            json_set_bytes(j, "name", slice_str(n->name));
         json_array_append_new(list, j);
     }
     return list;

@@ -7,12 +7,15 @@
 
 #include "client/cli/change_map.h"
 #include "client/cli/cmd_node.h"
+#include "client/cli/meta.h"
 #include "client/cli/report.h"
+#include "client/cli/users.h"
 #include "proto/codec.h"
 #include "proto/join.h"
 #include "rpc/types.h"
 
 enum { ADDRESSES_MAX = 64 }; /* told to it */
+enum { LOOK_AGAIN_MS = 50 };
 
 struct guest {
     struct address address;
@@ -34,6 +37,12 @@ static void take_row(const struct node_status *s, struct map_node *row)
              (int)s->peer_address.size, (const char *)s->peer_address.data);
 }
 
+/* As a node does that has just joined, until it has got the users. */
+static bool says_later(const struct ask *a)
+{
+    return a->status == STATUS_UNAVAILABLE || a->status == STATUS_BUSY;
+}
+
 static int read_status(struct cli *cli, const struct cluster_map *map,
                        const struct ask *a, struct guest *g)
 {
@@ -47,6 +56,11 @@ static int read_status(struct cli *cli, const struct cluster_map *map,
                          "node add %s: whoever answers there does not talk to "
                          "clients: a node has another address for those",
                          g->text);
+    if (says_later(a))
+        return cli_error(cli, EXIT_UNAVAILABLE,
+                         "node add %s: not done yet: %s; it may be repeated",
+                         g->text, a->detail[0] ? a->detail
+                                               : status_text(a->status));
     if (a->status)
         return cli_error(cli, EXIT_UNAVAILABLE,
                          "node add %s: no node answers there: %s; start "
@@ -76,10 +90,19 @@ static int read_status(struct cli *cli, const struct cluster_map *map,
 static int look_at(struct cli *cli, const struct cluster_map *map,
                    struct guest *g)
 {
-    struct ask a = {.address = g->address, .type = MESSAGE_STATUS};
+    uint64_t end = meta_now() + cli->timeout;
+    struct ask a;
     int code;
 
-    ask_all(&a, 1, MS(cli->timeout));
+    for (;;) {
+        a = (struct ask){.address = g->address, .tls = cli->secure,
+                         .type = MESSAGE_STATUS};
+        ask_all(&a, 1, MS(cli->timeout));
+        if (!says_later(&a) || meta_now() >= end)
+            break;
+        ask_release(&a, 1);
+        meta_pause(LOOK_AGAIN_MS);
+    }
     code = read_status(cli, map, &a, g);
     ask_release(&a, 1);
     return code;
@@ -117,12 +140,15 @@ static int refused(struct cli *cli, const struct guest *g, enum status st,
 static int invite(struct cli *cli, const struct survey *s,
                   const struct node_args *args, struct guest *g)
 {
-    struct ask a = {.address = g->address, .type = MESSAGE_INVITE};
+    struct ask a = {.address = g->address, .tls = cli->secure,
+                    .type = MESSAGE_INVITE};
     struct invite i = {.weight = args->weight, .place_of = args->node};
     struct buf members = {0}, payload = {0};
     struct join_reply m = {0};
-    int code = 0;
+    int code = users_ticket(cli, g->what, s, &i.ticket);
 
+    if (code)
+        return code;
     memcpy(i.cluster, s->map->cluster, ID_BYTES);
     snprintf(i.zone, sizeof i.zone, "%s", args->zone ? args->zone : "");
     list_members(s, &members);

@@ -69,6 +69,8 @@ static void print_json(struct cli *cli, const struct survey *s)
         json_object_set_new(j, "client_address",
                             json_string(n->client_address));
         json_object_set_new(j, "peer_address", json_string(n->peer_address));
+        if (n->name[0])
+            json_set_bytes(j, "name", slice_str(n->name));
         json_object_set_new(j, "zone", json_string(n->zone));
         json_object_set_new(j, "weight", json_integer(n->weight));
         json_object_set_new(j, "state", json_string(state_name(n->state)));

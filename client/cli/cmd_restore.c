@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "client/cli/backup_give.h"
+#include "client/cli/backup_users.h"
 #include "client/cli/change_map.h"
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
@@ -139,7 +140,7 @@ static int open_doors(struct cli *cli, const struct backup_manifest *m)
                            .change = {.kind = MAP_RESTORED,
                                       .value = m->next_keyspace,
                                       .replica = m->next_together}};
-    int code = change_map(cli, &c);
+    int code = m->access.size ? backup_users_give(cli, m) : change_map(cli, &c);
 
     return code == CHANGED_ALREADY ? 0 : code;
 }

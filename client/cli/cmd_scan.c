@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/cli/keys.h"
 #include "client/cli/parse.h"
@@ -91,14 +92,17 @@ static const struct argp scan_argp = {
     "Print KEY TAB VALUE for all keys in their order, or for those that begin "
     "with PREFIX, or match PATTERN (an argument with * ? or [ in it). Tabs, "
     "line ends and binary bytes are escaped unless -o raw; -o json writes one "
-    "object per line.\v"
+    "object per line. Hashes, lists and the other collections have no value, "
+    "and their type in a third column.\v"
     "Keys come page by page: each page is linearizable, but the scan as a "
     "whole is not a snapshot. If it fails or is interrupted by Ctrl-C, it "
     "prints a cursor on standard error; pass that to --cursor to continue.",
     children, NULL, NULL};
 
-static void entry_print(struct cli *cli, const struct coat_entry *e, bool keys)
+static void entry_print(struct cli *cli, const struct coat_entry *e,
+                        const char *type, bool keys)
 {
+    bool string = !strcmp(type, "string");
     struct slice key = slice_of(e->key.data, e->key.size);
     struct slice value = slice_of(e->value.data, e->value.size);
     json_t *j;
@@ -106,7 +110,9 @@ static void entry_print(struct cli *cli, const struct coat_entry *e, bool keys)
     if (cli->output == OUTPUT_JSON) {
         j = json_object();
         json_set_bytes(j, "key", key);
-        if (keys)
+        if (!string)
+            json_object_set_new(j, "type", json_string(type));
+        else if (keys)
             json_object_set_new(j, "size",
                                 json_integer((json_int_t)e->value_size));
         else
@@ -121,6 +127,8 @@ static void entry_print(struct cli *cli, const struct coat_entry *e, bool keys)
     if (!keys) {
         fputc('\t', cli->out);
         text_print(cli, value);
+        if (!string) /* a third column: no value can be taken for it */
+            fprintf(cli->out, "\t(%s)", type);
     }
     fputc('\n', cli->out);
 }
@@ -157,7 +165,7 @@ static enum coat_status entries_print(struct cli *cli, struct coat_scan *scan,
     sigaction(SIGINT, &action, &before);
     for (; !stopped && !ferror(cli->out) &&
            !(rv = coat_scan_next(scan, &entry)); ++*n)
-        entry_print(cli, &entry, keys);
+        entry_print(cli, &entry, coat_scan_type(scan), keys);
     sigaction(SIGINT, &before, NULL);
     return rv;
 }

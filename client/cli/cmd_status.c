@@ -4,15 +4,38 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/alarms.h"
 #include "client/cli/cli.h"
 #include "client/cli/report.h"
 #include "client/cli/survey.h"
 
+enum { KEY_MEMORY = 300 };
+
+static const struct argp_option status_options[] = {
+    {"memory", KEY_MEMORY, NULL, 0,
+     "Show what each node's memory is made of, instead of nodes and groups "
+     "(-o json always has it)", 0},
+    {0},
+};
+
+static error_t on_option(int key, char *arg UNUSED, struct argp_state *state)
+{
+    bool *memory = state->input;
+
+    if (key != KEY_MEMORY)
+        return ARGP_ERR_UNKNOWN;
+    *memory = true;
+    return 0;
+}
+
 static const struct argp status_argp = {
+    .options = status_options,
+    .parser = on_option,
     .args_doc = "",
     .children = cli_common,
     .doc =
-    "Show the state of all nodes and groups. Exits with 3 if no node answers; "
+    "Show the state of all nodes and groups, and the alarms that are on. "
+    "Exits with 3 if no node answers; "
     "\"healthy\" of -o json is true if every node answers and every group has "
     "a leader and all of its replicas, none of them far behind.",
 };
@@ -22,6 +45,17 @@ static const char *text_of(struct slice s, char *to, size_t size)
     snprintf(to, size, "%.*s", (int)MIN_OF(s.size, size - 1),
              s.size ? (const char *)s.data : "");
     return to;
+}
+
+/* What is resident and not counted: the program, buffers, what the allocator
+ * keeps. Parts count what they have taken, which may not be resident yet. */
+static uint64_t other_bytes(const struct node_status *s)
+{
+    const struct node_memory *m = &s->memory;
+    uint64_t counted = m->unflushed + m->block_cache + m->row_caches +
+                       m->entry_cache + m->watches + m->sessions;
+
+    return s->resident_bytes - MIN_OF(counted, s->resident_bytes);
 }
 
 /* ---- tables ---- */
@@ -64,6 +98,41 @@ static void print_nodes(struct cli *cli, const struct survey *s)
     report_init(&r, columns, ARRAY_LEN(columns));
     for (unsigned i = 0; i < s->n_nodes; i++)
         node_row(&r, &s->nodes[i]);
+    report_print(&r, cli->out);
+    report_release(&r);
+}
+
+static void memory_row(struct report *r, const struct survey_node *n)
+{
+    const struct node_status *s = &n->status;
+    const struct node_memory *m = &s->memory;
+    const uint64_t bytes[] = {s->resident_bytes, m->unflushed, m->block_cache,
+                              m->row_caches, m->entry_cache, m->watches,
+                              m->sessions, other_bytes(s)};
+    char id[16], sizes[ARRAY_LEN(bytes)][16];
+    const char *cells[1 + ARRAY_LEN(bytes)] = {id};
+    size_t known = !n->answered ? 0 : s->has_memory ? ARRAY_LEN(bytes) : 1;
+
+    snprintf(id, sizeof id, "%" PRIu32,
+             n->answered ? s->node : n->in_map ? n->in_map->id : 0);
+    for (size_t i = 0; i < ARRAY_LEN(bytes); i++) {
+        size_format(bytes[i], sizes[i]);
+        cells[1 + i] = i < known ? sizes[i] : "-";
+    }
+    report_row(r, cells);
+}
+
+static void print_memory(struct cli *cli, const struct survey *s)
+{
+    static const struct report_column columns[] = {
+        {"NODE", true}, {"MEMORY", true}, {"UNFLUSHED", true},
+        {"BLOCKS", true}, {"ROWS", true}, {"ENTRIES", true},
+        {"WATCHES", true}, {"SESSIONS", true}, {"OTHER", true}};
+    struct report r;
+
+    report_init(&r, columns, ARRAY_LEN(columns));
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        memory_row(&r, &s->nodes[i]);
     report_print(&r, cli->out);
     report_release(&r);
 }
@@ -166,7 +235,7 @@ static void print_troubles(struct cli *cli, const struct survey *s)
     }
 }
 
-static void print_tables(struct cli *cli, const struct survey *s)
+static void print_tables(struct cli *cli, const struct survey *s, bool memory)
 {
     char cluster[33];
 
@@ -177,12 +246,16 @@ static void print_tables(struct cli *cli, const struct survey *s)
     } else {
         fprintf(cli->out, "no cluster yet: run `coatcheck cluster init`\n\n");
     }
-    print_nodes(cli, s);
-    if (s->map) {
+    if (memory)
+        print_memory(cli, s);
+    else
+        print_nodes(cli, s);
+    if (s->map && !memory) {
         fputc('\n', cli->out);
         print_groups(cli, s);
     }
     print_troubles(cli, s);
+    alarms_print(s, cli->out);
 }
 
 /* ---- JSON ---- */
@@ -231,6 +304,21 @@ static void node_lists(json_t *j, const struct node_status *s)
     json_object_set_new(j, "replicas", replicas);
 }
 
+static json_t *memory_json(const struct node_status *s)
+{
+    const struct node_memory *m = &s->memory;
+    json_t *j = json_object();
+
+    json_object_set_new(j, "unflushed_bytes", json_u64(m->unflushed));
+    json_object_set_new(j, "block_cache_bytes", json_u64(m->block_cache));
+    json_object_set_new(j, "row_caches_bytes", json_u64(m->row_caches));
+    json_object_set_new(j, "entry_cache_bytes", json_u64(m->entry_cache));
+    json_object_set_new(j, "watches_bytes", json_u64(m->watches));
+    json_object_set_new(j, "sessions_bytes", json_u64(m->sessions));
+    json_object_set_new(j, "other_bytes", json_u64(other_bytes(s)));
+    return j;
+}
+
 static json_t *node_json(const struct survey_node *n)
 {
     const struct node_status *s = &n->status;
@@ -255,9 +343,12 @@ static json_t *node_json(const struct survey_node *n)
     json_object_set_new(j, "boot_count", json_u64(s->boot_count));
     json_object_set_new(j, "map_epoch", json_u64(s->map_epoch));
     json_object_set_new(j, "resident_bytes", json_u64(s->resident_bytes));
+    json_object_set_new(j, "memory",
+                        s->has_memory ? memory_json(s) : json_null());
     json_object_set_new(j, "wal_bytes", json_u64(s->wal_bytes));
     json_object_set_new(j, "wal_syncs", json_u64(s->wal_syncs));
     json_object_set_new(j, "requests", json_u64(s->requests));
+    alarms_set_json(j, s);
     node_lists(j, s);
     return j;
 }
@@ -346,10 +437,10 @@ static bool is_healthy(const struct survey *s)
 int cmd_status(struct cli *cli, int argc, char **argv)
 {
     struct survey s;
-    bool healthy;
+    bool healthy, memory = false;
     int code;
 
-    if (cli_parse(cli, &status_argp, argc, argv, NULL))
+    if (cli_parse(cli, &status_argp, argc, argv, &memory))
         return EXIT_USAGE;
     code = survey_map(cli, &s);
     if (code) {
@@ -361,7 +452,7 @@ int cmd_status(struct cli *cli, int argc, char **argv)
     if (cli->output == OUTPUT_JSON)
         print_json(cli, &s, healthy);
     else
-        print_tables(cli, &s);
+        print_tables(cli, &s, memory);
     survey_release(&s);
     return EXIT_DONE;
 }

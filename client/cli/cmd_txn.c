@@ -344,14 +344,15 @@ static int failed(struct cli *cli, const struct building *b,
     struct slice clause = {0};
     char what[160] = "txn";
 
-    if (status == COAT_NOT_A_NUMBER && place < 0 &&
-        place >= -(int64_t)b->n_compares)
+    if ((status == COAT_NOT_A_NUMBER || status == COAT_WRONG_TYPE) &&
+        place < 0 && place >= -(int64_t)b->n_compares)
         clause = buf_slice(&b->compares[-1 - place]);
     if (clause.size) {
         snprintf(what, sizeof what, "txn: '%.*s'",
                  (int)MIN_OF(clause.size, (size_t)100),
                  (const char *)clause.data);
-        detail = "'if text' compares texts";
+        if (status == COAT_NOT_A_NUMBER)
+            detail = "'if text' compares texts";
     }
     return cli_fail(cli, what, status, detail);
 }

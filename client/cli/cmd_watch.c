@@ -151,13 +151,17 @@ static const char *name_of(enum coat_event_kind kind)
 
 static void event_json(struct cli *cli, const struct coat_event *e)
 {
+    static const char *const types[] = {"string", "hash", "set",
+                                        "zset",   "list", "stream"};
     json_t *j = json_object();
 
     json_object_set_new(j, "event", json_string(name_of(e->kind)));
     json_set_bytes(j, "key", slice_of(e->key.data, e->key.size));
     json_object_set_new(j, "version", json_u64(e->version));
     json_object_set_new(j, "group", json_integer(e->group));
-    if (e->kind == COAT_EVENT_PUT)
+    if (e->kind == COAT_EVENT_PUT && e->type && e->type < ARRAY_LEN(types))
+        json_object_set_new(j, "type", json_string(types[e->type]));
+    else if (e->kind == COAT_EVENT_PUT)
         json_set_bytes(j, "value", slice_of(e->value.data, e->value.size));
     if (e->before == COAT_BEFORE_VALUE)
         json_set_bytes(j, "previous",

@@ -42,7 +42,7 @@ static int digit(char c)
 }
 
 /* Four digits become three bytes; = fills the last four up. */
-static bool base64_read(struct slice s, struct buf *out)
+bool columns_base64(struct slice s, struct buf *out)
 {
     size_t fill = 0;
 
@@ -112,7 +112,7 @@ static bool bytes_read(struct columns *c, const struct fields *f,
         return fail_missing(c, f, name);
     if (packed >= 0)
         return (f->v[packed].kind == FIELD_TEXT &&
-                base64_read(field_value(f, (unsigned)packed), out)) ||
+                columns_base64(field_value(f, (unsigned)packed), out)) ||
                fail(c, "\"%s\" is no base64", base64_name);
     if (f->v[i].kind == FIELD_NULL)
         return fail(c, "\"%s\" is null", name);
@@ -232,6 +232,15 @@ bool columns_read(struct columns *c, const struct fields *f,
     }
     return bytes_read(c, f, c->value ? c->value : "value",
                       c->value ? NULL : "value_base64", &out->value) &&
+           times_read(c, f, out);
+}
+
+bool columns_read_key(struct columns *c, const struct fields *f,
+                      struct record *out)
+{
+    buf_clear(&out->value);
+    return keyspace_read(c, f, out) &&
+           bytes_read(c, f, "key", "key_base64", &out->key) &&
            times_read(c, f, out);
 }
 

@@ -39,6 +39,13 @@ void columns_release(struct columns *c);
 MUST_CHECK bool columns_read(struct columns *c, const struct fields *f,
                              struct record *out);
 
+/* The same of a row that has no value, where the user has named no fields. */
+MUST_CHECK bool columns_read_key(struct columns *c, const struct fields *f,
+                                 struct record *out);
+
+/* Append the bytes that a text in base64 stands for; false: it is none. */
+bool columns_base64(struct slice s, struct buf *out);
+
 /* The name of a field of this row that nobody takes, and that was not given
  * before; NULL: there is none. */
 const char *columns_unused(struct columns *c, const struct fields *f);

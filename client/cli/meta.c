@@ -62,7 +62,9 @@ void meta_ask(const struct survey *s, unsigned turn, enum op op,
     struct operate_request q = {
         .operation = {.op = op, .key = slice_str("-"), .value = value}};
     const struct survey_node *n = whom(s, turn);
-    struct ask a = {.address = n->address,
+    struct ask a = {.address = address_is_path(&s->socket) ? s->socket
+                                                           : n->address,
+                    .tls = s->tls,
                     .type = MESSAGE_OPERATE};
 
     operate_request_encode(&q, &payload);

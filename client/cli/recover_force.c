@@ -101,6 +101,7 @@ static int give(struct forcing *f, const struct survey *s)
             continue;
         whom[n] = i;
         asks[n++] = (struct ask){.address = s->nodes[i].address,
+                                 .tls = f->cli->secure,
                                  .type = MESSAGE_INIT,
                                  .payload = buf_slice(&payload)};
     }

@@ -83,20 +83,27 @@ static char *base64(struct slice s)
     return text;
 }
 
+json_t *json_base64(struct slice bytes)
+{
+    char *encoded = base64(bytes);
+    json_t *text = must(json_string(encoded));
+
+    free(encoded);
+    return text;
+}
+
 void json_set_bytes(json_t *object, const char *name, struct slice bytes)
 {
     json_t *text = json_stringn(bytes.size ? (const char *)bytes.data : "",
                                 bytes.size);
-    char long_name[64], *encoded;
+    char long_name[64];
 
     if (text) {
         json_object_set_new(object, name, text);
         return;
     }
-    encoded = base64(bytes);
     snprintf(long_name, sizeof long_name, "%s_base64", name);
-    json_object_set_new(object, long_name, must(json_string(encoded)));
-    free(encoded);
+    json_object_set_new(object, long_name, json_base64(bytes));
 }
 
 void json_print(json_t *j, FILE *out)

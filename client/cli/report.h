@@ -34,6 +34,8 @@ void report_release(struct report *r);
 json_t *json_u64(uint64_t v);
 /* Sets name to a text, or if the bytes are not UTF-8, name_base64. */
 void json_set_bytes(json_t *object, const char *name, struct slice bytes);
+/* Any bytes as a text, in base64. */
+json_t *json_base64(struct slice bytes);
 /* Prints with an end of line and gives the reference back. */
 void json_print(json_t *j, FILE *out);
 

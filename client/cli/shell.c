@@ -39,9 +39,12 @@ static char *arg(const char *text)
 
 static void run_child(struct shell *sh)
 {
-    struct cli cli = {.out = stdout, .err = stderr,
+    struct cli cli = {.out = stdout, .err = stderr, .login = sh->cli->login,
                       .out_is_terminal = sh->cli->out_is_terminal,
-                      .err_is_terminal = sh->cli->err_is_terminal};
+                      .err_is_terminal = sh->cli->err_is_terminal,
+                      .tls = sh->cli->tls, .tls_ca = sh->cli->tls_ca,
+                      .tls_cert = sh->cli->tls_cert,
+                      .tls_key = sh->cli->tls_key};
     char *argv[WORDS_MAX + 12], timeout[24];
     static const char *const outputs[] = {"table", "json", "raw"};
     int n = 0;

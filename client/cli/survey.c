@@ -65,6 +65,11 @@ static bool has_map(const struct ask *a)
     return has;
 }
 
+static bool is_denied(const struct ask *a)
+{
+    return a->status == STATUS_DENIED || a->status == STATUS_UNAUTHENTICATED;
+}
+
 static void note_mute(struct survey *s, const struct ask *a)
 {
     char asked[ADDRESS_MAX + 1];
@@ -82,7 +87,10 @@ static void add_node(struct survey *s, const char *text,
 
     snprintf(n->text, sizeof n->text, "%s", text);
     n->in_map = in_map;
-    if (!address_parse(slice_str(text), 7410, &n->address, error))
+    if (!in_map && address_is_path(&s->socket))
+        n->address = s->socket;
+    if (address_is_path(&n->address) ||
+        !address_parse(slice_str(text), 7410, &n->address, error))
         s->n_nodes++;
 }
 
@@ -94,13 +102,16 @@ int survey_map(struct cli *cli, struct survey *s)
     unsigned n;
     int code = 0;
 
-    *s = (struct survey){0};
+    *s = (struct survey){.tls = cli->secure};
     arena_init(&s->arena, NULL, 0, SIZE_MAX);
     if (!cli_endpoints(cli, addresses, &n))
         return EXIT_USAGE;
+    if (address_is_path(addresses))
+        s->socket = addresses[0];
     for (unsigned i = 0; i < n; i++) {
         asks[i].address = addresses[i];
         asks[i].type = MESSAGE_MAP;
+        asks[i].tls = cli->secure;
     }
     ask_any(asks, n, MS(cli->timeout), has_map,
             MS(cli->timeout / GRACE_PARTS));
@@ -111,9 +122,13 @@ int survey_map(struct cli *cli, struct survey *s)
     }
     if (answered) {
         char what[256];
-        snprintf(what, sizeof what, "nobody answers at %s", cli->endpoints);
-        code = cli_fail(cli, what, (enum coat_status)asks[0].status,
-                        asks[0].detail);
+        const struct ask *a = asks;
+        for (unsigned i = 0; i < n; i++)
+            a = is_denied(&asks[i]) ? &asks[i] : a;
+        snprintf(what, sizeof what, "%s %s",
+                 is_denied(a) ? "refused at" : "nobody answers at",
+                 cli->endpoints);
+        code = cli_fail(cli, what, (enum coat_status)a->status, a->detail);
     }
     s->nodes = xcalloc(s->map ? s->map->n_nodes : n, sizeof *s->nodes);
     for (unsigned i = 0; s->map && i < s->map->n_nodes; i++)
@@ -128,6 +143,24 @@ int survey_map(struct cli *cli, struct survey *s)
             note_mute(s, &asks[i]);
     ask_release(asks, n);
     return code;
+}
+
+int survey_endpoints(struct cli *cli, struct survey *s)
+{
+    struct address addresses[CLI_NODES_MAX];
+    char text[ADDRESS_MAX + 1];
+    unsigned n;
+
+    *s = (struct survey){0};
+    arena_init(&s->arena, NULL, 0, SIZE_MAX);
+    if (!cli_endpoints(cli, addresses, &n))
+        return EXIT_USAGE;
+    s->nodes = xcalloc(n, sizeof *s->nodes);
+    for (unsigned i = 0; i < n; i++) {
+        address_format(&addresses[i], text);
+        add_node(s, text, NULL);
+    }
+    return 0;
 }
 
 /* ---- the nodes ---- */
@@ -162,12 +195,19 @@ void survey_nodes(struct cli *cli, struct survey *s)
     for (unsigned i = 0; i < s->n_nodes; i++) {
         asks[i].address = s->nodes[i].address;
         asks[i].type = MESSAGE_STATUS;
+        asks[i].tls = cli->secure;
         if (s->claims)
             asks[i].payload = slice_of(claims, sizeof claims);
     }
     ask_all(asks, s->n_nodes, MS(cli->timeout));
     for (unsigned i = 0; i < s->n_nodes; i++)
         read_node(s, &s->nodes[i], &asks[i]);
+    for (unsigned i = 0; i < s->n_nodes && !cli->denied; i++) {
+        cli->denied = is_denied(&asks[i]);
+        if (cli->denied)
+            cli_fail(cli, "the nodes' status", (enum coat_status)asks[i].status,
+                     asks[i].detail);
+    }
     ask_release(asks, s->n_nodes);
     free(asks);
 }

@@ -21,11 +21,13 @@ struct survey_node {
 };
 
 struct survey {
+    struct tls_context *tls; /* by which its nodes are asked; borrowed */
     struct cluster_map *map; /* NULL: no cluster yet */
     uint32_t *leaders;       /* node id per group index, 0 unknown */
     uint64_t clock_ms;       /* the groups' clocks, about; 0 unknown */
     struct survey_node *nodes;
     unsigned n_nodes;
+    struct address socket;   /* the endpoint, if it is an admin socket */
     bool claims;             /* survey_nodes() asks replicas for their groups'
                                 slots, too: proto/claims.h */
     struct arena arena; /* holds the statuses */
@@ -35,7 +37,11 @@ struct survey {
  * survey_release() in either case. Once an endpoint has given a map the others
  * have a tenth of the timeout for a newer one. */
 MUST_CHECK int survey_map(struct cli *cli, struct survey *s);
-/* After survey_map: ask every node. */
+/* In place of that: the nodes are the endpoints, and nobody is asked for a map.
+ * 0, or EXIT_USAGE. */
+MUST_CHECK int survey_endpoints(struct cli *cli, struct survey *s);
+/* After one of them: ask every node. If that is denied it is said, once, and
+ * cli->denied is set. */
 void survey_nodes(struct cli *cli, struct survey *s);
 void survey_release(struct survey *s);
 

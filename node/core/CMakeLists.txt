@@ -3,7 +3,12 @@ add_library(coat_core STATIC effects.c
   rounds.c forwards.c chains.c peer_item.c hello.c lineage.c shard.c
   shard_status.c requests.c propose.c replies.c sent.c state.c peers.c inbox.c
   readpath.c timekeeper.c large.c parked.c held.c
-  owners.c waiting.c)
+  owners.c waiting.c rest.c)
+# How it is doing.
+target_sources(coat_core PRIVATE vitals.c)
+# Scripts.
+target_sources(coat_core PRIVATE evaluations.c evaluations_round.c
+  evaluation_order.c)
 # Replicas come and go.
 target_sources(coat_core PRIVATE placement.c dropping.c)
 # One group here.
@@ -13,9 +18,11 @@ target_sources(coat_core PRIVATE replica/replica.c replica/apply.c
 # Who hears of which change.
 target_sources(coat_core PRIVATE watch/recent.c watch/watch_index.c
   watch/watches.c watch/remember.c watch/marks.c)
+# Who waits until there is something.
+target_sources(coat_core PRIVATE blocked.c watch/deeds.c)
 # What leaders do unasked.
 target_sources(coat_core PRIVATE jobs/jobs.c jobs/reaper.c jobs/leaving.c
-  jobs/quota.c jobs/tenancy.c jobs/spread.c)
+  jobs/quota.c jobs/tenancy.c jobs/spread.c jobs/reclaimer.c)
 target_sources(coat_core PRIVATE jobs/roster.c jobs/places.c jobs/planner.c
   jobs/planner_run.c jobs/planner_spare.c jobs/admit.c jobs/leaders.c
   jobs/members.c jobs/facts.c jobs/controller.c jobs/outlook.c jobs/asked.c
@@ -26,6 +33,8 @@ target_sources(coat_core PRIVATE jobs/groups.c)
 target_sources(coat_core PRIVATE jobs/move_item.c jobs/move_mail.c
   jobs/move_pages.c jobs/move_source.c jobs/move_waste.c jobs/mover.c)
 target_sources(coat_core PRIVATE jobs/recover.c)
+# Users and roles come to every node.
+target_sources(coat_core PRIVATE jobs/users.c)
 # Backups: groups hold still for one, and get their slots from one.
 target_sources(coat_core PRIVATE hold.c jobs/restore.c)
 target_link_libraries(coat_core PUBLIC coat_machine coat_raft coat_wal coat_proto)

@@ -22,9 +22,9 @@
  * THE CONTRACT OF ORDER
  *  1. The shell carries effects out in the order in which they were appended.
  *     Each of PERSIST, FETCH, APPLY, READ, SCAN, COPY, DUE, DIGEST, SET_ASIDE,
- *     WATCH, FLUSH, LOG_READ, CHECKPOINT and INSTALL_* is answered by exactly
- *     one later event, in any order between them; the answer may be stepped
- *     while effects are being carried out.
+ *     EVALUATE, WATCH, FLUSH, LOG_READ, CHECKPOINT and INSTALL_* is answered by
+ *     exactly one later event, in any order between them; the answer may be
+ *     stepped while effects are being carried out.
  *  2. Two PERSISTs of one replica become durable in their order.
  *  3. SENDs to one node on one channel arrive in order or not at all (a broken
  *     connection loses the rest). What must not leave before something is
@@ -34,6 +34,9 @@
  *  5. Bytes that an event points to are borrowed until shard_step returns,
  *     those of an effect until it has been carried out, except where a field
  *     says otherwise.
+ *
+ * One thing a shard learns without an event: calls that are being applied peek
+ * into their store's memory (shard_options.peek). That only saves FETCHes.
  *
  * Times: `now` is this node's monotonic clock; wall clocks are named so. */
 #ifndef NODE_CORE_EVENT_H
@@ -57,11 +60,13 @@
  * The low half of `conn` is a small number, at any time unique among the live
  * connections of all doors of this shard (it indexes an array); the high half
  * tells those apart that had it one after the other (30 bits: the highest two
- * are the core's). `tag` is the door's own: it comes back in the reply. */
+ * are the core's). `tag` is the door's own: it comes back in the reply. So does
+ * `at`, which is the shell's (shell/meter.h). */
 struct origin {
     uint64_t conn;
     uint64_t id;
     uint32_t tag;
+    uint32_t at;
 };
 
 enum read_mode { READ_LINEARIZABLE = 0, READ_STALE = 1 };
@@ -151,6 +156,7 @@ enum event_type {
     EVENT_COPIED,        /* answers COPY */
     EVENT_DUE,           /* answers DUE */
     EVENT_DIGEST,        /* answers DIGEST */
+    EVENT_EVALUATED,     /* answers EVALUATE */
     EVENT_SET_ASIDE,     /* answers SET_ASIDE */
     EVENT_WATCH_TAKEN,   /* answers WATCH: there is room for more */
     EVENT_WATCH_CANCEL,  /* a client wants no more of a watch, or has gone */
@@ -210,6 +216,8 @@ struct event {
             struct slice record; /* the stored data record; of one that is
                                     larger than READ wants its beginning */
             size_t size;         /* ... and that of the whole one; 0: it is */
+            /* Of a look: `record` is its answer; `status` is as of shard_look()
+             * and look_run(), IO_ERROR if the store could not be read. */
         } read;
         struct {
             uint64_t token;
@@ -243,6 +251,9 @@ struct event {
             unsigned n;
             struct slice next; /* the key behind them; empty: none */
         } due;
+        struct {
+            struct rehearsal *rehearsal; /* EVALUATE's, with what came of it */
+        } evaluated;
         struct {
             uint32_t group;
         } set_aside;
@@ -323,6 +334,8 @@ enum effect_type {
     EFFECT_DUE,          /* look into the index of deadlines */
     EFFECT_DIGEST,       /* digest records of the store as of now: no APPLY
                             behind it may be in it */
+    EFFECT_EVALUATE,     /* run scripts on the state as of now */
+    EFFECT_PUBLISH,      /* the messages of a script that was executed */
     EFFECT_SET_ASIDE,    /* this replica's data differs from its group's: at a
                             later start it is `broken` */
     EFFECT_WATCH,        /* a part for a watch; its REPLY comes when it ends */
@@ -346,6 +359,8 @@ enum effect_type {
     EFFECT_STOPPED,        /* nothing is led here any more */
     EFFECT_DROPPED,        /* answers shard_replica_drop(): no more of this
                               group comes, until a replica is added again */
+    EFFECT_ACCESS_SAVE,    /* shard_access() is a younger one: make it durable,
+                              and let the doors go by it */
 };
 
 struct effect {
@@ -395,6 +410,8 @@ struct effect {
             size_t want;      /* so many first bytes will do; 0: all */
             struct origin from; /* who will get the value: it may be read
                                    later, when there is room for it */
+            bool look;        /* instead of a key: run shard_look() of the
+                                 token on the state as of then */
         } read;
         struct {
             uint64_t token;
@@ -408,7 +425,7 @@ struct effect {
         struct {
             uint64_t token;
             bool waste;         /* look for that, */
-            uint64_t move;      /* ... of this move; else: */
+            uint64_t move;      /* ... of this move (0: dead trees); else: */
             uint32_t pass, bytes; /* as struct copy_ask */
             struct slice at;    /* where it goes on; until EVENT_COPIED */
         } copy;
@@ -424,6 +441,14 @@ struct effect {
             struct slice from; /* a store key, or empty; until EVENT_DIGEST */
             size_t bytes_max;
         } digest;
+        struct {
+            /* node/machine/calls/rehearsal.h; the shell's until its event */
+            struct rehearsal *rehearsal;
+        } evaluate;
+        struct {
+            uint32_t keyspace;
+            struct slice messages; /* as struct take has them */
+        } publish;
         struct {
             uint64_t token;
             struct origin to;

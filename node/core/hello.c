@@ -78,6 +78,12 @@ static const struct {
     [3] = {HELLO_KNOWS_MOVES,
            "the peer's program is too old for this cluster, whose slots move: "
            "upgrade it"},
+    [4] = {HELLO_KNOWS_NAMES,
+           "the peer's program is too old for this cluster, whose nodes may "
+           "have names: upgrade it"},
+    [5] = {HELLO_KNOWS_CALLS,
+           "the peer's program is too old for this cluster, whose values have "
+           "types: upgrade it"},
 };
 static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
 

@@ -5,9 +5,11 @@
 #include "node/core/jobs/mover.h"
 #include "node/core/jobs/spread.h"
 #include "node/core/jobs/tenancy.h"
+#include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/readpath.h"
 #include "node/core/requests.h"
+#include "node/core/rest.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
 
@@ -30,7 +32,9 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
         uint32_t group = reader_u32(&in);
         uint64_t term = reader_u64(&in);
         p->nearly_full |= group == GOSSIP_DISK_FULL;
+        p->pulses.understood |= group == GOSSIP_PULSES;
         shard_hint(s, group, p->node, term);
+        rest_on_leads(s, p, group);
     }
     if (p->map_epoch > s->map->epoch && !p->map_asked) {
         struct buf *out = peers_out(p, CHANNEL_CONTROL);
@@ -88,11 +92,14 @@ static bool on_raft(struct shard *s, struct peer *p, struct slice body,
     }
     if (message_decode(body, &m) != STATUS_OK)
         return false;
+    rest_vouch(s, r);
     if (group_receive(r->raft, s->now, m, &s->raft_fx) == STATUS_BAD_MESSAGE)
         log_warn("raft_message_refused", "group=%u node=%u type=%d", h.group,
                  p->node, (int)h.type);
-    message_free(m);
     replica_carry(s, r, fx);
+    rest_received(s, r, p, m);
+    vitals_received(r, m);
+    message_free(m);
     return true;
 }
 
@@ -136,6 +143,12 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         return verify_differs(s, p, body, fx);
     case ITEM_MOVE:
         return mover_on_item(s, p, body, fx);
+    case ITEM_PULSE:
+        return rest_on_pulse(s, p, body);
+    case ITEM_ACCESS_ASK:
+        return users_on_ask(s, p, body);
+    case ITEM_ACCESS_DATA:
+        return users_on_data(s, body, fx);
     }
     return false;
 }

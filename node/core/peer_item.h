@@ -33,6 +33,9 @@ enum item_type {
     ITEM_DIGEST,  /* what a replica has, to its leader: jobs/verify.h; */
     ITEM_DIFFERS, /* ... it has what the others have not. Level 2, both */
     ITEM_MOVE,    /* between the two groups of a move: jobs/move_item.h */
+    ITEM_PULSE,   /* u64 series: rest.h. Only to who has said GOSSIP_PULSES */
+    ITEM_ACCESS_ASK,  /* users and roles: jobs/users.h. Level 4, both */
+    ITEM_ACCESS_DATA,
 };
 
 enum { ITEM_HEADER_BYTES = 8 };
@@ -79,8 +82,8 @@ bool forward_reply_decode(struct slice body, uint64_t *id, uint32_t *refused,
 /* GOSSIP: u64 map epoch | u64 wall clock ms | u32 n | n x {u32 group, u64
  * term}: the groups that the sender leads. A row with group GOSSIP_DISK_FULL,
  * which earlier releases pass over, says that it refuses sets for want of
- * space. */
-enum { GOSSIP_DISK_FULL = 0x7fffffff };
+ * space; one with GOSSIP_PULSES that it understands ITEM_PULSE. */
+enum { GOSSIP_DISK_FULL = 0x7fffffff, GOSSIP_PULSES = 0x7ffffffe };
 
 /* SNAPSHOT_ASK: the receiver of a snapshot asks for one piece of it (event.h).
  * SNAPSHOT_CHUNK answers: bytes may be fewer than asked only at a file's end;

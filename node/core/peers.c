@@ -210,7 +210,9 @@ void peers_gossip(struct shard *s)
         buf_u64(&body, 0);
         n++;
     }
-    put_u32(body.data + 16, n);
+    buf_u32(&body, GOSSIP_PULSES);
+    buf_u64(&body, 0);
+    put_u32(body.data + 16, n + 1);
     for (unsigned i = 0; i < s->n_peers; i++)
         peers_tell(&s->peers[i], ITEM_GOSSIP, buf_slice(&body));
     buf_release(&body);

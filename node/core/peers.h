@@ -50,6 +50,12 @@ struct peer {
     unsigned n_refused_at;
     uint32_t seen;             /* our writes that it refused, as it told */
     struct told_clock told;    /* its wall clock */
+    struct {                   /* rest.h; 0: never */
+        bool understood;       /* as it told by this connection */
+        instant shares;        /* the last message of a group from it */
+        uint64_t series;       /* of its pulses, ... */
+        instant since, last;   /* ... the first and the last of them */
+    } pulses;
     instant heard;             /* its last gossip; 0: none yet */
     uint64_t map_epoch;        /* as it told last */
     bool map_asked;

@@ -1,13 +1,16 @@
 /* propose.c - see propose.h. */
 #include "node/core/propose.h"
 
+#include "node/core/evaluations.h"
 #include "node/core/hold.h"
 #include "node/core/jobs/admit.h"
 #include "node/core/jobs/tenancy.h"
+#include "node/core/jobs/users.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
 #include "node/core/shard_state.h"
 #include "proto/base/planted.h"
+#include "proto/call_check.h"
 
 enum { IN_FLIGHT_ENTRIES = 4 }; /* submitted and not committed, per group */
 
@@ -17,27 +20,38 @@ static bool batch_full(const struct proposals *p)
            proposals_open_bytes(p) >= p->bytes_max;
 }
 
+/* May an entry of so many bytes leave? `*offset`: of the clock to stamp it. */
+static bool may_submit(struct shard *s, struct replica *r, unsigned limit,
+                       size_t bytes, int64_t *offset)
+{
+    uint64_t unused;
+
+    if (!r->raft || r->role != GROUP_LEADER || hold_stands(s, r))
+        return false;
+    if (proposals_in_flight(&r->proposals) >= limit)
+        return false; /* marked again when one is decided */
+    if (!timekeeper_offset(s, r, offset))
+        return false; /* marked again when more clocks are known */
+    /* Before the own barrier is applied earlier stamps may be unknown. */
+    if (!group_read_index(r->raft, &unused) || r->applied < r->lead_floor)
+        return false;
+    return group_can_submit(r->raft, bytes) == STATUS_OK;
+}
+
 /* ... unless `limit` entries are in flight. */
 static void submit(struct shard *s, struct replica *r, unsigned limit,
                    struct effects *fx)
 {
     struct proposals *p = &r->proposals;
-    uint64_t index, term, unused;
+    bool urgent = limit == BATCHES_IN_FLIGHT_MAX ||
+                  proposals_open_bytes(p) > p->bytes_max / 2;
+    uint64_t index, term;
     struct blob *payload;
     int64_t offset;
     enum status st;
 
-    if (proposals_open_empty(p) || !r->raft || r->role != GROUP_LEADER ||
-        hold_stands(s, r))
-        return;
-    if (proposals_in_flight(p) >= limit)
-        return; /* marked again when one is decided */
-    if (!timekeeper_offset(s, r, &offset))
-        return; /* marked again when more clocks are known */
-    /* Before the own barrier is applied earlier stamps may be unknown. */
-    if (!group_read_index(r->raft, &unused) || r->applied < r->lead_floor)
-        return;
-    if (group_can_submit(r->raft, proposals_open_bytes(p)) != STATUS_OK)
+    if (proposals_open_empty(p) || evaluations_hold(s, r, urgent) ||
+        !may_submit(s, r, limit, proposals_open_bytes(p), &offset))
         return;
     payload = proposals_payload(p, clock_stamp(&r->clock, s->now, offset));
     s->pending_bytes -= proposals_open_bytes(p);
@@ -45,6 +59,7 @@ static void submit(struct shard *s, struct replica *r, unsigned limit,
                       &s->raft_fx);
     blob_unref(payload);
     if (st == STATUS_OK) {
+        p->open.stamp = s->stamp;
         proposals_submitted(p, index, term);
     } else {
         struct answering a = {s, r, fx};
@@ -60,6 +75,31 @@ void propose_submit(struct shard *s, struct replica *r, struct effects *fx)
            batch_full(&r->proposals) ? BATCHES_IN_FLIGHT_MAX
                                      : IN_FLIGHT_ENTRIES,
            fx);
+}
+
+bool propose_ahead(struct shard *s, struct replica *r,
+                   struct entry_writer *entry, const struct waiter *waiters,
+                   uint64_t *stamp, struct effects *fx)
+{
+    uint64_t index, term;
+    struct blob *payload;
+    int64_t offset;
+    enum status st;
+
+    if (!may_submit(s, r, BATCHES_IN_FLIGHT_MAX, entry_writer_size(entry),
+                    &offset))
+        return false;
+    *stamp = clock_stamp(&r->clock, s->now, offset);
+    payload = blob_new(entry_writer_size(entry));
+    entry_writer_write(entry, *stamp, payload->data);
+    st = group_submit(r->raft, s->now, &payload, 1, &index, &term,
+                      &s->raft_fx);
+    blob_unref(payload);
+    if (st == STATUS_OK)
+        proposals_ahead(&r->proposals, waiters, entry->count, index, term)
+            ->stamp = s->stamp;
+    replica_carry(s, r, fx);
+    return st == STATUS_OK;
 }
 
 static void note_begin(struct batch *open, const struct waiter *last,
@@ -131,11 +171,13 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
 
     if (op == OP_MAP && admit_refuses(s, r, q, fx))
         return;
-    if (s->log_full || (s->nearly_full && operation_is(op, KIND_ADDS)))
+    if (s->log_full || (s->nearly_full && operation_adds(q->operation)))
         st = STATUS_DISK_FULL;
     if (st == STATUS_OK)
         st = r->group ? tenancy_admit(s, r, q->keyspace, fx)
                       : tenancy_change(s, q->operation);
+    if (st == STATUS_OK && op == OP_ACCESS)
+        st = users_admit(r, q->operation->value);
     if (st == STATUS_OK && operation_is_new(q->operation) && peers_older(s))
         st = STATUS_WRONG_VERSION; /* its replicas would stop */
     if (st == STATUS_NO_KEYSPACE)

@@ -10,9 +10,11 @@
 #include "proto/operation.h"
 
 struct effects;
+struct entry_writer;
 struct replica;
 struct routed;
 struct shard;
+struct waiter;
 
 /* Add a user's command, or refuse it. */
 void propose_write(struct shard *s, struct replica *r, const struct routed *q,
@@ -25,6 +27,12 @@ bool propose_own(struct shard *s, struct replica *r,
 
 /* Submit the open batch if it is time. */
 void propose_submit(struct shard *s, struct replica *r, struct effects *fx);
+
+/* Submit an entry now, before the open batch; `waiters`, one for each command,
+ * are copied. `*stamp` gets its clock. False: not now, nothing was kept. */
+bool propose_ahead(struct shard *s, struct replica *r,
+                   struct entry_writer *entry, const struct waiter *waiters,
+                   uint64_t *stamp, struct effects *fx);
 
 /* Leadership was lost: refuse what was not submitted. */
 void propose_deposed(struct shard *s, struct replica *r, struct effects *fx);

@@ -3,11 +3,14 @@
 
 #include <assert.h>
 
+#include "node/core/blocked.h"
 #include "node/core/jobs/mover.h"
+#include "node/core/jobs/users.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/watches.h"
+#include "node/machine/calls/look.h"
 #include "proto/base/planted.h"
 
 static void scan_store(struct read *x, struct effects *fx)
@@ -29,17 +32,27 @@ static void refuse(struct shard *s, struct read *x, enum status why,
     read_free(&s->read_pool, x);
 }
 
+/* What a GET or a LOOK was asked as. */
+static struct operation operation_of(const struct read *x)
+{
+    struct reader in = reader_of(slice_of(x->key, x->key_size));
+    struct operation o = {.op = OP_GET, .flags = x->meta ? OPERATION_META : 0};
+
+    if (x->op == OP_GET)
+        o.key = slice_of(x->key + LAYOUT_DATA_PREFIX_BYTES,
+                         x->key_size - LAYOUT_DATA_PREFIX_BYTES);
+    else if (operation_decode(&in, &o) != STATUS_OK)
+        assert(!"it was encoded here");
+    return o;
+}
+
 /* Its slot has gone since it came: where that is, or will be, it is read.
  * False: nobody here knows. */
 static bool follow(struct shard *s, const struct replica *r, struct read *x,
                    struct effects *fx)
 {
     static const struct session none;
-    const struct operation o = {
-        .op = OP_GET,
-        .flags = x->meta ? OPERATION_META : 0,
-        .key = slice_of(x->key + LAYOUT_DATA_PREFIX_BYTES,
-                        x->key_size - LAYOUT_DATA_PREFIX_BYTES)};
+    const struct operation o = operation_of(x);
     const struct routed q = {.from = x->from, .keyspace = x->keyspace,
                              .operation = &o, .session = &none,
                              .deadline = x->deadline, .slot = x->slot,
@@ -87,7 +100,34 @@ static void read_store(struct shard *s, const struct replica *r,
     e->read.token = (uint64_t)(uintptr_t)x;
     e->read.key = slice_of(x->key, x->key_size);
     e->read.from = x->from;
-    e->read.want = x->meta ? LAYOUT_VALUE_HEADER_BYTES : 0;
+    e->read.want =
+        x->meta ? LAYOUT_VALUE_HEADER_BYTES + LAYOUT_TREE_HEAD_BYTES : 0;
+    e->read.look = x->op == OP_LOOK;
+}
+
+/* A door may have held it back: clock and slots are those of the state that is
+ * read, so that all its keys are of one moment. */
+enum status shard_look(struct shard *s, uint64_t token, struct look *out)
+{
+    struct read *x = (struct read *)(uintptr_t)token;
+    const struct replica *r = shard_find(s, x->group);
+    const struct move *move;
+
+    if (!r || r->id != x->replica || r->mode != REPLICA_SERVING)
+        return STATUS_UNAVAILABLE;
+    if (keyspaces_is_purged(&r->machine.keyspaces, x->keyspace))
+        return STATUS_NO_KEYSPACE;
+    move = &r->machine.move;
+    x->clock_ms = r->applied_clock_ms;
+    *out = (struct look){
+        .operation = operation_of(x),
+        .keyspace = x->keyspace,
+        .clock_ms = x->stale ? timekeeper_reached(s, r) : x->clock_ms,
+        .slots = r->slots,
+        .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
+    if (call_kind_of(&out->operation)->family == FAMILY_KEY)
+        out->now_ms = shard_clock(s);
+    return STATUS_OK;
 }
 
 void readpath_take(struct shard *s, struct replica *r, const struct request *q,
@@ -101,8 +141,9 @@ void readpath_take(struct shard *s, struct replica *r, const struct request *q,
 
     if (!scan || s->scans < SCANS_MAX)
         x = read_new(&s->read_pool,
-                     key ? LAYOUT_DATA_PREFIX_BYTES + o->key.size
-                         : o->value.size);
+                     key                ? LAYOUT_DATA_PREFIX_BYTES + o->key.size
+                     : o->op == OP_LOOK ? operation_bytes(o)
+                                        : o->value.size);
     if (!x) {
         replies_refuse(s, q->from, o->op, r->group, STATUS_BUSY, fx);
         return;
@@ -110,7 +151,9 @@ void readpath_take(struct shard *s, struct replica *r, const struct request *q,
     s->scans += scan;
     if (key)
         layout_data_key(x->key, keyspace, o->key);
-    else
+    else if (o->op == OP_LOOK)
+        operation_write(o, x->key);
+    else if (o->value.size)
         memcpy(x->key, o->value.data, o->value.size);
     x->op = scan ? OP_SCAN : o->op;
     x->backup = backup;
@@ -120,12 +163,14 @@ void readpath_take(struct shard *s, struct replica *r, const struct request *q,
     x->replica = r->id;
     x->slot = slot;
     x->meta = o->flags & OPERATION_META;
+    x->stale = read_mode_of(o) == READ_STALE;
     x->deadline = q->deadline;
     x->after =
         after > r->done_seq && !PLANTED(READ_OWN_WRITES) ? after : 0;
     x->index = 0;
     if ((read_mode_of(o) == READ_STALE && o->op != OP_WATCH) ||
         (scan && PLANTED(SCAN_UNCONFIRMED))) {
+        apply_for_reader(s, r, fx);
         read_store(s, r, x, true, fx);
         return;
     }
@@ -197,6 +242,7 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
                  ? 0
                  : members_quorum(group_members(r->raft)) - 1;
     reads_start(q, s->now, index, group_term(r->raft), needed);
+    q->stamp = s->stamp;
     if (!needed) {
         readpath_run(s, r, fx);
         return;
@@ -225,18 +271,28 @@ void readpath_hedge(struct shard *s, struct replica *r)
     shard_wake_by(&s->next_hedge, instant_add(s->now, MS(ROUND_LOST_MS)));
 }
 
+static void answer_users(struct shard *s, const struct replica *r,
+                         const struct read *x, struct effects *fx)
+{
+    const struct reply reply = users_read(s, r);
+
+    replies_send(s, x->from, x->op, &reply, fx);
+}
+
 void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct read *x;
 
     while ((x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
-        if (x->op == OP_GET || x->op == OP_SCAN) {
+        if (x->op == OP_GET || x->op == OP_LOOK || x->op == OP_SCAN) {
             read_store(s, r, x, false, fx);
             continue;
         }
         if (x->op == OP_WATCH)
             watches_begin(s, r, x->from, x->keyspace,
                           slice_of(x->key, x->key_size), fx);
+        else if (x->op == OP_ACCESS_READ)
+            answer_users(s, r, x, fx);
         else
             replies_send(s, x->from, x->op, &(struct reply){0}, fx);
         read_free(&s->read_pool, x);
@@ -252,6 +308,52 @@ static bool came_too_late(const struct shard *s, const struct read *x)
     return r && r->given != x->given;
 }
 
+static void store_failed(struct shard *s, const struct read *x,
+                         struct effects *fx)
+{
+    struct replica *r = shard_find(s, x->group);
+
+    replies_refuse(s, x->from, x->op, x->group, STATUS_UNAVAILABLE, fx);
+    if (r && r->raft && r->id == x->replica)
+        replica_stop(s, r, REPLICA_QUARANTINED, "the store cannot be read", fx);
+}
+
+static void on_looked(struct shard *s, struct read *x, const struct event *e,
+                      struct effects *fx)
+{
+    const struct reply reply = {.has_value = true, .value = e->read.record,
+                                .clock = x->clock_ms};
+    enum status st = e->read.status;
+
+    if (st == STATUS_NO_KEYSPACE)
+        st = replies_no_keyspace(s, x->from.conn, x->keyspace);
+    if (st == STATUS_OK)
+        replies_send(s, x->from, OP_LOOK, &reply, fx);
+    else if (st == STATUS_IO_ERROR)
+        store_failed(s, x, fx);
+    else if (st != STATUS_CANCELLED)
+        replies_refuse(s, x->from, OP_LOOK, x->group, st, fx);
+    read_free(&s->read_pool, x);
+}
+
+/* The record of a GET is there, and has not expired. */
+static void give_value(const struct read *x, const struct event *e,
+                       const struct layout_value *v, struct reply *reply)
+{
+    if (v->type && !x->meta) {
+        reply->status = STATUS_WRONG_TYPE;
+        return;
+    }
+    reply->has_value = !x->meta || v->type;
+    reply->version = v->version;
+    reply->expire_at = v->expire_at_ms;
+    if (x->meta)
+        reply->argument = layout_weight(
+            e->read.record, MAX_OF(e->read.size, e->read.record.size));
+    if (reply->has_value)
+        reply->value = v->type ? layout_type_byte(v->type) : v->bytes;
+}
+
 void readpath_on_read(struct shard *s, const struct event *e,
                       struct effects *fx)
 {
@@ -261,6 +363,14 @@ void readpath_on_read(struct shard *s, const struct event *e,
     uint64_t clock_ms =
         PLANTED(EXPIRY_BY_OWN_CLOCK) ? s->timekeeper.wall_ms : x->gone_ms;
 
+    if (x->op == OP_AWAIT) {
+        blocked_on_read(s, x, e, fx);
+        return;
+    }
+    if (x->op == OP_LOOK) {
+        on_looked(s, x, e, fx);
+        return;
+    }
     if (reply.status == STATUS_NOT_FOUND && came_too_late(s, x)) {
         refuse(s, x, STATUS_MOVED, fx);
         return;
@@ -270,29 +380,17 @@ void readpath_on_read(struct shard *s, const struct event *e,
     if (reply.status == STATUS_OK &&
         !machine_live(v.expire_at_ms, clock_ms))
         reply.status = STATUS_NOT_FOUND; /* not swept yet */
-    if (reply.status == STATUS_OK) {
-        reply.has_value = !x->meta;
-        reply.version = v.version;
-        reply.expire_at = v.expire_at_ms;
-        if (x->meta)
-            reply.argument = MAX_OF(e->read.size, e->read.record.size) -
-                             LAYOUT_VALUE_HEADER_BYTES;
-        else
-            reply.value = v.bytes;
-    }
+    if (reply.status == STATUS_OK)
+        give_value(x, e, &v, &reply);
     if (reply.status == STATUS_CANCELLED) {
         read_free(&s->read_pool, x);
         return;
     }
-    if (reply.status == STATUS_OK || reply.status == STATUS_NOT_FOUND) {
+    if (reply.status == STATUS_OK || reply.status == STATUS_NOT_FOUND ||
+        reply.status == STATUS_WRONG_TYPE)
         replies_send(s, x->from, OP_GET, &reply, fx);
-    } else {
-        struct replica *r = shard_find(s, x->group);
-        replies_refuse(s, x->from, OP_GET, x->group, STATUS_UNAVAILABLE, fx);
-        if (r && r->raft && r->id == x->replica)
-            replica_stop(s, r, REPLICA_QUARANTINED,
-                         "the store cannot be read", fx);
-    }
+    else
+        store_failed(s, x, fx);
     read_free(&s->read_pool, x);
 }
 
@@ -303,7 +401,6 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
     struct reply reply = {.status = e->scanned.status,
                           .has_value = e->scanned.status == STATUS_OK,
                           .value = e->scanned.page};
-    struct replica *r = shard_find(s, x->group);
 
     switch (reply.status) {
     case STATUS_OK:
@@ -312,10 +409,7 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
     case STATUS_CORRUPT:
     case STATUS_WRONG_VERSION:
     case STATUS_IO_ERROR:
-        replies_refuse(s, x->from, OP_SCAN, x->group, STATUS_UNAVAILABLE, fx);
-        if (r && r->raft && r->id == x->replica)
-            replica_stop(s, r, REPLICA_QUARANTINED,
-                         "the store cannot be read", fx);
+        store_failed(s, x, fx);
         break;
     default: /* what was asked for cannot be, or not here */
         replies_refuse(s, x->from, OP_SCAN, x->group, reply.status, fx);
@@ -375,6 +469,7 @@ static void confirm(void *arg, const struct round_entry *e)
             continue;
         if (!reads_confirm(&r->reads, e->seq, i))
             continue;
+        vitals_confirmed(s, r);
         readpath_run(s, r, c->fx);
         if (r->reads.next.n)
             shard_mark(s, r);

@@ -1,17 +1,29 @@
 /* replies.c - see replies.h. */
 #include "node/core/replies.h"
 
+#include "node/core/evaluation_order.h"
+#include "node/core/evaluations.h"
 #include "node/core/jobs/controller.h"
 #include "node/core/jobs/mover.h"
 #include "node/core/jobs/reaper.h"
+#include "node/core/jobs/reclaimer.h"
 #include "node/core/jobs/spread.h"
 #include "node/core/large.h"
 #include "node/core/parked.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/remember.h"
 #include "proto/base/log.h"
+#include "proto/call_keys.h"
 
 enum { VALUE_SMALL = 64 }; /* a value that is no burden to a peer */
+
+/* The limits of calls/look.c and host.h. */
+static const char look_too_large[] =
+    "a reply has at most 16 MiB, made of at most 256 MiB: ask for ranges, or "
+    "scan";
+static const char call_too_large[] =
+    "a write touches at most 8192 pages of 1 KiB, a transaction 131072 and 128 "
+    "MiB, and a reply has at most 16 MiB: do it in pieces";
 
 /* A command of the shard's own is decided. */
 static void tell_self(struct shard *s, struct origin to, enum op op,
@@ -19,6 +31,8 @@ static void tell_self(struct shard *s, struct origin to, enum op op,
 {
     if (op == OP_SWEEP)
         reaper_swept(s, (uint32_t)to.id, r->status == STATUS_OK);
+    else if (op == OP_RECLAIM)
+        reclaimer_decided(s, (uint32_t)to.id, r->status == STATUS_OK);
     else if (op == OP_PURGE || op == OP_KEYSPACE)
         spread_again(s);
     else if (op == OP_GET)
@@ -40,6 +54,10 @@ void replies_send(struct shard *s, struct origin to, enum op op,
 {
     struct effect *e;
 
+    if (to.conn & ORIGIN_SELF && to.tag == EVALUATIONS_TAG) {
+        evaluations_told(s, to, r, fx);
+        return;
+    }
     if (to.conn & ORIGIN_SELF) {
         tell_self(s, to, op, r);
         return;
@@ -57,10 +75,14 @@ void replies_send(struct shard *s, struct origin to, enum op op,
         forward_reply_encode(peers_out(p, CHANNEL_BULK), to.id, p->refused, r);
         return;
     }
+    if (op == OP_EVAL)
+        evaluation_order_answered(s, to, r->status);
     e = effects_add(fx, EFFECT_REPLY, r->hint_group);
     e->reply.to = to;
     e->reply.op = op;
     e->reply.reply = *r;
+    if (r->status == STATUS_TOO_LARGE && !r->detail && operation_has_calls(op))
+        e->reply.reply.detail = op == OP_LOOK ? look_too_large : call_too_large;
 }
 
 /* Who should have been asked, where that is the trouble. */
@@ -96,6 +118,8 @@ void replies_on_result(void *arg, const struct waiter *w,
     if (spread_holds(a->shard, a->replica, w, &r))
         return;
     add_hint(a->shard, a->replica->group, &r);
+    if (status_retry(r.status) == RETRY_SAFE && !(w->from.conn & ORIGIN_SELF))
+        evaluations_write_refused(a->shard, a->replica->group, w->from.conn);
     sent_refused(a->shard, w->from, w->op, a->replica->group, r.status);
     replies_send(a->shard, w->from, w->op, &r, a->fx);
 }

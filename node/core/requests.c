@@ -9,6 +9,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/core/blocked.h"
+#include "node/core/evaluation_order.h"
+#include "node/core/evaluations.h"
 #include "node/core/hold.h"
 #include "node/core/jobs/controller.h"
 #include "node/core/jobs/leaving.h"
@@ -22,16 +25,27 @@
 #include "node/core/shard_state.h"
 #include "node/core/waiting.h"
 #include "node/core/watch/watches.h"
+#include "proto/await.h"
 #include "proto/backup.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
+#include "proto/eval.h"
 #include "proto/keyspace.h"
 #include "proto/restore.h"
 #include "proto/scan.h"
 #include "proto/slot.h"
 #include "proto/watch.h"
 
+enum { FOLLOW_EVERY_MS = 200 };
+
 /* ---- to its group ---- */
+
+/* They stay for long: room is left for what does not. */
+static bool awaits_crowd(const struct shard *s)
+{
+    return s->awaits_passed_on >= s->forwards.max / 2 ||
+           s->forwards.bytes >= s->forwards.bytes_max / 2;
+}
 
 static void pass_on(struct shard *s, const struct routed *q,
                     struct effects *fx)
@@ -59,7 +73,8 @@ static void pass_on(struct shard *s, const struct routed *q,
         return; /* it would not understand us */
     }
     if (peers_crowded(p) ||
-        (op == OP_SCAN && s->scans_passed_on >= SCANS_MAX)) {
+        (op == OP_SCAN && s->scans_passed_on >= SCANS_MAX) ||
+        (op == OP_AWAIT && awaits_crowd(s))) {
         replies_refuse(s, q->from, op, q->group, STATUS_BUSY, fx);
         return;
     }
@@ -72,6 +87,7 @@ static void pass_on(struct shard *s, const struct routed *q,
         chains_sent(&s->chains, q->from.conn, q->group, node);
     s->owners.writes_out += write;
     s->scans_passed_on += op == OP_SCAN;
+    s->awaits_passed_on += op == OP_AWAIT;
     f.seen = p->seen;
     f.remaining_ms =
         (uint32_t)MIN_OF(instant_since(q->deadline, s->now).ms, 3600000u);
@@ -96,12 +112,28 @@ void requests_route(struct shard *s, const struct routed *q,
     requests_again(s, q, fx);
 }
 
+/* It has no order with other requests, and outlasts its connection's. */
+static void await_go(struct shard *s, const struct routed *q,
+                     struct effects *fx)
+{
+    struct replica *r = shard_find(s, q->group);
+
+    if (r && r->raft && r->role == GROUP_LEADER)
+        blocked_take(s, r, q, fx);
+    else if (q->from.conn & ORIGIN_PEER)
+        replies_refuse(s, q->from, OP_AWAIT, q->group, STATUS_NOT_LEADER, fx);
+    else
+        pass_on(s, q, fx);
+}
+
 void requests_again(struct shard *s, const struct routed *q,
                     struct effects *fx)
 {
     struct routed there = *q;
 
-    if (!waiting_takes(s, &there, fx))
+    if (q->operation->op == OP_AWAIT)
+        await_go(s, q, fx);
+    else if (!waiting_takes(s, &there, fx))
         requests_go(s, &there, fx);
 }
 
@@ -167,7 +199,7 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
         return;
     }
     if (write && leads && !s->stopping) {
-        propose_write(s, r, q, fx);
+        (op == OP_EVAL ? evaluations_take : propose_write)(s, r, q, fx);
         return;
     }
     if ((q->from.conn & ORIGIN_PEER && !q->goes_on) || op == OP_WATCH) {
@@ -198,6 +230,7 @@ static enum status locate(struct shard *s, struct routed *q)
     struct watch_request watch;
     struct restore_ask restore;
     struct backup_ask backup;
+    struct await await;
     struct scan scan;
     enum status st;
 
@@ -226,6 +259,15 @@ static enum status locate(struct shard *s, struct routed *q)
         return st != STATUS_OK || map_group_find(s->map, q->group)
                    ? st
                    : STATUS_INVALID;
+    }
+    if (o->op == OP_AWAIT) {
+        st = await_decode(o, &await);
+        if (st != STATUS_OK)
+            return st;
+        q->group = await.group;
+        if (q->group)
+            return map_group_find(s->map, q->group) ? STATUS_OK
+                                                    : STATUS_INVALID;
     }
     if (o->op == OP_SCAN) {
         st = scan_decode(o->value, &scan);
@@ -263,10 +305,12 @@ static void take(struct shard *s, const struct request *q, bool waited,
     if (!k && st == STATUS_OK)
         return;
     if (k) {
-        routed.keyspace = k->id;
+        routed.keyspace =
+            eval_is_of_shelf(&q->operation) ? EVAL_SHELF_KEYSPACE : k->id;
         st = locate(s, &routed);
     }
-    if (st == STATUS_OK && large_takes(s, &routed, fx))
+    if (st == STATUS_OK && q->operation.op != OP_AWAIT &&
+        (evaluation_order_takes(s, &routed, fx) || large_takes(s, &routed, fx)))
         return;
     if (st == STATUS_OK)
         requests_route(s, &routed, fx);
@@ -274,10 +318,27 @@ static void take(struct shard *s, const struct request *q, bool waited,
         replies_refuse(s, q->from, q->operation.op, 0, st, fx);
 }
 
+/* Replicas that do not know it would stop. (What came with earlier levels is
+ * refused by its leader.) */
+static bool level_refuses(struct shard *s, const struct request *q,
+                          struct effects *fx)
+{
+    const struct reply reply = {
+        .status = STATUS_WRONG_VERSION,
+        .detail = "this needs feature level 5: upgrade all nodes, then run "
+                  "`coatcheck upgrade`"};
+    unsigned since = operation_kind(q->operation.op)->since;
+
+    if (since < SINCE_5 || since <= s->map->level)
+        return false;
+    replies_send(s, q->from, q->operation.op, &reply, fx);
+    return true;
+}
+
 void requests_take(struct shard *s, const struct request *q,
                    struct effects *fx)
 {
-    if (!restore_refuses(s, q, fx))
+    if (!level_refuses(s, q, fx) && !restore_refuses(s, q, fx))
         take(s, q, false, fx);
 }
 
@@ -328,7 +389,7 @@ void requests_forwarded(struct shard *s, struct peer *p,
             ? STATUS_OK
         : op == OP_KEYSPACE
             ? keyspace_change_decode(f->operation.value, false, &change)
-        : op == OP_JOIN ? STATUS_OK
+        : op == OP_JOIN || op == OP_AWAIT ? STATUS_OK
         : op == OP_PART
             ? part_decode(&f->operation, &part) ? STATUS_OK : STATUS_INVALID
             : operation_check(&f->operation, NULL);
@@ -357,6 +418,7 @@ bool requests_forward_reply(struct shard *s, struct peer *p,
         return true; /* late */
     place = shard_place_of(s, w.group);
     s->scans_passed_on -= w.op == OP_SCAN;
+    s->awaits_passed_on -= w.op == OP_AWAIT;
     if (operation_is_write(w.op))
         write_answered(s, &w);
     if (w.node != p->node)
@@ -384,6 +446,7 @@ static void answer_forwarded(void *arg, const struct forwarded *w,
     struct answering *a = arg;
 
     a->shard->scans_passed_on -= w->op == OP_SCAN;
+    a->shard->awaits_passed_on -= w->op == OP_AWAIT;
     if (operation_is_write(w->op))
         write_answered(a->shard, w);
     replies_refuse(a->shard, w->from, w->op, w->group, why, a->fx);
@@ -417,6 +480,22 @@ void requests_sweep(struct shard *s, struct effects *fx)
     s->earliest = next;
 }
 
+void requests_follow(struct shard *s, struct effects *fx)
+{
+    struct answering a = {s, NULL, fx};
+
+    if (!s->awaits_passed_on || !instant_reached(s->now, s->next_follow))
+        return;
+    s->next_follow = instant_add(s->now, MS(FOLLOW_EVERY_MS));
+    for (uint32_t at = 0; at < s->forwards.n; at++) {
+        struct forwarded w = s->forwards.v[at];
+        if (w.used && w.op == OP_AWAIT &&
+            w.node != shard_leader_node(s, w.group) &&
+            forwards_take(&s->forwards, (uint64_t)w.generation << 32 | at, &w))
+            answer_forwarded(&a, &w, STATUS_NOT_LEADER);
+    }
+}
+
 /* ---- the shard's own ---- */
 
 void requests_meta(struct shard *s, const struct operation *o,
@@ -441,7 +520,8 @@ void requests_publish_self(struct shard *s, struct effects *fx)
     struct operation update = {.op = OP_NODE_UPDATE};
 
     if (!known || !self->id || s->stopping || s->o.shard ||
-        (!strcmp(known->client_address, self->client_address) &&
+        (!map_node_is_renamed(s->map, known, self) &&
+         !strcmp(known->client_address, self->client_address) &&
          !strcmp(known->peer_address, self->peer_address) &&
          !strcmp(known->redis_address, self->redis_address)))
         return;

@@ -4,7 +4,10 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/core/blocked.h"
 #include "node/core/dropping.h"
+#include "node/core/evaluation_order.h"
+#include "node/core/evaluations.h"
 #include "node/core/hold.h"
 #include "node/core/inbox.h"
 #include "node/core/jobs/controller.h"
@@ -17,6 +20,7 @@
 #include "node/core/readpath.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
+#include "node/core/rest.h"
 #include "node/core/shard_state.h"
 #include "node/core/waiting.h"
 #include "node/core/watch/remember.h"
@@ -31,6 +35,7 @@ enum {
     APPLY_TURN_BYTES = 1 << 20, /* about 2 ms of applying */
     GOSSIP_EVERY_MS = 500,
     SWEEP_EVERY_MS = 50,
+    CHORES_AT_ONCE = 128,
     STOP_AT_MOST_MS = 3000,
     VERIFY_EVERY_MS = 24 * 3600 * 1000,
     VERIFY_PIECE_BYTES = 4 << 20, /* read within some 10 ms */
@@ -79,17 +84,27 @@ static void defaults(struct shard_options *o)
 
 /* ---- what replicas tell ---- */
 
+static void on_changed(struct shard *s, struct replica *r,
+                       const struct change *changes, unsigned n)
+{
+    watches_changed(s, r, changes, n);
+    blocked_changed(s, r, changes, n);
+}
+
 static void on_applied(struct shard *s, struct replica *r, struct effects *fx)
 {
     readpath_run(s, r, fx);
     jobs_applied(s, r);
     verify_applied(s, r, fx);
+    evaluations_applied(s, r);
     waiting_look(s);
+    blocked_applied(s, fx);
 }
 
 static void on_anew(struct shard *s, struct replica *r, struct effects *fx)
 {
     watches_end_all(s, r, STATUS_COMPACTED, fx);
+    blocked_deposed(s, r, fx);
     watches_reset(r);
 }
 
@@ -110,8 +125,10 @@ static void on_deposed(struct shard *s, struct replica *r, struct effects *fx)
     struct answering a = {s, r, fx};
 
     propose_deposed(s, r, fx);
+    evaluations_deposed(s, r, fx);
     reads_fail(&r->reads, STATUS_NOT_LEADER, replies_on_read_ended, &a);
     watches_end_all(s, r, STATUS_NOT_LEADER, fx);
+    blocked_deposed(s, r, fx);
     waiting_look(s);
 }
 
@@ -123,7 +140,7 @@ static void on_released(struct shard *s, struct replica *r)
 
 static const struct replica_events replica_events = {
     .decided = replies_on_result,
-    .changed = watches_changed,
+    .changed = on_changed,
     .moved = on_moved,
     .anew = on_anew,
     .applied = on_applied,
@@ -153,11 +170,15 @@ struct shard *shard_new(const struct shard_options *o,
     s->next_hedge = INSTANT_NEVER;
     s->next_stall = INSTANT_NEVER;
     s->next_release = INSTANT_NEVER;
+    s->next_apply = INSTANT_NEVER;
     s->watches = watches_new();
     s->jobs = jobs_new();
     s->parked = parked_new();
     s->waiting = waiting_new();
+    s->blocked = blocked_new();
     s->larges = large_new();
+    s->evaluations = evaluations_new();
+    s->evaluation_order = evaluation_order_new();
     read_pool_init(&s->read_pool, s->o.reads_max, s->o.read_key_bytes_max);
     forwards_init(&s->forwards, s->o.forwards_max, s->o.forwards_bytes_max,
                   (uint32_t)rng_next(&s->rng));
@@ -187,8 +208,11 @@ void shard_free(struct shard *s)
     jobs_free(s->jobs);
     parked_free(s->parked);
     large_free(s->larges);
+    evaluations_free(s->evaluations);
+    evaluation_order_free(s->evaluation_order);
     chains_release(&s->chains);
     waiting_free(s->waiting);
+    blocked_free(s->blocked);
     owners_release(&s->owners);
     map_free(s->map);
     free(s);
@@ -217,7 +241,7 @@ void shard_replica_add(struct shard *s, instant now,
             break;
         s->replicas[at] = s->replicas[at - 1];
     }
-    s->replicas[at] = r;
+    s->replicas[at] = s->near[r->group % NEAR_GROUPS] = r;
     replica_start(s, r, restore, fx);
     s->next_deadline = (instant){0};
 }
@@ -244,20 +268,18 @@ void shard_replica_restart(struct shard *s, instant now,
 
 static void fire_timers(struct shard *s, struct effects *fx)
 {
-    instant next = INSTANT_NEVER;
-
+    s->next_deadline = INSTANT_NEVER;
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
         if (!r->raft || r->sealed)
             continue;
-        if (instant_reached(s->now, group_deadline(r->raft))) {
-            group_timeout(r->raft, s->now, &s->raft_fx);
-            replica_carry(s, r, fx);
+        if (!instant_reached(s->now, r->deadline) || rest_timer(s, r)) {
+            shard_wake_by(&s->next_deadline, r->deadline);
+            continue;
         }
-        if (r->raft)
-            next = instant_min(next, group_deadline(r->raft));
+        group_timeout(r->raft, s->now, &s->raft_fx);
+        replica_carry(s, r, fx);
     }
-    s->next_deadline = next;
 }
 
 static void hedge_and_retry(struct shard *s, struct effects *fx)
@@ -289,6 +311,21 @@ static void hand_over(struct shard *s, struct effects *fx)
     effects_add(fx, EFFECT_STOPPED, 0);
 }
 
+/* Of many replicas a part each time: they seldom have any, and none hurries. */
+static void chores(struct shard *s, struct effects *fx)
+{
+    unsigned end = MIN_OF(s->chores_at + CHORES_AT_ONCE, s->n_replicas);
+
+    if (!s->chores_at || s->flush_more)
+        s->flush_more = replica_flush_due(s, fx);
+    for (unsigned i = s->chores_at; i < end; i++) {
+        snapshots_tick(s, s->replicas[i], fx);
+        replica_restart_if_due(s, s->replicas[i], fx);
+        recover_turn(s, s->replicas[i], fx);
+    }
+    s->chores_at = end < s->n_replicas ? end : 0;
+}
+
 static void slow_ticks(struct shard *s, struct effects *fx)
 {
     if (instant_reached(s->now, s->next_gossip) || s->gossip_now) {
@@ -307,12 +344,8 @@ static void slow_ticks(struct shard *s, struct effects *fx)
         s->next_sweep = instant_add(s->now, MS(SWEEP_EVERY_MS));
         if (instant_reached(s->now, s->earliest))
             requests_sweep(s, fx);
-        for (unsigned i = 0; i < s->n_replicas; i++) {
-            snapshots_tick(s, s->replicas[i], fx);
-            replica_flush_if_due(s, s->replicas[i], fx);
-            replica_restart_if_due(s, s->replicas[i], fx);
-            recover_turn(s, s->replicas[i], fx);
-        }
+        requests_follow(s, fx);
+        chores(s, fx);
         if (s->stopping && !s->stopped)
             hand_over(s, fx);
     }
@@ -323,13 +356,14 @@ static void slow_ticks(struct shard *s, struct effects *fx)
     }
 }
 
-/* What was left when the last turn had applied enough. */
+/* What was left when the last turn had applied enough, or has gathered. */
 static void apply_on(struct shard *s, struct effects *fx)
 {
     s->apply_left = APPLY_TURN_BYTES;
-    if (!s->apply_waiting)
+    if (!s->apply_waiting && !instant_reached(s->now, s->next_apply))
         return;
     s->apply_waiting = false;
+    s->next_apply = INSTANT_NEVER;
     for (unsigned i = 0; i < s->n_replicas; i++)
         apply_more(s, s->replicas[i], fx);
 }
@@ -337,6 +371,7 @@ static void apply_on(struct shard *s, struct effects *fx)
 static void turn(struct shard *s, struct effects *fx)
 {
     replica_bury(s);
+    rest_turn(s);
     if (instant_reached(s->now, s->next_deadline))
         fire_timers(s, fx);
     if (instant_reached(s->now, s->next_hedge) ||
@@ -345,16 +380,20 @@ static void turn(struct shard *s, struct effects *fx)
     slow_ticks(s, fx);
     apply_on(s, fx);
     reaper_turn(s, fx);
+    reclaimer_turn(s, fx);
     remember_turn(s, fx);
     spread_turn(s, fx);
     leaving_turn(s, fx);
     members_turn(s, fx);
     verify_turn(s, fx);
     mover_turn(s, fx);
+    users_turn(s, fx);
     requests_turn(s, fx);
+    evaluation_order_turn(s, fx);
     waiting_turn(s, fx);
     large_turn(s, fx);
     hold_turn(s);
+    evaluations_turn(s, fx);
     while (s->dirty) {
         struct replica *r = s->dirty;
         s->dirty = r->dirty_next;
@@ -362,11 +401,8 @@ static void turn(struct shard *s, struct effects *fx)
         propose_submit(s, r, fx);
         readpath_start(s, r, fx);
     }
-    for (unsigned i = 0; i < s->n_replicas; i++)
-        if (s->replicas[i]->raft)
-            shard_wake_by(&s->next_deadline,
-                          group_deadline(s->replicas[i]->raft));
     watches_turn(s, fx);
+    blocked_turn(s, fx);
     peers_flush(s, fx);
     dropping_turn(s, fx); /* behind the last that it has said */
 }
@@ -383,13 +419,18 @@ instant shard_wake_at(const struct shard *s)
             return s->now;
 
     t = instant_min(t, s->next_stall);
+    t = instant_min(t, s->next_apply);
+    t = instant_min(t, rest_wake_at(s));
     t = instant_min(t, s->next_release);
     t = instant_min(t, s->next_gossip);
     t = instant_min(t, jobs_wake_at(s));
     t = instant_min(t, watches_wake_at(s));
     t = instant_min(t, parked_wake_at(s));
     t = instant_min(t, waiting_wake_at(s));
+    t = instant_min(t, blocked_wake_at(s));
     t = instant_min(t, large_wake_at(s));
+    t = instant_min(t, evaluations_wake_at(s));
+    t = instant_min(t, evaluation_order_wake_at(s));
     t = instant_min(t, s->next_update);
     /* Sweeping is coarse; it must not wake an idle node for nothing. */
     if (s->earliest.ms != UINT64_MAX || s->stopping)
@@ -476,11 +517,14 @@ static void on_map(struct shard *s, const struct event *e, struct effects *fx)
     adopt_map(s, e->map.map);
     recover_map(s, fx);
     watches_map(s, fx);
+    blocked_review(s, fx);
     requests_resume(s, fx);
 }
 
 static void on_peer_up(struct shard *s, const struct event *e)
 {
+    if (e->peer.channel == CHANNEL_CONTROL)
+        rest_on_link(s, e->peer.node);
     peers_on_up(s, e);
     verify_node_up(s, e->peer.node);
 }
@@ -491,6 +535,8 @@ static void on_peer_down(struct shard *s, const struct event *e,
     peers_on_down(s, e);
     if (e->peer.channel == CHANNEL_BULK)
         requests_node_down(s, e->peer.node, fx);
+    else
+        rest_on_link(s, e->peer.node);
 }
 
 static void on_stop(struct shard *s)
@@ -502,11 +548,15 @@ static void on_stop(struct shard *s)
     s->next_sweep = s->now;
 }
 
-/* A worker has looked at the store for what leaders do unasked. */
+/* Another thread has looked at the store for a leader. */
 static void on_job(struct shard *s, const struct event *e, struct effects *fx)
 {
+    if (e->type == EVENT_COPIED && reclaimer_on_copied(s, e, fx))
+        return;
     if (e->type == EVENT_COPIED)
         mover_on_copied(s, e, fx);
+    else if (e->type == EVENT_EVALUATED)
+        evaluations_on_evaluated(s, e, fx);
     else if (e->type == EVENT_DUE)
         reaper_on_due(s, e, fx);
     else
@@ -558,6 +608,7 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx)
     case EVENT_SCANNED:
         readpath_on_scanned(s, e, fx);
         break;
+    case EVENT_EVALUATED:
     case EVENT_COPIED:
     case EVENT_DUE:
     case EVENT_DIGEST:

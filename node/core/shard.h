@@ -10,6 +10,7 @@
 #include "node/store/layout.h"
 #include "proto/message.h"
 
+struct look;
 struct shard;
 
 /* An entry that no replica of its group can apply, which an operator has given
@@ -50,6 +51,8 @@ struct shard_options {
                                  4 MiB */
     unsigned verify_level;    /* ... in clusters from this level on; 0: 2,
                                  always but in tests */
+    peek_ask *peek;           /* into the stores' memory; may be NULL */
+    void *peek_arg;
     struct map_node self;     /* our addresses, as configured */
     struct skipped_entry skipped[SKIPPED_ENTRIES_MAX]; /* index 0: none */
 };
@@ -93,18 +96,31 @@ void shard_replica_drop(struct shard *s, instant now, uint32_t group,
 
 void shard_step(struct shard *s, const struct event *e, struct effects *fx);
 
+/* What the EFFECT_READ of a look with this token asks, and the state of its
+ * group as the store is now. The operation is good until EVENT_READ, slots
+ * until the next step. UNAVAILABLE, NO_KEYSPACE: that is its answer. */
+MUST_CHECK enum status shard_look(struct shard *s, uint64_t token,
+                                  struct look *out);
+
 /* When EVENT_TURN is wanted even if nothing happens. */
 instant shard_wake_at(const struct shard *s);
 
 /* ---- questions, for status and for doors ---- */
 
 const struct cluster_map *shard_map(const struct shard *s);
+/* Of a node's first shard: the youngest document of users and roles that it has
+ * (proto/access.h), until the next step; empty: none. */
+struct slice shard_access(const struct shard *s);
+/* Before its first event: the one that was kept. Copies. */
+void shard_access_restore(struct shard *s, struct slice document);
 /* The node that leads `group` as far as is known; 0: unknown. */
 uint32_t shard_leader_node(const struct shard *s, uint32_t group);
 /* Fill at most `max`; gives how many. Texts are static or live as long as the
  * shard is not stepped. store_bytes and keys_estimate are left 0. */
 unsigned shard_replicas(const struct shard *s, struct replica_status *out,
                         unsigned max);
+/* Add to `sum` what it holds: entry_cache, watches and sessions. */
+void shard_add_memory(const struct shard *s, struct node_memory *sum);
 /* Append what this group says of its slots (proto/claims.h); nothing: it is not
  * led here. */
 void shard_claim(const struct shard *s, uint32_t group, struct buf *out);

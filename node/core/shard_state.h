@@ -10,7 +10,10 @@
 #include "node/core/shard.h"
 #include "node/core/state.h"
 #include "node/core/timekeeper.h"
+#include "node/core/vitals.h"
 #include "proto/base/rng.h"
+
+enum { NEAR_GROUPS = 2048 };
 
 /* What was heard of a group. */
 struct leader_hint {
@@ -32,6 +35,9 @@ struct shard {
 
     struct replica **replicas; /* sorted by group */
     unsigned n_replicas, cap_replicas;
+    struct replica *near[NEAR_GROUPS]; /* some of them, by group: shard_find */
+    unsigned chores_at;        /* the next of them to be looked after */
+    bool flush_more;           /* together they had too much unflushed */
     unsigned dropping;         /* of them, on their way out */
     struct replica *dirty;     /* to look at when the turn ends */
     struct tail_budget tail_budget;
@@ -52,6 +58,8 @@ struct shard {
     struct read_pool read_pool;
     unsigned scans;            /* of OP_SCAN among the reads that are out */
     unsigned scans_passed_on;
+    unsigned awaits_passed_on;
+    instant next_follow;       /* of those: is their leader another? */
     struct forwards forwards;
     struct chains chains;      /* of writes among them */
     uint64_t free_bytes;       /* for further replicas; UINT64_MAX: unknown */
@@ -59,6 +67,10 @@ struct shard {
 
     instant next_gossip, next_sweep, next_deadline, next_hedge, next_update;
     instant next_stall;
+    instant next_apply;        /* of what followers have put off */
+    instant next_pulse;        /* rest.h; so are these: */
+    uint64_t series;
+    instant stirred;           /* when that began */
     instant next_release;      /* a group that holds goes on by then */
     instant earliest;          /* the earliest deadline of any request */
     bool gossip_now;
@@ -69,12 +81,17 @@ struct shard {
     uint64_t requests;
     instant used_at; /* the last request for a data group; 0: none yet */
     struct shard_waits waits;
+    uint32_t stamp;            /* vitals.h, as are these: */
+    struct shard_counts counts;
 
     struct watches *watches;   /* watch/watches.h */
     struct jobs *jobs;         /* jobs/jobs.h */
     struct parked *parked;     /* parked.h */
     struct larges *larges;     /* large.h */
     struct waiting *waiting;   /* waiting.h */
+    struct blocked *blocked;   /* blocked.h */
+    struct evaluations *evaluations; /* evaluations.h */
+    struct evaluation_order *evaluation_order; /* evaluation_order.h */
     struct owners owners;      /* of slots */
 };
 

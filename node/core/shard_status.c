@@ -2,6 +2,7 @@
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/shard_state.h"
+#include "node/core/watch/watches.h"
 
 const struct cluster_map *shard_map(const struct shard *s)
 {
@@ -125,6 +126,16 @@ unsigned shard_replicas(const struct shard *s, struct replica_status *out,
             out[n].role = slice_str("recovering");
     }
     return n;
+}
+
+void shard_add_memory(const struct shard *s, struct node_memory *sum)
+{
+    sum->entry_cache += s->tail_budget.bytes;
+    sum->watches += s->watches->bytes;
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        sum->watches += s->replicas[i]->watched->recent.bytes;
+        sum->sessions += s->replicas[i]->machine.sessions.bytes;
+    }
 }
 
 void shard_claim(const struct shard *s, uint32_t group, struct buf *out)

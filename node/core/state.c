@@ -5,8 +5,11 @@
 
 struct replica *shard_find(const struct shard *s, uint32_t group)
 {
+    struct replica *near = s->near[group % NEAR_GROUPS];
     unsigned lo = 0, hi = s->n_replicas;
 
+    if (near && near->group == group)
+        return near;
     while (lo < hi) {
         unsigned mid = lo + (hi - lo) / 2;
         if (s->replicas[mid]->group < group)
@@ -21,12 +24,8 @@ struct replica *shard_find(const struct shard *s, uint32_t group)
 
 static int place_in(const struct cluster_map *map, uint32_t group)
 {
-    const struct map_group *g;
+    const struct map_group *g = map_group_find(map, group);
 
-    /* As long as none has gone its id is its place. */
-    if (group < map->n_groups && map->groups[group].id == group)
-        return (int)group;
-    g = map_group_find(map, group);
     return g ? (int)(g - map->groups) : NO_PLACE;
 }
 
@@ -88,4 +87,10 @@ void shard_mark(struct shard *s, struct replica *r)
     r->dirty = true;
     r->dirty_next = s->dirty;
     s->dirty = r;
+}
+
+void shard_stir(struct shard *s)
+{
+    s->series++;
+    s->stirred = s->now;
 }

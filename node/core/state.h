@@ -36,6 +36,8 @@ uint32_t replica_leader_node(const struct shard *s, const struct replica *r);
 
 /* Look at this replica when the turn ends: a batch may leave, a round begin. */
 void shard_mark(struct shard *s, struct replica *r);
+/* What one of its replicas has told others may hold no more (rest.h). */
+void shard_stir(struct shard *s);
 
 /* Make `*when`, one of the shard's times to wake, at most `t`. */
 static inline void shard_wake_by(instant *when, instant t)

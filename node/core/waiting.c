@@ -59,7 +59,8 @@ static unsigned lane_of(const struct routed *q)
 static bool is_bound(const struct routed *q)
 {
     enum op op = q->operation->op;
-    bool read = op == OP_GET && read_mode_of(q->operation) != READ_STALE;
+    bool read = (op == OP_GET || op == OP_LOOK) &&
+                read_mode_of(q->operation) != READ_STALE;
     bool write = operation_is_write(op) && operation_is(op, KIND_CLIENT) &&
                  op != OP_LEAVE;
 

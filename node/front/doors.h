@@ -4,9 +4,9 @@
 
 #include "node/shell/door.h"
 
-enum door_number { DOOR_NATIVE, DOOR_REDIS, DOORS };
+enum door_number { DOOR_NATIVE, DOOR_REDIS, DOOR_HTTP, DOORS };
 
-extern const struct door native_door, redis_door;
+extern const struct door native_door, redis_door, http_door;
 
 /* For node_options.doors. */
 extern const struct door *const doors_all[DOORS];

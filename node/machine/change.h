@@ -5,14 +5,15 @@
  * one command have its version, also those of a transaction; a key that was
  * found expired gets its EXPIRE before what was done to it. Versions never
  * decrease from one change to the next. What only moves a deadline is no
- * change. What was before is listed while the group REMEMBERs
- * (machine_remember.c), then with every change.
+ * change of a value: its kind is DEED. What was before is listed while the
+ * group REMEMBERs (machine_remember.c), then with every other change.
  *
  * Slices borrow: from the entry's payload, the step's write set or its view. */
 #ifndef NODE_MACHINE_CHANGE_H
 #define NODE_MACHINE_CHANGE_H
 
 #include "proto/base/bytes.h"
+#include "proto/deed.h"
 #include "proto/watch.h"
 
 struct change {
@@ -21,9 +22,11 @@ struct change {
                               looked */
     uint32_t keyspace;
     struct slice key;      /* the user's */
-    struct slice value;    /* of PUT: the user's bytes */
+    struct slice value;    /* of PUT: the user's bytes, if it is a string */
     struct slice previous; /* the user's bytes, with WATCH_HAD_PREVIOUS */
     uint64_t version;
+    uint8_t deed, then;    /* enum deed: what was done, and then; or none */
+    uint8_t type;          /* enum layout_type: what the key holds now */
 };
 
 #endif

@@ -6,13 +6,17 @@
 
 #include "node/machine/keyspaces.h"
 #include "node/machine/sessions.h"
+#include "node/machine/tree_owner.h"
 #include "node/store/layout.h"
 
 enum { FORMAT = 1 };
 
 /* What others know of records. */
 _Static_assert((int)COPY_VALUE_HEADER_BYTES == (int)LAYOUT_VALUE_HEADER_BYTES &&
-                   LAYOUT_DATA == 'd' && LAYOUT_FENCE == 'f',
+                   LAYOUT_DATA == 'd' && LAYOUT_FENCE == 'f' &&
+                   LAYOUT_PAGE == 't' &&
+                   (int)COPY_TREE_KEY_BYTES == (int)LAYOUT_OWNER_KEY_BYTES &&
+                   (int)COPY_PAGE_KEY_BYTES == (int)LAYOUT_PAGE_KEY_BYTES,
                "see proto/copy_item.h");
 
 void copy_ask_encode(const struct copy_ask *a, struct buf *out)
@@ -106,9 +110,29 @@ static enum status check_keyspace(const struct copy_item *i)
     return st;
 }
 
+static enum status check_tree(const struct copy_item *i)
+{
+    struct tree_owner o = {0};
+    enum copy_owner owner;
+    uint32_t keyspace;
+    uint16_t slot;
+    enum status st;
+
+    if (i->key.size != COPY_PAGE_KEY_BYTES) {
+        st = tree_owner_parse(&o, i->key, i->value);
+        tree_owner_release(&o);
+        return i->kind == COPY_RECORD ? st : STATUS_CORRUPT;
+    }
+    if (get_be32(i->key.data + COPY_TREE_KEY_BYTES) == UINT32_MAX)
+        return STATUS_CORRUPT;
+    if (i->kind == COPY_GONE)
+        return i->value.size ? STATUS_CORRUPT : STATUS_OK;
+    return copy_item_owner(i, &owner, &slot, &keyspace);
+}
+
 static enum status check_record(const struct copy_item *i)
 {
-    struct layout_value v;
+    uint64_t tree;
     struct layout_fence f;
     struct slice user_key;
     uint32_t keyspace;
@@ -116,12 +140,17 @@ static enum status check_record(const struct copy_item *i)
 
     if (i->key.data[0] == LAYOUT_KEYSPACE && i->kind == COPY_RECORD)
         return check_keyspace(i);
+    if (i->key.data[0] == LAYOUT_NEXT_TREE && i->kind == COPY_RECORD)
+        return i->key.size == 1 ? tree_last_parse(i->value, &tree)
+                                : STATUS_CORRUPT;
+    if (copy_item_is_tree(i))
+        return check_tree(i);
     if (layout_user_key_parse(i->key, &kind, &keyspace, &user_key) !=
         STATUS_OK)
         return STATUS_CORRUPT;
     if (i->kind == COPY_GONE)
         return i->value.size ? STATUS_CORRUPT : STATUS_OK;
-    return kind == LAYOUT_DATA ? layout_value_parse(i->value, &v)
+    return kind == LAYOUT_DATA ? tree_named_by(i->value, &tree)
                                : layout_fence_parse(i->value, &f);
 }
 
@@ -162,4 +191,18 @@ enum status copy_check(struct slice page, struct copy_head *out)
     }
     *out = r.head;
     return r.status;
+}
+
+bool copy_has_types(struct slice page)
+{
+    struct copy_reader r = copy_reader_of(page);
+    struct copy_item i;
+
+    while (copy_next(&r, &i))
+        if (i.kind == COPY_RECORD &&
+            (copy_item_is_data(&i) ? i.value.data[0] == LAYOUT_VALUE_TYPED
+                                   : copy_item_is_tree(&i) ||
+                                         i.key.data[0] == LAYOUT_NEXT_TREE))
+            return true;
+    return false;
 }

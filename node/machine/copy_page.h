@@ -82,6 +82,9 @@ bool copy_next(struct copy_reader *r, struct copy_item *out);
  * is not would stop the target's replicas. CORRUPT, WRONG_VERSION */
 MUST_CHECK enum status copy_check(struct slice page, struct copy_head *out);
 
+/* Of a whole one: has it something that came with feature level 5? */
+bool copy_has_types(struct slice page);
+
 /* What `after` is for a place. */
 uint64_t copy_place(struct slice at);
 

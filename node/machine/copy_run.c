@@ -3,6 +3,7 @@
 
 #include "node/machine/machine_state.h"
 #include "node/machine/sessions.h"
+#include "node/machine/tree_owner.h"
 #include "node/store/layout.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
@@ -27,6 +28,10 @@ struct run {
     uint64_t acknowledged;
     bool told;
     bool full;
+    struct tree_owner owner; /* of the tree that was looked at last, */
+    bool wanted;           /* ... which lives, in one of the slots; */
+    uint64_t version;      /* ... its key's */
+    struct buf page;       /* scratch: the value of a page's item */
     enum status status;
 };
 
@@ -185,6 +190,137 @@ static bool take_session(struct run *r, struct slice key, unsigned done)
     return add_results(r, key, value, done);
 }
 
+/* ---- trees ---- */
+
+/* The key of a tree's own item. */
+static struct slice tree_key(uint8_t at[LAYOUT_PAGE_KEY_BYTES],
+                             const struct tree_owner *o)
+{
+    return slice_of(layout_page_key(at, o->keyspace, o->tree, 0).data,
+                    COPY_TREE_KEY_BYTES);
+}
+
+/* This record 'w' becomes r->owner. */
+static void look_at_tree(struct run *r, struct slice key, struct slice value)
+{
+    enum status st = tree_owner_parse(&r->owner, key, value);
+
+    if (st == STATUS_OK)
+        st = move_has(r->move.slots, r->owner.slot)
+                 ? tree_owner_lives(&r->owner, r->in, &r->version)
+                 : STATUS_NOT_FOUND;
+    r->wanted = st == STATUS_OK;
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND)
+        r->status = st;
+}
+
+/* A page of r->owner. */
+static bool add_page(struct run *r, struct slice key, struct slice page)
+{
+    buf_clear(&r->page);
+    buf_u16(&r->page, r->owner.slot);
+    buf_append(&r->page, page.data, page.size);
+    return add(r, COPY_RECORD, key, buf_slice(&r->page));
+}
+
+/* All of r->owner that comes behind the place `at`. Moves the walk. */
+static bool add_tree(struct run *r, struct slice at)
+{
+    const struct tree_owner *o = &r->owner;
+    bool same = r->version <= r->ask->known;
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+    uint32_t page;
+
+    if (slice_compare(tree_key(key, o), at) > 0 &&
+        !add(r, same ? COPY_SAME : COPY_RECORD, tree_key(key, o),
+             buf_slice(&o->value)))
+        return false;
+    if (same)
+        return true;
+    r->in->seek(r->in->of,
+                slice_compare(tree_key(key, o), at) > 0 ? tree_key(key, o)
+                                                        : at);
+    for (; tree_page_here(r->in, o->keyspace, o->tree, &page);
+         r->in->next(r->in->of)) {
+        struct slice here = layout_page_key(key, o->keyspace, o->tree, page);
+        if (!slice_equal(here, at) &&
+            !add_page(r, here, r->in->value(r->in->of)))
+            return false;
+    }
+    return true;
+}
+
+/* Stand at the record 'w' of this tree, or `behind` it. */
+static void seek_owner(struct run *r, uint32_t keyspace, uint64_t tree,
+                       bool behind)
+{
+    uint8_t key[LAYOUT_OWNER_KEY_BYTES + 1] = {0};
+
+    layout_owner_key(key, keyspace, tree);
+    r->in->seek(r->in->of, slice_of(key, LAYOUT_OWNER_KEY_BYTES + behind));
+}
+
+/* The end of pass 1, from behind the place `at` on. True: all of them. */
+static bool walk_trees(struct run *r, struct slice at)
+{
+    const struct tree_owner *o = &r->owner;
+    uint8_t place[LAYOUT_PAGE_KEY_BYTES];
+    struct slice key;
+
+    if (at.size >= COPY_TREE_KEY_BYTES && at.data[0] == LAYOUT_PAGE)
+        seek_owner(r, get_be32(at.data + 1), get_be64(at.data + 5), false);
+    else
+        seek_owner(r, 0, 0, false);
+    for (unsigned n = 1;
+         r->in->key(r->in->of, &key) && key.data[0] == LAYOUT_OWNER; n++) {
+        look_at_tree(r, key, r->in->value(r->in->of));
+        if (r->status != STATUS_OK || (r->wanted && !add_tree(r, at)))
+            return false;
+        if (n == COPY_KEYS_MAX ||
+            (r->in->enough && n % 64 == 0 && r->in->enough(r->in->of))) {
+            r->bytes = SIZE_MAX;
+            add(r, COPY_HERE,
+                layout_page_key(place, o->keyspace, o->tree, UINT32_MAX),
+                slice_of("", 0));
+            return false;
+        }
+        if (r->wanted)
+            seek_owner(r, o->keyspace, o->tree, true);
+        else
+            r->in->next(r->in->of);
+    }
+    return true;
+}
+
+/* What has become of a tree or a page that has a mark. Of a dead one nothing is
+ * told: the audit there finds what has come (reclaim.h). */
+static bool take_marked_tree(struct run *r, struct slice key)
+{
+    uint8_t at[LAYOUT_OWNER_KEY_BYTES];
+    struct slice owner, value;
+    uint32_t keyspace;
+    uint64_t tree;
+
+    if (key.size != COPY_TREE_KEY_BYTES && key.size != COPY_PAGE_KEY_BYTES) {
+        r->status = STATUS_CORRUPT;
+        return false;
+    }
+    keyspace = get_be32(key.data + 1);
+    tree = get_be64(key.data + 5);
+    owner = layout_owner_key(at, keyspace, tree);
+    if (r->owner.tree != tree || r->owner.keyspace != keyspace) {
+        if (!find(r->in, owner, &value))
+            return true;
+        look_at_tree(r, owner, value);
+    }
+    if (!r->wanted)
+        return r->status == STATUS_OK;
+    if (key.size == COPY_TREE_KEY_BYTES)
+        return add(r, COPY_RECORD, key, buf_slice(&r->owner.value));
+    return find(r->in, key, &value) ? add_page(r, key, value)
+                                    : add(r, COPY_GONE, key, slice_of("", 0));
+}
+
 /* ---- pass 1: all records ---- */
 
 /* Is it one of the slots'? */
@@ -257,6 +393,7 @@ static bool take(struct run *r, struct slice key, unsigned done)
             return add(r, COPY_RECORD, key, r->in->value(r->in->of));
         return r->status == STATUS_OK;
     case LAYOUT_KEYSPACE:
+    case LAYOUT_NEXT_TREE:
         value = r->in->value(r->in->of);
         return add(r, COPY_RECORD, key, value);
     case LAYOUT_SESSION:
@@ -324,6 +461,17 @@ static bool walk(struct run *r)
     return ended && r->status == STATUS_OK;
 }
 
+/* True: to the end. */
+static bool first_pass(struct run *r)
+{
+    struct slice at = r->ask->at;
+
+    at = at.size > 4 ? slice_of(at.data + 4, at.size - 4) : slice_of("", 0);
+    if (at.size && at.data[0] == LAYOUT_PAGE)
+        return walk_trees(r, at);
+    return walk(r) && walk_trees(r, slice_of("", 0));
+}
+
 /* ---- later passes: what has marks ---- */
 
 /* Marks from `from` on, below those of pass `end`, as their keys: u32 size |
@@ -354,6 +502,8 @@ static bool take_marked(struct run *r, struct slice key, unsigned done)
 
     if (key.data[0] == LAYOUT_SESSION && key.size == SESSION_KEY_BYTES)
         return take_session(r, key, done);
+    if (key.data[0] == LAYOUT_PAGE)
+        return take_marked_tree(r, key);
     if (find(r->in, key, &value))
         return add(r, COPY_RECORD, key, value);
     if (key.data[0] != LAYOUT_KEYSPACE)
@@ -470,7 +620,7 @@ enum status copy_run(const struct copy_source *from, const struct copy_ask *ask,
         h.version = r.move.version;
         if (r.move.phase == MOVE_FROZEN)
             h.flags |= COPY_FROZEN | (remembers(&r) ? COPY_REMEMBERS : 0);
-        if (ask->pass == 1 ? walk(&r) : look_up(&r))
+        if (ask->pass == 1 ? first_pass(&r) : look_up(&r))
             h.flags |= COPY_END;
         if (h.flags == COPY_END)
             count_marks(&r, &h);
@@ -480,5 +630,7 @@ enum status copy_run(const struct copy_source *from, const struct copy_ask *ask,
     else
         out->size = r.begun;
     move_release(&r.move);
+    tree_owner_release(&r.owner);
+    buf_release(&r.page);
     return r.status;
 }

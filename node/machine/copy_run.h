@@ -6,7 +6,10 @@
  * Pass 1 walks over all data, fences, keyspaces and first results, in the order
  * of their keys, and takes those of the slots; of keyspaces what is purged and
  * what is counted; of first results those that are not acknowledged, whatever
- * slot they are of. Later passes look up what has marks.
+ * slot they are of. Then come the living trees of the slots, page by page as
+ * they are stored, and however many views that takes: what changes meanwhile
+ * has marks. Later passes look these up. No tree comes into the slots, or
+ * leaves them, while they move (machine_may_rename()).
  *
  * Of a first result that has gone by the time it is looked for the page tells
  * what its client has acknowledged since, from the same view; and each page has

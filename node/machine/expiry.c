@@ -7,6 +7,16 @@
 
 /* ---- the command ---- */
 
+uint64_t sweep_held(struct slice record)
+{
+    struct layout_value v;
+
+    if (layout_value_parse(record, &v) != STATUS_OK ||
+        (v.type != LAYOUT_TYPE_BYTES && v.expire_at_ms))
+        return SWEEP_UNKNOWN;
+    return v.expire_at_ms;
+}
+
 void sweep_begin(struct buf *out)
 {
     buf_clear(out);

@@ -76,6 +76,10 @@ struct sweep_line {
                       or no record; SWEEP_UNKNOWN: nothing is claimed */
 };
 
+/* What a line may claim of this record, of which the header is enough. Nothing
+ * of a collection: who removes it has to know its type and its tree. */
+uint64_t sweep_held(struct slice record);
+
 void sweep_begin(struct buf *out);
 /* `out` holds what sweep_begin() began. */
 void sweep_add(struct buf *out, const struct sweep_line *l);

@@ -12,9 +12,9 @@
 struct fetched {
     bool present;
     size_t size;         /* of the stored record */
-    struct slice record; /* its beginning: at least `want` bytes of it (all if
-                            it is shorter), but only FETCH_CUT_BYTES once the
-                            answers before it hold bytes_max already */
+    struct slice record; /* its beginning: at least fetch_given() bytes, but
+                            only FETCH_CUT_BYTES once the answers before it
+                            hold bytes_max already */
 };
 enum {
     FETCH_CUT_BYTES = 64,
@@ -32,5 +32,25 @@ static inline size_t fetch_wanted(size_t size, uint32_t want)
         return size;
     return MIN_OF(size, (size_t)(want & ~FETCH_SMALL));
 }
+
+/* How much of it is given: always enough to bury a collection. What counts
+ * towards bytes_max is fetch_wanted(), as in all releases. */
+static inline size_t fetch_given(size_t size, uint32_t want)
+{
+    return MAX_OF(fetch_wanted(size, want),
+                  MIN_OF(size, (size_t)FETCH_CUT_BYTES));
+}
+
+/* A look into a store's memory, as of the last APPLY, without an effect (see
+ * docs/decisions/0058). `ask` calls `found` with what FETCH would give of the
+ * key, borrowed; or does not, for whatever reason. It must not wait. */
+typedef void peek_found(void *with, const struct fetched *f);
+typedef void peek_ask(void *arg, uint32_t group, struct slice key,
+                      uint32_t want, peek_found *found, void *with);
+struct peek {
+    peek_ask *ask; /* NULL: nothing is in memory */
+    void *arg;
+    uint32_t group;
+};
 
 #endif

@@ -19,6 +19,7 @@ void machine_release(struct machine *m)
 {
     map_free(m->map);
     m->map = NULL;
+    buf_release(&m->access);
     sessions_release(&m->sessions);
     keyspaces_release(&m->keyspaces);
     expiry_release(&m->expiry);
@@ -45,6 +46,7 @@ void machine_step_release(struct machine_step *s)
     free(s->changes);
     free(s->saved);
     gathered_free(s->joined);
+    machine_calls_free(s->calling);
 }
 
 static void keep_little(struct buf *b)
@@ -65,6 +67,13 @@ void machine_step_begin(struct machine_step *s, const struct machine *m,
     gathered_free(s->joined);
     s->joined = NULL;
     s->n_made = 0;
+    if (s->cap_made * sizeof *s->made > VIEW_KEEP_BYTES) {
+        free(s->made);
+        free(s->changes);
+        s->made = NULL;
+        s->changes = NULL;
+        s->cap_made = s->cap_changes = 0;
+    }
     s->needs_clock_ms = s->clock_ms = clock_ms;
     s->needs_due = m->expiry.next_due;
     s->needs_remember = m->remember_until;
@@ -72,6 +81,9 @@ void machine_step_begin(struct machine_step *s, const struct machine *m,
     s->needs_all = s->refuses = false;
     s->map_changed = s->asked = s->ends = s->moved = s->gained = false;
     s->reowned = s->anew = false;
+    s->waits = s->unwritten = s->needs_each = false;
+    if (s->calling)
+        machine_calls_clear(s->calling);
 }
 
 /* ---- the state's own records ---- */
@@ -131,10 +143,14 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
     keyspaces_clear(&m->keyspaces);
     parts_clear(&m->parts);
     move_release(&m->move);
-    m->remember_until = m->members_epoch = 0;
+    buf_clear(&m->access);
+    m->remember_until = m->members_epoch = m->trees = 0;
     while (kept && st == STATUS_OK && !PLANTED(SESSIONS_FORGOTTEN) &&
            write_set_next(kept, &at, &r))
         switch (r.key.data[0]) {
+        case LAYOUT_ACCESS:
+            st = machine_access_load(m, r.value);
+            break;
         case LAYOUT_REMEMBER:
             st = machine_remember_load(m, r.value);
             break;
@@ -143,6 +159,9 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
             break;
         case LAYOUT_KEYSPACE:
             st = keyspaces_load(&m->keyspaces, r.key, r.value);
+            break;
+        case LAYOUT_NEXT_TREE:
+            st = machine_trees_load(m, r.value);
             break;
         case LAYOUT_PART:
             if (!PLANTED(PARTS_FORGOTTEN))
@@ -235,14 +254,13 @@ static enum status check_record(const struct machine_step *s,
                                 const struct view_row *r)
 {
     struct slice record = machine_bytes(s, r->now.record);
-    struct layout_value v;
     struct layout_fence f;
 
     if (!r->now.present)
         return STATUS_OK;
     switch (s->view.bytes.data[r->offset]) {
     case LAYOUT_DATA:
-        return layout_value_parse(record, &v);
+        return layout_value_check(record);
     case LAYOUT_FENCE:
         return layout_fence_parse(record, &f);
     default:
@@ -264,9 +282,10 @@ enum status machine_fetched(struct machine_step *s,
 
 bool machine_step_full(const struct machine_step *s)
 {
-    return s->ends || view_fetched_bytes(&s->view) +
-                              write_set_bytes(&s->set) + s->out.size >
-                          s->bytes_max;
+    return s->ends || (s->calling && machine_calls_full(s)) ||
+           view_fetched_bytes(&s->view) + write_set_bytes(&s->set) +
+                   s->out.size >
+               s->bytes_max;
 }
 
 static size_t write_max(const struct machine_step *s)
@@ -322,7 +341,9 @@ void machine_current(struct doing *d, struct slice key, struct current *out)
         out->value.offset += LAYOUT_VALUE_HEADER_BYTES;
     out->cut = out->value.size < out->size;
     /* machine_fetched() has looked at those of the store. */
-    if (layout_value_parse(machine_bytes(s, row->now.record), &out->v))
+    if (layout_value_parse(machine_bytes(s, row->now.record), &out->v) ||
+        (out->v.type &&
+         layout_collection_parse(out->v.flags, out->v.bytes, &out->holds)))
         assert(!"a record that was not checked");
     if (row->now.moved)
         out->v.expire_at_ms = row->now.deadline;
@@ -347,22 +368,20 @@ void machine_touch(struct machine_step *s, const struct view_row *row)
 
 /* ---- records and changes ---- */
 
-uint8_t *machine_put(struct doing *d, struct slice key, struct view_row *row,
-                     uint64_t old_deadline, uint64_t version,
-                     uint64_t deadline, size_t size, struct piece *value)
+/* As machine_put(), of any type; it has been counted. */
+static uint8_t *put(struct doing *d, struct slice key, struct view_row *row,
+                    uint64_t old_deadline, const struct layout_value *v,
+                    size_t size, struct piece *value)
 {
     struct machine_step *s = d->s;
-    struct layout_value v = {.type = LAYOUT_TYPE_BYTES, .version = version,
-                             .expire_at_ms = deadline};
     size_t key_size = LAYOUT_DATA_PREFIX_BYTES + key.size;
     size_t record = LAYOUT_VALUE_HEADER_BYTES + size;
     uint8_t *at;
 
-    machine_count(d, key, row, (long)size);
-    machine_due_move(d, key, old_deadline, deadline);
+    machine_due_move(d, key, old_deadline, v->expire_at_ms);
     at = write_set_put_in_place(&s->set, key_size, record);
     layout_data_key(at, d->keyspace, key);
-    layout_value_header(at + key_size, &v);
+    layout_value_header(at + key_size, v);
     *value = (struct piece){.where = PIECE_SET, .size = (uint32_t)size,
                             .offset = s->set.records.size - size};
     if (row && !PLANTED(OWN_WRITES_UNSEEN)) {
@@ -375,6 +394,34 @@ uint8_t *machine_put(struct doing *d, struct slice key, struct view_row *row,
         };
     }
     return at + key_size + LAYOUT_VALUE_HEADER_BYTES;
+}
+
+uint8_t *machine_put(struct doing *d, struct slice key, struct view_row *row,
+                     uint64_t old_deadline, uint64_t version,
+                     uint64_t deadline, size_t size, struct piece *value)
+{
+    struct layout_value v = {.type = LAYOUT_TYPE_BYTES, .version = version,
+                             .expire_at_ms = deadline};
+
+    machine_count(d, key, row, (long)size);
+    return put(d, key, row, old_deadline, &v, size, value);
+}
+
+void machine_put_same(struct doing *d, struct slice key, struct view_row *row,
+                      uint64_t old_deadline, uint64_t version,
+                      uint64_t deadline, const struct current *from,
+                      struct piece *value)
+{
+    struct layout_value v = {.type = from->v.type, .flags = from->v.flags,
+                             .version = version, .expire_at_ms = deadline};
+    uint8_t *at;
+
+    machine_count(d, key, row, (long)current_weight(from));
+    at = put(d, key, row, old_deadline, &v, from->size, value);
+    if (from->size) /* it may have moved just now */
+        memcpy(at, machine_bytes(d->s, from->value).data, from->size);
+    if (v.type)
+        *value = (struct piece){0};
 }
 
 /* In the gap before a value that came in parts. */
@@ -436,8 +483,9 @@ void machine_remove(struct doing *d, struct slice key, struct view_row *row,
     }
 }
 
-void machine_change(struct doing *d, enum change_kind kind, struct slice key,
-                    struct piece value, const struct current *before)
+struct made_change *machine_change(struct doing *d, enum change_kind kind,
+                                   struct slice key, struct piece value,
+                                   const struct current *before)
 {
     struct machine_step *s = d->s;
     struct made_change *c;
@@ -449,18 +497,32 @@ void machine_change(struct doing *d, enum change_kind kind, struct slice key,
     c = &s->made[s->n_made++];
     *c = (struct made_change){.kind = kind, .keyspace = d->keyspace,
                               .key = key, .value = value,
-                              .version = d->version};
-    if (!s->previous)
-        return; /* nobody asks; what is known of it by chance is not told */
+                              .version = d->version,
+                              .deed = kind == CHANGE_PUT      ? DEED_SET
+                                      : kind == CHANGE_DELETE ? DEED_DEL
+                                                              : DEED_EXPIRED};
+    if (!s->previous || !before)
+        return c; /* nobody asks; what is known of it by chance is not told */
     if (!before->present) {
         c->flags = WATCH_HAD_NOTHING;
-    } else if (before->value.size < before->size ||
+    } else if (before->v.type || before->value.size < before->size ||
                before->size > WATCH_PREVIOUS_BYTES_MAX) {
         c->flags = WATCH_HAD_LARGE;
     } else {
         c->flags = WATCH_HAD_PREVIOUS;
         c->previous = before->value;
     }
+    return c;
+}
+
+void machine_deed(struct doing *d, struct slice key, uint8_t type,
+                  enum deed deed)
+{
+    struct made_change *c =
+        machine_change(d, CHANGE_DEED, key, (struct piece){0}, NULL);
+
+    c->deed = (uint8_t)deed;
+    c->type = type;
 }
 
 const struct change *machine_changes(struct machine_step *s, unsigned *n)
@@ -481,6 +543,9 @@ const struct change *machine_changes(struct machine_step *s, unsigned *n)
             .value = machine_bytes(s, c->value),
             .previous = machine_bytes(s, c->previous),
             .version = c->version,
+            .deed = c->deed,
+            .then = c->then,
+            .type = c->type,
         };
     }
     return s->changes;
@@ -492,6 +557,10 @@ void machine_run(struct doing *d, const struct operation *o, struct result *r)
 {
     const struct machine_operation *row = machine_operation(o->op);
 
+    /* Others see what calls have done, and write behind them. */
+    if (d->s->unwritten && row->scope != OF_SLOT &&
+        row->need != machine_call_need)
+        machine_calls_write(d->s, row->scope == OF_GROUP);
     if (row->scope == OF_KEY) {
         r->status = d->s->refuses ? operation_check_logged(o) : STATUS_OK;
         if (r->status == STATUS_OK &&
@@ -524,15 +593,35 @@ static void apply_once(struct machine *m, struct machine_step *s,
                        const struct command *c, uint64_t version,
                        struct result *r)
 {
+    bool again = s->waits;
+
+    s->waits = false;
     if (machine_operation(c->operation.op)->scope != OF_GROUP &&
         !machine_owns(m, c->slot)) {
         *r = (struct result){.status = STATUS_MOVED};
     } else if (!c->session.sequence) {
         apply_command(m, s, c, version, r);
-    } else if (machine_session_first(m, s, &c->session, r)) {
+    } else if (again || machine_session_first(m, s, &c->session, r)) {
         apply_command(m, s, c, version, r);
-        machine_session_remember(m, s, &c->session, r);
+        if (!s->waits)
+            machine_session_remember(m, s, &c->session, r);
     }
+}
+
+static void begin_entry(const struct machine *m, struct machine_step *s,
+                        uint64_t index, struct slice entry)
+{
+    s->entry = entry_reader_of(entry);
+    s->entry_records = s->set.records.size;
+    s->entry_pass = m->move.pass;
+    s->clock_ms = MAX_OF(s->clock_ms, s->entry.clock_ms);
+    s->previous = m->remember_until > s->clock_ms;
+    s->index = index;
+    s->entry_set = counted(s);
+    s->entry_out = s->out.size;
+    s->executed = 0;
+    if (s->calling)
+        machine_calls_entry(s->calling);
 }
 
 enum status machine_apply(struct machine *m, struct machine_step *s,
@@ -540,34 +629,34 @@ enum status machine_apply(struct machine *m, struct machine_step *s,
                           struct result *results, unsigned n_results,
                           uint64_t *clock_ms)
 {
-    struct entry_reader r = entry_reader_of(entry);
-    size_t set = s->set.records.size;
-    uint32_t pass = m->move.pass;
-    struct command c;
+    const struct command *c = &s->command;
 
-    s->clock_ms = MAX_OF(s->clock_ms, r.clock_ms);
-    s->previous = m->remember_until > s->clock_ms;
-    s->index = index;
-    s->entry_set = counted(s);
-    s->entry_out = s->out.size;
+    if (!s->waits)
+        begin_entry(m, s, index, entry);
+    assert(s->index == index);
     /* machine_needs() has read the whole entry without an error. */
-    while (entry_next(&r, &c)) {
-        uint64_t version =
-            (index + m->version_offset) << 10 | (r.position & 1023);
+    while (s->waits || entry_next(&s->entry, &s->command)) {
+        uint32_t at = s->entry.position;
         struct result result;
-        apply_once(m, s, &c, version, &result);
-        if (c.operation.op == OP_JOIN)
-            machine_joined(m, s, c.operation.argument);
-        if (results && r.position < n_results)
-            results[r.position] = result;
+        apply_once(m, s, c, (index + m->version_offset) << 10 | (at & 1023),
+                   &result);
+        if (s->waits)
+            return STATUS_INCOMPLETE;
+        if (c->operation.op == OP_JOIN)
+            machine_joined(m, s, c->operation.argument);
+        if (results && at < n_results)
+            results[at] = result;
     }
+    /* Marks are made of what each entry has written. */
+    if (s->unwritten && (s->needs_each || m->move.phase != MOVE_NONE))
+        machine_calls_write(s, true);
     if (s->gained)
         machine_gain(m, s);
     sessions_entry_end(&m->sessions, index, s->clock_ms, &s->set);
     keyspaces_write(&m->keyspaces, &s->set);
     if (m->move.phase != MOVE_NONE)
-        machine_mark(m, s, entry, set, pass);
+        machine_mark(m, s, entry, s->entry_records, s->entry_pass);
     parts_drop_idle(&m->parts, s->clock_ms, &s->set);
     *clock_ms = s->clock_ms;
-    return r.status;
+    return s->entry.status;
 }

@@ -33,12 +33,16 @@
  *   machine_number.c     INCR, INCR_FLOAT
  *   machine_expire.c     deadlines: EXPIRE, keys that are due
  *   machine_transact.c   TRANSACT, and GET inside of it
+ *   machine_call.c       CALL, EXEC: they read as they go (host.h, desk.h)
+ *   machine_tree.c       ids of trees, whose they are, which are dead
+ *   machine_reclaim.c    RECLAIM: the pages of dead trees go
  *   machine_part.c       PART, JOIN: large commands
  *   machine_session.c    commands with a session: at most once
  *   machine_sweep.c      SWEEP: what is due goes
  *   machine_remember.c   REMEMBER: changes are listed with what was before
  *   machine_keyspace.c   KEYSPACE, PURGE, what counted keyspaces hold
  *   machine_map.c        MAP: the cluster map changes; MEMBERS
+ *   machine_access.c     ACCESS: users and roles change
  *   machine_move.c       MOVE: slots come and go; marks of what changes then
  *   machine_import.c     IMPORT, DISCARD: records of slots of other groups */
 #ifndef NODE_MACHINE_MACHINE_H
@@ -62,6 +66,7 @@
 enum {
     SLOT_TABLE_BYTES = SLOT_COUNT / 8,
     MACHINE_WRITE_MAX = 64 << 20,
+    MACHINE_TREE_BITS = 40, /* of a tree's id, below its group */
 };
 
 /* The last VERIFY: behind entry `index` replicas compare some records, from the
@@ -77,6 +82,7 @@ struct machine {
     uint64_t version_offset;          /* moves with slots; 0 at creation */
     uint8_t slots[SLOT_TABLE_BYTES];  /* bit per slot this group owns */
     struct cluster_map *map;          /* the meta group's state, else NULL */
+    struct buf access;                /* ... with this: proto/access.h */
     struct sessions sessions;         /* first results */
     struct keyspaces keyspaces;       /* counted and purged ones */
     struct parts parts;               /* of large commands */
@@ -85,8 +91,12 @@ struct machine {
                                          may change the group's members */
     uint64_t remember_until;          /* of the group clock: entries before it
                                          list what was before */
+    uint64_t trees;                   /* the number of its last tree */
     struct expiry expiry;             /* These two are this replica's own */
     struct written written;           /* ... knowledge, no state */
+    uint64_t buried, blind;           /* So are these: the last entries that
+                                         wrote a 'z', and that may have left a
+                                         tree without one (reclaim.h) */
     struct verify_ask verify;
 };
 
@@ -98,6 +108,7 @@ struct made_change {
     struct slice key;
     struct piece value, previous;
     uint64_t version;
+    uint8_t deed, then, type;
 };
 
 /* A row as it was before the transaction that is being executed. */
@@ -109,6 +120,10 @@ struct saved_row {
 /* What one step over several entries builds up. Reused. */
 struct machine_step {
     size_t bytes_max;          /* of records that an entry may look at */
+    struct peek peek;          /* for its calls */
+    struct calling *calling;   /* machine_call.c's; NULL until there is one */
+    bool unwritten;            /* calls have changed what is not in `set` yet */
+    bool needs_each;           /* ... it has to be when each entry ends */
     struct write_set set;
     struct view view;
     struct buf key;            /* scratch: a store key */
@@ -132,6 +147,12 @@ struct machine_step {
                                   their keys */
     uint64_t index;            /* of the entry being applied */
     uint64_t clock_ms;         /* of the entry being applied */
+    struct entry_reader entry; /* behind its command that is being executed, */
+    struct command command;
+    bool waits;                /* ... which waits for records */
+    uint64_t executed;         /* the version of its last EXEC that was */
+    size_t entry_records;      /* where it begins in `set` */
+    uint32_t entry_pass;       /* move.pass then */
     bool previous;             /* it lists what was before */
     size_t entry_set, entry_out; /* bytes of `set` and `out` before it */
     size_t uncounted;          /* bytes of `set` that are no part of its room */
@@ -201,8 +222,8 @@ static inline uint64_t machine_version(const struct machine *m, uint64_t index)
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: `slots` is as it was. */
 MUST_CHECK enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
                                           struct slice record);
-/* The rest: the records of kinds 'e', 'h', 'k', 'p', 'r' and 'v' as puts, in
- * the order of their keys; NULL: there are none. */
+/* The rest: the records of kinds 'a', 'e', 'h', 'k', 'n', 'p', 'r' and 'v' as
+ * puts, in the order of their keys; NULL: there are none. */
 MUST_CHECK enum status machine_load_kept(struct machine *m,
                                          const struct write_set *kept);
 
@@ -215,6 +236,11 @@ MUST_CHECK enum status machine_needs(struct machine *m,
                                      struct machine_step *s, uint64_t index,
                                      struct slice entry);
 
+/* The store keys that `entry` is likely to have to know, as far as it says so
+ * by itself; at any time, of any bytes. `each` borrows them. */
+typedef void machine_foreseen(void *arg, struct slice key);
+void machine_foresee(struct slice entry, machine_foreseen *each, void *arg);
+
 /* What was named has been fetched. `*whole` false: something was cut off; then
  * only a step of ONE entry may go on.
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: damage in the store. */
@@ -224,11 +250,28 @@ MUST_CHECK enum status machine_fetched(struct machine_step *s,
 
 /* Apply `entry`, at log index `index`: append its writes to the step's set and
  * its results (one per command) to `results`, which may be NULL, and gives the
- * group clock. Fails as machine_needs(), before anything was appended. */
+ * group clock. Fails as machine_needs(), before anything was appended.
+ *
+ * INCOMPLETE: a call waits for records, and the commands before it have their
+ * results. Fetch machine_missing(), give that to machine_found(), and call this
+ * again with the same entry. Who gives the step up has to load the state
+ * anew. */
 MUST_CHECK enum status machine_apply(struct machine *m, struct machine_step *s,
                                      uint64_t index, struct slice entry,
                                      struct result *results, unsigned n_results,
                                      uint64_t *clock_ms);
+
+/* While a call waits: what a later entry of the step lacks is missing, too.
+ * False: enough for one round. */
+bool machine_try(struct machine *m, struct machine_step *s, struct slice entry);
+/* Gives how many keys; they are good until machine_found(). */
+unsigned machine_missing(struct machine_step *s, const struct slice **keys,
+                         const uint32_t **wants);
+/* STATUS_CORRUPT, STATUS_WRONG_VERSION: damage in the store. */
+MUST_CHECK enum status machine_found(struct machine_step *s,
+                                     const struct fetched *records);
+/* No more entries are applied: the step's set gets what it still lacks. */
+void machine_step_end(struct machine_step *s);
 
 /* Has the step looked at and written so much that it has to end with this
  * entry? (The next one's records could have been cut if it came alone.) */

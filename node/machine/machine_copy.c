@@ -19,7 +19,7 @@ static bool look(struct doing *d, const struct operation *o,
             r->status = STATUS_NOT_MET;
         r->version = from->v.version;
         r->expire_at = from->v.expire_at_ms;
-        r->argument = from->size;
+        r->argument = current_weight(from);
         return false;
     }
     machine_current(d, o->value, to);
@@ -34,19 +34,41 @@ static enum status allowed(struct doing *d, const struct operation *o,
 {
     if (!machine_room(d->s, from->size))
         return STATUS_BUSY;
+    if (o->op == OP_RENAME && from->holds.tree &&
+        machine_may_rename(d->m, d->keyspace, o->key, o->value) != STATUS_OK)
+        return STATUS_CROSS_GROUP;
     return o->op == OP_COPY
-               ? machine_quota(d, o->value, to->row, from->size)
+               ? machine_quota(d, o->value, to->row, current_weight(from))
                : machine_quota_moved(d, o->key, from->row, o->value, to->row,
-                                     from->size);
+                                     current_weight(from));
+}
+
+/* All that the key holds is its record: a tree only changes its owner. */
+static void put_record(struct doing *d, const struct operation *o,
+                       const struct current *from, const struct current *to)
+{
+    uint64_t deadline = from->v.expire_at_ms;
+    struct made_change *c;
+    struct piece value;
+
+    if (o->op == OP_RENAME) {
+        machine_remove(d, o->key, from->row, deadline);
+        c = machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, from);
+        c->deed = DEED_RENAME_FROM;
+    }
+    if (from->holds.tree)
+        machine_tree_owner(d, from->holds.tree, o->value);
+    machine_bury(d, &to->holds);
+    machine_put_same(d, o->value, to->row, to->v.expire_at_ms, d->version,
+                     deadline, from, &value);
+    c = machine_change(d, CHANGE_PUT, o->value, value, to);
+    c->deed = o->op == OP_RENAME ? DEED_RENAME_TO : DEED_COPY_TO;
+    c->type = from->v.type;
 }
 
 void machine_copy(struct doing *d, const struct operation *o, struct result *r)
 {
-    uint64_t deadline, old;
     struct current from, to;
-    struct piece value;
-    struct slice bytes;
-    uint8_t *at;
 
     if (!machine_owns_key(d->m, d->keyspace, o->key, o->value)) {
         r->status = machine_elsewhere(d->m, d->keyspace, o->value);
@@ -54,22 +76,19 @@ void machine_copy(struct doing *d, const struct operation *o, struct result *r)
     }
     if (!look(d, o, &from, &to, r))
         return;
-    r->status = allowed(d, o, &from, &to);
+    if (o->op == OP_COPY && from.holds.tree) {
+        if (d->s->saving)
+            r->status = STATUS_TOO_LARGE; /* a transaction cannot wait */
+        else
+            machine_copy_tree(d, o, r);
+    } else {
+        r->status = allowed(d, o, &from, &to);
+        if (r->status == STATUS_OK)
+            put_record(d, o, &from, &to);
+    }
     if (r->status != STATUS_OK)
         return;
-    deadline = from.v.expire_at_ms;
-    old = to.present ? to.v.expire_at_ms : 0;
-    if (o->op == OP_RENAME) {
-        machine_remove(d, o->key, from.row, deadline);
-        machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, &from);
-    }
-    at = machine_put(d, o->value, to.row, old, d->version, deadline, from.size,
-                     &value);
-    bytes = machine_bytes(d->s, from.value);
-    if (bytes.size)
-        memcpy(at, bytes.data, bytes.size);
-    machine_change(d, CHANGE_PUT, o->value, value, &to);
     r->version = d->version;
-    r->expire_at = deadline;
-    r->argument = from.size;
+    r->expire_at = from.v.expire_at_ms;
+    r->argument = current_weight(&from);
 }

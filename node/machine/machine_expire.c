@@ -72,6 +72,7 @@ void machine_due_move(struct doing *d, struct slice key, uint64_t from,
 void machine_expired(struct doing *d, struct slice key,
                      const struct current *c)
 {
+    machine_bury(d, &c->holds);
     machine_remove(d, key, c->row, c->v.expire_at_ms);
     if (!PLANTED(EXPIRY_UNTOLD))
         machine_change(d, CHANGE_EXPIRE, key, (struct piece){0}, c);
@@ -120,8 +121,6 @@ static void move_deadline(struct doing *d, const struct operation *o,
                           struct result *r)
 {
     struct piece value;
-    struct slice old;
-    uint8_t *at;
 
     r->expire_at = deadline;
     if (c->cut || c->size + LAYOUT_VALUE_HEADER_BYTES > FETCH_SMALL_BYTES) {
@@ -132,11 +131,8 @@ static void move_deadline(struct doing *d, const struct operation *o,
         *r = (struct result){.status = STATUS_BUSY};
         return;
     }
-    at = machine_put(d, o->key, c->row, c->v.expire_at_ms, c->v.version,
-                     deadline, c->size, &value);
-    old = machine_bytes(d->s, c->value);
-    if (old.size)
-        memcpy(at, old.data, old.size);
+    machine_put_same(d, o->key, c->row, c->v.expire_at_ms, c->v.version,
+                     deadline, c, &value);
 }
 
 void machine_expire(struct doing *d, const struct operation *o,
@@ -160,10 +156,15 @@ void machine_expire(struct doing *d, const struct operation *o,
     if (machine_due(o, d->s->clock_ms)) {
         r->version = d->version;
         r->expire_at = 0;
+        machine_bury(d, &c.holds);
         machine_remove(d, o->key, c.row, c.v.expire_at_ms);
-        machine_change(d, CHANGE_EXPIRE, o->key, (struct piece){0}, &c);
+        machine_change(d, CHANGE_EXPIRE, o->key, (struct piece){0}, &c)->deed =
+            DEED_DEL;
         return;
     }
     if (deadline != c.v.expire_at_ms)
         move_deadline(d, o, &c, deadline, r);
+    if (r->status == STATUS_OK && (deadline || c.v.expire_at_ms))
+        machine_deed(d, o->key, c.v.type,
+                     deadline ? DEED_EXPIRE : DEED_PERSIST);
 }

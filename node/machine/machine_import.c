@@ -4,12 +4,17 @@
  * What is imported is not the group's before it takes the slots: nobody reads
  * or counts it, no watch hears of it. Pass 1 brings each key once, to where
  * nothing of it is: so it looks at nothing. Later passes have to know what was
- * there, for the index of deadlines and for what the slots hold. */
+ * there, for the index of deadlines and for what the slots hold.
+ *
+ * A tree is not dead because its key's record is replaced here: it may have got
+ * another name, of which a later item tells. The audit finds those that are. */
 #include "node/machine/machine_state.h"
 
 #include <assert.h>
 
 #include "node/machine/copy_page.h"
+#include "node/machine/reclaim.h"
+#include "node/machine/tree_owner.h"
 #include "node/machine/waste.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
@@ -58,19 +63,21 @@ enum status machine_import_need(struct machine *m, struct machine_step *s,
 
 /* ---- records ---- */
 
-/* The key's record becomes another one (size 0: none), or is no more. */
-static void count(struct doing *d, size_t key, size_t before, size_t after)
+/* The key's record, of which `row` knows, becomes another one; empty: none. */
+static void count(struct doing *d, size_t key, const struct view_row *row,
+                  struct slice after)
 {
     struct move_held *h = move_held_of(&d->m->move, d->keyspace);
 
-    if (before) {
+    if (row && row->now.present) {
+        uint64_t before =
+            layout_weight(machine_bytes(d->s, row->now.record), row->now.size);
         h->keys -= MIN_OF(h->keys, UINT64_C(1));
-        h->bytes -= MIN_OF(h->bytes,
-                           (uint64_t)key + before - LAYOUT_VALUE_HEADER_BYTES);
+        h->bytes -= MIN_OF(h->bytes, key + before);
     }
-    if (after) {
+    if (after.size) {
         h->keys++;
-        h->bytes += key + after - LAYOUT_VALUE_HEADER_BYTES;
+        h->bytes += key + layout_weight(after, after.size);
     }
 }
 
@@ -96,7 +103,7 @@ static void import_data(struct doing *d, const struct copy_item *i, bool first)
     uint64_t old = before ? deadline_of(machine_bytes(s, row->now.record)) : 0;
 
     assert(first || row); /* machine_import_need() named it */
-    count(d, key.size, before, i->value.size);
+    count(d, key.size, row, i->value);
     machine_due_move(d, key, old, deadline_of(i->value));
     if (i->value.size)
         write_set_put(&s->set, i->key, i->value);
@@ -151,13 +158,58 @@ static void import_keyspace(struct doing *d, const struct copy_item *i)
     keyspaces_release(&k);
 }
 
+/* The group's next tree gets a number above those that it hears of, whichever
+ * group gave them: the groups of a backup were others than this cluster's, with
+ * the same ids. Each hands that on with its slots, also to groups that come. */
+static void import_number(struct doing *d, uint64_t number)
+{
+    machine_trees_beyond(d, PLANTED(NUMBERS_LEFT_BEHIND) ? 1 : number);
+}
+
+static void import_tree(struct doing *d, const struct copy_item *i)
+{
+    uint64_t tree = get_be64(i->key.data + 5);
+    uint8_t key[LAYOUT_OWNER_KEY_BYTES];
+    enum copy_owner owner;
+    uint16_t slot;
+
+    if (i->kind == COPY_GONE) {
+        write_set_delete(&d->s->set, i->key);
+        return;
+    }
+    if (copy_item_owner(i, &owner, &slot, &d->keyspace) != STATUS_OK)
+        assert(!"a tree that was not checked");
+    if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace) ||
+        !machine_is_away(d->m, slot))
+        return;
+    if (i->key.size == COPY_PAGE_KEY_BYTES) {
+        write_set_put(&d->s->set, i->key,
+                      slice_of(i->value.data + COPY_PAGE_SLOT_BYTES,
+                               i->value.size - COPY_PAGE_SLOT_BYTES));
+        return;
+    }
+    write_set_put(&d->s->set, layout_owner_key(key, d->keyspace, tree),
+                  i->value);
+    import_number(d, MAX_OF(tree_number(tree), UINT64_C(1)));
+}
+
 static void import_record(struct doing *d, const struct copy_item *i,
                           bool first)
 {
+    uint64_t last;
     uint16_t slot;
 
     if (i->key.data[0] == LAYOUT_KEYSPACE) {
         import_keyspace(d, i);
+        return;
+    }
+    if (i->key.data[0] == LAYOUT_NEXT_TREE) {
+        if (tree_last_parse(i->value, &last) == STATUS_OK)
+            import_number(d, last);
+        return;
+    }
+    if (copy_item_is_tree(i)) {
+        import_tree(d, i);
         return;
     }
     d->keyspace = get_be32(i->key.data + 1);
@@ -251,11 +303,11 @@ enum status machine_discard_known(const struct machine *m,
                                   const struct operation *o)
 {
     struct reader r = reader_of(o->value);
-    struct slice key;
+    struct slice key, lines;
 
     (void)m;
     while (waste_next(&r, &key))
-        ;
+        r.failed |= waste_lines(key, &lines) && !reclaim_check(lines);
     return r.failed ? STATUS_WRONG_VERSION : STATUS_OK;
 }
 
@@ -299,7 +351,7 @@ static bool count_down(struct doing *d, struct slice key,
         machine_count(d, user, row, -1);
         return false;
     }
-    count(d, user.size, row->now.size, 0);
+    count(d, user.size, row, slice_of("", 0));
     return true;
 }
 
@@ -309,7 +361,7 @@ void machine_discard(struct doing *d, const struct operation *o,
     struct reader in = reader_of(o->value);
     const struct move *m = &d->m->move;
     bool changed = false;
-    struct slice key;
+    struct slice key, lines;
     uint16_t slot;
 
     if (!move_has_waste(m) || m->id != o->argument) {
@@ -318,6 +370,8 @@ void machine_discard(struct doing *d, const struct operation *o,
     }
     while (waste_next(&in, &key)) {
         struct view_row *row = view_find(&d->s->view, key);
+        if (waste_lines(key, &lines))
+            machine_reclaim_lines(d->s, lines);
         if (!waste_slot(key, &slot) || !machine_is_away(d->m, slot))
             continue;
         write_set_delete(&d->s->set, key);

@@ -84,13 +84,16 @@ static void forget_rows(struct machine_step *s, uint32_t first, uint32_t last)
 
 void machine_purge(struct doing *d, uint32_t first, uint32_t last)
 {
-    const uint8_t kinds[] = {LAYOUT_DATA, LAYOUT_FENCE};
+    const uint8_t kinds[] = {LAYOUT_DATA, LAYOUT_FENCE, LAYOUT_PAGE,
+                             LAYOUT_OWNER};
+    /* Without trees it writes what releases write that know none. */
+    unsigned n = d->m->trees ? ARRAY_LEN(kinds) : 2;
     uint8_t begin[LAYOUT_DATA_PREFIX_BYTES], end[LAYOUT_DATA_PREFIX_BYTES];
     struct buf behind = {0};
 
     if (keyspaces_are_purged(&d->m->keyspaces, first, last))
         return;
-    for (unsigned i = 0; i < ARRAY_LEN(kinds); i++) {
+    for (unsigned i = 0; i < n; i++) {
         layout_data_key(begin, first, slice_of("", 0));
         layout_data_key(end, last, slice_of("", 0));
         if (kinds[i] == LAYOUT_FENCE && PLANTED(PURGED_BY_HALF))
@@ -133,15 +136,14 @@ const struct operation *machine_meant(const struct machine *m,
                                       const struct operation *o,
                                       struct operation *scratch)
 {
-    const struct group_keyspace *g =
-        m->keyspaces.n ? keyspaces_find(&m->keyspaces, keyspace) : NULL;
+    uint64_t ttl = machine_default_ttl(m, keyspace);
 
-    if (!g || !g->default_ttl_ms || o->op != OP_SET ||
+    if (!ttl || o->op != OP_SET ||
         o->flags & (OPERATION_TTL | OPERATION_DEADLINE | OPERATION_KEEP_TTL))
         return o;
     *scratch = *o;
     scratch->flags |= OPERATION_TTL;
-    scratch->expire = g->default_ttl_ms;
+    scratch->expire = ttl;
     return scratch;
 }
 
@@ -149,12 +151,14 @@ const struct operation *machine_meant(const struct machine *m,
 
 /* What the keyspace grows by when the key's value has `size` bytes; -1: when it
  * goes. */
-static void growth(struct slice key, const struct view_row *row, long size,
-                   int64_t *keys, int64_t *bytes)
+static void growth(const struct doing *d, struct slice key,
+                   const struct view_row *row, long size, int64_t *keys,
+                   int64_t *bytes)
 {
     int64_t before =
         row->now.present
-            ? (int64_t)row->now.size - LAYOUT_VALUE_HEADER_BYTES
+            ? (int64_t)layout_weight(machine_bytes(d->s, row->now.record),
+                                     row->now.size)
             : -1;
 
     *keys = (size >= 0) - (before >= 0);
@@ -186,7 +190,7 @@ enum status machine_quota(const struct doing *d, struct slice key,
 
     if (!g || !row)
         return STATUS_OK;
-    growth(key, row, (long)size, &keys, &bytes);
+    growth(d, key, row, (long)size, &keys, &bytes);
     return room(d, g, keys, bytes);
 }
 
@@ -200,8 +204,8 @@ enum status machine_quota_moved(const struct doing *d, struct slice from,
 
     if (!g)
         return STATUS_OK;
-    growth(to, to_row, (long)size, &keys, &bytes);
-    growth(from, from_row, -1, &less_keys, &less_bytes);
+    growth(d, to, to_row, (long)size, &keys, &bytes);
+    growth(d, from, from_row, -1, &less_keys, &less_bytes);
     return room(d, g, keys + less_keys, bytes + less_bytes);
 }
 
@@ -214,7 +218,7 @@ void machine_count(struct doing *d, struct slice key,
     if (!g)
         return;
     assert(row); /* machine_needs() names every key of a counted keyspace */
-    growth(key, row, size, &keys, &bytes);
+    growth(d, key, row, size, &keys, &bytes);
     if (keys || bytes)
         keyspaces_count(&d->m->keyspaces, g, keys, bytes);
 }

@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/machine/tree_owner.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
@@ -19,6 +20,16 @@ enum status machine_elsewhere(const struct machine *m, uint32_t keyspace,
                    move_has(m->move.slots, slot_in(keyspace, key))
                ? STATUS_BUSY
                : STATUS_CROSS_GROUP;
+}
+
+enum status machine_may_rename(const struct machine *m, uint32_t keyspace,
+                               struct slice from, struct slice to)
+{
+    return m->move.phase == MOVE_OUT &&
+                   move_has(m->move.slots, slot_in(keyspace, from)) !=
+                       move_has(m->move.slots, slot_in(keyspace, to))
+               ? STATUS_CROSS_GROUP
+               : STATUS_OK;
 }
 
 void machine_put_move(struct doing *d)
@@ -91,6 +102,7 @@ void machine_gain(struct machine *m, struct machine_step *s)
     machine_put_slots(m, &s->set);
     /* What was due while nobody swept it. */
     expiry_add(&m->expiry, 1);
+    m->blind = s->index; /* ... and died while nobody audited it */
     s->gained = false;
 }
 
@@ -292,6 +304,7 @@ void machine_settle(struct doing *d, const uint8_t slots[SLOT_TABLE_BYTES],
     machine_put_slots(m, &d->s->set);
     machine_put_move(d);
     expiry_add(&m->expiry, 1);
+    m->blind = d->s->index;
     d->s->ends = d->s->anew = d->s->reowned = true;
 }
 
@@ -425,12 +438,55 @@ static bool is_sweep(struct slice entry)
     return entry_next(&r, &c) && c.operation.op == OP_SWEEP;
 }
 
+static void mark(struct machine_step *s, uint32_t pass, struct slice key)
+{
+    buf_clear(&s->key);
+    buf_u8(&s->key, LAYOUT_MARK);
+    put_be32(buf_grow(&s->key, 4), pass);
+    buf_append(&s->key, key.data, key.size);
+    write_set_put(&s->set, buf_slice(&s->key), slice_of("", 0));
+}
+
+static int by_tree(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(uint64_t));
+}
+
+/* What was written of these trees, big-endian ids. A tree's own mark has the
+ * key of its item, so that it comes before those of its pages (copy_item.h). */
+static void mark_trees(struct machine_step *s, struct buf *trees, size_t at,
+                       size_t end, uint32_t pass)
+{
+    size_t n = trees->size / sizeof(uint64_t);
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+    struct write_record r;
+
+    qsort(trees->data, n, sizeof(uint64_t), by_tree);
+    while (at < end && write_set_next(&s->set, &at, &r)) {
+        bool page = r.key.data[0] == LAYOUT_PAGE;
+        if ((!page && r.key.data[0] != LAYOUT_OWNER) ||
+            r.op == WRITE_DELETE_RANGE || (!page && r.op != WRITE_PUT) ||
+            !bsearch(r.key.data + 5, trees->data, n, sizeof(uint64_t),
+                     by_tree) ||
+            (page && PLANTED(PAGE_UNMARKED)))
+            continue;
+        assert(r.key.size <= sizeof key);
+        memcpy(key, r.key.data, r.key.size);
+        key[0] = LAYOUT_PAGE;
+        mark(s, pass, slice_of(key, r.key.size));
+    }
+}
+
+/* Whoever changes a tree writes its key's record in the same entry: that is how
+ * pages are known to be of the slots. */
 void machine_mark(struct machine *m, struct machine_step *s,
                   struct slice entry, size_t at, uint32_t pass)
 {
     const struct move *move = &m->move;
-    size_t end = s->set.records.size;
+    size_t begin = at, end = s->set.records.size;
+    struct buf trees = {0};
     struct write_record r;
+    uint64_t tree;
     bool results;
 
     if (move->phase != MOVE_OUT && move->phase != MOVE_FROZEN)
@@ -441,10 +497,12 @@ void machine_mark(struct machine *m, struct machine_step *s,
     while (at < end && write_set_next(&s->set, &at, &r)) {
         if (!wants_mark(move, &r, results))
             continue;
-        buf_clear(&s->key);
-        buf_u8(&s->key, LAYOUT_MARK);
-        put_be32(buf_grow(&s->key, 4), pass);
-        buf_append(&s->key, r.key.data, r.key.size);
-        write_set_put(&s->set, buf_slice(&s->key), slice_of("", 0));
+        if (r.key.data[0] == LAYOUT_DATA && r.op == WRITE_PUT &&
+            tree_named_by(r.value, &tree) == STATUS_OK && tree)
+            put_be64(buf_grow(&trees, sizeof tree), tree);
+        mark(s, pass, r.key);
     }
+    if (trees.size)
+        mark_trees(s, &trees, begin, end, pass);
+    buf_release(&trees);
 }

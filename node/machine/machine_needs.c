@@ -201,6 +201,7 @@ static enum status name_command(struct machine *m, struct machine_step *s,
         s->refuses = true;
         return STATUS_OK;
     }
+    s->needs_each |= row->scope == OF_GROUP;
     if (row->scope == OF_GROUP ? s->needs_late : !machine_owns(m, c->slot))
         return STATUS_OK;
     if (row->scope == OF_KEY)

@@ -1,97 +1,15 @@
 /* machine_number.c - INCR and INCR_FLOAT.
  *
  * An integer is what a counter's own text looks like: an optional minus, no
- * leading zeroes, within 64 bits. A float is what decimal.h calls a number.
- * The text of a result is the shortest that reads back as the same number;
- * equal on all replicas, since strtod() and snprintf() round exactly. Both ask
- * the process' locale for the decimal point: the daemon never sets one,
- * machine_number_locale() asserts it. */
+ * leading zeroes, within 64 bits. Floats: calls/number.h. */
 #include "node/machine/machine_state.h"
 
 #include <assert.h>
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-/* ---- integers ---- */
-
-static bool parse_integer(struct slice text, int64_t *out)
-{
-    const uint8_t *at = text.data, *end = at + text.size;
-    bool minus = text.size && *at == '-';
-    uint64_t v = 0, limit = (uint64_t)INT64_MAX + minus;
-
-    at += minus;
-    if (at == end || end - at > 19 || (*at == '0' && (end - at > 1 || minus)))
-        return false;
-    for (; at < end; at++) {
-        if (*at < '0' || *at > '9')
-            return false;
-        v = v * 10 + (uint64_t)(*at - '0'); /* 19 digits fit into 64 bits */
-    }
-    if (v > limit)
-        return false;
-    *out = minus ? (int64_t)(0 - v) : (int64_t)v;
-    return true;
-}
-
-/* ---- floats ---- */
-
-static bool parse_float(struct slice text, double *out)
-{
-    char copy[NUMBER_TEXT_MAX + 1];
-
-    if (!decimal_is(text))
-        return false;
-    memcpy(copy, text.data, text.size);
-    copy[text.size] = 0;
-    *out = strtod(copy, NULL);
-    return isfinite(*out);
-}
-
-/* The fewest digits that read back as `v`: d.ddde[+-]xx. */
-static void shortest(double v, char *text, size_t size)
-{
-    for (int precision = 0; precision <= 16; precision++) {
-        snprintf(text, size, "%.*e", precision, v);
-        if (precision == 16 || strtod(text, NULL) == v)
-            return;
-    }
-}
-
-/* As people write it: without an exponent from 1e-7 up to 1e21. */
-static unsigned print_float(double v, char *out, size_t size)
-{
-    char text[40], all[20];
-    unsigned n = 0;
-    int exponent, length;
-    const char *sign = v < 0 ? "-" : "";
-
-    if (v == 0)
-        return (unsigned)snprintf(out, size, "0"); /* -0 too */
-    shortest(fabs(v), text, sizeof text);
-    for (const char *at = text; *at != 'e'; at++)
-        if (*at != '.')
-            all[n++] = *at;
-    exponent = (int)strtol(strchr(text, 'e') + 1, NULL, 10);
-    while (n > 1 && all[n - 1] == '0')
-        n--;
-    all[n] = 0;
-    if (exponent < -7 || exponent >= 21)
-        length = snprintf(out, size, "%s%c%s%se%+d", sign, all[0],
-                          n > 1 ? "." : "", all + 1, exponent);
-    else if (exponent < 0)
-        length = snprintf(out, size, "%s0.%.*s%s", sign, -exponent - 1,
-                          "0000000", all);
-    else if ((int)n > exponent + 1)
-        length = snprintf(out, size, "%s%.*s.%s", sign, exponent + 1, all,
-                          all + exponent + 1);
-    else
-        length = snprintf(out, size, "%s%s%.*s", sign, all,
-                          exponent + 1 - (int)n, "000000000000000000000");
-    assert(length > 0 && (size_t)length < size);
-    return (unsigned)length;
-}
+#include "node/machine/calls/number.h"
+#include "proto/calls.h"
 
 void machine_number_locale(void)
 {
@@ -154,7 +72,7 @@ void machine_incr(struct doing *d, const struct operation *o,
 
     if (!machine_begin(d, o, &c, r) || (c.present && !readable(&c, r)))
         return;
-    if (c.present && !parse_integer(c.v.bytes, &number)) {
+    if (c.present && !call_word_integer(c.v.bytes, &number)) {
         r->status = STATUS_NOT_A_NUMBER;
         return;
     }
@@ -180,7 +98,7 @@ void machine_incr_float(struct doing *d, const struct operation *o,
     if (!machine_begin(d, o, &c, r) || (c.present && !readable(&c, r)))
         return;
     memcpy(&delta, &o->argument, sizeof delta);
-    if (c.present && !parse_float(c.v.bytes, &number)) {
+    if (c.present && !number_parse(c.v.bytes, &number)) {
         r->status = STATUS_NOT_A_NUMBER;
         return;
     }
@@ -189,5 +107,5 @@ void machine_incr_float(struct doing *d, const struct operation *o,
         r->status = STATUS_OVERFLOW;
         return;
     }
-    store_text(d, o, &c, text, print_float(number, text, sizeof text), r);
+    store_text(d, o, &c, text, number_print(number, text), r);
 }

@@ -2,7 +2,8 @@
  * the others are lost for ever. See machine_state.h.
  *
  * Entries that are lost have given versions, and tokens for locks, that are
- * known outside; so the next ones begin far beyond them. */
+ * known outside; so the next ones begin far beyond them. So do the ids of
+ * trees, which may have gone to other groups. */
 #include "node/machine/machine_state.h"
 
 #include <assert.h>
@@ -17,8 +18,10 @@ enum status machine_recover_known(const struct machine *m,
     enum status st;
 
     if (m->group)
-        return o->value.size == SLOT_TABLE_BYTES + 8 ? STATUS_OK
-                                                     : STATUS_WRONG_VERSION;
+        return o->value.size == SLOT_TABLE_BYTES + 8 ||
+                       o->value.size == SLOT_TABLE_BYTES + 16
+                   ? STATUS_OK
+                   : STATUS_WRONG_VERSION;
     st = map_decode(o->value, &map);
     map_free(map);
     return st == STATUS_OK ? STATUS_OK : STATUS_WRONG_VERSION;
@@ -58,5 +61,8 @@ void machine_recover(struct doing *d, const struct operation *o,
     above = MAX_OF(get_u64(o->value.data + SLOT_TABLE_BYTES) >> 10,
                    d->s->index + m->version_offset);
     m->version_offset = above + ENTRIES_BEYOND - d->s->index;
+    if (o->value.size > SLOT_TABLE_BYTES + 8)
+        machine_trees_beyond(
+            d, m->trees + get_u64(o->value.data + SLOT_TABLE_BYTES + 8));
     machine_settle(d, o->value.data, o->argument);
 }

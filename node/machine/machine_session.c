@@ -41,7 +41,9 @@ bool machine_session_first(struct machine *m, struct machine_step *s,
     if (st == STATUS_OK || (PLANTED(RETRY_RUNS_AGAIN) && st == STATUS_EXISTS))
         return true;
     *r = (struct result){.status = st, .clock = s->clock_ms};
-    if (st == STATUS_EXISTS && !machine_reply_room(s, reply.size)) {
+    /* An entry's first one always fits, however small its room is set. */
+    if (st == STATUS_EXISTS && s->out.size > s->entry_out &&
+        !machine_reply_room(s, reply.size)) {
         r->status = STATUS_BUSY; /* it is still remembered the next time */
         return false;
     }

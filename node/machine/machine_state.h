@@ -24,7 +24,14 @@ struct current {
     struct layout_value v;   /* `bytes`: as much of it as is known. Moves when
                                 something is written */
     struct piece value;      /* the same, does not move */
+    struct layout_collection holds; /* of a string: zero */
 };
+
+/* What quotas count of its value. */
+static inline size_t current_weight(const struct current *c)
+{
+    return c->v.type ? c->holds.bytes : c->size;
+}
 
 /* ---- machine.c ---- */
 
@@ -53,9 +60,20 @@ void machine_put_value(struct doing *d, struct slice key, struct view_row *row,
 void machine_remove(struct doing *d, struct slice key, struct view_row *row,
                     uint64_t old_deadline);
 /* List a change. `before`: what was there; looked at only by an entry that
- * lists it. */
-void machine_change(struct doing *d, enum change_kind kind, struct slice key,
-                    struct piece value, const struct current *before);
+ * lists it. Its deed is set, del or expired, unless the caller makes it another
+ * before the next change. */
+struct made_change *machine_change(struct doing *d, enum change_kind kind,
+                                   struct slice key, struct piece value,
+                                   const struct current *before);
+/* List a deed that has changed no value. */
+void machine_deed(struct doing *d, struct slice key, uint8_t type,
+                  enum deed deed);
+/* The same as machine_put() with the type and the whole value that `from` has;
+ * `value` is nothing for a collection. */
+void machine_put_same(struct doing *d, struct slice key, struct view_row *row,
+                      uint64_t old_deadline, uint64_t version,
+                      uint64_t deadline, const struct current *from,
+                      struct piece *value);
 /* May this entry write `size` more bytes? */
 bool machine_room(struct machine_step *s, size_t size);
 /* Is this key of a transaction the group's? `route` is the command's own, which
@@ -169,6 +187,50 @@ void machine_due_drop(struct doing *d, uint8_t kind, struct slice key,
 void machine_due_move(struct doing *d, struct slice key, uint64_t from,
                       uint64_t to);
 
+/* ---- machine_call.c ---- */
+
+enum status machine_call_need(struct machine *m, struct machine_step *s,
+                              uint32_t keyspace, const struct operation *o);
+/* These three may end with step.waits, and are called again then. */
+void machine_call(struct doing *d, const struct operation *o, struct result *r);
+void machine_exec(struct doing *d, const struct operation *o, struct result *r);
+/* An OP_COPY of a tree, whose conditions hold. */
+void machine_copy_tree(struct doing *d, const struct operation *o,
+                       struct result *r);
+/* What calls have made of users' keys, with `all` of pages too, enters the
+ * step's set and its view. */
+void machine_calls_write(struct machine_step *s, bool all);
+/* A step begins, an entry does; has the step done enough? */
+void machine_calls_clear(struct calling *x);
+void machine_calls_entry(struct calling *x);
+bool machine_calls_full(const struct machine_step *s);
+void machine_calls_free(struct calling *x);
+
+/* ---- machine_tree.c ---- */
+
+/* The id of a new tree, which is this key's; 0: there is none left. */
+uint64_t machine_plant(struct doing *d, struct slice key);
+/* The tree is this key's from now on. */
+void machine_tree_owner(struct doing *d, uint64_t tree, struct slice key);
+/* A header that began so has gone: its tree, if it has one, is dead. Only where
+ * ALL replicas know the header. */
+void machine_bury(struct doing *d, const struct layout_collection *c);
+/* Write machine.trees down; read it. CORRUPT, WRONG_VERSION */
+void machine_put_trees(const struct machine *m, struct write_set *set);
+enum status machine_trees_load(struct machine *m, struct slice value);
+/* The next tree's number is above this one, at least. */
+void machine_trees_beyond(struct doing *d, uint64_t number);
+
+/* ---- machine_reclaim.c ---- */
+
+/* RECLAIM. WRONG_VERSION */
+enum status machine_reclaim_known(const struct machine *m,
+                                  const struct operation *o);
+void machine_reclaim(struct doing *d, const struct operation *o,
+                     struct result *r);
+/* The same of lines that were checked. */
+void machine_reclaim_lines(struct machine_step *s, struct slice lines);
+
 /* ---- machine_part.c ---- */
 
 /* Naming keys: is this a part of a large command, or a JOIN that will not find
@@ -246,6 +308,15 @@ static inline bool machine_counted(const struct machine *m, uint32_t keyspace)
 {
     return keyspaces_counted(&m->keyspaces, keyspace);
 }
+/* The keyspace's default time to live; 0: none. */
+static inline uint64_t machine_default_ttl(const struct machine *m,
+                                           uint32_t keyspace)
+{
+    const struct group_keyspace *g =
+        m->keyspaces.n ? keyspaces_find(&m->keyspaces, keyspace) : NULL;
+
+    return g ? g->default_ttl_ms : 0;
+}
 /* `o` as it is meant in this keyspace: a SET that says nothing of its time to
  * live gets the default one, in `*scratch`. */
 const struct operation *machine_meant(const struct machine *m,
@@ -282,6 +353,16 @@ void machine_members(struct doing *d, const struct operation *o,
 /* CORRUPT, WRONG_VERSION */
 enum status machine_members_load(struct machine *m, struct slice value);
 
+/* ---- machine_access.c ---- */
+
+/* ACCESS. WRONG_VERSION */
+enum status machine_access_known(const struct machine *m,
+                                 const struct operation *o);
+void machine_access(struct doing *d, const struct operation *o,
+                    struct result *r);
+/* CORRUPT, WRONG_VERSION */
+enum status machine_access_load(struct machine *m, struct slice value);
+
 /* ---- machine_verify.c ---- */
 
 /* VERIFY. WRONG_VERSION */
@@ -303,6 +384,10 @@ static inline bool machine_is_away(const struct machine *m, uint16_t slot)
     return m->move.phase != MOVE_NONE && move_has(m->move.slots, slot) &&
            !slots_own(m->slots, slot);
 }
+/* May a tree go from one of the group's keys to another? CROSS_GROUP: only one
+ * of them is on its way to another group, and its pages have no marks. */
+enum status machine_may_rename(const struct machine *m, uint32_t keyspace,
+                               struct slice from, struct slice to);
 /* The state has changed: write it down. */
 void machine_put_move(struct doing *d);
 /* An entry ends that has written what stands in the step's set from `at` on:
@@ -322,7 +407,8 @@ void machine_settle(struct doing *d, const uint8_t slots[SLOT_TABLE_BYTES],
 
 /* RECOVER, of the meta group: `value` is the map, if that is younger. Of
  * others: `argument` is its number, `value` the group's slots, a bit each,
- * and u64: its versions are above this one. */
+ * and u64: its versions are above this one. From feature level 5 on u64: so
+ * many numbers of trees are skipped. */
 enum status machine_recover_known(const struct machine *m,
                                   const struct operation *o);
 void machine_recover(struct doing *d, const struct operation *o,

@@ -121,6 +121,8 @@ static enum status compare(struct doing *d, struct slice route,
         *holds = c->relation == RELATION_NOT_EQUAL;
         return STATUS_OK;
     }
+    if (now.v.type)
+        return STATUS_WRONG_TYPE;
     if (c->what == COMPARE_NUMBER) {
         st = compare_number(&now, c->value, &order);
         *holds = st == STATUS_OK && relation_holds(c->relation, order);
@@ -143,9 +145,12 @@ void machine_get(struct doing *d, const struct operation *o, struct result *r)
     if (!c.present)
         r->status = STATUS_NOT_FOUND;
     else if (o->flags & OPERATION_META)
-        r->argument = c.size;
+        r->argument = current_weight(&c);
     else
         r->value = c.value;
+    if (c.v.type)
+        r->value = (struct piece){.where = PIECE_AT, .size = 1,
+                                  .data = layout_type_byte(c.v.type).data};
 }
 
 /* Put one operation's reply behind those before it. */
@@ -221,7 +226,7 @@ static enum status decide(struct doing *d, struct slice route,
         enum status st = transaction_compare(&t->compares, &c);
         if (st == STATUS_OK)
             st = compare(d, route, &c, &one);
-        if (st == STATUS_NOT_A_NUMBER)
+        if (st == STATUS_NOT_A_NUMBER || st == STATUS_WRONG_TYPE)
             *place = -1 - (int64_t)i;
         if (st != STATUS_OK)
             return st;

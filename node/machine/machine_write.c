@@ -14,12 +14,40 @@ static void give_previous(const struct operation *o, const struct current *c,
         r->value = c->value;
 }
 
+/* Does it read or compare the key's value? */
+static bool needs_string(const struct operation *o)
+{
+    return machine_whole(o) || o->flags & OPERATION_IF_VALUE ||
+           o->op == OP_INCR || o->op == OP_INCR_FLOAT;
+}
+
+/* The PUT that an operation has made, in Redis' words. */
+static void name_deeds(struct made_change *c, const struct operation *o)
+{
+    static const uint8_t deeds[OP_NEXT] = {
+        [OP_SET] = DEED_SET,
+        [OP_INCR] = DEED_INCRBY,
+        [OP_INCR_FLOAT] = DEED_INCRBYFLOAT,
+        [OP_APPEND] = DEED_APPEND,
+        [OP_SET_RANGE] = DEED_SETRANGE,
+        [OP_SET_BIT] = DEED_SETBIT,
+    };
+
+    c->deed = deeds[o->op];
+    if (o->flags & (OPERATION_TTL | OPERATION_DEADLINE))
+        c->then = DEED_EXPIRE;
+}
+
 bool machine_begin(struct doing *d, const struct operation *o,
                    struct current *c, struct result *r)
 {
     enum status st;
 
     machine_current(d, o->key, c);
+    if (c->v.type && needs_string(o)) {
+        r->status = STATUS_WRONG_TYPE;
+        return false;
+    }
     st = machine_conditions(o, c);
     if (c->cut && machine_whole(o))
         st = STATUS_BUSY;
@@ -56,6 +84,7 @@ uint8_t *machine_store(struct doing *d, const struct operation *o,
         }
     }
     r->version = d->version;
+    machine_bury(d, &c->holds);
     if (machine_due(o, d->s->clock_ms)) {
         r->expire_at = 0;
         if (c->present) {
@@ -73,7 +102,7 @@ uint8_t *machine_store(struct doing *d, const struct operation *o,
         at = machine_put(d, o->key, c->row, old, d->version, r->expire_at,
                          size, &value);
     }
-    machine_change(d, CHANGE_PUT, o->key, value, c);
+    name_deeds(machine_change(d, CHANGE_PUT, o->key, value, c), o);
     return at;
 }
 
@@ -95,14 +124,17 @@ static void set_blind(struct doing *d, const struct operation *o,
         r->status = machine_quota(d, o->key, row, o->value.size);
         if (r->status != STATUS_OK)
             return;
+        if (c.holds.tree && machine_counted(d->m, d->keyspace))
+            machine_bury(d, &c.holds); /* there all have looked */
     }
     r->version = d->version;
     r->expire_at = machine_deadline(o, d->s->clock_ms, 0);
+    d->m->blind = d->s->index;
     machine_put_value(d, o->key, row, 0, d->version, r->expire_at, o->value,
                       &value);
     if (d->joined)
         d->s->uncounted += o->value.size;
-    machine_change(d, CHANGE_PUT, o->key, value, &c);
+    name_deeds(machine_change(d, CHANGE_PUT, o->key, value, &c), o);
 }
 
 void machine_set(struct doing *d, const struct operation *o, struct result *r)
@@ -136,6 +168,7 @@ void machine_delete(struct doing *d, const struct operation *o,
         r->status = STATUS_NOT_FOUND;
         return;
     }
+    machine_bury(d, &c.holds);
     machine_remove(d, o->key, c.row, c.v.expire_at_ms);
     machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, &c);
 }

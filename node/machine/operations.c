@@ -23,6 +23,11 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
     [OP_TRANSACT] = {OF_KEY, LOG_DATA, 0, machine_asked,
                      machine_transact_need, machine_transact},
 
+    [OP_CALL] = {OF_KEY, LOG_DATA, 0, machine_asked, machine_call_need,
+                 machine_call},
+    [OP_EXEC] = {OF_KEY, LOG_DATA, 0, machine_asked, machine_call_need,
+                 machine_exec},
+
     /* Large commands. What a JOIN joins has its own row. */
     [OP_PART] = {OF_SLOT, LOG_DATA, 0, NULL, NULL, machine_part},
     [OP_JOIN] = {OF_SLOT, LOG_DATA, 0, NULL, NULL, machine_join},
@@ -30,6 +35,8 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
     [OP_NODE_UPDATE] = {OF_GROUP, LOG_META, 0, NULL, NULL,
                         machine_node_update},
     [OP_MAP] = {OF_GROUP, LOG_META, 0, machine_map_known, NULL, machine_map},
+    [OP_ACCESS] = {OF_GROUP, LOG_META, 0, machine_access_known, NULL,
+                   machine_access},
     [OP_MEMBERS] = {OF_GROUP, LOG_META | LOG_DATA, 0, NULL, NULL,
                     machine_members},
     [OP_VERIFY] = {OF_GROUP, LOG_META | LOG_DATA, 0, machine_verify_known, NULL,
@@ -40,6 +47,8 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
                   machine_purge_need, machine_keyspace},
     [OP_SWEEP] = {OF_GROUP, LOG_DATA, 0, NULL, machine_sweep_need,
                   machine_sweep},
+    [OP_RECLAIM] = {OF_GROUP, LOG_DATA, 0, machine_reclaim_known, NULL,
+                    machine_reclaim},
     [OP_REMEMBER] = {OF_GROUP, LOG_DATA, 0, machine_remember_known,
                      machine_remember_next, machine_remember},
     [OP_MOVE] = {OF_GROUP, LOG_DATA, 0, machine_move_known, NULL, machine_move},

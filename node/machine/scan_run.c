@@ -23,7 +23,8 @@ static void put_upper(struct scan_run *r, struct slice bound)
     layout_data_key_append(&r->upper, r->keyspace, bound);
 }
 
-/* What stands before a pattern's first wildcard narrows the range. */
+/* What stands before a pattern's first wildcard narrows the range. Rights count
+ * on that (proto/rights.c): where a page ends is a key, too. */
 static void narrow(struct scan_run *r)
 {
     struct buf prefix = {0}, end = {0};
@@ -151,12 +152,16 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
         return true;
     }
     record.key = key;
-    record.value = v.bytes;
-    record.value_size = (uint32_t)(size - LAYOUT_VALUE_HEADER_BYTES);
+    if (v.type == LAYOUT_TYPE_BYTES) {
+        record.value = v.bytes;
+        record.value_size = (uint32_t)(size - LAYOUT_VALUE_HEADER_BYTES);
+    } else if (!r->scan.typeless) {
+        record.type = v.type;
+    }
     record.version = v.version;
     record.expire_at = v.expire_at_ms;
     if (!room_for(r, SCAN_RECORD_BYTES + key.size +
-                         (r->writer.values ? v.bytes.size : 0)))
+                         (r->writer.values ? record.value.size : 0)))
         return stop(r, key, false);
     r->counted++;
     scan_writer_add(&r->writer, &record);

@@ -93,16 +93,18 @@ static void head_drop(struct sessions *s, uint32_t client,
     uint8_t key[SESSION_KEY_BYTES];
 
     reader_bytes(&in, RECORD_HEADER);
-    for (unsigned i = 0; i < r->n; i++) {
+    for (unsigned i = 0; i < r->indexed; i++) {
         session_row_remove(s, client, reader_u64(&in));
         reader_u64(&in);
         reader_bytes(&in, reader_u32(&in));
     }
     key_write(key, c, r);
-    write_set_delete(set, slice_of(key, sizeof key));
+    write_set_delete_once(set, slice_of(key, sizeof key));
     s->bytes -= record_cost(r);
     c->bytes -= record_cost(r);
     c->head = r->next;
+    if (c->unindexed == r)
+        c->unindexed = r->next;
     if (!c->head)
         c->tail = NULL;
     buf_release(&r->bytes);
@@ -110,6 +112,30 @@ static void head_drop(struct sessions *s, uint32_t client,
 }
 
 /* ---- looking up ---- */
+
+static void index_record(struct sessions *s, uint32_t client,
+                         struct session_record *r)
+{
+    for (; r->indexed < r->n; r->indexed++) {
+        uint32_t at = RECORD_HEADER + r->indexed_bytes;
+        const uint8_t *result = r->bytes.data + at;
+        session_row_add(s,
+                        &(struct session_row){get_u64(result), client, at, r});
+        r->indexed_bytes += RESULT_HEADER + get_u32(result + 16);
+    }
+}
+
+const struct session_row *session_result(struct sessions *s, uint32_t client,
+                                         uint64_t sequence)
+{
+    struct session_client *c = &s->clients[client];
+
+    if (sequence > c->sequence_max)
+        return NULL;
+    for (; c->unindexed; c->unindexed = c->unindexed->next)
+        index_record(s, client, c->unindexed);
+    return session_row(s, client, sequence);
+}
 
 void session_touch(struct sessions *s, uint32_t client, uint64_t acknowledged)
 {
@@ -150,7 +176,7 @@ enum status sessions_look(struct sessions *s, const struct session *q,
     client = session_find(s, q->client);
     if (client != SESSION_NOBODY) {
         session_touch(s, client, q->acknowledged);
-        row = session_row(s, client, q->sequence);
+        row = session_result(s, client, q->sequence);
         if (row) {
             const uint8_t *at = row->record->bytes.data + row->offset;
             *reply = slice_of(at + RESULT_HEADER, get_u32(at + 16));
@@ -182,8 +208,6 @@ struct buf *sessions_remember(struct sessions *s, const struct session *q)
     }
     s->bytes -= record_cost(r); /* counted again when it is whole */
     c->bytes -= record_cost(r);
-    session_row_add(s, &(struct session_row){q->sequence, client,
-                                             (uint32_t)r->bytes.size, r});
     s->result_at = r->bytes.size;
     buf_u64(&r->bytes, q->sequence);
     buf_u64(&r->bytes, q->not_after);
@@ -202,6 +226,9 @@ void sessions_remembered(struct sessions *s, const struct session *q)
             (uint32_t)(r->bytes.size - at - RESULT_HEADER));
     assert(r->n < UINT16_MAX);
     r->n++;
+    if (!c->unindexed)
+        c->unindexed = r;
+    c->sequence_max = MAX_OF(c->sequence_max, q->sequence);
     r->sequence_max = MAX_OF(r->sequence_max, q->sequence);
     r->not_after = MAX_OF(r->not_after, q->not_after);
     s->bytes += record_cost(r);
@@ -342,8 +369,8 @@ bool session_reply_fits(uint64_t sequence, struct slice reply)
 static bool results_load(struct sessions *s, uint32_t client,
                          struct session_record *r, unsigned n)
 {
+    struct session_client *c = &s->clients[client];
     struct reader in = reader_of(buf_slice(&r->bytes));
-
     uint64_t not_after_max = get_u64(r->bytes.data + 16);
 
     reader_bytes(&in, RECORD_HEADER);
@@ -361,10 +388,12 @@ static bool results_load(struct sessions *s, uint32_t client,
             session_row(s, client, row.sequence))
             return false;
         session_row_add(s, &row);
-        r->n++;
+        r->indexed = ++r->n;
+        r->indexed_bytes = (uint32_t)(in.at - r->bytes.data) - RECORD_HEADER;
         r->sequence_max = MAX_OF(r->sequence_max, row.sequence);
         r->not_after = MAX_OF(r->not_after, not_after);
     }
+    c->sequence_max = MAX_OF(c->sequence_max, r->sequence_max);
     return !reader_left(&in);
 }
 

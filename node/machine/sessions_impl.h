@@ -23,6 +23,8 @@ struct session_record {
     uint64_t index;
     uint16_t part;
     uint16_t n;
+    uint16_t indexed;            /* of its results have a row, */
+    uint32_t indexed_bytes;      /* ... and take so much behind the header */
     uint64_t sequence_max;       /* of its results */
     uint64_t not_after;
     struct buf bytes;            /* as in the store */
@@ -35,6 +37,9 @@ struct session_client {
     uint64_t not_after_max;      /* of all it ever had since it is known */
     struct session_record *head, *tail;
     struct session_record *open; /* first of this entry's, part of the list */
+    struct session_record *unindexed; /* those before it have all rows; NULL:
+                                       * all have */
+    uint64_t sequence_max;       /* of all it ever had since it is known */
     uint64_t told;               /* acknowledged, as this entry says */
     size_t bytes;
     uint32_t time_at;            /* place in the heap */
@@ -55,6 +60,11 @@ struct session_row {
 /* This entry has to do with the client, which says that it has all replies
  * below `acknowledged`. */
 void session_touch(struct sessions *s, uint32_t client, uint64_t acknowledged);
+/* Where the client's result stands; NULL: there is none. Sequences mostly grow,
+ * so that there cannot be one: results get their rows only when this is asked
+ * of a number that is not new. */
+const struct session_row *session_result(struct sessions *s, uint32_t client,
+                                         uint64_t sequence);
 /* A new last record of the client, without results. */
 struct session_record *session_record_append(struct sessions *s,
                                              struct session_client *c);

@@ -18,7 +18,7 @@ void sessions_import_result(struct sessions *s, const uint8_t *id,
 
     if (session_is_over(q.not_after, clock) ||
         (client != SESSION_NOBODY &&
-         (session_row(s, client, q.sequence) ||
+         (session_result(s, client, q.sequence) ||
           q.sequence < s->clients[client].acknowledged)))
         return;
     memcpy(q.client, id, sizeof q.client);

@@ -6,6 +6,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "node/store/layout.h"
 #include "proto/base/planted.h"
 
 void view_init(struct view *v, uint64_t seed)
@@ -183,12 +184,21 @@ const uint32_t *view_wants(const struct view *v)
     return v->wants;
 }
 
+/* How much of an answer is kept: of a collection always its head. */
+static size_t kept(const struct fetched *f, uint32_t asked)
+{
+    bool typed = f->record.size && f->record.data[0] == LAYOUT_VALUE_TYPED;
+
+    return MIN_OF(f->record.size, typed ? fetch_given(f->size, asked)
+                                        : fetch_wanted(f->size, asked));
+}
+
 /* One answer: as much of the record as was asked for, or what came of it. */
 static struct view_state take(struct view *v, const struct fetched *f,
                               uint32_t asked)
 {
     size_t wanted = fetch_wanted(f->size, asked);
-    size_t n = MIN_OF(f->record.size, wanted);
+    size_t n = f->present ? kept(f, asked) : 0;
     struct view_state out = {.present = f->present};
 
     if (!f->present)
@@ -225,8 +235,7 @@ bool view_fill(struct view *v, const struct fetched *records)
     buf_clear(&v->records);
     for (unsigned i = 0; i < v->asked; i++)
         if (records[i].present)
-            sum += MIN_OF(records[i].record.size,
-                          fetch_wanted(records[i].size, v->wants[i]));
+            sum += kept(&records[i], v->wants[i]);
     /* Pieces point into it: it must not move any more. */
     buf_reserve(&v->records, sum + 1);
     for (unsigned i = 0; i < v->asked; i++) {

@@ -1,6 +1,7 @@
 /* waste.c - see waste.h. */
 #include "node/machine/waste.h"
 
+#include "node/machine/reclaim.h"
 #include "node/store/layout.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
@@ -12,6 +13,12 @@ bool waste_next(struct reader *r, struct slice *key)
     *key = reader_bytes(r, reader_u32(r));
     r->failed |= !key->size;
     return !r->failed;
+}
+
+bool waste_lines(struct slice key, struct slice *lines)
+{
+    *lines = slice_of(key.data + 1, key.size - 1);
+    return key.data[0] == LAYOUT_PAGE;
 }
 
 bool waste_slot(struct slice key, uint16_t *slot)
@@ -105,19 +112,56 @@ static enum status walk(const struct copy_source *in, const struct move *move,
     return STATUS_OK;
 }
 
+/* Trees go when their keys have: so a key that a recovery makes the group's
+ * again has all its pages. */
+static enum status walk_trees(const struct copy_source *in,
+                              const struct move *move, struct slice from,
+                              struct buf *out, struct buf *next)
+{
+    struct buf lines = {0};
+    enum status st;
+
+    buf_u8(&lines, LAYOUT_PAGE);
+    st = reclaim_slots(in, move->slots, from, &lines, next);
+    if (lines.size > 1)
+        add(buf_slice(&lines), out);
+    buf_release(&lines);
+    return st;
+}
+
+static enum status walk_all(const struct copy_source *in,
+                            const struct move *move, struct slice from,
+                            struct buf *out, struct buf *next)
+{
+    const uint8_t first = LAYOUT_DATA, owners = LAYOUT_OWNER;
+    struct slice key;
+    enum status st;
+
+    if (from.size && from.data[0] == LAYOUT_OWNER)
+        return walk_trees(in, move, from, out, next);
+    in->seek(in->of, from.size ? from : slice_of(&first, 1));
+    st = walk(in, move, out, next);
+    if (st != STATUS_OK || next->size || PLANTED(TREES_LEFT_BEHIND))
+        return st;
+    in->seek(in->of, slice_of(&owners, 1));
+    if (in->key(in->of, &key) && key.data[0] == LAYOUT_OWNER)
+        buf_u8(next, LAYOUT_OWNER);
+    return STATUS_OK;
+}
+
 enum status waste_run(const struct copy_source *in, uint64_t id,
                       struct slice from, struct buf *out, struct buf *next)
 {
-    const uint8_t first = LAYOUT_DATA;
     struct move move = {0};
     size_t begun = out->size;
-    enum status st = look_at_view(in, id, &move);
+    enum status st;
 
+    if (!id)
+        return reclaim_run(in, from, out, next);
+    st = look_at_view(in, id, &move);
     buf_clear(next);
-    if (st == STATUS_OK && !PLANTED(LEFTOVER_RETURNS)) {
-        in->seek(in->of, from.size ? from : slice_of(&first, 1));
-        st = walk(in, &move, out, next);
-    }
+    if (st == STATUS_OK && !PLANTED(LEFTOVER_RETURNS))
+        st = walk_all(in, &move, from, out, next);
     if (st != STATUS_OK)
         out->size = begun;
     move_release(&move);

@@ -8,8 +8,10 @@
  * from the first key to the last one that finds nothing is what CLEAN asks for.
  *
  * An OP_DISCARD: `argument` is the move; `value` the store keys, of records 'd'
- * and 'f' and of their lines 'x', each as u32 size | key. Of another move than
- * the one under way, or before that has waste: NOT_MET. Pure. */
+ * and 'f' and of their lines 'x', each as u32 size | key; in the place of a key
+ * may stand 't' and lines about trees (reclaim.h). Of another move than the one
+ * under way, or before that has waste: NOT_MET; so what is late does no harm to
+ * slots that have come back. Pure. */
 #ifndef NODE_MACHINE_WASTE_H
 #define NODE_MACHINE_WASTE_H
 
@@ -20,6 +22,7 @@ enum { WASTE_BYTES = 32 * 1024 };
 /* Walk on from the store key `from` (empty: from the first one); append the
  * value of an OP_DISCARD to `out`, nothing if there is nothing to discard, and
  * clear and fill `next`: where to go on; empty: that was all.
+ * Move 0: dead trees, as reclaim_run().
  * NOT_MET: this view has no waste of this move. CORRUPT, WRONG_VERSION */
 MUST_CHECK enum status waste_run(const struct copy_source *in, uint64_t move,
                                  struct slice from, struct buf *out,
@@ -27,6 +30,8 @@ MUST_CHECK enum status waste_run(const struct copy_source *in, uint64_t move,
 
 /* Reading it: the next key; false at the end or on an error (r->failed). */
 bool waste_next(struct reader *r, struct slice *key);
+/* Is what waste_next() gave lines about trees? */
+bool waste_lines(struct slice key, struct slice *lines);
 /* The slot of a store key; false: it has none, and is never discarded. */
 bool waste_slot(struct slice key, uint16_t *slot);
 

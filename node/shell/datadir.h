@@ -5,6 +5,8 @@
  *   lineage    the random numbers of its boots (node/core/lineage.h)
  *   map        the cluster map as this node knows it, for cold starts
  *   boots      the last boots of other nodes that were met
+ *   guarded    it serves no public address without TLS unasked (exposure.h)
+ *   access     users and roles, for cold starts (users.h)
  *   copies/    a second copy of each of these, from which a damaged one heals
  *   wal/       segments of the write-ahead log
  *   groups/N/  CURRENT names the store directory of group N's replica,

@@ -14,11 +14,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "node/shell/failpoint.h"
+#include "node/shell/gather.h"
 #include "node/shell/installs.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
@@ -59,6 +62,7 @@ struct disk {
     atomic_uint_fast64_t position; /* in bytes of all segments; 0: unknown */
     double sync_us; /* how long syncs take, smoothed */
     uint64_t syncs;
+    struct gather gather;
     instant slow_told;   /* 0: never */
     unsigned slow;       /* slow syncs since then, */
     uint64_t slowest_us; /* ... and the worst of them */
@@ -84,10 +88,8 @@ struct reset_row {
 static bool write_range(const struct write_job *j, uint32_t from, uint32_t to)
 {
     while (from < to) {
-        ssize_t n = pwrite(j->fd, j->data + from, to - from,
-                           (off_t)(j->offset + from));
-        if (n < 0 && errno == EINTR)
-            continue;
+        ssize_t n =
+            walfiles_write(j->fd, j->data + from, to - from, j->offset + from);
         if (n <= 0)
             return false;
         from += (uint32_t)n;
@@ -184,6 +186,8 @@ static void written(struct node *n, const struct write_job *j)
 
     d->syncs++;
     tell_slow(d, j);
+    durations_add(&n->loops[0].meter.sync, (uint32_t)j->took_us);
+    meter_synced(&n->recent_syncs, node_now(), j->took_us);
     d->sync_us += ((double)j->took_us - d->sync_us) / 16;
     wal_on_written(n->journal.wal, j->status, node_now_us());
     /* What is on disk now is unknown, and a later sync may lie: the others
@@ -245,6 +249,27 @@ static bool inline_now(const struct disk *d, uint32_t size)
     return d->sync_us < INLINE_US_MAX && size <= 256 * 1024;
 }
 
+bool disk_gathers(struct node *n)
+{
+    struct disk *d = n->disk;
+    struct pollfd sockets = {uv_backend_fd(n->loops[0].uv), POLLIN, 0};
+    uint64_t bytes = n->journal.wal ? wal_pending_bytes(n->journal.wal) : 0;
+    uint64_t began;
+
+    /* Beside the disk's thread the log paces itself. */
+    if (!bytes || bytes >= n->wal_options.pace_bytes || d->writing ||
+        !inline_now(d, (uint32_t)bytes)) {
+        d->gather.times = 0;
+        return false;
+    }
+    began = node_now_us().us;
+    if (!gather_try(&d->gather, began))
+        return false;
+    sched_yield();
+    return gather_tried(&d->gather, began, node_now_us().us,
+                        poll(&sockets, 1, 0) > 0);
+}
+
 static uint32_t segment_bytes(const struct node *n)
 {
     return n->o.segment_bytes ? n->o.segment_bytes : 64u << 20;
@@ -261,6 +286,7 @@ static bool start_write(struct node *n, const struct wal_effect *e)
         d->fd = walfiles_descriptor(d->dir, e->segment, true);
         if (d->fd < 0)
             node_die("log_segment_gone", strerror(errno));
+        walfiles_direct(d->fd);
         d->segment = e->segment;
     }
     d->job = (struct write_job){.fd = d->fd, .data = e->data,

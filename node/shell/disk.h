@@ -19,6 +19,9 @@ struct disk *disk_new(struct node *n);
 /* Start whatever the log wants started now. True if a write was carried out
  * at once: what waited for it has been stepped. */
 bool disk_pump(struct node *n);
+/* Before that, at the end of a turn. True: the log's write waits for what the
+ * next iteration of the loop brings, which begins at once (gather.h). */
+bool disk_gathers(struct node *n);
 /* Wait until everything appended is durable, and with `files` until the log has
  * made all segments it wants ahead (not while serving).
  *

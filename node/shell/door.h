@@ -16,13 +16,26 @@ struct loop;
 
 enum { DOOR_BITS = 2, DOORS_MAX = 1 << DOOR_BITS };
 
+/* How a door stands, on some loops. */
+struct door_look {
+    bool full;            /* one of them has all the clients that it may have */
+    uint64_t turned_away; /* for that reason, since the start */
+};
+
+/* One whose clients ask no shard has NULL from `reply` to `watch_reply`. */
 struct door {
+    const char *name; /* in metrics and alarms */
+    /* Add this loop's part to `sum`. */
+    void (*look)(const struct loop *l, struct door_look *sum);
     /* What loop.doors gets; nothing is listened to yet. */
     void *(*make)(struct loop *l);
     /* Let clients in. False: a line in error[LISTENER_ERROR_SIZE]. */
     bool (*listen)(struct loop *l, char *error);
     /* node->files is another than it was when it listened. */
     void (*files_changed)(struct loop *l);
+    /* loop.rights or loop.rights_unknown is another; the table that was there
+     * before goes on return. May be NULL. */
+    void (*rights_changed)(struct loop *l);
     /* EFFECT_REPLY to one of its clients, who may have gone. */
     void (*reply)(struct loop *l, const struct effect *e);
     /* EFFECT_READ for one of them: false, and it can be carried out now; or it
@@ -35,6 +48,11 @@ struct door {
      * protocol has no watches. */
     void (*watch_part)(struct loop *l, const struct effect *e);
     void (*watch_reply)(struct loop *l, const struct effect *e);
+    /* On the main loop: what the same door of another node has sent by
+     * links_mail(); borrowed. False: it makes no sense. May be NULL. */
+    bool (*mail)(struct loop *l, uint32_t node, struct slice bytes);
+    /* EFFECT_PUBLISH, on the group's loop. May be NULL. */
+    void (*publish)(struct loop *l, const struct effect *e);
     /* Once a turn: carry out held reads there is room for now. */
     void (*turn)(struct loop *l);
     /* After the turn's output left: is there room for more at once? */
@@ -45,7 +63,7 @@ struct door {
     void (*stop)(struct loop *l);
     /* Does a client wait for an answer? */
     bool (*owes)(const struct loop *l);
-    /* The loop does not run any more. */
+    /* The loop does not run any more. May be NULL. */
     void (*release)(struct loop *l);
 };
 

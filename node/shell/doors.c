@@ -36,6 +36,13 @@ void doors_files_changed(struct loop *l)
         l->node->o.doors[i]->files_changed(l);
 }
 
+void doors_rights_changed(struct loop *l)
+{
+    for (unsigned i = 0; i < l->node->o.n_doors; i++)
+        if (l->node->o.doors[i]->rights_changed)
+            l->node->o.doors[i]->rights_changed(l);
+}
+
 /* The clock of the state that was read stands still while nobody writes: what
  * is left until a deadline is told as of now. */
 static void reply_as_of_now(struct loop *l, const struct door *d,
@@ -54,6 +61,7 @@ void doors_reply(struct loop *l, const struct effect *e)
 
     if (!d)
         return;
+    meter_reply(&l->meter, e, l->node->id, node_last_us());
     if (e->reply.op == OP_WATCH)
         d->watch_reply(l, e);
     else if (e->reply.op == OP_GET && e->reply.reply.expire_at)
@@ -68,6 +76,21 @@ void doors_watch_part(struct loop *l, const struct effect *e)
 
     if (d)
         d->watch_part(l, e);
+}
+
+bool doors_mail(struct loop *l, uint64_t door, uint32_t node,
+                struct slice bytes)
+{
+    const struct door *d = door < DOORS_MAX ? door_of(l, door) : NULL;
+
+    return d && d->mail && d->mail(l, node, bytes);
+}
+
+void doors_publish(struct loop *l, const struct effect *e)
+{
+    for (unsigned i = 0; i < l->node->o.n_doors; i++)
+        if (l->node->o.doors[i]->publish)
+            l->node->o.doors[i]->publish(l, e);
 }
 
 bool doors_hold_read(struct loop *l, const struct effect *e)
@@ -125,5 +148,6 @@ void doors_stop(struct loop *l)
 void doors_release(struct loop *l)
 {
     for (unsigned i = 0; i < l->node->o.n_doors; i++)
-        l->node->o.doors[i]->release(l);
+        if (l->node->o.doors[i]->release)
+            l->node->o.doors[i]->release(l);
 }

@@ -94,13 +94,9 @@ static void list_records(struct look_job *j)
 /* Errors are for who has to know the record: here nothing is known then. */
 static uint64_t held_until(enum status st, struct slice record)
 {
-    struct layout_value v;
-
     if (st == STATUS_NOT_FOUND)
         return 0;
-    if (st != STATUS_OK || layout_value_parse(record, &v) != STATUS_OK)
-        return SWEEP_UNKNOWN;
-    return v.expire_at_ms;
+    return st == STATUS_OK ? sweep_held(record) : SWEEP_UNKNOWN;
 }
 
 /* Copies: what is pinned holds more than its own bytes. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/store/apart.h"
+#include "node/store/memory.h"
 
 _Static_assert((int)FETCH_SMALL_BYTES <= (int)APART_BYTES,
                "small records are read whole");
@@ -59,15 +60,19 @@ static void point(struct fetched_records *f)
 }
 
 enum status fetched_read(struct fetched_records *f, struct store *store,
-                         const struct store_view *view, enum store_tier tier)
+                         const struct store_view *view, struct near *near)
 {
     size_t sum = 0;
 
     for (unsigned i = 0; i < f->n; i++) {
         struct store_value *v = &f->values[i];
-        enum status st = store_get_some(store, view, f->keys[i],
-                                        f->want[i] & ~FETCH_SMALL, tier, v);
+        size_t asked = f->want[i] & ~FETCH_SMALL;
+        enum status st =
+            view ? store_get_some(store, view, f->keys[i], asked, STORE_ANY, v)
+                 : near_get(near, store, f->keys[i], asked, v);
         size_t size = v->size, want = fetch_wanted(size, f->want[i]);
+        if (!view && i % EXPECT_MAX == 0 && i + 2 < f->n)
+            store_expect(store, f->keys + i + 1, f->n - i - 1);
         f->records[i] = (struct fetched){st == STATUS_OK, size, v->bytes};
         if (st == STATUS_NOT_FOUND)
             continue;
@@ -78,7 +83,7 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
         if (sum >= f->bytes_max)
             copy(f, i, FETCH_CUT_BYTES);
         else if (size < FETCHED_PIN_MIN || size > want)
-            copy(f, i, want);
+            copy(f, i, fetch_given(size, f->want[i]));
         sum += want;
     }
     point(f);

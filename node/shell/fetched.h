@@ -10,6 +10,7 @@
 #define NODE_SHELL_FETCHED_H
 
 #include "node/core/event.h"
+#include "node/shell/near.h"
 #include "node/store/store.h"
 
 enum { FETCHED_PIN_MIN = 16 * 1024 }; /* a block ends behind such a record */
@@ -27,11 +28,11 @@ struct fetched_records {
 
 struct fetched_records fetched_of(const struct effect *e);
 void fetched_free(struct fetched_records *f);
-/* Read all of them. As store_get(); anything but OK: nothing is held, and it
- * may be tried again. */
+/* Read all of them: a worker in `view`, or (NULL) the loop that has `near`. As
+ * store_get(); anything but OK: nothing is held, and it may be tried again. */
 MUST_CHECK enum status fetched_read(struct fetched_records *f,
                                     struct store *store,
                                     const struct store_view *view,
-                                    enum store_tier tier);
+                                    struct near *near);
 
 #endif

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "node/core/peer_item.h"
+#include "node/shell/doors.h"
 #include "node/shell/links.h"
 #include "proto/base/log.h"
 
@@ -74,6 +75,9 @@ void lane_items(struct lane *lane, const struct frame_header *h,
     unsigned from = (uint32_t)h->id >> 16, to = h->id & 0xffff;
     uint32_t node = lane->link->node;
 
+    if (h->type == MESSAGE_MAIL && h->kind == FRAME_ONEWAY &&
+        doors_mail(&n->loops[0], h->id, node, payload))
+        return;
     if (h->type != MESSAGE_ITEMS || h->kind != FRAME_ONEWAY ||
         to >= n->n_loops) {
         log_warn("peer_frame_refused", "node=%u type=%s shard=%u", node,
@@ -149,6 +153,29 @@ static void send_items(struct node *n, uint32_t node, unsigned from,
     else if (c && channel == CHANNEL_BULK && !lane->full &&
              conn_pending(c) > FULL_BYTES)
         set_full(lane, true);
+}
+
+bool links_can_mail(const struct node *n, uint32_t node)
+{
+    const struct link *l = link_of(n->links, node);
+
+    return l && l->lanes[CHANNEL_BULK].conn && l->knows & HELLO_KNOWS_CALLS;
+}
+
+bool links_mail(struct node *n, uint32_t node, unsigned door,
+                struct slice bytes, size_t pending_max)
+{
+    const struct frame_header h = {.type = MESSAGE_MAIL, .kind = FRAME_ONEWAY,
+                                   .id = door};
+    struct conn *c;
+
+    if (!links_can_mail(n, node))
+        return false;
+    c = link_of(n->links, node)->lanes[CHANNEL_BULK].conn;
+    if (conn_pending(c) <= pending_max)
+        return conn_send(c, &h, &bytes, 1, CONN_NORMAL) == STATUS_OK;
+    log_warn("messages_lost", "node=%u why=\"it does not take them\"", node);
+    return false;
 }
 
 void links_turn(struct node *n)

@@ -225,6 +225,7 @@ void join_tick(struct node *n)
     if (j->errand || !instant_reached(node_now(), j->next))
         return;
     how.to = j->members[j->at];
+    how.tls = security_dialling(n, ""); /* no map says who is there */
     j->errand = errand_new(n->peer_conns, &how);
 }
 
@@ -241,6 +242,7 @@ static struct joining *joining_new(const struct node *n)
     memcpy(row->peer_address, n->o.peer_advertise, sizeof row->peer_address);
     memcpy(row->redis_address, n->o.redis_advertise,
            sizeof row->redis_address);
+    snprintf(row->name, sizeof row->name, "%s", security_name(&n->o.security));
     memcpy(row->zone, n->o.zone, sizeof row->zone);
     row->weight = n->o.weight ? n->o.weight : MAP_WEIGHT_USUAL;
     j->request.knows = HELLO_KNOWS;
@@ -283,6 +285,7 @@ enum status join_invited(struct node *n, const struct invite *i, instant until,
     if (i->weight)
         j->request.row.weight = i->weight;
     j->request.place_of = i->place_of;
+    j->request.ticket = i->ticket;
     j->request.only = true;
     memcpy(j->request.cluster, i->cluster, ID_BYTES);
     j->done = done;

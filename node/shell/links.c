@@ -6,7 +6,10 @@
  * only an address that is not true any more. The first frames are HELLO and its
  * answer (node/core/hello.h); only then the shards hear of the channel. A newer
  * connection replaces an older one that the same side dialed; of two that both
- * sides dialed the higher id's stays. */
+ * sides dialed the higher id's stays.
+ *
+ * With TLS the handshake has shown that the other end is a node; which one, its
+ * certificate has to prove before a HELLO is said or believed. */
 #include "node/shell/links.h"
 
 #include <inttypes.h>
@@ -101,8 +104,9 @@ static bool lane_up(struct lane *lane, struct conn *c, unsigned shards,
     lane->told = STATUS_OK;
     lane->number = ++l->last_number;
     lane->since = node_now();
-    log_info("peer_up", "node=%u channel=%s", lane->link->node,
-             channel_name(lane->channel));
+    log_info("peer_up", "node=%u channel=%s%s", lane->link->node,
+             channel_name(lane->channel),
+             conn_stream(c)->ops->identity ? " tls=yes" : "");
     lane_event(lane, EVENT_PEER_UP);
     return true;
 }
@@ -129,12 +133,56 @@ static void hear(struct lane *lane, const struct frame_header *h,
         lane_items(lane, h, payload);
 }
 
+/* ---- names ---- */
+
+static const char misnamed[] =
+    "the peer's certificate is not for the name that its node has in the "
+    "cluster map";
+
+/* NULL if `c` may be node `id`'s: else the name that it would have to prove. A
+ * plain connection is there only while tls-mode allows it. */
+static const char *unproved(const struct links *l, struct conn *c, uint32_t id)
+{
+    const struct cluster_map *map = greet_map(l);
+    const struct map_node *m = map ? map_node_find(map, id) : NULL;
+    struct stream *s = conn_stream(c);
+
+    return m && m->name[0] && s->ops->identity && !tls_is_node(s, m->name)
+               ? m->name
+               : NULL;
+}
+
+/* Close `c`, which is the lane's or is to be, unless it proves its name. */
+static bool proves_name(struct lane *lane, struct conn *c)
+{
+    const char *name = unproved(lane->link->links, c, lane->link->node);
+    struct stream *s = conn_stream(c);
+
+    if (!name)
+        return true;
+    if (tell(lane, STATUS_WRONG_NODE))
+        log_warn("peer_refused", "node=%u name=%s certificate=%s why=\"%s\"",
+                 lane->link->node, name, s->ops->identity(s)->name, misnamed);
+    conn_close(c, STATUS_WRONG_NODE, misnamed);
+    return false;
+}
+
+/* The map may have got a name since they came up. */
+static void check_names(struct link *link)
+{
+    for (unsigned c = 0; c < 2; c++)
+        if (link->lanes[c].conn && !conn_closing(link->lanes[c].conn))
+            (void)proves_name(&link->lanes[c], link->lanes[c].conn);
+}
+
 /* ---- dialed ---- */
 
 static void on_dialed(struct dialer *d, struct conn *c)
 {
     struct lane *lane = dialer_user(d);
 
+    if (!proves_name(lane, c))
+        return;
     lane->dialed_at = node_now();
     greet_say(lane->link->links, c, MESSAGE_HELLO, 1, lane->link->node,
               lane->channel, STATUS_OK, "");
@@ -208,6 +256,8 @@ static void on_dialed_down(struct dialer *d, enum status why,
     struct lane *lane = dialer_user(d);
 
     lane->dialed_at = INSTANT_NEVER;
+    if (why == STATUS_DENIED && !lane->conn) /* TLS, behind the handshake */
+        on_dial_failed(d, why, detail);
     if (lane->dialed)
         lane_down(lane, lane->conn, why, detail);
 }
@@ -240,6 +290,10 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
                   hello.channel, STATUS_OK, "");
         heal_ask(a);
         return;
+    }
+    if (st == STATUS_OK && unproved(l, a->conn, hello.node)) {
+        st = STATUS_WRONG_NODE;
+        why = misnamed;
     }
     if (st == STATUS_OK)
         st = greet_check(l, &hello, &why);
@@ -337,6 +391,7 @@ bool links_listen(struct node *n, char *error)
         .address = n->o.peer_listen,
         .conns_max = n->files.peers,
         .always_reads = true,
+        .tls = security_accepting(&n->loops[0], TLS_PORT_PEER),
     };
 
     n->links->listener =
@@ -378,6 +433,7 @@ static void dial(struct links *l, struct lane *lane, const char *text,
     o = dialer_options_default(&address, (uint64_t)lane->link->node * 2 +
                                              lane->channel + node_wall_ms());
     o.backoff_max = MS(500);
+    o.tls = security_dialling(l->n, "");
     lane->dialer =
         dialer_new(l->n->peer_conns, &o, &dialer_callbacks, lane);
     dialer_start(lane->dialer);
@@ -421,6 +477,7 @@ void links_follow_map(struct node *n)
             l->v[l->count++] = link;
         }
         greet_outgrown(link, map);
+        check_names(link);
         for (unsigned c = 0; c < 2; c++)
             dial(l, &link->lanes[c], m->peer_address,
                  dial_wanted(n, map, &link->lanes[c]));

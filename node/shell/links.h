@@ -20,6 +20,13 @@ MUST_CHECK bool links_listen(struct node *n, char *error);
  * EFFECT_SEND. `number` 0: by whatever connection there is. */
 void links_send(struct loop *l, uint32_t node, unsigned shard,
                 enum channel channel, uint64_t number, struct slice items);
+/* Is that node connected, and does it know what mail is? */
+bool links_can_mail(const struct node *n, uint32_t node);
+/* From a door to the same door of another node, in order; it leaves with the
+ * next turn. False: it cannot, or more than `pending_max` bytes wait for that
+ * node already. */
+bool links_mail(struct node *n, uint32_t node, unsigned door,
+                struct slice bytes, size_t pending_max);
 /* Once a turn: shards hear that a node takes its frames again. */
 void links_turn(struct node *n);
 /* EFFECT_BREAK, from any loop. */

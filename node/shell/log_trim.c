@@ -16,6 +16,7 @@
  * entries still are in memory or in the stores. */
 #include "node/shell/log_trim.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -205,36 +206,36 @@ static void shorten(struct node *n)
 struct scrub_file {
     const struct scrub_job *job;
     int fd;
-    struct buf bytes; /* one batch */
-    uint32_t at;      /* where it begins */
-    size_t unrested;  /* bytes read since the last rest */
+    struct buf bytes; /* a batch, and what came with its end */
+    uint32_t at;      /* where they begin */
+    _Alignas(WAL_BLOCK) uint8_t piece[SCRUB_PIECE_BYTES];
 };
 
-/* In pieces with rests between them: there is time, and replicas of equal age
- * do it at the same moment. A batch's header is not read twice. */
+/* In pieces, however small batches are: a read costs what a sync does. With
+ * rests between them: there is time, and replicas of equal age do it at the
+ * same moment. Nothing is read twice. */
 static const uint8_t *read_scrubbed(void *arg, uint32_t at, uint32_t size)
 {
     struct scrub_file *f = arg;
+    size_t passed = MIN_OF((size_t)(at - f->at), f->bytes.size);
 
-    if (f->at != at)
-        buf_clear(&f->bytes);
+    assert(at >= f->at);
+    if (passed + size <= f->bytes.size)
+        return f->bytes.data + passed;
+    f->bytes.size -= passed;
+    if (f->bytes.size)
+        memmove(f->bytes.data, f->bytes.data + passed, f->bytes.size);
     f->at = at;
     while (f->bytes.size < size) {
-        size_t piece = MIN_OF(size - f->bytes.size, SCRUB_PIECE_BYTES);
-        ssize_t got = pread(f->fd, buf_reserve(&f->bytes, piece), piece,
-                            (off_t)(at + f->bytes.size));
-        if (got < 0 && errno == EINTR)
-            continue;
+        ssize_t got = walfiles_read(f->fd, f->piece, sizeof f->piece,
+                                    at + f->bytes.size);
         if (got <= 0)
-            break;
-        f->bytes.size += (size_t)got;
-        f->unrested += (size_t)got;
-        if (f->unrested < SCRUB_PIECE_BYTES || f->job->n->hurry)
-            continue;
-        f->unrested = 0;
-        usleep(SCRUB_REST_US);
+            return NULL;
+        buf_append(&f->bytes, f->piece, (size_t)got);
+        if (!f->job->n->hurry)
+            usleep(SCRUB_REST_US);
     }
-    return f->bytes.size >= size ? f->bytes.data : NULL;
+    return f->bytes.data;
 }
 
 static void scrub_segment(struct scrub_job *j)
@@ -250,6 +251,7 @@ static void scrub_segment(struct scrub_job *j)
     }
     /* What the disk has, not what memory remembers; and no more of it at once
      * than is asked for: the kernel may read many pieces ahead. */
+    walfiles_direct(f.fd);
     posix_fadvise(f.fd, 0, 0, POSIX_FADV_DONTNEED);
     posix_fadvise(f.fd, 0, 0, POSIX_FADV_RANDOM);
     j->status = wal_scrub_segment(&j->options, &j->segment, read_scrubbed, &f,
@@ -322,12 +324,12 @@ static void flush_largest(struct node *n)
     struct event e = {.type = EVENT_FLUSH_WANTED, .now = node_now()};
     struct store_env_stats stats;
 
-    if (!n->env)
-        return;
-    store_env_stats(n->env, &stats);
     /* With what is being flushed: counted without, a node that is loaded takes
      * 130 MiB more, and is no faster. */
-    if (stats.memtable_bytes < stats.memtable_wanted || !stats.largest_bytes)
+    if (!n->env || !store_env_is_full(n->env))
+        return;
+    store_env_stats(n->env, &stats);
+    if (!stats.largest_bytes)
         return;
     e.flush_wanted.group = (uint32_t)stats.largest_tag;
     loop_post_event(&n->loops[0], loop_of(n, e.flush_wanted.group), &e);

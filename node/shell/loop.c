@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "node/core/vitals.h"
 #include "node/shell/backups.h"
 #include "node/shell/checkpoints.h"
 #include "node/shell/copies.h"
@@ -22,9 +23,12 @@
 #include "node/shell/post.h"
 #include "node/shell/replicas.h"
 #include "node/shell/scans.h"
+#include "node/shell/scripts.h"
 #include "node/shell/stores.h"
+#include "node/shell/users.h"
 #include "node/shell/verify.h"
 #include "proto/base/log.h"
+#include "proto/rights.h"
 #include "rpc/conn.h"
 
 enum {
@@ -47,6 +51,7 @@ static uint64_t clock_ns(clockid_t id)
 }
 
 static uint64_t shift_ns;
+static _Thread_local uint32_t last_us;
 
 void node_clock_shift(void)
 {
@@ -56,12 +61,20 @@ void node_clock_shift(void)
 
 instant node_now(void)
 {
-    return (instant){(clock_ns(CLOCK_MONOTONIC) + shift_ns) / 1000000u};
+    return (instant){node_now_us().us / 1000u};
 }
 
 wal_instant node_now_us(void)
 {
-    return (wal_instant){(clock_ns(CLOCK_MONOTONIC) + shift_ns) / 1000u};
+    uint64_t us = (clock_ns(CLOCK_MONOTONIC) + shift_ns) / 1000u;
+
+    last_us = (uint32_t)us;
+    return (wal_instant){us};
+}
+
+uint32_t node_last_us(void)
+{
+    return last_us;
 }
 
 uint64_t node_wall_ms(void)
@@ -100,6 +113,13 @@ void post_to(struct loop *from, struct loop *to, struct post *p)
     /* A write of the log must not wait until a long drain has ended. */
     if (!from->draining || ++from->posted >= POST_MANY)
         post_flush(from);
+}
+
+void post_from_afar(struct loop *to, struct post *p)
+{
+    atomic_fetch_add(&to->waiting, cost(p));
+    if (mailbox_post(to->mailbox, &p->letter) == STATUS_BUSY)
+        node_die("mailbox", "a loop does not keep up");
 }
 
 void post_flush(struct loop *from)
@@ -216,6 +236,14 @@ static void save_map(struct loop *l, const struct effect *e)
     post_to(l, &l->node->loops[0], &p->post);
 }
 
+static void save(struct loop *l, const struct effect *e)
+{
+    if (e->type == EFFECT_MAP_SAVE)
+        save_map(l, e);
+    else
+        users_save(l->node);
+}
+
 static void run_stopped(struct loop *to, struct post *p)
 {
     node_loop_stopped(to->node);
@@ -265,18 +293,32 @@ static void walk(struct loop *l, const struct effect *e)
         scans_begin(l, e);
     else if (e->type == EFFECT_COPY)
         copies_begin(l, e);
+    else if (e->type == EFFECT_EVALUATE)
+        scripts_evaluate(l, e);
     else if (e->type == EFFECT_DUE)
         duelook_begin(l, e);
     else
         verify_begin(l, e);
 }
 
+static void tell_doors(struct loop *l, const struct effect *e)
+{
+    if (e->type == EFFECT_REPLY)
+        doors_reply(l, e);
+    else if (e->type == EFFECT_WATCH)
+        doors_watch_part(l, e);
+    else
+        doors_publish(l, e);
+}
+
 static void carry_out(struct loop *l, const struct effect *e)
 {
     switch (e->type) {
+    case EFFECT_PERSIST_ENTRIES:
+        stores_ahead(l, e);
+        __attribute__((fallthrough));
     case EFFECT_PERSIST_VOTE:
     case EFFECT_PERSIST_TRUNCATE:
-    case EFFECT_PERSIST_ENTRIES:
     case EFFECT_RELEASE:
         disk_persist(l, e);
         break;
@@ -297,20 +339,20 @@ static void carry_out(struct loop *l, const struct effect *e)
         if (!doors_hold_read(l, e))
             stores_read(l, e);
         break;
-    case EFFECT_WATCH:
-        doors_watch_part(l, e);
-        break;
     case EFFECT_SCAN:
     case EFFECT_COPY:
     case EFFECT_DUE:
     case EFFECT_DIGEST:
+    case EFFECT_EVALUATE:
         walk(l, e);
         break;
     case EFFECT_SET_ASIDE:
         verify_set_aside(l, e->group);
         break;
     case EFFECT_REPLY:
-        doors_reply(l, e);
+    case EFFECT_WATCH:
+    case EFFECT_PUBLISH:
+        tell_doors(l, e);
         break;
     case EFFECT_FLUSH:
         stores_flush(l, e);
@@ -333,7 +375,8 @@ static void carry_out(struct loop *l, const struct effect *e)
         installs_carry_out(l, e);
         break;
     case EFFECT_MAP_SAVE:
-        save_map(l, e);
+    case EFFECT_ACCESS_SAVE:
+        save(l, e);
         break;
     case EFFECT_RESTART:
         stores_restart_wanted(l, e->group);
@@ -368,6 +411,25 @@ void loop_drain(struct loop *l)
     post_flush(l);
 }
 
+/* Every event goes to the shard by this: it is counted, and has its time. */
+static void step(struct loop *l, const struct event *e)
+{
+    struct request q;
+    struct event stamped;
+
+    vitals_stamp(l->shard, last_us);
+    if (e->type == EVENT_REQUEST) {
+        q = *e->request;
+        meter_request(&l->meter, &q, last_us);
+        stamped = *e;
+        stamped.request = &q;
+        e = &stamped;
+    } else if (e->type == EVENT_READ && e->read.status == STATUS_CANCELLED) {
+        meter_cancelled(&l->meter);
+    }
+    shard_step(l->shard, e, &l->fx);
+}
+
 void loop_step_replies(struct loop *l, const struct event *e)
 {
     unsigned begin = l->fx.n, kept = l->fx.n;
@@ -375,7 +437,7 @@ void loop_step_replies(struct loop *l, const struct event *e)
     assert(l->draining);
     if (!l->shard)
         return;
-    shard_step(l->shard, e, &l->fx);
+    step(l, e);
     for (unsigned i = begin; i < l->fx.n; i++) {
         struct effect one = l->fx.v[i];
         if (one.type == EFFECT_REPLY && one.reply.op != OP_WATCH)
@@ -401,7 +463,7 @@ void loop_step(struct loop *l, const struct event *e)
 {
     if (!l->shard)
         return;
-    shard_step(l->shard, e, &l->fx);
+    step(l, e);
     if (!l->draining) /* else it is further up the stack and goes on */
         loop_drain(l);
 }
@@ -446,7 +508,7 @@ static void turn(void *loop)
         links_turn(n);
         conn_set_flush(n->peer_conns); /* followers write while we do */
         conn_set_flush(l->conns);
-        if (disk_pump(n)) {            /* what waited for it can go now */
+        if (!disk_gathers(n) && disk_pump(n)) { /* what waited can go now */
             e.now = node_now();
             loop_step(l, &e);
         }
@@ -455,6 +517,8 @@ static void turn(void *loop)
     conn_set_flush(l->conns);
     doors_turn(l);
     conn_set_flush(l->conns);
+    if (l->stores)
+        stores_turn(l);
     arm(l);
 }
 
@@ -491,6 +555,8 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
     clients.reading_ms = CLIENT_READING_MS;
     clients.partial_max = CLIENT_PARTIAL_MAX;
     l->conns = conn_set_new(l->uv, clients);
+    if (rights_new(slice_of("", 0), &l->rights) != STATUS_OK)
+        node_die("users", "cannot begin without any");
     doors_make(l);
     l->stores = stores_new(l);
     l->checkpoints = checkpoints_new(l);

@@ -17,6 +17,7 @@
 
 #include "node/core/event.h"
 #include "node/shell/door.h"
+#include "node/shell/meter.h"
 #include "node/shell/turns.h"
 #include "raft/wal/wal.h"
 #include "rpc/mailbox.h"
@@ -24,8 +25,10 @@
 struct backups;
 struct checkpoints;
 struct conn_set;
+struct guard;
 struct installs;
 struct node;
+struct rights;
 struct shard;
 struct stores;
 
@@ -52,10 +55,14 @@ struct loop {
 
     struct stores *stores;
     void *doors[DOORS_MAX];       /* by number; see door.h */
+    struct rights *rights;        /* what they go by, ... */
+    bool rights_unknown;          /* ... if they can tell: users.h */
+    struct guard *guard;          /* front/guard.h */
     struct checkpoints *checkpoints;
     struct installs *installs;
     struct backups *backups;      /* views that are kept for them */
     struct conn_set *conns;       /* of clients */
+    struct meter meter;
 
     struct turns turns;
     uv_timer_t tick;              /* every 100 ms */
@@ -72,6 +79,9 @@ void node_clock_shift(void);
 instant node_now(void);
 wal_instant node_now_us(void);
 uint64_t node_wall_ms(void);
+/* What this thread's last node_now() or node_now_us() has read, in microseconds
+ * that wrap. Costs nothing; each event has read the clock. */
+uint32_t node_last_us(void);
 
 /* The process cannot go on (failed sync): say why, stop sending, exit. Any
  * thread. */

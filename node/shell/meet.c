@@ -160,6 +160,7 @@ enum status meet_begin(struct node *n, const struct map_node *who,
     m->visits[1] = (struct visit){.of = m, .address = m->who.peer_address,
                                   .kind = "other nodes",
                                   .option = "advertise-peer"};
+    as_client.tls = as_node.tls = security_dialling(n, who->name);
     as_client.arg = &m->visits[0];
     as_node.arg = &m->visits[1];
     m->visits[0].errand = errand_new(n->peer_conns, &as_client);

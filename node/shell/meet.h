@@ -18,8 +18,9 @@ enum { MEETINGS_MAX = 16, MEET_MS = 4000 };
 typedef void meet_done(struct node *n, void *arg, enum status st,
                        const char *why);
 
-/* Dial both addresses of `who`: each has to answer with its directory id. Then
- * `done` is called, from the loop, after MEET_MS at the latest.
+/* Dial both addresses of `who`: each has to answer with its directory id, and
+ * with TLS by a node's certificate that has its name. Then `done` is called,
+ * from the loop, after MEET_MS at the latest.
  * BUSY     MEETINGS_MAX are under way: it is not
  * INVALID  an address cannot be read; so */
 MUST_CHECK enum status meet_begin(struct node *n, const struct map_node *who,

@@ -14,7 +14,7 @@ struct memory_share {
     uint64_t tables; /* bytes that are not flushed; twice that while flushes
                       * lag */
     uint64_t blocks; /* cache of the files' blocks */
-    uint64_t rows;   /* cache of single values */
+    uint64_t rows;   /* cache of single values: most, once there is much */
 };
 
 /* What a node takes that is told nothing: an eighth of the machine's memory,

@@ -11,6 +11,7 @@
 #include "node/shell/disk.h"
 #include "node/shell/doors.h"
 #include "node/shell/doubt.h"
+#include "node/shell/exposure.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/join.h"
 #include "node/shell/links.h"
@@ -20,16 +21,16 @@
 #include "node/shell/removed.h"
 #include "node/shell/relics.h"
 #include "node/shell/replicas.h"
+#include "node/shell/scripts.h"
+#include "node/shell/secrets.h"
+#include "node/shell/service.h"
 #include "node/shell/start.h"
 #include "node/shell/stop.h"
+#include "node/shell/users.h"
 #include "node/store/store_env.h"
 #include "proto/base/log.h"
 #include "rpc/conn.h"
 #include "rpc/listener.h"
-
-#ifdef COAT_SYSTEMD
-#include <systemd/sd-daemon.h>
-#endif
 
 enum {
     TICK_MS = 100,
@@ -70,6 +71,7 @@ void node_save_map(struct node *n, const struct cluster_map *map)
         map_free(n->dir.map);
         n->dir.map = map_copy(map);
     }
+    users_follow_map(n, map);
     for (unsigned i = 0; i < n->n_loops; i++) {
         struct map_post *p = xcalloc(1, sizeof *p);
         p->post.run = run_map;
@@ -82,8 +84,12 @@ void node_save_map(struct node *n, const struct cluster_map *map)
 
 void node_divide_files(struct node *n, unsigned stores)
 {
-    n->files = openfiles_divide(n->files_limit, n->n_loops, stores,
-                                n->o.conns_max ? n->o.conns_max : CLIENTS_MAX);
+    unsigned clients = n->o.conns_max ? n->o.conns_max : CLIENTS_MAX;
+
+    n->files =
+        n->o.http_listen.host[0]
+            ? openfiles_divide_http(n->files_limit, n->n_loops, stores, clients)
+            : openfiles_divide(n->files_limit, n->n_loops, stores, clients);
     store_env_limit_files(n->env, n->files.store);
 }
 
@@ -142,7 +148,9 @@ static void on_tick(uv_timer_t *t)
 
     links_tick(n);
     doubt_tick(n);
+    security_tick(n);
     join_tick(n);
+    users_tick(n);
     if (!n->journal.wal)
         return;
     /* A fast disk takes more than the reserve within a second. */
@@ -180,9 +188,7 @@ void node_stop(struct node *n)
 
     n->stopping = true;
     stop_in_time(n);
-#ifdef COAT_SYSTEMD
-    sd_notify(0, "STOPPING=1");
-#endif
+    service_stopping();
     if (!n->loops[0].shard) {
         uv_stop(n->loops[0].uv);
         return;
@@ -202,6 +208,11 @@ static void on_signal(uv_signal_t *s, int number)
     }
     log_info("node_stopping", "signal=%d", number);
     node_stop(n);
+}
+
+static void on_hangup(uv_signal_t *s, int number UNUSED)
+{
+    security_reload(s->data);
 }
 
 /* ---- the other loops' threads ---- */
@@ -240,9 +251,13 @@ static void start_main_handles(struct node *n, uv_timer_t *tick)
     uv_signal_init(uv, &n->sigterm);
     n->sigterm.data = n;
     uv_signal_start(&n->sigterm, on_signal, SIGTERM);
+    service_answer_hangups(uv);
     uv_signal_init(uv, &n->sigint);
     n->sigint.data = n;
     uv_signal_start(&n->sigint, on_signal, SIGINT);
+    uv_signal_init(uv, &n->sighup);
+    n->sighup.data = n;
+    uv_signal_start(&n->sighup, on_hangup, SIGHUP);
 }
 
 static void announce(struct node *n)
@@ -254,9 +269,7 @@ static void announce(struct node *n)
              init_state_name(n->dir.init), n->dir.lineage.starts, n->n_loops,
              n->dir.fsync_us);
     node_tell_limits(n);
-#ifdef COAT_SYSTEMD
-    sd_notify(0, "READY=1");
-#endif
+    service_ready();
 }
 
 /* What there is for the process: of the machine, or of its container. */
@@ -300,6 +313,8 @@ static void make_loops(struct node *n)
     n->peer_conns = conn_set_new(n->loops[0].uv, peers);
     n->links = links_new(n);
     n->disk = disk_new(n);
+    n->secrets = secrets_new();
+    n->scripts = scripts_new();
     usage_init(&n->usage, n->dir.path, n->o.disk_quota_bytes);
     n->files_limit = openfiles_raise();
     node_divide_files(n, 0);
@@ -310,12 +325,14 @@ int node_run(const struct node_options *o)
     struct node *n = xcalloc(1, sizeof *n);
     uv_timer_t tick;
     char error[DATADIR_ERROR_SIZE];
+    bool inherited = exposure_is_inherited(o->data);
 
     n->o = *o;
     n->started_ms = node_now().ms;
     if (datadir_open_at(&n->dir, o->data, o->unsafe_disk, o->peer_advertise,
                         error) != STATUS_OK)
         goto refuse;
+    n->exposed = exposure_start(o, inherited);
     if (removed_earlier(n)) {
         datadir_close(&n->dir);
         free(n);
@@ -324,6 +341,8 @@ int node_run(const struct node_options *o)
     if (!doubt_decide(n, error))
         goto refuse;
     make_loops(n);
+    if (!security_start(n, error) || users_open(n, error) != STATUS_OK)
+        goto refuse;
     start_main_handles(n, &tick);
     if (n->dir.init == INIT_STATE_ACTIVE && n->dir.map &&
         start_replicas(n, error) != STATUS_OK)

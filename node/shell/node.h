@@ -27,6 +27,7 @@
 #include "node/shell/loop.h"
 #include "node/shell/openfiles.h"
 #include "node/shell/pace.h"
+#include "node/shell/security.h"
 #include "node/shell/usage.h"
 #include "node/shell/walfiles.h"
 #include "rpc/address.h"
@@ -37,6 +38,8 @@ struct links;
 struct redis_cursors;
 struct relief;
 struct replicas;
+struct scripts;
+struct secrets;
 struct store_env;
 
 enum { CLIENTS_MAX = 10000 };
@@ -57,6 +60,12 @@ struct node_options {
     char client_advertise[ADDRESS_MAX + 1], peer_advertise[ADDRESS_MAX + 1];
     struct address redis_listen;  /* no host: no Redis door */
     char redis_advertise[ADDRESS_MAX + 1];
+    struct address http_listen;   /* no host: no HTTP door */
+    char http_names[1024];        /* that requests may name as Host: in small
+                                     letters, with commas */
+    bool metrics_open;            /* to everybody, not only to loopback */
+    struct security_options security;
+    char admin_socket[108];       /* a path; "": none */
     bool unsafe_disk;
     enum refused_data refused_data;
     struct skipped_entry skipped[SKIPPED_ENTRIES_MAX];
@@ -87,7 +96,10 @@ struct node {
     struct loop *loops;           /* the array does not move */
     unsigned n_loops;
     struct redis_cursors *redis_cursors; /* front/redis/cursor.c */
+    atomic_uint redis_blocked;    /* clients; front/redis/block.c */
     struct store_env *env;        /* of all stores; any thread */
+    struct secrets *secrets;      /* hashes passwords; any thread */
+    struct scripts *scripts;      /* runs them; any thread */
     uint64_t files_limit;         /* of the process */
     struct openfiles files;       /* changed before loop_begin() only */
 
@@ -100,16 +112,20 @@ struct node {
     struct replicas *replicas;
     struct relics *relics;
     struct conn_set *peer_conns;
-    uv_signal_t sigterm, sigint;
+    struct security *security; /* NULL: no TLS. Made before any thread */
+    bool exposed;              /* exposure.h */
+    uv_signal_t sigterm, sigint, sighup;
     unsigned stopped_loops;
     bool stopping, disk_low;
     bool disk_near;          /* to it: looked at with each tick */
     bool disk_by_quota;      /* which leaves less than the disk has */
     bool map_unsaved;        /* the map in memory is younger than the file */
+    bool users_unsaved;      /* so are the users */
     uint64_t disk_free;      /* bytes; 0: nobody has looked yet */
     uint64_t disk_needs;     /* of them for flushes and compactions; 0: there is
                               * enough */
     struct usage usage;
+    struct recent_syncs recent_syncs;
     bool doubts_asked;       /* doubt.c: a question is on its way */
     struct joining *joining; /* join.c; NULL: it does not */
     unsigned meetings;       /* meet.c: under way */

@@ -17,6 +17,8 @@ enum {
     LOOP_FILES = 8,
     CLIENTS_MIN = 32, /* of each door */
     PEERS_MIN = 64,   /* in the reserve */
+    HTTP_MIN = 8,     /* there, too */
+    HTTP_MAX = 256,
     PEERS_MAX = 1024, /* two channels, both ways, with 256 nodes */
     /* 1 TiB in one group: no use in counting. */
     STORE_PLENTY = 16384,
@@ -59,6 +61,18 @@ struct openfiles openfiles_divide(uint64_t limit, unsigned loops,
     rest -= MIN_OF(rest, (uint64_t)out.native + out.redis + out.peers);
     each = STORE_FILES_MIN + (stores ? rest / stores : 0);
     out.store = each < STORE_PLENTY ? (unsigned)each : 0;
+    return out;
+}
+
+struct openfiles openfiles_divide_http(uint64_t limit, unsigned loops,
+                                       unsigned stores, unsigned clients_max)
+{
+    uint64_t rest = limit - MIN_OF(limit, openfiles_need(loops, stores));
+    unsigned more = (unsigned)MIN_OF(rest / 32, (uint64_t)HTTP_MAX - HTTP_MIN);
+    struct openfiles out =
+        openfiles_divide(limit - more, loops, stores, clients_max);
+
+    out.http = HTTP_MIN + more;
     return out;
 }
 

@@ -17,6 +17,7 @@ struct openfiles {
     unsigned store;  /* for each store; 0: as many as it likes */
     unsigned native; /* clients at most, over all loops */
     unsigned redis;
+    unsigned http;
     unsigned peers;  /* connections that other nodes, or strangers, made */
 };
 
@@ -30,6 +31,10 @@ uint64_t openfiles_need(unsigned loops, unsigned stores);
  * Below what is needed everybody gets the least that makes sense. */
 struct openfiles openfiles_divide(uint64_t limit, unsigned loops,
                                   unsigned stores, unsigned clients_max);
+
+/* The same for a node with an HTTP door, which gets its few first. */
+struct openfiles openfiles_divide_http(uint64_t limit, unsigned loops,
+                                       unsigned stores, unsigned clients_max);
 
 /* Have the doors less than the `clients_max` that are wanted? Then say so.
  * `redis` UINT_MAX: there is no such door. */

@@ -31,6 +31,8 @@ enum { POST_MANY = 64 };
 
 /* Give `p` to the loop `to`. On the same loop it runs at once. */
 void post_to(struct loop *from, struct loop *to, struct post *p);
+/* The same from a thread that has no loop. */
+void post_from_afar(struct loop *to, struct post *p);
 /* Let what waits leave; the loop calls it when a drain or a callback ends. */
 void post_flush(struct loop *from);
 

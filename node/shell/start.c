@@ -25,10 +25,12 @@
 #include "node/shell/replicas.h"
 #include "node/shell/stores.h"
 #include "node/shell/walfiles.h"
+#include "node/shell/users.h"
 #include "node/store/store.h"
 #include "node/store/store_files.h"
 #include "node/store/store_kept.h"
 #include "proto/base/log.h"
+#include "proto/rights.h"
 #include "raft/wal/recovery.h"
 
 /* What was read for one replica. */
@@ -300,6 +302,7 @@ static void make_shard(struct loop *l)
         .shards = n->n_loops,
         .seed = node_now_us().us + l->index,
         .election = MS(n->o.election_ms),
+        .peek = stores_peek, .peek_arg = l,
         .self = *self,
         .verify_every = MS(FAILPOINT_SCALE > 1 ? 3000 : 0),
     };
@@ -313,6 +316,8 @@ static void make_shard(struct loop *l)
              n->o.peer_advertise);
     snprintf(o.self.redis_address, sizeof o.self.redis_address, "%s",
              n->o.redis_advertise);
+    snprintf(o.self.name, sizeof o.self.name, "%s",
+             security_name(&n->o.security));
     l->refused = n->dir.lineage.refused;
     l->doubtful = n->dir.lineage.doubtful;
     l->prepared = shard_new(&o, map);
@@ -480,6 +485,8 @@ enum status start_replicas(struct node *n, char *error)
     n->id = self->id;
     for (unsigned i = 0; i < n->n_loops; i++)
         make_shard(&n->loops[i]);
+    shard_access_restore(n->loops[0].prepared,
+                         rights_bytes(n->loops[0].rights));
     for (unsigned i = 0; i < s.count; i++) {
         keep_owner(n, &s.v[i]);
         if (runs(&s.v[i]))
@@ -500,6 +507,7 @@ static void run_begin(struct loop *to, struct post *p)
 
 void start_begin(struct node *n)
 {
+    users_follow_map(n, n->dir.map);
     node_tell_limits(n);
     for (unsigned i = 0; i < n->n_loops; i++) {
         struct post *p = xcalloc(1, sizeof *p);

@@ -30,6 +30,8 @@
 #include "node/shell/post.h"
 #include "node/shell/relics.h"
 #include "node/shell/replicas.h"
+#include "node/shell/scripts.h"
+#include "node/shell/secrets.h"
 #include "node/shell/stores.h"
 #include "proto/base/log.h"
 #include "rpc/conn.h"
@@ -177,9 +179,11 @@ static bool free_loop(struct loop *l)
 /* The other loops' threads have ended; what they have is ours. */
 static bool free_all(struct node *n)
 {
+    scripts_stop(n->scripts); /* they read what shards and stores have */
     for (unsigned i = n->n_loops; i-- > 0;)
         if (!free_loop(&n->loops[i]))
             return false;
+    secrets_stop(n->secrets);
     disk_stop(n);
     relief_stop(n);
     replicas_free(n);

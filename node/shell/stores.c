@@ -9,10 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/shell/ahead.h"
 #include "node/shell/doors.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/fetched.h"
 #include "node/shell/logread.h"
+#include "node/shell/looks.h"
 #include "node/shell/node.h"
 #include "node/shell/start.h"
 #include "node/store/memory.h"
@@ -35,6 +37,9 @@ struct stores {
     struct loop *l;
     struct slot *v; /* sorted by group */
     unsigned n_slots, cap;
+    struct near near;
+    struct ahead ahead;
+    struct looker looker;
 };
 
 struct stores *stores_new(struct loop *l)
@@ -42,6 +47,7 @@ struct stores *stores_new(struct loop *l)
     struct stores *s = xcalloc(1, sizeof *s);
 
     s->l = l;
+    s->looker.seed = uv_hrtime() ^ (uintptr_t)s;
     return s;
 }
 
@@ -225,12 +231,14 @@ void stores_apply(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
     struct event done = {.type = EVENT_APPLIED, .now = node_now()};
+    uint32_t began = node_last_us();
 
     done.applied.group = e->group;
     done.applied.status = !store || FAILPOINT(APPLY_BEFORE)
                               ? STATUS_IO_ERROR
                               : store_apply(store, e->apply.set);
     FAILPOINT_PASS(APPLY_AFTER);
+    durations_add(&l->meter.apply, (uint32_t)node_now_us().us - began);
     loop_step(l, &done);
     if (store && store_flush_wanted(store)) {
         struct event wanted = {.type = EVENT_FLUSH_WANTED, .now = done.now};
@@ -309,12 +317,16 @@ void stores_read(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
     struct store_value value = {0};
-    struct event done = {.type = EVENT_READ, .now = node_now()};
+    struct event done = {.type = EVENT_READ}; /* the time is as it was */
 
+    if (e->read.look) {
+        looks_run(l, &l->stores->looker, &l->stores->near, store, e);
+        return;
+    }
     done.read.token = e->read.token;
     done.read.status =
-        store ? store_get_some(store, NULL, e->read.key, want_of(e),
-                               STORE_CACHE_ONLY, &value)
+        store ? near_get(&l->stores->near, store, e->read.key, want_of(e),
+                         &value)
               : STATUS_IO_ERROR;
     if (done.read.status == STATUS_INCOMPLETE) {
         read_on_worker(l, store, e);
@@ -336,7 +348,7 @@ unsigned stores_expect(struct loop *l, const struct effect *e, unsigned n)
     for (; i < n && e[i].type == EFFECT_READ && e[i].group == e->group; i++)
         keys[i] = e[i].read.key;
     assert(i > 0);
-    if (store && i > 1)
+    if (store && i > 1 && !e->read.look)
         store_expect(store, keys, i);
     return i;
 }
@@ -354,8 +366,7 @@ static void fetch_work(uv_work_t *w)
 {
     struct fetch_job *j = w->data;
 
-    j->status = fetched_read(&j->got, store_view_store(j->view), j->view,
-                             STORE_ANY);
+    j->status = fetched_read(&j->got, store_view_store(j->view), j->view, NULL);
 }
 
 static void fetched(struct loop *l, uint32_t group, enum status st,
@@ -384,7 +395,7 @@ void stores_fetch(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
     struct fetched_records got = fetched_of(e);
-    enum status st = store ? fetched_read(&got, store, NULL, STORE_CACHE_ONLY)
+    enum status st = store ? fetched_read(&got, store, NULL, &l->stores->near)
                            : STATUS_IO_ERROR;
     struct fetch_job *j;
 
@@ -401,6 +412,54 @@ void stores_fetch(struct loop *l, const struct effect *e)
     j->got = got;
     if (uv_queue_work(l->uv, &j->work, fetch_work, fetch_done))
         node_die("worker", "cannot queue");
+}
+
+/* What cannot be read is left for FETCH to find. */
+void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
+                 peek_found *found, void *with)
+{
+    struct loop *l = arg;
+    struct store *store = l->shard ? stores_find(l, group) : NULL;
+    struct store_value v = {0};
+    enum status st =
+        store ? near_get(&l->stores->near, store, key, want & ~FETCH_SMALL, &v)
+              : STATUS_INCOMPLETE;
+
+    if (st == STATUS_OK || st == STATUS_NOT_FOUND)
+        found(with, &(struct fetched){st == STATUS_OK, v.size, v.bytes});
+    store_value_release(&v);
+}
+
+void stores_ahead(struct loop *l, const struct effect *e)
+{
+    struct stores *s = l->stores;
+    struct store *store;
+
+    if (!s->near.far_until_us || !near_is_far(&s->near, node_now_us().us))
+        return;
+    store = stores_find(l, e->group);
+    for (unsigned i = 0; store && i < e->persist_entries.n; i++) {
+        const struct group_entry *x = group_entry_at(
+            e->persist_entries.raft, e->persist_entries.first + i);
+        if (x && x->type == ENTRY_COMMAND)
+            ahead_read(&s->ahead, l->uv, store, blob_slice(x->payload));
+    }
+}
+
+static void preload(struct loop *l)
+{
+    struct stores *s = l->stores;
+
+    for (unsigned i = 0; l->shard && !l->closing && i < s->n_slots; i++)
+        if (s->v[i].store)
+            ahead_preload(&s->ahead, l->uv, s->v[i].store);
+}
+
+void stores_turn(struct loop *l)
+{
+    near_turn(&l->stores->near);
+    if (l->stores->ahead.loaded)
+        preload(l);
 }
 
 /* ---- flushing ---- */
@@ -482,7 +541,7 @@ static void reclaim(struct loop *l, struct slot *x)
 
 void stores_tick(struct loop *l)
 {
-    enum { SECOND_TICKS = 10 };
+    enum { SECOND_TICKS = 10, PRELOAD_TICKS = 5 };
     struct stores *s = l->stores;
 
     for (unsigned i = 0; l->ticks % SECOND_TICKS == 0 && i < s->n_slots; i++)
@@ -494,6 +553,8 @@ void stores_tick(struct loop *l)
         if (x->restart_wanted && !x->copying)
             ask_log(l, x);
     }
+    if (l->ticks % PRELOAD_TICKS == 0)
+        preload(l);
 }
 
 void stores_restart_wanted(struct loop *l, uint32_t group)
@@ -540,6 +601,7 @@ void stores_close(struct loop *l)
     stores_flush_all(l);
     for (unsigned i = 0; i < s->n_slots; i++)
         store_close(s->v[i].store);
+    looker_release(&s->looker);
     free(s->v);
     free(s);
     l->stores = NULL;

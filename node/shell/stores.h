@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "node/machine/fetched.h"
 #include "proto/base/macros.h"
 #include "proto/base/status.h"
 
@@ -39,6 +40,13 @@ struct store *stores_replace(struct loop *l, uint32_t group,
 /* The group's replica has left: gives its store, or NULL. */
 struct store *stores_take(struct loop *l, uint32_t group);
 void stores_fetch(struct loop *l, const struct effect *e);
+/* A peek_ask (fetched.h), whose `arg` is the loop. */
+void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
+                 peek_found *found, void *with);
+/* Beside an EFFECT_PERSIST_ENTRIES: see ahead.h. */
+void stores_ahead(struct loop *l, const struct effect *e);
+/* A turn of the loop has ended: see near.h. */
+void stores_turn(struct loop *l);
 void stores_apply(struct loop *l, const struct effect *e);
 void stores_read(struct loop *l, const struct effect *e);
 /* READs of one group that stand one behind the other come next, at most `n`:

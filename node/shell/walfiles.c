@@ -9,7 +9,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -30,6 +30,49 @@ int walfiles_descriptor(const char *dir, uint64_t segment, bool write)
 
     segment_path(dir, segment, path);
     return open(path, (write ? O_RDWR : O_RDONLY) | O_CLOEXEC);
+}
+
+void walfiles_direct(int fd)
+{
+    int flags = fcntl(fd, F_GETFL);
+
+    if (flags >= 0)
+        (void)fcntl(fd, F_SETFL, flags | O_DIRECT); /* or it stays as it is */
+}
+
+/* A read or write has failed. Is it worth another try? */
+static bool again(int fd)
+{
+    int error = errno, flags;
+    bool cached;
+
+    if (error != EINVAL)
+        return error == EINTR;
+    flags = fcntl(fd, F_GETFL);
+    cached = flags >= 0 && flags & O_DIRECT &&
+             !fcntl(fd, F_SETFL, flags & ~O_DIRECT);
+    errno = error;
+    return cached;
+}
+
+ssize_t walfiles_write(int fd, const void *data, size_t size, uint64_t at)
+{
+    ssize_t n;
+
+    do
+        n = pwrite(fd, data, size, (off_t)at);
+    while (n < 0 && again(fd));
+    return n;
+}
+
+ssize_t walfiles_read(int fd, void *data, size_t size, uint64_t at)
+{
+    ssize_t n;
+
+    do
+        n = pread(fd, data, size, (off_t)at);
+    while (n < 0 && again(fd));
+    return n;
 }
 
 /* Says why in `error`, which may be NULL. */
@@ -55,17 +98,20 @@ static enum status sync_folder(const char *dir, char *error)
 static enum status fill_zeros(int fd, uint32_t bytes, const char *path,
                               walfiles_pace *pace, void *arg, char *error)
 {
-    uint8_t *zeros = xcalloc(1, ZERO_BYTES);
+    /* Never written: the kernel has one page of zeros for all of it. */
+    void *zeros =
+        mmap(NULL, ZERO_BYTES, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     enum status st = STATUS_OK;
 
+    if (zeros == MAP_FAILED)
+        return failed("fill", path, error);
+    walfiles_direct(fd);
     if (fallocate(fd, 0, 0, bytes) && errno == ENOSPC)
         st = failed("allocate", path, error);
     for (uint32_t done = 0; done < bytes && st == STATUS_OK;) {
         uint32_t most = pace ? pace(arg, bytes - done) : ZERO_BYTES;
         uint32_t part = MIN_OF(bytes - done, MIN_OF(most, ZERO_BYTES));
-        ssize_t n = pwrite(fd, zeros, part, done);
-        if (n < 0 && errno == EINTR)
-            continue;
+        ssize_t n = walfiles_write(fd, zeros, part, done);
         if (n <= 0 || fdatasync(fd))
             st = failed("fill", path, error);
         else
@@ -74,7 +120,7 @@ static enum status fill_zeros(int fd, uint32_t bytes, const char *path,
             FAILPOINT(SEGMENT_FILL_HALF))
             st = failed("fill", path, error);
     }
-    free(zeros);
+    munmap(zeros, ZERO_BYTES);
     return st;
 }
 

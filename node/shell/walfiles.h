@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "proto/base/macros.h"
 #include "proto/base/status.h"
@@ -32,5 +33,14 @@ MUST_CHECK enum status walfiles_remove(const char *dir, uint64_t segment,
                                        char *error);
 /* An open descriptor for reading (and writing) a segment, or -1. */
 int walfiles_descriptor(const char *dir, uint64_t segment, bool write);
+
+/* From now on `fd` reads and writes past the kernel's cache, if its file system
+ * can: a sync then costs a third less, and the log takes no memory from the
+ * stores. Memory, places and sizes are then whole blocks (WAL_BLOCK). */
+void walfiles_direct(int fd);
+/* As pwrite() and pread(), which are not interrupted. What the file system
+ * refuses to do directly goes through the cache, and so does all after it. */
+ssize_t walfiles_write(int fd, const void *data, size_t size, uint64_t at);
+ssize_t walfiles_read(int fd, void *data, size_t size, uint64_t at);
 
 #endif

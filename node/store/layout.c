@@ -17,6 +17,8 @@ enum {
 struct slice layout_single_key(enum layout_kind kind)
 {
     switch (kind) {
+    case LAYOUT_ACCESS:
+        return slice_of("a", 1);
     case LAYOUT_GROUP:
         return slice_of("g", 1);
     case LAYOUT_MEMBERS:
@@ -29,6 +31,11 @@ struct slice layout_single_key(enum layout_kind kind)
         return slice_of("s", 1);
     case LAYOUT_MOVE:
         return slice_of("v", 1);
+    case LAYOUT_NEXT_TREE:
+        return slice_of("n", 1);
+    case LAYOUT_PAGE:
+    case LAYOUT_OWNER:
+    case LAYOUT_DEAD:
     case LAYOUT_MARK:
     case LAYOUT_DATA:
     case LAYOUT_DEADLINE:
@@ -160,7 +167,10 @@ enum status layout_value_parse(struct slice value, struct layout_value *out)
 {
     if (value.size < LAYOUT_VALUE_HEADER_BYTES)
         return STATUS_CORRUPT;
-    if (value.data[0] != LAYOUT_VALUE_FORMAT)
+    if (value.data[0] != LAYOUT_VALUE_FORMAT &&
+        (value.data[0] != LAYOUT_VALUE_TYPED || !value.data[1] ||
+         value.data[1] > LAYOUT_TYPE_LAST ||
+         get_u16(value.data + 2) & ~LAYOUT_TREE))
         return STATUS_WRONG_VERSION;
     out->type = value.data[1];
     out->flags = get_u16(value.data + 2);
@@ -169,6 +179,63 @@ enum status layout_value_parse(struct slice value, struct layout_value *out)
     out->bytes = slice_of(value.data + LAYOUT_VALUE_HEADER_BYTES,
                           value.size - LAYOUT_VALUE_HEADER_BYTES);
     return STATUS_OK;
+}
+
+enum status layout_collection_parse(uint16_t flags, struct slice body,
+                                    struct layout_collection *out)
+{
+    struct reader r = reader_of(body);
+    bool tree = flags & LAYOUT_TREE;
+
+    out->tree = tree ? reader_u64(&r) : 0;
+    out->count = tree ? reader_u64(&r) : reader_u16(&r);
+    out->bytes = tree ? reader_u64(&r) : reader_u16(&r);
+    out->pages = tree ? reader_u32(&r) : 0;
+    return r.failed || (tree && !out->tree) ? STATUS_CORRUPT : STATUS_OK;
+}
+
+enum status layout_value_check(struct slice record)
+{
+    struct layout_collection c;
+    struct layout_value v;
+    enum status st = layout_value_parse(record, &v);
+
+    return st == STATUS_OK && v.type
+               ? layout_collection_parse(v.flags, v.bytes, &c)
+               : st;
+}
+
+struct slice layout_type_byte(enum layout_type type)
+{
+    static const uint8_t types[] = {0, 1, 2, 3, 4, 5};
+
+    static_assert(ARRAY_LEN(types) == LAYOUT_TYPE_LAST + 1, "each has one");
+    return slice_of(&types[type], 1);
+}
+
+uint64_t layout_weight(struct slice record, size_t size)
+{
+    struct layout_collection c;
+    struct layout_value v;
+
+    return layout_value_parse(record, &v) == STATUS_OK && v.type &&
+                   layout_collection_parse(v.flags, v.bytes, &c) == STATUS_OK
+               ? c.bytes
+               : size - LAYOUT_VALUE_HEADER_BYTES;
+}
+
+size_t layout_collection_write(uint8_t *at, const struct layout_collection *c)
+{
+    if (!c->tree) {
+        put_u16(at, (uint16_t)c->count);
+        put_u16(at + 2, (uint16_t)c->bytes);
+        return LAYOUT_PACKED_HEAD_BYTES;
+    }
+    put_u64(at, c->tree);
+    put_u64(at + 8, c->count);
+    put_u64(at + 16, c->bytes);
+    put_u32(at + 24, c->pages);
+    return LAYOUT_TREE_HEAD_BYTES;
 }
 
 size_t group_record_bytes(const struct group_record *r)

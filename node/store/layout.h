@@ -7,6 +7,8 @@
  *   'g'                            the group record (exactly one)
  *   's'                            the slot table (exactly one)
  *   'm'                            the cluster map (one, in the meta group)
+ *   'a'                            users and roles (at most one, in the meta
+ *                                  group; proto/access.h)
  *   'c' pass:u32be storekey        that record changed while its slot moves
  *   'd' keyspace:u32be userkey     a user's record, in the user's key order
  *   'f' keyspace:u32be userkey     the highest fencing token presented
@@ -15,12 +17,19 @@
  *   'h'                            until when changes are listed with what was
  *                                  before (at most one)
  *   'k' keyspace:u32be             a keyspace's limits and what it holds here
+ *   'n'                            the number of the group's last tree
  *   'p' id:u64be [number:u32be]    parts of large values (node/machine/parts.h)
  *   'r' client index part          first results (node/machine/sessions.h)
+ *   't' keyspace:u32be tree:u64be page:u32be
+ *                                  a page of a large collection
  *   'v'                            the group's half of a move of slots (at most
  *                                  one; node/machine/move.h)
+ *   'w' keyspace:u32be tree:u64be  whose tree it is: u8 0, the user's key
  *   'x' deadline:u64be kind:u8 keyspace:u32be userkey
  *                                  a record of that kind may be due then; empty
+ *   'z' version:u64be keyspace:u32be tree:u64be
+ *                                  the tree is dead since that version; u32:
+ *                                  its pages have numbers below this
  *
  * Other letters are free for later kinds. Integers inside keys are big-endian
  * (byte order is number order); inside values little-endian.
@@ -41,6 +50,7 @@
 #include "proto/limits.h"
 
 enum layout_kind {
+    LAYOUT_ACCESS = 'a',
     LAYOUT_MARK = 'c',
     LAYOUT_DATA = 'd',
     LAYOUT_MEMBERS = 'e',
@@ -49,17 +59,24 @@ enum layout_kind {
     LAYOUT_REMEMBER = 'h',
     LAYOUT_KEYSPACE = 'k',
     LAYOUT_MAP = 'm',
+    LAYOUT_NEXT_TREE = 'n',
     LAYOUT_PART = 'p',
     LAYOUT_SESSION = 'r',
     LAYOUT_SLOTS = 's',
+    LAYOUT_PAGE = 't',
     LAYOUT_MOVE = 'v',
+    LAYOUT_OWNER = 'w',
     LAYOUT_DEADLINE = 'x',
+    LAYOUT_DEAD = 'z',
 };
 
 enum {
     LAYOUT_DATA_PREFIX_BYTES = 5, /* 'd' and the keyspace */
     LAYOUT_DEADLINE_PREFIX_BYTES = 14, /* 'x', deadline, kind, keyspace */
     LAYOUT_KEYSPACE_KEY_BYTES = 5,
+    LAYOUT_OWNER_KEY_BYTES = 13,
+    LAYOUT_PAGE_KEY_BYTES = 17,
+    LAYOUT_DEAD_KEY_BYTES = 21,
     LAYOUT_KEY_BYTES_MAX = LAYOUT_DEADLINE_PREFIX_BYTES + KEY_BYTES_MAX,
     LAYOUT_VALUE_HEADER_BYTES = 20,
     /* A value, or a first result that has one inside. */
@@ -70,7 +87,7 @@ enum {
 /* ---- keys ---- */
 
 /* The one-byte key of a kind that has exactly one record (or at most one:
- * 'e', 'g', 'h', 's', 'm', 'v').
+ * 'a', 'e', 'g', 'h', 's', 'm', 'n', 'v').
  * Static bytes. */
 struct slice layout_single_key(enum layout_kind kind);
 
@@ -139,20 +156,62 @@ static inline struct slice layout_keyspace_key(uint8_t *at, uint32_t keyspace)
     return slice_of(at, LAYOUT_KEYSPACE_KEY_BYTES);
 }
 
+/* The keys of what belongs to a tree. */
+static inline struct slice layout_page_key(uint8_t *at, uint32_t keyspace,
+                                           uint64_t tree, uint32_t page)
+{
+    at[0] = LAYOUT_PAGE;
+    put_be32(at + 1, keyspace);
+    put_be64(at + 5, tree);
+    put_be32(at + 13, page);
+    return slice_of(at, LAYOUT_PAGE_KEY_BYTES);
+}
+
+static inline struct slice layout_owner_key(uint8_t *at, uint32_t keyspace,
+                                            uint64_t tree)
+{
+    at[0] = LAYOUT_OWNER;
+    put_be32(at + 1, keyspace);
+    put_be64(at + 5, tree);
+    return slice_of(at, LAYOUT_OWNER_KEY_BYTES);
+}
+
+static inline struct slice layout_dead_key(uint8_t *at, uint64_t version,
+                                           uint32_t keyspace, uint64_t tree)
+{
+    at[0] = LAYOUT_DEAD;
+    put_be64(at + 1, version);
+    put_be32(at + 9, keyspace);
+    put_be64(at + 13, tree);
+    return slice_of(at, LAYOUT_DEAD_KEY_BYTES);
+}
+
 /* ---- values of data records ---- */
 
 enum {
     LAYOUT_VALUE_FORMAT = 1,
     LAYOUT_VALUE_APART = 2, /* in files only: apart.h */
+    LAYOUT_VALUE_TYPED = 3, /* of all other types: programs that do not know
+                               them refuse it */
 };
 
 enum layout_type {
     LAYOUT_TYPE_BYTES = 0, /* a plain byte string */
+    LAYOUT_TYPE_HASH = 1,
+    LAYOUT_TYPE_SET = 2,
+    LAYOUT_TYPE_ZSET = 3,
+    LAYOUT_TYPE_LIST = 4,
+    LAYOUT_TYPE_STREAM = 5,
+    LAYOUT_TYPE_LAST = LAYOUT_TYPE_STREAM,
+};
+
+enum layout_flag {
+    LAYOUT_TREE = 1, /* a collection that has pages; else it is packed */
 };
 
 struct layout_value {
     uint8_t type;          /* enum layout_type */
-    uint16_t flags;        /* none yet: 0 */
+    uint16_t flags;        /* enum layout_flag */
     uint64_t version;      /* grows with every change of the key */
     uint64_t expire_at_ms; /* on the group clock; 0 is never */
     struct slice bytes;    /* the user's value; borrowed */
@@ -162,7 +221,7 @@ struct layout_value {
 static inline void layout_value_header(uint8_t *at,
                                        const struct layout_value *v)
 {
-    at[0] = LAYOUT_VALUE_FORMAT;
+    at[0] = v->type ? LAYOUT_VALUE_TYPED : LAYOUT_VALUE_FORMAT;
     at[1] = v->type;
     put_u16(at + 2, v->flags);
     put_u64(at + 4, v->version);
@@ -175,6 +234,37 @@ static inline void layout_value_header(uint8_t *at,
  * STATUS_WRONG_VERSION  a format this program does not know */
 MUST_CHECK enum status layout_value_parse(struct slice value,
                                           struct layout_value *out);
+
+/* ---- collections ---- */
+
+/* How a collection's body begins. Who knows that much can count, delete and
+ * expire it; the rest is node/machine/calls/collection.c's.
+ *
+ *   packed  u16 count | u16 bytes
+ *   tree    u64 tree | u64 count | u64 bytes | u32 pages */
+struct layout_collection {
+    uint64_t tree;  /* its id, group << 40 | number; 0: it is packed */
+    uint64_t count; /* of elements */
+    uint64_t bytes; /* what quotas count: of each element its name, value and
+                       score, and 4 */
+    uint32_t pages; /* their numbers are below this; some may have gone */
+};
+enum { LAYOUT_PACKED_HEAD_BYTES = 4, LAYOUT_TREE_HEAD_BYTES = 28 };
+
+/* Of a value that is no string. STATUS_CORRUPT: too short. */
+MUST_CHECK enum status layout_collection_parse(uint16_t flags,
+                                               struct slice body,
+                                               struct layout_collection *out);
+/* Can a data record that begins so be read, a collection's head too? As
+ * layout_value_parse(). */
+MUST_CHECK enum status layout_value_check(struct slice record);
+/* A type as one static byte. */
+struct slice layout_type_byte(enum layout_type type);
+/* What quotas count of the value in a data record of `size` bytes that begins
+ * so, and which layout_value_check() likes. */
+uint64_t layout_weight(struct slice record, size_t size);
+/* Write it to `at`; gives its size. */
+size_t layout_collection_write(uint8_t *at, const struct layout_collection *c);
 
 /* ---- fences ---- */
 

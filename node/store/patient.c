@@ -6,6 +6,7 @@
 #include <linux/sched/types.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -33,4 +34,12 @@ bool patient_begin(void)
 void patient_end(void)
 {
     (void)change(SCHED_BATCH, SCHED_NORMAL, 0);
+}
+
+unsigned long patient_slack(unsigned long ns)
+{
+    int before = prctl(PR_GET_TIMERSLACK);
+
+    (void)prctl(PR_SET_TIMERSLACK, ns); /* 0: the thread's default */
+    return before > 0 ? (unsigned long)before : 0;
 }

@@ -23,4 +23,8 @@ bool patient_begin(void);
 /* Make it as it was before a patient_begin() that gave true. */
 void patient_end(void);
 
+/* The calling thread's sleeps, and those of threads that it makes, may last so
+ * many nanoseconds longer than they ask for. Gives what it was before. */
+unsigned long patient_slack(unsigned long ns);
+
 #endif

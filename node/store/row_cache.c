@@ -29,7 +29,9 @@ struct row {
     uint32_t hash;
     uint32_t value_size;
     uint16_t key_size;
-    bool read; /* since it came */
+    bool read;    /* since it came */
+    bool written; /* since it was read */
+    bool absent;  /* there is no such key */
     uint8_t bytes[];
 };
 
@@ -39,6 +41,7 @@ struct row_cache {
     uint64_t *slots;
     uint32_t mask; /* slots - 1; 0: none */
     uint32_t count;
+    uint64_t live; /* bytes of the rows that the index has */
     struct row_segment **segments; /* number n at n & (cap - 1) */
     uint32_t cap;
     uint32_t first, next; /* numbers; the newest is next - 1 */
@@ -148,8 +151,10 @@ static uint32_t find_slot(const struct row_cache *c, uint64_t slot)
 
 static void slot_remove(struct row_cache *c, uint32_t hole)
 {
+    const struct row *r = slot_row(c, c->slots[hole]);
     uint32_t i = hole;
 
+    c->live -= row_bytes(r->key_size, r->value_size);
     for (;;) {
         uint32_t home;
         i = (i + 1) & c->mask;
@@ -237,9 +242,11 @@ static struct row *row_add(struct row_cache *c, uint32_t bytes,
     return r;
 }
 
-/* Take the oldest segment out. With `keep` its records that were read move to
- * the newest one, as long as they fit. The budget is the caller's. */
-static void oldest_drop(struct row_cache *c, bool keep)
+enum keep { KEEP_NONE, KEEP_READ, KEEP_ALL };
+
+/* Take the oldest segment out. Records that are kept move to the newest one, as
+ * long as they fit. The budget is the caller's. */
+static void oldest_drop(struct row_cache *c, enum keep keep)
 {
     uint32_t number = c->first, kept = 0;
     struct row_segment *s = c->segments[number & (c->cap - 1)];
@@ -254,11 +261,12 @@ static void oldest_drop(struct row_cache *c, bool keep)
         if (i == UINT32_MAX)
             continue; /* removed, or replaced */
         kept += bytes;
-        if (keep && r->read && kept <= KEPT_BYTES_MAX &&
+        if ((keep == KEEP_ALL ||
+             (keep == KEEP_READ && r->read && kept <= KEPT_BYTES_MAX)) &&
             newest_has(c, bytes)) {
             struct row *copy = row_add(c, bytes, r->hash, &c->slots[i]);
             memcpy(copy, r, bytes);
-            copy->read = false;
+            copy->read &= keep == KEEP_ALL;
         } else {
             slot_remove(c, i);
         }
@@ -270,9 +278,13 @@ static void oldest_drop(struct row_cache *c, bool keep)
 /* A newest segment with room for `bytes`. */
 static bool room(struct row_cache *c, uint32_t bytes)
 {
+    uint32_t segments = c->next - c->first;
+    bool hollow =
+        segments > 1 && c->live < (uint64_t)segments * ROW_SEGMENT_BYTES / 2;
+
     if (newest_has(c, bytes))
         return true;
-    if (c->next - c->first < SEGMENTS_MAX &&
+    if (!hollow && segments < SEGMENTS_MAX - 1 && /* one more, see below */
         take(c, sizeof(struct row_segment))) {
         segment_add(c);
         return true;
@@ -281,7 +293,7 @@ static bool room(struct row_cache *c, uint32_t bytes)
         return false;
     /* For a moment there is one segment more than the budget has. */
     segment_add(c);
-    oldest_drop(c, true);
+    oldest_drop(c, hollow ? KEEP_ALL : KEEP_READ);
     return newest_has(c, bytes);
 }
 
@@ -306,6 +318,7 @@ void row_cache_clear(struct row_cache *c)
     c->slots = NULL;
     c->mask = 0;
     c->count = 0;
+    c->live = 0;
 }
 
 void row_cache_free(struct row_cache *c)
@@ -318,26 +331,23 @@ void row_cache_free(struct row_cache *c)
     free(c);
 }
 
-bool row_cache_get(struct row_cache *c, struct slice key, struct slice *value,
-                   struct row_segment **pin)
+enum row_answer row_cache_get(struct row_cache *c, struct slice key,
+                              struct slice *value, struct row_segment **pin)
 {
-    uint32_t hash, i;
-    uint64_t slot;
+    uint64_t slot = c->count ? c->slots[find(c, hash_of(c, key), key)] : 0;
     struct row *r;
 
-    if (!c->count)
-        return false;
-    hash = hash_of(c, key);
-    i = find(c, hash, key);
-    slot = c->slots[i];
     if (!slot)
-        return false;
-    *pin = slot_segment(c, slot);
+        return ROW_UNKNOWN;
     r = slot_row(c, slot);
     r->read = true;
+    r->written = false;
+    if (r->absent)
+        return ROW_ABSENT;
+    *pin = slot_segment(c, slot);
     atomic_fetch_add(&(*pin)->refs, 1);
     *value = slice_of(r->bytes + r->key_size, r->value_size);
-    return true;
+    return ROW_FOUND;
 }
 
 /* The slot that find() would look at first; 0: there is none. */
@@ -373,28 +383,69 @@ unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
     return here;
 }
 
-void row_cache_put(struct row_cache *c, struct slice key, struct slice value)
+static void set_value(struct row *r, struct slice value)
 {
-    uint32_t hash, bytes, i;
+    r->value_size = (uint32_t)value.size;
+    if (value.size)
+        memcpy(r->bytes + r->key_size, value.data, value.size);
+}
+
+/* NULL: it is not kept, nor what there was. */
+static struct row *put(struct row_cache *c, struct slice key,
+                       struct slice value)
+{
+    uint32_t hash, bytes;
     struct row *r;
 
-    if (key.size + value.size > ROW_BYTES_MAX)
-        return;
     row_cache_remove(c, key);
+    if (key.size + value.size > ROW_BYTES_MAX)
+        return NULL;
     bytes = row_bytes(key.size, value.size);
     if (!index_grow(c) || !room(c, bytes))
-        return;
+        return NULL;
     hash = hash_of(c, key);
-    i = find(c, hash, key);
-    r = row_add(c, bytes, hash, &c->slots[i]);
+    r = row_add(c, bytes, hash, &c->slots[find(c, hash, key)]);
     c->count++;
-    r->hash = hash;
-    r->value_size = (uint32_t)value.size;
-    r->key_size = (uint16_t)key.size;
-    r->read = false;
+    c->live += bytes;
+    *r = (struct row){.hash = hash, .key_size = (uint16_t)key.size};
     memcpy(r->bytes, key.data, key.size);
-    if (value.size)
-        memcpy(r->bytes + key.size, value.data, value.size);
+    set_value(r, value);
+    return r;
+}
+
+void row_cache_put(struct row_cache *c, struct slice key, struct slice value)
+{
+    put(c, key, value);
+}
+
+void row_cache_put_absent(struct row_cache *c, struct slice key)
+{
+    struct row *r = put(c, key, (struct slice){0});
+
+    if (r)
+        r->absent = true;
+}
+
+void row_cache_write(struct row_cache *c, struct slice key, struct slice value)
+{
+    uint32_t i = c->count ? find(c, hash_of(c, key), key) : 0;
+    struct row *r;
+
+    if (!c->count || !c->slots[i])
+        return;
+    r = slot_row(c, c->slots[i]);
+    if (r->written || r->absent) {
+        slot_remove(c, i);
+        return;
+    }
+    if (value.size <= ROW_BYTES_MAX &&
+        row_bytes(key.size, value.size) == row_bytes(key.size, r->value_size) &&
+        atomic_load(&slot_segment(c, c->slots[i])->refs) == 1)
+        set_value(r, value); /* nobody sees it */
+    else
+        r = put(c, key, value);
+    if (r)
+        r->written = true;
 }
 
 void row_cache_remove(struct row_cache *c, struct slice key)
@@ -415,8 +466,17 @@ void row_cache_share(struct row_cache *c)
         bytes_of(c) <= share(c) + sizeof(struct row_segment))
         return;
     atomic_store(&c->budget->wanted, false);
-    oldest_drop(c, false);
+    oldest_drop(c, KEEP_NONE);
     atomic_fetch_sub(&c->budget->bytes, sizeof(struct row_segment));
+}
+
+bool row_cache_has_room(const struct row_cache *c)
+{
+    uint64_t most = c->budget->bytes_max;
+    uint64_t spare = MAX_OF(most / 32, (uint64_t)ROW_SEGMENT_BYTES);
+
+    /* The index may have to become twice as large. */
+    return atomic_load(&c->budget->bytes) + index_bytes(c) + spare < most;
 }
 
 uint64_t row_cache_count(const struct row_cache *c)

@@ -1,12 +1,12 @@
-/* row_cache.h - values that were read from RocksDB, kept for the next reader.
+/* row_cache.h - values that were read, kept for the next reader.
  *
  * One store's cache: a hash index over records that stand in segments, filled
  * one after the other. When there is no room, the oldest segment goes; records
  * of it that were read since they came are kept, up to half of it. No malloc
- * per record.
+ * per record. It does not grow while half of it is what has been replaced.
  *
- * Exact, not approximate: whoever changes a key removes it here first, so what
- * is found is the truth. Only keys that exist are kept.
+ * Exact, not approximate: whoever changes a key says so here, so what is found
+ * is the truth; also that there is no such key.
  *
  * All caches of a node share a budget. A cache that gets no more sets a mark,
  * at which caches that have more than their share give a segment away when
@@ -44,10 +44,12 @@ struct row_budget {
 struct row_cache *row_cache_new(struct row_budget *budget, uint64_t seed);
 void row_cache_free(struct row_cache *c);
 
-/* Look a key up; on true `value` borrows until `*pin` is given back with
+enum row_answer { ROW_UNKNOWN, ROW_FOUND, ROW_ABSENT };
+
+/* Look a key up; on FOUND `value` borrows until `*pin` is given back with
  * row_segment_unref, even beyond row_cache_free. */
-bool row_cache_get(struct row_cache *c, struct slice key, struct slice *value,
-                   struct row_segment **pin);
+enum row_answer row_cache_get(struct row_cache *c, struct slice key,
+                              struct slice *value, struct row_segment **pin);
 
 /* These keys, at most EXPECT_MAX (memory.h), will be looked up next: have the
  * processor fetch what that needs, for all at once. Changes nothing. Gives a
@@ -58,10 +60,17 @@ unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
 void row_segment_unref(struct row_segment *s);
 
 /* Keep a copy, instead of what there was; or not, if it is too large or there
- * is no room. */
+ * is no room: what there was is forgotten all the same. */
 void row_cache_put(struct row_cache *c, struct slice key, struct slice value);
 
-/* The key is changed: forget it. */
+/* The same for the knowledge that there is no such key. */
+void row_cache_put_absent(struct row_cache *c, struct slice key);
+
+/* The key has a new value. It is kept if the old one was, and has been read:
+ * a counter stays, what is only written goes. */
+void row_cache_write(struct row_cache *c, struct slice key, struct slice value);
+
+/* The key is changed otherwise: forget it. */
 void row_cache_remove(struct row_cache *c, struct slice key);
 
 /* Forget everything and give the memory back. */
@@ -70,6 +79,10 @@ void row_cache_clear(struct row_cache *c);
 /* Give a segment away if another cache needs it and this one has more than its
  * share. Cheap. */
 void row_cache_share(struct row_cache *c);
+
+/* Is there room for a segment more at least, without anything having to go here
+ * or in other caches? */
+bool row_cache_has_room(const struct row_cache *c);
 
 /* Records kept. */
 uint64_t row_cache_count(const struct row_cache *c);

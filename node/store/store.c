@@ -1,4 +1,4 @@
-/* store.c - see store.h: opening, closing, applying. */
+/* store.c - see store.h: opening and closing. */
 #include "node/store/store.h"
 
 #include <assert.h>
@@ -11,10 +11,11 @@
 #include <unistd.h>
 
 #include "node/store/flush_files.h"
+#include "node/store/patient.h"
 #include "node/store/store_private.h"
 #include "proto/base/log.h"
 
-/* ---- open and close ---- */
+enum { TIMER_SLACK_NS = 1000000000 };
 
 enum status store_sync_parent(const char *path)
 {
@@ -124,6 +125,7 @@ enum status store_open(struct store_env *env,
     struct store *s;
     char *err = NULL;
     bool create;
+    unsigned long slack;
     enum status status;
 
     *out = NULL;
@@ -133,8 +135,12 @@ enum status store_open(struct store_env *env,
     o = store_env_open_options(env);
     rocksdb_options_set_create_if_missing(o, create);
     family_options[0] = o;
+    /* The thread that RocksDB makes here wakes for each store, again and again,
+     * to flush a log that has nothing: let it do that for many at once. */
+    slack = patient_slack(TIMER_SLACK_NS);
     db = rocksdb_open_column_families(o, options->dir, 1, families,
                                       family_options, &cf, &err);
+    patient_slack(slack);
     rocksdb_options_destroy(o);
     if (!db || err) {
         assert(!db);
@@ -187,9 +193,11 @@ static void close_now(struct store *s)
     table_view_unref(s->immutable_view);
     table_unref(s->immutable);
     table_unref(s->active);
+    write_set_release(&s->put_off);
     census_release(&s->census);
     store_reclaim_release(&s->reclaim);
     buf_release(&s->immutable_census);
+    buf_release(&s->preload.from);
     rocksdb_column_family_handle_destroy(s->cf);
     rocksdb_close(s->db);
     log_info("store_closed", "store=%" PRIu64 " dir=%s", s->tag, s->dir);
@@ -272,77 +280,4 @@ uint64_t store_tag(const struct store *s)
 const char *store_dir(const struct store *s)
 {
     return s->dir;
-}
-
-/* ---- write ---- */
-
-static void fill(struct store *s, const struct write_set *w)
-{
-    struct census *census = &s->census;
-    struct table *t = s->active;
-    struct write_record r;
-    size_t at = 0;
-
-    while (write_set_next(w, &at, &r)) {
-        switch (r.op) {
-        case WRITE_PUT:
-            if (r.memory)
-                table_put_far(t, r.key, r.value, r.memory);
-            else
-                table_put(t, r.key, r.value);
-            census_put(census, r.key);
-            break;
-        case WRITE_DELETE:
-            table_delete(t, r.key);
-            census_delete(census, r.key);
-            store_reclaim_note(s, r.key, r.key);
-            break;
-        case WRITE_DELETE_RANGE:
-            table_delete_range(t, r.key, r.value);
-            census_delete_range(census, r.key, r.value);
-            store_reclaim_note(s, r.key, r.value);
-            break;
-        case WRITE_PATCH:
-            table_patch(t, r.key, r.value);
-            break;
-        }
-    }
-}
-
-/* What is changed must not be found in the row cache any more. */
-static void forget(struct row_cache *rows, const struct write_set *w)
-{
-    struct write_record r;
-    size_t at = 0;
-
-    row_cache_share(rows);
-    while (row_cache_count(rows) && write_set_next(w, &at, &r)) {
-        if (r.op == WRITE_DELETE_RANGE)
-            row_cache_clear(rows);
-        else
-            row_cache_remove(rows, r.key);
-    }
-}
-
-enum status store_apply(struct store *s, const struct write_set *w)
-{
-    struct store_view *old;
-    enum status status;
-
-    if (!write_set_count(w))
-        return STATUS_OK;
-    status = store_budget_status(s);
-    if (status != STATUS_OK)
-        return status;
-    forget(s->rows, w);
-    atomic_fetch_add_explicit(&s->env->applies, 1, memory_order_relaxed);
-    pthread_mutex_lock(&s->lock);
-    fill(s, w);
-    atomic_fetch_add(&s->unflushed_bytes, write_set_bytes(w));
-    store_account(s);
-    old = s->view_now;
-    s->view_now = NULL;
-    pthread_mutex_unlock(&s->lock);
-    store_view_unref(old);
-    return STATUS_OK;
 }

@@ -15,8 +15,9 @@
  * on that thread, and then options.on_closed is called.
  *
  * Thread rules. Owner only: store_apply, store_flush_wanted, store_flush_begin,
- * store_flush_busy, store_view_take, store_close. Any thread that holds a
- * reference: everything else. Functions that may WAIT for the disk say so.
+ * store_flush_busy, store_view_take, store_close, gets without a view,
+ * store_keep, store_preload_begin and _end. Any thread that holds a reference:
+ * everything else. Functions that may WAIT for the disk say so.
  *
  * Errors: RocksDB's texts become a status and one log line in rocks_error.c:
  *   STATUS_CORRUPT     damage on disk: quarantine the replica
@@ -111,6 +112,8 @@ MUST_CHECK enum status store_apply(struct store *s, const struct write_set *w);
 enum store_tier {
     STORE_CACHE_ONLY, /* memory only: never waits; for loops */
     STORE_ANY,        /* MAY WAIT for the disk; for workers */
+    STORE_SMALL,      /* as ANY, but large values as CACHE_ONLY; for gets */
+    STORE_OWN,        /* not even RocksDB's cache: cheap; for gets */
 };
 
 /* A value pinned in place (its bytes are not copied). Release it before the
@@ -132,8 +135,8 @@ void store_value_release(struct store_value *v);
  * `out` is overwritten, set on OK, empty otherwise.
  *
  * STATUS_NOT_FOUND
- * STATUS_INCOMPLETE  STORE_CACHE_ONLY and memory does not decide it: read
- *                    again with STORE_ANY on a worker
+ * STATUS_INCOMPLETE  what the tier may look at does not decide it: read again
+ *                    with STORE_ANY on a worker
  * STATUS_CORRUPT, STATUS_IO_ERROR */
 MUST_CHECK enum status store_get(struct store *s, const struct store_view *view,
                                  struct slice key, enum store_tier tier,
@@ -172,6 +175,19 @@ MUST_CHECK enum status store_multi_get_some(struct store *s,
  * looks at in our own memory fetched from there, for all keys at once. Changes
  * nothing; n may be anything, what is too much is left out. */
 void store_expect(struct store *s, const struct slice *keys, unsigned n);
+
+/* Somebody will read `key` soon: have what the files know of it come into
+ * RocksDB's cache. MAY WAIT. Errors are left for him to find. */
+void store_warm(struct store *s, struct slice key);
+
+/* Reading a store into memory, piece by piece, once gets have gone to its files
+ * so often that this pays. The owner asks from a timer, and after each piece,
+ * whether there is one to be read: cheap. If so a worker reads it, which WAITS
+ * for the disk, and the owner keeps it. Whoever does this holds a reference,
+ * and does not begin again before the end. */
+bool store_preload_begin(struct store *s);
+void store_preload_read(struct store *s);
+void store_preload_end(struct store *s);
 
 /* A worker has read `value` of `key` in `view`: keep it in memory for the next
  * reader, if it still is the value and small. Owner only; copies. What

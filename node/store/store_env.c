@@ -25,6 +25,7 @@ enum {
     /* What RocksDB takes off max_open_files for them. */
     NOT_TABLES = 10,
     FEW_TABLES = 64,
+    CACHE_PART_BITS_MAX = 6,
 };
 #define MIB ((uint64_t)1024 * 1024)
 
@@ -199,13 +200,30 @@ static void set_threads(struct store_env *e)
         patient_end();
 }
 
+/* In few parts if it is small: a file's index, which is half a MiB, would push
+ * all others out of its part. */
+static rocksdb_cache_t *cache_new(uint64_t bytes)
+{
+    rocksdb_lru_cache_options_t *o = rocksdb_lru_cache_options_create();
+    rocksdb_cache_t *cache;
+    int bits = 0;
+
+    while (bits < CACHE_PART_BITS_MAX && bytes >> bits >= 32 * MIB)
+        bits++;
+    rocksdb_lru_cache_options_set_capacity(o, bytes);
+    rocksdb_lru_cache_options_set_num_shard_bits(o, bits);
+    cache = rocksdb_cache_create_lru_opts(o);
+    rocksdb_lru_cache_options_destroy(o);
+    return cache;
+}
+
 struct store_env *store_env_new(const struct store_env_options *options)
 {
     struct store_env *e = xcalloc(1, sizeof *e);
 
     e->options = with_defaults(options);
     e->env = rocksdb_create_default_env();
-    e->cache = rocksdb_cache_create_lru(e->options.cache_bytes);
+    e->cache = cache_new(e->options.cache_bytes);
     if (e->options.write_rate_bytes)
         e->limiter = rocksdb_ratelimiter_create(
             (int64_t)e->options.write_rate_bytes, 100 * 1000, 10);
@@ -341,6 +359,12 @@ bool store_env_is_largest(struct store_env *e, const struct store *s)
     return is;
 }
 
+bool store_env_is_full(const struct store_env *e)
+{
+    return atomic_load(&e->active_bytes) + atomic_load(&e->flushing_bytes) >=
+           e->options.node_flush_bytes;
+}
+
 void store_env_stats(struct store_env *e, struct store_env_stats *out)
 {
     struct store *s;
@@ -351,7 +375,6 @@ void store_env_stats(struct store_env *e, struct store_env_stats *out)
         .row_cache_bytes = atomic_load(&e->rows.bytes),
         .memtable_bytes = atomic_load(&e->active_bytes) +
                           atomic_load(&e->flushing_bytes),
-        .memtable_wanted = e->options.node_flush_bytes,
     };
     pthread_mutex_lock(&e->mutex);
     s = largest(e, &out->largest_bytes);

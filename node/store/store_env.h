@@ -91,12 +91,14 @@ struct store_env_stats {
     uint64_t cache_bytes;          /* in the block cache */
     uint64_t cache_pinned_bytes;   /* of them in use right now */
     uint64_t row_cache_bytes;      /* in the row caches of all stores */
-    uint64_t memtable_bytes;       /* unflushed, all stores; */
-    uint64_t memtable_wanted;      /* ... from so many on the largest one has to
-                                    * be flushed, also if nobody writes to it */
+    uint64_t memtable_bytes;       /* unflushed, all stores */
     uint64_t largest_tag;          /* the store with the largest table */
     uint64_t largest_bytes;        /* that is not flushing; 0: there is none */
 };
+
+/* Is so much unflushed that the largest table has to be flushed, also if nobody
+ * writes to it? Cheap, however many stores there are. */
+bool store_env_is_full(const struct store_env *env);
 
 /* Takes a mutex for a few hundred nanoseconds; calls nothing of RocksDB that
  * could wait. */

@@ -160,12 +160,14 @@ static unsigned tables_l0(struct store *s)
 static void freeze(struct store *s)
 {
     assert(!s->immutable);
-    s->immutable = s->active;
+    s->immutable = store_table(s);
+    write_set_release(&s->put_off);
     s->tables_frozen++;
     s->immutable_view = table_view_take(s->immutable);
     s->active = table_new();
     buf_clear(&s->immutable_census);
-    if (s->census.changed)
+    /* RocksDB makes no file of nothing (table_delete_once). */
+    if (s->census.changed || !table_count(s->immutable))
         census_encode(&s->census, &s->immutable_census);
     s->census.changed = false;
     atomic_store(&s->unflushed_bytes, 0);
@@ -345,7 +347,7 @@ void store_stats(struct store *s, struct store_stats *out)
     pthread_mutex_lock(&s->lock);
     out->background_errors += s->flushes_failed;
     partial = s->census.partial;
-    out->keys_estimate = partial ? table_count(s->active)
+    out->keys_estimate = partial ? table_count(store_table(s))
                                  : census_keys(&s->census);
     if (partial && s->immutable)
         out->keys_estimate += table_count(s->immutable);

@@ -80,7 +80,7 @@ struct store_base {
 
 /* What was deleted and not compacted since, by kind: store_reclaim.c. The
  * owner's, but for `working`, which is the thread's while it works. */
-enum { STORE_RANGES = 2 };
+enum { STORE_RANGES = 3 };
 struct store_range {
     struct buf first, last; /* keys; `last` empty: nothing */
 };
@@ -95,6 +95,16 @@ struct store_reclaim {
     bool thread_made;       /* and not joined */
     atomic_bool works, stop;
     atomic_uint_fast64_t took_ms, ended_ms; /* the last time; 0: none yet */
+};
+
+/* store_preload.c. The owner's; a worker's between begin and end. */
+struct store_preload {
+    atomic_uint_fast64_t misses; /* small values that gets found in files */
+    uint64_t enough;             /* ... to begin */
+    uint64_t walked;             /* records, by the last walk */
+    struct buf from;             /* the next key; empty: there is no walk */
+    struct store_base *base;     /* of which `piece` is */
+    struct write_set piece;
 };
 
 struct store {
@@ -117,6 +127,7 @@ struct store {
 
     atomic_bool census_walks, census_stop;
     struct store_reclaim reclaim;
+    struct store_preload preload;
 
     /* Of the tables: the active one's, and what a flush is writing. Changed
      * under the lock, read by all. */
@@ -132,7 +143,9 @@ struct store {
      * immutable (checkpoints). */
     pthread_mutex_t lock;
     pthread_cond_t flush_ended;
-    struct table *active;
+    struct table *active;     /* see store_table() */
+    struct write_set put_off; /* applied, and not in `active` yet, which is
+                               * not empty then */
     uint64_t tables_frozen;
     struct table *immutable;           /* being flushed, or NULL */
     struct table_view *immutable_view; /* of all of it */
@@ -166,6 +179,9 @@ void store_env_remove(struct store_env *env, struct store *s);
 
 /* Is there no other store with a larger active table that is not flushing? */
 bool store_env_is_largest(struct store_env *env, const struct store *s);
+
+/* Under the lock: the active table, with all that was applied. */
+struct table *store_table(struct store *s);
 
 /* Under the lock: set the account to what the tables say. */
 void store_account(struct store *s);
@@ -212,6 +228,10 @@ MUST_CHECK enum status store_ingest(struct store *s,
 struct store_base *store_base_new(struct store *s);
 struct store_base *store_base_ref(struct store_base *b);
 void store_base_unref(struct store_base *b);
+
+/* As store_keep(), of what the files of `base` have. */
+void store_keep_from(struct store *s, const struct store_base *base,
+                     struct slice key, struct slice value);
 
 /* The census' record in the files lies behind all others; walks end before. */
 enum { STORE_CENSUS_KIND = 0xff };

@@ -2,8 +2,9 @@
  *
  * A key is looked for in the active table, in the immutable one, and then in
  * RocksDB; the first that knows it, as there or as deleted, answers. Before all
- * of them the owner looks into the row cache, which is always right: writes
- * take their keys out of it.
+ * of them the owner looks into the row cache, which is always right: it is
+ * told of each write. What he finds elsewhere goes there: one look into a hash
+ * costs less than a walk down a table, and is as good after a flush.
  *
  * What is found may be less than the value: its new beginning in a table, the
  * rest below (table.h); or a head in RocksDB's files, whose body lies elsewhere
@@ -82,7 +83,7 @@ static enum table_answer own_tables(struct store *s, struct slice key,
     enum table_answer answer;
 
     pthread_mutex_lock(&s->lock);
-    t = s->active;
+    t = store_table(s);
     answer = passed(table_get(t, key, &out->bytes), &out->bytes, b);
     if (answer == TABLE_UNKNOWN && s->immutable) {
         t = s->immutable;
@@ -117,12 +118,16 @@ static bool get_from_memory(struct store *s, const struct store_view *view,
                             struct store_value *out, enum status *status,
                             struct beginning *b)
 {
+    enum row_answer row = ROW_UNKNOWN;
     enum table_answer answer;
 
     *out = (struct store_value){0};
     *status = STATUS_OK;
     b->size = 0;
-    if (!view && row_cache_get(s->rows, key, &out->bytes, &out->rows)) {
+    if (!view)
+        row = row_cache_get(s->rows, key, &out->bytes, &out->rows);
+    if (row != ROW_UNKNOWN) {
+        *status = row == ROW_FOUND ? STATUS_OK : STATUS_NOT_FOUND;
         out->size = out->bytes.size;
         return true;
     }
@@ -132,6 +137,8 @@ static bool get_from_memory(struct store *s, const struct store_view *view,
     out->size = out->bytes.size;
     if (answer == TABLE_FOUND && b->size)
         begin_anew(out, slice_of(b->bytes, b->size), want);
+    if (answer == TABLE_FOUND && !view && out->bytes.size == out->size)
+        row_cache_put(s->rows, key, out->bytes);
     return answer != TABLE_UNKNOWN;
 }
 
@@ -154,6 +161,8 @@ static enum status get_body(struct store *s, const struct store_view *view,
     rocksdb_pinnableslice_t *pin;
     enum status status = STATUS_OK;
 
+    if (tier == STORE_SMALL)
+        tier = STORE_CACHE_ONLY;
     *v = (struct store_value){0};
     apart_key(&k, key);
     pin = rocksdb_get_pinned(s->db, store_read_options(s, view, tier),
@@ -208,9 +217,22 @@ static enum status complete(struct store *s, const struct store_view *view,
             status = get_body(s, view, key, tier, begin, v);
         }
     }
+    if (status == STATUS_OK && v->size < ROW_BYTES_MAX)
+        atomic_fetch_add_explicit(&s->preload.misses, 1, memory_order_relaxed);
     if (status == STATUS_OK && !view && v->bytes.size == v->size)
         row_cache_put(s->rows, key, v->bytes);
     return status;
+}
+
+/* RocksDB's files have nothing under `key`. */
+static enum status not_found(struct store *s, const struct store_view *view,
+                             struct slice key, const struct beginning *b)
+{
+    if (b->size)
+        return damaged(s, "a patched value is missing");
+    if (!view)
+        row_cache_put_absent(s->rows, key);
+    return STATUS_NOT_FOUND;
 }
 
 enum status store_get_some(struct store *s, const struct store_view *view,
@@ -225,6 +247,8 @@ enum status store_get_some(struct store *s, const struct store_view *view,
     assert(!view || view->store == s);
     if (get_from_memory(s, view, key, want, out, &status, &b))
         return status;
+    if (tier == STORE_OWN)
+        return STATUS_INCOMPLETE;
     atomic_fetch_add_explicit(&s->env->file_reads, 1, memory_order_relaxed);
     pin = rocksdb_get_pinned(s->db, store_read_options(s, view, tier),
                              (const char *)key.data, key.size, &err);
@@ -233,8 +257,7 @@ enum status store_get_some(struct store *s, const struct store_view *view,
         return rocks_error(store_place(s), "get", err, NULL, 0);
     }
     if (!pin)
-        return b.size ? damaged(s, "a patched value is missing")
-                      : STATUS_NOT_FOUND;
+        return not_found(s, view, key, &b);
     if (!store_pin_tells(pin, tier)) {
         rocksdb_pinnableslice_destroy(pin);
         return STATUS_INCOMPLETE;
@@ -263,24 +286,47 @@ void store_expect(struct store *s, const struct slice *keys, unsigned n)
     if (!n_absent)
         return;
     pthread_mutex_lock(&s->lock);
-    table_expect(s->active, absent, n_absent);
+    table_expect(s->active, absent, n_absent, false);
     pthread_mutex_unlock(&s->lock);
+}
+
+void store_warm(struct store *s, struct slice key)
+{
+    char *err = NULL;
+    rocksdb_pinnableslice_t *pin = rocksdb_get_pinned(
+        s->db, s->env->read_any, (const char *)key.data, key.size, &err);
+
+    if (pin)
+        rocksdb_pinnableslice_destroy(pin);
+    rocksdb_free(err);
 }
 
 void store_keep(struct store *s, const struct store_view *view,
                 struct slice key, struct slice value)
+{
+    struct slice seen;
+
+    assert(view->store == s);
+    /* That table still has it, or has deleted it without a trace. */
+    if (view->active &&
+        table_view_get(view->active, key, &seen) != TABLE_UNKNOWN)
+        return;
+    store_keep_from(s, view->base, key, value);
+}
+
+void store_keep_from(struct store *s, const struct store_base *base,
+                     struct slice key, struct slice value)
 {
     struct store_value now;
     struct beginning b;
     enum status status;
     bool known, same;
 
-    assert(view->store == s);
     /* A write since the view was taken is in one of the tables; unless a flush
      * has ended, which is asked last. */
     known = get_from_memory(s, NULL, key, 0, &now, &status, &b) || b.size;
     pthread_mutex_lock(&s->lock);
-    same = view->base == s->base;
+    same = base == s->base;
     pthread_mutex_unlock(&s->lock);
     if (!known && same)
         row_cache_put(s->rows, key, value);
@@ -325,9 +371,7 @@ static void multi_get_chunk(struct store *s, const struct store_view *view,
             statuses[i] = complete(s, view, keys[i], STORE_ANY, want,
                                    &begins[j], &values[i]);
         } else {
-            statuses[i] = begins[j].size
-                              ? damaged(s, "a patched value is missing")
-                              : STATUS_NOT_FOUND;
+            statuses[i] = not_found(s, view, keys[i], &begins[j]);
         }
     }
 }
@@ -353,7 +397,7 @@ enum status store_multi_get_some(struct store *s,
     assert(!view || view->store == s);
     /* RocksDB 7.8's batched read ignores the cache-only tier and reads the
      * disk: on a loop the keys are read one by one. */
-    if (tier == STORE_CACHE_ONLY)
+    if (tier != STORE_ANY)
         for (size_t i = 0; i < n; i++)
             statuses[i] =
                 store_get_some(s, view, keys[i], want, tier, &values[i]);

@@ -8,7 +8,8 @@
  * for many times as long as it took, so that keys which go one by one for ever
  * cost little.
  *
- * Large commands leave their parts behind: a second range of keys.
+ * Large commands leave their parts behind: a second range of keys. The pages of
+ * collections are a third.
  *
  * A compaction keeps what was deleted for whoever still reads an earlier state,
  * also one that RocksDB begins by itself; and does not come back to it when
@@ -40,6 +41,8 @@ static struct store_range *range_of(struct store_reclaim *r, struct slice key)
         return &r->deleted[0];
     case LAYOUT_PART:
         return &r->deleted[1];
+    case LAYOUT_PAGE:
+        return &r->deleted[2];
     default:
         return NULL; /* small, and written all the time */
     }

@@ -9,32 +9,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/store/table_memory.h"
 #include "node/store/table_private.h"
 
 enum { RANGES_MIN = 4 };
-
-/* A node that views may still see. */
-struct retired {
-    struct table_node *node;
-    uint32_t generation; /* in which it was replaced */
-};
-
-struct table {
-    atomic_uint refs; /* the maker's, and one for each view that lives */
-    uint32_t generation;
-    struct table_node *root; /* NULL: no entries */
-    struct table_ranges *ranges;
-    uint64_t count;
-    struct table_memory memory;
-
-    struct table_node *free[2]; /* leaves, inner nodes; by records[0] */
-    struct retired *retired;    /* oldest first, from retired_first */
-    size_t retired_first, retired_count, retired_cap;
-
-    struct table_view *oldest, *youngest;
-    unsigned views, sweep_at;
-};
 
 /* The way from the root to a leaf; [0] is the root. */
 struct path {
@@ -219,7 +196,7 @@ static struct table_node *node_new(struct table *t, unsigned level)
     if (n)
         *list = (struct table_node *)(void *)n->records[0];
     else
-        n = take(t, size, MEMORY_LINE);
+        n = table_memory_take(&t->nodes, size, MEMORY_LINE);
     n->generation = t->generation;
     n->level = (uint8_t)level;
     n->count = 0;
@@ -366,7 +343,7 @@ void table_patch(struct table *t, struct slice key, struct slice begin)
             t, key, begin, r->patch ? patch_rest(table_record_value(r)) : r);
 }
 
-/* ---- deleting ranges ---- */
+/* ---- taking entries out ---- */
 
 /* Walk to the leaf where `key` belongs. Gives the key behind all of the
  * leaf's, or an empty slice for the last leaf. */
@@ -421,6 +398,34 @@ static void drop_leaf(struct table *t, struct path *p)
     t->root = NULL;
 }
 
+/* Take the records [from, to) out of the path's leaf. */
+static void take_out(struct table *t, struct path *p, unsigned from,
+                     unsigned to)
+{
+    own_path(t, p);
+    t->count -= to - from;
+    table_node_remove(p->node[p->leaf], from, to);
+    if (!p->node[p->leaf]->count)
+        drop_leaf(t, p);
+}
+
+void table_delete_once(struct table *t, struct slice key)
+{
+    struct path p;
+    unsigned at;
+
+    if (t->root) {
+        walk(t, key, &p);
+        if (table_node_find(p.node[p.leaf], key, &at) &&
+            !p.node[p.leaf]->records[at]->tombstone) {
+            reclaim(t);
+            take_out(t, &p, at, at + 1);
+            return;
+        }
+    }
+    table_delete(t, key);
+}
+
 static void erase(struct table *t, struct slice begin, struct slice end)
 {
     struct path p;
@@ -432,14 +437,8 @@ static void erase(struct table *t, struct slice begin, struct slice end)
 
         table_node_find(leaf, begin, &from);
         table_node_find(leaf, end, &to);
-        if (from < to) {
-            own_path(t, &p);
-            leaf = p.node[p.leaf];
-            t->count -= to - from;
-            table_node_remove(leaf, from, to);
-            if (!leaf->count)
-                drop_leaf(t, &p);
-        }
+        if (from < to)
+            take_out(t, &p, from, to);
         if (!fence.size || slice_compare(fence, end) >= 0)
             return;
         begin = fence;
@@ -485,107 +484,6 @@ void table_delete_range(struct table *t, struct slice begin, struct slice end)
                                                   copied(t, end)});
 }
 
-/* ---- reading ---- */
-
-static enum table_answer look_up(const struct table_node *n,
-                                 const struct table_ranges *ranges,
-                                 struct slice key, struct table_record **out)
-{
-    unsigned at;
-
-    while (n && n->level) {
-        n = table_inner_of_const(n)->children[table_node_child(n, key)];
-        table_node_prefetch(n);
-    }
-    if (n && table_node_find(n, key, &at)) {
-        *out = n->records[at];
-        return table_record_answer(*out);
-    }
-    return table_ranges_find(ranges, key) ? TABLE_DELETED : TABLE_UNKNOWN;
-}
-
-enum table_answer table_get(struct table *t, struct slice key,
-                            struct slice *value)
-{
-    struct table_record *r;
-    enum table_answer answer = look_up(t->root, t->ranges, key, &r);
-
-    if (answer == TABLE_FOUND || answer == TABLE_PATCHED) {
-        r->pinned = true;
-        *value = table_record_value(r);
-    }
-    return answer;
-}
-
-/* Level by level: while one key's node is on its way the others' are asked
- * for, so that n keys wait about as long as one. */
-void table_expect(const struct table *t, const struct slice *keys, unsigned n)
-{
-    const struct table_node *at[EXPECT_MAX];
-    struct table_record *const *record[EXPECT_MAX];
-
-    assert(n <= EXPECT_MAX);
-    if (!t->root)
-        return;
-    for (unsigned i = 0; i < n; i++)
-        at[i] = t->root;
-    for (unsigned level = t->root->level; level; level--)
-        for (unsigned i = 0; i < n; i++) {
-            at[i] = table_inner_of_const(at[i])
-                        ->children[table_node_child(at[i], keys[i])];
-            table_node_prefetch(at[i]);
-        }
-    for (unsigned i = 0; i < n; i++) {
-        record[i] = &at[i]->records[table_node_guess(at[i], keys[i])];
-        __builtin_prefetch(record[i]);
-    }
-    for (unsigned i = 0; i < n; i++)
-        memory_prefetch(*record[i], EXPECT_BYTES);
-}
-
-uint64_t table_bytes(const struct table *t)
-{
-    return t->memory.bytes;
-}
-
-uint64_t table_count(const struct table *t)
-{
-    return t->count;
-}
-
-enum table_answer table_view_get(const struct table_view *v, struct slice key,
-                                 struct slice *value)
-{
-    struct table_record *r;
-    enum table_answer answer = look_up(v->root, v->ranges, key, &r);
-
-    if (answer == TABLE_FOUND || answer == TABLE_PATCHED)
-        *value = table_record_value(r);
-    return answer;
-}
-
-bool table_view_covers(const struct table_view *v, struct slice key,
-                       struct slice *begin, struct slice *end)
-{
-    const struct table_range *r = table_ranges_find(v->ranges, key);
-
-    if (r && begin)
-        *begin = r->begin;
-    if (r && end)
-        *end = r->end;
-    return r;
-}
-
-bool table_view_range(const struct table_view *v, unsigned i,
-                      struct slice *begin, struct slice *end)
-{
-    if (!v->ranges || i >= v->ranges->count)
-        return false;
-    *begin = v->ranges->v[i].begin;
-    *end = v->ranges->v[i].end;
-    return true;
-}
-
 /* ---- life, views ---- */
 
 struct table *table_new(void)
@@ -619,6 +517,7 @@ void table_unref(struct table *t)
     views_sweep(t, true);
     assert(!t->views);
     table_memory_release(&t->memory);
+    table_memory_release(&t->nodes);
     free(t->retired);
     free(t);
 }

@@ -53,6 +53,10 @@ void table_unref(struct table *t);
 void table_put(struct table *t, struct slice key, struct slice value);
 void table_delete(struct table *t, struct slice key);
 
+/* The same as delete, of a key that does not lie below if it is here: then no
+ * tombstone stays. */
+void table_delete_once(struct table *t, struct slice key);
+
 /* The same as put, but the value lies in `memory` and stays there, unchanged
  * until the table is gone, which takes a reference. For large ones. Of the
  * memory the table counts what its values use. */
@@ -86,9 +90,11 @@ enum table_answer table_get(struct table *t, struct slice key,
  * that one is; or nothing: it lies below. */
 struct slice table_patched(struct slice begin);
 
-/* These keys, at most EXPECT_MAX (memory.h), will be looked up next: have the
- * processor fetch what that needs, for all at once. Changes nothing. */
-void table_expect(const struct table *t, const struct slice *keys, unsigned n);
+/* These keys, at most EXPECT_MAX (memory.h), will be looked up or written
+ * next: have the processor fetch what that needs, for all at once. Changes
+ * nothing. */
+void table_expect(const struct table *t, const struct slice *keys, unsigned n,
+                  bool written);
 
 /* Memory used, in bytes; 0: nothing was ever written. */
 uint64_t table_bytes(const struct table *t);

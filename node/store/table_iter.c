@@ -3,6 +3,8 @@
 
 #include "node/store/table_private.h"
 
+enum { AHEAD = 3 }; /* records lie anywhere: a walk asks for the next ones */
+
 void table_iter_init(struct table_iter *it, const struct table_view *v)
 {
     it->view = v;
@@ -96,9 +98,16 @@ void table_iter_seek_back(struct table_iter *it, struct slice key)
 
 void table_iter_next(struct table_iter *it)
 {
+    const struct table_node *leaf;
+    unsigned at;
+
     assert(table_iter_valid(it));
-    if (++it->path[it->depth].at == it->path[it->depth].node->count)
+    leaf = it->path[it->depth].node;
+    at = ++it->path[it->depth].at;
+    if (at == leaf->count)
         other_leaf(it, false);
+    else if (at + AHEAD < leaf->count)
+        memory_prefetch(leaf->records[at + AHEAD], EXPECT_BYTES);
 }
 
 void table_iter_prev(struct table_iter *it)

@@ -63,41 +63,40 @@ static bool find_equal(const struct table_node *n, struct slice key,
     return false;
 }
 
-bool table_node_find(const struct table_node *n, struct slice key,
-                     unsigned *at)
+unsigned table_node_guess(const struct table_node *n, struct slice key,
+                          bool *there)
 {
     size_t prefix = n->prefix_size;
     size_t shared = MIN_OF(prefix, key.size);
     int c = shared ? memcmp(key.data, n->prefix, shared) : 0;
-    unsigned from, to;
     uint64_t head;
+    unsigned at;
 
+    *there = false;
     if (c == 0 && key.size < prefix)
         c = -1;
-    if (c != 0 || !n->count) {
-        *at = c < 0 ? 0 : n->count;
-        return false;
-    }
+    if (c != 0 || !n->count)
+        return c < 0 ? 0 : n->count;
     head = head_of(key, prefix);
-    from = heads_below(n->heads, n->count, head);
-    if (from == n->count || n->heads[from] != head) {
-        *at = from;
-        return false;
-    }
-    to = from + 1;
-    if (to < n->count && n->heads[to] == head)
-        to = head == UINT64_MAX
-                 ? n->count
-                 : heads_below(n->heads, n->count, head + 1);
-    return find_equal(n, key, from, to, at);
+    at = heads_below(n->heads, n->count, head);
+    *there = at < n->count && n->heads[at] == head;
+    return at;
 }
 
-unsigned table_node_guess(const struct table_node *n, struct slice key)
+bool table_node_find(const struct table_node *n, struct slice key,
+                     unsigned *at)
 {
-    assert(n->count);
-    return MIN_OF(heads_below(n->heads, n->count,
-                              head_of(key, n->prefix_size)),
-                  n->count - 1u);
+    bool there;
+    unsigned from = table_node_guess(n, key, &there), to = from + 1;
+
+    *at = from;
+    if (!there)
+        return false;
+    if (to < n->count && n->heads[to] == n->heads[from])
+        to = n->heads[from] == UINT64_MAX
+                 ? n->count
+                 : heads_below(n->heads, n->count, n->heads[from] + 1);
+    return find_equal(n, key, from, to, at);
 }
 
 /* Set the prefix to the first `size` bytes of `key` and make all heads. */

@@ -90,9 +90,19 @@ table_inner_of_const(const struct table_node *n)
 bool table_node_find(const struct table_node *n, struct slice key,
                      unsigned *at);
 
-/* The record that table_node_find() would look at, as far as heads tell:
- * nothing but the head of the node is read. `n` has records. */
-unsigned table_node_guess(const struct table_node *n, struct slice key);
+/* What table_node_find() would say, as far as heads tell: nothing else of the
+ * node is read, and no record. */
+unsigned table_node_guess(const struct table_node *n, struct slice key,
+                          bool *there);
+
+static inline unsigned table_node_guess_child(const struct table_node *n,
+                                              struct slice key)
+{
+    bool there;
+    unsigned at = table_node_guess(n, key, &there);
+
+    return at + there;
+}
 
 /* A search probes several lines of the heads one after the other: have them all
  * come at once. */

@@ -10,6 +10,7 @@ enum {
     KEPT_BYTES_MAX = 1024 * 1024,
     /* In place of an op: a PUT with a struct far instead of its value. */
     PUT_FAR = 0x80 | WRITE_PUT,
+    DELETE_ONCE = 0x80 | WRITE_DELETE,
 };
 
 struct far {
@@ -97,6 +98,14 @@ void write_set_delete(struct write_set *w, struct slice key)
     memcpy(at, key.data, key.size);
 }
 
+void write_set_delete_once(struct write_set *w, struct slice key)
+{
+    size_t at = w->records.size;
+
+    write_set_delete(w, key);
+    w->records.data[at] = DELETE_ONCE;
+}
+
 void write_set_delete_range(struct write_set *w, struct slice begin,
                             struct slice end)
 {
@@ -161,6 +170,7 @@ bool write_set_next(const struct write_set *w, size_t *at,
     out->key = slice_of(p + RECORD_HEADER_BYTES, key_size);
     out->value = slice_of(p + RECORD_HEADER_BYTES + key_size, value_size);
     out->memory = NULL;
+    out->once = p[0] == DELETE_ONCE;
     if (p[0] == PUT_FAR) {
         struct far far;
         memcpy(&far, out->value.data, sizeof far);

@@ -48,6 +48,10 @@ void write_set_clear(struct write_set *w);
 void write_set_put(struct write_set *w, struct slice key, struct slice value);
 void write_set_delete(struct write_set *w, struct slice key);
 
+/* The same as delete, of a key that one set has put and no other ever will: if
+ * that has not left memory yet nothing needs to remember it. */
+void write_set_delete_once(struct write_set *w, struct slice key);
+
 /* The same as put, but the value, which is not empty, lies in `memory` and is
  * not copied: for large ones. Those bytes do not change any more. Takes a
  * reference of its own, until the write set is cleared; whoever carries the
@@ -100,6 +104,7 @@ struct write_record {
                          * PATCH: the value's beginning */
     struct blob *memory; /* PUT: what the value lies in, if that is shared, or
                           * NULL; borrowed */
+    bool once;           /* DELETE: write_set_delete_once() */
 };
 
 /* Walk the records in order:

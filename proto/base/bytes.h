@@ -95,12 +95,28 @@ struct buf {
 };
 
 void buf_release(struct buf *b);
+/* For buf_reserve(), when there is no room. */
+void buf_enlarge(struct buf *b, size_t more);
 /* Room for `more` bytes behind the end; the pointer is valid until the next
  * call that may grow. Does not change `size`. */
-uint8_t *buf_reserve(struct buf *b, size_t more);
+static inline uint8_t *buf_reserve(struct buf *b, size_t more)
+{
+    if (b->cap - b->size < more)
+        buf_enlarge(b, more);
+    return b->data + b->size;
+}
 /* Reserve and count `n` bytes; gives a pointer to them, not initialised. */
-uint8_t *buf_grow(struct buf *b, size_t n);
-void buf_append(struct buf *b, const void *data, size_t size);
+static inline uint8_t *buf_grow(struct buf *b, size_t n)
+{
+    uint8_t *at = buf_reserve(b, n);
+    b->size += n;
+    return at;
+}
+static inline void buf_append(struct buf *b, const void *data, size_t size)
+{
+    if (size)
+        memcpy(buf_grow(b, size), data, size);
+}
 /* Drop the first `n` bytes, moving the rest down. */
 void buf_consume(struct buf *b, size_t n);
 static inline void buf_clear(struct buf *b)
@@ -138,18 +154,45 @@ struct reader {
 
 static inline struct reader reader_of(struct slice s)
 {
-    return (struct reader){s.data, s.data + s.size, false};
+    /* An empty slice may be NULL, to which not even 0 may be added. */
+    return (struct reader){s.data, s.size ? s.data + s.size : s.data, false};
 }
 static inline size_t reader_left(const struct reader *r)
 {
     return (size_t)(r->end - r->at);
 }
 /* The next `n` bytes, borrowed from the slice; empty when there are fewer. */
-struct slice reader_bytes(struct reader *r, size_t n);
-uint8_t reader_u8(struct reader *r);
-uint16_t reader_u16(struct reader *r);
-uint32_t reader_u32(struct reader *r);
-uint64_t reader_u64(struct reader *r);
+static inline struct slice reader_bytes(struct reader *r, size_t n)
+{
+    struct slice s = {r->at, n};
+    if (r->failed || reader_left(r) < n) {
+        r->failed = true;
+        return (struct slice){r->end, 0};
+    }
+    if (n)
+        r->at += n;
+    return s;
+}
+static inline uint8_t reader_u8(struct reader *r)
+{
+    struct slice s = reader_bytes(r, 1);
+    return s.size ? s.data[0] : 0;
+}
+static inline uint16_t reader_u16(struct reader *r)
+{
+    struct slice s = reader_bytes(r, 2);
+    return s.size ? get_u16(s.data) : 0;
+}
+static inline uint32_t reader_u32(struct reader *r)
+{
+    struct slice s = reader_bytes(r, 4);
+    return s.size ? get_u32(s.data) : 0;
+}
+static inline uint64_t reader_u64(struct reader *r)
+{
+    struct slice s = reader_bytes(r, 8);
+    return s.size ? get_u64(s.data) : 0;
+}
 
 /* Say so in the log and abort (docs/decisions/0006). */
 __attribute__((noreturn)) void out_of_memory(size_t bytes);

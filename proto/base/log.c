@@ -13,19 +13,36 @@ void log_set(log_sink *sink, enum log_level min)
     level_min = min;
 }
 
-void log_write(enum log_level level, const char *event, const char *fmt, ...)
+static PRINTF(3, 0) void write_line(enum log_level level, const char *event,
+                                    const char *fmt, va_list ap)
 {
     char line[1024];
-    int n;
+    int n = snprintf(line, sizeof line, "%s ", event);
+
+    if (n < 0 || (size_t)n >= sizeof line)
+        return;
+    vsnprintf(line + n, sizeof line - (size_t)n, fmt, ap);
+    sink_now(level, line);
+}
+
+void log_write(enum log_level level, const char *event, const char *fmt, ...)
+{
     va_list ap;
 
     if (!sink_now || level < level_min)
         return;
-    n = snprintf(line, sizeof line, "%s ", event);
-    if (n < 0 || (size_t)n >= sizeof line)
+    va_start(ap, fmt);
+    write_line(level, event, fmt, ap);
+    va_end(ap);
+}
+
+void log_audit(const char *event, const char *fmt, ...)
+{
+    va_list ap;
+
+    if (!sink_now)
         return;
     va_start(ap, fmt);
-    vsnprintf(line + n, sizeof line - (size_t)n, fmt, ap);
+    write_line(LOG_LEVEL_INFO, event, fmt, ap);
     va_end(ap);
-    sink_now(level, line);
 }

@@ -24,6 +24,9 @@ void log_set(log_sink *sink, enum log_level min);
 void log_write(enum log_level level, const char *event, const char *fmt, ...)
     PRINTF(3, 4);
 
+/* Who did or tried what: as log_info, whatever the lowest level is. */
+void log_audit(const char *event, const char *fmt, ...) PRINTF(2, 3);
+
 #define log_debug(event, ...) log_write(LOG_LEVEL_DEBUG, event, __VA_ARGS__)
 #define log_info(event, ...) log_write(LOG_LEVEL_INFO, event, __VA_ARGS__)
 #define log_warn(event, ...) log_write(LOG_LEVEL_WARN, event, __VA_ARGS__)

@@ -94,6 +94,7 @@
     X(WIDTH_FORGOTTEN, "a restart forgets that more clients are let in")       \
     X(GIVEN_UP_FORGOTTEN, "a write goes out before what was given up is dead") \
     X(BEHIND_A_DOUBT, "a write follows one of which there may be a copy")      \
+    X(BEFORE_A_DOUBT, "a write goes again though a later one may be executed") \
     X(EXPIRY_BY_OWN_CLOCK, "a read judges by its node's wall clock")           \
     X(EXPIRED_IS_THERE, "a command sees what is due and not swept")            \
     X(OWN_WRITES_UNSEEN, "a command does not see those before in its step")    \
@@ -126,6 +127,16 @@
     X(FORGOTTEN_BEHIND_RESET, "the log forgets a replica when the next began") \
     X(VERIFY_LATE, "replicas compare what they have at different entries")  \
     X(PARTS_FORGOTTEN, "a restart forgets what of large commands has come")    \
+    /* collections */                                                          \
+    X(COUNT_FORGOTTEN, "inner pages go on counting what was removed")          \
+    X(PAGES_LEFT, "a page that its tree has let go stays in the store")        \
+    X(EMPTY_KEY_STAYS, "a collection without elements keeps its key")          \
+    /* calls */                                                                \
+    X(PAGE_BY_CHANCE, "a limit counts the pages that are not in memory")       \
+    X(CALL_HALF_TAKEN_BACK, "a call that is taken back leaves its pages")      \
+    X(ID_AGAIN, "a restart forgets which ids trees have had")                  \
+    X(FOLLOWS_ANYWAY, "what was made on calls that failed is executed")        \
+    X(READ_NOT_COMPARED, "a script's writes do not depend on what it read")    \
     /* slots that move */                                                      \
     X(MARK_MISSED_ON_EXPIRY, "what goes by its deadline leaves no mark")       \
     X(MARKS_DROPPED_EARLY, "marks go before the target has what they are of")  \
@@ -141,6 +152,11 @@
     X(FENCES_LEFT_BEHIND, "slots move without fencing tokens")                 \
     X(STAGED_IS_SWEPT, "a group sweeps what is not its own")                   \
     X(LEFTOVER_RETURNS, "a move ends with its records left behind")            \
+    X(PAGE_UNMARKED, "a page that changes while its slot moves has no mark")   \
+    X(TREES_LEFT_BEHIND, "a move ends with the pages of its trees left")       \
+    X(NUMBERS_LEFT_BEHIND, "a restore does not raise the number of trees")     \
+    X(AUDIT_NOT_OWNED, "the audit does not ask whose a slot is")               \
+    X(AUDIT_ONCE, "a leader looks for lost trees only when it begins")         \
     X(COUNTED_TWICE, "the source goes on counting what it gave")               \
     X(WATCH_PASSES_MARK, "a watch hears of a key's new group before the old")  \
     X(SCAN_IGNORES_OWNERSHIP, "pages of any two moments make one scan")        \
@@ -148,6 +164,11 @@
     X(HOLD_EXPIRED_UNSEEN, "a group that went on says that it held still")     \
     X(HOLD_UNCONFIRMED, "who may lead no more says that his group held still") \
     X(LEVEL_BY_CONSTANT, "a replica stores the level that its program knows")  \
+    /* who waits for elements */                                               \
+    X(WOKEN_TOO_EARLY, "one is woken for what is kept for another")            \
+    X(WAITER_FORGOTTEN, "a deposed leader does not tell who waits")            \
+    /* groups that rest */                                                     \
+    X(STOPPED_PULSES_ON, "pulses go on vouching for a replica that stopped")   \
     /* a majority that is lost for ever */                                     \
     X(SEALED_VOTES, "a replica that was sealed goes on taking part")           \
     X(APART_ALL_THE_SAME, "a transaction looks for each key's own slot where " \

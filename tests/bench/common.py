@@ -2,14 +2,21 @@
 processes cost. Figures are only comparable on one machine, and with nothing
 else running on it."""
 import argparse
+import contextlib
 import os
 import platform
+import re
+import resource
+import select
+import shutil
+import subprocess
 import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "system"))
 import cluster  # noqa: E402
+from resp import Resp  # noqa: E402
 
 
 def arguments(text):
@@ -32,10 +39,122 @@ def begin(options):
         print(f"note: the load average is {load:.1f}: others are at work")
 
 
+def positive(kind):
+    """The type of an option that takes a number above 0."""
+    def number(text):
+        if not kind(text) > 0:
+            raise argparse.ArgumentTypeError(f"{text} is not above 0")
+        return kind(text)
+    return number
+
+
+def need(packages, otherwise=""):
+    """End with what to install unless all programs are there. `packages` has
+    the Debian package of each."""
+    missing = [name for name in packages if not shutil.which(name)]
+    if missing:
+        sys.exit(f"missing: {', '.join(missing)}; as root: apt-get install "
+                 + " ".join(packages[name] for name in missing) + otherwise)
+
+
+def need_files(count):
+    """Let all that is started from now on open as many files as the hard limit
+    allows; end if that is less than `count`."""
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if most < count:
+        sys.exit(f"the limit of open files is {most}, this needs {count}: "
+                 "raise it (ulimit -Hn, /etc/security/limits.conf)")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+
+
+def room_for(connections):
+    """Make room for so many connections to three nodes; gives the nodes'
+    options for it. A node gives a quarter of its files to Redis clients
+    (node/shell/openfiles.c), and has a third of the connections."""
+    need_files(connections * 4 // 3 + 1000)
+    return ["--connections-max", str(connections)] if connections > 10_000 \
+        else []
+
+
+def memory_options(o):
+    """--memory-mib of a script, for its nodes."""
+    return ["--memory-mib", str(o.memory_mib)] if o.memory_mib else []
+
+
 def percentile(values, p):
     """The smallest value that p percent of the values do not exceed."""
     values = sorted(values)
     return values[max(0, -(-len(values) * p // 100) - 1)]
+
+
+def ratio(a, b):
+    """The median of b / a, round by round."""
+    return percentile([y / x for x, y in zip(a, b)], 50)
+
+
+def cpu_seconds(processes):
+    """User and system time of these processes so far."""
+    ticks = 0
+    for process in processes:
+        with open(f"/proc/{process.pid}/stat") as f:
+            fields = f.read().rsplit(")", 1)[1].split()
+        ticks += int(fields[11]) + int(fields[12])
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def processes(c):
+    return [node.process for node in c.nodes.values()]
+
+
+@contextlib.contextmanager
+def running(command, output=subprocess.PIPE):
+    """A process that is killed behind the block, or when we die."""
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output,
+                          stderr=subprocess.STDOUT,
+                          preexec_fn=cluster.die_with_parent) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def reports(process, pattern, silence=120):
+    """The number in each match of `pattern`, at the moment when it is
+    printed."""
+    said, at = b"", 0
+    while True:
+        ready, _, _ = select.select([process.stdout], [], [], silence)
+        more = os.read(process.stdout.fileno(), 65536) if ready else b""
+        cluster.expect(more, f"{process.args[0]} "
+                       f"{'has ended' if ready else 'hangs'}: {said[-500:]}")
+        said += more
+        for found in re.compile(pattern).finditer(said, at):
+            at = found.end()
+            yield float(found.group(1))
+
+
+def steady(rates, servers, warm, seconds):
+    """Operations a second and microseconds of server CPU for each, of about so
+    many seconds of a load that has run for `warm` seconds: connecting and
+    ending are left out. `rates` are its reports(), each about the time since
+    the one before."""
+    def pass_by(length):
+        start = last = time.monotonic()
+        done = 0
+        while last - start < length * 0.95:  # reports may be a little early
+            rate, now = next(rates), time.monotonic()
+            done += rate * (now - last)
+            last = now
+        return done, last - start
+
+    give_up = time.monotonic() + 120
+    while not next(rates):
+        cluster.expect(time.monotonic() < give_up, "nothing is answered")
+    pass_by(warm)
+    before = cpu_seconds(servers)
+    done, took = pass_by(seconds)
+    cluster.expect(done, f"nothing was answered for {took:.1f} s")
+    return done / took, (cpu_seconds(servers) - before) / done * 1e6
 
 
 def resident(node):
@@ -53,6 +172,17 @@ def settle(c, most=120):
         if sum(n.cpu_seconds() for n in c.nodes.values()) - before < 0.2:
             return
     print(f"note: the nodes are still at work after {most} s")
+
+
+def wait_known(c):
+    """Until every node's address is in the map and every slot has a leader."""
+    def known():
+        r = Resp(c.nodes[1].redis_port)
+        nodes, info = r.ask("CLUSTER", "NODES"), r.ask("CLUSTER", "INFO")
+        r.close()
+        return nodes.count(b"\n") == len(c.nodes) and \
+            b"cluster_state:ok" in info
+    cluster.wait_until(known, 30, "CLUSTER NODES knows all nodes")
 
 
 class Snapshot:

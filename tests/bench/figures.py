@@ -6,6 +6,7 @@ by the operations of the run; fdatasyncs are those of the log, per second and
 node, as `coatcheck status` counts them."""
 import json
 import os
+import random
 import sys
 import time
 
@@ -40,6 +41,36 @@ def bench(c, o, op, clients, pipeline, duration, *more):
     return json.loads(done.text)
 
 
+def other_keys():
+    """Options of a run that does not ask for the keys of the one before, in
+    their order: those are in memory."""
+    return "--seed", str(random.randrange(2, 1_000_000))
+
+
+def load(c, o):
+    """Write every key once."""
+    before, start = common.Snapshot(c), time.monotonic()
+    bench(c, o, "set", 50, 16, 0, "--load")
+    seconds = time.monotonic() - start
+    cost = common.Cost(before, common.Snapshot(c))
+    print(f"load: {o.keys} keys of {o.value_size} bytes in "
+          f"{seconds:.1f} s, {cost.cpu / o.keys * 1e6:.1f} us of server "
+          "CPU each", flush=True)
+
+
+def memory(c):
+    """What the nodes' memory is made of, as `coatcheck status` tells it."""
+    for node in (c.status() or {"nodes": []})["nodes"]:
+        if node["reachable"]:
+            parts = ", ".join(
+                f"{name.removesuffix('_bytes').replace('_', ' ')} "
+                f"{int(size) / 2**20:.1f}"
+                for name, size in (node.get("memory") or {}).items())
+            print(f"memory: node {node['node']}: "
+                  f"{int(node['resident_bytes']) / 2**20:.1f} MiB resident"
+                  + (parts and f": {parts}"), flush=True)
+
+
 def idle(c):
     """CPU and memory of nodes that have nothing to do."""
     before = common.Snapshot(c)
@@ -62,13 +93,8 @@ def main():
     common.begin(o)
     with Cluster(nodes=3, groups=o.groups) as c:
         idle(c)
-        before, start = common.Snapshot(c), time.monotonic()
-        bench(c, o, "set", 50, 16, 0, "--load")
-        seconds = time.monotonic() - start
-        cost = common.Cost(before, common.Snapshot(c))
-        print(f"load: {o.keys} keys of {o.value_size} bytes in "
-              f"{seconds:.1f} s, {cost.cpu / o.keys * 1e6:.1f} us of server "
-              "CPU each")
+        load(c, o)
+        memory(c)
         print(f"{'':<30} {'ops/s':>8} {'p50 ms':>7} {'p99 ms':>7} "
               f"{'max ms':>7} {'errors':>6} {'CPU us/op':>9} "
               f"{'fdatasyncs/s by node':>20} {'MiB':>5}")
@@ -85,6 +111,7 @@ def main():
                   f"{cost.cpu / operations(got) * 1e6:9.1f} "
                   f"{cost.syncs_text():>20} {rss / 2**20:5.0f}", flush=True)
         idle(c)
+        memory(c)
     return 0
 
 

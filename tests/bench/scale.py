@@ -6,18 +6,25 @@ each, at the same rates. Server CPU is user+sys of a cluster's daemons, from
 /proc, divided by the operations; a ratio is the median over the rounds of the
 ratio within one round. Beside it is how many a second both take when nothing
 holds them back. Three groups are the least that all three nodes lead one of:
-fewer are cheaper, as their operations share more turns, frames and syncs."""
+fewer are cheaper, as their operations share more turns, frames and syncs.
+
+With --of connections it is one cluster, and as many clients as connections, a
+third of them to each node. They go as fast as they can, since a given rate
+would leave most connections unused; what connecting costs is left out."""
 import argparse
+import contextlib
 import os
 import sys
 
 import common
 import figures
-from cluster import Cluster
+from cluster import PATIENT, Cluster, program, wait_until
+from common import ratio
 
 #        name       op    pipeline
 KINDS = [("set", "set", 1), ("get", "get", 1),
          ("set, pipeline 16", "set", 16), ("get, pipeline 16", "get", 16)]
+THREAD_CONNS = 1024  # to a node, of one thread of `coatcheck bench`
 
 
 class Side:
@@ -46,16 +53,69 @@ class Side:
         self.rates.setdefault(kind, []).append(rate)
 
 
-def ratio(a, b):
-    """The median of b / a, round by round."""
-    return common.percentile([y / x for x, y in zip(a, b)], 50)
+def sockets(c):
+    """How many the nodes have open."""
+    count = 0
+    for process in common.processes(c):
+        for fd in os.scandir(f"/proc/{process.pid}/fd"):
+            with contextlib.suppress(FileNotFoundError):
+                count += os.readlink(fd.path).startswith("socket:")
+    return count
+
+
+def connected(c, o, kind, count):
+    """With so many connections: operations a second, microseconds of server CPU
+    for each, and the sockets that the nodes had open."""
+    _, op, pipeline = kind
+    each = -(-count // len(c.nodes))
+    command = [*c.prefix, program("coatcheck"), *PATIENT, "-e", c.endpoints,
+               "bench", "--op", op, "--pipeline", pipeline, "--clients", count,
+               "--connections", each, "--threads", -(-each // THREAD_CONNS),
+               "--keys", o.keys, "--value-size", o.value_size,
+               "--duration", 3600]
+    with common.running([str(word) for word in command]) as load:
+        rate, cpu = common.steady(common.reports(load, rb"(\d+) ops/s"),
+                                  common.processes(c), count // 5000,
+                                  o.duration)
+        return rate, cpu, sockets(c)
+
+
+def of_connections(o):
+    counts = [o.few or 50, *([o.many] if o.many else [1000, 10_000])]
+    got = {(kind, count): [] for kind in KINDS for count in counts}
+    with Cluster(nodes=3, groups=o.groups,
+                 options=common.room_for(max(counts))) as c:
+        figures.load(c, o)
+        c.wait_homes()
+        common.settle(c)
+        own = sockets(c)
+        for _ in range(o.rounds):
+            for (kind, count), runs in got.items():
+                runs.append(connected(c, o, kind, count))
+                wait_until(lambda: sockets(c) <= own + 10, 30,
+                           "the nodes have closed the connections")
+                print(".", end="", file=sys.stderr, flush=True)
+    print(file=sys.stderr)
+    print(f"{'':<18} {'connections':>11} {'open':>6} {'CPU us/op':>9} "
+          f"{'ratio':>6} {'ops/s':>8} {'ratio':>6}")
+    for (kind, count), runs in got.items():
+        rates, costs, opened = zip(*runs)
+        few_rates, few_costs, _ = zip(*got[kind, counts[0]])
+        print(f"{kind[0]:<18} {count:11} {min(opened) - own:6} "
+              f"{common.percentile(costs, 50):9.1f} "
+              f"{ratio(few_costs, costs):6.2f} "
+              f"{common.percentile(rates, 50):8.0f} "
+              f"{ratio(few_rates, rates):6.2f}")
 
 
 def main():
     p = common.arguments(__doc__.split("\n")[0])
-    p.add_argument("--of", choices=("groups", "keys"), default="groups")
-    p.add_argument("--few", type=int, help="groups or keys (3; 1,000,000)")
-    p.add_argument("--many", type=int, help="groups or keys (64; 10,000,000)")
+    p.add_argument("--of", choices=("groups", "keys", "connections"),
+                   default="groups")
+    p.add_argument("--few", type=int,
+                   help="groups, keys or connections (3; 1,000,000; 50)")
+    p.add_argument("--many", type=int, help="groups, keys or connections "
+                   "(64; 10,000,000; 1,000 and 10,000)")
     p.add_argument("--duration", type=float,
                    default=float(os.environ.get("DUR", "4")))
     p.add_argument("--rounds", type=int, default=5)
@@ -63,10 +123,13 @@ def main():
     p.add_argument("--keys", type=int, default=200_000)
     p.add_argument("--value-size", type=int, default=128)
     o = p.parse_args()
+    common.begin(o)
+    if o.of == "connections":
+        of_connections(o)
+        return 0
     by_keys = o.of == "keys"
     few = o.few or (1_000_000 if by_keys else 3)
     many = o.many or (10_000_000 if by_keys else 64)
-    common.begin(o)
     with Cluster(nodes=3, groups=o.groups if by_keys else few) as a, \
             Cluster(nodes=3, groups=o.groups if by_keys else many) as b:
         sides = [Side(o, a, few if by_keys else o.keys),

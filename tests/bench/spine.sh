@@ -3,8 +3,8 @@
 # spine.sh - the figures of the spine, measured on a fresh cluster.
 #
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
-#                             redis|large|snapshot|scale|moves|backup|
-#                             all] [OPTION...]
+#                             redis|data_types|large|snapshot|scale|moves|
+#                             backup|idle|secure|versus|all] [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
 #   operations what operations cost, as ratios to a plain set
@@ -13,31 +13,55 @@
 #   members    what clients feel while nodes are replaced, come, go and restart
 #   restart    how long a cluster takes to serve again with 1 GiB of log
 #   redis      redis-benchmark against the Redis door
+#   data_types what hashes, sets, sorted sets and lists cost, in plain sets
 #   large      how long small writes wait beside values of 16 MiB
 #   snapshot   how fast a replica that was away for long gets its store
 #   scale      what an operation costs with 64 groups, as a ratio to three
 #   moves      how fast slots go to another group, and what clients feel of it
 #   backup     keys a second into a backup, and back into a new cluster
+#   idle       what idle nodes cost, and reads in the minutes after a bulk load
+#   secure     what TLS, logins and a scrape cost
+#   versus     beside one redis-server and etcd, as Markdown; not part of all
 #
 # Builds a release into build-system and runs the Python script of that name
-# next to this one; OPTIONs go there, --help shows them.
+# next to this one; OPTIONs go there, --help shows them. With --build DIR it
+# measures the programs in DIR and builds nothing.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    large | snapshot | scale | moves | backup | all) what=$1 && shift ;;
+    data_types | \
+    large | snapshot | scale | moves | backup | idle | secure | versus | all)
+    what=$1 && shift
+    ;;
 -h | --help) sed -n '3,/^[^#]/{/^#/!d;s/^# \{0,1\}//;p}' "$0" && exit 0 ;;
 esac
-cmake -S "$root" -B "$root/build-system" -G Ninja \
-    -DCMAKE_BUILD_TYPE=Release -DCOAT_TESTS=ON >/dev/null
-ninja -C "$root/build-system" coatcheckd coatcheck hammer \
-    watchers | tail -n 1
+build=$root/build-system
+
+make_release() {
+    command -v python3 &&
+        cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
+            -DCOAT_TESTS=ON &&
+        ninja -C "$build" coatcheckd coatcheck hammer watchers
+}
+
+if [[ " $* " =~ \ --build[\ =] ]]; then
+    : # they are built
+elif mkdir -p "$build" && make_release >"$build/spine.log" 2>&1; then
+    tail -n 1 "$build/spine.log"
+else
+    if "$root/deploy/setup" check libcmocka-dev python3; then
+        tail -n 30 "$build/spine.log" >&2
+    fi
+    echo "spine.sh: the build has failed: $build/spine.log" >&2
+    exit 1
+fi
 list=("$what")
 [ "$what" != all ] ||
-    list=(figures operations data failover members restart redis large
-        snapshot scale moves backup)
+    list=(figures operations data failover members restart redis data_types
+        large snapshot scale moves backup idle secure)
 for one in "${list[@]}"; do
-    python3 -B "$here/$one.py" --build "$root/build-system" "$@"
+    python3 -B "$here/$one.py" --build "$build" "$@"
 done

@@ -65,23 +65,59 @@ static void fetch(struct machine_step *s)
     free(got);
 }
 
+/* For calls: keys as above, and no page. */
+static void fetch_more(struct machine_step *s)
+{
+    static uint8_t record[LAYOUT_VALUE_HEADER_BYTES + 1];
+    const struct slice *keys;
+    const uint32_t *wants;
+    unsigned n = machine_missing(s, &keys, &wants);
+    struct fetched *got = calloc(n + 1, sizeof *got);
+
+    if (!got || !n)
+        abort();
+    layout_value_header(record, &(struct layout_value){.version = 9});
+    record[LAYOUT_VALUE_HEADER_BYTES] = '7';
+    for (unsigned i = 0; i < n; i++)
+        got[i] = (struct fetched){
+            keys[i].data[0] == LAYOUT_DATA && keys[i].size % 2, sizeof record,
+            slice_of(record, sizeof record)};
+    if (machine_found(s, got) != STATUS_OK)
+        abort();
+    free(got);
+}
+
 static void run(struct machine *m, struct slice entry)
 {
     struct machine_step step;
     struct result results[16];
     uint64_t clock_ms;
+    enum status st;
     unsigned n;
 
     machine_step_init(&step, 1);
     machine_step_begin(&step, m, 1000);
     if (machine_needs(m, &step, 5, entry) == STATUS_OK) {
         fetch(&step);
-        if (machine_apply(m, &step, 5, entry, results, ARRAY_LEN(results),
-                          &clock_ms) != STATUS_OK)
+        while ((st = machine_apply(m, &step, 5, entry, results,
+                                   ARRAY_LEN(results), &clock_ms)) ==
+               STATUS_INCOMPLETE)
+            fetch_more(&step);
+        if (st != STATUS_OK)
             abort();
+        machine_step_end(&step);
         machine_changes(&step, &n);
     }
     machine_step_release(&step);
+}
+
+/* Also of entries that will be refused, only keys that a store can have. */
+static void foreseen(void *arg, struct slice key)
+{
+    (void)arg;
+    if (key.size <= LAYOUT_DATA_PREFIX_BYTES ||
+        key.size > LAYOUT_KEY_BYTES_MAX || key.data[0] != LAYOUT_DATA)
+        abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -94,6 +130,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memset(m.slots, 0x55, sizeof m.slots); /* every other slot */
     move_release(&m.move);
     round_trip(entry);
+    machine_foresee(entry, foreseen, NULL);
     run(&m, entry);
     return 0;
 }

@@ -5,6 +5,7 @@
  * accepts keeps to the limits, inside of a transaction too. */
 #include <stdlib.h>
 
+#include "proto/call_keys.h"
 #include "proto/operation.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -33,7 +34,9 @@ static void check_limits(const struct operation *o)
         return;
     need(!why && o->key.size > 0);
     need(operation_written_keys(o, is_key, &keys));
-    need(!keys == !operation_is_write(o->op));
+    need(operation_has_calls(o->op) || !keys == !operation_is_write(o->op));
+    if (operation_has_calls(o->op))
+        need(operation_named_keys(o, is_key, &keys));
     need(o->value.size + o->if_value.size <= VALUE_BYTES_MAX);
     if (o->op != OP_TRANSACT)
         return;

@@ -4,8 +4,20 @@ coat_fuzz(fuzz_command SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_command.c
   LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/command)
 coat_fuzz(fuzz_parts SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_parts.c
   LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/parts)
+coat_fuzz(fuzz_reclaim SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_reclaim.c
+  LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/reclaim)
 coat_fuzz(fuzz_hello SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_hello.c
   LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/hello)
+
+coat_fuzz(fuzz_await SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_await.c
+  LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/await)
+coat_fuzz(fuzz_question SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_question.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/question.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/channels.c
+  LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/question)
+# Scripts, and what their libraries parse.
+coat_fuzz(fuzz_script SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_script.c
+  LIBS coat_theatre CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/script)
 
 # The daemon's settings file, and the files of a data directory.
 pkg_check_modules(CYAML REQUIRED IMPORTED_TARGET libcyaml)
@@ -17,3 +29,10 @@ coat_fuzz(fuzz_datadir SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_datadir.c
   LIBS coat_shell CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/datadir)
 coat_fuzz(fuzz_sessions SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_sessions.c
   LIBS coat_core CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/sessions)
+
+# Calls, on a host of the unit tests.
+coat_fuzz(fuzz_calls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_calls.c
+  ${CMAKE_SOURCE_DIR}/tests/unit/node/machine/calls/caller.c
+  ${CMAKE_SOURCE_DIR}/tests/unit/node/machine/calls/shelf.c
+  ${CMAKE_SOURCE_DIR}/tests/unit/node/machine/calls/shelf_check.c
+  LIBS coat_machine CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/calls)

@@ -1,12 +1,15 @@
 # sim: a whole cluster in one process. coat_sim is the world, for unit tests too.
 set(COAT_SIM_SOURCES fail.c cluster.c cluster_loop.c cluster_effects.c cluster_start.c
   cluster_replicas.c cluster_nodes.c cluster_snapshot.c cluster_stream.c cluster_copy.c
+  cluster_look.c
   cluster_due.c cluster_digest.c network.c disk.c mem_store.c faults.c faults_node.c faults_network.c
   faults_disk.c faults_forge.c faults_loss.c faults_move.c faults_slots.c beside.c backup.c disk_damage.c
   workload.c clients.c callers.c writers.c history.c check.c invariants.c lists.c durable.c
   promises.c planted.c trial.c course.c asker.c rows.c row_count.c row_condition.c row_bank.c
   row_expiry.c row_lock.c row_scan.c row_watch.c row_tenant.c row_large.c truth.c steward.c
-  homes.c row_backup.c restored.c)
+  homes.c row_backup.c restored.c users.c model.c stored_calls.c row_collection.c row_queue.c
+  row_leftover.c)
+list(APPEND COAT_SIM_SOURCES cluster_scripts.c row_evaluation.c)
 # Pure parts of the client library.
 list(APPEND COAT_SIM_SOURCES ${CMAKE_SOURCE_DIR}/client/routes.c
   ${CMAKE_SOURCE_DIR}/client/retry.c ${CMAKE_SOURCE_DIR}/client/order.c
@@ -53,15 +56,17 @@ endfunction()
 foreach(test group group_send group_receive group_forgot guard_states)
   planted_test(raft ${test} tests/unit/raft/one.c tests/unit/raft/raw_raft.c)
 endforeach()
-foreach(test hello hold placement replies readpath scan_moving)
+foreach(test blocked hello hold placement replies readpath rest scan_moving)
   planted_test(node/core ${test})
 endforeach()
 foreach(test spread members roster verify tenancy recover)
   planted_test(node/core/jobs ${test})
 endforeach()
+planted_test(node/core evaluations)
+planted_test(node/machine machine_call tests/unit/node/machine/calls/caller.c)
 planted_test(node/core/replica snapshots)
 planted_test(node/core/watch marks)
-foreach(test scan_run machine_map machine_sweep sessions view move_storm)
+foreach(test scan_run machine_map machine_sweep sessions view move_storm reclaim)
   planted_test(node/machine ${test})
 endforeach()
 planted_test(raft/wal recovery_unread tests/unit/raft/wal/disk.c

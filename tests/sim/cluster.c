@@ -356,6 +356,7 @@ void cluster_release(struct cluster *c)
         disk_release(&n->disk);
         boots_release(&n->boots);
         map_free(n->map);
+        buf_release(&n->access);
         for (unsigned k = 0; k < CLUSTER_LOOPS_MAX; k++) {
             effects_release(&n->loops[k].fx);
             free(n->loops[k].pins);

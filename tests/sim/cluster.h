@@ -134,6 +134,7 @@ struct sim_replica {
 
 /* A loop thread with its shard; loop 0 has the log and the connections. */
 struct sim_loop {
+    struct cluster *cluster;
     struct sim_node *node;
     unsigned index;
     struct shard *shard;
@@ -179,6 +180,7 @@ struct sim_node {
     struct disk disk;
     struct wal_options wal_options;
     struct cluster_map *map;
+    struct buf access;       /* its users */
     struct sim_replica replicas[CLUSTER_GROUPS_MAX];
     unsigned n_replicas;
 
@@ -217,6 +219,7 @@ struct cluster_options {
     bool restoring;          /* it waits for a backup */
     uint64_t verify_ms;      /* replicas compare all they have so often, at any
                                 level; 0: never */
+    uint64_t users_ms;       /* users change about so often; 0: never */
 };
 
 /* Called by the world; any may be NULL. */
@@ -263,6 +266,7 @@ struct cluster_judge {
 };
 
 struct network;
+struct sim_users;
 struct steward;
 
 struct cluster {
@@ -279,6 +283,7 @@ struct cluster {
     struct sim_node nodes[CLUSTER_NODES_MAX];
     struct network *network;
     struct steward *steward; /* NULL: nobody asks for changes of the map */
+    struct sim_users *users; /* ... of the users */
     unsigned directories;    /* that were made since the beginning */
 
     /* weather: chances in 1000, delays in ms. `loss` breaks a connection,
@@ -292,7 +297,7 @@ struct cluster {
     struct {
         unsigned crashes, stops, snapshots, installs, log_reads, broken;
         unsigned kept_files; /* of snapshots, not sent again */
-        unsigned flushes, rewrites, restarts, transfers, replies;
+        unsigned flushes, rewrites, restarts, transfers, replies, published;
         unsigned quarantines, refused_hellos, changes;
         unsigned made, dropped; /* replicas that joined a node, left it */
         uint64_t steps;
@@ -450,10 +455,20 @@ void snapshot_wipe(struct sim_replica *r);
 
 /* ---- cluster_stream.c ---- */
 
+void scripts_carry_out(struct cluster *c, struct sim_loop *l,
+                       const struct effect *e);
 void stream_scan(struct cluster *c, struct sim_loop *l,
                  const struct effect *e);
 void stream_part(struct cluster *c, struct sim_loop *l,
                  const struct effect *e);
+
+/* ---- cluster_look.c ---- */
+
+/* A peek_ask, whose `arg` is the loop. */
+void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
+               peek_found *found, void *with);
+void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
+                const struct effect *e);
 
 /* ---- cluster_copy.c ---- */
 

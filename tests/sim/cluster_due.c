@@ -35,7 +35,6 @@ static uint64_t held_until(const struct mem_table *t,
 {
     struct buf key = {0};
     const struct mem_row *row;
-    struct layout_value v;
 
     if (line->kind != LAYOUT_DATA)
         return SWEEP_UNKNOWN;
@@ -44,9 +43,7 @@ static uint64_t held_until(const struct mem_table *t,
     buf_release(&key);
     if (!row)
         return 0;
-    return layout_value_parse(mem_row_value(row), &v) == STATUS_OK
-               ? v.expire_at_ms
-               : SWEEP_UNKNOWN;
+    return sweep_held(mem_row_value(row));
 }
 
 /* The view is taken when the effect is carried out, as the daemon does. */

@@ -7,6 +7,7 @@
 
 #include "proto/base/planted.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/users.h"
 
 /* ---- the log, on loop 0 ---- */
 
@@ -335,7 +336,7 @@ static void fetch_done(struct cluster *c, struct sim_loop *l, void *arg,
         /* Not one byte more than was asked for. */
         n = sum >= e->fetch.bytes_max
                 ? FETCH_CUT_BYTES
-                : fetch_wanted(records[i].size, e->fetch.want[i]);
+                : fetch_given(records[i].size, e->fetch.want[i]);
         records[i].record.size = MIN_OF(records[i].size, n);
         sum += fetch_wanted(records[i].size, e->fetch.want[i]);
     }
@@ -637,7 +638,10 @@ void effects_carry_out(struct cluster *c, struct sim_loop *l,
         apply(c, l, e);
         break;
     case EFFECT_READ:
-        read_key(c, l, e);
+        if (e->read.look)
+            look_begin(c, l, must_find(c, l, e), e);
+        else
+            read_key(c, l, e);
         break;
     case EFFECT_WATCH:
         stream_part(c, l, e);
@@ -649,10 +653,12 @@ void effects_carry_out(struct cluster *c, struct sim_loop *l,
         copy_look(c, l, e);
         break;
     case EFFECT_DUE:
-        due_look(c, l, e);
-        break;
     case EFFECT_DIGEST:
-        digest_look(c, l, e);
+        (e->type == EFFECT_DUE ? due_look : digest_look)(c, l, e);
+        break;
+    case EFFECT_EVALUATE:
+    case EFFECT_PUBLISH:
+        scripts_carry_out(c, l, e);
         break;
     case EFFECT_SET_ASIDE:
         digest_set_aside(c, l, e->group);
@@ -668,6 +674,9 @@ void effects_carry_out(struct cluster *c, struct sim_loop *l,
         break;
     case EFFECT_MAP_SAVE:
         save_map(c, l, e);
+        break;
+    case EFFECT_ACCESS_SAVE:
+        users_save(c, l);
         break;
     case EFFECT_RESTART:
         restart(c, must_find(c, l, e));

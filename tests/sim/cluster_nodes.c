@@ -20,6 +20,7 @@ void node_wipe(struct sim_node *n)
     n->n_replicas = 0;
     map_free(n->map);
     n->map = NULL;
+    buf_release(&n->access);
 }
 
 void node_empty(struct cluster *c, struct sim_node *n)

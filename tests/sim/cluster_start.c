@@ -357,8 +357,11 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         .part_bytes = c->o.part_bytes,
         .self = *map_node_find(n->map, n->id),
         .skipped = {c->o.skipped},
+        .peek = look_peek,
+        .peek_arg = l,
     };
 
+    l->cluster = c;
     o.verify_every = MS(c->o.verify_ms);
     o.verify_bytes = 1000;
     o.verify_level = c->o.verify_ms ? 1 : UINT_MAX;
@@ -371,6 +374,8 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         snprintf(o.self.peer_address, sizeof o.self.peer_address,
                  "node%u-%u:7411", n->id, n->boot);
     l->shard = shard_new(&o, n->map);
+    if (!o.shard)
+        shard_access_restore(l->shard, buf_slice(&n->access));
     l->turn_pending = false;
     l->wake_at = UINT64_MAX;
     memset(l->letter_due, 0, sizeof l->letter_due);

@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "node/core/jobs/verify.h"
+#include "node/core/rest.h"
 #include "tests/sim/steward.h"
+#include "tests/sim/users.h"
 
 enum {
     FIRST_MS = 1500,        /* leaders are elected */
@@ -14,6 +16,7 @@ enum {
     ANSWERED_MS = 4000,     /* beyond the longest deadline */
     AGAIN_MS = 10000,       /* an asker has waited for nothing, asks again */
     READ_MS = 2000,
+    LULL_EVERY_MS = 2500,   /* between faults: groups come to rest again */
     CONVERGED_MS = 15000,
     MOVED_MS = 120000,      /* nodes and replicas are where they belong */
     VIEW_BYTES = 2600, /* more than any one command of rows needs */
@@ -76,6 +79,15 @@ static void draw_newest(struct course *x, uint64_t seed)
                                           &rng, ASKERS_OF_ROW_MAX);
 }
 
+static void draw_lull(struct course *x, uint64_t seed)
+{
+    struct rng rng;
+
+    rng_init(&rng, seed * 0xd1342543de82ef95u + 19);
+    if (!rng_below(&rng, 2) && x->o.nodes > 1)
+        x->lull_ms = 4000 + (unsigned)rng_below(&rng, 12000);
+}
+
 /* Where disks may be damaged a replica that goes might be one too many. The
  * stream is one that leaves the seeds of planted.txt as they were. */
 static void draw_moves(struct course *x, uint64_t seed, bool always)
@@ -122,6 +134,28 @@ static void draw_groups(struct course *x, uint64_t seed, enum wanders what)
         x->askers[ROW_backups] = ASKERS_OF_ROW_MAX;
 }
 
+/* Collections need the newest feature level, which only those trials come to in
+ * which nodes come and go. Gives what else does. */
+static enum wanders draw_types(struct course *x, uint64_t seed)
+{
+    static const enum wanders with[] = {WANDER_NODES, WANDER_SLOTS,
+                                        WANDER_SLOTS, WANDER_GROUPS,
+                                        WANDER_GROUPS};
+    struct rng rng;
+
+    rng_init(&rng, seed * 0xd1342543de82ef95u + 23);
+    x->o.victims = 0;
+    x->o.nodes = MAX_OF(x->o.nodes, 3u);
+    x->o.replicas = MAX_OF(x->o.replicas, 3u);
+    if (x->o.segment_bytes)
+        return WANDER_SOME;
+    x->askers[ROW_collections] = ASKERS_OF_ROW_MAX;
+    x->askers[ROW_queue] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;
+    x->askers[ROW_leftovers] = 1;
+    x->askers[ROW_evaluations] = seed % 3 ? 0 : ASKERS_OF_ROW_MAX;
+    return with[rng_below(&rng, ARRAY_LEN(with))];
+}
+
 static struct course draw(uint64_t seed, enum wanders what)
 {
     static const unsigned nodes[] = {3, 3, 5, 3, 1, 5, 3, 5};
@@ -166,6 +200,9 @@ static struct course draw(uint64_t seed, enum wanders what)
         x.finale_ms = 3000 + (unsigned)rng_below(&rng, 6000);
     draw_more(&x, seed);
     draw_newest(&x, seed);
+    draw_lull(&x, seed);
+    if (what == WANDER_TYPES)
+        what = draw_types(&x, seed);
     draw_moves(&x, seed, what != WANDER_SOME);
     draw_slots(&x, seed, what);
     draw_groups(&x, seed, what);
@@ -287,19 +324,29 @@ static void progress(struct trial *t)
     }
 }
 
+/* NULL: for nothing. */
+static const char *waits_for(struct trial *t)
+{
+    const char *what = users_waits(&t->c);
+
+    if (!what)
+        what = steward_waits(&t->c);
+    if (!what && !invariants_converged(&t->invariants))
+        what = "equal replicas";
+    return what ? what : rows_unsettled(&t->rows);
+}
+
 static void converge(struct trial *t)
 {
     uint64_t end = t->c.now + (t->c.o.moves ? MOVED_MS : CONVERGED_MS);
+    const char *what;
 
-    while (steward_waits(&t->c) ||
-           !invariants_converged(&t->invariants)) {
+    while ((what = waits_for(t))) {
         if (t->c.now >= end) {
             network_say(&t->c);
             for (uint32_t g = 0; g < CLUSTER_GROUPS_MAX; g++)
                 say_group(t, g);
-            cluster_fail(&t->c, "waited in vain: %s",
-                         steward_waits(&t->c) ? steward_waits(&t->c)
-                                              : "equal replicas");
+            cluster_fail(&t->c, "waited in vain: %s", what);
         }
         homes_calm(&t->homes);
         trial_run(t, 1);
@@ -403,7 +450,8 @@ static void read_everything(struct trial *t)
         left = 0;
         for (unsigned key = 0; key < t->clients.n_keys; key++)
             left += !was_read(t, asked[key]);
-        if (left && !t->c.o.victims)
+        /* A leader may yet go to where the last change of the map wants it. */
+        if (left && !t->c.o.victims && (try || !t->c.o.moves))
             break;
     }
     if (left)
@@ -416,6 +464,22 @@ static void storm(struct trial *t, unsigned ms)
     verify(t, true);
     clients_run(&t->clients);
     rows_run(&t->rows);
+    trial_run(t, ms);
+    calm(t);
+}
+
+/* Under a storm's writes no data group rests (node/core/rest.h). */
+static void lull(struct trial *t, unsigned ms)
+{
+    unsigned resting = 0;
+
+    trial_run(t, UINT64_C(2) * REST_AFTER_MS);
+    for (uint32_t g = 1; g < CLUSTER_GROUPS_MAX; g++) {
+        struct sim_node *n = trial_leader(t, g);
+        resting += n && trial_replica(n, g)->rest.rests;
+    }
+    cluster_say(&t->c, "a lull: %u data groups rest", resting);
+    faults_plan(&t->faults, ms, LULL_EVERY_MS);
     trial_run(t, ms);
     calm(t);
 }
@@ -444,6 +508,8 @@ void course_run(struct trial *t, const struct course *x)
         faults_finale(&t->faults, x->finale_ms);
         storm(t, x->finale_ms);
     }
+    if (x->lull_ms)
+        lull(t, x->lull_ms);
     read_everything(t);
     trial_judge(t);
 }

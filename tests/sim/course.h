@@ -3,6 +3,7 @@
  *   start, leaders -> [ storm: faults, clients -> heal: within ten election
  *   timeouts every group serves through every node -> all answered, replicas
  *   equal ] x rounds, and once more with the faults of a finale (faults.h) ->
+ *   perhaps a lull: few faults while nobody asks, so that groups rest ->
  *   everything read, nothing left over, history true
  *
  * All follows from the seed; parts of it can be left out by hand to make a
@@ -23,6 +24,7 @@ struct course {
     unsigned storm_ms;
     unsigned every_ms;       /* between two faults, on average */
     unsigned finale_ms;      /* 0: none */
+    unsigned lull_ms;        /* 0: none */
     uint64_t operations_max; /* of clients, in storms; 0: no limit */
     uint64_t losses;         /* these only; 0: as the seed says (faults.h) */
     const uint8_t *skip;     /* faults left out; borrowed */
@@ -38,6 +40,7 @@ enum wanders {
     WANDER_NODES, /* nodes and replicas; slots never */
     WANDER_SLOTS, /* ... and slots; groups never */
     WANDER_GROUPS, /* all four */
+    WANDER_TYPES, /* one of these three, and keys hold collections */
 };
 struct course course_wandering(uint64_t seed, enum wanders what);
 /* The cluster that speed is measured with: 5 nodes, 8 groups. */

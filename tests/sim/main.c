@@ -32,7 +32,9 @@ static const char usage[] =
     "                   they may, not in some; slots in none\n"
     "  --slots          the same, and slots go from group to group\n"
     "  --regroup        the same, groups come and go, and backups are taken\n"
+    "  --types          one of these three, and keys hold collections\n"
     "  --verify MS      replicas compare all they have, so often\n"
+    "  --users MS       users change, about so often\n"
     "  --tally FILE     append a line per 100 seeds and per failure\n"
     "  --pause-file F   wait while F exists\n"
     "  --loss KIND      of what is gone for good (faults.h) only this, and in\n"
@@ -50,8 +52,8 @@ enum {
     OPT_HOURS = 256, OPT_SEEDS, OPT_SEED, OPT_SHRINK, OPT_KEEP, OPT_VERBOSE,
     OPT_HASHES, OPT_LARGE, OPT_TALLY, OPT_PAUSE, OPT_SKIP, OPT_NODES,
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
-    OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY,
-    OPT_MOVES, OPT_SLOTS, OPT_REGROUP,
+    OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
+    OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES,
     OPT_HELP,
 };
 
@@ -81,7 +83,9 @@ static const struct option options[] = {
     {"moves", no_argument, NULL, OPT_MOVES},
     {"slots", no_argument, NULL, OPT_SLOTS},
     {"regroup", no_argument, NULL, OPT_REGROUP},
+    {"types", no_argument, NULL, OPT_TYPES},
     {"verify", required_argument, NULL, OPT_VERIFY},
+    {"users", required_argument, NULL, OPT_USERS},
     {"help", no_argument, NULL, OPT_HELP},
     {0},
 };
@@ -183,7 +187,9 @@ static void take(struct run *r, int option)
     case OPT_MOVES: r->wanders = WANDER_NODES; break;
     case OPT_SLOTS: r->wanders = WANDER_SLOTS; break;
     case OPT_REGROUP: r->wanders = WANDER_GROUPS; break;
+    case OPT_TYPES: r->wanders = WANDER_TYPES; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
+    case OPT_USERS: s->users_ms = number(optarg); break;
     case OPT_TALLY: r->tally = optarg; break;
     case OPT_PAUSE: r->pause_file = optarg; break;
     case OPT_SKIP:
@@ -281,6 +287,7 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
     static const char *const wanders[] = {
         [WANDER_SOME] = "", [WANDER_NODES] = " --moves",
         [WANDER_SLOTS] = " --slots", [WANDER_GROUPS] = " --regroup",
+        [WANDER_TYPES] = " --types",
     };
     const char *large = r->large ? " --large" : wanders[r->wanders];
     char again[2048];

@@ -55,6 +55,8 @@ const struct mem_row *mem_table_get(const struct mem_table *t,
 
 static void drop(struct mem_table *t, unsigned from, unsigned to)
 {
+    if (from == to) /* it may have no rows at all */
+        return;
     for (unsigned i = from; i < to; i++) {
         t->digest -= t->v[i].hash;
         blob_unref(t->v[i].bytes);
@@ -170,10 +172,10 @@ void mem_table_kept(const struct mem_table *t, struct write_set *out)
 {
     for (unsigned i = 0; i < t->n; i++) {
         struct slice key = mem_row_key(&t->v[i]);
-        if (key.data[0] == LAYOUT_KEYSPACE ||
+        if (key.data[0] == LAYOUT_KEYSPACE || key.data[0] == LAYOUT_NEXT_TREE ||
             key.data[0] == LAYOUT_PART || key.data[0] == LAYOUT_SESSION ||
             key.data[0] == LAYOUT_REMEMBER || key.data[0] == LAYOUT_MEMBERS ||
-            key.data[0] == LAYOUT_MOVE)
+            key.data[0] == LAYOUT_MOVE || key.data[0] == LAYOUT_ACCESS)
             write_set_put(out, key, mem_row_value(&t->v[i]));
     }
 }

@@ -75,6 +75,9 @@ static uint32_t known_to(const struct sim_node *n)
 {
     return n->level == 1   ? HELLO_KNOWS_KEYS
            : n->level == 2 ? HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC
+           : n->level == 3
+               ? HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC | HELLO_KNOWS_MOVES
+           : n->level == 4 ? HELLO_KNOWS & ~(uint32_t)HELLO_KNOWS_CALLS
                            : HELLO_KNOWS;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/machine/machine.h"
+#include "node/machine/tree_owner.h"
 #include "proto/copy_item.h"
 #include "proto/map_change.h"
 #include "proto/restore.h"
@@ -112,7 +113,7 @@ static int64_t target_of(struct restoring *x, const struct copy_item *i)
     if (copy_item_owner(i, &owner, &slot, &keyspace) != STATUS_OK)
         cluster_fail(&x->c, "restored: an item that is nobody's");
     if (owner == COPY_OF_ALL)
-        return i->kind == COPY_RECORD ? -1 : 0;
+        return i->key.data[0] == LAYOUT_KEYSPACE ? -1 : 0;
     return keyspace ? -1 : (int64_t)x->c.initial->owner[slot];
 }
 
@@ -206,7 +207,8 @@ static void has_all(struct restoring *x, uint32_t group)
 
     while (next_item(&in, &i)) {
         const struct mem_row *row = mem_table_get(t, i.key);
-        if (target_of(x, &i) != group || (!row && may_be_swept(t, &i)))
+        if (target_of(x, &i) != group || copy_item_is_tree(&i) ||
+            (!row && may_be_swept(t, &i)))
             continue;
         if (!row || !slice_equal(mem_row_value(row), i.value))
             cluster_fail(&x->c, "restored: group %u lacks a record", group);
@@ -219,6 +221,48 @@ static void has_all(struct restoring *x, uint32_t group)
     if (there != brought)
         cluster_fail(&x->c, "restored: group %u has %u records, not %u", group,
                      there, brought);
+}
+
+/* Is the key there whose tree this item begins? */
+static bool has_key(const struct mem_table *t, const struct copy_item *i)
+{
+    struct buf key = {0};
+    bool has;
+
+    layout_data_key_append(&key, 0,
+                           slice_of(i->value.data + 1, i->value.size - 1));
+    has = mem_table_get(t, buf_slice(&key));
+    buf_release(&key);
+    return has;
+}
+
+/* Every page is there; and no tree will get the id of any in the backup. */
+static void has_trees(struct restoring *x, uint32_t group)
+{
+    const struct mem_table *t = homes_table(&x->c, group);
+    struct reader in = reader_of(buf_slice(&x->backup->items));
+    struct copy_item i;
+    uint64_t last = 0;
+    bool wanted = false;
+
+    if (tree_last_parse(mem_table_single(t, LAYOUT_NEXT_TREE), &last))
+        last = 0;
+    while (next_item(&in, &i)) {
+        const struct mem_row *row = mem_table_get(t, i.key);
+        if (!copy_item_is_tree(&i))
+            continue;
+        if (tree_number(get_be64(i.key.data + 5)) > last)
+            cluster_fail(&x->c, "restored: group %u would give a tree's number "
+                         "again", group);
+        if (i.key.size == COPY_TREE_KEY_BYTES)
+            wanted = target_of(x, &i) == group && has_key(t, &i);
+        else if (wanted &&
+                 (!row ||
+                  !slice_equal(mem_row_value(row),
+                               slice_of(i.value.data + COPY_PAGE_SLOT_BYTES,
+                                        i.value.size - COPY_PAGE_SLOT_BYTES))))
+            cluster_fail(&x->c, "restored: group %u lacks a page", group);
+    }
 }
 
 /* J8 */
@@ -252,8 +296,10 @@ void restored_check(const struct cluster *of, const struct taken *backup)
     for (uint32_t g = 1; g <= o.groups; g++)
         give(x, g);
     open_doors(x);
-    for (uint32_t g = 1; g <= o.groups; g++)
+    for (uint32_t g = 1; g <= o.groups; g++) {
         has_all(x, g);
+        has_trees(x, g);
+    }
     for (uint32_t g = 1; g <= o.groups; g++)
         goes_on(x, g);
     cluster_release(&x->c);

@@ -457,13 +457,26 @@ static void told(struct asker *x, const struct reply *r)
 
 /* ---- what the stores hold ---- */
 
-/* The keyspace of data or of a fence; false: it is neither. */
+/* The keyspace of data, of a fence or of a tree; false: it is none. */
 static bool keyspace_of(struct slice key, uint32_t *id)
 {
-    if (key.data[0] != LAYOUT_DATA && key.data[0] != LAYOUT_FENCE)
+    if (key.data[0] != LAYOUT_DATA && key.data[0] != LAYOUT_FENCE &&
+        key.data[0] != LAYOUT_PAGE && key.data[0] != LAYOUT_OWNER)
         return false;
     *id = get_be32(key.data + 1);
     return true;
+}
+
+static uint64_t counted_of(struct rows *r, struct slice record)
+{
+    struct layout_collection head = {0};
+    struct layout_value v;
+
+    if (layout_value_parse(record, &v) != STATUS_OK ||
+        (v.type &&
+         layout_collection_parse(v.flags, v.bytes, &head) != STATUS_OK))
+        cluster_fail(r->c, "%s", "a record that cannot be read");
+    return v.type ? head.bytes : v.bytes.size;
 }
 
 static void is_counted(struct rows *r, uint32_t group,
@@ -481,7 +494,7 @@ static void is_counted(struct rows *r, uint32_t group,
             continue;
         keys++;
         bytes += key.size - LAYOUT_DATA_PREFIX_BYTES +
-                 mem_row_value(&t->v[i]).size - LAYOUT_VALUE_HEADER_BYTES;
+                 counted_of(r, mem_row_value(&t->v[i]));
     }
     if (keys != k->keys || bytes != k->bytes)
         cluster_fail(r->c, "group %u: keyspace %u has %" PRIu64 " keys of %"

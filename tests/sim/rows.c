@@ -96,6 +96,16 @@ void rows_waited(const struct rows *r)
               (const char *)x->o.key.data, x->attempts, status_name(x->last));
 }
 
+const char *rows_unsettled(struct rows *r)
+{
+    const char *what = NULL;
+
+    for (unsigned k = 0; k < ROW_KINDS && !what; k++)
+        if (r->row[k] && kinds[k]->waits)
+            what = kinds[k]->waits(r, r->row[k]);
+    return what;
+}
+
 void rows_quiet(struct rows *r)
 {
     for (unsigned k = 0; k < ROW_KINDS; k++)
@@ -146,6 +156,8 @@ static uint64_t bound_of_clocks(const struct rows *r)
     for (unsigned i = 0; i < r->c->o.nodes; i++) {
         uint64_t wall = cluster_wall_max(r->c, &r->c->nodes[i]);
         second = MAX_OF(second, MIN_OF(first, wall));
+        if (r->c->nodes[i].id != i + 1) /* its former self may still vote */
+            second = MAX_OF(second, wall);
         first = MAX_OF(first, wall);
     }
     return r->c->o.nodes < 3 ? first : second;

@@ -11,7 +11,11 @@
  *   moments     counters, by clients of a moment's life         row_count.c
  *   together    the bank, in a keyspace that is all in one group row_bank.c
  *   large       values of which an entry can look at few        row_large.c
+ *   evaluations a counter that scripts read and write          row_evaluation.c
  *   backups     of one moment, and whole in another cluster     row_backup.c
+ *   collections each type answers as its model does            row_collection.c
+ *   queue       each element is popped once, in order           row_queue.c
+ *   leftovers   no page stays without a key that names it       row_leftover.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -35,7 +39,11 @@
     X(moments)                                                                 \
     X(large)                                                                   \
     X(together)                                                                \
-    X(backups)
+    X(backups)                                                                 \
+    X(collections)                                                             \
+    X(queue)                                                                   \
+    X(leftovers)                                                               \
+    X(evaluations)
 
 enum row_number {
 #define X(name) ROW_##name,
@@ -70,6 +78,8 @@ struct row_kind {
                      struct sim_replica *x);
     uint64_t (*part)(struct rows *r, void *row, struct sim_node *n,
                      const struct effect *e);
+    /* What has still to happen by itself before it is quiet; NULL: nothing. */
+    const char *(*waits)(struct rows *r, void *row);
 };
 #define X(name) extern const struct row_kind row_##name;
 ROW_LIST(X)
@@ -118,6 +128,8 @@ void rows_stop(struct rows *r);
 unsigned rows_waiting(const struct rows *r);
 /* It was too long: fail with what the first of them waits for. */
 _Noreturn void rows_waited(const struct rows *r);
+/* Replicas are equal: what has still to happen by itself? NULL: nothing. */
+const char *rows_unsettled(struct rows *r);
 /* Nobody waits, replicas are equal: what do the stores hold? */
 void rows_quiet(struct rows *r);
 

@@ -67,6 +67,7 @@ void smaller_apply(const struct smaller *s, struct course *x)
         x->operations_max = s->operations;
     x->losses = s->losses;
     x->o.verify_ms = s->verify_ms;
+    x->o.users_ms = s->users_ms;
 }
 
 static size_t put(char *out, size_t size, size_t at, const char *text)
@@ -96,6 +97,8 @@ void smaller_command(const struct smaller *s, uint64_t seed, char *out,
 
     if (s->verify_ms)
         at = put_number(out, size, at, "verify", s->verify_ms);
+    if (s->users_ms)
+        at = put_number(out, size, at, "users", s->users_ms);
     if (s->nodes)
         at = put_number(out, size, at, "nodes", s->nodes);
     if (s->groups)

@@ -8,6 +8,7 @@
 /* What is left out of the trial of a seed. Zero-initialised: nothing. */
 struct smaller {
     uint64_t verify_ms;  /* no smaller: cluster_options */
+    uint64_t users_ms;   /* ... nor is this */
     uint8_t *skip;       /* by number of the fault */
     unsigned n_skip;
     unsigned nodes, groups, rounds, clients; /* 0: as the seed says */

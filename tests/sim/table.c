@@ -7,10 +7,11 @@
  * FILE has a line NAME SEED per bug; NAME SEED LOSS if it takes one kind of
  * losses in all seeds (faults.h); NAME SEED moves if nodes and replicas have to
  * come and go in all of them, NAME SEED slots if slots do, too, NAME SEED
- * regroup if groups do as well; or NAME PROGRAM TEST if only a unit test can
- * show it (unit_row.h); # begins a comment. --only NAME takes one bug, --max N
- * tries fewer seeds, --jobs N runs so many at once. Ends with 1 if a bug was
- * not found, or if a seed that finds one fails without it too. */
+ * regroup if groups do as well, NAME SEED types if it takes collections; or
+ * NAME PROGRAM TEST if only a unit test can show it (unit_row.h); # begins a
+ * comment. --only NAME takes one bug, --max N tries fewer seeds, --jobs N runs
+ * so many at once. Ends with 1 if a bug was not found, or if a seed that finds
+ * one fails without it too. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -116,6 +117,7 @@ static bool read_row(const char *line, struct row *r)
     r->wanders = !strcmp(loss, "moves")     ? WANDER_NODES
                  : !strcmp(loss, "slots")   ? WANDER_SLOTS
                  : !strcmp(loss, "regroup") ? WANDER_GROUPS
+                 : !strcmp(loss, "types")   ? WANDER_TYPES
                                             : WANDER_SOME;
     return n == 2 || r->losses || r->wanders;
 }

@@ -3,6 +3,7 @@
 
 #include "tests/sim/check.h"
 #include "tests/sim/steward.h"
+#include "tests/sim/users.h"
 
 enum { CONVERGED_MS = 15000, MOVED_MS = 120000 };
 
@@ -27,6 +28,7 @@ static void on_applied(void *arg, struct sim_node *n, struct sim_replica *r)
 static void on_replied(void *arg, struct sim_node *n, const struct effect *e)
 {
     if (steward_replied(&((struct trial *)arg)->c, e) ||
+        users_replied(&((struct trial *)arg)->c, e) ||
         rows_replied(&((struct trial *)arg)->rows, n, e))
         return;
     clients_replied(&((struct trial *)arg)->clients, e);
@@ -135,6 +137,8 @@ void trial_init(struct trial *t, const struct cluster_options *o)
     cluster_init(&t->c, o, &judge);
     if (o->moves)
         steward_begin(&t->c);
+    if (o->users_ms)
+        users_begin(&t->c);
     faults_init(&t->faults, &t->c);
     clients_init(&t->clients, &t->c, 8, 6);
 }
@@ -143,6 +147,7 @@ void trial_release(struct trial *t)
 {
     cluster_release(&t->c);
     steward_end(&t->c);
+    users_end(&t->c);
     faults_release(&t->faults);
     rows_release(&t->rows);
     clients_release(&t->clients);
@@ -270,7 +275,8 @@ void trial_isolate(struct trial *t, struct sim_node *n, bool cut)
 
 static bool converged(struct trial *t, void *arg UNUSED)
 {
-    return !steward_waits(&t->c) && invariants_converged(&t->invariants);
+    return !users_waits(&t->c) && !steward_waits(&t->c) &&
+           invariants_converged(&t->invariants);
 }
 
 void trial_converge(struct trial *t)

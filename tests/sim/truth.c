@@ -87,8 +87,8 @@ void truth_note(struct truth *t, struct cluster *c, uint32_t group,
 
     for (unsigned i = 0; i < n; i++) {
         const struct change *x = &changes[i];
-        if (x->keyspace)
-            continue; /* watches are of "default" */
+        if (x->keyspace || x->kind == CHANGE_DEED)
+            continue; /* watches are of "default", and of values */
         if (at == t->n) {
             if (at && t->v[at - 1].version > x->version)
                 cluster_fail(c, "group %u: a change of version %" PRIu64
@@ -133,7 +133,8 @@ void truth_equals(const struct truth_keys *k, struct homes *o)
                          group, (int)x->size, (const char *)x->bytes,
                          row ? "there" : "gone", (int)x->last.kind);
         if (row && (layout_value_parse(mem_row_value(row), &v) != STATUS_OK ||
-                    truth_digest(v.bytes) != x->last.value))
+                    truth_digest(v.type ? slice_str("") : v.bytes) !=
+                        x->last.value))
             cluster_fail(o->c, "group %u: %.*s is not what its last event said",
                          group, (int)x->size, (const char *)x->bytes);
     }

@@ -104,6 +104,20 @@ static void come_back(struct write *w)
     w->sent = false;
 }
 
+/* A void of what was given up is in no order, but has doubts, too. */
+static void doubt(struct write *w)
+{
+    if (w->settles)
+        w->order.doubtful = true;
+    else
+        order_doubt(&w->owner->order, &w->order);
+}
+
+static bool is_overtaken(const struct write *w)
+{
+    return w->order.overtaken && !w->order.doubtful;
+}
+
 /* ---- the end ---- */
 
 static void void_ended(struct write *w, enum status st, uint64_t clock)
@@ -133,9 +147,10 @@ static void finish(struct write *w, enum status st, uint64_t version,
         void_ended(w, st, clock);
         return;
     }
-    if (w->maybe && (status_retry(st) == RETRY_SAFE || st == STATUS_INVALID))
+    if (w->order.doubtful &&
+        (status_retry(st) == RETRY_SAFE || st == STATUS_INVALID))
         told = STATUS_UNKNOWN;
-    if (w->sent && status_retry(told) != RETRY_SAFE)
+    if (status_retry(told) != RETRY_SAFE)
         order_executed(&w->order);
     order_remove(&x->order, &w->order);
     if (w->by && identity_is_decided(st, clock))
@@ -212,7 +227,7 @@ static bool settle_first(struct write *w)
 struct copy {
     struct writer *of;
     enum op op;
-    bool settles;
+    bool is_void;
     unsigned key;
     size_t number;
     struct origin from;
@@ -232,10 +247,8 @@ static void arrive(struct cluster *c, struct sim_loop *l, void *arg,
         if (k->op == OP_SET)
             workload_value(k->number, &value);
         q.operation.value = buf_slice(&value);
-        if (k->settles) { /* no key has that version */
-            q.operation.flags = OPERATION_IF_VERSION;
-            q.operation.if_version = UINT64_MAX;
-        }
+        if (k->is_void)
+            q.operation = given_up_void(q.operation.key);
         q.session = k->session;
         q.from = k->from;
         q.deadline = instant_add(cluster_clock(c, l->node), MS(k->ms));
@@ -274,6 +287,18 @@ static struct sim_node *choose(const struct write *w)
     return silent;
 }
 
+/* A door may refuse a write (BUSY) and let in the next. Now and then one does,
+ * and that answer and those after it come too late. */
+static bool is_refused_unheard(struct writer *x)
+{
+    enum { ONE_IN = 128, DEAF_MS = 300 };
+
+    if (rng_below(&x->rng, ONE_IN))
+        return false;
+    x->deaf_until = clock_of(x).ms + DEAF_MS;
+    return true;
+}
+
 static void send(struct write *w, struct sim_node *n)
 {
     struct writer *x = w->owner;
@@ -289,13 +314,17 @@ static void send(struct write *w, struct sim_node *n)
     w->place = n->place;
     w->tried = ++x->tries;
     w->attempts++;
-    *k = (struct copy){.of = x, .op = w->op, .settles = w->settles,
+    *k = (struct copy){.of = x, .op = w->op,
+                       .is_void = w->settles || w->order.voided,
                        .key = w->key, .number = w->number,
                        .from = {.conn = conn_of(x, n->place),
                                 .id = w->tried},
                        .ms = left - left / 16};
     identity_session(w->by, &w->id, clock_of(x), MS(left), &k->session);
-    cluster_later(c, &n->loops[x->index % n->n_loops], 0, arrive, k);
+    if (is_refused_unheard(x))
+        free(k);
+    else
+        cluster_later(c, &n->loops[x->index % n->n_loops], 0, arrive, k);
     again(w, ATTEMPT_MS);
 }
 
@@ -306,13 +335,12 @@ static void try_send(struct cluster *c UNUSED, struct write *w)
     struct sim_node *n;
 
     if (w->sent) { /* silence: somebody else may answer */
-        w->maybe = true;
-        w->order.doubtful = true;
+        doubt(w);
         suspect(w);
         come_back(w);
     }
-    if (!w->settles && w->order.overtaken && w->last != STATUS_OK) {
-        finish(w, w->last, 0, 0);
+    if (is_overtaken(w)) {
+        finish(w, w->last != STATUS_OK ? w->last : STATUS_TIMEOUT, 0, 0);
         return;
     }
     n = choose(w);
@@ -323,7 +351,8 @@ static void try_send(struct cluster *c UNUSED, struct write *w)
     }
     line = &x->generation[n->place];
     if (!w->settles &&
-        (settle_first(w) || !order_may_send(&x->order, &w->order, line))) {
+        ((!order_wants_void(&w->order) && settle_first(w)) ||
+         !order_may_send(&x->order, &w->order, line))) {
         again(w, 5);
         return;
     }
@@ -361,17 +390,30 @@ static void refused(struct write *w, const struct reply *r)
     struct writer *x = w->owner;
 
     if (status_retry(r->status) == RETRY_UNSAFE)
-        w->maybe = w->order.doubtful = true;
-    if (!w->maybe && identity_mistimed(&w->id, r->status, r->clock)) {
+        doubt(w);
+    if (!w->order.doubtful && identity_mistimed(&w->id, r->status, r->clock)) {
         w->id.not_after = 0;
     } else if (retry_verdict(r->status, true) == VERDICT_DONE ||
-               (!w->settles && w->order.overtaken)) {
+               is_overtaken(w)) {
         finish(w, r->status, 0, r->clock);
         return;
     }
     w->last = r->status;
     come_back(w);
     again(w, retry_pause(w->attempts, &x->rng).ms);
+}
+
+/* Its void was executed in its place: it begins anew, under another id. */
+static void renew(struct write *w)
+{
+    identity_has_copies(w->by, &w->id);
+    identity_answered(w->by, &w->id, STATUS_NOT_MET);
+    identity_forget(w->by, &w->id);
+    w->by = NULL;
+    w->last = STATUS_OK;
+    come_back(w);
+    order_renew(&w->owner->order, &w->order);
+    again(w, 1);
 }
 
 bool writer_replied(struct writer *x, const struct effect *e)
@@ -387,14 +429,17 @@ bool writer_replied(struct writer *x, const struct effect *e)
             w = &x->write[i];
     if (r->hint_node)
         (void)routes_set_leader(&x->routes, r->hint_group, r->hint_node);
-    if (!w)
+    if (!w || clock_of(x).ms < x->deaf_until)
         return true; /* too late, or to an earlier try */
     if (r->clock) {
         identity_told(w->by, clock_of(x), r->clock);
         identity_told(&x->identities.time, clock_of(x), r->clock);
     }
-    if (r->status == STATUS_OK || r->status == STATUS_NOT_FOUND ||
-        r->status == STATUS_NOT_MET)
+    if (w->order.voided &&
+        given_up_void_won(&(struct operation){.op = w->op}, &r->operation))
+        renew(w);
+    else if (r->status == STATUS_OK || r->status == STATUS_NOT_FOUND ||
+             r->status == STATUS_NOT_MET)
         finish(w, r->status, r->version, r->clock);
     else
         refused(w, r);

@@ -4,10 +4,11 @@
  * a key stay in order (order.h), each has an id and is sent again, also after
  * silence, until its time is over (identity.h); what was given up is settled
  * before a later write to its slot goes out (given_up.h). Their requests lie in
- * the sockets of nodes that stand still.
+ * the sockets of nodes that stand still, and now and then they miss a refusal
+ * and what is answered after it.
  *
- * What holds: a write that was given up is never executed behind a later one of
- * the same writer to the same key (struct past, `ordered`). */
+ * What holds: no write, sent again or given up, is executed behind a later one
+ * of the same writer to the same key (struct past, `ordered`). */
 #ifndef TESTS_SIM_WRITERS_H
 #define TESTS_SIM_WRITERS_H
 
@@ -24,7 +25,7 @@ enum { WRITERS_MAX = 3, WRITES_MAX = 12, WRITER_PLACE = 40 };
 /* A write, or a void that settles some. */
 struct write {
     struct writer *owner;
-    bool busy, sent, maybe; /* maybe: an earlier try may be executed */
+    bool busy, sent;
     size_t number;          /* in the history */
     enum op op;
     unsigned key;
@@ -51,6 +52,7 @@ struct writer {
     struct given_ups given_ups;
     struct rng rng;
     uint64_t tries;
+    uint64_t deaf_until; /* answers before that come too late */
     struct write write[WRITES_MAX];
 };
 

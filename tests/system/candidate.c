@@ -114,6 +114,8 @@ int main(int argc, char **argv)
     struct coat_options options = COAT_OPTIONS;
     struct candidate c = {0};
 
+    if (coat_options_from_env(&options, error, sizeof error))
+        errx(2, "%s", error);
     if (argc != 5)
         errx(2, "usage: candidate HOST:PORT,... ELECTION KEY TTL_MS");
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -18,10 +18,14 @@ import subprocess
 import tempfile
 import time
 
+import certificates
+import login
+
 used = []  # by the test that runs: its clusters, for who tells why it failed
 _programs = {}
 _root = None
 _options = ()  # of every daemon
+_authority = None  # of a run with TLS: each cluster gets a copy
 
 PATIENT = ("--timeout", "30000")  # before what a test itself says
 # Limits end what hangs. What a test says is plenty on a machine of its own; one
@@ -57,6 +61,23 @@ def setup(build, options=()):
             if name in files and os.access(path, os.X_OK):
                 _programs[name] = path
     _root = _real_disk(build)
+
+
+def secure_all(folder):
+    """From now on clusters have TLS and a user unless they say otherwise, and
+    whatever is started here trusts them and logs in. The authority is made in
+    this folder."""
+    global _authority
+    _authority = certificates.Authority(program("coatcheck"), folder).make()
+    os.environ.update(COATCHECK_CA=_authority.cert, COATCHECK_USER=login.USER,
+                      COATCHECK_PASSWORD=login.PASSWORD)
+
+
+def authority_of(folder):
+    """That of the cluster in this folder; made when it is first asked for."""
+    own = certificates.Authority(program("coatcheck"),
+                                 os.path.join(folder, "certs"))
+    return own if os.path.exists(own.cert) else own.make(_authority)
 
 
 def build_folder():
@@ -155,8 +176,10 @@ def die_with_parent():
 class Node:
     """One daemon: its data, ports and process."""
 
-    def __init__(self, folder, number, base_port):
+    def __init__(self, folder, number, base_port, secure=None):
         self.number = number
+        self.secure = bool(_authority) if secure is None else secure
+        self.name = f"n{number}"  # with TLS
         self.folder = os.path.join(folder, f"n{number}")
         self.data = os.path.join(self.folder, "data")
         self.log = os.path.join(self.folder, "log")
@@ -164,15 +187,17 @@ class Node:
         self.extra = []
         self.daemon = "coatcheckd"
         self.host = "127.0.0.1"
+        self.public = False  # its host is: it says insecure, and has no users
         self.prefix = []  # runs the daemon: ["ip", "netns", "exec", ...]
         self.environment = {}
         self.move(base_port + 10 * number)
         os.makedirs(self.data)
 
     def move(self, port):
-        """Listen on this port and the next two from the next start on."""
+        """Listen on this port and the next three from the next start on."""
         self.port, self.peer_port = port, port + 1
         self.redis_port = port + 2
+        self.http_port = port + 3
         self.endpoint = f"{self.host}:{port}"
 
     def arguments(self):
@@ -180,7 +205,22 @@ class Node:
                 "--listen", self.endpoint,
                 "--peer-listen", f"{self.host}:{self.peer_port}",
                 "--redis-listen", f"{self.host}:{self.redis_port}",
-                *_options, *self.extra]
+                "--http-listen", f"{self.host}:{self.http_port}",
+                *self.tls_options(), *_options, *self.extra]
+
+    def tls_options(self):
+        """Its certificate is made when it is first needed."""
+        ports = (self.port, self.peer_port, self.redis_port, self.http_port)
+        login.belong(ports, os.path.dirname(self.folder))
+        if not self.secure:
+            certificates.speak(ports, None)
+            return ["--insecure"] if self.public else []
+        authority = authority_of(os.path.dirname(self.folder))
+        cert, key = authority.node(self.name, self.host)
+        certificates.speak(ports, authority.cert)
+        return ["--name", self.name, "--tls-cert", cert, "--tls-key", key,
+                "--tls-ca", authority.cert,
+                *(["--insecure"] if self.public else [])]
 
     def start(self):
         """Start the daemon; does not wait. See wait_ready."""
@@ -258,15 +298,20 @@ class Cluster:
     """Nodes 1..n in a folder of their own. Use it with `with`."""
 
     def __init__(self, nodes=3, groups=6, replicas=None, start=True,
-                 options=(), init=()):
+                 options=(), init=(), secure=None):
+        """secure: TLS on every port; None: as the run says, and then with a
+        user, too."""
         self.folder = tempfile.mkdtemp(prefix="coatcheck-", dir=_root)
         used.append(self)
         self.base_port = free_base_port(nodes)
         self.groups = groups
         self.replicas = replicas or min(nodes, 3)
-        self.nodes = {n: Node(self.folder, n, self.base_port)
+        self.nodes = {n: Node(self.folder, n, self.base_port, secure)
                       for n in range(1, nodes + 1)}
         self.prefix = []  # runs the clients
+        self.has_user = secure is None and bool(_authority)
+        if secure is not None:
+            self.clients_trust(secure and authority_of(self.folder).cert)
         self.init = init  # more for `cluster init`
         for node in self.nodes.values():
             node.extra = list(options)
@@ -276,6 +321,10 @@ class Cluster:
             except BaseException:
                 self.stop_all()
                 raise
+
+    def clients_trust(self, file):
+        """These authorities, from now on; False: they speak plainly."""
+        self.prefix = ["env", f"COATCHECK_CA={file or ''}"]
 
     def __enter__(self):
         return self
@@ -301,7 +350,18 @@ class Cluster:
         done = self.cli("cluster", "init", "--groups", str(self.groups),
                         "--replicas", str(self.replicas), *self.init)
         expect(done.code == 0, f"cluster init: {done.err}")
+        self.add_user()
         self.wait_healthy()
+
+    def add_user(self):
+        """That of a run with --secure, as deploy/up does; else nothing."""
+        if not self.has_user:
+            return
+        done = self.cli("user", "add", login.USER, "--role", "admin",
+                        "--new-password-file", "-",
+                        stdin=login.PASSWORD.encode())
+        expect(done.code == 0, f"user add: {done.err}")
+        login.close(self.folder)
 
     def complaints(self):
         """What sanitizers and assertions wrote into the nodes' logs."""

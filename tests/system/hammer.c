@@ -468,6 +468,8 @@ int main(int argc, char **argv)
     struct coat_options options = COAT_OPTIONS;
     char error[COAT_ERROR_MAX];
 
+    if (coat_options_from_env(&options, error, sizeof error))
+        errx(2, "%s", error);
     parse(&h.o, argc, argv);
     h.journal = -1;
     if (strcmp(h.o.mode, "verify") == 0) {

@@ -3,7 +3,10 @@
 A test is a function with @test whose name is a sentence and whose docstring
 says what would break. It fails by raising; cluster.Failure is the usual way.
 @test(long=True) marks one that only runs with --long. Several run at a time;
-@test(alone="why") marks one that no other may run beside."""
+@test(alone="why") marks one that no other may run beside,
+@test(slow=True) one that --quick leaves out,
+@test(plain="why") one that --secure leaves out although its file is chosen."""
+import collections
 import importlib
 import os
 import re
@@ -18,6 +21,14 @@ import workers
 _tests = []
 _shared = []
 
+# Files whose tests also run with TLS and a login. The others look at bytes on
+# the wire, start no cluster or an older release, or choose for themselves.
+BOTH_WAYS = """alarms backup cli damage databases disk_full dump election
+    exactly_once expiry failpoints groups histories kills large_values ledger
+    machines moves moves_seen nodes old_data operators_day order partitions
+    recover redis redis_once redis_scan refusals replicas scan threads verify
+    watch""".split()
+
 
 def skip(why):
     """End the test: it counts as passed, with a line that says why it was not
@@ -28,8 +39,11 @@ def skip(why):
 class Test:
     """A registered one."""
 
-    def __init__(self, function, long, alone):
+    def __init__(self, function, long, alone, plain, slow):
+        self.slow = slow
         self.function, self.long, self.alone = function, long, alone
+        self.both_ways = not plain and \
+            function.__module__.removeprefix("test_") in BOTH_WAYS
         self.name = function.__name__.replace("_", " ")
 
     def matches(self, pattern):
@@ -37,9 +51,9 @@ class Test:
             re.search(pattern, self.function.__name__)
 
 
-def test(function=None, long=False, alone=""):
+def test(function=None, long=False, alone="", plain="", slow=False):
     def register(f):
-        _tests.append(Test(f, long, alone))
+        _tests.append(Test(f, long, alone, plain, slow))
         return f
     return register(function) if function else register
 
@@ -63,23 +77,44 @@ def _release_shared(failed):
 
 
 def _tail_of_logs(folder):
-    """The end of each node's log; of a cluster that ended well nothing is
-    left."""
+    """Print the end of each node's log; of a cluster that ended well nothing is
+    left. Gives the events that were logged as errors."""
+    errors = []
     for base, _, files in sorted(os.walk(folder)):
         if "log" not in files:
             continue
         with open(os.path.join(base, "log"), errors="replace") as f:
             print(f"    ---- {base}/log")
-            for line in f.read().splitlines()[-15:]:
-                print(f"    {line[:400]}")
+            text = f.read()
+        for line in text.splitlines()[-15:]:
+            print(f"    {line[:400]}")
+        errors += re.findall(r"^\S+ error (\w+)", text, re.M)
+    return errors
 
 
-def load():
-    """Import every test_*.py of this folder, in order of names."""
+def in_a_line(e):
+    """Where it was raised and how its message begins; before that the same of
+    what it has interrupted, as a clean-up that fails does."""
+    frames = [f"{os.path.basename(f.filename)}:{f.lineno}"
+              for f in traceback.extract_tb(e.__traceback__)
+              if f.name not in ("expect", "_run_one") and
+              not f.filename.startswith(os.path.dirname(os.__file__))]
+    text = str(e) if isinstance(e, cluster.Failure) else \
+        f"{type(e).__name__}: {e}"
+    text = " | ".join(filter(None, map(str.strip, text.splitlines())))
+    before = None if e.__suppress_context__ else e.__context__
+    return (f"{in_a_line(before)}; then " if before else "") + \
+        f"{' > '.join(frames[:2] + frames[2:][-2:])}: {text[:400]}"
+
+
+def load(both_ways=None):
+    """Import every test_*.py of this folder, in order of names. True: keep only
+    the tests that run both ways; False: only the others."""
     here = os.path.dirname(os.path.abspath(__file__))
     for name in sorted(os.listdir(here)):
         if re.fullmatch(r"test_\w+\.py", name):
             importlib.import_module(name[:-3])
+    _tests[:] = [t for t in _tests if both_ways in (None, t.both_ways)]
 
 
 def _processor_time():
@@ -89,7 +124,8 @@ def _processor_time():
 
 
 def _run_one(t):
-    """True if it passed. Prints one line, and more if it did not."""
+    """Why it failed, in a line; "" if it passed. Prints one line, and more if
+    it did not pass."""
     start, computed = time.monotonic(), _processor_time()
     cluster.used.clear()
 
@@ -105,37 +141,40 @@ def _run_one(t):
         raise
     except cluster.Skipped as e:
         tell("skipped", f": {e}")
-        return True
+        return ""
     except BaseException as e:
         tell("FAILED")
         if isinstance(e, cluster.Failure):
             print(f"    {e}")
         else:
             traceback.print_exc(file=sys.stdout)
-        for c in cluster.used:
-            _tail_of_logs(c.folder)
+        errors = collections.Counter(
+            event for c in cluster.used for event in _tail_of_logs(c.folder))
         if _shared and (_shared[0] in cluster.used or
                         _shared[0].complaints()):
             _release_shared(failed=True)
-        return False
+        return f"{t.name}: {in_a_line(e)}" + \
+            (f"; nodes logged errors: {dict(errors)}" if errors else "")
     tell("ok")
-    return True
+    return ""
 
 
 def _end():
-    """The shared cluster ends; True if nothing was wrong with it."""
+    """The shared cluster ends; what was wrong with it, if anything."""
     try:
         _release_shared(failed=False)
     except cluster.Failure as e:
         print(f"FAILED  the shared cluster at its end: {e}")
-        return False
-    return True
+        return f"the shared cluster at its end: {in_a_line(e)}"
+    return ""
 
 
-def run(only, long, list_only, jobs):
+def run(only, long, list_only, jobs, quick=False):
     """Run what matches, up to `jobs` at a time; the exit code."""
     chosen = [t for t in _tests
-              if t.matches(only) and (long or not t.long)]
+              if t.matches(only) and (long or not t.long) and
+              not (quick and t.slow)]
+    chosen.sort(key=lambda t: not t.slow)  # nobody waits for them at the end
     if list_only:
         for t in chosen:
             print(t.name)
@@ -146,6 +185,8 @@ def run(only, long, list_only, jobs):
         results += workers.run(some, at_once, _run_one, _end)
     if not chosen:
         print(f"no test matches '{only}'")
-    print(f"{results.count(True)} passed, {results.count(False)} failed",
-          flush=True)
-    return 0 if results and all(results) else 1
+    failed = [why for why in results if why]
+    for why in failed:
+        print(f"failed: {why}")
+    print(f"{results.count('')} passed, {len(failed)} failed", flush=True)
+    return 0 if results and not failed else 1

@@ -1,7 +1,7 @@
 /* ledger.c - a bank and some counters, to be run while things break.
  *
  *   ledger [--endpoint HOST:PORT,...] [--accounts A] [--concurrency C]
- *          [--timeout MS] [--log FILE]
+ *          [--lanes L] [--timeout MS] [--log FILE]
  *
  * C clients until SIGTERM, each with one request at a time:
  *
@@ -20,6 +20,11 @@
  * and has to be exactly what was acknowledged; writes of unknown outcome may
  * count or not, and are told, as are calls that failed. FILE gets a line of
  * figures now and then.
+ *
+ * L of the clients have a lane of their own. The others share one, so a write
+ * of theirs that was refused is not repeated once a later one to its key has
+ * been executed (coatcheck.h). Where that is so it is told as overtaken, not as
+ * failed.
  *
  * Exits with 1 and says what was wrong as soon as anything is. Uses nothing but
  * the public library. */
@@ -44,7 +49,10 @@ struct client {
     struct ledger *l;
     uv_timer_t pause;
     enum kind kind;
+    unsigned lane; /* 0: the shared one */
     unsigned from, to, counter;
+    unsigned ordered_by; /* its request's key, as a place in `executed` */
+    uint64_t request;    /* its number among all */
     int64_t amount, from_has, to_has;
     uint64_t ended_before; /* transfers, when the audit was asked */
     int64_t seen[COUNTERS];
@@ -58,11 +66,14 @@ struct ledger {
     struct client clients[CLIENTS_MAX];
     const char *endpoint, *log_path;
     FILE *log;
-    unsigned accounts, concurrency, timeout, running;
+    unsigned accounts, concurrency, lanes, timeout, running;
     uint64_t random;
     uint64_t begun, transfers, unknown_transfers; /* of transfers */
     uint64_t counts, unknown_counts;
-    uint64_t audits, conflicts, retried, failed;
+    uint64_t audits, conflicts, retried, overtaken, failed;
+    uint64_t requests;
+    /* Of each key the last request on the shared lane that was executed. */
+    uint64_t executed[ACCOUNTS_MAX + COUNTERS];
     bool stopping;
 };
 
@@ -106,6 +117,14 @@ static struct coat_call call_of(const struct ledger *l)
     return (struct coat_call){.timeout = l->timeout};
 }
 
+/* For the client's next request, which is ordered by this key. */
+static struct coat_call call_by(struct client *c, unsigned key)
+{
+    c->ordered_by = key;
+    c->request = ++c->l->requests;
+    return (struct coat_call){.timeout = c->l->timeout, .lane = c->lane};
+}
+
 static void submitted(enum coat_status rv)
 {
     if (rv)
@@ -126,12 +145,30 @@ static void ask_again(struct client *c, unsigned pause)
     uv_timer_start(&c->pause, after_pause, pause, 0);
 }
 
+static void executed(const struct client *c)
+{
+    uint64_t *last = &c->l->executed[c->ordered_by];
+
+    if (!c->lane && c->request > *last)
+        *last = c->request;
+}
+
+/* The library says so, and it is true. */
+static bool is_overtaken(const struct client *c, const struct coat_reply *r)
+{
+    return !c->lane && c->l->executed[c->ordered_by] > c->request &&
+           coat_status_retry(r->status) == COAT_RETRY_SAFE &&
+           strstr(r->detail, "a later write");
+}
+
 /* What is there to do after any reply but a good one. */
 static void refused(struct client *c, const struct coat_reply *r)
 {
     struct ledger *l = c->l;
 
-    if (!l->failed++)
+    if (is_overtaken(c, r))
+        l->overtaken++;
+    else if (!l->failed++)
         warnx("a call failed: %s %s", coat_status_text(r->status), r->detail);
     switch (coat_status_retry(r->status)) {
     case COAT_RETRY_UNSAFE:
@@ -180,6 +217,7 @@ static void on_audit(const struct coat_reply *r, void *user)
         refused(c, r);
         return;
     }
+    executed(c);
     check_books(c->l, r->value, c->ended_before, c->l->begun);
     c->l->audits++;
     ask_again(c, 0);
@@ -195,6 +233,7 @@ static void on_transfer(const struct coat_reply *r, void *user)
         refused(c, r);
         return;
     }
+    executed(c);
     if (coat_transaction_results(r->value, &first, NULL, 0) < 0)
         errx(1, "a transfer has no results");
     if (first || c->kind == ADD)
@@ -214,6 +253,7 @@ static void on_count(const struct coat_reply *r, void *user)
         refused(c, r);
         return;
     }
+    executed(c);
     if (r->number <= *seen)
         errx(1, "counter %u went from %" PRId64 " to %" PRId64, c->counter,
              *seen, r->number);
@@ -224,10 +264,10 @@ static void on_count(const struct coat_reply *r, void *user)
 
 /* ---- asking ---- */
 
-static void audit_submit(struct ledger *l, coat_on_reply *on_reply, void *user)
+static void audit_submit(struct ledger *l, struct coat_call how,
+                         coat_on_reply *on_reply, void *user)
 {
     struct coat_transaction *t = coat_transaction_new();
-    struct coat_call how = call_of(l);
     char name[KEY_SIZE];
 
     for (unsigned i = 0; i < l->accounts; i++)
@@ -241,7 +281,7 @@ static void audit_submit(struct ledger *l, coat_on_reply *on_reply, void *user)
 static void add_submit(struct client *c)
 {
     struct coat_transaction *t = coat_transaction_new();
-    struct coat_call how = call_of(c->l);
+    struct coat_call how = call_by(c, c->from);
     char name[KEY_SIZE];
 
     c->l->begun++;
@@ -262,7 +302,7 @@ static struct coat_bytes digits(int64_t n, char *text)
 static void exchange_submit(struct client *c)
 {
     struct coat_transaction *t = coat_transaction_new();
-    struct coat_call how = call_of(c->l);
+    struct coat_call how = call_by(c, c->from);
     char from[KEY_SIZE], to[KEY_SIZE], text[KEY_SIZE];
 
     c->kind = EXCHANGE;
@@ -293,6 +333,7 @@ static void on_look(const struct coat_reply *r, void *user)
         refused(c, r);
         return;
     }
+    executed(c);
     if (coat_transaction_results(r->value, NULL, out, 2) != 2)
         errx(1, "a look at two accounts has not two results");
     c->from_has = number_of(out[0].value);
@@ -303,7 +344,7 @@ static void on_look(const struct coat_reply *r, void *user)
 static void look_submit(struct client *c)
 {
     struct coat_transaction *t = coat_transaction_new();
-    struct coat_call how = call_of(c->l);
+    struct coat_call how = call_by(c, c->from);
     char name[KEY_SIZE];
 
     coat_transaction_get(t, account(c->from, name));
@@ -314,10 +355,11 @@ static void look_submit(struct client *c)
 
 static void count_submit(struct client *c)
 {
-    struct coat_call how = call_of(c->l);
+    struct coat_call how;
     char name[KEY_SIZE];
 
     c->counter = below(c->l, COUNTERS);
+    how = call_by(c, ACCOUNTS_MAX + c->counter);
     submitted(coat_incr(c->l->library, counter(c->counter, name), 1, NULL,
                         &how, on_count, c));
 }
@@ -345,7 +387,7 @@ static void ask(struct client *c)
     else if (c->kind == ADD)
         add_submit(c);
     else if (c->kind == AUDIT)
-        audit_submit(l, on_audit, c);
+        audit_submit(l, call_by(c, 0), on_audit, c);
     else
         count_submit(c);
 }
@@ -442,7 +484,7 @@ static void on_last_audit(const struct coat_reply *r, void *user)
 static void end(struct ledger *l)
 {
     last = (struct last){.l = l};
-    audit_submit(l, on_last_audit, &last);
+    audit_submit(l, call_of(l), on_last_audit, &last);
 }
 
 /* ---- main ---- */
@@ -459,9 +501,10 @@ static void figures(const struct ledger *l, FILE *f)
 {
     fprintf(f, "transfers=%" PRIu64 " audits=%" PRIu64 " counts=%" PRIu64
                " conflicts=%" PRIu64 " retried=%" PRIu64 " unknown=%" PRIu64
-               " failed=%" PRIu64 "\n",
+               " overtaken=%" PRIu64 " failed=%" PRIu64 "\n",
             l->transfers, l->audits, l->counts, l->conflicts, l->retried,
-            l->unknown_transfers + l->unknown_counts, l->failed);
+            l->unknown_transfers + l->unknown_counts, l->overtaken,
+            l->failed);
     fflush(f);
 }
 
@@ -489,7 +532,8 @@ static void parse(struct ledger *l, int argc, char **argv)
     static const struct option list[] = {
         {"endpoint", 1, 0, 'e'},    {"accounts", 1, 0, 'a'},
         {"concurrency", 1, 0, 'c'}, {"timeout", 1, 0, 't'},
-        {"log", 1, 0, 'l'},         {0}};
+        {"log", 1, 0, 'l'},         {"lanes", 1, 0, 'n'},
+        {0}};
     int c, i = 0;
 
     while ((c = getopt_long(argc, argv, "", list, &i)) != -1) {
@@ -499,6 +543,7 @@ static void parse(struct ledger *l, int argc, char **argv)
         case 'l': l->log_path = optarg; break;
         case 'a': l->accounts = number(name, optarg, 2, ACCOUNTS_MAX); break;
         case 'c': l->concurrency = number(name, optarg, 1, CLIENTS_MAX); break;
+        case 'n': l->lanes = number(name, optarg, 0, CLIENTS_MAX); break;
         case 't': l->timeout = number(name, optarg, 1, 600000); break;
         default: exit(2);
         }
@@ -510,6 +555,8 @@ static void begin(struct ledger *l)
     struct coat_options options = COAT_OPTIONS;
     char error[COAT_ERROR_MAX];
 
+    if (coat_options_from_env(&options, error, sizeof error))
+        errx(2, "%s", error);
     if (uv_loop_init(&l->loop) || uv_signal_init(&l->loop, &l->on_term) ||
         uv_timer_init(&l->loop, &l->log_timer))
         errx(1, "cannot make an event loop");
@@ -517,6 +564,7 @@ static void begin(struct ledger *l)
     l->running = l->concurrency;
     for (unsigned i = 0; i < l->concurrency; i++) {
         l->clients[i].l = l;
+        l->clients[i].lane = i < l->lanes ? i + 1 : 0;
         l->clients[i].pause.data = &l->clients[i];
         uv_timer_init(&l->loop, &l->clients[i].pause);
     }

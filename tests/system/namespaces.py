@@ -50,7 +50,7 @@ class NetCluster(Cluster):
 
     def _wire(self):
         self._space(self.name)
-        self.prefix = ["ip", "netns", "exec", self.name]
+        self.prefix = ["ip", "netns", "exec", self.name, *self.prefix]
         _ip("-n", self.name, "link", "add", "hub", "type", "bridge")
         _ip("-n", self.name, "addr", "add", "10.201.0.254/24", "dev", "hub")
         _ip("-n", self.name, "link", "set", "hub", "up")
@@ -64,6 +64,7 @@ class NetCluster(Cluster):
             _ip("-n", self.name, "link", "set", f"wire{n}", "master", "hub",
                 "up")
             node.host = f"10.201.0.{n}"
+            node.public = True
             node.prefix = ["ip", "netns", "exec", space]
             node.move(node.port)
 

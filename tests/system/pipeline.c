@@ -118,6 +118,8 @@ int main(int argc, char **argv)
     static struct pipeline p;
     char error[COAT_ERROR_MAX];
 
+    if (coat_options_from_env(&o, error, sizeof error))
+        errx(2, "%s", error);
     if (argc != 3)
         errx(2, "usage: pipeline ENDPOINTS KEY");
     o.endpoints = argv[1];

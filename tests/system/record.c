@@ -359,6 +359,8 @@ int main(int argc, char **argv)
     struct coat_options options = COAT_OPTIONS;
     char error[COAT_ERROR_MAX];
 
+    if (coat_options_from_env(&options, error, sizeof error))
+        errx(2, "%s", error);
     parse(&r.o, argc, argv);
     signal(SIGPIPE, SIG_IGN);
     r.random = uv_hrtime();

@@ -1,6 +1,10 @@
 """resp.py - the Redis protocol by hand, for tests: what a server answers, as it
 stands on the wire."""
-import socket
+import os
+
+import certificates
+import login
+from cluster import expect, wait_until
 
 
 class Error(str):
@@ -11,8 +15,21 @@ class Resp:
     """One connection."""
 
     def __init__(self, port, host="127.0.0.1", seconds=60):
-        self.socket = socket.create_connection((host, port), seconds)
+        self.socket = certificates.connect(host, port, seconds)
         self.file = self.socket.makefile("rb")
+        self.port = port
+        self.log_in()
+
+    def log_in(self):
+        """In a run with --secure; RESET undoes it."""
+        if login.is_needed(self.port):
+            wait_until(self._logs_in, 30, f"a login at port {self.port}")
+
+    def _logs_in(self):
+        """A node that has just joined may not have the users yet."""
+        said = self.ask("AUTH", login.USER, login.PASSWORD)
+        expect(said == "OK" or said.startswith("LOADING"), f"AUTH: {said}")
+        return said == "OK"
 
     def close(self):
         self.file.close()
@@ -54,6 +71,14 @@ class Resp:
         if kind == b"_":
             return None
         return rest.decode()
+
+
+def tool_options(port):
+    """What redis-cli and redis-benchmark need there, but for the port."""
+    if not login.is_needed(port):
+        return []
+    return ["--tls", "--cacert", os.environ["COATCHECK_CA"],
+            "--user", login.USER, "-a", login.PASSWORD]
 
 
 def encode(words):

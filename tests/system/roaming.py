@@ -2,6 +2,8 @@
 one whose connection breaks goes on at the next node. What does a restart of
 nodes look like to them?"""
 import contextlib
+import datetime
+import re
 import threading
 import time
 
@@ -23,7 +25,8 @@ class Roaming(threading.Thread):
         self.open = [0] * KEYS  # asked for since that
         self.calls = 0
         self.broken = 0     # connections, and attempts to make one
-        self.wrong = []     # error replies and wrong numbers
+        self.wrong = []     # other error replies, and wrong numbers
+        self.refused = []   # CLUSTERDOWN: (asked, answered, reply)
         self.gap = 0.0      # longest time between two results, in seconds
         self.last = time.monotonic()
         self.stopping = False
@@ -35,7 +38,12 @@ class Roaming(threading.Thread):
             before = self.counted[i]
             self.open[i] += 1
             time.sleep(PAUSE)
+            asked = time.time()  # as logs have it
             got = connection.ask("INCR", f"{self.key}:{i}")
+            if isinstance(got, Error) and got.startswith("CLUSTERDOWN Hash"):
+                self.open[i] -= 1
+                self.refused.append((asked, time.time(), got))
+                continue
             if isinstance(got, Error):
                 self.wrong.append(got)
                 continue
@@ -64,6 +72,31 @@ class Roaming(threading.Thread):
         expect(not self.is_alive(), f"{self.key} gets no answer")
 
 
+def _disks_hung(nodes):
+    """When any of them said so."""
+    times = []
+    for node in nodes:
+        with open(node.log, errors="replace") as f:
+            times += re.findall(r"^(\S+)Z error disk_hangs", f.read(), re.M)
+    return [datetime.datetime.fromisoformat(t + "+00:00").timestamp()
+            for t in times]
+
+
+def _without_cause(refused, hung):
+    """All nodes share this machine's disk. While that hangs nobody can lead: a
+    command is refused after 5 s, and those right behind it at once."""
+    last, left = 0, []
+    for asked, answered, reply in refused:
+        if asked - last < 1 or (answered - asked > 4.9 and
+                                any(asked < t < answered for t in hung)):
+            last = answered
+        else:
+            left.append(f"{reply}, after {answered - asked:.1f} s")
+    if len(left) < len(refused):
+        print(f"    the disk hung: {len(refused) - len(left)} were refused")
+    return left
+
+
 @contextlib.contextmanager
 def roaming(nodes):
     """One for each of these nodes, which it begins with. Behind the block they
@@ -76,5 +109,7 @@ def roaming(nodes):
     finally:
         for client in clients:
             client.stop()
-    wrong = [w for client in clients for w in client.wrong]
+    hung = _disks_hung(nodes)
+    wrong = [w for client in clients
+             for w in client.wrong + _without_cause(client.refused, hung)]
     expect(not wrong, f"{len(wrong)} errors at the Redis port: {wrong[:5]}")

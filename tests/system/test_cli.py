@@ -154,6 +154,7 @@ def cluster_init_may_be_repeated():
                f"before init: {done.code} {done.err}")
         arguments = ("cluster", "init", "--groups", "2", "--replicas", "3")
         expect(c.cli(*arguments).code == 0, "init")
+        c.add_user()
         c.wait_healthy()
         c.set("kept", b"1")
         first = json.loads(c.cli("-o", "json", "map").text)

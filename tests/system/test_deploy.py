@@ -76,8 +76,33 @@ def up_starts_a_cluster_and_shows_the_tour():
             expect(word in out, f"'{word}' is not shown: {out[-1500:]}")
         again = d.good("up", "--no-tour")
         expect(again.count("runs already") == 3, f"repeated: {again}")
+        expect(f"http://127.0.0.1:{d.port + 13}/metrics" in again, again)
+        with socket.create_connection(("127.0.0.1", d.port + 33)) as s:
+            s.sendall(b"GET /livez HTTP/1.0\r\n\r\n")
+            expect(b" 200 " in s.makefile("rb").read(), "node 3 serves HTTP")
         expect(d.cli("get", "tour:important").stdout.strip() == "still here",
                "the tour's key is there")
+
+
+@test
+def up_secure_leaves_what_a_client_needs():
+    """Breaks if a port stays plain, if a second call forgets TLS, or if run/env
+    is not enough."""
+    with deployment() as d:
+        d.good("up", "--base-port", str(d.port), "--secure", "--nodes", "1",
+               "--groups", "1")
+        d.good("down")
+        d.good("up", "--nodes", "2", "--no-tour")
+        expect("TLS only" in d.cli("get", "k").stderr, "plain is refused")
+        done = subprocess.run(
+            ["sh", "-c", '. "$0"/env && coatcheck set k v && coatcheck get k',
+             d.run], capture_output=True, text=True, timeout=300)
+        expect(done.stdout.strip().endswith("v"), done.stderr)
+        expect("not logged in" in
+               d.cli("--ca", d.run + "/ca/ca.crt", "get", "k").stderr,
+               "it has users")
+        d.good("down", "--wipe")
+        expect(not os.path.exists(d.run), "keys are left behind")
 
 
 @test(alone="others install what it takes out of the build folder")

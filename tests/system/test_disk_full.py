@@ -68,6 +68,18 @@ def set_until_full(c, first, most=200):
     raise AssertionError(f"{most} values went into a small disk")
 
 
+def set_until_status_says_full(c, most=200):
+    """The number of values, and node 1's notes. A refusal may be over before
+    status is asked, when a flush has ended and the log is cut: then go on."""
+    acked = 0
+    for _ in range(most):
+        acked += set_until_full(c, acked, most - acked)
+        notes = c.status()["nodes"][0]["notes"]
+        if any("disk is nearly full" in n for n in notes):
+            return acked, notes
+    raise AssertionError(f"{most} sets were refused, and status never said so")
+
+
 def check(c, keys, when):
     for i in keys:
         expect(c.get(f"k{i}") == value_of(i), f"k{i} is whole {when}")
@@ -93,11 +105,9 @@ def a_full_disk_refuses_sets_and_heals_by_itself():
             with open(ballast, "wb") as f:
                 f.write(b"\1" * (120 * MIB))
             c.start()
-            acked = set_until_full(c, 0)
+            acked, _ = set_until_status_says_full(c)
             expect(acked > 10, f"only {acked} values were taken")
             check(c, range(acked), "on a nearly full disk")
-            expect(any("disk is nearly full" in n for n in
-                       c.status()["nodes"][0]["notes"]), "status says so")
             # Now there is nothing left at all: reads and deletes go on.
             fill(filler)
             gone = range(0, acked, 4)
@@ -250,8 +260,7 @@ def deleting_makes_room_under_a_quota():
                  options=("--segment-mib", "32", "--cache-mib", "8",
                           "--disk-reserve-mib", "48",
                           "--disk-quota-mib", "420")) as c:
-        acked = set_until_full(c, 0)
-        notes = c.status()["nodes"][0]["notes"]
+        acked, notes = set_until_status_says_full(c)
         expect(any("disk-quota-mib allows 420 MiB" in n for n in notes),
                f"status says why: {notes}")
         for i in range(acked):

@@ -1,4 +1,5 @@
 """test_expiry.py - time to live under wrong clocks and changing leaders."""
+import contextlib
 import glob
 import json
 import os
@@ -64,7 +65,7 @@ class Mortal:
         wait_until(lambda: not self.there(), BUSY, f"{self.key} is gone")
 
 
-@test
+@test(plain="certificates are not valid on such days")
 def keys_expire_in_time_whatever_one_clock_says():
     """Breaks if one node's wall clock, a year ahead or late, as leader or
     not, moves the clock of a group."""
@@ -148,7 +149,7 @@ def set_with_deadlines(c, prefix, count, first, last):
     return deadlines
 
 
-@test
+@test(plain="certificates are not valid on such days")
 def each_expiry_is_told_once_and_in_time_whatever_one_clock_says():
     """Breaks if a key goes before its deadline, stays for long behind it, or
     if its going is told twice or not at all: when one node's clock is a year
@@ -229,6 +230,18 @@ def written(c):
     return total
 
 
+def segments(c, pattern):
+    """{name: bytes} of all logs' files; one that is being made has ".new"."""
+    found = {}
+    for node in c.nodes.values():
+        for name in glob.glob(f"{node.data}/wal/{pattern}"):
+            whole = name.removesuffix(".new")
+            for now in (name, whole):
+                with contextlib.suppress(FileNotFoundError):
+                    found[whole] = os.path.getsize(now)
+    return found
+
+
 @test
 def a_large_value_is_not_written_again_for_its_deadline():
     """Breaks if EXPIRE writes the value, on each replica, or loses it: from
@@ -237,13 +250,18 @@ def a_large_value_is_not_written_again_for_its_deadline():
     value = os.urandom(size)
     with Cluster(groups=1) as c:
         c.set("k", value)
+        c.wait_healthy()  # the third replica has it, too
         for turn in range(2):
-            before = written(c)
+            ready, before = segments(c, "*.seg"), written(c)
             for i in range(30):
                 done = c.cli("expire", "k", f"{100 + i}h")
                 expect(done.code == 0, f"expire: {done.err}")
             # Once more when the store is flushed, and compacted.
-            expect(written(c) - before < 10 * size, "EXPIRE writes little")
+            grown = written(c) - before
+            # Seconds after a start a node fills one more with zeros.
+            grown -= sum(n for name, n in segments(c, "*.seg*").items()
+                         if name not in ready)
+            expect(grown < 10 * size, f"EXPIRE writes {grown >> 20} MiB")
             expect(c.get("k") == value, "the value is whole")
             c.kill_all_and_start()
             c.wait_healthy()

@@ -179,6 +179,7 @@ def crashes_at_failpoints_of_cluster_init_are_continued():
             wait_until(lambda: c.cli("cluster", "init", "--groups", "2",
                                      "--replicas", "3").code == 0, 30,
                        "cluster init is continued")
+            c.add_user()
             c.wait_healthy()
             c.set("after", b"init")
             expect(c.get("after") == b"init", "what was set is there")

@@ -38,7 +38,7 @@ class Ledger:
             self.process.kill()
             self.process.wait()
 
-    def _said(self):
+    def said(self):
         with open(self.log, errors="replace") as f:
             return f.read()[-500:]
 
@@ -55,7 +55,7 @@ class Ledger:
         before = self.figures()
 
         def enough():
-            expect(self.process.poll() is None, f"it ended: {self._said()}")
+            expect(self.process.poll() is None, f"it ended: {self.said()}")
             now = self.figures()
             return all(now.get(k, 0) >= before.get(k, 0) + transfers
                        for k in ("transfers", "counts"))
@@ -70,9 +70,9 @@ class Ledger:
         except subprocess.TimeoutExpired:
             self.process.kill()
             raise Failure("the ledger does not end") from None
-        expect(code == 0, f"ledger: exit {code}: {self._said()}")
+        expect(code == 0, f"ledger: exit {code}: {self.said()}")
         return {k: int(v) for k, v in
-                re.findall(r"(\w+)=(\d+)", self._said())}
+                re.findall(r"(\w+)=(\d+)", self.said())}
 
 
 @test

@@ -99,7 +99,7 @@ def with_own_clocks(c):
             "FAKETIME_DONT_FAKE_MONOTONIC": "1", "DONT_FAKE_MONOTONIC": "1"}
 
 
-@test
+@test(plain="certificates are not valid on such days")
 def histories_with_jumping_clocks_are_linearizable():
     """Breaks if anything but expiry looks at the wall clock: elections, read
     rounds, deadlines; or if one node's clock moves the group's."""

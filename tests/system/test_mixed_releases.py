@@ -6,6 +6,7 @@ import subprocess
 import cluster
 from cluster import Cluster, Hammer, expect
 from harness import skip, test
+from resp import Resp
 
 BUILD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases",
                      "build")
@@ -32,6 +33,19 @@ def through_each(c, key):
         for other in c.nodes:
             got = c.get(f"{key}-{n}", endpoint=other)
             expect(got == b"by %d" % n, f"{key}-{n} through {other}: {got}")
+
+
+def redis_has_only_strings(c):
+    """What is a call behind the upgrade is done as it was before."""
+    r = Resp(c.nodes[1].redis_port)
+    got = r.pipeline([("MSETNX", "{r}a", "1"), ("COPY", "{r}a", "{r}b"),
+                      ("RENAME", "{r}b", "{r}c"),
+                      ("OBJECT", "ENCODING", "{r}c"),
+                      ("HSET", "{r}h", "f", "v"), ("MULTI",), ("INCR", "{r}c"),
+                      ("EXEC",), ("GET", "{r}c")])
+    r.close()
+    expect(got[:4] == [1, 1, "OK", b"int"] and "upgraded" in got[4] and
+           "upgraded" in got[7] and got[8] == b"1", f"not upgraded: {got}")
 
 
 def change(c, number, daemon):
@@ -70,6 +84,7 @@ def an_older_daemon_beside_new_ones_is_upgraded_under_load():
         through_each(c, "restarted")
         change(c, 3, "coatcheckd")
         through_each(c, "new")
+        redis_has_only_strings(c)
         change(c, 3, FIRST)  # one may go back, until `upgrade`
         change(c, 1, FIRST)
         through_each(c, "back")

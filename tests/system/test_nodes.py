@@ -3,11 +3,16 @@ with wrong addresses, stopped on the way, twice at once."""
 import json
 import random
 import shutil
+import socket
+import socketserver
 import threading
 
 import cluster
+import wire
 from cluster import Cluster, Node, expect, wait_until
 from harness import test
+
+UNAVAILABLE = 11
 
 
 def blank(c, *options):
@@ -262,6 +267,33 @@ def who_cannot_leave_yet_says_for_whom_it_waits():
         expect(c.nodes[4].process.wait(240) == 0, "then it leaves")
 
 
+@test(plain="its stand-in for a node speaks no TLS")
+def a_node_that_is_not_ready_to_tell_is_asked_again():
+    """Breaks if `node add`, repeated before the new node has got the users,
+    fails; or advises to empty the data directory of a node that has joined."""
+    asked = []
+
+    class Later(socketserver.BaseRequestHandler):
+        def handle(self):
+            head = self.request.recv(24, socket.MSG_WAITALL)
+            asked.append(head)
+            self.request.sendall(wire.frame(
+                wire.REPLY, wire.ERROR,
+                wire.field(1, UNAVAILABLE) + wire.field(2, "no users yet"),
+                int.from_bytes(head[16:], "little")))
+            self.request.recv(1)
+
+    with Cluster(nodes=1, groups=1) as c, \
+            socketserver.TCPServer(("127.0.0.1", 0), Later) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        done = c.cli("--timeout", "8000", "node", "add",
+                     "%s:%d" % server.server_address)
+        server.shutdown()
+    expect(done.code == 3 and "no users yet; it may be repeated" in done.err,
+           f"{done.code} {done.err}")
+    expect(len(asked) > 1, "it is asked again")
+
+
 @test
 def a_cluster_of_one_is_no_worse_off_with_a_second_node():
     """Groups of two voters would stand still when either node is down."""
@@ -269,6 +301,7 @@ def a_cluster_of_one_is_no_worse_off_with_a_second_node():
         c.nodes[1].start().wait_ready()
         done = c.cli("cluster", "init", "--groups", "2")
         expect(done.code == 0, f"cluster init: {done.err}")
+        c.add_user()
 
         def join():
             n = blank(c, "--join", c.nodes[1].endpoint)

@@ -1,6 +1,8 @@
 """test_operators_day.py - a cluster grows, is restarted node by node, loses a
 disk and shrinks again, while clients work: no call of theirs fails, nothing
-acknowledged is lost.
+acknowledged is lost. Half of the clients have a lane each. The others write to
+the same keys on one, where a write is left out rather than executed behind a
+later one: the ledger checks that nothing else ends a call of theirs.
 
 Meanwhile nodes are killed at random moments, chosen by a seed: the ones that
 replicas come from and go to, and the one that plans. Commands are given twice,
@@ -92,7 +94,7 @@ def shrink(day):
 def a_day(seed, groups, turns):
     with Cluster(nodes=3, groups=groups) as c, \
             Ledger(c, c.endpoints, "--timeout", "30000",
-                   "--concurrency", "16") as ledger:
+                   "--concurrency", "16", "--lanes", "8") as ledger:
         hammer = Hammer(c, keys=MANY, concurrency=16)
         day = Day(c, seed)
         for _ in range(turns):
@@ -101,9 +103,11 @@ def a_day(seed, groups, turns):
             replace_lost(day, day.random.choice(day.members))
             shrink(day)
         got = ledger.stop()
+        expect(hammer.running(), f"hammer write has ended: {hammer.words()}")
         hammer.interrupt()
         hammer.verify()
-        expect(got["failed"] == 0 and got["transfers"] > 1000, f"{got}")
+        expect(got["failed"] == 0 and got["transfers"] > 1000,
+               ledger.said())
 
 
 @test

@@ -13,7 +13,7 @@ import time
 from cluster import Cluster, die_with_parent, expect, free_base_port, \
     program, wait_until
 from harness import shared_cluster, skip, test
-from resp import Error, Resp, encode
+from resp import Error, Resp, encode, tool_options
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -27,6 +27,7 @@ class RealRedis:
         self.process = subprocess.Popen(
             ["redis-server", "--port", str(self.port), "--save", "",
              "--bind", "127.0.0.1", "--dir", self.folder],
+            env={**os.environ, "LC_ALL": "C"},  # for SORT
             stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)
 
         def up():
@@ -407,27 +408,41 @@ def a_pipeline_without_a_majority_waits_once():
     """Breaks if each command of a pipeline waits as long as the first one for a
     leader that is not there: 500 of them for 40 minutes."""
     with Cluster(3, 6) as c:
-        r = Resp(redis_port(c, 1), seconds=60)
-        expect(r.ask("SET", "before", "1") == "OK", "SET")
+        clients = {name: Resp(redis_port(c, 1)) for name in ("early", "late")}
+        expect(clients["early"].ask("SET", "before", "1") == "OK", "SET")
+        told = {}
+
+        def send(name):
+            keys = [f"{name}{i}" for i in range(500)]
+            thread = threading.Thread(daemon=True, target=lambda: told.update(
+                zip(keys, clients[name].pipeline([("SET", k, 1)
+                                                  for k in keys]))))
+            thread.start()
+            return thread
         for n in (2, 3):
             c.nodes[n].kill()
-        told, commands = [], [("SET", f"none{i}", i) for i in range(500)]
-        thread = threading.Thread(
-            target=lambda: told.extend(r.pipeline(commands)), daemon=True)
-        thread.start()
-        thread.join(100)
-        expect(not thread.is_alive(), "the pipeline is answered")
-        expect(all(isinstance(x, Error) for x in told), f"{told[:3]}")
+        # What the node logs while it still leads, or passes on before it has
+        # seen the others go, may be executed yet: any number is UNKNOWN.
+        threads = [send("early")]
+        wait_until(lambda: {r["role"] == "leader" for r in
+                            c.replicas_seen().values()} == {False},
+                   30, "node 1 answers, and leads nothing")
+        threads.append(send("late"))
+        for thread in threads:
+            thread.join(100)
+        expect(len(told) == 1000, "the pipelines are answered")
         for n in (2, 3):
             c.nodes[n].start().wait_ready()
         c.wait_healthy()
-        refused = [i for i, x in enumerate(told)
-                   if x.startswith(("CLUSTERDOWN", "TRYAGAIN"))]
-        expect(len(refused) > 400, f"{len(refused)} were refused: {set(told)}")
-        for i in refused:
-            expect(r.ask("GET", f"none{i}") is None,
-                   f"{told[i]}, but it was executed")
-        r.close()
+        for key, x in told.items():
+            expect(isinstance(x, Error), f"{key}: {x}")
+            if key.startswith("early") and x.startswith("UNKNOWN"):
+                continue
+            expect(x.startswith(("CLUSTERDOWN", "TRYAGAIN")), f"{key}: {x}")
+            expect(clients["late"].ask("GET", key) is None,
+                   f"{key}: {x}, but it was executed")
+        for r in clients.values():
+            r.close()
 
 
 # ---- tools and client libraries, as they are ----
@@ -450,7 +465,8 @@ def redis_cli_works():
         if tool == "valkey-cli" and not shutil.which(tool):
             continue
         for version in ("-2", "-3"):
-            at = [tool, version, "-p", str(redis_port(c))]
+            at = [tool, version, "-p", str(redis_port(c)),
+                  *tool_options(redis_port(c))]
             expect(run([*at, "set", "cli", "a b"]) == "OK\n", "set")
             expect(run([*at, "get", "cli"]) == "a b\n", "get")
             expect(run([*at, "-c", "mget", "cli", "none"]) == "a b\n\n",
@@ -466,7 +482,7 @@ def redis_cli_works():
                 b"SET pipe%d %d\r\n" % (i, i) for i in range(500)))
             expect("errors: 0, replies: 500" in out, out)
             run([*at, "flushall"])
-    out = run(["redis-cli", "--cluster", "info",
+    out = run(["redis-cli", *tool_options(redis_port(c)), "--cluster", "info",
                f"127.0.0.1:{redis_port(c)}"])
     expect("[OK] 0 keys in 3 masters." in out, out)
 
@@ -479,14 +495,15 @@ def redis_benchmark_works():
                     ["-3"]):
         out = run(["redis-benchmark", "-p", str(redis_port(c)), "-q", "-c",
                    "20", "-n", "2000", "-r", "1000", "-t",
-                   "ping,set,get,incr,mset", *options])
+                   "ping,set,get,incr,mset", *options,
+                   *tool_options(redis_port(c))])
         for name in ("SET", "GET", "INCR", "MSET (10 keys)"):
             expect(re.search(re.escape(name) + r": [\d.]+ requests per second",
                              out), f"{options}: {out[-800:]}")
         expect("rror" not in out, out)
 
 
-@test
+@test(plain="its program is given a port only")
 def hiredis_works():
     """Breaks if the C library's view of replies is another."""
     c = shared_cluster()
@@ -495,7 +512,7 @@ def hiredis_works():
     expect(out == "hiredis: ok\n", out)
 
 
-@test
+@test(plain="its program is given a port only")
 def python3_redis_works():
     """Breaks if Python's client, alone or for Redis Cluster, does not work."""
     c = shared_cluster()
@@ -513,7 +530,7 @@ def node_modules():
     return folder
 
 
-@test
+@test(plain="its program is given a port only")
 def ioredis_works():
     """Breaks if this client, alone or as a Cluster, does not work."""
     c = shared_cluster()
@@ -523,7 +540,7 @@ def ioredis_works():
     expect(out == "ioredis: ok\n", out)
 
 
-@test
+@test(plain="its program is given a port only")
 def node_redis_works():
     """Breaks if this client, in RESP2 and RESP3, alone or as a cluster, does
     not work."""

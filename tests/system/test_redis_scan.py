@@ -5,7 +5,7 @@ import subprocess
 
 from cluster import expect
 from harness import shared_cluster, test
-from resp import Resp
+from resp import Resp, tool_options
 
 
 def fill(c, n):
@@ -82,10 +82,11 @@ def clients_of_redis_cluster_count_each_key_once():
         expect(re.search(rb"db0:keys=\d+", r.ask("INFO", "keyspace")),
                "INFO estimates")
         r.ask("RESET")
+        r.log_in()
         expect(r.ask("DBSIZE") == 600, "a connection can be plain again")
     out = subprocess.run(
-        ["redis-cli", "--cluster", "info",
-         f"127.0.0.1:{nodes[0].socket.getpeername()[1]}"],
+        ["redis-cli", *tool_options(nodes[0].port), "--cluster", "info",
+         f"127.0.0.1:{nodes[0].port}"],
         capture_output=True, timeout=60, check=True).stdout
     expect(b"[OK] 600 keys in 3 masters." in out, out)
     expect(nodes[0].ask("FLUSHALL") == "OK", "FLUSHALL")

@@ -66,9 +66,16 @@ class Watch:
         self.count = before.count
 
     def interrupt(self):
-        """Ctrl-C; gives the cursor."""
+        """Ctrl-C, once it has begun to watch; gives the cursor."""
+        def catches():
+            self.take()
+            with open(f"/proc/{self.process.pid}/status") as f:
+                mask = f.read().split("SigCgt:")[1].split()[0]
+            return int(mask, 16) >> (signal.SIGINT - 1) & 1
+        wait_until(catches, 60, "the watch has begun")
         self.process.send_signal(signal.SIGINT)
-        expect(self.process.wait(120) == 0, f"interrupted: {self.said()}")
+        code = self.process.wait(120)
+        expect(code == 0, f"interrupted: exit {code}: {self.said()}")
         self.take()
         self.events.close()
         return self.said().split("cursor: ")[1].strip()

@@ -3,14 +3,17 @@ asking one certain node, and sending frames that are wrong in one place.
 
 Layout from rpc/frame.h and proto/client.proto, written down once more on
 purpose: a mistake on both sides of our own code would not be seen by it."""
-import socket
 import struct
 import time
+
+import certificates
+import login
+from cluster import expect
 
 VERSION = 1
 REQUEST, REPLY, ONEWAY = 1, 2, 4
 GET, GET_REPLY, SET, DELETE, WRITE_REPLY = 1, 2, 3, 4, 5
-MAP, STATUS, ERROR, HELLO = 0x10, 0x12, 0xff, 0x100
+MAP, STATUS, AUTH, ERROR, HELLO = 0x10, 0x12, 0x20, 0xff, 0x100
 LEADERLESS = {8, 11, 12, 13}  # NOT_LEADER, UNAVAILABLE, TIMEOUT, UNKNOWN
 PAYLOAD_MAX = 16 * 1024 * 1024 + 65535 + 4096
 
@@ -93,9 +96,13 @@ class Connection:
     """A blocking connection to one node."""
 
     def __init__(self, port, seconds=60):
-        self.socket = socket.create_connection(("127.0.0.1", port), seconds)
+        self.socket = certificates.connect("127.0.0.1", port, seconds)
         self.socket.settimeout(seconds)
         self.request = 0
+        if login.is_needed(port):
+            said = self.ask_on(AUTH, field(1, login.USER) +
+                               field(2, login.PASSWORD))
+            expect(said.get(1) == 0, f"a login at port {port}: {said}")
 
     def __enter__(self):
         return self
@@ -157,7 +164,10 @@ class Connection:
         busy machine that may be at any time. The fields of the last reply."""
         end = time.monotonic() + 120
         while True:
-            _, fields = self.ask(message, payload)
+            got = self.ask(message, payload)
+            if got is None:
+                raise ConnectionError("the node closed the connection")
+            fields = got[1]
             if fields.get(1) not in LEADERLESS or time.monotonic() > end:
                 return fields
             time.sleep(0.05)

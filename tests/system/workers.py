@@ -22,17 +22,17 @@ def _interruptible():
 
 def _work(pipe, tests, carry_out, end):
     """In the worker: tests by their number until None comes; of each its
-    output and whether it passed, at last those of end()."""
+    output and why it failed, at last those of end()."""
     die_with_parent()
     os.setpgid(0, 0)  # Ctrl-C comes through the runner, once
     with tempfile.TemporaryFile() as said:
         os.dup2(said.fileno(), 1)
         os.dup2(said.fileno(), 2)
 
-        def answer(passed):
+        def answer(why):
             sys.stdout.flush()
             said.seek(0)
-            pipe.send((said.read().decode("utf-8", "replace"), passed))
+            pipe.send((said.read().decode("utf-8", "replace"), why))
             said.seek(0)
             said.truncate()
         try:
@@ -59,13 +59,13 @@ class _Worker:
         self.pipe.send(number)
 
     def take(self):
-        """Its output and whether the test passed."""
+        """Its output, and why the test failed."""
         try:
             return self.pipe.recv()
         except EOFError:
             self.died = True
-            return f"FAILED  {self.name or 'the end'}: its process died\n", \
-                False
+            why = f"{self.name or 'the end'}: its process died"
+            return f"FAILED  {why}\n", why
 
     def stop(self):
         """Let it clean up, and wait for it."""
@@ -93,10 +93,10 @@ def _run(tests, jobs, busy, how):
     while busy:
         for pipe in wait([worker.pipe for worker in busy]):
             worker = next(w for w in busy if w.pipe is pipe)
-            text, passed = worker.take()
+            text, why = worker.take()
             print(text, end="", flush=True)
-            if worker.name or not passed:
-                results.append(passed)
+            if worker.name or why:
+                results.append(why)
             if worker.name and not worker.died:
                 next_one(worker)
                 continue
@@ -109,8 +109,8 @@ def _run(tests, jobs, busy, how):
 
 def run(tests, jobs, carry_out, end):
     """Run them in their order, up to `jobs` at a time: carry_out(test) tells
-    whether it passed, and so does end(), called when a worker has no more to
-    do. Gives one truth value per test, and a False for each bad end."""
+    why it failed, "" if it passed, and so does end(), called when a worker has
+    no more to do. Gives one such text per test, and one for each bad end."""
     busy = []
     _interruptible()
     try:

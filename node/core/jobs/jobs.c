@@ -12,6 +12,7 @@ struct jobs *jobs_new(void)
     struct jobs *j = xcalloc(1, sizeof *j);
 
     j->reaper.next_look = INSTANT_NEVER;
+    j->reclaimer.next = INSTANT_NEVER;
     j->tenancy.next = INSTANT_NEVER;
     j->spread.next = INSTANT_NEVER;
     j->leaving.next = INSTANT_NEVER;
@@ -19,6 +20,7 @@ struct jobs *jobs_new(void)
     j->controller = controller_new();
     j->verify.next = INSTANT_NEVER;
     j->mover.next = INSTANT_NEVER;
+    j->users.next = INSTANT_NEVER;
     return j;
 }
 
@@ -28,6 +30,9 @@ void jobs_free(struct jobs *j)
     spread_release(&j->spread);
     controller_free(j->controller);
     mover_release(&j->mover);
+    reclaimer_release(&j->reclaimer);
+    buf_release(&j->users.document);
+    buf_release(&j->users.told);
     free(j);
 }
 
@@ -42,6 +47,7 @@ void group_jobs_free(struct group_jobs *j)
     buf_release(&j->leaving);
     group_verify_release(&j->verify);
     group_mover_release(&j->mover);
+    group_reclaimer_release(&j->reclaimer);
     buf_release(&j->restore);
     free(j);
 }
@@ -49,6 +55,7 @@ void group_jobs_free(struct group_jobs *j)
 void jobs_applied(struct shard *s, struct replica *r)
 {
     reaper_applied(s, r);
+    reclaimer_applied(s, r);
     leaving_applied(s, r);
 }
 
@@ -58,6 +65,7 @@ void jobs_role(struct shard *s, struct replica *r)
     if (r->role == GROUP_LEADER && !PLANTED(TOLD_BEFORE))
         tenancy_tell_again(r);
     reaper_role(s, r);
+    reclaimer_role(s, r);
     members_role(s, r);
     verify_role(s, r);
     mover_role(s, r);
@@ -80,10 +88,12 @@ instant jobs_wake_at(const struct shard *s)
     const struct jobs *j = s->jobs;
     instant t = instant_min(j->reaper.next_look, j->reaper.next_purge);
 
+    t = instant_min(t, j->reclaimer.next);
     t = instant_min(t, j->tenancy.next);
     t = instant_min(t, j->spread.next);
     t = instant_min(t, j->members.next);
     t = instant_min(t, j->verify.next);
     t = instant_min(t, j->mover.next);
+    t = instant_min(t, j->users.next);
     return instant_min(t, j->leaving.next);
 }

@@ -11,13 +11,16 @@
 #include "node/core/jobs/members.h"
 #include "node/core/jobs/mover.h"
 #include "node/core/jobs/reaper.h"
+#include "node/core/jobs/reclaimer.h"
 #include "node/core/jobs/spread.h"
 #include "node/core/jobs/tenancy.h"
+#include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
 #include "node/machine/keyspaces.h"
 
 struct jobs {
     struct reaper reaper;
+    struct reclaimer reclaimer;
     struct tenancy tenancy;
     struct spread spread;
     struct leaving leaving;
@@ -25,11 +28,13 @@ struct jobs {
     struct controller *controller;
     struct verify_jobs verify;
     struct mover mover;
+    struct users_job users;
 };
 
 /* As long as the group's replica is here. */
 struct group_jobs {
     struct group_reaper reaper;
+    struct group_reclaimer reclaimer;
     struct keyspaces told; /* as leader: settings that were proposed */
     uint64_t knows;        /* the group's state has all that it has to know of
                               keyspaces up to this epoch of the map */

@@ -523,6 +523,8 @@ void mover_decided(struct shard *s, uint32_t group, enum op op,
 
     if (!r)
         return;
+    if (op == OP_DISCARD && reply->status != STATUS_OK)
+        buf_clear(&r->jobs->mover.from); /* it has passed by what is there */
     if (op == OP_DISCARD)
         r->jobs->mover.discarding = false;
     else if (op == OP_IMPORT)

@@ -45,8 +45,7 @@ static void look(struct replica *r, bool sweeping, uint64_t until,
                  struct effects *fx)
 {
     struct expiry *x = &r->machine.expiry;
-    bool pending = r->apply.state == APPLY_WRITING ||
-                   r->apply.state == APPLY_STALLED;
+    bool pending = r->apply.state != APPLY_IDLE;
     struct effect *e = effects_add(fx, EFFECT_DUE, r->group);
 
     e->due.from = expiry_from(x, sweeping);

@@ -7,7 +7,10 @@
 #include "proto/map_move.h"
 #include "proto/map_recover.h"
 
-enum { AGAIN_MS = 1000 };
+enum {
+    AGAIN_MS = 1000,
+    TREES_BEYOND = 1 << 28, /* more than lost entries can have made */
+};
 
 static void go_on_alone(struct shard *s, struct replica *r, struct effects *fx)
 {
@@ -53,6 +56,8 @@ static void add_slots(const struct cluster_map *map, uint32_t group,
         if (map->owner[s] == group)
             bits[s / 8] |= (uint8_t)(1u << (s % 8));
     buf_u64(out, g ? g->floor : 0);
+    if (map->level >= SINCE_5)
+        buf_u64(out, TREES_BEYOND);
 }
 
 /* The last entry that says whose the slots were. What a group has written since

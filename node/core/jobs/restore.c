@@ -91,10 +91,13 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
 
     copy_head_write(&head, buf_grow(&value, COPY_HEAD_BYTES));
     buf_append(&value, ask->items.data, ask->items.size);
-    if (copy_check(buf_slice(&value), &read) == STATUS_OK)
-        propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
-    else
+    if (copy_check(buf_slice(&value), &read) != STATUS_OK)
         answer(s, q, STATUS_CORRUPT, "no records of a backup", fx);
+    else if (s->map->level < SINCE_5 && copy_has_types(buf_slice(&value)))
+        answer(s, q, STATUS_WRONG_VERSION,
+               "the backup has Redis' data types: upgrade all nodes first", fx);
+    else
+        propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
     buf_release(&value);
 }
 

@@ -18,6 +18,8 @@ enum {
      * groups has three replicas: then it looks at what three leaders ask. */
     NODE_BYTES_PER_S = 8 << 20,
     LOOKS_PER_PIECE = 3,
+    SLOWEST = 16,        /* times less, where there is time */
+    PASS_SHARE = 4,      /* of the time between two passes: what one may take */
 };
 
 void group_verify_release(struct group_verify *g)
@@ -70,13 +72,25 @@ static void rest(struct shard *s, struct group_verify *g)
     look_by(s, g->due);
 }
 
+/* As slowly as gets all that is led here done in time. */
+static uint64_t pause_ms(const struct shard *s)
+{
+    uint64_t least = s->o.verify_bytes * LOOKS_PER_PIECE * 1000 * s->o.shards /
+                     NODE_BYTES_PER_S;
+    uint64_t pieces = 1, pause;
+
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        if (s->replicas[i]->role == GROUP_LEADER)
+            pieces += s->replicas[i]->store_bytes / s->o.verify_bytes + 1;
+    pause = MIN_OF(s->o.verify_every.ms / PASS_SHARE / pieces, SLOWEST * least);
+    return MAX_OF(MAX_OF(pause, least), (uint64_t)REST_MIN_MS);
+}
+
 static void ask(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct verify_jobs *j = &s->jobs->verify;
     struct group_verify *g = &r->jobs->verify;
     struct operation o = {.op = OP_VERIFY, .argument = s->o.verify_bytes};
-    uint64_t pause = s->o.verify_bytes * LOOKS_PER_PIECE * 1000 *
-                     s->o.shards / NODE_BYTES_PER_S;
 
     if (g->knows)
         o.value = buf_slice(&g->next);
@@ -87,7 +101,7 @@ static void ask(struct shard *s, struct replica *r, struct effects *fx)
     }
     g->state = VERIFY_ASKED;
     g->until = in(s, ANSWER_MS);
-    j->rest = in(s, MAX_OF(pause, (uint64_t)REST_MIN_MS));
+    j->rest = in(s, pause_ms(s));
     look_by(s, j->rest);
 }
 

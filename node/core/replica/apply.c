@@ -9,6 +9,8 @@
 
 enum {
     STALL_RETRY_MS = 10,
+    GATHER_ENTRY_BYTES = 4096,
+    READER_MS = 10000,
     STEP_BYTES = 512 * 1024,
     STEP_ENTRIES = 256,
     STEP_KEYS = 512,
@@ -74,56 +76,100 @@ static void note_wait(struct shard *s, const struct batch *b)
         s->waits.by_ms[MIN_OF(ms, (uint64_t)SHARD_WAITS_MS - 1)]++;
 }
 
-/* Execute entries applied+1 .. last into the write set; fewer when they turn
- * out to be large. */
+/* A call of entry a->next waits. The results so far lie in the shard's room,
+ * which other groups use meanwhile. */
+static void fetch_more(struct shard *s, struct replica *r, bool results,
+                       struct effects *fx)
+{
+    struct applying *a = &r->apply;
+    struct machine_step *step = applying_step(a);
+    struct effect *e = effects_add(fx, EFFECT_FETCH, r->group);
+
+    buf_clear(&a->results);
+    if (results)
+        buf_append(&a->results, s->results,
+                   step->entry.position * sizeof *s->results);
+    for (uint64_t i = a->next + 1; i <= a->last; i++) {
+        const struct group_entry *entry = group_entry_at(r->raft, i);
+        if (entry->type == ENTRY_COMMAND &&
+            !machine_try(&r->machine, step, blob_slice(entry->payload)))
+            break;
+    }
+    a->state = APPLY_FETCHING;
+    e->fetch.n = machine_missing(step, &e->fetch.keys, &e->fetch.want);
+    e->fetch.bytes_max = s->o.view_bytes_max;
+}
+
+/* Entry a->next, or the rest of it. False: it waits. */
+static bool execute_entry(struct shard *s, struct replica *r,
+                          const struct group_entry *entry, struct effects *fx)
+{
+    struct applying *a = &r->apply;
+    struct answering answering = {s, r, fx};
+    /* A barrier too decides what it has overwritten. */
+    struct batch *b = proposals_match(&r->proposals, a->next, entry->term,
+                                      s->events->decided, &answering);
+    enum status st;
+
+    if (entry->type != ENTRY_COMMAND)
+        return true;
+    if (a->next == a->skipped) {
+        for (unsigned k = 0; b && k < b->n; k++)
+            s->results[k] = (struct result){.status = STATUS_INTERNAL};
+    } else {
+        if (applying_step(a)->waits && a->results.size)
+            memcpy(s->results, a->results.data, a->results.size);
+        st = machine_apply(&r->machine, applying_step(a), a->next,
+                           blob_slice(entry->payload), b ? s->results : NULL,
+                           ARRAY_LEN(s->results), &a->clock_ms);
+        if (st == STATUS_INCOMPLETE) {
+            fetch_more(s, r, b != NULL, fx);
+            return false;
+        }
+        assert(st == STATUS_OK); /* machine_needs() has read it all */
+        clock_saw(&r->clock, a->clock_ms);
+    }
+    if (!b)
+        return true;
+    for (unsigned k = 0; k < b->n; k++)
+        settle(a, &b->waiters[k], s->results[k]);
+    note_wait(s, b);
+    proposals_decided(&r->proposals, b);
+    return true;
+}
+
+/* Execute entries applied+1 .. last into the write set, or go on with that;
+ * fewer when they turn out to be large. */
 static void execute(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct applying *a = &r->apply;
     struct machine_step *step = applying_step(a);
-    struct answering answering = {s, r, fx};
     struct effect *e;
 
-    a->change_index = 0;
-    a->bytes = 0;
-    /* Not r->clock: a leader's is ahead, with stamps of what it proposed. */
-    a->clock_ms = r->applied_clock_ms;
-    for (uint64_t i = r->applied + 1; i <= a->last; i++) {
-        const struct group_entry *entry = group_entry_at(r->raft, i);
-        struct batch *b;
-        enum status st;
+    if (!step->waits) {
+        a->next = r->applied + 1;
+        a->change_index = 0;
+        a->bytes = 0;
+        /* Not r->clock: a leader's is ahead, with stamps of its proposals. */
+        a->clock_ms = r->applied_clock_ms;
+    }
+    for (; a->next <= a->last; a->next++) {
+        const struct group_entry *entry = group_entry_at(r->raft, a->next);
 
-        if (i > r->applied + 1 && machine_step_full(step)) {
-            a->last = i - 1;
+        if (a->next > r->applied + 1 && !step->waits &&
+            machine_step_full(step)) {
+            a->last = a->next - 1;
             break;
         }
         assert(entry);
+        if (!execute_entry(s, r, entry, fx))
+            return;
         a->bytes += entry_bytes(entry);
         a->term = entry->term;
         if (entry->type == ENTRY_CHANGE)
-            a->change_index = i;
-        /* A barrier too decides what it has overwritten. */
-        b = proposals_match(&r->proposals, i, entry->term,
-                            s->events->decided, &answering);
-        if (entry->type != ENTRY_COMMAND)
-            continue;
-        if (i == a->skipped) {
-            for (unsigned k = 0; b && k < b->n; k++)
-                s->results[k] = (struct result){.status = STATUS_INTERNAL};
-        } else {
-            st = machine_apply(&r->machine, step, i,
-                               blob_slice(entry->payload),
-                               b ? s->results : NULL, ARRAY_LEN(s->results),
-                               &a->clock_ms);
-            assert(st == STATUS_OK); /* machine_needs() has read it all */
-            clock_saw(&r->clock, a->clock_ms);
-        }
-        if (!b)
-            continue;
-        for (unsigned k = 0; k < b->n; k++)
-            settle(a, &b->waiters[k], s->results[k]);
-        note_wait(s, b);
-        proposals_decided(&r->proposals, b);
+            a->change_index = a->next;
     }
+    machine_step_end(step);
     if (a->halved &&
         view_fetched_bytes(&step->view) <= s->o.view_bytes_max / 4)
         a->halved--; /* twice as many would do */
@@ -248,6 +294,30 @@ void apply_more(struct shard *s, struct replica *r, struct effects *fx)
     begin(s, r, fx);
 }
 
+void apply_committed(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct applying *a = &r->apply;
+    const struct group_entry *last = group_entry_at(r->raft, r->committed);
+
+    if (r->role == GROUP_FOLLOWER && r->group && !r->proposals.count &&
+        !instant_reached(s->now, a->at_once) &&
+        instant_reached(s->now, a->read_until) &&
+        r->committed - r->applied < APPLY_GATHER_ENTRIES && last &&
+        entry_bytes(last) <= GATHER_ENTRY_BYTES) {
+        shard_wake_by(&s->next_apply,
+                      instant_add(s->now, MS(APPLY_GATHER_MS)));
+    } else {
+        apply_more(s, r, fx);
+    }
+    a->at_once = instant_add(s->now, MS(APPLY_GATHER_MS));
+}
+
+void apply_for_reader(struct shard *s, struct replica *r, struct effects *fx)
+{
+    r->apply.read_until = instant_add(s->now, MS(READER_MS));
+    apply_more(s, r, fx);
+}
+
 /* Whoever waits for a step that did not happen: it may still happen, when the
  * replica starts again from its log. */
 static void abandon(struct shard *s, struct replica *r, struct effects *fx)
@@ -299,7 +369,9 @@ void apply_on_fetched(struct shard *s, const struct event *e,
         return;
     }
     st = e->fetched.status;
-    if (st == STATUS_OK)
+    if (st == STATUS_OK && applying_step(a)->waits)
+        st = machine_found(applying_step(a), e->fetched.records);
+    else if (st == STATUS_OK)
         st = machine_fetched(applying_step(a), e->fetched.records, &whole);
     if (st != STATUS_OK) {
         a->state = APPLY_IDLE;
@@ -307,7 +379,7 @@ void apply_on_fetched(struct shard *s, const struct event *e,
                      fx);
         return;
     }
-    if (whole || a->last == r->applied + 1) {
+    if (whole || applying_step(a)->waits || a->last == r->applied + 1) {
         execute(s, r, fx);
         return;
     }

@@ -9,7 +9,8 @@
  * A step takes as many committed entries as about 2 ms of work hold, asks the
  * machine what they need, fetches that, and executes them all into one write
  * set that also carries the group record; results are handed out when the store
- * has taken it.
+ * has taken it. A call that meets records which are not in memory makes it
+ * FETCHING again, in the middle of an entry and as often as it takes.
  *
  * Invariants: applied <= committed and durable here; the record in the store
  * names exactly the entries that are in it. */
@@ -37,6 +38,8 @@ struct applying {
     enum apply_state state;
     uint64_t last;             /* the last entry of the set */
     uint64_t term;             /* its term */
+    uint64_t next;             /* the entry to be executed */
+    struct buf results;        /* that it has so far, while a call waits */
     uint64_t bytes;            /* of log */
     unsigned halved;           /* how often the most entries of a step were:
                                   the records of more were too large */
@@ -50,6 +53,8 @@ struct applying {
     unsigned step;
     struct settled *settled;
     unsigned n_settled, cap_settled;
+    instant at_once;           /* a follower applies so again from then on, */
+    instant read_until;        /* ... and until then, as somebody reads it */
     instant retry_at;          /* of STALLED */
     instant stalled_at;        /* since when; INSTANT_NEVER: not */
     bool cancelled;            /* FETCHING or WRITING for nothing any more */
@@ -62,6 +67,13 @@ static inline struct machine_step *applying_step(struct applying *a)
 
 /* Begin a step, if there is something to apply and none is under way. */
 void apply_more(struct shard *s, struct replica *r, struct effects *fx);
+/* More is committed: as apply_more(); but a follower to which small entries
+ * come one after the other lets them gather, for APPLY_GATHER_MS at most. One
+ * step costs little more for many than for one, and nobody waits for it. */
+enum { APPLY_GATHER_MS = 50, APPLY_GATHER_ENTRIES = 64 };
+void apply_committed(struct shard *s, struct replica *r, struct effects *fx);
+/* Somebody reads what may be stale here: nothing gathers for a while. */
+void apply_for_reader(struct shard *s, struct replica *r, struct effects *fx);
 void apply_on_fetched(struct shard *s, const struct event *e,
                       struct effects *fx);
 void apply_on_applied(struct shard *s, const struct event *e,

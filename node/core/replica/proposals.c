@@ -85,6 +85,26 @@ void proposals_submitted(struct proposals *p, uint64_t index, uint64_t term)
     open_next(p);
 }
 
+struct batch *proposals_ahead(struct proposals *p, const struct waiter *waiters,
+                              unsigned n, uint64_t index, uint64_t term)
+{
+    struct batch *b = flight_at(p, p->count);
+
+    assert(p->count < BATCHES_IN_FLIGHT_MAX && n > 0);
+    assert(!p->count || flight_at(p, p->count - 1)->index < index);
+    if (b->cap < n) {
+        b->cap = n;
+        b->waiters = xrealloc(b->waiters, n * sizeof *b->waiters);
+    }
+    memcpy(b->waiters, waiters, n * sizeof *waiters);
+    *b = (struct batch){.seq = p->open.n ? p->open.seq - 1 : p->open.seq++,
+                        .index = index, .term = term, .waiters = b->waiters,
+                        .n = n, .cap = b->cap};
+    p->count++;
+    p->waiting += n;
+    return b;
+}
+
 static void answer_all(struct proposals *p, struct batch *b, enum status why,
                        proposals_answer *answer, void *arg)
 {

@@ -37,6 +37,7 @@ struct batch {
                              counts; 0: there is none */
     struct waiter *waiters;
     unsigned n, cap;
+    uint32_t stamp;       /* when it was submitted: vitals.h */
 };
 
 enum { BATCHES_IN_FLIGHT_MAX = 64 };
@@ -82,6 +83,12 @@ struct blob *proposals_payload(struct proposals *p, uint64_t clock_ms);
 /* The open batch went to the log at (index, term). Room for it was checked with
  * proposals_in_flight() < BATCHES_IN_FLIGHT_MAX. */
 void proposals_submitted(struct proposals *p, uint64_t index, uint64_t term);
+
+/* The same of an entry that was made elsewhere, and went before the open batch.
+ * If that has commands it keeps its number, and this one shares that of the
+ * batch before. Copies; gives its batch. */
+struct batch *proposals_ahead(struct proposals *p, const struct waiter *waiters,
+                              unsigned n, uint64_t index, uint64_t term);
 
 static inline unsigned proposals_in_flight(const struct proposals *p)
 {

@@ -23,21 +23,22 @@ struct read {
     struct read *next;
     struct read *out_next, **out_slot; /* the pool's list of all that are out */
     struct origin from;
-    enum op op;          /* OP_GET, OP_SCAN, OP_WATCH; OP_BACKUP: a round */
+    enum op op;          /* GET, LOOK, SCAN, WATCH; others: a round */
     bool backup;         /* OP_SCAN: it is an OP_BACKUP */
     instant deadline;
     uint32_t group;
     uint64_t replica;    /* whose store is asked */
     uint32_t keyspace;   /* of OP_SCAN, OP_WATCH */
     uint32_t key_size;
-    uint16_t slot;       /* of OP_GET */
+    uint16_t slot;       /* of OP_GET, OP_LOOK */
     uint32_t given;      /* replica.given when the store was asked */
     bool meta;           /* only what is known of the value */
+    bool stale;
     uint64_t clock_ms;   /* the group clock when the store was asked */
     uint64_t gone_ms;    /* what has a deadline up to here has expired */
     uint64_t index;      /* applied must reach it */
     uint64_t after;      /* so must the connection's batch of this number */
-    uint8_t *key;        /* the store key; of the other two the request */
+    uint8_t *key;        /* the store key; the encoded LOOK; the request */
     uint8_t inlined[READ_KEY_INLINE];
 };
 
@@ -74,6 +75,7 @@ struct reads {
     uint32_t confirmed;      /* bit per voter position */
     unsigned needed;         /* voters besides the leader itself */
     instant asked_at;
+    uint32_t stamp;          /* the same for vitals.h */
     bool hedged;
 };
 

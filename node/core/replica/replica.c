@@ -22,6 +22,8 @@ struct replica *replica_new(struct shard *s, const struct replica_restore *o)
     for (unsigned i = 0; i < ARRAY_LEN(r->apply.steps); i++) {
         machine_step_init(&r->apply.steps[i], rng_next(&s->rng));
         r->apply.steps[i].bytes_max = s->o.view_bytes_max;
+        r->apply.steps[i].peek =
+            (struct peek){s->o.peek, s->o.peek_arg, r->group};
     }
     proposals_init(&r->proposals, s->o.entry_bytes_max);
     reads_init(&r->reads);
@@ -40,6 +42,8 @@ void replica_free(struct shard *s, struct replica *r)
         while ((x = read_list_pop(lists[i])))
             read_free(&s->read_pool, x);
     }
+    if (s->near[r->group % NEAR_GROUPS] == r)
+        s->near[r->group % NEAR_GROUPS] = NULL;
     s->events->released(s, r);
     group_free(r->raft);
     buf_release(&r->members);
@@ -47,6 +51,7 @@ void replica_free(struct shard *s, struct replica *r)
     for (unsigned i = 0; i < ARRAY_LEN(r->apply.steps); i++)
         machine_step_release(&r->apply.steps[i]);
     free(r->apply.settled);
+    buf_release(&r->apply.results);
     proposals_release(&r->proposals);
     snapshots_release(r);
     free(r->switching_files);
@@ -62,6 +67,10 @@ void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
               "replica_stopped", "group=%u replica=%lu mode=%d reason=\"%s\"",
               r->group, (unsigned long)r->id, (int)mode, reason);
     r->mode = mode;
+    r->rest.heartbeat = (instant){0};
+    r->rest.rests = false;
+    if (!PLANTED(STOPPED_PULSES_ON))
+        shard_stir(s);
     snprintf(r->reason, sizeof r->reason, "%s", reason);
     apply_cancel(s, r, fx);
     s->events->deposed(s, r, fx);
@@ -133,8 +142,13 @@ static bool load(struct shard *s, struct replica *r,
 void replica_follow_map(struct shard *s, struct replica *r)
 {
     const struct map_group *g = map_group_find(s->map, r->group);
+    bool sealed = g && g->sealed && !PLANTED(SEALED_VOTES);
 
-    r->sealed = g && g->sealed && !PLANTED(SEALED_VOTES);
+    if (sealed != r->sealed) {
+        shard_stir(s);
+        s->next_deadline = (instant){0};
+    }
+    r->sealed = sealed;
     r->settle = g ? g->settle : 0;
 }
 
@@ -187,6 +201,15 @@ void replica_start(struct shard *s, struct replica *r,
     replica_carry(s, r, fx);
 }
 
+/* A term has one leader. The first one that a replica meets is no change. */
+static void count_leader(struct shard *s, struct replica *r)
+{
+    if (!r->leader || r->term == r->seen.led_term)
+        return;
+    s->counts.leader_changes += r->seen.led_term != 0;
+    r->seen.led_term = r->term;
+}
+
 static void on_role(struct shard *s, struct replica *r,
                     const struct group_effect *e, struct effects *fx)
 {
@@ -196,6 +219,10 @@ static void on_role(struct shard *s, struct replica *r,
     r->role = e->role.role;
     r->term = e->role.term;
     r->leader = e->role.leader;
+    count_leader(s, r);
+    r->rest.heartbeat = (instant){0};
+    r->rest.quiet_since = s->now;
+    r->rest.rests = false;
     if (led != (r->role == GROUP_LEADER))
         r->trouble[0] = 0;
     if (!led && r->role == GROUP_LEADER) {
@@ -212,6 +239,7 @@ static void on_role(struct shard *s, struct replica *r,
     if (led && r->role != GROUP_LEADER) {
         log_info("group_deposed", "group=%u term=%lu", r->group,
                  (unsigned long)r->term);
+        shard_stir(s);
         s->events->deposed(s, r, fx);
     }
     if (r->leader && place != NO_PLACE) {
@@ -221,13 +249,28 @@ static void on_role(struct shard *s, struct replica *r,
     shard_mark(s, r);
 }
 
+/* How long the batches took that are committed by now. */
+static void count_commits(struct shard *s, const struct replica *r,
+                          uint64_t index)
+{
+    const struct proposals *p = &r->proposals;
+
+    for (unsigned i = 0; i < p->count; i++) {
+        const struct batch *b =
+            &p->flight[(p->head + i) % BATCHES_IN_FLIGHT_MAX];
+        if (b->index > r->committed && b->index <= index && b->term == r->term)
+            durations_add(&s->counts.commit, s->stamp - b->stamp);
+    }
+}
+
 static void on_commit(struct shard *s, struct replica *r, uint64_t index,
                       struct effects *fx)
 {
+    count_commits(s, r, index);
     if (index > r->committed)
         r->committed = index;
     shard_mark(s, r); /* reads may start, batches be submitted */
-    apply_more(s, r, fx);
+    apply_committed(s, r, fx);
 }
 
 static void carry_persist(struct replica *r, const struct group_effect *e,
@@ -382,37 +425,14 @@ void replica_carry(struct shard *s, struct replica *r, struct effects *fx)
         replica_stop(s, r, REPLICA_FAILED, stopped, fx);
         restart_later(s, r, installing);
     }
+    if (!r->raft)
+        return;
+    r->deadline = group_deadline(r->raft); /* a seal may be taken off */
+    if (!r->sealed)
+        shard_wake_by(&s->next_deadline, r->deadline);
 }
 
 /* ---- flushing: so that the log can be cut ---- */
-
-static uint64_t unflushed_total(const struct shard *s)
-{
-    uint64_t sum = 0;
-
-    for (unsigned i = 0; i < s->n_replicas; i++)
-        sum += s->replicas[i]->unflushed_bytes;
-    return sum;
-}
-
-static bool largest(const struct shard *s, const struct replica *r)
-{
-    for (unsigned i = 0; i < s->n_replicas; i++)
-        if (!s->replicas[i]->flushing &&
-            s->replicas[i]->unflushed_bytes > r->unflushed_bytes)
-            return false;
-    return true;
-}
-
-void replica_flush_if_due(struct shard *s, struct replica *r,
-                          struct effects *fx)
-{
-    if (r->flushing || r->applied <= r->flushed)
-        return;
-    if (r->unflushed_bytes >= s->o.group_flush_bytes ||
-        (unflushed_total(s) > s->o.node_flush_bytes && largest(s, r)))
-        replica_flush(s, r, fx);
-}
 
 /* Out of service, and nothing but the operator brings it back. What it has is
  * kept for him, but is no reason for the node's log to grow. */
@@ -423,14 +443,40 @@ static bool rests(const struct replica *r)
            r->apply.state == APPLY_IDLE;
 }
 
+static bool may_flush(const struct shard *s, const struct replica *r)
+{
+    return (r->raft ? r->mode == REPLICA_SERVING : rests(r)) && !r->flushing &&
+           r->applied > r->flushed && instant_reached(s->now, r->flush_again);
+}
+
 void replica_flush(struct shard *s, struct replica *r, struct effects *fx)
 {
-    if (!(r->raft ? r->mode == REPLICA_SERVING : rests(r)) || r->flushing ||
-        r->applied <= r->flushed || !instant_reached(s->now, r->flush_again))
+    if (!may_flush(s, r))
         return;
     r->flushing = true;
     r->unflushed_bytes = 0;
     effects_add(fx, EFFECT_FLUSH, r->group);
+}
+
+bool replica_flush_due(struct shard *s, struct effects *fx)
+{
+    struct replica *largest = NULL;
+    uint64_t sum = 0, most = 0;
+
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        struct replica *r = s->replicas[i];
+        if (r->unflushed_bytes >= s->o.group_flush_bytes)
+            replica_flush(s, r, fx);
+        sum += r->unflushed_bytes;
+        if (r->unflushed_bytes > most && may_flush(s, r)) {
+            most = r->unflushed_bytes;
+            largest = r;
+        }
+    }
+    if (!largest || sum <= s->o.node_flush_bytes)
+        return false;
+    replica_flush(s, largest, fx);
+    return true;
 }
 
 /* Gives the last entry that may go. */

@@ -45,6 +45,16 @@ struct replica {
                                   is; as the map says, and so is this: */
     uint64_t settle;           /* map_group.settle */
 
+    instant deadline;          /* of its Raft group's timer */
+    struct {                   /* rest.h; from the last change of role on */
+        instant heartbeat;     /* the last real one, got or sent; 0: none */
+        uint32_t node;         /* which it came from */
+        instant named;         /* its gossip said last that it leads */
+        uint64_t last;         /* as leader: the log has ended here */
+        instant quiet_since;   /* ... and nothing has happened since */
+        bool rests;            /* ... it has left its last heartbeat out */
+    } rest;
+
     enum group_role role;
     uint64_t term;
     uint64_t leader;           /* replica id, 0 unknown */
@@ -54,6 +64,10 @@ struct replica {
     uint64_t moved_seq;        /* the last batch from before the map gave slots
                                   to other groups */
     instant led_since;
+    struct {                   /* vitals.h */
+        uint64_t led_term;     /* the last one whose leader it knew */
+        uint64_t commit;       /* as its leader told last */
+    } seen;
 
     uint64_t committed;
     uint64_t applied, applied_term;
@@ -163,8 +177,9 @@ void replica_restart_if_due(struct shard *s, struct replica *r,
 /* Make what is applied durable in the store, so that the log can be cut; unless
  * that runs already, or there is nothing to flush. */
 void replica_flush(struct shard *s, struct replica *r, struct effects *fx);
-void replica_flush_if_due(struct shard *s, struct replica *r,
-                          struct effects *fx);
+/* ... of those that have applied much since, and of the one with most if all
+ * together have. True: it came to that, and more may be due soon. */
+bool replica_flush_due(struct shard *s, struct effects *fx);
 void replica_on_flushed(struct shard *s, const struct event *e,
                         struct effects *fx);
 void replica_on_flush_wanted(struct shard *s, const struct event *e,

@@ -88,6 +88,9 @@ struct watch_event recent_event(const struct change *c, size_t bytes_max)
         .value = c->value,
         .previous = c->previous,
         .version = c->version,
+        .deed = c->deed,
+        .then = c->then,
+        .type = c->type,
     };
 
     if (e.flags & WATCH_HAD_PREVIOUS && too_large(&e, bytes_max)) {
@@ -184,6 +187,9 @@ static void read_event(const uint8_t *at, struct watch_event *e)
 
     e->kind = (enum change_kind)at[0];
     e->flags = at[1];
+    e->deed = at[12];
+    e->then = at[13];
+    e->type = at[14];
     e->version = get_u64(at + 16);
     e->key = slice_of(p, get_u16(at + 2));
     e->value = slice_of(e->key.data + e->key.size, get_u32(at + 4));

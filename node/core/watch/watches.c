@@ -245,6 +245,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->from = from;
     w->progress_ms = m.progress_ms;
     w->previous = m.flags & WATCH_PREVIOUS;
+    w->deeds = m.flags & WATCH_DEEDS;
     w->follows = m.flags & WATCH_FOLLOWS;
     w->key_slot = marks_slot(keyspace, &m);
     w->owned = d->owned;
@@ -313,14 +314,14 @@ static struct watch_event view_of(const struct watch *w,
 /* Does it miss in this event what it asked for? */
 static bool unlisted(const struct watch *w, const struct watch_event *e)
 {
-    return w->previous && !e->flags;
+    return w->previous && !e->flags && e->kind != CHANGE_DEED;
 }
 
 /* Is this event of the history the watch's affair? */
 static bool concerns(const struct watch *w, uint32_t keyspace,
                      const struct watch_event *e)
 {
-    if (e->version <= w->after)
+    if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->deeds))
         return false;
     return watch_is_mark(e->kind)
                ? marks_for(w, e) != MARK_OF_OTHERS
@@ -364,7 +365,8 @@ static void on_match(void *arg, struct watch_range *range)
     struct watch *w = CONTAINER_OF(range, struct watch, range);
     struct watch_event e;
 
-    if (w->state != WATCH_LIVE || m->event.version <= w->after)
+    if (w->state != WATCH_LIVE || m->event.version <= w->after ||
+        (m->event.kind == CHANGE_DEED && !w->deeds))
         return;
     e = view_of(w, &m->event);
     if (unlisted(w, &e) ||

@@ -59,6 +59,7 @@ struct watch {
     struct origin from;
     enum watch_state state;
     bool previous;            /* wants to know what was before */
+    bool deeds;               /* ... and what changes no value */
     bool follows;             /* is told of slots that move */
     uint32_t key_slot;        /* of all its keys, or WATCH_ANY_SLOT */
     uint32_t owned;           /* watch_owned() where it began */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "node/core/hello.h"
+#include "node/front/audit.h"
 #include "node/front/native/native.h"
 #include "node/shell/join.h"
 #include "node/shell/meet.h"
@@ -54,7 +55,7 @@ static void propose(struct loop *l, const struct join_post *x)
 {
     struct map_change change = {.kind = MAP_NODE_ADD, .node = x->q.place_of,
                                 .row = x->q.row};
-    struct event e = {.type = EVENT_REQUEST, .now = node_now()};
+    instant now = node_now();
     struct request q = {.from = {x->conn, x->id, MESSAGE_JOIN}};
     struct buf bytes = {0};
 
@@ -62,9 +63,8 @@ static void propose(struct loop *l, const struct join_post *x)
     q.operation.op = OP_MAP;
     q.operation.key = slice_str("-"); /* means nothing */
     q.operation.value = buf_slice(&bytes);
-    q.deadline = instant_add(e.now, MS(PROPOSE_MS));
-    e.request = &q;
-    loop_step(l, &e);
+    q.deadline = instant_add(now, MS(PROPOSE_MS));
+    guard_own(l, &q, now);
     buf_release(&bytes);
 }
 
@@ -116,9 +116,11 @@ static void run_meet(struct loop *main, struct post *p)
                                  : "an address of the node cannot be read");
 }
 
-void join_asked(struct loop *l, uint64_t conn, uint64_t id,
-                struct slice payload)
+void join_asked(struct client *c, uint64_t id, struct slice payload)
 {
+    struct loop *l = c->native->l;
+    uint64_t conn = native_number(c);
+    const char *denied = "its question to join cannot be read";
     const struct cluster_map *map = l->shard ? shard_map(l->shard) : NULL;
     struct join_reply m = {.status = STATUS_OK};
     const struct map_node *known;
@@ -128,8 +130,10 @@ void join_asked(struct loop *l, uint64_t conn, uint64_t id,
     struct buf bytes = {0};
     enum status st = join_request_decode(payload, &q);
 
+    if (st == STATUS_OK)
+        st = guard_allows_join(&c->pass, &q.ticket, &denied);
     if (st != STATUS_OK) {
-        refuse(l, conn, id, st, "its question to join cannot be read");
+        refuse(l, conn, id, st, denied);
         return;
     }
     if (!map) {
@@ -151,6 +155,7 @@ void join_asked(struct loop *l, uint64_t conn, uint64_t id,
         buf_release(&bytes);
         return;
     }
+    audit_told(pass_name(&c->pass), c->pass.from, "JOIN");
     x = xcalloc(1, sizeof *x);
     *x = (struct join_post){.post = {.run = run_meet}, .from = l,
                             .conn = conn, .id = id, .q = q};

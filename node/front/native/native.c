@@ -10,10 +10,12 @@
 #include <stdlib.h>
 
 #include "node/shell/post.h"
+#include "node/front/audit.h"
 #include "node/front/native/translate.h"
 #include "proto/base/log.h"
 #include "proto/codec.h"
 #include "rpc/listener.h"
+#include "rpc/pipe.h"
 #include "rpc/types.h"
 
 enum {
@@ -22,13 +24,17 @@ enum {
     DEADLINE_DEFAULT_MS = 10000,
     DEADLINE_MAX_MS = 300000,
     VALUE_SMALL = 64,     /* has room wherever its reply has */
+    LOCAL_MAX = 16,       /* connections by the admin socket */
 };
+
+static const char dismissal[] = "the rights of this connection have changed";
 
 static void *make(struct loop *l)
 {
     struct native *d = xcalloc(1, sizeof *d);
 
     d->l = l;
+    l->guard = guard_new(l); /* for all doors: this one is made first */
     d->watch_door = watch_door_new();
     TAILQ_INIT(&d->holding);
     TAILQ_INIT(&d->guests);
@@ -39,7 +45,6 @@ static struct client *client_add(struct native *d)
 {
     struct client *c;
 
-    d->open++;
     if (d->free_head) {
         c = d->v[d->free_head - 1];
         d->free_head = c->next_free;
@@ -55,12 +60,6 @@ static struct client *client_add(struct native *d)
     c->place = d->count;
     d->v[d->count++] = c;
     return c;
-}
-
-/* What origins call it. */
-static uint64_t conn_number(const struct client *c)
-{
-    return origin_conn(c->generation, c->place, DOOR_NATIVE);
 }
 
 /* ---- requests ---- */
@@ -86,6 +85,7 @@ static void refuse(struct client *c, const struct request *q, enum status why,
     e.reply.op = q->operation.op;
     e.reply.reply.status = why;
     e.reply.reply.detail = detail;
+    meter_refused(&c->native->l->meter, DOOR_NATIVE, q->operation.op, why);
     native_reply(c->native->l, &e);
 }
 
@@ -93,7 +93,7 @@ static void on_data(struct client *c, const struct frame_header *h,
                     struct request *q, enum status st, const char *why)
 {
     struct loop *l = c->native->l;
-    struct event e = {.type = EVENT_REQUEST, .now = node_now()};
+    instant now = node_now();
     uint64_t ms = h->remaining.ms ? h->remaining.ms : DEADLINE_DEFAULT_MS;
 
     c->under_way++;
@@ -103,21 +103,23 @@ static void on_data(struct client *c, const struct frame_header *h,
     } else if (l->closing) {
         st = STATUS_UNAVAILABLE;
         why = "this node is stopping";
+    } else if (c->dismissed) {
+        st = STATUS_CLOSED;
+        why = dismissal;
     }
     if (st == STATUS_OK && !l->shard)
         st = STATUS_NOT_INITIALISED;
     if (st == STATUS_OK && post_behind(l->node))
         st = STATUS_BUSY;
+    if (st == STATUS_OK) {
+        q->deadline = instant_add(now, MS(MIN_OF(ms, DEADLINE_MAX_MS)));
+        q->memory = conn_memory(c->conn, q->operation.value);
+        st = guard_request(&c->pass, q, now, &why);
+    }
     if (st != STATUS_OK) {
         refuse(c, q, st, why);
         return;
     }
-    if (ms > DEADLINE_MAX_MS)
-        ms = DEADLINE_MAX_MS;
-    q->deadline = instant_add(e.now, MS(ms));
-    q->memory = conn_memory(c->conn, q->operation.value);
-    e.request = q;
-    loop_step(l, &e);
     if (c->conn && c->under_way >= CONN_REQUESTS_MAX && !c->paused) {
         c->paused = true;
         conn_pause(c->conn);
@@ -143,11 +145,37 @@ static void on_watch(struct client *c, const struct frame_header *h,
     } else if (c->native->l->closing) {
         st = STATUS_UNAVAILABLE;
         why = "this node is stopping";
+    } else if (c->dismissed) {
+        st = STATUS_CLOSED;
+        why = dismissal;
     } else if (c->watches <= CONN_WATCHES_MAX) {
-        st = watch_ask(c->native->l, q->from, deadline, payload);
+        st = watch_ask(c, q->from, deadline, payload, &why);
     }
     if (st != STATUS_OK)
         refuse(c, q, st, why);
+}
+
+/* What a question to the node itself needs: what is not named here is for
+ * admins. AUTH and JOIN look for themselves. */
+static enum status may_ask_node(struct client *c, uint16_t type,
+                                const char **why)
+{
+    const char *name = message_name(type);
+    enum status st;
+
+    *why = dismissal;
+    if (c->dismissed)
+        return STATUS_CLOSED;
+    if (type == MESSAGE_AUTH || type == MESSAGE_JOIN)
+        return STATUS_OK;
+    if (type == MESSAGE_MAP)
+        return guard_allows(&c->pass, 0, name, why);
+    if (type == MESSAGE_STATUS)
+        return guard_allows(&c->pass, RIGHT_OPERATE, name, why);
+    st = guard_allows(&c->pass, RIGHT_ADMIN, name, why);
+    if (st == STATUS_OK && (type == MESSAGE_INIT || type == MESSAGE_INVITE))
+        audit_told(pass_name(&c->pass), c->pass.from, name);
+    return st;
 }
 
 /* To the node itself: answered by native_send(), once each. */
@@ -155,7 +183,9 @@ static void on_asked(struct client *c, const struct frame_header *h,
                      struct slice payload)
 {
     struct loop *l = c->native->l;
-    uint64_t conn = conn_number(c);
+    uint64_t conn = native_number(c);
+    const char *why;
+    enum status st;
 
     c->asked++;
     if (h->kind != FRAME_REQUEST) {
@@ -163,7 +193,15 @@ static void on_asked(struct client *c, const struct frame_header *h,
                     "a request is expected");
         return;
     }
+    st = may_ask_node(c, h->type, &why);
+    if (st != STATUS_OK) {
+        admin_error(l, conn, h->id, st, why);
+        return;
+    }
     switch (h->type) {
+    case MESSAGE_AUTH:
+        auth_asked(c, h->id, payload);
+        break;
     case MESSAGE_MAP:
         admin_map(l, conn, h->id, payload);
         break;
@@ -174,7 +212,7 @@ static void on_asked(struct client *c, const struct frame_header *h,
         admin_init(l, conn, h->id, payload);
         break;
     case MESSAGE_JOIN:
-        join_asked(l, conn, h->id, payload);
+        join_asked(c, h->id, payload);
         break;
     case MESSAGE_INVITE:
         join_invitation(l, conn, h, payload);
@@ -196,7 +234,7 @@ static void on_frame(struct conn *conn, const struct frame_header *h,
     enum status st = STATUS_OK;
     const char *why = NULL;
 
-    q.from.conn = conn_number(c);
+    q.from.conn = native_number(c);
     q.from.id = h->id;
     if (h->type == MESSAGE_WATCH_CANCEL && h->kind == FRAME_ONEWAY) {
         watch_cancel(l, q.from, false);
@@ -209,6 +247,8 @@ static void on_frame(struct conn *conn, const struct frame_header *h,
         on_data(c, h, &q, st, why);
     else
         on_asked(c, h, payload);
+    if (c->pass.stranger && conn_pending(conn) > STRANGER_BYTES_MAX)
+        conn_finish(conn, STATUS_UNAUTHENTICATED, NULL);
 }
 
 /* It has shut down its writing side, or is gone: writing will tell. Watches
@@ -218,11 +258,17 @@ static void on_end(struct conn *conn)
     struct client *c = conn_user(conn);
 
     if (c->watches)
-        watch_cancel(c->native->l, (struct origin){.conn = conn_number(c)},
+        watch_cancel(c->native->l, (struct origin){.conn = native_number(c)},
                      true);
     c->watches = 0;
     c->ending = true;
     end_if_answered(c);
+}
+
+void native_dismiss(struct client *c)
+{
+    c->dismissed = true;
+    on_end(c->conn);
 }
 
 static void on_close(struct conn *conn, enum status why, const char *detail)
@@ -234,19 +280,21 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
         log_info("client_refused", "why=%s detail=\"%s\"", status_name(why),
                  detail);
     if (c->watches)
-        watch_cancel(d->l, (struct origin){.conn = conn_number(c)}, true);
+        watch_cancel(d->l, (struct origin){.conn = native_number(c)}, true);
     native_guest_leaves(c);
+    pass_end(&c->pass);
     c->conn = NULL;
     c->generation++;
     c->reading = 0;
     c->usual = 0;
     native_forget_held(c);
     c->under_way = c->watches = c->asked = 0;
-    c->paused = c->ending = c->refused = false;
+    c->paused = c->ending = c->refused = c->dismissed = false;
     c->next_free = d->free_head;
     d->free_head = c->place + 1;
-    d->open--;
-    if (d->listener)
+    d->n_local -= c->local;
+    d->open -= !c->local;
+    if (d->listener && !c->local)
         listener_left(d->listener);
 }
 
@@ -256,17 +304,40 @@ static const struct conn_events callbacks = {
     .on_close = on_close,
 };
 
+static struct client *welcome(struct native *d, struct stream *stream,
+                              enum pass_way way)
+{
+    struct client *c = client_add(d);
+
+    c->conn = conn_new(d->l->conns, stream, &callbacks, c);
+    conn_count_in(c->conn, &d->l->meter.doors[DOOR_NATIVE].traffic);
+    c->taking = (struct room_taking){.moved = d->l->ticks};
+    c->local = way != PASS_BY_NETWORK;
+    d->n_local += c->local;
+    d->open += !c->local;
+    auth_begin(c, way);
+    return c;
+}
+
 static void on_accept(struct listener *l, struct stream *stream, void *user)
 {
     struct native *d = user;
     bool full = native_is_full(d);
-    struct client *c = client_add(d);
+    struct client *c = welcome(d, stream, PASS_BY_NETWORK);
 
     (void)l;
-    c->conn = conn_new(d->l->conns, stream, &callbacks, c);
-    c->taking = (struct room_taking){.moved = d->l->ticks};
     if (full)
         native_make_guest(c);
+}
+
+static void on_local(struct stream *stream, bool owner, void *user)
+{
+    struct native *d = user;
+
+    if (d->n_local == LOCAL_MAX)
+        stream->ops->close(stream);
+    else
+        welcome(d, stream, owner ? PASS_BY_SOCKET_AS_OWNER : PASS_BY_SOCKET);
 }
 
 static void files_changed(struct loop *l)
@@ -286,13 +357,18 @@ static bool start_listening(struct loop *l, char *error)
         .share = n->n_loops == 1 ? LISTENER_ALONE
                  : l->index      ? LISTENER_NEXT
                                  : LISTENER_FIRST,
+        .tls = security_accepting(l, TLS_PORT_NATIVE),
     };
 
     native_name_limit(native_of(l));
     o.refusal = buf_slice(&native_of(l)->refusal);
     native_of(l)->listener =
         listener_new(l->uv, &o, on_accept, native_of(l), error);
-    return native_of(l)->listener != NULL;
+    if (!native_of(l)->listener || l->index || !n->o.admin_socket[0])
+        return native_of(l)->listener != NULL;
+    native_of(l)->socket =
+        pipe_listen(l->uv, n->o.admin_socket, on_local, native_of(l), error);
+    return native_of(l)->socket != NULL;
 }
 
 /* ---- replies ---- */
@@ -322,7 +398,7 @@ struct client *native_client(const struct native *d, uint64_t conn)
     uint32_t place = (uint32_t)conn >> DOOR_BITS;
     struct client *c = place < d->count ? d->v[place] : NULL;
 
-    return c && c->conn && conn_number(c) == conn ? c : NULL;
+    return c && c->conn && native_number(c) == conn ? c : NULL;
 }
 
 static void cut_off(struct client *c)
@@ -380,7 +456,7 @@ bool native_part(struct loop *l, uint64_t conn, uint64_t id,
     struct frame_header h = {.id = id, .kind = FRAME_PART,
                              .type = MESSAGE_WATCH_PART};
 
-    if (!c || conn_closing(c->conn))
+    if (!c || conn_closing(c->conn) || c->ending)
         return false;
     if (conn_send(c->conn, &h, &part, 1, CONN_CONTROL) == STATUS_OK)
         return true;
@@ -437,14 +513,30 @@ void native_reply(struct loop *l, const struct effect *e)
     end_if_answered(c);
     if (c->paused && c->under_way < CONN_REQUESTS_MAX / 2) {
         c->paused = false;
-        conn_resume(c->conn);
+        if (!c->pass.attempt)
+            conn_resume(c->conn);
     }
+}
+
+/* From the shard: other than what the door has refused by itself. */
+static void reply(struct loop *l, const struct effect *e)
+{
+    const struct client *c;
+
+    if (operation_is(e->reply.op, KIND_META) &&
+        operation_is_write(e->reply.op)) {
+        c = native_client(native_of(l), e->reply.to.conn);
+        if (c)
+            guard_changed(&c->pass, e);
+    }
+    native_reply(l, e);
 }
 
 static void tick(struct loop *l)
 {
     struct native *d = native_of(l);
 
+    guard_tick(l);
     if (l->ticks % ROOM_LOOK_TICKS)
         return;
     native_tell_turned_away(d);
@@ -474,6 +566,8 @@ static void stop(struct loop *l)
 {
     listener_free(native_of(l)->listener);
     native_of(l)->listener = NULL;
+    pipe_listener_free(native_of(l)->socket);
+    native_of(l)->socket = NULL;
 }
 
 static void turn(struct loop *l)
@@ -488,11 +582,24 @@ static void release(struct loop *l)
     native_of(l)->watch_door = NULL;
 }
 
+static void look(const struct loop *l, struct door_look *sum)
+{
+    const struct native *d = native_of(l);
+
+    if (!d->listener)
+        return;
+    sum->full |= native_is_full(d);
+    sum->turned_away += d->turned_away + listener_refused(d->listener);
+}
+
 const struct door native_door = {
+    .name = "native",
+    .look = look,
     .make = make,
     .listen = start_listening,
     .files_changed = files_changed,
-    .reply = native_reply,
+    .rights_changed = guard_rights_changed,
+    .reply = reply,
     .hold_read = native_hold_read,
     .reading = native_reading,
     .watch_part = watch_part,

@@ -8,6 +8,7 @@
 
 #include "node/front/doors.h"
 #include "node/front/backpressure.h"
+#include "node/front/guard.h"
 #include "node/shell/node.h"
 #include "rpc/conn.h"
 
@@ -34,6 +35,10 @@ struct client {
     bool paused;
     bool ending;         /* it says nothing more: close when it is answered */
     bool guest, refused; /* ... and it was told so */
+    bool dismissed;      /* ending, as its rights have: auth.c */
+    bool local;          /* by the admin socket */
+    struct pass pass;
+    uint64_t login_id;   /* of the AUTH that is being decided */
     TAILQ_ENTRY(client) in_guests;
     STAILQ_HEAD(, held) held;
     TAILQ_ENTRY(client) in_holding; /* while `held` is not empty */
@@ -48,6 +53,8 @@ struct native {
     struct loop *l;
     struct watch_door *watch_door;
     struct listener *listener;
+    struct pipe_listener *socket; /* the admin socket, on the main loop */
+    unsigned n_local;             /* came by it; not among the `open` */
     struct client **v;
     uint32_t count, cap;
     uint32_t free_head;  /* index + 1 */
@@ -64,6 +71,15 @@ static inline struct native *native_of(const struct loop *l)
 {
     return l->doors[DOOR_NATIVE];
 }
+
+/* What origins call it. */
+static inline uint64_t native_number(const struct client *c)
+{
+    return origin_conn(c->generation, c->place, DOOR_NATIVE);
+}
+
+/* Begin nothing more for it, end its watches, and close when it is answered. */
+void native_dismiss(struct client *c);
 
 /* The client that an origin's `conn` names; NULL when it has gone. */
 struct client *native_client(const struct native *d, uint64_t conn);
@@ -107,13 +123,21 @@ void native_name_limit(struct native *d);
 /* Now and then, in the log. */
 void native_tell_turned_away(struct native *d);
 
+/* ---- auth.c ---- */
+
+/* It has just come. */
+void auth_begin(struct client *c, enum pass_way way);
+/* Answered by native_send(), once. */
+void auth_asked(struct client *c, uint64_t id, struct slice payload);
+
 /* ---- watch.c ---- */
 
 struct watch_door *watch_door_new(void);
 void watch_door_free(struct watch_door *d);
 /* A WATCH request of a client. On anything but OK it has not been asked. */
-MUST_CHECK enum status watch_ask(struct loop *l, struct origin from,
-                                 instant deadline, struct slice payload);
+MUST_CHECK enum status watch_ask(struct client *c, struct origin from,
+                                 instant deadline, struct slice payload,
+                                 const char **why);
 /* The client wants no more of a watch, or has gone with all of them. */
 void watch_cancel(struct loop *l, struct origin from, bool whole);
 /* As struct door has them. */
@@ -135,8 +159,7 @@ void status_ask(struct loop *l, uint64_t conn, uint64_t id,
 
 /* ---- join.c ---- */
 
-void join_asked(struct loop *l, uint64_t conn, uint64_t id,
-                struct slice payload);
+void join_asked(struct client *c, uint64_t id, struct slice payload);
 void join_invitation(struct loop *l, uint64_t conn,
                      const struct frame_header *h, struct slice payload);
 /* The answer to what join_asked() has proposed. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "node/front/health.h"
 #include "node/front/native/native.h"
 #include "node/shell/disk.h"
 #include "node/shell/join.h"
@@ -42,6 +43,8 @@ struct status_post {
     unsigned next;         /* the loop to ask */
     uint64_t conn, id;
     bool claims;           /* groups shall say which slots they have */
+    struct node_memory memory; /* each loop adds its own */
+    struct vitals vitals;      /* ... of these, too */
     /* the node's, from the main loop */
     enum init_state init;
     bool stopping, refused, mapless;
@@ -102,6 +105,16 @@ static void add_replicas(struct loop *l, struct part *p, bool refused)
     }
 }
 
+static void add_stores_memory(struct store_env *env, struct node_memory *sum)
+{
+    struct store_env_stats stats;
+
+    store_env_stats(env, &stats);
+    sum->unflushed += stats.memtable_bytes;
+    sum->block_cache += stats.cache_bytes;
+    sum->row_caches += stats.row_cache_bytes;
+}
+
 static void add_node(struct loop *main, struct status_post *x)
 {
     struct node *n = main->node;
@@ -114,6 +127,8 @@ static void add_node(struct loop *main, struct status_post *x)
     x->wal_syncs = disk_syncs(n->disk);
     if (n->journal.wal)
         x->wal_bytes = wal_bytes(n->journal.wal);
+    if (n->env)
+        add_stores_memory(n->env, &x->memory);
     if (main->shard)
         x->n_peers = shard_peers_up(main->shard, x->peers, NODE_COUNT_MAX);
     if (x->refused)
@@ -164,6 +179,8 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     struct status_reply m = {.status = STATUS_OK, .has_node = true};
     struct node_status *s = &m.node;
     struct slice notes[NOTES_MAX * LOOPS_MAX + NODE_NOTES_MAX];
+    struct alarm_status alarms[ALARMS];
+    struct health health;
     struct replica_status *all;
     unsigned total = 0;
 
@@ -192,11 +209,14 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     s->boot_count = n->dir.lineage.starts;
     s->client_address = slice_str(n->o.client_advertise);
     s->peer_address = slice_str(n->o.peer_advertise);
+    s->name = slice_str(security_name(&n->o.security));
     s->map_epoch = x->map_epoch;
     s->replicas = all;
     s->wal_bytes = x->wal_bytes;
     s->wal_syncs = x->wal_syncs;
     s->resident_bytes = resident_bytes();
+    s->has_memory = true;
+    s->memory = x->memory;
     s->peers_up = x->peers;
     s->n_peers_up = x->n_peers;
     s->state = slice_str(x->stopping  ? "stopping"
@@ -204,6 +224,10 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
                          : x->mapless ? "without a map"
                                       : init_state_name(x->init));
     s->notes = notes;
+    health_judge(&x->vitals, &health);
+    s->has_health = true;
+    s->health = (struct node_health){slice_str(health.unready), alarms,
+                                     health_alarms(&health, alarms)};
     status_reply_encode(&m, out);
     free(all);
 }
@@ -236,8 +260,11 @@ static void run_ask(struct loop *to, struct post *p)
     }
     if (to->index == 0)
         add_node(to, x);
-    if (to->shard)
+    vitals_of_loop(to, &x->vitals);
+    if (to->shard) {
         add_replicas(to, &x->parts[to->index], x->refused);
+        shard_add_memory(to->shard, &x->memory);
+    }
     if (to->shard && x->claims)
         add_claims(to, &x->parts[to->index]);
     x->next++;

@@ -55,29 +55,19 @@ static struct loop *door_of(struct loop *l, uint64_t conn)
 
 /* ---- asking ---- */
 
-struct asked {
-    struct post post;
-    struct request request;
-    uint8_t bytes[]; /* keyspace, then body */
-};
-
-static void run_asked(struct loop *to, struct post *p)
+enum status watch_ask(struct client *c, struct origin from, instant deadline,
+                      struct slice payload, const char **why)
 {
-    struct asked *a = CONTAINER_OF(p, struct asked, post);
-    struct event e = {.type = EVENT_REQUEST, .now = node_now()};
-
-    e.request = &a->request;
-    loop_step(to, &e);
-    free(a);
-}
-
-enum status watch_ask(struct loop *l, struct origin from, instant deadline,
-                      struct slice payload)
-{
+    struct loop *l = c->native->l;
     struct stream_request m;
     struct watch_request w;
     enum status st = stream_request_decode(payload, &m);
-    struct asked *a;
+    struct request q = {
+        .from = {.conn = conn_mark(l, from.conn), .id = from.id,
+                 .tag = MESSAGE_WATCH},
+        .operation = {.op = OP_WATCH},
+        .deadline = deadline,
+    };
 
     if (st == STATUS_OK)
         st = watch_decode(m.body, &w);
@@ -87,23 +77,9 @@ enum status watch_ask(struct loop *l, struct origin from, instant deadline,
         st = STATUS_BUSY;
     if (st != STATUS_OK)
         return st;
-    a = xcalloc(1, sizeof *a + m.keyspace.size + m.body.size);
-    a->post.run = run_asked;
-    a->post.bytes = m.keyspace.size + m.body.size;
-    if (m.keyspace.size)
-        memcpy(a->bytes, m.keyspace.data, m.keyspace.size);
-    memcpy(a->bytes + m.keyspace.size, m.body.data, m.body.size);
-    a->request = (struct request){
-        .from = {.conn = conn_mark(l, from.conn), .id = from.id,
-                 .tag = MESSAGE_WATCH},
-        .keyspace = slice_of(a->bytes, m.keyspace.size),
-        .operation = {.op = OP_WATCH,
-                      .value = slice_of(a->bytes + m.keyspace.size,
-                                        m.body.size)},
-        .deadline = deadline,
-    };
-    post_to(l, loop_of(l->node, w.group), &a->post);
-    return STATUS_OK;
+    q.keyspace = m.keyspace;
+    q.operation.value = m.body;
+    return guard_watch(&c->pass, &q, loop_of(l->node, w.group), why);
 }
 
 void watch_cancel(struct loop *l, struct origin from, bool whole)

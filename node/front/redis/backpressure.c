@@ -16,6 +16,7 @@ enum {
     USUAL_FIRST = 128 << 10,
     FETCHING_MAX = 16,    /* on workers, for one client */
     TAKEN_MAX = 32 << 20, /* waits for one client, with what comes */
+    GARBLED_TICKS = 10 * REDIS_TICKS,
 };
 
 void redis_room_init(struct redis_client *c)
@@ -148,6 +149,18 @@ void redis_forget_held(struct redis_client *c)
     }
 }
 
+/* A connection that ends waits while its peer goes on sending, lest the last
+ * reply be lost. What is sent out of step is not waited for long. */
+static void end_if_garbled(struct redis_client *c)
+{
+    unsigned now = c->door->l->ticks;
+
+    if (c->count || conn_pending(c->conn))
+        c->heard = now;
+    else if (now - c->heard >= GARBLED_TICKS)
+        conn_close(c->conn, STATUS_BAD_FRAME, c->farewell);
+}
+
 void redis_tick(struct loop *l)
 {
     struct redis *d = redis_of(l);
@@ -156,6 +169,8 @@ void redis_tick(struct loop *l)
         return;
     for (uint32_t i = 0; i < d->n_clients; i++) {
         struct redis_client *c = d->clients[i];
+        if (c->conn && c->garbled)
+            end_if_garbled(c);
         if (!c->conn || conn_closing(c->conn))
             continue;
         if (room_is_stuck(&c->taking, l->ticks, conn_sent(c->conn),

@@ -6,8 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/again.h"
+#include "node/front/redis/block.h"
+#include "node/front/redis/call.h"
+#include "node/front/redis/messages.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
+#include "proto/eval.h"
 #include "proto/scan.h"
 
 enum {
@@ -55,8 +60,8 @@ static void keep_small(const struct redis *d, struct buf *b)
 /* Back to the pool; answers that still come find another generation. */
 static void pool_give(struct redis *d, struct redis_cmd *cmd)
 {
-    struct redis_cmd empty = {.place = cmd->place,
-                              .generation = cmd->generation + 1};
+    const uint32_t place = cmd->place, generation = cmd->generation + 1;
+    struct buf reply, keep, gathered;
 
     if (cmd->release)
         cmd->release(cmd);
@@ -69,10 +74,12 @@ static void pool_give(struct redis *d, struct redis_cmd *cmd)
     keep_small(d, &cmd->keep);
     blob_unref(cmd->large);
     keep_small(d, &cmd->gathered);
-    empty.reply = cmd->reply;
-    empty.keep = cmd->keep;
-    empty.gathered = cmd->gathered;
-    *cmd = empty;
+    reply = cmd->reply;
+    keep = cmd->keep;
+    gathered = cmd->gathered;
+    *cmd = (struct redis_cmd){.place = place, .generation = generation,
+                              .reply = reply, .keep = keep,
+                              .gathered = gathered};
     TAILQ_INSERT_HEAD(&d->free_cmds, cmd, next);
     d->n_free++;
 }
@@ -188,6 +195,7 @@ void redis_farewell(struct redis_client *c, const char *text)
     c->ending = true;
     snprintf(c->farewell, sizeof c->farewell, "%s", text ? text : "");
     conn_ignore(c->conn);
+    redis_block_leave(c);
     redis_part(c);
 }
 
@@ -230,12 +238,13 @@ struct buf *redis_begin(struct redis_cmd *cmd)
         cmd->where = WHERE_OWN;
         return &cmd->reply;
     }
-    out = conn_begin_bytes(c->conn);
+    out = cmd->muted ? NULL : conn_begin_bytes(c->conn);
     if (out) {
         cmd->where = WHERE_CONN;
         return out;
     }
-    redis_cut_off(c);
+    if (!cmd->muted)
+        redis_cut_off(c);
     cmd->where = WHERE_SINK;
     buf_clear(&c->door->sink);
     return &c->door->sink;
@@ -270,6 +279,8 @@ void redis_end(struct redis_cmd *cmd)
     cmd->done = true;
     settle(cmd);
     if (cmd->where == WHERE_OWN) {
+        if (cmd->muted)
+            buf_clear(&cmd->reply);
         c->early += cmd->reply.size;
         c->door->early += cmd->reply.size;
     } else {
@@ -311,7 +322,15 @@ static enum status check(const struct loop *l, const struct operation *o)
         return STATUS_NOT_INITIALISED;
     if (post_behind(l->node))
         return STATUS_BUSY;
+    if (operation_kind(o->op)->since == SINCE_5 && !redis_has_calls(l))
+        return STATUS_WRONG_VERSION;
     return o->op == OP_SCAN ? STATUS_OK : operation_check(o, NULL);
+}
+
+/* An EXEC of reads goes through the log, but may be repeated as they may. */
+static bool is_write(const struct redis_cmd *cmd, enum op op)
+{
+    return operation_is_write(op) && !(op == OP_EXEC && cmd->is_read);
 }
 
 /* A write may have to wait for its database, and for what was given up. */
@@ -332,10 +351,11 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
 {
     struct redis_client *c = cmd->client;
     struct loop *l = c->door->l;
-    struct event e = {.type = EVENT_REQUEST, .now = node_now()};
+    instant now = node_now();
+    const char *why;
     struct operation_reply refused = {.status = check(l, o)};
     char keyspace[REDIS_KEYSPACE_SIZE];
-    bool write = operation_is_write(o->op);
+    bool write = is_write(cmd, o->op);
     uint16_t slot = redis_slot(l, cmd->database, o->key);
     uint32_t group;
     struct request q = {
@@ -345,22 +365,28 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         .memory = cmd->large,
     };
 
+    if (refused.status == STATUS_OK && !c->pass.who) /* it makes no database */
+        refused.status = guard_allows(&c->pass, 0, cmd->what->name, &why);
     if (refused.status == STATUS_OK && write)
         refused.status = may_write(cmd, o);
     if (refused.status != STATUS_OK) {
+        meter_refused(&l->meter, DOOR_REDIS, o->op, refused.status);
         redis_result(cmd, part, &refused);
         return;
     }
     group = shard_map(l->shard)->owner[slot];
     q.deadline = redis_attempt_ends(
-        cmd, o, shard_leader_node(l->shard, group) == l->node->id, e.now);
+        cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
     if (cmd->database)
         q.keyspace = redis_keyspace(cmd->database, keyspace);
     if (write)
         redis_write_session(&c->door->senders, redis_write_place(cmd, part),
-                            group, e.now, shard_clock(l->shard), &q.session);
-    e.request = &q;
-    loop_step(l, &e);
+                            group, now, shard_clock(l->shard), &q.session);
+    if (o->op == OP_EVAL && !cmd->write.lost)
+        q.operation.argument |= EVAL_FIRST;
+    refused.status = guard_request(&c->pass, &q, now, &why);
+    if (refused.status != STATUS_OK)
+        redis_result(cmd, part, &refused);
 }
 
 void redis_part_operation(struct redis_cmd *cmd, uint32_t part,
@@ -388,7 +414,7 @@ static bool goes_on(struct redis_cmd *cmd)
     redis_writes_forget(cmd); /* there may be more parts */
     if (more == REDIS_LATER)
         redis_issue_later(cmd);
-    else
+    else if (more == REDIS_MORE)
         redis_issue(cmd);
     return true;
 }
@@ -435,11 +461,16 @@ void redis_part_answered(struct redis_cmd *cmd, uint32_t part)
     }
 }
 
-static void account(struct redis_cmd *cmd)
+void redis_count_kept(struct redis_cmd *cmd, size_t bytes)
 {
-    cmd->kept = cmd->keep.size + blob_slice(cmd->large).size;
+    cmd->kept = bytes;
     cmd->client->kept += cmd->kept;
     cmd->client->door->kept += cmd->kept;
+}
+
+static void account(struct redis_cmd *cmd)
+{
+    redis_count_kept(cmd, cmd->keep.size + blob_slice(cmd->large).size);
 }
 
 /* Copy a slice of the operation to `at`; gives the place behind it. */
@@ -579,19 +610,50 @@ static void find_nothing(enum op op, struct operation_reply *r)
     r->value = slice_of(empty_page, sizeof empty_page);
 }
 
+/* The same of calls that only read; their answer goes to `room`. */
+static void look_at_nothing(struct redis_cmd *cmd, uint32_t part,
+                            struct buf *room, struct operation_reply *r)
+{
+    struct operation o;
+
+    redis_part_operation(cmd, part, &o);
+    r->status = redis_call_on_nothing(&o, room);
+    r->has_value = true;
+    r->value = buf_slice(room);
+}
+
+/* To what is no part of a command. */
+static void reply_by_tag(struct redis *d, const struct effect *e)
+{
+    const struct operation_reply *r = &e->reply.reply.operation;
+    uint32_t tag = e->reply.to.tag;
+
+    if (tag == REDIS_TAG_VOID)
+        redis_void_answered(d, e->reply.to.id, r);
+    else if (tag == REDIS_TAG_DATABASE)
+        redis_database_made(d, e->reply.to.id, r);
+    else if (tag == REDIS_TAG_ACL)
+        redis_acl_answered(d, e);
+    else if (tag == REDIS_TAG_NOTIFY)
+        redis_notify_set_answered(d, e);
+    else if (tag == REDIS_TAG_DEEDS)
+        redis_notify_answered(d, e);
+    else if (tag >= REDIS_TAG_AWAIT)
+        redis_block_answered(d, e);
+}
+
 void redis_reply(struct loop *l, const struct effect *e)
 {
     const struct operation_reply *r = &e->reply.reply.operation;
     uint64_t id = e->reply.to.id;
     struct redis_cmd *cmd = redis_cmd_of(redis_of(l), id);
+    uint32_t part = (uint32_t)(id >> (ID_BITS + GENERATION_BITS));
+    enum op op = e->reply.op;
     struct operation_reply instead;
+    struct buf room = {0};
 
-    if (e->reply.to.tag == REDIS_TAG_VOID) {
-        redis_void_answered(redis_of(l), id, r);
-        return;
-    }
-    if (e->reply.to.tag == REDIS_TAG_DATABASE) {
-        redis_database_made(redis_of(l), id, r);
+    if (e->reply.to.tag) {
+        reply_by_tag(redis_of(l), e);
         return;
     }
     if (!cmd)
@@ -599,13 +661,20 @@ void redis_reply(struct loop *l, const struct effect *e)
     if (!redis_takes(cmd, r->value.size)) {
         /* A read can be repeated; a write has happened. */
         instead = (struct operation_reply){
-            .status = operation_is_write(e->reply.op) ? STATUS_UNKNOWN
-                                                      : STATUS_BUSY};
+            .status = is_write(cmd, op) ? STATUS_UNKNOWN : STATUS_BUSY};
         r = &instead;
     } else if (r->status == STATUS_NO_KEYSPACE) {
         instead = *r;
-        find_nothing(e->reply.op, &instead);
+        if (op == OP_LOOK || (op == OP_EXEC && cmd->is_read))
+            look_at_nothing(cmd, part, &room, &instead);
+        else
+            find_nothing(op, &instead);
+        r = &instead;
+    } else if (op == OP_EXEC && cmd->is_read &&
+               status_retry(r->status) == RETRY_UNSAFE) {
+        instead = (struct operation_reply){.status = STATUS_TIMEOUT};
         r = &instead;
     }
-    redis_result(cmd, (uint32_t)(id >> (ID_BITS + GENERATION_BITS)), r);
+    redis_result(cmd, part, r);
+    buf_release(&room);
 }

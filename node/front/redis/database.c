@@ -67,7 +67,7 @@ static void ask(struct redis_client *c, unsigned database)
     const struct keyspace_change change = {.action = KEYSPACE_CREATE,
                                            .set = KEYSPACE_SET_TOGETHER};
     struct redis *d = c->door;
-    struct event ev = {.type = EVENT_REQUEST, .now = node_now()};
+    instant now = node_now();
     char name[REDIS_KEYSPACE_SIZE];
     struct buf value = {0};
     struct request q = {
@@ -75,14 +75,13 @@ static void ask(struct redis_client *c, unsigned database)
                  .id = database, .tag = REDIS_TAG_DATABASE},
         .operation = {.op = OP_KEYSPACE,
                       .key = redis_keyspace(database, name)},
-        .deadline = instant_add(ev.now, MS(MAKE_MS)),
+        .deadline = instant_add(now, MS(MAKE_MS)),
     };
 
     keyspace_change_encode(&change, &value);
     q.operation.value = buf_slice(&value);
-    ev.request = &q;
     d->databases[database].asked = true;
-    loop_step(d->l, &ev); /* may answer at once */
+    guard_own(d->l, &q, now); /* may answer at once */
     buf_release(&value);
 }
 

@@ -4,7 +4,11 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+#include "node/script/sources.h"
+#include "node/shell/scripts.h"
 
 static void line(struct buf *b, const char *fmt, ...) PRINTF(2, 3);
 static void line(struct buf *b, const char *fmt, ...)
@@ -38,25 +42,41 @@ static void info_server(struct redis_client *c, struct buf *b)
 static void info_clients(struct redis_client *c, struct buf *b)
 {
     line(b, "connected_clients:%u", c->door->open);
-    line(b, "blocked_clients:0"); /* no command blocks */
+    line(b, "blocked_clients:%u",
+         atomic_load(&c->door->l->node->redis_blocked));
     line(b, "maxclients:%u", c->door->clients_max);
+}
+
+/* As a number, and for people. */
+static void memory_lines(struct buf *b, const char *name, unsigned long bytes)
+{
+    bool large = bytes >= 1UL << 30;
+
+    line(b, "%s:%lu", name, bytes);
+    line(b, "%s_human:%.2f%c", name,
+         (double)bytes / (large ? 1 << 30 : 1 << 20), large ? 'G' : 'M');
 }
 
 static void info_memory(struct redis_client *c, struct buf *b)
 {
     unsigned long total, resident = 0;
     FILE *f = fopen("/proc/self/statm", "re");
+    struct rusage usage = {0};
 
-    (void)c;
     if (f && fscanf(f, "%lu %lu", &total, &resident) != 2)
         resident = 0;
     if (f)
         fclose(f);
     resident *= (unsigned long)sysconf(_SC_PAGESIZE);
-    line(b, "used_memory:%lu", resident);
-    line(b, "used_memory_rss:%lu", resident);
+    getrusage(RUSAGE_SELF, &usage);
+    memory_lines(b, "used_memory", resident);
+    memory_lines(b, "used_memory_rss", resident);
+    memory_lines(b, "used_memory_peak",
+                 MAX_OF(resident, (unsigned long)usage.ru_maxrss * 1024));
     line(b, "maxmemory:0");
     line(b, "maxmemory_policy:noeviction");
+    line(b, "number_of_cached_scripts:%u",
+         sources_count(scripts_sources(c->door->l->node->scripts)));
 }
 
 static void info_persistence(struct redis_client *c, struct buf *b)

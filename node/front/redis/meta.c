@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "node/front/redis/call.h"
+
 static void reply_flags(struct redis_client *c, const struct redis_command *w,
                         struct buf *out)
 {
@@ -14,8 +16,10 @@ static void reply_flags(struct redis_client *c, const struct redis_command *w,
         {REDIS_DENYOOM, "denyoom"},   {REDIS_ADMIN, "admin"},
         {REDIS_NOSCRIPT, "noscript"}, {REDIS_LOADING, "loading"},
         {REDIS_STALE, "stale"},       {REDIS_FAST, "fast"},
+        {REDIS_BLOCKING, "blocking"}, {REDIS_NO_MULTI, "no_multi"},
+        {REDIS_PUBSUB, "pubsub"},
     };
-    unsigned n = 0;
+    unsigned n = redis_keys_move(w);
 
     for (unsigned i = 0; i < ARRAY_LEN(names); i++)
         n += (w->flags & names[i].flag) != 0;
@@ -23,42 +27,96 @@ static void reply_flags(struct redis_client *c, const struct redis_command *w,
     for (unsigned i = 0; i < ARRAY_LEN(names); i++)
         if (w->flags & names[i].flag)
             resp_simple(out, names[i].name);
+    if (redis_keys_move(w))
+        resp_simple(out, "movablekeys");
 }
 
-/* Where the keys are, once more: as the newer clients want it told. */
+/* ---- where the keys are, once more: as the newer clients want it told ---- */
+
+/* `n` pairs of a name and a number follow. */
+static void spec_half(unsigned protocol, const char *half, const char *type,
+                      unsigned n, struct buf *out)
+{
+    resp_bulk_text(out, half);
+    resp_map(out, protocol, 2);
+    resp_bulk_text(out, "type");
+    resp_bulk_text(out, type);
+    resp_bulk_text(out, "spec");
+    resp_map(out, protocol, n);
+}
+
+static void spec_number(const char *name, int number, struct buf *out)
+{
+    resp_bulk_text(out, name);
+    resp_integer(out, number);
+}
+
+static void spec_begin(unsigned protocol, bool writes, struct buf *out)
+{
+    resp_map(out, protocol, 3);
+    resp_bulk_text(out, "flags");
+    resp_set(out, protocol, 1);
+    resp_simple(out, writes ? "RW" : "RO");
+}
+
+static void spec_index(unsigned protocol, int index, struct buf *out)
+{
+    spec_half(protocol, "begin_search", "index", 1, out);
+    spec_number("index", index, out);
+}
+
+static void spec_range(unsigned protocol, int last, int step, int limit,
+                       struct buf *out)
+{
+    spec_half(protocol, "find_keys", "range", 3, out);
+    spec_number("lastkey", last, out);
+    spec_number("keystep", step, out);
+    spec_number("limit", limit, out);
+}
+
+/* Those that first, last and step do not tell. */
+static void spec_moving(unsigned p, const struct redis_command *w,
+                        struct buf *out)
+{
+    int counted = w->call ? w->call->counted : 2;
+    bool stores = w->call && w->call->traits & CALL_STORES;
+
+    spec_begin(p, !(w->flags & REDIS_READONLY) && !stores, out);
+    if (counted) {
+        spec_index(p, counted, out);
+        spec_half(p, "find_keys", "keynum", 3, out);
+        spec_number("keynumidx", 0, out);
+        spec_number("firstkey", 1, out);
+        spec_number("keystep", 1, out);
+    } else if (w->call && w->call->number == CALL_XREAD) {
+        spec_half(p, "begin_search", "keyword", 2, out);
+        resp_bulk_text(out, "keyword");
+        resp_bulk_text(out, "STREAMS");
+        spec_number("startfrom", 1, out);
+        spec_range(p, -1, 1, 2, out);
+    } else {
+        spec_half(p, "begin_search", "unknown", 0, out);
+        spec_half(p, "find_keys", "unknown", 0, out);
+    }
+}
+
 static void reply_key_specs(struct redis_client *c,
                             const struct redis_command *w, struct buf *out)
 {
     unsigned p = c->protocol;
 
-    resp_set(out, p, w->first ? 1 : 0);
-    if (!w->first)
-        return;
-    resp_map(out, p, 3);
-    resp_bulk_text(out, "flags");
-    resp_set(out, p, 1);
-    resp_simple(out, w->flags & REDIS_WRITE ? "RW" : "RO");
-    resp_bulk_text(out, "begin_search");
-    resp_map(out, p, 2);
-    resp_bulk_text(out, "type");
-    resp_bulk_text(out, "index");
-    resp_bulk_text(out, "spec");
-    resp_map(out, p, 1);
-    resp_bulk_text(out, "index");
-    resp_integer(out, w->first);
-    resp_bulk_text(out, "find_keys");
-    resp_map(out, p, 2);
-    resp_bulk_text(out, "type");
-    resp_bulk_text(out, "range");
-    resp_bulk_text(out, "spec");
-    resp_map(out, p, 3);
-    resp_bulk_text(out, "lastkey");
-    resp_integer(out, w->last < 0 ? w->last : w->last - w->first);
-    resp_bulk_text(out, "keystep");
-    resp_integer(out, w->step);
-    resp_bulk_text(out, "limit");
-    resp_integer(out, 0);
+    resp_set(out, p, (size_t)(w->first != 0) + redis_keys_move(w));
+    if (w->first) {
+        spec_begin(p, w->flags & REDIS_WRITE, out);
+        spec_index(p, w->first, out);
+        spec_range(p, w->last < 0 ? w->last : w->last - w->first, w->step, 0,
+                   out);
+    }
+    if (redis_keys_move(w))
+        spec_moving(p, w, out);
 }
+
+/* ---- the subcommands ---- */
 
 static void reply_info(struct redis_client *c, const struct redis_command *w,
                        struct buf *out)
@@ -92,10 +150,8 @@ static void command_info(struct redis_client *c, const struct redis_args *a,
         w = redis_command_find(redis_arg(a, i));
         if (w && !(w->flags & REDIS_HIDDEN))
             reply_info(c, w, out);
-        else if (c->protocol < 3)
-            buf_append(out, "*-1\r\n", 5);
         else
-            resp_null(out, 3);
+            redis_no_array(out, c->protocol);
     }
 }
 
@@ -114,10 +170,15 @@ static void reply_docs(struct redis_client *c, const struct redis_command *w,
                                     {"since", w->since},
                                     {"group", w->group},
                                     {"complexity", w->complexity}};
+    unsigned n = 0;
 
+    for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)
+        n += pairs[i][1] != NULL;
     resp_bulk_text(out, w->name);
-    resp_map(out, c->protocol, ARRAY_LEN(pairs));
+    resp_map(out, c->protocol, n);
     for (unsigned i = 0; i < ARRAY_LEN(pairs); i++) {
+        if (!pairs[i][1])
+            continue;
         resp_bulk_text(out, pairs[i][0]);
         resp_bulk_text(out, pairs[i][1]);
     }
@@ -149,31 +210,56 @@ static void command_docs(struct redis_client *c, const struct redis_args *a,
     }
 }
 
+struct listing {
+    const struct redis_args *a;
+    struct buf keys;
+    size_t n;
+};
+
+static bool list_key(void *arg, uint32_t place, unsigned use)
+{
+    struct listing *x = arg;
+
+    (void)use;
+    resp_bulk(&x->keys, redis_arg(x->a, place));
+    x->n++;
+    return true;
+}
+
+static void reply_keys(struct redis_client *c, const struct redis_command *w,
+                       const struct redis_args *asked, struct buf *out)
+{
+    struct listing x = {.a = asked};
+
+    redis_each_key(w, asked, &c->door->words, list_key, &x);
+    if (x.n || w->flags & REDIS_SCRIPT) {
+        resp_array(out, x.n);
+        buf_append(out, x.keys.data, x.keys.size);
+    } else if (w->first) { /* OBJECT HELP */
+        redis_error(out, "ERR The command has no key arguments");
+    } else {
+        redis_error(out, "ERR Invalid arguments specified for command");
+    }
+    buf_release(&x.keys);
+}
+
 static void command_getkeys(struct redis_client *c, const struct redis_args *a,
                             struct buf *out)
 {
     const struct redis_command *w = redis_command_find(redis_arg(a, 2));
-    int n = (int)a->n - 2, last;
-    bool fits = w && redis_arity_fits(w, (uint32_t)n);
+    struct resp_parser rest = *a->parser;
+    const struct redis_args asked = {&rest, a->n - 2};
 
-    (void)c;
-    if (!w || w->flags & REDIS_HIDDEN) {
+    rest.args += 2;
+    if (!w || w->flags & REDIS_HIDDEN)
         redis_error(out, "ERR Invalid command specified");
-        return;
-    }
-    if (!w->first || (fits && w->first >= n)) { /* OBJECT HELP */
+    else if (!w->first && !redis_keys_move(w))
         redis_error(out, "ERR The command has no key arguments");
-        return;
-    }
-    if (!fits) {
+    else if (!redis_arity_fits(w, asked.n))
         redis_error(out,
                     "ERR Invalid number of arguments specified for command");
-        return;
-    }
-    last = w->last < 0 ? n + w->last : w->last;
-    resp_array(out, (size_t)((last - w->first) / w->step + 1));
-    for (int i = w->first; i <= last; i += w->step)
-        resp_bulk(out, redis_arg(a, (uint32_t)i + 2));
+    else
+        reply_keys(c, w, &asked, out);
 }
 
 /* All, or FILTERBY PATTERN p; the other filters know nothing here. */

@@ -1,10 +1,13 @@
 /* move.c - RENAME, RENAMENX, COPY, MSETNX: several keys in one step.
  *
  * One group decides them, so their keys have to be in one; which is certain if
- * they share a hash tag. Else the answer is CROSSSLOT, as clients know it. */
+ * they share a hash tag. Else the answer is CROSSSLOT, as clients know it.
+ *
+ * These are for a cluster that has no calls yet, and so only strings. */
 #include "node/front/redis/redis.h"
 
-#define NO_SUCH_KEY "ERR no such key"
+#include "node/front/redis/call.h"
+#include "node/machine/calls/words.h"
 
 static void move(struct redis_cmd *cmd, const struct redis_args *a, enum op op,
                  uint32_t flags, redis_answer *answer)
@@ -20,7 +23,7 @@ static bool answer_renamed(struct redis_cmd *cmd,
 {
     (void)cmd;
     if (r->status == STATUS_NOT_FOUND)
-        redis_error(out, NO_SUCH_KEY);
+        redis_error(out, WORDS_NO_SUCH_KEY);
     else if (r->status == STATUS_OK)
         resp_simple(out, "OK");
     else
@@ -49,7 +52,7 @@ static bool answer_renamed_nx(struct redis_cmd *cmd,
 {
     if (r->status != STATUS_NOT_FOUND)
         return answer_done(cmd, r, out);
-    redis_error(out, NO_SUCH_KEY);
+    redis_error(out, WORDS_NO_SUCH_KEY);
     return true;
 }
 
@@ -67,42 +70,20 @@ static bool answer_copied(struct redis_cmd *cmd,
     return true;
 }
 
-/* REPLACE, DB n. Gives an error text or NULL. */
-static const char *copy_options(const struct redis_cmd *cmd,
-                                const struct redis_args *a, uint32_t *flags)
-{
-    int64_t database = cmd->database;
-
-    *flags = OPERATION_IF_ABSENT;
-    for (uint32_t i = 3; i < a->n; i++) {
-        if (redis_arg_is(a, i, "REPLACE")) {
-            *flags = 0;
-        } else if (redis_arg_is(a, i, "DB") && i + 1 < a->n) {
-            if (!resp_to_integer(redis_arg(a, ++i), &database))
-                return "ERR value is not an integer or out of range";
-            if (database < 0 || database >= REDIS_DATABASES)
-                return "ERR DB index is out of range";
-        } else {
-            return "ERR syntax error";
-        }
-    }
-    if (database != cmd->database)
-        return "ERR COPY to another database is not possible: its keys are "
-               "decided elsewhere";
-    return slice_equal(redis_arg(a, 1), redis_arg(a, 2))
-               ? "ERR source and destination objects are the same"
-               : NULL;
-}
-
 void redis_copy(struct redis_cmd *cmd, const struct redis_args *a)
 {
-    uint32_t flags;
-    const char *error = copy_options(cmd, a, &flags);
+    const struct call_words w = redis_words(cmd, a);
+    int64_t database = cmd->database;
+    bool replace;
 
-    if (error)
-        redis_fail(cmd, error);
+    if (redis_fails(cmd, words_copy(&w, &replace, &database)))
+        return;
+    if (database != cmd->database)
+        redis_fail(cmd, WORDS_OTHER_DATABASE);
+    else if (slice_equal(w.words[1], w.words[2]))
+        redis_fail(cmd, WORDS_SAME_KEYS);
     else
-        move(cmd, a, OP_COPY, flags, answer_copied);
+        move(cmd, a, OP_COPY, replace ? 0 : OPERATION_IF_ABSENT, answer_copied);
 }
 
 /* ---- MSETNX ---- */

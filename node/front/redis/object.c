@@ -1,7 +1,10 @@
-/* object.c - OBJECT: how a value would be kept by Redis. */
+/* object.c - OBJECT: how a value would be kept by Redis; for a cluster that
+ * has no calls yet, and so only strings. */
 #include "node/front/redis/redis.h"
 
 #include <stdio.h>
+
+#include "node/machine/calls/words.h"
 
 enum { EMBEDDED_MAX = 44 }; /* longer strings are "raw" */
 
@@ -38,14 +41,10 @@ static void answer(struct redis_cmd *cmd, struct buf *out)
     case ENCODING:
         break; /* object_gather() says it */
     case FREQ:
-        redis_error(out, "ERR An LFU maxmemory policy is not selected, access "
-                         "frequency not tracked. Please note that when "
-                         "switching between policies at runtime LRU and LFU "
-                         "data will take some time to adjust.");
+        redis_error(out, WORDS_NO_FREQUENCY);
         break;
     case IDLETIME:
-        redis_error(out, "ERR idle time is not tracked: nothing is evicted "
-                         "here");
+        redis_error(out, WORDS_NO_IDLE_TIME);
         break;
     case REFCOUNT:
         resp_integer(out, 1);

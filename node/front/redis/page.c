@@ -6,6 +6,8 @@
  *
  * A cursor that this node does not remember is looked for first, see
  * cursor.h: in pages of keys, which are asked for as any others. */
+#include <strings.h>
+
 #include "node/front/redis/cursor.h"
 #include "node/front/redis/walk.h"
 #include "proto/glob.h"
@@ -121,6 +123,7 @@ static void page_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
         s.pattern.size = 0;
     }
     o->op = OP_SCAN;
+    redis_walk_bound(w, &s);
     buf_clear(&p->ask);
     scan_encode(&s, &p->ask);
     o->value = buf_slice(&p->ask);
@@ -158,6 +161,14 @@ static struct slice end_of_page(const struct walk *w)
     return end;
 }
 
+static bool is_named(struct slice name, uint8_t type)
+{
+    const char *own = scan_type_name(type);
+
+    return name.size == strlen(own) &&
+           !strncasecmp((const char *)name.data, own, name.size);
+}
+
 /* The keys before that. */
 static void take_keys(struct redis_cmd *cmd, const struct walk_part *p,
                       struct slice end)
@@ -172,6 +183,8 @@ static void take_keys(struct redis_cmd *cmd, const struct walk_part *p,
         if (end.size && slice_compare(k.key, end) >= 0)
             break;
         if (w->stage && !glob_match(redis_kept_arg(cmd, cmd->flags), k.key))
+            continue;
+        if (w->type && !is_named(redis_kept_arg(cmd, w->type), k.type))
             continue;
         cmd->sum++;
         resp_bulk(&cmd->gathered, k.key);
@@ -291,7 +304,7 @@ static const char *scan_options(struct redis_cmd *cmd, struct walk *w,
         } else if (redis_arg_is(a, i, "MATCH")) {
             cmd->flags = i + 1;
         } else if (redis_arg_is(a, i, "TYPE")) {
-            *nothing |= !redis_arg_is(a, i + 1, "STRING");
+            w->type = i + 1;
         } else {
             return "ERR syntax error";
         }
@@ -337,7 +350,7 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
         redis_fail(cmd, error);
         return;
     }
-    /* There are only strings; and maybe this node leads nothing. */
+    /* No key can match, or this node leads nothing. */
     if (nothing || !w->n) {
         page_joined(cmd, redis_begin(cmd));
         redis_end(cmd);
@@ -345,7 +358,7 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
     }
     find_place(cmd, w, (uint64_t)cursor);
     if (cmd->flags)
-        redis_walk_pattern(w, redis_arg(a, cmd->flags));
+        redis_walk_pattern(cmd, redis_arg(a, cmd->flags));
     redis_keep(cmd, a);
     cmd->whole = page_whole;
     redis_go_parts(cmd, w->n, page_ask, page_gather, page_joined);

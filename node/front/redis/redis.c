@@ -6,181 +6,78 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "node/front/redis/again.h"
+#include "node/front/redis/block.h"
+#include "node/front/redis/call.h"
 #include "node/front/redis/cursor.h"
+#include "node/front/redis/messages.h"
+#include "node/front/redis/multi.h"
+#include "node/front/redis/script.h"
 #include "proto/base/log.h"
-#include "proto/glob.h"
 #include "proto/slot.h"
 #include "rpc/listener.h"
 
 enum {
-    WORDS_SHOWN = 128,
     WORDS_MAX = 4096, /* of a command without keys: each may cost much more than
                          it is to send, in time (CLIENT LIST ID ...) or in bytes
                          (COMMAND INFO ...) */
 };
 
-/* ---- texts ---- */
-
-bool redis_is(struct slice text, const char *word)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t c = text.data[i];
-        if (c >= 'a' && c <= 'z')
-            c -= 'a' - 'A';
-        if (!word[i] || c != (uint8_t)word[i])
-            return false;
-    }
-    return !word[text.size];
-}
-
-bool redis_glob(struct slice pattern, const char *name)
-{
-    uint8_t small[64];
-
-    if (pattern.size > sizeof small)
-        return false;
-    for (size_t i = 0; i < pattern.size; i++) {
-        uint8_t c = pattern.data[i];
-        small[i] = c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
-    }
-    return glob_match(slice_of(small, pattern.size), slice_str(name));
-}
-
-struct slice redis_keyspace(unsigned database, char *text)
-{
-    int n = database ? snprintf(text, REDIS_KEYSPACE_SIZE, "db%u", database)
-                     : 0;
-
-    return slice_of(text, (size_t)n);
-}
-
-void redis_error(struct buf *out, const char *text)
-{
-    resp_error(out, slice_str(text));
-}
-
-void redis_arity_error(struct buf *out, const char *name)
-{
-    char text[100];
-
-    snprintf(text, sizeof text,
-             "ERR wrong number of arguments for '%s' command", name);
-    redis_error(out, text);
-}
-
-void redis_status_error(struct buf *out, enum status why)
-{
-    char text[200];
-
-    switch (why) {
-    case STATUS_WRONG_TYPE:
-        redis_error(out, "WRONGTYPE Operation against a key holding the wrong "
-                         "kind of value");
-        return;
-    case STATUS_NOT_A_NUMBER:
-        redis_error(out, "ERR value is not an integer or out of range");
-        return;
-    case STATUS_OVERFLOW:
-        redis_error(out, "ERR increment or decrement would overflow");
-        return;
-    case STATUS_VALUE_TOO_LARGE:
-        redis_error(out, "ERR string exceeds maximum allowed size "
-                         "(proto-max-bulk-len)");
-        return;
-    case STATUS_NO_KEYSPACE:
-        redis_error(out, "ERR DB index is out of range");
-        return;
-    case STATUS_WRONG_VERSION:
-        redis_error(out,
-        "ERR not executed: this command or database can be used when all nodes "
-        "of the cluster have been upgraded");
-        return;
-    case STATUS_CROSS_GROUP:
-        redis_error(out,
-                    "CROSSSLOT Keys in request don't hash to the same slot");
-        return;
-    case STATUS_NOT_INITIALISED:
-    case STATUS_NOT_LEADER:
-    case STATUS_MOVED:
-    case STATUS_UNAVAILABLE:
-    case STATUS_QUARANTINED:
-        snprintf(text, sizeof text, "CLUSTERDOWN Hash slot not served: %s",
-                 status_text(why));
-        break;
-    case STATUS_BUSY:
-    case STATUS_STALLED:
-    case STATUS_TIMEOUT:
-    case STATUS_CLOSED:
-        snprintf(text, sizeof text, "TRYAGAIN %s", status_text(why));
-        break;
-    case STATUS_CANCELLED: /* redis_refuses(): clients ask another node */
-        redis_error(out, "CLUSTERDOWN this node is stopping: not executed");
-        return;
-    case STATUS_DISK_FULL:
-    case STATUS_QUOTA:
-        snprintf(text, sizeof text,
-                 "OOM command not allowed: %s; deletes and reads go on",
-                 status_text(why));
-        break;
-    default:
-        snprintf(text, sizeof text,
-                 status_retry(why) == RETRY_UNSAFE
-                     ? "UNKNOWN %s: it may or may not have been executed"
-                     : "ERR %s",
-                 status_text(why));
-    }
-    redis_error(out, text);
-}
-
-/* What Redis shows of an argument: not beyond a NUL, nor more than `max`. */
-static void show(struct buf *text, struct slice s, size_t max)
-{
-    buf_append(text, s.data, strnlen((const char *)s.data,
-                                     MIN_OF(s.size, max)));
-}
-
-static void unknown_command(struct buf *out, const struct redis_args *a)
-{
-    struct buf text = {0};
-    struct slice name = redis_arg(a, 0);
-    size_t shown = 0;
-
-    buf_append(&text, "ERR unknown command '", 21);
-    show(&text, name, WORDS_SHOWN);
-    buf_append(&text, "', with args beginning with: ", 29);
-    for (uint32_t i = 1; i < a->n && shown < WORDS_SHOWN; i++) {
-        size_t before = text.size;
-        buf_u8(&text, '\'');
-        show(&text, redis_arg(a, i), WORDS_SHOWN - shown);
-        buf_append(&text, "' ", 2);
-        shown += text.size - before;
-    }
-    resp_error(out, buf_slice(&text));
-    buf_release(&text);
-}
-
 /* ---- which command runs when ---- */
 
-static void stall(struct redis_client *c, enum redis_stall why)
+void redis_stall(struct redis_client *c, enum redis_stall why)
 {
     c->stalled = (uint8_t)why;
     conn_pause(c->conn);
 }
 
-/* Keys by their bucket; slots are hashes already, and keys that share a tag
- * are used together. */
-static uint64_t buckets_of(const struct redis_command *what,
+/* Slots are hashes already, and keys that share a tag are used together. */
+uint64_t redis_bucket(struct slice key)
+{
+    return UINT64_C(1) << (slot_of(key) & 63);
+}
+
+struct bucketing {
+    const struct redis_args *a;
+    uint64_t sum;
+};
+
+static bool add_bucket(void *arg, uint32_t place, unsigned use)
+{
+    struct bucketing *x = arg;
+
+    (void)use;
+    x->sum |= redis_bucket(redis_arg(x->a, place));
+    return true;
+}
+
+static uint64_t buckets_of(struct redis *d, const struct redis_command *what,
                            const struct redis_args *a)
 {
-    int last = what->last < 0 ? (int)a->n + what->last : what->last;
-    uint64_t sum = 0;
+    struct bucketing x = {a, 0};
 
     if (what->flags & REDIS_ALONE)
         return UINT64_MAX;
-    last = MIN_OF(last, (int)a->n - 1); /* OBJECT HELP has no key */
-    for (int i = what->first; i && i <= last; i += what->step)
-        sum |= UINT64_C(1) << (slot_of(redis_arg(a, (uint32_t)i)) & 63);
-    return sum;
+    if (what->last == 1 && !redis_keys_move(what))
+        return redis_bucket(redis_arg(a, 1));
+    redis_each_key(what, a, &d->words, add_bucket, &x);
+    return x.sum;
+}
+
+static bool is_alone(struct redis *d, const struct redis_command *what,
+                     const struct redis_args *a)
+{
+    struct call_words w;
+
+    if (what->flags & REDIS_ALONE ||
+        (what->last < 0 && a->n / (uint32_t)what->step > REDIS_WINDOW))
+        return true;
+    if (what->flags & REDIS_BLOCKING)
+        return redis_would_block(d, what, a);
+    if (!what->call || !redis_keys_move(what))
+        return false;
+    w = redis_call_words(what->call, a, &d->words);
+    return call_reads_any(&w);
 }
 
 /* May a command that asks the shard begin? */
@@ -189,15 +86,15 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
 {
     if (c->alone || c->retrying || c->count >= REDIS_CMDS_MAX ||
         c->kept >= REDIS_KEEP_BYTES) {
-        stall(c, REDIS_STALL_ROOM);
+        redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }
     if (c->count && redis_is_full(c)) {
-        stall(c, REDIS_STALL_ROOM);
+        redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }
     if (alone && c->count) {
-        stall(c, REDIS_STALL_EMPTY);
+        redis_stall(c, REDIS_STALL_EMPTY);
         return false;
     }
     if (!(what->flags & REDIS_WRITE) || !c->reads)
@@ -205,7 +102,7 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
     for (uint64_t left = buckets; left; left &= left - 1)
         if (c->reading[__builtin_ctzll(left)]) {
             c->stalled_for = buckets;
-            stall(c, REDIS_STALL_BUCKETS);
+            redis_stall(c, REDIS_STALL_BUCKETS);
             return false;
         }
     return true;
@@ -218,7 +115,7 @@ static bool refuse_busy(struct redis_client *c)
     struct buf *out;
 
     if (c->count) {
-        stall(c, REDIS_STALL_ROOM);
+        redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }
     out = conn_begin_bytes(c->conn);
@@ -229,30 +126,74 @@ static bool refuse_busy(struct redis_client *c)
     return true;
 }
 
-static bool start(struct redis_client *c, const struct redis_command *what,
-                  const struct redis_args *a)
+/* A WATCH that is refused must not let the EXEC behind it through. */
+static bool refused(struct redis_client *c, const struct redis_command *what)
 {
-    uint64_t buckets = buckets_of(what, a);
-    bool alone = what->flags & REDIS_ALONE ||
-                 (what->step && a->n / (uint32_t)what->step > REDIS_WINDOW);
+    if (what->start == redis_watch)
+        redis_multi_of(c)->watches.broken = true;
+    return true;
+}
+
+static bool is_muted(const struct redis_client *c)
+{
+    return c->muted || c->skips;
+}
+
+bool redis_launch(struct redis_client *c, const struct redis_command *what,
+                  const struct redis_args *a, uint64_t buckets, bool alone)
+{
     struct redis_cmd *cmd;
 
+    if (redis_refuses(c->door))
+        return redis_say_error(c, "CLUSTERDOWN this node is stopping: not "
+                                  "executed");
     if (!may_start(c, what, buckets, alone))
         return false;
     cmd = redis_cmd_new(c, what);
     if (!cmd)
-        return refuse_busy(c);
+        return refuse_busy(c) && refused(c, what);
+    cmd->muted = is_muted(c);
     if (c->door->kept > REDIS_KEEP_ALL) {
         redis_status_error(redis_begin(cmd), STATUS_BUSY);
         redis_end(cmd);
-        return true;
+        return refused(c, what);
     }
     cmd->buckets = buckets;
     c->alone = alone;
     if (!(what->flags & REDIS_WRITE) && what->start != redis_get)
         redis_count_read(cmd); /* redis_go() looks whether a GET has to read */
-    what->start(cmd, a);
+    if (what->flags & REDIS_AS_CALL && redis_has_calls(c->door->l))
+        redis_call(cmd, a);
+    else
+        what->start(cmd, a);
     return true;
+}
+
+static bool is_queued(const struct redis_client *c,
+                      const struct redis_command *what)
+{
+    return redis_multi_is_open(c) && !(what->flags & REDIS_ALWAYS);
+}
+
+static void write_now(struct redis_client *c, const struct redis_command *what,
+                      const struct redis_args *a, const char *text,
+                      struct buf *out)
+{
+    if (!text && what && redis_arity_fits(what, a->n)) {
+        if (is_queued(c, what))
+            redis_multi_queue(c, what, a, out);
+        else
+            what->now(c, a, out);
+        return;
+    }
+    if (text)
+        redis_error(out, text);
+    else if (!what)
+        redis_unknown_command(out, a);
+    else
+        redis_arity_error(out, what->name);
+    if (redis_multi_is_open(c))
+        c->multi->spoiled = true;
 }
 
 /* What is answered at once keeps its place in the queue. `what` NULL: there is
@@ -263,15 +204,16 @@ static bool answer(struct redis_client *c, const struct redis_command *what,
     static const struct redis_command none = {.name = ""};
     struct redis_cmd *cmd = NULL;
     struct buf *out;
+    size_t before;
 
     if (c->count >= REDIS_CMDS_MAX) {
-        stall(c, REDIS_STALL_ROOM);
+        redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }
     if (c->count) {
         cmd = redis_cmd_new(c, &none);
         if (!cmd) {
-            stall(c, REDIS_STALL_ROOM);
+            redis_stall(c, REDIS_STALL_ROOM);
             return false;
         }
         out = redis_begin(cmd);
@@ -282,14 +224,11 @@ static bool answer(struct redis_client *c, const struct redis_command *what,
             return true;
         }
     }
-    if (text)
-        redis_error(out, text);
-    else if (!what)
-        unknown_command(out, a);
-    else if (!redis_arity_fits(what, a->n))
-        redis_arity_error(out, what->name);
-    else
-        what->now(c, a, out);
+    before = out->size;
+    write_now(c, what, a, text, out);
+    if (is_muted(c) && !(what && what->flags & REDIS_PUBSUB))
+        out->size = before; /* what subscriptions tell is no reply */
+    c->login.decided = false;
     if (cmd)
         redis_end(cmd);
     else
@@ -298,10 +237,36 @@ static bool answer(struct redis_client *c, const struct redis_command *what,
     return true;
 }
 
-static bool run(struct redis_client *c, const struct redis_args *a)
+bool redis_say(struct redis_client *c, redis_now *now)
+{
+    const struct redis_command what = {.flags = REDIS_ALWAYS, .now = now};
+
+    return answer(c, &what, &(struct redis_args){0}, NULL);
+}
+
+bool redis_say_error(struct redis_client *c, const char *text)
+{
+    return answer(c, NULL, NULL, text);
+}
+
+/* Does it have to wait for a WATCH that may be under way? */
+static bool waits_for_watch(const struct redis_client *c,
+                            const struct redis_command *what)
+{
+    return c->alone && (what->now == redis_multi || what->now == redis_unwatch);
+}
+
+bool redis_run(struct redis_client *c, const struct redis_args *a)
 {
     const struct redis_command *what = redis_command_of(a);
+    bool fits = what && redis_arity_fits(what, a->n);
+    const char *refusal = NULL;
+    char text[240];
 
+    if (c->block) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+        return false;
+    }
     c->heard = c->door->l->ticks;
     c->last = what;
     if (what && what->flags & REDIS_ATTACK) {
@@ -309,34 +274,72 @@ static bool run(struct redis_client *c, const struct redis_args *a)
         conn_close(c->conn, STATUS_BAD_FRAME, what->summary);
         return true;
     }
-    if (c->refusing && !(what && what->flags & REDIS_ALWAYS))
-        return answer(c, NULL, a, "ERR not executed: it stands in a "
-                                  "transaction that was refused");
-    if (what && !what->first && a->n > WORDS_MAX)
+    if (fits && what->now == redis_exec && c->multi && c->multi->phase)
+        return redis_multi_exec(c, a);
+    if (what && !what->first && a->n > WORDS_MAX && !redis_keys_move(what))
         return answer(c, NULL, a, "ERR too many arguments: a command that "
                                   "names no keys takes at most 4095");
-    if (!what || what->now || !redis_arity_fits(what, a->n))
+    if (fits && !(c->pass.who && c->pass.who->rights & RIGHT_ADMIN))
+        refusal = redis_refusal(c, what, a, text, sizeof text);
+    if (fits && !refusal && c->subscriber.all && c->protocol == 2)
+        refusal = redis_listener_refusal(what, text, sizeof text);
+    if (refusal)
+        return answer(c, NULL, a, refusal);
+    if (fits && what->flags & REDIS_SCRIPT && !redis_eval_first(c, what, a))
+        return false;
+    if (fits && is_queued(c, what))
         return answer(c, what, a, NULL);
-    if (redis_refuses(c->door))
-        return answer(c, NULL, a, "CLUSTERDOWN this node is stopping: not "
-                                  "executed");
-    return start(c, what, a);
+    if (fits && waits_for_watch(c, what)) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+        return false;
+    }
+    if (fits && what->flags & REDIS_PUBSUB && !redis_pubsub_first(c, what, a))
+        return false;
+    if (fits && what->now && !redis_login_first(c, what, a))
+        return false;
+    if (!fits || what->now)
+        return answer(c, what, a, NULL);
+    if (what->flags & REDIS_SCRIPT) /* it may use any key */
+        return redis_launch(c, what, a, UINT64_MAX, redis_eval_is_alone(c, a));
+    return redis_launch(c, what, a, buckets_of(c->door, what, a),
+                        is_alone(c->door, what, a));
+}
+
+static const char *stranger_fault(const struct redis_client *c,
+                                  enum resp_result parsed, size_t size)
+{
+    if (parsed == RESP_SKIPPED || parsed == RESP_REFUSED)
+        size = SIZE_MAX;
+    return parsed == RESP_ERROR
+               ? NULL
+               : redis_stranger_fault(
+                     c, size, parsed == RESP_COMMAND ? c->parser.n_args : 0);
 }
 
 static size_t take(struct redis_client *c, struct slice bytes, size_t *wanted)
 {
     struct redis_args a = {.parser = &c->parser};
     char text[sizeof c->parser.error + 32];
+    enum resp_result parsed;
+    const char *fault;
     size_t size = 0;
 
     if (c->ending)
         return bytes.size;
-    switch (resp_parse(&c->parser, bytes, &size)) {
+    parsed = resp_parse(&c->parser, bytes, &size);
+    fault = c->pass.stranger ? stranger_fault(c, parsed, size) : NULL;
+    if (fault) {
+        redis_farewell(c, fault);
+        return bytes.size;
+    }
+    switch (parsed) {
     case RESP_INCOMPLETE:
         *wanted = size;
         return 0;
     case RESP_ERROR:
         snprintf(text, sizeof text, "ERR %s", c->parser.error);
+        c->garbled = true;
+        c->heard = c->door->l->ticks;
         redis_farewell(c, text);
         return bytes.size;
     case RESP_SKIPPED:
@@ -352,8 +355,12 @@ static size_t take(struct redis_client *c, struct slice bytes, size_t *wanted)
     }
     a.n = c->parser.n_args;
     c->ends = c->taken + size;
-    if (a.n && !run(c, &a))
+    if (a.n && !redis_run(c, &a))
         return 0;
+    if (c->skips && a.n)
+        c->skips--;
+    if (c->pushes.size)
+        redis_push_kept(c);
     c->door->commands++;
     return size;
 }
@@ -404,7 +411,10 @@ static void on_overfull(struct conn *conn, bool one)
 {
     char text[160];
 
-    if (one)
+    if (redis_multi_is_replying(conn_user(conn))) /* behind its commit */
+        snprintf(text, sizeof text, "UNKNOWN too much was sent while no reply "
+                 "was read: the transaction may have been executed");
+    else if (one)
         snprintf(text, sizeof text, "ERR not executed: more than %u MiB were "
                  "sent while no reply was read", REDIS_AHEAD_MAX >> 20);
     else
@@ -422,6 +432,10 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
         log_info("redis_client_refused", "detail=\"%s\"", detail);
     redis_forget_held(c);
     redis_cmds_drop(c);
+    redis_multi_free(c);
+    redis_pubsub_forget(c);
+    buf_release(&c->pushes);
+    pass_end(&c->pass);
     assert(!c->count && !c->reads && !c->kept && !c->retrying);
     resp_parser_release(&c->parser);
     free(c->name);
@@ -430,7 +444,9 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->name = c->lib_name = c->lib_version = NULL;
     c->conn = NULL;
     c->generation++;
-    c->alone = c->ending = c->refusing = c->clustered = false;
+    c->alone = c->ending = c->garbled = c->clustered = false;
+    c->listens_soon = c->muted = false;
+    c->skips = 0;
     c->stalled = REDIS_STALL_NONE;
     c->in_vain = (instant){0};
     c->farewell[0] = 0;
@@ -464,6 +480,8 @@ static void on_accept(struct listener *l, struct stream *stream, void *user)
     c->last = NULL;
     redis_room_init(c);
     c->conn = conn_new(d->l->conns, stream, &callbacks, c);
+    conn_count_in(c->conn, &d->l->meter.doors[DOOR_REDIS].traffic);
+    redis_pass_begin(c);
 }
 
 static void *make(struct loop *l)
@@ -482,6 +500,11 @@ static void *make(struct loop *l)
     TAILQ_INIT(&d->free_cmds);
     TAILQ_INIT(&d->retrying);
     TAILQ_INIT(&d->holding);
+    TAILQ_INIT(&d->blocks);
+    channels_init(&d->channels, d->seed);
+    d->publishing = redis_publishing_new();
+    d->everywhere = redis_everywhere_new(rng_next(&d->rng));
+    d->notifier = redis_notifier_new(rng_next(&d->rng));
     uv_timer_init(l->uv, &d->retry);
     d->retry.data = d;
     return d;
@@ -510,6 +533,7 @@ static bool start_listening(struct loop *l, char *error)
         .share = n->n_loops == 1 ? LISTENER_ALONE
                  : l->index      ? LISTENER_NEXT
                                  : LISTENER_FIRST,
+        .tls = security_accepting(l, TLS_PORT_REDIS),
         .refusal = slice_str("-ERR max number of clients reached\r\n"),
     };
 
@@ -522,8 +546,32 @@ static bool start_listening(struct loop *l, char *error)
 
 static void turn(struct loop *l)
 {
+    struct redis *d = redis_of(l);
+
     redis_turn(l);
-    redis_take_leave(redis_of(l));
+    redis_take_leave(d);
+    redis_block_turn(d);
+    redis_notify_turn(d);
+    redis_publish_turn(d);
+    if (d->hurry)
+        d->hurry--;
+}
+
+static bool wants_turn(const struct loop *l)
+{
+    return redis_of(l)->hurry || redis_wants_turn(l);
+}
+
+static void tick(struct loop *l)
+{
+    struct redis *d = redis_of(l);
+
+    redis_tick(l);
+    redis_acl_tick(l);
+    redis_block_tick(d);
+    redis_notify_tick(d);
+    redis_notify_set_tick(d);
+    redis_everywhere_tick(d);
 }
 
 static void stop(struct loop *l)
@@ -549,18 +597,35 @@ static void release(struct loop *l)
     for (unsigned i = 0; i < REDIS_DATABASES; i++)
         given_ups_release(&redis_of(l)->given_ups[i]);
     redis_senders_release(&redis_of(l)->senders);
+    buf_release(&redis_of(l)->words);
+    buf_release(&redis_of(l)->value);
+}
+
+static void look(const struct loop *l, struct door_look *sum)
+{
+    const struct redis *d = redis_of(l);
+
+    if (!d->listener)
+        return;
+    sum->full |= d->open * l->node->n_loops >= d->clients_max;
+    sum->turned_away += listener_refused(d->listener);
 }
 
 const struct door redis_door = {
+    .name = "redis",
+    .look = look,
     .make = make,
     .listen = start_listening,
     .files_changed = files_changed,
+    .rights_changed = redis_acl_tick,
     .reply = redis_reply,
     .hold_read = redis_hold_read,
     .reading = redis_reading,
+    .mail = redis_mail,
+    .publish = redis_eval_publish,
     .turn = turn,
-    .wants_turn = redis_wants_turn,
-    .tick = redis_tick,
+    .wants_turn = wants_turn,
+    .tick = tick,
     .stop = stop,
     .owes = owes,
     .release = release,

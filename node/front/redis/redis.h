@@ -15,7 +15,8 @@
  *     wait for it; so does one of more keys than are asked for at once;
  *   - what was certainly not executed (no leader, a limit) is asked again for
  *     some time, in the order of commands, but not if a later command with one
- *     of its keys was executed meanwhile; retry.c;
+ *     of its keys was executed meanwhile; of one whose answer is lost that is
+ *     found out first; retry.c, behind.c;
  *   - what may have been executed is asked again too, and is executed once all
  *     the same: every write has a session; dedup.c.
  * A command that has to wait stays unparsed in the connection's input.
@@ -36,8 +37,10 @@
 #include <sys/queue.h>
 
 #include "node/front/doors.h"
+#include "node/front/redis/channels.h"
 #include "node/front/redis/keys.h"
 #include "node/front/backpressure.h"
+#include "node/front/guard.h"
 #include "node/shell/node.h"
 #include "proto/base/rng.h"
 #include "proto/given_up.h"
@@ -46,9 +49,13 @@
 #include "rpc/conn.h"
 #include "rpc/resp.h"
 
+struct acl_job;
+struct call_kind;
+struct redis_block;
 struct redis_client;
 struct redis_cmd;
 struct redis_command;
+struct redis_multi;
 
 /* As whom we pass: clients look at it to know what they may use. */
 #define REDIS_VERSION "7.0.15"
@@ -99,7 +106,12 @@ enum redis_flag {
     REDIS_ALONE = 1u << 8,  /* ours: about the whole keyspace */
     REDIS_ATTACK = 1u << 9, /* ours: another protocol; the client is closed */
     REDIS_HIDDEN = 1u << 10, /* ours: COMMAND does not tell it */
-    REDIS_ALWAYS = 1u << 11, /* ours: also in a transaction that is refused */
+    REDIS_ALWAYS = 1u << 11, /* ours: not queued by MULTI */
+    REDIS_NO_MULTI = 1u << 12, /* refused inside of a transaction */
+    REDIS_BLOCKING = 1u << 13,
+    REDIS_SCRIPT = 1u << 14, /* ours: argument 2 counts the keys behind it */
+    REDIS_AS_CALL = 1u << 15, /* ours: `start` only until all nodes know calls*/
+    REDIS_PUBSUB = 1u << 20,
 };
 
 /* Answer at once, into `out`. */
@@ -117,10 +129,11 @@ struct redis_command {
     redis_now *now;         /* one of the two */
     redis_start *start;
     const char *group, *since, *complexity, *summary;
+    const struct call_kind *call; /* of the same name; NULL: there is none */
 };
 
-extern const struct redis_command redis_commands[];
-extern const unsigned redis_commands_count;
+extern const struct redis_command *const redis_commands;
+extern unsigned redis_commands_count;
 /* Once, before the loops have threads. */
 void redis_table_init(void);
 /* NULL: there is none of this name. */
@@ -168,12 +181,25 @@ struct redis_held {
     struct effect effect;
 };
 
+/* What has come of the login in the command that is to run next. */
+struct redis_login {
+    bool decided;
+    enum status status;
+    const char *why;
+};
+
 struct redis_client {
     struct redis *door;
     struct conn *conn;      /* NULL: the place is free */
     uint32_t place, generation;
     uint32_t next_free;     /* index + 1 */
     struct resp_parser parser;
+    struct pass pass;
+    struct redis_login login;
+    struct {
+        uint64_t looked;    /* `ends` of the last EVALSHA whose source was */
+        enum status found;  /* OK: the shelf has answered */
+    } script;
 
     uint64_t id;            /* as CLIENT ID tells */
     unsigned protocol;      /* 2 or 3 */
@@ -197,7 +223,13 @@ struct redis_client {
     struct room_taking taking;
     uint16_t reading[64];   /* reads under way, by bucket */
     bool alone;             /* one under way wants to be alone */
-    bool refusing;          /* all from a MULTI to its EXEC */
+    struct redis_multi *multi; /* NULL: it has not used one; multi.h */
+    struct redis_block *block; /* its command may block: block.h; or NULL */
+    struct subscriber subscriber; /* messages.h, as are these two: */
+    struct buf pushes;      /* that wait for the end of an EXEC */
+    bool listens_soon;      /* paused until notifications are ready */
+    bool muted;             /* CLIENT REPLY OFF; */
+    uint8_t skips;          /* SKIP: so many commands, the one at hand too */
     bool clustered;         /* it puts nodes' answers together: redis_tells() */
     unsigned heard;         /* loop->ticks when it last said something */
     const struct redis_command *last; /* NULL: nothing yet */
@@ -207,6 +239,7 @@ struct redis_client {
     uint8_t stalled;        /* enum redis_stall */
     uint64_t stalled_for;   /* ... these buckets */
     bool ending;            /* nothing more is taken; close when all is said */
+    bool garbled;           /* ... since it does not speak the protocol */
     char farewell[160];     /* ... and this, if it is not empty */
     instant in_vain;        /* a command was given up; 0: none */
 };
@@ -232,6 +265,7 @@ enum redis_more {
     REDIS_DONE,  /* ... or it has set cmd->failed */
     REDIS_MORE,  /* all parts are asked for once more, */
     REDIS_LATER, /* ... in a moment */
+    REDIS_HELD,  /* ... when the command calls redis_issue() */
 };
 typedef void redis_whole(struct redis_cmd *cmd, enum redis_more *more);
 /* The reply to that. */
@@ -259,6 +293,7 @@ struct redis_cmd {
     unsigned protocol, database;
     bool done, is_retrying, issuing, is_read;
     bool follows;                       /* the SET before it: string.c */
+    bool muted;                         /* its reply goes nowhere */
     uint64_t seen;                      /* client->seen when it began */
     uint64_t buckets;
     instant begun;
@@ -295,6 +330,7 @@ struct redis_cmd {
     bool changed;                       /* ... and may have changed something */
     bool lost;                          /* an attempt had no answer */
     bool hurried;                       /* one before it waited in vain */
+    bool in_the_way;                    /* lost, and one before it waits */
     uint8_t verdict;                    /* on asking again; retry.c */
 
     /* What the answers are turned into. */
@@ -328,7 +364,15 @@ struct redis_void {
 enum { REDIS_VOIDS_MAX = 256 };
 
 /* Whose answer it is that comes to the door: of a command, or ... */
-enum redis_tag { REDIS_TAG_VOID = 1, REDIS_TAG_DATABASE };
+enum redis_tag {
+    REDIS_TAG_VOID = 1,
+    REDIS_TAG_DATABASE,
+    REDIS_TAG_ACL,
+    REDIS_TAG_NOTIFY,
+    REDIS_TAG_DEEDS,
+    REDIS_TAG_NOBODY,
+    REDIS_TAG_AWAIT = 256, /* and the number of its key */
+};
 
 /* A database whose keyspace is being made, or could not be. */
 struct redis_database {
@@ -356,6 +400,15 @@ struct redis {
     struct given_ups given_ups[REDIS_DATABASES];
     struct redis_void voids[REDIS_VOIDS_MAX];
     struct redis_database databases[REDIS_DATABASES];
+    LIST_HEAD(, acl_job) acl_jobs;
+    struct channels channels; /* messages.h, as are these four: */
+    struct publishing *publishing;
+    struct everywhere *everywhere;
+    struct notifier *notifier;
+    LIST_HEAD(, notify_job) notify_jobs;
+    TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
+    unsigned blocked;
+    unsigned hurry;         /* turns that are wanted at once */
     uint64_t round;         /* of asking again */
     size_t looked;          /* at so many keys in this round */
     uint64_t seed;          /* of hashes of keys */
@@ -364,13 +417,22 @@ struct redis {
     TAILQ_HEAD(, redis_client) holding;
     size_t early, kept;     /* of all clients */
     size_t gathered;        /* of all commands */
-    struct rng rng;         /* of RANDOMKEY */
+    size_t queued;          /* for transactions, of all clients */
+    struct buf words, value; /* of the call that is being made: call.h */
+    struct rng rng;         /* of RANDOMKEY and of calls */
     struct buf sink;        /* replies that nobody will read */
 };
 
 static inline struct redis *redis_of(const struct loop *l)
 {
     return l->doors[DOOR_REDIS];
+}
+
+/* There is something to do for the turn, or for the one behind it if this is
+ * inside of one. */
+static inline void redis_hurry(struct redis *d)
+{
+    d->hurry = 2;
 }
 
 /* As struct door has them: cmd.c, backpressure.c. */
@@ -381,6 +443,18 @@ void redis_turn(struct loop *l);
 bool redis_wants_turn(const struct loop *l);
 void redis_tick(struct loop *l);
 
+/* ---- redis.c; false: the client is stalled, and nothing was done ---- */
+
+bool redis_run(struct redis_client *c, const struct redis_args *a);
+/* Begin one that asks the shard; its keys are in these buckets. */
+bool redis_launch(struct redis_client *c, const struct redis_command *what,
+                  const struct redis_args *a, uint64_t buckets, bool alone);
+/* Write something when its turn comes; `now` gets no arguments. */
+bool redis_say(struct redis_client *c, redis_now *now);
+bool redis_say_error(struct redis_client *c, const char *text);
+void redis_stall(struct redis_client *c, enum redis_stall why);
+uint64_t redis_bucket(struct slice key);
+
 /* ---- cmd.c: commands under way ---- */
 
 /* Take one; NULL when there are too many on this loop. Zeroed but for its
@@ -389,6 +463,8 @@ struct redis_cmd *redis_cmd_new(struct redis_client *c,
                                 const struct redis_command *what);
 /* It reads: a write to its buckets waits until it is done. */
 void redis_count_read(struct redis_cmd *cmd);
+/* It holds so many bytes until it is done. */
+void redis_count_kept(struct redis_cmd *cmd, size_t bytes);
 /* The client has gone: forget all of its commands. */
 void redis_cmds_drop(struct redis_client *c);
 /* A client that is stalled may go on. */
@@ -427,6 +503,7 @@ enum redis_verdict {
     REDIS_RETRY_NEVER,
     REDIS_RETRY_VOID, /* only for what became of it */
 };
+bool redis_was_not_executed(enum status st);
 /* What the client is told of this answer. `w` NULL: it is no write. */
 enum status redis_outcome(const struct redis_write *w,
                           const struct operation_reply *r);
@@ -437,47 +514,11 @@ bool redis_is_worth_it(const struct redis_write *w,
  * this node. */
 instant redis_attempt_ends(const struct redis_cmd *cmd,
                            const struct operation *o, bool own, instant now);
-/* May each of the client's commands that are to be asked again be asked, with
- * what is behind it? The answers are in their `verdict`. */
-void redis_look_behind(struct redis_client *c);
-/* It is not one of those to be asked again any more. */
-void redis_retry_ends(struct redis_cmd *cmd);
 /* None of its parts is out: begin with them when others are asked again. */
 void redis_issue_later(struct redis_cmd *cmd);
 void redis_on_retry(uv_timer_t *t);
 /* What commands waited for is there. */
 void redis_retry_soon(struct redis *d);
-
-/* ---- dedup.c: each write at most once ---- */
-
-void redis_senders_release(struct redis_senders *s);
-/* What goes with a write for this group now; the same each time. `clock_ms`:
- * the cluster's time as far as is known. */
-void redis_write_session(struct redis_senders *s, struct redis_write *w,
-                         uint32_t group, instant now, uint64_t clock_ms,
-                         struct session *out);
-/* The group's clock, from a reply. */
-void redis_write_told(struct redis_write *w, instant now, uint64_t clock_ms);
-/* Its outcome is known, or nobody waits for it. */
-void redis_write_end(struct redis_write *w);
-/* Where a part's is kept. */
-struct redis_write *redis_write_place(struct redis_cmd *cmd, uint32_t part);
-/* A part's; NULL: it is no write. */
-struct redis_write *redis_write_of(struct redis_cmd *cmd, uint32_t part);
-void redis_writes_forget(struct redis_cmd *cmd);
-
-/* ---- void.c: what was given up does not come behind a later write ----
- * */
-
-/* A part's outcome is unknown, and nobody will ask again. */
-void redis_gave_up(struct redis_cmd *cmd, uint32_t part,
-                   const struct redis_write *w);
-/* Must this client's write to a database wait until something of its keys is
- * settled? It is being asked for then. */
-bool redis_settle_first(struct redis_client *c, unsigned database,
-                        const struct operation *o);
-void redis_void_answered(struct redis *d, uint64_t at,
-                         const struct operation_reply *r);
 
 /* ---- database.c: numbers and keyspaces ---- */
 
@@ -525,6 +566,7 @@ void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
 void redis_error(struct buf *out, const char *text);
 /* "ERR wrong number of arguments for 'get' command" */
 void redis_arity_error(struct buf *out, const char *name);
+void redis_unknown_command(struct buf *out, const struct redis_args *a);
 
 /* End a command that has just begun with an error. */
 void redis_fail(struct redis_cmd *cmd, const char *text);
@@ -541,6 +583,38 @@ struct slice redis_kept_arg(const struct redis_cmd *cmd, uint32_t i);
 void redis_go_parts(struct redis_cmd *cmd, uint32_t n_parts,
                     redis_part_of *part_of, redis_gather *gather,
                     redis_joined *joined);
+
+/* ---- auth.c: who may ---- */
+
+extern const char redis_no_permission[]; /* for a key */
+
+/* The client has just come. */
+void redis_pass_begin(struct redis_client *c);
+/* Its user's name; "default" if it needs none. */
+struct slice redis_user(const struct redis_client *c);
+/* Its database, as proto/rights.h wants it. */
+uint64_t redis_keyspace_id(const struct redis_client *c);
+/* The last word to a stranger whose next command is so large, or who takes no
+ * replies; NULL: all is well. */
+const char *redis_stranger_fault(const struct redis_client *c, size_t bytes,
+                                 uint32_t words);
+/* The error for a command that it may not run, maybe in `text`; or NULL. */
+const char *redis_refusal(struct redis_client *c,
+                          const struct redis_command *what,
+                          const struct redis_args *a, char *text, size_t size);
+/* Before a command that is answered at once; false: the client is paused, and
+ * the command comes again. */
+bool redis_login_first(struct redis_client *c, const struct redis_command *what,
+                       const struct redis_args *a);
+/* In that command: was its login right? Else an error has been written. */
+bool redis_logged_in(struct redis_client *c, const char *without_users,
+                     struct buf *out);
+
+/* ---- acl_change.c ---- */
+
+void redis_acl_answered(struct redis *d, const struct effect *e);
+/* Every 100 ms, and when rights have changed. */
+void redis_acl_tick(struct loop *l);
 
 /* ---- stopping.c ---- */
 
@@ -560,24 +634,21 @@ void redis_tell_follower(struct redis_cmd *cmd, enum status st);
 
 /* ---- commands: string.c, key.c, server.c ... ---- */
 
-redis_start redis_get, redis_set, redis_setex, redis_psetex, redis_setnx,
-    redis_getset, redis_getdel, redis_getex, redis_mget, redis_mset,
-    redis_incr, redis_decr, redis_incrby, redis_decrby, redis_incrbyfloat,
-    redis_append, redis_strlen, redis_getrange, redis_setrange;
+redis_start redis_get, redis_set, redis_getdel, redis_getex, redis_mget,
+    redis_mset, redis_incr, redis_incrbyfloat, redis_append, redis_strlen,
+    redis_getrange, redis_setrange;
 redis_start redis_rename, redis_renamenx, redis_copy, redis_msetnx;
-redis_start redis_info;
+redis_start redis_info, redis_watch;
 redis_start redis_getbit, redis_setbit, redis_bitcount, redis_object;
-redis_start redis_del, redis_exists, redis_type, redis_expire, redis_pexpire,
-    redis_expireat, redis_pexpireat, redis_ttl, redis_pttl, redis_expiretime,
-    redis_pexpiretime, redis_persist;
+redis_start redis_del, redis_exists, redis_type, redis_expire, redis_ttl;
 redis_start redis_keys, redis_scan, redis_dbsize, redis_randomkey,
     redis_flushdb, redis_flushall;
 redis_now redis_ping, redis_echo, redis_time, redis_hello, redis_select,
     redis_no_move, redis_quit, redis_reset, redis_command, redis_config,
     redis_client_command, redis_readonly, redis_auth, redis_multi, redis_exec,
-    redis_discard;
-redis_now redis_cluster;
-redis_start redis_client_list;
+    redis_discard, redis_unwatch, redis_function;
+redis_now redis_cluster, redis_acl;
+redis_start redis_client_list, redis_acl_setuser, redis_acl_deluser;
 
 /* ---- tour.c: what all loops of the node have to say ---- */
 

@@ -100,7 +100,7 @@ void redis_keys(struct redis_cmd *cmd, const struct redis_args *a)
     redis_keep(cmd, a);
     w = redis_walk_all(cmd, map, 1, true);
     w->flags = SCAN_KEYS_ONLY;
-    redis_walk_pattern(w, redis_arg(a, 1));
+    redis_walk_pattern(cmd, redis_arg(a, 1));
     cmd->whole = redis_walk_whole;
     redis_go_parts(cmd, w->n, redis_walk_ask, keys_gather, redis_keys_joined);
 }
@@ -191,9 +191,12 @@ static bool random_gather(struct redis_cmd *cmd, uint32_t part,
         struct slice key = found ? k.key : buf_slice(&w->high);
         uint64_t skip = found ? rng_below(&cmd->client->door->rng,
                                           page.records) : 0;
+        /* Hardly any point is before the first key, which is gathered. */
+        bool first = found && !(page.flags & SCAN_PAGE_MORE) &&
+                     !rng_below(&cmd->client->door->rng, page.records + 1u);
         while (skip-- && scan_page_record(&page, &k))
             key = k.key;
-        if (key.size) {
+        if (key.size && !first) {
             buf_clear(&cmd->gathered);
             buf_append(&cmd->gathered, key.data, key.size);
         }

@@ -6,6 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/block.h"
+#include "node/front/redis/letters.h"
+#include "node/front/redis/messages.h"
+#include "node/front/redis/multi.h"
+#include "node/front/redis/tuning.h"
+#include "proto/calls.h"
+
 /* In capitals. */
 static void shout(const char *word, char *text, size_t size)
 {
@@ -69,13 +76,17 @@ void redis_sub(const struct redis_sub *table, unsigned n, const char *command,
 void redis_ping(struct redis_client *c, const struct redis_args *a,
                 struct buf *out)
 {
-    (void)c;
-    if (a->n > 2)
+    if (a->n > 2) {
         redis_arity_error(out, "ping");
-    else if (a->n == 2)
+    } else if (c->subscriber.all && c->protocol == 2) { /* as a message is */
+        resp_array(out, 2);
+        resp_bulk_text(out, "pong");
+        resp_bulk(out, a->n == 2 ? redis_arg(a, 1) : slice_str(""));
+    } else if (a->n == 2) {
         resp_bulk(out, redis_arg(a, 1));
-    else
+    } else {
         resp_simple(out, "PONG");
+    }
 }
 
 void redis_echo(struct redis_client *c, const struct redis_args *a,
@@ -105,18 +116,6 @@ void redis_time(struct redis_client *c, const struct redis_args *a,
                                         micros, (int64_t)(now % 1000 * 1000))));
 }
 
-void redis_auth(struct redis_client *c, const struct redis_args *a,
-                struct buf *out)
-{
-    (void)c;
-    if (a->n > 3)
-        redis_error(out, "ERR syntax error");
-    else
-        redis_error(out, "ERR AUTH <password> called without any password "
-                         "configured for the default user. Are you sure your "
-                         "configuration is correct?");
-}
-
 void redis_quit(struct redis_client *c, const struct redis_args *a,
                 struct buf *out)
 {
@@ -142,46 +141,13 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
     (void)a;
     c->protocol = 2;
     c->database = 0;
-    c->refusing = c->clustered = false;
+    c->clustered = c->muted = false;
+    c->skips = 0;
+    redis_multi_end(c);
+    redis_pubsub_forget(c);
+    pass_become(&c->pass, NULL, NULL);
     rename_client(&c->name, slice_of("", 0));
     resp_simple(out, "RESET");
-}
-
-/* ---- transactions, which are not there ---- */
-
-/* Clients send MULTI, commands and EXEC in one go: all of it is refused. */
-void redis_multi(struct redis_client *c, const struct redis_args *a,
-                 struct buf *out)
-{
-    (void)a;
-    if (c->refusing) {
-        redis_error(out, "ERR MULTI calls can not be nested");
-        return;
-    }
-    c->refusing = true;
-    redis_error(out, "ERR MULTI is refused: there are no transactions yet; "
-                     "nothing is executed up to EXEC or DISCARD");
-}
-
-void redis_exec(struct redis_client *c, const struct redis_args *a,
-                struct buf *out)
-{
-    (void)a;
-    redis_error(out, c->refusing ? "EXECABORT Transaction discarded because "
-                                   "of previous errors."
-                                 : "ERR EXEC without MULTI");
-    c->refusing = false;
-}
-
-void redis_discard(struct redis_client *c, const struct redis_args *a,
-                   struct buf *out)
-{
-    (void)a;
-    if (c->refusing)
-        resp_simple(out, "OK");
-    else
-        redis_error(out, "ERR DISCARD without MULTI");
-    c->refusing = false;
 }
 
 void redis_readonly(struct redis_client *c, const struct redis_args *a,
@@ -238,9 +204,12 @@ void redis_hello(struct redis_client *c, const struct redis_args *a,
     for (uint32_t i = 2; i < a->n; i++) {
         struct slice word = redis_arg(a, i);
         if (redis_is(word, "AUTH") && i + 2 < a->n) {
-            redis_error(out, "ERR HELLO AUTH is refused: this cluster has no "
-                             "users and passwords; connect without");
-            return;
+            if (!redis_logged_in(c, "ERR HELLO AUTH is refused: this cluster "
+                                    "has no users and passwords; connect "
+                                    "without", out))
+                return;
+            i += 2;
+            continue;
         }
         if (redis_is(word, "SETNAME") && i + 1 < a->n) {
             name = redis_arg(a, ++i);
@@ -253,6 +222,14 @@ void redis_hello(struct redis_client *c, const struct redis_args *a,
         snprintf(text, sizeof text, "ERR Syntax error in HELLO option '%.*s'",
                  (int)MIN_OF(word.size, (size_t)64), (const char *)word.data);
         redis_error(out, text);
+        return;
+    }
+    if (!c->pass.who) {
+        redis_error(out, "NOAUTH HELLO must be called with the client already "
+                         "authenticated, otherwise the HELLO AUTH <user> "
+                         "<pass> option can be used to authenticate the client "
+                         "and select the RESP protocol version at the same "
+                         "time");
         return;
     }
     if (name.data)
@@ -314,24 +291,36 @@ static void client_setinfo(struct redis_client *c, const struct redis_args *a,
     }
 }
 
+static const char *flags_of(const struct redis_client *c)
+{
+    if (c->subscriber.all)
+        return redis_is_blocked(c) ? "Pb" : "P";
+    return redis_is_blocked(c) ? "b" : "N";
+}
+
 void redis_client_line(const struct redis_client *c, struct buf *out)
 {
     char peer[ADDRESS_MAX + 1], text[4 * REDIS_NAME_MAX + ADDRESS_MAX + 400];
     size_t out_bytes = conn_pending(c->conn) + c->early;
     unsigned idle = (c->door->l->ticks - c->heard) / REDIS_TICKS; /* s */
+    struct slice user = redis_user(c);
     int n;
 
     conn_peer(c->conn, peer);
     n = snprintf(text, sizeof text,
                  "id=%" PRIu64 " addr=%s name=%s age=%" PRIu64
-                 " idle=%u flags=N db=%u sub=0 psub=0 ssub=0 multi=-1"
+                 " idle=%u flags=%s db=%u sub=%u psub=%u ssub=%u multi=-1"
                  " qbuf=0 qbuf-free=0 argv-mem=%zu obl=0 oll=0 omem=%zu"
-                 " tot-mem=%zu events=r cmd=%s user=default redir=-1"
+                 " tot-mem=%zu events=r cmd=%s user=%.*s redir=-1"
                  " resp=%u lib-name=%s lib-ver=%s\n",
                  c->id, peer, c->name ? c->name : "",
-                 (node_now().ms - c->since_ms) / 1000, idle, c->database,
+                 (node_now().ms - c->since_ms) / 1000, idle, flags_of(c),
+                 c->database, c->subscriber.count[SPACE_CHANNELS],
+                 c->subscriber.count[SPACE_PATTERNS],
+                 c->subscriber.count[SPACE_SHARDS],
                  c->kept, out_bytes, c->kept + out_bytes,
-                 c->last ? c->last->name : "NULL", c->protocol,
+                 c->last ? c->last->name : "NULL", (int)user.size,
+                 (const char *)user.data, c->protocol,
                  c->lib_name ? c->lib_name : "",
                  c->lib_version ? c->lib_version : "");
     buf_append(out, text, (size_t)n);
@@ -361,6 +350,20 @@ static void client_on_off(struct redis_client *c, const struct redis_args *a,
         redis_error(out, "ERR syntax error");
 }
 
+static void client_reply(struct redis_client *c, const struct redis_args *a,
+                         struct buf *out)
+{
+    if (redis_arg_is(a, 2, "SKIP")) {
+        c->skips = 2;
+    } else if (redis_arg_is(a, 2, "ON") || redis_arg_is(a, 2, "OFF")) {
+        c->muted = redis_arg_is(a, 2, "OFF");
+        c->skips = 0;
+        resp_simple(out, "OK");
+    } else {
+        redis_error(out, "ERR syntax error");
+    }
+}
+
 void redis_client_command(struct redis_client *c, const struct redis_args *a,
                           struct buf *out)
 {
@@ -371,6 +374,9 @@ void redis_client_command(struct redis_client *c, const struct redis_args *a,
         {"SETINFO", "setinfo", 4, client_setinfo},
         {"INFO", "info", 2, client_info},
         {"LIST", "list", -2, NULL}, /* a command of its own for us */
+        {"KILL", "kill", -3, NULL}, /* so are these two */
+        {"UNBLOCK", "unblock", -3, NULL},
+        {"REPLY", "reply", 3, client_reply},
         {"NO-EVICT", "no-evict", 3, client_on_off},
         {"NO-TOUCH", "no-touch", 3, client_on_off},
     };
@@ -380,12 +386,14 @@ void redis_client_command(struct redis_client *c, const struct redis_args *a,
 
 /* ---- CONFIG ---- */
 
+typedef void setting_visit(void *arg, const char *name, const char *value);
+
 /* What clients and tools ask for; nothing is changed through this door. */
-static unsigned settings(const struct redis_client *c, bool write,
-                         const struct redis_args *a, struct buf *out)
+static void settings(const struct redis_client *c, setting_visit *visit,
+                     void *arg)
 {
     const struct node_options *o = &c->door->l->node->o;
-    char port[8], clients[16], bulk[16], databases[8];
+    char port[8], clients[16], bulk[16], databases[8], notify[LETTERS_SIZE];
     const char *const pairs[][2] = {
         {"save", ""},
         {"appendonly", "yes"},
@@ -399,42 +407,110 @@ static unsigned settings(const struct redis_client *c, bool write,
         {"bind", o->redis_listen.host},
         {"maxclients", clients},
         {"proto-max-bulk-len", bulk},
+        {"notify-keyspace-events", notify},
     };
-    unsigned n = 0;
+    char number[RESP_INTEGER_SIZE + 1];
 
     snprintf(port, sizeof port, "%u", o->redis_listen.port);
     snprintf(clients, sizeof clients, "%u",
              c->door->clients_max);
     snprintf(bulk, sizeof bulk, "%d", VALUE_BYTES_MAX);
     snprintf(databases, sizeof databases, "%d", REDIS_DATABASES);
+    letters_write(redis_notify_setting(c->door->l), notify);
     for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)
-        for (uint32_t k = 2; k < a->n; k++) {
-            if (!redis_glob(redis_arg(a, k), pairs[i][0]))
-                continue;
-            n++;
-            if (write) {
-                resp_bulk_text(out, pairs[i][0]);
-                resp_bulk_text(out, pairs[i][1]);
-            }
-            break;
+        visit(arg, pairs[i][0], pairs[i][1]);
+    for (unsigned i = 0; redis_tuning_name(i); i++) {
+        number[resp_from_integer(number, redis_tuning_get(i))] = 0;
+        visit(arg, redis_tuning_name(i), number);
+    }
+}
+
+struct getting {
+    const struct redis_args *a;
+    struct buf pairs;
+    size_t n;
+};
+
+static void get_if_asked(void *arg, const char *name, const char *value)
+{
+    struct getting *x = arg;
+
+    for (uint32_t i = 2; i < x->a->n; i++)
+        if (redis_glob(redis_arg(x->a, i), name)) {
+            resp_bulk_text(&x->pairs, name);
+            resp_bulk_text(&x->pairs, value);
+            x->n++;
+            return;
         }
-    return n;
 }
 
 static void config_get(struct redis_client *c, const struct redis_args *a,
                        struct buf *out)
 {
-    resp_map(out, c->protocol, settings(c, false, a, out));
-    settings(c, true, a, out);
+    struct getting x = {.a = a};
+
+    settings(c, get_if_asked, &x);
+    resp_map(out, c->protocol, x.n);
+    buf_append(out, x.pairs.data, x.pairs.size);
+    buf_release(&x.pairs);
+}
+
+struct wish {
+    struct slice name, value;
+    bool is_so;
+};
+
+static void compare_wish(void *arg, const char *name, const char *value)
+{
+    struct wish *w = arg;
+
+    w->is_so |= call_word_is(w->name, name) && call_word_is(w->value, value);
+}
+
+/* Why the pair at `i` is refused; NULL: it is not. What is so already may be
+ * asked for. */
+static const char *refusal_of(const struct redis_client *c,
+                              const struct redis_args *a, uint32_t i)
+{
+    struct wish w = {redis_arg(a, i), redis_arg(a, i + 1), false};
+    unsigned tuning;
+    int64_t value;
+
+    if (redis_tuning_find(w.name, &tuning))
+        return redis_tuning_parse(w.value, &value)
+                   ? NULL
+                   : "argument couldn't be parsed into an integer";
+    settings(c, compare_wish, &w);
+    return w.is_so ? NULL : "settings are in the configuration of coatcheckd";
 }
 
 static void config_set(struct redis_client *c, const struct redis_args *a,
                        struct buf *out)
 {
-    (void)c;
-    (void)a;
-    redis_error(out, "ERR CONFIG SET is refused: settings are in the "
-                     "configuration of coatcheckd");
+    unsigned tuning;
+    int64_t value;
+    char text[200];
+
+    if (a->n % 2) {
+        redis_error(out, "ERR syntax error");
+        return;
+    }
+    for (uint32_t i = 2; i < a->n; i += 2) {
+        struct slice name = redis_arg(a, i);
+        const char *why = refusal_of(c, a, i);
+        if (!why)
+            continue;
+        snprintf(text, sizeof text, "ERR CONFIG SET failed (possibly related "
+                 "to argument '%.*s') - %s", (int)MIN_OF(name.size, (size_t)64),
+                 (const char *)name.data, why);
+        redis_error(out, text);
+        return;
+    }
+    for (uint32_t i = 2; i < a->n; i += 2)
+        if (redis_tuning_find(redis_arg(a, i), &tuning) &&
+            redis_tuning_parse(redis_arg(a, i + 1), &value))
+            redis_tuning_set(tuning, value);
+    resp_simple(out, "OK");
 }
 
 void redis_config(struct redis_client *c, const struct redis_args *a,
@@ -446,4 +522,36 @@ void redis_config(struct redis_client *c, const struct redis_args *a,
     };
 
     redis_sub(subs, ARRAY_LEN(subs), "config", c, a, out);
+}
+
+/* ---- FUNCTION: there are none, and none can be loaded ---- */
+
+static void function_flush(struct redis_client *c, const struct redis_args *a,
+                           struct buf *out)
+{
+    (void)c;
+    if (a->n == 2 || (a->n == 3 && (redis_arg_is(a, 2, "SYNC") ||
+                                    redis_arg_is(a, 2, "ASYNC"))))
+        resp_simple(out, "OK");
+    else
+        redis_error(out, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+}
+
+static void function_list(struct redis_client *c, const struct redis_args *a,
+                          struct buf *out)
+{
+    (void)c;
+    (void)a;
+    resp_array(out, 0);
+}
+
+void redis_function(struct redis_client *c, const struct redis_args *a,
+                    struct buf *out)
+{
+    static const struct redis_sub subs[] = {
+        {"FLUSH", "flush", -2, function_flush},
+        {"LIST", "list", -2, function_list},
+    };
+
+    redis_sub(subs, ARRAY_LEN(subs), "function", c, a, out);
 }

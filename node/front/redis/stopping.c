@@ -3,8 +3,9 @@
  * Each is served as usual until all that it has sent is answered; then its
  * connection ends, and it goes on at another node. So who sends one command
  * after the other, or one pipeline, sees no error, only the end. One that never
- * pauses is refused after GRACE_MS: a stop cannot wait for it. */
-#include "node/front/redis/redis.h"
+ * pauses is refused after GRACE_MS: a stop cannot wait for it. Nor for one
+ * that is blocked: its connection ends with nothing taken. */
+#include "node/front/redis/block.h"
 
 enum { GRACE_MS = 1000 };
 
@@ -26,7 +27,8 @@ void redis_take_leave(struct redis *d)
 
     for (uint32_t i = 0; d->stopping.ms && i < d->n_clients; i++) {
         c = d->clients[i];
-        if (c->conn && !c->count && c->seen == c->taken)
+        if (c->conn &&
+            ((!c->count && c->seen == c->taken) || redis_is_blocked(c)))
             redis_farewell(c, NULL);
     }
 }

@@ -4,15 +4,12 @@
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
-#include <strings.h>
+
+#include "node/front/redis/call.h"
+#include "node/machine/calls/words.h"
+#include "node/store/layout.h"
 
 enum { FLOAT_TEXT_MAX = 5 * 1024 }; /* as in Redis, with the NUL */
-
-#define NOT_AN_INTEGER "ERR value is not an integer or out of range"
-#define NOT_A_FLOAT "ERR value is not a valid float"
-#define SYNTAX "ERR syntax error"
-#define TOO_LONG                                                               \
-    "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
 
 /* ---- answers that several commands have ---- */
 
@@ -31,8 +28,8 @@ static bool answer_value(struct redis_cmd *cmd, const struct operation_reply *r,
     return false;
 }
 
-static bool answer_ok(struct redis_cmd *cmd, const struct operation_reply *r,
-                      struct buf *out)
+static bool answer_set(struct redis_cmd *cmd, const struct operation_reply *r,
+                       struct buf *out)
 {
     if (r->status == STATUS_OK)
         resp_simple(out, "OK");
@@ -50,6 +47,16 @@ static bool answer_length(struct redis_cmd *cmd,
     if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
         return false;
     resp_integer(out, r->status == STATUS_OK ? (int64_t)r->argument : 0);
+    return true;
+}
+
+/* Of a GET without the value. */
+static bool answer_size(struct redis_cmd *cmd, const struct operation_reply *r,
+                        struct buf *out)
+{
+    if (operation_reply_type(r) == LAYOUT_TYPE_BYTES)
+        return answer_length(cmd, r, out);
+    redis_status_error(out, STATUS_WRONG_TYPE);
     return true;
 }
 
@@ -110,116 +117,6 @@ void redis_tell_follower(struct redis_cmd *cmd, enum status st)
     redis_end(get);
 }
 
-/* A time as the command `name` gives it, into the operation. False: `*error` is
- * what to say, room for 80 bytes. */
-static bool take_time(struct operation *o, struct slice text, bool seconds,
-                      bool absolute, const char *name, char *error)
-{
-    int64_t v;
-
-    if (!resp_to_integer(text, &v)) {
-        memcpy(error, NOT_AN_INTEGER, sizeof NOT_AN_INTEGER);
-        return false;
-    }
-    if (v <= 0 || v > (int64_t)OPERATION_EXPIRE_MAX / (seconds ? 1000 : 1)) {
-        static const char head[] = "ERR invalid expire time in '";
-        size_t n = sizeof head - 1, k = strlen(name);
-        memcpy(error, head, n);
-        memcpy(error + n, name, k);
-        memcpy(error + n + k, "' command", 10);
-        return false;
-    }
-    o->flags |= absolute ? OPERATION_DEADLINE : OPERATION_TTL;
-    o->expire = (uint64_t)v * (seconds ? 1000 : 1);
-    return true;
-}
-
-/* EX, PX, EXAT or PXAT at `i`, with its number behind; false: it is none. */
-static bool is_time(const struct redis_args *a, uint32_t i, bool *seconds,
-                    bool *absolute)
-{
-    static const char *const words[] = {"EX", "PX", "EXAT", "PXAT"};
-
-    if (i + 1 >= a->n)
-        return false;
-    for (unsigned w = 0; w < ARRAY_LEN(words); w++)
-        if (redis_arg_is(a, i, words[w])) {
-            *seconds = w % 2 == 0;
-            *absolute = w >= 2;
-            return true;
-        }
-    return false;
-}
-
-/* The words that come here are of letters. */
-static bool same_word(const struct redis_args *a, uint32_t i, uint32_t k)
-{
-    struct slice x = redis_arg(a, i), y = redis_arg(a, k);
-
-    return x.size == y.size &&
-           !strncasecmp((const char *)x.data, (const char *)y.data, x.size);
-}
-
-void redis_set(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    struct operation *o = &cmd->op;
-    bool seconds = false, absolute = false;
-    uint32_t time = 0; /* where it is */
-    char error[80];
-
-    /* The same word twice is legal, and the last one counts. */
-    *o = (struct operation){.op = OP_SET, .key = redis_arg(a, 1),
-                            .value = redis_arg(a, 2)};
-    for (uint32_t i = 3; i < a->n; i++) {
-        if (redis_arg_is(a, i, "NX") && !(o->flags & OPERATION_IF_PRESENT)) {
-            o->flags |= OPERATION_IF_ABSENT;
-        } else if (redis_arg_is(a, i, "XX") &&
-                   !(o->flags & OPERATION_IF_ABSENT)) {
-            o->flags |= OPERATION_IF_PRESENT;
-        } else if (redis_arg_is(a, i, "GET")) {
-            o->flags |= OPERATION_PREVIOUS;
-        } else if (redis_arg_is(a, i, "KEEPTTL") && !time) {
-            o->flags |= OPERATION_KEEP_TTL;
-        } else if (!(o->flags & OPERATION_KEEP_TTL) &&
-                   (!time || same_word(a, i, time - 1)) &&
-                   is_time(a, i, &seconds, &absolute)) {
-            time = ++i;
-        } else {
-            redis_fail(cmd, SYNTAX);
-            return;
-        }
-    }
-    if (time && !take_time(o, redis_arg(a, time), seconds, absolute, "set",
-                           error)) {
-        redis_fail(cmd, error);
-        return;
-    }
-    redis_go(cmd, o->flags & OPERATION_PREVIOUS ? answer_value : answer_ok);
-}
-
-static void set_expiring(struct redis_cmd *cmd, const struct redis_args *a,
-                         bool seconds, const char *name)
-{
-    char error[80];
-
-    cmd->op = (struct operation){.op = OP_SET, .key = redis_arg(a, 1),
-                                 .value = redis_arg(a, 3)};
-    if (take_time(&cmd->op, redis_arg(a, 2), seconds, false, name, error))
-        redis_go(cmd, answer_ok);
-    else
-        redis_fail(cmd, error);
-}
-
-void redis_setex(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    set_expiring(cmd, a, true, "setex");
-}
-
-void redis_psetex(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    set_expiring(cmd, a, false, "psetex");
-}
-
 static bool answer_done(struct redis_cmd *cmd, const struct operation_reply *r,
                         struct buf *out)
 {
@@ -230,20 +127,16 @@ static bool answer_done(struct redis_cmd *cmd, const struct operation_reply *r,
     return true;
 }
 
-void redis_setnx(struct redis_cmd *cmd, const struct redis_args *a)
+/* SETEX, PSETEX, SETNX and GETSET, too. */
+void redis_set(struct redis_cmd *cmd, const struct redis_args *a)
 {
-    cmd->op = (struct operation){.op = OP_SET, .flags = OPERATION_IF_ABSENT,
-                                 .key = redis_arg(a, 1),
-                                 .value = redis_arg(a, 2)};
-    redis_go(cmd, answer_done);
-}
+    const struct call_words w = redis_words(cmd, a);
+    struct words_error room;
 
-void redis_getset(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    cmd->op = (struct operation){.op = OP_SET, .flags = OPERATION_PREVIOUS,
-                                 .key = redis_arg(a, 1),
-                                 .value = redis_arg(a, 2)};
-    redis_go(cmd, answer_value);
+    if (!redis_fails(cmd, words_set(&w, &cmd->op, &room)))
+        redis_go(cmd, cmd->op.flags & OPERATION_PREVIOUS ? answer_value
+                      : w.kind->number == CALL_SETNX     ? answer_done
+                                                         : answer_set);
 }
 
 void redis_getdel(struct redis_cmd *cmd, const struct redis_args *a)
@@ -254,47 +147,42 @@ void redis_getdel(struct redis_cmd *cmd, const struct redis_args *a)
     redis_go(cmd, answer_value);
 }
 
-/* Its time was wrong; as in Redis this matters only if the key is there. */
-static bool answer_wrong_time(struct redis_cmd *cmd,
-                              const struct operation_reply *r,
-                              struct buf *out)
+/* Its `state` is an error, which Redis tells only if the key holds no other
+ * type; with `flags` only if the key is there. */
+static bool answer_wrong_words(struct redis_cmd *cmd,
+                               const struct operation_reply *r, struct buf *out)
 {
-    if (r->status == STATUS_NOT_FOUND)
-        resp_null(out, cmd->protocol);
-    else if (r->status == STATUS_OK)
-        redis_error(out, cmd->state);
-    else
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
         return false;
+    if (operation_reply_type(r) != LAYOUT_TYPE_BYTES)
+        redis_status_error(out, STATUS_WRONG_TYPE);
+    else if (r->status == STATUS_NOT_FOUND && cmd->flags)
+        resp_null(out, cmd->protocol);
+    else
+        redis_error(out, cmd->state);
     return true;
+}
+
+static void fail_if_string(struct redis_cmd *cmd, const struct redis_args *a,
+                           const char *error)
+{
+    cmd->state = xstrdup(error);
+    cmd->op = (struct operation){.op = OP_GET, .flags = OPERATION_META,
+                                 .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_wrong_words);
 }
 
 void redis_getex(struct redis_cmd *cmd, const struct redis_args *a)
 {
-    struct operation *o = &cmd->op;
-    bool seconds, absolute;
-    char error[80];
+    const struct call_words w = redis_words(cmd, a);
+    struct words_error room;
+    const char *error = words_getex(&w, &cmd->op, &room);
 
-    *o = (struct operation){.op = OP_GET, .key = redis_arg(a, 1)};
-    if (a->n > 2) {
-        o->op = OP_EXPIRE;
-        o->flags = OPERATION_PREVIOUS;
-    }
-    if (a->n == 3 && redis_arg_is(a, 2, "PERSIST")) {
-        o->flags |= OPERATION_PERSIST;
-    } else if (a->n == 4 && is_time(a, 2, &seconds, &absolute)) {
-        if (!take_time(o, redis_arg(a, 3), seconds, absolute, "getex",
-                       error)) {
-            cmd->state = xstrdup(error);
-            o->op = OP_GET;
-            o->flags = OPERATION_META;
-            redis_go(cmd, answer_wrong_time);
-            return;
-        }
-    } else if (a->n > 2) {
-        redis_fail(cmd, SYNTAX);
-        return;
-    }
-    redis_go(cmd, answer_value);
+    cmd->flags = true;
+    if (error == room.text)
+        fail_if_string(cmd, a, error);
+    else if (!redis_fails(cmd, error))
+        redis_go(cmd, answer_value);
 }
 
 /* ---- several keys ---- */
@@ -380,10 +268,7 @@ void redis_mset(struct redis_cmd *cmd, const struct redis_args *a)
 static bool answer_number(struct redis_cmd *cmd,
                           const struct operation_reply *r, struct buf *out)
 {
-    if (r->status == STATUS_OVERFLOW && cmd->number) {
-        redis_error(out, "ERR decrement would overflow");
-        return true;
-    }
+    (void)cmd;
     if (r->status != STATUS_OK)
         return false;
     buf_u8(out, ':');
@@ -392,43 +277,17 @@ static bool answer_number(struct redis_cmd *cmd,
     return true;
 }
 
-static void add(struct redis_cmd *cmd, const struct redis_args *a, int64_t by)
+/* DECR, INCRBY and DECRBY, too. */
+void redis_incr(struct redis_cmd *cmd, const struct redis_args *a)
 {
+    const struct call_words w = redis_words(cmd, a);
+    int64_t by;
+
+    if (redis_fails(cmd, words_increment(&w, &by)))
+        return;
     cmd->op = (struct operation){.op = OP_INCR, .key = redis_arg(a, 1),
                                  .argument = (uint64_t)by};
     redis_go(cmd, answer_number);
-}
-
-void redis_incr(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    add(cmd, a, 1);
-}
-
-void redis_decr(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    add(cmd, a, -1);
-}
-
-void redis_incrby(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    int64_t by;
-
-    if (resp_to_integer(redis_arg(a, 2), &by))
-        add(cmd, a, by);
-    else
-        redis_fail(cmd, NOT_AN_INTEGER);
-}
-
-void redis_decrby(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    int64_t by;
-
-    if (!resp_to_integer(redis_arg(a, 2), &by))
-        redis_fail(cmd, NOT_AN_INTEGER);
-    else if (by == INT64_MIN)
-        redis_fail(cmd, "ERR decrement would overflow");
-    else
-        add(cmd, a, -by);
 }
 
 static bool answer_float(struct redis_cmd *cmd,
@@ -436,11 +295,11 @@ static bool answer_float(struct redis_cmd *cmd,
 {
     (void)cmd;
     if (r->status == STATUS_NOT_A_NUMBER) {
-        redis_error(out, NOT_A_FLOAT);
+        redis_error(out, WORDS_NOT_A_FLOAT);
         return true;
     }
     if (r->status == STATUS_OVERFLOW) {
-        redis_error(out, "ERR increment would produce NaN or Infinity");
+        redis_error(out, WORDS_NOT_FINITE);
         return true;
     }
     if (r->status != STATUS_OK)
@@ -478,9 +337,9 @@ static bool answer_infinite(struct redis_cmd *cmd,
     if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
         return false;
     if (r->status == STATUS_OK && !to_float(r->value, &v))
-        redis_error(out, NOT_A_FLOAT);
+        redis_error(out, WORDS_NOT_A_FLOAT);
     else
-        redis_error(out, "ERR increment would produce NaN or Infinity");
+        redis_error(out, WORDS_NOT_FINITE);
     return true;
 }
 
@@ -490,7 +349,7 @@ void redis_incrbyfloat(struct redis_cmd *cmd, const struct redis_args *a)
     uint64_t bits;
 
     if (!to_float(redis_arg(a, 2), &by)) {
-        redis_fail(cmd, NOT_A_FLOAT);
+        fail_if_string(cmd, a, WORDS_NOT_A_FLOAT);
         return;
     }
     if (by && by * 0.5 == by) {
@@ -517,71 +376,48 @@ void redis_strlen(struct redis_cmd *cmd, const struct redis_args *a)
 {
     cmd->op = (struct operation){.op = OP_GET, .flags = OPERATION_META,
                                  .key = redis_arg(a, 1)};
-    redis_go(cmd, answer_length);
+    redis_go(cmd, answer_size);
 }
 
 static bool answer_range(struct redis_cmd *cmd,
                          const struct operation_reply *r, struct buf *out)
 {
-    int64_t from = cmd->sum, to = (int64_t)cmd->number;
-    int64_t size = (int64_t)r->value.size;
+    const struct words_range range = {cmd->sum, (int64_t)cmd->number, false};
 
-    if (r->status == STATUS_NOT_FOUND)
-        size = 0;
-    else if (r->status != STATUS_OK)
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
         return false;
-    if (from < 0 && to < 0 && from > to)
-        size = 0;
-    if (from < 0)
-        from = MAX_OF(from + size, 0);
-    if (to < 0)
-        to = MAX_OF(to + size, 0);
-    to = MIN_OF(to, size - 1);
-    if (size && from <= to)
-        resp_bulk(out, slice_of(r->value.data + from,
-                                (size_t)(to - from + 1)));
-    else
-        resp_bulk(out, slice_of("", 0));
+    resp_bulk(out, words_range_of(&range, r->value, r->value.size));
     return true;
 }
 
 void redis_getrange(struct redis_cmd *cmd, const struct redis_args *a)
 {
-    int64_t from, to;
+    const struct call_words w = redis_words(cmd, a);
+    struct words_range range;
 
-    if (!resp_to_integer(redis_arg(a, 2), &from) ||
-        !resp_to_integer(redis_arg(a, 3), &to)) {
-        redis_fail(cmd, NOT_AN_INTEGER);
+    if (redis_fails(cmd, words_range(&w, &range)))
         return;
-    }
-    cmd->sum = from;
-    cmd->number = (uint64_t)to;
+    cmd->sum = range.from;
+    cmd->number = (uint64_t)range.to;
     cmd->op = (struct operation){.op = OP_GET, .key = redis_arg(a, 1)};
     redis_go(cmd, answer_range);
 }
 
 void redis_setrange(struct redis_cmd *cmd, const struct redis_args *a)
 {
+    const struct call_words w = redis_words(cmd, a);
     struct slice value = redis_arg(a, 3);
     int64_t at;
 
-    if (!resp_to_integer(redis_arg(a, 2), &at)) {
-        redis_fail(cmd, NOT_AN_INTEGER);
+    if (redis_fails(cmd, words_offset(&w, &at)))
         return;
-    }
-    if (at < 0) {
-        redis_fail(cmd, "ERR offset is out of range");
-        return;
-    }
-    cmd->op = (struct operation){.op = OP_SET_RANGE, .key = redis_arg(a, 1),
-                                 .value = value, .argument = (uint64_t)at};
     if (!value.size) { /* changes nothing, makes nothing */
-        cmd->op.op = OP_GET;
-        cmd->op.flags = OPERATION_META;
-        cmd->op.argument = 0;
+        redis_strlen(cmd, a);
     } else if (at > VALUE_BYTES_MAX - (int64_t)value.size) {
-        redis_fail(cmd, TOO_LONG);
-        return;
+        fail_if_string(cmd, a, WORDS_TOO_LONG);
+    } else {
+        cmd->op = (struct operation){.op = OP_SET_RANGE, .key = redis_arg(a, 1),
+                                     .value = value, .argument = (uint64_t)at};
+        redis_go(cmd, answer_length);
     }
-    redis_go(cmd, answer_length);
 }

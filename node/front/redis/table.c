@@ -1,10 +1,17 @@
 /* table.c - the commands there are, found by name.
  *
  * Names, arities, flags and key positions are those of Redis 7.0, so that
- * clients which ask COMMAND route as they are used to. */
+ * clients which ask COMMAND route as they are used to. Here are those
+ * that the door has a function for; every other row of proto/call_table.h is a
+ * command, too (call.h). */
 #include "node/front/redis/redis.h"
 
 #include <assert.h>
+
+#include "node/front/redis/block.h"
+#include "node/front/redis/call.h"
+#include "node/front/redis/messages.h"
+#include "node/front/redis/script.h"
 
 enum {
     W = REDIS_WRITE,
@@ -16,25 +23,31 @@ enum {
     S = REDIS_STALE,
     N = REDIS_NOSCRIPT,
     ALONE = REDIS_ALONE,
+    P = REDIS_PUBSUB | L | S,
+    LISTENS = P | N | REDIS_NO_MULTI,
+    CALL = REDIS_AS_CALL,
+    ALWAYS = REDIS_ALWAYS,
+    NO_MULTI = REDIS_NO_MULTI,
+    SCRIPT = REDIS_SCRIPT | REDIS_WRITE | REDIS_NOSCRIPT,
 };
 
-const struct redis_command redis_commands[] = {
+static const struct redis_command own[] = {
     {"get", 2, R | F, 1, 1, 1, NULL, redis_get,
      "string", "1.0.0", "O(1)",
      "The value of a key"},
     {"set", -3, W | D, 1, 1, 1, NULL, redis_set,
      "string", "1.0.0", "O(1)",
      "Sets a key, with conditions and a time to live"},
-    {"setex", 4, W | D, 1, 1, 1, NULL, redis_setex,
+    {"setex", 4, W | D, 1, 1, 1, NULL, redis_set,
      "string", "2.0.0", "O(1)",
      "Sets a key and its time to live in seconds"},
-    {"psetex", 4, W | D, 1, 1, 1, NULL, redis_psetex,
+    {"psetex", 4, W | D, 1, 1, 1, NULL, redis_set,
      "string", "2.6.0", "O(1)",
      "Sets a key and its time to live in milliseconds"},
-    {"setnx", 3, W | D | F, 1, 1, 1, NULL, redis_setnx,
+    {"setnx", 3, W | D | F, 1, 1, 1, NULL, redis_set,
      "string", "1.0.0", "O(1)",
      "Sets a key that does not exist yet"},
-    {"getset", 3, W | D | F, 1, 1, 1, NULL, redis_getset,
+    {"getset", 3, W | D | F, 1, 1, 1, NULL, redis_set,
      "string", "1.0.0", "O(1)",
      "Sets a key, gives what it held before"},
     {"getdel", 2, W | F, 1, 1, 1, NULL, redis_getdel,
@@ -49,19 +62,19 @@ const struct redis_command redis_commands[] = {
     {"mset", -3, W | D, 1, -1, 2, NULL, redis_mset,
      "string", "1.0.1", "O(N)",
      "Sets several keys, each for itself"},
-    {"msetnx", -3, W | D, 1, -1, 2, NULL, redis_msetnx,
+    {"msetnx", -3, W | D | CALL, 1, -1, 2, NULL, redis_msetnx,
      "string", "1.0.1", "O(N)",
      "Sets several keys at once, if none of them exists"},
     {"incr", 2, W | D | F, 1, 1, 1, NULL, redis_incr,
      "string", "1.0.0", "O(1)",
      "Adds one to an integer"},
-    {"decr", 2, W | D | F, 1, 1, 1, NULL, redis_decr,
+    {"decr", 2, W | D | F, 1, 1, 1, NULL, redis_incr,
      "string", "1.0.0", "O(1)",
      "Takes one from an integer"},
-    {"incrby", 3, W | D | F, 1, 1, 1, NULL, redis_incrby,
+    {"incrby", 3, W | D | F, 1, 1, 1, NULL, redis_incr,
      "string", "1.0.0", "O(1)",
      "Adds to an integer"},
-    {"decrby", 3, W | D | F, 1, 1, 1, NULL, redis_decrby,
+    {"decrby", 3, W | D | F, 1, 1, 1, NULL, redis_incr,
      "string", "1.0.0", "O(1)",
      "Takes from an integer"},
     {"incrbyfloat", 3, W | D | F, 1, 1, 1, NULL, redis_incrbyfloat,
@@ -100,16 +113,16 @@ const struct redis_command redis_commands[] = {
     {"touch", -2, R | F, 1, -1, 1, NULL, redis_exists,
      "generic", "3.2.1", "O(N)",
      "How many of these keys exist"},
-    {"rename", 3, W, 1, 2, 1, NULL, redis_rename,
+    {"rename", 3, W | CALL, 1, 2, 1, NULL, redis_rename,
      "generic", "1.0.0", "O(N)",
      "Gives a key another name"},
-    {"renamenx", 3, W | F, 1, 2, 1, NULL, redis_renamenx,
+    {"renamenx", 3, W | F | CALL, 1, 2, 1, NULL, redis_renamenx,
      "generic", "1.0.0", "O(N)",
      "Gives a key another name that is not taken"},
-    {"copy", -3, W | D, 1, 2, 1, NULL, redis_copy,
+    {"copy", -3, W | D | CALL, 1, 2, 1, NULL, redis_copy,
      "generic", "6.2.0", "O(N)",
      "Copies a value to another key"},
-    {"object", -2, R, 2, 2, 1, NULL, redis_object,
+    {"object", -2, R | CALL, 2, 2, 1, NULL, redis_object,
      "generic", "2.2.3", "O(1)",
      "How a value would be kept by Redis"},
     {"type", 2, R | F, 1, 1, 1, NULL, redis_type,
@@ -118,28 +131,28 @@ const struct redis_command redis_commands[] = {
     {"expire", -3, W | F, 1, 1, 1, NULL, redis_expire,
      "generic", "1.0.0", "O(1)",
      "Sets a time to live in seconds"},
-    {"pexpire", -3, W | F, 1, 1, 1, NULL, redis_pexpire,
+    {"pexpire", -3, W | F, 1, 1, 1, NULL, redis_expire,
      "generic", "2.6.0", "O(1)",
      "Sets a time to live in milliseconds"},
-    {"expireat", -3, W | F, 1, 1, 1, NULL, redis_expireat,
+    {"expireat", -3, W | F, 1, 1, 1, NULL, redis_expire,
      "generic", "1.2.0", "O(1)",
      "Sets a deadline in seconds"},
-    {"pexpireat", -3, W | F, 1, 1, 1, NULL, redis_pexpireat,
+    {"pexpireat", -3, W | F, 1, 1, 1, NULL, redis_expire,
      "generic", "2.6.0", "O(1)",
      "Sets a deadline in milliseconds"},
     {"ttl", 2, R | F, 1, 1, 1, NULL, redis_ttl,
      "generic", "1.0.0", "O(1)",
      "The time a key has left in seconds"},
-    {"pttl", 2, R | F, 1, 1, 1, NULL, redis_pttl,
+    {"pttl", 2, R | F, 1, 1, 1, NULL, redis_ttl,
      "generic", "2.6.0", "O(1)",
      "The time a key has left in milliseconds"},
-    {"expiretime", 2, R | F, 1, 1, 1, NULL, redis_expiretime,
+    {"expiretime", 2, R | F, 1, 1, 1, NULL, redis_ttl,
      "generic", "7.0.0", "O(1)",
      "A key's deadline in seconds"},
-    {"pexpiretime", 2, R | F, 1, 1, 1, NULL, redis_pexpiretime,
+    {"pexpiretime", 2, R | F, 1, 1, 1, NULL, redis_ttl,
      "generic", "7.0.0", "O(1)",
      "A key's deadline in milliseconds"},
-    {"persist", 2, W | F, 1, 1, 1, NULL, redis_persist,
+    {"persist", 2, W | F, 1, 1, 1, NULL, redis_expire,
      "generic", "2.2.0", "O(1)",
      "Removes a deadline"},
     {"keys", 2, R | ALONE, 0, 0, 0, NULL, redis_keys,
@@ -160,25 +173,85 @@ const struct redis_command redis_commands[] = {
     {"flushall", -1, W | ALONE, 0, 0, 0, NULL, redis_flushall,
      "server", "1.0.0", "O(N)",
      "Deletes all keys of all numbered keyspaces"},
+    {"multi", 1, F | L | S | N | ALWAYS, 0, 0, 0, redis_multi, NULL,
+     "transactions", "1.2.0", "O(1)",
+     "Begins a transaction"},
+    {"exec", 1, L | S | N | ALWAYS, 0, 0, 0, redis_exec, NULL,
+     "transactions", "1.2.0", "O(N)",
+     "Executes what is queued, at one moment"},
+    {"discard", 1, F | L | S | N | ALWAYS, 0, 0, 0, redis_discard, NULL,
+     "transactions", "2.0.0", "O(N)",
+     "Forgets what is queued"},
+    {"watch", -2, F | L | S | N | ALONE, 1, -1, 1, NULL, redis_watch,
+     "transactions", "2.2.0", "O(N)",
+     "Lets the next transaction fail if these keys change"},
+    {"unwatch", 1, F | L | S | N, 0, 0, 0, redis_unwatch, NULL,
+     "transactions", "2.2.0", "O(1)",
+     "Forgets the watched keys"},
+    {"publish", 3, P | F, 0, 0, 0, NULL, redis_publish_command,
+     "pubsub", "2.0.0", "O(N)",
+     "Gives a message to all who listen to a channel"},
+    {"spublish", 3, P | F, 1, 1, 1, NULL, redis_spublish_command,
+     "pubsub", "7.0.0", "O(N)",
+     "Gives a message to all who listen to a shard channel"},
+    {"subscribe", -2, LISTENS, 0, 0, 0, redis_subscribe, NULL,
+     "pubsub", "2.0.0", "O(N)",
+     "Listens to channels"},
+    {"psubscribe", -2, LISTENS, 0, 0, 0, redis_psubscribe, NULL,
+     "pubsub", "2.0.0", "O(N)",
+     "Listens to the channels that match patterns"},
+    {"ssubscribe", -2, LISTENS, 1, -1, 1, redis_ssubscribe, NULL,
+     "pubsub", "7.0.0", "O(N)",
+     "Listens to shard channels"},
+    {"unsubscribe", -1, LISTENS, 0, 0, 0, redis_unsubscribe, NULL,
+     "pubsub", "2.0.0", "O(N)",
+     "Stops listening to channels"},
+    {"punsubscribe", -1, LISTENS, 0, 0, 0, redis_punsubscribe, NULL,
+     "pubsub", "2.0.0", "O(N)",
+     "Stops listening to patterns"},
+    {"sunsubscribe", -1, LISTENS, 1, -1, 1, redis_sunsubscribe, NULL,
+     "pubsub", "7.0.0", "O(N)",
+     "Stops listening to shard channels"},
+    {"pubsub", -2, L | S | ALONE, 0, 0, 0, NULL, redis_pubsub,
+     "pubsub", "2.8.0", "O(N)",
+     "Which channels there are, and how many listen"},
     {"ping", -1, F, 0, 0, 0, redis_ping, NULL,
      "connection", "1.0.0", "O(1)",
      "Answers PONG or what it was given"},
     {"echo", 2, F | L | S, 0, 0, 0, redis_echo, NULL,
      "connection", "1.0.0", "O(1)",
      "Answers what it was given"},
-    {"hello", -1, F | L | S | N, 0, 0, 0, redis_hello, NULL,
+    {"hello", -1, F | L | S | N | NO_MULTI, 0, 0, 0, redis_hello, NULL,
      "connection", "6.0.0", "O(1)",
      "Chooses the protocol's version"},
-    {"auth", -2, F | L | S | N, 0, 0, 0, redis_auth, NULL,
+    {"auth", -2, F | L | S | N | NO_MULTI, 0, 0, 0, redis_auth, NULL,
      "connection", "1.0.0", "O(1)",
-     "Refused: there are no passwords yet"},
+     "Logs in"},
+    {"acl", -2, 0, 0, 0, 0, redis_acl, NULL,
+     "server", "6.0.0", "O(N)",
+     "Users and their rights"},
+    {"eval", -3, SCRIPT, 0, 0, 0, NULL, redis_eval,
+     "scripting", "2.6.0", "O(N)",
+     "Runs a Lua script"},
+    {"eval_ro", -3, SCRIPT, 0, 0, 0, NULL, redis_eval,
+     "scripting", "7.0.0", "O(N)",
+     "Runs a Lua script that only reads"},
+    {"evalsha", -3, SCRIPT, 0, 0, 0, NULL, redis_eval,
+     "scripting", "2.6.0", "O(N)",
+     "Runs a script by its SHA"},
+    {"evalsha_ro", -3, SCRIPT, 0, 0, 0, NULL, redis_eval,
+     "scripting", "7.0.0", "O(N)",
+     "Runs a script that only reads by its SHA"},
+    {"script", -2, N, 0, 0, 0, NULL, redis_script,
+     "scripting", "2.6.0", "O(N)",
+     "Loads, finds, forgets and ends scripts"},
     {"select", 2, F | L | S, 0, 0, 0, redis_select, NULL,
      "connection", "1.0.0", "O(1)",
      "Chooses a keyspace by number"},
-    {"quit", -1, F | L | S | N | REDIS_ALWAYS, 0, 0, 0, redis_quit, NULL,
+    {"quit", -1, F | L | S | N | ALWAYS, 0, 0, 0, redis_quit, NULL,
      "connection", "1.0.0", "O(1)",
      "Closes the connection"},
-    {"reset", 1, F | L | S | N | REDIS_ALWAYS, 0, 0, 0, redis_reset, NULL,
+    {"reset", 1, F | L | S | N | ALWAYS, 0, 0, 0, redis_reset, NULL,
      "connection", "6.2.0", "O(1)",
      "Makes the connection like a new one"},
     {"time", 1, F | L | S, 0, 0, 0, redis_time, NULL,
@@ -193,6 +266,9 @@ const struct redis_command redis_commands[] = {
     {"config", -2, A | L, 0, 0, 0, redis_config, NULL,
      "server", "2.0.0", "O(N)",
      "What clients ask of settings"},
+    {"function", -2, N, 0, 0, 0, redis_function, NULL,
+     "scripting", "7.0.0", "O(1)",
+     "There are no functions: lists and flushes none"},
     {"client", -2, L, 0, 0, 0, redis_client_command, NULL,
      "connection", "2.4.0", "O(1)",
      "About this connection"},
@@ -206,16 +282,39 @@ const struct redis_command redis_commands[] = {
      "cluster", "3.0.0", "O(N)",
      "Nodes, slots and who serves them"},
 };
-const unsigned redis_commands_count = ARRAY_LEN(redis_commands);
 
-enum { ATTACK = REDIS_ATTACK | REDIS_HIDDEN,
-       REFUSED = REDIS_HIDDEN | REDIS_ALWAYS };
+static struct redis_command all[ARRAY_LEN(own) + CALL_NEXT];
+const struct redis_command *const redis_commands = all;
+unsigned redis_commands_count;
+
+enum { ATTACK = REDIS_ATTACK | REDIS_HIDDEN };
 
 /* Other than the rest of CLIENT it asks other loops. One at a time: it may be
  * long. */
 static const struct redis_command client_list = {
     .name = "client|list", .arity = -2, .flags = REDIS_HIDDEN | REDIS_ALONE,
     .start = redis_client_list,
+}, client_kill = {
+    .name = "client|kill", .arity = -3, .flags = REDIS_HIDDEN | REDIS_ALONE,
+    .start = redis_client_kill,
+}, client_unblock = {
+    .name = "client|unblock", .arity = -3, .flags = REDIS_HIDDEN | REDIS_ALONE,
+    .start = redis_client_unblock,
+};
+
+/* Other than the rest of CONFIG it changes the cluster map. */
+static const struct redis_command notify_set = {
+    .name = "config|set", .arity = 4, .flags = REDIS_HIDDEN | REDIS_ALONE,
+    .start = redis_notify_set,
+};
+
+/* Other than the rest of ACL they ask the meta group. */
+static const struct redis_command acl_setuser = {
+    .name = "acl|setuser", .arity = -3, .flags = REDIS_HIDDEN | REDIS_ALONE,
+    .start = redis_acl_setuser,
+}, acl_deluser = {
+    .name = "acl|deluser", .arity = -3, .flags = REDIS_HIDDEN | REDIS_ALONE,
+    .start = redis_acl_deluser,
 };
 
 static const struct redis_command hidden[] = {
@@ -225,17 +324,12 @@ static const struct redis_command hidden[] = {
      .summary = "an HTTP request came to the Redis port"},
     {.name = "host:", .flags = ATTACK,
      .summary = "an HTTP request came to the Redis port"},
-    /* There are no transactions here; what stands in one must not be executed
-     * piece by piece. */
-    {.name = "multi", .arity = 1, .flags = REFUSED, .now = redis_multi},
-    {.name = "exec", .arity = 1, .flags = REFUSED, .now = redis_exec},
     {.name = "move", .arity = 3, .flags = REDIS_HIDDEN, .now = redis_no_move},
     {.name = "swapdb", .arity = 3, .flags = REDIS_HIDDEN,
      .now = redis_no_move},
-    {.name = "discard", .arity = 1, .flags = REFUSED, .now = redis_discard},
 };
 
-enum { NAME_MAX_SIZE = 20, TABLE_SIZE = 256 };
+enum { NAME_MAX_SIZE = 20, TABLE_SIZE = 1024 };
 
 static unsigned hash(const uint8_t *name, size_t size)
 {
@@ -258,13 +352,53 @@ static void table_add(const struct redis_command *c)
     table[at] = c;
 }
 
+static struct redis_command call_row(const struct call_kind *k)
+{
+    static const struct {
+        const char *group, *reads, *writes;
+    } families[] = {
+        [FAMILY_KEY] = {"generic", "Reads keys", "Changes keys"},
+        [FAMILY_STRING] = {"string", "Reads strings", "Changes strings"},
+        [FAMILY_HASH] = {"hash", "Reads a hash", "Changes a hash"},
+        [FAMILY_SET] = {"set", "Reads sets", "Changes sets"},
+        [FAMILY_ZSET] = {"sorted-set", "Reads sorted sets",
+                         "Changes sorted sets"},
+        [FAMILY_LIST] = {"list", "Reads a list", "Changes lists"},
+        [FAMILY_STREAM] = {"stream", "Reads streams", "Changes a stream"},
+    };
+    bool writes = k->traits & CALL_WRITES;
+
+    return (struct redis_command){
+        .name = k->name, .arity = k->arity,
+        .flags = (writes ? W : R) | (k->traits & CALL_ADDS ? D : 0) |
+                 (k->traits & CALL_FAST ? F : 0) |
+                 (k->traits & CALL_BLOCKS ? REDIS_BLOCKING : 0),
+        .first = k->first, .last = k->last, .step = k->step,
+        .start = k->traits & CALL_BLOCKS ? redis_block : redis_call,
+        .call = k, .group = families[k->family].group,
+        .summary = writes ? families[k->family].writes
+                          : families[k->family].reads};
+}
+
+static void list(struct redis_command row)
+{
+    all[redis_commands_count] = row;
+    table_add(&all[redis_commands_count++]);
+}
+
 void redis_table_init(void)
 {
-    if (table[hash((const uint8_t *)"get", 3)])
+    static_assert(ARRAY_LEN(all) < TABLE_SIZE / 2, "few names fall together");
+
+    if (redis_commands_count)
         return;
-    assert(redis_commands_count < TABLE_SIZE / 2);
-    for (unsigned i = 0; i < redis_commands_count; i++)
-        table_add(&redis_commands[i]);
+    for (unsigned i = 0; i < ARRAY_LEN(own); i++) {
+        list(own[i]);
+        all[i].call = call_kind_named(slice_str(own[i].name));
+    }
+    for (unsigned i = 0; i < CALL_NEXT; i++)
+        if (call_kind(i) && !redis_command_find(slice_str(call_kind(i)->name)))
+            list(call_row(call_kind(i)));
     for (unsigned i = 0; i < ARRAY_LEN(hidden); i++)
         table_add(&hidden[i]);
 }
@@ -298,9 +432,21 @@ const struct redis_command *redis_command_of(const struct redis_args *a)
 {
     const struct redis_command *what = redis_command_find(redis_arg(a, 0));
 
-    return what && what->now == redis_client_command && a->n > 1 &&
-                   redis_arg_is(a, 1, "LIST")
-               ? &client_list
+    if (what && what->start == redis_script)
+        return redis_script_row(what, a);
+    if (what && what->now == redis_acl && a->n > 1)
+        return redis_arg_is(a, 1, "SETUSER")   ? &acl_setuser
+               : redis_arg_is(a, 1, "DELUSER") ? &acl_deluser
+                                               : what;
+    if (what && what->now == redis_client_command && a->n > 1)
+        return redis_arg_is(a, 1, "LIST")      ? &client_list
+               : redis_arg_is(a, 1, "KILL")    ? &client_kill
+               : redis_arg_is(a, 1, "UNBLOCK") ? &client_unblock
+                                               : what;
+    return what && what->now == redis_config && a->n == 4 &&
+                   redis_arg_is(a, 1, "SET") &&
+                   redis_arg_is(a, 2, "NOTIFY-KEYSPACE-EVENTS")
+               ? &notify_set
                : what;
 }
 

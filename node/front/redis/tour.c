@@ -18,6 +18,7 @@ struct tour {
     uint64_t id;           /* of the command */
     unsigned next;         /* the loop to ask */
     bool clients, clustered;
+    bool typed, listeners; /* CLIENT LIST TYPE: NORMAL, or PUBSUB */
     int64_t *ids;          /* of CLIENT LIST ID; NULL: all */
     uint32_t n_ids;
     uint64_t keys[REDIS_DATABASES];
@@ -30,6 +31,8 @@ static bool is_listed(const struct tour *t, const struct redis_client *c)
 
     for (uint32_t i = 0; i < t->n_ids && !listed; i++)
         listed = (uint64_t)t->ids[i] == c->id;
+    if (t->typed && t->listeners != (c->subscriber.all != 0))
+        return false;
     return listed && c->conn && !conn_closing(c->conn);
 }
 
@@ -151,9 +154,11 @@ void redis_client_list(struct redis_cmd *cmd, const struct redis_args *a)
         struct slice type = redis_arg(a, 3);
         snprintf(text, sizeof text, "ERR Unknown client type '%.*s'",
                  (int)MIN_OF(type.size, (size_t)64), (const char *)type.data);
+        t->listeners = redis_is(type, "PUBSUB");
+        t->typed = t->listeners || redis_is(type, "NORMAL");
         if (!is_type(type))
             error = text;
-        else if (!redis_is(type, "NORMAL")) /* there are no others */
+        else if (!t->typed) /* there are no others */
             t->ids = xcalloc(1, sizeof *t->ids);
     } else if (a->n > 3 && redis_arg_is(a, 2, "ID")) {
         error = take_ids(t, a);

@@ -8,7 +8,7 @@
  *
  * A client that has been told so too often is disconnected: who has gone has no
  * later write. */
-#include "node/front/redis/redis.h"
+#include "node/front/redis/again.h"
 
 enum {
     GIVEN_UP_MAX = 1 << 18,
@@ -61,7 +61,7 @@ static bool is_of_old(const struct redis *d, unsigned database,
 static bool ask(struct redis_client *c, unsigned database, struct given_up *e)
 {
     struct redis *d = c->door;
-    struct event ev = {.type = EVENT_REQUEST, .now = node_now()};
+    instant now = node_now();
     struct request q = {.operation = given_up_void(buf_slice(&e->key))};
     char keyspace[REDIS_KEYSPACE_SIZE];
     unsigned at = place_for(d);
@@ -75,10 +75,9 @@ static bool ask(struct redis_client *c, unsigned database, struct given_up *e)
     q.from = (struct origin){
         .conn = origin_conn(c->generation, c->place, DOOR_REDIS),
         .id = at, .tag = REDIS_TAG_VOID};
-    q.deadline = instant_add(ev.now, MS(VOID_MS));
-    identity_session(e->by, &id, ev.now, MS(VOID_MS), &q.session);
-    ev.request = &q;
-    loop_step(d->l, &ev);
+    q.deadline = instant_add(now, MS(VOID_MS));
+    identity_session(e->by, &id, now, MS(VOID_MS), &q.session);
+    guard_own(d->l, &q, now); /* it changes nothing */
     return true;
 }
 

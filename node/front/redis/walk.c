@@ -28,6 +28,8 @@ static void walk_release(struct redis_cmd *cmd)
 
     parts_free(w);
     buf_release(&w->pattern);
+    buf_release(&w->within);
+    buf_release(&w->beyond);
     buf_release(&w->low);
     buf_release(&w->high);
 }
@@ -111,6 +113,7 @@ void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
         o->op = OP_SCAN;
         if (w->flags & SCAN_REVERSE)
             s.begin = slice_of("", 0);
+        redis_walk_bound(w, &s);
         buf_clear(&p->ask);
         scan_encode(&s, &p->ask);
     }
@@ -179,8 +182,30 @@ void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
     *more = REDIS_LATER;
 }
 
-void redis_walk_pattern(struct walk *w, struct slice pattern)
+void redis_walk_bound(const struct walk *w, struct scan *s)
 {
+    struct slice within = buf_slice(&w->within);
+
+    if (!within.size)
+        return;
+    s->end = buf_slice(&w->beyond);
+    if (s->end.size && slice_compare(s->begin, s->end) >= 0)
+        s->begin = s->end = within; /* another's cursor: nothing is left */
+    else if (slice_compare(s->begin, within) < 0)
+        s->begin = within;
+}
+
+void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
+{
+    const struct holder *h = cmd->client->pass.who;
+    struct walk *w = cmd->state;
+
+    if (h && !rights_cover(h, RIGHT_READ, redis_keyspace_id(cmd->client),
+                           slice_of("", 0))) {
+        glob_prefix(pattern, &w->within);
+        w->within.size = MIN_OF(w->within.size, (size_t)ACCESS_PREFIX_MAX);
+        scan_prefix_end(buf_slice(&w->within), &w->beyond);
+    }
     if (pattern.size > SCAN_PATTERN_BYTES_MAX || glob_check(pattern))
         w->stage = 1;
     else if (!slice_equal(pattern, slice_str("*")))

@@ -33,6 +33,7 @@ struct walk {
     unsigned flags;     /* of scan.h */
     uint32_t keys_max;
     struct buf pattern;
+    struct buf within, beyond; /* a prefix that it keeps to, and its end */
     uint32_t n;
     unsigned databases; /* 1: the command's; else all */
     bool told;          /* only groups that the client is told of */
@@ -52,6 +53,7 @@ struct walk {
     uint64_t sought;    /* the one whose place is being looked for; or 0 */
     unsigned guess;     /* ... near so many places that are remembered */
     bool guessing;
+    uint32_t type;      /* which argument names the wanted one; 0: all are */
     struct walk_part *v;
 };
 
@@ -77,8 +79,11 @@ void redis_walk_on(struct redis_cmd *cmd, uint32_t part,
 /* A redis_whole: unless the pages have every key once all begins anew. */
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more);
 /* Where the pattern is matched: by the groups, unless it is too long for them
- * or they would refuse it; then here (`stage`). */
-void redis_walk_pattern(struct walk *w, struct slice pattern);
+ * or they would refuse it; then here (`stage`). Who may not read all keys walks
+ * only over those with the pattern's prefix. */
+void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern);
+/* Keep a page to that. */
+void redis_walk_bound(const struct walk *w, struct scan *s);
 /* A redis_joined: the keys that were gathered, cmd->sum of them. */
 void redis_keys_joined(struct redis_cmd *cmd, struct buf *out);
 

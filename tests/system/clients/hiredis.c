@@ -75,6 +75,24 @@ static void pipelines_keep_their_order(redisContext *c)
     }
 }
 
+static void other_types_work(redisContext *c)
+{
+    redisReply *r;
+
+    expect_text(c, "MULTI", REDIS_REPLY_STATUS, "OK");
+    expect_text(c, "ZADD {t}z 2 bob 1 ann", REDIS_REPLY_STATUS, "QUEUED");
+    expect_text(c, "HSET {t}h f v", REDIS_REPLY_STATUS, "QUEUED");
+    expect_text(c, "ZRANGE {t}z 0 -1", REDIS_REPLY_STATUS, "QUEUED");
+    r = ask(c, "EXEC");
+    must(r->type == REDIS_REPLY_ARRAY && r->elements == 3 &&
+             r->element[2]->elements == 2 &&
+             !strcmp(r->element[2]->element[0]->str, "ann"),
+         "EXEC", r);
+    freeReplyObject(r);
+    expect_text(c, "LPUSH {t}h x", REDIS_REPLY_ERROR, "WRONGTYPE");
+    expect_number(c, "DEL {t}z {t}h", 2);
+}
+
 int main(int argc, char **argv)
 {
     redisContext *c = redisConnect("127.0.0.1", argc > 1 ? atoi(argv[1]) : 0);
@@ -107,6 +125,7 @@ int main(int argc, char **argv)
     freeReplyObject(r);
     expect_number(c, "DEL h none counter", 2);
     binary_values_pass(c);
+    other_types_work(c);
     pipelines_keep_their_order(c);
     redisFree(c);
     printf("hiredis: ok\n");

@@ -26,6 +26,25 @@ async function everyday(r) {
     Array.from({ length: 500 }, (_, i) => r.get(`io${i}`)));
   got.forEach((x, i) => assert.strictEqual(x, String(i)));
   assert.strictEqual(await r.del('io:n', 'io:n'), 1);
+  await types(r);
+}
+
+async function types(r) {
+  assert.deepStrictEqual(
+    await r.multi().hset('{t}h', { a: 1 }).zadd('{t}z', 1.5, 'ann')
+      .sadd('{t}s', 'x').hgetall('{t}h').exec(),
+    [[null, 1], [null, 1], [null, 1], [null, { a: '1' }]]);
+  assert.deepStrictEqual(await r.zpopmax('{t}z'), ['ann', '1.5']);
+  const other = r.duplicate();
+  const popped = other.brpop('{t}l', 0);
+  await r.lpush('{t}l', 'job');
+  assert.deepStrictEqual(await popped, ['{t}l', 'job']);
+  const heard = new Promise((done) => other.on('message', (_, m) => done(m)));
+  await other.subscribe('news');
+  await r.publish('news', 'hello');
+  assert.strictEqual(await heard, 'hello');
+  other.disconnect();
+  assert.strictEqual(await r.del('{t}h', '{t}s'), 2);
 }
 
 async function alone() {

@@ -23,6 +23,28 @@ async function everyday(r) {
     Array.from({ length: 500 }, (_, i) => r.get(`nr${i}`)));
   got.forEach((x, i) => assert.strictEqual(x, String(i)));
   assert.strictEqual(await r.del('nr:n'), 1);
+  await types(r);
+}
+
+async function types(r) {
+  assert.deepStrictEqual(
+    await r.multi().hSet('{t}h', { a: '1' }).rPush('{t}l', 'job')
+      .zAdd('{t}z', { score: 1.5, value: 'ann' }).sAdd('{t}s', 'x').exec(),
+    [1, 1, 1, 1]);
+  assert.deepStrictEqual({ ...await r.hGetAll('{t}h') }, { a: '1' });
+  assert.deepStrictEqual(await r.sMembers('{t}s'), ['x']);
+  assert.deepStrictEqual(await r.zRangeWithScores('{t}z', 0, -1),
+    [{ value: 'ann', score: 1.5 }]);
+  assert.deepStrictEqual(await r.blPop('{t}l', 0),
+    { key: '{t}l', element: 'job' });
+  const other = await r.duplicate().connect();
+  let hear;
+  const heard = new Promise((done) => { hear = done; });
+  await other.sSubscribe('news', hear);
+  await r.sPublish('news', 'hello');
+  assert.strictEqual(await heard, 'hello');
+  other.destroy();
+  assert.strictEqual(await r.del(['{t}h', '{t}s', '{t}z']), 3);
 }
 
 async function alone(RESP) {

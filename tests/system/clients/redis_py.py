@@ -35,9 +35,28 @@ def everyday(r):
         time.sleep(.02)
 
 
+def types(r):
+    """What they do with the other types; it leaves no key."""
+    assert r.hset("{t}h", mapping={"a": 1, "b": 2}) == 2
+    assert r.hgetall("{t}h") == {b"a": b"1", b"b": b"2"}
+    assert r.sadd("{t}s", *range(1000)) == 1000
+    assert len(set(r.sscan_iter("{t}s"))) == 1000
+    assert r.zadd("{t}z", {"1": 1.5, "x": 2}) == 2
+    assert r.zinterstore("{t}z", ["{t}z", "{t}s"]) == 1
+    assert r.zrange("{t}z", 0, -1, withscores=True) == [(b"1", 2.5)]
+    assert r.rpush("{t}l", "a", "b") == 2
+    assert r.blpop(["{t}none", "{t}l"]) == (b"{t}l", b"a")
+    assert r.eval("return redis.call('LLEN', KEYS[1])", 1, "{t}l") == 1
+    assert r.delete("{t}h", "{t}s", "{t}z", "{t}l") == 4
+
+
 def alone(port):
     r = redis.Redis(port=port, client_name="test")
     everyday(r)
+    types(r)
+    with r.lock("py:lock", timeout=600) as lock:
+        assert lock.extend(10)
+        assert not r.lock("py:lock").acquire(blocking=False)
     assert r.mset({f"py{i}": i for i in range(50)})
     assert r.mget([f"py{i}" for i in range(50)]) == \
         [str(i).encode() for i in range(50)]
@@ -71,6 +90,7 @@ def cluster(port):
     r = RedisCluster(startup_nodes=[ClusterNode("127.0.0.1", port)])
     assert len(r.get_primaries()) == 3, r.get_nodes()
     everyday(r)
+    types(r)
     for i in range(100):
         assert r.set(f"pc{i}", i)
     for i in range(100):

@@ -41,6 +41,9 @@ foreach(t cli main report ask survey histogram bench cmd_keys cmd_status cmd_map
     cmd_node part_file space_rows copies waiting wait_options)
   client_program_test(unit_client_cli_${t} cli/test_${t}.c)
 endforeach()
+foreach(t alarms cmd_health)
+  client_program_test(unit_client_cli_${t} cli/test_${t}.c)
+endforeach()
 client_program_test(unit_client_example test_example.c)
 
 # Backups: of files that the test writes, and of real daemons.
@@ -54,11 +57,35 @@ foreach(t backup_take backup_give cmd_backup cmd_restore)
     LIBS coat_daemon_test coat_cli)
 endforeach()
 
+# Collections in dumps, on the calls themselves.
+coat_unit_test(unit_client_cli_collection_rows SOURCES
+  cli/test_collection_rows.c LIBS coat_cli coat_caller)
+
+# Certificates.
+foreach(t cert cmd_cert)
+  client_program_test(unit_client_cli_${t} cli/test_${t}.c)
+  target_sources(unit_client_cli_${t} PRIVATE ${scratch})
+endforeach()
+
+# Logins and users, with real daemons.
+coat_unit_test(unit_client_login SOURCES test_login.c
+  LIBS coat_daemon_test coat_client)
+coat_unit_test(unit_client_cli_users SOURCES cli/test_users.c
+  LIBS coat_daemon_test)
+
+# Redis' commands, with real daemons.
+coat_unit_test(unit_client_answer SOURCES test_answer.c LIBS coat_client)
+coat_unit_test(unit_client_run SOURCES test_run.c
+  LIBS coat_daemon_test coat_client)
+coat_unit_test(unit_client_cli_cmd_run SOURCES cli/test_cmd_run.c
+  LIBS coat_daemon_test)
+
 # What users copy from the manual compiles.
 add_test(NAME unit_client_examples COMMAND
   ${CMAKE_CURRENT_SOURCE_DIR}/examples.py ${CMAKE_C_COMPILER}
   ${CMAKE_SOURCE_DIR}/client:${CMAKE_BINARY_DIR}
   ${CMAKE_SOURCE_DIR}/client/coatcheck.h
   ${CMAKE_SOURCE_DIR}/client/coatcheck_wait.h
+  ${CMAKE_SOURCE_DIR}/client/coatcheck_run.h
   ${CMAKE_SOURCE_DIR}/client/coatcheck_stream.h ${CMAKE_SOURCE_DIR}/README.md)
 set_tests_properties(unit_client_examples PROPERTIES TIMEOUT 600 LABELS unit)

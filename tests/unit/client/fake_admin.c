@@ -27,6 +27,13 @@ void fake_status(struct fake_node *n, struct conn *c,
     m.node.state = slice_str(n->not_initialised ? "blank" : "serving");
     m.node.uptime_ms = 90061000;
     m.node.level = n->level;
+    m.node.resident_bytes = n->resident_bytes;
+    m.node.has_memory = n->memory != NULL;
+    if (n->memory)
+        m.node.memory = *n->memory;
+    m.node.has_health = n->health != NULL;
+    if (n->health)
+        m.node.health = *n->health;
     m.node.replicas = replicas;
     for (unsigned i = 0; !n->not_initialised && i < f->map->n_groups; i++) {
         const struct map_group *g = &f->map->groups[i];

@@ -459,6 +459,16 @@ void fake_release(struct fake_node *n, bool newest_first)
     n->n_held = 0;
 }
 
+void fake_execute_held(struct fake_node *n, unsigned i)
+{
+    struct fake_held *h = &n->held[i];
+
+    assert_true(i < n->n_held);
+    n->mute = true;
+    serve(n, h->conn, &h->header, buf_slice(&h->payload));
+    n->mute = false;
+}
+
 /* ---- answers ---- */
 
 void answer_take(const struct coat_reply *reply, void *user)

@@ -45,6 +45,7 @@ struct fake_node {
     uint64_t clock;      /* of the groups, if sessions' times are looked at */
     unsigned left;       /* clients that have said goodbye */
     unsigned forgets;    /* executes, then closes instead of answering */
+    bool mute;           /* executes, and says nothing */
     bool hint_none;      /* NOT_LEADER without a hint */
     bool map_silent;     /* does not answer map requests */
     bool not_initialised;
@@ -71,6 +72,9 @@ struct fake_node {
     uint64_t lag, unapplied; /* more than is usual: of its followers; entries
                                 of its own log */
     bool hears_nobody;   /* as leader: knows no follower's lag */
+    uint64_t resident_bytes;
+    const struct node_memory *memory; /* NULL: it does not tell */
+    const struct node_health *health; /* the same */
     uint64_t install_of; /* its replicas get stores of this size; each look
                             finds a tenth more of it */
     unsigned looks;
@@ -209,6 +213,8 @@ void fake_thread_pause(struct fake_cluster *f);
 
 /* Serve what a node holds (FAKE_HOLD), oldest first or newest first. */
 void fake_release(struct fake_node *n, bool newest_first);
+/* Execute held write number `i` alone; nobody hears of it. */
+void fake_execute_held(struct fake_node *n, unsigned i);
 /* Close all of a node's connections / stop it listening too. */
 void fake_break(struct fake_node *n);
 void fake_stop(struct fake_node *n);

@@ -131,6 +131,10 @@ static void execute(struct fake_node *n, const struct operation *o,
         m->has_value = !(o->flags & OPERATION_META);
         m->value = slice_str(m->has_value ? kept : "");
     }
+    if (!conditions_hold(f, o, old)) {
+        m->status = STATUS_NOT_MET;
+        return;
+    }
     if (!old && (o->op == OP_GET || o->op == OP_EXPIRE ||
                  o->op == OP_DELETE)) {
         m->status = STATUS_NOT_FOUND;
@@ -139,10 +143,6 @@ static void execute(struct fake_node *n, const struct operation *o,
     if (o->op == OP_GET) {
         m->expire_at = old->deadline;
         m->argument = strlen(old->value);
-        return;
-    }
-    if (!conditions_hold(f, o, old)) {
-        m->status = STATUS_NOT_MET;
         return;
     }
     if (o->op == OP_EXPIRE) { /* the version stays */
@@ -262,6 +262,11 @@ static void transact(struct fake_node *n, const struct operation *o,
         if (i < skip)
             continue;
         execute(n, &one, &r, kept);
+        if (r.status == STATUS_NOT_MET) { /* nothing is taken back here */
+            m->status = r.status;
+            m->argument = i - skip;
+            return;
+        }
         put_u32(size, (uint32_t)operation_reply_bytes(&r));
         buf_append(out, size, sizeof size);
         operation_reply_encode(&r, out);
@@ -376,7 +381,7 @@ void fake_operate(struct fake_node *n, struct conn *c,
     if (n->forgets) {
         n->forgets--; /* executed, but the answer gets lost */
         conn_close(c, STATUS_CANCELLED, "told to");
-    } else {
+    } else if (!n->mute) {
         fake_operate_answer(c, h, reply, STATUS_OK, hint);
     }
     buf_release(&scratch);

@@ -121,6 +121,7 @@ static void an_overtaken_write_is_not_repeated(void **state)
     for (unsigned i = 0; i < 3; i++)
         run_until(&t->loop, &a[i].done);
     assert_int_equal(a[0].status, COAT_BUSY);
+    assert_non_null(strstr(a[0].detail, "a later write"));
     assert_int_equal(a[1].status, COAT_OK);
     assert_int_equal(a[2].status, COAT_OK);
     assert_string_equal(fake_value(&t->f, "k"), "new");

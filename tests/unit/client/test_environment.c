@@ -48,11 +48,45 @@ static void what_is_wrong_is_named(void **state)
     assert_non_null(strstr(error, "COAT_OPTIONS"));
 }
 
+/* Broken: a program would speak plainly though TLS was asked for, or show one
+ * user's certificate with another one's key. */
+static void tls_is_taken_or_refused_but_never_dropped(void **state)
+{
+    struct coat_options o = COAT_OPTIONS;
+
+    (void)state;
+    unsetenv("COATCHECK_ENDPOINTS");
+    setenv("COATCHECK_TLS", "yes", 1);
+    assert_true(coat_options_from_env(&o, error, sizeof error));
+    assert_string_equal(error, "COATCHECK_TLS is 0 or 1");
+    setenv("COATCHECK_TLS", "1", 1);
+    setenv("COATCHECK_CA", "ca", 1);
+    setenv("COATCHECK_CERT", "crt", 1);
+    assert_true(coat_options_from_env(&o, error, sizeof error));
+    assert_non_null(strstr(error, "COATCHECK_KEY"));
+    setenv("COATCHECK_KEY", "key", 1);
+    assert_int_equal(coat_options_from_env(&o, error, sizeof error), COAT_OK);
+    assert_int_equal(o.tls, 1);
+    assert_string_equal(o.tls_ca, "ca");
+    assert_string_equal(o.tls_cert, "crt");
+    assert_string_equal(o.tls_key, "key");
+    o.tls_cert = "mine";
+    o.tls_key = NULL;
+    setenv("COATCHECK_TLS", "0", 1);
+    assert_int_equal(coat_options_from_env(&o, error, sizeof error), COAT_OK);
+    assert_int_equal(o.tls, 1);
+    assert_null(o.tls_key);
+    o.size = offsetof(struct coat_options, tls_ca);
+    assert_true(coat_options_from_env(&o, error, sizeof error));
+    assert_non_null(strstr(error, "build this program anew"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_endpoints_are_those_of_the_command_line),
         cmocka_unit_test(what_is_wrong_is_named),
+        cmocka_unit_test(tls_is_taken_or_refused_but_never_dropped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

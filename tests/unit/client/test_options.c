@@ -121,6 +121,7 @@ static void programs_of_older_headers_keep_working(void **state)
     (void)state;
     assert_int_equal(offsetof(struct coat_options, at_most_once), 72);
     assert_true(offsetof(struct coat_options, fail_fast) >= 80);
+    assert_int_equal(offsetof(struct coat_options, tls_ca), 88);
     assert_int_equal(ENDS(coat_scan_options, limit_bytes), 144);
     assert_int_equal(ENDS(coat_watch_options, after), 120);
     /* These have no size of their own. */

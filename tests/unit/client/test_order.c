@@ -153,12 +153,99 @@ static void nothing_follows_a_write_that_may_have_a_copy(void **state)
     order_sent(&t->o, &t->a, &c1);
     assert_true(order_may_send(&t->o, &t->b, &c1));
     order_refused(&t->o, &t->a); /* nobody knows whether it was executed */
-    t->a.doubtful = true;
+    order_doubt(&t->o, &t->a);
     assert_true(order_may_send(&t->o, &t->a, &c2));
     order_sent(&t->o, &t->a, &c2);
     assert_false(order_may_send(&t->o, &t->b, &c2));
     order_remove(&t->o, &t->a);
     assert_true(order_may_send(&t->o, &t->b, &c2));
+    end(t);
+}
+
+/* All three were sent on c1, and nobody has heard of them. */
+static struct three *begin_lost(void)
+{
+    struct three *t = begin(1, 1, 1);
+    struct order_write *all[] = {&t->a, &t->b, &t->c};
+
+    for (unsigned i = 0; i < 3; i++)
+        order_sent(&t->o, all[i], &c1);
+    for (unsigned i = 0; i < 3; i++) {
+        order_doubt(&t->o, all[i]);
+        order_refused(&t->o, all[i]);
+    }
+    return t;
+}
+
+static void void_wins(struct three *t, struct order_write *w)
+{
+    order_refused(&t->o, w);
+    order_renew(&t->o, w);
+}
+
+/* Broken: a write would be sent again behind a later one that was executed
+ * unheard; or a void would pass the late copy of a later write. */
+static void younger_doubts_are_settled_first(void **state)
+{
+    struct three *t = begin_lost();
+
+    (void)state;
+    assert_false(order_wants_void(&t->a));
+    assert_false(order_may_send(&t->o, &t->a, &c2));
+    assert_false(order_may_send(&t->o, &t->b, &c2));
+    assert_true(order_wants_void(&t->c) && order_may_send(&t->o, &t->c, &c2));
+    order_sent(&t->o, &t->c, &c2);
+    assert_ptr_equal(order_next_doubt(&t->o, &t->c), &t->b);
+    assert_false(order_may_send(&t->o, &t->b, &c1));
+    assert_true(order_wants_void(&t->b) && order_may_send(&t->o, &t->b, &c2));
+    order_sent(&t->o, &t->b, &c2);
+    void_wins(t, &t->b);
+    assert_false(order_may_send(&t->o, &t->a, &c2));
+    void_wins(t, &t->c);
+    assert_ptr_equal(order_next_doubt(&t->o, &t->c), &t->a);
+    assert_false(order_wants_void(&t->b) || order_may_send(&t->o, &t->b, &c2));
+    assert_true(order_may_send(&t->o, &t->a, &c2));
+    order_remove(&t->o, &t->a);
+    assert_int_equal(t->o.doubts, 0);
+    order_sent(&t->o, &t->b, &c2);
+    assert_true(order_may_send(&t->o, &t->c, &c2));
+    end(t);
+}
+
+/* Broken: the result of a void whose answer was lost would be taken for that of
+ * the write; or a write would follow one that has ended unknown. */
+static void behind_a_void_or_an_open_end_only_voids_go(void **state)
+{
+    struct three *t = begin_lost();
+
+    (void)state;
+    order_sent(&t->o, &t->c, &c2);
+    order_refused(&t->o, &t->c);
+    order_remove(&t->o, &t->a);
+    order_remove(&t->o, &t->b);
+    assert_true(order_wants_void(&t->c));
+    end(t);
+    t = begin_lost();
+    order_executed(&t->c);
+    order_remove(&t->o, &t->c);
+    assert_true(t->a.overtaken && order_wants_void(&t->a));
+    end(t);
+}
+
+/* Broken: two changes of a keyspace would be on their way together, and nobody
+ * could find out what became of the second. */
+static void what_has_no_void_goes_alone(void **state)
+{
+    struct three *t = begin(1, 1, 1);
+
+    (void)state;
+    t->b.alone = true;
+    order_sent(&t->o, &t->a, &c1);
+    assert_false(order_may_send(&t->o, &t->b, &c1));
+    order_remove(&t->o, &t->a);
+    assert_true(order_may_send(&t->o, &t->b, &c1));
+    order_sent(&t->o, &t->b, &c1);
+    assert_false(order_may_send(&t->o, &t->c, &c1));
     end(t);
 }
 
@@ -185,6 +272,9 @@ int main(void)
         cmocka_unit_test(a_refused_write_waits_for_the_younger_ones),
         cmocka_unit_test(an_executed_write_overtakes_the_older_ones),
         cmocka_unit_test(nothing_follows_a_write_that_may_have_a_copy),
+        cmocka_unit_test(younger_doubts_are_settled_first),
+        cmocka_unit_test(behind_a_void_or_an_open_end_only_voids_go),
+        cmocka_unit_test(what_has_no_void_goes_alone),
         cmocka_unit_test(many_writes_keep_their_order_while_the_table_grows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

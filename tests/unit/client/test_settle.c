@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "client/engine.h"
+#include "client/operate.h"
 #include "tests/unit/client/fixture.h"
 
 /* Enough to be sent in, also by a process that is held up. */
@@ -271,6 +272,275 @@ static void each_group_knows_the_client_by_another_name(void **state)
     stop(t);
 }
 
+/* ---- writes of one key whose answers are lost ---- */
+
+/* Only the test says when a node has been silent for too long. */
+static struct fixture *begin_patient(void)
+{
+    struct coat_options o = COAT_OPTIONS;
+    struct fixture *t = calloc(1, sizeof *t);
+
+    o.timeout = 120000;
+    start(t, 3, o);
+    t->c->settings.attempt_timeout = MS(UINT32_MAX);
+    assert_int_equal(set(t, "k", "-").status, COAT_OK);
+    fake_leader(&t->f, "k")->mode = FAKE_HOLD;
+    return t;
+}
+
+/* The leader of "k" gets `count` writes, executes those in `mask` and refuses
+ * the others. Nobody hears of either, and another node leads. */
+static struct fake_node *executes(struct fixture *t, unsigned count,
+                                  unsigned mask)
+{
+    struct fake_node *n = fake_leader(&t->f, "k");
+
+    while (n->n_held < count)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    for (unsigned i = 0; i < count && mask >> i; i++)
+        if (mask >> i & 1)
+            fake_execute_held(n, i);
+    fake_lead(&t->f, "k", fake_other(&t->f, "k")->id);
+    n->mode = FAKE_SERVE;
+    return n;
+}
+
+/* What was sent has waited too long for its answer. */
+static void too_long(struct fixture *t)
+{
+    uint64_t sent = uv_now(&t->loop);
+
+    while (uv_now(&t->loop) < sent + 2)
+        uv_update_time(&t->loop);
+    t->c->settings.attempt_timeout = MS(1);
+    links_check(t->c);
+    t->c->settings.attempt_timeout = MS(UINT32_MAX);
+}
+
+static void start_append(struct fixture *t, const char *text,
+                         const struct coat_call *how, struct answer *a)
+{
+    const struct operation o = {.op = OP_APPEND, .key = slice_str("k"),
+                                .value = slice_str(text)};
+
+    *a = (struct answer){0};
+    assert_int_equal(operate_submit(t->c, &o, how, answer_take, a), COAT_OK);
+}
+
+static void lose_answers(unsigned mask, bool broken)
+{
+    static const char *const texts[] = {"a", "b", "c"};
+    struct fixture *t = begin_patient();
+    struct answer a[3], read = {0};
+    char expected[8] = "-";
+    struct fake_node *n;
+
+    for (unsigned i = 0; i < 3; i++)
+        start_append(t, texts[i], NULL, &a[i]);
+    n = executes(t, 3, mask);
+    if (broken)
+        fake_break(n);
+    else
+        too_long(t);
+    assert_int_equal(coat_get(t->c, COAT_STR("k"), NULL, answer_take, &read),
+                     COAT_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        bool overtaken = !(mask >> i & 1) && mask >> i;
+        run_until(&t->loop, &a[i].done);
+        assert_int_equal(a[i].status, overtaken ? COAT_TIMEOUT : COAT_OK);
+        if (!overtaken)
+            strcat(expected, texts[i]);
+    }
+    run_until(&t->loop, &read.done);
+    assert_int_equal(read.size, strlen(expected));
+    fake_lead(&t->f, "k", n->id);
+    fake_release(n, true); /* the first copies come after all */
+    assert_string_equal(fake_value(&t->f, "k"), expected);
+    assert_int_equal(t->c->given_ups.count, 0);
+    stop(t);
+}
+
+/* Broken: a write that was refused would be sent again behind a later one that
+ * was executed unheard; or one would fail that nothing has overtaken. */
+static void lost_writes_keep_their_order_whichever_were_executed(void **state)
+{
+    (void)state;
+    for (unsigned mask = 0; mask < 8; mask++) {
+        lose_answers(mask, true);
+        lose_answers(mask, false);
+    }
+}
+
+/* Broken: the same, though the refusal of the first has come. */
+static void a_refused_write_does_not_follow_a_lost_one(void **state)
+{
+    struct fixture *t = begin_patient();
+    struct fake_node *n = fake_leader(&t->f, "k");
+    struct answer a, b;
+
+    (void)state;
+    start_append(t, "a", NULL, &a);
+    start_append(t, "b", NULL, &b);
+    (void)executes(t, 2, 2);
+    fake_operate_answer(n->held[0].conn, &n->held[0].header, (struct slice){0},
+                        STATUS_NOT_LEADER, (struct hint){0});
+    while (!t->c->counters.redirects)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    fake_break(n);
+    run_until(&t->loop, &a.done);
+    run_until(&t->loop, &b.done);
+    assert_int_equal(a.status, COAT_NOT_LEADER);
+    assert_int_equal(b.status, COAT_OK);
+    assert_string_equal(fake_value(&t->f, "k"), "-b");
+    stop(t);
+}
+
+/* Broken: the same, when the later one is answered and the first is not. */
+static void a_silent_write_does_not_follow_an_answered_one(void **state)
+{
+    struct fixture *t = begin_patient();
+    struct fake_node *n;
+    struct answer a, b;
+
+    (void)state;
+    start_append(t, "a", NULL, &a);
+    start_append(t, "b", NULL, &b);
+    n = executes(t, 2, 2);
+    fake_operate_answer(n->held[1].conn, &n->held[1].header,
+                        buf_slice(&t->f.results[1].reply), STATUS_OK,
+                        (struct hint){0});
+    run_until(&t->loop, &b.done);
+    too_long(t);
+    run_until(&t->loop, &a.done);
+    assert_int_equal(a.status, COAT_TIMEOUT);
+    assert_non_null(strstr(a.detail, "a later write"));
+    assert_string_equal(fake_value(&t->f, "k"), "-b");
+    stop(t);
+}
+
+/* Broken: the same, when the time of the later one is over first. */
+static void a_write_does_not_follow_one_that_was_given_up(void **state)
+{
+    const struct coat_call shorter = {.timeout = 60000};
+    struct fixture *t = begin_patient();
+    const struct outcome over = {.status = STATUS_TIMEOUT};
+    struct answer a, b;
+
+    (void)state;
+    start_append(t, "a", NULL, &a);
+    start_append(t, "b", &shorter, &b);
+    (void)executes(t, 2, 2);
+    too_long(t);
+    engine_finish(t->c, t->c->ready.last, &over);
+    assert_int_equal(b.status, COAT_UNKNOWN);
+    run_until(&t->loop, &a.done);
+    assert_int_equal(a.status, COAT_TIMEOUT);
+    assert_string_equal(fake_value(&t->f, "k"), "-b");
+    stop(t);
+}
+
+/* Broken: a write whose condition did not hold, or that found nothing, would
+ * be an error after each failover if a later one was executed. */
+static void a_first_result_is_not_taken_for_that_of_a_void(void **state)
+{
+    const struct operation ops[] = {
+        {.op = OP_SET, .key = slice_str("k"), .flags = OPERATION_IF_ABSENT},
+        {.op = OP_DELETE, .key = slice_str("k")},
+        {.op = OP_DELETE, .key = slice_str("k")},
+        {.op = OP_SET, .key = slice_str("k"), .value = slice_str("last"),
+         .flags = OPERATION_IF_ABSENT},
+    };
+    static const enum coat_status ends[] = {COAT_NOT_MET, COAT_OK,
+                                            COAT_NOT_FOUND, COAT_OK};
+
+    (void)state;
+    for (unsigned done = 0; done <= 4; done++) {
+        struct fixture *t = begin_patient();
+        struct answer a[4] = {0};
+        for (unsigned i = 0; i < 4; i++)
+            assert_int_equal(
+                operate_submit(t->c, &ops[i], NULL, answer_take, &a[i]),
+                COAT_OK);
+        fake_break(executes(t, 4, (1u << done) - 1));
+        for (unsigned i = 0; i < 4; i++) {
+            run_until(&t->loop, &a[i].done);
+            assert_int_equal(a[i].status, ends[i]);
+        }
+        assert_string_equal(fake_value(&t->f, "k"), "last");
+        stop(t);
+    }
+}
+
+/* Broken: the late answer to a first copy, which has found the void's result,
+ * would be taken for the answer to the write that was sent anew. */
+static void a_write_that_begins_anew_has_another_call(void **state)
+{
+    struct fixture *t = begin_patient();
+    struct fake_node *n = fake_leader(&t->f, "k");
+    struct answer a, b;
+
+    (void)state;
+    start_append(t, "a", NULL, &a);
+    start_append(t, "b", NULL, &b);
+    while (n->n_held < 2)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    too_long(t);
+    for (struct peer *p = t->c->peers; p; p = p->next)
+        p->suspect_until = (instant){0}; /* the same connection again */
+    for (unsigned i = 2; i < 4; i++) {   /* the void of b; a */
+        while (n->n_held <= i)
+            uv_run(&t->loop, UV_RUN_ONCE);
+        fake_execute_held(n, i);
+        fake_operate_answer(n->held[i].conn, &n->held[i].header,
+                            buf_slice(&t->f.results[i - 1].reply), STATUS_OK,
+                            (struct hint){0});
+    }
+    while (n->n_held < 5)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    fake_release(n, false);
+    run_until(&t->loop, &b.done);
+    assert_int_equal(a.status, COAT_OK);
+    assert_int_equal(b.status, COAT_OK);
+    assert_int_equal(b.attempts, 2);
+    assert_string_equal(fake_value(&t->f, "k"), "-ab");
+    stop(t);
+}
+
+/* Broken: after a failover a long pipeline would go one write at a time. */
+static void the_voids_of_a_pipeline_go_together(void **state)
+{
+    enum { WRITES = 500 };
+    struct fixture *t = begin_patient();
+    struct answer *a = calloc(WRITES, sizeof *a);
+    struct fake_node *next;
+    char value[16];
+
+    (void)state;
+    for (unsigned i = 0; i < WRITES; i++) {
+        snprintf(value, sizeof value, "%u", i);
+        start_set(t, "k", value, NULL, &a[i]);
+    }
+    (void)executes(t, WRITES, 0);
+    next = fake_leader(&t->f, "k");
+    next->mode = FAKE_HOLD;
+    assert_true(routes_set_leader(
+        &t->c->routes, fake_hint(&t->f, fake_group(&t->f, "k")).group,
+        next->id));
+    too_long(t);
+    for (unsigned round = 0; round < 3; round++) { /* voids, first, rest */
+        while (next->n_held < (round == 1 ? 1 : WRITES - 1))
+            uv_run(&t->loop, UV_RUN_ONCE);
+        fake_release(next, false);
+    }
+    for (unsigned i = 0; i < WRITES; i++) {
+        run_until(&t->loop, &a[i].done);
+        assert_int_equal(a[i].status, COAT_OK);
+        assert_int_equal(a[i].version, i + 2);
+    }
+    free(a);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +552,13 @@ int main(void)
         cmocka_unit_test(a_transaction_waits_for_all_of_its_keys),
         cmocka_unit_test(what_is_unsettled_is_bounded_and_makes_room),
         cmocka_unit_test(each_group_knows_the_client_by_another_name),
+        cmocka_unit_test(lost_writes_keep_their_order_whichever_were_executed),
+        cmocka_unit_test(a_refused_write_does_not_follow_a_lost_one),
+        cmocka_unit_test(a_silent_write_does_not_follow_an_answered_one),
+        cmocka_unit_test(a_write_does_not_follow_one_that_was_given_up),
+        cmocka_unit_test(a_first_result_is_not_taken_for_that_of_a_void),
+        cmocka_unit_test(a_write_that_begins_anew_has_another_call),
+        cmocka_unit_test(the_voids_of_a_pipeline_go_together),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

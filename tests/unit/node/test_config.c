@@ -431,6 +431,31 @@ static void advertised_address_must_be_one_that_others_can_use(void **state)
     assert_string_equal(c.node.client_advertise, "10.1.2.3:99");
 }
 
+/* Would break: a port that nobody asked for; a name that never matches, or a
+ * setting without effect, and nobody is told. */
+static void http_is_off_unless_it_is_given_an_address(void **state)
+{
+    struct config c = read_good("", "--data", *state, NULL);
+    char many[1100] = "--http-names=";
+
+    assert_string_equal(c.node.http_listen.host, "");
+    assert_false(c.node.metrics_open);
+    c = read_good("", "-c", file_with(*state, "data: /x\n"
+                                              "http-listen: 127.0.0.1:4\n"
+                                              "http-names: A.example , b\n"
+                                              "metrics-open: true\n"), NULL);
+    must_be(&c.node.http_listen, "127.0.0.1:4");
+    assert_string_equal(c.node.http_names, "a.example,b");
+    assert_true(c.node.metrics_open);
+    read_bad("metrics-open", "http-listen", "--data=/x", "--metrics-open",
+             NULL);
+    read_bad("http-names", "http-listen", "--data=/x", "--http-names=a", NULL);
+    read_bad("http-names", "ports", "--data=/x", "--http-names=a:80", NULL);
+    read_bad("http-names", "commas", "--data=/x", "--http-names=a,", NULL);
+    memset(many + strlen(many), 'a', sizeof c.node.http_names);
+    read_bad("http-names", "too long", "--data=/x", many, NULL);
+}
+
 /* Would break: data in a place nobody chose; a name cut to another one. */
 static void data_directory_has_to_be_given(void **state)
 {
@@ -455,6 +480,52 @@ static void check_config_reads_all_and_starts_nothing(void **state)
              file_with(*state, "data: /x\nlog-level: loud\n"), NULL);
 }
 
+/* Would break: a node that was meant to have TLS would start without. */
+static void settings_of_tls_are_whole_or_named(void **state)
+{
+    struct config c = read_good("", "-c", file_with(*state,
+        "data: /x\ntls-cert: c\ntls-key: k\ntls-ca: a\ntls-peer-ca: p\n"
+        "tls-mode: allow\nname: db1\ninsecure: true\n"), NULL);
+    const struct security_options *s = &c.node.security;
+
+    assert_string_equal(s->cert, "c");
+    assert_string_equal(s->key, "k");
+    assert_string_equal(s->ca, "a");
+    assert_string_equal(s->peer_ca, "p");
+    assert_string_equal(s->name, "db1");
+    assert_true(s->plain_too && s->insecure);
+    c = read_good("", "--data", "/x", "--advertise-peer", "[fd00::1]:1", NULL);
+    assert_string_equal(s->name, "fd00::1");
+    assert_false(s->cert[0] || s->plain_too || s->insecure);
+    read_bad("tls-cert: it is missing", "", "--data=/x", "--tls-mode=require",
+             NULL);
+    read_bad("tls-key: it is missing", "", "--data=/x", "--tls-cert=c", NULL);
+    read_bad("tls-ca: it is missing", "", "--data=/x", "--tls-cert=c",
+             "--tls-key=k", NULL);
+    read_bad("tls-cert", "no file's name", "--data=/x", "--tls-cert=",
+             "--tls-key=k", "--tls-ca=a", NULL);
+    read_bad("tls-mode", "require or allow", "--data=/x", "--tls-cert=c",
+             "--tls-key=k", "--tls-ca=a", "--tls-mode=on", NULL);
+    read_bad("name", "without a port", "--data=/x", "--name=db1:7411", NULL);
+}
+
+/* Would break: a certificate that was meant for browsers is not shown. */
+static void http_cert_is_used_or_named(void **state)
+{
+    struct config c = read_good("", "--http-key=hk", "-c", file_with(*state,
+        "data: /x\ntls-cert: c\ntls-key: k\ntls-ca: a\nhttp-cert: hc\n"
+        "http-listen: 127.0.0.1:1\n"), NULL);
+
+    assert_string_equal(c.node.security.http_cert, "hc");
+    assert_string_equal(c.node.security.http_key, "hk");
+    read_bad("http-cert: it is missing", "", "--data=/x", "--http-key=k", NULL);
+    read_bad("tls-cert: it is missing", "", "--data=/x", "--http-cert=c",
+             "--http-key=k", "--http-listen=127.0.0.1:1", NULL);
+    read_bad("http-cert", "there is no HTTP port", "-c", file_with(*state,
+        "data: /x\ntls-cert: c\ntls-key: k\ntls-ca: a\nhttp-cert: hc\n"
+        "http-key: hk\n"), NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -474,7 +545,10 @@ int main(void)
         T(refused_data_stays_out_unless_the_word_is_known),
         T(entries_to_skip_are_named_by_group_and_index),
         T(bad_addresses_and_levels_are_named),
+        T(http_is_off_unless_it_is_given_an_address),
         T(advertised_address_must_be_one_that_others_can_use),
+        T(settings_of_tls_are_whole_or_named),
+        T(http_cert_is_used_or_named),
         T(data_directory_has_to_be_given),
         T(check_config_reads_all_and_starts_nothing),
     };

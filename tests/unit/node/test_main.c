@@ -65,6 +65,7 @@ static void levels_below_the_wanted_one_are_not_logged(void **state)
 
     d->args[0] = "--log-level=error";
     d->args[1] = "--listen=192.0.2.1:7410"; /* the last counts; not ours */
+    d->args[2] = "--insecure";
     assert_int_equal(daemon_start_refused(d), 1);
     assert_null(strstr(d->log, " info "));
     assert_null(strstr(d->log, " warn "));

@@ -45,6 +45,7 @@ static struct status_reply sample(const struct slice *notes)
             .peer_address = slice_str("h:2"), .map_epoch = 3,
             .replicas = replicas, .n_replicas = 2, .wal_bytes = 4,
             .wal_syncs = 5, .resident_bytes = 6, .requests = 7,
+            .has_memory = true, .memory = {11, 12, 13, 14, 15, 1ull << 40},
             .peers_up = peers, .n_peers_up = 2,
             .state = slice_str("serving"), .notes = notes, .n_notes = 2,
         },
@@ -105,6 +106,8 @@ static void a_status_reads_back_whole(void **state)
     assert_int_equal(out.node.wal_bytes, 4);
     assert_int_equal(out.node.wal_syncs, 5);
     assert_int_equal(out.node.resident_bytes, 6);
+    assert_true(out.node.has_memory);
+    assert_memory_equal(&out.node.memory, &m.node.memory, sizeof m.node.memory);
     assert_int_equal(out.node.requests, 7);
     assert_int_equal(out.node.n_peers_up, 2);
     assert_int_equal(out.node.peers_up[1], 3);
@@ -133,12 +136,14 @@ static void a_status_without_node_or_lists_reads_back(void **state)
     buf_clear(&b);
     m = sample(NULL);
     m.node.cluster.size = 0;
+    m.node.has_memory = false;
     m.node.n_replicas = m.node.n_peers_up = m.node.n_notes = 0;
     status_reply_encode(&m, &b);
     assert_int_equal(status_reply_decode(buf_slice(&b), &arena, &out),
                      STATUS_OK);
     assert_true(out.has_node);
     assert_int_equal(out.node.cluster.size, 0);
+    assert_false(out.node.has_memory);
     assert_int_equal(out.node.n_replicas, 0);
     arena_release(&arena);
     buf_release(&b);

@@ -176,6 +176,33 @@ static void all_keys_of_an_operation_are_remembered(void **state)
     buf_release(&t);
 }
 
+/* Broken: a node would refuse the void of a large transaction as malformed. */
+static void the_void_of_any_transaction_is_within_the_limits(void **state)
+{
+    static const uint8_t key[KEY_BYTES_MAX] = {'k'};
+    const struct operation one = {.op = OP_DELETE, .key = slice_str("k")};
+    struct buf t = {0}, room = {0};
+
+    (void)state;
+    for (unsigned n = 1; n <= TRANSACT_OPERATIONS_MAX; n++) {
+        struct operation o = {.op = OP_TRANSACT, .key = slice_of(key, 1)}, v;
+        buf_clear(&t);
+        transaction_begin(&t, 0, 0, n);
+        for (unsigned i = 0; i < n; i++)
+            operation_encode(&one, &t);
+        o.value = buf_slice(&t);
+        v = given_up_void_of(&o, &room);
+        assert_int_equal(v.op,
+                         n < TRANSACT_OPERATIONS_MAX ? OP_TRANSACT : OP_DELETE);
+        assert_int_equal(operation_check(&v, NULL), STATUS_OK);
+        o.key.size = sizeof key;
+        v = given_up_void_of(&o, &room);
+        assert_int_equal(operation_check(&v, NULL), STATUS_OK);
+    }
+    buf_release(&t);
+    buf_release(&room);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -184,6 +211,7 @@ int main(void)
         cmocka_unit_test(a_late_answer_settles_nothing),
         cmocka_unit_test(what_is_too_old_to_come_is_forgotten),
         cmocka_unit_test(all_keys_of_an_operation_are_remembered),
+        cmocka_unit_test(the_void_of_any_transaction_is_within_the_limits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

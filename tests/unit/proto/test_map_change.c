@@ -359,10 +359,45 @@ static void who_was_to_go_stays_when_its_heir_goes(void **state)
     map_free(m);
 }
 
+/* Would break: replicas of an earlier release drop names, and would have
+ * another map than the others. */
+static void names_wait_for_their_level_and_then_stay(void **state)
+{
+    struct cluster_map *m = sample_map(3, 4, 3), *back;
+    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
+    struct map_node second = *map_node_find(m, 2);
+    struct buf bytes = {0};
+    uint64_t epoch;
+
+    (void)state;
+    m->level = LEVEL_OF_NAMES - 1;
+    memcpy(c.row.name, "n4", 3);
+    memcpy(second.name, "n2", 3);
+    assert_int_equal(apply(m, c), STATUS_OK);
+    epoch = m->epoch;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_int_equal(m->epoch, epoch);
+    assert_string_equal(map_node_find(m, 2)->name, "");
+    assert_string_equal(map_node_find(m, 4)->name, "");
+    m->level = LEVEL_OF_NAMES;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_int_equal(m->epoch, epoch + 1);
+    second.name[0] = 0; /* started without TLS, elsewhere */
+    memcpy(second.peer_address, "new:1", 6);
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_string_equal(map_node_find(back, 2)->name, "n2");
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_node_joins_once_and_gets_its_id_again),
+        cmocka_unit_test(names_wait_for_their_level_and_then_stay),
         cmocka_unit_test(who_comes_for_a_node_without_data_gets_its_address),
         cmocka_unit_test(a_change_planned_for_another_map_is_refused),
         cmocka_unit_test(a_replica_leaves_before_its_row_goes),

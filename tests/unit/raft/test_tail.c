@@ -146,6 +146,36 @@ static void sizes_are_known_without_payloads(void **state)
     tail_release(&t);
 }
 
+/* Would break: an entry that somebody still lacks would have to be read from
+ * the log, or memory would be kept for nothing. */
+static void spare_payloads_go_though_there_is_room(void **state)
+{
+    enum { KEPT = TAIL_SPARE_BYTES / 10 + 1, UPTO = KEPT + 50 };
+    struct tail_budget budget = {.bytes_max = SIZE_MAX};
+    struct tail t;
+
+    (void)state;
+    tail_init(&t, 1, &budget);
+    tail_spare(&t, 0);
+    fill(&t, UPTO + 7, 1);
+    tail_spare(&t, KEPT);
+    assert_true(tail_has_payload(&t, 1));
+    tail_spare(&t, UPTO);
+    assert_false(tail_has_payload(&t, 50));
+    assert_true(tail_has_payload(&t, 51));
+    assert_int_equal(tail_term(&t, 1), 1);
+    assert_int_equal(budget.bytes, (KEPT + 7) * 10);
+    tail_spare(&t, 3); /* a new leader knows of nobody what he has */
+    assert_int_equal(budget.bytes, (KEPT + 7) * 10);
+    tail_release(&t);
+
+    tail_init(&t, 1, NULL); /* no budget, so no log to read from */
+    fill(&t, UPTO, 1);
+    tail_spare(&t, UPTO);
+    assert_true(tail_has_payload(&t, 1));
+    tail_release(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +185,7 @@ int main(void)
         cmocka_unit_test(trimming_goes_on_after_a_truncation),
         cmocka_unit_test(forgetting_gives_the_bytes_back),
         cmocka_unit_test(sizes_are_known_without_payloads),
+        cmocka_unit_test(spare_payloads_go_though_there_is_room),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -170,6 +170,19 @@ static void addresses_are_equal_by_host_and_port(void **state)
     assert_false(address_equal(&a, &b));
 }
 
+static void a_host_is_told_from_an_address(void **state)
+{
+    (void)state;
+    assert_true(address_is_host("db-1.example"));
+    assert_true(address_is_host("10.0.0.1"));
+    assert_true(address_is_host("fd00::1"));
+    assert_false(address_is_host(""));
+    assert_false(address_is_host("db:7410"));
+    assert_false(address_is_host("[::1]"));
+    assert_false(address_is_host("a b"));
+    assert_false(address_is_host("../a"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +193,7 @@ int main(void)
         cmocka_unit_test(lists_are_split_at_commas),
         cmocka_unit_test(a_bad_list_says_which_part_is_bad),
         cmocka_unit_test(addresses_are_equal_by_host_and_port),
+        cmocka_unit_test(a_host_is_told_from_an_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

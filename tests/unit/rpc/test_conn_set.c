@@ -317,108 +317,6 @@ static void a_read_that_brings_nothing_costs_no_memory(void **state)
     bench_close(&b);
 }
 
-struct crowd {
-    struct conn *conns[6];
-    unsigned frames[6], count, served; /* by the last turn */
-    struct conn_set *set;
-};
-
-static unsigned place_in(const struct crowd *m, const struct conn *c)
-{
-    unsigned i = 0;
-
-    while (m->conns[i] != c)
-        i++;
-    return i;
-}
-
-/* Each frame takes longer than the whole turn may. */
-static void crowd_on_frame(struct conn *c, const struct frame_header *h,
-                           struct slice payload)
-{
-    struct crowd *m = conn_user(c);
-    uint64_t until = uv_hrtime() + 2000000;
-
-    (void)h;
-    (void)payload;
-    while (uv_hrtime() < until)
-        continue;
-    m->frames[place_in(m, c)]++;
-    m->served++;
-}
-
-static void crowd_on_close(struct conn *c, enum status why, const char *detail)
-{
-    (void)c;
-    (void)why;
-    (void)detail;
-}
-
-static void crowd_on_accept(struct listener *l, struct stream *s, void *user)
-{
-    static const struct conn_events events = {crowd_on_frame, NULL,
-                                              crowd_on_close};
-    struct crowd *m = user;
-
-    (void)l;
-    m->conns[m->count++] = conn_new(m->set, s, &events, m);
-}
-
-/* Would break: while many clients send, nobody else's work on the loop is done:
- * a leader forgets its heartbeats. And the first clients, which the system
- * always names first, must not keep the last ones waiting. */
-static void reading_ends_in_time_and_everybody_has_a_turn(void **state)
-{
-    enum { FRAMES = 6, CONNS = 6 };
-    static uint8_t value[READ_SIZE - FRAME_HEADER_SIZE];
-    struct listener_options lo = {.address = {.host = "127.0.0.1"},
-                                  .conns_max = CONNS};
-    struct conn_options o = conn_options_default();
-    char error[LISTENER_ERROR_SIZE];
-    struct crowd m = {0};
-    struct buf f = {0};
-    struct listener *l;
-    uv_loop_t loop;
-    int fds[CONNS];
-
-    (void)state;
-    rules_begin();
-    assert_int_equal(uv_loop_init(&loop), 0);
-    o.reading_ms = 1;
-    m.set = conn_set_new(&loop, o);
-    l = listener_new(&loop, &lo, crowd_on_accept, &m, error);
-    assert_non_null(l);
-    /* One read takes one frame. */
-    put_frame(&f, FRAME_REQUEST, MESSAGE_SET, 1, slice_of(value, sizeof value));
-    for (unsigned i = 0; i < CONNS; i++) {
-        fds[i] = raw_connect(listener_address(l)->port);
-        for (unsigned k = 0; k < FRAMES; k++)
-            raw_send(fds[i], buf_slice(&f));
-    }
-    while (m.count < CONNS)
-        uv_run(&loop, UV_RUN_ONCE);
-    for (unsigned all = 0; all < CONNS * FRAMES; all += m.served) {
-        unsigned least = FRAMES, most = 0;
-        conn_set_flush(m.set);
-        m.served = 0;
-        uv_run(&loop, UV_RUN_ONCE);
-        assert_true(m.served <= 1);
-        for (unsigned i = 0; i < CONNS; i++) {
-            least = MIN_OF(least, m.frames[i]);
-            most = MAX_OF(most, m.frames[i]);
-        }
-        assert_true(most - least <= 2);
-    }
-    conn_set_free(m.set);
-    listener_free(l);
-    uv_run(&loop, UV_RUN_DEFAULT);
-    assert_int_equal(uv_loop_close(&loop), 0);
-    for (unsigned i = 0; i < CONNS; i++)
-        close(fds[i]);
-    buf_release(&f);
-    rules_end();
-}
-
 /* Whole frames leave nothing behind in the sums. */
 static void sums_of_a_set_return_to_nothing(void **state)
 {
@@ -487,7 +385,6 @@ int main(void)
         cmocka_unit_test(the_counters_count),
         cmocka_unit_test(beginnings_of_frames_are_bounded_together),
         cmocka_unit_test(a_read_that_brings_nothing_costs_no_memory),
-        cmocka_unit_test(reading_ends_in_time_and_everybody_has_a_turn),
         cmocka_unit_test(sums_of_a_set_return_to_nothing),
         cmocka_unit_test(a_connection_may_have_a_smaller_limit),
     };

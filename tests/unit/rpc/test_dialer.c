@@ -476,6 +476,83 @@ static void each_address_has_its_share_of_the_time(void **state)
     wire_close(&w);
 }
 
+static void count_up(struct dialer *d, struct conn *c UNUSED)
+{
+    ++*(unsigned *)dialer_user(d);
+}
+
+static void ignore_down(struct dialer *d UNUSED, enum status why UNUSED,
+                        const char *detail UNUSED)
+{
+}
+
+static void close_at_once(struct listener *l UNUSED, struct stream *s,
+                          void *user UNUSED)
+{
+    s->events = NULL;
+    s->ops->close(s);
+}
+
+/* Broken: a place is lost with who fails, stops or goes, and the rest of a pool
+ * waits for ever. Those that have a place here wait for a name server. */
+static void dialers_of_a_line_take_turns(void **state UNUSED)
+{
+    enum { FIRST = DIAL_PLACES_MIN, N = 4 * DIAL_PLACES_MIN };
+    static const struct dialer_events counting = {
+        .on_up = count_up, .on_frame = on_frame, .on_down = ignore_down};
+    struct listener_options lo = {.address = {.host = "127.0.0.1"},
+                                  .conns_max = N};
+    char error[LISTENER_ERROR_SIZE];
+    struct dialer *pool[N];
+    struct dial_line line;
+    unsigned ups = 0;
+    struct wire w;
+    uint16_t port;
+
+    resolver_hold();
+    wire_open(&w, "127.0.0.1");
+    port = listener_address(w.l)->port;
+    listener_free(w.l);
+    w.l = NULL;
+    dial_line_init(&line);
+    for (unsigned i = 0; i < N; i++) {
+        struct address a = {.port = port};
+        struct dialer_options o;
+        snprintf(a.host, sizeof a.host, "%s", i < FIRST ? "hang" : "127.0.0.1");
+        o = dialer_options_default(&a, i);
+        o.connect_timeout = MS(600000);
+        o.backoff_min = o.backoff_max = MS(600000);
+        o.line = &line;
+        pool[i] = dialer_new(w.set, &o, &counting, &ups);
+        dialer_start(pool[i]);
+    }
+    WIRE_UNTIL(&w, dialer_state(pool[FIRST - 1]) == DIALER_RESOLVING);
+    dialer_start(pool[FIRST]); /* hurrying does not help */
+    uv_run(&w.loop, UV_RUN_NOWAIT);
+    for (unsigned i = FIRST; i < N; i++)
+        assert_int_equal(dialer_state(pool[i]), DIALER_WAITING);
+    assert_int_equal(line.placed, FIRST);
+
+    dialer_stop(pool[0]); /* by its place all others fail, one after another */
+    WIRE_UNTIL(&w, line.placed == FIRST - 1);
+    assert_true(TAILQ_EMPTY(&line.waiting));
+    for (unsigned i = 0; i < FIRST; i++)
+        dialer_free(pool[i]);
+    assert_int_equal(line.placed, 0);
+
+    lo.address.port = port;
+    w.l = listener_new(&w.loop, &lo, close_at_once, NULL, error);
+    assert_non_null(w.l);
+    for (unsigned i = FIRST; i < N; i++)
+        dialer_start(pool[i]);
+    WIRE_UNTIL(&w, ups == N - FIRST);
+    assert_int_equal(line.placed, 0);
+    for (unsigned i = FIRST; i < N; i++)
+        dialer_free(pool[i]);
+    wire_close(&w);
+    resolver_let_go();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -493,6 +570,7 @@ int main(void)
         cmocka_unit_test(freeing_inside_on_up_is_clean),
         cmocka_unit_test(no_answer_ends_a_try),
         cmocka_unit_test(each_address_has_its_share_of_the_time),
+        cmocka_unit_test(dialers_of_a_line_take_turns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,8 @@ struct end {
     struct stream *s;
     uint8_t space[100];
     struct buf got;
-    unsigned ends, wrote, shuts, closes, connects;
+    bool stops; /* when it is asked for space */
+    unsigned asked, ends, wrote, shuts, closes, connects;
     enum status why, connected;
     char detail[100];
 };
@@ -35,6 +36,11 @@ static uint8_t *on_space(struct stream *s, size_t *size)
 {
     struct end *e = s->user;
 
+    e->asked++;
+    if (e->stops) {
+        s->ops->read_stop(s);
+        return NULL;
+    }
     *size = sizeof e->space;
     return e->space;
 }
@@ -183,6 +189,31 @@ static void bytes_go_both_ways_and_the_end_is_told(void **state)
         uv_run(&b.loop, UV_RUN_ONCE);
     assert_memory_equal(b.client.got.data, "pong", 4);
     assert_int_equal(b.server.ends, 1);
+    both_close(&b);
+}
+
+/* Would break: libuv calls what stopping has made NULL. */
+static void who_has_no_space_may_stop_at_once(void **state)
+{
+    struct both b;
+    size_t taken = 0;
+
+    (void)state;
+    both_open(&b);
+    b.server.stops = true;
+    assert_int_equal(b.server.s->ops->read_start(b.server.s), STATUS_OK);
+    assert_int_equal(
+        b.client.s->ops->try_write(b.client.s, slice_str("ping"), &taken),
+        STATUS_OK);
+    while (!b.server.asked)
+        uv_run(&b.loop, UV_RUN_ONCE);
+    uv_run(&b.loop, UV_RUN_NOWAIT);
+    assert_int_equal(b.server.asked, 1);
+    b.server.stops = false;
+    assert_int_equal(b.server.s->ops->read_start(b.server.s), STATUS_OK);
+    while (b.server.got.size < 4)
+        uv_run(&b.loop, UV_RUN_ONCE);
+    assert_memory_equal(b.server.got.data, "ping", 4);
     both_close(&b);
 }
 
@@ -358,6 +389,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bytes_go_both_ways_and_the_end_is_told),
+        cmocka_unit_test(who_has_no_space_may_stop_at_once),
         cmocka_unit_test(small_writes_are_not_held_back),
         cmocka_unit_test(only_who_always_reads_is_given_up_early),
         cmocka_unit_test(what_is_not_taken_at_once_can_be_written),

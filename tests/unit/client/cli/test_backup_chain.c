@@ -163,6 +163,63 @@ static void the_base_is_found_and_known(void **state)
     backup_chain_close(&c);
 }
 
+/* A tree of the key "k" with so many pages; 0: COPY_SAME. */
+static void add_tree(struct buf *out, uint8_t tree, uint8_t pages)
+{
+    uint8_t key[COPY_PAGE_KEY_BYTES] = {'t', [COPY_TREE_KEY_BYTES - 1] = tree};
+    uint8_t page[COPY_PAGE_SLOT_BYTES];
+
+    put_u16(page, slot_of(slice_str("k")));
+    copy_item_append(&(struct copy_item){pages ? COPY_RECORD : COPY_SAME, 0,
+                                         slice_of(key, COPY_TREE_KEY_BYTES),
+                                         slice_of("\0k", 2)}, out);
+    for (; key[sizeof key - 1] < pages; key[sizeof key - 1]++)
+        copy_item_append(&(struct copy_item){COPY_RECORD, 0,
+                                             slice_of(key, sizeof key),
+                                             slice_of(page, sizeof page)}, out);
+}
+
+/* Broken: a collection that has not changed would come back without pages. */
+static void a_tree_comes_from_the_backup_that_has_it(void **state)
+{
+    static const uint8_t pages[3][3] = {{3, 2, 4}, {0, 5, 0}, {0, 0, 0}};
+    const char *paths[3] = {path_of(*state, "a"), path_of(*state, "b"),
+                            path_of(*state, "c")};
+    struct buf items = {0}, got = {0};
+    struct backup_place place;
+    struct backup_chain c;
+    struct backup_walk *w;
+    struct copy_item i;
+
+    for (uint8_t n = 0; n < 3; n++) {
+        struct backup_dir d;
+        for (uint8_t tree = 0; tree < 3; tree++)
+            add_tree(&items, 1 + tree, pages[n][tree]);
+        assert_true(backup_dir_make(&d, paths[n]));
+        memset(d.m.id, n + 1, ID_BYTES);
+        memset(d.m.base_id, n, ID_BYTES);
+        d.m.base = n ? xstrdup(paths[n - 1]) : NULL;
+        made_keyspaces(&d);
+        made_groups(&d, &items, 1, true);
+        assert_true(backup_dir_finish(&d));
+        backup_dir_close(&d);
+        buf_clear(&items);
+    }
+    add_tree(&items, 1, 3);
+    add_tree(&items, 2, 5);
+    add_tree(&items, 3, 4);
+    assert_true(backup_chain_open(&c, paths[2]));
+    w = backup_walk_new(&c);
+    while (backup_walk_next(w, &i, &place))
+        copy_item_append(&i, &got);
+    assert_string_equal(c.why, "");
+    assert_true(slice_equal(buf_slice(&got), buf_slice(&items)));
+    backup_walk_free(w);
+    backup_chain_close(&c);
+    buf_release(&items);
+    buf_release(&got);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +227,9 @@ int main(void)
                                         scratch_setup, scratch_teardown),
         cmocka_unit_test_setup_teardown(the_base_is_found_and_known,
                                         scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_tree_comes_from_the_backup_that_has_it, scratch_setup,
+            scratch_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

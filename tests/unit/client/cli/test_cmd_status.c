@@ -50,6 +50,48 @@ static void json_has_nodes_replicas_and_groups(void **state)
     nodes_stop(t);
 }
 
+/* Broken: parts would stand under each other's names, those of an earlier
+ * program would look empty, or the rest would be negative. */
+static void memory_is_shown_by_what_holds_it(void **state)
+{
+    static const struct node_memory parts = {101, 102, 103, 104, 105, 106};
+    struct nodes *t = nodes_prepare(3);
+    struct run *r;
+    const char *at;
+    char text[16];
+
+    (void)state;
+    t->f.nodes[0].memory = t->f.nodes[1].memory = &parts;
+    t->f.nodes[0].resident_bytes = 621 + 107;
+    t->f.nodes[1].resident_bytes = 600;
+    t->f.nodes[2].resident_bytes = 999;
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "status", "--memory");
+    assert_int_equal(r->code, 0);
+    at = strstr(r->out, "UNFLUSHED");
+    for (unsigned bytes = 101; at && bytes <= 107; bytes++) {
+        snprintf(text, sizeof text, " %u B", bytes);
+        at = strstr(at, text);
+    }
+    assert_non_null(at);
+    assert_has(r->out, " 999 B");
+    assert_has(r->out, " - ");
+    assert_null(strstr(r->out, "GROUP"));
+    free(r);
+    r = RUN("-e", t->f.endpoints, "-o", "json", "status");
+    assert_has(r->out, "\"unflushed_bytes\": \"101\"");
+    assert_has(r->out, "\"block_cache_bytes\": \"102\"");
+    assert_has(r->out, "\"row_caches_bytes\": \"103\"");
+    assert_has(r->out, "\"entry_cache_bytes\": \"104\"");
+    assert_has(r->out, "\"watches_bytes\": \"105\"");
+    assert_has(r->out, "\"sessions_bytes\": \"106\"");
+    assert_has(r->out, "\"other_bytes\": \"107\"");
+    assert_has(r->out, "\"other_bytes\": \"0\"");
+    assert_has(r->out, "\"memory\": null");
+    free(r);
+    nodes_stop(t);
+}
+
 /* Broken: a replica that is copied for an hour looks the same all the time. */
 static void a_replica_that_gets_its_data_says_how_far_it_is(void **state)
 {
@@ -193,6 +235,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(tables_show_every_node_and_group),
         cmocka_unit_test(json_has_nodes_replicas_and_groups),
+        cmocka_unit_test(memory_is_shown_by_what_holds_it),
         cmocka_unit_test(a_replica_that_gets_its_data_says_how_far_it_is),
         cmocka_unit_test(a_lag_that_nobody_knows_is_not_a_number),
         cmocka_unit_test(a_dead_node_makes_it_unhealthy_not_invisible),

@@ -18,13 +18,20 @@ endforeach()
 # The longest by far where it is sanitized: first, not last.
 set_tests_properties(unit_node_core_shard_cluster PROPERTIES COST 50)
 
-foreach(what scan_cluster scan_moving)
+foreach(what calls_cluster scan_cluster scan_moving)
   coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_sim)
 endforeach()
 
-foreach(what parked large owners waiting)
+foreach(what parked large owners waiting blocked rest)
   coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_sim)
 endforeach()
+
+# Scripts.
+foreach(what evaluations evaluation_order)
+  coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_sim)
+endforeach()
+
+coat_unit_test(unit_node_core_vitals SOURCES test_vitals.c LIBS coat_sim)
 
 # Replicas come and go.
 coat_unit_test(unit_node_core_placement SOURCES test_placement.c

@@ -25,6 +25,7 @@ struct rig {
     unsigned n;                /* closed and not applied */
     struct result results[RIG_RESULTS];
     bool cut;                  /* the last step was cut */
+    unsigned rounds;           /* that calls have waited for, in all */
 };
 
 static inline void rig_init(struct rig *r, uint64_t seed)
@@ -65,15 +66,15 @@ static inline void rig_close(struct rig *r, uint64_t clock)
 }
 
 /* As FETCH answers: exactly what was asked for, cut by the rule of event.h. */
-static inline void rig_fetch(struct rig *r, size_t bytes_max)
+static inline struct fetched *rig_answers(const struct rig *r,
+                                          const struct slice *keys,
+                                          const uint32_t *wants, unsigned asked,
+                                          size_t bytes_max)
 {
-    struct view *v = &r->step.view;
-    const struct slice *keys = view_keys(v);
-    struct fetched *got = xcalloc(v->asked + 1, sizeof *got);
+    struct fetched *got = xcalloc(asked + 1, sizeof *got);
     size_t sum = 0;
-    bool whole;
 
-    for (unsigned i = 0; i < v->asked; i++) {
+    for (unsigned i = 0; i < asked; i++) {
         const struct mem_row *row = mem_table_get(&r->store, keys[i]);
         size_t n;
         if (!row)
@@ -81,15 +82,46 @@ static inline void rig_fetch(struct rig *r, size_t bytes_max)
         got[i].present = true;
         got[i].record = mem_row_value(row);
         got[i].size = got[i].record.size;
-        n = fetch_wanted(got[i].size, view_wants(v)[i]);
-        sum += n;
-        if (sum - n >= bytes_max)
-            n = FETCH_CUT_BYTES;
+        n = sum >= bytes_max ? FETCH_CUT_BYTES
+                             : fetch_given(got[i].size, wants[i]);
+        sum += fetch_wanted(got[i].size, wants[i]);
         got[i].record.size = MIN_OF(got[i].size, n);
     }
+    return got;
+}
+
+static inline void rig_fetch(struct rig *r, size_t bytes_max)
+{
+    struct view *v = &r->step.view;
+    const struct slice *keys = view_keys(v);
+    struct fetched *got =
+        rig_answers(r, keys, view_wants(v), v->asked, bytes_max);
+    bool whole;
+
     assert_int_equal(machine_fetched(&r->step, got, &whole), STATUS_OK);
     r->cut = !whole;
     free(got);
+}
+
+/* The next entry of the step, in as many rounds as its calls take. */
+static inline void rig_execute(struct rig *r, struct slice entry,
+                               size_t bytes_max)
+{
+    enum status st;
+
+    r->index++;
+    while ((st = machine_apply(&r->m, &r->step, r->index, entry, r->results,
+                               RIG_RESULTS, &r->clock)) == STATUS_INCOMPLETE) {
+        const struct slice *keys;
+        const uint32_t *wants;
+        unsigned n = machine_missing(&r->step, &keys, &wants);
+        struct fetched *got = rig_answers(r, keys, wants, n, bytes_max);
+        assert_true(n > 0);
+        assert_int_equal(machine_found(&r->step, got), STATUS_OK);
+        free(got);
+        r->rounds++;
+    }
+    assert_int_equal(st, STATUS_OK);
 }
 
 /* Apply the closed entries as one step, whatever their size. */
@@ -102,10 +134,8 @@ static inline void rig_apply_within(struct rig *r, size_t bytes_max)
                          STATUS_OK);
     rig_fetch(r, bytes_max);
     for (unsigned i = 0; i < r->n; i++)
-        assert_int_equal(machine_apply(&r->m, &r->step, ++r->index,
-                                       buf_slice(&r->entries[i]), r->results,
-                                       RIG_RESULTS, &r->clock),
-                         STATUS_OK);
+        rig_execute(r, buf_slice(&r->entries[i]), bytes_max);
+    machine_step_end(&r->step);
     mem_table_apply(&r->store, &r->step.set);
     r->n = 0;
 }
@@ -174,14 +204,17 @@ static inline struct operation rig_op(enum op op, const char *key,
                               .value = slice_str(value)};
 }
 
-/* How many changes the last step made; `*last` is the last of them. */
+/* How many values the last step changed; `*last` is the last such change. */
 static inline unsigned rig_changes(struct rig *r, struct change *last)
 {
-    unsigned n;
-    const struct change *v = machine_changes(&r->step, &n);
+    unsigned all, n = 0;
+    const struct change *v = machine_changes(&r->step, &all);
 
-    if (n)
-        *last = v[n - 1];
+    for (unsigned i = 0; i < all; i++)
+        if (v[i].kind != CHANGE_DEED) {
+            *last = v[i];
+            n++;
+        }
     return n;
 }
 

@@ -145,6 +145,108 @@ static void an_idle_cluster_hardly_wakes(void **state)
     trial_release(&t);
 }
 
+enum { MANY = 300 };
+
+/* Replicas that are out of service, on their own. */
+static struct shard *many_replicas(struct effects *fx)
+{
+    const struct map_node node = {.id = 1, .directory = {1},
+                                  .client_address = "a:1",
+                                  .peer_address = "a:2", .weight = 1};
+    const struct map_plan plan = {.cluster = {1}, .nodes = &node,
+                                  .n_nodes = 1, .data_groups = MANY};
+    const struct shard_options o = {.node = 1, .seed = 1,
+                                    .node_flush_bytes = UINT64_C(100) * MANY};
+    struct cluster_map *map;
+    struct shard *s;
+
+    assert_int_equal(map_initial(&plan, &map, NULL), STATUS_OK);
+    s = shard_new(&o, map);
+    for (uint32_t g = 1; g <= MANY; g++) {
+        const struct replica_restore r = {
+            .group = g,
+            .replica = map_group_find(map, g)->replicas[0].id,
+            .broken = "for a test"};
+        shard_replica_add(s, (instant){1}, &r, fx);
+    }
+    map_free(map);
+    return s;
+}
+
+/* So many turns with chores; gives the effects of that type. */
+static unsigned sweep(struct shard *s, struct effects *fx, unsigned times,
+                      enum effect_type type)
+{
+    unsigned n = 0;
+
+    fx->n = 0;
+    while (times--) {
+        const struct event e = {.type = EVENT_TURN,
+                                .now = instant_add(s->now, MS(50))};
+        shard_step(s, &e, fx);
+    }
+    for (unsigned i = 0; i < fx->n; i++)
+        n += fx->v[i].type == type;
+    return n;
+}
+
+/* Would break: those behind the first part would never begin again. */
+static void chores_come_to_each_of_many_replicas(void **state)
+{
+    struct effects fx = {0};
+    struct shard *s = many_replicas(&fx);
+
+    (void)state;
+    for (unsigned i = 0; i < MANY; i++) {
+        s->replicas[i]->mode = REPLICA_FAILED;
+        s->replicas[i]->restart_at = s->now;
+    }
+    assert_int_equal(sweep(s, &fx, 1, EFFECT_RESTART), 128);
+    assert_int_equal(sweep(s, &fx, 2, EFFECT_RESTART), MANY - 128);
+    shard_free(s);
+    effects_release(&fx);
+}
+
+/* The more groups, the less one flush gives back: they must not come more
+ * seldom as well, nor wait for one that cannot be flushed. */
+static void many_replicas_are_flushed_until_it_is_enough(void **state)
+{
+    struct effects fx = {0};
+    struct shard *s = many_replicas(&fx);
+
+    (void)state;
+    for (unsigned i = 0; i < MANY; i++) {
+        s->replicas[i]->applied = 5;
+        s->replicas[i]->unflushed_bytes = 100;
+    }
+    s->replicas[7]->unflushed_bytes += 600;
+    s->replicas[7]->flush_again = INSTANT_NEVER;
+    assert_int_equal(sweep(s, &fx, 6, EFFECT_FLUSH), 6);
+    assert_int_equal(sweep(s, &fx, 6, EFFECT_FLUSH), 0);
+    shard_free(s);
+    effects_release(&fx);
+}
+
+/* Would break: shard_find() would give what was freed. */
+static void a_dropped_replica_is_not_found(void **state)
+{
+    struct effects fx = {0};
+    struct shard *s = many_replicas(&fx);
+
+    (void)state;
+    sweep(s, &fx, 2, EFFECT_DROPPED);
+    for (uint32_t g = 2; g <= MANY; g++)
+        shard_replica_drop(s, s->now, g, &fx);
+    assert_int_equal(sweep(s, &fx, 2, EFFECT_DROPPED), MANY - 1);
+    assert_null(s->near[2]);
+    assert_null(shard_find(s, 2));
+    assert_non_null(shard_find(s, 1));
+    assert_null(shard_find(s, 1 + NEAR_GROUPS));
+    assert_int_equal(s->chores_at, 0);
+    shard_free(s);
+    effects_release(&fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +255,9 @@ int main(void)
         cmocka_unit_test(leadership_returns_to_the_preferred_replica),
         cmocka_unit_test(a_log_that_cannot_be_read_stops_no_follower),
         cmocka_unit_test(an_idle_cluster_hardly_wakes),
+        cmocka_unit_test(chores_come_to_each_of_many_replicas),
+        cmocka_unit_test(many_replicas_are_flushed_until_it_is_enough),
+        cmocka_unit_test(a_dropped_replica_is_not_found),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -109,6 +109,36 @@ static void a_new_leader_does_not_know_who_is_down(void **state)
     trial_release(&t);
 }
 
+/* Broken: a node with several shards would tell the memory of the last one, or
+ * a follower none. */
+static void every_shard_adds_its_memory_to_the_sum(void **state)
+{
+    struct cluster_options o = trial_three();
+
+    (void)state;
+    trial_start(&t, &o);
+    trial_run(&t, 5000);
+    assert_int_equal(
+        trial_answer(&t, trial_elect(&t, 1), OP_SET, 0)->status, STATUS_OK);
+    trial_run(&t, 300);
+    for (unsigned i = 0; i < o.nodes; i++) {
+        struct sessions *q = &trial_replica(&t.c.nodes[i], 1)->machine.sessions;
+        struct node_memory once = {0}, twice;
+        q->bytes += 100; /* these clients' writes have no ids */
+        shard_add_memory(t.c.nodes[i].loops[0].shard, &once);
+        assert_true(once.entry_cache > 0);
+        assert_true(once.watches > 0);
+        assert_int_equal(once.sessions, 100);
+        twice = once;
+        shard_add_memory(t.c.nodes[i].loops[0].shard, &twice);
+        assert_int_equal(twice.entry_cache, 2 * once.entry_cache);
+        assert_int_equal(twice.watches, 2 * once.watches);
+        assert_int_equal(twice.sessions, 2 * once.sessions);
+        q->bytes -= 100;
+    }
+    trial_release(&t);
+}
+
 /* A group that is not here is asked about, too. */
 static void unknown_groups_have_no_leader_and_no_reason(void **state)
 {
@@ -130,6 +160,7 @@ int main(void)
         cmocka_unit_test(everybody_names_the_same_leader),
         cmocka_unit_test(a_lost_peer_shows_in_the_answers),
         cmocka_unit_test(a_new_leader_does_not_know_who_is_down),
+        cmocka_unit_test(every_shard_adds_its_memory_to_the_sum),
         cmocka_unit_test(unknown_groups_have_no_leader_and_no_reason),
     };
 

@@ -1,6 +1,8 @@
 /* test_machine_session.c - commands with a session run at most once. */
 #include "tests/unit/node/core/machine_rig.h"
 
+#include "proto/given_up.h"
+
 enum { SOON = 60000 };
 
 static struct rig r;
@@ -185,6 +187,61 @@ static void too_late_or_too_early_changes_nothing(void **state)
     assert_false(rig_holds(&r, "n", "1"));
 }
 
+/* Is the answer to the void of `o`, under this sequence, the void's own? */
+static bool void_wins(uint64_t sequence, const struct operation *o)
+{
+    struct buf room = {0};
+    struct operation v = given_up_void_of(o, &room);
+    const struct result *got;
+
+    assert_int_equal(operation_check(&v, NULL), STATUS_OK);
+    got = once(1000, sequence, v);
+    buf_release(&room);
+    return given_up_void_won(o, &(struct operation_reply){
+                                    .status = got->status,
+                                    .version = got->version,
+                                    .clock = got->clock,
+                                    .argument = got->argument});
+}
+
+/* Broken: a write that was executed would be executed again under another id,
+ * or one that was not would be told that its condition did not hold. */
+static void a_void_tells_whether_its_write_was_executed(void **state)
+{
+    const struct slice n = slice_str("n"), none = slice_str("{n}none");
+    struct buf t = {0};
+    struct operation ops[] = {
+        {.op = OP_SET, .key = n, .value = slice_str("1")},
+        {.op = OP_SET, .key = n, .flags = OPERATION_IF_ABSENT},
+        {.op = OP_SET, .key = none, .flags = OPERATION_IF_PRESENT},
+        {.op = OP_DELETE, .key = none},
+        {.op = OP_EXPIRE, .key = n, .expire = 5,
+         .flags = OPERATION_TTL | OPERATION_EXPIRE_XX},
+        {.op = OP_RENAME, .key = n, .value = n, .flags = OPERATION_IF_ABSENT},
+        {.op = OP_TRANSACT, .key = none},
+    };
+    uint64_t sequence = 0;
+
+    (void)state;
+    transaction_begin(&t, 0, 2, 0);
+    operation_encode(&ops[3], &t);
+    operation_encode(&ops[2], &t);
+    ops[6].value = buf_slice(&t);
+    for (unsigned i = 0; i < ARRAY_LEN(ops); i++) {
+        enum status first = once(1000, ++sequence, ops[i])->status;
+        assert_int_equal(first, !i       ? STATUS_OK
+                                : i == 3 ? STATUS_NOT_FOUND
+                                         : STATUS_NOT_MET);
+        assert_false(void_wins(sequence, &ops[i]));
+        assert_int_equal(r.results[0].status, first);
+        assert_true(void_wins(++sequence, &ops[i]));
+        assert_int_equal(once(1000, sequence, ops[i])->status, STATUS_NOT_MET);
+        assert_true(void_wins(sequence, &ops[i]));
+        assert_true(rig_holds(&r, "n", "1"));
+    }
+    buf_release(&t);
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -195,6 +252,7 @@ int main(void)
         CASE(every_field_of_the_first_result_comes_back),
         CASE(repeated_results_are_bounded),
         CASE(a_refusal_is_a_result_too),
+        CASE(a_void_tells_whether_its_write_was_executed),
         CASE(a_moved_slot_is_no_result),
         CASE(whose_the_slot_is_comes_before_the_session),
         CASE(too_late_or_too_early_changes_nothing),

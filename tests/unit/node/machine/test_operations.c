@@ -16,7 +16,8 @@ static void what_may_be_asked_can_be_done(void **state)
         const struct machine_operation *row = machine_operation(op);
         bool client = operation_is(op, KIND_CLIENT);
         bool inside = client && !operation_is(op, KIND_ALONE);
-        bool write = operation_is_write(op);
+        /* What a script wrote stands in the log, not the script. */
+        bool write = operation_is_write(op) && op != OP_EVAL;
         assert_int_equal(row->logs != 0, write);
         assert_int_equal(row->run != NULL, write || inside);
         if (write && operation_is(op, KIND_META))

@@ -297,6 +297,36 @@ static void a_foreign_tag_is_moved_and_no_group_has_no_keys(void **state)
     buf_release(&out);
 }
 
+/* Broken: a program would take a collection's inside for a value; or one that
+ * knows no types would find the page malformed. */
+static void a_collection_has_a_type_and_no_value(void **state)
+{
+    const struct layout_value v = {.type = LAYOUT_TYPE_ZSET};
+    struct buf page = {0};
+    struct scan_record e;
+    struct scan_page p;
+    struct row *r = rows;
+
+    (void)state;
+    while (r->expire_at || !owned(r->key))
+        r++;
+    layout_value_header(r->store_value.data, &v);
+    for (unsigned typeless = 0; typeless < 2; typeless++) {
+        one_page(&(struct scan){.group = GROUP, .begin = slice_str(r->key),
+                                .typeless = typeless}, SCAN_WORK_MAX, &page);
+        assert_int_equal(scan_page_decode(buf_slice(&page), &p), STATUS_OK);
+        assert_int_equal(get_u32(p.rows.at) == strlen(r->key), typeless);
+        assert_true(scan_page_record(&p, &e));
+        assert_true(slice_equal(e.key, slice_str(r->key)));
+        assert_int_equal(e.value.size + e.value_size, 0);
+        assert_string_equal(scan_type_name(e.type),
+                            typeless ? "string" : "zset");
+    }
+    layout_value_header(r->store_value.data,
+                        &(struct layout_value){.version = r->version});
+    buf_release(&page);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -304,6 +334,7 @@ int main(void)
         cmocka_unit_test(one_record_always_fits),
         cmocka_unit_test(damage_gives_no_page),
         cmocka_unit_test(a_foreign_tag_is_moved_and_no_group_has_no_keys),
+        cmocka_unit_test(a_collection_has_a_type_and_no_value),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "node/machine/sessions.h"
+#include "node/machine/sessions_impl.h"
 #include "node/store/layout.h"
 #include "proto/base/rng.h"
 #include "tests/sim/mem_store.h"
@@ -562,6 +562,64 @@ static void a_wide_table_counts_bytes_alone(void **state)
     bench_release(&b);
 }
 
+/* Rows cost a miss of the cache each, and hardly any is ever asked for. */
+static void results_get_rows_when_an_old_number_is_asked_for(void **state)
+{
+    struct bench b;
+    uint32_t client;
+
+    (void)state;
+    bench_init(&b);
+    for (uint64_t n = 2; n <= 20; n += 2)
+        assert_int_equal(run(&b, by(1, n), n == 6 ? "six" : "r"), STATUS_OK);
+    assert_int_equal(run(&b, by(2, 1), "other"), STATUS_OK);
+    client = session_find(&b.s, by(1, 1).client);
+    assert_null(session_result(&b.s, client, 21));
+    assert_int_equal(b.s.n_rows, 0);
+    assert_null(session_result(&b.s, client, 7));
+    assert_int_equal(b.s.n_rows, 10);
+    assert_int_equal(run(&b, by(1, 6), "six"), STATUS_EXISTS);
+    assert_int_equal(run(&b, by(1, 7), "late"), STATUS_OK);
+    assert_int_equal(run(&b, by(1, 7), "late"), STATUS_EXISTS);
+    restart(&b);
+    assert_int_equal(run(&b, by(1, 20), "r"), STATUS_EXISTS);
+    assert_int_equal(run(&b, by(1, 21), "new"), STATUS_OK);
+    assert_int_equal(run(&b, by(1, 21), "new"), STATUS_EXISTS);
+    assert_int_equal(b.s.n_rows, 13);
+    bench_release(&b);
+}
+
+/* A row that stays would lead into a record that is freed. */
+static void a_record_with_some_rows_goes_with_just_those(void **state)
+{
+    static const char *const replies[] = {"", "a", "bb", "ccc", "dddd"};
+    struct bench b;
+    struct slice first;
+    struct session q;
+
+    (void)state;
+    bench_init(&b);
+    for (uint64_t n = 1; n <= 4; n++) {
+        q = by(1, n);
+        q.not_after = b.clock + MINUTE;
+        assert_int_equal(look(&b, &q, &first), STATUS_OK);
+        remember(&b, &q, slice_str(replies[n]));
+        if (n % 2 == 0)
+            continue;
+        assert_int_equal(look(&b, &q, &first), STATUS_EXISTS);
+        assert_slice(value_in(first), replies[n]);
+    }
+    entry_end(&b);
+    assert_int_equal(b.s.n_rows, 3);
+    q = by(1, 5);
+    q.acknowledged = 5;
+    assert_int_equal(run(&b, q, "five"), STATUS_OK);
+    assert_int_equal(b.s.n_rows, 0);
+    assert_int_equal(run(&b, by(1, 4), "dddd"), STATUS_STALE_REQUEST);
+    assert_int_equal(run(&b, q, "five"), STATUS_EXISTS);
+    bench_release(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -580,6 +638,8 @@ int main(void)
         cmocka_unit_test(a_client_that_leaves_makes_room),
         cmocka_unit_test(a_wide_table_counts_bytes_alone),
         cmocka_unit_test(replicas_agree_and_nothing_runs_twice),
+        cmocka_unit_test(results_get_rows_when_an_old_number_is_asked_for),
+        cmocka_unit_test(a_record_with_some_rows_goes_with_just_those),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -139,10 +139,8 @@ static inline void side_run(struct side *g)
                              STATUS_OK);
         rig_fetch(r, VIEW_BYTES_MAX);
         for (; i < r->n && (i == first || !machine_step_full(&r->step)); i++)
-            assert_int_equal(machine_apply(&r->m, &r->step, ++r->index,
-                                           buf_slice(&r->entries[i]),
-                                           r->results, RIG_RESULTS, &r->clock),
-                             STATUS_OK);
+            rig_execute(r, buf_slice(&r->entries[i]), VIEW_BYTES_MAX);
+        machine_step_end(&r->step);
         mem_table_apply(&r->store, &r->step.set);
         side_put_record(g);
     }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "node/shell/fetched.h"
+#include "node/store/store_view.h"
 
 enum { LARGE = 1 << 20 };
 
@@ -26,7 +27,7 @@ static struct store *store_with_records(struct bare *b)
 
     memset(large, 'x', sizeof large);
     for (unsigned i = 0; i < 4; i++)
-        keys[i] = slice_of(&"abcd"[i], 1);
+        keys[i] = slice_of(&"d1d2d3d4"[(size_t)2 * i], 2);
     for (unsigned i = 0; i < 3; i++)
         write_set_put(&set, keys[i], slice_of(large, i < 2 ? LARGE : 100));
     b->n.env = store_env_new(&o);
@@ -64,9 +65,15 @@ static void a_little_of_a_large_value_holds_little(void **state)
 
     for (unsigned flushed = 0; flushed < 2; flushed++) {
         struct fetched_records f = fetched_of(&e);
-        assert_int_equal(fetched_read(&f, s, NULL, STORE_ANY), STATUS_OK);
+        struct store_view *view = flushed ? store_view_take(s) : NULL;
+        struct near near = {0};
+        if (flushed) /* large values in files are not for a loop */
+            assert_int_equal(fetched_read(&f, s, NULL, &near),
+                             STATUS_INCOMPLETE);
+        assert_int_equal(pinned(&f), 0);
+        assert_int_equal(fetched_read(&f, s, view, &near), STATUS_OK);
         assert_int_equal(f.records[0].size, LARGE);
-        assert_int_equal(f.records[0].record.size, 20);
+        assert_int_equal(f.records[0].record.size, FETCH_CUT_BYTES);
         assert_memory_equal(f.records[0].record.data, large, 20);
         assert_int_equal(f.records[1].record.size, LARGE);
         assert_memory_equal(f.records[1].record.data, large, LARGE);
@@ -75,6 +82,7 @@ static void a_little_of_a_large_value_holds_little(void **state)
         assert_false(f.records[3].present);
         assert_int_equal(pinned(&f), 1); /* which was wanted whole */
         fetched_free(&f);
+        store_view_unref(view);
         assert_int_equal(store_flush_wait(s), STATUS_OK);
     }
     end(b, s);
@@ -89,7 +97,7 @@ static void what_exceeds_the_bound_is_cut(void **state)
     struct effect e = {.fetch = {keys, want, 4, LARGE}};
     struct fetched_records f = fetched_of(&e);
 
-    assert_int_equal(fetched_read(&f, s, NULL, STORE_ANY), STATUS_OK);
+    assert_int_equal(fetched_read(&f, s, NULL, &(struct near){0}), STATUS_OK);
     assert_int_equal(f.records[0].record.size, LARGE);
     assert_int_equal(f.records[1].size, LARGE);
     assert_int_equal(f.records[1].record.size, FETCH_CUT_BYTES);

@@ -9,6 +9,7 @@
 
 #include "node/shell/log_trim.h"
 #include "node/shell/stores.h"
+#include "node/shell/vitals.h"
 #include "node/store/store_env.h"
 
 enum { BIG = 60000 };
@@ -192,6 +193,15 @@ static void a_segment_that_is_not_opened_is_not_missing(void **state)
     assert_null(relief_damage(&b->n));
 }
 
+/* What the alarm log_damaged is made of. */
+static bool vitals_tell_damage(struct bare *b)
+{
+    struct vitals v = {.depth = VITALS_HEALTH};
+
+    vitals_of_loop(&b->n.loops[0], &v);
+    return v.log_damage[0] != 0;
+}
+
 /* Would break: one flipped bit in an idle group's old entry would keep the
  * whole node's log, and nobody would know. Here nobody lets it go; it is told,
  * and the log is not read again all the time. */
@@ -213,12 +223,14 @@ static void entries_that_cannot_be_written_again_are_told(void **state)
     assert_non_null(relief_damage(&b->n));
     must_say(relief_damage(&b->n), "cannot be read at entry 2 of group 1");
     relief_rewrite(&b->n, 1);
+    assert_true(vitals_tell_damage(b));
     assert_int_equal(b->n.loops[0].uv->active_reqs.count, 0);
     wal_release(w, 1, 2); /* what the group does when it is told */
     fill(b, 2, 1);
     assert_int_equal(disk_settle(&b->n, true), STATUS_OK);
     relief_tick(&b->n);
     assert_null(relief_damage(&b->n));
+    assert_false(vitals_tell_damage(b));
 }
 
 /* Would break: the same with a replica that is out of service: nobody will ever
@@ -273,6 +285,49 @@ static void rewriting_nothing_is_harmless(void **state)
     relief_stop(&b->n);
 }
 
+/* Would break: batches that share a piece, or lie across two, are taken for
+ * damaged, or are passed over. */
+static void many_small_batches_are_all_checked(void **state)
+{
+    static char text[3 * WAL_BLOCK];
+    struct bare *b = *state;
+    struct wal_segment_info s;
+    const char *path;
+
+    bare_reset(b, 1, 1);
+    for (unsigned i = 0; i < 60; i++) {
+        size_t size = 20 + (size_t)(i % 3) * WAL_BLOCK;
+        memset(text, 'x', size);
+        memcpy(text, i == 25 ? "marked" : "simple", 6);
+        text[size] = 0;
+        bare_append(b, 1, text);
+        bare_settle(b);
+    }
+    scrub_all(b);
+    assert_null(relief_damage(&b->n));
+    assert_true(wal_segment_next(b->n.journal.wal, 0, &s));
+    path = bare_segment(b, s.segment);
+    file_flip(path, find_text(path, "marked") + WAL_BLOCK);
+    scrub_all(b);
+    scrub_all(b);
+    assert_non_null(relief_damage(&b->n));
+}
+
+/* Would break: a read that ends in the middle of a block is tried for ever, or
+ * what is missing is not missed. */
+static void a_segment_that_is_cut_short_is_told(void **state)
+{
+    struct bare *b = *state;
+    struct wal_segment_info s;
+
+    bare_reset(b, 1, 1);
+    fill(b, 1, 12);
+    assert_true(wal_segment_next(b->n.journal.wal, 0, &s));
+    assert_int_equal(truncate(bare_segment(b, s.segment), 100001), 0);
+    scrub_all(b);
+    assert_non_null(relief_damage(&b->n));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +340,8 @@ int main(void)
         T(entries_that_cannot_be_written_again_are_told),
         T(who_is_out_of_service_lets_go_of_what_cannot_be_read),
         T(rewriting_nothing_is_harmless),
+        T(many_small_batches_are_all_checked),
+        T(a_segment_that_is_cut_short_is_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -105,10 +105,25 @@ static void the_soft_limit_is_raised(void **state)
     assert_true(l.rlim_cur == l.rlim_max);
 }
 
+/* Would break: scrapers would take the files that the log needs. */
+static void the_http_door_has_a_part_of_its_own(void **state)
+{
+    struct openfiles with = openfiles_divide_http(4096, 1, 7, 10000);
+
+    (void)state;
+    assert_in_range(with.http, 9, 255);
+    assert_true(with.native < openfiles_divide(4096, 1, 7, 10000).native);
+    assert_true(with.native + with.redis + with.peers + with.http +
+                    with.store * 7 + 100 < 4096);
+    assert_int_equal(openfiles_divide_http(524288, 1, 7, 10000).http, 256);
+    assert_int_equal(openfiles_divide_http(100, 1, 7, 10000).http, 8);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_parts_together_keep_to_the_limit),
+        cmocka_unit_test(the_http_door_has_a_part_of_its_own),
         cmocka_unit_test(a_usual_limit_leaves_everybody_what_he_likes),
         cmocka_unit_test(a_thousand_groups_need_less_than_twenty_thousand),
         cmocka_unit_test(fewer_clients_than_asked_for_are_told),

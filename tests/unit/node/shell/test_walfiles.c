@@ -1,6 +1,7 @@
 /* test_walfiles.c - segment files are made whole, and replace nothing. */
 #include "tests/unit/node/shell/bare.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -199,6 +200,69 @@ static void descriptors_are_for_what_was_asked(void **state)
     close(fd);
 }
 
+/* ---- past the cache ---- */
+
+/* Would break: a follower is sent the zeros that the cache had before. */
+static void what_is_written_directly_is_read_through_the_cache(void **state)
+{
+    static _Alignas(WAL_BLOCK) uint8_t block[WAL_BLOCK], back[2 * WAL_BLOCK];
+    int fd, cached, flags;
+
+    assert_int_equal(create(*state, 1, 0, BYTES), STATUS_OK);
+    fd = walfiles_descriptor(*state, 1, true);
+    cached = walfiles_descriptor(*state, 1, false);
+    walfiles_direct(fd);
+    flags = fcntl(fd, F_GETFL);
+    for (int fill = 1; fill < 4; fill++) {
+        memset(block, fill, sizeof block);
+        assert_int_equal(
+            walfiles_write(fd, block, WAL_BLOCK, BYTES - WAL_BLOCK), WAL_BLOCK);
+        assert_int_equal(pread(cached, back, WAL_BLOCK, BYTES - WAL_BLOCK),
+                         WAL_BLOCK);
+        assert_memory_equal(back, block, WAL_BLOCK);
+    }
+    memset(back, 0, sizeof back);
+    assert_int_equal(walfiles_read(fd, back, sizeof back, BYTES - WAL_BLOCK),
+                     WAL_BLOCK);
+    assert_memory_equal(back, block, WAL_BLOCK);
+    assert_int_equal(walfiles_read(fd, back, sizeof back, BYTES), 0);
+    assert_int_equal(fcntl(fd, F_GETFL), flags);
+    close(cached);
+    close(fd);
+}
+
+/* Would break: a node dies of a disk whose blocks are larger than the log's. */
+static void what_cannot_be_direct_goes_through_the_cache(void **state)
+{
+    char back[3];
+    int fd;
+
+    assert_int_equal(create(*state, 1, 0, BYTES), STATUS_OK);
+    fd = walfiles_descriptor(*state, 1, true);
+    walfiles_direct(fd);
+    assert_int_equal(walfiles_write(fd, "odd", 3, 5), 3);
+    walfiles_direct(fd);
+    assert_int_equal(walfiles_read(fd, back, 3, 5), 3);
+    assert_memory_equal(back, "odd", 3);
+    close(fd);
+}
+
+/* Would break: an error that the cache does not cure is tried for ever. */
+static void errors_of_reads_and_writes_are_told(void **state)
+{
+    char back[1];
+    int fd;
+
+    assert_int_equal(create(*state, 1, 0, BYTES), STATUS_OK);
+    fd = walfiles_descriptor(*state, 1, false);
+    walfiles_direct(fd);
+    assert_int_equal(walfiles_write(fd, "x", 1, 0), -1);
+    assert_int_equal(errno, EBADF);
+    assert_int_equal(walfiles_read(fd, back, 1, UINT64_MAX), -1);
+    assert_int_equal(errno, EINVAL);
+    close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -212,6 +276,9 @@ int main(void)
         T(a_segment_that_exists_is_never_replaced),
         T(removing_is_repeatable),
         T(descriptors_are_for_what_was_asked),
+        T(what_is_written_directly_is_read_through_the_cache),
+        T(what_cannot_be_direct_goes_through_the_cache),
+        T(errors_of_reads_and_writes_are_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

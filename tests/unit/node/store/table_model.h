@@ -56,6 +56,10 @@ static inline void model_change(struct rng *rng, struct model *m,
         m->state[i] = TABLE_FOUND;
         m->stamp[i] = (uint32_t)rng_next(rng);
         table_put(t, model_key(k, i), model_value(value, m->stamp[i]));
+    } else if (dice < 850) {
+        m->state[i] =
+            m->state[i] == TABLE_FOUND ? TABLE_UNKNOWN : TABLE_DELETED;
+        table_delete_once(t, model_key(k, i));
     } else if (dice < 995) {
         m->state[i] = TABLE_DELETED;
         table_delete(t, model_key(k, i));

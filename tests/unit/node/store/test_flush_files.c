@@ -205,7 +205,7 @@ static void a_new_beginning_is_a_small_write(void **state)
 /* What a flush would write again of what is in RocksDB's files. */
 static size_t written_anew(struct store *s)
 {
-    struct table_view *v = table_view_take(s->active);
+    struct table_view *v = table_view_take(store_table(s));
     struct flush_files files;
     struct table_iter it;
     size_t bytes;

@@ -99,7 +99,7 @@ static void single_keys_are_distinct_letters(void **state)
 /* The format is on disk: a moved field would misread every old value. */
 static void value_header_is_byte_exact(void **state)
 {
-    struct layout_value v = {.type = 1, .flags = 0x0302,
+    struct layout_value v = {.flags = 0x0302,
                              .version = 0x0b0a090807060504,
                              .expire_at_ms = 0x13121110};
     uint8_t raw[LAYOUT_VALUE_HEADER_BYTES + 2];
@@ -110,7 +110,7 @@ static void value_header_is_byte_exact(void **state)
     raw[20] = 'h';
     raw[21] = 'i';
     assert_memory_equal(raw,
-                        "\1\1\2\3\4\5\6\7\x8\x9\xa\xb\x10\x11\x12\x13\0\0\0\0",
+                        "\1\0\2\3\4\5\6\7\x8\x9\xa\xb\x10\x11\x12\x13\0\0\0\0",
                         20);
     assert_int_equal(layout_value_parse(slice_of(raw, sizeof raw), &back),
                      STATUS_OK);
@@ -122,6 +122,18 @@ static void value_header_is_byte_exact(void **state)
     assert_int_equal(layout_value_parse(slice_of(raw, 19), &back),
                      STATUS_CORRUPT);
     raw[0] = 2;
+    assert_int_equal(layout_value_parse(slice_of(raw, sizeof raw), &back),
+                     STATUS_WRONG_VERSION);
+
+    /* A collection has another format, which older programs refuse. */
+    v.type = LAYOUT_TYPE_ZSET;
+    v.flags = LAYOUT_TREE;
+    layout_value_header(raw, &v);
+    assert_memory_equal(raw, "\3\3\1\0\4", 5);
+    assert_int_equal(layout_value_parse(slice_of(raw, sizeof raw), &back),
+                     STATUS_OK);
+    assert_int_equal(back.type, v.type);
+    raw[1] = LAYOUT_TYPE_LAST + 1;
     assert_int_equal(layout_value_parse(slice_of(raw, sizeof raw), &back),
                      STATUS_WRONG_VERSION);
 }

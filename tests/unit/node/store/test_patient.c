@@ -9,6 +9,7 @@
 
 #include <pthread.h>
 #include <sched.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 
 #include "node/store/patient.h"
@@ -75,6 +76,30 @@ static void the_priority_stays(void **state)
     assert_int_equal(getpriority(PRIO_PROCESS, 0), nice + 1);
 }
 
+static void *tell_slack(void *arg)
+{
+    int *slack = arg;
+
+    *slack = prctl(PR_GET_TIMERSLACK);
+    return NULL;
+}
+
+/* Would break: a loop that has opened a store sleeps a second too long. */
+static void slack_is_inherited_and_given_back(void **state)
+{
+    int usual = prctl(PR_GET_TIMERSLACK), inherited = 0;
+    unsigned long before = patient_slack(1000000);
+    pthread_t t;
+
+    (void)state;
+    assert_int_equal(before, usual);
+    assert_int_equal(pthread_create(&t, NULL, tell_slack, &inherited), 0);
+    assert_int_equal(pthread_join(t, NULL), 0);
+    assert_int_equal(inherited, 1000000);
+    assert_int_equal(patient_slack(before), 1000000);
+    assert_int_equal(prctl(PR_GET_TIMERSLACK), usual);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -82,6 +107,7 @@ int main(void)
         cmocka_unit_test(a_policy_that_somebody_chose_is_left),
         cmocka_unit_test(what_a_patient_thread_starts_is_patient),
         cmocka_unit_test(the_priority_stays),
+        cmocka_unit_test(slack_is_inherited_and_given_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

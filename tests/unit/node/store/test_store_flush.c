@@ -144,7 +144,7 @@ static void a_store_at_rest_is_named_before_the_others_stall(void **state)
     put_many(f.store, "a", 600);
     assert_false(store_flush_wanted(f.store));
     store_env_stats(f.env, &stats);
-    assert_true(stats.memtable_bytes >= stats.memtable_wanted);
+    assert_true(store_env_is_full(f.env));
     assert_true(stats.largest_bytes > stats.memtable_bytes / 2);
     store_close(g.store);
     g.store = NULL;

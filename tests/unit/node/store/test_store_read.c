@@ -238,6 +238,62 @@ static void a_kept_value_is_read_from_memory(void **state)
     store_value_release(&got);
 }
 
+static enum status get_as(struct store *s, const char *key,
+                          enum store_tier tier)
+{
+    struct store_value v;
+    enum status status = store_get(s, NULL, slice_str(key), tier, &v);
+
+    store_value_release(&v);
+    return status;
+}
+
+/* What was read once, or missed once, costs one look into a hash from then on,
+ * also after a flush. */
+static void the_own_tier_knows_tables_and_rows(void **state)
+{
+    struct fixture *f = *state;
+
+    put(f->store, "read", "1");
+    put(f->store, "unread", "2");
+    assert_int_equal(get_as(f->store, "read", STORE_OWN), STATUS_OK);
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    assert_int_equal(get_as(f->store, "read", STORE_OWN), STATUS_OK);
+    store_warm(f->store, slice_str("unread"));
+    assert_int_equal(get_as(f->store, "unread", STORE_OWN), STATUS_INCOMPLETE);
+    assert_int_equal(get_as(f->store, "unread", STORE_CACHE_ONLY), STATUS_OK);
+    assert_int_equal(get_as(f->store, "unread", STORE_OWN), STATUS_OK);
+    assert_int_equal(get_as(f->store, "none", STORE_OWN), STATUS_INCOMPLETE);
+    expect(f->store, NULL, "none", NULL);
+    assert_int_equal(get_as(f->store, "none", STORE_OWN), STATUS_NOT_FOUND);
+    put(f->store, "none", "3");
+    expect(f->store, NULL, "none", "3");
+}
+
+/* A loop would wait for 16 MiB. */
+static void the_small_tier_reads_no_large_value_from_disk(void **state)
+{
+    static uint8_t large[100000];
+    struct fixture *f = *state;
+    struct write_set w = {0};
+    struct store_value v;
+
+    write_set_put(&w, slice_str("d-large"), slice_of(large, sizeof large));
+    write_set_put(&w, slice_str("d-small"), slice_str("v"));
+    assert_int_equal(store_apply(f->store, &w), STATUS_OK);
+    write_set_release(&w);
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    fixture_reopen(f);
+    assert_int_equal(get_as(f->store, "d-small", STORE_SMALL), STATUS_OK);
+    assert_int_equal(store_get_some(f->store, NULL, slice_str("d-large"), 8,
+                                    STORE_SMALL, &v), STATUS_OK);
+    assert_int_equal(v.size, sizeof large);
+    store_value_release(&v);
+    assert_int_equal(get_as(f->store, "d-large", STORE_SMALL),
+                     STATUS_INCOMPLETE);
+    assert_int_equal(get_as(f->store, "d-large", STORE_ANY), STATUS_OK);
+}
+
 #define WITH_STORE(t)                                                          \
     cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
 
@@ -253,6 +309,8 @@ int main(void)
         WITH_STORE(the_row_cache_forgets_what_is_written),
         WITH_STORE(a_workers_value_is_kept_only_while_it_is_true),
         WITH_STORE(a_kept_value_is_read_from_memory),
+        WITH_STORE(the_own_tier_knows_tables_and_rows),
+        WITH_STORE(the_small_tier_reads_no_large_value_from_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,8 +13,8 @@ static void expect_all(struct table *t)
     for (unsigned i = 0; i < MODEL_KEYS; i++)
         keys[i] = model_key(k[i], i);
     for (unsigned i = 0; i < MODEL_KEYS; i += EXPECT_MAX)
-        table_expect(t, keys + i, MIN_OF(MODEL_KEYS - i,
-                                         (unsigned)EXPECT_MAX));
+        table_expect(t, keys + i, MIN_OF(MODEL_KEYS - i, (unsigned)EXPECT_MAX),
+                     i / EXPECT_MAX % 2);
 }
 
 static void check_now(const struct model *m, struct table *t)
@@ -354,6 +354,61 @@ static void a_range_over_everything_leaves_only_itself(void **state)
     table_unref(NULL);
 }
 
+/* Without a tombstone what lies below would come back; with one for each record
+ * of a session the files would be full of them. */
+static void deleting_once_leaves_a_tombstone_only_for_below(void **state)
+{
+    struct table *t = table_new();
+    struct slice key = slice_str("k"), value;
+
+    (void)state;
+    for (int i = 0; i < 2; i++) { /* nor does it take a tombstone out */
+        table_delete_once(t, slice_str("below"));
+        assert_int_equal(table_get(t, slice_str("below"), &value),
+                         TABLE_DELETED);
+    }
+    table_put(t, key, slice_str("v"));
+    table_delete_once(t, key);
+    assert_int_equal(table_get(t, key, &value), TABLE_UNKNOWN);
+    assert_int_equal(table_count(t), 1);
+    table_delete_range(t, slice_str("a"), slice_str("z"));
+    table_put(t, key, slice_str("v"));
+    table_delete_once(t, key);
+    assert_int_equal(table_get(t, key, &value), TABLE_DELETED);
+    table_unref(t);
+}
+
+/* Leaves and inner nodes go, one by one, that a view still leads through. */
+static void a_view_keeps_what_is_deleted_once(void **state)
+{
+    static struct model full, none;
+    struct table *t = table_new();
+    struct table_view *before, *after;
+    char k[100], value[MODEL_VALUE_MAX];
+
+    (void)state;
+    for (unsigned round = 0; round < 2; round++) {
+        for (unsigned i = 0; i < MODEL_KEYS; i++) {
+            full.state[i] = TABLE_FOUND;
+            full.stamp[i] = i;
+            table_put(t, model_key(k, i), model_value(value, i));
+        }
+        before = table_view_take(t);
+        for (unsigned i = 0; i < MODEL_KEYS; i++) {
+            table_delete_once(t, model_key(k, round ? i * 7 % MODEL_KEYS : i));
+            if (i % 100 == 0)
+                expect_all(t);
+        }
+        assert_int_equal(table_count(t), 0);
+        after = table_view_take(t);
+        model_check_view(&full, before);
+        model_check_view(&none, after);
+        table_view_unref(before);
+        table_view_unref(after);
+    }
+    table_unref(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +420,8 @@ int main(void)
         cmocka_unit_test(nodes_that_no_view_sees_are_used_again),
         cmocka_unit_test(memory_is_bounded_by_the_data),
         cmocka_unit_test(a_range_over_everything_leaves_only_itself),
+        cmocka_unit_test(deleting_once_leaves_a_tombstone_only_for_below),
+        cmocka_unit_test(a_view_keeps_what_is_deleted_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -112,6 +112,7 @@ static void a_prefix_follows_the_keys(void **state)
 static void places_are_those_of_a_sorted_array(void **state)
 {
     struct rng rng;
+    bool there;
 
     (void)state;
     rng_init(&rng, 7);
@@ -134,11 +135,15 @@ static void places_are_those_of_a_sorted_array(void **state)
             assert_true(table_node_find(&n, key, &at));
             assert_int_equal(at, i);
             /* The first one that looks the same. */
-            at = table_node_guess(&n, key);
+            at = table_node_guess(&n, key, &there);
+            assert_true(there);
+            assert_int_equal(table_node_guess_child(&n, key), at + 1);
             assert_true(n.heads[at] == n.heads[i]);
             assert_true(!at || n.heads[at - 1] < n.heads[i]);
         }
-        assert_true(table_node_guess(&n, slice_str("zz")) < n.count);
+        assert_int_equal(table_node_guess(&n, slice_str("zz"), &there),
+                         n.count);
+        assert_false(there);
         release(&n);
     }
 }

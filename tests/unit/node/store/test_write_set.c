@@ -133,6 +133,30 @@ static void append_keeps_both(void **state)
     write_set_release(&b);
 }
 
+/* To all but the table it is a delete; and no other delete becomes one. */
+static void a_delete_once_is_a_delete_with_a_mark(void **state)
+{
+    struct write_set w = {0}, copy = {0};
+    struct write_record r;
+    size_t at = 0;
+
+    (void)state;
+    write_set_delete(&w, slice_str("k"));
+    write_set_delete_once(&w, slice_str("k"));
+    write_set_delete(&w, slice_str("k"));
+    write_set_append(&copy, &w);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_true(write_set_next(&copy, &at, &r));
+        assert_int_equal(r.op, WRITE_DELETE);
+        assert_true(slice_equal(r.key, slice_str("k")));
+        assert_null(r.memory);
+        assert_int_equal(r.once, i == 1);
+    }
+    assert_false(write_set_next(&copy, &at, &r));
+    write_set_release(&w);
+    write_set_release(&copy);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +165,7 @@ int main(void)
         cmocka_unit_test(empty_and_inverted_ranges_add_nothing),
         cmocka_unit_test(clear_keeps_usual_memory_and_drops_huge),
         cmocka_unit_test(append_keeps_both),
+        cmocka_unit_test(a_delete_once_is_a_delete_with_a_mark),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

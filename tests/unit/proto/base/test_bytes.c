@@ -124,6 +124,18 @@ static void big_endian_integers_sort_as_numbers(void **state)
     assert_int_equal(get_be32(a), 0x01020304);
 }
 
+/* Broken: clang's UBSan ends the program at NULL + 0. */
+static void a_slice_without_memory_is_read_as_empty(void **state)
+{
+    struct reader r = reader_of((struct slice){0});
+
+    (void)state;
+    assert_int_equal(reader_bytes(&r, 0).size, 0);
+    assert_false(r.failed);
+    assert_int_equal(reader_u8(&r), 0);
+    assert_true(r.failed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -135,6 +147,7 @@ int main(void)
         cmocka_unit_test(integers_read_back_as_they_were_written),
         cmocka_unit_test(a_reader_past_the_end_gives_zeroes_and_stays_failed),
         cmocka_unit_test(big_endian_integers_sort_as_numbers),
+        cmocka_unit_test(a_slice_without_memory_is_read_as_empty),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@ foreach(what roster places planner planner_spare outlook asked move_item
     LIBS coat_core)
 endforeach()
 foreach(what reaper leaving quota tenancy spread admit leaders members facts
-    controller verify mover recover restore)
+    controller verify mover recover restore users reclaimer)
   coat_unit_test(unit_node_core_jobs_${what} SOURCES test_${what}.c
     LIBS coat_sim)
 endforeach()

@@ -102,6 +102,23 @@ void members_role(struct shard *x UNUSED, struct replica *its UNUSED)
 {
 }
 
+/* Trees need a store: test_reclaimer.c. */
+void reclaimer_release(struct reclaimer *j UNUSED)
+{
+}
+
+void group_reclaimer_release(struct group_reclaimer *g UNUSED)
+{
+}
+
+void reclaimer_applied(struct shard *x UNUSED, struct replica *its UNUSED)
+{
+}
+
+void reclaimer_role(struct shard *x UNUSED, struct replica *its UNUSED)
+{
+}
+
 /* Comparing needs replicas: test_verify.c. */
 void verify_map(struct shard *x UNUSED)
 {

@@ -349,6 +349,8 @@ static void slots_that_the_store_has_not_taken_are_not_read(void **state)
     n = trial_leader(&t, 2);
     r = trial_replica(n, 2);
     l = loop_of(n, 2);
+    for (unsigned ms = 0; ms < 20 && r->apply.state == APPLY_WRITING; ms++)
+        trial_run(&t, 1); /* the store takes a moment to refuse */
     assert_int_equal(r->apply.state, APPLY_STALLED);
     read_list_add(&r->reads.ready, confirmed(l->shard, r, key));
     readpath_run(l->shard, r, &l->fx);

@@ -161,11 +161,37 @@ static void a_cluster_in_use_takes_nothing(void **state)
     end();
 }
 
+/* Broken: replicas that know no types would stop at such a page. */
+static void types_wait_for_their_level(void **state)
+{
+    const uint8_t record[24] = {LAYOUT_VALUE_TYPED, LAYOUT_TYPE_SET};
+    struct restore_ask a = {.what = RESTORE_PAGE, .group = 1};
+    struct cluster_options o = trial_three();
+    struct buf items = {0};
+
+    (void)state;
+    o.restoring = true;
+    o.level = 4;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    copy_item_append(&(struct copy_item){COPY_RECORD, 0,
+                                         slice_of("d\0\0\0\0k", 6),
+                                         slice_of(record, sizeof record)},
+                     &items);
+    a.items = buf_slice(&items);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    assert_int_equal(ask(&a)->status, STATUS_WRONG_VERSION);
+    assert_int_equal(page("a", 0, 1, true), STATUS_OK);
+    buf_release(&items);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_group_gets_each_page_once),
         cmocka_unit_test(a_cluster_in_use_takes_nothing),
+        cmocka_unit_test(types_wait_for_their_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -192,6 +192,7 @@ static void a_watch_of_what_is_dropped_ends(void **state)
     assert_int_equal(watched.ends, 1);
     assert_int_equal(watched.status, STATUS_NO_KEYSPACE);
     /* The group knows better than an old map; then the map is new, too. */
+    leader->stale_until = t.c.now + 50; /* not before the read is confirmed */
     forget_since(leader, old);
     watch(leader, "carts");
     assert_int_equal(watched.ends, 1);

@@ -2,6 +2,7 @@
  * nobody else. */
 #include "tests/unit/node/core/core_test.h"
 
+#include "node/core/jobs/jobs.h"
 #include "node/core/jobs/verify.h"
 #include "tests/sim/course.h"
 
@@ -209,6 +210,36 @@ static void who_comes_back_is_looked_at_soon(void **state)
     end();
 }
 
+/* Broken: an idle node reads as fast as it may for minutes, or a large store is
+ * not through in a day. */
+static void a_pass_takes_its_time(void **state)
+{
+    static const struct {
+        uint64_t store_bytes, pause_ms;
+    } cases[] = {{1 << 20, 24000}, {UINT64_C(1) << 40, 1500}};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        struct sim_node *leader;
+        struct shard *s;
+        instant before;
+        begin(1, 1);
+        leader = trial_elect(&t, 1);
+        s = loop_of(leader, 1)->shard;
+        s->o.verify_every = MS(UINT64_C(24) * 3600 * 1000);
+        s->o.verify_bytes = 4 << 20;
+        before = s->jobs->verify.rest;
+        for (unsigned ms = 0; s->jobs->verify.rest.ms == before.ms; ms++) {
+            assert_true(ms < 10 * EVERY_MS);
+            trial_replica(leader, 1)->store_bytes = cases[i].store_bytes;
+            trial_run(&t, 1);
+        }
+        assert_in_range(instant_since(s->jobs->verify.rest, s->now).ms,
+                        cases[i].pause_ms - 2, cases[i].pause_ms);
+        end();
+    }
+}
+
 /* Broken: replicas look at different moments, and stop each other for nothing.
  * Any alarm ends the trial (invariants.c). */
 static void no_storm_makes_equal_replicas_differ(void **state)
@@ -233,6 +264,7 @@ int main(void)
         cmocka_unit_test(without_a_majority_nobody_stops),
         cmocka_unit_test(what_nobody_can_read_stops_nobody),
         cmocka_unit_test(who_comes_back_is_looked_at_soon),
+        cmocka_unit_test(a_pass_takes_its_time),
         cmocka_unit_test(no_storm_makes_equal_replicas_differ),
     };
 

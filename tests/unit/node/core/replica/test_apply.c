@@ -303,6 +303,108 @@ static void an_entry_that_is_given_up_is_passed_over(void **state)
     asking_end();
 }
 
+/* A follower of group 1, which has just applied a write. */
+static struct sim_node *busy_follower(void)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader;
+
+    trial_start(&t, &o);
+    trial_run(&t, 5000); /* leadership is where the map wants it */
+    leader = trial_elect(&t, 1);
+    for (unsigned i = 0; i < 3; i++)
+        trial_answer(&t, leader, OP_SET, 0);
+    return trial_other(&t, leader);
+}
+
+static bool is_gathering(const struct replica *r)
+{
+    return r->apply.state == APPLY_IDLE && r->applied < r->committed;
+}
+
+/* Write one by one; gives for how long at most entries lay at `n` untouched. */
+static uint64_t longest_gathering(struct sim_node *n)
+{
+    struct sim_node *leader = trial_leader(&t, 1);
+    size_t asked = trial_ask(&t, leader, OP_SET, 0);
+    uint64_t longest = 0, lain = 0, applied = 0;
+
+    for (unsigned ms = 0; ms < 1000; ms++) {
+        const struct replica *r = trial_replica(n, 1);
+        if (ms < 700 && trial_past(&t, asked)->state == PAST_ANSWERED)
+            asked = trial_ask(&t, leader, OP_SET, 0);
+        trial_run(&t, 1);
+        lain = is_gathering(r) && r->applied == applied ? lain + 1 : 0;
+        applied = r->applied;
+        longest = MAX_OF(longest, lain);
+    }
+    assert_int_equal(applied, trial_replica(leader, 1)->committed);
+    return longest;
+}
+
+/* Would break: a step for each entry; or the last ones would lie for ever. */
+static void followers_let_entries_gather_for_a_moment(void **state)
+{
+    struct sim_node *follower = busy_follower();
+
+    (void)state;
+    assert_in_range(longest_gathering(follower), APPLY_GATHER_MS / 2,
+                    APPLY_GATHER_MS);
+    assert_int_equal(longest_gathering(trial_leader(&t, 1)), 0);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+static void nothing_gathers_where_somebody_reads(void **state)
+{
+    struct sim_node *follower = busy_follower();
+
+    (void)state;
+    clients_ask(&t.clients, follower->place, follower, OP_GET, READ_STALE, 0);
+    trial_run(&t, 20);
+    assert_int_equal(longest_gathering(follower), 0);
+    trial_run(&t, 10000); /* he has gone */
+    assert_true(longest_gathering(follower) > 0);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+/* Does `r` put off its last `n` entries, if they come right behind others? The
+ * turn has no room, so that nothing is applied twice. */
+static bool puts_off(struct shard *s, struct replica *r, uint64_t n)
+{
+    struct effects fx = {0};
+    bool wanted;
+
+    r->applied -= n;
+    r->apply.at_once = instant_add(s->now, MS(1));
+    s->apply_left = 0;
+    apply_committed(s, r, &fx);
+    r->applied += n;
+    wanted = s->apply_waiting;
+    s->apply_waiting = false;
+    assert_int_equal(fx.n, 0);
+    return !wanted;
+}
+
+/* Maps have to spread at once. */
+static void few_entries_gather_and_none_of_the_meta_group(void **state)
+{
+    struct sim_node *n = busy_follower();
+
+    (void)state;
+    for (unsigned i = 0; i < APPLY_GATHER_ENTRIES; i++)
+        trial_answer(&t, n, OP_SET, 0);
+    trial_run(&t, 500);
+    assert_true(puts_off(n->loops[0].shard, trial_replica(n, 1),
+                         APPLY_GATHER_ENTRIES - 1));
+    assert_false(puts_off(n->loops[0].shard, trial_replica(n, 1),
+                          APPLY_GATHER_ENTRIES));
+    n = trial_other(&t, trial_leader(&t, 0));
+    assert_false(puts_off(n->loops[0].shard, trial_replica(n, 0), 1));
+    trial_release(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -312,6 +414,9 @@ int main(void)
         cmocka_unit_test(an_entry_is_not_applied_over_what_cannot_be_read),
         cmocka_unit_test(a_step_that_reads_too_much_is_halved),
         cmocka_unit_test(an_entry_that_is_given_up_is_passed_over),
+        cmocka_unit_test(followers_let_entries_gather_for_a_moment),
+        cmocka_unit_test(nothing_gathers_where_somebody_reads),
+        cmocka_unit_test(few_entries_gather_and_none_of_the_meta_group),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

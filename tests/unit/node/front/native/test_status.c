@@ -2,6 +2,7 @@
 #include "tests/unit/node/shell/ask.h"
 #include "tests/unit/node/shell/daemon.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { CONNS = 10, GROUPS = 7 };
@@ -77,6 +78,33 @@ static void requests_of_all_loops_are_counted(void **state)
         ask_close(&conns[c]);
 }
 
+/* Would break: what other loops hold, or the stores, would be missing; a node
+ * that has no stores yet could not answer. */
+static void memory_of_all_loops_and_stores_is_told(void **state)
+{
+    enum { KEYS = 100, SIZE = 1000 };
+    struct daemon *d = *state;
+    char key[16], value[SIZE + 1] = {0};
+    struct node_status s;
+    struct ask a;
+
+    ask_open(&a, d->port);
+    s = ask_status(&a);
+    assert_true(s.has_memory);
+    assert_int_equal(s.memory.entry_cache, 0);
+    daemon_init(d, "7");
+    memset(value, 'v', SIZE);
+    for (unsigned i = 0; i < KEYS; i++) {
+        snprintf(key, sizeof key, "key%u", i);
+        ask_must_set(&a, key, value);
+    }
+    s = ask_status(&a);
+    assert_true(s.memory.unflushed >= (uint64_t)KEYS * SIZE);
+    assert_true(s.memory.watches >= (uint64_t)KEYS * SIZE);
+    assert_in_range(s.memory.entry_cache, KEYS * SIZE, 2 * KEYS * SIZE);
+    ask_close(&a);
+}
+
 /* Would break: rounds of several askers, mixed up. */
 static void many_askers_at_once_each_get_their_answers(void **state)
 {
@@ -130,6 +158,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         T(status_is_whole_from_whichever_loop),
         T(requests_of_all_loops_are_counted),
+        T(memory_of_all_loops_and_stores_is_told),
         T(many_askers_at_once_each_get_their_answers),
         T(askers_may_go_before_their_answer),
     };

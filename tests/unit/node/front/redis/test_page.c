@@ -60,7 +60,10 @@ static void a_scan_keeps_to_its_pattern(void **state)
         sum += seen[k];
     assert_int_equal(sum, 100);
     assert_int_equal(seen[999] + seen[0] + others, 0);
-    talk(fd, "scan 0 type hash\r\n", "*2\r\n$1\r\n0\r\n*0\r\n");
+    do
+        scan_once(fd, cursor, "type hash count 500", seen, &others);
+    while (strcmp(cursor, "0") != 0);
+    assert_int_equal(seen[999] + seen[0] + others, 0);
     /* Would break: `redis-cli --scan --pattern "$UNSET" | xargs redis-cli del`
      * would delete everything. */
     talk(fd, "scan 0 match \"\"\r\n", "*2\r\n$1\r\n0\r\n*0\r\n");

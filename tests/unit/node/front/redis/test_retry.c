@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "node/front/redis/redis.h"
+#include "node/front/redis/again.h"
+#include "tests/unit/proto/call_sample.h"
 
 static const enum status REFUSED = STATUS_NOT_LEADER, LOST = STATUS_UNKNOWN;
 
@@ -110,6 +111,29 @@ static void what_was_lost_is_before_what_was_executed(void **state)
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_VOID);
 }
 
+/* Broken: a write would be executed behind a call that should have read it. */
+static void keys_that_calls_read_count_too(void **state)
+{
+    struct queue *q = queue_of("k", "k");
+    struct buf room = {0};
+
+    (void)state;
+    q->b.done = q->b.touched = true;
+    q->b.op = sample_call("sunionstore d a b", &room);
+    assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
+    q->b.op = sample_exec("w", "set d 1", "sunion a k", &room);
+    assert_int_equal(look(q, REFUSED), REDIS_RETRY_NEVER);
+    q->b.op = sample_call("sunion a k", &room);
+    q->b.is_read = true;
+    assert_int_equal(look(q, REFUSED), REDIS_RETRY_NEVER);
+    q->client.retrying = 1;
+    assert_false(redis_is_early(&q->b, 0));
+    redis_mark_keys(&q->a);
+    assert_true(redis_is_early(&q->b, 0));
+    redis_keys_release(&q->client.again);
+    buf_release(&room);
+}
+
 static void reads_pass_each_other(void **state)
 {
     struct queue *q = queue_of("k", "k");
@@ -131,9 +155,12 @@ static void every_key_of_a_command_counts(void **state)
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_WAIT);
     q->b.n_again = 1;
     q->b.answered = 1; /* the rest is to be asked again */
+    q->b.over[0] = 2;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
     q->b.touched = true;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NEVER);
+    q->a.op.key = slice_str("k1"); /* that part was not executed */
+    assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
     q->a.op.key = slice_str("k3");
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
     q->b.what = &everything;
@@ -174,6 +201,7 @@ static void a_look_behind_costs_as_much_as_there_are_keys(void **state)
     }
     cmds[0].state = &keys[99 * KEYS]; /* the only two that share keys */
     cmds[99].touched = true;
+    cmds[99].first = cmds[99].answered = KEYS;
     redis_look_behind(&q->client);
     for (unsigned i = 0; i < CMDS; i++) {
         looked += cmds[i].sum;
@@ -268,9 +296,10 @@ static void answered(struct queue *q, bool lost, enum status st)
 
 static bool no_answer(struct redis_cmd *cmd, const struct operation_reply *r,
                       struct buf *out);
+static bool is_repeated(const struct buf *error);
 
-/* Broken: a client would not learn that its write, behind which a later one was
- * executed, is certainly void; or get the void's result for its own. */
+/* Broken: a client would not learn that its write, whose time is over, is
+ * certainly void; or get the void's result for its own. */
 static void what_was_made_void_was_not_executed(void **state)
 {
     static struct identity by;
@@ -286,7 +315,8 @@ static void what_was_made_void_was_not_executed(void **state)
     q->b.write.lost = q->b.write.voided = true;
     redis_result(&q->b, 0, &not_met);
     assert_true(q->b.done);
-    assert_memory_equal(q->b.reply.data, "-ERR not executed: ", 19);
+    assert_false(q->b.touched);
+    assert_true(is_repeated(&q->b.reply));
     assert_int_equal(q->client.door->given_ups[0].count, 0);
     buf_release(&q->b.reply);
 }
@@ -472,6 +502,7 @@ int main(void)
         cmocka_unit_test(other_keys_do_not_matter),
         cmocka_unit_test(what_was_refused_does_not_follow_what_was_executed),
         cmocka_unit_test(what_was_lost_is_before_what_was_executed),
+        cmocka_unit_test(keys_that_calls_read_count_too),
         cmocka_unit_test(reads_pass_each_other),
         cmocka_unit_test(every_key_of_a_command_counts),
         cmocka_unit_test(a_look_behind_costs_as_much_as_there_are_keys),

@@ -110,13 +110,14 @@ static void the_questions_of_tools_are_answered(void **state)
     talk(fd, "config get APPENDO*\r\n",
          "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
     talk_send(fd, "config set save 1\r\n");
-    talk_expect(fd, "-ERR CONFIG SET is refused: ");
+    talk_expect(fd, "-ERR CONFIG SET failed ");
     talk_close(fd);
     fd = talk_open();
     talk_send(fd, "info\r\n");
     talk_read_reply(fd, reply, sizeof reply);
     must_contain(reply, "# Server\r\nredis_version:7.0.15\r\n");
     must_contain(reply, "\r\nloading:0\r\n");
+    must_contain(reply, "\r\nused_memory_peak_human:");
     must_contain(reply, "\r\nblocked_clients:0\r\n");
     must_contain(reply, "\r\ncluster_enabled:1\r\n");
     talk_send(fd, "info stats replication\r\n");
@@ -132,37 +133,6 @@ static void the_questions_of_tools_are_answered(void **state)
     talk_send(fd, "auth x\r\n");
     talk_expect(fd, "-ERR AUTH <password> called without any password "
                     "configured for the default user.");
-    talk_close(fd);
-}
-
-/* Would break: who is told that a transaction failed sends it again, and what
- * stood in it would be done twice. */
-static void a_refused_transaction_is_refused_as_a_whole(void **state)
-{
-    int fd = talk_open();
-
-    (void)state;
-    talk_send(fd, "set t 1\r\nmulti\r\nincr t\r\nfly\r\nping\r\nget\r\n"
-                  "exec\r\nget t\r\n");
-    talk_expect(fd, "+OK\r\n-ERR MULTI is refused: there are no transactions "
-                    "yet; nothing is executed up to EXEC or DISCARD\r\n");
-    for (unsigned i = 0; i < 4; i++)
-        talk_expect(fd, "-ERR not executed: it stands in a transaction that "
-                        "was refused\r\n");
-    talk_expect(fd, "-EXECABORT Transaction discarded because of previous "
-                    "errors.\r\n$1\r\n1\r\n");
-    talk(fd, "exec\r\ndiscard\r\n",
-         "-ERR EXEC without MULTI\r\n-ERR DISCARD without MULTI\r\n");
-    talk_send(fd, "multi\r\n");
-    talk_expect(fd, "-ERR MULTI is refused: there are no transactions yet; "
-                    "nothing is executed up to EXEC or DISCARD\r\n");
-    talk(fd, "discard\r\nget t\r\n", "+OK\r\n$1\r\n1\r\n");
-    talk_send(fd, "multi\r\nmulti\r\n");
-    talk_expect(fd, "-ERR MULTI is refused: there are no transactions yet; "
-                    "nothing is executed up to EXEC or DISCARD\r\n"
-                    "-ERR MULTI calls can not be nested\r\n");
-    talk(fd, "reset\r\nget t\r\n", "+RESET\r\n$1\r\n1\r\n");
-    talk(fd, "command info multi\r\n", "*1\r\n*-1\r\n");
     talk_close(fd);
 }
 
@@ -287,7 +257,6 @@ int main(void)
         cmocka_unit_test(nulls_are_those_of_the_version),
         cmocka_unit_test(a_client_can_say_who_it_is),
         cmocka_unit_test(the_questions_of_tools_are_answered),
-        cmocka_unit_test(a_refused_transaction_is_refused_as_a_whole),
         cmocka_unit_test(the_table_of_commands_can_be_read),
         cmocka_unit_test(the_cluster_can_be_discovered),
         cmocka_unit_test(cluster_nodes_has_ipv6_without_brackets),

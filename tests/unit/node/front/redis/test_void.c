@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "node/front/redis/redis.h"
+#include "node/front/redis/again.h"
 #include "proto/slot.h"
 
 static struct redis door;

@@ -1,0 +1,106 @@
+/* password.c - see password.h. */
+#include "client/cli/password.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/cli/ask.h"
+
+static bool refuse(char *error, const char *text)
+{
+    snprintf(error, COAT_ERROR_MAX, "%s", text);
+    return false;
+}
+
+static bool take(const char *text, char *out, char *error)
+{
+    const char *fault = access_password_fault(slice_str(text ? text : ""));
+
+    if (fault)
+        return refuse(error, fault);
+    snprintf(out, ACCESS_PASSWORD_MAX + 1, "%s", text);
+    return true;
+}
+
+static bool type_in(const char *what, const char *user, char *out, char *error)
+{
+    char prompt[ACCESS_NAME_MAX + 40], *typed;
+    bool ok;
+
+    snprintf(prompt, sizeof prompt, "%s of %.64s: ", what, user);
+    typed = getpass(prompt);
+    ok = take(typed, out, error);
+    if (typed)
+        explicit_bzero(typed, strlen(typed));
+    return ok;
+}
+
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value && *value ? value : NULL;
+}
+
+/* The environment's password is its user's, if it names one. */
+static bool find_secret(struct cli *cli, char *error)
+{
+    const char *its = variable("COATCHECK_USER");
+    bool fits = !its || !strcmp(its, cli->login.user);
+    const char *text = fits ? variable("COATCHECK_PASSWORD") : NULL;
+    const char *path = cli->password_file;
+
+    if (!path && text)
+        return take(text, cli->login.secret, error);
+    if (!path && fits)
+        path = variable("COATCHECK_PASSWORD_FILE");
+    if (path)
+        return login_read_file(path, cli->login.secret, error) == STATUS_OK;
+    if (cli->in_is_terminal || cli->err_is_terminal)
+        return type_in("Password", cli->login.user, cli->login.secret, error);
+    return refuse(error, "the user needs a password: give --password-file, or "
+                         "COATCHECK_PASSWORD");
+}
+
+bool password_settle(struct cli *cli, char *error)
+{
+    const char *user = cli->user            ? cli->user
+                       : cli->login.user[0] ? NULL /* the shell's */
+                                            : variable("COATCHECK_USER");
+    bool ok = true;
+
+    if (user && !access_name_fits(slice_str(user))) {
+        snprintf(error, COAT_ERROR_MAX, "--user: %s", access_name_rule);
+        return false;
+    }
+    if (user && strcmp(user, cli->login.user) != 0) {
+        cli->login = (struct login){0};
+        snprintf(cli->login.user, sizeof cli->login.user, "%s", user);
+    }
+    if (!cli->login.user[0] && cli->password_file)
+        return refuse(error, "--password-file is for a --user");
+    if (cli->login.user[0] && (!cli->login.secret[0] || cli->password_file))
+        ok = find_secret(cli, error);
+    cli->password_file = NULL; /* it may be a pipe */
+    ask_login(&cli->login);
+    return ok;
+}
+
+bool password_new(const struct cli *cli, const char *user, const char *path,
+                  char out[ACCESS_PASSWORD_MAX + 1], char *error)
+{
+    char again[ACCESS_PASSWORD_MAX + 1] = "";
+    bool ok;
+
+    if (path)
+        return login_read_file(path, out, error) == STATUS_OK;
+    if (!cli->in_is_terminal && !cli->err_is_terminal)
+        return refuse(error, "there is no terminal to type the new password "
+                             "at: give --new-password-file (- is standard "
+                             "input)");
+    ok = type_in("New password", user, out, error) &&
+         type_in("Again, the new password", user, again, error) &&
+         (!strcmp(out, again) || refuse(error, "the two passwords differ"));
+    explicit_bzero(again, sizeof again);
+    return ok;
+}

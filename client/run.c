@@ -1,0 +1,89 @@
+/* run.c - coat_run(): a command's words become an operation. */
+#include <stdlib.h>
+
+#include "client/operate.h"
+#include "proto/eval.h"
+
+static const char wrong_number[] = "wrong number of arguments for this command";
+
+static bool waits(const struct call_words *w)
+{
+    if (w->kind->number != CALL_XREAD)
+        return w->kind->traits & CALL_BLOCKS;
+    for (uint32_t i = 1; i < w->n && !call_word_is(w->words[i], "STREAMS");
+         i += 2)
+        if (call_word_is(w->words[i], "BLOCK"))
+            return true;
+    return false;
+}
+
+/* Why it cannot be sent, or NULL. */
+static const char *refusal(const struct call_words *w)
+{
+    if (!w->kind)
+        return "no such command about keys";
+    if (!call_arity_fits(w->kind, w->n))
+        return wrong_number;
+    if (waits(w))
+        return "commands that wait are the Redis listener's alone";
+    return NULL;
+}
+
+/* Make `o`, which borrows from `value`; gives why not, or NULL. */
+static const char *encode(const struct slice *words, uint32_t n,
+                          uint32_t chance, struct buf *value,
+                          struct operation *o)
+{
+    struct call_words w = {call_kind_named(words[0]), words, n};
+    bool reads = call_word_is(words[0], "EVAL_RO");
+    const char *why;
+
+    if (reads || call_word_is(words[0], "EVAL"))
+        return n < 3 ? wrong_number
+                     : eval_encode(words + 1, n - 1, reads, value, o);
+    why = refusal(&w);
+    if (!why)
+        call_encode(&w, chance, value, o);
+    return why;
+}
+
+static enum coat_status submit(struct coat_client *c, struct slice *words,
+                               uint32_t n, const struct coat_call *how,
+                               coat_on_reply *on_reply, void *user)
+{
+    struct buf value = {0};
+    struct operation o;
+    enum coat_status rv;
+
+    c->why = encode(words, n, (uint32_t)rng_next(&c->rng), &value, &o);
+    rv = c->why ? COAT_INVALID : operate_submit(c, &o, how, on_reply, user);
+    buf_release(&value);
+    return rv;
+}
+
+enum coat_status coat_run(struct coat_client *client,
+                          const struct coat_bytes *words, size_t n,
+                          const struct coat_call *how, coat_on_reply *on_reply,
+                          void *user)
+{
+    enum coat_status rv = COAT_OK;
+    struct slice *slices;
+    size_t bytes = 0;
+
+    client->why = NULL;
+    if (!n || n > CALL_WORDS_MAX) {
+        client->why = "a command has 1 to 1048576 words";
+        return COAT_INVALID;
+    }
+    slices = xcalloc(n, sizeof *slices);
+    for (size_t i = 0; i < n && !rv; i++) {
+        slices[i] = slice_of(words[i].data, words[i].size);
+        bytes += MIN_OF(words[i].size, (size_t)FRAME_PAYLOAD_MAX + 1);
+        if (bytes > FRAME_PAYLOAD_MAX) /* before it is copied */
+            rv = COAT_VALUE_TOO_LARGE;
+    }
+    if (!rv)
+        rv = submit(client, slices, (uint32_t)n, how, on_reply, user);
+    free(slices);
+    return rv;
+}

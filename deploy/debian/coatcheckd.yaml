@@ -1,0 +1,8 @@
+# Settings of the service coatcheckd; coatcheckd(8) has all of them. Check them
+# with `coatcheckd --config /etc/coatcheck/coatcheckd.yaml --check-config`. They
+# hold from the next start on.
+
+data: /var/lib/coatcheck
+
+# Without addresses a node serves only this machine, at 127.0.0.1:7410. For a
+# cluster of several see /usr/share/doc/coatcheck-server/INSTALL.md.

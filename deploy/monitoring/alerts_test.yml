@@ -1,0 +1,143 @@
+# promtool test rules alerts_test.yml
+# Each rule fires for the instance "bad", and not for "good", which stays just short of it.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: every alarm fires when it has lasted, and ends with its cause
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_alarm{instance="bad", alarm="no_leader"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="lagging"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="quarantined"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="lost"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="node_down"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="disk_low"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="log_damaged"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="clock_jump"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="sync_slow"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="certificate_expiring"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="certificate_bad"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="insecure"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="mixed_versions"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="connections_full"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="good", alarm="no_leader"}', values: '1 0+0x70'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 0m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckClockJump", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckLogDamaged", instance="bad"}', value: 1}
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 61m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckNoLeader", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckLagging", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckQuarantined", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckLost", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckNodeDown", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckDiskLow", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckLogDamaged", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckClockJump", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckSyncSlow", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckCertificateExpiring", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckCertificateBad", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckInsecure", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckMixedVersions", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckConnectionsFull", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 67m
+        exp_samples: []
+
+  - name: a node that is not scraped, beside one that restarts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="coatcheck", instance="bad"}', values: '0+0x5'}
+      - {series: 'up{job="coatcheck", instance="good"}', values: '1 1 1 0 0 0'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckNotScraped", instance="bad"}', value: 1}
+
+  - name: two slow syncs in a hundred, beside one in two hundred
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_log_sync_duration_seconds_bucket{instance="bad", le="0.067108864"}', values: '0+980x20'}
+      - {series: 'coatcheck_log_sync_duration_seconds_bucket{instance="bad", le="0.134217728"}', values: '0+980x20'}
+      - {series: 'coatcheck_log_sync_duration_seconds_bucket{instance="bad", le="+Inf"}', values: '0+1000x20'}
+      - {series: 'coatcheck_log_sync_duration_seconds_bucket{instance="good", le="0.067108864"}', values: '0+995x20'}
+      - {series: 'coatcheck_log_sync_duration_seconds_bucket{instance="good", le="0.134217728"}', values: '0+995x20'}
+      - {series: 'coatcheck_log_sync_duration_seconds_bucket{instance="good", le="+Inf"}', values: '0+1000x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples: []
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckSyncLatencyHigh", instance="bad"}', value: 1}
+
+  - name: as many changes of leaders in two groups as in sixty
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_leader_changes_total{instance="bad"}', values: '0+1x20'}
+      - {series: 'coatcheck_groups{instance="bad", role="leader"}', values: '2+0x20'}
+      - {series: 'coatcheck_leader_changes_total{instance="good"}', values: '0+1x20'}
+      - {series: 'coatcheck_groups{instance="good", role="follower"}', values: '60+0x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckLeadersChange", instance="bad"}', value: 1}
+
+  - name: failures of the cluster, beside mistakes of clients
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_requests_total{instance="bad", door="native", op="get"}', values: '0+1000x20'}
+      - {series: 'coatcheck_request_errors_total{instance="bad", status="UNAVAILABLE"}', values: '0+20x20'}
+      - {series: 'coatcheck_requests_total{instance="good", door="native", op="get"}', values: '0+1000x20'}
+      - {series: 'coatcheck_request_errors_total{instance="good", status="TIMEOUT"}', values: '0+5x20'}
+      - {series: 'coatcheck_request_errors_total{instance="good", status="NOT_A_NUMBER"}', values: '0+500x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckRequestsFail", instance="bad"}', value: 1}
+
+  - name: a disk that lasts three hours, beside one that lasts fifteen
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_disk_free_bytes{instance="bad"}', values: '2500-10x60'}
+      - {series: 'coatcheck_disk_reserve_bytes{instance="bad"}', values: '100+0x60'}
+      - {series: 'coatcheck_disk_free_bytes{instance="good"}', values: '9700-10x60'}
+      - {series: 'coatcheck_disk_reserve_bytes{instance="good"}', values: '100+0x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckDiskFills", instance="bad"}', value: 1}
+
+  - name: a certificate with two days left, beside one with four
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_certificate_expiry_timestamp_seconds{instance="bad", use="node"}', values: '172800+0x20'}
+      - {series: 'coatcheck_certificate_expiry_timestamp_seconds{instance="good", use="node"}', values: '345600+0x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckCertificateEnds", instance="bad"}', value: 1}
+
+  - name: ten wrong logins a minute, beside four
+    interval: 1m
+    input_series:
+      - {series: 'coatcheck_logins_total{instance="bad", result="wrong"}', values: '0+10x20'}
+      - {series: 'coatcheck_logins_total{instance="good", result="wrong"}', values: '0+4x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="CoatcheckLoginsFail", instance="bad"}', value: 1}

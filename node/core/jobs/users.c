@@ -1,0 +1,207 @@
+/* users.c - see users.h. */
+#include "node/core/jobs/users.h"
+
+#include <inttypes.h>
+
+#include "node/core/jobs/jobs.h"
+#include "node/core/jobs/recover.h"
+#include "node/core/propose.h"
+#include "node/core/shard_state.h"
+#include "proto/access_change.h"
+#include "proto/base/log.h"
+#include "proto/map_recover.h"
+
+enum {
+    ASK_AGAIN_MS = 200,
+    SEARCH_MS = 10000, /* for a document that may be lost with its nodes */
+    MEND_AGAIN_MS = 1000,
+};
+
+static uint64_t epoch_of(const struct buf *document)
+{
+    return access_epoch(buf_slice(document));
+}
+
+struct slice shard_access(const struct shard *s)
+{
+    return buf_slice(&s->jobs->users.document);
+}
+
+void shard_access_restore(struct shard *s, struct slice document)
+{
+    struct users_job *u = &s->jobs->users;
+
+    buf_clear(&u->document);
+    buf_append(&u->document, document.data, document.size);
+}
+
+static void offer(struct shard *s, struct slice document, struct effects *fx)
+{
+    uint64_t epoch = access_epoch(document);
+
+    if (epoch <= epoch_of(&s->jobs->users.document) || epoch > s->map->epoch)
+        return;
+    shard_access_restore(s, document);
+    effects_add(fx, EFFECT_ACCESS_SAVE, 0);
+}
+
+/* ---- from node to node ---- */
+
+/* First who leads the meta group, then everybody. */
+static struct peer *whom(struct shard *s, unsigned turn)
+{
+    const struct cluster_map *map = s->map;
+
+    for (unsigned i = 0; i <= map->n_nodes; i++) {
+        unsigned at = (turn + i) % (map->n_nodes + 1);
+        uint32_t node = at ? map->nodes[at - 1].id : shard_leader_node(s, 0);
+        struct peer *p =
+            node && node != s->o.node ? peers_with(s, node, 0) : NULL;
+        if (p && p->up[CHANNEL_CONTROL] && p->level >= ACCESS_LEVEL)
+            return p;
+    }
+    return NULL;
+}
+
+static void fetch(struct shard *s, struct users_job *u)
+{
+    uint8_t have[8];
+    struct peer *p;
+
+    if (u->wanted != s->map->access_epoch) {
+        u->wanted = s->map->access_epoch;
+        u->since = u->next = s->now;
+        u->asked = 0;
+    }
+    if (!instant_reached(s->now, u->next))
+        return;
+    u->next = instant_add(s->now, MS(ASK_AGAIN_MS));
+    p = whom(s, u->asked++);
+    put_u64(have, epoch_of(&u->document));
+    if (p)
+        peers_tell(p, ITEM_ACCESS_ASK, slice_of(have, sizeof have));
+}
+
+bool users_on_ask(struct shard *s, struct peer *p, struct slice body)
+{
+    const struct buf *document = &s->jobs->users.document;
+    struct buf *out;
+    size_t begun;
+
+    if (body.size != 8)
+        return false;
+    if (epoch_of(document) <= get_u64(body.data) || !p->up[CHANNEL_BULK] ||
+        peers_crowded(p))
+        return true;
+    out = peers_out(p, CHANNEL_BULK);
+    begun = item_begin(out, ITEM_ACCESS_DATA);
+    buf_append(out, document->data, document->size);
+    item_end(out, begun);
+    return true;
+}
+
+bool users_on_data(struct shard *s, struct slice body, struct effects *fx)
+{
+    struct access a;
+
+    if (access_decode(body, &a, NULL) != STATUS_OK)
+        return false;
+    access_release(&a);
+    offer(s, body, fx);
+    return true;
+}
+
+/* ---- the meta group's leader ---- */
+
+/* Has the group got its map from outside since its document last changed? Then
+ * nodes may have another one. */
+static bool is_doubtful(const struct replica *r)
+{
+    const struct cluster_map *map = r->machine.map;
+    uint64_t epoch = epoch_of(&r->machine.access);
+
+    return epoch != map->access_epoch ||
+           (epoch && map->epoch >= epoch + MAP_LEAP / 2);
+}
+
+static void mend(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct users_job *u = &s->jobs->users;
+    const struct buf *own = &r->machine.access;
+    const struct buf *best =
+        epoch_of(own) > epoch_of(&u->document) ? own : &u->document;
+    bool lost = epoch_of(best) < r->machine.map->access_epoch;
+    struct access_change c = {.kind = ACCESS_REPLACE, .epoch = epoch_of(own)};
+    struct operation o = {.op = OP_ACCESS, .key = slice_str("-")};
+    struct buf body = {0}, value = {0};
+    struct access a;
+
+    if (lost && (u->wanted != r->machine.map->access_epoch ||
+                 instant_since(s->now, u->since).ms < SEARCH_MS))
+        return;
+    if (access_decode(buf_slice(best), &a, NULL) != STATUS_OK)
+        return; /* whoever brought it has looked */
+    a.guarded |= lost;
+    access_encode(&a, &body);
+    c.body = buf_slice(&body);
+    access_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    if (propose_own(s, r, &o, fx)) {
+        u->mend_again = instant_add(s->now, MS(MEND_AGAIN_MS));
+        log_warn("users_recovered", "of_epoch=%" PRIu64 " users=%u lost=%s",
+                 a.epoch, a.n_users, lost ? "later_changes" : "nothing_known");
+    }
+    access_release(&a);
+    buf_release(&body);
+    buf_release(&value);
+}
+
+enum status users_admit(const struct replica *r, struct slice value)
+{
+    struct access_change c;
+
+    if (r->machine.map->level < ACCESS_LEVEL ||
+        access_change_decode(value, &c) != STATUS_OK)
+        return STATUS_WRONG_VERSION;
+    return is_doubtful(r) ? STATUS_BUSY : STATUS_OK;
+}
+
+struct reply users_read(struct shard *s, const struct replica *r)
+{
+    const struct buf *own = &r->machine.access;
+    struct users_job *u = &s->jobs->users;
+    struct buf *document = &u->told;
+
+    if (epoch_of(document) != epoch_of(own) && !u->lent) {
+        buf_clear(document);
+        buf_append(document, own->data, own->size);
+    }
+    if (is_doubtful(r) || epoch_of(document) != epoch_of(own))
+        return (struct reply){.status = STATUS_BUSY};
+    u->lent = 2; /* the first may be the one that has made this reply */
+    return (struct reply){.has_value = document->size,
+                          .value = buf_slice(document),
+                          .version = epoch_of(document)};
+}
+
+/* ---- the turn ---- */
+
+void users_turn(struct shard *s, struct effects *fx)
+{
+    struct users_job *u = &s->jobs->users;
+    struct replica *r = s->o.shard ? NULL : shard_find(s, 0);
+
+    if (s->o.shard)
+        return;
+    u->lent -= u->lent > 0;
+    if (r && r->machine.map && r->machine.access.size)
+        offer(s, buf_slice(&r->machine.access), fx);
+    if (epoch_of(&u->document) < s->map->access_epoch)
+        fetch(s, u);
+    else
+        u->next = INSTANT_NEVER;
+    if (r && r->machine.map && is_doubtful(r) && mover_leads(r) &&
+        !r->sealed && !recover_waits(s, r) &&
+        instant_reached(s->now, u->mend_again))
+        mend(s, r, fx);
+}

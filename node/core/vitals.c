@@ -1,0 +1,194 @@
+/* vitals.c - see vitals.h. */
+#include "node/core/vitals.h"
+
+#include "node/core/jobs/recover.h"
+#include "node/core/shard_state.h"
+#include "raft/message.h"
+
+/* ---- counting ---- */
+
+void vitals_stamp(struct shard *s, uint32_t us)
+{
+    s->stamp = us;
+}
+
+void vitals_confirmed(struct shard *s, const struct replica *r)
+{
+    durations_add(&s->counts.read_round, s->stamp - r->reads.stamp);
+}
+
+void vitals_received(struct replica *r, const struct message *m)
+{
+    if (m->type == MESSAGE_APPEND && m->term == r->term)
+        r->seen.commit = m->append.commit;
+}
+
+/* ---- replicas ---- */
+
+static enum vital_role role_of(const struct replica *r)
+{
+    if (r->mode == REPLICA_LOST)
+        return VITAL_LOST;
+    if (r->mode == REPLICA_INSTALLING)
+        return VITAL_INSTALLING;
+    if (r->mode != REPLICA_SERVING)
+        return VITAL_QUARANTINED;
+    if (r->sealed)
+        return VITAL_CANDIDATE;
+    if (r->role == GROUP_LEADER)
+        return VITAL_LEADER;
+    if (group_installing(r->raft))
+        return VITAL_INSTALLING;
+    if (!group_whole(r->raft) || !group_is_voter(r->raft, r->id))
+        return VITAL_LEARNER;
+    return r->role == GROUP_FOLLOWER ? VITAL_FOLLOWER : VITAL_CANDIDATE;
+}
+
+static uint64_t own_lag(const struct replica *r)
+{
+    uint64_t commit = r->role == GROUP_LEADER
+                          ? r->committed
+                          : MAX_OF(r->committed, r->seen.commit);
+
+    return commit - MIN_OF(commit, r->applied);
+}
+
+static uint64_t lag_of(const struct replica *r)
+{
+    const struct members *m = group_members(r->raft);
+    uint64_t lag = own_lag(r);
+
+    for (unsigned i = 0; r->role == GROUP_LEADER && i < m->n; i++) {
+        uint64_t match = group_match(r->raft, m->v[i].replica);
+        /* Who has confirmed nothing to this leader may have everything. */
+        if (match && m->v[i].role == MEMBER_VOTER && m->v[i].replica != r->id)
+            lag = MAX_OF(lag, group_last(r->raft) - match);
+    }
+    return lag;
+}
+
+uint64_t vitals_lag(const struct shard *s, uint32_t group)
+{
+    const struct replica *r = shard_find(s, group);
+
+    return r && r->raft ? lag_of(r) : 0;
+}
+
+/* True: it is the one that is named now. */
+static bool note(struct troubled *t, uint32_t group)
+{
+    bool first = !t->n || group < t->group;
+
+    t->n++;
+    if (first)
+        t->group = group;
+    return first;
+}
+
+/* NULL: it is ready. */
+static const char *why_unready(const struct shard *s, const struct replica *r)
+{
+    static const char *const by_role[VITAL_ROLES] = {
+        [VITAL_CANDIDATE] = "has no leader",
+        [VITAL_LEARNER] = "does not vote yet",
+        [VITAL_INSTALLING] = "is getting its data",
+        [VITAL_QUARANTINED] = "is quarantined",
+        [VITAL_LOST] = "is lost",
+    };
+
+    if (!r || r->mode == REPLICA_DROPPED)
+        return "is being made";
+    if (by_role[role_of(r)])
+        return by_role[role_of(r)];
+    if (!r->leader)
+        return by_role[VITAL_CANDIDATE];
+    if (recover_waits(s, r))
+        return "is being recovered";
+    return own_lag(r) > VITALS_LAG_ENTRIES ? "is behind its leader" : NULL;
+}
+
+static void add_replica(const struct replica *r, bool is_new,
+                        struct shard_vitals *sum)
+{
+    enum vital_role role = role_of(r);
+    uint64_t lag = r->raft ? lag_of(r) : 0;
+
+    sum->roles[role]++;
+    sum->lag_max = MAX_OF(sum->lag_max, lag);
+    if (!r->raft) {
+        note(role == VITAL_LOST ? &sum->lost : &sum->quarantined, r->group);
+        return;
+    }
+    if (is_new)
+        return;
+    if (!r->leader || r->sealed)
+        note(&sum->leaderless, r->group);
+    if (lag > VITALS_LAG_ENTRIES || role == VITAL_INSTALLING ||
+        !group_whole(r->raft))
+        note(&sum->lagging, r->group);
+}
+
+void vitals_add(const struct shard *s, struct shard_vitals *sum)
+{
+    durations_merge(&sum->counts.commit, &s->counts.commit);
+    durations_merge(&sum->counts.read_round, &s->counts.read_round);
+    sum->counts.leader_changes += s->counts.leader_changes;
+    for (unsigned i = 0; i < s->map->n_groups; i++) {
+        const struct map_group *g = &s->map->groups[i];
+        const struct map_replica *row = map_replica_on(g, s->o.node);
+        const struct replica *r;
+        const char *why;
+        if (!row || g->id % s->o.shards != s->o.shard)
+            continue;
+        r = shard_find(s, g->id);
+        if (r && r->mode != REPLICA_DROPPED)
+            add_replica(r, row->state == REPLICA_CREATING, sum);
+        why = why_unready(s, r);
+        if (why && note(&sum->unready, g->id))
+            sum->unready_why = why;
+    }
+}
+
+/* ---- other nodes ---- */
+
+unsigned vitals_peers(const struct shard *s, struct peer_vitals *out)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < s->map->n_nodes && n < NODE_COUNT_MAX; i++)
+        if (s->map->nodes[i].id != s->o.node)
+            out[n++] = (struct peer_vitals){.node = s->map->nodes[i].id};
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        const struct peer *p = &s->peers[i];
+        if (p->shard || !p->up[CHANNEL_CONTROL] || !p->heard.ms ||
+            instant_since(s->now, p->heard).ms > VITALS_SILENT_MS)
+            continue;
+        for (unsigned k = 0; k < n; k++)
+            if (out[k].node == p->node)
+                out[k] = (struct peer_vitals){p->node, true,
+                                              MAX_OF(p->level, 1u)};
+    }
+    return n;
+}
+
+/* ---- keyspaces ---- */
+
+void vitals_add_keyspaces(const struct shard *s, struct keyspace_vitals *v,
+                          unsigned n)
+{
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        const struct replica *r = s->replicas[i];
+        const struct keyspaces *held = &r->machine.keyspaces;
+        unsigned at = 0;
+        if (!r->raft || r->role != GROUP_LEADER)
+            continue;
+        for (unsigned k = 0; k < held->n; k++) {
+            while (at < n && v[at].id < held->v[k].id)
+                at++;
+            if (at < n && v[at].id == held->v[k].id) {
+                v[at].keys += held->v[k].keys;
+                v[at].bytes += held->v[k].bytes;
+            }
+        }
+    }
+}

@@ -1,0 +1,100 @@
+/* vitals.h - how a shard is doing, for probes, alarms and metrics.
+ *
+ * Nothing that a shard decides depends on what is here: stamps are carried from
+ * where something begins to where it ends, and counted there. */
+#ifndef NODE_CORE_VITALS_H
+#define NODE_CORE_VITALS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/durations.h"
+#include "proto/limits.h"
+
+struct message;
+struct replica;
+struct shard;
+
+enum {
+    VITALS_LAG_ENTRIES = 256, /* more than is on its way while clients write */
+    VITALS_SILENT_MS = 5000,  /* nodes gossip twice a second */
+};
+
+/* What a shard counts while it works. */
+struct shard_counts {
+    struct durations commit;     /* entries, from proposed to committed */
+    struct durations read_round; /* from asking the voters to a majority */
+    uint64_t leader_changes;     /* that replicas here have seen */
+};
+
+/* Replicas by what they do; the roles of status, made fewer. */
+enum vital_role {
+    VITAL_LEADER,
+    VITAL_FOLLOWER,
+    VITAL_CANDIDATE,   /* or starting, or sealed */
+    VITAL_LEARNER,     /* or rebuilding: it does not vote */
+    VITAL_INSTALLING,
+    VITAL_QUARANTINED, /* or failed, or refused */
+    VITAL_LOST,
+    VITAL_ROLES
+};
+
+/* How many groups are in some trouble, and the one with the lowest id. */
+struct troubled {
+    unsigned n;
+    uint32_t group;
+};
+
+/* Of some shards; zeroed: of none. */
+struct shard_vitals {
+    struct shard_counts counts;
+    unsigned roles[VITAL_ROLES];
+    uint64_t lag_max; /* of vitals_lag() */
+    /* A replica that is being made is in none of these two: */
+    struct troubled leaderless;
+    struct troubled lagging; /* the one here, or a voter of a group led here */
+    struct troubled quarantined, lost;
+    /* The map has a replica here, and that does not vote, knows no leader or is
+     * behind it. */
+    struct troubled unready;
+    const char *unready_why; /* of that group: "has no leader"; static */
+};
+
+/* Add this shard's to `sum`. */
+void vitals_add(const struct shard *s, struct shard_vitals *sum);
+
+/* Entries that the group's replica here has yet to get or to apply; if it
+ * leads, and that is more: those that its slowest voter lacks. */
+uint64_t vitals_lag(const struct shard *s, uint32_t group);
+
+struct peer_vitals {
+    uint32_t node;
+    bool up;        /* connected, and heard within VITALS_SILENT_MS */
+    unsigned level; /* of features that its program knows, if it is up */
+};
+/* All other nodes of the map, into out[NODE_COUNT_MAX]; gives how many. */
+unsigned vitals_peers(const struct shard *s, struct peer_vitals *out);
+
+struct keyspace_vitals {
+    uint32_t id;
+    char name[KEYSPACE_NAME_MAX + 1];
+    uint64_t bytes_max; /* 0: no limit */
+    uint64_t keys, bytes;
+};
+/* Add to `n` counted keyspaces, sorted by id, what the groups that are led here
+ * hold of them. */
+void vitals_add_keyspaces(const struct shard *s, struct keyspace_vitals *v,
+                          unsigned n);
+
+/* The events that are stepped from now on happen at this time, in microseconds
+ * that may wrap. A shell that never says it has only durations of 0. */
+void vitals_stamp(struct shard *s, uint32_t us);
+
+/* ---- for the core itself; replica.c counts commits and leaders ---- */
+
+/* A majority has confirmed the replica's round. */
+void vitals_confirmed(struct shard *s, const struct replica *r);
+/* Its group has been given `m`. */
+void vitals_received(struct replica *r, const struct message *m);
+
+#endif

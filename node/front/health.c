@@ -1,0 +1,162 @@
+/* health.c - see health.h. */
+#include "node/front/health.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+enum {
+    SLOW_SYNCS_MIN = 3,  /* every disk has a slow one now and then */
+    SLOW_SYNCS_PART = 10, /* ... and one in so many of them */
+    UNSYNCED_MS = 2000,
+    DAY_SECONDS = 24 * 3600,
+};
+
+static PRINTF(2, 3) void say(char *to, const char *format, ...)
+{
+    va_list ap;
+
+    va_start(ap, format);
+    vsnprintf(to, HEALTH_TEXT_SIZE, format, ap);
+    va_end(ap);
+}
+
+/* "group 3 is lost (and 2 more)", if there is any. */
+static void say_groups(char *to, struct troubled t, const char *what)
+{
+    if (t.n == 1)
+        say(to, "group %" PRIu32 " %s", t.group, what);
+    else if (t.n)
+        say(to, "group %" PRIu32 " %s (and %u more)", t.group, what, t.n - 1);
+}
+
+static void judge_ready(const struct vitals *v, struct health *h)
+{
+    static const char *const why[CONDITIONS] = {
+        [CONDITION_BLANK] = "it belongs to no cluster yet",
+        [CONDITION_INITIALISING] = "it is becoming a node of a cluster",
+        [CONDITION_STOPPING] = "it is stopping",
+        [CONDITION_REFUSED] = "its data directory is refused",
+        [CONDITION_WITHOUT_MAP] = "its cluster map is lost",
+    };
+
+    if (why[v->condition])
+        say(h->unready, "%s", why[v->condition]);
+    else
+        say_groups(h->unready, v->shards.unready, v->shards.unready_why);
+}
+
+static void judge_replicas(const struct shard_vitals *s, struct health *h)
+{
+    say_groups(h->alarms[ALARM_NO_LEADER], s->leaderless, "has no leader");
+    say_groups(h->alarms[ALARM_LAGGING], s->lagging,
+               "has a replica that is behind");
+    say_groups(h->alarms[ALARM_QUARANTINED], s->quarantined,
+               "is out of service here");
+    say_groups(h->alarms[ALARM_LOST], s->lost, "has lost its data here");
+}
+
+static void judge_peers(const struct vitals *v, struct health *h)
+{
+    const struct peer_vitals *down = NULL, *other = NULL;
+    unsigned n_down = 0;
+
+    for (unsigned i = v->n_peers; i-- > 0;) {
+        const struct peer_vitals *p = &v->peers[i];
+        n_down += !p->up;
+        if (!p->up)
+            down = p;
+        else if (p->level != FEATURE_LEVEL)
+            other = p;
+    }
+    if (down && n_down == 1)
+        say(h->alarms[ALARM_NODE_DOWN], "node %" PRIu32 " is not heard",
+            down->node);
+    else if (down)
+        say(h->alarms[ALARM_NODE_DOWN],
+            "node %" PRIu32 " is not heard (and %u more)", down->node,
+            n_down - 1);
+    if (other)
+        say(h->alarms[ALARM_MIXED_VERSIONS],
+            "node %" PRIu32 " knows feature level %u, this one %d",
+            other->node, other->level, FEATURE_LEVEL);
+    else if (v->map_level && v->map_level < FEATURE_LEVEL)
+        say(h->alarms[ALARM_MIXED_VERSIONS],
+            "the cluster uses feature level %u, this node knows %d",
+            v->map_level, FEATURE_LEVEL);
+}
+
+static void judge_machine(const struct vitals *v, struct health *h)
+{
+    if (v->disk_low)
+        say(h->alarms[ALARM_DISK_LOW],
+            "%" PRIu64 " MiB are left, the reserve is %" PRIu64 " MiB",
+            v->disk_free >> 20, v->disk_reserve >> 20);
+    say(h->alarms[ALARM_LOG_DAMAGED], "%s", v->log_damage);
+    if (v->clock_note)
+        say(h->alarms[ALARM_CLOCK_JUMP], "%s", v->clock_note);
+    if (v->unsynced_ms >= UNSYNCED_MS)
+        say(h->alarms[ALARM_SYNC_SLOW],
+            "a write of the log has been waiting for %" PRIu64 " s",
+            v->unsynced_ms / 1000);
+    else if (v->slow_syncs >= SLOW_SYNCS_MIN &&
+             v->slow_syncs >= v->syncs / SLOW_SYNCS_PART)
+        say(h->alarms[ALARM_SYNC_SLOW],
+            "%u of the last %u syncs took longer than 100 ms", v->slow_syncs,
+            v->syncs);
+    for (unsigned i = DOORS_MAX; i-- > 0;)
+        if (v->doors[i].look.full)
+            say(h->alarms[ALARM_CONNECTIONS_FULL],
+                "the %s listener turns clients away", v->doors[i].name);
+}
+
+static void judge_security(const struct vitals *v, struct health *h)
+{
+    const struct security_state *s = &v->security;
+    bool own = s->expiry.own <= s->expiry.authority;
+    int64_t first = own ? s->expiry.own : s->expiry.authority;
+    bool http = s->http_expiry && s->http_expiry < first;
+    int64_t left =
+        (http ? s->http_expiry : first) - (int64_t)(v->wall_ms / 1000);
+    const char *whose = http ? "HTTP port" : own ? "node" : "authority";
+
+    if (s->tls && left <= 0)
+        say(h->alarms[ALARM_CERTIFICATE_EXPIRING],
+            "the %s's certificate has expired", whose);
+    else if (s->tls && left / DAY_SECONDS < SECURITY_WARN_DAYS)
+        say(h->alarms[ALARM_CERTIFICATE_EXPIRING],
+            "the %s's certificate ends within %" PRId64 " days", whose,
+            left / DAY_SECONDS + 1);
+    if (s->reload_failed)
+        say(h->alarms[ALARM_CERTIFICATE_BAD], "%s", s->why);
+    if (s->exposed)
+        say(h->alarms[ALARM_INSECURE],
+            "an address beyond loopback takes plain connections");
+    else if (s->tls && v->insecure)
+        say(h->alarms[ALARM_INSECURE], "the node is told `insecure`");
+}
+
+void health_judge(const struct vitals *v, struct health *out)
+{
+    *out = (struct health){0};
+    judge_ready(v, out);
+    judge_replicas(&v->shards, out);
+    judge_peers(v, out);
+    judge_machine(v, out);
+    judge_security(v, out);
+}
+
+unsigned health_alarms(const struct health *h, struct alarm_status *out)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < ALARMS; i++)
+        if (h->alarms[i][0])
+            out[n++] = (struct alarm_status){
+                .name = slice_str(alarm_kinds[i].name),
+                .severity = slice_str(alarm_kinds[i].severity),
+                .detail = slice_str(h->alarms[i]),
+                .advice = slice_str(alarm_kinds[i].advice),
+            };
+    return n;
+}

@@ -1,0 +1,33 @@
+/* access.h - who may ask the HTTP door for what. Pure. */
+#ifndef NODE_FRONT_HTTP_ACCESS_H
+#define NODE_FRONT_HTTP_ACCESS_H
+
+#include "proto/access.h"
+#include "rpc/http.h"
+
+struct node_options;
+
+/* Does the request name this node as its host: by an address, as localhost, as
+ * it is configured or advertised, or by one of http-names? Whoever owns another
+ * name can let it point here, and his page in a browser would be let in. */
+bool access_host_is_ours(const struct node_options *o,
+                         const struct http_request *r);
+
+/* Was it made by no page at all, or by one of this port? */
+bool access_origin_is_ours(const struct http_request *r);
+
+/* May who connects from `peer` ("host:port", conn_peer()) have the metrics
+ * without a login? NULL: yes; else why not, static text. */
+const char *access_denies_metrics(const struct node_options *o,
+                                  const char *peer);
+
+struct basic_login {
+    struct slice user, secret; /* lie in `bytes` */
+    uint8_t bytes[ACCESS_NAME_MAX + 1 + ACCESS_PASSWORD_MAX + 3];
+};
+
+/* What the request's Authorization has (RFC 7617). False: there is none, or one
+ * of another scheme, or it is malformed or longer than any login. */
+bool access_login(const struct http_request *r, struct basic_login *out);
+
+#endif

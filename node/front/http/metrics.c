@@ -1,0 +1,502 @@
+/* metrics.c - see metrics.h. Each metric's source, then the list.
+ *
+ * A counter's series are there from the start, at 0: rate() would miss the
+ * first step of one that appears with it. */
+#include "node/front/http/metrics.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/doors.h"
+#include "node/front/http/exposition.h"
+
+struct door_row {
+    const char *name;
+    struct conn_traffic traffic;
+    uint64_t turned_away;
+};
+
+/* All that sources read. */
+struct scrape {
+    const struct vitals *v;
+    const struct health *health;
+    const struct process_figures *process;
+    struct door_row doors[DOORS_MAX + 1]; /* and the port of other nodes */
+    unsigned n_doors;
+    struct keyspace_vitals *keyspaces; /* largest first; "other" is the last */
+    unsigned n_keyspaces;
+};
+
+/* Writes the series of one metric. */
+typedef void source(struct exposition *x, const struct scrape *s);
+
+#define SOURCE(name)                                                           \
+    static void name(struct exposition *x, const struct scrape *s)
+/* ... that has one, without labels. */
+#define NUMBER(name, value)                                                    \
+    SOURCE(name) { expose(x, NULL, s->value); }
+#define HISTOGRAM(name, value)                                                 \
+    SOURCE(name) { expose_durations(x, NULL, &s->value); }
+
+enum { ID_SIZE = 12 };
+
+static const char *id_text(uint32_t id, char *text)
+{
+    snprintf(text, ID_SIZE, "%" PRIu32, id);
+    return text;
+}
+
+/* ---- the node ---- */
+
+SOURCE(build_info)
+{
+    (void)s;
+    expose(x, LABELS("version", COAT_VERSION), 1);
+}
+
+SOURCE(node_state)
+{
+    static const char *const names[CONDITIONS] = {
+        [CONDITION_BLANK] = "blank",
+        [CONDITION_INITIALISING] = "initialising",
+        [CONDITION_SERVING] = "serving",
+        [CONDITION_STOPPING] = "stopping",
+        [CONDITION_REFUSED] = "refused",
+        [CONDITION_WITHOUT_MAP] = "without_map",
+    };
+
+    for (unsigned i = 0; i < CONDITIONS; i++)
+        expose(x, LABELS("state", names[i]), s->v->condition == i);
+}
+
+SOURCE(uptime)
+{
+    expose_us(x, NULL, s->v->uptime_ms * 1000);
+}
+
+NUMBER(map_epoch, v->map_epoch)
+NUMBER(access_epoch, v->access_epoch)
+
+SOURCE(alarms)
+{
+    for (unsigned i = 0; i < ALARMS; i++)
+        expose(x, LABELS("alarm", alarm_kinds[i].name),
+               s->health->alarms[i][0] != 0);
+}
+
+/* ---- connections ---- */
+
+#define BY_DOOR(source_name, value)                                            \
+    SOURCE(source_name)                                                        \
+    {                                                                          \
+        for (const struct door_row *d = s->doors; d < s->doors + s->n_doors;   \
+             d++)                                                              \
+            expose(x, LABELS("door", d->name), value);                         \
+    }
+
+BY_DOOR(connections, d->traffic.opened - d->traffic.closed)
+BY_DOOR(connections_opened, d->traffic.opened)
+BY_DOOR(received, d->traffic.received)
+BY_DOOR(sent, d->traffic.sent)
+
+SOURCE(connections_refused)
+{
+    for (const struct door_row *d = s->doors; d < s->doors + s->n_doors; d++) {
+        expose(x, LABELS("door", d->name, "reason", "full"), d->turned_away);
+        expose(x, LABELS("door", d->name, "reason", "protocol"),
+               d->traffic.malformed);
+    }
+}
+
+/* ---- TLS and logins ---- */
+
+SOURCE(handshakes)
+{
+    for (unsigned i = 0; i < TLS_RESULTS; i++)
+        expose(x, LABELS("result", tls_result_name((enum tls_result)i)),
+               s->v->security.handshakes[i]);
+}
+
+SOURCE(certificate_expiry)
+{
+    const struct security_state *t = &s->v->security;
+
+    if (!t->tls)
+        return;
+    expose(x, LABELS("use", "node"), (uint64_t)t->expiry.own);
+    expose(x, LABELS("use", "authority"), (uint64_t)t->expiry.authority);
+    if (t->http_expiry)
+        expose(x, LABELS("use", "http"), (uint64_t)t->http_expiry);
+}
+
+SOURCE(logins)
+{
+    static const char *const names[METER_LOGINS] = {
+        [METER_LET_IN] = "ok", [METER_WRONG] = "wrong", [METER_BUSY] = "busy"};
+
+    for (unsigned i = 0; i < METER_LOGINS; i++)
+        expose(x, LABELS("result", names[i]), s->v->meter.logins[i]);
+}
+
+NUMBER(denied, v->meter.denied)
+
+/* ---- requests ---- */
+
+static const enum door_number asking_doors[] = {DOOR_NATIVE, DOOR_REDIS};
+
+SOURCE(requests)
+{
+    for (unsigned op = 1; op < OP_NEXT; op++) {
+        const char *name = operation_kind((enum op)op)->name;
+        char small[32] = "";
+        if (!operation_is((enum op)op, KIND_CLIENT | KIND_READ))
+            continue; /* a leader's own */
+        for (unsigned i = 0; name[i] && i < sizeof small - 1; i++)
+            small[i] = (char)tolower((unsigned char)name[i]);
+        for (unsigned i = 0; i < ARRAY_LEN(asking_doors); i++) {
+            enum door_number d = asking_doors[i];
+            expose(x, LABELS("door", s->v->doors[d].name, "op", small),
+                   s->v->meter.doors[d].requests[op]);
+        }
+    }
+}
+
+SOURCE(request_errors)
+{
+    for (unsigned i = 0; i < METER_STATUSES; i++)
+        if (status_known(i) && meter_is_error((enum status)i))
+            expose(x, LABELS("status", status_name((enum status)i)),
+                   s->v->meter.errors[i]);
+}
+
+NUMBER(in_flight, v->meter.in_flight)
+
+SOURCE(forwarded)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(asking_doors); i++)
+        expose(x, LABELS("door", s->v->doors[asking_doors[i]].name),
+               s->v->meter.doors[asking_doors[i]].forwarded);
+}
+
+SOURCE(request_duration)
+{
+    static const char *const names[METER_KINDS] = {
+        [METER_READ] = "read", [METER_WRITE] = "write", [METER_SCAN] = "scan"};
+
+    for (unsigned i = 0; i < METER_KINDS; i++)
+        expose_durations(x, LABELS("kind", names[i]), &s->v->meter.requests[i]);
+}
+
+HISTOGRAM(commit_duration, v->shards.counts.commit)
+HISTOGRAM(read_round_duration, v->shards.counts.read_round)
+HISTOGRAM(apply_duration, v->meter.apply)
+HISTOGRAM(sync_duration, v->meter.sync)
+
+/* ---- groups and other nodes ---- */
+
+SOURCE(roles)
+{
+    static const char *const names[VITAL_ROLES] = {
+        [VITAL_LEADER] = "leader",
+        [VITAL_FOLLOWER] = "follower",
+        [VITAL_CANDIDATE] = "candidate",
+        [VITAL_LEARNER] = "learner",
+        [VITAL_INSTALLING] = "installing",
+        [VITAL_QUARANTINED] = "quarantined",
+        [VITAL_LOST] = "lost",
+    };
+
+    for (unsigned i = 0; i < VITAL_ROLES; i++)
+        expose(x, LABELS("role", names[i]), s->v->shards.roles[i]);
+}
+
+NUMBER(leaderless, v->shards.leaderless.n)
+NUMBER(lag_max, v->shards.lag_max)
+NUMBER(leader_changes, v->shards.counts.leader_changes)
+
+SOURCE(peer_up)
+{
+    char id[ID_SIZE];
+
+    for (unsigned i = 0; i < s->v->n_peers; i++)
+        expose(x, LABELS("node", id_text(s->v->peers[i].node, id)),
+               s->v->peers[i].up);
+}
+
+SOURCE(peer_round_trip)
+{
+    char id[ID_SIZE];
+
+    for (unsigned i = 0; i < s->v->n_peers; i++)
+        if (s->v->round_trip_us[i])
+            expose_us(x, LABELS("node", id_text(s->v->peers[i].node, id)),
+                      s->v->round_trip_us[i]);
+}
+
+#define BY_GROUP(name, field)                                                  \
+    SOURCE(name)                                                               \
+    {                                                                          \
+        char id[ID_SIZE];                                                      \
+        for (unsigned i = 0; i < s->v->n_groups; i++)                          \
+            expose(x, LABELS("group", id_text(s->v->groups[i].group, id)),     \
+                   s->v->groups[i].field);                                     \
+    }
+
+BY_GROUP(its_leader, leader)
+BY_GROUP(its_term, term)
+BY_GROUP(its_applied, applied)
+BY_GROUP(its_lag, lag)
+BY_GROUP(its_bytes, store_bytes)
+BY_GROUP(its_keys, keys)
+
+/* ---- disk and memory ---- */
+
+NUMBER(log_bytes, v->log_bytes)
+NUMBER(store_bytes, v->store_bytes)
+NUMBER(keys_estimate, v->keys)
+NUMBER(disk_reserve, v->disk_reserve)
+
+SOURCE(disk_free)
+{
+    if (s->v->disk_free)
+        expose(x, NULL, s->v->disk_free);
+}
+
+SOURCE(memory)
+{
+    const struct node_memory *m = &s->v->memory;
+
+    expose(x, LABELS("kind", "unflushed"), m->unflushed);
+    expose(x, LABELS("kind", "block_cache"), m->block_cache);
+    expose(x, LABELS("kind", "row_caches"), m->row_caches);
+    expose(x, LABELS("kind", "entry_cache"), m->entry_cache);
+    expose(x, LABELS("kind", "watches"), m->watches);
+    expose(x, LABELS("kind", "sessions"), m->sessions);
+}
+
+/* ---- keyspaces ---- */
+
+SOURCE(keyspace_keys)
+{
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        expose(x, LABELS("keyspace", s->keyspaces[i].name),
+               s->keyspaces[i].keys);
+}
+
+SOURCE(keyspace_bytes)
+{
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        expose(x, LABELS("keyspace", s->keyspaces[i].name),
+               s->keyspaces[i].bytes);
+}
+
+SOURCE(keyspace_limit)
+{
+    for (unsigned i = 0; i < s->n_keyspaces; i++)
+        if (s->keyspaces[i].bytes_max)
+            expose(x, LABELS("keyspace", s->keyspaces[i].name),
+                   s->keyspaces[i].bytes_max);
+}
+
+/* ---- the process ---- */
+
+SOURCE(cpu)
+{
+    expose_us(x, NULL, s->process->cpu_us);
+}
+
+SOURCE(started)
+{
+    expose_us(x, NULL, s->process->started_us);
+}
+
+NUMBER(resident_memory, process->resident_bytes)
+NUMBER(virtual_memory, process->virtual_bytes)
+NUMBER(open_files, process->open_files)
+NUMBER(files_max, process->files_max)
+
+/* ---- the list ---- */
+
+struct metric {
+    const char *name, *type;
+    source *write;
+    const char *help;
+};
+
+static const struct metric metrics[] = {
+    {"coatcheck_build_info", "gauge", build_info,
+     "Always 1; the label tells the version."},
+    {"coatcheck_node_state", "gauge", node_state,
+     "1 for the state that the node is in."},
+    {"coatcheck_uptime_seconds", "gauge", uptime, "Time since the start."},
+    {"coatcheck_map_epoch", "gauge", map_epoch,
+     "Epoch of the cluster map that the node has."},
+    {"coatcheck_access_epoch", "gauge", access_epoch,
+     "Epoch of the users and roles that the node goes by."},
+    {"coatcheck_alarm", "gauge", alarms, "1 while the alarm is on."},
+
+    {"coatcheck_connections", "gauge", connections, "Open connections."},
+    {"coatcheck_connections_total", "counter", connections_opened,
+     "Connections that were opened."},
+    {"coatcheck_connections_refused_total", "counter", connections_refused,
+     "Connections that were turned away or cut off."},
+    {"coatcheck_received_bytes_total", "counter", received, "Bytes read."},
+    {"coatcheck_sent_bytes_total", "counter", sent, "Bytes written."},
+
+    {"coatcheck_tls_handshakes_total", "counter", handshakes,
+     "Handshakes of TLS, accepted or dialled."},
+    {"coatcheck_certificate_expiry_timestamp_seconds", "gauge",
+     certificate_expiry, "When a certificate in use ends, since 1970."},
+    {"coatcheck_logins_total", "counter", logins, "Logins that were decided."},
+    {"coatcheck_denied_total", "counter", denied,
+     "Requests that lacked a login or a right."},
+
+    {"coatcheck_requests_total", "counter", requests,
+     "Operations that clients have asked this node for."},
+    {"coatcheck_request_errors_total", "counter", request_errors,
+     "Operations that have failed."},
+    {"coatcheck_requests_in_flight", "gauge", in_flight,
+     "Operations that are not answered yet."},
+    {"coatcheck_forwarded_total", "counter", forwarded,
+     "Operations that another node has answered for this one."},
+    {"coatcheck_request_duration_seconds", "histogram", request_duration,
+     "Time from reading an operation to its answer."},
+    {"coatcheck_commit_duration_seconds", "histogram", commit_duration,
+     "Time from proposing a log entry until a majority has it."},
+    {"coatcheck_read_round_duration_seconds", "histogram", read_round_duration,
+     "Time until a majority confirms the leader, for a set of reads."},
+    {"coatcheck_apply_duration_seconds", "histogram", apply_duration,
+     "Time to write a batch of committed entries into a store."},
+    {"coatcheck_log_sync_duration_seconds", "histogram", sync_duration,
+     "Time of a write of the log with its fdatasync."},
+
+    {"coatcheck_groups", "gauge", roles, "Replicas on this node."},
+    {"coatcheck_groups_without_leader", "gauge", leaderless,
+     "Replicas on this node that know no leader."},
+    {"coatcheck_replica_lag_entries_max", "gauge", lag_max,
+     "Most entries that a replica here, or a voter that is led here, lacks."},
+    {"coatcheck_leader_changes_total", "counter", leader_changes,
+     "New leaders that the replicas on this node have seen."},
+    {"coatcheck_peer_up", "gauge", peer_up,
+     "1 if that node is connected and was heard within 5 s."},
+    {"coatcheck_peer_round_trip_seconds", "gauge", peer_round_trip,
+     "Round trip to that node, as TCP measures it."},
+
+    {"coatcheck_log_bytes", "gauge", log_bytes, "Size of the log."},
+    {"coatcheck_store_bytes", "gauge", store_bytes,
+     "Size of all replicas' data on this node."},
+    {"coatcheck_keys_estimate", "gauge", keys_estimate,
+     "Keys in all replicas on this node, about."},
+    {"coatcheck_disk_free_bytes", "gauge", disk_free,
+     "What the node may still fill of its disk or its quota."},
+    {"coatcheck_disk_reserve_bytes", "gauge", disk_reserve,
+     "Sets are refused when less than this is free."},
+    {"coatcheck_memory_bytes", "gauge", memory, "Memory, by what holds it."},
+    {"coatcheck_keyspace_keys", "gauge", keyspace_keys,
+     "Keys of a keyspace with limits in the groups that this node leads."},
+    {"coatcheck_keyspace_bytes", "gauge", keyspace_bytes,
+     "Bytes of a keyspace with limits in the groups that this node leads."},
+    {"coatcheck_keyspace_limit_bytes", "gauge", keyspace_limit,
+     "What the keyspace may hold in the whole cluster."},
+
+    {"process_cpu_seconds_total", "counter", cpu, "User and system CPU time."},
+    {"process_resident_memory_bytes", "gauge", resident_memory,
+     "Resident memory."},
+    {"process_virtual_memory_bytes", "gauge", virtual_memory,
+     "Virtual memory."},
+    {"process_open_fds", "gauge", open_files, "Open file descriptors."},
+    {"process_max_fds", "gauge", files_max, "Limit of open file descriptors."},
+    {"process_start_time_seconds", "gauge", started,
+     "When the process started, since 1970."},
+};
+
+static const struct metric group_metrics[] = {
+    {"coatcheck_group_leader", "gauge", its_leader,
+     "The node that leads the group; 0 if none is known."},
+    {"coatcheck_group_term", "gauge", its_term, "The group's Raft term."},
+    {"coatcheck_group_applied_index", "gauge", its_applied,
+     "The last entry that the replica has applied."},
+    {"coatcheck_group_lag_entries", "gauge", its_lag,
+     "Entries that the replica, or a voter that it leads, lacks."},
+    {"coatcheck_group_store_bytes", "gauge", its_bytes,
+     "Size of the replica's data."},
+    {"coatcheck_group_keys_estimate", "gauge", its_keys,
+     "Keys in the replica, about."},
+};
+
+/* ---- a scrape ---- */
+
+static void list_doors(struct scrape *s)
+{
+    const struct vitals *v = s->v;
+
+    for (unsigned i = 0; i < DOORS_MAX; i++)
+        if (v->doors[i].name)
+            s->doors[s->n_doors++] = (struct door_row){
+                v->doors[i].name, v->meter.doors[i].traffic,
+                v->doors[i].look.turned_away};
+    s->doors[s->n_doors++] =
+        (struct door_row){"peer", v->peer_traffic, v->peers_turned_away};
+}
+
+static int larger_first(const void *x, const void *y)
+{
+    const struct keyspace_vitals *a = x, *b = y;
+
+    if (a->bytes != b->bytes)
+        return a->bytes > b->bytes ? -1 : 1;
+    return a->id < b->id ? -1 : a->id > b->id;
+}
+
+/* One that is called "other" is among the others: two series must not have the
+ * same labels. */
+static void list_keyspaces(struct scrape *s)
+{
+    struct keyspace_vitals other = {.name = "other"};
+    unsigned n = s->v->n_keyspaces;
+
+    if (!n)
+        return;
+    s->keyspaces = xmalloc(n * sizeof *s->keyspaces);
+    memcpy(s->keyspaces, s->v->keyspaces, n * sizeof *s->keyspaces);
+    qsort(s->keyspaces, n, sizeof *s->keyspaces, larger_first);
+    for (unsigned i = 0; i < n; i++) {
+        const struct keyspace_vitals k = s->keyspaces[i];
+        if (s->n_keyspaces < METRICS_KEYSPACES_MAX &&
+            strcmp(k.name, other.name) != 0) {
+            s->keyspaces[s->n_keyspaces++] = k;
+            continue;
+        }
+        other.keys += k.keys;
+        other.bytes += k.bytes;
+    }
+    if (s->n_keyspaces < n)
+        s->keyspaces[s->n_keyspaces++] = other;
+}
+
+static void write_all(const struct metric *list, size_t n,
+                      const struct scrape *s, struct buf *out)
+{
+    struct exposition x = {.out = out};
+
+    for (const struct metric *m = list; m < list + n; m++) {
+        expose_begin(&x, m->name, m->type, m->help);
+        m->write(&x, s);
+    }
+}
+
+void metrics_write(const struct vitals *v, const struct health *h,
+                   const struct process_figures *p, bool groups,
+                   struct buf *out)
+{
+    struct scrape s = {.v = v, .health = h, .process = p};
+
+    list_doors(&s);
+    list_keyspaces(&s);
+    write_all(metrics, ARRAY_LEN(metrics), &s, out);
+    if (groups)
+        write_all(group_metrics, ARRAY_LEN(group_metrics), &s, out);
+    free(s.keyspaces);
+}

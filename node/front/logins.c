@@ -1,0 +1,343 @@
+/* logins.c - see logins.h. */
+#include "node/front/logins.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/front/audit.h"
+#include "node/front/throttle.h"
+#include "node/shell/secrets.h"
+#include "rpc/secret.h"
+
+enum { WAYS = 4, MAC_BYTES = ACCESS_DIGEST_BYTES };
+
+const char logins_wrong[] = "wrong user or password, or the user is disabled";
+const char logins_need_tls[] = "this node takes passwords from other machines "
+                               "only over TLS, unless it is told `insecure`";
+static const char too_many[] = "too many logins wait on this node";
+
+/* One name with one password, and who has brought them. */
+struct attempt {
+    TAILQ_ENTRY(attempt) next;
+    struct passes waiting;
+    uint8_t id[MAC_BYTES];
+    char user[ACCESS_NAME_MAX + 1], password[ACCESS_PASSWORD_MAX + 1];
+    char from[PASS_FROM_SIZE]; /* of the first of them, ... */
+    uint64_t address, pair;    /* ... and its keys in the throttle */
+    instant turn;              /* not looked at before; 0: it is no suspect's */
+};
+
+struct logins {
+    struct guard *guard;
+    uint8_t key[MAC_BYTES];
+    TAILQ_HEAD(, attempt) attempts;
+    unsigned n_attempts;
+    struct attempt *hashed; /* NULL: `hashing` is not in use */
+    struct hashing hashing;
+    uint64_t epoch;         /* of the users that it was asked by */
+    unsigned replaced;      /* of the remembered ones, so far */
+    uint8_t remembered[LOGINS_REMEMBERED][MAC_BYTES];
+    struct throttle throttle;
+};
+
+static struct logins *logins_of(struct guard *g)
+{
+    if (g->logins)
+        return g->logins;
+    g->logins = xcalloc(1, sizeof *g->logins);
+    g->logins->guard = g;
+    secret_random(g->logins->key, MAC_BYTES);
+    TAILQ_INIT(&g->logins->attempts);
+    return g->logins;
+}
+
+/* NULL also if it is disabled. */
+static const struct access_user *user_of(const struct guard *g,
+                                         struct slice name)
+{
+    const struct access_user *u =
+        access_user_find(rights_access(g->l->rights), name);
+
+    return u && !u->disabled ? u : NULL;
+}
+
+/* ---- what is remembered: a password with its hash ---- */
+
+static size_t first_way(const uint8_t *mac)
+{
+    return (size_t)(get_u32(mac) % (LOGINS_REMEMBERED / WAYS)) * WAYS;
+}
+
+static void remember(struct logins *d, struct slice hash, struct slice password)
+{
+    static const uint8_t none[MAC_BYTES];
+    uint8_t mac[MAC_BYTES];
+    size_t first, way = 0;
+
+    secret_mac(d->key, hash, password, mac);
+    first = first_way(mac);
+    while (way < WAYS && !secret_same(d->remembered[first + way], none))
+        way++;
+    if (way == WAYS)
+        way = d->replaced++ % WAYS;
+    memcpy(d->remembered[first + way], mac, MAC_BYTES);
+}
+
+static bool is_remembered(const struct logins *d, const struct access_user *u,
+                          struct slice password)
+{
+    uint8_t mac[MAC_BYTES];
+
+    for (unsigned i = 0; u && i < u->n_secrets; i++) {
+        if (u->secrets[i].kind != SECRET_PASSWORD)
+            continue;
+        secret_mac(d->key, u->secrets[i].hash, password, mac);
+        for (size_t way = 0; way < WAYS; way++)
+            if (secret_same(d->remembered[first_way(mac) + way], mac))
+                return true;
+    }
+    return false;
+}
+
+/* ---- ends ---- */
+
+static enum status let_in(struct pass *p, const struct access_user *u,
+                          const struct access_secret *token)
+{
+    pass_become(p, u, token);
+    p->guard->l->meter.logins[METER_LET_IN]++;
+    audit_login(u->name, p->from, token ? "token" : "password");
+    return STATUS_OK;
+}
+
+/* A name that nobody has may be a password in the wrong place. */
+static enum status refuse(struct guard *g, const char *from, struct slice user,
+                          const char *lacks)
+{
+    const struct refusal r = {
+        .kind = REFUSAL_LOGIN, .from = from, .what = "AUTH", .lacks = lacks,
+        .user = access_user_find(rights_access(g->l->rights), user)
+                    ? user
+                    : slice_str("?")};
+
+    g->l->meter.logins[METER_WRONG]++;
+    audit_refused(g->audit, &r, node_now());
+    return STATUS_UNAUTHENTICATED;
+}
+
+static void end(struct logins *d, struct attempt *a, enum status st)
+{
+    struct slice name = slice_str(a->user);
+    struct pass *p;
+
+    TAILQ_REMOVE(&d->attempts, a, next);
+    d->n_attempts--;
+    if (st == STATUS_OK)
+        throttle_excuse(&d->throttle, a->pair);
+    if (st == STATUS_UNAUTHENTICATED) {
+        throttle_miss(&d->throttle, a->address, node_now());
+        refuse(d->guard, a->from, name, "secret");
+    }
+    while ((p = TAILQ_FIRST(&a->waiting))) {
+        logins_leave(p);
+        d->guard->l->meter.logins[METER_BUSY] += st == STATUS_BUSY;
+        if (st == STATUS_OK)
+            let_in(p, user_of(d->guard, name), NULL);
+        p->events->decided(p, st, st == STATUS_BUSY ? too_many
+                                  : st              ? logins_wrong
+                                                    : "");
+    }
+    explicit_bzero(a, sizeof *a);
+    free(a);
+}
+
+void logins_leave(struct pass *p)
+{
+    if (p->attempt)
+        TAILQ_REMOVE(&p->attempt->waiting, p, in_attempt);
+    p->attempt = NULL;
+}
+
+/* ---- hashing, one after the other ---- */
+
+static void go_on(struct logins *d);
+
+static void run_hashed(struct loop *l, struct post *post)
+{
+    struct logins *d = l->guard->logins;
+    struct hashing *h = CONTAINER_OF(post, struct hashing, post);
+    struct attempt *a = d->hashed;
+    bool same = d->epoch == rights_access(l->rights)->epoch;
+
+    d->hashed = NULL;
+    if (h->match != HASHING_NO_MATCH)
+        remember(d, slice_str(h->hashes[h->match]), slice_str(a->password));
+    else if (h->status != STATUS_OK)
+        end(d, a, STATUS_BUSY);
+    else if (same) /* or the user may have got it meanwhile */
+        end(d, a, STATUS_UNAUTHENTICATED);
+    go_on(d);
+}
+
+static bool hash(struct logins *d, struct attempt *a)
+{
+    struct loop *l = d->guard->l;
+
+    hashing_init(&d->hashing, slice_str(a->password),
+                 user_of(d->guard, slice_str(a->user)));
+    d->hashing.post.run = run_hashed;
+    d->epoch = rights_access(l->rights)->epoch;
+    if (secrets_ask(l, &d->hashing) == STATUS_OK)
+        d->hashed = a;
+    return d->hashed;
+}
+
+static void go_on(struct logins *d)
+{
+    instant now = node_now();
+    struct attempt *a, *next;
+
+    for (a = TAILQ_FIRST(&d->attempts); a; a = next) {
+        const struct access_user *u = user_of(d->guard, slice_str(a->user));
+        next = TAILQ_NEXT(a, next);
+        if (d->hashed)
+            return;
+        if (!instant_reached(now, a->turn))
+            continue;
+        if (is_remembered(d, u, slice_str(a->password)))
+            end(d, a, STATUS_OK);
+        else if (!hash(d, a))
+            end(d, a, STATUS_BUSY);
+    }
+}
+
+void logins_tick(struct guard *g)
+{
+    if (g->logins)
+        go_on(g->logins);
+}
+
+/* ---- beginnings ---- */
+
+static uint64_t key_of(const struct logins *d, const char *from,
+                       struct slice user)
+{
+    uint8_t address[16], mac[MAC_BYTES];
+
+    secret_mac(d->key, slice_of(address, throttle_address(from, address)), user,
+               mac);
+    return get_u64(mac);
+}
+
+static bool has_room(const struct logins *d, uint64_t address, bool suspect)
+{
+    const struct attempt *a;
+    unsigned its = 0, suspects = 0;
+
+    TAILQ_FOREACH(a, &d->attempts, next) {
+        its += a->turn.ms && a->address == address;
+        suspects += a->turn.ms != 0;
+    }
+    return d->n_attempts < LOGINS_WAITING_MAX &&
+           (!suspect ||
+            (its < LOGINS_SUSPECT_MAX && suspects < LOGINS_WAITING_MAX / 2));
+}
+
+/* NULL: there is no room. It counts as a miss until it is known to be none. */
+static struct attempt *attempt_of(struct logins *d, const struct pass *p,
+                                  struct slice user, struct slice password)
+{
+    uint64_t pair = key_of(d, p->from, user);
+    uint64_t address = key_of(d, p->from, slice_of("", 0));
+    instant now = node_now();
+    bool suspect = throttle_suspects(&d->throttle, pair, now) ||
+                   throttle_suspects(&d->throttle, address, now);
+    uint8_t id[MAC_BYTES];
+    struct attempt *a;
+
+    secret_mac(d->key, user, password, id);
+    TAILQ_FOREACH(a, &d->attempts, next)
+        if (secret_same(a->id, id))
+            return a;
+    throttle_miss(&d->throttle, pair, now);
+    if (!has_room(d, address, suspect))
+        return NULL;
+    a = xcalloc(1, sizeof *a);
+    *a = (struct attempt){.address = address, .pair = pair};
+    TAILQ_INIT(&a->waiting);
+    memcpy(a->id, id, sizeof id);
+    memcpy(a->user, user.data, user.size);
+    memcpy(a->password, password.data, password.size);
+    memcpy(a->from, p->from, sizeof a->from);
+    if (suspect)
+        a->turn = throttle_turn(&d->throttle, address, now);
+    TAILQ_INSERT_TAIL(&d->attempts, a, next);
+    d->n_attempts++;
+    return a;
+}
+
+static enum status by_password(struct pass *p, struct slice user,
+                               struct slice password, const char **why)
+{
+    struct logins *d = logins_of(p->guard);
+    const struct access_user *u = user_of(p->guard, user);
+    instant now = node_now();
+    struct attempt *a;
+
+    if ((throttle_is_clear(&d->throttle, now) ||
+         !throttle_suspects(&d->throttle, key_of(d, p->from, user), now)) &&
+        is_remembered(d, u, password))
+        return let_in(p, u, NULL);
+    a = attempt_of(d, p, user, password);
+    *why = too_many;
+    if (!a) {
+        p->guard->l->meter.logins[METER_BUSY]++;
+        return STATUS_BUSY;
+    }
+    if (!a->turn.ms && !d->hashed)
+        hash(d, a); /* else the next tick ends it */
+    TAILQ_INSERT_TAIL(&a->waiting, p, in_attempt);
+    p->attempt = a;
+    return STATUS_INCOMPLETE;
+}
+
+static const struct access_secret *token_of(const struct access_user *u,
+                                            struct slice secret)
+{
+    uint8_t digest[ACCESS_DIGEST_BYTES];
+
+    if (!u || secret.size != SECRET_TOKEN_SIZE - 1)
+        return NULL;
+    secret_digest(secret, digest);
+    for (unsigned i = 0; i < u->n_secrets; i++)
+        if (u->secrets[i].kind == SECRET_TOKEN &&
+            secret_same(u->secrets[i].hash.data, digest))
+            return &u->secrets[i];
+    return NULL;
+}
+
+enum status logins_try(struct pass *p, struct slice user, struct slice secret,
+                       const char **why)
+{
+    struct guard *g = p->guard;
+    const struct access_user *u = user_of(g, user);
+    const struct access_secret *token = token_of(u, secret);
+
+    assert(!p->attempt);
+    *why = "";
+    if (!guard_has_users(g)) {
+        p->unchecked = p->who;
+        return guard_allows(p, 0, "AUTH", why);
+    }
+    *why = logins_need_tls;
+    if (!login_takes_secret(&p->arrival))
+        return refuse(g, p->from, user, "tls");
+    *why = access_name_fits(user) ? access_password_fault(secret)
+                                  : access_name_rule;
+    if (*why)
+        return refuse(g, p->from, user, "secret");
+    *why = "the token has expired";
+    if (token && token->expires && token->expires <= node_wall_ms())
+        return refuse(g, p->from, user, "time");
+    return token ? let_in(p, u, token) : by_password(p, user, secret, why);
+}

@@ -1,0 +1,92 @@
+/* auth.c - AUTH, and what becomes of a connection when rights change.
+ *
+ * While a login is being decided nothing more is read, so what was sent behind
+ * it is the user's. A connection that has to end, or whose watches may show
+ * what its user may not read any more, begins nothing more, gets the answers
+ * that it waits for and no part of a watch, and is closed. The library comes
+ * back, and hears what is left. */
+#include "node/front/logins.h"
+#include "node/front/native/native.h"
+#include "rpc/types.h"
+
+static struct client *client_of(struct pass *p)
+{
+    return CONTAINER_OF(p, struct client, pass);
+}
+
+static void limit(struct client *c)
+{
+    conn_limit(c->conn,
+               c->pass.stranger ? STRANGER_BYTES_MAX : FRAME_PAYLOAD_MAX);
+}
+
+static void answer(struct client *c, uint64_t id, enum status st,
+                   const char *why)
+{
+    struct loop *l = c->native->l;
+    struct auth_reply m = {.status = st,
+                           .epoch = rights_access(l->rights)->epoch};
+    struct buf out = {0};
+
+    if (st == STATUS_OK)
+        m.user = pass_name(&c->pass);
+    else
+        m.detail = slice_str(why);
+    limit(c);
+    auth_reply_encode(&m, &out);
+    native_send(l, native_number(c), id, MESSAGE_AUTH_REPLY, buf_slice(&out));
+    buf_release(&out);
+}
+
+static void on_decided(struct pass *p, enum status st, const char *why)
+{
+    struct client *c = client_of(p);
+
+    answer(c, c->login_id, st, why);
+    if (!c->paused)
+        conn_resume(c->conn);
+}
+
+static void on_news(struct pass *p, enum pass_news news)
+{
+    struct client *c = client_of(p);
+
+    if (news == PASS_CROWDED)
+        conn_close(c->conn, STATUS_BUSY, "too many have not logged in");
+    else if (news == PASS_ENDED || (news == PASS_READS_LESS && c->watches))
+        native_dismiss(c);
+    else
+        limit(c);
+}
+
+static const struct pass_events events = {.news = on_news,
+                                          .decided = on_decided};
+
+void auth_begin(struct client *c, enum pass_way way)
+{
+    pass_begin(&c->pass, c->native->l, c->conn, way, &events);
+    limit(c);
+}
+
+void auth_asked(struct client *c, uint64_t id, struct slice payload)
+{
+    const char *why = "not a login";
+    struct auth_request m;
+    enum status st = auth_request_decode(payload, &m);
+
+    if (st == STATUS_OK && !m.user.size && !m.secret.size) {
+        why = "nobody has logged in";
+        st = c->pass.who ? STATUS_OK : STATUS_UNAUTHENTICATED;
+    } else if (st == STATUS_OK && c->watches) {
+        why = "a connection with watches keeps its user";
+        st = STATUS_INVALID;
+    } else if (st == STATUS_OK) {
+        st = logins_try(&c->pass, m.user, m.secret, &why);
+    }
+    if (st != STATUS_INCOMPLETE) {
+        answer(c, id, st, why);
+        return;
+    }
+    c->login_id = id;
+    conn_pause(c->conn);
+}

@@ -1,0 +1,146 @@
+/* answer.c - see answer.h. */
+#include "node/front/redis/answer.h"
+
+#include "rpc/resp.h"
+
+enum { FORMAT_BYTES = 4 }; /* "txt:" */
+
+void redis_no_array(struct buf *out, unsigned protocol)
+{
+    if (protocol < 3)
+        buf_append(out, "*-1\r\n", 5);
+    else
+        resp_null(out, protocol);
+}
+
+/* Items that are written alike differ in their first byte. */
+static void line(struct buf *out, uint8_t mark, struct slice text)
+{
+    size_t at = out->size;
+
+    resp_error(out, text); /* line ends become blanks */
+    out->data[at] = mark;
+}
+
+static void line_or_bulk(struct buf *out, unsigned protocol, uint8_t mark,
+                         struct slice text)
+{
+    if (protocol < 3)
+        resp_bulk(out, text);
+    else
+        line(out, mark, text);
+}
+
+static void verbatim(struct buf *out, unsigned protocol, struct slice text)
+{
+    size_t at = out->size;
+
+    if (text.size < FORMAT_BYTES) {
+        resp_verbatim(out, protocol, text);
+    } else if (protocol < 3) {
+        resp_bulk(out,
+                  slice_of(text.data + FORMAT_BYTES, text.size - FORMAT_BYTES));
+    } else {
+        resp_bulk(out, text);
+        out->data[at] = '=';
+    }
+}
+
+/* Without the items inside of it. */
+static void write_item(struct buf *out, unsigned protocol,
+                       const struct answer_item *item)
+{
+    char text[ANSWER_DOUBLE_SIZE];
+
+    switch (item->kind) {
+    case ANSWER_NULL:
+        resp_null(out, protocol);
+        break;
+    case ANSWER_NO_ARRAY:
+        redis_no_array(out, protocol);
+        break;
+    case ANSWER_INTEGER:
+        resp_integer(out, item->integer);
+        break;
+    case ANSWER_BOOLEAN:
+        resp_boolean(out, protocol, item->integer);
+        break;
+    case ANSWER_DOUBLE:
+        line_or_bulk(out, protocol, ',',
+                     slice_of(text, answer_double_text(item->number, text)));
+        break;
+    case ANSWER_BYTES:
+        resp_bulk(out, item->bytes);
+        break;
+    case ANSWER_STATUS:
+        line(out, '+', item->bytes);
+        break;
+    case ANSWER_ERROR:
+        resp_error(out, item->bytes);
+        break;
+    case ANSWER_BIG:
+        line_or_bulk(out, protocol, '(', item->bytes);
+        break;
+    case ANSWER_VERBATIM:
+        verbatim(out, protocol, item->bytes);
+        break;
+    case ANSWER_ARRAY:
+        resp_array(out, item->n);
+        break;
+    case ANSWER_SET:
+        resp_set(out, protocol, item->n);
+        break;
+    case ANSWER_MAP:
+        resp_map(out, protocol, item->n / 2);
+        break;
+    case ANSWER_PAIRS:
+        resp_array(out, protocol < 3 ? item->n : item->n / 2);
+        break;
+    case ANSWER_KEYED:
+        if (protocol < 3)
+            resp_array(out, item->n / 2);
+        else
+            resp_map(out, protocol, item->n / 2);
+        break;
+    }
+}
+
+static bool write_whole(struct buf *out, unsigned protocol, struct reader *r)
+{
+    struct {
+        uint32_t left;
+        bool pairs; /* each is an array of its own */
+    } open[ANSWER_DEPTH_MAX + 1];
+    struct answer_item item;
+    unsigned depth = 0;
+
+    do {
+        if (answer_read(r, &item) != STATUS_OK ||
+            (item.n && depth == ANSWER_DEPTH_MAX))
+            return false;
+        if (depth && open[depth].left-- % 2 == 0 && open[depth].pairs)
+            resp_array(out, 2);
+        write_item(out, protocol, &item);
+        if (item.n) {
+            open[++depth].left = item.n;
+            open[depth].pairs =
+                item.kind == (protocol < 3 ? ANSWER_KEYED : ANSWER_PAIRS);
+        }
+        while (depth && !open[depth].left)
+            depth--;
+    } while (depth);
+    return true;
+}
+
+void redis_write_next_answer(struct buf *out, unsigned protocol,
+                             struct reader *r)
+{
+    size_t before = out->size;
+
+    if (write_whole(out, protocol, r))
+        return;
+    out->size = before;
+    r->failed = true;
+    resp_error(out, slice_str("UNKNOWN its answer cannot be read: it may or "
+                              "may not have been executed"));
+}

@@ -1,0 +1,23 @@
+/* answer.h - answers (proto/answer.h) as Redis clients get them. Pure. */
+#ifndef NODE_FRONT_REDIS_ANSWER_H
+#define NODE_FRONT_REDIS_ANSWER_H
+
+#include "proto/answer.h"
+
+/* Append the next answer of `r` as ONE reply of RESP2 or RESP3, whatever the
+ * bytes are: what is no answer becomes an error. */
+void redis_write_next_answer(struct buf *out, unsigned protocol,
+                             struct reader *r);
+
+static inline void redis_write_answer(struct buf *out, unsigned protocol,
+                                      struct slice answer)
+{
+    struct reader r = reader_of(answer);
+
+    redis_write_next_answer(out, protocol, &r);
+}
+
+/* Null where an array is expected. */
+void redis_no_array(struct buf *out, unsigned protocol);
+
+#endif

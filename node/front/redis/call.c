@@ -1,0 +1,230 @@
+/* call.c - see call.h. */
+#include "node/front/redis/call.h"
+
+#include <assert.h>
+
+#include "node/machine/calls/draft.h"
+#include "node/machine/calls/words.h"
+#include "proto/exec.h"
+
+static_assert((int)WORDS_DATABASES == REDIS_DATABASES, "COPY knows them");
+
+enum {
+    ROOM_KEPT = 64 << 10,
+    NOTHING_BYTES = 64 << 20, /* what the names of absent keys take */
+};
+
+bool redis_has_calls(const struct loop *l)
+{
+    return l->shard && shard_map(l->shard)->level >= LEVEL_OF_CALLS;
+}
+
+/* ---- words and keys ---- */
+
+struct call_words redis_call_words(const struct call_kind *kind,
+                                   const struct redis_args *a, struct buf *room)
+{
+    struct slice *words;
+
+    buf_clear(room);
+    words = (void *)buf_grow(room, a->n * sizeof *words);
+    for (uint32_t i = 0; i < a->n; i++)
+        words[i] = redis_arg(a, i);
+    return (struct call_words){kind, words, a->n};
+}
+
+bool redis_keys_move(const struct redis_command *what)
+{
+    const struct call_kind *k = what->call;
+
+    return what->flags & REDIS_SCRIPT ||
+           (k && (!k->first || k->counted || k->number == CALL_SORT ||
+                  k->number == CALL_SORT_RO));
+}
+
+bool redis_each_key(const struct redis_command *what,
+                    const struct redis_args *a, struct buf *room,
+                    call_key *visit, void *arg)
+{
+    unsigned use = what->flags & REDIS_WRITE ? USE_WRITE : USE_READ;
+    int64_t first = what->first, step = what->step, n;
+    int64_t last = what->last < 0 ? (int64_t)a->n + what->last : what->last;
+
+    if (what->call) {
+        struct call_words w = redis_call_words(what->call, a, room);
+        return call_keys(&w, visit, arg);
+    }
+    if (what->flags & REDIS_SCRIPT) {
+        if (!resp_to_integer(redis_arg(a, 2), &n) || n < 1 || n > a->n - 3)
+            return true;
+        first = 3;
+        last = 2 + n;
+        step = 1;
+    }
+    for (int64_t i = first; i && i <= last && i < a->n; i += step)
+        if (!visit(arg, (uint32_t)i, use))
+            return false;
+    return true;
+}
+
+/* ---- the operation ---- */
+
+static bool is_none(void *arg, uint32_t place, unsigned use)
+{
+    (void)arg, (void)place, (void)use;
+    return false;
+}
+
+static bool is_only_read(void *arg, uint32_t place, unsigned use)
+{
+    (void)arg, (void)place;
+    return use == USE_READ;
+}
+
+bool redis_call_operation(struct redis *d, const struct call_kind *kind,
+                          const struct redis_args *a, struct operation *o)
+{
+    struct call_words w = redis_call_words(kind, a, &d->words);
+
+    /* Without STORE it needs neither the log nor room on the disk. */
+    if (kind->number == CALL_SORT && call_keys(&w, is_only_read, NULL))
+        w.kind = call_kind(CALL_SORT_RO);
+    buf_clear(&d->value);
+    call_encode(&w, (uint32_t)rng_next(&d->rng), &d->value, o);
+    return kind->first == 1 || !call_keys(&w, is_none, NULL);
+}
+
+bool redis_call_operation_of(struct redis_client *c,
+                             const struct redis_command *what,
+                             const struct redis_args *a, struct operation *o)
+{
+    struct redis *d = c->door;
+    bool keys = redis_call_operation(d, what->call, a, o), replace;
+    struct call_words w;
+    int64_t database = -1;
+
+    if (what->call->number != CALL_COPY)
+        return keys;
+    w = redis_call_words(what->call, a, &d->words);
+    if (!words_copy(&w, &replace, &database) && database == c->database) {
+        const struct slice plain[] = {w.words[0], w.words[1], w.words[2],
+                                      slice_str("REPLACE")};
+        buf_clear(&d->value);
+        call_encode(&(struct call_words){w.kind, plain, replace ? 4 : 3}, 0,
+                    &d->value, o);
+    }
+    return keys;
+}
+
+void redis_call_made(struct redis *d)
+{
+    if (d->words.cap > ROOM_KEPT)
+        buf_release(&d->words);
+    if (d->value.cap > ROOM_KEPT)
+        buf_release(&d->value);
+}
+
+const char *redis_call_too_large(const struct operation *o)
+{
+    return o->value.size > VALUE_BYTES_MAX
+               ? "ERR not executed: the arguments of this command are more "
+                 "than 16 MiB together"
+               : NULL;
+}
+
+/* ---- where there is nothing ---- */
+
+static enum status read_nothing(void *arg, struct slice key, uint32_t want,
+                                struct slice *record, size_t *size)
+{
+    (void)arg, (void)key, (void)want;
+    *record = slice_str("");
+    *size = 0;
+    return STATUS_NOT_FOUND;
+}
+
+static enum status run_on(struct draft *nothing, const struct operation *o,
+                          struct buf *answer)
+{
+    struct buf room = {0};
+    struct call_words w;
+    enum status st = call_decode(o, &room, &w);
+
+    if (st == STATUS_OK)
+        st = draft_run(nothing, &w, call_chance_of(o), node_wall_ms(), answer);
+    buf_release(&room);
+    return st == STATUS_NOT_MET ? STATUS_OK : st;
+}
+
+static enum status run_all_on(struct draft *nothing, struct slice value,
+                              struct buf *answer)
+{
+    struct operation call;
+    struct reader r;
+    struct exec e;
+    enum status st = exec_decode(value, &e);
+
+    if (st != STATUS_OK)
+        return st;
+    answer_begin(answer, ANSWER_ARRAY, e.n_calls);
+    r = reader_of(e.calls);
+    while (st == STATUS_OK && operation_decode(&r, &call) == STATUS_OK)
+        st = run_on(nothing, &call, answer);
+    return st;
+}
+
+enum status redis_call_on_nothing(const struct operation *o, struct buf *answer)
+{
+    struct draft *nothing = draft_new(&(struct draft_setup){
+        .read = read_nothing, .seed = node_now_us().us,
+        .bytes_max = NOTHING_BYTES});
+    enum status st = o->op == OP_EXEC ? run_all_on(nothing, o->value, answer)
+                                      : run_on(nothing, o, answer);
+
+    draft_free(nothing);
+    return st;
+}
+
+/* ---- the command ---- */
+
+bool redis_answer_call(struct redis_cmd *cmd, const struct operation_reply *r,
+                       struct buf *out)
+{
+    if (r->status == STATUS_TOO_LARGE)
+        cmd->complaint = "not executed: it would read, write or answer too "
+                         "much at once; do it in pieces";
+    if (r->status != STATUS_OK)
+        return false;
+    redis_write_answer(out, cmd->protocol, r->value);
+    return true;
+}
+
+/* Words that name no key make no sense, or ask for help. */
+static void answer_without_keys(struct redis_cmd *cmd)
+{
+    struct buf answer = {0}, *out;
+    enum status st = redis_call_on_nothing(&cmd->op, &answer);
+
+    out = redis_begin(cmd);
+    if (st == STATUS_OK)
+        redis_write_answer(out, cmd->protocol, buf_slice(&answer));
+    else
+        redis_status_error(out, st);
+    buf_release(&answer);
+    redis_end(cmd);
+}
+
+void redis_call(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    struct redis *d = cmd->client->door;
+    bool keys = redis_call_operation_of(cmd->client, cmd->what, a, &cmd->op);
+    const char *error = redis_call_too_large(&cmd->op);
+
+    if (error)
+        redis_fail(cmd, error);
+    else if (keys)
+        redis_go(cmd, redis_answer_call);
+    else
+        answer_without_keys(cmd);
+    redis_call_made(d);
+}

@@ -1,0 +1,350 @@
+/* everywhere.c - a question goes to all loops of all nodes, and the sum of
+ * their answers comes back.
+ *
+ *   who asks -> main loop -+-> loop 0 -> 1 -> ... -> main loop -+-> who asks
+ *                          +-> each other node: the same tour --+
+ *
+ * Every question of a loop takes the same way, so none overtakes another. While
+ * an errand is on its tour the main loop touches only what is marked as its
+ * own.
+ *
+ * Only so much is under way that the links have room for it: who publishes
+ * faster than the slowest node takes it has to wait, and nothing is lost. */
+#include "node/front/redis/messages.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/front/redis/script.h"
+#include "node/shell/links.h"
+#include "node/shell/post.h"
+#include "proto/base/log.h"
+#include "proto/glob.h"
+
+enum {
+    ANSWER_MS = 1000,
+    OUT_BYTES = 8 << 20,   /* of questions under way; or one larger one */
+    LINK_BYTES = 44 << 20, /* wait for a node, with all else: it gets no more */
+    LINK_LATE_BYTES = 16 << 20,
+};
+
+struct errand {
+    struct post post;
+    struct buf bytes;
+    struct question question; /* they say */
+    struct buf tally;         /* of this node's loops */
+    unsigned next;            /* the loop to ask */
+    uint32_t from;            /* the node that asks; 0: this one, and then: */
+    struct loop *asker;
+    struct buf ids;
+    bool near;
+    redis_heard *heard;
+
+    /* The main loop's own. */
+    TAILQ_ENTRY(errand) in_open; /* or among the waiting */
+    struct buf others;        /* the tally of other nodes */
+    bool toured;
+    instant until;
+    unsigned n_owing;
+    uint32_t *owing;          /* nodes */
+};
+
+/* The main loop's. */
+struct everywhere {
+    TAILQ_HEAD(, errand) waiting, open; /* oldest first */
+    size_t out_bytes;                   /* of the open ones */
+    bool starting;
+    uint64_t last_id;
+    unsigned n_late;
+    uint32_t late[NODE_COUNT_MAX]; /* nodes that are not waited for */
+};
+
+struct everywhere *redis_everywhere_new(uint64_t seed)
+{
+    struct everywhere *e = xcalloc(1, sizeof *e);
+
+    TAILQ_INIT(&e->open);
+    TAILQ_INIT(&e->waiting);
+    e->last_id = seed; /* answers to an earlier process are not ours */
+    return e;
+}
+
+static void errand_free(struct errand *x)
+{
+    buf_release(&x->bytes);
+    buf_release(&x->tally);
+    buf_release(&x->ids);
+    buf_release(&x->others);
+    free(x->owing);
+    free(x);
+}
+
+/* False: it is not among them. */
+static bool take_out(uint32_t *nodes, unsigned *n, uint32_t node)
+{
+    for (unsigned i = 0; i < *n; i++)
+        if (nodes[i] == node) {
+            nodes[i] = nodes[--*n];
+            return true;
+        }
+    return false;
+}
+
+/* ---- what one loop says ---- */
+
+static void list_channels(const struct redis *d, const struct question_row *row,
+                          struct buf *tally)
+{
+    const struct topic *ch;
+
+    TAILQ_FOREACH(ch, &d->channels.in[row->space], in_space)
+        if (slice_equal(row->name, slice_str("*")) ||
+            glob_match(row->name, channel_name(ch)))
+            tally_name(tally, channel_name(ch));
+}
+
+static uint32_t count_of(struct redis *d, enum question_kind kind,
+                         const struct question_row *row)
+{
+    const struct topic *ch;
+
+    if (kind == QUESTION_PUBLISH)
+        return redis_push(d, row, row->name);
+    if (kind == QUESTION_KILL || kind == QUESTION_FORGET)
+        return redis_script_asked(d, kind);
+    if (kind == QUESTION_SETTLED)
+        return redis_notify_setting(d->l) != get_u32(row->text.data) ||
+               (d->channels.of_keys && !redis_notify_is_ready(d));
+    ch = channels_find(&d->channels, row->space, row->name);
+    return ch ? ch->count : 0;
+}
+
+static void answer_here(struct redis *d, struct errand *x)
+{
+    struct reader r = reader_of(x->question.body);
+    struct question_row row;
+
+    for (uint32_t i = 0; question_next(&r, &row); i++)
+        if (x->question.kind == QUESTION_CHANNELS)
+            list_channels(d, &row, &x->tally);
+        else
+            tally_count(&x->tally, i, count_of(d, x->question.kind, &row));
+}
+
+/* ---- the way back ---- */
+
+static void run_heard(struct loop *to, struct post *p)
+{
+    struct errand *x = CONTAINER_OF(p, struct errand, post);
+    const struct question answer = tally_of(&x->tally);
+
+    x->heard(redis_of(to), &x->question, &answer, buf_slice(&x->ids));
+    errand_free(x);
+}
+
+static void start_waiting(struct redis *d);
+
+static void finish_if_whole(struct redis *d, struct errand *x)
+{
+    struct question others;
+
+    if (!x->toured || x->n_owing)
+        return;
+    TAILQ_REMOVE(&d->everywhere->open, x, in_open);
+    d->everywhere->out_bytes -= x->bytes.size;
+    others = tally_of(&x->others);
+    if (!tally_merge(&x->tally, &others))
+        assert(!"both answer its question");
+    x->post.run = run_heard;
+    post_to(d->l, x->asker, &x->post);
+    start_waiting(d);
+}
+
+static void run_toured(struct loop *to, struct post *p)
+{
+    struct errand *x = CONTAINER_OF(p, struct errand, post);
+
+    if (x->from) {
+        (void)links_mail(to->node, x->from, DOOR_REDIS, buf_slice(&x->tally),
+                         LINK_BYTES);
+        errand_free(x);
+        return;
+    }
+    x->toured = true;
+    finish_if_whole(redis_of(to), x);
+}
+
+/* ---- the way there ---- */
+
+static void run_tour(struct loop *to, struct post *p)
+{
+    struct errand *x = CONTAINER_OF(p, struct errand, post);
+    struct node *n = to->node;
+
+    answer_here(redis_of(to), x);
+    if (++x->next == n->n_loops)
+        p->run = run_toured;
+    post_to(to, &n->loops[x->next % n->n_loops], p);
+}
+
+/* On the main loop. */
+static void begin_tour(struct loop *l, struct errand *x)
+{
+    tally_begin(&x->tally, &x->question);
+    x->post.run = run_tour;
+    run_tour(l, &x->post);
+}
+
+static bool is_late(const struct everywhere *e, uint32_t node)
+{
+    for (unsigned i = 0; i < e->n_late; i++)
+        if (e->late[i] == node)
+            return true;
+    return false;
+}
+
+static void send_to_others(struct redis *d, struct errand *x)
+{
+    const struct cluster_map *map = shard_map(d->l->shard);
+    struct node *n = d->l->node;
+
+    x->owing = xcalloc(map->n_nodes, sizeof *x->owing);
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        uint32_t node = map->nodes[i].id;
+        bool late = is_late(d->everywhere, node);
+        if (links_mail(n, node, DOOR_REDIS, buf_slice(&x->bytes),
+                       late ? LINK_LATE_BYTES : LINK_BYTES) && !late)
+            x->owing[x->n_owing++] = node;
+    }
+    redis_hurry(d);
+}
+
+static void start(struct redis *d, struct errand *x)
+{
+    question_set_id(&x->bytes, ++d->everywhere->last_id);
+    if (question_decode(buf_slice(&x->bytes), &x->question) != STATUS_OK)
+        assert(!"a question of our own");
+    tally_begin(&x->others, &x->question);
+    x->until = instant_add(node_now(), MS(ANSWER_MS));
+    TAILQ_INSERT_TAIL(&d->everywhere->open, x, in_open);
+    d->everywhere->out_bytes += x->bytes.size;
+    if (!x->near && d->l->shard)
+        send_to_others(d, x);
+    begin_tour(d->l, x);
+}
+
+static void start_waiting(struct redis *d)
+{
+    struct everywhere *e = d->everywhere;
+    struct errand *x;
+
+    if (e->starting)
+        return; /* one has ended at once */
+    e->starting = true;
+    while ((x = TAILQ_FIRST(&e->waiting)) &&
+           (!e->out_bytes || e->out_bytes + x->bytes.size <= OUT_BYTES)) {
+        TAILQ_REMOVE(&e->waiting, x, in_open);
+        start(d, x);
+    }
+    e->starting = false;
+}
+
+static void run_asked(struct loop *to, struct post *p)
+{
+    struct errand *x = CONTAINER_OF(p, struct errand, post);
+
+    TAILQ_INSERT_TAIL(&redis_of(to)->everywhere->waiting, x, in_open);
+    start_waiting(redis_of(to));
+}
+
+void redis_ask_everywhere(struct redis *d, struct buf *question,
+                          struct buf *ids, bool near, redis_heard *heard)
+{
+    struct errand *x = xmalloc(sizeof *x);
+
+    *x = (struct errand){.post = {.run = run_asked, .bytes = question->size},
+                         .bytes = *question, .asker = d->l, .ids = *ids,
+                         .near = near, .heard = heard};
+    *question = *ids = (struct buf){0};
+    post_to(d->l, &d->l->node->loops[0], &x->post);
+}
+
+/* ---- other nodes ---- */
+
+static bool take_answer(struct redis *d, uint32_t node,
+                        const struct question *answer)
+{
+    struct everywhere *e = d->everywhere;
+    struct errand *x;
+
+    if (take_out(e->late, &e->n_late, node))
+        log_info("messages_answered", "node=%u", node);
+    TAILQ_FOREACH(x, &e->open, in_open)
+        if (x->question.id == answer->id)
+            break;
+    if (!x)
+        return true;
+    if (!tally_merge(&x->others, answer))
+        return false;
+    take_out(x->owing, &x->n_owing, node);
+    finish_if_whole(d, x);
+    return true;
+}
+
+bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
+{
+    struct question q;
+    struct errand *x;
+
+    if (question_decode(bytes, &q) != STATUS_OK)
+        return false;
+    if (question_is_answer(q.kind))
+        return take_answer(redis_of(l), node, &q);
+    if (post_behind(l->node)) {
+        log_warn("messages_lost", "node=%u why=\"a loop of this node does not "
+                 "keep up\"", node);
+        return true;
+    }
+    x = xcalloc(1, sizeof *x);
+    x->post.bytes = bytes.size;
+    x->from = node;
+    buf_append(&x->bytes, bytes.data, bytes.size);
+    x->question = q;
+    x->question.body.data = x->bytes.data + QUESTION_HEADER_BYTES;
+    begin_tour(l, x);
+    return true;
+}
+
+static void note_late(struct everywhere *e, uint32_t node)
+{
+    if (is_late(e, node) || e->n_late == NODE_COUNT_MAX)
+        return;
+    e->late[e->n_late++] = node;
+    log_warn("messages_not_answered", "node=%u", node);
+}
+
+void redis_everywhere_tick(struct redis *d)
+{
+    struct everywhere *e = d->everywhere;
+    const struct node *n = d->l->node;
+    instant now;
+
+    if (!e->n_late && TAILQ_EMPTY(&e->open))
+        return;
+    now = node_now();
+    for (unsigned i = e->n_late; i-- > 0;)
+        if (!links_can_mail(n, e->late[i]))
+            e->late[i] = e->late[--e->n_late]; /* it begins anew */
+    for (struct errand *x = TAILQ_FIRST(&e->open), *next; x; x = next) {
+        next = TAILQ_NEXT(x, in_open);
+        for (unsigned i = x->n_owing; i-- > 0;) {
+            uint32_t node = x->owing[i];
+            bool there = links_can_mail(n, node);
+            if (there && instant_reached(now, x->until))
+                note_late(e, node);
+            if (!there || is_late(e, node))
+                x->owing[i] = x->owing[--x->n_owing];
+        }
+        finish_if_whole(d, x);
+    }
+}

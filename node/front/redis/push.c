@@ -1,0 +1,164 @@
+/* push.c - a message is given to those of this loop who listen.
+ *
+ * It stands behind the replies to the commands that its client has under way,
+ * unless that is one that blocks, and never inside of the array of an EXEC.
+ * Nobody waits for a client that does not read: it is cut off. */
+#include "node/front/redis/messages.h"
+
+#include "node/front/redis/multi.h"
+#include "proto/glob.h"
+
+enum {
+    PUSHED_ALL_MAX = 2 * ROOM_ALL_MAX, /* wait for all clients of the loop: */
+    PUSHED_FEW = 256 << 10,            /* ... then so much for one */
+};
+
+struct pushing {
+    struct redis *door;
+    const struct question_row *message;
+    struct slice secret;
+    bool known;        /* ... is: */
+    uint64_t keyspace; /* as rights.h wants it */
+    uint32_t count;
+};
+
+void redis_push_begin(struct buf *out, unsigned protocol, unsigned n)
+{
+    size_t at = out->size;
+
+    resp_array(out, n);
+    if (protocol > 2)
+        out->data[at] = '>';
+}
+
+/* ---- where it goes ---- */
+
+static void count_early(struct redis_client *c, size_t bytes)
+{
+    c->early += bytes;
+    c->door->early += bytes;
+}
+
+/* Append to what comes back, then push_end(). NULL: it is cut off. */
+static struct buf *push_begin(struct redis_client *c)
+{
+    static const struct redis_command none = {.name = ""};
+    struct redis_cmd *last = TAILQ_LAST(&c->cmds, redis_cmds);
+
+    if (redis_multi_is_replying(c))
+        return &c->pushes;
+    if (!last || c->block)
+        return conn_begin_bytes(c->conn);
+    if (!last->done) {
+        last = redis_cmd_new(c, &none);
+        if (!last) {
+            redis_cut_off(c);
+            return NULL;
+        }
+        last->done = true;
+    }
+    return &last->reply;
+}
+
+static void push_end(struct redis_client *c, const struct buf *out,
+                     size_t bytes)
+{
+    if (out != &c->pushes && (!c->count || c->block))
+        conn_end_bytes(c->conn);
+    else
+        count_early(c, bytes);
+}
+
+void redis_push_kept(struct redis_client *c)
+{
+    struct buf kept = c->pushes, *out;
+
+    c->pushes = (struct buf){0};
+    count_early(c, -kept.size);
+    out = push_begin(c);
+    if (out) {
+        buf_append(out, kept.data, kept.size);
+        push_end(c, out, kept.size);
+    }
+    buf_release(&kept);
+}
+
+/* ---- who gets it ---- */
+
+static bool may_read(struct pushing *p, const struct holder *h)
+{
+    char name[REDIS_KEYSPACE_SIZE];
+
+    if (!h || h->rights & RIGHT_READ)
+        return h;
+    if (!p->known)
+        p->keyspace = guard_keyspace(
+            p->door->l, redis_keyspace(p->message->database, name));
+    p->known = true;
+    return rights_cover(h, RIGHT_READ, p->keyspace, p->secret);
+}
+
+static bool is_too_slow(const struct redis_client *c, size_t size)
+{
+    size_t own = conn_pending(c->conn) + c->early + size;
+    size_t all = conn_set_pending(c->door->l->conns) + c->door->early + size;
+
+    return own > (all > PUSHED_ALL_MAX ? PUSHED_FEW : REDIS_PUSHED_MAX);
+}
+
+static void write_message(struct buf *out, unsigned protocol,
+                          const struct topic *by,
+                          const struct question_row *m)
+{
+    static const char *const kinds[SPACES] = {"message", "pmessage",
+                                              "smessage"};
+
+    redis_push_begin(out, protocol, by->space == SPACE_PATTERNS ? 4 : 3);
+    resp_bulk_text(out, kinds[by->space]);
+    if (by->space == SPACE_PATTERNS)
+        resp_bulk(out, channel_name(by));
+    resp_bulk(out, m->name);
+    resp_bulk(out, m->text);
+}
+
+static void give(struct pushing *p, const struct topic *by)
+{
+    const struct subscription *s;
+
+    TAILQ_FOREACH(s, &by->listeners, in_channel) {
+        struct redis_client *c =
+            CONTAINER_OF(s->subscriber, struct redis_client, subscriber);
+        struct buf *out;
+        size_t before;
+        if (c->ending || conn_closing(c->conn) || !may_read(p, c->pass.who))
+            continue;
+        if (is_too_slow(c, p->message->name.size + p->message->text.size)) {
+            redis_cut_off(c);
+            continue;
+        }
+        out = push_begin(c);
+        if (!out)
+            continue;
+        before = out->size;
+        write_message(out, c->protocol, by, p->message);
+        push_end(c, out, out->size - before);
+        p->count++;
+    }
+}
+
+uint32_t redis_push(struct redis *d, const struct question_row *message,
+                    struct slice secret)
+{
+    struct pushing p = {.door = d, .message = message, .secret = secret};
+    const struct topic *ch =
+        channels_find(&d->channels, message->space, message->name);
+
+    if (ch)
+        give(&p, ch);
+    if (message->space == SPACE_SHARDS)
+        return p.count;
+    TAILQ_FOREACH(ch, &d->channels.in[SPACE_PATTERNS], in_space)
+        if (glob_match(channel_name(ch), message->name))
+            give(&p, ch);
+    return p.count;
+}

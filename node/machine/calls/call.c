@@ -1,0 +1,222 @@
+/* call.c - what the functions of calls have in common; see call.h. */
+#include "node/machine/calls/call.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+void call_stop(struct call *c, enum status why)
+{
+    if (c->stop == STATUS_OK)
+        c->stop = why;
+}
+
+bool call_over(struct call *c)
+{
+    if (c->out->size - c->begins > CALL_ANSWER_MAX)
+        call_stop(c, STATUS_TOO_LARGE);
+    return c->stop != STATUS_OK || c->failed;
+}
+
+bool call_lost(struct call *c)
+{
+    return call_over(c) && (c->failed || c->stop != STATUS_INCOMPLETE ||
+                            c->out->size - c->begins > CALL_ANSWER_MAX);
+}
+
+/* ---- errors ---- */
+
+void call_error(struct call *c, const char *format, ...)
+{
+    char text[512];
+    va_list list;
+
+    if (c->failed)
+        return;
+    va_start(list, format);
+    vsnprintf(text, sizeof text, format, list);
+    va_end(list);
+    for (char *at = text; *at; at++)
+        if (*at == '\r' || *at == '\n')
+            *at = ' ';
+    c->failed = true;
+    c->out->size = c->begins;
+    answer_text(c->out, ANSWER_ERROR, slice_str(text));
+}
+
+void call_syntax_error(struct call *c)
+{
+    call_error(c, "ERR syntax error");
+}
+
+void call_wrong_type(struct call *c)
+{
+    call_error(c, "WRONGTYPE Operation against a key holding the wrong kind of "
+                  "value");
+}
+
+void call_arity_error(struct call *c)
+{
+    call_error(c, "ERR wrong number of arguments for '%s' command",
+               c->kind->name);
+}
+
+/* ---- numbers ---- */
+
+bool call_integer(struct call *c, uint32_t i, const char *error, int64_t *out)
+{
+    if (call_word_integer(c->words[i], out))
+        return true;
+    call_error(c, "%s",
+               error ? error : "ERR value is not an integer or out of range");
+    return false;
+}
+
+bool call_integer_in(struct call *c, uint32_t i, int64_t least, int64_t most,
+                     const char *error, int64_t *out)
+{
+    if (!call_integer(c, i, error, out))
+        return false;
+    if (*out >= least && *out <= most)
+        return true;
+    if (error)
+        call_error(c, "%s", error);
+    else
+        call_error(c, "ERR value is out of range, value must between %lld and "
+                      "%lld", (long long)least, (long long)most);
+    return false;
+}
+
+bool call_text_double(struct slice text, double *out)
+{
+    enum { TEXT_MAX = 5 * 1024, EXACT_DIGITS = 15 };
+    char copy[TEXT_MAX + 1], *end;
+    int64_t whole;
+
+    if (text.size <= EXACT_DIGITS && call_word_integer(text, &whole)) {
+        *out = (double)whole;
+        return true;
+    }
+    if (!text.size || text.size > TEXT_MAX || isspace(text.data[0]))
+        return false;
+    memcpy(copy, text.data, text.size);
+    copy[text.size] = '\0';
+    errno = 0;
+    *out = strtod(copy, &end);
+    return end == copy + text.size && !isnan(*out) &&
+           !(errno == ERANGE && (isinf(*out) || *out == 0));
+}
+
+bool call_double(struct call *c, uint32_t i, const char *error, double *out)
+{
+    if (call_text_double(c->words[i], out))
+        return true;
+    call_error(c, "%s", error ? error : "ERR value is not a valid float");
+    return false;
+}
+
+bool call_timeout(struct call *c, uint32_t i)
+{
+    double seconds;
+
+    if (!call_double(c, i, "ERR timeout is not a float or out of range",
+                     &seconds))
+        return false;
+    if (seconds < 0)
+        call_error(c, "ERR timeout is negative");
+    else if (seconds * 1000 >= (double)INT64_MAX - (double)c->clock_ms)
+        call_error(c, "ERR timeout is out of range");
+    return !c->failed;
+}
+
+bool call_several_pop(struct call *c, const char *first, const char *last,
+                      struct several_pop *out)
+{
+    uint32_t i = (uint32_t)c->kind->counted;
+    int64_t keys, count = 1;
+
+    if (!call_integer_in(c, i++, 1, INT64_MAX,
+                         "ERR numkeys should be greater than 0", &keys))
+        return false;
+    i += (uint32_t)MIN_OF(keys, (int64_t)c->n);
+    if (!call_is(c, i, first) && !call_is(c, i, last))
+        call_syntax_error(c);
+    if (i + 2 < c->n && call_is(c, i + 1, "COUNT"))
+        call_integer_in(c, i + 2, 1, INT64_MAX,
+                        "ERR count should be greater than 0", &count);
+    if (c->n != i + 1 && (c->n != i + 3 || !call_is(c, i + 1, "COUNT")))
+        call_syntax_error(c);
+    *out = (struct several_pop){(uint32_t)keys, call_is(c, i, last),
+                                (uint64_t)count};
+    return !c->failed &&
+           (!(c->kind->traits & CALL_BLOCKS) || call_timeout(c, 1));
+}
+
+/* ---- memory ---- */
+
+void *call_alloc(struct call *c, size_t size)
+{
+    void *at = arena_alloc(&c->memory, size);
+
+    if (!at)
+        call_stop(c, STATUS_TOO_LARGE);
+    return at;
+}
+
+struct slice call_keep(struct call *c, struct slice bytes)
+{
+    void *at = bytes.size ? call_alloc(c, bytes.size) : NULL;
+
+    return at ? slice_of(memcpy(at, bytes.data, bytes.size), bytes.size)
+              : slice_str("");
+}
+
+/* ---- the host ---- */
+
+bool call_read(struct call *c, struct slice key, uint32_t want,
+               struct held *out)
+{
+    enum status st = STATUS_OK;
+
+    *out = (struct held){0};
+    if (key.size && key.size <= KEY_BYTES_MAX) /* SORT makes up any */
+        st = c->host->read(c, key, want, out);
+    if (st != STATUS_OK) {
+        call_stop(c, st);
+        *out = (struct held){0};
+    }
+    return out->present;
+}
+
+void call_write(struct call *c, struct slice key, const struct held *h)
+{
+    if (!call_over(c))
+        call_stop(c, c->host->write(c, key, h));
+}
+
+void call_remove(struct call *c, struct slice key)
+{
+    if (!call_over(c))
+        call_stop(c, c->host->remove(c, key));
+}
+
+void call_expire(struct call *c, struct slice key, uint64_t deadline)
+{
+    if (!call_over(c))
+        call_stop(c, c->host->expire(c, key, deadline));
+}
+
+void call_rename(struct call *c, struct slice from, struct slice to)
+{
+    if (!call_over(c))
+        call_stop(c, c->host->rename(c, from, to));
+}
+
+void call_deed(struct call *c, struct slice key, enum deed deed)
+{
+    if (c->host->deed && !call_over(c))
+        c->host->deed(c, key, deed);
+}

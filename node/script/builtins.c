@@ -1,0 +1,288 @@
+/* builtins.c - functions of Lua's own libraries that would get past the
+ * sandbox: they reach files or byte code, pass by metatables, run long without
+ * calling anything, or are known to fail on extreme arguments. */
+#include "node/script/sandbox.h"
+
+#include <limits.h>
+#include <math.h>
+
+enum { CHECK_EVERY = 4096 }; /* steps of a loop */
+
+/* ---- errors ---- */
+
+/* As in Redis, the error of a command is told as its text. */
+static int protected_call(lua_State *L)
+{
+    int n = sandbox_guarded(L);
+
+    sandbox_check(L);
+    if (!lua_toboolean(L, 1) && lua_istable(L, 2)) {
+        lua_getfield(L, 2, "err");
+        if (lua_isstring(L, -1))
+            lua_replace(L, 2);
+        lua_settop(L, 2);
+    }
+    return n;
+}
+
+/* Behind an error of the hook no hook is called: nothing could end a handler.*/
+static int handle(lua_State *L)
+{
+    if (sandbox_of(L)->scene->stop != STATUS_OK)
+        return 1;
+    lua_pushvalue(L, lua_upvalueindex(1));
+    lua_insert(L, 1);
+    lua_call(L, lua_gettop(L) - 1, 1);
+    return 1;
+}
+
+static int handled_call(lua_State *L)
+{
+    luaL_checkany(L, 2);
+    lua_settop(L, 2);
+    lua_pushcclosure(L, handle, 1);
+    return sandbox_guarded(L);
+}
+
+/* ---- code ---- */
+
+static int load_text(lua_State *L)
+{
+    struct slice text = sandbox_string(L, 1);
+    const char *name = luaL_optstring(L, 2, lua_tostring(L, 1));
+
+    if (!sandbox_compile(L, text, name))
+        return 1;
+    lua_pushnil(L);
+    lua_insert(L, -2);
+    return 2;
+}
+
+static int load_pieces(lua_State *L)
+{
+    luaL_Buffer all;
+
+    luaL_checktype(L, 1, LUA_TFUNCTION);
+    lua_pushstring(L, luaL_optstring(L, 2, "=(load)"));
+    lua_insert(L, 2);
+    lua_settop(L, 2);
+    luaL_buffinit(L, &all);
+    for (;;) {
+        lua_pushvalue(L, 1);
+        lua_call(L, 0, 1);
+        if (!lua_isnil(L, -1) && !lua_isstring(L, -1))
+            return luaL_error(L, "reader function must return a string");
+        if (!lua_objlen(L, -1))
+            break;
+        luaL_addvalue(&all);
+    }
+    lua_pop(L, 1);
+    luaL_pushresult(&all);
+    lua_replace(L, 1);
+    return load_text(L);
+}
+
+static int collect(lua_State *L)
+{
+    const char *what = luaL_optstring(L, 1, "collect");
+
+    sandbox_of(L)->spoiled |= !strncmp(what, "set", 3) || !strcmp(what, "stop");
+    return sandbox_guarded(L);
+}
+
+/* ---- tables ---- */
+
+static int change_raw(lua_State *L)
+{
+    sandbox_writable(L, 1);
+    return sandbox_guarded(L);
+}
+
+static int read_raw(lua_State *L)
+{
+    if (sandbox_real(L, 1))
+        lua_replace(L, 1);
+    return sandbox_guarded(L);
+}
+
+static int all_pairs(lua_State *L)
+{
+    if (!sandbox_real(L, 1))
+        return sandbox_guarded(L);
+    lua_rawgeti(L, LUA_REGISTRYINDEX, sandbox_of(L)->globals);
+    lua_getfield(L, -1, "next");
+    lua_pushvalue(L, 1);
+    lua_pushnil(L);
+    return 3;
+}
+
+static int unpack_all(lua_State *L)
+{
+    int64_t first, last;
+
+    luaL_checktype(L, 1, LUA_TTABLE);
+    first = luaL_optint(L, 2, 1);
+    last = luaL_opt(L, luaL_checkint, 3, (int)lua_objlen(L, 1));
+    if (last - first >= LUAI_MAXCSTACK ||
+        !lua_checkstack(L, (int)MAX_OF(last - first + 1, 0)))
+        return luaL_error(L, "too many results to unpack");
+    for (int64_t i = first; i <= last; i++)
+        lua_rawgeti(L, 1, (int)i);
+    return (int)MAX_OF(last - first + 1, 0);
+}
+
+/* A table with few elements can have any length. */
+static int length_of(lua_State *L)
+{
+    luaL_checktype(L, 1, LUA_TTABLE);
+    return (int)MIN_OF(lua_objlen(L, 1), (size_t)INT_MAX - 1);
+}
+
+static void move(lua_State *L, int from, int to)
+{
+    if (to % CHECK_EVERY == 0)
+        sandbox_check(L);
+    lua_rawgeti(L, 1, from);
+    lua_rawseti(L, 1, to);
+}
+
+static int insert(lua_State *L)
+{
+    int end = length_of(L) + 1, at = end;
+
+    sandbox_writable(L, 1);
+    if (lua_gettop(L) == 3)
+        at = luaL_checkint(L, 2);
+    else if (lua_gettop(L) != 2)
+        return luaL_error(L, "wrong number of arguments to 'insert'");
+    for (int i = end; i > at; i--)
+        move(L, i - 1, i);
+    lua_rawseti(L, 1, at);
+    return 0;
+}
+
+static int take_out(lua_State *L)
+{
+    int last = length_of(L), at = luaL_optint(L, 2, last);
+
+    if (at < 1 || at > last)
+        return 0;
+    lua_rawgeti(L, 1, at);
+    for (int i = at; i < last; i++)
+        move(L, i + 1, i);
+    lua_pushnil(L);
+    lua_rawseti(L, 1, last);
+    return 1;
+}
+
+static int less(lua_State *L)
+{
+    lua_pushboolean(L, lua_lessthan(L, 1, 2));
+    return 1;
+}
+
+/* With a function to call, the hook sees each step. */
+static int sort(lua_State *L)
+{
+    luaL_checktype(L, 1, LUA_TTABLE);
+    if (lua_objlen(L, 1) > INT_MAX / 2)
+        return luaL_error(L, "array too big");
+    if (lua_isnoneornil(L, 2)) {
+        lua_settop(L, 1);
+        lua_pushcfunction(L, less);
+    }
+    return sandbox_guarded(L);
+}
+
+/* ---- strings and numbers ---- */
+
+static int repeat(lua_State *L)
+{
+    struct sandbox *s = sandbox_of(L);
+    struct slice text = sandbox_string(L, 1);
+    int n = luaL_checkint(L, 2);
+    size_t size = n > 0 ? text.size * (size_t)n : 0, have = text.size;
+    uint8_t *at;
+
+    buf_clear(&s->text);
+    at = sandbox_text(L, size);
+    if (size)
+        memcpy(at, text.data, have);
+    for (; have < size; have *= 2)
+        memcpy(at + have, at, MIN_OF(have, size - have));
+    sandbox_push(L, slice_of(at, size));
+    return 1;
+}
+
+/* The least integer has no negative: the library would overrun its buffer. */
+static int to_hex(lua_State *L)
+{
+    double digits = lua_isnone(L, 2) ? 8 : luaL_checknumber(L, 2);
+
+    luaL_checknumber(L, 1);
+    lua_settop(L, 1);
+    lua_pushnumber(L, digits < -8 ? -8 : digits <= 8 ? digits : 8);
+    return sandbox_guarded(L);
+}
+
+/* drand48(3), so that a seed gives what it gives in Redis. */
+static double next_random(struct sandbox *s)
+{
+    s->random = (s->random * 0x5deece66du + 11) & ((UINT64_C(1) << 48) - 1);
+    return (double)((s->random >> 17) % INT32_MAX) / INT32_MAX;
+}
+
+static int pick(lua_State *L)
+{
+    double r = next_random(sandbox_of(L)), low, high;
+    int n = lua_gettop(L);
+
+    if (n > 2)
+        return luaL_error(L, "wrong number of arguments");
+    if (n) {
+        low = n == 2 ? luaL_checkint(L, 1) : 1;
+        high = luaL_checkint(L, n);
+        luaL_argcheck(L, low <= high, n, "interval is empty");
+        r = floor(r * (high - low + 1)) + low;
+    }
+    lua_pushnumber(L, r);
+    return 1;
+}
+
+static int seed(lua_State *L)
+{
+    sandbox_of(L)->random =
+        (uint64_t)(uint32_t)luaL_checkint(L, 1) << 16 | 0x330e;
+    return 0;
+}
+
+void builtins_open(lua_State *L)
+{
+    /* No hook is called in the finalizer of a proxy. */
+    static const char *const gone[] = {"dofile", "loadfile", "print",
+                                       "newproxy"};
+    static const struct {
+        const char *library, *name;
+        lua_CFunction function;
+    } own[] = {
+        {"_G", "pcall", protected_call},    {"_G", "xpcall", handled_call},
+        {"_G", "loadstring", load_text},    {"_G", "load", load_pieces},
+        {"_G", "collectgarbage", collect},  {"_G", "rawset", change_raw},
+        {"_G", "setmetatable", change_raw}, {"_G", "rawget", read_raw},
+        {"_G", "next", read_raw},           {"_G", "pairs", all_pairs},
+        {"_G", "unpack", unpack_all},       {"table", "insert", insert},
+        {"table", "remove", take_out},      {"table", "sort", sort},
+        {"string", "rep", repeat},          {"bit", "tohex", to_hex},
+        {"math", "random", pick},           {"math", "randomseed", seed},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(gone); i++) {
+        lua_pushnil(L);
+        lua_setglobal(L, gone[i]);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(own); i++) {
+        lua_getglobal(L, own[i].library);
+        sandbox_guard(L, own[i].name, own[i].function);
+        lua_pop(L, 1);
+    }
+}

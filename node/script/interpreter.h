@@ -1,0 +1,20 @@
+/* interpreter.h - Lua 5.1 as Redis 7.0 has it, for scenes.
+ *
+ * One thread at a time. It keeps the scripts that it has compiled, within some
+ * MiB; nothing else of one script stays for the next. */
+#ifndef NODE_SCRIPT_INTERPRETER_H
+#define NODE_SCRIPT_INTERPRETER_H
+
+#include "node/machine/calls/scene.h"
+
+/* Of the thread that runs it. */
+enum { INTERPRETER_STACK_BYTES = 16 << 20 };
+
+struct interpreter;
+struct interpreter *interpreter_new(void);
+void interpreter_free(struct interpreter *i);
+
+/* Set the three fields of `tools` that are about it. */
+void interpreter_lend(struct interpreter *i, struct scene_tools *tools);
+
+#endif

@@ -1,0 +1,153 @@
+/* json.c - cjson, with a look at its work before it begins.
+ *
+ * The library takes memory past Lua's allocator, calls nothing that the hook
+ * would see, and loses its buffer if Lua runs out of memory under it. So what
+ * it is going to need is found out first. */
+#include "node/script/sandbox.h"
+
+#include <lua-cjson.h>
+
+enum {
+    DEPTH_MAX = 1000,
+    NUMBER_BYTES = 32,
+    KEPT_BYTES = 1 << 20, /* of its buffer, for the next script */
+};
+
+/* ---- encoding ---- */
+
+static size_t string_bytes(struct slice text)
+{
+    size_t n = text.size + 3;
+
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t c = text.data[i];
+        n += c < ' ' || c == 0x7f ? 5 : c == '"' || c == '\\' || c == '/';
+    }
+    return n;
+}
+
+static void measure(lua_State *L, int depth, size_t *bytes);
+
+static void measure_table(lua_State *L, int depth, size_t *bytes)
+{
+    const struct sandbox *s = sandbox_of(L);
+    double items = 0, last = 0;
+    bool array = true;
+
+    if (depth > DEPTH_MAX || !lua_checkstack(L, 4))
+        luaL_error(L, "Cannot serialise, excessive nesting (%d)", depth);
+    sandbox_check(L);
+    for (lua_pushnil(L); lua_next(L, -2); items++) {
+        if (lua_type(L, -2) == LUA_TSTRING)
+            *bytes += string_bytes(sandbox_string(L, -2));
+        array &= lua_type(L, -2) == LUA_TNUMBER;
+        last = array ? MAX_OF(last, lua_tonumber(L, -2)) : 0;
+        measure(L, depth, bytes);
+        lua_pop(L, 1);
+    }
+    /* Gaps become nulls, unless they are too many; else numbers are names. */
+    if (array && (!s->sparse_ratio || last <= s->sparse_safe ||
+                  last <= items * s->sparse_ratio))
+        *bytes += (size_t)MIN_OF(last, 1e12) * sizeof "null";
+    else
+        *bytes += (size_t)items * NUMBER_BYTES;
+}
+
+/* Add the most that the value on top can take. */
+static void measure(lua_State *L, int depth, size_t *bytes)
+{
+    if (lua_istable(L, -1))
+        measure_table(L, depth + 1, bytes);
+    *bytes += lua_type(L, -1) == LUA_TSTRING
+                  ? string_bytes(sandbox_string(L, -1))
+                  : NUMBER_BYTES;
+    sandbox_expect(L, *bytes);
+}
+
+/* Growing tables of Lua need more for a moment than they keep. */
+static int go_on(lua_State *L, size_t bytes)
+{
+    struct sandbox *s = sandbox_of(L);
+    int n;
+
+    sandbox_expect(L, bytes);
+    s->grace = 2 * bytes + KEPT_BYTES;
+    n = sandbox_guarded(L);
+    s->grace = 0;
+    return n;
+}
+
+static int encode(lua_State *L)
+{
+    size_t bytes = 0;
+
+    if (lua_gettop(L) == 1)
+        measure(L, 0, &bytes);
+    sandbox_of(L)->spoiled |= bytes > KEPT_BYTES;
+    return go_on(L, bytes);
+}
+
+/* ---- decoding ---- */
+
+static int decode(lua_State *L)
+{
+    struct slice text = lua_isstring(L, 1) ? sandbox_string(L, 1)
+                                           : slice_str("");
+    size_t bytes = text.size;
+    bool quoted = false;
+
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t c = text.data[i];
+        quoted ^= c == '"';
+        i += quoted && c == '\\';
+        if (!quoted)
+            bytes += c == '[' || c == '{' ? 80
+                     : c == ':' || c == '"' ? 40
+                     : c == ','             ? 16
+                                            : 0;
+    }
+    return go_on(L, bytes);
+}
+
+/* ---- settings: they last as long as the script ---- */
+
+static int configure(lua_State *L)
+{
+    sandbox_of(L)->spoiled |= lua_gettop(L) > 0;
+    return sandbox_guarded(L);
+}
+
+/* Known before the library is asked, which may fail half way. */
+static int configure_sparse(lua_State *L)
+{
+    struct sandbox *s = sandbox_of(L);
+    int n;
+
+    s->spoiled = true;
+    s->sparse_ratio = 0;
+    n = sandbox_guarded(L);
+    s->sparse_ratio = (int)lua_tointeger(L, -2);
+    s->sparse_safe = (int)lua_tointeger(L, -1);
+    return n;
+}
+
+void json_open(lua_State *L)
+{
+    static const char *const settings[] = {
+        "encode_max_depth",       "decode_max_depth",
+        "encode_keep_buffer",     "encode_number_precision",
+        "encode_invalid_numbers", "decode_invalid_numbers"};
+
+    sandbox_of(L)->sparse_ratio = 2; /* the library's own */
+    sandbox_of(L)->sparse_safe = 10;
+    lua_pushcfunction(L, luaopen_cjson);
+    lua_call(L, 0, 1);
+    sandbox_guard(L, "encode", encode);
+    sandbox_guard(L, "decode", decode);
+    sandbox_guard(L, "encode_sparse_array", configure_sparse);
+    for (size_t i = 0; i < ARRAY_LEN(settings); i++)
+        sandbox_guard(L, settings[i], configure);
+    lua_pushnil(L); /* it would give the functions unguarded */
+    lua_setfield(L, -2, "new");
+    lua_setglobal(L, "cjson");
+}

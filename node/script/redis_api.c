@@ -1,0 +1,243 @@
+/* redis_api.c - the table `redis`, as Redis 7.0 has it for EVAL. */
+#include "node/script/sandbox.h"
+
+#include "node/script/sha.h"
+#include "proto/base/log.h"
+
+enum {
+    LOG_NOTICE = 2,
+    LOG_WARNING = 3,
+    LOG_BYTES = 256, /* of a line */
+    REPL_ALL = 3,
+};
+
+static int raise_error(lua_State *L, const char *error)
+{
+    values_push_error(L, slice_str(error));
+    return lua_error(L);
+}
+
+/* ---- commands ---- */
+
+/* The arguments as words, in the sandbox's scratch. NULL, or an error. */
+static const char *take_words(lua_State *L)
+{
+    struct buf *words = &sandbox_of(L)->words;
+    int n = lua_gettop(L);
+    char text[ANSWER_DOUBLE_SIZE];
+
+    if (!n)
+        return "ERR Please specify at least one argument for this redis lib "
+               "call";
+    buf_clear(words);
+    for (int i = 1; i <= n; i++) {
+        struct slice word;
+        if (lua_type(L, i) == LUA_TNUMBER) { /* Lua itself keeps 14 digits */
+            lua_pushlstring(L, text,
+                            answer_double_text(lua_tonumber(L, i), text));
+            lua_replace(L, i);
+        }
+        if (!lua_isstring(L, i))
+            return "ERR Lua redis lib command arguments must be strings or "
+                   "integers";
+        word = sandbox_string(L, i);
+        buf_append(words, &word, sizeof word);
+    }
+    return NULL;
+}
+
+/* Pushes the answer; false: it is an error. */
+static bool command(lua_State *L)
+{
+    struct sandbox *s = sandbox_of(L);
+    const char *error = take_words(L);
+    struct reader r;
+
+    if (error) {
+        values_push_error(L, slice_str(error));
+        return false;
+    }
+    buf_clear(&s->text);
+    if (!scene_command(s->scene, (const void *)s->words.data,
+                       (uint32_t)lua_gettop(L), s->read_only, &s->text))
+        sandbox_check(L);
+    lua_settop(L, 0);
+    sandbox_expect(L, s->text.size);
+    r = reader_of(buf_slice(&s->text));
+    values_push(L, &r);
+    return s->text.data[0] != ANSWER_ERROR;
+}
+
+static int call(lua_State *L)
+{
+    return command(L) ? 1 : lua_error(L);
+}
+
+static int protected_call(lua_State *L)
+{
+    command(L);
+    return 1;
+}
+
+static int check_rights(lua_State *L)
+{
+    struct sandbox *s = sandbox_of(L);
+    const char *error = take_words(L);
+    enum scene_leave leave;
+
+    if (error)
+        return raise_error(L, error);
+    leave = scene_allows(s->scene, (const void *)s->words.data,
+                         (uint32_t)lua_gettop(L));
+    if (leave == SCENE_NO_COMMAND)
+        return raise_error(L, "ERR Invalid command passed to "
+                              "redis.acl_check_cmd()");
+    lua_pushboolean(L, leave == SCENE_ALLOWED);
+    return 1;
+}
+
+/* ---- answers ---- */
+
+static bool has_one_string(lua_State *L)
+{
+    if (lua_gettop(L) == 1 && lua_type(L, 1) == LUA_TSTRING)
+        return true;
+    values_push_error(L, slice_str("ERR wrong number or type of arguments"));
+    return false;
+}
+
+static int error_reply(lua_State *L)
+{
+    if (has_one_string(L)) {
+        const char *text = lua_tostring(L, 1);
+        values_push_error(L, slice_str(text + (*text == '-')));
+    }
+    return 1;
+}
+
+static int status_reply(lua_State *L)
+{
+    if (has_one_string(L)) {
+        lua_createtable(L, 0, 1);
+        lua_pushvalue(L, 1);
+        lua_setfield(L, -2, "ok");
+    }
+    return 1;
+}
+
+static int set_protocol(lua_State *L)
+{
+    int64_t protocol = sandbox_integer(lua_tonumber(L, 1));
+
+    if (lua_gettop(L) != 1)
+        return raise_error(L, "ERR redis.setresp() requires one argument.");
+    if (protocol != 2 && protocol != 3)
+        return raise_error(L, "ERR RESP version must be 2 or 3.");
+    sandbox_of(L)->protocol = (int)protocol;
+    return 0;
+}
+
+/* ---- the rest ---- */
+
+static int sha_hex(lua_State *L)
+{
+    char sha[EVAL_SHA_BYTES];
+
+    if (lua_gettop(L) != 1)
+        return raise_error(L, "ERR wrong number of arguments");
+    sha_of(lua_isstring(L, 1) ? sandbox_string(L, 1) : slice_str(""), sha);
+    lua_pushlstring(L, sha, sizeof sha);
+    return 1;
+}
+
+/* Nobody can make it look like another line, or part of one. */
+static int write_log(lua_State *L)
+{
+    int64_t level = sandbox_integer(lua_tonumber(L, 1));
+    char line[LOG_BYTES];
+    size_t n = 0;
+
+    if (lua_gettop(L) < 2)
+        return raise_error(L, "ERR redis.log() requires two arguments or "
+                              "more.");
+    if (!lua_isnumber(L, 1))
+        return raise_error(L, "ERR First argument must be a number (log "
+                              "level).");
+    if (level < 0 || level > LOG_WARNING)
+        return raise_error(L, "ERR Invalid debug level.");
+    for (int i = 2; i <= lua_gettop(L); i++) {
+        const char *at = lua_isstring(L, i) ? lua_tostring(L, i) : "";
+        if (n && n < sizeof line)
+            line[n++] = ' ';
+        for (; *at && n < sizeof line; at++)
+            line[n++] = (char)(*at < ' ' || *at > '~' || strchr("\"\\", *at)
+                                   ? '?'
+                                   : *at);
+    }
+    log_write(level == LOG_WARNING  ? LOG_LEVEL_WARN
+              : level == LOG_NOTICE ? LOG_LEVEL_INFO
+                                    : LOG_LEVEL_DEBUG,
+              "script_says", "text=\"%.*s\"", (int)n, line);
+    return 0;
+}
+
+/* What a script writes goes to all replicas, whatever it says. */
+static int set_replication(lua_State *L)
+{
+    if (lua_gettop(L) != 1)
+        return raise_error(L, "ERR redis.set_repl() requires two arguments.");
+    if (sandbox_integer(lua_tonumber(L, 1)) & ~(int64_t)REPL_ALL)
+        return raise_error(L, "ERR Invalid replication flags. Use REPL_AOF, "
+                              "REPL_REPLICA, REPL_ALL or REPL_NONE.");
+    return 0;
+}
+
+static int say_yes(lua_State *L)
+{
+    lua_pushboolean(L, 1);
+    return 1;
+}
+
+/* These two: as outside of Redis' debugger. */
+static int say_no(lua_State *L)
+{
+    lua_pushboolean(L, 0);
+    return 1;
+}
+
+static int say_nothing(lua_State *L)
+{
+    (void)L;
+    return 0;
+}
+
+void redis_api_open(lua_State *L)
+{
+    static const luaL_Reg functions[] = {
+        {"call", call},                {"pcall", protected_call},
+        {"error_reply", error_reply},  {"status_reply", status_reply},
+        {"setresp", set_protocol},     {"acl_check_cmd", check_rights},
+        {"sha1hex", sha_hex},          {"log", write_log},
+        {"set_repl", set_replication}, {"replicate_commands", say_yes},
+        {"breakpoint", say_no},        {"debug", say_nothing},
+        {NULL, NULL}};
+    static const struct {
+        const char *name;
+        int number;
+    } constants[] = {
+        {"LOG_DEBUG", 0},           {"LOG_VERBOSE", 1},
+        {"LOG_NOTICE", LOG_NOTICE}, {"LOG_WARNING", LOG_WARNING},
+        {"REPL_NONE", 0},           {"REPL_AOF", 1},
+        {"REPL_SLAVE", 2},          {"REPL_REPLICA", 2},
+        {"REPL_ALL", REPL_ALL},     {"REDIS_VERSION_NUM", 0x07000f},
+    };
+
+    luaL_register(L, "redis", functions);
+    for (size_t i = 0; i < ARRAY_LEN(constants); i++) {
+        lua_pushinteger(L, constants[i].number);
+        lua_setfield(L, -2, constants[i].name);
+    }
+    lua_pushliteral(L, "7.0.15");
+    lua_setfield(L, -2, "REDIS_VERSION");
+    lua_pop(L, 1);
+}

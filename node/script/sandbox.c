@@ -1,0 +1,259 @@
+/* sandbox.c - see sandbox.h. */
+#include "node/script/sandbox.h"
+
+#include <lua-bitop.h>
+#include <lualib.h>
+#include <stdlib.h>
+
+/* One instruction may compare two strings of many MiB. */
+enum { HOOK_INSTRUCTIONS = 250 };
+
+/* ---- limits ---- */
+
+static void *allocate(void *arg, void *old, size_t old_size, size_t size)
+{
+    struct sandbox *s = arg;
+
+    if (s->scene && size > old_size &&
+        (size > SCENE_SLOW_MEMORY ||
+         s->used + size - old_size > s->limit + s->grace)) {
+        scene_out_of_memory(s->scene);
+        return NULL;
+    }
+    s->used += size - old_size;
+    if (size)
+        return xrealloc(old, size);
+    free(old);
+    return NULL;
+}
+
+/* Lua 5.1 does not collect by itself when memory runs out. */
+static void collect(lua_State *L, struct sandbox *s)
+{
+    lua_gc(L, LUA_GCCOLLECT, 0);
+    s->collect_at =
+        s->used + (s->limit - MIN_OF(s->limit, s->used)) / 2 + s->limit / 64;
+}
+
+void sandbox_check(lua_State *L)
+{
+    if (scene_goes_on(sandbox_of(L)->scene))
+        return;
+    lua_pushnil(L);
+    lua_error(L);
+}
+
+static void hook(lua_State *L, lua_Debug *where)
+{
+    struct sandbox *s = sandbox_of(L);
+
+    (void)where;
+    if (!s->scene)
+        return;
+    s->grace = 0;
+    sandbox_check(L);
+    if (s->used > s->collect_at)
+        collect(L, s);
+}
+
+void sandbox_expect(lua_State *L, size_t bytes)
+{
+    struct sandbox *s = sandbox_of(L);
+
+    if (bytes <= s->limit - MIN_OF(s->limit, s->used))
+        return;
+    collect(L, s);
+    if (bytes > s->limit - MIN_OF(s->limit, s->used))
+        scene_out_of_memory(s->scene);
+    sandbox_check(L);
+}
+
+uint8_t *sandbox_text(lua_State *L, size_t size)
+{
+    struct buf *text = &sandbox_of(L)->text;
+
+    sandbox_expect(L, MIN_OF(size, SIZE_MAX / 2) + text->size);
+    buf_reserve(text, size + 1); /* so that it is somewhere */
+    return buf_grow(text, size);
+}
+
+void sandbox_enter(struct sandbox *s, struct scene *c)
+{
+    s->limit = s->used + scene_memory_max(c);
+    s->collect_at = s->used + scene_memory_max(c) / 2;
+    s->grace = 0;
+    s->protocol = 2;
+    s->random = rng_next(&c->rng);
+    s->scene = c;
+}
+
+/* In pieces, so that time is looked at. */
+static const char *next_piece(lua_State *L, void *arg, size_t *size)
+{
+    enum { PIECE_BYTES = 1024 };
+    struct reader *r = arg;
+
+    *size = scene_goes_on(sandbox_of(L)->scene)
+                ? MIN_OF(reader_left(r), (size_t)PIECE_BYTES)
+                : 0;
+    return (const char *)reader_bytes(r, *size).data;
+}
+
+int sandbox_compile(lua_State *L, struct slice text, const char *name)
+{
+    struct reader r = reader_of(text);
+    int failed;
+
+    if (text.size && text.data[0] == LUA_SIGNATURE[0]) {
+        lua_pushliteral(L, "byte code cannot be loaded");
+        return LUA_ERRSYNTAX;
+    }
+    failed = lua_load(L, next_piece, &r, name);
+    sandbox_check(L); /* it may be half of it */
+    return failed;
+}
+
+/* ---- what cannot be changed ---- */
+
+static int refuse_change(lua_State *L)
+{
+    return luaL_error(L, "Attempt to modify a readonly table");
+}
+
+static int refuse_global(lua_State *L)
+{
+    if (!lua_isstring(L, 2))
+        return luaL_error(L, "a global variable is named by a string");
+    return luaL_error(L,
+                      "Script attempted to access nonexistent global variable "
+                      "'%s'", lua_tostring(L, 2));
+}
+
+bool sandbox_real(lua_State *L, int index)
+{
+    if (!lua_istable(L, index) || !lua_getmetatable(L, index))
+        return false;
+    lua_pop(L, 1);
+    lua_pushvalue(L, index);
+    lua_rawgeti(L, LUA_REGISTRYINDEX, sandbox_of(L)->reals);
+    lua_insert(L, -2);
+    lua_rawget(L, -2);
+    lua_remove(L, -2);
+    if (lua_istable(L, -1))
+        return true;
+    lua_pop(L, 1);
+    return false;
+}
+
+void sandbox_writable(lua_State *L, int index)
+{
+    if (sandbox_real(L, index))
+        refuse_change(L);
+}
+
+/* The table on top gives way to its stand-in. getmetatable() of that tells what
+ * is at `shown`; 0: false. */
+static void stand_in(lua_State *L, int shown)
+{
+    int real = lua_gettop(L);
+
+    lua_newtable(L);
+    lua_newtable(L);
+    lua_pushvalue(L, real);
+    lua_setfield(L, -2, "__index");
+    lua_pushcfunction(L, refuse_change);
+    lua_setfield(L, -2, "__newindex");
+    if (shown)
+        lua_pushvalue(L, shown);
+    else
+        lua_pushboolean(L, 0);
+    lua_setfield(L, -2, "__metatable");
+    lua_setmetatable(L, -2);
+    lua_rawgeti(L, LUA_REGISTRYINDEX, sandbox_of(L)->reals);
+    lua_pushvalue(L, -2);
+    lua_pushvalue(L, real);
+    lua_rawset(L, -3);
+    lua_pop(L, 1);
+    lua_replace(L, real);
+}
+
+static void protect(lua_State *L, struct sandbox *s)
+{
+    static const char *const libraries[] = {
+        "bit", "cjson", "cmsgpack", "coroutine", "math", "redis", "string",
+        "struct", "table"};
+    int shown;
+
+    lua_newtable(L);
+    s->reals = luaL_ref(L, LUA_REGISTRYINDEX);
+    lua_newtable(L);
+    stand_in(L, 0);
+    shown = lua_gettop(L);
+    for (size_t i = 0; i < ARRAY_LEN(libraries); i++) {
+        lua_getglobal(L, libraries[i]);
+        stand_in(L, shown);
+        lua_setglobal(L, libraries[i]);
+    }
+    lua_pushliteral(L, "");
+    lua_getmetatable(L, -1);
+    lua_pushvalue(L, shown);
+    lua_setfield(L, -2, "__metatable");
+
+    lua_pushvalue(L, LUA_GLOBALSINDEX);
+    stand_in(L, shown);
+    lua_pushvalue(L, -1);
+    lua_setglobal(L, "_G");
+    s->stand_in = luaL_ref(L, LUA_REGISTRYINDEX);
+    lua_pushvalue(L, LUA_GLOBALSINDEX);
+    lua_newtable(L);
+    lua_pushcfunction(L, refuse_global);
+    lua_setfield(L, -2, "__index");
+    lua_setmetatable(L, -2);
+    s->globals = luaL_ref(L, LUA_REGISTRYINDEX);
+}
+
+/* ---- life ---- */
+
+void sandbox_guard(lua_State *L, const char *name, lua_CFunction guard)
+{
+    lua_getfield(L, -1, name);
+    if (!lua_getupvalue(L, -1, 1))
+        lua_pushnil(L);
+    lua_insert(L, -2);
+    lua_pushcclosure(L, guard, 2);
+    lua_setfield(L, -2, name);
+}
+
+/* Memory does not run out here, so nothing raises an error. */
+void sandbox_open(struct sandbox *s)
+{
+    static const lua_CFunction stock[] = {luaopen_base, luaopen_table,
+                                          luaopen_string, luaopen_math,
+                                          luaopen_bit};
+    lua_State *L = lua_newstate(allocate, s);
+
+    for (size_t i = 0; i < ARRAY_LEN(stock); i++) {
+        lua_pushcfunction(L, stock[i]);
+        lua_call(L, 0, 0);
+    }
+    builtins_open(L);
+    patterns_open(L);
+    redis_api_open(L);
+    json_open(L);
+    msgpack_open(L);
+    structs_open(L);
+    protect(L, s);
+    lua_settop(L, 0);
+    lua_sethook(L, hook, LUA_MASKCALL | LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
+    s->L = L;
+}
+
+void sandbox_close(struct sandbox *s)
+{
+    s->scene = NULL;
+    if (s->L)
+        lua_close(s->L);
+    buf_release(&s->words);
+    buf_release(&s->text);
+    *s = (struct sandbox){0};
+}

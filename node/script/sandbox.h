@@ -1,0 +1,113 @@
+/* sandbox.h - the Lua state that scripts run in; for this folder only.
+ *
+ * A script ends when its scene stops: from then on every call of a function,
+ * and every few instructions, raise an error, so that no pcall keeps it alive.
+ *
+ * Stock Lua has no read-only tables. Scripts see empty stand-ins of the globals
+ * and the libraries, whose metatables read from the real ones. The functions
+ * that pass by metatables know of them (builtins.c). */
+#ifndef NODE_SCRIPT_SANDBOX_H
+#define NODE_SCRIPT_SANDBOX_H
+
+#include <lauxlib.h>
+#include <lua.h>
+
+#include "node/machine/calls/scene.h"
+
+struct sandbox {
+    lua_State *L;        /* NULL: closed */
+    struct scene *scene; /* NULL between scripts: then nothing is limited */
+    size_t used, limit;  /* bytes of the state */
+    size_t grace;        /* beyond that, for what must not fail */
+    size_t collect_at;
+    bool spoiled;        /* the script has changed what others would see */
+    int globals, stand_in, reals; /* in the registry */
+
+    /* Of the script at hand. */
+    bool read_only;
+    int protocol;        /* as redis.setresp() has set it */
+    uint64_t random;
+    int sparse_ratio, sparse_safe; /* json.c */
+    struct buf words, text;        /* scratch: not across calls of Lua code */
+};
+
+/* Open the state with its libraries, or close it. */
+void sandbox_open(struct sandbox *s);
+void sandbox_close(struct sandbox *s);
+/* A script begins. */
+void sandbox_enter(struct sandbox *s, struct scene *c);
+
+static inline struct sandbox *sandbox_of(lua_State *L)
+{
+    void *s;
+
+    lua_getallocf(L, &s);
+    return s;
+}
+
+/* ---- limits: these raise an error if the scene stops ---- */
+
+void sandbox_check(lua_State *L);
+/* So many more bytes are going to be needed. */
+void sandbox_expect(lua_State *L, size_t bytes);
+/* `size` more bytes at the end of the scratch `text`. */
+uint8_t *sandbox_text(lua_State *L, size_t size);
+
+/* ---- for libraries ---- */
+
+/* Push the function of a text, never of byte code; as lua_load(). */
+int sandbox_compile(lua_State *L, struct slice text, const char *name);
+
+/* If the value at `index` is a stand-in, push the real table and say so. */
+bool sandbox_real(lua_State *L, int index);
+/* Raise an error if it is one. */
+void sandbox_writable(lua_State *L, int index);
+
+/* The function `name` of the table on top becomes `guard`, ... */
+void sandbox_guard(lua_State *L, const char *name, lua_CFunction guard);
+/* ... which goes on with the former one so, on the same stack. */
+static inline int sandbox_guarded(lua_State *L)
+{
+    return lua_tocfunction(L, lua_upvalueindex(2))(L);
+}
+
+static inline struct slice sandbox_string(lua_State *L, int index)
+{
+    size_t size;
+    const char *text = luaL_checklstring(L, index, &size);
+
+    return slice_of(text, size);
+}
+
+static inline void sandbox_push(lua_State *L, struct slice text)
+{
+    lua_pushlstring(L, text.size ? (const char *)text.data : "", text.size);
+}
+
+/* As x86 has it, on which scripts have come to rely: the least integer for what
+ * is out of range. */
+static inline int64_t sandbox_integer(double d)
+{
+    return d >= -0x1p63 && d < 0x1p63 ? (int64_t)d : INT64_MIN;
+}
+
+/* Each adds its part to the globals. */
+void builtins_open(lua_State *L);
+void patterns_open(lua_State *L);
+void redis_api_open(lua_State *L);
+void json_open(lua_State *L);
+void msgpack_open(lua_State *L);
+void structs_open(lua_State *L);
+
+/* ---- values.c ---- */
+
+/* Push the next answer of `r`, which is whole. */
+void values_push(lua_State *L, struct reader *r);
+/* Push the table of an error: "CODE text", or with one word "ERR word". */
+void values_push_error(lua_State *L, struct slice error);
+/* Append the value on top as an answer, and pop it. */
+void values_answer(lua_State *L, struct buf *out);
+/* Append an item with a text that has to stay on one line. */
+void values_line(struct buf *out, enum answer_kind kind, struct slice text);
+
+#endif

@@ -1,0 +1,33 @@
+/* looks.h - calls that only read (node/machine/calls/look.h): on the loop what
+ * is little and in memory, else by a worker on one view. */
+#ifndef NODE_SHELL_LOOKS_H
+#define NODE_SHELL_LOOKS_H
+
+#include "node/machine/calls/look.h"
+#include "node/shell/near.h"
+
+struct effect;
+struct loop;
+
+/* Reads a store for a draft (draft.h): a view of it, on any one thread; or, as
+ * its owner, what it has near. */
+struct store_reader {
+    struct store *store;
+    const struct store_view *view; /* borrowed; NULL: `near` is used */
+    struct near *near;
+    struct store_value value;      /* read last */
+    bool failed;                   /* the store could not be read */
+};
+
+struct store_reader store_reader_of(const struct store_view *view);
+/* A draft_read, whose `arg` is a struct store_reader. */
+enum status store_reader_read(void *arg, struct slice key, uint32_t want,
+                              struct slice *record, size_t *size);
+/* Before the view is given back. */
+void store_reader_release(struct store_reader *r);
+
+/* Carry out an EFFECT_READ that is a look; `store` may be NULL. */
+void looks_run(struct loop *l, struct looker *k, struct near *near,
+               struct store *store, const struct effect *e);
+
+#endif

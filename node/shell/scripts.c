@@ -1,0 +1,241 @@
+/* scripts.c - see scripts.h. */
+#include "node/shell/scripts.h"
+
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "node/machine/calls/rehearsal.h"
+#include "node/script/interpreter.h"
+#include "node/script/sources.h"
+#include "node/shell/looks.h"
+#include "node/shell/node.h"
+#include "node/shell/post.h"
+#include "node/shell/stores.h"
+#include "node/store/store_view.h"
+
+enum { SLOW_NICENESS = 10 };
+
+struct job {
+    struct post post;
+    struct job *next;
+    struct loop *from;
+    struct rehearsal *rehearsal; /* the shard keeps it until its event */
+    struct store_view *view;
+    unsigned kills;              /* there had been when it came */
+    struct store_reader reader;
+    instant begun;
+};
+
+struct pool {
+    struct scripts *all;
+    uv_cond_t more;
+    uv_thread_t threads[SCRIPTS_THREADS];
+    unsigned n_threads;
+    unsigned jobs;               /* that wait or run */
+    struct job *first, **last;
+};
+
+struct scripts {
+    uv_mutex_t lock;
+    struct pool quick, slow;
+    bool stopped;
+    atomic_uint kills;
+    struct sources *sources;
+};
+
+static void pool_init(struct pool *p, struct scripts *all)
+{
+    if (uv_cond_init(&p->more))
+        node_die("scripts", "cannot make a condition");
+    p->all = all;
+    p->last = &p->first;
+}
+
+struct scripts *scripts_new(void)
+{
+    struct scripts *s = xcalloc(1, sizeof *s);
+
+    if (uv_mutex_init(&s->lock))
+        node_die("scripts", "cannot make a lock");
+    pool_init(&s->quick, s);
+    pool_init(&s->slow, s);
+    s->sources = sources_new(SOURCES_BYTES_MAX);
+    return s;
+}
+
+struct sources *scripts_sources(const struct scripts *s)
+{
+    return s->sources;
+}
+
+/* ---- on the threads ---- */
+
+static enum status read_record(void *arg, struct slice key, uint32_t want,
+                               struct slice *record, size_t *size)
+{
+    struct job *j = arg;
+
+    return store_reader_read(&j->reader, key, want, record, size);
+}
+
+static uint64_t spent_ms(void *arg)
+{
+    const struct job *j = arg;
+
+    return instant_since(node_now(), j->begun).ms;
+}
+
+static bool killed(void *arg)
+{
+    const struct job *j = arg;
+
+    return atomic_load(&j->from->node->scripts->kills) != j->kills;
+}
+
+static void work(struct job *j, struct interpreter *lua)
+{
+    struct scene_tools tools = {.read = read_record, .arg = j,
+                                .spent_ms = spent_ms, .killed = killed};
+
+    interpreter_lend(lua, &tools);
+    j->begun = node_now();
+    j->reader = store_reader_of(j->view);
+    if (instant_reached(j->begun, j->rehearsal->deadline))
+        j->rehearsal->next = STATUS_TIMEOUT;
+    else
+        rehearsal_run(j->rehearsal, &tools);
+    store_reader_release(&j->reader);
+    store_view_unref(j->view);
+}
+
+static struct job *next_job(struct pool *p)
+{
+    struct job *j = p->first;
+
+    if (j)
+        p->first = j->next;
+    if (!p->first)
+        p->last = &p->first;
+    return j;
+}
+
+static void serve(void *arg)
+{
+    struct pool *p = arg;
+    struct scripts *s = p->all;
+    struct interpreter *lua = interpreter_new();
+
+    if (p == &s->slow) /* else it runs as the others do */
+        (void)setpriority(PRIO_PROCESS, (id_t)gettid(), SLOW_NICENESS);
+    uv_mutex_lock(&s->lock);
+    while (!s->stopped) {
+        struct job *j = next_job(p);
+        if (!j) {
+            uv_cond_wait(&p->more, &s->lock);
+            continue;
+        }
+        uv_mutex_unlock(&s->lock);
+        work(j, lua);
+        uv_mutex_lock(&s->lock);
+        p->jobs--;
+        uv_mutex_unlock(&s->lock);
+        post_from_afar(j->from, &j->post);
+        uv_mutex_lock(&s->lock);
+    }
+    uv_mutex_unlock(&s->lock);
+    interpreter_free(lua);
+}
+
+/* ---- on the loops ---- */
+
+static void tell(struct loop *l, struct rehearsal *r)
+{
+    const struct event e = {.type = EVENT_EVALUATED, .now = node_now(),
+                            .evaluated = {r}};
+
+    loop_step(l, &e);
+}
+
+static void run_done(struct loop *to, struct post *p)
+{
+    struct job *j = CONTAINER_OF(p, struct job, post);
+
+    tell(to, j->rehearsal);
+    free(j);
+}
+
+/* False: there is no thread for it. */
+static bool hand_over(struct scripts *s, struct job *j)
+{
+    const uv_thread_options_t options = {UV_THREAD_HAS_STACK_SIZE,
+                                         INTERPRETER_STACK_BYTES};
+    struct pool *p = j->rehearsal->slow ? &s->slow : &s->quick;
+    bool taken;
+
+    uv_mutex_lock(&s->lock);
+    if (!s->stopped && p->jobs >= p->n_threads &&
+        p->n_threads < SCRIPTS_THREADS)
+        p->n_threads +=
+            !uv_thread_create_ex(&p->threads[p->n_threads], &options, serve, p);
+    taken = p->n_threads && !s->stopped;
+    if (taken) {
+        j->kills = atomic_load(&s->kills);
+        *p->last = j;
+        p->last = &j->next;
+        p->jobs++;
+    }
+    uv_mutex_unlock(&s->lock);
+    uv_cond_signal(&p->more);
+    return taken;
+}
+
+void scripts_evaluate(struct loop *l, const struct effect *e)
+{
+    struct store *store = stores_find(l, e->group);
+    struct job *j = xmalloc(sizeof *j);
+
+    *j = (struct job){.post.run = run_done, .from = l,
+                      .rehearsal = e->evaluate.rehearsal,
+                      .view = store ? store_view_take(store) : NULL};
+    if (store && hand_over(l->node->scripts, j))
+        return;
+    store_view_unref(j->view);
+    j->rehearsal->next = STATUS_UNAVAILABLE;
+    run_done(l, &j->post);
+}
+
+unsigned scripts_kill(struct scripts *s)
+{
+    unsigned n;
+
+    uv_mutex_lock(&s->lock);
+    n = s->slow.jobs;
+    atomic_fetch_add(&s->kills, 1);
+    uv_mutex_unlock(&s->lock);
+    return n;
+}
+
+static void pool_stop(struct pool *p)
+{
+    struct job *j;
+
+    uv_cond_broadcast(&p->more);
+    for (unsigned i = 0; i < p->n_threads; i++)
+        uv_thread_join(&p->threads[i]);
+    p->n_threads = 0;
+    while ((j = next_job(p))) {
+        store_view_unref(j->view);
+        free(j);
+    }
+}
+
+void scripts_stop(struct scripts *s)
+{
+    uv_mutex_lock(&s->lock);
+    s->stopped = true;
+    atomic_fetch_add(&s->kills, 1);
+    uv_mutex_unlock(&s->lock);
+    pool_stop(&s->quick);
+    pool_stop(&s->slow);
+}

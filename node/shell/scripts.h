@@ -1,0 +1,29 @@
+/* scripts.h - the threads that run scripts: EFFECT_EVALUATE.
+ *
+ * Quick rehearsals and slow ones have threads of their own, so that scripts
+ * which never end hold up only their like. Threads are made when they are
+ * needed; each has an interpreter. How much may wait is bounded by the shards.
+ *
+ * Any thread, unless it takes a loop. */
+#ifndef NODE_SHELL_SCRIPTS_H
+#define NODE_SHELL_SCRIPTS_H
+
+struct effect;
+struct loop;
+struct scripts;
+struct sources;
+
+enum { SCRIPTS_THREADS = 4 }; /* of each of the two kinds */
+
+struct scripts *scripts_new(void);
+/* End what runs, and wait for that. Nothing more is run. */
+void scripts_stop(struct scripts *s);
+
+void scripts_evaluate(struct loop *l, const struct effect *e);
+/* End the slow ones, also those that wait for a thread; gives how many. */
+unsigned scripts_kill(struct scripts *s);
+
+/* The sources that the node's doors have seen. */
+struct sources *scripts_sources(const struct scripts *s);
+
+#endif

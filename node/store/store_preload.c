@@ -1,0 +1,101 @@
+/* store_preload.c - see store.h: a store that is read all over comes into the
+ * row cache as a whole, as far as that has room.
+ *
+ * A record that a get finds in the files costs as much as ten that are read in
+ * a row, fifty if it comes from the disk; and it holds a step up. So when gets
+ * have gone there for one record in 200, all are walked through. A second time
+ * only after a quarter as many as that were: whatever keeps missing, this costs
+ * less than the misses. Nothing that is in the cache has to go for it. */
+#include "node/store/apart.h"
+#include "node/store/store_private.h"
+
+enum {
+    MISSES_MIN = 1000,
+    MISS_BYTES = 32 * 1024, /* of files: two hundred small records */
+    AGAIN_SHARE = 4,
+    PIECE_BYTES = 512 * 1024, /* 2 ms for the owner */
+    READ_BYTES = 128 * 1024,
+};
+
+bool store_preload_begin(struct store *s)
+{
+    struct store_preload *p = &s->preload;
+
+    if (!p->from.size) {
+        if (atomic_load(&p->misses) < MAX_OF(p->enough, (uint64_t)MISSES_MIN))
+            return false;
+        p->enough = MAX_OF(
+            store_property(s, "rocksdb.live-sst-files-size") / MISS_BYTES,
+            p->walked / AGAIN_SHARE);
+        if (atomic_load(&p->misses) < p->enough)
+            return false;
+        p->walked = 0;
+        buf_u8(&p->from, LAYOUT_DATA);
+    }
+    if (!row_cache_has_room(s->rows)) {
+        buf_clear(&p->from);
+        atomic_store(&p->misses, 0);
+        return false;
+    }
+    pthread_mutex_lock(&s->lock);
+    p->base = store_base_ref(s->base);
+    pthread_mutex_unlock(&s->lock);
+    return true;
+}
+
+/* Errors end it: they are for those to find who need the records. */
+void store_preload_read(struct store *s)
+{
+    static const char end[1] = {LAYOUT_DATA + 1};
+    struct store_preload *p = &s->preload;
+    rocksdb_readoptions_t *o = rocksdb_readoptions_create();
+    rocksdb_iterator_t *it;
+    size_t bytes = 0;
+
+    rocksdb_readoptions_set_snapshot(o, p->base->snapshot);
+    rocksdb_readoptions_set_iterate_upper_bound(o, end, sizeof end);
+    rocksdb_readoptions_set_readahead_size(o, READ_BYTES);
+    rocksdb_readoptions_set_fill_cache(o, 0);
+    it = rocksdb_create_iterator(s->db, o);
+    rocksdb_iter_seek(it, (const char *)p->from.data, p->from.size);
+    buf_clear(&p->from);
+    for (; rocksdb_iter_valid(it); rocksdb_iter_next(it)) {
+        struct slice key, value, begin;
+        size_t size;
+        key.data = (const uint8_t *)rocksdb_iter_key(it, &key.size);
+        if (bytes >= PIECE_BYTES) {
+            buf_append(&p->from, key.data, key.size);
+            break;
+        }
+        value.data = (const uint8_t *)rocksdb_iter_value(it, &value.size);
+        bytes += key.size + value.size;
+        p->walked++;
+        if (key.size + value.size <= ROW_BYTES_MAX &&
+            !apart_head_parse(key, value, &size, &begin))
+            write_set_put(&p->piece, key, value);
+    }
+    rocksdb_iter_destroy(it);
+    rocksdb_readoptions_destroy(o);
+}
+
+void store_preload_end(struct store *s)
+{
+    struct store_preload *p = &s->preload;
+    struct write_record v[EXPECT_MAX];
+    struct slice keys[EXPECT_MAX];
+    size_t at = 0;
+    unsigned n;
+
+    do {
+        for (n = 0; n < EXPECT_MAX && write_set_next(&p->piece, &at, &v[n]);
+             n++)
+            keys[n] = v[n].key;
+        (void)row_cache_expect(s->rows, keys, n);
+        for (unsigned i = 0; i < n; i++)
+            store_keep_from(s, p->base, v[i].key, v[i].value);
+    } while (n && row_cache_has_room(s->rows));
+    write_set_release(&p->piece);
+    store_base_unref(p->base);
+    p->base = NULL;
+    atomic_store(&p->misses, 0); /* those of meanwhile are paid for */
+}

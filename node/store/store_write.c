@@ -1,0 +1,198 @@
+/* store_write.c - see store.h: applying.
+ *
+ * A write spends its time waiting for memory: for the nodes of a table that is
+ * larger than the processor's caches. Those of several keys can be waited for
+ * at once (memory.h), but most sets have one key. So small sets are put off,
+ * one behind the other, and go into the table together: when they are enough,
+ * or when somebody wants to see it (store_table). Each set has the group
+ * record; of these only the last one goes there. */
+#include "node/store/store_private.h"
+
+enum {
+    SET_SMALL_BYTES = 16 * 1024,
+    PUT_OFF_BYTES = 128 * 1024, /* a millisecond of work */
+    PUT_OFF_SHARE = 8,          /* of the table, which is what is counted */
+    NAMED_MAX = 16384,          /* pages of a range that is deleted */
+};
+
+/* The next records of a set, and the keys of users among them. */
+struct run {
+    struct write_record v[3 * EXPECT_MAX];
+    struct slice keys[EXPECT_MAX];
+    unsigned n, n_keys;
+};
+
+static bool next_run(const struct write_set *w, size_t *at, struct run *r)
+{
+    r->n = r->n_keys = 0;
+    while (r->n < ARRAY_LEN(r->v) && r->n_keys < EXPECT_MAX &&
+           write_set_next(w, at, &r->v[r->n])) {
+        struct slice key = r->v[r->n++].key;
+        if (key.data[0] == LAYOUT_DATA)
+            r->keys[r->n_keys++] = key;
+    }
+    return r->n;
+}
+
+static bool puts_group_record(const struct write_record *r)
+{
+    return r->op == WRITE_PUT && !r->memory && r->key.size == 1 &&
+           r->key.data[0] == LAYOUT_GROUP;
+}
+
+static void put(struct table *t, const struct write_record *r)
+{
+    switch (r->op) {
+    case WRITE_PUT:
+        if (r->memory)
+            table_put_far(t, r->key, r->value, r->memory);
+        else
+            table_put(t, r->key, r->value);
+        break;
+    case WRITE_DELETE:
+        if (r->once)
+            table_delete_once(t, r->key);
+        else
+            table_delete(t, r->key);
+        break;
+    case WRITE_DELETE_RANGE:
+        table_delete_range(t, r->key, r->value);
+        break;
+    case WRITE_PATCH:
+        table_patch(t, r->key, r->value);
+        break;
+    }
+}
+
+static void fill(struct table *t, const struct write_set *w)
+{
+    struct write_record group = {0};
+    struct run run;
+    size_t at = 0;
+
+    while (next_run(w, &at, &run)) {
+        table_expect(t, run.keys, run.n_keys, true);
+        for (unsigned i = 0; i < run.n; i++) {
+            const struct write_record *r = &run.v[i];
+            if (puts_group_record(r)) {
+                group = *r;
+                continue;
+            }
+            if (group.op && (r->op == WRITE_DELETE_RANGE ||
+                             r->key.data[0] == LAYOUT_GROUP)) {
+                put(t, &group); /* this one may be about it */
+                group.op = 0;
+            }
+            put(t, r);
+        }
+    }
+    if (group.op)
+        put(t, &group);
+}
+
+struct table *store_table(struct store *s)
+{
+    if (write_set_count(&s->put_off)) {
+        fill(s->active, &s->put_off);
+        write_set_clear(&s->put_off);
+        store_account(s);
+    }
+    return s->active;
+}
+
+/* The row cache has no order. Some pages of one tree can be named, though: that
+ * a collection goes shall not make all other keys slow. */
+static void forget_range(struct row_cache *rows, struct slice begin,
+                         struct slice end)
+{
+    const size_t tree = LAYOUT_OWNER_KEY_BYTES;
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+
+    if (begin.size != sizeof key || end.size != sizeof key ||
+        begin.data[0] != LAYOUT_PAGE ||
+        memcmp(begin.data, end.data, tree) != 0 ||
+        get_be32(end.data + tree) - get_be32(begin.data + tree) > NAMED_MAX) {
+        row_cache_clear(rows);
+        return;
+    }
+    memcpy(key, begin.data, sizeof key);
+    while (memcmp(key, end.data, sizeof key) < 0) {
+        row_cache_remove(rows, slice_of(key, sizeof key));
+        put_be32(key + tree, get_be32(key + tree) + 1);
+    }
+}
+
+/* The row cache and the counts know of a write at once. */
+static void note(struct store *s, const struct write_record *r)
+{
+    if (r->op == WRITE_DELETE_RANGE)
+        forget_range(s->rows, r->key, r->value);
+    else if (r->op == WRITE_PUT)
+        row_cache_write(s->rows, r->key, r->value);
+    else
+        row_cache_remove(s->rows, r->key);
+    switch (r->op) {
+    case WRITE_PUT:
+        census_put(&s->census, r->key);
+        break;
+    case WRITE_DELETE:
+        census_delete(&s->census, r->key);
+        store_reclaim_note(s, r->key, r->key);
+        break;
+    case WRITE_DELETE_RANGE:
+        census_delete_range(&s->census, r->key, r->value);
+        store_reclaim_note(s, r->key, r->value);
+        break;
+    case WRITE_PATCH:
+        break;
+    }
+}
+
+static void note_all(struct store *s, const struct write_set *w)
+{
+    struct run run;
+    size_t at = 0;
+
+    row_cache_share(s->rows);
+    while (next_run(w, &at, &run)) {
+        if (run.n_keys > 1)
+            (void)row_cache_expect(s->rows, run.keys, run.n_keys);
+        for (unsigned i = 0; i < run.n; i++)
+            note(s, &run.v[i]);
+    }
+}
+
+static bool may_put_off(const struct store *s, const struct write_set *w)
+{
+    size_t bytes = write_set_bytes(&s->put_off) + write_set_bytes(w);
+
+    return write_set_bytes(w) <= SET_SMALL_BYTES && bytes <= PUT_OFF_BYTES &&
+           bytes <= table_bytes(s->active) / PUT_OFF_SHARE;
+}
+
+enum status store_apply(struct store *s, const struct write_set *w)
+{
+    struct store_view *old;
+    enum status status;
+
+    if (!write_set_count(w))
+        return STATUS_OK;
+    status = store_budget_status(s);
+    if (status != STATUS_OK)
+        return status;
+    atomic_fetch_add_explicit(&s->env->applies, 1, memory_order_relaxed);
+    pthread_mutex_lock(&s->lock);
+    note_all(s, w);
+    if (may_put_off(s, w)) {
+        write_set_append(&s->put_off, w);
+    } else {
+        fill(store_table(s), w);
+        store_account(s);
+    }
+    atomic_fetch_add(&s->unflushed_bytes, write_set_bytes(w));
+    old = s->view_now;
+    s->view_now = NULL;
+    pthread_mutex_unlock(&s->lock);
+    store_view_unref(old);
+    return STATUS_OK;
+}

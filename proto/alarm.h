@@ -1,0 +1,73 @@
+/* alarm.h - the one list of what a node calls an operator for.
+ *
+ * An alarm is a state, not an event: it is on while its cause lasts, and nobody
+ * has to put it out. A node sends name, severity and advice along (NodeStatus),
+ * so an older command line shows a newer node's. Names are in scripts and in
+ * alert rules: they never change.
+ *
+ * A new one: a row here, its cause in node/front/health.c, a row in
+ * docs/ALARMS.md. Pure. */
+#ifndef PROTO_ALARM_H
+#define PROTO_ALARM_H
+
+/* Severity "critical": requests fail, or data has a copy less than it should;
+ * "warning": it may come to that.
+ *      constant, name, severity, meaning, advice */
+#define ALARM_LIST(X)                                                          \
+    X(NO_LEADER, no_leader, critical,                                          \
+      "a replica on this node knows no leader of its group",                   \
+      "start the nodes that are down, and check the network between them")     \
+    X(LAGGING, lagging, warning,                                               \
+      "a replica is more than 256 entries behind, or is being rebuilt",        \
+      "restart no other node; if it stays, look at that node's disk and CPU")  \
+    X(QUARANTINED, quarantined, critical,                                      \
+      "a replica on this node is damaged, has failed or is refused",           \
+      "keep the other nodes up, check this disk, and see `coatcheck plan`")    \
+    X(LOST, lost, critical,                                                    \
+      "the data of a replica on this node is missing",                         \
+      "keep the other nodes up while it is made anew: see `coatcheck plan`")   \
+    X(NODE_DOWN, node_down, warning,                                           \
+      "this node does not hear another one of the cluster",                    \
+      "start it, check the network, or `coatcheck node replace` it")           \
+    X(DISK_LOW, disk_low, critical,                                            \
+      "the disk is nearly full, and sets are refused",                         \
+      "free some space, delete keys, or raise disk-quota-mib")                 \
+    X(LOG_DAMAGED, log_damaged, warning,                                       \
+      "a segment of this node's log cannot be read",                           \
+      "check the disk; do not restart this node before the alarm is over")     \
+    X(CLOCK_JUMP, clock_jump, warning,                                         \
+      "the wall clock has jumped forward by more than 10 s",                   \
+      "check NTP: a clock that is ahead lets keys and locks expire early")     \
+    X(SYNC_SLOW, sync_slow, warning,                                           \
+      "syncs of the log take longer than 100 ms",                              \
+      "see what else uses the disk, or give the node a faster one")            \
+    X(CERTIFICATE_EXPIRING, certificate_expiring, warning,                     \
+      "this node's certificate, or its authority's, ends within 21 days",      \
+      "`coatcheck cert renew` it, and copy it over the old file")              \
+    X(CERTIFICATE_BAD, certificate_bad, warning,                               \
+      "the files of TLS cannot be used; those from before still are",          \
+      "mend them before this node is restarted: it would not start")           \
+    X(INSECURE, insecure, warning,                                             \
+      "other machines are served without TLS, or as if they were trusted",     \
+      "change over to TLS and take `insecure` out: see SECURITY.md")           \
+    X(MIXED_VERSIONS, mixed_versions, warning,                                 \
+      "nodes differ in feature level, or the cluster uses an older one",       \
+      "bring all nodes to one release, then run `coatcheck upgrade`")          \
+    X(CONNECTIONS_FULL, connections_full, warning,                             \
+      "a listener has all the clients that it may have",                       \
+      "raise connections-max or the limit of open files, or find who leaks")
+
+enum alarm {
+#define X(constant, name, severity, meaning, advice) ALARM_##constant,
+    ALARM_LIST(X)
+#undef X
+    ALARMS
+};
+
+struct alarm_kind {
+    const char *name, *severity, *meaning, *advice;
+};
+
+extern const struct alarm_kind alarm_kinds[ALARMS];
+
+#endif

@@ -1,0 +1,30 @@
+/* conn_count.c - what is counted and measured of connections; see conn.h. */
+#include "rpc/conn_private.h"
+
+void conn_count_in(struct conn *c, struct conn_traffic *t)
+{
+    c->traffic = t;
+    t->opened++;
+}
+
+void conn_count_end(const struct conn *c)
+{
+    bool malformed =
+        c->why == STATUS_BAD_FRAME || c->why == STATUS_WRONG_VERSION;
+
+    c->set->stats.malformed += malformed;
+    if (!c->traffic)
+        return;
+    c->traffic->closed++;
+    c->traffic->malformed += malformed;
+}
+
+bool conn_peer_has_ended(const struct conn *c)
+{
+    return c->ended || conn_look(c).ended;
+}
+
+uint32_t conn_round_trip_us(const struct conn *c)
+{
+    return conn_look(c).round_trip_us;
+}

@@ -1,0 +1,179 @@
+"""secure.py - what TLS, logins and metrics cost.
+
+  requests   two clusters in turns: a plain one, and one with TLS on all ports
+             whose clients are a user with a role. Server CPU per operation, as
+             fast as 50 clients go, without their connecting; the difference is
+             the median of the rounds'
+  profile    the same by perf: what of an operation's CPU is spent where. Shares
+             of one run, so a machine whose speed varies does not falsify them
+  reconnect  all three nodes are killed and started under 10,000 clients: from
+             when they listen until each client has logged in again
+  scrape     a node's CPU for one /metrics with 64 groups"""
+import collections
+import contextlib
+import http.client
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+
+import common
+import figures
+import scale
+from cluster import PATIENT, Cluster, expect, program, wait_until
+from scrape import metric
+
+SCRAPES = 2000
+# What is there only to count, stamp or check a request. Each function counts as
+# a whole, with all that the compiler has put into it.
+METERING = re.compile(r"(meter|rights)_\w+|guard_(request|own|keyspace)|"
+                      r"vitals_(stamp|confirmed|received)|step|node_last_us|"
+                      r"doors_reply|search|for_keys?|map_keyspace_named")
+PLACES = ("OpenSSL", "libc, malloc", "kernel", "metering", "rest")
+
+
+def with_a_user(c):
+    """Its clients log in from now on, by a password."""
+    def do(*words):
+        done = c.cli(*words, stdin=b"sesame")
+        expect(done.code == 0, f"{words}: {done.err}")
+    do("user", "add", "admin", "--role=admin", "--new-password-file=-")
+    c.prefix += ["COATCHECK_USER=admin", "COATCHECK_PASSWORD=sesame"]
+    do("role", "add", "all", "--read-write", "default", "--operate")
+    do("user", "add", "web", "--role=all", "--new-password-file=-")
+    c.prefix += ["COATCHECK_USER=web"]
+
+
+@contextlib.contextmanager
+def pair(o):
+    with Cluster(groups=o.groups, secure=False) as plain, \
+            Cluster(groups=o.groups, secure=True) as secure:
+        with_a_user(secure)
+        for c in (plain, secure):
+            figures.bench(c, o, "set", 50, 16, 0, "--load")
+            figures.bench(c, o, "get", 50, 16, 2)  # records come into memory
+        yield plain, secure
+
+
+def requests(o):
+    with pair(o) as (plain, secure):
+        print(f"{'':<18} CPU: plain, secure; more      per second: plain, "
+              "secure")
+        for kind in scale.KINDS:
+            a, b = zip(*([scale.connected(c, o, kind, 50)
+                          for c in (plain, secure)] for _ in range(o.rounds)))
+            rate, cpu = ([common.percentile([run[i] for run in runs], 50)
+                          for runs in (a, b)] for i in (0, 1))
+            more = common.percentile([y[1] - x[1] for x, y in zip(a, b)], 50)
+            print(f"{kind[0]:<18} {cpu[0]:7.1f} {cpu[1]:7.1f} {more:7.1f} us "
+                  f"{rate[0]:10.0f} {rate[1]:10.0f}", flush=True)
+
+
+def place_of(library, function):
+    if library.startswith(("libssl", "libcrypto")):
+        return "OpenSSL"
+    if library.startswith(("libc.", "libjemalloc")):
+        return "libc, malloc"
+    if library.startswith("[kernel"):
+        return "kernel"
+    if library == "coatcheckd" and METERING.fullmatch(function.split(".")[0]):
+        return "metering"
+    return "rest"
+
+
+def profiled(c, o, kind):
+    """Microseconds of server CPU an operation, by PLACES."""
+    pids = ",".join(str(p.pid) for p in common.processes(c))
+    samples = collections.Counter()
+    with tempfile.TemporaryDirectory() as folder:
+        data = f"{folder}/perf.data"
+        # Like the CPU, without the second in which the clients connect.
+        with common.running(["perf", "record", "-qN", "-D", "1000", "-F",
+                             "4000", "-p", pids, "-o", data]) as perf:
+            _, cpu, _ = scale.connected(c, o, kind, 50)
+            perf.send_signal(signal.SIGINT)
+            said, _ = perf.communicate()
+        report = subprocess.run(
+            ["perf", "report", "-i", data, "--stdio", "-q", "-t", "\t", "-F",
+             "sample,dso,sym"], capture_output=True, text=True, check=False)
+    for count, library, function in re.findall(
+            r"^ *(\d+) *\t(\S+) *\t\[.\] (\S+)", report.stdout, re.M):
+        samples[place_of(library, function)] += int(count)
+    expect(samples, f"perf has no samples: {said[-300:]} {report.stderr}")
+    return [cpu * samples[p] / sum(samples.values()) for p in PLACES]
+
+
+def profile(o):
+    common.need({"perf": "linux-perf"})
+    with pair(o) as clusters:
+        print(f"{'us an operation':<25}", *(f"{p:>12}" for p in PLACES))
+        for kind in scale.KINDS:
+            for name, c in zip(("plain", "secure"), clusters):
+                print(f"{kind[0]:<18} {name:<6}",
+                      *(f"{us:12.3f}" for us in profiled(c, o, kind)),
+                      flush=True)
+
+
+def reconnect(o):
+    with Cluster(groups=o.groups, secure=True,
+                 options=common.room_for(o.clients)) as c:
+        with_a_user(c)
+        figures.bench(c, o, "set", 50, 16, 0, "--load")
+        each = -(-o.clients // len(c.nodes))
+
+        def all_are_in():
+            time.sleep(0.1)
+            return sum(metric(n, "coatcheck_logins_total", result="ok")
+                       for n in c.nodes.values()) >= o.clients
+        before = time.monotonic()
+        with common.running([str(word) for word in (
+                *c.prefix, program("coatcheck"), *PATIENT, "-e", c.endpoints,
+                "bench", "--op", "get", "--clients", o.clients, "--connections",
+                each, "--threads", -(-each // scale.THREAD_CONNS), "--keys",
+                o.keys, "--duration", 3600)]):
+            wait_until(all_are_in, 120, "all have logged in")
+            print(f"{o.clients} clients log in within "
+                  f"{time.monotonic() - before:.1f} s", flush=True)
+            c.kill_all_and_start()
+            before = time.monotonic()
+            wait_until(all_are_in, 120, "all have logged in again")
+            print(f"after kill -9 of all nodes within "
+                  f"{time.monotonic() - before:.1f} s, which cost these "
+                  f"{common.cpu_seconds(common.processes(c)):.1f} s of CPU")
+
+
+def scrape(_):
+    with Cluster(nodes=1, groups=64, secure=False) as c:
+        node = c.nodes[1]
+        with contextlib.closing(
+                http.client.HTTPConnection(node.host, node.http_port)) as h:
+            for path in ("/metrics", "/metrics?groups=1"):
+                before = common.cpu_seconds([node.process])
+                for _ in range(SCRAPES):
+                    h.request("GET", path)
+                    size = len(h.getresponse().read())
+                cpu = common.cpu_seconds([node.process]) - before
+                print(f"{path}: {size} bytes, {cpu / SCRAPES * 1e3:.2f} ms")
+
+
+def main():
+    parts = {f.__name__: f for f in (requests, profile, reconnect, scrape)}
+    p = common.arguments(__doc__.split("\n")[0])
+    p.add_argument("--only", nargs="+", choices=parts,
+                   default=[name for name in parts if name != "profile"])
+    p.add_argument("--duration", type=common.positive(int), default=2)
+    p.add_argument("--rounds", type=common.positive(int), default=5)
+    p.add_argument("--clients", type=common.positive(int), default=10_000)
+    p.add_argument("--keys", type=common.positive(int), default=200_000)
+    p.add_argument("--value-size", type=common.positive(int), default=128)
+    o = p.parse_args()
+    common.begin(o)
+    for name in o.only:
+        parts[name](o)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,43 @@
+/* fuzz_await.c - a wait of another node, and what its groups have done: any
+ * bytes. */
+#include <stdlib.h>
+
+#include "proto/await.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void as_wait(struct slice bytes)
+{
+    struct reader r = reader_of(bytes);
+    uint8_t room[AWAIT_BYTES];
+    struct operation o;
+    struct await a;
+
+    if (operation_decode(&r, &o) == STATUS_OK &&
+        await_decode(&o, &a) == STATUS_OK &&
+        !slice_equal(await_encode(&a, room).value, o.value))
+        abort();
+}
+
+static void as_deeds(struct slice bytes)
+{
+    struct buf again = {0};
+    struct deed_row row;
+    struct deeds d;
+
+    if (deeds_decode(bytes, &d) != STATUS_OK)
+        return;
+    deeds_header(buf_grow(&again, DEEDS_HEADER_BYTES), &d);
+    while (deeds_next(&d, &row))
+        deeds_append(&again, &row);
+    if (!slice_equal(buf_slice(&again), bytes))
+        abort();
+    buf_release(&again);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    as_wait(slice_of(data, size));
+    as_deeds(slice_of(data, size));
+    return 0;
+}

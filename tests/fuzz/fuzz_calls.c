@@ -1,0 +1,158 @@
+/* fuzz_calls.c - any words of any call on a few keys, and on damaged records.
+ *
+ * The input is a row of steps: a call, a key that is filled, a byte that is
+ * changed. Each call must end, with one whole answer or with a status. Until
+ * something is damaged, two hosts of which one lacks records must give equal
+ * answers, and all collections must stay in order. */
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/machine/calls/collection.h"
+#include "node/machine/calls/functions.h"
+#include "tests/unit/node/machine/calls/shelf.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+enum { KEYS = 4, WORDS_MAX = 12, STEPS_MAX = 64, LONG_MAX_BYTES = 5000 };
+
+static const char *const vocabulary[] = {
+    "a", "b", "c", "d", /* the keys */
+    "0", "1", "2", "3", "-1", "-2", "7", "100", "-100", "129", "1500", "-1500",
+    "9223372036854775807", "-9223372036854775808", "1.5", "-0", "1e308", "inf",
+    "-inf", "nan", "(1", "[1", "+", "-", "*", "$", "~", "=", "", "#", "1-1",
+    "5-*", "*->1", "LEFT", "RIGHT", "BEFORE", "AFTER", "COUNT", "MATCH", "RANK",
+    "MAXLEN", "MINID", "LIMIT", "WITHVALUES", "WITHSCORES", "NX", "XX", "GT",
+    "LT", "CH", "INCR", "BYSCORE", "BYLEX", "REV", "MIN", "MAX", "SUM",
+    "WEIGHTS", "AGGREGATE", "STREAMS", "BLOCK", "NOMKSTREAM", "BY", "GET",
+    "STORE", "ALPHA", "DESC", "REPLACE", "EX", "PXAT", "KEEPTTL", "PERSIST",
+    "ENCODING", "IDX", "LEN", "BIT"};
+
+static struct slice long_word(size_t size)
+{
+    static uint8_t ones[LONG_MAX_BYTES];
+
+    if (!ones[0])
+        memset(ones, '1', sizeof ones);
+    return slice_of(ones, MIN_OF(size, sizeof ones));
+}
+
+static struct slice any_word(struct reader *r)
+{
+    uint8_t how = reader_u8(r);
+
+    if (how >= 248)
+        return reader_bytes(r, reader_u8(r) % 16);
+    if (how >= 240)
+        return long_word((size_t)reader_u8(r) * 20);
+    how %= how < 160 ? ARRAY_LEN(vocabulary) : 12;
+    return slice_str(vocabulary[how]);
+}
+
+static void call(struct shelf *const s[2], struct reader *r)
+{
+    struct slice words[WORDS_MAX];
+    struct call_words w = {.kind = call_kind(reader_u8(r) % CALL_NEXT),
+                           .words = words};
+    uint8_t how = reader_u8(r);
+    enum status st;
+
+    if (!w.kind || !call_function_of(w.kind->number))
+        return;
+    w.n = (uint32_t)(w.kind->arity > 0 ? w.kind->arity
+                                       : -w.kind->arity + how / KEYS % 6);
+    words[0] = slice_str(w.kind->name);
+    for (uint32_t i = 1; i < w.n; i++)
+        words[i] = (int)i == w.kind->first ? slice_str(vocabulary[how % KEYS])
+                                           : any_word(r);
+    st = shelf_run(s[0], &w);
+    assert(st == STATUS_OK || st == STATUS_NOT_MET
+               ? answer_is_whole(buf_slice(&s[0]->answer))
+               : st == STATUS_TOO_LARGE || s[0]->damaged);
+    if (s[0]->damaged)
+        return;
+    if (shelf_run(s[1], &w) != st)
+        abort();
+    assert(slice_equal(buf_slice(&s[0]->answer), buf_slice(&s[1]->answer)));
+}
+
+struct filling {
+    struct slice key;
+    enum layout_type type;
+    unsigned n, size;
+};
+
+/* Hashes, sets, sorted sets and lists; streams have their own ids. */
+static void fill(struct call *c, void *arg)
+{
+    const struct filling *f = arg;
+    struct collection *k = collection_anew(c, f->key, f->type);
+    char name[12];
+
+    for (unsigned i = 0; i < f->n; i++) {
+        struct element e = {.value = long_word(i % 8 ? i % 5 : f->size),
+                            .score = i % 50};
+        e.name = slice_of(name, (size_t)snprintf(name, sizeof name, "%u", i));
+        if (f->type == LAYOUT_TYPE_LIST)
+            collection_insert(k, i, e.value);
+        else
+            collection_put(k, &e);
+    }
+    collection_end(k, DEED_NONE);
+}
+
+static void fill_both(struct shelf *const s[2], struct reader *r)
+{
+    uint8_t how = reader_u8(r);
+    struct filling f = {slice_str(vocabulary[how % KEYS]),
+                        LAYOUT_TYPE_HASH + how / KEYS % 4,
+                        1 + reader_u8(r) * (how & 64 ? 2 : 1),
+                        how & 128 ? 1100 : 20};
+
+    for (int i = 0; i < 2; i++) {
+        s[i]->quick = true;
+        if (shelf_do(s[i], fill, &f) != STATUS_OK)
+            abort();
+        s[i]->quick = false;
+    }
+}
+
+static void damage(struct shelf *s, struct reader *r)
+{
+    uint16_t which = reader_u16(r), at = reader_u16(r);
+    uint8_t byte = reader_u8(r);
+    struct shelf_value *v =
+        which & 1 || !s->n
+            ? &shelf_key(s, slice_str(vocabulary[which / 2 % KEYS]))->now
+            : &s->all[which / 4 % s->n]->now;
+
+    if (!s->damaged)
+        shelf_check(s);
+    s->damaged = true;
+    s->lacking = which & 2 ? 30 : 0;
+    if (v->data && v->size) /* heads matter most */
+        v->data[at / 2 % (at & 1 ? MIN_OF(v->size, 64) : v->size)] = byte;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct shelf *const s[2] = {shelf_new(), shelf_new()};
+    struct reader r = reader_of(slice_of(data, size));
+
+    s[1]->lacking = 50;
+    for (int i = 0, fills = 0; i < STEPS_MAX && reader_left(&r); i++) {
+        uint8_t step = reader_u8(&r);
+        if (step < 16 && fills++ < KEYS)
+            fill_both(s, &r);
+        else if (step >= 248)
+            damage(s[0], &r);
+        else
+            call(s, &r);
+    }
+    if (!s[0]->damaged)
+        shelf_check(s[0]);
+    shelf_check(s[1]);
+    shelf_free(s[0]);
+    shelf_free(s[1]);
+    return 0;
+}

@@ -1,0 +1,74 @@
+/* fuzz_http.c - HTTP requests: what is taken keeps the header's promises, and
+ * a beginning of the bytes is incomplete or judged as all of them are. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "rpc/http.h"
+
+static bool lies_in(struct slice part, struct slice all)
+{
+    return !part.size || (part.data >= all.data &&
+                          part.data + part.size <= all.data + all.size);
+}
+
+static void check_request(const struct http_request *r, struct slice bytes)
+{
+    size_t n = strlen(r->path);
+    struct slice value;
+
+    assert(bytes.size <= HTTP_HEAD_MAX + HTTP_BODY_MAX);
+    assert(r->path[0] == '/' && !strstr(r->path, "/../"));
+    assert(n < 3 || strcmp(r->path + n - 3, "/..") != 0);
+    for (size_t i = 0; i < n; i++)
+        assert((uint8_t)r->path[i] >= ' ');
+    assert(r->host.size || r->last);
+    assert(lies_in(r->host, r->authority) && lies_in(r->authority, bytes));
+    assert(lies_in(r->query, bytes) && lies_in(r->body, bytes));
+    for (unsigned i = 0; i < r->n_fields; i++)
+        assert(r->fields[i].name.size && lies_in(r->fields[i].value, bytes));
+    assert(!http_field(r, "transfer-encoding", &value));
+    if (http_parameter(r, "groups", &value))
+        assert(lies_in(value, r->query));
+}
+
+/* In memory of exactly its size, so that a read behind it is seen. */
+static void check_beginning(struct slice bytes, enum http_result whole,
+                            unsigned code, size_t took)
+{
+    uint8_t *exact = memcpy(xmalloc(bytes.size), bytes.data, bytes.size);
+    struct http_request r;
+    size_t size = 0;
+    enum http_result result =
+        http_parse(slice_of(exact, bytes.size), &r, &size);
+
+    if (result == HTTP_INCOMPLETE) {
+        assert(size > bytes.size && size <= HTTP_HEAD_MAX + HTTP_BODY_MAX);
+        assert(whole != HTTP_REQUEST || size <= took);
+    } else {
+        assert(result == whole && r.code == code);
+        assert(result != HTTP_REQUEST || size == took);
+    }
+    free(exact);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct slice left = slice_of(data, size);
+
+    while (left.size) {
+        struct http_request r;
+        size_t took = 0;
+        enum http_result result = http_parse(left, &r, &took);
+        for (size_t n = 1; n <= left.size; n += 1 + n / 4)
+            check_beginning(slice_of(left.data, n), result, r.code, took);
+        if (result == HTTP_REFUSED)
+            assert(r.code >= 400 && r.why[0]);
+        if (result != HTTP_REQUEST)
+            break;
+        assert(took && took <= left.size);
+        check_request(&r, slice_of(left.data, took));
+        left = slice_of(left.data + took, left.size - took);
+    }
+    return 0;
+}

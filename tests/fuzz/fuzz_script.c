@@ -1,0 +1,56 @@
+/* fuzz_script.c - what scripts and their libraries parse.
+ *
+ * The first byte says what the rest is: the value of an OP_EVAL, a source, or
+ * two arguments, with a newline between, of a script that gives them to a
+ * parser. Whatever comes of it has to be fit for the log (theatre.c). */
+#include "tests/unit/node/script/theatre.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static const char *const scripts[] = {
+    "return {ARGV[2]:find(ARGV[1])}",
+    "return {ARGV[2]:gsub(ARGV[1], ARGV[2])}",
+    "for a in ARGV[2]:gmatch(ARGV[1]) do end",
+    "return cmsgpack.pack(cmsgpack.unpack(ARGV[1] .. ARGV[2]))",
+    "return struct.pack(ARGV[1], struct.unpack(ARGV[1], ARGV[2]))",
+    "return cjson.encode(cjson.decode(ARGV[1] .. ARGV[2]))",
+};
+
+static void make(struct operation *o, struct buf *value, uint8_t what,
+                 struct slice rest)
+{
+    const uint8_t *cut = memchr(rest.data, '\n', rest.size);
+    size_t first = cut ? (size_t)(cut - rest.data) : rest.size;
+    struct slice words[] = {rest, slice_str("0"), slice_of(rest.data, first),
+                            slice_of(rest.data + first + !!cut,
+                                     rest.size - first - !!cut)};
+
+    if (what >= 'A' && what <= 'A' + EVAL_KIND_LAST) {
+        *o = (struct operation){.op = OP_EVAL, .argument = what - 'A',
+                                .key = slice_str(EVAL_SHELF_KEY),
+                                .value = rest};
+        return;
+    }
+    if (what >= 'a' && what < 'a' + ARRAY_LEN(scripts))
+        words[0] = slice_str(scripts[what - 'a']);
+    if (eval_encode(words, ARRAY_LEN(words), false, value, o))
+        __builtin_trap();
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct theatre *t;
+    struct operation *o;
+    struct buf *value;
+
+    if (!size)
+        return 0;
+    t = theatre_new();
+    t->looks_per_ms = 20;
+    t->rehearsal.slow = false;
+    o = theatre_take(t, &value);
+    make(o, value, data[0], slice_of(data + 1, size - 1));
+    theatre_play(t);
+    theatre_free(t);
+    return 0;
+}

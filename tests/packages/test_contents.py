@@ -1,0 +1,75 @@
+"""test_contents.py - the packages as files."""
+import glob
+import os
+import re
+
+from cluster import expect
+from machine import run
+
+PROGRAMS = {"coatcheck-server": "usr/sbin/coatcheckd",
+            "coatcheck-client": "usr/bin/coatcheck",
+            "libcoatcheck0": "usr/lib/*/libcoatcheck.so.0"}
+
+
+def unpacked(w, name):
+    """The folder with the files of that package."""
+    found = glob.glob(f"{w.packages}/{name}_*deb")
+    expect(len(found) == 1, f"not one package {name}: {found}")
+    if not os.path.exists(f"{w.scratch}/{name}"):
+        run("dpkg-deb", "-x", found[0], f"{w.scratch}/{name}")
+    return f"{w.scratch}/{name}"
+
+
+def lintian_finds_nothing(w):
+    """Breaks if a package is against Debian's policy."""
+    run("lintian", "--allow-root", "--fail-on", "error,warning",
+        "--tag-display-limit", "5", *glob.glob(f"{w.packages}/*.deb"))
+
+
+def each_program_has_its_debug_symbols(w):
+    """Breaks if nobody can read the core of an installed program."""
+    for name, path in PROGRAMS.items():
+        program, = glob.glob(f"{unpacked(w, name)}/{path}")
+        build = re.search(r"Build ID: (..)(\w+)", run("readelf", "-n", program))
+        symbols = "{}/usr/lib/debug/.build-id/{}/{}.debug".format(
+            unpacked(w, f"{name}-dbgsym"), *build.groups())
+        expect(".debug_info" in run("readelf", "-S", symbols), symbols)
+
+
+def each_package_names_the_authors_and_has_their_licence(w):
+    """Breaks if a LICENSE is left out, or one is made up."""
+    licence = "The authors have not chosen a licence yet.\n"
+    if os.path.exists(f"{w.root}/LICENSE"):
+        with open(f"{w.root}/LICENSE") as f:
+            licence = f.read()
+    for name in (*PROGRAMS, "libcoatcheck-dev"):
+        with open(f"{unpacked(w, name)}/usr/share/doc/{name}/copyright") as f:
+            expect(f.read().endswith(f"The Coatcheck authors\n\n{licence}"),
+                   f"the copyright of {name}")
+
+
+def calls_of(name):
+    """The system calls of a group of systemd's, or that one."""
+    if not name.startswith("@"):
+        return {name}
+    lines = run("systemd-analyze", "syscall-filter", name).splitlines()[1:]
+    return set().union(*(calls_of(line.strip()) for line in lines
+                         if re.fullmatch(r"\s+[@\w-]+", line)))
+
+
+def the_daemon_names_no_system_call_that_its_unit_forbids(w):
+    """Breaks if code that seldom runs would fail only under systemd."""
+    allowed = set()
+    with open(f"{w.root}/deploy/debian/coatcheckd.service") as f:
+        for no, names in re.findall(r"^SystemCallFilter=(~?)(.*)", f.read(),
+                                    re.M):
+            calls = set().union(*map(calls_of, names.split()))
+            allowed = allowed - calls if no else allowed | calls
+    used = set(re.findall(r" U (\w+)", run(
+        "nm", "-Du", unpacked(w, "coatcheck-server") + "/usr/sbin/coatcheckd")))
+    used |= {s[4:] for s in run(
+        "grep", "-rhoE", r"\bSYS_\w+", "--include=*.c",
+        *(f"{w.root}/{d}" for d in ("node", "raft", "rpc", "proto"))).split()}
+    used &= calls_of("@known") - {"syscall"}  # that is libc's function
+    expect({"fdatasync", "sched_setattr"} <= used, f"not found among {used}")
+    expect(used <= allowed, f"forbidden: {used - allowed}")

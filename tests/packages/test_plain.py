@@ -1,0 +1,65 @@
+"""test_plain.py - the packages on a bare Debian that has no systemd. Leaves
+w.model: that machine with systemd, what the packages need, and none of them."""
+import os
+import re
+import shutil
+
+from cluster import expect
+from machine import Machine, run
+
+INSTALL = "cd /srv/packages; apt-get install -qy --no-install-recommends"
+
+
+def the_client_installs_without_the_daemons_libraries(w):
+    """Breaks if a dependency is missing, or one of the daemon has crept in."""
+    m = w.model = Machine(f"{w.scratch}/node")
+    os.mkdir(m.root)
+    run("tar", "-C", m.root, "-xf", w.base)
+    os.chmod(m.root, 0o755)
+    for name in ("/etc/resolv.conf", "/etc/hosts",
+                 "/etc/ssl/certs/ca-certificates.crt"):
+        if os.path.isdir(os.path.dirname(m.root + name)):
+            shutil.copy(name, m.root + name)
+    m.write("/etc/dpkg/dpkg.cfg.d/test", "force-unsafe-io\n")
+    shutil.copytree(w.packages, f"{m.root}/srv/packages")
+    m.sh(f"apt-get -q update; {INSTALL} ./coatcheck-client_*.deb "
+         "./libcoatcheck0_*.deb ./libcoatcheck-dev_*.deb pkgconf", network=True)
+    m.sh("coatcheck --version; pkg-config --cflags --libs --static coatcheck")
+    expect(not re.search("rocksdb|raft|cyaml", m.sh("dpkg-query -W")),
+           "libraries of the daemon were installed")
+    # This machine has a compiler, and the same packages by deploy/install.
+    run("sh", "-ec", f"cc {w.root}/client/example.c -o {m.root}/srv/example "
+        "$(pkg-config --cflags --libs coatcheck)")
+
+
+def the_server_installs_without_systemd_and_for_a_user_who_is_there(w):
+    """Breaks if the package needs backports or a running systemd, changes that
+    user or keeps silent about it, or gives a command that does not work."""
+    m = w.model
+    before = m.sh("useradd -g users -s /bin/sh coatcheck; id -u coatcheck")
+    out = m.sh(f"{INSTALL} ./coatcheck-server_*.deb", network=True)
+    expect(not m.has("/usr/bin/systemctl"), "it has brought systemd")
+    expect(m.sh("id -u coatcheck") == before, "the user has changed")
+    expect("the user coatcheck was there before, and can log in" in out, out)
+    start = re.search(r"systemd does not run here.*: (runuser .*)", out)
+    expect(start, out)
+    out = m.sh(f"""{start[1]} 2>/srv/log &
+        until grep -q node_ready /srv/log; do
+            kill -0 $! || {{ cat /srv/log; exit 1; }}
+            sleep 0.05
+        done
+        coatcheck --timeout 60000 -e 127.0.0.1:7410 cluster init --groups 1
+        /srv/example 127.0.0.1:7410""")
+    expect("100 of 100 coats kept" in out, out)
+
+
+def a_purge_without_systemd_leaves_only_the_data(w):
+    """Breaks if a script of the packages needs systemd, or files are left."""
+    m = w.model
+    out = m.sh("dpkg --purge coatcheck-server coatcheck-client "
+               "libcoatcheck0 libcoatcheck-dev")
+    expect("/var/lib/coatcheck is kept" in out, out)
+    left = m.sh("find /etc /usr /var/lib -iname '*coatcheck*'").split()
+    expect(left == ["/var/lib/coatcheck"], f"left: {left}")
+    m.sh("rm -r /var/lib/coatcheck; userdel coatcheck; groupdel coatcheck || :;"
+         f"{INSTALL} systemd; apt-get clean", network=True)

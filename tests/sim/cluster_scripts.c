@@ -1,0 +1,115 @@
+/* cluster_scripts.c - EFFECT_EVALUATE, with a stand-in for Lua.
+ *
+ * A script's last word names a counter. Each letter of its source is a step:
+ *   r  read the counter      w  write one more than was read
+ *   p  publish               s  take long: only a slow scene gets past it
+ * Its answer is the number that it has read or written last. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/machine/calls/rehearsal.h"
+#include "tests/sim/cluster.h"
+
+enum { SLOW_MS = 200 };
+
+struct playing {
+    const struct mem_table *table;
+    uint64_t spent_ms;
+};
+
+static enum status read_record(void *arg, struct slice key, uint32_t want,
+                               struct slice *record, size_t *size)
+{
+    const struct playing *p = arg;
+
+    (void)want;
+    return mem_table_value(p->table, key, record, size) ? STATUS_OK
+                                                        : STATUS_NOT_FOUND;
+}
+
+static uint64_t spent_ms(void *arg)
+{
+    return ((const struct playing *)arg)->spent_ms;
+}
+
+static bool killed(void *arg UNUSED)
+{
+    return false;
+}
+
+static int64_t step(struct scene *c, uint8_t letter, struct slice key,
+                    int64_t n)
+{
+    const char *name =
+        letter == 'r' ? "get" : letter == 'w' ? "set" : "publish";
+    struct slice words[3] = {slice_str(name), key};
+    struct answer_item item;
+    struct buf answer = {0};
+    struct reader r;
+    char text[24];
+
+    n += letter == 'w';
+    snprintf(text, sizeof text, "%" PRId64, n);
+    words[2] = slice_str(text);
+    scene_command(c, words, letter == 'r' ? 2 : 3, false, &answer);
+    r = reader_of(buf_slice(&answer));
+    if (letter == 'r' && (answer_read(&r, &item) != STATUS_OK ||
+                          !call_word_integer(item.bytes, &n)))
+        n = 0;
+    buf_release(&answer);
+    return n;
+}
+
+static void run(void *arg, struct scene *c, const struct eval *script,
+                struct buf *answer)
+{
+    struct playing *p = arg;
+    struct reader r = reader_of(script->words);
+    struct slice source = eval_word(&r), key = source;
+    int64_t n = 0;
+
+    while (reader_left(&r))
+        key = eval_word(&r);
+    for (size_t i = 0; i < source.size && scene_goes_on(c); i++)
+        if (source.data[i] == 's')
+            p->spent_ms += c->slow ? SLOW_MS : SCENE_QUICK_MS;
+        else
+            n = step(c, source.data[i], key, n);
+    answer_integer(answer, n);
+}
+
+static void done(struct cluster *c, struct sim_loop *l, void *arg, bool dropped)
+{
+    struct event e = {.type = EVENT_EVALUATED, .evaluated = {arg}};
+
+    if (!dropped)
+        loop_step(c, l, &e);
+}
+
+static void evaluate(struct cluster *c, struct sim_loop *l,
+                     const struct effect *e)
+{
+    struct sim_replica *r = cluster_replica(l->node, e->group);
+    struct playing p = {0};
+    const struct scene_tools tools = {
+        .read = read_record, .arg = &p, .spent_ms = spent_ms, .killed = killed,
+        .interpreter = &p, .run = run};
+
+    if (!r)
+        cluster_fail(c, "node %u has no group %u", l->node->id, e->group);
+    p.table = &r->open->live;
+    rehearsal_run(e->evaluate.rehearsal, &tools);
+    cluster_later(c, l,
+                  p.spent_ms + cluster_draw(c, STREAM_STORE, c->store_max),
+                  done, e->evaluate.rehearsal);
+}
+
+void scripts_carry_out(struct cluster *c, struct sim_loop *l,
+                       const struct effect *e)
+{
+    if (e->type == EFFECT_EVALUATE)
+        evaluate(c, l, e);
+    else
+        c->count.published++;
+}

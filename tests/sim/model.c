@@ -1,0 +1,211 @@
+/* model.c - see model.h. */
+#include "tests/sim/model.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "proto/answer.h"
+
+enum { TEXT_MAX = 512, VALUES = 997 };
+
+/* ---- words ---- */
+
+void wording_release(struct wording *w)
+{
+    buf_release(&w->text);
+}
+
+static void add_word(struct wording *w, struct slice word)
+{
+    assert(w->n < ARRAY_LEN(w->ends));
+    buf_append(&w->text, word.data, word.size);
+    w->ends[w->n++] = w->text.size;
+}
+
+void wording_begin(struct wording *w, const char *name, struct slice key)
+{
+    buf_clear(&w->text);
+    w->n = 0;
+    add_word(w, slice_str(name));
+    add_word(w, key);
+}
+
+void wording_add(struct wording *w, const char *format, ...)
+{
+    char text[TEXT_MAX];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    add_word(w, slice_str(text));
+}
+
+struct call_words wording_end(struct wording *w)
+{
+    for (unsigned i = 0; i < w->n; i++) {
+        size_t begin = i ? w->ends[i - 1] : 0;
+        w->words[i] = slice_of(w->text.data + begin, w->ends[i] - begin);
+    }
+    return (struct call_words){call_kind_named(w->words[0]), w->words, w->n};
+}
+
+/* ---- elements ---- */
+
+static unsigned name_at(const struct model_step *s, unsigned i)
+{
+    return (s->first + i) % MODEL_NAMES;
+}
+
+/* Never 0. Many members have equal scores. */
+static uint16_t value_at(const struct model_step *s, unsigned i)
+{
+    unsigned v = (s->salt + i * 31) % VALUES;
+
+    return (uint16_t)(1 + (s->type == LAYOUT_TYPE_ZSET ? v % 50 : v));
+}
+
+/* Now and then one that is too large for a leaf. */
+static struct slice value_text(unsigned value, char text[TEXT_MAX])
+{
+    snprintf(text, TEXT_MAX, "%0*u", value % 64 ? (int)(value % 24) : 300,
+             value);
+    return slice_str(text);
+}
+
+/* Names are in the order of their numbers. */
+static void add_name(struct wording *w, unsigned name)
+{
+    wording_add(w, "%03u%0*d", name, (int)(name % 40), 0);
+}
+
+static void add_elements(const struct model_step *s, struct wording *w)
+{
+    char text[TEXT_MAX];
+
+    for (unsigned i = 0; i < s->n; i++) {
+        if (s->type == LAYOUT_TYPE_ZSET)
+            wording_add(w, "%u", value_at(s, i));
+        if (s->type != LAYOUT_TYPE_LIST)
+            add_name(w, name_at(s, i));
+        if (s->type == LAYOUT_TYPE_HASH || s->type == LAYOUT_TYPE_LIST)
+            add_word(w, value_text(value_at(s, i), text));
+    }
+}
+
+struct call_words model_words(const struct model_step *s, struct slice key,
+                              struct wording *w)
+{
+    static const char *const names[][4] = {
+        [LAYOUT_TYPE_HASH] = {"hset", "hdel", "hlen", "hget"},
+        [LAYOUT_TYPE_SET] = {"sadd", "srem", "scard", "sismember"},
+        [LAYOUT_TYPE_ZSET] = {"zadd", "zrem", "zcard", "zrank"},
+        [LAYOUT_TYPE_LIST] = {"rpush", "rpop", "llen", "lindex"},
+    };
+    bool list = s->type == LAYOUT_TYPE_LIST;
+    const char *name = names[s->type][s->verb];
+
+    if (list && s->verb <= MODEL_REMOVE && s->salt % 2)
+        name = s->verb == MODEL_ADD ? "lpush" : "lpop";
+    wording_begin(w, name, key);
+    if (s->verb == MODEL_ADD)
+        add_elements(s, w);
+    else if (s->verb != MODEL_COUNT && list)
+        wording_add(w, "%u", s->verb == MODEL_FIND ? s->first : s->n);
+    else if (s->verb == MODEL_FIND)
+        add_name(w, s->first);
+    for (unsigned i = 0; s->verb == MODEL_REMOVE && !list && i < s->n; i++)
+        add_name(w, name_at(s, i));
+    return wording_end(w);
+}
+
+/* ---- what they do ---- */
+
+static void push(struct model *m, const struct model_step *s, struct buf *out)
+{
+    for (unsigned i = 0; i < s->n; i++) {
+        assert(m->count < MODEL_LIST_MAX);
+        if (s->salt % 2)
+            memmove(m->v + 1, m->v, m->count * sizeof *m->v);
+        m->v[s->salt % 2 ? 0 : m->count] = value_at(s, i);
+        m->count++;
+    }
+    answer_integer(out, m->count);
+}
+
+static void pop(struct model *m, const struct model_step *s, struct buf *out)
+{
+    unsigned n = MIN_OF(s->n, m->count);
+    char text[TEXT_MAX];
+
+    if (!n)
+        answer_no_array(out);
+    else
+        answer_begin(out, ANSWER_ARRAY, n);
+    while (n--) {
+        m->count--;
+        answer_bytes(out, value_text(m->v[s->salt % 2 ? 0 : m->count], text));
+        if (s->salt % 2)
+            memmove(m->v, m->v + 1, m->count * sizeof *m->v);
+        m->v[m->count] = 0;
+    }
+}
+
+static void change(struct model *m, const struct model_step *s, struct buf *out)
+{
+    bool adds = s->verb == MODEL_ADD;
+    unsigned changed = 0;
+
+    for (unsigned i = 0; i < s->n; i++) {
+        uint16_t *v = &m->v[name_at(s, i)];
+        changed += adds == !*v;
+        *v = adds ? value_at(s, i) : 0;
+    }
+    m->count = adds ? m->count + changed : m->count - changed;
+    answer_integer(out, changed);
+}
+
+static void find(const struct model *m, const struct model_step *s,
+                 struct buf *out)
+{
+    unsigned value = m->v[s->first], rank = 0;
+    char text[TEXT_MAX];
+
+    if (s->type == LAYOUT_TYPE_SET) {
+        answer_integer(out, value != 0);
+    } else if (!value) {
+        answer_null(out);
+    } else if (s->type != LAYOUT_TYPE_ZSET) {
+        answer_bytes(out, value_text(value, text));
+    } else {
+        for (unsigned i = 0; i < MODEL_NAMES; i++)
+            rank += m->v[i] &&
+                    (m->v[i] < value || (m->v[i] == value && i < s->first));
+        answer_integer(out, rank);
+    }
+}
+
+void model_do(struct model *m, const struct model_step *s, struct buf *answer)
+{
+    if (m->present && m->type != s->type) {
+        answer_text(answer, ANSWER_ERROR,
+                    slice_str("WRONGTYPE Operation against a key holding the "
+                              "wrong kind of value"));
+        return;
+    }
+    if (s->verb == MODEL_COUNT)
+        answer_integer(answer, m->count);
+    else if (s->verb == MODEL_FIND)
+        find(m, s, answer);
+    else if (s->type != LAYOUT_TYPE_LIST)
+        change(m, s, answer);
+    else if (s->verb == MODEL_ADD)
+        push(m, s, answer);
+    else
+        pop(m, s, answer);
+    m->type = s->type;
+    m->present = m->count;
+    if (!m->present)
+        m->deadline = 0;
+}

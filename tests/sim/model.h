@@ -1,0 +1,58 @@
+/* model.h - what a hash, a set, a sorted set or a list should hold and answer.
+ *
+ * Arrays, and nothing of the product's code. Elements are numbers: their names
+ * and values are texts of many lengths that are made of those. Pure. */
+#ifndef TESTS_SIM_MODEL_H
+#define TESTS_SIM_MODEL_H
+
+#include "node/store/layout.h"
+#include "proto/calls.h"
+
+enum { MODEL_NAMES = 300, MODEL_LIST_MAX = 2000, MODEL_STEP_MAX = 60 };
+
+/* Zero-initialised is absent. */
+struct model {
+    bool present;
+    uint8_t type;      /* enum layout_type */
+    uint64_t deadline;
+    unsigned count;
+    /* A list's values in their order; else by name: value or score, 0: none. */
+    uint16_t v[MODEL_LIST_MAX];
+};
+
+enum model_verb {
+    MODEL_ADD,    /* HSET, SADD, ZADD, LPUSH or RPUSH of `n` elements */
+    MODEL_REMOVE, /* HDEL, SREM, ZREM, LPOP or RPOP */
+    MODEL_COUNT,  /* HLEN, SCARD, ZCARD, LLEN */
+    MODEL_FIND,   /* HGET, SISMEMBER, ZRANK, LINDEX of `first` */
+};
+
+/* One call. */
+struct model_step {
+    enum model_verb verb;
+    uint8_t type;
+    unsigned first, n; /* names first, first + 1, ..., round the end */
+    unsigned salt;     /* of values; lists: which end */
+};
+
+/* The words of a call, as they are collected. */
+struct wording {
+    struct buf text;
+    size_t ends[2 * MODEL_NAMES + 2];
+    struct slice words[2 * MODEL_NAMES + 2];
+    unsigned n;
+};
+void wording_release(struct wording *w);
+/* Begin anew, with the name and the first key. */
+void wording_begin(struct wording *w, const char *name, struct slice key);
+void wording_add(struct wording *w, const char *format, ...) PRINTF(2, 3);
+/* Borrows from `w`. */
+struct call_words wording_end(struct wording *w);
+
+/* The step's call; borrows from `w`. */
+struct call_words model_words(const struct model_step *s, struct slice key,
+                              struct wording *w);
+/* Do it, and append what the call has to answer (proto/answer.h). */
+void model_do(struct model *m, const struct model_step *s, struct buf *answer);
+
+#endif

@@ -1,0 +1,48 @@
+// bullmq.js - BullMQ, unmodified: jobs, priorities, delays, retries, events.
+'use strict';
+const assert = require('assert');
+const { FlowProducer, Queue, QueueEvents, Worker } = require('bullmq');
+
+const connection = { host: '127.0.0.1', port: Number(process.argv[2]), db: 1 };
+
+async function main() {
+  const queue = new Queue('mail', { connection });
+  const events = new QueueEvents('mail', { connection, lastEventId: '0' });
+  const flows = new FlowProducer({ connection });
+  const order = [];
+  const jobs = [
+    await queue.add('late', { n: 1 }, { delay: 300 }),
+    await queue.add('low', { n: 2 }, { priority: 9 }),
+    await queue.add('high', { n: 3 }, { priority: 1 }),
+    await queue.add('shaky', { n: 4 }, { attempts: 3, backoff: 50 }),
+    ...await queue.addBulk(Array.from(
+      { length: 200 }, (_, n) => ({ name: 'bulk', data: { n } }))),
+    (await flows.add({ name: 'parent', queueName: 'mail', data: { n: 5 },
+      children: [{ name: 'child', queueName: 'mail', data: { n: 6 } }] })).job,
+  ];
+  const worker = new Worker('mail', async (job) => {
+    order.push(job.name);
+    if (job.name === 'shaky' && job.attemptsMade < 2) throw new Error('again');
+    return job.data.n * 2;
+  }, { connection, concurrency: 8 });
+  for (const each of [worker, events, queue])
+    each.on('error', (error) => { throw error; });
+
+  for (const job of jobs)
+    assert.strictEqual(await job.waitUntilFinished(events), job.data.n * 2);
+  assert(order.indexOf('high') < order.indexOf('low'));
+  assert(order.indexOf('child') < order.indexOf('parent'));
+  assert.strictEqual(order.filter((name) => name === 'shaky').length, 3);
+  assert.strictEqual(order.length, 208);
+  // One that comes while the worker waits.
+  const last = await queue.add('last', { n: 7 });
+  assert.strictEqual(await last.waitUntilFinished(events), 14);
+  assert.strictEqual((await queue.getJobCounts()).completed, 207);
+  await worker.close();
+  await queue.obliterate();
+  assert.strictEqual((await queue.getJobCounts()).completed, 0);
+  await Promise.all([queue.close(), events.close(), flows.close()]);
+  console.log('bullmq: ok');
+}
+
+main();

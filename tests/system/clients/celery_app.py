@@ -1,0 +1,48 @@
+"""celery_app.py - Celery, unmodified, with the Redis broker and results: a
+worker in a process of its own, tasks, a chord, a retry, remote control."""
+import os
+import subprocess
+import sys
+
+from celery import Celery, chord
+
+app = Celery("celery_app", broker=os.environ.get("URL"),
+             backend=os.environ.get("URL"))
+
+
+@app.task(name="add")
+def add(a, b):
+    return a + b
+
+
+@app.task(name="total")
+def total(numbers):
+    return sum(numbers)
+
+
+@app.task(name="shaky", bind=True)
+def shaky(task):
+    if task.request.retries < 2:
+        raise task.retry(countdown=0)
+    return task.request.retries
+
+
+def main():
+    worker = subprocess.Popen(
+        [sys.executable, "-m", "celery", "-q", "-A", "celery_app", "worker",
+         "--concurrency", "2"], stdout=sys.stderr,
+        cwd=os.path.dirname(os.path.abspath(__file__)))
+    try:
+        results = [add.delay(n, n) for n in range(50)]
+        assert [r.get(timeout=120) for r in results] == list(range(0, 100, 2))
+        assert shaky.delay().get(timeout=120) == 2
+        assert chord(add.s(n, 1) for n in range(10))(total.s()).get(120) == 55
+        assert app.control.ping(timeout=120, limit=1)
+    finally:
+        worker.terminate()
+        worker.wait()
+    print("celery: ok")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,188 @@
+"""redis_grammar.py - random commands of every row of proto/call_table.h.
+
+Few keys of all types, so that WRONGTYPE is usual; sizes around the bounds of
+packed collections and of pages. In a pattern, a word in small letters is made
+by the method of its name, [...] may be left out, and (a|b) is one of those."""
+import random
+import re
+
+PATTERNS = """
+DEL any [any]; UNLINK any; EXISTS any any; TOUCH any; TYPE any; PERSIST any
+OBJECT REFCOUNT none; MEMORY USAGE none
+TTL any; PTTL none; EXPIRETIME any; PEXPIRETIME any
+EXPIRE any (-1|x) [(NX|XX)]; PEXPIRE any 0 [(GT|LT)]
+EXPIREAT any (1|far) [(NX|XX|GT|LT)]; PEXPIREAT any (1|4102444800000)
+RENAME any any; RENAMENX any any; COPY any any [REPLACE]
+SORT (list|set|zset) ALPHA [DESC] [LIMIT index index] [STORE list]
+SORT numbers BY nosort [GET #] [GET s*] [GET h*->m1]; SORT_RO list ALPHA [DESC]
+SORT numbers [DESC] [LIMIT index index]; RPUSH numbers (1|2|-3|4.5|1e3)
+GET string; SET string text [(NX|XX)] [GET] [(KEEPTTL|EXAT far)]
+SETEX string (0|x) text; PSETEX string -1 text; SETNX string text
+GETSET string text; GETDEL string; GETEX string [(PERSIST|EXAT far)]
+MGET any any; MSET string text [string text]; MSETNX string text [string text]
+INCR string; DECR string; INCRBY string number; DECRBY string number
+INCRBYFLOAT float (0.25|-1.5|3|x|inf); APPEND string text; STRLEN string
+GETRANGE string index index; SUBSTR string index index
+SETRANGE string count text; LCS (float|e1) (float|none) [(LEN|IDX)]
+GETBIT string count; SETBIT string count (0|1|2); BITCOUNT string [index index]
+HSET hash fields; HSET hash fields; HSETNX hash name text; HMSET hash fields
+HGET hash name; HMGET hash names; HDEL hash names; HLEN hash; HKEYS hash
+HSTRLEN hash name; HEXISTS hash name; HINCRBY hash name number; HVALS hash
+HINCRBYFLOAT floats name (0.25|-1.5|x|inf); HGETALL hash
+HRANDFIELD hash [index [WITHVALUES]]; HSCAN hash 0 COUNT 100000 [MATCH m1*]
+SADD set names; SADD set names; SREM set names; SCARD set; SISMEMBER set name
+SMISMEMBER set names; SMEMBERS set; SPOP set (0|-1|100000); SPOP none
+SRANDMEMBER set [index]; SMOVE set set name; SSCAN set 0 COUNT 100000
+SINTER set set; SUNION set set; SDIFF set set [set]; SDIFFSTORE set set set
+SINTERCARD (2|2|0|3) set set [LIMIT count]; SINTERSTORE set set set
+SUNIONSTORE set set set
+ZADD zset scored; ZADD zset [(NX|XX)] [(GT|LT)] [CH] scored; ZCARD zset
+ZADD zset [(NX|XX|GT|LT)] INCR score name; ZINCRBY zset score name
+ZREM zset names; ZSCORE zset name; ZMSCORE zset names; ZRANK zset name
+ZREVRANK zset name; ZCOUNT zset bound bound
+ZRANDMEMBER zset [index [WITHSCORES]]
+ZRANGE zset index index [REV] [WITHSCORES]; ZREVRANGE zset index index
+ZRANGE zset bound bound BYSCORE [REV] [LIMIT index index] [WITHSCORES]
+ZRANGEBYSCORE zset bound bound [WITHSCORES] [LIMIT index index]
+ZREVRANGEBYSCORE zset bound bound [LIMIT index index]
+ZRANGESTORE zset zset (index index|bound bound BYSCORE) [REV] [LIMIT 1 count]
+ZREMRANGEBYRANK zset index index; ZREMRANGEBYSCORE zset bound bound
+ZADD lex level; ZLEXCOUNT lex edge edge; ZREMRANGEBYLEX lex edge edge
+ZRANGEBYLEX lex edge edge [LIMIT index index]; ZREVRANGEBYLEX lex edge edge
+ZRANGE lex edge edge BYLEX [REV] [WITHSCORES]; ZSCAN zset 0 COUNT 100000
+ZPOPMIN zset [count]; ZPOPMAX zset [count]; BZPOPMIN zset zset wait
+ZMPOP (2|2|1) zset zset (MIN|MAX) [COUNT count]; BZPOPMAX zset wait
+BZMPOP wait 2 zset zset (MIN|MAX) [COUNT count]
+ZINTERCARD 2 zset set [LIMIT count]
+ZUNION 2 zset (zset|set) [WEIGHTS weights] [AGGREGATE (MIN|MAX)] [WITHSCORES]
+ZINTER 2 zset (zset|set) [WEIGHTS weights] [AGGREGATE (SUM|x)] [WITHSCORES]
+ZDIFF (2|2|1) zset (zset|set) [WITHSCORES]; ZDIFFSTORE zset 2 zset zset
+ZUNIONSTORE zset 2 zset set [WEIGHTS weights]
+ZINTERSTORE zset 2 zset zset
+LPUSH list names; RPUSH list names; LPUSHX list text; RPUSHX list text
+LPOP list [count]; RPOP list [count]; LLEN list; LINDEX list index
+LRANGE list index index; LSET list index text; LREM list index name
+LPOS list name [RANK index] [COUNT count] [MAXLEN count]; LTRIM list count index
+LINSERT list (BEFORE|AFTER) name text; LMOVE list list side side
+RPOPLPUSH list list; LMPOP (2|2|1) list list side [COUNT count]
+BLPOP list list wait; BRPOP list wait; BLMOVE list list side side wait
+BRPOPLPUSH list list wait; BLMPOP wait 2 list list side [COUNT count]
+XADD stream [NOMKSTREAM] [MAXLEN [=] 150] next name text; XLEN stream
+XADD stream next fields; XADD stream id name text; XDEL stream id [id]
+XTRIM stream (MAXLEN count|MINID id); XRANGE stream (-|id) (+|id) [COUNT count]
+XREVRANGE stream (+|id) (-|id) [COUNT count]
+XREAD [COUNT count] STREAMS stream (id|$)
+"""
+PATTERNS = [p.strip() for p in re.split(r"[;\n]", PATTERNS) if p.strip()]
+NAMES = {p.split()[0] for p in PATTERNS}
+
+TYPED = {"string": ("s1", "s2"), "hash": ("h1", "h2"), "set": ("e1", "e2"),
+         "zset": ("z1", "z2"), "list": ("l1", "l2"), "stream": ("x1",)}
+KEYS = [key for keys in TYPED.values() for key in keys]
+LITERAL = ("x", "foo", "inf", "none", "nosort", "numbers", "float", "floats",
+           "lex")
+ALL_KEYS = [*KEYS, "numbers", "float", "floats", "lex"]
+
+
+class Grammar:
+    """Commands whose replies do not depend on the moment."""
+
+    def __init__(self, seed):
+        self.r = random.Random(seed)
+        self.ms = 0
+
+    def command(self):
+        pattern = self.r.choice(PATTERNS)
+        while group := re.search(r"\[([^][()]*)\]|\(([^][()]*)\)", pattern):
+            ways = [group[1], ""] if group[1] is not None \
+                else group[2].split("|")
+            pattern = pattern.replace(group[0], self.r.choice(ways), 1)
+        words = [w for word in pattern.split() for w in self._words(word)]
+        # The words of a subcommand are counted when it runs, not before; an
+        # SPOP without its count picks by chance.
+        if self.r.random() < .02 and \
+                words[0] not in ("OBJECT", "MEMORY", "SPOP"):
+            words = self.r.choice([words[:-1], [*words, "foo"]])
+        return words
+
+    def _words(self, word):
+        if word in TYPED:
+            return [self.r.choice(TYPED[word]) if self.r.random() < .9
+                    else self.any()]
+        if not re.fullmatch("[a-z]+", word) or word in LITERAL:
+            return [word]
+        made = getattr(self, word)()
+        return made if isinstance(made, list) else [made]
+
+    def any(self):
+        return self.r.choice(KEYS)
+
+    def far(self):
+        return 4102444800
+
+    def _many(self):
+        return self.r.choice([1, 1, 1, 2, 3, 5, 60, 127, 129, 400])
+
+    def name(self):
+        n = self.r.randrange(self.r.choice([6, 600]))
+        return "" if n == 5 else "L" * (200 + 5 * n) if n % 50 == 4 else \
+            str(n) if n % 10 == 3 else f"m{n}"
+
+    def names(self):
+        return [self.name() for _ in range(self._many())]
+
+    def text(self):
+        return self.r.choice(["", "x", "m1", "12", "-7", "007", b"\xff\0\r\n",
+                              "9223372036854775807", "v" * 256, "w" * 2100])
+
+    def fields(self):
+        return [w for name in self.names() for w in (name, self.text())]
+
+    def number(self):
+        return self.r.choice([1, -3, 40, 2 ** 63 - 1, -2 ** 63, "x", "1.5"])
+
+    def index(self):
+        r = self.r
+        return r.choice([0, 1, -1, r.randrange(-9, 9), r.randrange(-300, 300),
+                         r.choice([2, "x"])])
+
+    def count(self):
+        return self.r.choice([0, 1, 1, 2, 3, 7, 200, -1])
+
+    def score(self):
+        r = self.r
+        if r.random() < .002:
+            return r.choice(["nan", "x", ""])
+        return r.choice([r.randrange(-5, 5), r.randrange(1000) / 10,
+                         r.choice([1, "inf", "-inf", "1e300", "0x10"])])
+
+    def scored(self):
+        return [w for name in self.names() for w in (self.score(), name)]
+
+    def level(self):
+        return [w for name in self.names() for w in (0, name)]
+
+    def bound(self):
+        return self.r.choice(["", "", "("]) + str(self.score())
+
+    def edge(self):
+        return self.r.choice(["-", "+", "[" + self.name(), "(" + self.name(),
+                              self.r.choice(["[", "x"])])
+
+    def weights(self):
+        return self.r.choices([1, 2, 0.5, 3, "inf"], k=2)
+
+    def side(self):
+        return self.r.choice(["LEFT", "RIGHT", "left", "right", "up"])
+
+    def wait(self):
+        return self.r.choice([0.001, 0.001, 0.001, -1, "x"])
+
+    def next(self):
+        self.ms += self.r.randrange(2)
+        return f"{self.ms}-*"
+
+    def id(self):
+        r = self.r
+        ms = max(0, self.ms - r.randrange(12))
+        return r.choice([ms, f"{ms}-0", f"{ms}-1", f"({ms}", "x"])

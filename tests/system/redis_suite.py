@@ -1,0 +1,142 @@
+#!/usr/bin/env python3
+"""redis_suite.py - Redis 7.0's own Tcl tests, against any server.
+
+They come from Debian 12's source package, by the archive that this machine's
+apt uses, into the build folder. Nothing of them is in this repository.
+
+    tests/system/redis_suite.py BUILD PORT UNIT [options of the suite]"""
+import collections
+import fcntl
+import glob
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+from cluster import die_with_parent, expect, free_base_port
+
+SKIPS = os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                     "redis_suite_skips.txt")
+RELEASE = "bookworm"  # the one that has Redis 7.0
+KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
+# Tests that look into the server's process, files or replication stream.
+TAGS = "-needs:debug -needs:repl -needs:save -needs:config-maxmemory"
+# What of a unit runs, where names and tags cannot say it: its text, and ours.
+PARTS = {
+    # Its tests run by FCALL and by EVAL under the same names.
+    "scripting": (b"is_eval {0 1}", b"is_eval {1}"),
+    # It is kept from other servers, though only its second half starts any.
+    "pubsubshard": (b" external:skip", b""),
+}
+
+Skip = collections.namedtuple("Skip", "unit name reason")
+Outcome = collections.namedtuple("Outcome", "passed skipped ignored faults")
+
+
+def _apt(*words, **how):
+    done = subprocess.run(["apt-get", *words], capture_output=True, text=True,
+                          timeout=600, **how)
+    expect(done.returncode == 0, f"apt-get {words[-1]}: {done.stderr[-1500:]}")
+    return done.stdout
+
+
+def _download(folder):
+    """With lists of its own: the machine's are not touched."""
+    targets = _apt("indextargets", "--format", "$(REPO_URI) $(RELEASE)",
+                   "Origin: Debian", "Label: Debian").splitlines()
+    archives = [t.split()[0] for t in targets if "-" not in t.split()[1]]
+    expect(archives, "apt knows no Debian archive: run apt-get update")
+    with open(os.path.join(folder, "sources.list"), "w") as f:
+        print(f"deb-src [signed-by={KEYRING}] {archives[0]} {RELEASE} main",
+              file=f)
+    os.makedirs(os.path.join(folder, "lists", "partial"))
+    own = [word for option in (
+        f"Dir::Etc::SourceList={folder}/sources.list", "Acquire::Retries=5",
+        "Dir::Etc::SourceParts=-", f"Dir::State::Lists={folder}/lists",
+        f"Dir::Cache={folder}") for word in ("-o", option)]
+    _apt(*own, "update")
+    _apt(*own, "source", "--download-only", "redis", cwd=folder)
+    found = glob.glob(os.path.join(folder, "redis_7.0.*.orig.tar.*"))
+    expect(len(found) == 1, f"no source of Redis 7.0: {os.listdir(folder)}")
+    return found[0]
+
+
+def fetch(build):
+    """The folder that has `tests`; fetched once, whoever else asks."""
+    place = os.path.join(os.path.abspath(build), "redis-suite")
+    with open(place + ".lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.isdir(place):
+            with tempfile.TemporaryDirectory(dir=os.path.dirname(place)) as t:
+                subprocess.run(["tar", "-xf", _download(t), "-C", t],
+                               check=True)
+                os.rename(glob.glob(os.path.join(t, "redis-7.0*"))[0], place)
+    return place
+
+
+def skips(unit):
+    """The lines of the skip list that are about a unit."""
+    with open(SKIPS) as f:
+        rows = [line.rstrip("\n").split(" | ") for line in f
+                if line.strip() and not line.startswith("#")]
+    for row in rows:
+        expect(len(row) == 3 and all(row), f"no unit | test | reason: {row}")
+    return [Skip(*row) for row in rows if row[0] == unit]
+
+
+def _matches(skip, name):
+    return re.search(skip.name[1:], name) if skip.name[0] == "/" \
+        else skip.name == name
+
+
+def _outcome(done, listed):
+    text = done.stdout.decode("utf-8", "replace")
+    lines = {kind: re.findall(rf"^\[{kind}\]: (.*)", text, re.M)
+             for kind in ("ok", "skip", "ignore")}
+    faults = re.findall(r"^\[(?:err|exception|TIMEOUT)\]: .*(?:\n[^[\n].*){,3}",
+                        text, re.M)
+    if done.returncode != 0 and not faults:
+        faults.append(f"exit {done.returncode}: {text[-1500:]}")
+    faults += [f"the skip list has what the suite has not: {s.name}"
+               for s in listed
+               if not any(_matches(s, n) for n in lines["skip"])]
+    return Outcome(lines["ok"], lines["skip"], lines["ignore"], faults)
+
+
+def _choose_parts(folder, unit):
+    if unit in PARTS:
+        path = pathlib.Path(folder, "tests", "unit", unit + ".tcl")
+        text = path.read_bytes()
+        expect(PARTS[unit][0] in text, f"{unit}.tcl has changed")
+        path.write_bytes(text.replace(*PARTS[unit], 1))
+
+
+def run(build, port, unit, options=(), seconds=2400):
+    """One unit ("type/hash") against the server on that port of loopback, whose
+    data it deletes."""
+    listed = skips(unit)
+    with tempfile.TemporaryDirectory(prefix="coatcheck-suite-") as folder:
+        shutil.copytree(os.path.join(fetch(build), "tests"),
+                        os.path.join(folder, "tests"))
+        _choose_parts(folder, unit)
+        with open(os.path.join(folder, "skips"), "w") as f:
+            f.write("\n".join(s.name for s in listed))
+        done = subprocess.run(
+            ["tclsh", "tests/test_helper.tcl", "--host", "127.0.0.1", "--port",
+             str(port), "--baseport", str(free_base_port(4) + 42), "--single",
+             f"unit/{unit}", "--ignore-encoding", "--ignore-digest",
+             "--no-latency", "--durable", "--tags", TAGS, "--skipfile", "skips",
+             "--timeout", str(seconds // 2), *options],
+            cwd=folder, env={**os.environ, "TERM": "dumb"}, timeout=seconds,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, preexec_fn=die_with_parent)
+    return _outcome(done, listed)
+
+
+if __name__ == "__main__":
+    outcome = run(sys.argv[1], int(sys.argv[2]), sys.argv[3], sys.argv[4:])
+    print(*outcome.faults, f"{len(outcome.passed)} passed", sep="\n")
+    sys.exit(1 if outcome.faults else 0)

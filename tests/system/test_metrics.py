@@ -1,0 +1,187 @@
+"""test_metrics.py - what Prometheus gets of real nodes, judged by its own tool,
+and compared with the manual and the alert rules."""
+import os
+import re
+import shutil
+import subprocess
+
+from cluster import BUSY, Cluster, authority_of, expect, wait_until
+from harness import skip, test
+from namespaces import NetCluster
+from resp import Resp
+from scrape import fetch, metric, samples
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(
+    os.path.abspath(__file__))))
+MONITORING = os.path.join(ROOT, "deploy", "monitoring")
+
+
+def text_of(*path):
+    with open(os.path.join(*path)) as f:
+        return f.read()
+
+
+def promtool(*arguments, stdin=""):
+    if not shutil.which("promtool"):
+        skip("promtool is not installed")
+    done = subprocess.run(["promtool", *arguments], cwd=MONITORING, text=True,
+                          input=stdin, capture_output=True, timeout=60 * BUSY)
+    expect(done.returncode == 0,
+           f"promtool {' '.join(arguments)}: {done.stdout}{done.stderr}")
+
+
+def compare_with_manual(text):
+    """Names, types and labels are the same, and labels within their bounds."""
+    manual = {name: (kind, dict(re.findall(r"`(\w+)` \((\d+)\)", labels)))
+              for name, kind, labels in re.findall(
+                  r"^\| `(\w+)` \| (gauge|counter|histogram) \|([^|]*)\|",
+                  text_of(ROOT, "docs", "METRICS.md"), flags=re.M)}
+    types = dict(re.findall(r"^# TYPE (\w+) (\w+)$", text, flags=re.M))
+    differ = set(types.items()) ^ {(n, m[0]) for n, m in manual.items()}
+    expect(not differ, f"only in the manual, or only served: {differ}")
+    values = {}
+    for name, labels, _ in samples(text):
+        family = name if name in types else name.rsplit("_", 1)[0]
+        labels.pop("le", None)
+        expect(set(labels) == set(manual[family][1]), f"{name} has {labels}")
+        for label, value in labels.items():
+            values.setdefault((family, label), set()).add(value)
+    for (family, label), seen in values.items():
+        expect(len(seen) <= int(manual[family][1][label]),
+               f"{family} has {len(seen)} values of {label}")
+
+
+def compare_with_rules(text):
+    """Each metric that a rule names is served, with those labels' values."""
+    served = samples(text)
+    named = re.findall(r"\b(coatcheck_\w+)(\{[^}]*\})?",
+                       text_of(MONITORING, "alerts.yml"))
+    expect(len(named) > 15, f"alerts.yml names only {named}")
+    for name, matchers in named:
+        series = [labels for n, labels, _ in served if n == name]
+        expect(series, f"alerts.yml names {name}, which is not served")
+        for label, values in re.findall(r'(\w+)[=!~]+"([^"]*)"', matchers):
+            unknown = set(values.split("|")) - {s.get(label) for s in series}
+            expect(not unknown, f"{name} has no {label} {unknown}")
+
+
+@test
+def metrics_tell_what_happened_and_are_those_of_the_manual():
+    """Breaks if Prometheus refuses the page, if a figure does not move with
+    what it counts, or if manual or alert rules name what is not there."""
+    with Cluster(groups=3, secure=True, options=("--threads", "2")) as c:
+        c.wait_homes()
+        nodes, first = c.nodes.values(), c.nodes[1]
+        done = c.cli("keyspace", "create", "carts", "--bytes-max", "1000000")
+        expect(done.code == 0, f"keyspace create: {done.err}")
+        door = Resp(first.redis_port)
+        for i in range(20):
+            expect(c.cli("-k", "carts", "set", f"k{i}", "v").code == 0, "set")
+            door.ask("SET", f"k{i}", "v")
+            door.ask("GET", f"k{i}")
+        door.close()
+
+        def total(name, **labels):
+            return sum(metric(n, "coatcheck_" + name, **labels) for n in nodes)
+        wait_until(lambda: total("keyspace_keys", keyspace="carts") == 20, 30,
+                   "the leaders' parts of a keyspace add up")
+        wait_until(lambda: total("peer_up") == 6 and
+                   total("groups", role="leader") == 4, 30, "all is well")
+        expect(total("keyspace_limit_bytes") == 3000000, "the limit")
+        expect(total("requests_total", door="redis", op="get") >= 20, "gets")
+        for name in ("forwarded_total", "request_duration_seconds_sum",
+                     "commit_duration_seconds_sum",
+                     "read_round_duration_seconds_sum",
+                     "apply_duration_seconds_sum", "peer_round_trip_seconds",
+                     "log_sync_duration_seconds_sum", "log_bytes",
+                     "store_bytes", "keys_estimate", "memory_bytes",
+                     "tls_handshakes_total",
+                     "certificate_expiry_timestamp_seconds"):
+            expect(total(name) > 0, f"{name} is 0")
+        # A stamp that is not set would count the time since the machine began.
+        for name in ("request", "commit", "read_round"):
+            name += "_duration_seconds_"
+            expect(total(name + "sum") / total(name + "count") <
+                   total("uptime_seconds"), f"{name}sum is more than can be")
+        text = fetch(first, "/metrics?groups=1")[1]
+    compare_with_manual(text)
+    compare_with_rules(text)
+    promtool("check", "metrics", stdin=text)
+
+
+@test
+def alert_rules_fire_when_they_should():
+    """Breaks if Prometheus refuses a file of deploy/monitoring, or if a rule
+    stays silent, fires for a healthy node, or has no test."""
+    tests = text_of(MONITORING, "alerts_test.yml")
+    for name in re.findall(r"alert: (\w+)", text_of(MONITORING, "alerts.yml")):
+        expect(f'alertname="{name}"' in tests, f"{name} has no test")
+    promtool("check", "config", "prometheus.yml")
+    promtool("check", "rules", "alerts.yml")
+    promtool("test", "rules", "alerts_test.yml")
+
+
+@test
+def other_machines_get_probes_and_metrics_only_if_they_are_open():
+    """Breaks if a connection from elsewhere is taken for one of loopback, or
+    if metrics-open opens nothing."""
+    with NetCluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+
+        def curl(path):
+            return subprocess.run(
+                [*c.prefix, "curl", "-s", "--noproxy", "*", "-w",
+                 "%{http_code}", f"http://{node.host}:{node.http_port}{path}"],
+                capture_output=True, text=True, timeout=30 * BUSY).stdout
+        expect(curl("/livez") == "ok\n200", "probes are for everybody")
+        said = curl("/metrics")
+        expect(said.endswith("metrics-open\n403"), f"closed: {said[-200:]}")
+        expect(node.stop() == 0, "stops with 0")
+        node.extra.append("--metrics-open")
+        node.start().wait_ready()
+        said = curl("/metrics")
+        expect(said.endswith("\n200"), f"open: {said[-200:]}")
+
+
+@test
+def other_machines_log_in_for_metrics():
+    """Breaks if metrics are served without the right, if a login outlasts its
+    request or its token, or if probes need one."""
+    with NetCluster(nodes=1, groups=1, secure=True) as c:
+        node, ca = c.nodes[1], authority_of(c.folder)
+        cert, key = ca.user("admin")
+
+        def admin(*words):
+            done = c.cli("--cert", cert, "--key", key, *words, stdin=b"sesame")
+            expect(done.code == 0, f"{words}: {done.err}")
+            return done.text.strip()
+
+        def curl(*logins, path="/metrics"):
+            """A request for each, by one connection; gives what came."""
+            words = []
+            for login in logins:
+                words += ["--next", "-s", "--noproxy", "*", "--cacert", ca.cert,
+                          "-w", "code %{http_code}\n",
+                          *(["-u", login] if login else []),
+                          f"https://{node.host}:{node.http_port}{path}"]
+            return subprocess.run([*c.prefix, "curl", *words[1:]], text=True,
+                                  capture_output=True, timeout=60 * BUSY).stdout
+
+        def codes(*logins, **where):
+            return " ".join(re.findall(r"^code (\d+)", curl(*logins, **where),
+                                       flags=re.M))
+        admin("user", "add", "admin", "--role=admin", "--no-password")
+        for name, role in (("eye", "operator"), ("anna", "reader")):
+            admin("user", "add", name, f"--role={role}",
+                  "--new-password-file=-")
+        token = "eye:" + admin("token", "create", "eye", "prometheus")
+        got = codes("", "eye:sesame", "eye:sesame", "", "eye:wrong",
+                    "eye:wrong", "anna:sesame", token)
+        expect(got == "401 200 200 401 401 401 403 200", got)
+        expect(codes("", path="/livez") == "200", "probes need no login")
+        text = curl(token)
+        for line in ('logins_total{result="wrong"} 2', "denied_total 1",
+                     'alarm{alarm="insecure"} 1'):
+            expect(f"coatcheck_{line}\n" in text, f"no {line}: {text[:200]}")
+        admin("token", "revoke", "eye", "prometheus")
+        expect(codes(token) == "401", "the token is revoked")

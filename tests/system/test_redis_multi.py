@@ -1,0 +1,137 @@
+"""test_redis_multi.py - MULTI ... EXEC is atomic and executed once, and WATCH
+loses no update, among clients of several nodes and while leaders die."""
+import threading
+
+from cluster import Cluster, expect, wait_until
+from harness import test
+from resp import Resp
+
+
+class Clients:
+    """Threads that each do `step(connection)` again and again, in database 1.
+    A step says how many transactions it has had executed."""
+
+    def __init__(self, nodes, steps):
+        self.done = {step: 0 for step in steps}
+        self.failure = None
+        self.stopping = False
+        self.lock = threading.Lock()
+        self.threads = [threading.Thread(target=self._run, args=(n, step))
+                        for n in nodes for step in steps]
+        for t in self.threads:
+            t.start()
+
+    def _run(self, node, step):
+        try:
+            r = connect(node)
+            while not self.stopping:
+                count = step(r)
+                with self.lock:
+                    self.done[step] += count
+            r.close()
+        except BaseException as e:  # told by stop()
+            self.failure = e
+
+    def wait_more(self, count):
+        goals = {step: n + count for step, n in self.done.items()}
+        wait_until(lambda: self.failure or
+                   all(self.done[step] >= n for step, n in goals.items()),
+                   90, f"{count} more transactions of each kind")
+
+    def stop(self):
+        self.stopping = True
+        for t in self.threads:
+            t.join()
+        if self.failure:
+            raise self.failure
+
+
+def connect(node):
+    r = Resp(node.redis_port)
+    expect(r.ask("SELECT", 1) == "OK", "SELECT")
+    return r
+
+
+def transaction(*commands):
+    return [("MULTI",), *commands, ("EXEC",)]
+
+
+def transfer(r):
+    """Four in one pipeline; the last has a command without keys."""
+    move = ("DECR", "from"), ("HINCRBY", "to", "sum", 1), ("RPUSH", "log", "x")
+    replies = r.pipeline(transaction(*move) * 3 + transaction(*move, ("PING",)))
+    results = replies[4:15:5] + [replies[-1]]
+    for got in results:
+        expect(isinstance(got, list) and -got[0] == got[1] == got[2],
+               f"a transfer sees {got}")
+    lengths = [got[2] for got in results]
+    expect(lengths == sorted(lengths), f"out of their order: {lengths}")
+    return len(results)
+
+
+def totals(r):
+    got = r.pipeline(transaction(("GET", "from"), ("HGET", "to", "sum"),
+                                 ("LLEN", "log")))[-1]
+    expect(isinstance(got, list), f"reads end with {got}")
+    return -int(got[0] or 0), int(got[1] or 0), got[2]
+
+
+def audit(r):
+    sums = totals(r)
+    expect(len(set(sums)) == 1, f"half of a transfer: {sums}")
+    return 1
+
+
+def count_by_watching(r):
+    watched, value = r.pipeline([("WATCH", "n"), ("GET", "n")])
+    expect(watched == "OK", f"WATCH: {watched}")
+    got = r.pipeline(transaction(("SET", "n", int(value or 0) + 1)))[-1]
+    expect(got in (None, ["OK"]), f"EXEC: {got}")
+    return got is not None
+
+
+STEPS = (transfer, audit, count_by_watching)
+
+
+def check(node, clients):
+    r = connect(node)
+    print("   ", *(f"{step.__name__}: {n}" for step, n in clients.done.items()))
+    expect(totals(r) == (clients.done[transfer],) * 3,
+           f"transfers have left {totals(r)}")
+    expect(int(r.ask("GET", "n")) == clients.done[count_by_watching],
+           "an update is lost, or was made twice")
+    r.close()
+
+
+@test
+def redis_transactions_of_all_nodes_are_atomic():
+    """Breaks if somebody sees half of one, or if two that watch the same key
+    both go through."""
+    with Cluster(groups=2) as c:
+        clients = Clients(c.nodes.values(), STEPS)
+        try:
+            clients.wait_more(150)
+        finally:
+            clients.stop()
+        check(c.nodes[1], clients)
+
+
+@test
+def redis_transactions_are_executed_once_when_leaders_die():
+    """Breaks if an EXEC whose leader died is an error, is executed twice, or is
+    told as failed by its own write to the key that it watches."""
+    with Cluster(groups=1) as c:
+        for asleep in (False, True):
+            leader = c.wait_leader(1)
+            door = c.nodes[leader % 3 + 1]
+            r = connect(door)
+            expect(r.ask("FLUSHDB") == "OK", "FLUSHDB")
+            r.close()
+            clients = Clients([door, door], STEPS)
+            try:
+                clients.wait_more(30)
+                with c.without(leader, asleep):
+                    clients.wait_more(30)
+            finally:
+                clients.stop()
+            check(door, clients)

@@ -1,0 +1,51 @@
+"""test_redis_suite.py - Redis 7.0's own tests against a cluster of three, unit
+by unit. What is left out, and why: redis_suite_skips.txt."""
+import re
+
+import redis_suite
+from cluster import Cluster, build_folder, expect
+from harness import test
+
+UNITS = ("type/string", "type/incr", "type/hash", "type/set", "type/zset",
+         "type/list", "type/list-2", "type/list-3", "keyspace", "scan",
+         "expire", "protocol", "multi", "sort", "pubsub", "pubsubshard",
+         "scripting")
+# They send tens of thousands of writes, one by one.
+SLOW = ("type/string", "type/hash", "type/set", "type/zset", "type/list-2",
+        "type/list-3", "scan", "sort")
+
+# Tests of deadlines and timeouts sleep for some 100 ms, and count on a command
+# taking far less. A sync on a busy disk may not. If only such tests fail, their
+# unit runs again; any other failure counts at once.
+TIMED = re.compile(r"expir|time.?out|ttl|stale|volatile", re.I)
+TRIES = 3
+
+
+def run(unit):
+    with Cluster(nodes=3, groups=3) as c:
+        done = redis_suite.run(build_folder(), c.nodes[1].redis_port, unit)
+    print(f"    {unit}: {len(done.passed)} passed, {len(done.faults)} failed, "
+          f"{len(done.skipped)} on the skip list, {len(done.ignored)} left out "
+          "by tag")
+    return done
+
+
+def is_timed(fault):
+    return fault.startswith("[err]") and TIMED.search(fault.splitlines()[0])
+
+
+def register(unit):
+    def passes():
+        """Breaks if a command does not do what Redis' authors expect."""
+        done = run(unit)
+        for _ in range(TRIES - 1):
+            if done.faults and all(map(is_timed, done.faults)):
+                print("    again, for: " + " ".join(done.faults)[:600])
+                done = run(unit)
+        expect(done.passed and not done.faults, "\n".join(done.faults))
+    passes.__name__ = f"redis_own_tests_of_{unit.removeprefix('type/')}_pass"
+    test(passes, slow=unit in SLOW)
+
+
+for each in UNITS:
+    register(each)

@@ -1,0 +1,124 @@
+"""test_redis_types.py - every call, at random, beside a real redis-server:
+alone, in pipelines, in MULTI and in scripts; in RESP2 and RESP3."""
+import os
+import random
+import re
+
+from cluster import expect
+from harness import shared_cluster, test
+from redis_grammar import ALL_KEYS, NAMES, Grammar
+from resp import Resp
+from test_redis import RealRedis
+
+TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
+                     "../../proto/call_table.h")
+DATABASE = 11
+SCRIPT = "return redis.pcall(unpack(ARGV))"
+NO_ORDER = {"HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP"}
+BY_CHANCE = {"HRANDFIELD", "SRANDMEMBER", "ZRANDMEMBER"}
+
+
+class Kinds(Resp):
+    """Each reply is (its first byte, what it is): null is not null."""
+
+    def read(self):
+        kind = self.file.peek(1)[:1]
+        return kind, super().read()
+
+
+def pairs(items):
+    return sorted(zip(items[::2], items[1::2]))
+
+
+def comparable(words, reply):
+    """Without what Redis does not promise."""
+    name, (kind, value) = words[0], reply
+    if name in BY_CHANCE and kind != b"-":
+        return kind, len(value) if isinstance(value, list) else value is None
+    if name == "TTL" and kind == b":" and value > 0:
+        return kind, "some time"
+    if not isinstance(value, list):
+        return reply
+    if name in NO_ORDER:
+        return kind, sorted(value)
+    if name == "HGETALL":
+        return kind, pairs(value)
+    if name == "SSCAN":
+        return value[0], sorted(value[1][1])
+    if name in ("HSCAN", "ZSCAN"):
+        return value[0], pairs(value[1][1])
+    return reply
+
+
+def batch(grammar):
+    """What is sent; and for each command how its reply is found."""
+    r = grammar.r
+    commands = [grammar.command() for _ in range(r.choice([1, 2, 30]))]
+    commands = [c for c in commands if c]
+    way = r.choice(["plain", "plain", "multi", "script"])
+    if way == "multi":
+        return commands, [["MULTI"], *commands, ["EXEC"]]
+    if way == "script":
+        return commands, [["EVAL", SCRIPT, 0, *c] for c in commands]
+    return commands, commands
+
+
+def difference(ours, real, commands, sent):
+    """The text of the first one, or None."""
+    a, b = ours.pipeline(sent), real.pipeline(sent)
+    if sent[:1] == [["MULTI"]]:
+        if a[:-1] != b[:-1] or b[-1][0] == b"-" or a[-1][0] != b"*":
+            commands = sent
+        else:
+            a, b = a[-1][1], b[-1][1]
+    expect(len(a) == len(b) == len(commands), f"{a} and {b}"[:2000])
+    for words, x, y in zip(commands, a, b):
+        if comparable(words, x) != comparable(words, y):
+            return f"{sent[0][0]} ... {repr(words)[:300]}: {repr(x)[:600]}, " \
+                f"a real Redis says {repr(y)[:600]}"
+    return None
+
+
+def contents(real):
+    """Commands that read all of every key."""
+    reads = {"string": ["GET"], "hash": ["HGETALL"], "set": ["SMEMBERS"],
+             "zset": ["ZRANGE", 0, -1, "WITHSCORES"], "none": ["EXISTS"],
+             "list": ["LRANGE", 0, -1], "stream": ["XRANGE", "-", "+"]}
+    found = [(key, reads[real.ask("TYPE", key)[1]]) for key in ALL_KEYS]
+    return [words for key, (name, *more) in found
+            for words in ([name, key, *more], ["PEXPIRETIME", key])]
+
+
+def compare(seeds, rounds):
+    c = shared_cluster()
+    with RealRedis() as server:
+        for seed in seeds:
+            ours = Kinds(c.nodes[1 + seed % 3].redis_port)
+            real, grammar = Kinds(server.port), Grammar(seed)
+            for r in ours, real:
+                r.pipeline([["HELLO", 2 + seed % 2], ["SELECT", DATABASE],
+                            ["FLUSHDB"]])
+            for i in range(rounds):
+                what = difference(ours, real, *batch(grammar))
+                if not what and i % 20 == 19:
+                    what = difference(ours, real, *[contents(real)] * 2)
+                expect(what is None, f"seed {seed}, round {i}: {what}")
+            ours.ask("FLUSHDB")
+            ours.close()
+            real.close()
+
+
+@test
+def every_call_is_answered_as_a_real_redis_does():
+    """Breaks if a reply, an error's text or what is stored differs, or if a row
+    of the table is not compared."""
+    with open(TABLE) as f:
+        rows = set(re.findall(r"^    X\((\w+),", f.read(), re.M))
+    expect(rows == NAMES, f"in the table or the grammar alone: {rows ^ NAMES}")
+    compare([1, 2], 400)
+
+
+@test(long=True)
+def many_calls_are_answered_as_a_real_redis_does():
+    """The same for longer, with other seeds each time."""
+    compare([random.randrange(1 << 30) for _ in range(20)], 1500)

@@ -1,0 +1,225 @@
+"""test_users.py - users and rights on a cluster of several nodes."""
+import json
+import os
+import shutil
+import subprocess
+
+import cluster
+from cluster import Cluster, Node, authority_of, expect, wait_until
+from harness import test
+from namespaces import NetCluster
+from resp import Error, Resp
+
+
+def done(c, *arguments, code=0, words="", **how):
+    ran = c.cli(*arguments, **how)
+    said = ran.text + ran.err
+    expect(ran.code == code and words in said,
+           f"{arguments}: {ran.code}, not {code} with '{words}': {said}")
+    return ran
+
+
+def log_in(c, user):
+    """As whom the command line runs from now on."""
+    c.prefix = ["env", f"COATCHECK_USER={user}", "COATCHECK_PASSWORD=sesame"]
+
+
+def add(c, user, *roles):
+    done(c, "user", "add", user, "--new-password-file", "-",
+         *(f"--role={r}" for r in roles), stdin=b"sesame\n")
+
+
+def guarded(**how):
+    c = Cluster(groups=2, **how)
+    try:
+        add(c, "root", "admin")
+        log_in(c, "root")
+    except BaseException:
+        c.stop_all()
+        raise
+    return c
+
+
+def redis_as(node, user):
+    r = Resp(node.redis_port)
+    expect(r.ask("AUTH", user, "sesame") == "OK", f"{user} logs in")
+    return r
+
+
+def is_error(reply, word):
+    return isinstance(reply, Error) and reply.startswith(word)
+
+
+# Those of the command line that ask a cluster, with arguments that will do.
+COMMANDS = """set k v; get k; del k; mget k; mset k v; incr k; append k v;
+    expire k 1h; persist k; ttl k; scan; count; watch k; load -; dump -;
+    backup FOLDER; lock k; unlock k 1; keyspace create s; user list;
+    role add r; token create nobody t; status; group add 1; node drain 1;
+    replica move 1 1 2; leader transfer 1 2; move slots 0-9 --to 2; plan;
+    pause; resume; replace-after 1h; copies 3; move-rate 1M; upgrade;
+    recover --lost 3; txn THEN; run HGETALL k; run LPUSH k v; run EVAL x 0"""
+# Of Redis: about the connection, or what libraries ask before they begin.
+HARMLESS = set("""ping echo hello auth select quit reset time command info
+    client readonly readwrite cluster multi exec discard unwatch function
+    unsubscribe punsubscribe sunsubscribe""".split())
+HARMLESS.add("psubscribe")  # each message is checked: front/redis/test_push.c
+# Words with which these name a key; for all others "1" is key and count.
+WORDS = {"object": "encoding k", "memory": "usage k", "xread": "streams k 0",
+         "script": "load x", "pubsub": "channels"}
+
+
+@test
+def who_has_no_rights_can_do_nothing():
+    """Breaks if some command, of the command line or of Redis, is not
+    guarded."""
+    with guarded() as c:
+        c.set("k", b"1")
+        add(c, "nobody")
+        before = done(c, "-o", "json", "map").text
+        log_in(c, "nobody")
+        others = []
+        for line in COMMANDS.split(";"):
+            words = [{"FOLDER": c.folder + "/backup",
+                      "THEN": "then set k v"}.get(w, w) for w in line.split()]
+            ran = c.cli(*words, stdin=b'{"key": "k", "value": "v"}\n')
+            if ran.code != 4:
+                others.append((words, ran.code, ran.text + ran.err))
+        expect(not others, f"not refused: {others}")
+        stranger, nobody = Resp(c.nodes[1].redis_port), \
+            redis_as(c.nodes[2], "nobody")
+        for name, arity, *_ in nobody.ask("COMMAND"):
+            name = name.decode()
+            words = [name, *WORDS.get(name, "1 " * (abs(arity) - 1)).split()]
+            if name not in ("ping", "auth", "quit", "reset"):
+                expect(is_error(stranger.ask(*words), "NOAUTH"), f"{words}")
+            if name not in HARMLESS:
+                expect(is_error(nobody.ask(*words), "NOPERM"), f"{words}")
+        log_in(c, "root")
+        expect(c.get("k") == b"1" and
+               json.loads(done(c, "-o", "json", "map").text)["epoch"] ==
+               json.loads(before)["epoch"], "nothing has changed")
+
+
+@test
+def a_change_holds_on_every_node_when_it_returns():
+    """Breaks if some node goes by older rights, a watch outlives its right, or
+    a node that is left alone forgets who may do what."""
+    with guarded(nodes=4) as c:
+        add(c, "anna", "writer")
+        each = [redis_as(n, "anna") for n in c.nodes.values()]
+        with subprocess.Popen(
+                ["env", "COATCHECK_PASSWORD=sesame",
+                 cluster.program("coatcheck"), "-e", c.endpoints, "--user",
+                 "anna", "watch", "k"], stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE) as watch:
+            try:
+                os.set_blocking(watch.stdout.fileno(), False)
+                wait_until(lambda: each[0].ask("SET", "k", "seen") and
+                           watch.stdout.read(), 60, "the watch has begun")
+                done(c, "user", "revoke", "anna", "writer")
+                expect(all(is_error(r.ask("GET", "k"), "NOPERM") for r in each),
+                       "no node lets her read")
+                c.set("k", b"unseen")
+                wait_until(lambda: watch.poll() is not None, 60, "it ends")
+                expect(watch.returncode == 4 and
+                       b"permission denied" in watch.stderr.read() and
+                       b"unseen" not in (watch.stdout.read() or b""),
+                       f"the watch is denied: {watch.returncode}")
+            finally:
+                watch.kill()
+        c.nodes[4].kill()
+        expect(c.nodes[4].endpoint in
+               done(c, "user", "grant", "anna", "reader").err,
+               "the node that has not heard of it is named")
+        c.nodes[4].start().wait_ready()
+        r = redis_as(c.nodes[4], "anna")
+        wait_until(lambda: r.ask("GET", "k") == b"unseen", 60, "it has heard")
+        for node in c.nodes.values():
+            node.kill()
+        c.nodes[4].start().wait_ready()
+        r = redis_as(c.nodes[4], "anna")
+        expect(is_error(r.ask("SET", "k", "v"), "NOPERM") and
+               is_error(Resp(c.nodes[4].redis_port).ask("GET", "k"), "NOAUTH"),
+               "alone it goes by what it knew")
+
+
+def blank(c, number, *extra):
+    n = Node(c.folder, number, cluster.free_base_port(1) + 10 - 10 * number)
+    n.extra = list(extra)
+    c.nodes[number] = n
+    n.start().wait_ready()
+    return n
+
+
+@test
+def users_outlive_a_recovery_and_only_the_invited_join():
+    """Breaks if losing most nodes opens a cluster, or locks its users out; if
+    any node may join and be given the data; or if the new one is open."""
+    with guarded() as c:
+        add(c, "anna", "reader")
+        c.set("k", b"v")
+        for number in (2, 3):
+            c.nodes[number].kill()
+            shutil.rmtree(c.nodes.pop(number).data)
+        wait_until(lambda: c.cli("recover", "--lost", "2,3", "--force",
+                                 endpoint=1, seconds=150).code == 0,
+                   120, "the groups go on")
+        add(c, "bob", "reader")
+        new = blank(c, 4, "--join", c.nodes[1].endpoint)
+        wait_until(lambda: "this cluster has users" in new.said(), 60,
+                   "who is not invited is told why")
+        done(c, "node", "add", new.endpoint, endpoint=1)
+        expect(is_error(Resp(new.redis_port).ask("DBSIZE"),
+                        ("NOAUTH", "LOADING")), "the new node is not open")
+        for user in ("anna", "bob"):
+            log_in(c, user)
+            expect(c.get("k", endpoint=new.endpoint) == b"v", f"{user} reads")
+
+
+@test
+def a_certificate_logs_in():
+    """Breaks if any certificate of the authority is an admin's, if one outlives
+    its user, or if a node's does not let it join."""
+    with Cluster(nodes=1, groups=1, secure=True) as c:
+        def by(user):
+            cert, key = authority_of(c.folder).user(user)
+            return "--cert", cert, "--key", key
+        done(c, "user", "add", "admin", "--role=admin", "--no-password")
+        done(c, "status", code=4, words="not logged in")
+        done(c, *by("anna"), "get", "k", code=4, words="certificate's user")
+        done(c, *by("admin"), "user", "add", "anna", "--role=reader",
+             "--no-password")
+        done(c, *by("anna"), "get", "k", code=1)
+        done(c, *by("anna"), "set", "k", "v", code=4, words="may not write")
+        done(c, *by("admin"), "user", "disable", "anna")
+        done(c, *by("anna"), "get", "k", code=4, words="certificate's user")
+        expect("by=certificate" in c.nodes[1].said(), "it is in the audit log")
+        new = Node(c.folder, 2, cluster.free_base_port(1) - 10, secure=True)
+        new.extra = ["--join", c.nodes[1].endpoint]
+        c.nodes[2] = new.start()
+        wait_until(lambda: "node_joined" in new.said(), 60, "it has joined")
+
+
+@test
+def other_machines_need_tls_or_a_word():
+    """Breaks if an upgrade shuts out the clients of a released cluster, if they
+    can lock themselves out, or if a cluster with TLS is open to all."""
+    with NetCluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        node.stop()
+        os.remove(node.data + "/guarded")  # as an earlier release leaves it
+        node.public = False
+        node.start().wait_ready()
+        c.set("k", b"v")
+        done(c, "user", "add", "admin", "--role=admin", "--no-password", code=4,
+             words="only over TLS")
+        node.stop()
+        node.secure = True
+        node.start().wait_ready()
+        ca = authority_of(c.folder)
+        cert, key = ca.user("admin")
+        done(c, "--ca", ca.cert, "get", "k", code=4, words="without users")
+        done(c, "--ca", ca.cert, "--cert", cert, "--key", key, "user", "add",
+             "root", "--role=admin", "--new-password-file=-", stdin=b"sesame")
+        done(c, "--ca", ca.cert, "--user=root", "--password-file=-", "get", "k",
+             stdin=b"sesame", words="v")

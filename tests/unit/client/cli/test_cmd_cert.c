@@ -1,0 +1,109 @@
+/* test_cmd_cert.c - the command cert, and the options of TLS. */
+#include "tests/unit/client/cli/run_cli.h"
+
+#include "tests/unit/node/shell/scratch.h"
+
+/* It ends with `want`, and says `text`: on stderr unless that is 0. */
+#define SAYS(want, text, ...)                                                  \
+    do {                                                                       \
+        struct run *r_ = RUN(__VA_ARGS__);                                     \
+        if (r_->code != (want))                                                \
+            fail_msg("exit %d: %s", r_->code, r_->err);                        \
+        assert_has((want) ? r_->err : r_->out, text);                          \
+        free(r_);                                                              \
+    } while (0)
+
+static int setup(void **state)
+{
+    return scratch_setup(state) || chdir(*state);
+}
+
+static void one_command_makes_authority_and_nodes(void **state UNUSED)
+{
+    const struct tls_files f = {"certs/node-::1.crt", "certs/node-::1.key",
+                                "certs/ca.crt"};
+    char error[TLS_ERROR_SIZE];
+    struct tls_context *c;
+
+    SAYS(0, "certs/node-a.test.crt: node a.test\n", "cert", "ca", "a.test",
+         "::1");
+    c = tls_context_node(&f, error);
+    assert_non_null(c);
+    tls_context_unref(c);
+    SAYS(0, "  for        *.b.test\n", "cert", "node", "b", "*.b.test");
+    SAYS(0, "\"kind\": \"user\",\n    \"name\": \"al\"", "cert", "user", "al",
+         "-o", "json");
+    SAYS(0, "certs/ca.crt: authority /CN=Coatcheck authority", "cert", "show",
+         "certs/ca.crt");
+}
+
+static void nothing_is_overwritten_without_force(void **state UNUSED)
+{
+    struct buf before = {0}, after = {0};
+
+    RUN_CODE(0, "cert", "ca", "a");
+    file_get("certs/node-a.key", &before);
+    SAYS(4, "certs/ca.key: it exists", "cert", "ca");
+    SAYS(4, "certs/node-a.key: it exists", "cert", "node", "a");
+    SAYS(0, "valid      until", "cert", "renew", "certs/node-a.crt",
+         "certs/ca.crt");
+    file_get("certs/node-a.key", &after);
+    assert_true(slice_equal(buf_slice(&before), buf_slice(&after)));
+    RUN_CODE(0, "cert", "node", "a", "--force");
+    buf_release(&after);
+    file_get("certs/node-a.key", &after);
+    assert_false(slice_equal(buf_slice(&before), buf_slice(&after)));
+    /* A key beside the certificate would be lost. */
+    buf_release(&before);
+    file_get("certs/node-a.crt", &before);
+    buf_append(&after, before.data, before.size);
+    file_put("both", buf_slice(&after));
+    SAYS(2, "both: it holds more than", "cert", "renew", "both");
+    buf_release(&before);
+    buf_release(&after);
+}
+
+static void mistakes_are_named(void **state UNUSED)
+{
+    SAYS(2, "ca, node, user, show or renew?", "cert");
+    SAYS(2, "not 'make'", "cert", "make");
+    SAYS(2, "cert node NAME [HOST...]", "cert", "node");
+    SAYS(2, "there is no authority", "cert", "node", "a");
+    SAYS(2, "'../a' is no host name", "cert", "node", "../a");
+    SAYS(2, "leave a port out", "cert", "node", "a", "b:7410");
+    SAYS(2, "'a' is named twice", "cert", "ca", "a", "a");
+    SAYS(2, "a user is named by", "cert", "user", "a/b");
+    SAYS(2, "too many", "cert", "user", "a", "b");
+    SAYS(2, "--days is 1 to 36500", "cert", "ca", "--days", "0");
+    SAYS(4, "x/y: it cannot be made", "cert", "ca", "--dir", "x/y");
+    SAYS(2, "none: No such file", "cert", "show", "none");
+    assert_false(file_exists("certs"));
+}
+
+/* Whoever asks for TLS must never be served without. */
+static void commands_that_ask_for_tls_get_it_or_fail(void **state UNUSED)
+{
+    struct nodes *t = nodes_start(1);
+    const char *e = t->f.endpoints;
+
+    RUN_CODE(0, "--ca", "certs/ca.crt", "cert", "ca"); /* not there yet */
+    SAYS(2, "TLS: none: No such file", "-e", e, "get", "k", "--ca", "none");
+    SAYS(2, "but not its key", "-e", e, "--cert", "certs/ca.crt", "status");
+    SAYS(3, "it speaks no TLS", "-e", e, "--ca", "certs/ca.crt", "get", "k");
+    SAYS(3, "it speaks no TLS", "-e", e, "status", "--ca", "certs/ca.crt");
+    SAYS(3, "it speaks no TLS", "-e", e, "lock", "--ca", "certs/ca.crt", "l");
+    nodes_stop(t);
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, scratch_teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(one_command_makes_authority_and_nodes),
+        TEST(nothing_is_overwritten_without_force),
+        TEST(mistakes_are_named),
+        TEST(commands_that_ask_for_tls_get_it_or_fail),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,178 @@
+/* test_collection_rows.c - collections become rows, and the same again. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdlib.h>
+
+#include "client/cli/collection_rows.h"
+#include "tests/unit/node/machine/calls/caller.h"
+
+static uint64_t version, changes; /* it grows by that at each look */
+
+static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
+                            struct coat_answer **answer)
+{
+    struct slice *list = xcalloc(n, sizeof *list);
+    struct call_words w = {.words = list, .n = (uint32_t)n};
+    struct caller *c = arg;
+
+    for (size_t i = 0; i < n; i++)
+        list[i] = slice_of(words[i].data, words[i].size);
+    w.kind = call_kind_named(list[0]);
+    buf_clear(&c->answer);
+    assert_int_equal(draft_run(c->draft, &w, 0, c->clock_ms, &c->answer),
+                     STATUS_OK);
+    if (answer)
+        *answer = coat_answer_of(COAT_BYTES(c->answer.data, c->answer.size));
+    free(list);
+    return COAT_OK;
+}
+
+static enum coat_status version_of(void *arg UNUSED, struct slice key UNUSED,
+                                   uint64_t *out)
+{
+    *out = 1 + (version += changes);
+    return COAT_OK;
+}
+
+/* The rows of the key "k"; to be freed. */
+static char *dump(struct caller *c, const char *type, enum coat_status status)
+{
+    const struct collection_dump d = {NULL, type, slice_str("k"), 0, run,
+                                      version_of, c};
+    char *text;
+    size_t size;
+    FILE *f = open_memstream(&text, &size);
+
+    assert_int_equal(collection_rows_write(&d, f), status);
+    fclose(f);
+    return text;
+}
+
+/* What is wrong with these lines; NULL: they are loaded. */
+static const char *load(struct caller *c, const char *lines)
+{
+    struct collection_load l = {0};
+    const struct record r = {0};
+    struct fields f = {0};
+    const char *why = NULL;
+
+    for (const char *end; !why && (end = strchr(lines, '\n'));
+         lines = end + 1) {
+        assert_null(fields_of_object(&f, slice_of(lines,
+                                                  (size_t)(end - lines))));
+        assert_true(collection_row_is(&f));
+        why = collection_row_read(&l, &f, slice_str("k"));
+        if (!why)
+            assert_int_equal(collection_row_run(&l, &r, run, c), COAT_OK);
+    }
+    fields_release(&f);
+    collection_load_release(&l);
+    return why;
+}
+
+static void is_row(struct caller *c, const char *type, const char *elements)
+{
+    char *text = dump(c, type, COAT_OK), *again, row[256];
+
+    snprintf(row, sizeof row, "{\"key\":\"k\",\"type\":\"%s\",%s}\n", type,
+             elements);
+    assert_string_equal(text, row);
+    caller_says(c, "set k other");
+    assert_null(load(c, text));
+    again = dump(c, type, COAT_OK);
+    assert_string_equal(again, row);
+    caller_says(c, "del k");
+    free(text);
+    free(again);
+}
+
+/* Broken: files that were written could not be read by a later release. */
+static void each_type_has_its_row(void **state)
+{
+    struct caller *c = *state;
+
+    caller_says(c, "hset k f v");
+    is_row(c, "hash", "\"elements\":[[\"f\",\"v\"]]");
+    caller_says(c, "sadd k \xff");
+    is_row(c, "set", "\"elements_base64\":[\"/w==\"]");
+    caller_says(c, "zadd k -inf a 0.1 b");
+    is_row(c, "zset",
+           "\"elements\":[[\"a\",\"-inf\"],[\"b\",\"0.10000000000000001\"]]");
+    caller_says(c, "rpush k b \"\" a");
+    is_row(c, "list", "\"elements\":[\"b\",\"\",\"a\"]");
+    caller_says(c, "xadd k 5-1 f v g w");
+    is_row(c, "stream", "\"elements\":[[\"5-1\",\"f\",\"v\",\"g\",\"w\"]]");
+    caller_says(c, "xadd k maxlen 0 5-1 f v");
+    is_row(c, "stream", "\"elements\":[]");
+}
+
+static void large_ones_come_back_whole(void **state)
+{
+    static const char *const kinds[][3] = {
+        {"hash", "hset k %u v", "hlen k"},  {"set", "sadd k %u", "scard k"},
+        {"zset", "zadd k 1 %u", "zcard k"}, {"list", "rpush k %u", "llen k"},
+        {"stream", "xadd k %u f v", "xlen k"}};
+    struct caller *c = *state;
+
+    for (unsigned k = 0; k < ARRAY_LEN(kinds); k++) {
+        char *text;
+        for (unsigned i = 1; i <= 2 * COLLECTION_ROW_ELEMENTS; i++) {
+            const char *at = strchr(kinds[k][1], '%');
+            caller_says(c, "%.*s%u%s", (int)(at - kinds[k][1]), kinds[k][1], i,
+                        at + 2);
+        }
+        text = dump(c, kinds[k][0], COAT_OK);
+        assert_null(load(c, text));
+        assert_says(c, kinds[k][2], "2000");
+        /* Not without its first row. */
+        assert_non_null(load(c, strchr(text, '\n') + 1));
+        free(text);
+        caller_says(c, "del k");
+    }
+}
+
+/* Broken: a queue would be dumped with elements twice, or missing. */
+static void a_long_list_that_changes_is_refused(void **state)
+{
+    struct caller *c = *state;
+    char *text;
+
+    for (unsigned i = 0; i <= COLLECTION_ROW_ELEMENTS; i++)
+        caller_says(c, "rpush k %u", i);
+    changes = 1;
+    text = dump(c, "list", COAT_BUSY);
+    changes = 0;
+    assert_string_equal(text, "");
+    free(text);
+}
+
+static void wrong_rows_are_refused(void **state)
+{
+    static const char *const rows[] = {
+        "{\"type\":\"tree\",\"elements\":[]}\n",
+        "{\"type\":\"set\",\"elements\":[1]}\n",
+        "{\"type\":\"set\",\"elements\":null}\n",
+        "{\"type\":\"set\",\"elements_base64\":[\"?\"]}\n",
+        "{\"type\":\"set\",\"more\":1,\"elements\":[]}\n",
+        "{\"type\":\"hash\",\"elements\":[[\"f\"]]}\n",
+        "{\"type\":\"stream\",\"elements\":[[\"1\",\"f\"]]}\n"};
+
+    for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
+        assert_non_null(load(*state, rows[i]));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(each_type_has_its_row),
+        CALLER_TEST(large_ones_come_back_whole),
+        CALLER_TEST(a_long_list_that_changes_is_refused),
+        CALLER_TEST(wrong_rows_are_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

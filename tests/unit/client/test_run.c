@@ -1,0 +1,118 @@
+/* test_run.c - Redis' commands by the library; with a daemon. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdio.h>
+#include "client/coatcheck.h"
+#include "proto/base/macros.h"
+#include "tests/unit/node/shell/daemon.h"
+
+static struct daemon *node;
+
+static int start(void **state UNUSED)
+{
+    node = daemon_new();
+    daemon_start(node);
+    daemon_init(node, "2");
+    return 0;
+}
+
+static int stop(void **state UNUSED)
+{
+    daemon_free(node);
+    return 0;
+}
+
+static struct coat_session *connect_to_node(void)
+{
+    struct coat_options o = COAT_OPTIONS;
+    char error[COAT_ERROR_MAX], endpoint[32];
+
+    snprintf(endpoint, sizeof endpoint, "127.0.0.1:%u", node->port);
+    o.endpoints = endpoint;
+    o.timeout = 60000;
+    o.consistency = COAT_STALE; /* commands do not heed it */
+    return coat_connect(&o, error, sizeof error);
+}
+
+#define WORDS(...)                                                             \
+    (const struct coat_bytes[]){__VA_ARGS__},                                  \
+        ARRAY_LEN(((const struct coat_bytes[]){__VA_ARGS__}))
+#define W COAT_STR
+
+static void keep(const struct coat_reply *reply, void *user)
+{
+    *(struct coat_answer **)user = coat_answer_of(reply->value);
+}
+
+/* Broken: a read that does not wait for the write before it misses it. */
+static void commands_are_run_in_order(void **state UNUSED)
+{
+    struct coat_session *s = connect_to_node();
+    struct coat_answer *added = NULL, *top;
+
+    assert_int_equal(coat_run(coat_session_client(s),
+                              WORDS(W("zadd"), W("z"), W("1.5"),
+                                    COAT_BYTES("a\0b", 3)),
+                              NULL, keep, &added),
+                     COAT_OK);
+    assert_int_equal(coat_run_wait(s, WORDS(W("ZRANGE"), W("z"), W("0"),
+                                            W("-1"), W("WITHSCORES")),
+                                   NULL, &top),
+                     COAT_OK);
+    assert_true(added && added->integer == 1);
+    assert_true(top->kind == COAT_ANSWER_MAP && top->n == 2);
+    assert_memory_equal(top->items[0].bytes.data, "a\0b", 4);
+    assert_true(top->items[1].number == 1.5);
+    assert_int_equal(coat_get_wait(s, W("z"), NULL, NULL), COAT_WRONG_TYPE);
+    coat_answer_free(added);
+    assert_int_equal(
+        coat_run_wait(s, WORDS(W("EVAL"), W("return redis.call('del',KEYS[1])"),
+                               W("1"), W("z")),
+                      NULL, &added),
+        COAT_OK);
+    assert_int_equal(added->integer, 1);
+    coat_answer_free(added);
+    coat_answer_free(top);
+    coat_disconnect(s);
+}
+
+/* Broken: a BLPOP that does not wait makes a worker spin; an error has no
+ * cause. */
+static void what_cannot_be_run_is_refused(void **state UNUSED)
+{
+    struct coat_session *s = connect_to_node();
+    struct coat_answer *a;
+
+    assert_int_equal(coat_run_wait(s, NULL, 0, NULL, &a), COAT_INVALID);
+    assert_null(a);
+    assert_int_equal(coat_run_wait(s, WORDS(W("MULTI")), NULL, &a),
+                     COAT_INVALID);
+    assert_int_equal(coat_run_wait(s, WORDS(W("HGET"), W("h")), NULL, &a),
+                     COAT_INVALID);
+    assert_int_equal(
+        coat_run_wait(s, WORDS(W("BLPOP"), W("l"), W("0")), NULL, &a),
+        COAT_INVALID);
+    assert_string_equal(coat_session_detail(s),
+                        "commands that wait are the Redis listener's alone");
+    assert_int_equal(coat_run_wait(s, WORDS(W("LLEN"), W("")), NULL, &a),
+                     COAT_KEY_EMPTY);
+    assert_int_equal(coat_run_wait(s, WORDS(W("SUNION"), W("a"), W("b"), W("c"),
+                                            W("d"), W("e"), W("f")),
+                                   NULL, NULL),
+                     COAT_CROSS_GROUP);
+    coat_disconnect(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(commands_are_run_in_order),
+        cmocka_unit_test(what_cannot_be_run_is_refused),
+    };
+
+    return cmocka_run_group_tests(tests, start, stop);
+}

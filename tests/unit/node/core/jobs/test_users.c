@@ -1,0 +1,203 @@
+/* test_users.c - the document of users comes to every node, whatever
+ * happens. */
+#include "tests/unit/node/core/asking.h"
+
+#include "proto/map_recover.h"
+#include "tests/sim/course.h"
+#include "tests/sim/users.h"
+#include "tests/unit/proto/access_sample.h"
+
+static struct trial t;
+
+static void start(unsigned nodes, unsigned level)
+{
+    struct cluster_options o = trial_three();
+
+    o.nodes = nodes;
+    o.level = level;
+    o.contiguous = true; /* the map is an entry */
+    trial_start(&t, &o);
+    t.c.judge = (struct cluster_judge){0}; /* here some things are lost */
+    asking_begin(&t);
+}
+
+static void end(void)
+{
+    trial_release(&t);
+    asking_end();
+}
+
+static const struct reply *read_by(struct sim_node *n)
+{
+    return ask_op(n, "", (struct operation){.op = OP_ACCESS_READ,
+                                            .key = slice_str("-")}, NULL);
+}
+
+static enum status add(struct sim_node *n, const char *name)
+{
+    const struct access_user u = sample_user(name, "admin");
+    struct operation o = {.op = OP_ACCESS, .key = slice_str("-")};
+    struct buf value = {0};
+    enum status st;
+
+    sample_put(&u, read_by(n)->version, &value);
+    o.value = buf_slice(&value);
+    st = ask_op(n, "", o, NULL)->status;
+    buf_release(&value);
+    return st;
+}
+
+/* How many users it has kept; -1: it would let everybody in. */
+static int users_of(const struct sim_node *n)
+{
+    struct access a;
+    int users;
+
+    assert_int_equal(access_decode(buf_slice(&n->access), &a, NULL), STATUS_OK);
+    users = a.guarded ? (int)a.n_users : -1;
+    access_release(&a);
+    return users;
+}
+
+static struct sim_node *without_meta(void)
+{
+    const struct map_group *meta = map_group_find(t.c.nodes[0].map, 0);
+
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        if (!map_replica_on(meta, t.c.nodes[i].id))
+            return &t.c.nodes[i];
+    fail_msg("every node has the meta group");
+    return NULL;
+}
+
+/* Broken: a right that was withdrawn holds on where the meta group is not. */
+static void every_node_has_a_change_within_a_second(void **state UNUSED)
+{
+    start(4, 0);
+    assert_int_equal(add(without_meta(), "anna"), STATUS_OK);
+    trial_run(&t, 1000);
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(users_of(&t.c.nodes[i]), 1);
+    trial_isolate(&t, without_meta(), true);
+    assert_int_equal(add(trial_elect(&t, 0), "bob"), STATUS_OK);
+    trial_run(&t, 1000);
+    assert_int_equal(users_of(without_meta()), 1);
+    trial_isolate(&t, without_meta(), false);
+    trial_run(&t, 5000);
+    assert_int_equal(users_of(without_meta()), 2);
+    assert_true(slice_equal(read_by(without_meta())->value,
+                            buf_slice(&without_meta()->access)));
+    end();
+}
+
+/* Broken: replicas of an earlier release stop at what they do not know. */
+static void before_its_level_nothing_is_proposed(void **state UNUSED)
+{
+    struct sim_node *leader;
+    uint64_t applied;
+
+    start(3, ACCESS_LEVEL - 1);
+    leader = trial_elect(&t, 0);
+    applied = trial_replica(leader, 0)->applied;
+    assert_int_equal(add(leader, "anna"), STATUS_WRONG_VERSION);
+    assert_int_equal(trial_replica(leader, 0)->applied, applied);
+    end();
+}
+
+static void change(struct cluster_map *map, int kind, uint32_t node,
+                   uint64_t replica)
+{
+    const struct map_change c = {.kind = (enum map_change_kind)kind,
+                                 .node = node, .replica = replica};
+
+    assert_int_equal(map_change_apply(map, &c, NULL, NULL), STATUS_OK);
+}
+
+static void give(const struct cluster_map *map)
+{
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        if (t.c.nodes[i].up)
+            effects_map(&t.c, &t.c.nodes[i], map);
+    trial_run(&t, 100);
+}
+
+/* The meta group's replica that is left has missed the last user, whom a node
+ * without one has heard of; unless that has `lost` its file. Gives the users
+ * that both have in the end. */
+static int recovered(bool lost)
+{
+    struct sim_node *fourth, *last;
+    struct cluster_map *map;
+    int users;
+
+    start(4, 0);
+    fourth = without_meta();
+    last = &t.c.nodes[fourth->place ? 0 : 1];
+    trial_isolate(&t, last, true);
+    trial_run(&t, 3000);
+    assert_int_equal(add(fourth, "anna"), STATUS_OK);
+    trial_run(&t, 1000);
+    map = map_copy(fourth->map);
+    map_recover_leap(map);
+    for (unsigned i = 0; i < 4; i++)
+        if (&t.c.nodes[i] != fourth && &t.c.nodes[i] != last) {
+            start_crash(&t.c, &t.c.nodes[i]);
+            change(map, MAP_NODE_LOST, t.c.nodes[i].id, 0);
+        }
+    if (lost) {
+        buf_clear(&fourth->access);
+        shard_access_restore(fourth->loops[0].shard, slice_of("", 0));
+    }
+    trial_isolate(&t, last, false);
+    change(map, MAP_GROUP_SEAL, 0, 0);
+    give(map);
+    change(map, MAP_GROUP_ALONE, 0,
+           map_replica_on(map_group_find(map, 0), last->id)->id);
+    give(map);
+    trial_run(&t, 20000);
+    assert_true(read_by(fourth)->version > MAP_LEAP);
+    users = users_of(last);
+    assert_int_equal(users_of(fourth), users);
+    assert_int_equal(add(fourth, "bob"), STATUS_OK);
+    map_free(map);
+    end();
+    return users;
+}
+
+/* Broken: a recovery brings back older users than the nodes went by; or, with
+ * the users lost, opens the cluster to all. */
+static void a_recovery_keeps_the_youngest_users(void **state UNUSED)
+{
+    assert_int_equal(recovered(false), 1);
+    assert_int_equal(recovered(true), 0);
+}
+
+/* Broken: see tests/sim/users.h. */
+static void users_change_in_storms(void **state UNUSED)
+{
+    uint64_t changes = 0;
+
+    /* In some storms hardly anything gets through. */
+    for (uint64_t seed = 1; changes <= 3 && seed <= 20; seed++) {
+        struct course x = course_of(seed);
+        x.o.users_ms = 300;
+        x.rounds = 1;
+        t = (struct trial){0};
+        course_run(&t, &x);
+        changes += users_changes(&t.c);
+        trial_release(&t);
+    }
+    assert_true(changes > 3);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_node_has_a_change_within_a_second),
+        cmocka_unit_test(before_its_level_nothing_is_proposed),
+        cmocka_unit_test(a_recovery_keeps_the_youngest_users),
+        cmocka_unit_test(users_change_in_storms),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,176 @@
+/* test_evaluations.c - scripts at the leader of their group. */
+#include "tests/unit/node/core/scripting.h"
+
+#include "proto/given_up.h"
+#include "tests/sim/course.h"
+
+static uint64_t entries(void)
+{
+    return trial_replica(leader, 1)->applied;
+}
+
+static struct session session_of(uint64_t sequence)
+{
+    return (struct session){
+        .client = {7}, .sequence = sequence,
+        .not_after = shard_clock(leader->loops[0].shard) + 60000};
+}
+
+/* All that were asked have added one each. */
+static void assert_counted(void)
+{
+    static bool seen[ASKED_MAX + 1];
+
+    wait_for_all();
+    memset(seen, 0, sizeof seen);
+    for (unsigned i = 0; i < n_asked; i++) {
+        int64_t n = number_of(&told[i]);
+        assert_in_range(n, 1, n_asked);
+        assert_false(seen[n]);
+        seen[n] = true;
+    }
+}
+
+/* Broken: a rate limiter commits once for each request, or says TRYAGAIN. */
+static void scripts_on_one_key_share_an_entry(void **state UNUSED)
+{
+    uint64_t before = entries();
+
+    for (unsigned i = 0; i < 600; i++)
+        script(i % 2 ? leader : follower, i % 50, "rw");
+    assert_counted();
+    assert_in_range(entries() - before, 1, 10);
+}
+
+/* Broken: a script overwrites what came between its read and its write; or it
+ * never gets its turn. */
+static void plain_writes_come_before_or_behind(void **state UNUSED)
+{
+    for (unsigned ms = 0; ms < 600; ms++) {
+        plain(leader, 0, OP_INCR);
+        plain(follower, 1, OP_INCR);
+        if (ms % 3 == 0)
+            script(leader, 2 + ms % 7, "rw");
+        if (ms == 10)
+            script(follower, 20, "rsw");
+        trial_run(&t, 1);
+    }
+    assert_counted();
+}
+
+static void a_slow_script_holds_up_only_its_sender(void **state UNUSED)
+{
+    struct told *slow = script(follower, 0, "ssssr");
+    struct told *behind = script(follower, 0, "rw");
+    struct told *other = script(follower, 1, "rw");
+
+    assert_int_equal(number_of(other), 1);
+    assert_int_equal(number_of(plain(follower, 2, OP_INCR)), 2);
+    assert_false(slow->answered || behind->answered);
+    assert_int_equal(number_of(behind), 3);
+    assert_in_range(number_of(slow), 0, 2);
+}
+
+/* Broken: each is executed, or its messages are sent twice. */
+static void copies_get_the_first_result(void **state UNUSED)
+{
+    const struct session s = session_of(1);
+
+    script_as(leader, 0, "rwp", EVAL_FIRST, &s);
+    script_as(follower, 1, "rwp", 0, &s);
+    assert_int_equal(number_of(&told[0]), 1);
+    assert_int_equal(number_of(&told[1]), 1);
+    assert_int_equal(number_of(script_as(follower, 1, "rwp", 0, &s)), 1);
+    /* Also one that would not write this time. */
+    assert_int_equal(number_of(plain(leader, 0, OP_INCR)), 2);
+    assert_int_equal(number_of(script_as(leader, 1, "r", 0, &s)), 1);
+    assert_int_equal(t.c.count.published, 1);
+}
+
+/* Broken: it is taken for a check that has failed, and runs again and again. */
+static void behind_its_void_a_script_is_not_executed(void **state UNUSED)
+{
+    const struct session s = session_of(1);
+    uint64_t before;
+
+    ask(leader, 0, given_up_void(slice_str("n")), &s);
+    wait_for_all();
+    before = entries();
+    script_as(leader, 0, "rw", 0, &s);
+    wait_for_all();
+    assert_int_equal(told[1].status, told[0].status);
+    assert_int_equal(entries(), before + 1);
+    assert_int_equal(number_of(script(leader, 0, "r")), 0);
+}
+
+static void who_only_reads_needs_no_entry(void **state UNUSED)
+{
+    const struct session s = session_of(1);
+    struct told *x;
+    uint64_t before;
+
+    number_of(plain(leader, 0, OP_INCR));
+    before = entries();
+    x = script_as(follower, 1, "r", EVAL_FIRST, &s);
+    assert_int_equal(number_of(x), 1);
+    assert_int_equal(x->clock, 0); /* the group has not heard of its session */
+    assert_int_equal(entries(), before);
+}
+
+/* Broken: a script reads what another leader has overwritten long ago. */
+static void a_leader_that_is_cut_off_answers_no_script(void **state UNUSED)
+{
+    trial_isolate(&t, leader, true);
+    script(leader, 0, "r");
+    trial_run(&t, 20);
+    script(leader, 1, "rw");
+    script(leader, 2, "ssssssssrw");
+    wait_for_all();
+    assert_int_equal(status_retry(told[0].status), RETRY_SAFE);
+    assert_int_equal(status_retry(told[1].status), RETRY_SAFE);
+    assert_int_equal(status_retry(told[2].status), RETRY_SAFE);
+    trial_isolate(&t, leader, false);
+}
+
+/* Broken: it is executed when its sender was told that it never will be. */
+static void what_is_late_is_refused_with_all_behind_it(void **state UNUSED)
+{
+    script(leader, 0, "ssssssssssssssssssssrw");
+    trial_run(&t, 1000);
+    script(leader, 0, "rw");
+    wait_for_all();
+    assert_int_equal(told[0].status, STATUS_TIMEOUT);
+    assert_int_equal(told[1].status, STATUS_NOT_LEADER);
+    trial_run(&t, 2000);
+    assert_int_equal(number_of(script(leader, 0, "r")), 0);
+}
+
+static void no_storm_makes_a_script_count_twice(void **state UNUSED)
+{
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        struct course x = course_wandering(seed, WANDER_SLOTS);
+        memset(x.askers, 0, sizeof x.askers);
+        x.askers[ROW_evaluations] = ASKERS_OF_ROW_MAX;
+        x.rounds = 1;
+        course_run(&t, &x);
+        assert_true(t.rows.count.row[ROW_evaluations] > 0);
+        trial_release(&t);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SCRIPTING_TEST(scripts_on_one_key_share_an_entry),
+        SCRIPTING_TEST(plain_writes_come_before_or_behind),
+        SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender),
+        SCRIPTING_TEST(copies_get_the_first_result),
+        SCRIPTING_TEST(behind_its_void_a_script_is_not_executed),
+        SCRIPTING_TEST(who_only_reads_needs_no_entry),
+        SCRIPTING_TEST(a_leader_that_is_cut_off_answers_no_script),
+        SCRIPTING_TEST(what_is_late_is_refused_with_all_behind_it),
+        cmocka_unit_test(no_storm_makes_a_script_count_twice),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

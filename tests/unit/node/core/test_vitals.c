@@ -1,0 +1,135 @@
+/* test_vitals.c - how shards of a simulated cluster say that they are doing. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/vitals.h"
+#include "tests/sim/trial.h"
+
+static struct trial t;
+
+static struct shard_vitals vitals_of(const struct sim_node *n)
+{
+    struct shard_vitals v = {0};
+
+    vitals_add(n->loops[0].shard, &v);
+    return v;
+}
+
+static unsigned peers_up(const struct sim_node *n)
+{
+    struct peer_vitals peers[NODE_COUNT_MAX];
+
+    assert_int_equal(vitals_peers(n->loops[0].shard, peers), 2);
+    return (unsigned)peers[0].up + peers[1].up;
+}
+
+static void all_must_be_well(void)
+{
+    unsigned leaders = 0;
+
+    for (unsigned i = 0; i < 3; i++) {
+        struct shard_vitals v = vitals_of(&t.c.nodes[i]);
+        assert_int_equal(v.unready.n + v.leaderless.n + v.lagging.n, 0);
+        assert_int_equal(v.roles[VITAL_LEADER] + v.roles[VITAL_FOLLOWER], 2);
+        assert_int_equal(peers_up(&t.c.nodes[i]), 2);
+        leaders += v.roles[VITAL_LEADER];
+    }
+    assert_int_equal(leaders, 2);
+}
+
+static struct sim_node *begin(void)
+{
+    struct cluster_options o = trial_three();
+
+    trial_start(&t, &o);
+    trial_run(&t, 8000);
+    all_must_be_well();
+    return trial_elect(&t, 1);
+}
+
+/* Would break: a node that is cut off would look ready, and an operator would
+ * restart the next one. */
+static void who_is_cut_off_knows_no_leader_and_is_not_ready(void **state)
+{
+    struct sim_node *was = begin(), *other = trial_other(&t, was);
+    uint64_t changes = vitals_of(other).counts.leader_changes;
+    struct shard_vitals v;
+
+    (void)state;
+    trial_isolate(&t, was, true);
+    trial_run(&t, 8000);
+    v = vitals_of(was);
+    assert_int_equal(v.leaderless.n, 2);
+    assert_int_equal(v.unready.n, 2);
+    assert_int_equal(v.unready.group, 0);
+    assert_string_equal(v.unready_why, "has no leader");
+    assert_int_equal(peers_up(was), 0);
+    v = vitals_of(other);
+    assert_int_equal(v.unready.n + v.leaderless.n, 0);
+    assert_true(v.counts.leader_changes > changes);
+    assert_int_equal(peers_up(other), 1);
+    trial_isolate(&t, was, false);
+    trial_run(&t, 15000);
+    all_must_be_well();
+    trial_release(&t);
+}
+
+static bool is_behind(struct trial *unused, void *node)
+{
+    struct shard_vitals v = vitals_of(node);
+
+    (void)unused;
+    return v.lagging.n && v.unready.n;
+}
+
+/* Would break: a node that has come back would be ready as soon as it knows
+ * its leader, with most of the log still to get. */
+static void who_comes_back_is_behind_until_it_has_the_log(void **state)
+{
+    enum { WRITES = VITALS_LAG_ENTRIES + 50 };
+    struct sim_node *leader = begin(), *away = trial_other(&t, leader);
+
+    (void)state;
+    start_crash(&t.c, away);
+    trial_run(&t, 3000);
+    for (unsigned i = 0; i < WRITES; i++)
+        assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status,
+                         STATUS_OK);
+    assert_int_equal(vitals_of(leader).lagging.group, 1);
+    assert_true(vitals_lag(leader->loops[0].shard, 1) >= WRITES);
+    assert_int_equal(vitals_of(leader).unready.n, 0);
+    start_node(&t.c, away);
+    trial_wait(&t, 5000, is_behind, away, "it knows that it is behind");
+    trial_run(&t, 8000);
+    all_must_be_well();
+    trial_release(&t);
+}
+
+/* Would break: commits or rounds would be counted twice, not at all, or from
+ * a stamp that was never set. The simulator says no time: here it stands. */
+static void commits_and_rounds_take_from_stamp_to_stamp(void **state)
+{
+    struct sim_node *leader = begin();
+    struct shard *s = leader->loops[0].shard;
+    struct shard_counts before = vitals_of(leader).counts, after;
+
+    (void)state;
+    vitals_stamp(s, 77777);
+    assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status, STATUS_OK);
+    assert_int_equal(trial_answer(&t, leader, OP_GET, 0)->status, STATUS_OK);
+    after = vitals_of(leader).counts;
+    assert_int_equal(after.commit.buckets[0], before.commit.buckets[0] + 1);
+    assert_int_equal(after.read_round.buckets[0],
+                     before.read_round.buckets[0] + 1);
+    assert_int_equal(after.commit.sum_us + after.read_round.sum_us, 0);
+    trial_release(&t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_is_cut_off_knows_no_leader_and_is_not_ready),
+        cmocka_unit_test(who_comes_back_is_behind_until_it_has_the_log),
+        cmocka_unit_test(commits_and_rounds_take_from_stamp_to_stamp),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

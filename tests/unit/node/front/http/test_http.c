@@ -1,0 +1,316 @@
+/* test_http.c - the HTTP door of a daemon with two loops, byte by byte. */
+#include "tests/unit/node/front/redis/talk.h"
+#include "tests/unit/node/shell/ask.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "tests/unit/rpc/own_port.h"
+
+#define REQUEST(line) line " HTTP/1.1\r\nHost: localhost\r\n\r\n"
+#define CONNECTIONS "coatcheck_connections{door=\"http\"}"
+#define RECEIVED "coatcheck_received_bytes_total{door=\"http\"}"
+
+enum { LOOKS = 6000, LOOK_US = 20000 };
+
+static uint16_t port;
+static char head[2000], body[200000];
+
+static int start(void **state)
+{
+    static char option[64];
+
+    (void)state;
+    port = own_port();
+    snprintf(option, sizeof option, "--http-listen=127.0.0.1:%u", port);
+    redis_daemon = daemon_new();
+    redis_daemon->args[0] = option;
+    redis_daemon->args[1] = "--threads=2";
+    daemon_start(redis_daemon);
+    return 0;
+}
+
+static int open_at(uint16_t at)
+{
+    struct ask a;
+    int fd;
+
+    alarm(300); /* a test that waits for what never comes ends so */
+    ask_open(&a, at);
+    fd = dup(a.fd);
+    ask_close(&a);
+    return fd;
+}
+
+/* The next response's code; fills `head` and `body`. */
+static long receive(int fd, bool with_body)
+{
+    size_t n = 0, length;
+
+    while (n < 4 || memcmp(head + n - 4, "\r\n\r\n", 4) != 0) {
+        assert_true(n < sizeof head - 1);
+        assert_int_equal(recv(fd, head + n++, 1, 0), 1);
+    }
+    head[n] = 0;
+    length = strtoul(strstr(head, "Content-Length:") + 15, NULL, 10);
+    length = with_body ? length : 0;
+    assert_true(length < sizeof body);
+    if (length)
+        assert_int_equal(recv(fd, body, length, MSG_WAITALL), length);
+    body[length] = 0;
+    return strtol(head + strlen("HTTP/1.1 "), NULL, 10);
+}
+
+static long get(const char *request)
+{
+    int fd = open_at(port);
+    long code;
+
+    talk_send(fd, request);
+    code = receive(fd, true);
+    close(fd);
+    return code;
+}
+
+/* Of the last scrape. */
+static long value_of(const char *series)
+{
+    char line[200];
+    const char *at;
+
+    snprintf(line, sizeof line, "\n%s ", series);
+    at = strstr(body, line);
+    if (!at)
+        fail_msg("there is no %s", series);
+    return at ? strtol(at + strlen(line), NULL, 10) : -1;
+}
+
+static long scrape(const char *series)
+{
+    assert_int_equal(get(REQUEST("GET /metrics")), 200);
+    return value_of(series);
+}
+
+static void wait_value(const char *series, long value)
+{
+    for (unsigned i = 0; scrape(series) != value; i++) {
+        if (i == LOOKS)
+            fail_msg("%s stays %ld, not %ld", series, value_of(series), value);
+        usleep(LOOK_US);
+    }
+}
+
+/* Would break: a node that waits for cluster init would be restarted again and
+ * again, or be given clients. The tests behind this one have a cluster. */
+static void a_blank_node_is_alive_and_becomes_ready(void **state)
+{
+    (void)state;
+    assert_int_equal(get(REQUEST("GET /livez")), 200);
+    assert_int_equal(get(REQUEST("GET /readyz")), 503);
+    assert_string_equal(body, "it belongs to no cluster yet\n");
+    assert_int_equal(scrape("coatcheck_node_state{state=\"blank\"}"), 1);
+    must_say(head, "Content-Type: text/plain; version=0.0.4");
+    daemon_init(redis_daemon, "3");
+    for (unsigned i = 0; get(REQUEST("GET /readyz")) != 200; i++) {
+        assert_true(i < LOOKS);
+        usleep(LOOK_US);
+    }
+    assert_int_equal(scrape("coatcheck_groups{role=\"leader\"}"), 4);
+    assert_int_equal(get(REQUEST("GET /metrics?groups=1")), 200);
+    assert_int_equal(value_of("coatcheck_group_leader{group=\"3\"}"), 1);
+}
+
+/* Would break: an answer that is ready would overtake one that is gathered; who
+ * has said all would get none. */
+static void requests_in_a_row_are_answered_in_order(void **state)
+{
+    int fd = open_at(port);
+
+    (void)state;
+    talk_send(fd, REQUEST("GET /metrics") REQUEST("GET /nothing")
+                  REQUEST("HEAD /metrics")
+                  "POST /livez HTTP/1.1\r\nHost: [::1]\r\nCookie: old=1\r\n"
+                  "Content-Length: 4\r\n\r\nGET " REQUEST("GET /readyz"));
+    assert_int_equal(shutdown(fd, SHUT_WR), 0);
+    assert_int_equal(receive(fd, true), 200);
+    must_say(body, "coatcheck_build_info");
+    assert_int_equal(receive(fd, true), 404);
+    assert_int_equal(receive(fd, false), 200);
+    assert_int_equal(receive(fd, true), 405);
+    assert_int_equal(receive(fd, true), 200);
+    assert_string_equal(body, "ok\n");
+    talk_expect_end(fd);
+    close(fd);
+}
+
+/* Would break: requests of one loop, or of one door, would be missing, or stay
+ * in flight for ever. */
+static void requests_of_all_loops_and_doors_are_counted(void **state)
+{
+    enum { CONNS = 8 };
+    int fd = talk_open();
+    struct ask a[CONNS];
+
+    (void)state;
+    for (unsigned i = 0; i < CONNS; i++) {
+        ask_open(&a[i], redis_daemon->port);
+        ask_must_set(&a[i], "key", "value");
+    }
+    assert_int_equal(ask_set(&a[0], "", "no key"), STATUS_KEY_EMPTY);
+    talk(fd, "get none\r\n", "$-1\r\n");
+    wait_value("coatcheck_connections{door=\"native\"}", CONNS);
+    assert_true(value_of("coatcheck_requests_total{door=\"native\","
+                         "op=\"set\"}") > CONNS);
+    assert_true(value_of("coatcheck_requests_total{door=\"redis\","
+                         "op=\"get\"}") >= 1);
+    assert_true(value_of("coatcheck_request_duration_seconds_count"
+                         "{kind=\"write\"}") >= CONNS);
+    assert_true(value_of("coatcheck_commit_duration_seconds_count") >= CONNS);
+    assert_true(value_of("coatcheck_apply_duration_seconds_count") >= CONNS);
+    assert_true(value_of("coatcheck_log_sync_duration_seconds_count") >= CONNS);
+    assert_int_equal(
+        value_of("coatcheck_request_errors_total{status=\"KEY_EMPTY\"}"), 1);
+    assert_int_equal(value_of("coatcheck_received_bytes_total{door=\"redis\"}"),
+                     10);
+    assert_int_equal(value_of("coatcheck_sent_bytes_total{door=\"redis\"}"), 5);
+    assert_int_equal(value_of("coatcheck_requests_in_flight"), 0);
+    for (unsigned i = 0; i < CONNS; i++)
+        ask_close(&a[i]);
+    talk_close(fd);
+    wait_value("coatcheck_connections{door=\"native\"}", 0);
+}
+
+/* Would break: reads that wait for room when their client goes get no answer;
+ * they would be in flight for ever. */
+static void reads_of_who_has_gone_are_not_in_flight(void **state)
+{
+    enum { VALUE = 200000, GETS = 1000 };
+    uint8_t *value = xcalloc(1, VALUE);
+    int fd = talk_open();
+    struct ask a;
+
+    (void)state;
+    ask_open(&a, redis_daemon->port);
+    for (unsigned i = 0;
+         ask_set_bytes(&a, slice_str("big"), slice_of(value, VALUE)); i++)
+        assert_true(i < 100);
+    ask_close(&a);
+    free(value);
+    for (unsigned i = 0; i < GETS; i++)
+        talk_send(fd, "get big\r\n");
+    talk_expect(fd, "$200000\r\n");
+    talk_close(fd);
+    wait_value("coatcheck_connections{door=\"redis\"}", 0);
+    wait_value("coatcheck_requests_in_flight", 0);
+}
+
+/* Would break: a body of 1 GB would be waited for; the answer would be lost in
+ * a reset. */
+static void what_is_refused_is_told_why_and_ends(void **state)
+{
+    static const uint8_t some[1000];
+    int fd = open_at(port);
+
+    (void)state;
+    talk_send(fd, "POST /metrics HTTP/1.1\r\nHost: localhost\r\n"
+                  "Content-Length: 1000000000\r\n\r\n");
+    assert_int_equal(receive(fd, true), 413);
+    must_say(head, "Connection: close");
+    talk_expect_end(fd);
+    close(fd);
+    fd = open_at(port);
+    talk_send_bytes(fd, slice_of(some, sizeof some));
+    assert_int_equal(receive(fd, true), 400);
+    must_say(body, "that is not HTTP");
+    close(fd);
+    wait_value("coatcheck_connections_refused_total{door=\"http\","
+               "reason=\"protocol\"}", 1);
+    assert_int_equal(get("GET /livez HTTP/1.1\r\nHost: a.test\r\n\r\n"), 421);
+}
+
+/* Would break: who sends half a request would keep his place for ever; who asks
+ * and asks and never reads would fill the memory. */
+static void slow_senders_and_readers_are_sent_away(void **state)
+{
+    enum { SCRAPES = 20000 }; /* 400 MB */
+    static const char request[] = REQUEST("GET /metrics");
+    int sender = open_at(port), reader = open_at(port);
+    long before = scrape(RECEIVED);
+    struct buf all = {0};
+
+    (void)state;
+    talk_send(sender, "GET /livez HTTP/1.1\r\nHo");
+    for (unsigned i = 0; i < SCRAPES; i++)
+        buf_append(&all, request, strlen(request));
+    assert_true(send(reader, all.data, all.size, MSG_DONTWAIT) > 30000);
+    buf_release(&all);
+    assert_int_equal(receive(sender, true), 408);
+    talk_expect_end(sender);
+    assert_true(scrape(RECEIVED) - before < 400000); /* of 860,000 */
+    wait_value(CONNECTIONS, 1);
+    close(sender);
+    close(reader);
+}
+
+/* Would break: strangers who hold all places would have the node restarted. */
+static void a_probe_gets_in_when_all_places_are_taken(void **state)
+{
+    enum { STRANGERS = 300 };
+    int fd[STRANGERS];
+
+    (void)state;
+    for (unsigned i = 0; i < STRANGERS; i++) {
+        fd[i] = open_at(port);
+        talk_send(fd[i], REQUEST("GET /livez"));
+        assert_int_equal(receive(fd[i], true), 200);
+    }
+    assert_in_range(scrape(CONNECTIONS), 1, 256);
+    assert_true(value_of("coatcheck_connections_refused_total{door=\"http\","
+                         "reason=\"full\"}") >= STRANGERS - 256);
+    talk_expect_end(fd[0]);
+    talk_send(fd[STRANGERS - 1], REQUEST("GET /readyz"));
+    assert_int_equal(receive(fd[STRANGERS - 1], true), 200);
+    for (unsigned i = 0; i < STRANGERS; i++)
+        close(fd[i]);
+}
+
+/* Would break: a scraper that stays connected, or asks just then, would keep
+ * the node from ending well. */
+static void the_node_stops_while_it_is_asked(void **state)
+{
+    int idle = open_at(port), busy = open_at(port);
+
+    (void)state;
+    talk_send(idle, REQUEST("GET /livez"));
+    assert_int_equal(receive(idle, true), 200);
+    for (unsigned i = 0; i < 500; i++)
+        talk_send(busy, REQUEST("HEAD /metrics"));
+    daemon_stop(redis_daemon);
+    talk_expect_end(idle);
+    close(idle);
+    close(busy);
+}
+
+static int end(void **state)
+{
+    (void)state;
+    daemon_free(redis_daemon);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_blank_node_is_alive_and_becomes_ready),
+        cmocka_unit_test(requests_in_a_row_are_answered_in_order),
+        cmocka_unit_test(requests_of_all_loops_and_doors_are_counted),
+        cmocka_unit_test(reads_of_who_has_gone_are_not_in_flight),
+        cmocka_unit_test(what_is_refused_is_told_why_and_ends),
+        cmocka_unit_test(slow_senders_and_readers_are_sent_away),
+        cmocka_unit_test(a_probe_gets_in_when_all_places_are_taken),
+        cmocka_unit_test(the_node_stops_while_it_is_asked),
+    };
+    return cmocka_run_group_tests(tests, start, end);
+}

@@ -1,0 +1,54 @@
+/* test_process.c - what the kernel says of this process. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <unistd.h>
+
+#include "node/front/http/process.h"
+
+/* Twice: where files are listed a look tells of the one before. */
+static struct process_figures look(struct process *p, uv_loop_t *loop)
+{
+    struct process_figures f = {0};
+
+    for (unsigned i = 0; i < 2; i++) {
+        f = process_look(p, loop);
+        uv_run(loop, UV_RUN_DEFAULT);
+    }
+    return f;
+}
+
+/* Would break: on one of the kernels a leak of descriptors would not show. */
+static void open_files_are_counted_on_old_and_new_kernels(void **state)
+{
+    struct process_figures before;
+    struct process p;
+    uv_loop_t loop;
+    int ends[2];
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    process_init(&p, 7);
+    for (unsigned i = 0; i < 2; i++, p.lists = true) {
+        before = look(&p, &loop);
+        assert_int_equal(pipe(ends), 0);
+        assert_int_equal(look(&p, &loop).open_files, before.open_files + 2);
+        close(ends[0]);
+        close(ends[1]);
+    }
+    assert_int_equal(before.started_us, 7);
+    assert_in_range(before.open_files, 3, before.files_max);
+    assert_in_range(before.resident_bytes, 100000, before.virtual_bytes);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(open_files_are_counted_on_old_and_new_kernels),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

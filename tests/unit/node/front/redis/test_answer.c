@@ -1,0 +1,103 @@
+/* test_answer.c - answers in RESP2 and RESP3. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <math.h>
+#include <stdio.h>
+
+#include "node/front/redis/answer.h"
+
+/* Releases the answer. */
+static void is_written(struct buf *answer, const char *two, const char *three)
+{
+    struct buf out = {0};
+
+    for (unsigned protocol = 2; protocol <= 3; protocol++) {
+        buf_clear(&out);
+        redis_write_answer(&out, protocol, buf_slice(answer));
+        buf_u8(&out, 0);
+        assert_string_equal((const char *)out.data,
+                            protocol == 2 ? two : three);
+    }
+    buf_release(&out);
+    buf_release(answer);
+}
+
+static void each_kind_has_its_form(void **state UNUSED)
+{
+    struct buf a = {0};
+
+    answer_begin(&a, ANSWER_SET, 7);
+    answer_null(&a);
+    answer_no_array(&a);
+    answer_boolean(&a, true);
+    answer_text(&a, ANSWER_STATUS, slice_str("a\r\nb"));
+    answer_text(&a, ANSWER_ERROR, slice_str("ERR e"));
+    answer_text(&a, ANSWER_BIG, slice_str("12"));
+    answer_text(&a, ANSWER_VERBATIM, slice_str("mkd:v"));
+    is_written(&a, "*7\r\n$-1\r\n*-1\r\n:1\r\n+a  b\r\n-ERR e\r\n$2\r\n12\r\n"
+                   "$1\r\nv\r\n",
+               "~7\r\n_\r\n_\r\n#t\r\n+a  b\r\n-ERR e\r\n(12\r\n"
+               "=5\r\nmkd:v\r\n");
+}
+
+static void pairs_are_nested_as_each_protocol_has_them(void **state UNUSED)
+{
+    struct buf a = {0};
+
+    answer_begin(&a, ANSWER_KEYED, 1);
+    answer_integer(&a, 1);
+    answer_begin(&a, ANSWER_PAIRS, 2);
+    answer_integer(&a, 2);
+    answer_begin(&a, ANSWER_MAP, 0);
+    answer_integer(&a, 3);
+    answer_double(&a, -INFINITY);
+    is_written(&a, "*1\r\n*2\r\n:1\r\n*4\r\n:2\r\n*0\r\n:3\r\n$4\r\n-inf\r\n",
+               "%1\r\n:1\r\n*2\r\n*2\r\n:2\r\n%0\r\n*2\r\n:3\r\n,-inf\r\n");
+}
+
+/* Broken: the short way for integers writes something else than printf. */
+static void doubles_have_seventeen_digits(void **state UNUSED)
+{
+    static const double numbers[] = {0, -0.0, 1, -10, 0.1, 99999999999999984.0,
+                                     -99999999999999984.0, 1e17, 1e300};
+    char ours[ANSWER_DOUBLE_SIZE], theirs[ANSWER_DOUBLE_SIZE];
+
+    for (unsigned i = 0; i < ARRAY_LEN(numbers); i++) {
+        int n = snprintf(theirs, sizeof theirs, "%.17g", numbers[i]);
+        assert_int_equal(answer_double_text(numbers[i], ours), n);
+        assert_string_equal(ours, theirs);
+    }
+}
+
+/* Broken: half a reply would put all later ones out of step. */
+static void what_is_no_answer_is_one_error(void **state UNUSED)
+{
+    const char *error = "-UNKNOWN its answer cannot be read: it may or may not "
+                        "have been executed\r\n";
+    struct buf a = {0};
+
+    answer_begin(&a, ANSWER_ARRAY, 2);
+    answer_integer(&a, 1);
+    is_written(&a, error, error);
+    for (unsigned i = 0; i <= ANSWER_DEPTH_MAX; i++)
+        answer_begin(&a, ANSWER_ARRAY, 1);
+    answer_null(&a);
+    is_written(&a, error, error);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_kind_has_its_form),
+        cmocka_unit_test(pairs_are_nested_as_each_protocol_has_them),
+        cmocka_unit_test(doubles_have_seventeen_digits),
+        cmocka_unit_test(what_is_no_answer_is_one_error),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,170 @@
+/* test_auth.c - AUTH, HELLO AUTH and ACL, in Redis' words. */
+#include "tests/unit/node/shell/with_users.h"
+
+#include "tests/unit/node/front/redis/talk.h"
+
+#define NOAUTH "-NOAUTH Authentication required.\r\n"
+#define WRONGPASS                                                              \
+    "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
+#define NO_KEY                                                                 \
+    "-NOPERM this user has no permissions to access one of the keys used as "  \
+    "arguments\r\n"
+#define OK "+OK\r\n"
+
+static int setup(void **state)
+{
+    start_with_users(state);
+    redis_daemon = node;
+    return 0;
+}
+
+static int open_with(const char *login)
+{
+    int fd = talk_open();
+
+    talk(fd, login, OK);
+    return fd;
+}
+
+/* The reply is one line, or one string, with these words. */
+static void says(int fd, const char *line, const char *words)
+{
+    char reply[600];
+
+    talk_send(fd, line);
+    talk_read_reply(fd, reply, sizeof reply);
+    must_say(reply, words);
+}
+
+/* Broken: libraries do not know that they have to log in; a pipeline runs as
+ * another user than it was sent by. */
+static void a_login_holds_from_its_place_on(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "ping\r\nget k\r\ninfo\r\nauth sesame\r\n",
+         "+PONG\r\n" NOAUTH NOAUTH WRONGPASS);
+    says(fd, "hello 3\r\n", "-NOAUTH HELLO must be called");
+    talk(fd, "hello 3 auth root x\r\n", WRONGPASS);
+    talk(fd, "auth root sesame\r\nset k v\r\nauth anna sesame\r\nget k\r\n"
+             "auth root x\r\nacl whoami\r\nset a:1 v\r\nreset\r\nget a:1\r\n",
+         OK OK OK NO_KEY WRONGPASS "$4\r\nanna\r\n" OK "+RESET\r\n" NOAUTH);
+    talk(fd, "hello 3 setname n auth anna sesame\r\n", "%7\r\n");
+    talk_close(fd);
+}
+
+/* Broken: anybody has a node keep what he sends, or what he does not read. */
+static void strangers_are_bounded(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "*2\r\n$4\r\nauth\r\n$1048576\r\n",
+         "-ERR Protocol error: unauthenticated bulk length\r\n");
+    talk_expect_end(fd);
+    talk_close(fd);
+    fd = talk_open();
+    talk(fd, "mget a b c d e f g h i j\r\n",
+         "-ERR Protocol error: unauthenticated multibulk length\r\n");
+    talk_expect_end(fd);
+    talk_close(fd);
+}
+
+/* Broken: a command is done in part; who may only write reads. */
+static void keys_need_their_rights(void **state UNUSED)
+{
+    int fd = open_with("auth root sesame\r\n");
+
+    talk(fd, "acl setuser w on >pw %W~w* %R~r* +@all\r\nset r1 v\r\n"
+             "auth w pw\r\n", OK OK OK);
+    talk(fd, "mset w1 v r1 w\r\nset w1 v\r\nget w1\r\nset w1 v get\r\n"
+             "incr w2\r\ngetdel w1\r\nrename w1 w2\r\ncopy w1 w2\r\n",
+         NO_KEY OK NO_KEY NO_KEY NO_KEY NO_KEY NO_KEY NO_KEY);
+    talk(fd, "get r1\r\nmsetnx w{x}1 v w{x}2 v\r\ndel w1\r\n",
+         "$1\r\nv\r\n:1\r\n:1\r\n");
+    talk(fd, "flushdb\r\n", "-NOPERM this user has no permissions to run the "
+                            "'flushdb' command\r\n");
+    says(fd, "acl setuser w ~*\r\n", "-NOPERM");
+    talk_close(fd);
+}
+
+/* Broken: a transaction is a way around rights; they are not looked at again
+ * when it is executed. */
+static void calls_and_transactions_need_them_too(void **state UNUSED)
+{
+    int root = open_with("auth root sesame\r\n"), fd;
+
+    talk(root, "acl setuser t on >pw ~{t}* %R~r* +@all\r\n", OK);
+    fd = open_with("auth t pw\r\n");
+    talk(fd, "hset {t}h f v\r\nhset r f v\r\nhlen r\r\nlmpop 2 {t}l r left\r\n"
+             "watch x\r\n", ":1\r\n" NO_KEY ":0\r\n" NO_KEY NO_KEY);
+    says(fd, "sort {t}l by x*\r\n", "-NOPERM");
+    talk(fd, "multi\r\nincr {t}n\r\nget x\r\n", OK "+QUEUED\r\n" NO_KEY);
+    says(fd, "exec\r\n", "-EXECABORT");
+    talk(fd, "multi\r\nincr {t}n\r\n", OK "+QUEUED\r\n");
+    talk(root, "acl setuser t resetkeys %R~{t}*\r\n", OK);
+    talk(fd, "exec\r\nmulti\r\nget {t}n\r\nexec\r\n",
+         NO_KEY OK "+QUEUED\r\n*1\r\n$-1\r\n");
+    talk(root, "acl deluser t\r\n", ":1\r\n");
+    talk_close(fd);
+    talk_close(root);
+}
+
+/* Broken: KEYS and SCAN show the names of others' keys, or none at all. */
+static void scans_stay_within_a_prefix(void **state UNUSED)
+{
+    int fd = open_with("auth root sesame\r\n");
+
+    talk(fd, "flushdb\r\nmset a 1 a:s 1 a; 1 b 1\r\nauth anna sesame\r\n",
+         OK OK OK);
+    talk(fd, "keys a:*\r\n", "*1\r\n$3\r\na:s\r\n");
+    talk(fd, "scan 0 match a:* count 100\r\n",
+         "*2\r\n$1\r\n0\r\n*1\r\n$3\r\na:s\r\n");
+    says(fd, "keys a*\r\n", "within one prefix");
+    says(fd, "scan 0\r\n", "within one prefix");
+    says(fd, "scan 0 match a:* match *\r\n", "within one prefix");
+    says(fd, "dbsize\r\n", "-NOPERM");
+    talk(fd, "select 1\r\nset a:1 v\r\n", OK NO_KEY);
+    talk_close(fd);
+}
+
+/* Broken: tools that manage users by ACL change them otherwise than they say,
+ * or in part. */
+static void users_are_made_shown_and_removed(void **state UNUSED)
+{
+    int fd = open_with("auth root sesame\r\n"), other;
+
+    talk(fd, "acl setuser default on >one >two >one ~d:* +@read\r\n", OK);
+    other = open_with("auth two\r\n");
+    says(fd, "acl setuser default off -get\r\n", "modifier '-get'");
+    says(fd, "acl setuser default <three\r\n", "'<...': The password you");
+    talk(fd, "acl setuser default <two +@write\r\n", OK);
+    talk(other, "auth two\r\nauth one\r\nset d:1 v\r\n", WRONGPASS OK OK);
+    talk(fd, "acl dryrun default get d:1\r\n", OK);
+    says(fd, "acl dryrun default mget d:1 e\r\n", "to access the 'e' key");
+    says(fd, "acl dryrun default config get x\r\n", "run the 'config' command");
+    says(fd, "acl dryrun ghost get k\r\n", "-ERR User 'ghost' not found");
+    says(fd, "acl setuser root off\r\n", "no enabled admin");
+    says(fd, "acl setuser a/b on\r\n", "1 to 64");
+    talk(fd, "acl deluser ghost default\r\nacl getuser default\r\n",
+         ":1\r\n$-1\r\n");
+    talk_expect_end(other);
+    says(fd, "acl genpass 5\r\n", "$2\r\n");
+    talk(fd, "acl log reset\r\nacl log\r\nacl getuser anna\r\n",
+         OK "*0\r\n*12\r\n$5\r\nflags\r\n*2\r\n$2\r\non\r\n$6\r\nrole:a\r\n");
+    talk_close(other);
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_login_holds_from_its_place_on),
+        cmocka_unit_test(strangers_are_bounded),
+        cmocka_unit_test(keys_need_their_rights),
+        cmocka_unit_test(calls_and_transactions_need_them_too),
+        cmocka_unit_test(scans_stay_within_a_prefix),
+        cmocka_unit_test(users_are_made_shown_and_removed),
+    };
+
+    return cmocka_run_group_tests(tests, setup, stop_with_users);
+}

@@ -1,0 +1,238 @@
+/* test_behind.c - a pipeline whose answers are lost keeps its order when it is
+ * asked again, round after round. The linker puts a group of the test's own in
+ * the place of the shard (redis_submit). Single verdicts: test_retry.c. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+#include "node/front/redis/again.h"
+
+enum { CMDS = 3, KEYS = 2, ASKED_MAX = 64, CLOCK = 900, ROUNDS_MAX = 3 };
+
+struct asked {
+    struct redis_cmd *cmd;
+    uint32_t part;
+    uint64_t sequence;
+    bool is_void;
+};
+
+static struct world {
+    uv_loop_t uv;
+    struct loop loop;
+    struct redis door;
+    struct redis_client client;
+    struct redis_cmd head;           /* keeps the others' replies with them */
+    struct redis_cmd cmds[CMDS];
+    struct asked asked[ASKED_MAX];
+    unsigned n_asked, n_answered;
+    struct operation_reply results[ASKED_MAX]; /* by sequence */
+    char written[KEYS][CMDS + 1];    /* by whom, in order: 'a', 'b', 'c' */
+} w;
+
+void submit(struct redis_cmd *cmd, uint32_t part, const struct operation *o)
+    __asm__("__wrap_redis_submit");
+bool closing(const struct conn *c) __asm__("__wrap_conn_closing");
+
+void submit(struct redis_cmd *cmd, uint32_t part, const struct operation *o)
+{
+    struct session s;
+
+    redis_write_session(&w.door.senders, redis_write_place(cmd, part), 1,
+                        node_now(), CLOCK, &s);
+    assert_true(w.n_asked < ASKED_MAX && s.sequence < ASKED_MAX);
+    w.asked[w.n_asked++] =
+        (struct asked){cmd, part, s.sequence, o->op != OP_SET};
+}
+
+bool closing(const struct conn *c)
+{
+    (void)c;
+    return false;
+}
+
+/* Once for each sequence. */
+static const struct operation_reply *execute(const struct asked *a)
+{
+    struct operation_reply *r = &w.results[a->sequence];
+    char *written = w.written[a->part];
+
+    if (r->clock)
+        return r;
+    r->clock = CLOCK;
+    r->status = a->is_void ? STATUS_NOT_MET : STATUS_OK;
+    if (!a->is_void) {
+        assert_true(strlen(written) < CMDS);
+        written[strlen(written)] = (char)('a' + (a->cmd - w.cmds));
+    }
+    return r;
+}
+
+static void set_of(struct redis_cmd *cmd, uint32_t part, struct operation *o)
+{
+    (void)cmd;
+    *o = (struct operation){.op = OP_SET, .key = slice_str(part ? "y" : "x")};
+}
+
+static bool gather(struct redis_cmd *cmd, uint32_t part,
+                   const struct operation_reply *r)
+{
+    (void)cmd;
+    (void)part;
+    return r->status == STATUS_OK;
+}
+
+static void joined(struct redis_cmd *cmd, struct buf *out)
+{
+    (void)cmd;
+    resp_simple(out, "OK");
+}
+
+static bool answer(struct redis_cmd *cmd, const struct operation_reply *r,
+                   struct buf *out)
+{
+    if (r->status == STATUS_OK)
+        joined(cmd, out);
+    return r->status == STATUS_OK;
+}
+
+/* SET x, or MSET x y, three times: all are under way. */
+static void begin(uint32_t keys)
+{
+    static const struct redis_command what = {.name = "set"};
+
+    memset(&w, 0, sizeof w);
+    assert_int_equal(uv_loop_init(&w.uv), 0);
+    assert_int_equal(uv_timer_init(&w.uv, &w.door.retry), 0);
+    assert_int_equal(uv_timer_init(&w.uv, &w.loop.turns.timer), 0);
+    w.door.retry.data = w.client.door = &w.door;
+    w.door.l = &w.loop;
+    w.door.round = 1;
+    TAILQ_INIT(&w.door.retrying);
+    TAILQ_INIT(&w.client.cmds);
+    w.head.done = true;
+    TAILQ_INSERT_TAIL(&w.client.cmds, &w.head, next);
+    for (struct redis_cmd *cmd = w.cmds; cmd < w.cmds + CMDS; cmd++) {
+        *cmd = (struct redis_cmd){.client = &w.client, .what = &what,
+                                  .buckets = 1, .begun = node_now(),
+                                  .answer = answer, .gather = gather,
+                                  .joined = joined};
+        cmd->begun.ms += 1000000; /* its time is not over, whatever happens */
+        cmd->part_of = keys > 1 ? set_of : NULL;
+        cmd->n_parts = cmd->issued = keys;
+        TAILQ_INSERT_TAIL(&w.client.cmds, cmd, next);
+        for (uint32_t part = keys; part-- > 0;)
+            set_of(cmd, part, &cmd->op);
+        for (uint32_t part = 0; part < keys; part++)
+            submit(cmd, part, &cmd->op);
+    }
+}
+
+static void end(void)
+{
+    for (unsigned i = 0; i < CMDS; i++) {
+        redis_writes_forget(&w.cmds[i]);
+        buf_release(&w.cmds[i].reply);
+        free(w.cmds[i].again);
+    }
+    redis_senders_release(&w.door.senders);
+    uv_close((uv_handle_t *)&w.door.retry, NULL);
+    uv_close((uv_handle_t *)&w.loop.turns.timer, NULL);
+    uv_run(&w.uv, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&w.uv), 0);
+}
+
+/* Those in `mask` were executed, the others refused. All answers are lost, but
+ * for the refusals of the first `heard`. */
+static void lose(unsigned mask, unsigned heard)
+{
+    for (; w.n_answered < w.n_asked; w.n_answered++) {
+        const struct asked *a = &w.asked[w.n_answered];
+        struct operation_reply r = {.status = STATUS_UNKNOWN};
+        if (mask >> w.n_answered & 1)
+            (void)execute(a);
+        else if (w.n_answered < heard)
+            r.status = STATUS_BUSY;
+        redis_result(a->cmd, a->part, &r);
+    }
+}
+
+static void ask_again(void)
+{
+    for (unsigned round = 0; round < ROUNDS_MAX; round++) {
+        redis_on_retry(&w.door.retry);
+        while (w.n_answered < w.n_asked) {
+            const struct asked *a = &w.asked[w.n_answered++];
+            redis_result(a->cmd, a->part, execute(a));
+        }
+    }
+}
+
+/* Was a part of command `i` refused, and the same of a later one executed? */
+static bool is_overtaken(unsigned mask, uint32_t keys, unsigned i)
+{
+    for (unsigned at = i * keys; at < (i + 1) * keys; at++)
+        for (unsigned later = at + keys; later < CMDS * keys; later += keys)
+            if (!(mask >> at & 1) && mask >> later & 1)
+                return true;
+    return false;
+}
+
+static void check(unsigned mask, uint32_t keys)
+{
+    for (uint32_t key = 0; key < keys; key++)
+        for (const char *by = w.written[key]; by[0] && by[1]; by++)
+            if (by[0] >= by[1])
+                fail_msg("executed in the order %s", w.written[key]);
+    for (unsigned i = 0; i < CMDS; i++) {
+        bool overtaken = is_overtaken(mask, keys, i);
+        assert_true(w.cmds[i].done);
+        assert_int_equal(w.cmds[i].reply.data[0], overtaken ? '-' : '+');
+        for (uint32_t key = 0; key < keys && !overtaken; key++)
+            assert_non_null(strchr(w.written[key], (int)('a' + i)));
+        if (overtaken && keys == 1) {
+            assert_memory_equal(w.cmds[i].reply.data, "-ERR not executed", 17);
+            assert_null(strchr(w.written[0], (int)('a' + i)));
+        }
+    }
+}
+
+static void try_all(uint32_t keys)
+{
+    for (unsigned mask = 0; mask < 1u << CMDS * keys; mask++)
+        for (unsigned heard = 0; heard <= CMDS * keys; heard++) {
+            begin(keys);
+            lose(mask, heard);
+            ask_again();
+            check(mask, keys);
+            end();
+        }
+}
+
+/* Broken: a SET that was refused would be asked again behind a later one that
+ * was executed unheard; or one would fail that nothing has overtaken. */
+static void lost_writes_keep_their_order_whichever_were_executed(void **state)
+{
+    (void)state;
+    try_all(1);
+}
+
+/* Broken: the same of MSET; or what was executed of one key would make an error
+ * of what is asked again of another. */
+static void so_do_the_parts_of_commands(void **state)
+{
+    (void)state;
+    try_all(KEYS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(lost_writes_keep_their_order_whichever_were_executed),
+        cmocka_unit_test(so_do_the_parts_of_commands),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

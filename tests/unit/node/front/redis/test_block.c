@@ -1,0 +1,171 @@
+/* test_block.c - commands that block, over the loops of one node. */
+#include "tests/unit/node/front/redis/listening.h"
+
+#include <sys/socket.h>
+
+static int open_blocked(int other, const char *lines, unsigned clients)
+{
+    int fd = talk_open();
+
+    talk_send(fd, lines);
+    until_blocked(other, clients);
+    return fd;
+}
+
+/* Broken: who has waited longest starves; one push feeds two. */
+static void who_comes_first_is_served_first(void **state UNUSED)
+{
+    int fd = talk_open(), waiting[6];
+
+    for (unsigned i = 0; i < ARRAY_LEN(waiting); i++)
+        waiting[i] = open_blocked(fd, "blpop q 0\r\n", i + 1);
+    for (unsigned i = 0; i < ARRAY_LEN(waiting); i++) {
+        talk(fd, "rpush q job\r\n", ":1\r\n");
+        hears(waiting[i], "q job");
+        close(waiting[i]);
+    }
+    until_blocked(fd, 0);
+    talk_close(fd);
+}
+
+/* Broken: a command behind a blocked one is done before it. */
+static void commands_behind_it_wait_and_those_before_leave(void **state UNUSED)
+{
+    int fd = talk_open();
+    int blocked = open_blocked(fd, "set before 1\r\nbrpop q 0\r\nset behind 1"
+                                   "\r\nclient setname late\r\n", 1);
+
+    talk_expect(blocked, OK);
+    until_it_says(fd, "client list\r\n", "flags=b");
+    talk(fd, "exists behind\r\nlpush q x\r\n", ":0\r\n:1\r\n");
+    hears(blocked, "q x");
+    talk_expect(blocked, OK OK);
+    talk(blocked, "blpop q 0.01\r\nbrpoplpush {q}a {q}b 0.01\r\nping\r\n",
+         "*-1\r\n*-1\r\n+PONG\r\n");
+    close(blocked);
+    talk_close(fd);
+}
+
+/* Broken: a job goes to a worker that is no more. The second one's end is not
+ * read, as a command of it waits. */
+static void nothing_is_taken_for_who_has_gone(void **state UNUSED)
+{
+    int fd = talk_open();
+    int silent = open_blocked(fd, "blpop q 0\r\n", 1);
+    int talkative = open_blocked(fd, "blpop q 0\r\nset never 1\r\n", 2);
+    int alive = open_blocked(fd, "blpop q 0\r\n", 3);
+
+    shutdown(silent, SHUT_WR);
+    talk_expect_end(silent);
+    shutdown(talkative, SHUT_WR);
+    talk(fd, "rpush q job\r\n", ":1\r\n");
+    hears(alive, "q job");
+    talk_expect_end(talkative);
+    talk(fd, "exists never\r\n", ":0\r\n");
+    close(silent);
+    close(talkative);
+    close(alive);
+    talk_close(fd);
+}
+
+/* Broken: a worker with several queues gets CROSSSLOT, or two jobs. Eight keys
+ * are not all of one group. */
+static void keys_of_several_groups_are_tried_in_turn(void **state UNUSED)
+{
+    int fd = talk_open(), blocked;
+
+    talk(fd, "rpush h 1\r\nrpush c 2\r\n", ":1\r\n:1\r\n");
+    talk_send(fd, "blpop a b c d e f g h 0\r\nblpop a b c d e f g h 0\r\n");
+    hears(fd, "c 2");
+    hears(fd, "h 1");
+    blocked = open_blocked(fd, "bzpopmin a b c d e f g h 0\r\n", 1);
+    talk(fd, "rpush a list\r\nzadd g 5 m 6 n\r\n", ":1\r\n:2\r\n");
+    hears(blocked, "g m 5");
+    talk(fd, "zcard g\r\ndel a g\r\n", ":1\r\n:2\r\n");
+    close(blocked);
+    talk_close(fd);
+}
+
+/* Broken: what a blocked command has moved wakes nobody. */
+static void what_one_moves_wakes_the_next(void **state UNUSED)
+{
+    int fd = talk_open();
+    int mover = open_blocked(fd, "blmove {m}1 {m}2 left right 0\r\n", 1);
+    int taker = open_blocked(fd, "blmpop 0 2 {m}3 {m}2 left count 5\r\n", 2);
+
+    talk(fd, "rpush {m}1 x\r\n", ":1\r\n");
+    talk_expect(mover, "$1\r\nx\r\n");
+    talk_expect(taker, "*2\r\n$4\r\n{m}2\r\n*1\r\n$1\r\nx\r\n");
+    close(mover);
+    close(taker);
+    talk_close(fd);
+}
+
+#define ENTRY(id)                                                              \
+    "*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n" id "\r\n*2\r\n$1\r\nf\r\n"     \
+    "$1\r\nv\r\n"
+
+/* Broken: "$" is never reached, or gives what was there; only one reader is
+ * woken; who reads a database that is not made yet sleeps for ever. */
+static void all_readers_of_a_stream_get_what_is_new(void **state UNUSED)
+{
+    int fd = talk_open(), first, second;
+
+    first = open_blocked(fd, "select 7\r\nxread block 0 streams s $\r\n", 1);
+    talk(fd, "select 7\r\nxadd s 1-1 f v\r\n", OK "$3\r\n1-1\r\n");
+    talk_expect(first, OK ENTRY("1-1"));
+    talk_send(first, "xread block 0 streams other s 0 $\r\n");
+    until_blocked(fd, 1);
+    second = open_blocked(fd, "select 7\r\nxread block 0 streams s 2-0\r\n", 2);
+    talk(fd, "xadd s 1-2 f v\r\n", "$3\r\n1-2\r\n");
+    talk_expect(first, ENTRY("1-2"));
+    talk(fd, "xadd s 2-1 f v\r\n", "$3\r\n2-1\r\n");
+    talk_expect(second, OK ENTRY("2-1"));
+    talk(first, "xread block 10 streams s $\r\n", "*-1\r\n");
+    close(first);
+    close(second);
+    talk_close(fd);
+}
+
+/* Broken: a client of RESP3 hears nothing while it waits for a job. */
+static void messages_pass_a_blocked_command(void **state UNUSED)
+{
+    int fd = talk_open(), blocked = open_resp3();
+
+    talk_send(blocked, "subscribe c\r\nblpop q 0\r\n");
+    hears_as(blocked, '>', "subscribe c :1");
+    until_blocked(fd, 1);
+    talk(fd, "publish c hi\r\n", ":1\r\n");
+    hears_as(blocked, '>', "message c hi");
+    close(blocked);
+    until_blocked(fd, 0);
+    talk_close(fd);
+}
+
+/* Broken: a node waits with its stop for clients that wait for ever. */
+static void a_node_that_stops_ends_the_connection(void **state UNUSED)
+{
+    int fd = talk_open(), blocked = open_blocked(fd, "blpop q 0\r\n", 1);
+
+    daemon_stop(redis_daemon);
+    talk_expect_end(blocked);
+    assert_false(daemon_said(redis_daemon, "clients_not_answered"));
+    close(blocked);
+    talk_close(fd);
+    daemon_start(redis_daemon);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_comes_first_is_served_first),
+        cmocka_unit_test(commands_behind_it_wait_and_those_before_leave),
+        cmocka_unit_test(nothing_is_taken_for_who_has_gone),
+        cmocka_unit_test(keys_of_several_groups_are_tried_in_turn),
+        cmocka_unit_test(what_one_moves_wakes_the_next),
+        cmocka_unit_test(all_readers_of_a_stream_get_what_is_new),
+        cmocka_unit_test(messages_pass_a_blocked_command),
+        cmocka_unit_test(a_node_that_stops_ends_the_connection),
+    };
+    return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
+}

@@ -1,0 +1,109 @@
+/* test_call.c - commands that go to their group as they are typed. */
+#include "tests/unit/node/front/redis/talk.h"
+
+#include <stdio.h>
+
+#include "proto/calls.h"
+
+#define WRONG                                                                  \
+    "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
+
+/* Broken: a row of the table is an unknown command. */
+static void every_call_is_a_command(void **state UNUSED)
+{
+    int fd = talk_open();
+    char line[100], expected[100];
+
+    for (unsigned i = 1; i < CALL_NEXT; i++) {
+        snprintf(line, sizeof line, "%s\r\n", call_kind(i)->name);
+        snprintf(expected, sizeof expected,
+                 "-ERR wrong number of arguments for '%s' command\r\n",
+                 call_kind(i)->name);
+        talk(fd, line, expected);
+    }
+    talk_close(fd);
+}
+
+/* Broken: a read sees a write behind it, or misses one before it, by a key that
+ * is not its first. */
+static void a_pipeline_is_in_order_by_all_keys(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "select 1\r\n", "+OK\r\n");
+    for (unsigned i = 0; i < 50; i++)
+        talk_send(fd, "sadd b m\r\nsunion a b\r\nsrem b m\r\nsunion a b\r\n"
+                      "rpush l m\r\nsort l by nosort get w*\r\nset wm 1\r\n"
+                      "del l wm\r\n");
+    for (unsigned i = 0; i < 50; i++)
+        talk_expect(fd, ":1\r\n*1\r\n$1\r\nm\r\n:1\r\n*0\r\n"
+                        ":1\r\n*1\r\n$-1\r\n+OK\r\n:2\r\n");
+    talk_close(fd);
+}
+
+/* Broken: tools that look into all databases get errors, or make them. */
+static void a_database_that_is_not_there_is_empty(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "select 7\r\nhgetall h\r\nllen l\r\nsort l\r\nlindex l\r\n"
+             "multi\r\nget k\r\nscard s\r\nexec\r\n",
+         "+OK\r\n*0\r\n:0\r\n*0\r\n"
+         "-ERR wrong number of arguments for 'lindex' command\r\n"
+         "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$-1\r\n:0\r\n");
+    talk(fd, "sintercard 0 a\r\n", "-ERR numkeys should be greater than 0\r\n");
+    talk_close(fd);
+}
+
+static void fast_commands_know_other_types(void **state UNUSED)
+{
+    static const char *const lines[] = {
+        "get {t}h", "getdel {t}h", "getex {t}h", "getex {t}h ex 0",
+        "getex {t}h ex 9", "getset {t}h v", "incr {t}h", "incrbyfloat {t}h x",
+        "incrbyfloat {t}h inf", "append {t}h v", "strlen {t}h",
+        "setrange {t}h 0 \"\"", "setrange {t}h 99999999 v", "getrange {t}h 0 1",
+        "getbit {t}h 0", "setbit {t}h 0 1", "bitcount {t}h"};
+    int fd = talk_open();
+
+    talk(fd, "hset {t}h f v\r\n", ":1\r\n");
+    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
+        talk_send(fd, lines[i]);
+        talk(fd, "\r\n", WRONG);
+    }
+    talk(fd, "mget {t}h\r\ntype {t}h\r\nexists {t}h\r\nttl {t}h\r\n"
+             "copy {t}h {t}c db 0\r\nrename {t}c {t}d\r\nhget {t}d f\r\n"
+             "object encoding {t}d\r\n",
+         "*1\r\n$-1\r\n+hash\r\n:1\r\n:-1\r\n:1\r\n+OK\r\n$1\r\nv\r\n"
+         "$8\r\nlistpack\r\n");
+    talk_close(fd);
+}
+
+/* Broken: clients of Redis Cluster do not find the keys. */
+static void keys_that_move_are_told(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "command getkeys zunionstore d 1 a weights 2\r\n"
+             "command getkeys xread count 1 streams s 0\r\n"
+             "command getkeys lmpop 5 a left\r\n",
+         "*2\r\n$1\r\nd\r\n$1\r\na\r\n*1\r\n$1\r\ns\r\n"
+         "-ERR Invalid arguments specified for command\r\n");
+    talk(fd, "command info lmpop\r\n",
+         "*1\r\n*10\r\n$5\r\nlmpop\r\n:-4\r\n*2\r\n+write\r\n+movablekeys\r\n"
+         ":0\r\n:0\r\n:0\r\n");
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_call_is_a_command),
+        cmocka_unit_test(a_pipeline_is_in_order_by_all_keys),
+        cmocka_unit_test(a_database_that_is_not_there_is_empty),
+        cmocka_unit_test(fast_commands_know_other_types),
+        cmocka_unit_test(keys_that_move_are_told),
+    };
+
+    return cmocka_run_group_tests(tests, redis_daemon_start,
+                                  redis_daemon_stop);
+}

@@ -1,0 +1,78 @@
+/* test_kill.c - CLIENT KILL and CLIENT UNBLOCK, over the loops of one node. */
+#include "tests/unit/node/front/redis/listening.h"
+
+/* A subcommand with the id `whom` among its words. */
+static void about(int fd, const char *before, long whom, const char *behind,
+                  const char *expected)
+{
+    char line[100];
+
+    snprintf(line, sizeof line, "client %s %ld %s\r\n", before, whom, behind);
+    talk(fd, line, expected);
+}
+
+static long id_of(int fd)
+{
+    char reply[40];
+
+    talk_send(fd, "client id\r\n");
+    talk_read_reply(fd, reply, sizeof reply);
+    return strtol(reply + 1, NULL, 10);
+}
+
+/* Broken: who is unblocked takes an element later all the same. */
+static void a_wait_ends_as_its_time_would_or_with_an_error(void **state UNUSED)
+{
+    int fd = talk_open(), blocked = talk_open();
+    long id = id_of(blocked);
+
+    about(fd, "unblock", id, "", ":0\r\n");
+    talk_send(blocked, "blpop q 0\r\n");
+    until_blocked(fd, 1);
+    about(fd, "unblock", 0, "", ":0\r\n");
+    about(fd, "unblock", id, "", ":1\r\n");
+    talk(blocked, "blpop q 0\r\n", "*-1\r\n");
+    until_blocked(fd, 1);
+    about(fd, "unblock", id, "soon",
+          "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR\r\n");
+    about(fd, "unblock", id, "error", ":1\r\n");
+    talk_expect(blocked, "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
+    talk(fd, "rpush q x\r\nlpop q\r\n", ":1\r\n$1\r\nx\r\n");
+    close(blocked);
+    talk_close(fd);
+}
+
+/* Broken: a filter that names nobody ends everybody. */
+static void only_those_are_ended_who_fit_all_filters(void **state UNUSED)
+{
+    int fd = talk_open(), plain = talk_open(), listener = talk_open();
+    long id = id_of(plain);
+
+    talk_send(listener, "subscribe c\r\n");
+    hears(listener, "subscribe c :1");
+    talk(fd, "client kill user ''\r\nclient kill type master\r\n"
+             "client kill 127.0.0.1:1\r\nclient kill type pubsub id\r\n",
+         ":0\r\n:0\r\n-ERR No such client\r\n-ERR syntax error\r\n");
+    about(fd, "kill type pubsub id", id, "", ":0\r\n");
+    about(fd, "kill addr '' id", id, "", ":0\r\n");
+    talk(fd, "client kill type pubsub\r\n", ":1\r\n");
+    talk_expect_end(listener);
+    about(fd, "kill user default id", id, "", ":1\r\n");
+    talk_expect_end(plain);
+    id = id_of(fd);
+    about(fd, "kill id", id, "", ":0\r\n");
+    about(fd, "kill id", id, "skipme no", ":1\r\n");
+    talk_expect_end(fd);
+    close(plain);
+    close(listener);
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_wait_ends_as_its_time_would_or_with_an_error),
+        cmocka_unit_test(only_those_are_ended_who_fit_all_filters),
+    };
+    return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
+}

@@ -1,0 +1,125 @@
+/* test_pubsub.c - SUBSCRIBE, PUBLISH and PUBSUB over the loops of one node. */
+#include "tests/unit/node/front/redis/listening.h"
+
+enum { LISTENERS = 12 };
+
+/* Broken: only the clients of the publisher's loop get it, or are counted. */
+static void a_message_comes_to_every_loop_in_order(void **state UNUSED)
+{
+    int fd = talk_open(), all[LISTENERS];
+
+    for (unsigned i = 0; i < LISTENERS; i++) {
+        all[i] = talk_open();
+        talk_send(all[i], "subscribe news\r\npsubscribe n*s\r\n");
+        hears(all[i], "subscribe news :1");
+        hears(all[i], "psubscribe n*s :2");
+    }
+    talk(fd, "publish news 1\r\npublish nets 2\r\nspublish news 3\r\n"
+             "publish other 4\r\n", ":24\r\n:12\r\n:0\r\n:0\r\n");
+    talk(fd, "pubsub numpat\r\npubsub numsub news\r\n", ":1\r\n");
+    hears(fd, "news :12");
+    talk(fd, "pubsub channels x*\r\npubsub channels\r\n", "*0\r\n");
+    hears(fd, "news");
+    for (unsigned i = 0; i < LISTENERS; i++) {
+        hears(all[i], "message news 1");
+        hears(all[i], "pmessage n*s news 1");
+        hears(all[i], "pmessage n*s nets 2");
+        close(all[i]);
+    }
+    until_it_says(fd, "pubsub numpat\r\n", ":0");
+    talk_close(fd);
+}
+
+/* Broken: a client of RESP2 takes a reply for a message. */
+static void who_listens_in_resp2_does_nothing_else(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk_send(fd, "subscribe a\r\nssubscribe b\r\nget k\r\nping hi\r\n");
+    hears(fd, "subscribe a :1");
+    hears(fd, "ssubscribe b :1");
+    talk_expect(fd, "-ERR Can't execute 'get': only (P|S)SUBSCRIBE / "
+                    "(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
+                    "this context\r\n");
+    hears(fd, "pong hi");
+    talk(fd, "punsubscribe\r\n", "*3\r\n$12\r\npunsubscribe\r\n$-1\r\n:1\r\n");
+    talk(fd, "reset\r\nget k\r\npublish a x\r\nspublish b x\r\n",
+         "+RESET\r\n$-1\r\n:0\r\n:0\r\n");
+    talk(fd, "multi\r\nsubscribe a\r\ndiscard\r\n",
+         OK "-ERR Command not allowed inside a transaction\r\n" OK);
+    talk_close(fd);
+}
+
+/* Broken: a push stands inside of the array of an EXEC, or before the reply to
+ * an earlier command. */
+static void pushes_keep_their_place_among_replies(void **state UNUSED)
+{
+    int fd = open_resp3();
+
+    talk(fd, "set k 1\r\nsubscribe own\r\n", OK);
+    hears_as(fd, '>', "subscribe own :1");
+    talk(fd, "publish own 1\r\n", ":1\r\n");
+    hears_as(fd, '>', "message own 1");
+    talk(fd, "multi\r\npublish own 2\r\nincr k\r\npublish own 3\r\nexec\r\n",
+         OK "+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n:1\r\n:2\r\n:1\r\n");
+    hears_as(fd, '>', "message own 2");
+    hears_as(fd, '>', "message own 3");
+    until_it_says(fd, "client info\r\n", "flags=P db=0 sub=1 psub=0 ssub=0");
+    talk_close(fd);
+}
+
+/* Broken: who hears that there is a result does not find it. */
+static void a_message_leaves_behind_the_writes_before_it(void **state UNUSED)
+{
+    int fd = talk_open(), listener = open_resp3();
+
+    talk_send(listener, "subscribe done\r\n");
+    hears_as(listener, '>', "subscribe done :1");
+    for (unsigned i = 0; i < 20; i++) {
+        talk_send(fd, "set result 1\r\npublish done x\r\n");
+        hears_as(listener, '>', "message done x");
+        talk(listener, "del result\r\n", ":1\r\n");
+        talk_expect(fd, OK ":1\r\n");
+    }
+    close(listener);
+    talk_close(fd);
+}
+
+/* Broken: replies that were not wanted shift all later ones. */
+static void replies_can_be_turned_off_but_not_messages(void **state UNUSED)
+{
+    int fd = open_resp3();
+
+    talk_send(fd, "client reply off\r\nincr n\r\nping\r\nsubscribe c\r\n"
+                  "publish c 1\r\n");
+    hears_as(fd, '>', "subscribe c :1");
+    hears_as(fd, '>', "message c 1");
+    talk(fd, "client reply on\r\nclient reply skip\r\nincr n\r\nincr n\r\n",
+         OK ":3\r\n");
+    talk_close(fd);
+}
+
+/* Broken: one pattern holds up a loop for each message. */
+static void a_long_pattern_is_refused_with_those_beside_it(void **state UNUSED)
+{
+    int fd = talk_open();
+    char line[1100];
+
+    snprintf(line, sizeof line, "psubscribe a %01025d\r\nping\r\n", 0);
+    talk(fd, line, "-ERR not executed: a channel's name has at most 65551 "
+                   "bytes, a pattern 1024\r\n+PONG\r\n");
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_message_comes_to_every_loop_in_order),
+        cmocka_unit_test(who_listens_in_resp2_does_nothing_else),
+        cmocka_unit_test(pushes_keep_their_place_among_replies),
+        cmocka_unit_test(a_message_leaves_behind_the_writes_before_it),
+        cmocka_unit_test(replies_can_be_turned_off_but_not_messages),
+        cmocka_unit_test(a_long_pattern_is_refused_with_those_beside_it),
+    };
+    return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
+}

@@ -1,0 +1,59 @@
+/* test_script.c - EVAL, EVALSHA and SCRIPT at the door. */
+#include "tests/unit/node/front/redis/talk.h"
+
+#define ONE "e0e1f9fabfc9d4800c877a703b823ac0578ff8db" /* "return 1" */
+#define NO_SCRIPT "-NOSCRIPT No matching script. Please use EVAL.\r\n"
+
+/* Would break: libraries send EVAL once and EVALSHA right behind it. */
+static void a_script_is_known_to_the_next_command(void **state)
+{
+    int fd = talk_open();
+
+    (void)state;
+    talk(fd, "evalsha " ONE " 0\r\neval 'return 1' 0\r\nevalsha " ONE " 0\r\n"
+             "script exists " ONE " x\r\nscript flush\r\nevalsha " ONE " 0\r\n"
+             "script load 'return 1'\r\nevalsha_ro " ONE " 1 k\r\n",
+         NO_SCRIPT ":1\r\n:1\r\n*2\r\n:1\r\n:0\r\n+OK\r\n" NO_SCRIPT
+         "$40\r\n" ONE "\r\n:1\r\n");
+    talk_close(fd);
+}
+
+/* Would break: what comes behind a script overtakes it, or the other way. */
+static void a_pipeline_sees_keys_that_were_not_declared(void **state)
+{
+    int fd = talk_open();
+
+    (void)state;
+    talk(fd, "select 1\r\nset u 1\r\nget u\r\n"
+             "eval \"return redis.call('incr', 'u')\" 1 k\r\nget u\r\n"
+             "eval \"return redis.call('incr', 'u')\" 0\r\ndel u\r\n",
+         "+OK\r\n+OK\r\n$1\r\n1\r\n:2\r\n$1\r\n2\r\n:3\r\n:1\r\n");
+    talk_close(fd);
+}
+
+static void scripts_stand_in_transactions(void **state)
+{
+    int fd = talk_open();
+
+    (void)state;
+    talk(fd, "multi\r\nincr m\r\n"
+             "eval \"return redis.call('incr', KEYS[1])\" 1 m\r\nping\r\n"
+             "evalsha x 0\r\nexec\r\n",
+         "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n"
+         "*4\r\n:1\r\n:2\r\n+PONG\r\n" NO_SCRIPT);
+    talk(fd, "watch m\r\nincr m\r\nmulti\r\neval 'return 1' 1 m\r\nping\r\n"
+             "exec\r\n",
+         "+OK\r\n:3\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*-1\r\n");
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_script_is_known_to_the_next_command),
+        cmocka_unit_test(a_pipeline_sees_keys_that_were_not_declared),
+        cmocka_unit_test(scripts_stand_in_transactions),
+    };
+
+    return cmocka_run_group_tests(tests, redis_daemon_start, redis_daemon_stop);
+}

@@ -1,0 +1,83 @@
+/* test_watch.c - WATCH and UNWATCH. */
+#include "tests/unit/node/front/redis/talk.h"
+
+#define OK "+OK\r\n"
+#define Q "+QUEUED\r\n"
+#define NIL "*-1\r\n"
+
+/* Of the three kinds: one that writes, one that reads, one without keys. */
+static void executes(int fd, const char *before, const char *replies, bool does)
+{
+    static const char *const kinds[][2] = {
+        {"multi\r\nset {w}out 1\r\nexec\r\n", "*1\r\n" OK},
+        {"multi\r\nget {w}none\r\nexec\r\n", "*1\r\n$-1\r\n"},
+        {"multi\r\nping\r\nexec\r\n", "*1\r\n+PONG\r\n"}};
+
+    for (unsigned i = 0; i < ARRAY_LEN(kinds); i++) {
+        talk(fd, "set {w}s 1\r\nset {w}h 1\r\nset {w}new 1\r\n"
+                 "del {w}h {w}new\r\nhset {w}h f v\r\n",
+             OK OK OK ":2\r\n:1\r\n");
+        talk_send(fd, "watch {w}s {w}h {w}new\r\n");
+        talk_send(fd, before);
+        talk(fd, kinds[i][0], OK);
+        talk_expect(fd, replies);
+        talk_expect(fd, OK Q);
+        talk_expect(fd, does ? kinds[i][1] : NIL);
+    }
+}
+
+static void any_change_lets_the_transaction_fail(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    executes(fd, "hget {w}h g\r\nhdel {w}h g\r\n", "$-1\r\n:0\r\n", true);
+    executes(fd, "set {w}s 1\r\n", OK, false);
+    executes(fd, "hset {w}h f w\r\n", ":0\r\n", false);
+    executes(fd, "expire {w}h 1000\r\n", ":1\r\n", false);
+    executes(fd, "del {w}s\r\n", ":1\r\n", false);
+    executes(fd, "set {w}new 1\r\n", OK, false);
+    executes(fd, "set {w}s 1\r\nwatch {w}s\r\n", OK OK, false);
+    executes(fd, "set {w}s 1\r\nunwatch\r\n", OK OK, true);
+    executes(fd, "set {w}s 1\r\nmulti\r\ndiscard\r\n", OK OK OK, true);
+    executes(fd, "set {w}s 1\r\nmulti\r\nexec\r\n", OK OK NIL, true);
+    talk_close(fd);
+}
+
+/* Broken: a client that has sent all at once is not protected. */
+static void a_watch_that_failed_lets_nothing_through(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    executes(fd, "watch \"\"\r\nwatch {w}x\r\n", "-ERR the key is empty\r\n" OK,
+             false);
+    talk_close(fd);
+}
+
+/* Broken: a write would be made on a key that nobody has looked at. */
+static void only_who_does_not_write_watches_anywhere(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "watch a b c d e f g h i j\r\nmulti\r\nget a\r\nexec\r\n"
+             "watch a b c d e f g h i j\r\nmulti\r\nset a 1\r\nexec\r\n",
+         OK OK Q "*1\r\n$-1\r\n"
+         OK OK Q "-CROSSSLOT Keys in request don't hash to the same slot\r\n");
+    talk(fd, "watch a\r\nselect 4\r\nset a 1\r\nmulti\r\nget a\r\nexec\r\n",
+         OK OK OK OK Q "*1\r\n$1\r\n1\r\n");
+    talk(fd, "watch a\r\nselect 0\r\nmulti\r\nset a 1\r\nexec\r\n",
+         OK OK OK Q "-CROSSSLOT a transaction that writes can watch only keys "
+                    "of its own database\r\n");
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_change_lets_the_transaction_fail),
+        cmocka_unit_test(a_watch_that_failed_lets_nothing_through),
+        cmocka_unit_test(only_who_does_not_write_watches_anywhere),
+    };
+
+    return cmocka_run_group_tests(tests, redis_daemon_start,
+                                  redis_daemon_stop);
+}

@@ -1,0 +1,169 @@
+/* test_health.c - what vitals mean: each cause raises its alarm alone. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+
+#include "node/front/health.h"
+
+static struct vitals v;
+static struct health h;
+
+static void be_well(void)
+{
+    v = (struct vitals){
+        .condition = CONDITION_SERVING,
+        .map_level = FEATURE_LEVEL,
+        .peers = {{2, true, FEATURE_LEVEL}, {3, true, FEATURE_LEVEL}},
+        .n_peers = 2,
+        .doors = {{"native"}, {"redis"}},
+        .syncs = 100,
+        .slow_syncs = 9,
+    };
+}
+
+/* Then the cause is taken away. */
+static void must_raise(enum alarm alarm, const char *detail)
+{
+    struct alarm_status on[ALARMS];
+
+    health_judge(&v, &h);
+    assert_string_equal(h.alarms[alarm], detail);
+    assert_int_equal(health_alarms(&h, on), 1);
+    assert_true(slice_equal(on->name, slice_str(alarm_kinds[alarm].name)));
+    assert_true(slice_equal(on->advice, slice_str(alarm_kinds[alarm].advice)));
+    assert_string_equal(h.unready, "");
+    be_well();
+    health_judge(&v, &h);
+    assert_int_equal(health_alarms(&h, on), 0);
+}
+
+/* Would break: an operator would be sent to the wrong group or node. */
+static void alarms_of_the_cluster_name_what_is_wrong(void **state)
+{
+    (void)state;
+    be_well();
+    v.shards.leaderless = (struct troubled){3, 5};
+    must_raise(ALARM_NO_LEADER, "group 5 has no leader (and 2 more)");
+    v.shards.lagging = (struct troubled){1, 0};
+    must_raise(ALARM_LAGGING, "group 0 has a replica that is behind");
+    v.shards.quarantined = (struct troubled){1, 4};
+    must_raise(ALARM_QUARANTINED, "group 4 is out of service here");
+    v.shards.lost = (struct troubled){1, 4};
+    must_raise(ALARM_LOST, "group 4 has lost its data here");
+    v.peers[1] = (struct peer_vitals){.node = 3};
+    must_raise(ALARM_NODE_DOWN, "node 3 is not heard");
+    v.peers[0].up = v.peers[1].up = false;
+    must_raise(ALARM_NODE_DOWN, "node 2 is not heard (and 1 more)");
+}
+
+/* Would break: half an upgrade would go unnoticed. */
+static void versions_are_mixed_by_a_node_or_by_the_map(void **state)
+{
+    char text[HEALTH_TEXT_SIZE];
+
+    (void)state;
+    be_well();
+    v.peers[1].level = 1;
+    snprintf(text, sizeof text, "node 3 knows feature level 1, this one %d",
+             FEATURE_LEVEL);
+    must_raise(ALARM_MIXED_VERSIONS, text);
+    v.map_level = 2;
+    snprintf(text, sizeof text,
+             "the cluster uses feature level 2, this node knows %d",
+             FEATURE_LEVEL);
+    must_raise(ALARM_MIXED_VERSIONS, text);
+}
+
+/* Would break: a trouble of the machine would raise nothing, or make the node
+ * not ready, which a restart does not mend. */
+static void alarms_of_the_machine_leave_the_node_ready(void **state)
+{
+    (void)state;
+    be_well();
+    v.disk_low = true;
+    v.disk_free = 3 << 20;
+    v.disk_reserve = 256 << 20;
+    must_raise(ALARM_DISK_LOW, "3 MiB are left, the reserve is 256 MiB");
+    snprintf(v.log_damage, sizeof v.log_damage, "segment 1 is missing");
+    must_raise(ALARM_LOG_DAMAGED, "segment 1 is missing");
+    v.clock_note = "it jumped";
+    must_raise(ALARM_CLOCK_JUMP, "it jumped");
+    v.slow_syncs = 10;
+    must_raise(ALARM_SYNC_SLOW,
+               "10 of the last 100 syncs took longer than 100 ms");
+    v.unsynced_ms = 4000;
+    must_raise(ALARM_SYNC_SLOW, "a write of the log has been waiting for 4 s");
+    v.doors[1].look.full = true;
+    must_raise(ALARM_CONNECTIONS_FULL, "the redis listener turns clients away");
+    v.syncs = v.slow_syncs = 2;
+    health_judge(&v, &h);
+    assert_string_equal(h.alarms[ALARM_SYNC_SLOW], "");
+}
+
+static void with_certificates(int64_t own_days, int64_t authority_days)
+{
+    v.wall_ms = 1000;
+    v.security.tls = true;
+    v.security.expiry =
+        (struct tls_expiry){own_days * 86400, authority_days * 86400};
+}
+
+/* Would break: a cluster would stop on the day that its certificates end. */
+static void alarms_of_security_come_in_time(void **state)
+{
+    (void)state;
+    be_well();
+    with_certificates(21, 3650);
+    must_raise(ALARM_CERTIFICATE_EXPIRING,
+               "the node's certificate ends within 21 days");
+    with_certificates(365, 0);
+    must_raise(ALARM_CERTIFICATE_EXPIRING,
+               "the authority's certificate has expired");
+    with_certificates(22, 22);
+    v.security.http_expiry = (int64_t)2 * 86400;
+    must_raise(ALARM_CERTIFICATE_EXPIRING,
+               "the HTTP port's certificate ends within 2 days");
+    with_certificates(22, 22);
+    v.security.reload_failed = true;
+    snprintf(v.security.why, sizeof v.security.why, "tls-key: not its key");
+    must_raise(ALARM_CERTIFICATE_BAD, "tls-key: not its key");
+    v.security.exposed = true;
+    must_raise(ALARM_INSECURE,
+               "an address beyond loopback takes plain connections");
+    with_certificates(22, 22);
+    v.insecure = true;
+    must_raise(ALARM_INSECURE, "the node is told `insecure`");
+}
+
+/* Would break: a blank or a stopping node would be given clients. */
+static void only_who_serves_and_follows_is_ready(void **state)
+{
+    (void)state;
+    be_well();
+    for (unsigned i = 0; i < CONDITIONS; i++) {
+        v.condition = (enum node_condition)i;
+        health_judge(&v, &h);
+        assert_int_equal(!h.unready[0], i == CONDITION_SERVING);
+    }
+    be_well();
+    v.shards.unready = (struct troubled){2, 7};
+    v.shards.unready_why = "is lost";
+    health_judge(&v, &h);
+    assert_string_equal(h.unready, "group 7 is lost (and 1 more)");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(alarms_of_the_cluster_name_what_is_wrong),
+        cmocka_unit_test(versions_are_mixed_by_a_node_or_by_the_map),
+        cmocka_unit_test(alarms_of_the_machine_leave_the_node_ready),
+        cmocka_unit_test(alarms_of_security_come_in_time),
+        cmocka_unit_test(only_who_serves_and_follows_is_ready),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

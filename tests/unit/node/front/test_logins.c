@@ -1,0 +1,163 @@
+/* test_logins.c - passwords and tokens at the native door. */
+#include "tests/unit/node/shell/with_users.h"
+
+#include "node/front/logins.h"
+
+static bool detail_is(struct auth_reply m, const char *words)
+{
+    return m.status == STATUS_UNAUTHENTICATED &&
+           memmem(m.detail.data, m.detail.size, words, strlen(words));
+}
+
+static bool is_refused(struct ask *a, const char *user, const char *secret,
+                       const char *words)
+{
+    send_login(a, user, secret);
+    return detail_is(login_reply(a), words);
+}
+
+/* Broken: an answer tells which names there are; a failed login changes the
+ * user; a password that was typed as a name is in the log. */
+static void wrong_logins_change_nothing(void **state UNUSED)
+{
+    char large[ACCESS_PASSWORD_MAX + 2] = "";
+    struct ask a;
+
+    memset(large, 'x', sizeof large - 1);
+    open_as(&a, "anna");
+    assert_true(is_refused(&a, "root", "Sesame", "wrong user or password"));
+    assert_true(is_refused(&a, "sesame", "root", "wrong user or password"));
+    assert_true(is_refused(&a, "root", "", "empty"));
+    assert_true(is_refused(&a, "root", large, "longer than 256"));
+    assert_true(is_refused(&a, large, "sesame", "1 to 64"));
+    assert_true(is_refused(&a, "ro\not", "sesame", "1 to 64"));
+    send_login(&a, "", "");
+    assert_true(slice_equal(login_reply(&a).user, slice_str("anna")));
+    ask_close(&a);
+    daemon_wait_said(node, "audit_wrong user=root from=127.0.0.1");
+    daemon_wait_said(node, "audit_wrong user=? from=127.0.0.1");
+    assert_false(daemon_said(node, "esame"));
+}
+
+/* Broken: what is sent behind a login runs as the user before it. */
+static void logins_in_a_pipeline_keep_their_order(void **state UNUSED)
+{
+    struct ask a;
+
+    ADD_USER("paul", "writer");
+    ask_open(&a, node->port);
+    send_login(&a, "paul", "sesame");
+    send_login(&a, "nobody", "sesame");
+    send_login(&a, "", "");
+    assert_true(slice_equal(login_reply(&a).user, slice_str("paul")));
+    assert_int_equal(login_reply(&a).status, STATUS_OK);
+    assert_true(slice_equal(login_reply(&a).user, slice_str("nobody")));
+    assert_int_equal(ask_set(&a, "k", "v"), STATUS_DENIED);
+    ask_close(&a);
+}
+
+/* Broken: clients that come back together are told BUSY, or one that leaves
+ * takes the others' hash with it. */
+static void many_with_one_password_wait_for_one_hash(void **state UNUSED)
+{
+    static struct ask a[4 * LOGINS_WAITING_MAX];
+
+    ADD_USER("many", "reader");
+    for (unsigned i = 0; i < ARRAY_LEN(a); i++)
+        ask_open(&a[i], node->port);
+    for (unsigned i = 0; i < ARRAY_LEN(a); i++)
+        send_login(&a[i], "many", "sesame");
+    ask_close(&a[0]);
+    for (unsigned i = 1; i < ARRAY_LEN(a); i++) {
+        assert_int_equal(login_reply(&a[i]).status, STATUS_OK);
+        ask_close(&a[i]);
+    }
+}
+
+/* Broken: a password that was right once is for ever. */
+static void what_is_remembered_ends_with_the_password(void **state UNUSED)
+{
+    const char *other = path_of(socket_folder, "other");
+    struct ask a;
+
+    ADD_USER("rita", "a");
+    open_as(&a, "rita");
+    file_put(other, slice_str("barley"));
+    MUST(ADMIN("user", "password", "rita", "--keep", "--new-password-file",
+               other));
+    assert_int_equal(log_in(&a, "rita", "barley"), STATUS_OK);
+    assert_int_equal(log_in(&a, "rita", "sesame"), STATUS_OK);
+    MUST(ADMIN("user", "password", "rita", "--new-password-file", other));
+    assert_int_equal(log_in(&a, "rita", "sesame"), STATUS_UNAUTHENTICATED);
+    ask_must_set(&a, "a:1", "it is still connected");
+    ask_close(&a);
+}
+
+static void token_of(const char *label, const char *ttl, char *token)
+{
+    MUST(ADMIN("token", "create", "anna", label, "--ttl", ttl));
+    snprintf(token, 69, "%s", said);
+}
+
+/* Broken: a token that has leaked, or is over, goes on working; or is that of
+ * any user. */
+static void a_token_ends_with_its_connections(void **state UNUSED)
+{
+    char token[69];
+    struct ask a;
+
+    token_of("ci", "1h", token);
+    ask_open(&a, node->port);
+    assert_int_equal(log_in(&a, "root", token), STATUS_UNAUTHENTICATED);
+    assert_int_equal(log_in(&a, "anna", token), STATUS_OK);
+    MUST(ADMIN("token", "revoke", "anna", "ci"));
+    assert_false(ask_receive(&a));
+    ask_close(&a);
+    token_of("short", "1500ms", token);
+    ask_open(&a, node->port);
+    if (log_in(&a, "anna", token) == STATUS_OK) /* or the machine is slow */
+        assert_false(ask_receive(&a));
+    ask_close(&a);
+    ask_open(&a, node->port);
+    assert_true(is_refused(&a, "anna", token, "expired"));
+    ask_close(&a);
+    assert_false(daemon_said(node, token));
+}
+
+/* Broken: guesses come as fast as they can be sent; or they shut others out. */
+static void who_guesses_is_slowed_down(void **state UNUSED)
+{
+    static struct ask a[4 * LOGINS_WAITING_MAX];
+    struct ask user;
+    char guess[16];
+    bool busy = false;
+
+    open_as(&user, "anna");
+    for (unsigned i = 0; i < ARRAY_LEN(a); i++)
+        ask_open(&a[i], node->port);
+    for (unsigned i = 0; i < ARRAY_LEN(a); i++) {
+        snprintf(guess, sizeof guess, "guess %u", i);
+        send_login(&a[i], "root", guess);
+    }
+    assert_int_equal(log_in(&user, "anna", "sesame"), STATUS_OK);
+    for (unsigned i = ARRAY_LEN(a); i-- > 0;) {
+        busy = busy || login_reply(&a[i]).status == STATUS_BUSY;
+        ask_close(&a[i]);
+    }
+    assert_true(busy);
+    ask_close(&user);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(wrong_logins_change_nothing),
+        cmocka_unit_test(logins_in_a_pipeline_keep_their_order),
+        cmocka_unit_test(many_with_one_password_wait_for_one_hash),
+        cmocka_unit_test(what_is_remembered_ends_with_the_password),
+        cmocka_unit_test(a_token_ends_with_its_connections),
+        cmocka_unit_test(who_guesses_is_slowed_down),
+    };
+
+    return cmocka_run_group_tests(tests, start_with_users, stop_with_users);
+}

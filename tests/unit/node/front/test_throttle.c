@@ -1,0 +1,85 @@
+/* test_throttle.c - who guesses is slowed down, and nobody else. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <string.h>
+
+#include "node/front/throttle.h"
+#include "proto/base/macros.h"
+
+static struct throttle t;
+static const instant begin = {1000000};
+
+static instant after(uint64_t ms)
+{
+    return instant_add(begin, MS(ms));
+}
+
+/* Broken: a typing mistake costs time, or guessing none; or somebody stays
+ * suspect for as long as he has guessed. */
+static void five_misses_make_a_suspect_for_a_while(void **state UNUSED)
+{
+    memset(&t, 0, sizeof t);
+    assert_true(throttle_is_clear(&t, begin));
+    for (unsigned i = 0; i < 5; i++) {
+        assert_false(throttle_suspects(&t, 7, begin));
+        throttle_miss(&t, 7, begin);
+    }
+    assert_true(throttle_suspects(&t, 7, after(11000)));
+    assert_false(throttle_suspects(&t, 7, after(12000)));
+    assert_false(throttle_suspects(&t, 8, begin));
+    assert_int_equal(throttle_turn(&t, 7, begin).ms, after(1000).ms);
+    assert_int_equal(throttle_turn(&t, 7, begin).ms, after(2000).ms);
+    throttle_excuse(&t, 7);
+    assert_false(throttle_suspects(&t, 7, begin));
+    for (unsigned i = 0; i < 1000; i++)
+        throttle_miss(&t, 7, begin);
+    assert_false(throttle_suspects(&t, 7, after(72000)));
+    assert_true(throttle_is_clear(&t, after(120000)));
+}
+
+/* Broken: a suspect is forgotten by who misses once under many names. */
+static void the_harmless_make_room_first(void **state UNUSED)
+{
+    memset(&t, 0, sizeof t);
+    for (unsigned i = 0; i < 5; i++)
+        throttle_miss(&t, 7, begin);
+    for (uint64_t key = 8; key < (uint64_t)10 * THROTTLE_KNOWN; key++)
+        throttle_miss(&t, key, begin);
+    assert_true(throttle_suspects(&t, 7, begin));
+}
+
+static bool same(const char *a, const char *b)
+{
+    uint8_t x[16], y[16];
+    unsigned n = throttle_address(a, x);
+
+    return n == throttle_address(b, y) && !memcmp(x, y, n);
+}
+
+/* Broken: each guess comes from another port, or another address of one IPv6
+ * network; or all of IPv4 is one network. Only texts: nothing is dialled. */
+static void an_address_is_a_host_or_a_network(void **state UNUSED)
+{
+    assert_true(same("192.0.2.1:5", "192.0.2.1:6"));
+    assert_false(same("192.0.2.1:5", "192.0.2.2:5"));
+    assert_true(same("[2001:db8::1]:5", "[2001:db8::ffff:2]:6"));
+    assert_false(same("[2001:db8::1]:5", "[2001:db8:0:1::1]:5"));
+    assert_true(same("[::ffff:192.0.2.1]:5", "192.0.2.1:6"));
+    assert_true(same("admin-socket", "-"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(five_misses_make_a_suspect_for_a_while),
+        cmocka_unit_test(the_harmless_make_room_first),
+        cmocka_unit_test(an_address_is_a_host_or_a_network),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

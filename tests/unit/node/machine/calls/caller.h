@@ -1,0 +1,37 @@
+/* caller.h - calls as they are typed, on a draft over nothing; answers as text.
+ *
+ *   null  noarray  3 (integer)  1.5d  'bytes'  +OK  -ERR ...  [a b]
+ *   set[a b]  map[k v]  pairs[k v]; a call that stopped: !TOO_LARGE */
+#ifndef TESTS_UNIT_NODE_MACHINE_CALLS_CALLER_H
+#define TESTS_UNIT_NODE_MACHINE_CALLS_CALLER_H
+
+#include "node/machine/calls/draft.h"
+
+struct caller {
+    struct draft *draft;
+    uint64_t clock_ms;
+    uint32_t chance;    /* of the next call; counts up */
+    struct buf answer;  /* the last one */
+    struct buf text;
+    struct buf deeds;   /* of the last call: "hset:k del:k " */
+};
+
+/* cmocka's setup and teardown: *state is a struct caller. */
+int caller_setup(void **state);
+int caller_teardown(void **state);
+#define CALLER_TEST(f)                                                         \
+    cmocka_unit_test_setup_teardown(f, caller_setup, caller_teardown)
+
+/* Run the words that the line has between blanks ("" is the empty one); gives
+ * the answer as text, until the next call. */
+const char *caller_says(struct caller *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* What the last call told of its deeds. */
+const char *caller_deeds(struct caller *c);
+/* Append any answer as text, without a NUL. */
+void caller_text(struct slice answer, struct buf *out);
+
+#define assert_says(c, line, expected)                                         \
+    assert_string_equal(caller_says(c, "%s", line), expected)
+
+#endif

@@ -1,0 +1,251 @@
+/* shelf_check.c - reads collections without the code that writes them, so that
+ * a change of their formats, which are for ever, is noticed; see shelf.h. */
+#include "tests/unit/node/machine/calls/shelf.h"
+
+#include <assert.h>
+#include <xxhash.h>
+
+struct key {
+    uint64_t hash;
+    double score;
+    struct slice name;
+};
+
+struct check {
+    struct shelf *s;
+    struct shelf_shape shape;
+    uint8_t type;
+    bool hashed, scored, keyed; /* the cells at hand */
+    bool any, fenced;
+    struct key last, fence; /* the last cell; a key that is behind it */
+    uint64_t bytes, sum;    /* of the cells; of their names and scores */
+    uint32_t numbers;       /* that are used or spare */
+};
+
+static void zeroes(struct slice s, size_t from)
+{
+    assert(from <= s.size);
+    for (; from < s.size; from++)
+        assert(!s.data[from]);
+}
+
+/* Each number has one use. */
+static struct slice use(struct check *k, uint32_t number, bool there)
+{
+    struct shelf_record *r = shelf_page(k->s, k->shape.head.tree, number);
+
+    assert(number < k->shape.head.pages);
+    assert(r->seen != k->s->round);
+    assert(there == (r->now.data != NULL));
+    r->seen = k->s->round;
+    k->numbers++;
+    return slice_of(r->now.data, r->now.size);
+}
+
+static struct slice string_of(struct slice page, size_t i)
+{
+    size_t base = 4 + 2 * (size_t)get_u16(page.data + 2);
+    size_t from = i ? get_u16(page.data + 2 + 2 * i) : 0;
+    size_t to = get_u16(page.data + 4 + 2 * i);
+
+    assert(from < to && base + to <= page.size);
+    if (base == 6 + 2 * i)
+        zeroes(page, base + to);
+    return slice_of(page.data + base + from, to - from);
+}
+
+static struct slice whole(struct check *k, struct slice s, bool apart)
+{
+    struct slice page;
+
+    if (!apart)
+        return s;
+    assert(s.size == 8);
+    page = use(k, get_u32(s.data), true);
+    assert(page.size == get_u32(s.data + 4) && page.size > 1024);
+    return page;
+}
+
+static struct key read_cell(struct check *k, struct slice s, size_t *value)
+{
+    struct reader r = reader_of(s);
+    struct key key = {.hash = k->hashed ? reader_u64(&r) : 0};
+    uint64_t score = k->scored ? reader_u64(&r) : 0;
+    unsigned form = reader_u16(&r);
+
+    memcpy(&key.score, &score, sizeof score);
+    key.name = whole(k, reader_bytes(&r, form & 0x3fff), form & 0x4000);
+    *value = whole(k, reader_bytes(&r, reader_left(&r)), form & 0x8000).size;
+    assert(!r.failed);
+    return key;
+}
+
+static int compare(const struct check *k, struct key a, struct key b)
+{
+    if (k->hashed)
+        return (a.hash > b.hash) - (a.hash < b.hash);
+    if (a.score != b.score)
+        return a.score < b.score ? -1 : 1;
+    return slice_compare(a.name, b.name);
+}
+
+static void check_cell(struct check *k, struct slice s)
+{
+    size_t value;
+    struct key key = read_cell(k, s, &value);
+    uint64_t hash =
+        XXH3_64bits_withSeed(key.name.data, key.name.size, k->shape.seed);
+
+    assert(!k->hashed || key.hash == hash >> 12);
+    assert(!k->keyed || !k->any || compare(k, k->last, key) < k->hashed);
+    assert(!k->fenced || compare(k, k->fence, key) <= 0);
+    assert(!value || (k->type != LAYOUT_TYPE_SET && !k->scored));
+    assert(!key.name.size || k->type != LAYOUT_TYPE_LIST);
+    k->bytes += key.name.size + value + (k->scored ? 12 : 4);
+    k->sum += XXH3_64bits_withSeed(&key.score, sizeof key.score, hash);
+    k->last = key;
+    k->any = true;
+    k->fenced = false;
+}
+
+static void check_key(struct check *k, struct slice s)
+{
+    size_t value = 0;
+
+    assert(k->keyed || !s.size);
+    assert(!k->hashed || s.size == 8);
+    if (!k->keyed)
+        return;
+    k->fence = k->hashed ? (struct key){.hash = get_u64(s.data)}
+                         : read_cell(k, s, &value);
+    assert(!value && compare(k, k->last, k->fence) < 0);
+    k->fenced = true;
+}
+
+/* Gives the cells below it. */
+static uint64_t check_page(struct check *k, struct slice page, unsigned level)
+{
+    size_t n = get_u16(page.data + 2);
+    uint64_t count = 0;
+
+    assert(get_u16(page.data) == level);
+    assert(n || !k->shape.head.tree);
+    k->shape.leaves += !level;
+    for (size_t i = 0; i < n; i++) {
+        struct slice s = string_of(page, i);
+        uint64_t below = 1;
+        if (level) {
+            assert(s.size >= 8);
+            if (i)
+                check_key(k, slice_of(s.data + 8, s.size - 8));
+            below = check_page(k, use(k, get_u32(s.data), true), level - 1);
+            assert(below == get_u32(s.data + 4));
+        } else {
+            check_cell(k, s);
+        }
+        count += below;
+    }
+    return count;
+}
+
+static void check_tree(struct check *k, const uint8_t *at)
+{
+    uint64_t count = 0;
+
+    k->any = false;
+    k->bytes = k->sum = 0;
+    if (at[4])
+        count = check_page(k, use(k, get_u32(at), true), at[4] - 1U);
+    assert(count == k->shape.head.count && k->bytes == k->shape.head.bytes);
+    k->shape.height = MAX_OF(k->shape.height, at[4]);
+}
+
+static void check_spare(struct check *k, const uint8_t *at, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        use(k, get_u32(at + 4 * i), false);
+    k->shape.spare += (unsigned)n;
+}
+
+static void check_paged(struct check *k, struct slice rest)
+{
+    uint32_t first;
+
+    assert(rest.size == 87 && rest.data[22] <= 16);
+    k->shape.seed = get_u64(rest.data);
+    k->keyed = k->type != LAYOUT_TYPE_LIST;
+    k->hashed = k->keyed && k->type != LAYOUT_TYPE_STREAM;
+    check_tree(k, rest.data + 8);
+    assert(k->scored || !rest.data[17]);
+    if (k->scored) { /* both have the same members, with the same scores */
+        uint64_t sum = k->sum;
+        k->hashed = false;
+        check_tree(k, rest.data + 13);
+        assert(sum == k->sum);
+    }
+    check_spare(k, rest.data + 23, rest.data[22]);
+    zeroes(rest, 23 + 4 * (size_t)rest.data[22]);
+    first = get_u32(rest.data + 18);
+    for (uint32_t number = first; number != UINT32_MAX;) {
+        struct slice page = use(k, number, true);
+        size_t n = get_u16(page.data + 2);
+        assert(get_u16(page.data) == 255 && (n == 1022 || number == first));
+        zeroes(page, 8 + 4 * n);
+        check_spare(k, page.data + 8, n);
+        number = get_u32(page.data + 4);
+    }
+    assert(k->numbers == k->shape.head.pages);
+}
+
+static struct shelf_shape check_record(struct shelf *s,
+                                       const struct shelf_value *v)
+{
+    struct check k = {.s = s, .type = v->type,
+                      .scored = v->type == LAYOUT_TYPE_ZSET};
+    struct reader r = reader_of(slice_of(v->data, v->size));
+    struct layout_collection *head = &k.shape.head;
+    bool tree = v->flags & LAYOUT_TREE;
+    struct slice rest;
+    uint64_t count;
+    uint8_t format;
+
+    head->tree = tree ? reader_u64(&r) : 0;
+    head->count = tree ? reader_u64(&r) : reader_u16(&r);
+    head->bytes = tree ? reader_u64(&r) : reader_u16(&r);
+    head->pages = tree ? reader_u32(&r) : 0;
+    format = reader_u8(&r);
+    reader_bytes(&r, reader_u8(&r));
+    rest = reader_bytes(&r, reader_left(&r));
+    assert(!r.failed && format == 1);
+    assert(head->count || v->type == LAYOUT_TYPE_STREAM);
+    if (tree) {
+        check_paged(&k, rest);
+        return k.shape;
+    }
+    k.keyed = k.scored || v->type == LAYOUT_TYPE_STREAM;
+    count = check_page(&k, rest, 0);
+    assert(count == head->count && count <= 128);
+    assert(k.bytes == head->bytes && k.bytes <= 2048);
+    return k.shape;
+}
+
+struct shelf_shape shelf_shape(struct shelf *s, const char *key)
+{
+    const struct shelf_value *v = &shelf_key(s, slice_str(key))->now;
+
+    assert(v->data && v->type);
+    s->round++;
+    return check_record(s, v);
+}
+
+void shelf_check(struct shelf *s)
+{
+    s->round++;
+    for (size_t i = 0; i < s->n; i++)
+        if (s->all[i]->now.data && s->all[i]->now.type)
+            check_record(s, &s->all[i]->now);
+    for (size_t i = 0; i < s->n; i++) {
+        const struct shelf_record *r = s->all[i];
+        assert(!r->tree || !r->now.data || r->seen == s->round);
+    }
+}

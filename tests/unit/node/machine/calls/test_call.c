@@ -1,0 +1,49 @@
+/* test_call.c - numbers and errors, as all calls have them. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <math.h>
+#include "tests/unit/node/machine/calls/caller.h"
+
+/* Broken: a score is taken that Redis refuses, or is another one than there. */
+static void doubles_are_read_as_redis_does(void **state)
+{
+    struct caller *c = *state;
+    static const char *const wrong[] = {"", " 1", "1 ", "nan", "1e999",
+                                        "1e-999", "1x"};
+    double d;
+
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
+        assert_false(call_text_double(slice_str(wrong[i]), &d));
+    assert_false(call_text_double(slice_of("1\0", 2), &d));
+    assert_true(call_text_double(slice_str("-0"), &d) && signbit(d));
+    assert_true(call_text_double(slice_str("+inf"), &d) && isinf(d));
+    assert_says(c, "ZINCRBY z 9007199254740993 a", "9007199254740992d");
+}
+
+/* Broken: an error has parts of an answer around it, and the client reads on
+ * in the wrong place. */
+static void an_error_is_the_whole_answer(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "XADD s 1 f v", "'1-0'");
+    assert_says(c, "XREAD STREAMS s s 0 x",
+                "-ERR Invalid stream ID specified as stream command argument");
+    assert_says(c, "BZPOPMIN s x",
+                "-ERR timeout is not a float or out of range");
+    assert_says(c, "BZPOPMIN s 1e300", "-ERR timeout is out of range");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(doubles_are_read_as_redis_does),
+        CALLER_TEST(an_error_is_the_whole_answer),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

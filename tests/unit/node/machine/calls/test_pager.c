@@ -1,0 +1,86 @@
+/* test_pager.c - the numbers of pages, through lists. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/node/machine/calls/shelf.h"
+
+/* A word that is apart. */
+static const char *large(void)
+{
+    static char text[1101];
+
+    return memset(text, 'x', sizeof text - 1);
+}
+
+/* Else a busy queue would run out of them within days. */
+static void a_queue_uses_its_numbers_again(void **state)
+{
+    struct shelf *s = *state;
+
+    shelf_fill(s, "RPUSH q", large(), 0, 100);
+    for (int i = 0; i < 3000; i++) {
+        assert_string_equal(shelf_says(s, "RPUSH q %s", large()), "101");
+        assert_int_equal(shelf_says(s, "LPOP q")[0], '\'');
+    }
+    assert_in_range(shelf_shape(s, "q").head.pages, 101, 104);
+}
+
+static void thousands_of_spare_numbers_come_back_in_few_rounds(void **state)
+{
+    struct shelf *s = *state;
+    uint32_t pages;
+
+    shelf_fill(s, "RPUSH q", large(), 0, 4000);
+    pages = shelf_shape(s, "q").head.pages;
+    s->lacking = 100;
+    assert_string_equal(shelf_says(s, "LTRIM q 3000 -1"), "+OK");
+    assert_in_range(s->rounds, 4, 6);
+    assert_true(shelf_shape(s, "q").spare >= 3000);
+    assert_in_range(s->pages, 1000, 1015);
+    shelf_fill(s, "RPUSH q", large(), 0, 3000);
+    assert_in_range(s->rounds, 4, 6);
+    assert_in_range(shelf_shape(s, "q").head.pages, pages, pages + 2);
+    shelf_check(s);
+}
+
+static void the_last_number_is_not_passed(void **state)
+{
+    struct shelf *s = *state;
+
+    shelf_says(s, "RPUSH q %s %s", large(), large());
+    put_u32(shelf_key(s, slice_str("q"))->now.data + 24, UINT32_MAX - 1);
+    assert_string_equal(shelf_says(s, "RPUSH q %s", large()), "3");
+    assert_string_equal(shelf_says(s, "RPUSH q %s", large()), "!TOO_LARGE");
+    shelf_says(s, "LPOP q");
+    assert_string_equal(shelf_says(s, "RPUSH q %s", large()), "3");
+}
+
+static void a_spare_number_beyond_all_is_damage(void **state)
+{
+    struct shelf *s = *state;
+    uint8_t *spare;
+
+    shelf_says(s, "RPUSH q %s %s", large(), large());
+    spare = shelf_key(s, slice_str("q"))->now.data + 52;
+    spare[0] = 1;
+    put_u32(spare + 1, 77);
+    assert_string_equal(shelf_says(s, "RPUSH q %s", large()), "!CORRUPT");
+    shelf_key(s, slice_str("q"))->now.data[52] = 17;
+    assert_string_equal(shelf_says(s, "LLEN q"), "!CORRUPT");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SHELF_TEST(a_queue_uses_its_numbers_again),
+        SHELF_TEST(thousands_of_spare_numbers_come_back_in_few_rounds),
+        SHELF_TEST(the_last_number_is_not_passed),
+        SHELF_TEST(a_spare_number_beyond_all_is_damage),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

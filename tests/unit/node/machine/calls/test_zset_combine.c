@@ -1,0 +1,71 @@
+/* test_zset_combine.c - unions, intersections, differences. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "tests/unit/node/machine/calls/caller.h"
+
+static void fill(struct caller *c)
+{
+    assert_says(c, "ZADD a 1 x 2 y inf z", "3");
+    assert_says(c, "ZADD b 10 y -inf z 5 w", "3");
+    assert_says(c, "SADD s y w", "2");
+}
+
+/* Broken: weights or the way of adding up are those of another key. */
+static void scores_are_weighed_and_aggregated(void **state)
+{
+    struct caller *c = *state;
+
+    fill(c);
+    assert_says(c, "ZUNION 2 a b WITHSCORES",
+                "pairs['z' 0d 'x' 1d 'w' 5d 'y' 12d]");
+    assert_says(c, "ZINTER 3 a b s WEIGHTS 2 3 5 WITHSCORES", "pairs['y' 39d]");
+    assert_says(c, "ZINTER 2 a b AGGREGATE MIN WITHSCORES",
+                "pairs['z' -infd 'y' 2d]");
+    assert_says(c, "ZUNION 1 a WEIGHTS 0 WITHSCORES",
+                "pairs['x' 0d 'y' 0d 'z' 0d]");
+    assert_says(c, "ZDIFF 3 a s none", "['x' 'z']");
+    assert_says(c, "ZDIFF 2 a a", "[]");
+    assert_says(c, "ZINTERCARD 2 a b", "2");
+    assert_says(c, "ZINTERCARD 2 a a LIMIT 1", "1");
+}
+
+/* Broken: a result that replaces one of its sources is made of itself. */
+static void the_target_may_be_a_source(void **state)
+{
+    struct caller *c = *state;
+
+    fill(c);
+    assert_says(c, "ZINTERSTORE s 2 s b", "2");
+    assert_string_equal(caller_deeds(c), "zinterstore:s ");
+    assert_says(c, "ZRANGE s 0 -1 WITHSCORES", "pairs['w' 6d 'y' 11d]");
+    assert_says(c, "ZINTERSTORE a 2 a none", "0");
+    assert_says(c, "ZCARD a", "0");
+}
+
+/* Broken: words beyond the command's end are read. */
+static void wrong_words_are_named(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "ZUNION 0 a",
+                "-ERR at least 1 input key is needed for 'zunion' command");
+    assert_says(c, "ZUNION 3 a b", "-ERR syntax error");
+    assert_says(c, "ZUNION 2 a b WEIGHTS 1", "-ERR syntax error");
+    assert_says(c, "ZUNION 1 a WEIGHTS x", "-ERR weight value is not a float");
+    assert_says(c, "ZDIFF 1 a AGGREGATE SUM", "-ERR syntax error");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(scores_are_weighed_and_aggregated),
+        CALLER_TEST(the_target_may_be_a_source),
+        CALLER_TEST(wrong_words_are_named),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,118 @@
+/* test_machine_access.c - users change by commands in the meta group's log. */
+#include "tests/unit/node/core/machine_rig.h"
+
+#include "tests/unit/proto/access_sample.h"
+#include "tests/unit/proto/map_sample.h"
+
+static struct rig r;
+
+static void begin(void)
+{
+    rig_init(&r, 11);
+    r.m.group = 0;
+    r.m.map = sample_map(3, 2, 3);
+}
+
+static const struct result *apply(struct buf *value)
+{
+    const struct result *result =
+        rig_do(&r, 1000, (struct operation){.op = OP_ACCESS,
+                                            .key = slice_str("-"),
+                                            .value = buf_slice(value)});
+
+    buf_release(value);
+    return result;
+}
+
+static const struct result *put(const char *name, uint64_t epoch)
+{
+    const struct access_user u = sample_user(name, "admin");
+    struct buf value = {0};
+
+    sample_put(&u, epoch, &value);
+    return apply(&value);
+}
+
+/* Broken: a restart or a snapshot loses the users; nodes do not hear of them;
+ * or their hashes are in what every client gets. */
+static void a_change_is_stored_and_the_map_tells_of_it(void **state UNUSED)
+{
+    struct write_set kept = {0};
+    struct buf map = {0};
+    struct machine other;
+    uint64_t epoch;
+
+    begin();
+    epoch = r.m.map->epoch + 1;
+    assert_int_equal(put("somebody", 0)->version, epoch);
+    assert_int_equal(r.m.map->access_epoch, epoch);
+    assert_int_equal(put("late", 0)->status, STATUS_BUSY);
+    assert_int_equal(put("somebody", epoch)->status, STATUS_OK);
+    assert_int_equal(r.m.map->epoch, epoch);
+    map_encode(r.m.map, &map);
+    assert_null(memmem(map.data, map.size, "somebody", 8));
+    machine_init(&other, 0);
+    assert_int_equal(map_decode(mem_table_single(&r.store, LAYOUT_MAP),
+                                &other.map), STATUS_OK);
+    assert_int_equal(other.map->access_epoch, epoch);
+    mem_table_kept(&r.store, &kept);
+    assert_int_equal(machine_load_kept(&other, &kept), STATUS_OK);
+    assert_true(slice_equal(buf_slice(&other.access), buf_slice(&r.m.access)));
+    machine_release(&other);
+    write_set_release(&kept);
+    buf_release(&map);
+    rig_release(&r);
+}
+
+/* Broken: nodes of an earlier release serve everybody beside the others. */
+static void before_its_level_nothing_changes(void **state UNUSED)
+{
+    begin();
+    r.m.map->level = ACCESS_LEVEL - 1;
+    assert_int_equal(put("root", 0)->status, STATUS_WRONG_VERSION);
+    assert_int_equal(r.m.access.size + r.m.map->access_epoch, 0);
+    rig_release(&r);
+}
+
+static enum status restored(const char *role)
+{
+    const struct access_change c = {.kind = ACCESS_RESTORED,
+                                    .epoch = r.m.map->access_epoch};
+    struct access_user u = sample_user("root", role);
+    const struct access a = {.guarded = true, .n_users = 1, .users = &u};
+    struct buf value = {0};
+
+    access_change_encode(&c, &value);
+    buf_u32(&value, 77);
+    buf_u32(&value, 0);
+    access_encode(&a, &value);
+    return apply(&value)->status;
+}
+
+/* Broken: a restored cluster serves its keys to all, for a moment or for
+ * ever. */
+static void a_restore_ends_with_its_users_or_not(void **state UNUSED)
+{
+    begin();
+    assert_int_equal(restored("admin"), STATUS_INVALID);
+    r.m.map->restoring = true;
+    assert_int_equal(restored("reader"), STATUS_INVALID);
+    assert_true(r.m.map->restoring && !r.m.access.size);
+    assert_int_equal(restored("admin"), STATUS_OK);
+    assert_false(r.m.map->restoring);
+    assert_int_equal(r.m.map->next_keyspace, 77);
+    assert_int_equal(r.m.map->access_epoch, r.m.map->epoch);
+    assert_int_equal(access_epoch(buf_slice(&r.m.access)), r.m.map->epoch);
+    rig_release(&r);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_change_is_stored_and_the_map_tells_of_it),
+        cmocka_unit_test(before_its_level_nothing_changes),
+        cmocka_unit_test(a_restore_ends_with_its_users_or_not),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

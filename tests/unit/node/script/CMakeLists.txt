@@ -1,0 +1,12 @@
+# Unit tests of node/script, and of what in node/machine runs scripts.
+add_library(coat_theatre STATIC theatre.c)
+target_link_libraries(coat_theatre PUBLIC coat_script coat_caller)
+foreach(what interpreter sandbox builtins patterns values redis_api json msgpack
+    structs shebang sha sources)
+  coat_unit_test(unit_node_script_${what} SOURCES test_${what}.c
+    LIBS coat_theatre)
+endforeach()
+foreach(what scene shelf rehearsal)
+  coat_unit_test(unit_node_machine_calls_${what}
+    SOURCES ../machine/calls/test_${what}.c LIBS coat_theatre)
+endforeach()

@@ -1,0 +1,74 @@
+/* test_builtins.c - what is replaced or guarded of Lua's libraries. */
+#include "tests/unit/node/script/script_test.h"
+
+#include <stdio.h>
+
+static void nothing_leads_out(void **state UNUSED)
+{
+    SAYS("local all = {} for _, name in ipairs{'io', 'os', 'debug', 'require', "
+         "'package', 'module', 'dofile', 'loadfile', 'print', 'newproxy'} do "
+         "all[#all + 1] = rawget(_G, name) and name end return all", "[]");
+    SAYS("return {select(2, loadstring(string.dump(function() end)))}",
+         "['byte code cannot be loaded']");
+    SAYS("local code = {string.dump(function() end)} "
+         "return load(function() return table.remove(code) end)", "null");
+    SAYS("local code = {'4', 'return '} "
+         "return load(function() return table.remove(code) end)()", "4");
+}
+
+static void errors_are_caught_as_in_redis(void **state UNUSED)
+{
+    SAYS("return {pcall(redis.call, 'nothing')}",
+         "[null 'ERR Unknown Redis command called from script']");
+    SAYS("return {pcall(function(a) return a, 2 end, 1)}", "[1 1 2]");
+    SAYS("return {xpcall(function() error('a', 0) end, "
+         "function(e) return e .. 'b' end)}", "[null 'ab']");
+}
+
+static void tables_work_as_ever(void **state UNUSED)
+{
+    SAYS("local a = {3, 1} table.insert(a, 2) table.insert(a, 1, 4) "
+         "return {table.remove(a, 2), table.remove(a), a, table.remove({})}",
+         "[3 2 [4 1]]");
+    SAYS("local a = {3, 1, 2} table.sort(a) return {unpack(a, 2)}", "[2 3]");
+    SAYS("local a = {3, 1, 2} table.sort(a, function(x, y) return x > y end) "
+         "return a", "[3 2 1]");
+    SAYS("return {('ab'):rep(3), ('ab'):rep(0), (''):rep(2e9)}",
+         "['ababab' '' '']");
+}
+
+/* Broken: each takes minutes, or writes beyond a buffer. */
+static void extreme_arguments_do_no_harm(void **state UNUSED)
+{
+    is_ended("table.insert({}, -2^31, 1)");
+    is_ended("local a = {1, 2, 3, 4} for i = 29, 2, -1 do a[2^i] = 1 end "
+             "a[5] = 1 for i = 1, 1e9 do table.remove(a, 1) end");
+    fails("unpack({1, 2, 3}, -2, 2^31 - 1)", "too many results");
+    SAYS("return {bit.tohex(65535, -2^31), bit.tohex(255, 2), bit.tohex(1)}",
+         "['0000FFFF' 'ff' '00000001']");
+}
+
+static void chance_is_new_unless_it_is_seeded(void **state UNUSED)
+{
+    char first[64];
+
+    snprintf(first, sizeof first, "%s",
+             theatre_says(t, "return math.random(2^30)"));
+    assert_string_not_equal(theatre_says(t, "return math.random(2^30)"), first);
+    SAYS("math.randomseed(0) return {math.random(100), math.random(5, 5)}",
+         "[18 5]");
+    fails("math.random(0)", "interval is empty");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(nothing_leads_out),
+        THEATRE_TEST(errors_are_caught_as_in_redis),
+        THEATRE_TEST(tables_work_as_ever),
+        THEATRE_TEST(extreme_arguments_do_no_harm),
+        THEATRE_TEST(chance_is_new_unless_it_is_seeded),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

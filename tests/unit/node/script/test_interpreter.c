@@ -1,0 +1,71 @@
+/* test_interpreter.c - scripts are compiled, run, and say where they fail. */
+#include "tests/unit/node/script/script_test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static void keys_and_arguments_are_its_own(void **state UNUSED)
+{
+    theatre_script(t, "return {KEYS, ARGV}", "2 a b c");
+    theatre_script(t, "KEYS[1] = 1; return {KEYS, ARGV}", "0 d");
+    theatre_script(t, "return {KEYS, ARGV}", "0");
+    assert_string_equal(theatre_play(t),
+                        "[['a' 'b'] ['c']] [[1] ['d']] [[] []]");
+}
+
+static void errors_are_worded_as_by_redis(void **state UNUSED)
+{
+    SAYS("return x", "-ERR user_script:1: Script attempted to access "
+                     "nonexistent global variable 'x' script: "
+                     "03c387736bb5cc009ff35151572cee04677aa374, on "
+                     "@user_script:1.");
+    fails("\n\nredis.call('incr')", "-ERR Wrong number of args calling Redis "
+                                    "command from script script: ");
+    fails("\n\nredis.call('incr')", ", on @user_script:3.");
+    fails("error({err='MINE a\\nb'})", "-MINE a b script: ");
+    fails("error({})", "-ERR unknown error script: ");
+    fails("error()", "-ERR nil script: ");
+    SAYS("return +", "-ERR Error compiling script (new function): "
+                     "user_script:1: unexpected symbol near '+'");
+    fails("\033Lua", "byte code cannot be loaded");
+}
+
+static void the_first_line_says_whether_it_writes(void **state UNUSED)
+{
+    fails("#!lua flags=no-writes\nredis.call('del', 'k')", "read-only scripts");
+    fails("#!lua\nerror('x')", "user_script:2: x");
+    theatre_clear(t);
+    theatre_script(t, "#!lua\nreturn 1", "0")->argument |= EVAL_READ_ONLY;
+    theatre_script(t, "return redis.pcall('del', 'k')", "0")->argument |=
+        EVAL_READ_ONLY;
+    assert_string_equal(theatre_play(t),
+                        "-ERR Can not execute a script with write flag using "
+                        "*_ro command. -ERR Write commands are not allowed "
+                        "from read-only scripts.");
+}
+
+/* Broken: a program that makes each script anew fills the memory. */
+static void many_scripts_are_forgotten(void **state UNUSED)
+{
+    char source[32], answer[16];
+
+    for (unsigned i = 0; i < 2500; i++) {
+        snprintf(source, sizeof source, "return %u", i % 1500);
+        snprintf(answer, sizeof answer, "%u", i % 1500);
+        SAYS(source, answer);
+    }
+    assert_in_range(strtol(theatre_says(t, "collectgarbage() return gcinfo()"),
+                           NULL, 10), 1, 1024);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(keys_and_arguments_are_its_own),
+        THEATRE_TEST(errors_are_worded_as_by_redis),
+        THEATRE_TEST(the_first_line_says_whether_it_writes),
+        THEATRE_TEST(many_scripts_are_forgotten),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,42 @@
+/* test_json.c - cjson within the limits of a script. */
+#include "tests/unit/node/script/script_test.h"
+
+static void json_is_made_and_read(void **state UNUSED)
+{
+    SAYS("return cjson.encode({1, 'a\\n', {b = true}, cjson.null})",
+         "'[1,\"a\\n\",{\"b\":true},null]'");
+    SAYS("return cjson.decode('{\"a\": [1.5, \"\\\\\"[\"]}').a", "[1 '\"[']");
+    fails("cjson.decode('[')", "user_script:1: Expected value");
+    fails("cjson.encode({[1e9] = 1})", "excessively sparse");
+}
+
+static void settings_end_with_their_script(void **state UNUSED)
+{
+    SAYS("cjson.encode_sparse_array(true) cjson.encode_number_precision(2) "
+         "return cjson.encode({[1e9] = 1.234})", "'{\"1e+09\":1.2}'");
+    SAYS("return cjson.encode(1.234)", "'1.234'");
+}
+
+/* Broken: the library takes all memory of the node, and ends the process. */
+static void what_would_be_too_large_is_not_begun(void **state UNUSED)
+{
+    fails("local a = ('x'):rep(1e4) for i = 1, 60 do a = {a, a} end "
+          "cjson.encode(a)", "at 64 MiB");
+    fails("cjson.encode_sparse_array(false, 0) cjson.encode({[1e9] = 1})",
+          "at 64 MiB");
+    fails("cjson.decode('[' .. ('[],'):rep(2e6) .. '1]')", "at 64 MiB");
+    fails("local a = {} a[1] = a cjson.encode(a)", "excessive nesting");
+    fails("cjson.decode(('['):rep(1e4))", "too many nested");
+    SAYS("return cjson.new", "null");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(json_is_made_and_read),
+        THEATRE_TEST(settings_end_with_their_script),
+        THEATRE_TEST(what_would_be_too_large_is_not_begun),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,68 @@
+/* test_redis_api.c - the table `redis`. */
+#include "tests/unit/node/script/script_test.h"
+
+#include <stdio.h>
+
+#include "proto/base/log.h"
+
+static void arguments_are_strings_and_numbers(void **state UNUSED)
+{
+    SAYS("return {redis.call('echo', 2^53 - 1), redis.call('echo', 0.1)}",
+         "['9007199254740991' '0.10000000000000001']");
+    fails("redis.call()", "at least one argument");
+    SAYS("return redis.pcall('echo', {}).err",
+         "'ERR Lua redis lib command arguments must be strings or integers'");
+}
+
+/* As in Redis. */
+static void what_was_written_before_an_error_stays(void **state UNUSED)
+{
+    fails("redis.call('set', 'k', 'v') redis.call('incr', 'k') "
+          "redis.call('del', 'k')", "-ERR value is not an integer");
+    SAYS("return redis.call('get', 'k')", "'v'");
+}
+
+static void helpers_answer_as_in_redis(void **state UNUSED)
+{
+    SAYS("return {redis.error_reply('-A b'), redis.error_reply('word'), "
+         "redis.status_reply('s'), redis.status_reply(1)}",
+         "[-A b -ERR word +s -ERR wrong number or type of arguments]");
+    SAYS("return redis.sha1hex('')",
+         "'da39a3ee5e6b4b0d3255bfef95601890afd80709'");
+    SAYS("redis.set_repl(redis.REPL_NONE) return {redis.replicate_commands(), "
+         "redis.REDIS_VERSION, redis.acl_check_cmd('get', 'k')}",
+         "[1 '7.0.15' 1]");
+    fails("redis.setresp(4)", "must be 2 or 3");
+    fails("redis.set_repl(9)", "Invalid replication flags");
+    fails("redis.acl_check_cmd('nothing')", "Invalid command passed");
+}
+
+static char logged[512];
+
+static void keep_line(enum log_level level UNUSED, const char *line)
+{
+    snprintf(logged, sizeof logged, "%s", line);
+}
+
+/* Broken: a user writes lines of the audit log. */
+static void a_line_of_the_log_stays_one(void **state UNUSED)
+{
+    log_set(keep_line, LOG_LEVEL_INFO);
+    SAYS("redis.log(redis.LOG_WARNING, 'a\"\\nb', 1, ('x'):rep(999))", "null");
+    log_set(NULL, LOG_LEVEL_INFO);
+    assert_has(logged, "script_says text=\"a??b 1 xxx");
+    assert_has(logged, "xxx\"");
+    fails("redis.log(9, 'a')", "Invalid debug level");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(arguments_are_strings_and_numbers),
+        THEATRE_TEST(what_was_written_before_an_error_stays),
+        THEATRE_TEST(helpers_answer_as_in_redis),
+        THEATRE_TEST(a_line_of_the_log_stays_one),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

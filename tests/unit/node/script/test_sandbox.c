@@ -1,0 +1,72 @@
+/* test_sandbox.c - no script outlasts its limits, or leaves anything. */
+#include "tests/unit/node/script/script_test.h"
+
+static void nothing_keeps_a_script_alive(void **state UNUSED)
+{
+    is_ended("while true do end");
+    is_ended("local function f() while true do pcall(f) end end f()");
+    is_ended("local function f() while true do end end "
+             "while true do xpcall(f, f) end");
+    is_ended("local function f(n) for i = 1, n > 0 and 9 or 0 do "
+             "coroutine.resume(coroutine.create(f), n - 1) end end f(30)");
+    t->looks_per_ms = 1;
+    fails("redis.call('set', 'k', 1) while true do end", "after 5 seconds");
+    t->killed = true;
+    fails("while true do pcall(redis.call, 'ping') end", "killed by user");
+    t->killed = false;
+    SAYS("return redis.call('get', 'k')", "null");
+}
+
+static void memory_ends_a_script_whatever_it_catches(void **state UNUSED)
+{
+    fails("local s = 'x' while true do s = s .. s end", "at 64 MiB");
+    fails("pcall(string.rep, 'x', 1e9) return 1", "at 64 MiB");
+    fails("local a, s = {}, ('x'):rep(1e6) "
+          "for i = 1, 100 do a[i] = s .. i end", "at 64 MiB");
+    /* Garbage does not count. */
+    SAYS("local a, s = ('y'):rep(4e7), ('x'):rep(1e6) "
+         "for i = 1, 100 do local b = s .. i; tostring(i) end return #a",
+         "40000000");
+    fails("local function f() return 1 + f() end f()", "stack overflow");
+}
+
+/* Broken: one user's script changes what another's does. */
+static void libraries_cannot_be_changed(void **state UNUSED)
+{
+    static const char *const tries[] = {
+        "x = 1", "redis = 1", "redis.call = 1", "string.len = 1",
+        "_G.tostring = 1", "rawset(_G, 'x', 1)", "rawset(math, 'pi', 3)",
+        "table.insert(cjson, 1)", "setmetatable(_G, {})",
+        "setmetatable(bit, nil)", "getmetatable(_G).__index = {}",
+        "getmetatable('').__index = {}", "getfenv(tostring).x = 1",
+        "rawget(_G, 'table').x = 1", "select(2, pairs(struct)).x = 1",
+        "loadstring('x = 1')()", "getfenv(0).x = 1",
+        "for k, v in pairs(_G) do if k == 'redis' then v.x = 1 end end"};
+
+    for (size_t i = 0; i < ARRAY_LEN(tries); i++)
+        fails(tries[i], "Attempt to modify a readonly table");
+    SAYS("return {rawget(_G, 'x') == nil, rawget(math, 'pi'), "
+         "next(bit) ~= nil}", "[1 3 1]");
+}
+
+static void what_a_script_sets_ends_with_it(void **state UNUSED)
+{
+    for (unsigned i = 0; i < 2; i++)
+        SAYS("local n, set = #KEYS, setfenv; set(0, {}) set(1, {}) return n",
+             "0");
+    SAYS("return loadstring('return #ARGV')()", "0");
+    SAYS("collectgarbage('setpause', 1000) redis.setresp(3)", "null");
+    SAYS("return {collectgarbage('setpause', 200), true}", "[200 1]");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(nothing_keeps_a_script_alive),
+        THEATRE_TEST(memory_ends_a_script_whatever_it_catches),
+        THEATRE_TEST(libraries_cannot_be_changed),
+        THEATRE_TEST(what_a_script_sets_ends_with_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,37 @@
+/* test_sources.c - the scripts that a node has seen. */
+#include "tests/unit/node/script/script_test.h"
+
+#include "node/script/sources.h"
+
+static void the_one_that_was_not_used_goes(void **state UNUSED)
+{
+    static const char *const texts[] = {"aa", "bb", "cc", "dd", "ee", "long"};
+    struct sources *s = sources_new(8);
+    char sha[ARRAY_LEN(texts)][EVAL_SHA_BYTES];
+    struct buf found = {0};
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        sources_add(s, slice_str(texts[i]), sha[i]);
+        sources_add(s, slice_str(texts[0]), sha[0]);
+    }
+    assert_int_equal(sources_count(s), 4);
+    assert_false(sources_find(s, sha[1], NULL));
+    assert_false(sources_find(s, sha[5], NULL)); /* above a quarter */
+    assert_true(sources_find(s, sha[4], &found));
+    assert_true(slice_equal(buf_slice(&found), slice_str("ee")));
+    sources_remove(s, sha[4]);
+    assert_false(sources_find(s, sha[4], NULL));
+    sources_clear(s);
+    assert_false(sources_find(s, sha[0], NULL));
+    sources_free(s);
+    buf_release(&found);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(the_one_that_was_not_used_goes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,161 @@
+/* theatre.c - see theatre.h. */
+#include "tests/unit/node/script/theatre.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "tests/unit/node/machine/calls/caller.h"
+
+struct finding {
+    struct slice key, record;
+    bool found;
+};
+
+static void find(void *arg, struct slice key, const struct slice *record)
+{
+    struct finding *f = arg;
+
+    if (!record || !slice_equal(key, f->key))
+        return;
+    f->record = *record;
+    f->found = true;
+}
+
+/* Of `arg`, a theatre; NULL has nothing. */
+static enum status read_record(void *arg, struct slice key, uint32_t want,
+                               struct slice *record, size_t *size)
+{
+    const struct theatre *t = arg;
+    struct finding f = {.key = key};
+
+    (void)want;
+    if (t)
+        draft_each_written(t->records, find, &f);
+    *record = f.record;
+    *size = f.record.size;
+    return f.found ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+static uint64_t spent_ms(void *arg)
+{
+    struct theatre *t = arg;
+
+    return t->looks_per_ms ? t->looks++ / t->looks_per_ms : 0;
+}
+
+static bool killed(void *arg)
+{
+    return ((const struct theatre *)arg)->killed;
+}
+
+struct theatre *theatre_new(void)
+{
+    struct theatre *t = xcalloc(1, sizeof *t);
+
+    t->lua = interpreter_new();
+    t->records = draft_new(&(struct draft_setup){
+        .read = read_record, .bytes_max = 1u << 30, .pages_max = 8192});
+    theatre_clear(t);
+    return t;
+}
+
+void theatre_free(struct theatre *t)
+{
+    theatre_clear(t);
+    for (unsigned i = 0; i < THEATRE_TAKES; i++)
+        buf_release(&t->values[i]);
+    interpreter_free(t->lua);
+    draft_free(t->records);
+    buf_release(&t->text);
+    free(t);
+}
+
+void theatre_clear(struct theatre *t)
+{
+    rehearsal_release(&t->rehearsal);
+    t->rehearsal = (struct rehearsal){
+        .clock_ms = THEATRE_CLOCK_MS, .applied_clock_ms = THEATRE_CLOCK_MS,
+        .seed = t->rehearsal.seed + 1, .bytes_max = ENTRY_BYTES_MAX,
+        .slow = true, .takes = t->takes};
+    memset(t->rehearsal.slots, 0xff, sizeof t->rehearsal.slots);
+    t->looks = 0;
+}
+
+struct operation *theatre_take(struct theatre *t, struct buf **value)
+{
+    unsigned i = t->rehearsal.n++;
+
+    assert(i < THEATRE_TAKES);
+    t->takes[i] = (struct take){.operation = &t->operations[i]};
+    *value = &t->values[i];
+    buf_clear(*value);
+    return &t->operations[i];
+}
+
+struct operation *theatre_script(struct theatre *t, const char *source,
+                                 const char *rest)
+{
+    struct slice words[16] = {slice_str(source)};
+    struct buf *value;
+    struct operation *o = theatre_take(t, &value);
+    uint32_t n = 1;
+
+    while (*rest && n < ARRAY_LEN(words)) {
+        words[n] = slice_of(rest, strcspn(rest, " "));
+        rest += words[n++].size;
+        rest += *rest == ' ';
+    }
+    if (eval_encode(words, n, false, value, o))
+        abort();
+    return o;
+}
+
+static void commit(struct theatre *t, const struct take *take)
+{
+    struct buf room = {0}, answer = {0};
+    struct operation call;
+    struct call_words w;
+    struct reader r;
+    struct exec e;
+
+    if (exec_decode(buf_slice(&take->exec), &e) != STATUS_OK ||
+        !answer_is_whole(e.answer))
+        abort();
+    for (r = reader_of(e.calls); operation_decode(&r, &call) == STATUS_OK;)
+        if (operation_check(&call, NULL) || call_decode(&call, &room, &w) ||
+            draft_run(t->records, &w, call_chance_of(&call), e.clock_ms,
+                      &answer))
+            abort();
+    buf_release(&room);
+    buf_release(&answer);
+}
+
+const char *theatre_play(struct theatre *t)
+{
+    struct scene_tools tools = {.read = read_record, .arg = t,
+                                .spent_ms = spent_ms, .killed = killed};
+    struct rehearsal *r = &t->rehearsal;
+
+    interpreter_lend(t->lua, &tools);
+    rehearsal_run(r, &tools);
+    buf_clear(&t->text);
+    for (unsigned i = 0; i < r->done; i++) {
+        commit(t, &t->takes[i]);
+        buf_append(&t->text, " ", i > 0);
+        caller_text(take_answer(&t->takes[i]), &t->text);
+    }
+    if (r->next != STATUS_OK) {
+        buf_u8(&t->text, '!');
+        buf_append(&t->text, status_name(r->next),
+                   strlen(status_name(r->next)));
+    }
+    buf_u8(&t->text, 0);
+    return (const char *)t->text.data;
+}
+
+const char *theatre_says(struct theatre *t, const char *source)
+{
+    theatre_clear(t);
+    theatre_script(t, source, "0");
+    return theatre_play(t);
+}

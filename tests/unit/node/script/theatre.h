@@ -1,0 +1,40 @@
+/* theatre.h - scripts in real Lua, rehearsed on records in memory, by a clock
+ * that counts how often it is read. Answers are texts, as caller.h has them. */
+#ifndef TESTS_UNIT_NODE_SCRIPT_THEATRE_H
+#define TESTS_UNIT_NODE_SCRIPT_THEATRE_H
+
+#include "node/machine/calls/rehearsal.h"
+#include "node/script/interpreter.h"
+
+enum { THEATRE_TAKES = 8, THEATRE_CLOCK_MS = 1000000 };
+
+struct theatre {
+    struct interpreter *lua;
+    struct draft *records;      /* what was committed */
+    uint64_t looks;             /* at the clock */
+    uint64_t looks_per_ms;      /* 0: time stands still */
+    bool killed;
+    struct rehearsal rehearsal; /* the next one, then the last one */
+    struct take takes[THEATRE_TAKES];
+    struct operation operations[THEATRE_TAKES];
+    struct buf values[THEATRE_TAKES];
+    struct buf text;
+};
+
+struct theatre *theatre_new(void);
+void theatre_free(struct theatre *t);
+
+/* Begin another rehearsal: slow, of all slots, without takes. */
+void theatre_clear(struct theatre *t);
+/* One more take: its operation, with `*value` as room for it. */
+struct operation *theatre_take(struct theatre *t, struct buf **value);
+/* ... a script; `rest` has the number of keys, keys and arguments. */
+struct operation *theatre_script(struct theatre *t, const char *source,
+                                 const char *rest);
+/* Rehearse, and commit what comes of it. Gives the answers, with blanks
+ * between, and "!STATUS" if the next one is refused; until the next call. */
+const char *theatre_play(struct theatre *t);
+/* All of that for one script without keys. */
+const char *theatre_says(struct theatre *t, const char *source);
+
+#endif

@@ -1,0 +1,84 @@
+/* test_looks.c - calls and looks of a real daemon, through its door. */
+#include "tests/unit/node/shell/one_daemon.h"
+
+#include "node/store/layout.h"
+#include "proto/answer.h"
+#include "rpc/types.h"
+#include "tests/unit/proto/typed_call.h"
+
+enum { ELEMENT = 1 << 20 };
+
+static int teardown(void **state)
+{
+    ask_close(*state);
+    free(*state);
+    return 0;
+}
+
+static struct operate_reply operate(struct ask *a, struct operation o)
+{
+    struct operate_request m = {.operation = o};
+    struct operate_reply reply;
+    struct buf payload = {0};
+
+    operate_request_encode(&m, &payload);
+    ask_one(a, MESSAGE_OPERATE, &payload, MESSAGE_OPERATE_REPLY);
+    assert_int_equal(operate_reply_decode(a->payload, &reply), STATUS_OK);
+    return reply;
+}
+
+static struct operate_reply call(struct ask *a, const char *line)
+{
+    struct buf room = {0};
+    struct operate_reply reply = operate(a, typed_call(line, &room));
+
+    buf_release(&room);
+    return reply;
+}
+
+static void a_large_answer_comes_whole_or_names_the_limit(void **state)
+{
+    static char line[ELEMENT + 16] = "RPUSH k ";
+    struct operate_reply r;
+
+    ask_must_set(*state, "k", "its group has a leader");
+    assert_int_equal(call(*state, "DEL k").reply.status, STATUS_OK);
+    memset(line + 8, 'v', ELEMENT);
+    for (unsigned i = 0; i < 17; i++)
+        assert_int_equal(call(*state, line).reply.status, STATUS_OK);
+    r = call(*state, "LRANGE k 0 9"); /* too much for the loop */
+    assert_true(answer_is_whole(r.reply.value));
+    assert_int_equal(r.reply.value.size, 5 + 10 * (5 + ELEMENT));
+    r = call(*state, "LRANGE k 0 -1");
+    assert_int_equal(r.reply.status, STATUS_TOO_LARGE);
+    assert_non_null(memmem(r.detail.data, r.detail.size, "16 MiB", 6));
+}
+
+static void a_get_tells_no_value_of_a_collection(void **state)
+{
+    struct operation get = {.op = OP_GET, .key = slice_str("h")};
+    struct operate_reply r;
+
+    ask_must_set(*state, "h", "its group has a leader");
+    assert_int_equal(call(*state, "DEL h").reply.status, STATUS_OK);
+    assert_int_equal(call(*state, "HSET h f v").reply.status, STATUS_OK);
+    assert_int_equal(operate(*state, get).reply.status, STATUS_WRONG_TYPE);
+    get.flags = OPERATION_STALE;
+    assert_int_equal(operate(*state, get).reply.status, STATUS_WRONG_TYPE);
+    get.flags = OPERATION_META;
+    r = operate(*state, get);
+    assert_int_equal(r.reply.status, STATUS_OK);
+    assert_int_equal(operation_reply_type(&r.reply), LAYOUT_TYPE_HASH);
+    assert_int_equal(r.reply.argument, 1 + 1 + 4);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_large_answer_comes_whole_or_names_the_limit, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_get_tells_no_value_of_a_collection,
+                                        setup, teardown),
+    };
+    return cmocka_run_group_tests(tests, start_shared, stop_shared);
+}

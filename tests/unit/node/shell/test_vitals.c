@@ -1,0 +1,122 @@
+/* test_vitals.c - what a real node finds out about itself, as status tells it.
+ * Alarms that need several nodes: tests/system/test_alarms.py. */
+#include "tests/unit/node/shell/ask.h"
+#include "tests/unit/node/shell/daemon.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { LOOKS = 6000, LOOK_US = 20000 };
+
+static int setup(void **state)
+{
+    *state = daemon_new();
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    daemon_free(*state);
+    return 0;
+}
+
+static bool is_on(struct ask *a, const char *name)
+{
+    struct node_status s = ask_status(a);
+
+    assert_true(s.has_health);
+    for (unsigned i = 0; i < s.health.n_alarms; i++)
+        if (slice_equal(s.health.alarms[i].name, slice_str(name)))
+            return true;
+    return false;
+}
+
+static void wait_alarm(struct ask *a, const char *name, bool on)
+{
+    for (unsigned i = 0; is_on(a, name) != on; i++) {
+        if (i == LOOKS)
+            fail_msg("%s stays %s", name, on ? "off" : "on");
+        usleep(LOOK_US);
+    }
+}
+
+/* Would break: a node would be ready by what one of its loops knows. */
+static void a_node_is_ready_when_all_its_loops_are(void **state)
+{
+    struct daemon *d = *state;
+    struct node_status s;
+    struct ask a;
+
+    d->args[0] = "--threads=3";
+    daemon_start(d);
+    ask_open(&a, d->port);
+    assert_true(slice_equal(ask_status(&a).health.unready,
+                            slice_str("it belongs to no cluster yet")));
+    daemon_init(d, "7");
+    for (unsigned i = 0; (s = ask_status(&a)).health.unready.size; i++) {
+        assert_true(i < LOOKS);
+        usleep(LOOK_US);
+    }
+    assert_int_equal(s.n_replicas, 8);
+    for (unsigned i = 0; i < s.n_replicas; i++)
+        assert_true(slice_equal(s.replicas[i].role, slice_str("leader")));
+    ask_close(&a);
+    daemon_stop(d);
+}
+
+/* Would break: clients would be turned away, and only they would know. */
+static void connections_full_is_on_while_all_places_are_taken(void **state)
+{
+    struct daemon *d = *state;
+    struct ask a, others[2];
+
+    d->args[0] = "--connections-max=2";
+    daemon_start(d);
+    ask_open(&a, d->port);
+    assert_false(is_on(&a, "connections_full"));
+    ask_open(&others[0], d->port);
+    wait_alarm(&a, "connections_full", true);
+    ask_close(&others[0]);
+    wait_alarm(&a, "connections_full", false);
+    ask_open(&others[0], d->redis_port);
+    ask_open(&others[1], d->redis_port);
+    wait_alarm(&a, "connections_full", true);
+    ask_close(&others[0]);
+    wait_alarm(&a, "connections_full", false);
+    ask_close(&others[1]);
+    ask_close(&a);
+}
+
+/* Would break: an upgrade whose last step was forgotten would go unnoticed. */
+static void mixed_versions_is_on_until_the_cluster_is_upgraded(void **state)
+{
+    struct daemon *d = *state;
+    struct cluster_map *map;
+    char said[1000];
+    struct ask a;
+
+    daemon_start(d);
+    ask_open(&a, d->port);
+    map = ask_initial_map(&a, 1, 1);
+    map->level = 1;
+    ask_init_all(&a, map);
+    map_free(map);
+    ask_must_set(&a, "key", "value");
+    assert_true(is_on(&a, "mixed_versions"));
+    for (unsigned i = 0; daemon_cli(d, said, sizeof said, "upgrade", NULL); i++)
+        if (i == 20)
+            fail_msg("%s", said);
+    wait_alarm(&a, "mixed_versions", false);
+    ask_close(&a);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        T(a_node_is_ready_when_all_its_loops_are),
+        T(connections_full_is_on_while_all_places_are_taken),
+        T(mixed_versions_is_on_until_the_cluster_is_upgraded),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

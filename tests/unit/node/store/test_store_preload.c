@@ -1,0 +1,157 @@
+/* test_store_preload.c - a store that is read all over comes into memory. */
+#include "tests/unit/node/store/fixture.h"
+
+#include <stdio.h>
+
+#include "node/store/row_cache.h"
+
+enum { KEYS = 3000, MISSES = 1000, MIB = 1024 * 1024 };
+
+static enum status get(struct store *s, unsigned i, enum store_tier tier)
+{
+    struct store_value v;
+    char key[16];
+    enum status status;
+
+    snprintf(key, sizeof key, "d%04u", i);
+    status = store_get(s, NULL, slice_str(key), tier, &v);
+    store_value_release(&v);
+    return status;
+}
+
+/* KEYS of 1 KiB in the files, of which the last `misses` were read. */
+static void fill_and_miss(struct store *s, unsigned misses)
+{
+    put_many(s, "d", KEYS);
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    for (unsigned i = KEYS - misses; i < KEYS; i++)
+        assert_int_equal(get(s, i, STORE_ANY), STATUS_OK);
+}
+
+/* Gives the number of pieces. */
+static unsigned load(struct store *s)
+{
+    unsigned n = 0;
+
+    for (; store_preload_begin(s); n++) {
+        store_preload_read(s);
+        store_preload_end(s);
+        assert_true(n < 100);
+    }
+    return n;
+}
+
+static void enough_misses_bring_all_in_piece_by_piece(void **state)
+{
+    struct fixture *f = *state;
+
+    fill_and_miss(f->store, MISSES - 1);
+    assert_int_equal(load(f->store), 0);
+    assert_int_equal(get(f->store, 0, STORE_ANY), STATUS_OK);
+    assert_true(load(f->store) > 2);
+    for (unsigned i = 0; i < KEYS; i++)
+        assert_int_equal(get(f->store, i, STORE_OWN), STATUS_OK);
+    assert_int_equal(load(f->store), 0);
+}
+
+/* A piece is of the files as they were: it would undo writes. */
+static void a_piece_does_not_bring_back_what_was_changed(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+
+    fill_and_miss(s, MISSES);
+    put(s, "d0001", "before");
+    assert_true(store_preload_begin(s));
+    store_preload_read(s);
+    put(s, "d0002", "meanwhile");
+    del(s, "d0003");
+    del_range(s, "d0004", "d0005");
+    store_preload_end(s);
+    assert_int_equal(get(s, 5, STORE_OWN), STATUS_OK);
+    expect(s, NULL, "d0001", "before");
+    expect(s, NULL, "d0002", "meanwhile");
+    expect(s, NULL, "d0003", NULL);
+    expect(s, NULL, "d0004", NULL);
+}
+
+/* The same when no table knows of the write any more. */
+static void a_piece_from_before_a_flush_is_dropped(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+
+    fill_and_miss(s, MISSES);
+    assert_true(store_preload_begin(s));
+    put(s, "d0001", "new");
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    store_preload_read(s);
+    store_preload_end(s);
+    expect(s, NULL, "d0001", "new");
+}
+
+/* The head of a large value would be taken for the value. */
+static void only_small_values_of_users_are_loaded(void **state)
+{
+    static char large[2 * ROW_BYTES_MAX];
+    struct store *s = ((struct fixture *)*state)->store;
+    struct store_value v;
+
+    memset(large, 'x', sizeof large - 1);
+    put(s, "d-large", large);
+    put(s, "e", "v");
+    fill_and_miss(s, MISSES);
+    assert_true(load(s) > 0);
+    assert_int_equal(store_get(s, NULL, slice_str("e"), STORE_OWN, &v),
+                     STATUS_INCOMPLETE);
+    expect(s, NULL, "d-large", large);
+}
+
+/* What is read would be pushed out by what nobody has asked for. */
+static void loading_ends_where_the_room_does(void **state)
+{
+    struct store_env_options o = {.row_cache_bytes = 2 * (uint64_t)MIB};
+    struct fixture f;
+
+    (void)state;
+    fixture_init(&f, &o);
+    fixture_open(&f);
+    fill_and_miss(f.store, MISSES);
+    assert_true(load(f.store) > 0);
+    for (unsigned i = KEYS - MISSES; i < KEYS; i++)
+        assert_int_equal(get(f.store, i, STORE_OWN), STATUS_OK);
+    assert_int_equal(get(f.store, KEYS - MISSES - 1, STORE_OWN),
+                     STATUS_INCOMPLETE);
+    fixture_release(&f);
+}
+
+/* A snapshot takes the store's place while a worker reads. */
+static void a_piece_may_end_after_its_store_is_closed(void **state)
+{
+    struct fixture *f = *state;
+    struct store *s = store_ref(f->store);
+
+    fill_and_miss(s, MISSES);
+    assert_true(store_preload_begin(s));
+    store_close(f->store);
+    f->store = NULL;
+    store_preload_read(s);
+    store_preload_end(s);
+    store_unref(s);
+    assert_int_equal(store_env_open_count(f->env), 0);
+}
+
+#define WITH_STORE(t) \
+    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_STORE(enough_misses_bring_all_in_piece_by_piece),
+        WITH_STORE(a_piece_does_not_bring_back_what_was_changed),
+        WITH_STORE(a_piece_from_before_a_flush_is_dropped),
+        WITH_STORE(only_small_values_of_users_are_loaded),
+        cmocka_unit_test(loading_ends_where_the_room_does),
+        WITH_STORE(a_piece_may_end_after_its_store_is_closed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,206 @@
+/* test_store_write.c - sets that are put off are as good as any other. */
+#include "tests/unit/node/store/fixture.h"
+
+#include "node/store/store_private.h"
+
+/* A store whose table is so large that small sets are put off. */
+static struct store *filled(void **state)
+{
+    struct fixture *f = *state;
+
+    put_many(f->store, "k", 200);
+    return f->store;
+}
+
+static void del_once(struct store *s, const char *key)
+{
+    struct write_set w = {0};
+
+    write_set_delete_once(&w, slice_str(key));
+    assert_int_equal(store_apply(s, &w), STATUS_OK);
+    write_set_release(&w);
+}
+
+/* An acknowledged write would be missed by a get, a scan, or the next start. */
+static void what_is_put_off_is_seen_by_all(void **state)
+{
+    struct fixture *f = *state;
+    struct store *s = filled(state);
+    struct store_view *v;
+
+    put(s, "get", "1");
+    assert_int_equal(write_set_count(&s->put_off), 1);
+    expect(s, NULL, "get", "1");
+    put(s, "view", "2");
+    v = store_view_take(s);
+    put(s, "view", "3");
+    expect(s, v, "view", "2");
+    store_view_unref(v);
+    del(s, "k0007");
+    assert_int_equal(write_set_count(&s->put_off), 2);
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    fixture_reopen(f);
+    expect(f->store, NULL, "view", "3");
+    expect(f->store, NULL, "k0007", NULL);
+}
+
+static void a_large_set_does_not_overtake_small_ones(void **state)
+{
+    struct store *s = filled(state);
+
+    del(s, "k0007");
+    put_many(s, "k", 20);
+    assert_int_equal(write_set_count(&s->put_off), 0);
+    assert_int_equal(table_count(s->active), 200);
+    del(s, "k0008");
+    for (unsigned i = 0; i < 2; i++) {
+        struct store_value v;
+        assert_int_equal(store_get(s, NULL, slice_str(i ? "k0008" : "k0007"),
+                                   STORE_OWN, &v),
+                         i ? STATUS_NOT_FOUND : STATUS_OK);
+        store_value_release(&v);
+    }
+}
+
+/* Only the last one goes into the table, but not behind what deletes it. */
+static void the_last_word_about_the_group_record_counts(void **state)
+{
+    struct store *s = filled(state);
+    struct group_record r;
+    struct buf bytes = {0};
+
+    put_record(s, 1);
+    put(s, "a", "1");
+    put_record(s, 2);
+    assert_int_equal(store_group_record(s, NULL, &bytes, &r), STATUS_OK);
+    assert_int_equal(r.applied_index, 2);
+    put_record(s, 3);
+    del(s, "g");
+    expect(s, NULL, "g", NULL);
+    put_record(s, 4);
+    del_range(s, "f", "h");
+    expect(s, NULL, "g", NULL);
+    put_record(s, 5);
+    del_range(s, "f", "h");
+    put_record(s, 6);
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    assert_int_equal(store_flushed_record(s, &bytes, &r), STATUS_OK);
+    assert_int_equal(r.applied_index, 6);
+    buf_release(&bytes);
+}
+
+/* Budgets count tables: what waits beside them has to be little, and an empty
+ * table means that there is nothing to flush. */
+static void little_is_put_off(void **state)
+{
+    struct fixture *f = *state;
+    struct store *s = f->store;
+
+    for (unsigned i = 0; i < 500; i++) {
+        char prefix[] = {(char)('a' + i / 26), (char)('a' + i % 26), 0};
+        struct store_stats stats;
+        put_many(s, prefix, 4);
+        store_stats(s, &stats);
+        assert_int_equal(stats.memtable_bytes, table_bytes(s->active));
+        assert_true(write_set_bytes(&s->put_off) <= stats.memtable_bytes / 8);
+        assert_true(write_set_bytes(&s->put_off) <= (size_t)128 * 1024);
+    }
+}
+
+/* A session that was forgotten would be there again after a start. */
+static void what_is_deleted_once_is_gone_wherever_it_was(void **state)
+{
+    struct fixture *f = *state;
+    const char *const keys[] = {"r-file", "r-flushing", "r-table"};
+
+    put(f->store, keys[0], "v");
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    put(f->store, keys[1], "v");
+    assert_int_equal(store_flush_begin(f->store), STATUS_OK);
+    put(f->store, keys[2], "v");
+    for (unsigned i = 0; i < 3; i++) {
+        expect(f->store, NULL, keys[i], "v");
+        del_once(f->store, keys[i]);
+        expect(f->store, NULL, keys[i], NULL);
+    }
+    assert_int_equal(table_count(store_table(f->store)), 2);
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    fixture_reopen(f);
+    for (unsigned i = 0; i < 3; i++)
+        expect(f->store, NULL, keys[i], NULL);
+}
+
+/* No table says that it has changed since the worker's view. */
+static void what_is_deleted_once_is_not_kept_for_a_worker(void **state)
+{
+    struct store *s = filled(state);
+    struct store_view *v;
+
+    put(s, "r", "v");
+    v = store_view_take(s);
+    del_once(s, "r");
+    store_keep(s, v, slice_str("r"), slice_str("v"));
+    store_view_unref(v);
+    expect(s, NULL, "r", NULL);
+}
+
+/* RocksDB makes no file of nothing: the flush would fail for ever. */
+static void a_table_of_which_nothing_is_left_is_flushed(void **state)
+{
+    struct fixture *f = *state;
+
+    for (unsigned i = 0; i < 2; i++) {
+        put(f->store, i ? "r1" : "r0", "v");
+        del_once(f->store, i ? "r1" : "r0");
+        assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    }
+}
+
+#define WITH_STORE(t) \
+    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
+
+static enum row_answer cached(struct store *s, struct slice key)
+{
+    struct row_segment *pin = NULL;
+    struct slice value;
+    enum row_answer answer = row_cache_get(s->rows, key, &value, &pin);
+
+    if (answer == ROW_FOUND)
+        row_segment_unref(pin);
+    return answer;
+}
+
+/* A collection that goes would make all other keys slow, or leave rows. */
+static void a_range_of_pages_leaves_other_rows(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    uint8_t a[LAYOUT_PAGE_KEY_BYTES], b[LAYOUT_PAGE_KEY_BYTES];
+    struct write_set w = {0};
+
+    for (uint32_t page = 0; page < 400; page++)
+        row_cache_put(s->rows, layout_page_key(a, 0, 7, page), slice_str("v"));
+    write_set_delete_range(&w, layout_page_key(a, 0, 7, 10),
+                           layout_page_key(b, 0, 7, 300));
+    assert_int_equal(store_apply(s, &w), STATUS_OK);
+    for (uint32_t page = 0; page < 400; page++)
+        assert_int_equal(cached(s, layout_page_key(a, 0, 7, page)),
+                         page >= 10 && page < 300 ? ROW_UNKNOWN : ROW_FOUND);
+    write_set_release(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_STORE(what_is_put_off_is_seen_by_all),
+        WITH_STORE(a_large_set_does_not_overtake_small_ones),
+        WITH_STORE(the_last_word_about_the_group_record_counts),
+        WITH_STORE(little_is_put_off),
+        WITH_STORE(what_is_deleted_once_is_gone_wherever_it_was),
+        WITH_STORE(what_is_deleted_once_is_not_kept_for_a_worker),
+        WITH_STORE(a_table_of_which_nothing_is_left_is_flushed),
+        cmocka_unit_test_setup_teardown(a_range_of_pages_leaves_other_rows,
+                                        fixture_setup, fixture_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

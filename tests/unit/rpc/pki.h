@@ -1,0 +1,48 @@
+/* pki.h - certificates for tests, good and bad, in files that lie in memory.
+ *
+ * Shares no code with `coatcheck cert`. What fails aborts. Nothing is freed
+ * before pki_forget(). */
+#ifndef TESTS_UNIT_RPC_PKI_H
+#define TESTS_UNIT_RPC_PKI_H
+
+#include <openssl/x509.h>
+
+#include "proto/base/bytes.h"
+#include "rpc/tls_context.h"
+
+struct pki {
+    X509 *x509;
+    EVP_PKEY *pkey;
+    const char *cert, *key; /* paths */
+};
+
+struct pki_wish {
+    const struct pki *by; /* NULL: itself */
+    bool authority;
+    const char *names;    /* "DNS:a,URI:b"; NULL: none */
+    const char *uses;     /* "clientAuth"; NULL: any */
+    int begins, ends;     /* days from now; 0: -1, and 30 */
+    unsigned rsa_bits;    /* 0: EC */
+};
+
+struct pki pki_make(struct pki_wish w);
+struct pki pki_authority(void);
+/* For `name` and 127.0.0.1. */
+struct pki pki_node(const struct pki *by, const char *name);
+struct pki pki_user(const struct pki *by, const char *name);
+
+/* These give the path of a new file, which its owner alone may read. */
+const char *pki_file(struct slice bytes);
+const char *pki_both(const char *first, const char *second);
+const char *pki_crl(const struct pki *by, const struct pki *revoked, int ends);
+const char *pki_encrypted_key(const struct pki *of);
+/* Append what is in a file. */
+void pki_read(const char *path, struct buf *out);
+
+/* Contexts that have to be good. `own` of a client may be NULL. */
+struct tls_context *pki_node_context(const struct pki *own, const char *ca);
+struct tls_context *pki_client_context(const struct pki *own, const char *ca);
+
+void pki_forget(void);
+
+#endif
