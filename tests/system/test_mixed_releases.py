@@ -84,13 +84,13 @@ def an_older_daemon_beside_new_ones_is_upgraded_under_load():
         through_each(c, "restarted")
         change(c, 3, "coatcheckd")
         through_each(c, "new")
-        redis_has_only_strings(c)
         change(c, 3, FIRST)  # one may go back, until `upgrade`
         change(c, 1, FIRST)
         through_each(c, "back")
         upgrade_is_refused(c, 1)
         for n in (1, 3):
             change(c, n, "coatcheckd")
+        redis_has_only_strings(c)  # COPY ends the way back to the first release
         done = c.cli("upgrade")
         expect(done.code == 0, f"upgrade: {done.code} {done.err}")
         through_each(c, "upgraded")
