@@ -52,6 +52,7 @@ struct shard_options {
     unsigned verify_level;    /* ... in clusters from this level on; 0: 2,
                                  always but in tests */
     peek_ask *peek;           /* into the stores' memory; may be NULL */
+    peek_expect *peek_expect; /* may be NULL */
     void *peek_arg;
     struct map_node self;     /* our addresses, as configured */
     struct skipped_entry skipped[SKIPPED_ENTRIES_MAX]; /* index 0: none */

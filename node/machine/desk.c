@@ -12,9 +12,9 @@
 
 enum {
     SLOTS_LEAST = 64,
-    SLOTS_KEPT = 4096,
+    SLOTS_KEPT = 32768,
     MISSING_MAX = 4096, /* of one round */
-    GROWTH_BYTES = 64,  /* an edit has room for so many more at first */
+    GROWTH_BYTES = 64,  /* a key's edit has room for so many more at first */
 };
 
 /* An edit as it was. */
@@ -25,11 +25,17 @@ struct undo {
     bool owns; /* its bytes; else only the deadline changed */
 };
 
+struct slot {
+    uint32_t hash;
+    uint32_t row; /* its place among all, from 1; 0: none */
+};
+
 struct desk {
     uint64_t seed;
     struct peek peek;
     struct arena memory;     /* rows and their keys */
-    struct desk_row **table; /* open addressing */
+    struct buf rows;         /* pointers to them */
+    struct slot *table;      /* open addressing */
     size_t n, slots;
     size_t bytes;            /* of records */
     bool light;
@@ -38,7 +44,7 @@ struct desk {
     uint64_t stamp, began;   /* of the last mark, of the command */
     struct buf undo;         /* struct undo */
     struct buf spent;        /* pointers: lent, and nobody's any more */
-    struct desk_row *keys, *pages; /* that have, or had, an edit */
+    struct buf keys, pages;  /* pointers to rows that have, or had, an edit */
     struct buf missing, missing_keys, missing_wants;
 };
 
@@ -49,9 +55,25 @@ struct desk *desk_new(uint64_t seed, const struct peek *peek)
     d->seed = seed;
     d->peek = *peek;
     d->slots = SLOTS_LEAST;
-    d->table = xcalloc(d->slots, sizeof(struct desk_row *));
+    d->table = xcalloc(d->slots, sizeof *d->table);
     arena_init(&d->memory, NULL, 0, SIZE_MAX);
     return d;
+}
+
+static struct blob *blob_of(uint8_t *data)
+{
+    return data ? (void *)(data - offsetof(struct blob, data)) : NULL;
+}
+
+static void give_back(uint8_t *data)
+{
+    if (data)
+        blob_unref(blob_of(data));
+}
+
+static struct desk_row *row_at(const struct desk *d, size_t i)
+{
+    return ((struct desk_row **)(void *)d->rows.data)[i];
 }
 
 static void forget_missing(struct desk *d)
@@ -68,18 +90,24 @@ void desk_lighten(struct desk *d)
     if (d->light || !d->n)
         return;
     desk_end(d);
-    for (size_t i = 0; i < d->slots; i++)
-        if (d->table[i]) {
-            free(d->table[i]->below.data);
-            free(d->table[i]->edit.data);
-        }
-    if (d->slots > SLOTS_KEPT || d->slots > MAX_OF(d->n * 16, SLOTS_LEAST)) {
-        d->slots = SLOTS_LEAST;
-        d->table = xrealloc(d->table, d->slots * sizeof(struct desk_row *));
-        buf_release(&d->undo);
+    for (size_t i = 0; i < d->n; i++) /* they wait for memory together */
+        __builtin_prefetch(blob_of(row_at(d, i)->below.data));
+    for (size_t i = 0; i < d->n; i++) {
+        give_back(row_at(d, i)->below.data);
+        give_back(row_at(d, i)->edit.data);
     }
-    memset(d->table, 0, d->slots * sizeof(struct desk_row *));
-    d->keys = d->pages = NULL;
+    if (d->slots > SLOTS_KEPT || d->slots > MAX_OF(d->n * 64, SLOTS_LEAST)) {
+        d->slots = SLOTS_LEAST;
+        d->table = xrealloc(d->table, d->slots * sizeof *d->table);
+        buf_release(&d->undo);
+        buf_release(&d->rows);
+        buf_release(&d->keys);
+        buf_release(&d->pages);
+    }
+    buf_clear(&d->rows);
+    memset(d->table, 0, d->slots * sizeof *d->table);
+    buf_clear(&d->keys);
+    buf_clear(&d->pages);
     d->bytes = 0;
     d->light = true;
 }
@@ -99,6 +127,9 @@ void desk_free(struct desk *d)
         return;
     desk_clear(d);
     buf_release(&d->undo);
+    buf_release(&d->rows);
+    buf_release(&d->keys);
+    buf_release(&d->pages);
     buf_release(&d->spent);
     buf_release(&d->missing);
     buf_release(&d->missing_keys);
@@ -114,44 +145,72 @@ size_t desk_bytes(const struct desk *d)
 
 /* ---- rows ---- */
 
-static struct desk_row **place_of(const struct desk *d, uint64_t hash,
-                                  struct slice key)
-{
-    for (size_t i = hash;; i++) {
-        struct desk_row **at = &d->table[i & (d->slots - 1)];
-        if (!*at || ((*at)->hash == hash && slice_equal((*at)->key, key)))
-            return at;
-    }
-}
-
 static void grow(struct desk *d)
 {
-    struct desk_row **old = d->table;
+    struct slot *old = d->table;
     size_t slots = d->slots;
 
     d->slots *= 4;
-    d->table = xcalloc(d->slots, sizeof(struct desk_row *));
-    for (size_t i = 0; i < slots; i++)
-        if (old[i])
-            *place_of(d, old[i]->hash, old[i]->key) = old[i];
+    d->table = xcalloc(d->slots, sizeof *d->table);
+    for (size_t i = 0; i < slots; i++) {
+        size_t at = old[i].hash;
+        if (!old[i].row)
+            continue;
+        while (d->table[at & (d->slots - 1)].row)
+            at++;
+        d->table[at & (d->slots - 1)] = old[i];
+    }
     free(old);
+}
+
+static struct desk_row *add(struct desk *d, struct slot *at, uint32_t hash,
+                            struct slice key)
+{
+    struct desk_row *row = arena_alloc(&d->memory, sizeof *row + key.size);
+
+    *row = (struct desk_row){.key = slice_of(row + 1, key.size)};
+    memcpy(row + 1, key.data, key.size);
+    buf_append(&d->rows, &row, sizeof(struct desk_row *));
+    *at = (struct slot){hash, (uint32_t)++d->n};
+    if (d->n * 2 > d->slots)
+        grow(d);
+    return row;
+}
+
+/* Inlined, so that a page's key is compared as numbers are. */
+static inline __attribute__((always_inline)) struct desk_row *
+row_of(struct desk *d, uint32_t hash, struct slice key)
+{
+    assert(!d->light);
+    for (size_t i = hash;; i++) {
+        struct slot *at = &d->table[i & (d->slots - 1)];
+        struct desk_row *row;
+        if (!at->row)
+            return add(d, at, hash, key);
+        if (at->hash != hash)
+            continue;
+        row = row_at(d, at->row - 1);
+        if (row->key.size == key.size && !memcmp(row + 1, key.data, key.size))
+            return row;
+    }
+}
+
+struct desk_row *desk_page_row(struct desk *d, uint32_t keyspace, uint64_t tree,
+                               uint32_t page)
+{
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+
+    return row_of(d, (uint32_t)layout_page_hash(d->seed, keyspace, tree, page),
+                  layout_page_key(key, keyspace, tree, page));
 }
 
 struct desk_row *desk_row(struct desk *d, struct slice key)
 {
-    uint64_t hash = XXH3_64bits_withSeed(key.data, key.size, d->seed);
-    struct desk_row **at = place_of(d, hash, key), *row = *at;
-
-    assert(!d->light);
-    if (row)
-        return row;
-    row = arena_alloc(&d->memory, sizeof *row + key.size);
-    *row = (struct desk_row){.hash = hash, .key = slice_of(row + 1, key.size)};
-    memcpy(row + 1, key.data, key.size);
-    *at = row;
-    if (++d->n * 2 > d->slots)
-        grow(d);
-    return row;
+    if (layout_is_page_key(key))
+        return desk_page_row(d, get_be32(key.data + 1), get_be64(key.data + 5),
+                             get_be32(key.data + 13));
+    return row_of(
+        d, (uint32_t)XXH3_64bits_withSeed(key.data, key.size, d->seed), key);
 }
 
 static bool is_users(const struct desk_row *row)
@@ -172,13 +231,13 @@ static void free_spent(struct desk *d)
     uint8_t **v = (void *)d->spent.data;
 
     for (size_t i = 0; i < d->spent.size / sizeof *v; i++)
-        free(v[i]);
+        give_back(v[i]);
     buf_clear(&d->spent);
 }
 
 static void drop_edit(struct desk *d, const struct desk_edit *e)
 {
-    free(e->data);
+    give_back(e->data);
     d->bytes -= e->room;
 }
 
@@ -209,7 +268,7 @@ static enum status check(const struct desk_row *row, struct slice record)
 
 /* Somebody wants so much of a row, and this is what there is. */
 static enum status learn(struct desk *d, struct desk_row *row, uint32_t want,
-                         const struct fetched *f)
+                         const struct fetched *f, struct blob *shared)
 {
     enum status st = f->present ? check(row, f->record) : STATUS_OK;
     size_t n;
@@ -223,9 +282,8 @@ static enum status learn(struct desk *d, struct desk_row *row, uint32_t want,
     if (row->below.data && n <= row->below.have)
         return STATUS_OK;
     spend(d, row->below.data, row->below.have);
-    row->below.data = xmalloc(n + 1);
-    if (n)
-        memcpy(row->below.data, f->record.data, n);
+    shared = shared ? blob_ref(shared) : blob_copy(slice_of(f->record.data, n));
+    row->below.data = shared->data;
     row->below.have = (uint32_t)n;
     row->below.size = (uint32_t)f->size;
     d->bytes += n;
@@ -239,11 +297,11 @@ struct peeking {
 };
 
 /* What is damaged stays unknown: fetching it says so. */
-static void peeked(void *arg, const struct fetched *f)
+static void peeked(void *arg, const struct fetched *f, struct blob *shared)
 {
     const struct peeking *p = arg;
 
-    (void)learn(p->d, p->row, p->want, f);
+    (void)learn(p->d, p->row, p->want, f, shared);
 }
 
 /* What to ask the store for. */
@@ -267,7 +325,8 @@ static void load(struct desk *d, struct desk_row *row, uint32_t want)
                                 : d->set->records.data + in_set->offset;
         if (learn(d, row, want,
                   &(struct fetched){true, in_set->size,
-                                    slice_of(at, in_set->size)}))
+                                    slice_of(at, in_set->size)},
+                  NULL))
             assert(!"a record of this step that cannot be read");
     } else if (d->peek.ask) {
         d->peek.ask(d->peek.arg, d->peek.group, row->key, to_ask(row, want),
@@ -339,7 +398,7 @@ enum status desk_fill(struct desk *d, const struct fetched *records)
     enum status st = STATUS_OK;
 
     for (size_t i = 0; i < n && st == STATUS_OK; i++)
-        st = learn(d, rows[i], rows[i]->missing, &records[i]);
+        st = learn(d, rows[i], rows[i]->missing, &records[i], NULL);
     forget_missing(d);
     return st;
 }
@@ -358,7 +417,7 @@ static void follow(struct desk *d, const struct write_record *r)
         row->below.deadline = v.expire_at_ms;
         return;
     }
-    free(row->below.data);
+    give_back(row->below.data);
     d->bytes -= row->below.have;
     memset(&row->below, 0, sizeof row->below);
     row->below.state = r->op == WRITE_PUT ? DESK_PRESENT : DESK_ABSENT;
@@ -451,7 +510,7 @@ void desk_end(struct desk *d)
 
 static void save(struct desk *d, struct desk_row *row, bool owns)
 {
-    struct desk_row **list = is_users(row) ? &d->keys : &d->pages;
+    struct buf *list = is_users(row) ? &d->keys : &d->pages;
     struct undo *u = (void *)buf_grow(&d->undo, sizeof *u);
 
     *u = (struct undo){row, row->edit, row->saved, owns};
@@ -462,8 +521,7 @@ static void save(struct desk *d, struct desk_row *row, bool owns)
     if (row->listed)
         return;
     row->listed = true;
-    row->next = *list;
-    *list = row;
+    buf_append(list, &row, sizeof(struct desk_row *));
 }
 
 uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
@@ -478,9 +536,11 @@ uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
     if (first)
         save(d, row, true);
     if (!e->data || size > e->room) {
-        size_t room = size + (first ? GROWTH_BYTES : size / 2 + 1);
+        size_t room = size + (!first          ? size / 2 + 1
+                              : is_users(row) ? GROWTH_BYTES
+                                              : 0);
         spend(d, e->data, e->room);
-        e->data = xmalloc(room);
+        e->data = blob_new(room)->data;
         e->room = (uint32_t)room;
         d->bytes += room;
         if (kept)
@@ -527,6 +587,19 @@ static void header_with(uint8_t *at, const uint8_t *record, uint64_t deadline)
     layout_value_header(at, &v);
 }
 
+/* The store keeps it as it is, so it has little room to spare. */
+static void write_page(const struct desk_row *row, struct write_set *set)
+{
+    const struct desk_edit *e = &row->edit;
+    struct blob *page = e->room - e->size > GROWTH_BYTES
+                            ? blob_copy(slice_of(e->data, e->size))
+                            : blob_ref(blob_of(e->data));
+
+    page->size = e->size;
+    write_set_put_far(set, row->key, blob_slice(page), page);
+    blob_unref(page);
+}
+
 /* `now` is what a view has of the row. */
 static void write_row(const struct desk_row *row, struct write_set *set,
                       struct view_state *now)
@@ -537,6 +610,9 @@ static void write_row(const struct desk_row *row, struct write_set *set,
     if (e->kind == DESK_REMOVED) {
         write_set_delete(set, row->key);
         *now = (struct view_state){.present = false};
+    } else if (e->kind == DESK_WRITTEN && !is_users(row) && e->size &&
+               e->size <= FETCH_SMALL_BYTES) {
+        write_page(row, set);
     } else if (e->kind == DESK_WRITTEN) {
         if (e->moved)
             header_with(e->data, e->data, e->deadline);
@@ -554,10 +630,16 @@ static void write_row(const struct desk_row *row, struct write_set *set,
 }
 
 /* Rows learn what is below them then as of any other command's writes. */
-static void write_list(struct desk *d, struct desk_row **list,
-                       struct write_set *set, struct view *view)
+static void write_list(struct desk *d, struct buf *list, struct write_set *set,
+                       struct view *view)
 {
-    for (struct desk_row *row = *list; row; row = row->next) {
+    struct desk_row **rows = (void *)list->data;
+    size_t n = list->size / sizeof(struct desk_row *);
+
+    for (size_t i = 0; i < n; i++) /* they wait for memory together */
+        __builtin_prefetch(blob_of(rows[i]->edit.data));
+    for (size_t i = 0; i < n; i++) {
+        struct desk_row *row = rows[i];
         struct view_row *seen = view ? view_find(view, row->key) : NULL;
         struct view_state unseen;
         write_row(row, set, seen ? &seen->now : &unseen);
@@ -565,7 +647,7 @@ static void write_list(struct desk *d, struct desk_row **list,
         row->edit = (struct desk_edit){0};
         row->listed = false;
     }
-    *list = NULL;
+    buf_clear(list);
 }
 
 void desk_write_out(struct desk *d, struct write_set *set, struct view *view,

@@ -8,6 +8,9 @@
  *   edit   what calls made of it. It can be taken back, and enters the write
  *          set once, however often it changed
  *
+ * The bytes of both lie in blobs. So a page is shared with the store when it is
+ * read, and again when it is written: changing it is its only copy.
+ *
  * What the desk knows is this replica's own affair: a read gives what is true
  * or INCOMPLETE, never less for knowing less. Pure, but for the peek. */
 #ifndef NODE_MACHINE_DESK_H
@@ -29,7 +32,6 @@ struct desk_edit {
 };
 
 struct desk_row {
-    uint64_t hash;
     struct slice key;      /* in the store; good until the desk is cleared */
     struct {
         enum { DESK_UNKNOWN, DESK_ABSENT, DESK_PRESENT } state;
@@ -42,8 +44,7 @@ struct desk_row {
     struct desk_edit edit;
     uint64_t saved;        /* when the edit's bytes were last */
     uint32_t missing;      /* what is to be fetched of it; 0: nothing */
-    bool listed;
-    struct desk_row *next; /* that has an edit */
+    bool listed;           /* among those that have an edit */
     struct {               /* the host's own; zero at first */
         uint64_t call, command, changed, born;
         uint32_t held, change;
@@ -93,6 +94,9 @@ void desk_write_out(struct desk *d, struct write_set *set, struct view *view,
 
 /* Copies the key. */
 struct desk_row *desk_row(struct desk *d, struct slice key);
+/* The same of layout_page_key(), but quicker. */
+struct desk_row *desk_page_row(struct desk *d, uint32_t keyspace, uint64_t tree,
+                               uint32_t page);
 /* At least `want` bytes of a string's record, all of any other; lent until it
  * is written. INCOMPLETE: that has to be fetched. */
 MUST_CHECK enum status desk_read(struct desk *d, struct desk_row *row,

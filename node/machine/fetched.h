@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "proto/base/blob.h"
 #include "proto/base/bytes.h"
 #include "proto/base/macros.h"
 
@@ -43,14 +44,21 @@ static inline size_t fetch_given(size_t size, uint32_t want)
 
 /* A look into a store's memory, as of the last APPLY, without an effect (see
  * docs/decisions/0058). `ask` calls `found` with what FETCH would give of the
- * key, borrowed; or does not, for whatever reason. It must not wait. */
-typedef void peek_found(void *with, const struct fetched *f);
+ * key, borrowed; or does not, for whatever reason. It must not wait. `shared`
+ * is NULL, or the whole record, of which one may take a reference. */
+typedef void peek_found(void *with, const struct fetched *f,
+                        struct blob *shared);
 typedef void peek_ask(void *arg, uint32_t group, struct slice key,
                       uint32_t want, peek_found *found, void *with);
+/* These keys, at most PEEK_KEYS, will be asked for soon. */
+enum { PEEK_KEYS = 8 };
+typedef void peek_expect(void *arg, uint32_t group, const struct slice *keys,
+                         unsigned n);
 struct peek {
     peek_ask *ask; /* NULL: nothing is in memory */
     void *arg;
     uint32_t group;
+    peek_expect *expect; /* may be NULL */
 };
 
 #endif

@@ -439,14 +439,12 @@ static enum status page_row(struct call *c, uint64_t tree, uint32_t page,
                             struct desk_row **out)
 {
     struct host *h = c->on;
-    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
 
     if (is_refused(c))
         return c->stop;
     if (count_look(h) != STATUS_OK)
         return STATUS_TOO_LARGE;
-    *out = desk_row(h->desk,
-                    layout_page_key(key, h->doing->keyspace, tree, page));
+    *out = desk_page_row(h->desk, h->doing->keyspace, tree, page);
     if ((*out)->note.call == h->call)
         return STATUS_OK;
     (*out)->note.call = h->call;

@@ -16,6 +16,7 @@
 enum {
     TRIALS_MAX = 64,          /* before one round */
     TRIAL_BYTES_MAX = 4096,   /* of such a call's words */
+    EXPECTED_BYTES = 256,     /* of a key; longer ones cost more than a miss */
     STEP_WORK = 16384,        /* then a step ends with its entry */
 };
 
@@ -30,6 +31,9 @@ struct calling {
     bool open;               /* a command has begun, here: */
     struct host_mark began;
     struct exec exec;        /* `calls` are those still to come */
+    struct buf expected;     /* keys of the store that calls will begin with: */
+    unsigned n_expected;
+    size_t expected_ends[PEEK_KEYS];
 };
 
 void machine_calls_free(struct calling *x)
@@ -42,7 +46,17 @@ void machine_calls_free(struct calling *x)
     buf_release(&x->words);
     buf_release(&x->answer);
     buf_release(&x->unheard);
+    buf_release(&x->expected);
     free(x);
+}
+
+static struct calling *calling_in(struct machine_step *s)
+{
+    if (!s->calling) {
+        s->calling = xcalloc(1, sizeof *s->calling);
+        s->calling->host.desk = desk_new(s->view.seed, &s->peek);
+    }
+    return s->calling;
 }
 
 static void keep_little(struct buf *b)
@@ -115,12 +129,32 @@ static bool note_written(void *arg, struct slice key)
     return true;
 }
 
+/* Records that nobody has read lately come sooner if several are asked for at
+ * once. */
+static void expect(struct machine_step *s, uint32_t keyspace, struct slice key)
+{
+    struct calling *x = calling_in(s);
+    struct slice keys[PEEK_KEYS];
+
+    layout_data_key_append(&x->expected, keyspace, key);
+    x->expected_ends[x->n_expected++] = x->expected.size;
+    if (x->n_expected < PEEK_KEYS)
+        return;
+    for (size_t i = 0, from = 0; i < PEEK_KEYS; from = x->expected_ends[i++])
+        keys[i] = slice_of(x->expected.data + from, x->expected_ends[i] - from);
+    s->peek.expect(s->peek.arg, s->peek.group, keys, PEEK_KEYS);
+    buf_clear(&x->expected);
+    x->n_expected = 0;
+}
+
 /* Nothing is named. But later commands of the step are told what may happen. */
 enum status machine_call_need(struct machine *m, struct machine_step *s,
                               uint32_t keyspace, const struct operation *o)
 {
     if (s->needs_late)
         return STATUS_OK;
+    if (s->peek.expect && o->key.size && o->key.size <= EXPECTED_BYTES)
+        expect(s, keyspace, o->key);
     if (m->written.slots)
         operation_named_keys(o, note_written, &(struct noting){m, s, keyspace});
     /* A plain set may meet a deadline of it; a script's may have passed. */
@@ -229,14 +263,10 @@ enum status machine_found(struct machine_step *s, const struct fetched *records)
 
 static struct calling *calling_of(struct doing *d)
 {
-    struct machine_step *s = d->s;
+    struct calling *x = calling_in(d->s);
 
-    if (!s->calling) {
-        s->calling = xcalloc(1, sizeof *s->calling);
-        s->calling->host.desk = desk_new(s->view.seed, &s->peek);
-    }
-    s->calling->host.doing = d;
-    return s->calling;
+    x->host.doing = d;
+    return x;
 }
 
 /* A command begins, or goes on. False: its entry has done enough. */

@@ -302,7 +302,7 @@ static void make_shard(struct loop *l)
         .shards = n->n_loops,
         .seed = node_now_us().us + l->index,
         .election = MS(n->o.election_ms),
-        .peek = stores_peek, .peek_arg = l,
+        .peek = stores_peek, .peek_expect = stores_peek_expect, .peek_arg = l,
         .self = *self,
         .verify_every = MS(FAILPOINT_SCALE > 1 ? 3000 : 0),
     };

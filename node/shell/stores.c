@@ -426,8 +426,19 @@ void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
               : STATUS_INCOMPLETE;
 
     if (st == STATUS_OK || st == STATUS_NOT_FOUND)
-        found(with, &(struct fetched){st == STATUS_OK, v.size, v.bytes});
+        found(with, &(struct fetched){st == STATUS_OK, v.size, v.bytes},
+              v.page);
     store_value_release(&v);
+}
+
+void stores_peek_expect(void *arg, uint32_t group, const struct slice *keys,
+                        unsigned n)
+{
+    struct loop *l = arg;
+    struct store *store = l->shard ? stores_find(l, group) : NULL;
+
+    if (store)
+        store_expect(store, keys, n);
 }
 
 void stores_ahead(struct loop *l, const struct effect *e)
@@ -541,13 +552,15 @@ static void reclaim(struct loop *l, struct slot *x)
 
 void stores_tick(struct loop *l)
 {
-    enum { SECOND_TICKS = 10, PRELOAD_TICKS = 5 };
+    enum { SECOND_TICKS = 10, PRELOAD_TICKS = 5, TIDY_TICKS = 5 };
     struct stores *s = l->stores;
 
     for (unsigned i = 0; l->ticks % SECOND_TICKS == 0 && i < s->n_slots; i++)
         reclaim(l, &s->v[i]);
     for (unsigned i = 0; i < s->n_slots; i++) {
         struct slot *x = &s->v[i];
+        if (x->store && l->ticks % TIDY_TICKS == i % TIDY_TICKS)
+            store_tidy(x->store);
         if (x->flushing && !store_flush_busy(x->store))
             flushed(l, x);
         if (x->restart_wanted && !x->copying)

@@ -40,9 +40,11 @@ struct store *stores_replace(struct loop *l, uint32_t group,
 /* The group's replica has left: gives its store, or NULL. */
 struct store *stores_take(struct loop *l, uint32_t group);
 void stores_fetch(struct loop *l, const struct effect *e);
-/* A peek_ask (fetched.h), whose `arg` is the loop. */
+/* A peek_ask and a peek_expect (fetched.h), whose `arg` is the loop. */
 void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
                  peek_found *found, void *with);
+void stores_peek_expect(void *arg, uint32_t group, const struct slice *keys,
+                        unsigned n);
 /* Beside an EFFECT_PERSIST_ENTRIES: see ahead.h. */
 void stores_ahead(struct loop *l, const struct effect *e);
 /* A turn of the loop has ended: see near.h. */

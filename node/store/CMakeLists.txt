@@ -7,7 +7,7 @@ else()
 endif()
 
 add_library(coat_store STATIC layout.c apart.c write_set.c table.c table_iter.c
-  table_read.c table_memory.c table_node.c table_ranges.c row_cache.c
+  table_read.c table_memory.c table_node.c table_ranges.c row_cache.c page_cache.c
   rocks_error.c store_env.c
   store.c store_write.c store_read.c store_pool.c store_flush.c store_compact.c store_ingest.c
   flush_files.c piecewise.c store_reclaim.c store_census.c census.c store_preload.c

@@ -167,6 +167,22 @@ static inline struct slice layout_page_key(uint8_t *at, uint32_t keyspace,
     return slice_of(at, LAYOUT_PAGE_KEY_BYTES);
 }
 
+static inline bool layout_is_page_key(struct slice key)
+{
+    return key.size == LAYOUT_PAGE_KEY_BYTES && key.data[0] == LAYOUT_PAGE;
+}
+
+/* For tables in memory. No client chooses these numbers, so it is cheap. */
+static inline uint64_t layout_page_hash(uint64_t seed, uint32_t keyspace,
+                                        uint64_t tree, uint32_t page)
+{
+    const uint64_t odd = 0x9e3779b97f4a7c15U;
+    uint64_t h = (seed ^ tree) * odd + ((uint64_t)keyspace << 32 | page);
+
+    h = (h ^ h >> 32) * odd;
+    return h ^ h >> 32;
+}
+
 static inline struct slice layout_owner_key(uint8_t *at, uint32_t keyspace,
                                             uint64_t tree)
 {

@@ -93,9 +93,9 @@ static uint64_t index_bytes(const struct row_cache *c)
     return c->mask ? (c->mask + 1ull) * sizeof *c->slots : 0;
 }
 
-static uint64_t share(const struct row_cache *c)
+static uint64_t share(struct row_budget *b)
 {
-    return c->budget->bytes_max / MAX_OF(atomic_load(&c->budget->caches), 1u);
+    return b->bytes_max / MAX_OF(atomic_load(&b->caches), 1u);
 }
 
 static uint64_t bytes_of(const struct row_cache *c)
@@ -104,17 +104,27 @@ static uint64_t bytes_of(const struct row_cache *c)
            index_bytes(c);
 }
 
-/* Take of the budget; without success others may have to give. */
+bool row_budget_take(struct row_budget *b, uint64_t bytes, uint64_t own)
+{
+    uint64_t before = atomic_fetch_add(&b->bytes, bytes);
+
+    if (before + bytes <= b->bytes_max)
+        return true;
+    atomic_fetch_sub(&b->bytes, bytes);
+    if (own < share(b))
+        atomic_store(&b->wanted, true);
+    return false;
+}
+
+bool row_budget_is_wanted(struct row_budget *b, uint64_t own)
+{
+    return atomic_load_explicit(&b->wanted, memory_order_relaxed) &&
+           own > share(b) + ROW_SEGMENT_BYTES;
+}
+
 static bool take(struct row_cache *c, uint64_t bytes)
 {
-    uint64_t before = atomic_fetch_add(&c->budget->bytes, bytes);
-
-    if (before + bytes <= c->budget->bytes_max)
-        return true;
-    atomic_fetch_sub(&c->budget->bytes, bytes);
-    if (bytes_of(c) < share(c))
-        atomic_store(&c->budget->wanted, true);
-    return false;
+    return row_budget_take(c->budget, bytes, bytes_of(c));
 }
 
 /* ---- the index ---- */
@@ -461,9 +471,7 @@ void row_cache_remove(struct row_cache *c, struct slice key)
 
 void row_cache_share(struct row_cache *c)
 {
-    if (!atomic_load_explicit(&c->budget->wanted, memory_order_relaxed) ||
-        c->next - c->first < 2 ||
-        bytes_of(c) <= share(c) + sizeof(struct row_segment))
+    if (!row_budget_is_wanted(c->budget, bytes_of(c)) || c->next - c->first < 2)
         return;
     atomic_store(&c->budget->wanted, false);
     oldest_drop(c, KEEP_NONE);

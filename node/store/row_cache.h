@@ -23,6 +23,7 @@
 
 #include "node/store/memory.h"
 #include "proto/base/bytes.h"
+#include "proto/base/macros.h"
 
 enum {
     ROW_SEGMENT_BYTES = 256 * 1024,
@@ -38,6 +39,13 @@ struct row_budget {
     atomic_uint caches;
     atomic_bool wanted; /* some cache has less than its share, and no room */
 };
+
+/* A cache that has `own` bytes takes more; without success others may have to
+ * give. */
+MUST_CHECK bool row_budget_take(struct row_budget *b, uint64_t bytes,
+                                uint64_t own);
+/* Does another cache need a segment of one that has `own` bytes? Cheap. */
+bool row_budget_is_wanted(struct row_budget *b, uint64_t own);
 
 /* An empty cache, which takes no memory to speak of. The seed keeps clients
  * from choosing keys that collide. */

@@ -154,6 +154,7 @@ enum status store_open(struct store_env *env,
     s->tag = options->tag;
     s->active = table_new();
     s->rows = row_cache_new(&env->rows, env->row_seed ^ options->tag);
+    s->pages = page_cache_new(&env->rows, env->row_seed);
     s->base = store_base_new(s);
     store_census_open(s, create);
     pthread_mutex_init(&s->lock, NULL);
@@ -189,6 +190,7 @@ static void close_now(struct store *s)
     store_pool_cancel(s->env, s);
     assert(!s->view_now);
     row_cache_free(s->rows);
+    page_cache_free(s->pages);
     store_base_unref(s->base);
     table_view_unref(s->immutable_view);
     table_unref(s->immutable);

@@ -124,6 +124,7 @@ struct store_value {
     void *pin;           /* RocksDB's */
     struct table *table; /* or the table that it lies in */
     struct row_segment *rows; /* or the piece of the row cache */
+    struct blob *page;   /* or all of this, which others may share too */
     uint8_t *copy;       /* or of its own */
 };
 
@@ -208,8 +209,10 @@ MUST_CHECK enum status store_group_record(struct store *s,
 /* Does this store have to flush now? Yes above group_flush_bytes of table (or
  * three times that of writes: overwriting fills the log, not the table), and
  * when the node is above node_flush_bytes and no other store has more
- * unflushed. No while it flushes; after a failed flush not before half a second
- * has passed. Cheap (atomics); ask once per loop turn after applying. */
+ * unflushed. Pages in their cache (page_cache.h) count only for the node: the
+ * longer they stay, the more changes share a write. No while it flushes; after
+ * a failed flush not before half a second has passed. Cheap (atomics); ask once
+ * per loop turn after applying. */
 bool store_flush_wanted(struct store *s);
 
 /* Start flushing what is applied so far, in the background; or what a failed
@@ -239,6 +242,10 @@ MUST_CHECK enum status store_flush_wait(struct store *s);
  * in the background. True: it needs a flush first. Cheap: ask about once a
  * second. Owner only. */
 bool store_reclaim_look(struct store *s);
+
+/* Give back some memory of pages that are deleted or beyond the budget, as each
+ * apply does. Cheap: call it from a timer. Owner only. */
+void store_tidy(struct store *s);
 
 /* ---- measure ---- */
 

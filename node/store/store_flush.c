@@ -49,10 +49,16 @@ static void account_set(atomic_uint_fast64_t *of_store,
 
 void store_account(struct store *s)
 {
+    uint64_t table = table_bytes(s->active);
+
+    atomic_store_explicit(&s->table_bytes, table, memory_order_relaxed);
     account_set(&s->active_bytes, &s->env->active_bytes,
-                table_bytes(s->active));
+                table + s->active_page_bytes +
+                    page_cache_dirty_bytes(s->pages));
     account_set(&s->flushing_bytes, &s->env->flushing_bytes,
-                s->immutable ? table_bytes(s->immutable) : 0);
+                s->immutable
+                    ? table_bytes(s->immutable) + s->immutable_page_bytes
+                    : 0);
 }
 
 /* Why the last flush failed; OK when it did not. */
@@ -75,7 +81,7 @@ enum status store_budget_status(struct store *s)
     enum status status;
 
     if (all <= 2 * e->options.node_flush_bytes &&
-        atomic_load(&s->active_bytes) < 2 * e->options.group_flush_bytes)
+        atomic_load(&s->table_bytes) < 2 * e->options.group_flush_bytes)
         return STATUS_OK;
     status = failed_status(s);
     return status == STATUS_OK ? STATUS_STALLED : status;
@@ -100,7 +106,7 @@ unsigned store_flush_rest_us(struct store *s)
     double of_node = gone(all, o->node_flush_bytes,
                           o->node_flush_bytes + o->node_flush_bytes / 16);
     double of_group =
-        gone(atomic_load(&s->active_bytes), 0, o->group_flush_bytes);
+        gone(atomic_load(&s->table_bytes), 0, o->group_flush_bytes);
 
     if (atomic_load(&s->env->hurry) || atomic_load(&s->closing))
         return 0;
@@ -125,7 +131,7 @@ bool store_flush_wanted(struct store *s)
     }
     if (!active)
         return false;
-    if (active >= group ||
+    if (atomic_load(&s->table_bytes) >= group ||
         atomic_load(&s->unflushed_bytes) >= LOG_FACTOR * group)
         return true;
     return atomic_load(&e->active_bytes) >= e->options.node_flush_bytes &&
@@ -160,7 +166,9 @@ static unsigned tables_l0(struct store *s)
 static void freeze(struct store *s)
 {
     assert(!s->immutable);
-    s->immutable = store_table(s);
+    s->immutable = store_table_whole(s);
+    s->immutable_page_bytes = s->active_page_bytes;
+    s->active_page_bytes = 0;
     write_set_release(&s->put_off);
     s->tables_frozen++;
     s->immutable_view = table_view_take(s->immutable);
@@ -195,7 +203,7 @@ enum status store_flush_begin(struct store *s)
         status = STATUS_STALLED;
     } else if (s->immutable) {
         start(s);
-    } else if (table_bytes(s->active)) {
+    } else if (atomic_load(&s->active_bytes)) {
         freeze(s);
         start(s);
     }
@@ -244,7 +252,7 @@ enum status store_flush_wait(struct store *s)
                 break;
             }
         } else {
-            if (frozen || !table_bytes(s->active))
+            if (frozen || !atomic_load(&s->active_bytes))
                 break;
             freeze(s);
             frozen = true;

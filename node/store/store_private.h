@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "node/store/census.h"
+#include "node/store/page_cache.h"
 #include "node/store/rocks_error.h"
 #include "node/store/row_cache.h"
 #include "node/store/store.h"
@@ -133,6 +134,7 @@ struct store {
      * under the lock, read by all. */
     atomic_uint_fast64_t active_bytes;
     atomic_uint_fast64_t flushing_bytes;
+    atomic_uint_fast64_t table_bytes;     /* active ones, without pages */
     atomic_uint_fast64_t unflushed_bytes; /* applied since the active table
                                            * was made */
     atomic_int flush_state; /* enum flush_state */
@@ -146,6 +148,8 @@ struct store {
     struct table *active;     /* see store_table() */
     struct write_set put_off; /* applied, and not in `active` yet, which is
                                * not empty then */
+    struct page_cache *pages; /* its dirty ones: applied, and not there yet */
+    uint64_t active_page_bytes, immutable_page_bytes; /* shared with it */
     uint64_t tables_frozen;
     struct table *immutable;           /* being flushed, or NULL */
     struct table_view *immutable_view; /* of all of it */
@@ -180,8 +184,10 @@ void store_env_remove(struct store_env *env, struct store *s);
 /* Is there no other store with a larger active table that is not flushing? */
 bool store_env_is_largest(struct store_env *env, const struct store *s);
 
-/* Under the lock: the active table, with all that was applied. */
+/* Under the lock: the active table, with all that was applied but for what the
+ * page cache has; and with that too. */
 struct table *store_table(struct store *s);
+struct table *store_table_whole(struct store *s);
 
 /* Under the lock: set the account to what the tables say. */
 void store_account(struct store *s);

@@ -2,9 +2,9 @@
  *
  * A key is looked for in the active table, in the immutable one, and then in
  * RocksDB; the first that knows it, as there or as deleted, answers. Before all
- * of them the owner looks into the row cache, which is always right: it is
- * told of each write. What he finds elsewhere goes there: one look into a hash
- * costs less than a walk down a table, and is as good after a flush.
+ * of them the owner looks into the row or page cache, which is always right: it
+ * is told of each write. What he finds elsewhere goes there: one look into a
+ * hash costs less than a walk down a table, and is as good after a flush.
  *
  * What is found may be less than the value: its new beginning in a table, the
  * rest below (table.h); or a head in RocksDB's files, whose body lies elsewhere
@@ -25,6 +25,7 @@ void store_value_release(struct store_value *v)
         rocksdb_pinnableslice_destroy(v->pin);
     table_unref(v->table);
     row_segment_unref(v->rows);
+    blob_unref(v->page);
     free(v->copy);
     *v = (struct store_value){0};
 }
@@ -111,6 +112,39 @@ static void begin_anew(struct store_value *v, struct slice begin, size_t want)
         .bytes = slice_of(copy, n), .size = size, .copy = copy};
 }
 
+static struct store_value value_of_page(struct blob *page)
+{
+    return (struct store_value){.bytes = blob_slice(page), .size = page->size,
+                                .page = blob_ref(page)};
+}
+
+/* The owner has found all of a value that no cache has: the next one shall not
+ * have to look so far. Gives a page's copy, borrowed, or NULL. */
+static struct blob *keep(struct store *s, struct slice key, struct slice value)
+{
+    struct blob *page = NULL;
+
+    if (key.data[0] != LAYOUT_PAGE) {
+        row_cache_put(s->rows, key, value);
+    } else if (layout_is_page_key(key)) {
+        pthread_mutex_lock(&s->lock);
+        page = page_cache_keep(s->pages, key, value);
+        pthread_mutex_unlock(&s->lock);
+    }
+    return page;
+}
+
+static void keep_value(struct store *s, struct slice key, struct store_value *v)
+{
+    struct blob *page =
+        v->bytes.size == v->size ? keep(s, key, v->bytes) : NULL;
+
+    if (page) {
+        store_value_release(v);
+        *v = value_of_page(page);
+    }
+}
+
 /* Does memory of our own decide? Sets `out` and `status` if so; else `b` may
  * have something all the same. */
 static bool get_from_memory(struct store *s, const struct store_view *view,
@@ -124,8 +158,15 @@ static bool get_from_memory(struct store *s, const struct store_view *view,
     *out = (struct store_value){0};
     *status = STATUS_OK;
     b->size = 0;
-    if (!view)
+    if (!view && layout_is_page_key(key)) {
+        struct blob *page = page_cache_get(s->pages, key);
+        if (page) {
+            *out = value_of_page(page);
+            return true;
+        }
+    } else if (!view) {
         row = row_cache_get(s->rows, key, &out->bytes, &out->rows);
+    }
     if (row != ROW_UNKNOWN) {
         *status = row == ROW_FOUND ? STATUS_OK : STATUS_NOT_FOUND;
         out->size = out->bytes.size;
@@ -137,8 +178,8 @@ static bool get_from_memory(struct store *s, const struct store_view *view,
     out->size = out->bytes.size;
     if (answer == TABLE_FOUND && b->size)
         begin_anew(out, slice_of(b->bytes, b->size), want);
-    if (answer == TABLE_FOUND && !view && out->bytes.size == out->size)
-        row_cache_put(s->rows, key, out->bytes);
+    if (answer == TABLE_FOUND && !view)
+        keep_value(s, key, out);
     return answer != TABLE_UNKNOWN;
 }
 
@@ -217,10 +258,11 @@ static enum status complete(struct store *s, const struct store_view *view,
             status = get_body(s, view, key, tier, begin, v);
         }
     }
-    if (status == STATUS_OK && v->size < ROW_BYTES_MAX)
+    if (status == STATUS_OK && v->size < ROW_BYTES_MAX &&
+        key.data[0] != LAYOUT_PAGE)
         atomic_fetch_add_explicit(&s->preload.misses, 1, memory_order_relaxed);
-    if (status == STATUS_OK && !view && v->bytes.size == v->size)
-        row_cache_put(s->rows, key, v->bytes);
+    if (status == STATUS_OK && !view)
+        keep_value(s, key, v);
     return status;
 }
 
@@ -230,7 +272,7 @@ static enum status not_found(struct store *s, const struct store_view *view,
 {
     if (b->size)
         return damaged(s, "a patched value is missing");
-    if (!view)
+    if (!view && key.data[0] != LAYOUT_PAGE)
         row_cache_put_absent(s->rows, key);
     return STATUS_NOT_FOUND;
 }
@@ -329,7 +371,7 @@ void store_keep_from(struct store *s, const struct store_base *base,
     same = base == s->base;
     pthread_mutex_unlock(&s->lock);
     if (!known && same)
-        row_cache_put(s->rows, key, value);
+        keep(s, key, value);
     store_value_release(&now);
 }
 

@@ -47,8 +47,8 @@ struct store_view *store_view_take(struct store *s)
         v = xcalloc(1, sizeof *v);
         atomic_init(&v->refs, 1);
         v->store = store_ref(s);
-        if (table_bytes(s->active))
-            v->active = table_view_take(store_table(s));
+        if (atomic_load(&s->active_bytes))
+            v->active = table_view_take(store_table_whole(s));
         if (s->immutable)
             v->immutable = table_view_ref(s->immutable_view);
         v->base = store_base_ref(s->base);

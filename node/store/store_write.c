@@ -5,14 +5,16 @@
  * at once (memory.h), but most sets have one key. So small sets are put off,
  * one behind the other, and go into the table together: when they are enough,
  * or when somebody wants to see it (store_table). Each set has the group
- * record; of these only the last one goes there. */
+ * record; of these only the last one goes there.
+ *
+ * Pages that come as blobs wait longer, in the page cache: until a view or a
+ * flush needs them (store_table_whole). */
 #include "node/store/store_private.h"
 
 enum {
     SET_SMALL_BYTES = 16 * 1024,
     PUT_OFF_BYTES = 128 * 1024, /* a millisecond of work */
     PUT_OFF_SHARE = 8,          /* of the table, which is what is counted */
-    NAMED_MAX = 16384,          /* pages of a range that is deleted */
 };
 
 /* The next records of a set, and the keys of users among them. */
@@ -40,10 +42,19 @@ static bool puts_group_record(const struct write_record *r)
            r->key.data[0] == LAYOUT_GROUP;
 }
 
+static bool puts_page(const struct write_record *r)
+{
+    return r->memory && layout_is_page_key(r->key) &&
+           r->value.size == r->memory->size &&
+           r->value.size <= PAGE_CACHE_BYTES_MAX;
+}
+
 static void put(struct table *t, const struct write_record *r)
 {
     switch (r->op) {
     case WRITE_PUT:
+        if (puts_page(r))
+            break;
         if (r->memory)
             table_put_far(t, r->key, r->value, r->memory);
         else
@@ -100,33 +111,37 @@ struct table *store_table(struct store *s)
     return s->active;
 }
 
-/* The row cache has no order. Some pages of one tree can be named, though: that
- * a collection goes shall not make all other keys slow. */
-static void forget_range(struct row_cache *rows, struct slice begin,
-                         struct slice end)
+static void put_page(void *arg, struct slice key, struct blob *page)
 {
-    const size_t tree = LAYOUT_OWNER_KEY_BYTES;
-    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
-
-    if (begin.size != sizeof key || end.size != sizeof key ||
-        begin.data[0] != LAYOUT_PAGE ||
-        memcmp(begin.data, end.data, tree) != 0 ||
-        get_be32(end.data + tree) - get_be32(begin.data + tree) > NAMED_MAX) {
-        row_cache_clear(rows);
-        return;
-    }
-    memcpy(key, begin.data, sizeof key);
-    while (memcmp(key, end.data, sizeof key) < 0) {
-        row_cache_remove(rows, slice_of(key, sizeof key));
-        put_be32(key + tree, get_be32(key + tree) + 1);
-    }
+    table_put_shared(arg, key, page);
 }
 
-/* The row cache and the counts know of a write at once. */
+struct table *store_table_whole(struct store *s)
+{
+    struct table *t = store_table(s); /* what was put off is older */
+
+    s->active_page_bytes += page_cache_dirty_bytes(s->pages);
+    page_cache_drain(s->pages, put_page, t);
+    store_account(s);
+    return t;
+}
+
+/* The row cache has no order; but that a collection goes shall not make all
+ * other keys slow. */
+static void forget_range(struct store *s, struct slice begin, struct slice end)
+{
+    page_cache_remove_range(s->pages, begin, end);
+    if (begin.data[0] != LAYOUT_PAGE || end.data[0] != LAYOUT_PAGE)
+        row_cache_clear(s->rows);
+}
+
+/* The caches and the counts know of a write at once. */
 static void note(struct store *s, const struct write_record *r)
 {
     if (r->op == WRITE_DELETE_RANGE)
-        forget_range(s->rows, r->key, r->value);
+        forget_range(s, r->key, r->value);
+    else if (layout_is_page_key(r->key))
+        page_cache_remove(s->pages, r->key);
     else if (r->op == WRITE_PUT)
         row_cache_write(s->rows, r->key, r->value);
     else
@@ -148,18 +163,38 @@ static void note(struct store *s, const struct write_record *r)
     }
 }
 
-static void note_all(struct store *s, const struct write_set *w)
+/* Gives the bytes of the pages that stay in their cache. */
+static size_t note_all(struct store *s, const struct write_set *w)
 {
     struct run run;
-    size_t at = 0;
+    size_t at = 0, pages = 0;
 
     row_cache_share(s->rows);
+    page_cache_tidy(s->pages);
     while (next_run(w, &at, &run)) {
         if (run.n_keys > 1)
             (void)row_cache_expect(s->rows, run.keys, run.n_keys);
-        for (unsigned i = 0; i < run.n; i++)
-            note(s, &run.v[i]);
+        for (unsigned i = 0; w->far && i < run.n; i++)
+            if (puts_page(&run.v[i]))
+                page_cache_expect(s->pages, run.v[i].key);
+        for (unsigned i = 0; i < run.n; i++) {
+            const struct write_record *r = &run.v[i];
+            if (puts_page(r)) {
+                page_cache_write(s->pages, r->key, r->memory);
+                pages += r->value.size;
+            } else {
+                note(s, r);
+            }
+        }
     }
+    return pages;
+}
+
+void store_tidy(struct store *s)
+{
+    pthread_mutex_lock(&s->lock);
+    page_cache_tidy(s->pages);
+    pthread_mutex_unlock(&s->lock);
 }
 
 static bool may_put_off(const struct store *s, const struct write_set *w)
@@ -174,6 +209,7 @@ enum status store_apply(struct store *s, const struct write_set *w)
 {
     struct store_view *old;
     enum status status;
+    size_t pages;
 
     if (!write_set_count(w))
         return STATUS_OK;
@@ -182,14 +218,14 @@ enum status store_apply(struct store *s, const struct write_set *w)
         return status;
     atomic_fetch_add_explicit(&s->env->applies, 1, memory_order_relaxed);
     pthread_mutex_lock(&s->lock);
-    note_all(s, w);
-    if (may_put_off(s, w)) {
+    pages = note_all(s, w);
+    if (!pages && may_put_off(s, w)) {
         write_set_append(&s->put_off, w);
     } else {
         fill(store_table(s), w);
         store_account(s);
     }
-    atomic_fetch_add(&s->unflushed_bytes, write_set_bytes(w));
+    atomic_fetch_add(&s->unflushed_bytes, write_set_bytes(w) - pages);
     old = s->view_now;
     s->view_now = NULL;
     pthread_mutex_unlock(&s->lock);

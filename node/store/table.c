@@ -297,13 +297,11 @@ void table_put(struct table *t, struct slice key, struct slice value)
     put(t, key, value, false);
 }
 
-void table_put_far(struct table *t, struct slice key, struct slice value,
-                   struct blob *memory)
+static void put_far(struct table *t, struct slice key, struct slice value)
 {
     struct table_node *leaf;
     unsigned at;
 
-    table_memory_hold(&t->memory, memory, value.size);
     reclaim(t);
     leaf = leaf_for(t, key);
     if (table_node_find(leaf, key, &at)) {
@@ -312,6 +310,19 @@ void table_put_far(struct table *t, struct slice key, struct slice value,
         table_node_insert(leaf, at, far_new(t, key, value));
         t->count++;
     }
+}
+
+void table_put_far(struct table *t, struct slice key, struct slice value,
+                   struct blob *memory)
+{
+    table_memory_hold(&t->memory, memory, value.size);
+    put_far(t, key, value);
+}
+
+void table_put_shared(struct table *t, struct slice key, struct blob *memory)
+{
+    table_memory_keep(&t->memory, memory);
+    put_far(t, key, blob_slice(memory));
 }
 
 void table_delete(struct table *t, struct slice key)

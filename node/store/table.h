@@ -63,6 +63,9 @@ void table_delete_once(struct table *t, struct slice key);
 void table_put_far(struct table *t, struct slice key, struct slice value,
                    struct blob *memory);
 
+/* The same for a value that is all of `memory`, and that the caller counts. */
+void table_put_shared(struct table *t, struct slice key, struct blob *memory);
+
 /* The value's first bytes become `begin`; the rest stays, wherever it lies. The
  * key is not deleted here. All patches of a value have the same size. */
 void table_patch(struct table *t, struct slice key, struct slice begin);

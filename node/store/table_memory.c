@@ -25,6 +25,8 @@ void table_memory_release(struct table_memory *m)
 
     for (struct table_foreign *f = m->foreign; f; f = f->next)
         blob_unref(f->blob);
+    for (struct table_foreign *f = m->kept; f; f = f->next)
+        blob_unref(f->blob);
     for (struct table_chunk *c = m->chunks; c; c = next) {
         next = c->next;
         free(c);
@@ -68,17 +70,31 @@ void *table_memory_take(struct table_memory *m, size_t size, size_t align)
     return p;
 }
 
+static struct table_foreign *foreign_add(struct table_memory *m,
+                                         struct table_foreign **list,
+                                         struct blob *blob)
+{
+    struct table_foreign *f =
+        table_memory_take(m, sizeof *f, _Alignof(struct table_foreign));
+
+    *f = (struct table_foreign){*list, blob_ref(blob), 0};
+    *list = f;
+    return f;
+}
+
+void table_memory_keep(struct table_memory *m, struct blob *blob)
+{
+    foreign_add(m, &m->kept, blob);
+}
+
 void table_memory_hold(struct table_memory *m, struct blob *blob, size_t used)
 {
     struct table_foreign *f = m->foreign;
 
     while (f && f->blob != blob)
         f = f->next;
-    if (!f) {
-        f = table_memory_take(m, sizeof *f, _Alignof(struct table_foreign));
-        *f = (struct table_foreign){m->foreign, blob_ref(blob), 0};
-        m->foreign = f;
-    }
+    if (!f)
+        f = foreign_add(m, &m->foreign, blob);
     used = MIN_OF(used, blob->size - f->used);
     f->used += used;
     m->bytes += used;

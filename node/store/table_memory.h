@@ -18,6 +18,7 @@ struct table_memory {
     struct table_chunk *chunks;
     uint8_t *at, *end;          /* what is free of the newest chunk */
     struct table_foreign *foreign; /* the newest first */
+    struct table_foreign *kept;
 };
 
 void table_memory_release(struct table_memory *m);
@@ -28,5 +29,7 @@ void *table_memory_take(struct table_memory *m, size_t size, size_t align);
 /* Have `blob` stay as long as this: takes a reference of its own. `used` bytes
  * of it count from now on; values may share some, so never more than it has. */
 void table_memory_hold(struct table_memory *m, struct blob *blob, size_t used);
+/* The same of one among very many, which is not counted. */
+void table_memory_keep(struct table_memory *m, struct blob *blob);
 
 #endif

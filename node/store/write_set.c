@@ -24,6 +24,9 @@ static void each_memory(const struct write_set *w, bool ref)
     struct write_record r;
     size_t at = 0;
 
+    while (w->far && write_set_next(w, &at, &r)) /* all come together */
+        __builtin_prefetch(r.memory);
+    at = 0;
     while (w->far && write_set_next(w, &at, &r)) {
         if (ref)
             blob_ref(r.memory);

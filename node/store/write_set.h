@@ -67,7 +67,7 @@ void write_set_delete_range(struct write_set *w, struct slice begin,
 /* The first bytes of the key's value become these, of which there are at most
  * WRITE_PATCH_BYTES_MAX; the rest stays. There is such a value, as of the
  * records before this one, and it is no shorter. A small write, however large
- * the value is. All patches of one value have the same size. */
+ * the value is. All patches of one value have the same size. Not of pages. */
 void write_set_patch(struct write_set *w, struct slice key,
                      struct slice begin);
 

@@ -12,6 +12,7 @@ void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
     struct sim_replica *r = cluster_replica(l->node, group);
     const struct mem_row *row;
     struct fetched f = {0};
+    struct blob *shared = NULL;
 
     if (!r || !r->open || r->unreadable ||
         cluster_odds(l->cluster, STREAM_STORE, 300))
@@ -24,7 +25,13 @@ void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
         f = (struct fetched){true, mem_row_value(row).size, mem_row_value(row)};
         f.record.size = fetch_given(f.size, want);
     }
-    found(with, &f);
+    /* As a real store does with the pages that it keeps. */
+    if (row && layout_is_page_key(key) && f.size <= FETCH_SMALL_BYTES) {
+        shared = blob_copy(f.record);
+        f.record = blob_slice(shared);
+    }
+    found(with, &f, shared);
+    blob_unref(shared);
 }
 
 static enum status read_row(void *arg, struct slice key, uint32_t want,

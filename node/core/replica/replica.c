@@ -23,7 +23,7 @@ struct replica *replica_new(struct shard *s, const struct replica_restore *o)
         machine_step_init(&r->apply.steps[i], rng_next(&s->rng));
         r->apply.steps[i].bytes_max = s->o.view_bytes_max;
         r->apply.steps[i].peek =
-            (struct peek){s->o.peek, s->o.peek_arg, r->group};
+            (struct peek){s->o.peek, s->o.peek_arg, r->group, s->o.peek_expect};
     }
     proposals_init(&r->proposals, s->o.entry_bytes_max);
     reads_init(&r->reads);

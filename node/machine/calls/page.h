@@ -3,8 +3,8 @@
  *   u8 level | u8 0 | u16 n | n x u16: where each ends | the strings | zeroes
  *
  * Ends count from the first string's beginning. No string is empty. Leaves have
- * level 0. The zeroes make up one of few sizes (page_padded), so that a store
- * can write a page that grows over itself; readers take any number of them.
+ * level 0. The zeroes of a packed one make up one of few sizes (page_padded):
+ * a store can write it over itself as it grows; readers take any number.
  *
  * Pure. Opening a page looks at its head only; each string is checked when it
  * is used, so damage costs nothing until it is met. */

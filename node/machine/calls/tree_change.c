@@ -4,8 +4,8 @@
 #include "proto/base/planted.h"
 
 enum {
-    /* A change at random costs its whole leaf, so those are small. Lists and
-     * streams change at their ends, where many changes share a write. */
+    /* A change at random copies all pages on its way, so those are small. Lists
+     * and streams change at their ends, where many changes share a write. */
     SMALL_BYTES = 1024,
     LARGE_BYTES = 4096,
     STRINGS_LEAST = 8, /* of a small leaf or an inner page that is split */
@@ -14,7 +14,7 @@ enum {
     STRING_BYTES_MAX = TREE_CHILD_BYTES + CELL_BYTES_MAX,
 };
 
-static uint32_t leaf_bytes(const struct tree *t)
+static uint32_t page_bytes(const struct tree *t)
 {
     return t->has ? SMALL_BYTES : LARGE_BYTES;
 }
@@ -23,26 +23,24 @@ static bool is_overfull(const struct tree *t, const struct page *p,
                         unsigned level)
 {
     if (level)
-        return p->used > LARGE_BYTES && p->n >= STRINGS_LEAST;
-    return (p->used > leaf_bytes(t) && p->n >= STRINGS_LEAST) ||
+        return p->used > page_bytes(t) && p->n >= STRINGS_LEAST;
+    return (p->used > page_bytes(t) && p->n >= STRINGS_LEAST) ||
            (p->used > LARGE_BYTES && p->n > 1) || p->n > STRINGS_MAX;
 }
 
 /* ---- one page ---- */
 
-/* Make it writable, with the size for `used` bytes. NULL: stopped. */
-static uint8_t *resize(struct tree *t, struct tree_step *s, size_t used)
+/* Make it writable, with that size. NULL: stopped. */
+static uint8_t *resize(struct tree *t, struct tree_step *s, size_t size)
 {
-    size_t size = page_padded(used), kept = MIN_OF(size, s->page.size);
+    size_t kept = MIN_OF(size, s->page.size);
     uint8_t *data;
 
-    if (used > PAGE_BYTES_MAX) /* of equal hashes */
+    if (size > PAGE_BYTES_MAX) /* of equal hashes */
         call_stop(t->pager->call, STATUS_TOO_LARGE);
     data = pager_write(t->pager, s->number, size, kept);
     if (!data)
         return NULL;
-    if (size > kept)
-        memset(data + kept, 0, size - kept);
     s->page.data = data;
     s->page.size = (uint32_t)size;
     return data;
@@ -62,14 +60,13 @@ static bool edit(struct tree *t, struct tree_step *s, uint32_t at,
         return false;
     if (!page_splice(&s->page, data, at, drop, string))
         return pager_damaged(t->pager);
-    return page_padded(used) == s->page.size || resize(t, s, used);
+    return used == s->page.size || resize(t, s, used);
 }
 
-/* An empty page with room for `used` bytes. NULL: stopped. */
+/* An empty page of that size. NULL: stopped. */
 static uint8_t *begin(struct tree *t, struct tree_step *s, unsigned level,
-                      size_t used)
+                      size_t size)
 {
-    size_t size = page_padded(used);
     uint8_t *data;
 
     *s = (struct tree_step){.number = pager_take(t->pager)};
@@ -243,9 +240,9 @@ static void note_thin(struct tree *t, const struct tree_path *path)
     struct tree_child other;
     uint32_t few;
 
-    if (t->height < 2 || leaf->used > leaf_bytes(t) / 4)
+    if (t->height < 2 || leaf->used > page_bytes(t) / 4)
         return;
-    few = MIN_OF(leaf_bytes(t) * leaf->n / leaf->used, (uint32_t)STRINGS_MAX);
+    few = MIN_OF(page_bytes(t) * leaf->n / leaf->used, (uint32_t)STRINGS_MAX);
     few -= few / 4;
     for (uint32_t i = s->at ? s->at - 1 : 1; i <= s->at + 1; i += 2) {
         if (i >= s->page.n || !tree_child(t, &s->page, i, &other) ||
@@ -358,7 +355,7 @@ static bool join(struct tree *t, struct tree_step *parent,
     if (a->number == b->number)
         return pager_damaged(t->pager);
     used = left.page.used + right.used - PAGE_HEAD_BYTES;
-    data = used <= leaf_bytes(t) ? resize(t, &left, used) : NULL;
+    data = used <= page_bytes(t) ? resize(t, &left, used) : NULL;
     if (!data)
         return false;
     if (!page_append(&left.page, data, &right, 0))

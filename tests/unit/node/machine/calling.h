@@ -20,7 +20,7 @@ static inline void peek_all(void *arg, uint32_t group UNUSED, struct slice key,
         f = (struct fetched){true, mem_row_value(row).size, mem_row_value(row)};
         f.record.size = fetch_given(f.size, want);
     }
-    found(with, &f);
+    found(with, &f, NULL);
 }
 
 static inline int rig_setup(void **state)

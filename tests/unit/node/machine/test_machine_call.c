@@ -10,7 +10,7 @@ static void what_is_in_memory_takes_no_round(void **state)
 {
     struct rig *r = *state;
 
-    r->step.peek = (struct peek){peek_all, r, 1};
+    r->step.peek = (struct peek){peek_all, r, 1, NULL};
     assert_string_equal(rig_many(r, "SADD s", 5000, 8), "5000");
     says("SADD s x", "1");
     assert_int_equal(r->results[0].version, rig_version(r, 0));
@@ -255,8 +255,8 @@ static void replicas_agree_whatever_they_have_in_memory(void **state UNUSED)
 
     for (unsigned i = 0; i < 3; i++)
         rig_init(&v[i], i);
-    v[1].step.peek = (struct peek){peek_all, &v[1], 1};
-    v[2].step.peek = (struct peek){peek_some, &v[2], 1};
+    v[1].step.peek = (struct peek){peek_all, &v[1], 1, NULL};
+    v[2].step.peek = (struct peek){peek_some, &v[2], 1, NULL};
     for (unsigned step = 0; step < 400; step++) {
         uint64_t told = 0;
         for (unsigned i = 0; i < 3 && (step == 200 || step == 300); i++)

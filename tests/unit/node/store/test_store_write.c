@@ -159,35 +159,6 @@ static void a_table_of_which_nothing_is_left_is_flushed(void **state)
 #define WITH_STORE(t) \
     cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
 
-static enum row_answer cached(struct store *s, struct slice key)
-{
-    struct row_segment *pin = NULL;
-    struct slice value;
-    enum row_answer answer = row_cache_get(s->rows, key, &value, &pin);
-
-    if (answer == ROW_FOUND)
-        row_segment_unref(pin);
-    return answer;
-}
-
-/* A collection that goes would make all other keys slow, or leave rows. */
-static void a_range_of_pages_leaves_other_rows(void **state)
-{
-    struct store *s = ((struct fixture *)*state)->store;
-    uint8_t a[LAYOUT_PAGE_KEY_BYTES], b[LAYOUT_PAGE_KEY_BYTES];
-    struct write_set w = {0};
-
-    for (uint32_t page = 0; page < 400; page++)
-        row_cache_put(s->rows, layout_page_key(a, 0, 7, page), slice_str("v"));
-    write_set_delete_range(&w, layout_page_key(a, 0, 7, 10),
-                           layout_page_key(b, 0, 7, 300));
-    assert_int_equal(store_apply(s, &w), STATUS_OK);
-    for (uint32_t page = 0; page < 400; page++)
-        assert_int_equal(cached(s, layout_page_key(a, 0, 7, page)),
-                         page >= 10 && page < 300 ? ROW_UNKNOWN : ROW_FOUND);
-    write_set_release(&w);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,8 +169,6 @@ int main(void)
         WITH_STORE(what_is_deleted_once_is_gone_wherever_it_was),
         WITH_STORE(what_is_deleted_once_is_not_kept_for_a_worker),
         WITH_STORE(a_table_of_which_nothing_is_left_is_flushed),
-        cmocka_unit_test_setup_teardown(a_range_of_pages_leaves_other_rows,
-                                        fixture_setup, fixture_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,196 @@
+/* test_store_pages.c - pages that wait in their cache are as good as any other
+ * record: for gets, views, flushes and budgets. */
+#include "tests/unit/node/store/fixture.h"
+
+#include "node/store/store_private.h"
+#include "proto/base/rng.h"
+
+enum { PAGES = 150, KIB = 1024, MIB = 1024 * KIB };
+
+/* The last two are good at a time. */
+static struct slice key(uint32_t page)
+{
+    static uint8_t room[2][LAYOUT_PAGE_KEY_BYTES];
+    static unsigned turn;
+
+    return layout_page_key(room[turn++ % 2], 0, 7, page);
+}
+
+static void add_page(struct write_set *w, uint32_t page, uint32_t mark,
+                     size_t size, bool shared)
+{
+    struct blob *b = blob_new(size);
+
+    memset(b->data, 0, size);
+    put_u32(b->data, mark);
+    if (shared)
+        write_set_put_far(w, key(page), blob_slice(b), b);
+    else
+        write_set_put(w, key(page), blob_slice(b));
+    blob_unref(b);
+}
+
+static void apply(struct store *s, struct write_set *w)
+{
+    assert_int_equal(store_apply(s, w), STATUS_OK);
+    write_set_release(w);
+}
+
+/* 0: there is none. */
+static uint32_t mark_of(struct store *s, const struct store_view *view,
+                        uint32_t page)
+{
+    struct store_value v;
+    enum status st = store_get(s, view, key(page), STORE_ANY, &v);
+    uint32_t mark = st == STATUS_OK ? get_u32(v.bytes.data) : 0;
+
+    assert_true(st == STATUS_OK || st == STATUS_NOT_FOUND);
+    store_value_release(&v);
+    return mark;
+}
+
+static void assert_all(struct store *s, const struct store_view *view,
+                       const uint32_t *marks)
+{
+    for (uint32_t i = 0; i < PAGES; i++)
+        assert_int_equal(mark_of(s, view, i), marks[i]);
+}
+
+static void add_random(struct write_set *w, struct rng *rng, uint32_t *marks,
+                       uint32_t mark)
+{
+    uint32_t page = (uint32_t)rng_below(rng, PAGES), end = page + 1;
+    uint64_t what = rng_below(rng, 100);
+
+    if (what < 85) { /* as calls do, as a move does, and too large */
+        add_page(w, page, mark, what < 80 ? 100 : 9 * KIB, what % 8);
+        marks[page] = mark;
+        return;
+    }
+    if (what < 98) {
+        write_set_delete(w, key(page));
+    } else {
+        end += (uint32_t)rng_below(rng, PAGES - page);
+        write_set_delete_range(w, key(page), key(end));
+    }
+    memset(marks + page, 0, (end - page) * sizeof *marks);
+}
+
+/* An acknowledged change would be missed by a read, a backup or a start. */
+static void random_histories_agree_with_an_array(void **state)
+{
+    struct fixture *f = *state;
+    uint32_t now[PAGES] = {0}, seen[PAGES], flushed[PAGES] = {0}, mark = 0;
+    struct store_view *view = NULL;
+    struct rng rng;
+
+    rng_init(&rng, 3);
+    for (unsigned round = 0; round < 4000; round++) {
+        uint32_t page = (uint32_t)rng_below(&rng, PAGES);
+        uint64_t what = rng_below(&rng, 1000);
+        struct write_set w = {0};
+
+        for (uint64_t n = rng_below(&rng, 4); n; n--)
+            add_random(&w, &rng, now, ++mark);
+        apply(f->store, &w);
+        assert_int_equal(mark_of(f->store, NULL, page), now[page]);
+        if (what < 30 && view) {
+            assert_all(f->store, view, seen);
+            store_view_unref(view);
+            view = NULL;
+        } else if (what < 30) {
+            view = store_view_take(f->store);
+            memcpy(seen, now, sizeof now);
+        } else if (what < 34) {
+            assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+            memcpy(flushed, now, sizeof now);
+        } else if (what < 37 && !view) {
+            fixture_reopen(f);
+            memcpy(now, flushed, sizeof now);
+            assert_all(f->store, NULL, now);
+        }
+    }
+    store_view_unref(view);
+}
+
+static void a_page_is_not_copied(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    struct blob *page = blob_copy(slice_str("some page"));
+    struct write_set w = {0};
+    struct store_value v;
+
+    write_set_put_far(&w, key(1), blob_slice(page), page);
+    apply(s, &w);
+    assert_int_equal(store_get(s, NULL, key(1), STORE_OWN, &v), STATUS_OK);
+    assert_ptr_equal(v.page, page);
+    store_value_release(&v);
+    add_page(&w, 1, 5, 100, true);
+    apply(s, &w);
+    assert_int_equal(atomic_load(&page->refs), 1); /* and nobody keeps it */
+    blob_unref(page);
+}
+
+/* Else a large sorted set would be flushed over and over, or without bound. */
+static void pages_count_for_the_node_alone(void **state UNUSED)
+{
+    struct write_set w = {0};
+    struct store_stats stats;
+    struct fixture f;
+    uint32_t n = 0;
+
+    fixture_init(&f, &(struct store_env_options){
+        .group_flush_bytes = MIB, .node_flush_bytes = (uint64_t)8 * MIB});
+    fixture_open(&f);
+    for (uint32_t i = 0; i < 20000; i++) {
+        add_page(&w, i % 4000, i, KIB, true);
+        apply(f.store, &w);
+    }
+    store_view_unref(store_view_take(f.store));
+    assert_false(store_flush_wanted(f.store));
+    for (; !store_flush_wanted(f.store); n++) {
+        add_page(&w, n, n, KIB, true);
+        apply(f.store, &w);
+    }
+    assert_in_range(n, 3000, 4200);
+    for (; n < 20000; n++) {
+        add_page(&w, n, n, KIB, true);
+        if (store_apply(f.store, &w) == STATUS_STALLED)
+            break;
+        write_set_clear(&w);
+    }
+    assert_in_range(n, 10000, 12400);
+    assert_int_equal(store_flush_wait(f.store), STATUS_OK);
+    store_stats(f.store, &stats);
+    assert_int_equal(stats.memtable_bytes, 0);
+    write_set_release(&w);
+    fixture_release(&f);
+}
+
+/* A collection that goes would make all other keys slow. */
+static void a_range_of_pages_leaves_other_rows(void **state)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    struct write_set w = {0};
+
+    put(s, "d-key", "v");
+    expect(s, NULL, "d-key", "v");
+    write_set_delete_range(&w, key(0), key(UINT32_MAX));
+    apply(s, &w);
+    assert_int_equal(row_cache_count(s->rows), 1);
+}
+
+#define WITH_STORE(t) \
+    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_STORE(random_histories_agree_with_an_array),
+        WITH_STORE(a_page_is_not_copied),
+        cmocka_unit_test(pages_count_for_the_node_alone),
+        WITH_STORE(a_range_of_pages_leaves_other_rows),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
