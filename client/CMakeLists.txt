@@ -15,7 +15,7 @@ set(client_sources status.c options.c order.c retry.c routes.c request.c link.c
   map_fetch.c client.c session.c wait.c environment.c
   operate.c transact.c batch.c lock.c election.c keyspace.c)
 
-list(APPEND client_sources login.c run.c answer.c)
+list(APPEND client_sources login.c run.c pieces.c answer.c)
 
 # Scans and watches.
 list(APPEND client_sources cursor.c merge.c flow.c scan.c scan_tools.c

@@ -18,6 +18,13 @@
  * Commands that wait (BLPOP and its kin), MULTI, EVALSHA and messages are the
  * Redis listener's alone.
  *
+ * A command that reads a collection, or a range of one, may answer up to 1 GiB,
+ * all of one moment; an element counts 5 bytes more than it has, a score 9. The
+ * struct coat_answer takes about 60 bytes more for each. Above 4 MiB the answer
+ * is fetched in pieces, and the timeout is that of each. If the leader changes
+ * meanwhile it is read anew; the third time that is COAT_UNAVAILABLE. Other
+ * answers have at most 16 MiB.
+ *
  * Other functions see such a key as one: they delete it, let it expire, list it
  * and watch it. Those that want its value end COAT_WRONG_TYPE. */
 #ifndef CLIENT_COATCHECK_RUN_H

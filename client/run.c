@@ -2,7 +2,10 @@
 #include <stdlib.h>
 
 #include "client/operate.h"
+#include "client/pieces.h"
 #include "proto/eval.h"
+
+enum { RUN_ANSWER_MAX = 1 << 30 }; /* as coatcheck_run.h says */
 
 static const char wrong_number[] = "wrong number of arguments for this command";
 
@@ -56,7 +59,12 @@ static enum coat_status submit(struct coat_client *c, struct slice *words,
     enum coat_status rv;
 
     c->why = encode(words, n, (uint32_t)rng_next(&c->rng), &value, &o);
-    rv = c->why ? COAT_INVALID : operate_submit(c, &o, how, on_reply, user);
+    if (c->why)
+        rv = COAT_INVALID;
+    else if (o.op == OP_LOOK)
+        rv = pieces_submit(c, &o, how, RUN_ANSWER_MAX, on_reply, user);
+    else
+        rv = operate_submit(c, &o, how, on_reply, user);
     buf_release(&value);
     return rv;
 }

@@ -11,7 +11,7 @@ add_library(coat_shell STATIC shell/node.c shell/lines.c shell/loop.c
   shell/walfiles.c shell/walopen.c shell/disk.c shell/logread.c
   shell/log_trim.c shell/stores.c shell/fetched.c shell/expiry_scan.c shell/verify.c
   shell/usage.c shell/memory_share.c shell/scans.c shell/copies.c shell/checkpoints.c
-  shell/installs.c shell/halves.c shell/looks.c
+  shell/installs.c shell/halves.c shell/looks.c shell/bookmarks.c
   shell/background.c shell/pace.c shell/heed.c shell/failpoint.c shell/links.c
   shell/doubt.c shell/heal.c shell/greet.c shell/items.c shell/start.c
   shell/owner.c shell/relics.c shell/replicas.c
@@ -69,7 +69,7 @@ target_sources(coat_front PRIVATE front/redis/redis.c front/redis/cmd.c
   front/redis/info.c front/redis/cluster.c front/redis/stopping.c)
 target_sources(coat_front PRIVATE front/redis/answer.c front/redis/call.c
   front/redis/multi.c front/redis/watch.c front/redis/redis_texts.c
-  front/redis/tuning.c)
+  front/redis/tuning.c front/redis/pieces.c)
 # Messages, and commands that block.
 target_sources(coat_front PRIVATE front/redis/channels.c front/redis/question.c
   front/redis/everywhere.c front/redis/publish.c front/redis/pubsub.c

@@ -44,18 +44,17 @@ void answer_text(struct buf *out, enum answer_kind kind, struct slice text)
     buf_append(out, text.data, text.size);
 }
 
-/* Each item has a byte at least: a count beyond what is left is a lie. */
 static enum status read_count(struct reader *r, unsigned each, uint32_t *out)
 {
     uint64_t n = (uint64_t)reader_u32(r) * each;
 
-    if (r->failed || n > reader_left(r) || n > UINT32_MAX)
+    if (r->failed || n > UINT32_MAX)
         return STATUS_BAD_MESSAGE;
     *out = (uint32_t)n;
     return STATUS_OK;
 }
 
-enum status answer_read(struct reader *r, struct answer_item *out)
+enum status answer_read_in_piece(struct reader *r, struct answer_item *out)
 {
     uint64_t bits;
 
@@ -90,6 +89,14 @@ enum status answer_read(struct reader *r, struct answer_item *out)
         return STATUS_BAD_MESSAGE;
     }
     return r->failed ? STATUS_BAD_MESSAGE : STATUS_OK;
+}
+
+/* Each item has a byte at least: a count beyond what is left is a lie. */
+enum status answer_read(struct reader *r, struct answer_item *out)
+{
+    enum status st = answer_read_in_piece(r, out);
+
+    return st == STATUS_OK && out->n > reader_left(r) ? STATUS_BAD_MESSAGE : st;
 }
 
 enum status answer_skip(struct reader *r)

@@ -88,6 +88,10 @@ struct answer_item {
 
 /* The next item, without those inside of it. BAD_MESSAGE */
 MUST_CHECK enum status answer_read(struct reader *r, struct answer_item *out);
+/* The same where those may be in later pieces (pieces.h): `n` is not checked
+ * against what is left. */
+MUST_CHECK enum status answer_read_in_piece(struct reader *r,
+                                            struct answer_item *out);
 /* Pass over the next item and all inside of it. BAD_MESSAGE, also if it is
  * deeper than ANSWER_DEPTH_MAX. */
 MUST_CHECK enum status answer_skip(struct reader *r);

@@ -171,5 +171,10 @@ static enum status check_exec(const struct operation *o, const char **why)
 
 enum status call_check(const struct operation *o, const char **why)
 {
+    if (o->flags & OPERATION_PIECES ? o->flags & OPERATION_STALE
+                                    : o->flags & OPERATION_IF_VERSION) {
+        *why = "stale pieces, or a cursor without pieces";
+        return STATUS_INVALID;
+    }
     return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, why);
 }

@@ -12,6 +12,8 @@
  * reply's version is the command's if it changed something. Other statuses are
  * those of any operation, and CROSS_GROUP, QUOTA, TOO_LARGE.
  *
+ * The answer to a LOOK may come in pieces: pieces.h.
+ *
  * A call that blocks in Redis does not here: it answers as inside of MULTI.
  *
  * Pure; any thread. */

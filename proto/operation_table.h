@@ -30,8 +30,9 @@ enum operation_flag {
     OPERATION_EXPIRE_LT = 1u << 13,  /* ... an earlier one */
     OPERATION_META = 1u << 14,       /* GET: without the value */
     OPERATION_STALE = 1u << 15,      /* GET, SCAN, LOOK: any replica's state*/
+    OPERATION_PIECES = 1u << 16,     /* LOOK: pieces.h */
 };
-enum { OPERATION_FLAGS_ALL = (1u << 16) - 1 };
+enum { OPERATION_FLAGS_ALL = (1u << 17) - 1 };
 
 /* Sets of them that operations take. */
 enum {
@@ -165,7 +166,7 @@ enum operation_since {
       call_check)                                                              \
     X(LOOK, 36, SINCE_5,                                                       \
       KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,       \
-      OPERATION_STALE, call_check)                                             \
+      OPERATION_STALE | OPERATION_PIECES | OPERATION_IF_VERSION, call_check)   \
     /* several of them at one moment: exec.h */                                \
     X(EXEC, 37, SINCE_5, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_PARTS,   \
       0, call_check)                                                           \

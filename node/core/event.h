@@ -218,6 +218,7 @@ struct event {
             size_t size;         /* ... and that of the whole one; 0: it is */
             /* Of a look: `record` is its answer; `status` is as of shard_look()
              * and look_run(), IO_ERROR if the store could not be read. */
+            uint64_t asked, next; /* of a piece of it: cursors, proto/pieces.h*/
         } read;
         struct {
             uint64_t token;

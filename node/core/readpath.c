@@ -322,7 +322,8 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
                       struct effects *fx)
 {
     const struct reply reply = {.has_value = true, .value = e->read.record,
-                                .clock = x->clock_ms};
+                                .clock = x->clock_ms, .version = e->read.next,
+                                .argument = e->read.asked};
     enum status st = e->read.status;
 
     if (st == STATUS_NO_KEYSPACE)

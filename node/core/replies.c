@@ -19,8 +19,8 @@ enum { VALUE_SMALL = 64 }; /* a value that is no burden to a peer */
 
 /* The limits of calls/look.c and host.h. */
 static const char look_too_large[] =
-    "a reply has at most 16 MiB, made of at most 256 MiB: ask for ranges, or "
-    "scan";
+    "a reply that does not come in pieces has at most 16 MiB, made of at most "
+    "256 MiB: ask for ranges, or scan";
 static const char call_too_large[] =
     "a write touches at most 8192 pages of 1 KiB, a transaction 131072 and 128 "
     "MiB, and a reply has at most 16 MiB: do it in pieces";

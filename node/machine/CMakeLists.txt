@@ -34,7 +34,7 @@ target_sources(coat_machine PRIVATE calls/number.c calls/words.c
 target_sources(coat_machine PRIVATE calls/page.c calls/pager.c calls/tree.c
   calls/tree_change.c calls/packed.c calls/paged.c calls/collection.c
   calls/extended.c calls/type_hash.c calls/type_set.c calls/type_list.c
-  calls/type_members.c)
+  calls/type_members.c calls/piece.c)
 
 # ... sorted sets and streams.
 target_sources(coat_machine PRIVATE calls/type_zset.c calls/zset_range.c

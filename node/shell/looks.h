@@ -1,10 +1,13 @@
 /* looks.h - calls that only read (node/machine/calls/look.h): on the loop what
- * is little and in memory, else by a worker on one view. */
+ * is little and in memory, else by a worker on one view. That is kept if the
+ * answer comes in pieces (proto/pieces.h). */
 #ifndef NODE_SHELL_LOOKS_H
 #define NODE_SHELL_LOOKS_H
 
 #include "node/machine/calls/look.h"
+#include "node/shell/bookmarks.h"
 #include "node/shell/near.h"
+#include "proto/base/rng.h"
 
 struct effect;
 struct loop;
@@ -26,8 +29,19 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
 /* Before the view is given back. */
 void store_reader_release(struct store_reader *r);
 
+/* A loop's. */
+struct looks {
+    struct looker looker;
+    struct bookmarks bookmarks;
+    struct rng rng;
+};
+
+void looks_init(struct looks *k);
+void looks_release(struct looks *k);
 /* Carry out an EFFECT_READ that is a look; `store` may be NULL. */
-void looks_run(struct loop *l, struct looker *k, struct near *near,
+void looks_run(struct loop *l, struct looks *k, struct near *near,
                struct store *store, const struct effect *e);
+/* Now and then: let go the views that are kept no longer. */
+void looks_tick(struct loop *l, struct looks *k);
 
 #endif

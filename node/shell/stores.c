@@ -39,7 +39,7 @@ struct stores {
     unsigned n_slots, cap;
     struct near near;
     struct ahead ahead;
-    struct looker looker;
+    struct looks looks;
 };
 
 struct stores *stores_new(struct loop *l)
@@ -47,7 +47,7 @@ struct stores *stores_new(struct loop *l)
     struct stores *s = xcalloc(1, sizeof *s);
 
     s->l = l;
-    s->looker.seed = uv_hrtime() ^ (uintptr_t)s;
+    looks_init(&s->looks);
     return s;
 }
 
@@ -320,7 +320,7 @@ void stores_read(struct loop *l, const struct effect *e)
     struct event done = {.type = EVENT_READ}; /* the time is as it was */
 
     if (e->read.look) {
-        looks_run(l, &l->stores->looker, &l->stores->near, store, e);
+        looks_run(l, &l->stores->looks, &l->stores->near, store, e);
         return;
     }
     done.read.token = e->read.token;
@@ -555,6 +555,7 @@ void stores_tick(struct loop *l)
     enum { SECOND_TICKS = 10, PRELOAD_TICKS = 5, TIDY_TICKS = 5 };
     struct stores *s = l->stores;
 
+    looks_tick(l, &s->looks);
     for (unsigned i = 0; l->ticks % SECOND_TICKS == 0 && i < s->n_slots; i++)
         reclaim(l, &s->v[i]);
     for (unsigned i = 0; i < s->n_slots; i++) {
@@ -611,10 +612,10 @@ void stores_close(struct loop *l)
 {
     struct stores *s = l->stores;
 
+    looks_release(&s->looks);
     stores_flush_all(l);
     for (unsigned i = 0; i < s->n_slots; i++)
         store_close(s->v[i].store);
-    looker_release(&s->looker);
     free(s->v);
     free(s);
     l->stores = NULL;

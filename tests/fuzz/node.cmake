@@ -15,6 +15,9 @@ coat_fuzz(fuzz_question SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_question.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/question.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/channels.c
   LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/question)
+coat_fuzz(fuzz_pieces SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_pieces.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/answer.c
+  LIBS coat_rpc coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/pieces)
 # Scripts, and what their libraries parse.
 coat_fuzz(fuzz_script SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_script.c
   LIBS coat_theatre CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/script)

@@ -105,39 +105,53 @@ static void write_item(struct buf *out, unsigned protocol,
     }
 }
 
-static bool write_whole(struct buf *out, unsigned protocol, struct reader *r)
+/* At least one; until the answer ends, or `r`. */
+static bool write_items(struct buf *out, unsigned protocol,
+                        struct redis_writing *w, struct reader *r)
 {
-    struct {
-        uint32_t left;
-        bool pairs; /* each is an array of its own */
-    } open[ANSWER_DEPTH_MAX + 1];
     struct answer_item item;
-    unsigned depth = 0;
+    unsigned depth = w->depth;
 
     do {
-        if (answer_read(r, &item) != STATUS_OK ||
+        if (answer_read_in_piece(r, &item) != STATUS_OK ||
             (item.n && depth == ANSWER_DEPTH_MAX))
             return false;
-        if (depth && open[depth].left-- % 2 == 0 && open[depth].pairs)
+        if (depth && w->open[depth].left-- % 2 == 0 && w->open[depth].pairs)
             resp_array(out, 2);
         write_item(out, protocol, &item);
         if (item.n) {
-            open[++depth].left = item.n;
-            open[depth].pairs =
+            w->open[++depth].left = item.n;
+            w->open[depth].pairs =
                 item.kind == (protocol < 3 ? ANSWER_KEYED : ANSWER_PAIRS);
         }
-        while (depth && !open[depth].left)
+        while (depth && !w->open[depth].left)
             depth--;
-    } while (depth);
+    } while (depth && reader_left(r));
+    w->depth = depth;
     return true;
+}
+
+bool redis_write_piece(struct buf *out, unsigned protocol,
+                       struct redis_writing *w, struct slice piece, bool last)
+{
+    struct reader r = reader_of(piece);
+    size_t before = out->size;
+
+    if (write_items(out, protocol, w, &r) && !reader_left(&r) &&
+        last == !w->depth)
+        return true;
+    out->size = before;
+    return false;
 }
 
 void redis_write_next_answer(struct buf *out, unsigned protocol,
                              struct reader *r)
 {
     size_t before = out->size;
+    struct redis_writing w;
 
-    if (write_whole(out, protocol, r))
+    w.depth = 0;
+    if (write_items(out, protocol, &w, r) && !w.depth)
         return;
     out->size = before;
     r->failed = true;

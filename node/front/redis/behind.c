@@ -11,7 +11,7 @@
 static bool is_out(const struct redis_cmd *cmd)
 {
     if (cmd->done || !cmd->part_of)
-        return !cmd->done && !cmd->is_retrying && !cmd->follows;
+        return !cmd->done && !cmd->is_retrying && !cmd->follows && !cmd->waits;
     return cmd->issued - cmd->answered > cmd->n_again;
 }
 

@@ -220,6 +220,8 @@ void redis_call(struct redis_cmd *cmd, const struct redis_args *a)
     bool keys = redis_call_operation_of(cmd->client, cmd->what, a, &cmd->op);
     const char *error = redis_call_too_large(&cmd->op);
 
+    if (cmd->op.op == OP_LOOK)
+        cmd->op.flags |= OPERATION_PIECES;
     if (error)
         redis_fail(cmd, error);
     else if (keys)

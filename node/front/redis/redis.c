@@ -12,6 +12,7 @@
 #include "node/front/redis/cursor.h"
 #include "node/front/redis/messages.h"
 #include "node/front/redis/multi.h"
+#include "node/front/redis/pieces.h"
 #include "node/front/redis/script.h"
 #include "proto/base/log.h"
 #include "proto/slot.h"
@@ -501,6 +502,7 @@ static void *make(struct loop *l)
     TAILQ_INIT(&d->retrying);
     TAILQ_INIT(&d->holding);
     TAILQ_INIT(&d->blocks);
+    TAILQ_INIT(&d->pieces);
     channels_init(&d->channels, d->seed);
     d->publishing = redis_publishing_new();
     d->everywhere = redis_everywhere_new(rng_next(&d->rng));
@@ -549,6 +551,7 @@ static void turn(struct loop *l)
     struct redis *d = redis_of(l);
 
     redis_turn(l);
+    redis_pieces_turn(d);
     redis_take_leave(d);
     redis_block_turn(d);
     redis_notify_turn(d);
@@ -559,7 +562,8 @@ static void turn(struct loop *l)
 
 static bool wants_turn(const struct loop *l)
 {
-    return redis_of(l)->hurry || redis_wants_turn(l);
+    return redis_of(l)->hurry || redis_wants_turn(l) ||
+           redis_pieces_want_turn(redis_of(l));
 }
 
 static void tick(struct loop *l)

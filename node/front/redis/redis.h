@@ -294,6 +294,7 @@ struct redis_cmd {
     bool done, is_retrying, issuing, is_read;
     bool follows;                       /* the SET before it: string.c */
     bool muted;                         /* its reply goes nowhere */
+    bool waits;                         /* to ask for a piece: pieces.h */
     uint64_t seen;                      /* client->seen when it began */
     uint64_t buckets;
     instant begun;
@@ -408,6 +409,7 @@ struct redis {
     LIST_HEAD(, notify_job) notify_jobs;
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
+    TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
     unsigned hurry;         /* turns that are wanted at once */
     uint64_t round;         /* of asking again */
     size_t looked;          /* at so many keys in this round */

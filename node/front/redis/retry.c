@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/pieces.h"
 #include "node/front/redis/script.h"
 
 enum {
@@ -127,6 +128,8 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
     struct operation_reply r = *answer;
     struct buf *out;
 
+    if (cmd->op.flags & OPERATION_PIECES && redis_pieces_take(cmd, answer))
+        return;
     r.status = redis_outcome(w, answer);
     if (w && identity_is_decided(answer->status, answer->clock))
         identity_answered(w->by, &w->id, answer->status);

@@ -25,6 +25,7 @@
 #include "proto/deed.h"
 
 struct call;
+struct call_piece;
 struct collection;
 
 enum {
@@ -91,6 +92,7 @@ struct call {
     bool failed;               /* its answer is an error */
     struct arena memory;
     struct collection *opened; /* collection.c's list */
+    struct call_piece *piece;  /* of its answer: piece.h; NULL: all of it */
 };
 
 typedef void call_function(struct call *c);
@@ -104,6 +106,12 @@ typedef void call_function(struct call *c);
 MUST_CHECK enum status call_run(const struct call_host *host, void *on,
                                 const struct call_words *w, uint32_t chance,
                                 uint64_t clock_ms, struct buf *out);
+/* The same of a LOOK of whose answer only `piece` is wanted, unless NULL. */
+MUST_CHECK enum status call_run_piece(const struct call_host *host, void *on,
+                                      const struct call_words *w,
+                                      uint32_t chance, uint64_t clock_ms,
+                                      struct call_piece *piece,
+                                      struct buf *out);
 
 /* ---- for the functions of calls: call.c ---- */
 

@@ -424,7 +424,7 @@ enum status draft_run(struct draft *d, const struct call_words *w,
     d->call++;
     d->pages = 0;
     d->changed = NULL;
-    st = call_run(&host, d, w, chance, clock_ms, out);
+    st = call_run_piece(&host, d, w, chance, clock_ms, d->setup.piece, out);
     for (; st != STATUS_OK && d->changed; d->changed = d->changed->next_changed)
         d->changed->now = d->changed->before;
     return st;

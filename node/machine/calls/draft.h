@@ -31,6 +31,7 @@ struct draft_setup {
     uint64_t seed;      /* of its table: clients choose the keys */
     size_t bytes_max;   /* that it holds; beyond: TOO_LARGE */
     uint64_t pages_max; /* that one call reads or writes; the same */
+    struct call_piece *piece; /* as call_run_piece() takes it */
 };
 
 struct draft;

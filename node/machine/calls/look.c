@@ -1,6 +1,7 @@
 /* look.c - see look.h. */
 #include "node/machine/calls/look.h"
 
+#include "node/machine/calls/piece.h"
 #include "proto/call_check.h"
 #include "proto/slot.h"
 
@@ -83,11 +84,16 @@ static void seen(void *arg, struct slice key, uint64_t version,
 static enum status run(struct looker *k, const struct looking *x,
                        uint64_t clock_ms)
 {
+    struct call_piece *piece = x->l->piece;
     enum status st;
 
     buf_clear(&k->answer);
     st = draft_run(k->draft, x->w, call_chance_of(&x->l->operation), clock_ms,
                    &k->answer);
+    if (piece && st == STATUS_OK)
+        piece_trim(piece, &k->answer);
+    else if (piece)
+        piece->next = 0;
     return st == STATUS_NOT_MET ? STATUS_OK : st;
 }
 
@@ -100,7 +106,7 @@ enum status look_run(struct looker *k, const struct look *l,
     struct looking x = {.l = l, .w = &w, .read = read, .arg = arg};
     const struct draft_setup setup = {
         .read = read_record, .owns = owns, .seen = seen, .arg = &x,
-        .keyspace = l->keyspace, .seed = k->seed,
+        .keyspace = l->keyspace, .seed = k->seed, .piece = l->piece,
         .bytes_max = loop ? LOOP_BYTES : WORKER_BYTES,
         .pages_max = loop ? LOOP_PAGES : WORKER_PAGES};
     enum status st;

@@ -14,6 +14,7 @@ struct look {
     uint64_t now_ms;       /* times that are left are told as of this */
     const uint8_t *slots;  /* the group's, a bit each */
     const uint8_t *frozen; /* those that may be soon again; or NULL */
+    struct call_piece *piece; /* only this of the answer (piece.h); or NULL */
 };
 
 enum look_where {
@@ -33,7 +34,7 @@ void looker_release(struct looker *k);
 /* The answer is not needed any more: give back what is large. */
 void looker_rest(struct looker *k);
 
-/* OK: k->answer has it, be it an error. Else:
+/* OK: k->answer has it, be it an error, which is never in pieces. Else:
  *   INCOMPLETE   on a loop: a worker has to
  *   MOVED        its first key is not the group's
  *   CROSS_GROUP  another one is not; BUSY: it may be soon

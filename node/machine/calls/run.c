@@ -172,15 +172,17 @@ static void keep_first(struct buf *out, size_t begins)
     out->size = begins + 5 + get_u32(out->data + begins + 1);
 }
 
-enum status call_run(const struct call_host *host, void *on,
-                     const struct call_words *w, uint32_t chance,
-                     uint64_t clock_ms, struct buf *out)
+enum status call_run_piece(const struct call_host *host, void *on,
+                           const struct call_words *w, uint32_t chance,
+                           uint64_t clock_ms, struct call_piece *piece,
+                           struct buf *out)
 {
     _Alignas(16) uint8_t first[8192];
     call_function *run = call_function_of(w->kind->number);
     struct call c = {.host = host, .on = on, .kind = w->kind,
                      .words = w->words, .n = w->n, .clock_ms = clock_ms,
-                     .rng = {chance}, .out = out, .begins = out->size};
+                     .rng = {chance}, .out = out, .begins = out->size,
+                     .piece = piece};
 
     if (!run)
         return STATUS_WRONG_VERSION;
@@ -195,4 +197,11 @@ enum status call_run(const struct call_host *host, void *on,
     if (c.failed)
         keep_first(out, c.begins);
     return c.failed ? STATUS_NOT_MET : STATUS_OK;
+}
+
+enum status call_run(const struct call_host *host, void *on,
+                     const struct call_words *w, uint32_t chance,
+                     uint64_t clock_ms, struct buf *out)
+{
+    return call_run_piece(host, on, w, chance, clock_ms, NULL, out);
 }

@@ -4,6 +4,7 @@
 #include "node/machine/calls/collection.h"
 #include "node/machine/calls/extended.h"
 #include "node/machine/calls/functions.h"
+#include "node/machine/calls/piece.h"
 
 static struct collection *open_hash(struct call *c)
 {
@@ -165,5 +166,5 @@ void call_hgetall(struct call *c)
     answer_begin(c->out,
                  c->kind->number == CALL_HGETALL ? ANSWER_MAP : ANSWER_ARRAY,
                  (uint32_t)collection_count(k));
-    collection_walk(k, 0, collection_count(k), false, answer_field, c);
+    piece_walk(c, k, 0, collection_count(k), false, answer_field, c);
 }

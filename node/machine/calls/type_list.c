@@ -2,6 +2,7 @@
  * of MULTI. */
 #include "node/machine/calls/collection.h"
 #include "node/machine/calls/functions.h"
+#include "node/machine/calls/piece.h"
 
 static struct collection *open_list(struct call *c, uint32_t i)
 {
@@ -229,7 +230,7 @@ void call_lrange(struct call *c)
     if (!k)
         return;
     answer_begin(c->out, ANSWER_ARRAY, (uint32_t)n);
-    collection_walk(k, from, n, false, answer_value, c->out);
+    piece_walk(c, k, from, n, false, answer_value, c->out);
 }
 
 void call_ltrim(struct call *c)

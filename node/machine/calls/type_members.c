@@ -5,6 +5,7 @@
 
 #include "node/machine/calls/collection.h"
 #include "node/machine/calls/functions.h"
+#include "node/machine/calls/piece.h"
 #include "proto/glob.h"
 
 static struct collection *open_own(struct call *c)
@@ -259,7 +260,7 @@ static uint32_t *pick(struct call *c, struct collection *k, uint64_t n,
 
     if (!count || (!again && n >= count)) {
         answer_begin(c->out, kind, count);
-        collection_walk(k, 0, count, false, answer_picked, c);
+        piece_walk(c, k, 0, count, false, answer_picked, c);
         return NULL;
     }
     if (n > PICKS_MAX) {

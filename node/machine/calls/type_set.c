@@ -6,6 +6,7 @@
 #include "node/machine/calls/functions.h"
 #include "node/machine/calls/packed.h"
 #include "node/machine/calls/paged.h"
+#include "node/machine/calls/piece.h"
 
 static struct collection *open_set(struct call *c, uint32_t i)
 {
@@ -220,9 +221,10 @@ static int by_set_order(const void *a, const void *b)
 }
 
 /* Redis has sets of up to 512 integers sorted, and programs rely on it. */
+enum { SORTED_MAX = 512 };
+
 static void answer_names(struct call *c, struct name *all, uint32_t n)
 {
-    enum { SORTED_MAX = 512 };
     uint32_t integers = 0;
     int64_t number;
 
@@ -249,6 +251,26 @@ static void store_names(struct call *c, const struct name *all, uint32_t n,
     answer_integer(c->out, n);
 }
 
+static bool answer_member(void *arg, const struct element *e)
+{
+    answer_bytes(arg, e->name);
+    return true;
+}
+
+/* Is the answer one large set as it is? That needs no memory, and can come in
+ * pieces. */
+static bool answered_whole(const struct algebra *a)
+{
+    struct call *c = a->c;
+    uint64_t n = collection_count(a->sets[0]);
+
+    if (c->n != 2 || n <= SORTED_MAX)
+        return false;
+    answer_begin(c->out, ANSWER_SET, (uint32_t)n);
+    piece_walk(c, a->sets[0], 0, n, false, answer_member, c->out);
+    return true;
+}
+
 void call_set_algebra(struct call *c)
 {
     struct algebra a = {.c = c, .result = {.c = c}};
@@ -256,7 +278,7 @@ void call_set_algebra(struct call *c)
     uint32_t first = c->kind->traits & CALL_STORES ? 2 : 1, n = 0;
     enum deed deed = DEED_SINTERSTORE;
 
-    if (!open_all(&a, first, c->n - first))
+    if (!open_all(&a, first, c->n - first) || answered_whole(&a))
         return;
     if (number == CALL_SUNION || number == CALL_SUNIONSTORE) {
         deed = DEED_SUNIONSTORE;

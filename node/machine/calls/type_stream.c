@@ -9,6 +9,7 @@
 #include "node/machine/calls/functions.h"
 
 #include "node/machine/calls/collection.h"
+#include "node/machine/calls/piece.h"
 #include "node/machine/calls/stream_id.h"
 
 struct note {
@@ -320,8 +321,8 @@ static void tell_entries(struct call *c, struct collection *k, uint64_t from,
     n = most ? MIN_OF(n, most) : n;
     answer_begin(c->out, ANSWER_ARRAY, (uint32_t)n);
     if (c->stop == STATUS_OK)
-        collection_walk(k, backwards ? to - n : from, n, backwards, tell_entry,
-                        c);
+        piece_walk(c, k, backwards ? to - n : from, n, backwards, tell_entry,
+                   c);
 }
 
 static bool parse_end(struct call *c, struct slice text, bool is_last,

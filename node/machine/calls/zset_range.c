@@ -6,6 +6,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "node/machine/calls/piece.h"
 #include "node/machine/calls/zset.h"
 
 enum by { BY_RANK, BY_SCORE, BY_NAME };
@@ -196,8 +197,8 @@ void call_zrange(struct call *c)
     struct collection *k = open_range(c, 1, &r);
 
     if (k)
-        collection_walk(k, r.from, r.n, r.backwards,
-                        zset_begin(c, r.n, r.scores), c);
+        piece_walk(c, k, r.from, r.n, r.backwards,
+                   zset_begin(c, r.n, r.scores), c);
 }
 
 void call_zcount(struct call *c)

@@ -75,6 +75,8 @@ coat_unit_test(unit_client_cli_users SOURCES cli/test_users.c
 
 # Redis' commands, with real daemons.
 coat_unit_test(unit_client_answer SOURCES test_answer.c LIBS coat_client)
+coat_unit_test(unit_client_pieces SOURCES test_pieces.c
+  ${CMAKE_SOURCE_DIR}/client/pieces.c LIBS coat_rpc coat_proto)
 coat_unit_test(unit_client_run SOURCES test_run.c
   LIBS coat_daemon_test coat_client)
 coat_unit_test(unit_client_cli_cmd_run SOURCES cli/test_cmd_run.c

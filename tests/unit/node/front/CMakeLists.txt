@@ -28,7 +28,7 @@ foreach(t redis server string key scan page walk move bits tour database
   coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
     redis/talk.c LIBS coat_daemon_test)
 endforeach()
-foreach(t call multi watch tuning script)
+foreach(t call pieces multi watch tuning script)
   coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
     redis/talk.c LIBS coat_daemon_test)
 endforeach()

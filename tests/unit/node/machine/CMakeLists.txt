@@ -37,6 +37,8 @@ foreach(what desk host machine_call)
 endforeach()
 coat_unit_test(unit_node_machine_calls_look SOURCES calls/test_look.c
   LIBS coat_caller coat_sim)
+coat_unit_test(unit_node_machine_calls_piece SOURCES calls/test_piece.c
+  LIBS coat_caller coat_sim)
 # ... keys and strings
 coat_call_tests(number words type_key type_string lcs sort)
 

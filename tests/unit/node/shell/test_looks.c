@@ -3,6 +3,7 @@
 
 #include "node/store/layout.h"
 #include "proto/answer.h"
+#include "proto/pieces.h"
 #include "rpc/types.h"
 #include "tests/unit/proto/typed_call.h"
 
@@ -54,6 +55,54 @@ static void a_large_answer_comes_whole_or_names_the_limit(void **state)
     assert_non_null(memmem(r.detail.data, r.detail.size, "16 MiB", 6));
 }
 
+/* Broken: a later piece is of a later state; who guesses a cursor, or may read
+ * another key, gets a piece; a view stays that was let go. */
+static void pieces_are_of_one_view_and_for_who_asked(void **state)
+{
+    static char line[ELEMENT + 16] = "RPUSH p ";
+    struct buf room = {0}, other_room = {0};
+    struct operation o = typed_call("LRANGE p 0 -1", &room);
+    struct operation other = typed_call("LRANGE q 0 -1", &other_room);
+    struct operation_reply r;
+    uint64_t cursor;
+
+    ask_must_set(*state, "p", "its group has a leader");
+    ask_must_set(*state, "q", "its group has a leader");
+    assert_int_equal(call(*state, "DEL p").reply.status, STATUS_OK);
+    memset(line + 8, 'v', ELEMENT);
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(call(*state, line).reply.status, STATUS_OK);
+    o.flags = other.flags = OPERATION_PIECES;
+    r = operate(*state, o).reply;
+    assert_int_equal(r.value.size, 5 + 3 * (5 + ELEMENT));
+    cursor = r.version;
+    assert_int_equal(call(*state, "DEL p").reply.status, STATUS_OK);
+    pieces_ask(&o, cursor);
+    for (unsigned again = 0; again < 2; again++) {
+        r = operate(*state, o).reply;
+        assert_true(r.status == STATUS_OK && r.argument == cursor);
+        assert_true(!r.version && r.value.size == 5 + ELEMENT);
+    }
+    pieces_ask(&other, cursor);
+    assert_int_equal(operate(*state, other).reply.status, STATUS_NOT_FOUND);
+    other = o;
+    other.argument ^= UINT64_C(1) << 32;
+    assert_int_equal(operate(*state, other).reply.status, STATUS_NOT_FOUND);
+    pieces_ask(&o, cursor ^ UINT64_C(1) << 32);
+    assert_int_equal(operate(*state, o).reply.status, STATUS_NOT_FOUND);
+    o.flags |= OPERATION_STALE;
+    assert_int_equal(operate(*state, o).reply.status, STATUS_INVALID);
+    o.flags = OPERATION_IF_VERSION;
+    assert_int_equal(operate(*state, o).reply.status, STATUS_INVALID);
+    o.flags = OPERATION_PIECES;
+    pieces_ask(&o, 0);
+    assert_int_equal(operate(*state, o).reply.status, STATUS_OK);
+    pieces_ask(&o, cursor);
+    assert_int_equal(operate(*state, o).reply.status, STATUS_NOT_FOUND);
+    buf_release(&room);
+    buf_release(&other_room);
+}
+
 static void a_get_tells_no_value_of_a_collection(void **state)
 {
     struct operation get = {.op = OP_GET, .key = slice_str("h")};
@@ -77,6 +126,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             a_large_answer_comes_whole_or_names_the_limit, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            pieces_are_of_one_view_and_for_who_asked, setup, teardown),
         cmocka_unit_test_setup_teardown(a_get_tells_no_value_of_a_collection,
                                         setup, teardown),
     };

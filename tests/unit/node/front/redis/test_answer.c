@@ -90,6 +90,30 @@ static void what_is_no_answer_is_one_error(void **state UNUSED)
     is_written(&a, error, error);
 }
 
+/* Broken: a pair is opened twice at an edge; a reply that lacks elements is
+ * taken for whole. */
+static void pieces_go_on_where_the_last_one_ended(void **state UNUSED)
+{
+    struct buf first = {0}, last = {0}, out = {0};
+    struct redis_writing w = {0}, early = {0}, late;
+
+    answer_begin(&first, ANSWER_PAIRS, 2);
+    for (int i = 1; i <= 3; i++)
+        answer_integer(&first, i);
+    answer_integer(&last, 4);
+    assert_false(redis_write_piece(&out, 3, &early, buf_slice(&first), true));
+    assert_true(redis_write_piece(&out, 3, &w, buf_slice(&first), false));
+    late = w;
+    assert_false(redis_write_piece(&out, 3, &late, buf_slice(&last), false));
+    assert_true(redis_write_piece(&out, 3, &w, buf_slice(&last), true));
+    buf_u8(&out, 0);
+    assert_string_equal((const char *)out.data,
+                        "*2\r\n*2\r\n:1\r\n:2\r\n*2\r\n:3\r\n:4\r\n");
+    buf_release(&first);
+    buf_release(&last);
+    buf_release(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -97,6 +121,7 @@ int main(void)
         cmocka_unit_test(pairs_are_nested_as_each_protocol_has_them),
         cmocka_unit_test(doubles_have_seventeen_digits),
         cmocka_unit_test(what_is_no_answer_is_one_error),
+        cmocka_unit_test(pieces_go_on_where_the_last_one_ended),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -96,6 +96,18 @@ static void what_was_refused_does_not_follow_what_was_executed(void **state)
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NEVER);
 }
 
+/* Broken: the write waits for the read, and that for its turn: for ever. */
+static void a_long_read_that_waits_for_its_turn_is_not_out(void **state)
+{
+    struct queue *q = queue_of("k", "k");
+
+    (void)state;
+    q->b.is_read = true;
+    assert_int_equal(look(q, REFUSED), REDIS_RETRY_WAIT);
+    q->b.waits = true;
+    assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
+}
+
 /* Broken: a reply that was lost would never be fetched. What is behind it in
  * the log was executed after it. */
 static void what_was_lost_is_before_what_was_executed(void **state)
@@ -503,6 +515,7 @@ int main(void)
         cmocka_unit_test(what_was_refused_does_not_follow_what_was_executed),
         cmocka_unit_test(what_was_lost_is_before_what_was_executed),
         cmocka_unit_test(keys_that_calls_read_count_too),
+        cmocka_unit_test(a_long_read_that_waits_for_its_turn_is_not_out),
         cmocka_unit_test(reads_pass_each_other),
         cmocka_unit_test(every_key_of_a_command_counts),
         cmocka_unit_test(a_look_behind_costs_as_much_as_there_are_keys),

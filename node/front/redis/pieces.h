@@ -1,0 +1,23 @@
+/* pieces.h - a long answer is passed on piece by piece (proto/pieces.h).
+ *
+ * Pieces go straight into the connection's output, and the next one is asked
+ * for when the client has taken most of that. So only the first command of a
+ * client can have them: one that gets a first piece before its turn throws it
+ * away, and asks anew when its turn has come.
+ *
+ * Each piece is asked for again like any read (retry.c). If one is not to be
+ * had the client has a part of a reply that nothing can end: it is closed. */
+#ifndef NODE_FRONT_REDIS_PIECES_H
+#define NODE_FRONT_REDIS_PIECES_H
+
+#include "node/front/redis/redis.h"
+
+/* What has finally come of a LOOK with OPERATION_PIECES. False: it is all of
+ * the command's reply, as for any other. Else `cmd` may be gone on return. */
+bool redis_pieces_take(struct redis_cmd *cmd, const struct operation_reply *r);
+
+/* Ask for those that there is room for. Are there such? */
+void redis_pieces_turn(struct redis *d);
+bool redis_pieces_want_turn(const struct redis *d);
+
+#endif

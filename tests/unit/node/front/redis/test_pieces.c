@@ -1,0 +1,86 @@
+/* test_pieces.c - long answers at the Redis door of a real daemon. */
+#include "tests/unit/node/front/redis/talk.h"
+
+#include <stdio.h>
+
+#include "rpc/resp.h"
+
+enum { ELEMENT = 200000, N = 40 }; /* five pieces */
+
+static void element(struct buf *out, unsigned i)
+{
+    static uint8_t bytes[ELEMENT];
+
+    memset(bytes, 'A' + (int)i, sizeof bytes);
+    resp_bulk(out, slice_of(bytes, sizeof bytes));
+}
+
+/* A connection, and in its database the list `l`. */
+static int with_list(const char *select)
+{
+    struct buf b = {0};
+    int fd = talk_open();
+
+    talk(fd, select, "+OK\r\n");
+    resp_array(&b, 2 + N);
+    resp_bulk_text(&b, "rpush");
+    resp_bulk_text(&b, "l");
+    for (unsigned i = 0; i < N; i++)
+        element(&b, i);
+    talk_send_bytes(fd, buf_slice(&b));
+    talk_expect(fd, ":40\r\n");
+    buf_release(&b);
+    return fd;
+}
+
+static void expect_elements(int fd, unsigned from)
+{
+    struct buf b = {0};
+
+    for (unsigned i = from; i < N; i++)
+        element(&b, i);
+    talk_expect_bytes(fd, buf_slice(&b));
+    buf_release(&b);
+}
+
+/* Broken: another reply gets between two pieces; a write overtakes the read. */
+static void long_replies_keep_their_places_in_a_pipeline(void **state UNUSED)
+{
+    int fd = with_list("select 0\r\n");
+
+    talk(fd, "lrange l 0 -1\r\nping\r\nlrange l 1 -1\r\nllen l\r\n"
+             "lrange l 2 -1\r\ndel l\r\n", "*40\r\n");
+    expect_elements(fd, 0);
+    talk_expect(fd, "+PONG\r\n*39\r\n");
+    expect_elements(fd, 1);
+    talk_expect(fd, ":40\r\n*38\r\n");
+    expect_elements(fd, 2);
+    talk_expect(fd, ":1\r\n");
+    talk_close(fd);
+}
+
+/* Broken: pieces go to a client that wants no reply, or that has gone. */
+static void nobody_has_to_take_them(void **state UNUSED)
+{
+    int fd = with_list("select 1\r\n"), other = talk_open();
+
+    talk(other, "select 1\r\nlrange l 0 -1\r\nlrange l 0 -1\r\n",
+         "+OK\r\n*40\r\n");
+    talk_close(other);
+    talk(fd, "client reply skip\r\nlrange l 0 -1\r\nlrange l 0 -1\r\nquit\r\n",
+         "*40\r\n");
+    expect_elements(fd, 0);
+    talk_expect(fd, "+OK\r\n");
+    talk_expect_end(fd);
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(long_replies_keep_their_places_in_a_pipeline),
+        cmocka_unit_test(nobody_has_to_take_them),
+    };
+
+    return cmocka_run_group_tests(tests, redis_daemon_start, redis_daemon_stop);
+}
