@@ -40,6 +40,10 @@ def a_long_reply_is_of_one_moment_or_its_connection_ends():
             expect(reader.read() == first[i], f"element {i} is as it was")
         expect(reader.ask("LINDEX", "l", 0) == now[0], "the next reply")
 
+        got = reader.pipeline([["LPOP", "l"], ["LRANGE", "l", 0, -1],
+                               ["LPUSH", "l", now[0]]])
+        expect(got == [now[0], now[1:], N], "it keeps its place in a pipeline")
+
         printed = c.cli("run", "-o", "raw", "LRANGE", "l", "0", "-1")
         expect(printed.text.split() == [e.decode() for e in now],
                "the command line prints all of it")
