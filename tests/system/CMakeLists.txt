@@ -13,6 +13,9 @@ target_link_libraries(pipeline PRIVATE coat_client)
 # Changes a value of a store that no daemon has open.
 add_executable(alter alter.c)
 target_link_libraries(alter PRIVATE coat_store)
+# Counts the trees in one.
+add_executable(count_trees count_trees.c)
+target_link_libraries(count_trees PRIVATE coat_store)
 # A Redis client in C, for the Redis door: hiredis as it is packaged.
 pkg_check_modules(HIREDIS IMPORTED_TARGET hiredis)
 if(HIREDIS_FOUND)

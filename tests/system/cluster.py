@@ -56,7 +56,7 @@ def setup(build, options=()):
         for name in ("coatcheckd", "coatcheckd_failpoints", "coatcheck",
                      "hammer", "recorder", "ledger", "candidate",
                      "pipeline", "coat_check", "alter", "redis_hiredis",
-                     "watchers", "client_example_mirror"):
+                     "watchers", "client_example_mirror", "count_trees"):
             path = os.path.join(base, name)
             if name in files and os.access(path, os.X_OK):
                 _programs[name] = path

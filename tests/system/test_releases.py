@@ -1,33 +1,66 @@
 """test_releases.py - what released versions have stored opens whole.
 
-releases/N/ holds data of format N, as killed nodes left it (killed.tar.xz), how
+Each folder of releases/ holds data as killed nodes left it (killed.tar.xz), how
 it was written (write.sh) and what must be in it (check.sh)."""
+import collections
+import glob
 import os
+import shutil
 import subprocess
 import tarfile
+import tempfile
 
-from cluster import expect, program
+from cluster import expect, program, wait_until
 from harness import test
 from namespaces import NetCluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+BASE_PORT = 18800
+# Of collections-level-5.
+USER, PASSWORD = "root", "of the stored data"
+LIVING_TREES = 28
+
+Trees = collections.namedtuple("Trees", "trees dead pages digest")
+
+
+def count_trees(node):
+    """What the store of group 1 has of trees; the node does not run. Of a copy,
+    as opening a store writes to it."""
+    store, = glob.glob(os.path.join(node.data, "groups", "1", "store-*"))
+    with tempfile.TemporaryDirectory(dir=node.folder) as folder:
+        copy = shutil.copytree(store, os.path.join(folder, "store"))
+        return Trees(*map(int, subprocess.check_output(
+            [program("count_trees"), copy]).split()))
+
+
+def run_script(c, folder, name, *arguments, when=""):
+    """write.sh or check.sh, which has to succeed."""
+    tools = os.path.dirname(program("coatcheck"))
+    done = subprocess.run(
+        [*c.prefix, os.path.join(folder, name), c.endpoints,
+         str(c.nodes[1].redis_port), *arguments],
+        capture_output=True, text=True, timeout=120,
+        env={**os.environ, "PATH": f"{tools}:{os.environ['PATH']}"})
+    expect(done.returncode == 0,
+           f"{name} {when}: {done.stdout[-800:]}{done.stderr[-800:]}")
 
 
 class Released(NetCluster):
     """Three nodes on the data of a release. Their addresses are in it, so they
     get a loopback of their own."""
 
-    def __init__(self, release, base_port):
-        self.release = os.path.join(HERE, "releases", str(release))
-        self.old_base_port = base_port
-        super().__init__()
+    def __init__(self, release, login=(), **how):
+        self.release = os.path.join(HERE, "releases", release)
+        self.login = login
+        super().__init__(**how)
 
     def _wire(self):
         self._space(self.name)
         self.prefix = ["ip", "netns", "exec", self.name]
         for number, node in self.nodes.items():
             node.prefix = self.prefix
-            node.move(self.old_base_port + 10 * number)
+            node.move(BASE_PORT + 10 * number)
+        self.prefix = [*self.prefix, "env", *self.login]
 
     def start(self):
         path = os.path.join(self.release, "killed.tar.xz")
@@ -37,39 +70,35 @@ class Released(NetCluster):
             os.rmdir(node.data)
             os.rename(os.path.join(self.folder, "run", f"n{number}", "data"),
                       node.data)
+        self.start_all()
+
+    def start_all(self):
+        for node in self.nodes.values():
             node.start()
         for node in self.nodes.values():
             node.wait_ready()
         self.wait_healthy()
 
+    def stop_in_turn(self):
+        for node in self.nodes.values():
+            expect(node.stop() == 0, f"node {node.number} stops")
+
     def check(self, when):
         """Everything is there, asked through the release's own check."""
-        tools = os.path.dirname(program("coatcheck"))
-        done = subprocess.run(
-            [*self.prefix, os.path.join(self.release, "check.sh"),
-             self.endpoints, str(self.nodes[1].redis_port)],
-            capture_output=True, text=True, timeout=120,
-            env={**os.environ, "PATH": f"{tools}:{os.environ['PATH']}"})
-        expect(done.returncode == 0,
-               f"{when}: {done.stdout[-800:]}{done.stderr[-800:]}")
+        run_script(self, self.release, "check.sh", when=when)
 
 
 @test
 def data_of_release_1_opens_whole():
     """Breaks if a change of the log's, the stores' or the map's format leaves
     behind what users have; or if it is read once and written back wrong."""
-    with Released(1, base_port=18800) as c:
+    with Released("1") as c:
         c.check("at the first start")
         c.kill_all_and_start()
         c.wait_healthy()
         c.check("after all were killed")
-        for node in c.nodes.values():
-            expect(node.stop() == 0, f"node {node.number} stops")
-        for node in c.nodes.values():
-            node.start()
-        for node in c.nodes.values():
-            node.wait_ready()
-        c.wait_healthy()
+        c.stop_in_turn()
+        c.start_all()
         c.check("after all were stopped")
         refused = c.cli("pause")
         expect(refused.code == 4 and "coatcheck upgrade" in refused.err,
@@ -80,3 +109,23 @@ def data_of_release_1_opens_whole():
         c.kill_all_and_start()
         c.wait_healthy()
         c.check("after upgrade, when all were killed")
+
+
+@test
+def collections_of_level_5_open_whole():
+    """Breaks if pages, hashes of names or logged calls are read otherwise than
+    they were written; if a log makes other pages than it did; or if the dead
+    trees of that time stay."""
+    login = (f"COATCHECK_USER={USER}", f"COATCHECK_PASSWORD={PASSWORD}")
+    with Released("collections-level-5", login, groups=1) as c:
+        c.check("at the first start")
+
+        def only_the_living_stay():
+            c.wait_healthy()
+            c.stop_in_turn()
+            found = [count_trees(node) for node in c.nodes.values()]
+            c.start_all()
+            return all(f[:2] == (LIVING_TREES, 0) for f in found) and found
+        found = wait_until(only_the_living_stay, 15, "the dead trees are gone")
+        expect(len(set(found)) == 1, f"replicas have the same pages: {found}")
+        c.check("after all were stopped")
