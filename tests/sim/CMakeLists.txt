@@ -8,7 +8,7 @@ set(COAT_SIM_SOURCES fail.c cluster.c cluster_loop.c cluster_effects.c cluster_s
   promises.c planted.c trial.c course.c asker.c rows.c row_count.c row_condition.c row_bank.c
   row_expiry.c row_lock.c row_scan.c row_watch.c row_tenant.c row_large.c truth.c steward.c
   homes.c row_backup.c restored.c users.c model.c stored_calls.c row_collection.c row_queue.c
-  row_leftover.c)
+  row_leftover.c sleeper.c)
 list(APPEND COAT_SIM_SOURCES cluster_scripts.c row_evaluation.c)
 # Pure parts of the client library.
 list(APPEND COAT_SIM_SOURCES ${CMAKE_SOURCE_DIR}/client/routes.c

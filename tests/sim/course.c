@@ -153,6 +153,7 @@ static enum wanders draw_types(struct course *x, uint64_t seed)
     x->askers[ROW_queue] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;
     x->askers[ROW_leftovers] = 1;
     x->askers[ROW_evaluations] = seed % 3 ? 0 : ASKERS_OF_ROW_MAX;
+    x->askers[ROW_blocking] = x->askers[ROW_queue] ? 0 : ASKERS_OF_ROW_MAX;
     return with[rng_below(&rng, ARRAY_LEN(with))];
 }
 

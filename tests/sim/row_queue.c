@@ -1,20 +1,33 @@
 /* row_queue.c - a list as a queue: each element is popped once, in order. See
  * rows.h.
  *
- * The first asker pushes numbers, one higher than the other; the others pop. */
+ * The first asker pushes numbers, one higher than the other; the others pop.
+ *
+ * In the row `blocking` the list is mostly empty, and who finds it so pops no
+ * more until he is woken (sleeper.h). Two are not woken for what one of them
+ * will take; in calm weather nobody sleeps beside an element, and every wait
+ * that is called off ends. */
 #include "tests/sim/rows.h"
 
 #include <inttypes.h>
 
 #include "tests/sim/model.h"
+#include "tests/sim/sleeper.h"
 #include "tests/sim/stored_calls.h"
 
 enum { BATCH_MAX = 30, DIGITS = 20, AHEAD_MAX = 400 };
+enum { POPPERS = ASKERS_OF_ROW_MAX - 1 };
+enum { BLOCKING_BATCH_MAX = 3, POLL_MS = 40, PUSH_MS = 500 };
 enum fate { ASKED, PUSHED, POPPED };
 
 struct queue_row {
+    const char *name;      /* of the row and its key */
     struct buf fates;      /* by number - 1 */
     uint64_t popped;       /* the highest that was heard of */
+    uint64_t popped_by;    /* the version of that pop */
+    uint64_t filled_at;    /* those above `popped` were not pushed before this,
+                              world time */
+    struct sleeper sleepers[POPPERS];
     uint64_t doubtful;     /* elements that may have been popped for nobody */
     struct {
         uint64_t floor;    /* pops: `popped` when it asked; else its first */
@@ -24,34 +37,26 @@ struct queue_row {
     struct buf value;
 };
 
-static void init(struct rows *r UNUSED, void *row UNUSED)
+static void init(struct rows *r UNUSED, void *row)
 {
+    ((struct queue_row *)row)->name = "queue";
 }
 
-static struct slice key_of(const struct rows *r)
+static struct slice key_of(const struct rows *r, const struct queue_row *s)
 {
-    return rows_key(r, 1, "%s", "queue");
+    return rows_key(r, 1, "%s", s->name);
 }
 
-static void next(struct asker *x)
+/* A push or a pop of `n` elements. */
+static void ask(struct asker *x, unsigned n)
 {
     struct queue_row *s = x->row;
-    /* Those who pop are slower: it grows into a tree, and runs empty. */
-    unsigned n = 1 + (unsigned)asker_below(x, x->number ? 8 : BATCH_MAX);
     struct call_words w;
     struct operation o;
 
-    if (!stored_calls_may(x->of))
-        return;
-    if (!x->number && s->fates.size > s->popped + AHEAD_MAX) {
-        x->rest = 1 + asker_below(x, 5000);
-        s->of[0].n = 0;
-        if (asker_below(x, 4))
-            return;
-    }
     s->of[x->number].n = n;
     s->of[x->number].floor = x->number ? s->popped : s->fates.size;
-    wording_begin(&s->words, x->number ? "lpop" : "rpush", key_of(x->of));
+    wording_begin(&s->words, x->number ? "lpop" : "rpush", key_of(x->of, s));
     if (x->number)
         wording_add(&s->words, "%u", n);
     for (unsigned i = 0; !x->number && i < n; i++) {
@@ -62,6 +67,23 @@ static void next(struct asker *x)
     buf_clear(&s->value);
     call_encode(&w, 0, &s->value, &o);
     asker_ask(x, 1, &o);
+}
+
+static void next(struct asker *x)
+{
+    struct queue_row *s = x->row;
+    /* Those who pop are slower: it grows into a tree, and runs empty. */
+    unsigned n = 1 + (unsigned)asker_below(x, x->number ? 8 : BATCH_MAX);
+
+    if (!stored_calls_may(x->of))
+        return;
+    if (!x->number && s->fates.size > s->popped + AHEAD_MAX) {
+        x->rest = 1 + asker_below(x, 5000);
+        s->of[0].n = 0;
+        if (asker_below(x, 4))
+            return;
+    }
+    ask(x, n);
 }
 
 /* The next number of an answer: beyond `last`, and not popped yet. */
@@ -75,8 +97,8 @@ static uint64_t take(struct rows *r, struct queue_row *s, struct reader *in,
         cluster_fail(r->c, "queue: %s", "an answer that has no element");
     n = (uint64_t)rows_number(r, item.bytes);
     if (n <= last || n > s->fates.size || s->fates.data[n - 1] == POPPED)
-        cluster_fail(r->c, "queue: %" PRIu64 " behind %" PRIu64 ": out of its "
-                     "order, or once more", n, last);
+        cluster_fail(r->c, "%s: %" PRIu64 " behind %" PRIu64 ": out of its "
+                     "order, or once more", s->name, n, last);
     return n;
 }
 
@@ -109,6 +131,7 @@ static void told(struct asker *x, const struct reply *r)
         last = take(x->of, s, &in, last);
         s->fates.data[last - 1] = POPPED;
         s->popped = MAX_OF(s->popped, last);
+        s->popped_by = MAX_OF(s->popped_by, r->version);
     }
 }
 
@@ -122,11 +145,11 @@ static void quiet(struct rows *r, void *row)
 
     for (size_t i = 0; i < s->fates.size; i++)
         missing += s->fates.data[i] == PUSHED;
-    wording_begin(&s->words, "lrange", key_of(r));
+    wording_begin(&s->words, "lrange", key_of(r, s));
     wording_add(&s->words, "%d", 0);
     wording_add(&s->words, "%d", -1);
     w = wording_end(&s->words);
-    stored_calls_begin(&on, r, 0, key_of(r));
+    stored_calls_begin(&on, r, 0, key_of(r, s));
     in = reader_of(stored_calls_run(&on, &w));
     for (uint32_t n = count_of(r, &in); n; n--) {
         last = take(r, s, &in, last);
@@ -134,8 +157,9 @@ static void quiet(struct rows *r, void *row)
     }
     stored_calls_end(&on);
     if (missing > s->doubtful)
-        cluster_fail(r->c, "queue: %" PRIu64 " elements are missing, %" PRIu64
-                     " may have been popped for nobody", missing, s->doubtful);
+        cluster_fail(r->c, "%s: %" PRIu64 " elements are missing, %" PRIu64
+                     " may have been popped for nobody", s->name, missing,
+                     s->doubtful);
 }
 
 static void release(void *row)
@@ -150,4 +174,115 @@ static void release(void *row)
 const struct row_kind row_queue = {
     .asker = {next, told}, .bytes = sizeof(struct queue_row), .init = init,
     .quiet = quiet, .release = release,
+};
+
+/* ---- blocking ---- */
+
+static void blocking_init(struct rows *r, void *row)
+{
+    struct queue_row *s = row;
+
+    s->name = "blocking";
+    for (unsigned i = 0; i < POPPERS; i++)
+        sleeper_init(&s->sleepers[i], r, i);
+}
+
+static void blocking_next(struct asker *x)
+{
+    struct queue_row *s = x->row;
+    unsigned n = 1 + (unsigned)asker_below(x, BLOCKING_BATCH_MAX);
+    struct sleeper *z = x->number ? &s->sleepers[x->number - 1] : NULL;
+
+    if (!stored_calls_may(x->of))
+        return;
+    if (!z) {
+        if (s->fates.size == s->popped)
+            s->filled_at = x->of->c->now;
+        if (s->fates.size < s->popped + AHEAD_MAX)
+            ask(x, n);
+        return;
+    }
+    x->rest = 1 + asker_below(x, POLL_MS);
+    if (z->state == SLEEPER_AWAKE)
+        ask(x, n);
+    else if (z->state == SLEEPER_WOKEN)
+        ask(x, z->await.takes);
+    else
+        sleeper_ask(z);
+}
+
+static void blocking_told(struct asker *x, const struct reply *r)
+{
+    struct queue_row *s = x->row;
+    struct reader in = reader_of(r->value);
+    struct sleeper *z;
+
+    told(x, r);
+    x->rest = 1 + asker_below(x, x->number ? POLL_MS : PUSH_MS);
+    if (!x->number)
+        return;
+    z = &s->sleepers[x->number - 1];
+    if (r->status == STATUS_OK && !count_of(x->of, &in))
+        sleeper_found_nothing(z, key_of(x->of, s), s->of[x->number].n,
+                              r->clock);
+    else
+        sleeper_over(z);
+}
+
+/* Whichever was woken first, its claim was young and covered all there was. */
+static bool one_too_many(const struct rows *r, const struct queue_row *s,
+                         const struct sleeper *a, const struct sleeper *b)
+{
+    return sleepers_woken_together(a, b) && a->version > s->popped_by &&
+           r->c->now < s->filled_at + AWAIT_CLAIM_MS / 2 &&
+           s->fates.size - s->popped <= MIN_OF(a->await.takes, b->await.takes);
+}
+
+static bool blocking_replied(struct rows *r, void *row,
+                             struct sim_node *n UNUSED, const struct effect *e)
+{
+    struct queue_row *s = row;
+
+    for (unsigned i = 0; i < POPPERS; i++) {
+        const struct sleeper *other = &s->sleepers[(i + 1) % POPPERS];
+        if (!sleeper_replied(&s->sleepers[i], e))
+            continue;
+        if (one_too_many(r, s, &s->sleepers[i], other))
+            cluster_fail(r->c, "blocking: two are woken for %" PRIu64
+                         " elements, which either would take",
+                         s->fates.size - s->popped);
+        return true;
+    }
+    return false;
+}
+
+static void blocking_died(struct rows *r UNUSED, void *row, struct sim_node *n)
+{
+    struct queue_row *s = row;
+
+    for (unsigned i = 0; i < POPPERS; i++)
+        sleeper_died(&s->sleepers[i], n);
+}
+
+/* Nobody pops any more: claims run out, and so an element wakes all in turn. */
+static const char *blocking_waits(struct rows *r, void *row)
+{
+    struct queue_row *s = row;
+    struct layout_value list;
+
+    for (unsigned i = 0; i < POPPERS; i++) {
+        if (s->sleepers[i].state != SLEEPER_ASKED)
+            continue;
+        if (rows_stored(r, key_of(r, s), &list))
+            return "that nobody sleeps beside an element";
+        sleeper_over(&s->sleepers[i]);
+        return "the end of a wait that is called off";
+    }
+    return NULL;
+}
+
+const struct row_kind row_blocking = {
+    .asker = {blocking_next, blocking_told}, .bytes = sizeof(struct queue_row),
+    .init = blocking_init, .quiet = quiet, .release = release,
+    .replied = blocking_replied, .died = blocking_died, .waits = blocking_waits,
 };

@@ -15,6 +15,7 @@
  *   backups     of one moment, and whole in another cluster     row_backup.c
  *   collections each type answers as its model does            row_collection.c
  *   queue       each element is popped once, in order           row_queue.c
+ *   blocking    ... by those who wait until they are woken      row_queue.c
  *   leftovers   no page stays without a key that names it       row_leftover.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
@@ -43,7 +44,8 @@
     X(collections)                                                             \
     X(queue)                                                                   \
     X(leftovers)                                                               \
-    X(evaluations)
+    X(evaluations)                                                             \
+    X(blocking)
 
 enum row_number {
 #define X(name) ROW_##name,
@@ -58,6 +60,7 @@ enum {
     ASKERS_MAX = ROW_KINDS * ASKERS_OF_ROW_MAX,
     ASKER_PLACE = 200, /* the first one's connections */
     WATCHER_PLACE = 300,
+    SLEEPER_PLACE = 320,
     BANK_ACCOUNTS = 4,
 };
 
