@@ -408,20 +408,24 @@ static void on_end(struct conn *conn)
     redis_farewell(conn_user(conn), NULL);
 }
 
+const char *redis_overfull_error(const struct redis_client *c, bool one)
+{
+    _Static_assert(REDIS_AHEAD_MAX == 128 << 20, "the error names it");
+
+    if (redis_multi_is_replying(c)) /* behind its commit */
+        return "UNKNOWN too much was sent while no reply was read: the "
+               "transaction may have been executed";
+    return one ? "ERR not executed: more than 128 MiB were sent while no reply "
+                 "was read"
+               : "TRYAGAIN not executed: all clients have sent more that has "
+                 "to wait than the node keeps";
+}
+
 static void on_overfull(struct conn *conn, bool one)
 {
-    char text[160];
+    struct redis_client *c = conn_user(conn);
 
-    if (redis_multi_is_replying(conn_user(conn))) /* behind its commit */
-        snprintf(text, sizeof text, "UNKNOWN too much was sent while no reply "
-                 "was read: the transaction may have been executed");
-    else if (one)
-        snprintf(text, sizeof text, "ERR not executed: more than %u MiB were "
-                 "sent while no reply was read", REDIS_AHEAD_MAX >> 20);
-    else
-        snprintf(text, sizeof text, "TRYAGAIN not executed: all clients have "
-                 "sent more that has to wait than the node keeps");
-    redis_farewell(conn_user(conn), text);
+    redis_farewell(c, redis_overfull_error(c, one));
 }
 
 static void on_close(struct conn *conn, enum status why, const char *detail)

@@ -456,6 +456,9 @@ bool redis_say(struct redis_client *c, redis_now *now);
 bool redis_say_error(struct redis_client *c, const char *text);
 void redis_stall(struct redis_client *c, enum redis_stall why);
 uint64_t redis_bucket(struct slice key);
+/* The last words to a client whose input is dropped, as it alone (`one`) or all
+ * together have sent too much. Static. */
+const char *redis_overfull_error(const struct redis_client *c, bool one);
 
 /* ---- cmd.c: commands under way ---- */
 

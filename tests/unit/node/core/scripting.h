@@ -34,7 +34,8 @@ static void scripting_replied(void *arg UNUSED, struct sim_node *n UNUSED,
         return;
     }
     assert_false(x->answered);
-    if (e->reply.op == OP_EVAL && r->status == STATUS_OK)
+    if ((e->reply.op == OP_EVAL || e->reply.op == OP_CALL ||
+         e->reply.op == OP_EXEC) && r->status == STATUS_OK)
         assert_int_equal(answer_read(&in, &item), STATUS_OK);
     else if (r->value.size)
         assert_true(call_word_integer(r->value, &item.integer));

@@ -1,8 +1,10 @@
 /* test_evaluations.c - scripts at the leader of their group. */
+#include "node/core/evaluations_state.h"
 #include "tests/unit/node/core/scripting.h"
 
 #include "proto/given_up.h"
 #include "tests/sim/course.h"
+#include "tests/unit/proto/typed_call.h"
 
 static uint64_t entries(void)
 {
@@ -145,6 +147,54 @@ static void what_is_late_is_refused_with_all_behind_it(void **state UNUSED)
     assert_int_equal(number_of(script(leader, 0, "r")), 0);
 }
 
+/* Broken: the script is executed, and then the write before it, sent again. An
+ * entry that has done enough refuses its further calls when it is applied. */
+static void behind_a_refused_write_a_script_is_refused(void **state UNUSED)
+{
+    struct buf lines = {0}, room = {0};
+    struct told *write, *behind, *other;
+
+    for (unsigned i = 0; i < 70; i++)
+        buf_append(&lines, "LCS n n; ", 9);
+    buf_append(&lines, "INCR n", 7);
+    ask(leader, 0,
+        typed_exec((struct exec){0}, (const char *)lines.data, &room), NULL);
+    buf_clear(&room);
+    write = ask(leader, 1, typed_call("INCR n", &room), NULL);
+    behind = script(leader, 1, "rw");
+    other = script(leader, 2, "rw");
+    wait_for_all();
+    assert_int_equal(write->status, STATUS_BUSY);
+    assert_int_equal(status_retry(behind->status), RETRY_SAFE);
+    assert_int_equal(number_of(other), 2);
+    buf_release(&lines);
+    buf_release(&room);
+}
+
+static bool a_slow_one_is_at_the_front(void)
+{
+    const struct stage *g = loop_of(leader, 1)->shard->evaluations->stages;
+
+    return g && g->front && g->front->members[0]->slow;
+}
+
+/* Broken: when the hold of a slow script is over nobody looks at those that
+ * were there before it began, and they wait until it ends. */
+static void who_waits_goes_on_when_a_hold_is_over(void **state UNUSED)
+{
+    struct told *slow = script(leader, 0, "rssssw"), *last = NULL;
+
+    while (!a_slow_one_is_at_the_front()) { /* these make it run again */
+        last = script(leader, 1, "rw");
+        trial_run(&t, 1);
+    }
+    assert_false(last->answered);
+    trial_run(&t, 400); /* half of its time */
+    assert_true(last->answered);
+    assert_false(slow->answered);
+    assert_counted();
+}
+
 static void no_storm_makes_a_script_count_twice(void **state UNUSED)
 {
     for (uint64_t seed = 1; seed <= 4; seed++) {
@@ -169,6 +219,8 @@ int main(void)
         SCRIPTING_TEST(who_only_reads_needs_no_entry),
         SCRIPTING_TEST(a_leader_that_is_cut_off_answers_no_script),
         SCRIPTING_TEST(what_is_late_is_refused_with_all_behind_it),
+        SCRIPTING_TEST(behind_a_refused_write_a_script_is_refused),
+        SCRIPTING_TEST(who_waits_goes_on_when_a_hold_is_over),
         cmocka_unit_test(no_storm_makes_a_script_count_twice),
     };
 

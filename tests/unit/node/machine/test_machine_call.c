@@ -37,6 +37,44 @@ static void calls_of_an_entry_share_their_rounds(void **state)
     assert_in_range(r->rounds, 2, 6);
 }
 
+/* Is a step full behind one entry that has this call so many times? */
+static bool fill_a_step(struct rig *r, const char *line, unsigned times)
+{
+    struct slice entry;
+    bool full;
+
+    while (times--)
+        rig_call(r, line);
+    rig_close(r, 1000);
+    entry = buf_slice(&r->entries[0]);
+    machine_step_begin(&r->step, &r->m, r->clock);
+    assert_int_equal(machine_needs(&r->m, &r->step, r->index + 1, entry),
+                     STATUS_OK);
+    rig_fetch(r, VIEW_BYTES_MAX);
+    rig_execute(r, entry, VIEW_BYTES_MAX);
+    full = machine_step_full(&r->step);
+    machine_step_end(&r->step);
+    mem_table_apply(&r->store, &r->step.set);
+    r->n = 0;
+    assert_int_equal(r->results[0].status, STATUS_OK);
+    return full;
+}
+
+/* Broken: a follower that catches up applies all entries in one step, while its
+ * loop stands still or its memory fills. Neither shows in what is written. */
+static void a_step_ends_when_its_calls_have_done_enough(void **state)
+{
+    struct rig *r = *state;
+
+    assert_false(fill_a_step(r, "LCS k k", 15)); /* each is 1,024 pages */
+    assert_true(fill_a_step(r, "LCS k k", 17));
+    r->step.peek = (struct peek){peek_all, r, 1};
+    rig_many(r, "RPUSH l", 2000, 100);
+    r->step.bytes_max = 100000;
+    assert_false(fill_a_step(r, "LPOS l none MAXLEN 10", 1));
+    assert_true(fill_a_step(r, "LPOS l none", 1));
+}
+
 static void a_call_that_waits_is_executed_once(void **state)
 {
     struct rig *r = *state;
@@ -293,6 +331,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         RIG_TEST(what_is_in_memory_takes_no_round),
         RIG_TEST(calls_of_an_entry_share_their_rounds),
+        RIG_TEST(a_step_ends_when_its_calls_have_done_enough),
         RIG_TEST(a_call_that_waits_is_executed_once),
         RIG_TEST(a_list_goes_on_behind_an_error),
         RIG_TEST(a_key_of_another_group_leaves_nothing),

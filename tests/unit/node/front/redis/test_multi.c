@@ -49,6 +49,17 @@ static void what_is_refused_spoils_all(void **state UNUSED)
     talk_close(fd);
 }
 
+/* Broken: what its client has tried to discard is executed by the next EXEC. */
+static void a_discard_that_is_refused_spoils_all(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "multi\r\nincr r\r\ndiscard all\r\nincr r\r\nexec\r\nget r\r\n",
+         OK Q "-ERR wrong number of arguments for 'discard' command\r\n" Q ABORT
+         "$-1\r\n");
+    talk_close(fd);
+}
+
 /* Broken: replies out of their places; a command behind EXEC comes first. */
 static void commands_without_keys_have_their_places(void **state UNUSED)
 {
@@ -145,6 +156,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_command_that_fails_leaves_the_others_alone),
         cmocka_unit_test(what_is_refused_spoils_all),
+        cmocka_unit_test(a_discard_that_is_refused_spoils_all),
         cmocka_unit_test(commands_without_keys_have_their_places),
         cmocka_unit_test(transactions_keep_their_order_in_a_pipeline),
         cmocka_unit_test(keys_of_several_groups_are_refused),

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "node/front/redis/again.h"
+#include "node/front/redis/multi.h"
 #include "tests/unit/proto/call_sample.h"
 
 static const enum status REFUSED = STATUS_NOT_LEADER, LOST = STATUS_UNKNOWN;
@@ -361,6 +362,24 @@ static void a_refusal_is_told_and_touches_nothing(void **state)
     buf_release(&q->b.reply);
 }
 
+/* Broken: a pop that found no leader is asked for again when its client has
+ * gone, and takes an element for nobody. */
+static void no_pop_is_asked_again_for_who_has_gone(void **state)
+{
+    struct queue *q = queue_of("other", "k");
+
+    (void)state;
+    q->client.block = (struct redis_block *)&q->b; /* only that it has one */
+    q->client.ending = true;
+    q->client.count = 2;
+    q->b.begun = INSTANT_NEVER; /* its time is not over */
+    q->b.answer = no_answer;
+    answered(q, false, REFUSED);
+    assert_false(q->b.is_retrying || q->b.touched);
+    assert_memory_equal(q->b.reply.data, "-CLUSTERDOWN ", 13);
+    buf_release(&q->b.reply);
+}
+
 /* On these a client sends a command again by itself. */
 static bool is_repeated(const struct buf *error)
 {
@@ -400,6 +419,23 @@ static void only_what_was_not_executed_is_repeated(void **state)
         buf_clear(&b);
     }
     buf_release(&b);
+}
+
+/* Broken: who is cut off while his EXEC replies is told that it was not
+ * executed, and sends it again. */
+static void behind_a_commit_too_much_input_is_no_refusal(void **state UNUSED)
+{
+    struct redis_multi m = {0};
+    const struct redis_client c = {.multi = &m};
+
+    for (m.phase = REDIS_CLOSED; m.phase <= REDIS_REPLYING; m.phase++) {
+        bool sent = m.phase == REDIS_DECIDING || m.phase == REDIS_REPLYING;
+        for (unsigned one = 0; one < 2; one++) {
+            const char *text = redis_overfull_error(&c, one);
+            assert_int_equal(!strncmp(text, "UNKNOWN ", 8), sent);
+            assert_int_equal(!strstr(text, "not executed"), sent);
+        }
+    }
 }
 
 static bool any_answer(struct redis_cmd *cmd, const struct operation_reply *r,
@@ -523,7 +559,9 @@ int main(void)
         cmocka_unit_test(what_was_lost_waits_for_room),
         cmocka_unit_test(what_was_made_void_was_not_executed),
         cmocka_unit_test(a_refusal_is_told_and_touches_nothing),
+        cmocka_unit_test(no_pop_is_asked_again_for_who_has_gone),
         cmocka_unit_test(only_what_was_not_executed_is_repeated),
+        cmocka_unit_test(behind_a_commit_too_much_input_is_no_refusal),
         cmocka_unit_test(a_read_is_early_while_a_write_of_its_key_is_out),
         cmocka_unit_test(a_get_behind_a_set_ends_with_it),
         cmocka_unit_test(a_silent_leader_is_left_unless_it_is_here),

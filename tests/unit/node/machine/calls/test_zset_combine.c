@@ -59,12 +59,37 @@ static void wrong_words_are_named(void **state)
     assert_says(c, "ZDIFF 1 a AGGREGATE SUM", "-ERR syntax error");
 }
 
+/* Broken: each member is looked for in each source, whose pages count once: one
+ * command keeps its group busy for minutes. */
+static void members_times_sources_are_bounded(void **state)
+{
+    enum { N = 4096 }; /* its square is the bound */
+    struct caller *c = *state;
+    struct buf keys = {0};
+
+    for (unsigned i = 0; i < N; i++) {
+        assert_string_equal(caller_says(c, "ZADD a 1 %u", i), "1");
+        buf_append(&keys, " a", 2);
+    }
+    buf_u8(&keys, 0);
+    assert_string_equal(
+        caller_says(c, "ZINTERCARD %d%s LIMIT 1", N, (char *)keys.data), "1");
+    assert_says(c, "ZADD a 1 more", "1");
+    assert_string_equal(
+        caller_says(c, "ZINTERCARD %d%s LIMIT 1", N, (char *)keys.data),
+        "!TOO_LARGE");
+    assert_string_equal(caller_says(c, "ZDIFF %d%s", N, (char *)keys.data),
+                        "!TOO_LARGE");
+    buf_release(&keys);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CALLER_TEST(scores_are_weighed_and_aggregated),
         CALLER_TEST(the_target_may_be_a_source),
         CALLER_TEST(wrong_words_are_named),
+        CALLER_TEST(members_times_sources_are_bounded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
