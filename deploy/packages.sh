@@ -19,7 +19,7 @@ TEST_PACKAGES=(
     libcmocka-dev clang clang-format libclang-rt-dev python3 git strace
     debootstrap procps curl psmisc iproute2 libfaketime valgrind openssl
     redis-server redis-tools libhiredis-dev python3-redis nodejs tcl
-    python3-celery ruby-sidekiq
+    python3-celery python3-django-redis ruby-sidekiq
     clang-tidy shellcheck pyflakes3
     autoconf automake libtool liblz4-dev dpkg-dev zsh fish
 )

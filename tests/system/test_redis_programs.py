@@ -55,6 +55,14 @@ def sidekiq_works():
 
 
 @test
+def django_redis_works():
+    """Breaks if its counters, its locks or its patterns fail."""
+    with Cluster(3, 3) as c:
+        says("django-redis: ok\n", [PYTHON, f"{HERE}/clients/django_cache.py"],
+             URL=url_of(c))
+
+
+@test
 def the_examples_in_python_print_what_they_should():
     """Breaks if what users try first does not work."""
     with Cluster(3, 3) as c:
