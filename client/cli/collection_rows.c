@@ -1,9 +1,11 @@
 /* collection_rows.c - see collection_rows.h. */
 #include "client/cli/collection_rows.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "client/cli/report.h"
 
@@ -295,10 +297,21 @@ static bool text_read(const json_t *j, bool packed, struct buf *out)
     return true;
 }
 
+/* ZADD and XADD would take a word such as NX or MAXLEN, in the place of a score
+ * or an id, for an option. `at`: where text_read() has put it. */
+static bool is_option(const struct buf *texts, size_t at)
+{
+    const char *text = (const char *)texts->data + at + 4;
+    size_t size = get_u32(texts->data + at);
+
+    return size && isalpha((unsigned char)*text) &&
+           (size < 3 || strncasecmp(text, "inf", 3) != 0);
+}
+
 static bool element_read(unsigned type, const json_t *j, bool packed,
                          struct buf *out)
 {
-    size_t n = json_array_size(j);
+    size_t n = json_array_size(j), at = out->size;
     bool fits = type == STREAM ? n >= 3 && n % 2 : n == 2;
 
     if (types[type].texts == 1)
@@ -306,6 +319,8 @@ static bool element_read(unsigned type, const json_t *j, bool packed,
     for (size_t i = 0; fits && i < n; i++) /* ZADD takes the score first */
         fits = text_read(json_array_get(j, type == ZSET ? 1 - i : i), packed,
                          out);
+    if (fits && (type == ZSET || type == STREAM))
+        fits = !is_option(out, at);
     buf_u32(out, ELEMENT_ENDS);
     return fits;
 }
@@ -327,7 +342,8 @@ static const char *elements_read(struct collection_load *l,
     return fits ? NULL
                 : "the elements are an array: of texts in a set or list, of "
                   "[field, value] in a hash, of [member, score] in a zset, of "
-                  "[id, field, value, ...] in a stream, all texts";
+                  "[id, field, value, ...] in a stream, all texts; scores and "
+                  "ids are numbers";
 }
 
 const char *collection_row_read(struct collection_load *l,

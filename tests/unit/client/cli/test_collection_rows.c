@@ -159,7 +159,11 @@ static void wrong_rows_are_refused(void **state)
         "{\"type\":\"set\",\"elements_base64\":[\"?\"]}\n",
         "{\"type\":\"set\",\"more\":1,\"elements\":[]}\n",
         "{\"type\":\"hash\",\"elements\":[[\"f\"]]}\n",
-        "{\"type\":\"stream\",\"elements\":[[\"1\",\"f\"]]}\n"};
+        "{\"type\":\"stream\",\"elements\":[[\"1\",\"f\"]]}\n",
+        /* These would be options of the command that adds them. */
+        "{\"type\":\"zset\",\"elements\":[[\"CH\",\"XX\"],[\"a\",\"1\"]]}\n",
+        ("{\"type\":\"stream\",\"elements\":"
+         "[[\"MAXLEN\",\"0\",\"1\",\"f\",\"v\"]]}\n")};
 
     for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
         assert_non_null(load(*state, rows[i]));
