@@ -26,6 +26,7 @@ static struct field *field_add(struct fields *f)
 static void clear(struct fields *f)
 {
     buf_clear(&f->bytes);
+    buf_reserve(&f->bytes, 1); /* empty fields point there too */
     f->n = 0;
     f->json = slice_of(NULL, 0);
 }

@@ -1,0 +1,165 @@
+/* fuzz_collection_rows.c - the rows of collections that `coatcheck load` reads.
+ *
+ * The input is JSON lines; their commands run on a draft. A collection that is
+ * loaded without an error has the elements of its rows, and its dump, loaded,
+ * gives the same dump. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "client/cli/collection_rows.h"
+#include "client/cli/json_parts.h"
+#include "node/machine/calls/draft.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+enum { CLOCK_MS = 1000000 };
+
+struct loading {
+    struct draft *draft;
+    struct buf answer; /* the last one */
+    struct columns columns;
+    struct fields fields;
+    struct record record;
+    struct collection_load rows;
+};
+
+static enum status nothing(void *arg UNUSED, struct slice key UNUSED,
+                           uint32_t want UNUSED, struct slice *record UNUSED,
+                           size_t *size UNUSED)
+{
+    return STATUS_NOT_FOUND;
+}
+
+static void loading_init(struct loading *l)
+{
+    *l = (struct loading){
+        .draft = draft_new(&(struct draft_setup){
+            .read = nothing, .bytes_max = 256 << 20, .pages_max = 1 << 16})};
+}
+
+static void loading_release(struct loading *l)
+{
+    draft_free(l->draft);
+    buf_release(&l->answer);
+    columns_release(&l->columns);
+    fields_release(&l->fields);
+    record_release(&l->record);
+    collection_load_release(&l->rows);
+}
+
+static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
+                            struct coat_answer **answer)
+{
+    struct slice *list = xcalloc(n, sizeof *list);
+    struct call_words w = {.words = list, .n = (uint32_t)n};
+    struct loading *l = arg;
+    enum status st;
+
+    for (size_t i = 0; i < n; i++)
+        list[i] = slice_of(words[i].data, words[i].size);
+    w.kind = call_kind_named(list[0]);
+    assert(w.kind && call_arity_fits(w.kind, w.n));
+    buf_clear(&l->answer);
+    st = draft_run(l->draft, &w, 0, CLOCK_MS, &l->answer);
+    free(list);
+    if (st != STATUS_OK)
+        return COAT_NOT_MET;
+    if (answer)
+        *answer = coat_answer_of(COAT_BYTES(l->answer.data, l->answer.size));
+    return COAT_OK;
+}
+
+/* Takes the first line of `text`. False: `load` would end here. */
+static bool load_row(struct loading *l, struct slice *text)
+{
+    const uint8_t *end = memchr(text->data, '\n', text->size);
+    size_t size = end ? (size_t)(end - text->data) : text->size;
+    struct slice line = slice_of(text->data, size);
+    size_t at = 0;
+
+    size += end != NULL;
+    *text = slice_of(text->data + size, text->size - size);
+    if (!line.size || line.data[0] != '{' || json_skip(line, &at) != JSON_WHOLE)
+        return false;
+    return !fields_of_object(&l->fields, slice_of(line.data, at)) &&
+           collection_row_is(&l->fields) &&
+           columns_read_key(&l->columns, &l->fields, &l->record) &&
+           !collection_row_read(&l->rows, &l->fields,
+                                buf_slice(&l->record.key)) &&
+           collection_row_run(&l->rows, &l->record, run, l) == COAT_OK;
+}
+
+/* Of the last row's key; to be freed. */
+static struct coat_answer *ask(struct loading *l, const char *command)
+{
+    const struct coat_bytes words[] = {{command, strlen(command)},
+                                       {l->rows.key.data, l->rows.key.size}};
+    struct coat_answer *a = NULL;
+
+    if (run(l, words, ARRAY_LEN(words), &a) != COAT_OK)
+        abort();
+    return a;
+}
+
+static char *dump(struct loading *l, const char *type)
+{
+    const struct collection_dump d = {
+        .type = type, .key = buf_slice(&l->rows.key), .run = run, .arg = l};
+    char *text;
+    size_t size;
+    FILE *f = open_memstream(&text, &size);
+
+    if (collection_rows_write(&d, f) != COAT_OK)
+        abort();
+    fclose(f);
+    return text;
+}
+
+static void check_dump(struct loading *l, const char *type)
+{
+    char *text = dump(l, type), *again;
+    struct slice rest = slice_str(text);
+    struct loading other;
+
+    loading_init(&other);
+    while (rest.size)
+        if (!load_row(&other, &rest))
+            abort();
+    again = dump(&other, type);
+    assert(!strcmp(text, again));
+    free(again);
+    free(text);
+    loading_release(&other);
+}
+
+/* The last row has ended a collection. */
+static void check(struct loading *l)
+{
+    struct coat_answer *type = ask(l, "TYPE");
+    const char *name = type->bytes.data;
+
+    if (!strcmp(name, "none")) {
+        assert(!l->rows.elements || l->record.deadline);
+    } else if (l->rows.elements < COLLECTION_ROW_ELEMENTS) {
+        check_dump(l, name); /* a longer list would go by a file */
+    }
+    if (!strcmp(name, "list") || !strcmp(name, "stream")) {
+        struct coat_answer *n = ask(l, *name == 'l' ? "LLEN" : "XLEN");
+        assert((uint64_t)n->integer == l->rows.elements);
+        coat_answer_free(n);
+    }
+    coat_answer_free(type);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct slice text = slice_of(data, size);
+    struct loading l;
+
+    loading_init(&l);
+    while (text.size && load_row(&l, &text))
+        if (!l.rows.more)
+            check(&l);
+    loading_release(&l);
+    return 0;
+}
