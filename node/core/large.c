@@ -133,15 +133,21 @@ static bool has_slot(const struct shard *s, const struct large_write *x,
     return b || x->write->q.slot == q->slot;
 }
 
+/* Its slot counts more than its group: the group's may end first. */
 static struct large_write *before(const struct shard *s,
                                   const struct routed *q)
 {
-    struct large_write *x = s->larges->head;
+    struct large_write *of_group = NULL;
 
-    while (x && (x->write->q.from.conn != q->from.conn ||
-                 (x->write->q.group != q->group && !has_slot(s, x, q))))
-        x = x->next;
-    return x;
+    for (struct large_write *x = s->larges->head; x; x = x->next) {
+        if (x->write->q.from.conn != q->from.conn)
+            continue;
+        if (has_slot(s, x, q))
+            return x;
+        if (!of_group && x->write->q.group == q->group)
+            of_group = x;
+    }
+    return of_group;
 }
 
 static bool waits_for_nobody(const struct operation *o)

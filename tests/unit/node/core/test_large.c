@@ -321,7 +321,8 @@ static void without_a_leader_it_is_refused_at_its_deadline(void **state)
 }
 
 /* Would break: a write waits here, its slot gets another group, and the next
- * write of the same key and connection is executed first. */
+ * write of the same key and connection is executed first: at once, or when a
+ * large write of that other group ends. */
 static void who_waits_behind_it_is_not_overtaken_by_way_of_another_group(
     void **state)
 {
@@ -330,9 +331,11 @@ static void who_waits_behind_it_is_not_overtaken_by_way_of_another_group(
                                     .value = slice_str("v")};
     struct cluster_options o = trial_three();
     struct routed q = {.from = {.conn = ASKING_CONN}, .session = &none};
+    struct routed ending;
     struct operation large;
     struct effects *fx;
     struct shard *s;
+    unsigned replies = 0;
 
     (void)state;
     o.part_bytes = PART;
@@ -363,6 +366,25 @@ static void who_waits_behind_it_is_not_overtaken_by_way_of_another_group(
         q.slot++;
     while (s->map->owner[q.slot] != 2);
     assert_false(large_takes(s, &q, fx));
+
+    q.from.conn++;
+    ending = q;
+    ending.operation = &large;
+    ending.deadline = s->now;
+    assert_true(large_takes(s, &ending, fx));
+    while (owners_group(s, q.slot) != 1)
+        q.slot++;
+    q.group = 1;
+    q.operation = &large;
+    assert_true(large_takes(s, &q, fx));
+    owners_told(s, q.slot, 2);
+    q.group = 2;
+    q.operation = &small;
+    assert_true(large_takes(s, &q, fx));
+    large_turn(s, fx);
+    for (unsigned i = 0; i < fx->n; i++)
+        replies += fx->v[i].type == EFFECT_REPLY;
+    assert_int_equal(replies, 1); /* of `ending`: nothing stood behind it */
     trial_release(&t);
     buf_release(&value);
 }
