@@ -22,8 +22,8 @@ static const char look_too_large[] =
     "a reply that does not come in pieces has at most 16 MiB, made of at most "
     "256 MiB: ask for ranges, or scan";
 static const char call_too_large[] =
-    "a write touches at most 8192 pages of 1 KiB, a transaction 131072 and 128 "
-    "MiB, and a reply has at most 16 MiB: do it in pieces";
+    "a write touches at most 65536 pages of 1 KiB, a transaction 131072 and "
+    "128 MiB, and a reply has at most 16 MiB: do it in pieces";
 
 /* A command of the shard's own is decided. */
 static void tell_self(struct shard *s, struct origin to, enum op op,

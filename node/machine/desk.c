@@ -13,8 +13,8 @@
 enum {
     SLOTS_LEAST = 64,
     SLOTS_KEPT = 32768,
-    MISSING_MAX = 4096, /* of one round */
-    GROWTH_BYTES = 64,  /* a key's edit has room for so many more at first */
+    MISSING_MAX = 16384, /* of one round; each runs the call anew */
+    GROWTH_BYTES = 64,   /* a key's edit has room for so many more at first */
 };
 
 /* An edit as it was. */

@@ -449,7 +449,7 @@ static enum status page_row(struct call *c, uint64_t tree, uint32_t page,
         return STATUS_OK;
     (*out)->note.call = h->call;
     h->sum.work++;
-    return ++h->pages > (h->trial ? TRIAL_PAGES : HOST_PAGES_MAX)
+    return ++h->pages > (h->trial ? TRIAL_PAGES : CALL_PAGES_MAX)
                ? STATUS_TOO_LARGE
                : STATUS_OK;
 }

@@ -16,8 +16,7 @@
 #include "node/machine/machine_state.h"
 
 enum {
-    HOST_PAGES_MAX = 8192,        /* of a call; beyond these: TOO_LARGE */
-    HOST_WORK_MAX = 131072,       /* of a command */
+    HOST_WORK_MAX = 131072,       /* of a command; beyond it: TOO_LARGE */
     HOST_BYTES_MAX = 128 << 20,   /* ... of records and old and new values */
     HOST_ENTRY_WORK = 65536,      /* behind so much of an entry: BUSY */
     HOST_ENTRY_BYTES = 64 << 20,

@@ -31,6 +31,7 @@ struct collection;
 enum {
     HELD_WHOLE = INT32_MAX,        /* wanted: all of a string */
     CALL_MEMORY_MAX = 256 << 20,   /* of call_alloc() */
+    CALL_PAGES_MAX = 65536,        /* that a call which writes may touch */
     CALL_ANSWER_MAX = VALUE_BYTES_MAX + 1024, /* the largest string fits */
 };
 

@@ -6,7 +6,6 @@
 #include "proto/slot.h"
 
 enum {
-    PAGES_MAX = 8192,    /* of one call, as where it is applied */
     COMMAND_BYTES = 128, /* what an entry has around an EXEC, at most */
 };
 
@@ -245,7 +244,7 @@ void rehearsal_run(struct rehearsal *r, const struct scene_tools *tools)
     x.draft = draft_new(&(struct draft_setup){
         .read = read_record, .owns = owns, .seen = seen, .arg = &x,
         .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
-        .seed = r->seed, .pages_max = PAGES_MAX,
+        .seed = r->seed, .pages_max = CALL_PAGES_MAX,
         .bytes_max = r->slow ? REHEARSAL_SLOW_BYTES : REHEARSAL_QUICK_BYTES});
     x.scene = (struct scene){.tools = tools, .draft = x.draft, .slow = r->slow,
                              .clock_ms = r->clock_ms};

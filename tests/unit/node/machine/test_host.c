@@ -178,11 +178,18 @@ static void absent_keys_and_computing_count_too(void **state)
 static void too_many_pages_leave_nothing(void **state)
 {
     struct rig *r = *state;
+    unsigned rows;
 
-    assert_string_equal(rig_many(r, "RPUSH k", HOST_PAGES_MAX + 1, 1100),
-                        "!TOO_LARGE");
-    assert_int_equal(r->store.n, 0);
-    assert_int_equal(r->m.trees, 0);
+    /* Each value is a page, which COPY reads and writes. */
+    for (unsigned i = 0; i < 4; i++)
+        rig_many(r, "RPUSH k", CALL_PAGES_MAX / 8, 1100);
+    says("LLEN k", "32768");
+    rows = r->store.n;
+    says("COPY k c", "!TOO_LARGE");
+    assert_int_equal(r->store.n, rows);
+    assert_int_equal(r->m.trees, 1);
+    says("LTRIM k 1000 -1", "+OK");
+    says("COPY k c", "1");
 }
 
 static void an_entry_that_has_done_enough_is_busy(void **state)
