@@ -12,7 +12,8 @@ enum {
     RUN_PAGES = 64,
     BUCKETS_LEAST = 16,
     PAGE_EXTRA_BYTES = 64, /* a blob's head, and what its size is rounded by */
-    TIDY_RUNS = 64,
+    TIDY_RUNS = 64,        /* dead ones, or buckets; at least */
+    SWEPT_FOR_WRITE = 32,  /* buckets, of which one in eight has a run */
     PREFETCH_BYTES = 1024, /* a leaf */
 };
 
@@ -36,6 +37,7 @@ struct page_cache {
     struct run *dead;      /* removed, and not freed yet */
     uint64_t clean_bytes;  /* with all runs, and the pages of dead ones */
     uint64_t dirty_bytes;
+    size_t written;        /* pages, since it was tidied */
     uint64_t credit;       /* taken of the budget */
 };
 
@@ -212,13 +214,19 @@ static void sweep(struct page_cache *c, uint64_t bytes, size_t most)
     }
 }
 
+/* Written pages become clean whether there is room or not: so more has to go
+ * than has come. */
 void page_cache_tidy(struct page_cache *c)
 {
+    size_t written = c->written;
+
     if (!c->clean_bytes && !c->credit)
         return;
-    free_dead(c, TIDY_RUNS);
+    c->written = 0;
+    free_dead(c, TIDY_RUNS + written);
     if (!afford(c, 0) && !c->dead) {
-        sweep(c, c->credit, TIDY_RUNS);
+        sweep(c, c->credit,
+              MIN_OF(TIDY_RUNS + SWEPT_FOR_WRITE * written, 2 * c->n_buckets));
     } else if (row_budget_is_wanted(c->budget, c->credit)) {
         atomic_store(&c->budget->wanted, false);
         sweep(c, c->credit - ROW_SEGMENT_BYTES, TIDY_RUNS);
@@ -316,6 +324,7 @@ void page_cache_write(struct page_cache *c, struct slice key, struct blob *page)
     r->dirty |= bit(i);
     r->dirty_bytes += weight(page);
     c->dirty_bytes += weight(page);
+    c->written++;
     if (r->to_it)
         return;
     r->next_dirty = c->dirty;

@@ -57,7 +57,8 @@ void page_cache_drain(struct page_cache *c, page_cache_visit *visit, void *arg);
 uint64_t page_cache_dirty_bytes(const struct page_cache *c);
 
 /* Give back some of what was removed, or is beyond the budget, or is needed by
- * other caches: a millisecond's work at most. Cheap if there is none. */
+ * other caches: a millisecond's work, and more for each page that was written
+ * since the last time. Cheap if there is none. */
 void page_cache_tidy(struct page_cache *c);
 
 #endif

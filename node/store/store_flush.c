@@ -50,15 +50,15 @@ static void account_set(atomic_uint_fast64_t *of_store,
 void store_account(struct store *s)
 {
     uint64_t table = table_bytes(s->active);
+    uint64_t pages = s->active_page_bytes + page_cache_dirty_bytes(s->pages);
+    uint64_t flushing_pages = s->immutable ? s->immutable_page_bytes : 0;
 
     atomic_store_explicit(&s->table_bytes, table, memory_order_relaxed);
-    account_set(&s->active_bytes, &s->env->active_bytes,
-                table + s->active_page_bytes +
-                    page_cache_dirty_bytes(s->pages));
+    atomic_store_explicit(&s->page_bytes, pages + flushing_pages,
+                          memory_order_relaxed);
+    account_set(&s->active_bytes, &s->env->active_bytes, table + pages);
     account_set(&s->flushing_bytes, &s->env->flushing_bytes,
-                s->immutable
-                    ? table_bytes(s->immutable) + s->immutable_page_bytes
-                    : 0);
+                s->immutable ? table_bytes(s->immutable) + flushing_pages : 0);
 }
 
 /* Why the last flush failed; OK when it did not. */
@@ -80,7 +80,9 @@ enum status store_budget_status(struct store *s)
                    atomic_load(&e->flushing_bytes);
     enum status status;
 
+    /* One store's pages leave room for the others. */
     if (all <= 2 * e->options.node_flush_bytes &&
+        atomic_load(&s->page_bytes) <= 3 * e->options.node_flush_bytes / 2 &&
         atomic_load(&s->table_bytes) < 2 * e->options.group_flush_bytes)
         return STATUS_OK;
     status = failed_status(s);

@@ -135,6 +135,7 @@ struct store {
     atomic_uint_fast64_t active_bytes;
     atomic_uint_fast64_t flushing_bytes;
     atomic_uint_fast64_t table_bytes;     /* active ones, without pages */
+    atomic_uint_fast64_t page_bytes;      /* of both */
     atomic_uint_fast64_t unflushed_bytes; /* applied since the active table
                                            * was made */
     atomic_int flush_state; /* enum flush_state */

@@ -24,9 +24,6 @@ static void each_memory(const struct write_set *w, bool ref)
     struct write_record r;
     size_t at = 0;
 
-    while (w->far && write_set_next(w, &at, &r)) /* all come together */
-        __builtin_prefetch(r.memory);
-    at = 0;
     while (w->far && write_set_next(w, &at, &r)) {
         if (ref)
             blob_ref(r.memory);
@@ -52,6 +49,23 @@ void write_set_clear(struct write_set *w)
         buf_clear(&w->records);
     w->count = 0;
     w->far = 0;
+}
+
+void write_set_done(struct write_set *w)
+{
+    struct write_record r;
+    size_t at = 0;
+
+    while (w->far && write_set_next(w, &at, &r)) /* all come together */
+        __builtin_prefetch(r.memory);
+    for (at = 0; w->far && write_set_next(w, &at, &r);) {
+        if (!r.memory || !layout_is_page_key(r.key))
+            continue;
+        blob_unref(r.memory);
+        memset(w->records.data + at - sizeof(struct far), 0,
+               sizeof(struct far));
+        w->far -= r.value.size;
+    }
 }
 
 /* The place of a new record's key and value. */

@@ -44,6 +44,10 @@ void write_set_release(struct write_set *w);
  * value must not stay resident. */
 void write_set_clear(struct write_set *w);
 
+/* It has been carried out: give back the memory of far pages (layout.h) now.
+ * The values of other records stay where they are; nobody walks it any more. */
+void write_set_done(struct write_set *w);
+
 /* Add a record. Copies key and value. */
 void write_set_put(struct write_set *w, struct slice key, struct slice value);
 void write_set_delete(struct write_set *w, struct slice key);

@@ -423,6 +423,7 @@ static void applied(struct shard *s, struct replica *r, struct effects *fx)
         r->applied_clock_at = s->now;
     r->applied_clock_ms = a->clock_ms;
     r->unflushed_bytes += a->bytes;
+    write_set_done(&applying_step(a)->set); /* it may stay for long */
     r->restarts = 0;
     if (applying_step(a)->reowned)
         replica_reown(r);

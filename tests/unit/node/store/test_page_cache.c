@@ -157,6 +157,23 @@ static void dirty_pages_stay_beyond_the_budget(void **state UNUSED)
     assert_in_range(count_kept(5000), 500, budget.bytes_max / KIB);
 }
 
+/* Pages that nobody reads would stay, far beyond the budget. */
+static void a_load_of_many_trees_keeps_to_the_budget(void **state UNUSED)
+{
+    enum { STEP = 128, FLUSH = 20 * STEP, SIZE = 4 * KIB };
+    struct blob *page = page_of(1, SIZE);
+
+    for (uint64_t tree = 1; tree < 100000; tree++) {
+        page_cache_write(cache, key(tree, 0), page);
+        if (tree % STEP == 0)
+            page_cache_tidy(cache);
+        if (tree % FLUSH == 0)
+            page_cache_drain(cache, ignore, NULL);
+        assert_true(atomic_load(&page->refs) < 2 * FLUSH);
+    }
+    blob_unref(page);
+}
+
 /* Freeing a large collection at once would hold its loop up. */
 static void a_range_is_freed_bit_by_bit(void **state UNUSED)
 {
@@ -165,6 +182,7 @@ static void a_range_is_freed_bit_by_bit(void **state UNUSED)
 
     for (uint32_t i = 0; i < MANY; i++)
         page_cache_write(cache, key(1, i), page);
+    page_cache_tidy(cache);
     page_cache_remove_range(cache, slice_str("a"), slice_str("z"));
     assert_int_equal(count_kept(MANY), 0);
     assert_int_equal(page_cache_dirty_bytes(cache), 0);
@@ -206,6 +224,7 @@ int main(void)
         FRESH(random_histories_lose_nothing),
         FRESH(what_is_read_stays_while_others_pass),
         FRESH(dirty_pages_stay_beyond_the_budget),
+        FRESH(a_load_of_many_trees_keeps_to_the_budget),
         FRESH(a_range_is_freed_bit_by_bit),
         FRESH(pages_and_rows_share_the_budget),
     };

@@ -159,7 +159,7 @@ static void pages_count_for_the_node_alone(void **state UNUSED)
             break;
         write_set_clear(&w);
     }
-    assert_in_range(n, 10000, 12400);
+    assert_in_range(n, 7000, 8300); /* before other stores do */
     assert_int_equal(store_flush_wait(f.store), STATUS_OK);
     store_stats(f.store, &stats);
     assert_int_equal(stats.memtable_bytes, 0);

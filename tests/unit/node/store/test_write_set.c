@@ -1,6 +1,7 @@
 /* test_write_set.c - what goes in comes out, in order, without mallocs. */
 #include "tests/unit/node/store/fixture.h"
 
+#include "node/store/layout.h"
 #include "node/store/write_set.h"
 
 static void expect_next(const struct write_set *w, size_t *at,
@@ -157,11 +158,33 @@ static void a_delete_once_is_a_delete_with_a_mark(void **state)
     write_set_release(&copy);
 }
 
+/* A group that has gone quiet would keep the pages of its last step. */
+static void what_is_done_lets_its_pages_go(void **state UNUSED)
+{
+    struct blob *page = blob_copy(slice_str("page"));
+    struct blob *value = blob_copy(slice_str("value"));
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+    struct write_set w = {0};
+
+    write_set_put_far(&w, layout_page_key(key, 0, 1, 2), blob_slice(page),
+                      page);
+    write_set_put_far(&w, slice_str("d"), blob_slice(value), value);
+    write_set_done(&w);
+    assert_int_equal(atomic_load(&page->refs), 1);
+    assert_int_equal(atomic_load(&value->refs), 2); /* replies point to it */
+    write_set_release(&w);
+    assert_int_equal(atomic_load(&page->refs), 1);
+    assert_int_equal(atomic_load(&value->refs), 1);
+    blob_unref(page);
+    blob_unref(value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(records_come_back_in_order),
         cmocka_unit_test(a_far_value_is_shared),
+        cmocka_unit_test(what_is_done_lets_its_pages_go),
         cmocka_unit_test(empty_and_inverted_ranges_add_nothing),
         cmocka_unit_test(clear_keeps_usual_memory_and_drops_huge),
         cmocka_unit_test(append_keeps_both),
