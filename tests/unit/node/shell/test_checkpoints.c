@@ -72,6 +72,44 @@ static void write_much(struct fixture *f, unsigned round)
     ask_close(&a);
 }
 
+/* Of the data group; its texts are gone. */
+static struct replica_status replica_at(struct ask *a)
+{
+    struct node_status s = ask_status(a);
+
+    for (unsigned i = 0; i < s.n_replicas; i++)
+        if (s.replicas[i].group == 1)
+            return s.replicas[i];
+    return (struct replica_status){0};
+}
+
+/* The third node is killed, and no log has what it lacks. Logs are cut behind a
+ * flush, which takes its time on a busy machine. */
+static void leave_behind(struct fixture *f)
+{
+    uint64_t last = 0;
+    struct ask a;
+
+    write_much(f, 0);
+    daemon_kill(f->d[2]);
+    for (unsigned n = 0; n < 2; n++) {
+        uint64_t its;
+        ask_open(&a, f->d[n]->port);
+        its = replica_at(&a).last_index;
+        last = MAX_OF(last, its);
+        ask_close(&a);
+    }
+    write_much(f, 1);
+    for (unsigned n = 0; n < 2; n++) {
+        ask_open(&a, f->d[n]->port);
+        for (unsigned i = 0; i < 2400 && replica_at(&a).first_index <= last + 1;
+             i++)
+            (void)ask_receive_within(&a, 50); /* nothing comes: a pause */
+        assert_true(replica_at(&a).first_index > last + 1);
+        ask_close(&a);
+    }
+}
+
 /* What the third node's own replica holds, once it has caught up. */
 static void must_hold_all(struct fixture *f, unsigned round)
 {
@@ -138,9 +176,7 @@ static void replica_left_behind_gets_a_snapshot_and_keeps_it(void **state)
     struct node_status s;
     struct ask a;
 
-    write_much(f, 0);
-    daemon_kill(f->d[2]);
-    write_much(f, 1);
+    leave_behind(f);
     f->d[2]->failpoints = true;
     setenv("COAT_FAILPOINT", "scan_read=delay:5000", 1);
     daemon_start(f->d[2]);
@@ -169,9 +205,7 @@ static void kill_amid_an_install_is_repeated_from_the_start(void **state)
 {
     struct fixture *f = *state;
 
-    write_much(f, 0);
-    daemon_kill(f->d[2]);
-    write_much(f, 1);
+    leave_behind(f);
     for (unsigned i = 0; i < 3; i++) {
         daemon_start(f->d[2]);
         daemon_wait_said(f->d[2], "snapshot_install group=1");
@@ -207,9 +241,7 @@ static void files_that_have_come_are_not_sent_again(void **state)
     struct fixture *f = *state;
     struct ask a;
 
-    write_much(f, 0);
-    daemon_kill(f->d[2]);
-    write_much(f, 1);
+    leave_behind(f);
     /* So slowly that the last file has not come when the first is seen. */
     f->d[2]->args[0] = "--snapshot-mib=8";
     daemon_start(f->d[2]);
