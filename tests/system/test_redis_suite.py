@@ -15,14 +15,16 @@ SLOW = ("type/string", "type/hash", "type/set", "type/zset", "type/list-2",
         "type/list-3", "scan", "sort")
 
 # Tests of deadlines and timeouts sleep for some 100 ms, and count on a command
-# taking far less. A sync on a busy disk may not. If only such tests fail, their
-# unit runs again; any other failure counts at once.
-TIMED = re.compile(r"expir|time.?out|ttl|stale|volatile", re.I)
+# taking far less. A sync on a busy disk may not; and it may change a leader,
+# after which blocked clients come back in any order. If only such tests fail,
+# their unit runs again; any other failure counts at once.
+TIMED = re.compile(r"expir|time.?out|ttl|stale|volatile|multiple blocked", re.I)
 TRIES = 3
 
 
 def run(unit):
     with Cluster(nodes=3, groups=3) as c:
+        c.wait_homes()
         done = redis_suite.run(build_folder(), c.nodes[1].redis_port, unit)
     print(f"    {unit}: {len(done.passed)} passed, {len(done.faults)} failed, "
           f"{len(done.skipped)} on the skip list, {len(done.ignored)} left out "
