@@ -5,7 +5,8 @@
  * `version` of a reply is a CURSOR: 0 if that was all. Else the next piece is
  * asked for by the same operation, random bits too, with IF_VERSION and that
  * cursor; so it is routed, and rights are checked, as for any read. Its reply
- * has the cursor that was asked for as `argument`. Asking may be repeated.
+ * has the cursor that was asked for as `argument`. Asking may be repeated;
+ * each copy of a first question has a view and cursors of its own.
  *
  * The leader keeps a view of its store for the reader (node/shell/bookmarks.h).
  *   BUSY       to the first question: it keeps as many as it may

@@ -6,10 +6,11 @@
 
 #include "proto/base/macros.h"
 
-struct bookmark *bookmarks_find(struct bookmarks *b, uint64_t reader)
+struct bookmark *bookmarks_find(struct bookmarks *b, uint64_t reader,
+                                uint32_t number)
 {
     for (struct bookmark *m = b->v; m < b->v + BOOKMARKS_MAX; m++)
-        if (m->view && m->reader == reader)
+        if (m->view && m->reader == reader && m->number == number)
             return m;
     return NULL;
 }
@@ -20,6 +21,13 @@ void bookmarks_remove(struct bookmarks *b, struct bookmark *m)
         return;
     b->let_go(m->view);
     *m = (struct bookmark){0};
+}
+
+void bookmarks_remove_reader(struct bookmarks *b, uint64_t reader)
+{
+    for (struct bookmark *m = b->v; m < b->v + BOOKMARKS_MAX; m++)
+        if (m->reader == reader)
+            bookmarks_remove(b, m);
 }
 
 static instant slow_at(const struct bookmark *m)
@@ -46,7 +54,7 @@ bool bookmarks_add(struct bookmarks *b, struct bookmark m, instant now)
     struct bookmark *at;
 
     assert(m.view);
-    bookmarks_remove(b, bookmarks_find(b, m.reader));
+    assert(!bookmarks_find(b, m.reader, m.number));
     at = place(b, now);
     if (!at) {
         b->let_go(m.view);

@@ -46,13 +46,19 @@ struct bookmarks {
     struct bookmark v[BOOKMARKS_MAX];
 };
 
-/* The first piece was made. `m` is set up to `clock_ms`; it replaces what its
- * reader had. Takes the view. False: there is no room. */
+/* The first piece was made. `m` is set up to `clock_ms`, with a number that
+ * is new for its reader. Takes the view. False: there is no room.
+ *
+ * What the reader has stays: of copies of a first question nobody here knows
+ * which is the one whose answer it got. The others are never asked for, so they
+ * are soon slow. */
 bool bookmarks_add(struct bookmarks *b, struct bookmark m, instant now);
-/* NULL: it has none. Good until the next change. */
-struct bookmark *bookmarks_find(struct bookmarks *b, uint64_t reader);
+/* NULL: there is none. Good until the next change. */
+struct bookmark *bookmarks_find(struct bookmarks *b, uint64_t reader,
+                                uint32_t number);
 /* NULL is legal. */
 void bookmarks_remove(struct bookmarks *b, struct bookmark *m);
+void bookmarks_remove_reader(struct bookmarks *b, uint64_t reader);
 /* Remove those whose time is over. */
 void bookmarks_expire(struct bookmarks *b, instant now);
 

@@ -99,10 +99,8 @@ static uint64_t reader_of_look(const struct looks *k, uint32_t group,
 static struct bookmark *bookmark_of(struct looks *k, uint32_t group,
                                     const struct look *look)
 {
-    struct bookmark *m =
-        bookmarks_find(&k->bookmarks, reader_of_look(k, group, look));
-
-    return m && m->number == look->operation.if_version >> 32 ? m : NULL;
+    return bookmarks_find(&k->bookmarks, reader_of_look(k, group, look),
+                          (uint32_t)(look->operation.if_version >> 32));
 }
 
 /* A piece was made, or not: tell its reader's bookmark, and give `e` cursors.*/
@@ -118,12 +116,13 @@ static void piece_done(struct look_job *j, struct event *e)
         if (m && m->making)
             bookmark_answered(m, !next, e->now);
     } else if (next) {
-        const struct bookmark m = {
+        struct bookmark m = {
             .view = store_view_ref(j->view), .group = j->group,
             .reader = reader_of_look(k, j->group, &j->look),
-            .number = (uint32_t)rng_next(&k->rng),
             .clock_ms = j->look.clock_ms};
-        number = m.number;
+        do
+            number = m.number = (uint32_t)rng_next(&k->rng);
+        while (bookmarks_find(&k->bookmarks, m.reader, number));
         if (!bookmarks_add(&k->bookmarks, m, e->now))
             e->read.status = STATUS_BUSY;
     }
@@ -183,13 +182,12 @@ static void look_on_worker(struct loop *l, struct looks *k,
 static void go_on(struct loop *l, struct looks *k, struct look *look,
                   const struct effect *e)
 {
-    struct bookmarks *b = &k->bookmarks;
     struct event done = {.type = EVENT_READ};
     struct bookmark *m;
 
     if (!look->operation.if_version) {
-        bookmarks_remove(b,
-                         bookmarks_find(b, reader_of_look(k, e->group, look)));
+        bookmarks_remove_reader(&k->bookmarks,
+                                reader_of_look(k, e->group, look));
     } else if ((m = bookmark_of(k, e->group, look))) {
         bookmark_asked(m, node_now());
         look->clock_ms = m->clock_ms;

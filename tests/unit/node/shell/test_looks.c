@@ -103,6 +103,41 @@ static void pieces_are_of_one_view_and_for_who_asked(void **state)
     buf_release(&other_room);
 }
 
+/* Broken: a late copy of a first question takes the view from under the reply
+ * that is being read; or a cursor of the one gets a piece of the other. */
+static void a_repeated_first_question_disturbs_no_reply(void **state)
+{
+    static char line[ELEMENT + 16] = "RPUSH r ";
+    struct buf room = {0};
+    struct operation o = typed_call("LRANGE r 0 -1", &room);
+    uint64_t cursors[2];
+
+    ask_must_set(*state, "r", "its group has a leader");
+    o.flags = OPERATION_PIECES;
+    for (unsigned copy = 0; copy < 2; copy++) {
+        assert_int_equal(call(*state, "DEL r").reply.status, STATUS_OK);
+        memset(line + 8, 'a' + (int)copy, ELEMENT);
+        for (unsigned i = 0; i < 4; i++)
+            assert_int_equal(call(*state, line).reply.status, STATUS_OK);
+        cursors[copy] = operate(*state, o).reply.version;
+    }
+    for (unsigned copy = 0; copy < 2; copy++) {
+        struct operation_reply r;
+        pieces_ask(&o, cursors[copy]);
+        r = operate(*state, o).reply;
+        assert_int_equal(r.status, STATUS_OK);
+        assert_int_equal(r.value.size, 5 + ELEMENT);
+        assert_int_equal(r.value.data[5], 'a' + copy);
+    }
+    pieces_ask(&o, 0);
+    assert_int_equal(operate(*state, o).reply.status, STATUS_OK);
+    for (unsigned copy = 0; copy < 2; copy++) {
+        pieces_ask(&o, cursors[copy]);
+        assert_int_equal(operate(*state, o).reply.status, STATUS_NOT_FOUND);
+    }
+    buf_release(&room);
+}
+
 static void a_get_tells_no_value_of_a_collection(void **state)
 {
     struct operation get = {.op = OP_GET, .key = slice_str("h")};
@@ -128,6 +163,8 @@ int main(void)
             a_large_answer_comes_whole_or_names_the_limit, setup, teardown),
         cmocka_unit_test_setup_teardown(
             pieces_are_of_one_view_and_for_who_asked, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_repeated_first_question_disturbs_no_reply, setup, teardown),
         cmocka_unit_test_setup_teardown(a_get_tells_no_value_of_a_collection,
                                         setup, teardown),
     };
