@@ -81,10 +81,12 @@ static void count_done(uv_work_t *w, int canceled)
 
 void usage_tick(struct usage *u, uv_loop_t *loop, bool hurry)
 {
-    uint64_t rest = MAX_OF(REST_TIMES * u->took_ms,
-                           (uint64_t)(hurry ? 0 : REST_MS_MIN));
+    uint64_t rest;
 
-    if (!u->quota || u->busy || uv_now(loop) < u->ended_ms + rest)
+    if (!u->quota || u->busy) /* took_ms is the worker's meanwhile */
+        return;
+    rest = MAX_OF(REST_TIMES * u->took_ms, (uint64_t)(hurry ? 0 : REST_MS_MIN));
+    if (uv_now(loop) < u->ended_ms + rest)
         return;
     u->work.data = u;
     u->busy = !uv_queue_work(loop, &u->work, count_work, count_done);
