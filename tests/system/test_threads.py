@@ -2,12 +2,20 @@
 sanitizer: tests/run --long runs this with the thread sanitizer. With any other
 build it is a test of load and of stopping."""
 import os
+from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Cluster, Hammer, expect
+from cluster import Cluster, Hammer, expect, wait_until
 from harness import test
 from recorder import Recorder
+from resp import Error, Resp
 
 MANY = 10**8
+
+
+def stop_cleanly(c):
+    codes = [node.stop(seconds=120) for node in c.nodes.values()]
+    expect(not c.complaints(), c.complaints())
+    expect(codes == [0, 0, 0], f"nodes stopped with {codes}")
 
 
 @test
@@ -29,6 +37,66 @@ def threads_share_nothing_unseen_under_load_and_at_a_stop():
             hammer.interrupt()
             c.wait_healthy()
         hammer.verify()
-        codes = [node.stop(seconds=120) for node in c.nodes.values()]
-        expect(not c.complaints(), c.complaints())
-        expect(codes == [0, 0, 0], f"nodes stopped with {codes}")
+        stop_cleanly(c)
+
+
+SIZE, STEP, ROUNDS = 6000, 1000, 20  # of a sorted set: 5 MB, and 18 go through
+RANK = ("local n = redis.call('zcard', KEYS[1]) "
+        "redis.call('zadd', KEYS[1], n, string.rep('m', 200) .. n) return n")
+
+
+class Patient:
+    """Asks until it has a whole reply that is no error: under a sanitizer
+    leaders come and go."""
+
+    def __init__(self, node):
+        self.r = Resp(node.redis_port)
+
+    def ask(self, *words):
+        got = []
+
+        def answered():
+            try:
+                got[:] = [self.r.ask(*words)]
+            except ConnectionError:  # a long reply has lost its view
+                self.r = Resp(self.r.port)
+                return False
+            return not isinstance(got[0], Error)
+        wait_until(answered, 60, f"an answer to {words[0]}")
+        return got[0]
+
+
+def slide(p, begin=SIZE, end=SIZE + ROUNDS * STEP):
+    """These numbers come, and the oldest ones go."""
+    for first in range(begin, end, STEP):
+        p.ask("ZADD", "z", *(word for i in range(first, first + STEP)
+                             for word in (i, b"%0900d" % i)))
+        p.ask("ZREMRANGEBYRANK", "z", 0, -SIZE - 1)
+
+
+def read(p):
+    for _ in range(ROUNDS // 2):
+        got = [int(e) for e in p.ask("ZRANGE", "z", 0, -1)]
+        expect(len(got) in (SIZE, SIZE + STEP) and
+               got == list(range(got[0], got[0] + len(got))), "of one moment")
+
+
+def rank(p):
+    return [p.ask("EVAL", RANK, 1, "{z}ranks") for _ in range(10 * ROUNDS)]
+
+
+@test(long=True)
+def threads_share_no_page_of_a_collection_unseen():
+    """Breaks if loops, flushes, the workers of long replies or the threads of
+    scripts touch the same pages without order."""
+    # RocksDB is not built with it: what its counters order cannot be seen.
+    os.environ["TSAN_OPTIONS"] = "exitcode=66 ignore_noninstrumented_modules=1"
+    options = ("--threads", "2", "--memory-mib", "64")
+    with Cluster(groups=2, options=options) as c, ThreadPoolExecutor(5) as pool:
+        slide(Patient(c.nodes[1]), 0, SIZE)
+        jobs = [pool.submit(job, Patient(c.nodes[1 + i % 3]))
+                for i, job in enumerate((rank, rank, slide, read, read))]
+        one, other, *_ = [job.result() for job in jobs]
+        expect(len(set(one + other)) == 20 * ROUNDS,
+               "each script has seen all before it")
+        stop_cleanly(c)
