@@ -76,17 +76,22 @@ static void call(struct shelf *const s[2], struct reader *r)
     assert(slice_equal(buf_slice(&s[0]->answer), buf_slice(&s[1]->answer)));
 }
 
-struct filling {
-    struct slice key;
+/* A collection that is made once, and copied: making it is four times the work
+ * of all else that an input does. */
+struct model {
     enum layout_type type;
     unsigned n, size;
+    struct shelf *shelf; /* it is the key "" there */
 };
+
+enum { MODEL_TYPES = 4, MODEL_COUNTS = 32 };
+static struct model models[2 * MODEL_TYPES * MODEL_COUNTS];
 
 /* Hashes, sets, sorted sets and lists; streams have their own ids. */
 static void fill(struct call *c, void *arg)
 {
-    const struct filling *f = arg;
-    struct collection *k = collection_anew(c, f->key, f->type);
+    const struct model *f = arg;
+    struct collection *k = collection_anew(c, slice_str(""), f->type);
     char name[12];
 
     for (unsigned i = 0; i < f->n; i++) {
@@ -101,20 +106,67 @@ static void fill(struct call *c, void *arg)
     collection_end(k, DEED_NONE);
 }
 
+static void make_models(void)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(models); i++) {
+        unsigned kind = i / MODEL_COUNTS, root = 1 + i % MODEL_COUNTS;
+        struct model *m = &models[i];
+        *m = (struct model){LAYOUT_TYPE_HASH + kind % MODEL_TYPES,
+                            (root * root + 1) / 2,
+                            kind < MODEL_TYPES ? 20 : 1100, shelf_new()};
+        m->shelf->quick = true;
+        m->shelf->chance = i;
+        if (shelf_do(m->shelf, fill, m) != STATUS_OK)
+            abort();
+    }
+}
+
+struct copying {
+    struct shelf *from;
+    struct slice key;
+};
+
+static void copy_pages(struct call *c, const struct copying *x, uint8_t *body)
+{
+    uint64_t tree;
+
+    if (c->host->plant(c, x->key, &tree) != STATUS_OK)
+        abort();
+    put_u64(body, tree);
+    for (size_t i = 0; i < x->from->n; i++) {
+        const struct shelf_record *r = x->from->all[i];
+        uint8_t *at;
+        if (!r->tree || !r->now.data)
+            continue;
+        if (c->host->page_write(c, tree, r->page, r->now.size, 0, &at))
+            abort();
+        memcpy(at, r->now.data, r->now.size);
+    }
+}
+
+static void copy(struct call *c, void *arg)
+{
+    const struct copying *x = arg;
+    const struct shelf_value *v = &shelf_key(x->from, slice_str(""))->now;
+    uint8_t body[4096];
+
+    assert(v->size <= sizeof body);
+    memcpy(body, v->data, v->size);
+    if (v->flags & LAYOUT_TREE)
+        copy_pages(c, x, body);
+    call_write(c, x->key, &(struct held){.type = v->type, .flags = v->flags,
+                                         .body = slice_of(body, v->size)});
+}
+
 static void fill_both(struct shelf *const s[2], struct reader *r)
 {
     uint8_t how = reader_u8(r);
-    struct filling f = {slice_str(vocabulary[how % KEYS]),
-                        LAYOUT_TYPE_HASH + how / KEYS % 4,
-                        1 + reader_u8(r) * (how & 64 ? 2 : 1),
-                        how & 128 ? 1100 : 20};
+    struct copying x = {models[reader_u8(r) % ARRAY_LEN(models)].shelf,
+                        slice_str(vocabulary[how % KEYS])};
 
-    for (int i = 0; i < 2; i++) {
-        s[i]->quick = true;
-        if (shelf_do(s[i], fill, &f) != STATUS_OK)
+    for (int i = 0; i < 2; i++)
+        if (shelf_do(s[i], copy, &x) != STATUS_OK)
             abort();
-        s[i]->quick = false;
-    }
 }
 
 static void damage(struct shelf *s, struct reader *r)
@@ -139,6 +191,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct shelf *const s[2] = {shelf_new(), shelf_new()};
     struct reader r = reader_of(slice_of(data, size));
 
+    if (!models[0].shelf)
+        make_models();
     s[1]->lacking = 50;
     for (int i = 0, fills = 0; i < STEPS_MAX && reader_left(&r); i++) {
         uint8_t step = reader_u8(&r);
