@@ -167,24 +167,27 @@ static enum status read_key(struct call *c, struct slice key, uint32_t want,
     return STATUS_OK;
 }
 
-static struct shelf_value value_of(const struct held *h)
+static struct shelf_value copy_of(struct shelf_value v)
 {
-    struct shelf_value v = {xmalloc(MAX_OF(h->body.size, 1)), h->body.size,
-                            h->type, h->flags, h->deadline};
+    const uint8_t *from = v.data;
 
+    v.data = xmalloc(MAX_OF(v.size, 1));
     if (v.size)
-        memcpy(v.data, h->body.data, v.size);
+        memcpy(v.data, from, v.size);
     return v;
 }
 
 static enum status write_key(struct call *c, struct slice key,
                              const struct held *h)
 {
+    const struct shelf_value lent = {(uint8_t *)h->body.data, h->body.size,
+                                     h->type, h->flags, h->deadline};
+
     assert(!h->type || h->body.size + LAYOUT_VALUE_HEADER_BYTES <= 4096 ||
            ((struct shelf *)c->on)->damaged);
     if (lacks(c->on, shelf_key(c->on, key)))
         return STATUS_INCOMPLETE;
-    set_key(c->on, key, value_of(h));
+    set_key(c->on, key, copy_of(lent));
     return STATUS_OK;
 }
 
@@ -199,22 +202,26 @@ static enum status remove_key(struct call *c, struct slice key)
 static enum status expire_key(struct call *c, struct slice key,
                               uint64_t deadline)
 {
-    struct held h = {0};
-    enum status st = read_key(c, key, HELD_WHOLE, &h);
+    struct shelf_record *r = shelf_key(c->on, key);
 
-    h.deadline = deadline;
-    return st == STATUS_OK && h.present ? write_key(c, key, &h) : st;
+    if (lacks(c->on, r))
+        return STATUS_INCOMPLETE;
+    if (r->now.data) {
+        set(c->on, r, copy_of(r->now));
+        r->now.deadline = deadline;
+    }
+    return STATUS_OK;
 }
 
 static enum status rename_key(struct call *c, struct slice from,
                               struct slice to)
 {
-    struct held h = {0};
+    struct shelf_record *r = shelf_key(c->on, from);
 
-    if (read_key(c, from, HELD_WHOLE, &h) != STATUS_OK || !h.present)
+    if (lacks(c->on, r) || !r->now.data)
         abort();
-    set_key(c->on, to, value_of(&h));
-    set(c->on, shelf_key(c->on, from), (struct shelf_value){0});
+    set_key(c->on, to, copy_of(r->now));
+    set(c->on, r, (struct shelf_value){0});
     return STATUS_OK;
 }
 
