@@ -31,7 +31,7 @@ void entry_writer_release(struct entry_writer *w)
 
 void entry_writer_clear(struct entry_writer *w)
 {
-    if (w->clients.size)
+    if (w->clients.size > ENTRY_CLIENT_BYTES)
         memset(w->places, 0, PLACES * sizeof *w->places);
     buf_clear(&w->bytes);
     if (w->bytes.cap > KEEP_BYTES)
@@ -57,16 +57,20 @@ static uint16_t client_row(struct entry_writer *w, const struct session *s)
     if (w->last < rows &&
         !memcmp(row_at(w, w->last), s->client, CLIENT_ID_BYTES))
         return w->last;
-    if (!w->places)
+    /* A lone client needs no table, which is dear to clear. */
+    if (rows && !w->places)
         w->places = xcalloc(PLACES, sizeof *w->places);
-    for (; w->places[at]; at = (at + 1) & (PLACES - 1))
+    if (rows == 1)
+        w->places[get_u64(row_at(w, 0)) & (PLACES - 1)] = 1;
+    for (; rows && w->places[at]; at = (at + 1) & (PLACES - 1))
         if (!memcmp(row_at(w, w->places[at] - 1u), s->client,
                     CLIENT_ID_BYTES))
             return w->last = (uint16_t)(w->places[at] - 1u);
     row = buf_grow(&w->clients, ENTRY_CLIENT_BYTES);
     memcpy(row, s->client, CLIENT_ID_BYTES);
     put_u64(row + CLIENT_ID_BYTES, 0);
-    w->places[at] = (uint16_t)(rows + 1);
+    if (rows)
+        w->places[at] = (uint16_t)(rows + 1);
     return w->last = (uint16_t)rows;
 }
 

@@ -49,7 +49,8 @@ size_t command_bytes(const struct command *c);
 struct entry_writer {
     struct buf bytes;       /* header and commands */
     struct buf clients;     /* rows of the table */
-    uint16_t *places;       /* open addressing by client id: row + 1 */
+    uint16_t *places;       /* open addressing by client id: row + 1; empty
+                               while there is one client at most */
     uint16_t last;          /* the row of the last command with a session */
     uint32_t count;
     bool joins;

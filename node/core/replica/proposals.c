@@ -136,8 +136,10 @@ static void pop(struct proposals *p)
     p->done = b->seq;
     p->head = (p->head + 1) % BATCHES_IN_FLIGHT_MAX;
     p->count--;
-    if (!p->count)
-        p->done = p->open.seq - 1; /* refused ones between are decided too */
+    if (p->count)
+        return;
+    p->done = p->open.seq - 1; /* refused ones between are decided too */
+    p->head = 0;               /* few places are used, and stay in the caches */
 }
 
 struct batch *proposals_match(struct proposals *p, uint64_t index,
