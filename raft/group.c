@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/memory.h"
 #include "raft/group_impl.h"
 
 enum {
@@ -173,6 +174,35 @@ void group_applied(struct group *g, uint64_t index)
     tail_spare(&g->tail, index);
 }
 
+void group_expect(const struct group *g)
+{
+    MEMORY_PREFETCH_MEMBERS(g, o, r.snapshot.installing);
+    MEMORY_PREFETCH_MEMBERS(g, r.now, r.configuration_last_snapshot_index);
+    MEMORY_PREFETCH_MEMBERS(g, r.update, members.v[2]);
+    __builtin_prefetch(&g->members_index);
+    MEMORY_PREFETCH_MEMBERS(g, term, peers[0].asked_index);
+    MEMORY_PREFETCH_MEMBERS(g, n_peers, install.active);
+    MEMORY_PREFETCH_MEMBERS(g, forgot, scratch_cap);
+}
+
+void group_expect_more(const struct group *g)
+{
+    tail_expect(&g->tail);
+    memory_prefetch(g->writes.v, 1);
+    memory_prefetch(g->waiting, 1);
+    memory_prefetch(g->scratch, 1);
+    memory_prefetch(g->r.trail.records, 1);
+    memory_prefetch(g->r.configuration.servers, MEMORY_LINE);
+    memory_prefetch(g->r.messages, 2 * sizeof *g->r.messages);
+    if (g->role != GROUP_LEADER)
+        return;
+    memory_prefetch(g->r.leader_state.progress, g->n_peers * 2ul * MEMORY_LINE);
+    for (unsigned i = 0; i < g->n_peers; i++) {
+        __builtin_prefetch(&g->peers[i]);
+        MEMORY_PREFETCH_MEMBERS(&g->peers[i], catching_up, knows_forgot);
+    }
+}
+
 /* ---- questions ---- */
 
 bool group_read_index(const struct group *g, uint64_t *index)
@@ -295,4 +325,9 @@ bool group_installing(const struct group *g)
 const struct group_entry *group_entry_at(const struct group *g, uint64_t index)
 {
     return tail_at(&g->tail, index);
+}
+
+uint64_t group_entry_size(const struct group *g, uint64_t index)
+{
+    return tail_bytes(&g->tail, index, index);
 }

@@ -276,6 +276,12 @@ enum status group_can_submit(const struct group *g, size_t bytes);
  * Payloads up to there may leave memory. */
 void group_applied(struct group *g, uint64_t index);
 
+/* It is about to get an entry or a message: have what that touches come
+ * (proto/base/memory.h). The first reads nothing; the second waits for it, and
+ * asks for what it points to. */
+void group_expect(const struct group *g);
+void group_expect_more(const struct group *g);
+
 /* A flush made the store durable up to `index` (read back from it): the log up
  * to there, less `trailing`, is not needed any more. May be postponed inside
  * while a snapshot is being sent or installed; group_first says what is left:
@@ -407,6 +413,8 @@ uint64_t group_match(const struct group *g, uint64_t replica);
 /* NULL: not in the log any more, or not yet. The payload is NULL if it left
  * memory. Valid until the next call that is not a question. */
 const struct group_entry *group_entry_at(const struct group *g, uint64_t index);
+/* Of the payload of one that is there; does not wait for its memory. */
+uint64_t group_entry_size(const struct group *g, uint64_t index);
 /* For tests, between calls: what contradicts itself in here, or NULL. */
 const char *group_contradiction(const struct group *g);
 uint64_t group_vote(const struct group *g); /* in its term; 0: none */

@@ -135,6 +135,16 @@ void tail_spare(struct tail *t, uint64_t upto)
     }
 }
 
+void tail_expect(const struct tail *t)
+{
+    if (!t->cap)
+        return;
+    __builtin_prefetch(slot(t, t->last));
+    __builtin_prefetch(&slot(t, t->last + 1)->end);
+    __builtin_prefetch(slot(t, t->payload_from));
+    __builtin_prefetch(&slot(t, t->payload_from + 1)->end);
+}
+
 const struct group_entry *tail_at(const struct tail *t, uint64_t index)
 {
     return known(t, index) ? &slot(t, index)->entry : NULL;

@@ -63,6 +63,9 @@ void tail_trim(struct tail *t, uint64_t upto);
 enum { TAIL_SPARE_BYTES = 256 * 1024 };
 void tail_spare(struct tail *t, uint64_t upto);
 
+/* Have what the next append and tail_spare() touch come from memory. */
+void tail_expect(const struct tail *t);
+
 /* NULL when the index is not here; valid until the tail changes. */
 const struct group_entry *tail_at(const struct tail *t, uint64_t index);
 /* 0 when the index is not here. */

@@ -8,6 +8,7 @@
 #include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/readpath.h"
+#include "node/core/replica/expect.h"
 #include "node/core/requests.h"
 #include "node/core/rest.h"
 #include "node/core/shard_state.h"
@@ -173,6 +174,7 @@ void inbox_on_frame(struct shard *s, const struct event *e,
 
     if (!p)
         return;
+    expect_messages(s, e->frame.items);
     while (item_next(&in, &type, &body)) {
         if (on_item(s, p, type, body, fx))
             continue;

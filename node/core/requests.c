@@ -21,6 +21,7 @@
 #include "node/core/parked.h"
 #include "node/core/propose.h"
 #include "node/core/readpath.h"
+#include "node/core/replica/expect.h"
 #include "node/core/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/waiting.h"
@@ -105,6 +106,7 @@ static void write_answered(struct shard *s, const struct forwarded *w)
 void requests_route(struct shard *s, const struct routed *q,
                     struct effects *fx)
 {
+    expect_replica(s, q->group);
     /* Counted where it came; a shard's own are nobody's. */
     s->requests += !(q->from.conn & (ORIGIN_PEER | ORIGIN_SELF));
     if (q->group && !(q->from.conn & ORIGIN_SELF))
@@ -151,6 +153,8 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
                         ? 0
                         : chains_node(&s->chains, q->from.conn, q->group);
 
+    if (write && leads)
+        expect_proposal(r);
     if (op != OP_WATCH && sent_is_gone(s, q->from.conn)) {
         replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
         return;

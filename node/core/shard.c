@@ -18,6 +18,7 @@
 #include "node/core/parked.h"
 #include "node/core/propose.h"
 #include "node/core/readpath.h"
+#include "node/core/replica/expect.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
 #include "node/core/rest.h"
@@ -394,6 +395,7 @@ static void turn(struct shard *s, struct effects *fx)
     large_turn(s, fx);
     hold_turn(s);
     evaluations_turn(s, fx);
+    expect_submits(s);
     while (s->dirty) {
         struct replica *r = s->dirty;
         s->dirty = r->dirty_next;
@@ -443,8 +445,10 @@ instant shard_wake_at(const struct shard *s)
 static void on_persisted(struct shard *s, const struct event *e,
                          struct effects *fx)
 {
-    struct replica *r = shard_find(s, e->persisted.group);
+    struct replica *r;
 
+    expect_raft(s, e->persisted.group);
+    r = shard_find(s, e->persisted.group);
     if (!r || !r->raft)
         return;
     group_persisted(r->raft, s->now, e->persisted.seq, &s->raft_fx);

@@ -6,6 +6,7 @@
 
 #include "node/machine/sessions_impl.h"
 #include "node/store/layout.h"
+#include "proto/base/memory.h"
 #include "proto/base/planted.h"
 
 void sessions_init(struct sessions *s, uint64_t seed)
@@ -77,6 +78,7 @@ struct session_record *session_record_append(struct sessions *s,
     else
         c->head = r;
     c->tail = r;
+    buf_reserve(&r->bytes, RECORD_USUAL);
     memset(buf_grow(&r->bytes, RECORD_HEADER), 0, RECORD_HEADER);
     s->bytes += record_cost(r);
     c->bytes += record_cost(r);
@@ -161,6 +163,19 @@ static bool full(const struct sessions *s, uint32_t client)
     if (client == SESSION_NOBODY)
         return !s->wide && s->n_clients >= s->clients_max;
     return s->clients[client].bytes >= s->client_bytes_max;
+}
+
+void sessions_expect(const struct sessions *s)
+{
+    const struct session_client *c = s->last ? &s->clients[s->last - 1] : NULL;
+
+    if (!c)
+        return;
+    memory_prefetch(s->touched, 1);
+    memory_prefetch(s->by_time, 1);
+    MEMORY_PREFETCH_MEMBERS(c, id, touched);
+    memory_prefetch(c->tail, sizeof *c->tail);
+    memory_prefetch(c->head, sizeof *c->head);
 }
 
 enum status sessions_look(struct sessions *s, const struct session *q,

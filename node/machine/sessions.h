@@ -66,6 +66,8 @@ struct sessions {
 
 void sessions_init(struct sessions *s, uint64_t seed);
 void sessions_release(struct sessions *s);
+/* Have what the next write of the last client touches come from memory. */
+void sessions_expect(const struct sessions *s);
 /* Forget everything. */
 void sessions_clear(struct sessions *s);
 

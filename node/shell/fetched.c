@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "node/store/apart.h"
-#include "node/store/memory.h"
+#include "proto/base/memory.h"
 
 _Static_assert((int)FETCH_SMALL_BYTES <= (int)APART_BYTES,
                "small records are read whole");

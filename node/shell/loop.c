@@ -393,6 +393,18 @@ static void carry_out(struct loop *l, const struct effect *e)
     }
 }
 
+/* Those of several groups wait for their memory together. */
+static void expect_writes(struct loop *l)
+{
+    for (unsigned i = 0; i < l->fx.n; i++) {
+        const struct effect *e = &l->fx.v[i];
+        if (e->type == EFFECT_PERSIST_ENTRIES && !l->index)
+            wal_expect(l->node->journal.wal, e->group);
+        else if (e->type == EFFECT_APPLY)
+            stores_expect_apply(l, e->group);
+    }
+}
+
 void loop_drain(struct loop *l)
 {
     unsigned expected = 0; /* effects in front of it */
@@ -400,6 +412,7 @@ void loop_drain(struct loop *l)
     if (l->draining)
         return; /* whoever carries out, further up, goes on with them */
     l->draining = true;
+    expect_writes(l);
     for (unsigned i = 0; i < l->fx.n; i++) {
         struct effect one = l->fx.v[i]; /* the vector may move */
         if (one.type == EFFECT_READ && i >= expected)

@@ -17,10 +17,10 @@
 #include "node/shell/looks.h"
 #include "node/shell/node.h"
 #include "node/shell/start.h"
-#include "node/store/memory.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
 #include "proto/base/log.h"
+#include "proto/base/memory.h"
 #include "proto/base/sorted.h"
 
 enum { CURRENT_LEVEL = 1, PATH_SIZE = 4300 };
@@ -351,6 +351,14 @@ unsigned stores_expect(struct loop *l, const struct effect *e, unsigned n)
     if (store && i > 1 && !e->read.look)
         store_expect(store, keys, i);
     return i;
+}
+
+void stores_expect_apply(const struct loop *l, uint32_t group)
+{
+    const struct store *store = stores_find(l, group);
+
+    if (store)
+        store_expect_apply(store);
 }
 
 struct fetch_job {

@@ -55,6 +55,8 @@ void stores_read(struct loop *l, const struct effect *e);
  * have their keys' memory fetched. Gives how many of them it has looked at,
  * at least 1. */
 unsigned stores_expect(struct loop *l, const struct effect *e, unsigned n);
+/* The same for an APPLY of this group. */
+void stores_expect_apply(const struct loop *l, uint32_t group);
 void stores_flush(struct loop *l, const struct effect *e);
 void stores_tick(struct loop *l);
 /* From the next tick on ask for the log of this group, until start_again(). */

@@ -120,6 +120,14 @@ static bool counts(const struct census *t, struct slice key, uint64_t *hash)
     return *hash <= t->below;
 }
 
+void census_expect(const struct census *t, struct slice key)
+{
+    uint64_t hash;
+
+    if (t->size && counts(t, key, &hash))
+        __builtin_prefetch(&t->v[hash & (t->size - 1)]);
+}
+
 void census_put(struct census *t, struct slice key)
 {
     uint64_t hash;

@@ -47,6 +47,8 @@ struct census {
 void census_init(struct census *t, uint64_t seed, bool partial);
 void census_release(struct census *t);
 
+/* Have the place of this key come (proto/base/memory.h). */
+void census_expect(const struct census *t, struct slice key);
 /* A store key was written or deleted; others than data keys are passed over. */
 void census_put(struct census *t, struct slice key);
 void census_delete(struct census *t, struct slice key);

@@ -393,6 +393,12 @@ unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
     return here;
 }
 
+void row_cache_expect_slot(const struct row_cache *c, struct slice key)
+{
+    if (c->count)
+        __builtin_prefetch(&c->slots[hash_of(c, key) & c->mask]);
+}
+
 static void set_value(struct row *r, struct slice value)
 {
     r->value_size = (uint32_t)value.size;

@@ -21,9 +21,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "node/store/memory.h"
 #include "proto/base/bytes.h"
 #include "proto/base/macros.h"
+#include "proto/base/memory.h"
 
 enum {
     ROW_SEGMENT_BYTES = 256 * 1024,
@@ -64,6 +64,8 @@ enum row_answer row_cache_get(struct row_cache *c, struct slice key,
  * bit for each key, in their order: it is probably here. */
 unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
                           unsigned n);
+/* Only the first step, for any key; waits for nothing. */
+void row_cache_expect_slot(const struct row_cache *c, struct slice key);
 
 void row_segment_unref(struct row_segment *s);
 

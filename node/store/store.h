@@ -177,6 +177,9 @@ MUST_CHECK enum status store_multi_get_some(struct store *s,
  * nothing; n may be anything, what is too much is left out. */
 void store_expect(struct store *s, const struct slice *keys, unsigned n);
 
+/* The owner will store_apply() soon: the same for what every one touches. */
+void store_expect_apply(const struct store *s);
+
 /* Somebody will read `key` soon: have what the files know of it come into
  * RocksDB's cache. MAY WAIT. Errors are left for him to find. */
 void store_warm(struct store *s, struct slice key);

@@ -15,6 +15,7 @@ enum {
     SET_SMALL_BYTES = 16 * 1024,
     PUT_OFF_BYTES = 128 * 1024, /* a millisecond of work */
     PUT_OFF_SHARE = 8,          /* of the table, which is what is counted */
+    READ_AHEAD = 1024,          /* what was put off has left the caches */
 };
 
 /* The next records of a set, and the keys of users among them. */
@@ -30,6 +31,8 @@ static bool next_run(const struct write_set *w, size_t *at, struct run *r)
     while (r->n < ARRAY_LEN(r->v) && r->n_keys < EXPECT_MAX &&
            write_set_next(w, at, &r->v[r->n])) {
         struct slice key = r->v[r->n++].key;
+        if (*at + READ_AHEAD + EXPECT_BYTES < w->records.size)
+            memory_prefetch(w->records.data + *at + READ_AHEAD, EXPECT_BYTES);
         if (key.data[0] == LAYOUT_DATA)
             r->keys[r->n_keys++] = key;
     }
@@ -172,6 +175,10 @@ static size_t note_all(struct store *s, const struct write_set *w)
     row_cache_share(s->rows);
     page_cache_tidy(s->pages);
     while (next_run(w, &at, &run)) {
+        for (unsigned i = 0; i < run.n_keys; i++)
+            census_expect(&s->census, run.keys[i]);
+        for (unsigned i = 0; run.n_keys <= 1 && i < run.n; i++)
+            row_cache_expect_slot(s->rows, run.v[i].key);
         if (run.n_keys > 1)
             (void)row_cache_expect(s->rows, run.keys, run.n_keys);
         for (unsigned i = 0; w->far && i < run.n; i++)
@@ -205,6 +212,14 @@ static bool may_put_off(const struct store *s, const struct write_set *w)
            bytes <= table_bytes(s->active) / PUT_OFF_SHARE;
 }
 
+void store_expect_apply(const struct store *s)
+{
+    MEMORY_PREFETCH_MEMBERS(s, env, rows);
+    MEMORY_PREFETCH_MEMBERS(s, active_bytes, view_now);
+    __builtin_prefetch(s->rows);
+    memory_prefetch(s->pages, 2ul * MEMORY_LINE);
+}
+
 enum status store_apply(struct store *s, const struct write_set *w)
 {
     struct store_view *old;
@@ -218,6 +233,8 @@ enum status store_apply(struct store *s, const struct write_set *w)
         return status;
     atomic_fetch_add_explicit(&s->env->applies, 1, memory_order_relaxed);
     pthread_mutex_lock(&s->lock);
+    memory_prefetch(s->active, 2ul * MEMORY_LINE);
+    write_set_expect_append(&s->put_off, w);
     pages = note_all(s, w);
     if (!pages && may_put_off(s, w)) {
         write_set_append(&s->put_off, w);

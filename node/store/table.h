@@ -31,9 +31,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "node/store/memory.h"
 #include "proto/base/blob.h"
 #include "proto/base/bytes.h"
+#include "proto/base/memory.h"
 
 struct table;
 struct table_view;

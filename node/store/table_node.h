@@ -14,9 +14,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "node/store/memory.h"
 #include "node/store/table.h"
 #include "proto/base/bytes.h"
+#include "proto/base/memory.h"
 
 enum {
     TABLE_FANOUT = 64,

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "node/store/layout.h"
+#include "proto/base/memory.h"
 
 enum {
     RECORD_HEADER_BYTES = 9,
@@ -170,6 +171,15 @@ void write_set_append(struct write_set *w, const struct write_set *from)
         buf_append(&w->records, from->records.data, from->records.size);
     w->count += from->count;
     w->far += from->far;
+}
+
+void write_set_expect_append(const struct write_set *w,
+                             const struct write_set *from)
+{
+    size_t size = MIN_OF(from->records.size, 2ul * EXPECT_BYTES);
+
+    if (w->records.cap - w->records.size >= size && size)
+        memory_prefetch(w->records.data + w->records.size, size);
 }
 
 bool write_set_next(const struct write_set *w, size_t *at,

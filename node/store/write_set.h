@@ -100,6 +100,10 @@ static inline size_t write_set_bytes(const struct write_set *w)
 /* Append all records of `from`, which may be cleared then. */
 void write_set_append(struct write_set *w, const struct write_set *from);
 
+/* Have the place for that come from memory. */
+void write_set_expect_append(const struct write_set *w,
+                             const struct write_set *from);
+
 /* One record; borrows from the write set until it changes. */
 struct write_record {
     enum write_op op;

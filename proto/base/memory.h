@@ -4,8 +4,8 @@
  * step towards it (slot or node, then record) waits for memory, as long as a
  * hundred instructions. Who knows several keys that come next asks for the
  * first step of all of them, then for the second: they wait together. */
-#ifndef NODE_STORE_MEMORY_H
-#define NODE_STORE_MEMORY_H
+#ifndef PROTO_BASE_MEMORY_H
+#define PROTO_BASE_MEMORY_H
 
 #include <stddef.h>
 
@@ -15,11 +15,26 @@ enum {
     MEMORY_LINE = 64,   /* of the processor's cache */
 };
 
-/* Ask for these bytes. They need not be there: nothing is read. */
+/* Ask for these bytes. They need not be there: nothing is read. NULL is legal,
+ * and costs nothing. */
 static inline void memory_prefetch(const void *at, size_t size)
 {
-    for (size_t i = 0; i < size; i += MEMORY_LINE)
+    for (size_t i = 0; at && i < size; i += MEMORY_LINE)
         __builtin_prefetch((const char *)at + i);
 }
+
+/* The same for the members `first` to `last` of the struct that `at` points to.
+ * It does not compile if they stand the other way round. */
+#define MEMORY_PREFETCH_MEMBERS(at, first, last)                               \
+    do {                                                                       \
+        enum {                                                                 \
+            FROM = offsetof(__typeof__(*(at)), first),                         \
+            TO = offsetof(__typeof__(*(at)), last) +                           \
+                 sizeof(__typeof__((at)->last)),                               \
+        };                                                                     \
+        _Static_assert(FROM < TO, #first " has to stand before " #last);       \
+        memory_prefetch((const char *)(at) + FROM, TO - FROM);                 \
+        __builtin_prefetch((const char *)(at) + TO - 1);                       \
+    } while (0)
 
 #endif

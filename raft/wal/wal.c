@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/memory.h"
 #include "raft/wal/log.h"
 #include "raft/wal/replay.h"
 
@@ -368,6 +369,17 @@ static struct wal_batch *append_one(struct wal *w, struct wal_group *g,
     wal_segments_at(&w->segments, b->segment)->live++;
     count_foot(w, g, index);
     return b;
+}
+
+void wal_expect(const struct wal *w, uint32_t group)
+{
+    const struct wal_group *g = wal_groups_find(&w->groups, group);
+
+    if (!g || !g->log.count)
+        return;
+    MEMORY_PREFETCH_MEMBERS(g, batch, foot);
+    __builtin_prefetch(wal_index_at(&g->log, wal_group_last(g)));
+    __builtin_prefetch(&wal_index_at(&g->log, wal_group_last(g) + 1)->type);
 }
 
 uint64_t wal_append(struct wal *w, uint32_t group, uint64_t first_index,

@@ -105,6 +105,8 @@ struct wal_entry {
 uint64_t wal_append(struct wal *w, uint32_t group, uint64_t first_index,
                     const struct wal_entry *e, unsigned n, bool rewritten,
                     wal_instant now);
+/* One will follow soon: have what it touches come (proto/base/memory.h). */
+void wal_expect(const struct wal *w, uint32_t group);
 /* Entries >= from_index are gone. from_index is above what was released and
  * at most last+1. */
 uint64_t wal_truncate(struct wal *w, uint32_t group, uint64_t from_index,

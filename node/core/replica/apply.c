@@ -4,11 +4,13 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "node/core/replica/expect.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 
 enum {
     STALL_RETRY_MS = 10,
+    ENTRY_OVERHEAD = 64,
     GATHER_ENTRY_BYTES = 4096,
     READER_MS = 10000,
     STEP_BYTES = 512 * 1024,
@@ -38,7 +40,7 @@ static void settle(struct applying *a, const struct waiter *w,
 
 static uint64_t entry_bytes(const struct group_entry *e)
 {
-    return 64 + (e->payload ? e->payload->size : 0);
+    return ENTRY_OVERHEAD + (e->payload ? e->payload->size : 0);
 }
 
 static void put_record(struct replica *r)
@@ -288,6 +290,7 @@ void apply_more(struct shard *s, struct replica *r, struct effects *fx)
         s->apply_waiting = true;
         return;
     }
+    expect_step(r);
     if (!collect(s, r, fx))
         return;
     s->apply_left -= MIN_OF(s->apply_left, a->bytes);
@@ -297,13 +300,14 @@ void apply_more(struct shard *s, struct replica *r, struct effects *fx)
 void apply_committed(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct applying *a = &r->apply;
-    const struct group_entry *last = group_entry_at(r->raft, r->committed);
 
     if (r->role == GROUP_FOLLOWER && r->group && !r->proposals.count &&
         !instant_reached(s->now, a->at_once) &&
         instant_reached(s->now, a->read_until) &&
-        r->committed - r->applied < APPLY_GATHER_ENTRIES && last &&
-        entry_bytes(last) <= GATHER_ENTRY_BYTES) {
+        r->committed - r->applied < APPLY_GATHER_ENTRIES &&
+        group_entry_at(r->raft, r->committed) &&
+        ENTRY_OVERHEAD + group_entry_size(r->raft, r->committed) <=
+            GATHER_ENTRY_BYTES) {
         shard_wake_by(&s->next_apply,
                       instant_add(s->now, MS(APPLY_GATHER_MS)));
     } else {
