@@ -63,16 +63,17 @@ def sockets(c):
     return count
 
 
-def connected(c, o, kind, count):
-    """With so many connections: operations a second, microseconds of server CPU
-    for each, and the sockets that the nodes had open."""
+def connected(c, o, kind, count, held_to=0):
+    """With so many connections, which send `held_to` operations a second unless
+    that is 0: operations a second, microseconds of server CPU for each, and the
+    sockets that the nodes had open."""
     _, op, pipeline = kind
     each = -(-count // len(c.nodes))
     command = [*c.prefix, program("coatcheck"), *PATIENT, "-e", c.endpoints,
                "bench", "--op", op, "--pipeline", pipeline, "--clients", count,
                "--connections", each, "--threads", -(-each // THREAD_CONNS),
                "--keys", o.keys, "--value-size", o.value_size,
-               "--duration", 3600]
+               "--duration", 3600, *(["--rate", held_to] if held_to else [])]
     with common.running([str(word) for word in command]) as load:
         rate, cpu = common.steady(common.reports(load, rb"(\d+) ops/s"),
                                   common.processes(c), count // 5000,

@@ -1,9 +1,10 @@
 """secure.py - what TLS, logins and metrics cost.
 
   requests   two clusters in turns: a plain one, and one with TLS on all ports
-             whose clients are a user with a role. Server CPU per operation, as
-             fast as 50 clients go, without their connecting; the difference is
-             the median of the rounds'
+             whose clients are a user with a role. Server CPU per operation of
+             50 clients, without their connecting: as fast as they go, and at
+             the same rate, as batches grow with it. The difference is the
+             median of the rounds'
   profile    the same by perf: what of an operation's CPU is spent where. Shares
              of one run, so a machine whose speed varies does not falsify them
   reconnect  all three nodes are killed and started under 10,000 clients: from
@@ -26,6 +27,7 @@ from cluster import PATIENT, Cluster, expect, program, wait_until
 from scrape import metric
 
 SCRAPES = 2000
+SAME_RATE = 0.75  # of what the slower cluster can do
 # What is there only to count, stamp or check a request. Each function counts as
 # a whole, with all that the compiler has put into it.
 METERING = re.compile(r"(meter|rights)_\w+|guard_(request|own|keyspace)|"
@@ -57,18 +59,27 @@ def pair(o):
         yield plain, secure
 
 
+def in_turns(clusters, o, kind, held_to):
+    """Print a row; gives the lower of the two rates."""
+    a, b = zip(*([scale.connected(c, o, kind, 50, held_to) for c in clusters]
+                 for _ in range(o.rounds)))
+    rate, cpu = ([common.percentile([run[i] for run in runs], 50)
+                  for runs in (a, b)] for i in (0, 1))
+    more = [y[1] - x[1] for x, y in zip(a, b)]
+    print(f"{kind[0]:<18} {'same rate' if held_to else 'full speed':<10} "
+          f"{cpu[0]:6.1f} {cpu[1]:6.1f} {common.percentile(more, 50):6.1f} "
+          f"{min(more):6.1f} {max(more):6.1f} {rate[0]:8.0f} {rate[1]:8.0f}",
+          flush=True)
+    return min(rate)
+
+
 def requests(o):
-    with pair(o) as (plain, secure):
-        print(f"{'':<18} CPU: plain, secure; more      per second: plain, "
-              "secure")
+    with pair(o) as clusters:
+        print(f"{'':<29} us of CPU: plain, secure; more: median, least, most; "
+              "a second: plain, secure")
         for kind in scale.KINDS:
-            a, b = zip(*([scale.connected(c, o, kind, 50)
-                          for c in (plain, secure)] for _ in range(o.rounds)))
-            rate, cpu = ([common.percentile([run[i] for run in runs], 50)
-                          for runs in (a, b)] for i in (0, 1))
-            more = common.percentile([y[1] - x[1] for x, y in zip(a, b)], 50)
-            print(f"{kind[0]:<18} {cpu[0]:7.1f} {cpu[1]:7.1f} {more:7.1f} us "
-                  f"{rate[0]:10.0f} {rate[1]:10.0f}", flush=True)
+            most = in_turns(clusters, o, kind, 0)
+            in_turns(clusters, o, kind, max(1, int(most * SAME_RATE)))
 
 
 def place_of(library, function):
