@@ -19,6 +19,7 @@
 #include "rpc/tcp.h"
 
 enum { BACKLOG = 1024, REFUSED_MAX = 32, SINK_SIZE = 1024 };
+enum { ACCEPTS_MAX = 256 }; /* at a time: a few milliseconds */
 
 struct refused {
     TAILQ_ENTRY(refused) link;
@@ -166,6 +167,21 @@ static void refuse(struct listener *l, struct stream *s)
     }
 }
 
+static void take(struct listener *l, struct stream *s)
+{
+    if (l->count >= l->conns_max) {
+        refuse(l, s);
+        return;
+    }
+    l->count++;
+    if (l->handshakes)
+        handshakes_add(l->handshakes, s, false);
+    else
+        l->on_accept(l, s, l->user);
+}
+
+/* Newer versions of libuv, as Debian 13's, accept one for each poll: a busy
+ * loop would let some dozens in a second. */
 static void on_connection(uv_stream_t *server, int result)
 {
     struct listener *l = server->data;
@@ -177,17 +193,12 @@ static void on_connection(uv_stream_t *server, int result)
         return;
     }
     s = tcp_accept(server, l->always_reads);
-    if (!s)
-        return;
-    if (l->count >= l->conns_max) {
-        refuse(l, s);
-        return;
+    for (unsigned n = 1; s; n++) {
+        take(l, s);
+        s = n < ACCEPTS_MAX && !l->freeing
+                ? tcp_accept_more(server, l->always_reads)
+                : NULL;
     }
-    l->count++;
-    if (l->handshakes)
-        handshakes_add(l->handshakes, s, false);
-    else
-        l->on_accept(l, s, l->user);
 }
 
 /* ---- binding ---- */

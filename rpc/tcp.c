@@ -385,6 +385,21 @@ struct stream *tcp_adopt(uv_loop_t *loop, int fd, bool dialled)
     return NULL;
 }
 
+struct stream *tcp_accept_more(uv_stream_t *server, bool always_reads)
+{
+    struct stream *s;
+    uv_os_fd_t listening;
+    int fd;
+
+    if (uv_fileno((uv_handle_t *)server, &listening))
+        return NULL;
+    fd = accept4(listening, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    s = fd < 0 ? NULL : tcp_adopt(server->loop, fd, false);
+    if (s)
+        tune(tcp_of(s), always_reads);
+    return s;
+}
+
 static void on_connected(uv_connect_t *req, int result)
 {
     struct tcp *t = CONTAINER_OF(req, struct tcp, connect);

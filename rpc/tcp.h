@@ -20,6 +20,10 @@
  * descriptors ran out. */
 struct stream *tcp_accept(uv_stream_t *server, bool always_reads);
 
+/* Take a further one, inside that callback. NULL: none waits, or it cannot be
+ * taken now; then libuv calls again. */
+struct stream *tcp_accept_more(uv_stream_t *server, bool always_reads);
+
 /* Copy what has arrived of an accepted stream, at most `*size` bytes, and leave
  * it to be read. `*size` becomes how many: 0 if the peer has ended or is gone.
  * False: nothing has happened yet. */

@@ -160,6 +160,25 @@ static void one_too_many_is_told_and_closed(void **state)
     ear_close(&e);
 }
 
+/* Broken with libuv of Debian 13: one for each turn, however long that takes.*/
+static void all_who_wait_are_accepted_in_one_turn(void **state)
+{
+    struct ear e;
+    int fds[ARRAY_LEN(e.streams) + 2];
+
+    (void)state;
+    ear_open(&e);
+    e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_ALONE, ARRAY_LEN(e.streams));
+    for (unsigned i = 0; i < ARRAY_LEN(fds); i++)
+        fds[i] = raw_connect(listener_address(e.l)->port);
+    uv_run(&e.loop, UV_RUN_ONCE);
+    assert_int_equal(e.accepted, ARRAY_LEN(e.streams));
+    assert_int_equal(listener_refused(e.l), 2);
+    for (unsigned i = 0; i < ARRAY_LEN(fds); i++)
+        close(fds[i]);
+    ear_close(&e);
+}
+
 static void count_tcp(uv_handle_t *handle, void *n)
 {
     *(unsigned *)n += handle->type == UV_TCP;
@@ -273,6 +292,7 @@ int main(void)
         cmocka_unit_test(a_name_is_resolved),
         cmocka_unit_test(a_name_that_is_none_is_named),
         cmocka_unit_test(one_too_many_is_told_and_closed),
+        cmocka_unit_test(all_who_wait_are_accepted_in_one_turn),
         cmocka_unit_test(the_refused_are_gone_when_they_hang_up),
         cmocka_unit_test(those_who_stay_after_a_refusal_are_bounded),
         cmocka_unit_test(loops_of_one_process_share_a_port),
