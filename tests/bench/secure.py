@@ -24,7 +24,7 @@ import common
 import figures
 import scale
 from cluster import PATIENT, Cluster, expect, program, wait_until
-from scrape import metric
+from scrape import http_port, samples
 
 SCRAPES = 2000
 SAME_RATE = 0.75  # of what the slower cluster can do
@@ -97,7 +97,7 @@ def place_of(library, function):
 def profiled(c, o, kind):
     """Microseconds of server CPU an operation, by PLACES."""
     pids = ",".join(str(p.pid) for p in common.processes(c))
-    samples = collections.Counter()
+    counts = collections.Counter()
     with tempfile.TemporaryDirectory() as folder:
         data = f"{folder}/perf.data"
         # Like the CPU, without the second in which the clients connect.
@@ -111,9 +111,9 @@ def profiled(c, o, kind):
              "sample,dso,sym"], capture_output=True, text=True, check=False)
     for count, library, function in re.findall(
             r"^ *(\d+) *\t(\S+) *\t\[.\] (\S+)", report.stdout, re.M):
-        samples[place_of(library, function)] += int(count)
-    expect(samples, f"perf has no samples: {said[-300:]} {report.stderr}")
-    return [cpu * samples[p] / sum(samples.values()) for p in PLACES]
+        counts[place_of(library, function)] += int(count)
+    expect(counts, f"perf has no samples: {said[-300:]} {report.stderr}")
+    return [cpu * counts[p] / sum(counts.values()) for p in PLACES]
 
 
 def profile(o):
@@ -127,32 +127,46 @@ def profile(o):
                       flush=True)
 
 
+def until_in(c, clients):
+    """Seconds until so many have logged in. Each node is asked over one
+    connection: a new one would wait behind theirs."""
+    before = time.monotonic()
+    with contextlib.ExitStack() as stack:
+        ports = [stack.enter_context(http_port(n)) for n in c.nodes.values()]
+
+        def all_are_in():
+            time.sleep(0.1)
+            for h in ports:
+                h.request("GET", "/metrics")
+            return clients <= sum(
+                value for h in ports
+                for name, labels, value in samples(
+                    h.getresponse().read().decode())
+                if name == "coatcheck_logins_total" and
+                labels["result"] == "ok")
+        wait_until(all_are_in, 120, "all have logged in")
+    return time.monotonic() - before
+
+
 def reconnect(o):
     with Cluster(groups=o.groups, secure=True,
                  options=common.room_for(o.clients)) as c:
         with_a_user(c)
         figures.bench(c, o, "set", 50, 16, 0, "--load")
         each = -(-o.clients // len(c.nodes))
-
-        def all_are_in():
-            time.sleep(0.1)
-            return sum(metric(n, "coatcheck_logins_total", result="ok")
-                       for n in c.nodes.values()) >= o.clients
-        before = time.monotonic()
         with common.running([str(word) for word in (
                 *c.prefix, program("coatcheck"), *PATIENT, "-e", c.endpoints,
                 "bench", "--op", "get", "--clients", o.clients, "--connections",
                 each, "--threads", -(-each // scale.THREAD_CONNS), "--keys",
                 o.keys, "--duration", 3600)]):
-            wait_until(all_are_in, 120, "all have logged in")
             print(f"{o.clients} clients log in within "
-                  f"{time.monotonic() - before:.1f} s", flush=True)
-            c.kill_all_and_start()
-            before = time.monotonic()
-            wait_until(all_are_in, 120, "all have logged in again")
-            print(f"after kill -9 of all nodes within "
-                  f"{time.monotonic() - before:.1f} s, which cost these "
-                  f"{common.cpu_seconds(common.processes(c)):.1f} s of CPU")
+                  f"{until_in(c, o.clients):.1f} s", flush=True)
+            for _ in range(o.rounds):
+                c.kill_all_and_start()
+                print(f"after kill -9 of all nodes within "
+                      f"{until_in(c, o.clients):.1f} s, which cost these "
+                      f"{common.cpu_seconds(common.processes(c)):.1f} s of CPU",
+                      flush=True)
 
 
 def scrape(_):

@@ -7,17 +7,24 @@ import certificates
 from cluster import BUSY, expect
 
 
-def fetch(node, path):
-    """(code, text); the code is 0 if nobody listens."""
+@contextlib.contextmanager
+def http_port(node):
+    """A connection to it, with TLS if it speaks that."""
     with contextlib.closing(http.client.HTTPConnection(
             node.host, node.http_port, timeout=30 * BUSY)) as c:
-        try:
-            c.sock = certificates.connect(node.host, node.http_port, c.timeout)
+        c.sock = certificates.connect(node.host, node.http_port, c.timeout)
+        yield c
+
+
+def fetch(node, path):
+    """(code, text); the code is 0 if nobody listens."""
+    try:
+        with http_port(node) as c:
             c.request("GET", path)
             got = c.getresponse()
             return got.status, got.read().decode()
-        except ConnectionError as e:
-            return 0, str(e)
+    except ConnectionError as e:
+        return 0, str(e)
 
 
 def samples(text):
