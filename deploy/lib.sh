@@ -165,6 +165,13 @@ was_removed() { # N
             "$(node_dir "$1")/log" | tail -n 1) == *'was removed'* ]]
 }
 
+# It does not know of a cluster yet. One that is removed before it does asks to
+# be let in anew.
+is_blank() { # N
+    [[ $(grep -Eas 'node_joined|node_ready' "$(node_dir "$1")/log" |
+        tail -n 1) == *state=blank* ]]
+}
+
 # Start node N in the background; its output goes to its log. Does not wait.
 # With `join` set it asks these nodes to be let into their cluster.
 start_node() { # N
