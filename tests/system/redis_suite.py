@@ -77,6 +77,22 @@ def fetch(build):
     return place
 
 
+def server(build):
+    """A redis-server 7.0: the machine's, else made of the suite's source."""
+    if "v=7.0." in subprocess.run(["redis-server", "--version"], check=True,
+                                  capture_output=True, text=True).stdout:
+        return "redis-server"
+    source = os.path.join(fetch(build), "src")
+    with open(os.path.join(source, "coatcheck.lock"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(os.path.join(source, "redis-server")):
+            made = subprocess.run(
+                ["make", "-j2", "MALLOC=libc", "OPTIMIZATION=-O0", "DEBUG=",
+                 "redis-server"], cwd=source, capture_output=True, text=True)
+            expect(made.returncode == 0, f"make: {made.stderr[-1500:]}")
+    return os.path.join(source, "redis-server")
+
+
 def skips(unit):
     """The lines of the skip list that are about a unit."""
     with open(SKIPS) as f:

@@ -10,8 +10,9 @@ import tempfile
 import threading
 import time
 
-from cluster import Cluster, die_with_parent, expect, free_base_port, \
-    program, wait_until
+import redis_suite
+from cluster import Cluster, build_folder, die_with_parent, expect, \
+    free_base_port, program, wait_until
 from harness import shared_cluster, skip, test
 from resp import Error, Resp, encode, tool_options
 
@@ -19,13 +20,14 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 class RealRedis:
-    """A redis-server of the machine's own, to compare with."""
+    """A redis-server to compare with: 7.0, as later ones differ."""
 
     def __enter__(self):
+        server = redis_suite.server(build_folder())
         self.folder = tempfile.mkdtemp(prefix="coatcheck-redis-")
         self.port = free_base_port(1) + 13
         self.process = subprocess.Popen(
-            ["redis-server", "--port", str(self.port), "--save", "",
+            [server, "--port", str(self.port), "--save", "",
              "--bind", "127.0.0.1", "--dir", self.folder],
             env={**os.environ, "LC_ALL": "C"},  # for SORT
             stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)

@@ -15,6 +15,7 @@ Sidekiq.configure_server do |config|
 end
 
 unless Sidekiq.server?
+  Sidekiq.logger.level = Logger::WARN # Sidekiq 7 tells that it connects
   Note.perform_in(0.2, 50)
   50.times { |n| Note.perform_async(n) }
   raise 'not queued' unless Sidekiq::Queue.new.size == 50

@@ -212,7 +212,7 @@ static void a_sweep_sees_what_its_step_did_before(void **state)
 /* Changes, lines and records are as if it had been read; `n` were. */
 static void claimed(uint64_t clock, unsigned reads)
 {
-    struct change c;
+    struct change c = {0};
 
     assert_int_equal(sweep_as_of(r.index, clock), 1);
     assert_int_equal(r.step.view.asked, reads);
