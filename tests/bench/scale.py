@@ -120,6 +120,9 @@ def main():
     p.add_argument("--duration", type=float,
                    default=float(os.environ.get("DUR", "4")))
     p.add_argument("--rounds", type=int, default=5)
+    p.add_argument("--warm", type=common.positive(float), default=2,
+                   help="seconds of gets before the first round: records come "
+                   "into memory (10,000,000 need 60)")
     p.add_argument("--rate", type=int, default=8000)
     p.add_argument("--keys", type=int, default=200_000)
     p.add_argument("--value-size", type=int, default=128)
@@ -137,6 +140,8 @@ def main():
                  Side(o, b, many if by_keys else o.keys)]
         common.settle(a)
         common.settle(b, 300)
+        for side in sides:
+            side.run(KINDS[3], o.warm, 0)
         for _ in range(o.rounds):
             for kind in KINDS:
                 for side in sides:
