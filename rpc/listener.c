@@ -19,7 +19,7 @@
 #include "rpc/tcp.h"
 
 enum { BACKLOG = 1024, REFUSED_MAX = 32, SINK_SIZE = 1024 };
-enum { ACCEPTS_MAX = 256 }; /* at a time: a few milliseconds */
+enum { ACCEPTS_MAX = 256 }; /* in one callback of libuv */
 
 struct refused {
     TAILQ_ENTRY(refused) link;
@@ -185,6 +185,7 @@ static void take(struct listener *l, struct stream *s)
 static void on_connection(uv_stream_t *server, int result)
 {
     struct listener *l = server->data;
+    uint64_t refused = l->refused_total;
     struct stream *s;
 
     if (result < 0) {
@@ -195,7 +196,9 @@ static void on_connection(uv_stream_t *server, int result)
     s = tcp_accept(server, l->always_reads);
     for (unsigned n = 1; s; n++) {
         take(l, s);
-        s = n < ACCEPTS_MAX && !l->freeing
+        /* More refused ones would push out those who were not read yet. */
+        s = n < ACCEPTS_MAX && !l->freeing &&
+                    l->refused_total - refused < REFUSED_MAX
                 ? tcp_accept_more(server, l->always_reads)
                 : NULL;
     }
