@@ -17,7 +17,7 @@ struct bookmark *bookmarks_find(struct bookmarks *b, uint64_t reader,
 
 void bookmarks_remove(struct bookmarks *b, struct bookmark *m)
 {
-    if (!m || !m->view)
+    if (!m->view)
         return;
     b->let_go(m->view);
     *m = (struct bookmark){0};

@@ -56,7 +56,7 @@ bool bookmarks_add(struct bookmarks *b, struct bookmark m, instant now);
 /* NULL: there is none. Good until the next change. */
 struct bookmark *bookmarks_find(struct bookmarks *b, uint64_t reader,
                                 uint32_t number);
-/* NULL is legal. */
+/* A free place is legal. */
 void bookmarks_remove(struct bookmarks *b, struct bookmark *m);
 void bookmarks_remove_reader(struct bookmarks *b, uint64_t reader);
 /* Remove those whose time is over. */
