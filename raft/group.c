@@ -179,7 +179,7 @@ void group_expect(const struct group *g)
     MEMORY_PREFETCH_MEMBERS(g, o, r.snapshot.installing);
     MEMORY_PREFETCH_MEMBERS(g, r.now, r.configuration_last_snapshot_index);
     MEMORY_PREFETCH_MEMBERS(g, r.update, members.v[2]);
-    __builtin_prefetch(&g->members_index);
+    memory_prefetch_line(&g->members_index);
     MEMORY_PREFETCH_MEMBERS(g, term, peers[0].asked_index);
     MEMORY_PREFETCH_MEMBERS(g, n_peers, install.active);
     MEMORY_PREFETCH_MEMBERS(g, forgot, scratch_cap);
@@ -198,7 +198,7 @@ void group_expect_more(const struct group *g)
         return;
     memory_prefetch(g->r.leader_state.progress, g->n_peers * 2ul * MEMORY_LINE);
     for (unsigned i = 0; i < g->n_peers; i++) {
-        __builtin_prefetch(&g->peers[i]);
+        memory_prefetch_line(&g->peers[i]);
         MEMORY_PREFETCH_MEMBERS(&g->peers[i], catching_up, knows_forgot);
     }
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/memory.h"
 
 enum { SLOTS_MIN = 64 };
 
@@ -139,10 +140,10 @@ void tail_expect(const struct tail *t)
 {
     if (!t->cap)
         return;
-    __builtin_prefetch(slot(t, t->last));
-    __builtin_prefetch(&slot(t, t->last + 1)->end);
-    __builtin_prefetch(slot(t, t->payload_from));
-    __builtin_prefetch(&slot(t, t->payload_from + 1)->end);
+    memory_prefetch_line(slot(t, t->last));
+    memory_prefetch_line(&slot(t, t->last + 1)->end);
+    memory_prefetch_line(slot(t, t->payload_from));
+    memory_prefetch_line(&slot(t, t->payload_from + 1)->end);
 }
 
 const struct group_entry *tail_at(const struct tail *t, uint64_t index)

@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "proto/base/arena.h"
+#include "proto/base/memory.h"
 #include "proto/base/planted.h"
 
 enum {
@@ -91,7 +92,7 @@ void desk_lighten(struct desk *d)
         return;
     desk_end(d);
     for (size_t i = 0; i < d->n; i++) /* they wait for memory together */
-        __builtin_prefetch(blob_of(row_at(d, i)->below.data));
+        memory_prefetch_line(blob_of(row_at(d, i)->below.data));
     for (size_t i = 0; i < d->n; i++) {
         give_back(row_at(d, i)->below.data);
         give_back(row_at(d, i)->edit.data);
@@ -637,7 +638,7 @@ static void write_list(struct desk *d, struct buf *list, struct write_set *set,
     size_t n = list->size / sizeof(struct desk_row *);
 
     for (size_t i = 0; i < n; i++) /* they wait for memory together */
-        __builtin_prefetch(blob_of(rows[i]->edit.data));
+        memory_prefetch_line(blob_of(rows[i]->edit.data));
     for (size_t i = 0; i < n; i++) {
         struct desk_row *row = rows[i];
         struct view_row *seen = view ? view_find(view, row->key) : NULL;

@@ -10,7 +10,7 @@ enum {
     WIDE_FORMAT = 2,          /* of the record that says so */
     RECORD_HEADER = 24,
     RESULT_HEADER = 20,
-    RECORD_USUAL = 128,       /* with one result, or two */
+    RECORD_USUAL = 128,       /* with one result */
     RECORD_FULL = 1 << 20,    /* then the next part begins */
     RECORD_OVERHEAD = 128,    /* what a record costs beside its bytes */
     CLIENT_OVERHEAD = 256,

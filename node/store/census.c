@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "node/store/layout.h"
+#include "proto/base/memory.h"
 
 enum { THERE = 1, GONE = 2, FORMAT = 1, HEADER_BYTES = 18, KEY_BYTES = 12 };
 
@@ -125,7 +126,7 @@ void census_expect(const struct census *t, struct slice key)
     uint64_t hash;
 
     if (t->size && counts(t, key, &hash))
-        __builtin_prefetch(&t->v[hash & (t->size - 1)]);
+        memory_prefetch_line(&t->v[hash & (t->size - 1)]);
 }
 
 void census_put(struct census *t, struct slice key)

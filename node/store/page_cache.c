@@ -280,7 +280,7 @@ void page_cache_expect(const struct page_cache *c, struct slice key)
     const struct run *r = *place_of(c, n);
 
     if (r)
-        __builtin_prefetch(r->pages[n.number % RUN_PAGES]);
+        memory_prefetch_line(r->pages[n.number % RUN_PAGES]);
 }
 
 struct blob *page_cache_keep(struct page_cache *c, struct slice key,
@@ -406,7 +406,7 @@ void page_cache_drain(struct page_cache *c, page_cache_visit *visit, void *arg)
     while (c->dirty) {
         struct run *r = c->dirty;
         for (uint64_t left = r->dirty; left; left &= left - 1)
-            __builtin_prefetch(r->pages[__builtin_ctzll(left)]);
+            memory_prefetch_line(r->pages[__builtin_ctzll(left)]);
         for (uint64_t left = r->dirty; left; left &= left - 1) {
             unsigned i = (unsigned)__builtin_ctzll(left);
             visit(arg, key_of(r, i, room), r->pages[i]);

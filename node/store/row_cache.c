@@ -381,7 +381,7 @@ unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
         return 0;
     for (unsigned i = 0; i < n; i++) {
         hashes[i] = hash_of(c, keys[i]);
-        __builtin_prefetch(&c->slots[hashes[i] & c->mask]);
+        memory_prefetch_line(&c->slots[hashes[i] & c->mask]);
     }
     for (unsigned i = 0; i < n; i++) {
         uint64_t slot = likely_slot(c, hashes[i]);
@@ -396,7 +396,7 @@ unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
 void row_cache_expect_slot(const struct row_cache *c, struct slice key)
 {
     if (c->count)
-        __builtin_prefetch(&c->slots[hash_of(c, key) & c->mask]);
+        memory_prefetch_line(&c->slots[hash_of(c, key) & c->mask]);
 }
 
 static void set_value(struct row *r, struct slice value)

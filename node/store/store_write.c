@@ -216,7 +216,7 @@ void store_expect_apply(const struct store *s)
 {
     MEMORY_PREFETCH_MEMBERS(s, env, rows);
     MEMORY_PREFETCH_MEMBERS(s, active_bytes, view_now);
-    __builtin_prefetch(s->rows);
+    memory_prefetch_line(s->rows);
     memory_prefetch(s->pages, 2ul * MEMORY_LINE);
 }
 

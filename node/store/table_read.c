@@ -57,7 +57,7 @@ void table_expect(const struct table *t, const struct slice *keys, unsigned n,
         unsigned place = table_node_guess(at[i], keys[i], &there);
         record[i] = there ? &at[i]->records[place] : NULL;
         if (there)
-            __builtin_prefetch(record[i]);
+            memory_prefetch_line(record[i]);
         else if (written) /* these make room */
             memory_prefetch(&at[i]->records[place],
                             (at[i]->count + 1u - place) * sizeof(void *));

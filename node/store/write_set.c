@@ -58,7 +58,7 @@ void write_set_done(struct write_set *w)
     size_t at = 0;
 
     while (w->far && write_set_next(w, &at, &r)) /* all come together */
-        __builtin_prefetch(r.memory);
+        memory_prefetch_line(r.memory);
     for (at = 0; w->far && write_set_next(w, &at, &r);) {
         if (!r.memory || !layout_is_page_key(r.key))
             continue;

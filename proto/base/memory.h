@@ -15,12 +15,19 @@ enum {
     MEMORY_LINE = 64,   /* of the processor's cache */
 };
 
-/* Ask for these bytes. They need not be there: nothing is read. NULL is legal,
- * and costs nothing. */
+/* Ask for the line with this byte. It need not be there: nothing is read. GCC
+ * drops calls of a function that does nothing but prefetch: hence the asm. */
+static inline void memory_prefetch_line(const void *at)
+{
+    __builtin_prefetch(at);
+    __asm__ volatile("");
+}
+
+/* The same for all these bytes. NULL is legal, and costs nothing. */
 static inline void memory_prefetch(const void *at, size_t size)
 {
     for (size_t i = 0; at && i < size; i += MEMORY_LINE)
-        __builtin_prefetch((const char *)at + i);
+        memory_prefetch_line((const char *)at + i);
 }
 
 /* The same for the members `first` to `last` of the struct that `at` points to.
@@ -34,7 +41,7 @@ static inline void memory_prefetch(const void *at, size_t size)
         };                                                                     \
         _Static_assert(FROM < TO, #first " has to stand before " #last);       \
         memory_prefetch((const char *)(at) + FROM, TO - FROM);                 \
-        __builtin_prefetch((const char *)(at) + TO - 1);                       \
+        memory_prefetch_line((const char *)(at) + TO - 1);                     \
     } while (0)
 
 #endif

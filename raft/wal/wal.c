@@ -378,8 +378,8 @@ void wal_expect(const struct wal *w, uint32_t group)
     if (!g || !g->log.count)
         return;
     MEMORY_PREFETCH_MEMBERS(g, batch, foot);
-    __builtin_prefetch(wal_index_at(&g->log, wal_group_last(g)));
-    __builtin_prefetch(&wal_index_at(&g->log, wal_group_last(g) + 1)->type);
+    memory_prefetch_line(wal_index_at(&g->log, wal_group_last(g)));
+    memory_prefetch_line(&wal_index_at(&g->log, wal_group_last(g) + 1)->type);
 }
 
 uint64_t wal_append(struct wal *w, uint32_t group, uint64_t first_index,

@@ -17,13 +17,13 @@ static const struct replica *ask_for(const struct shard *s, uint32_t group)
 
     if (!r)
         return NULL;
-    __builtin_prefetch(&r->group);
-    __builtin_prefetch(&r->raft);
+    memory_prefetch_line(&r->group);
+    memory_prefetch_line(&r->raft);
     MEMORY_PREFETCH_MEMBERS(r, sealed, applied_clock_ms);
     MEMORY_PREFETCH_MEMBERS(r, given, apply.state);
     MEMORY_PREFETCH_MEMBERS(r, apply.step, proposals.flight[0]);
     MEMORY_PREFETCH_MEMBERS(r, proposals.head, jobs);
-    __builtin_prefetch(&r->dirty_next);
+    memory_prefetch_line(&r->dirty_next);
     return r;
 }
 
@@ -95,7 +95,7 @@ void expect_step(const struct replica *r)
     uint64_t last = MIN_OF(r->committed, r->applied + EXPECT_MAX);
 
     memory_prefetch(step, sizeof *step);
-    __builtin_prefetch(&m->version_offset);
+    memory_prefetch_line(&m->version_offset);
     MEMORY_PREFETCH_MEMBERS(m, map, move.other);
     MEMORY_PREFETCH_MEMBERS(m, members_epoch, blind);
     for (uint64_t i = r->applied + 1; i <= last; i++)

@@ -15,5 +15,6 @@ set(core ${CMAKE_SOURCE_DIR}/node/core)
 coat_unit_test(unit_node_core_replica_alone SOURCES test_alone.c
   ${core}/replica/replica.c ${core}/replica/apply.c ${core}/replica/snapshots.c
   ${core}/replica/proposals.c ${core}/replica/reads.c ${core}/replica/clock.c
-  ${core}/effects.c ${core}/peer_item.c ${core}/peers.c ${core}/rounds.c
-  ${core}/state.c LIBS coat_machine coat_raft coat_wal coat_proto)
+  ${core}/replica/expect.c ${core}/effects.c ${core}/peer_item.c ${core}/peers.c
+  ${core}/rounds.c ${core}/state.c
+  LIBS coat_machine coat_raft coat_wal coat_proto)
