@@ -212,6 +212,21 @@ struct boot boots_last(const struct boots *b, uint32_t node)
     return m ? m->last : (struct boot){0};
 }
 
+/* Does `l` know the boot by its number, not just by a count that is old? */
+static bool descends(const struct lineage *l, const struct boot *b)
+{
+    return b->number && lineage_knows(l, b) && l->count - b->count < l->n;
+}
+
+bool boots_same_process(const struct boots *b, uint32_t node,
+                        const struct lineage *l)
+{
+    const struct met *m = find(b, node);
+
+    return m && m->told && m->told->starts == l->starts &&
+           descends(l, &m->last);
+}
+
 static void remember(struct boots *b, struct met *m, const struct lineage *l)
 {
     struct boot now = lineage_present(l);
@@ -232,8 +247,7 @@ static void beside(struct boots *b, struct met *m, const struct lineage *l)
     struct boot now = lineage_present(l);
 
     if (m->last.refused || !m->told || m->last.count <= now.count ||
-        !now.number || !lineage_knows(m->told, &now) ||
-        m->told->count - now.count >= m->told->n)
+        !descends(m->told, &now))
         return;
     m->last.refused = true;
     b->changed = true;

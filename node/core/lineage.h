@@ -107,6 +107,10 @@ void boots_forget(struct boots *b, uint32_t node);
 
 /* What is remembered of `node`; a count of 0: nothing. */
 struct boot boots_last(const struct boots *b, uint32_t node);
+/* Is `l` said by the very process of `node` that was let in last, whatever
+ * boots it has begun since? A copy cannot say so: it had to be started. */
+bool boots_same_process(const struct boots *b, uint32_t node,
+                        const struct lineage *l);
 /* `node` says that its directory is `l`. True: remembered as its last boot.
  * False: it must not be let in, and `*why` (static text) says why. */
 MUST_CHECK bool boots_meet(struct boots *b, uint32_t node,

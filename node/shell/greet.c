@@ -119,7 +119,17 @@ static bool is_member(const struct links *l, const struct hello *h)
     return st == STATUS_OK;
 }
 
-/* `h` says to be a later boot of a node that is still connected. Has that one
+/* Where a HELLO reaches the node soonest; NULL: it is not connected. One
+ * channel may be up without the other. */
+static struct lane *first_lane(struct link *link)
+{
+    for (unsigned c = 0; link && c < 2; c++)
+        if (link->lanes[c].conn)
+            return &link->lanes[c];
+    return NULL;
+}
+
+/* `h` says to be a later start of a node that is still connected. Has that one
  * ended without our noticing, or is this a copy made of it while it runs? Ask:
  * who lives begins a new boot, which the other does not know. */
 static bool still_lives(struct links *l, const struct hello *h)
@@ -127,22 +137,20 @@ static bool still_lives(struct links *l, const struct hello *h)
     enum { ANSWER_MS = 2000 };
     struct boot last = boots_last(&l->boots, h->node);
     struct link *link = link_of(l, h->node);
-    struct conn *c = NULL;
+    struct lane *lane = first_lane(link);
 
-    for (unsigned i = 0; link && !c && i < 2; i++)
-        c = link->lanes[i].conn;
-    if (!c || !link->knows_marks || !h->lineage.n ||
-        h->lineage.numbers[0] == last.number ||
+    if (!lane || !link->knows_marks || !h->lineage.n ||
+        boots_same_process(&l->boots, h->node, &h->lineage) ||
         h->lineage.decisions != last.decisions ||
         !lineage_knows(&h->lineage, &last) || !is_member(l, h)) {
-        if (link && !c)
+        if (link && !lane)
             link->asked_at = INSTANT_NEVER;
         return false;
     }
     if (link->asked_at.ms == INSTANT_NEVER.ms) {
         link->asked_at = node_now();
-        greet_say(l, c, MESSAGE_HELLO, 1, h->node, h->channel, STATUS_EXISTS,
-                  "");
+        greet_say(l, lane->conn, MESSAGE_HELLO, 1, h->node, lane->channel,
+                  STATUS_EXISTS, "");
     } else if (instant_since(node_now(), link->asked_at).ms > ANSWER_MS) {
         close_lanes(link, "another process of this node calls");
     }
@@ -214,10 +222,10 @@ static void mark(struct links *l)
         return; /* the others know the one before: good for a restart */
     }
     for (unsigned i = 0; i < l->count; i++) {
-        struct lane *lane = &l->v[i]->lanes[CHANNEL_CONTROL];
-        if (lane->conn && l->v[i]->knows_marks)
+        struct lane *lane = first_lane(l->v[i]);
+        if (lane && l->v[i]->knows_marks)
             greet_say(l, lane->conn, MESSAGE_HELLO, 1, l->v[i]->node,
-                      CHANNEL_CONTROL, STATUS_OK, "");
+                      lane->channel, STATUS_OK, "");
     }
 }
 

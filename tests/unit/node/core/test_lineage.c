@@ -56,6 +56,32 @@ static void each_next_boot_is_let_in(void **state)
     boots_release(&b);
 }
 
+/* Would break: a node would be asked whether it lives by its own call, or a
+ * copy would be let in without that question. */
+static void a_process_is_known_through_its_boots(void **state)
+{
+    struct lineage l = started(3), older = l, other;
+    struct boots b = {0};
+
+    (void)state;
+    boot(&l);
+    assert_false(boots_same_process(&b, NODE, &l));
+    assert_true(meet(&b, &l));
+    assert_true(boots_same_process(&b, NODE, &l));
+    assert_false(boots_same_process(&b, NODE, &older));
+    other = l;
+    other.starts++;
+    boot(&other);
+    assert_false(boots_same_process(&b, NODE, &other));
+    boot(&l);
+    assert_true(boots_same_process(&b, NODE, &l));
+    for (unsigned i = 0; i < 2 * LINEAGE_BOOTS_MAX; i++) {
+        boot(&older); /* as often started, but on a way of its own */
+        assert_false(boots_same_process(&b, NODE, &older));
+    }
+    boots_release(&b);
+}
+
 /* Would break: a backup that was put back would vote for a log that lacks what
  * it had acknowledged, at once or after some restarts. */
 static void an_older_copy_is_refused_however_often_it_starts(void **state)
@@ -314,6 +340,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_next_boot_is_let_in),
+        cmocka_unit_test(a_process_is_known_through_its_boots),
         cmocka_unit_test(a_removed_node_is_forgotten),
         cmocka_unit_test(an_older_copy_is_refused_however_often_it_starts),
         cmocka_unit_test(who_is_refused_stays_refused),

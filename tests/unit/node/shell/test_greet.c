@@ -35,6 +35,28 @@ static uint64_t remembered(struct peer_test *f)
     return answer.known.number;
 }
 
+/* What a process says that is started with the directory of `h`. */
+static struct hello started_anew(const struct hello *h, uint64_t number)
+{
+    struct hello next = *h;
+
+    next.lineage.starts++;
+    lineage_boot(&next.lineage, next.lineage.count + 1, number);
+    return next;
+}
+
+/* The next HELLO on a connection that is up. */
+static struct hello said_again(struct ask *p)
+{
+    struct hello h;
+
+    do
+        assert_true(ask_receive(p));
+    while (p->h.type != MESSAGE_HELLO); /* items come, too */
+    assert_int_equal(hello_decode(p->payload, &h), STATUS_OK);
+    return h;
+}
+
 /* Would break: a copy made of a running node, put back after that has ended,
  * would be taken for its next start. */
 static void a_boot_that_begins_while_connected_is_remembered(void **state)
@@ -64,24 +86,54 @@ static void a_boot_that_begins_while_connected_is_remembered(void **state)
 static void who_lives_is_asked_before_a_later_boot_is_believed(void **state)
 {
     struct peer_test *f = *state;
-    struct hello copy, question;
+    struct hello copy;
     struct ask p;
 
     lineage_boot(&f->hello.lineage, 6, 66);
-    copy = f->hello;
-    lineage_boot(&copy.lineage, 7, 70);
+    copy = started_anew(&f->hello, 70);
     peer_must_accept(f, &p, &f->hello);
     peer_must_refuse(f, &copy, STATUS_BUSY);
-    do
-        assert_true(ask_receive(&p));
-    while (p.h.type != MESSAGE_HELLO); /* items come, too */
-    assert_int_equal(hello_decode(p.payload, &question), STATUS_OK);
-    assert_int_equal(question.status, STATUS_EXISTS);
+    assert_int_equal(said_again(&p).status, STATUS_EXISTS);
     lineage_boot(&f->hello.lineage, 7, 77);
     peer_send_hello(&p, &f->hello);
     while (remembered(f) != 77)
         assert_true(is_state(f, "serving"));
     peer_must_refuse(f, &copy, STATUS_WRONG_NODE);
+    ask_close(&p);
+}
+
+/* Would break: a node that begins a boot between the hellos of its two channels
+ * would be taken for a copy of itself. Each question makes it begin another, so
+ * two nodes could go on doubting each other. */
+static void a_process_is_not_doubted_for_its_own_later_boot(void **state)
+{
+    struct peer_test *f = *state;
+    struct ask bulk, control;
+
+    lineage_boot(&f->hello.lineage, 6, 66);
+    f->hello.channel = CHANNEL_BULK;
+    peer_must_accept(f, &bulk, &f->hello);
+    lineage_boot(&f->hello.lineage, 7, 77);
+    f->hello.channel = CHANNEL_CONTROL;
+    peer_must_accept(f, &control, &f->hello);
+    assert_int_equal(remembered(f), 77);
+    ask_close(&control);
+    ask_close(&bulk);
+}
+
+/* Would break: a node whose control channel is down would seem dead to who
+ * asks, and its copy would be let in. */
+static void who_is_asked_answers_on_the_channel_that_is_up(void **state)
+{
+    struct peer_test *f = *state;
+    struct ask p;
+
+    lineage_boot(&f->hello.lineage, 6, 66);
+    f->hello.channel = CHANNEL_BULK;
+    peer_must_accept(f, &p, &f->hello);
+    f->hello.status = STATUS_EXISTS;
+    peer_send_hello(&p, &f->hello);
+    assert_int_equal(said_again(&p).lineage.count, 2);
     ask_close(&p);
 }
 
@@ -95,8 +147,7 @@ static void who_does_not_answer_makes_way(void **state)
     bool in = false;
 
     lineage_boot(&f->hello.lineage, 6, 66);
-    next = f->hello;
-    lineage_boot(&next.lineage, 7, 77);
+    next = started_anew(&f->hello, 77);
     peer_must_accept(f, &p, &f->hello);
     while (!in) {
         ask_open(&q, f->d->peer_port);
@@ -136,6 +187,8 @@ int main(void)
     cmocka_unit_test_setup_teardown(name, peer_setup_active, peer_teardown)
         T(a_boot_that_begins_while_connected_is_remembered),
         T(who_lives_is_asked_before_a_later_boot_is_believed),
+        T(a_process_is_not_doubted_for_its_own_later_boot),
+        T(who_is_asked_answers_on_the_channel_that_is_up),
         T(who_does_not_answer_makes_way),
         T(who_hears_of_an_unknown_boot_takes_part_no_more),
     };
