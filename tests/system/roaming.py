@@ -3,6 +3,7 @@ one whose connection breaks goes on at the next node. What does a restart of
 nodes look like to them?"""
 import contextlib
 import datetime
+import itertools
 import re
 import threading
 import time
@@ -12,6 +13,7 @@ from resp import Error, Resp
 
 KEYS = 16     # of each client: in every group, most likely
 PAUSE = 0.005  # seconds between two commands, to leave room for others
+_names = (f"roaming{i}" for i in itertools.count())  # each counts from 0
 
 
 class Roaming(threading.Thread):
@@ -102,7 +104,7 @@ def roaming(nodes):
     """One for each of these nodes, which it begins with. Behind the block they
     have stopped, and have seen no error but broken connections; who wants their
     figures gets them from what this gives."""
-    clients = [Roaming(nodes[i:] + nodes[:i], f"roaming{i}")
+    clients = [Roaming(nodes[i:] + nodes[:i], next(_names))
                for i in range(len(nodes))]
     try:
         yield clients

@@ -218,13 +218,13 @@ def compare(ours, real, generator, rounds):
 def run_differential(seeds, rounds):
     c = shared_cluster()
     with RealRedis() as server:
-        real = Resp(server.port)
         for seed in seeds:
-            ours = empty(c)
+            ours, real = empty(c), Resp(server.port)  # both in database 0
             real.ask("FLUSHALL")
             what = compare(ours, real, Generator(seed), rounds)
             expect(what is None, f"seed {seed}: {what}")
             ours.close()
+            real.close()
 
 
 @test
