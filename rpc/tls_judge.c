@@ -213,6 +213,39 @@ static int64_t authority_ends(const X509_STORE_CTX *check)
     return first;
 }
 
+/* OpenSSL goes by one CRL of each authority, and prefers an older one to one
+ * that is overdue. Here each counts. */
+static bool any_crl_names(X509_STORE_CTX *check, X509 *cert, X509 *authority)
+{
+    STACK_OF(X509_CRL) *crls =
+        X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(cert));
+    bool named = false;
+
+    for (int i = 0; i < sk_X509_CRL_num(crls) && !named; i++) {
+        X509_CRL *crl = sk_X509_CRL_value(crls, i);
+        X509_REVOKED *row;
+        named = X509_CRL_get0_by_cert(crl, &row, cert) == 1 &&
+                X509_CRL_verify(crl, X509_get0_pubkey(authority)) == 1;
+    }
+    sk_X509_CRL_pop_free(crls, X509_CRL_free);
+    return named;
+}
+
+/* Of a chain that was verified. False: as if OpenSSL had found it. */
+static bool none_is_revoked(X509_STORE_CTX *check)
+{
+    STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
+
+    for (int i = 0; i + 1 < sk_X509_num(chain); i++)
+        if (any_crl_names(check, sk_X509_value(chain, i),
+                          sk_X509_value(chain, i + 1))) {
+            X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+            X509_STORE_CTX_set_error_depth(check, i);
+            return false;
+        }
+    return true;
+}
+
 static bool leads_to(X509_STORE *store, X509 *cert, STACK_OF(X509) *chain,
                      const struct tls_demand *d, struct tls_verdict *v)
 {
@@ -232,7 +265,8 @@ static bool leads_to(X509_STORE *store, X509 *cert, STACK_OF(X509) *chain,
                    X509_V_FLAG_CRL_CHECK_ALL |
                    (d->anytime ? X509_V_FLAG_NO_CHECK_TIME : 0));
     X509_STORE_CTX_set_verify_cb(check, forgive);
-    good = X509_verify_cert(check) == 1 || explain(check, v);
+    good = (X509_verify_cert(check) == 1 && none_is_revoked(check)) ||
+           explain(check, v);
     if (good)
         v->authority_ends = authority_ends(check);
 out:

@@ -452,6 +452,26 @@ static void streams_live_on_unless_their_peer_is_refused(void **state UNUSED)
     duplex_free(d);
 }
 
+/* Else who was revoked last is let in again when that CRL is overdue. */
+static void each_crl_of_an_authority_counts(void **state UNUSED)
+{
+    struct pki alice = pki_user(&ca, "alice"), bob = pki_user(&ca, "bob");
+    struct pki carol = pki_user(&ca, "carol");
+    const char *trusted = pki_both(
+        ca.cert, pki_both(pki_crl(&ca, &alice, 5), pki_crl(&ca, &bob, -2)));
+    const struct pki *users[] = {&alice, &bob, &carol};
+
+    for (unsigned i = 0; i < ARRAY_LEN(users); i++) {
+        struct duplex *d = connected(users[i]);
+        use(d, &node, trusted);
+        assert_int_equal(d->server.ended,
+                         users[i] == &carol ? STATUS_OK : STATUS_DENIED);
+        if (users[i] != &carol)
+            says(d->server.why, "its certificate is revoked");
+        duplex_free(d);
+    }
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -471,6 +491,7 @@ int main(void)
         TEST(who_dials_demands_a_name),
         TEST(a_port_of_another_protocol_says_so),
         TEST(streams_live_on_unless_their_peer_is_refused),
+        TEST(each_crl_of_an_authority_counts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
