@@ -143,6 +143,18 @@ def a_change_holds_on_every_node_when_it_returns():
                "alone it goes by what it knew")
 
 
+@test
+def who_listens_is_closed_when_the_first_user_comes():
+    """Breaks if a subscriber goes deaf without a word."""
+    with Cluster(nodes=1, groups=1) as c:
+        listener, other = (Resp(c.nodes[1].redis_port) for _ in range(2))
+        expect(listener.ask("SUBSCRIBE", "news")[0] == b"subscribe", "listens")
+        add(c, "root", "admin")
+        expect(listener.file.read(1) == b"", "its connection ends")
+        expect(is_error(other.ask("SUBSCRIBE", "news"), "NOAUTH"),
+               "who asks is told")
+
+
 def blank(c, number, *extra):
     n = Node(c.folder, number, cluster.free_base_port(1) + 10 - 10 * number)
     n.extra = list(extra)

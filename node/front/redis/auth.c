@@ -32,7 +32,8 @@ static void on_news(struct pass *p, enum pass_news news)
 
     if (news == PASS_CROWDED)
         conn_close(c->conn, STATUS_BUSY, "too many have not logged in");
-    else if (news == PASS_ENDED)
+    /* Who only listens would never be told that he hears nothing any more. */
+    else if (news == PASS_ENDED || (!p->who && c->subscriber.all))
         redis_farewell(c, NULL);
 }
 
