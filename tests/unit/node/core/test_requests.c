@@ -149,6 +149,23 @@ static void what_is_on_its_way_to_an_old_leader_is_not_overtaken(void **state)
     trial_release(&t);
 }
 
+/* Would break: clients would be sent back to who has just refused them. */
+static void who_leads_no_more_does_not_name_itself(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *old;
+
+    (void)state;
+    trial_start(&t, &o);
+    trial_run(&t, 5000);
+    old = trial_elect(&t, 1);
+    assert_int_equal(shard_leader_node(old->loops[0].shard, 1), old->id);
+    trial_isolate(&t, old, true);
+    trial_run(&t, 10000);
+    assert_int_equal(shard_leader_node(old->loops[0].shard, 1), 0);
+    trial_release(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +174,7 @@ int main(void)
         cmocka_unit_test(an_unknown_keyspace_is_refused),
         cmocka_unit_test(a_forwarded_request_is_not_forwarded_again),
         cmocka_unit_test(what_is_on_its_way_to_an_old_leader_is_not_overtaken),
+        cmocka_unit_test(who_leads_no_more_does_not_name_itself),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
