@@ -21,6 +21,7 @@ struct dialer {
     enum dialer_state state;
     struct rng rng;
     duration pause; /* the next one; its jitter is still to be taken */
+    duration pause_before; /* ... as it was when the last frame came */
     uv_timer_t timer;
     struct dial_ticket ticket; /* of options.line; placed for one try */
 
@@ -133,8 +134,14 @@ static void on_frame(struct conn *c, const struct frame_header *header,
 {
     struct dialer *d = conn_user(c);
 
+    d->pause_before = d->pause;
     d->pause = d->options.backoff_min; /* somebody answers who speaks with us */
     d->events->on_frame(d, header, payload);
+}
+
+void dialer_refused(struct dialer *d)
+{
+    d->pause = d->pause_before;
 }
 
 static void on_drain(struct conn *c)

@@ -82,6 +82,9 @@ void dialer_start(struct dialer *d);
  * connection that was up gets its on_down (STATUS_CANCELLED) from the loop. */
 void dialer_stop(struct dialer *d);
 
+/* Within on_frame: this frame turns us away, so it makes no pause short. */
+void dialer_refused(struct dialer *d);
+
 /* Another address from now on. Connected or trying: starts over with it. */
 void dialer_move(struct dialer *d, const struct address *address);
 

@@ -49,7 +49,8 @@ struct hello {
     uint32_t node;            /* who speaks */
     uint32_t to;              /* whom it believes to speak to */
     enum status status;       /* of a reply; of a HELLO to who is connected,
-                                 EXISTS asks: do you live? (greet.c) */
+                                 EXISTS asks: do you live? (greet.c), and any
+                                 other but OK refuses its reply */
     uint8_t cluster[ID_BYTES];
     uint8_t directory[ID_BYTES];
     uint64_t map_epoch;

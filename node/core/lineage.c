@@ -227,6 +227,16 @@ bool boots_same_process(const struct boots *b, uint32_t node,
            descends(l, &m->last);
 }
 
+bool boots_overtaken(const struct boots *b, uint32_t node,
+                     const struct lineage *l)
+{
+    const struct met *m = find(b, node);
+    struct boot then = lineage_present(l);
+
+    return m && m->told && m->told->starts == l->starts && !l->refused &&
+           then.count < m->last.count && descends(m->told, &then);
+}
+
 static void remember(struct boots *b, struct met *m, const struct lineage *l)
 {
     struct boot now = lineage_present(l);

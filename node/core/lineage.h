@@ -111,6 +111,9 @@ struct boot boots_last(const struct boots *b, uint32_t node);
  * boots it has begun since? A copy cannot say so: it had to be started. */
 bool boots_same_process(const struct boots *b, uint32_t node,
                         const struct lineage *l);
+/* Has that process told of a later boot since it said `l`? */
+bool boots_overtaken(const struct boots *b, uint32_t node,
+                     const struct lineage *l);
 /* `node` says that its directory is `l`. True: remembered as its last boot.
  * False: it must not be let in, and `*why` (static text) says why. */
 MUST_CHECK bool boots_meet(struct boots *b, uint32_t node,

@@ -124,7 +124,7 @@ static bool is_member(const struct links *l, const struct hello *h)
 static struct lane *first_lane(struct link *link)
 {
     for (unsigned c = 0; link && c < 2; c++)
-        if (link->lanes[c].conn)
+        if (link->lanes[c].conn && !conn_closing(link->lanes[c].conn))
             return &link->lanes[c];
     return NULL;
 }
@@ -210,8 +210,9 @@ void greet_outgrown(struct link *link, const struct cluster_map *map)
 
 /* ---- as time goes by ---- */
 
-/* Begin a new boot, and tell it to all who are connected. */
-static void mark(struct links *l)
+/* Begin a new boot, and tell it to all who are connected. Who has `asked` (may
+ * be NULL) hears it by that lane: its other one may be dead unnoticed. */
+static void mark(struct links *l, struct lane *asked)
 {
     struct node *n = l->n;
 
@@ -222,7 +223,8 @@ static void mark(struct links *l)
         return; /* the others know the one before: good for a restart */
     }
     for (unsigned i = 0; i < l->count; i++) {
-        struct lane *lane = first_lane(l->v[i]);
+        struct lane *lane =
+            asked && asked->link == l->v[i] ? asked : first_lane(l->v[i]);
         if (lane && l->v[i]->knows_marks)
             greet_say(l, lane->conn, MESSAGE_HELLO, 1, l->v[i]->node,
                       lane->channel, STATUS_OK, "");
@@ -236,7 +238,7 @@ void greet_tick(struct links *l)
     if (instant_since(node_now(), l->marked_at).ms >= MARK_MS &&
         disk_syncs(l->n->disk) != l->marked_syncs &&
         !l->n->dir.lineage.refused && !l->stopping)
-        mark(l);
+        mark(l, NULL);
 }
 
 void greet_again(struct lane *lane, struct slice payload)
@@ -246,12 +248,16 @@ void greet_again(struct lane *lane, struct slice payload)
     const char *why = "";
     enum status st = hello_decode(payload, &hello);
 
-    if (st == STATUS_OK)
+    /* The other channel may have been quicker with a later one. */
+    if (st == STATUS_OK &&
+        !boots_overtaken(&l->boots, lane->link->node, &hello.lineage))
         st = learn(l, &hello, &why);
     if (st == STATUS_OK && hello.node == lane->link->node) {
         lane->link->asked_at = INSTANT_NEVER;
-        if (hello.status == STATUS_EXISTS && !l->stopping)
-            mark(l); /* we live */
+        if (hello.status != STATUS_OK && hello.status != STATUS_EXISTS)
+            lane_refused(lane, lane->conn, &hello);
+        else if (hello.status == STATUS_EXISTS && !l->stopping)
+            mark(l, lane); /* we live */
         return;
     }
     log_warn("peer_refused", "node=%u status=%s why=\"%s\"",

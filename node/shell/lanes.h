@@ -46,7 +46,7 @@ struct accepted {
     struct links *links;
     struct conn *conn;
     struct lane *lane;      /* once it said hello */
-    bool heals;             /* it shall bring the map that we have lost */
+    uint32_t heals;         /* this node shall bring a map; 0: none */
     instant since;
     struct accepted *next, **slot;
 };
@@ -71,6 +71,8 @@ struct links {
 struct link *link_of(const struct links *l, uint32_t node);
 /* Tell all loops what happened to the lane. */
 void lane_event(struct lane *lane, enum event_type type);
+/* The node says by `c`, which is closed, that it does not let us in. */
+void lane_refused(struct lane *lane, struct conn *c, const struct hello *h);
 
 /* ---- greet.c ---- */
 
@@ -101,10 +103,12 @@ void lane_items(struct lane *lane, const struct frame_header *h,
 
 /* ---- heal.c ---- */
 
-/* Has this node lost its cluster map? */
-bool heal_wants_map(const struct node *n);
-/* Who has said hello shall bring it. */
-void heal_ask(struct accepted *a);
+/* Has the speaker a cluster map that this node lacks and gets no other way? */
+bool heal_wants(const struct links *l, const struct hello *h);
+/* `node`, which has said that hello, shall bring it. */
+void heal_ask(struct accepted *a, uint32_t node);
+/* Who was asked, and is in our map by now, is to call again. */
+void heal_follow_map(struct links *l, const struct cluster_map *map);
 void heal_frame(struct accepted *a, const struct frame_header *h,
                 struct slice payload);
 

@@ -102,6 +102,7 @@ static bool lane_up(struct lane *lane, struct conn *c, unsigned shards,
     lane->shards = shards;
     lane->dialed = dialed;
     lane->told = STATUS_OK;
+    lane->link->asked_at = INSTANT_NEVER; /* an answer as good as any */
     lane->number = ++l->last_number;
     lane->since = node_now();
     log_info("peer_up", "node=%u channel=%s%s", lane->link->node,
@@ -122,6 +123,20 @@ static void lane_down(struct lane *lane, struct conn *c, enum status why,
              lane->link->node, channel_name(lane->channel),
              status_name(why), detail);
     lane_event(lane, EVENT_PEER_DOWN);
+}
+
+void lane_refused(struct lane *lane, struct conn *c, const struct hello *h)
+{
+    struct node *n = lane->link->links->n;
+
+    if (tell(lane, h->status))
+        log_warn("peer_refused_us", "node=%u status=%s detail=\"%.*s\"",
+                 lane->link->node, status_name(h->status), (int)h->detail.size,
+                 (const char *)h->detail.data);
+    conn_close(c, h->status, NULL);
+    if (h->status == STATUS_NOT_FOUND && h->to == n->id &&
+        !memcmp(h->cluster, n->dir.cluster, ID_BYTES))
+        removed_end(n);
 }
 
 static void hear(struct lane *lane, const struct frame_header *h,
@@ -212,23 +227,23 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
         st = greet_check(l, &hello, &why);
     if (st == STATUS_OK && hello.node != lane->link->node)
         st = STATUS_WRONG_NODE;
+    /* Most refusals are over in a moment; the others may last for days. */
+    if ((st != STATUS_OK || hello.status != STATUS_OK) &&
+        instant_since(node_now(), lane->since).ms > DIAL_TOO_MS)
+        dialer_refused(d);
     if (hello.status != STATUS_OK) {
-        if (tell(lane, hello.status))
-            log_warn("peer_refused_us", "node=%u status=%s detail=\"%.*s\"",
-                     lane->link->node, status_name(hello.status),
-                     (int)hello.detail.size,
-                     (const char *)hello.detail.data);
-        conn_close(c, hello.status, NULL);
-        if (hello.status == STATUS_NOT_FOUND && hello.to == l->n->id &&
-            !memcmp(hello.cluster, l->n->dir.cluster, ID_BYTES))
-            removed_end(l->n);
+        lane_refused(lane, c, &hello);
         return;
     }
     if (st != STATUS_OK) {
         if (tell(lane, st))
             log_warn("peer_refused", "node=%u status=%s why=\"%s\"",
                      lane->link->node, status_name(st), why);
-        conn_close(c, st, why);
+        /* It has let us in, and so will never call and ask. */
+        if (hello.lineage.n)
+            greet_say(l, c, MESSAGE_HELLO, 1, hello.node, lane->channel, st,
+                      why);
+        conn_finish(c, st, why);
         return;
     }
     lane->dialed_at = INSTANT_NEVER;
@@ -283,12 +298,11 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
 
     if (st == STATUS_WRONG_VERSION)
         why = "the peer speaks another version";
-    if (st == STATUS_OK && heal_wants_map(l->n) &&
-        !memcmp(hello.cluster, l->n->dir.cluster, ID_BYTES)) {
+    if (st == STATUS_OK && heal_wants(l, &hello)) {
         l->n->id = hello.to;
         greet_say(l, a->conn, MESSAGE_HELLO_REPLY, h->id, hello.node,
                   hello.channel, STATUS_OK, "");
-        heal_ask(a);
+        heal_ask(a, hello.node);
         return;
     }
     if (st == STATUS_OK && unproved(l, a->conn, hello.node)) {
@@ -458,6 +472,7 @@ void links_follow_map(struct node *n)
         return;
     if (l->listener)
         listener_limit(l->listener, n->files.peers);
+    heal_follow_map(l, map);
     for (unsigned i = 0; i < map->n_nodes; i++) {
         const struct map_node *m = &map->nodes[i];
         struct link *link = link_of(l, m->id);
@@ -538,9 +553,10 @@ void links_tick(struct node *n)
                 conn_close(dialed, STATUS_TIMEOUT, "no answer to the hello");
         }
     for (struct accepted *a = n->links->accepted; a; a = a->next)
-        if (!a->lane && !a->heals &&
-            instant_since(now, a->since).ms > HELLO_MS)
-            conn_close(a->conn, STATUS_TIMEOUT, "no hello came");
+        if (!a->lane && instant_since(now, a->since).ms > HELLO_MS)
+            conn_close(a->conn, STATUS_TIMEOUT,
+                       a->heals ? "no map came that is of use"
+                                : "no hello came");
 }
 
 void links_stop(struct node *n)

@@ -191,6 +191,26 @@ def a_removed_node_ends_by_itself_and_says_why():
 
 
 @test
+def who_was_away_goes_on_with_nodes_that_it_never_met():
+    """Maps travel between nodes that know each other: with those gone, two live
+    nodes of three would be no majority."""
+    with Cluster(nodes=3, groups=2) as c:
+        c.set("a key", b"there")
+        c.nodes[3].kill()
+        c.nodes[4] = blank(c, "--join", first_three(c)).start().wait_ready()
+        must_serve(c, c.nodes[4], 4)
+        done = c.cli("node", "replace", "2", "--with", "4", "--force",
+                     "--wait=3m", endpoint=1, seconds=200)
+        expect(done.code == 0, f"replace: {done.code} {done.err}")
+        expect(c.nodes.pop(2).process.wait(120) == 0, "it ends by itself")
+        c.nodes[1].kill()
+        c.nodes[3].start().wait_ready()
+        wait_until(lambda: c.cli("set", "another", "1", endpoint=3).code == 0,
+                   60, "nodes 3 and 4 are a majority")
+        expect(c.get("a key", endpoint=3) == b"there", "with what there was")
+
+
+@test
 def a_drained_node_leads_nothing_until_it_starts_again():
     """A restart would cost an election for each group it leads."""
     with Cluster(nodes=3, groups=6) as c:

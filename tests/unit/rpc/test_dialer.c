@@ -25,6 +25,7 @@ struct wire {
     enum status why;
     char detail[400];
     bool stop_on_up; /* free the dialer in on_up */
+    bool refused;    /* by each frame */
 };
 
 static void on_up(struct dialer *d, struct conn *c)
@@ -48,6 +49,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
     assert_true(header->id == 3);
     assert_true(slice_equal(payload, slice_str("hi")));
     w->frames++;
+    if (w->refused)
+        dialer_refused(d);
 }
 
 static void on_down(struct dialer *d, enum status why, const char *detail)
@@ -214,7 +217,14 @@ static void pauses_grow_until_a_frame_arrives(void **state)
     assert_int_equal(
         w.accepted->ops->try_write(w.accepted, buf_slice(&f), &taken),
         STATUS_OK);
+    w.refused = true;
     WIRE_UNTIL(&w, w.frames == 1);
+    assert_int_equal(dialer_pause(w.d).ms, 4);
+    assert_int_equal(
+        w.accepted->ops->try_write(w.accepted, buf_slice(&f), &taken),
+        STATUS_OK);
+    w.refused = false;
+    WIRE_UNTIL(&w, w.frames == 2);
     assert_int_equal(dialer_pause(w.d).ms, 1);
     buf_release(&f);
     wire_close(&w);

@@ -82,6 +82,28 @@ static void a_process_is_known_through_its_boots(void **state)
     boots_release(&b);
 }
 
+/* Would break: a hello that was slow would be called an older copy's; or what a
+ * copy, or one who has refused itself, says would be passed over. */
+static void only_earlier_words_of_that_process_are_overtaken(void **state)
+{
+    struct lineage l = started(3), earlier = l, other = started(3);
+    struct boots b = {0};
+
+    (void)state;
+    boot(&l);
+    assert_false(boots_overtaken(&b, NODE, &earlier));
+    assert_true(meet(&b, &l));
+    assert_true(boots_overtaken(&b, NODE, &earlier));
+    assert_false(boots_overtaken(&b, NODE, &l));
+    assert_false(boots_overtaken(&b, NODE, &other));
+    other = earlier;
+    other.starts++;
+    assert_false(boots_overtaken(&b, NODE, &other));
+    earlier.refused = true;
+    assert_false(boots_overtaken(&b, NODE, &earlier));
+    boots_release(&b);
+}
+
 /* Would break: a backup that was put back would vote for a log that lacks what
  * it had acknowledged, at once or after some restarts. */
 static void an_older_copy_is_refused_however_often_it_starts(void **state)
@@ -341,6 +363,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_next_boot_is_let_in),
         cmocka_unit_test(a_process_is_known_through_its_boots),
+        cmocka_unit_test(only_earlier_words_of_that_process_are_overtaken),
         cmocka_unit_test(a_removed_node_is_forgotten),
         cmocka_unit_test(an_older_copy_is_refused_however_often_it_starts),
         cmocka_unit_test(who_is_refused_stays_refused),

@@ -113,7 +113,7 @@ void peer_must_accept(struct peer_test *f, struct ask *p,
     answer = peer_take_answer(p);
     assert_int_equal(answer.status, STATUS_OK);
     assert_int_equal(answer.node, 1);
-    assert_int_equal(answer.to, 2);
+    assert_int_equal(answer.to, h->node);
     assert_int_equal(answer.cluster[0], 9);
     assert_memory_equal(answer.directory, f->map->nodes[0].directory,
                         ID_BYTES);

@@ -121,20 +121,45 @@ static void a_process_is_not_doubted_for_its_own_later_boot(void **state)
     ask_close(&bulk);
 }
 
-/* Would break: a node whose control channel is down would seem dead to who
- * asks, and its copy would be let in. */
-static void who_is_asked_answers_on_the_channel_that_is_up(void **state)
+/* Would break: a node whose control channel is down, or dead unnoticed, would
+ * seem dead to who asks, and its copy would be let in. */
+static void who_is_asked_answers_on_the_channel_of_the_question(void **state)
 {
     struct peer_test *f = *state;
-    struct ask p;
+    struct hello question;
+    struct ask bulk, control;
 
     lineage_boot(&f->hello.lineage, 6, 66);
-    f->hello.channel = CHANNEL_BULK;
-    peer_must_accept(f, &p, &f->hello);
-    f->hello.status = STATUS_EXISTS;
-    peer_send_hello(&p, &f->hello);
-    assert_int_equal(said_again(&p).lineage.count, 2);
-    ask_close(&p);
+    question = f->hello;
+    question.channel = CHANNEL_BULK;
+    peer_must_accept(f, &bulk, &question);
+    lineage_boot(&f->hello.lineage, 7, 77); /* overtakes the question */
+    peer_must_accept(f, &control, &f->hello);
+    question.status = STATUS_EXISTS;
+    peer_send_hello(&bulk, &question);
+    assert_int_equal(said_again(&bulk).lineage.count, 2);
+    assert_int_equal(remembered(f), 77);
+    ask_close(&control);
+    ask_close(&bulk);
+}
+
+/* Would break: the answer to a question would be lost with its connection, and
+ * the next copy would get in unasked. */
+static void who_calls_again_is_asked_anew(void **state)
+{
+    struct peer_test *f = *state;
+    struct hello copy;
+    struct ask first, second;
+
+    lineage_boot(&f->hello.lineage, 6, 66);
+    copy = started_anew(&f->hello, 70);
+    peer_must_accept(f, &first, &f->hello);
+    peer_must_refuse(f, &copy, STATUS_BUSY);
+    peer_must_accept(f, &second, &f->hello);
+    peer_must_refuse(f, &copy, STATUS_BUSY);
+    assert_int_equal(said_again(&second).status, STATUS_EXISTS);
+    ask_close(&second);
+    ask_close(&first);
 }
 
 /* Would break: a node whose connection is dead, which nobody has noticed, could
@@ -188,7 +213,8 @@ int main(void)
         T(a_boot_that_begins_while_connected_is_remembered),
         T(who_lives_is_asked_before_a_later_boot_is_believed),
         T(a_process_is_not_doubted_for_its_own_later_boot),
-        T(who_is_asked_answers_on_the_channel_that_is_up),
+        T(who_is_asked_answers_on_the_channel_of_the_question),
+        T(who_calls_again_is_asked_anew),
         T(who_does_not_answer_makes_way),
         T(who_hears_of_an_unknown_boot_takes_part_no_more),
     };
