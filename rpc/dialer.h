@@ -4,8 +4,9 @@
  * tries each of its addresses, and after a failure or a loss waits and tries
  * again: the pause doubles from backoff_min to backoff_max, each time a random
  * part of its upper half, and is short again after the first frame of a
- * connection has arrived. Nobody who accepts and hangs up at once makes us
- * spin. A name that takes longer than a try is used once it is there.
+ * connection has arrived, unless that is a refusal (dialer_refused). Nobody who
+ * accepts and hangs up at once makes us spin. A name that takes longer than a
+ * try is used once it is there.
  *
  *   STOPPED --> WAITING --> RESOLVING --> CONNECTING --> UP
  *                  ^            |              |          |

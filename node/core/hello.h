@@ -1,11 +1,11 @@
 /* hello.h - how two nodes make sure of each other before they talk.
  *
  * Who dials sends HELLO as the first frame of a connection, the other answers
- * HELLO_REPLY; only then items flow, both ways. Both check: same cluster, the
- * node is in the map with exactly this data directory, and that is no older
- * copy of the one that was there last (lineage.h). A node whose directory was
- * wiped has a new directory id, so nobody takes it for the voter that it was
- * (SAFETY, Identity). Pure.
+ * HELLO_REPLY; only then items flow, both ways. Who refuses that answer says so
+ * in another HELLO. Both check: same cluster, the node is in the map with
+ * exactly this data directory, and that is no older copy of the one that was
+ * there last (lineage.h). A node whose directory was wiped has a new directory
+ * id, so nobody takes it for the voter that it was (SAFETY, Identity). Pure.
  *
  * Wire: u16 level | u8 channel | u8 0 | u32 node | u32 to node | u32 status |
  * cluster[16] | directory[16] | u64 boot count | u64 map epoch |

@@ -116,6 +116,9 @@ struct slice shard_access(const struct shard *s);
 void shard_access_restore(struct shard *s, struct slice document);
 /* The node that leads `group` as far as is known; 0: unknown. */
 uint32_t shard_leader_node(const struct shard *s, uint32_t group);
+/* Does a replica of this shard lead it? One that was deposed is still named
+ * above until another is known: each group has a node that answers for it. */
+bool shard_leads(const struct shard *s, uint32_t group);
 /* Fill at most `max`; gives how many. Texts are static or live as long as the
  * shard is not stepped. store_bytes and keys_estimate are left 0. */
 unsigned shard_replicas(const struct shard *s, struct replica_status *out,

@@ -77,10 +77,14 @@ uint32_t shard_leader_node(const struct shard *s, uint32_t group)
 
     int place = node ? NO_PLACE : shard_place_of(s, group);
 
-    if (place == NO_PLACE)
-        return node;
-    /* A replica that is here knows best whether it still leads. */
-    return r && s->hints[place].node == s->o.node ? 0 : s->hints[place].node;
+    return place == NO_PLACE ? node : s->hints[place].node;
+}
+
+bool shard_leads(const struct shard *s, uint32_t group)
+{
+    const struct replica *r = shard_find(s, group);
+
+    return r && r->role == GROUP_LEADER;
 }
 
 void shard_mark(struct shard *s, struct replica *r)

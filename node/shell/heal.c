@@ -25,10 +25,10 @@ static bool has_lost_map(const struct node *n)
 /* Who is connected with the meta group's leader has each map soon. */
 static bool is_cut_off(const struct links *l)
 {
-    uint32_t leader = shard_leader_node(l->n->loops[0].shard, 0);
-    const struct link *link = link_of(l, leader);
+    const struct shard *s = l->n->loops[0].shard;
+    const struct link *link = link_of(l, shard_leader_node(s, 0));
 
-    return leader != l->n->id && !(link && link->lanes[CHANNEL_CONTROL].conn);
+    return !shard_leads(s, 0) && !(link && link->lanes[CHANNEL_CONTROL].conn);
 }
 
 bool heal_wants(const struct links *l, const struct hello *h)
@@ -105,6 +105,6 @@ void heal_frame(struct accepted *a, const struct frame_header *h,
         if (type == ITEM_MAP_DATA && map_decode(body, &map) != STATUS_OK)
             map = NULL;
     if (map)
-        take_map(l, map); /* `a` may have gone */
+        take_map(l, map);
     map_free(map);
 }

@@ -3,7 +3,7 @@
  *   links.c  connections: dialed and accepted, up and down
  *   greet.c  hellos: who we are, and who the others are
  *   items.c  what goes through them, and how much of it may wait
- *   heal.c   the map, when it is lost */
+ *   heal.c   the map, when it is lost or too old */
 #ifndef NODE_SHELL_LANES_H
 #define NODE_SHELL_LANES_H
 
@@ -92,7 +92,7 @@ MUST_CHECK enum status greet_check(struct links *l, const struct hello *h,
 void greet_tick(struct links *l);
 /* The cluster's data may need by now what a node's program does not know. */
 void greet_outgrown(struct link *link, const struct cluster_map *map);
-/* Somebody who is connected has done so. */
+/* A HELLO of somebody who is connected: a new boot, a question, a refusal. */
 void greet_again(struct lane *lane, struct slice payload);
 
 /* ---- items.c ---- */

@@ -76,20 +76,6 @@ def the_last_of_three_goes_on():
 
 
 @test
-def a_lost_node_that_comes_back_ends():
-    """It would be called and dropped for ever, without hearing why."""
-    with Cluster(nodes=3, groups=1) as c:
-        for number in (1, 2):
-            c.nodes[number].kill()
-        wait_until(lambda: c.cli("recover", "--lost", "1,2", "--force",
-                                 endpoint=3, seconds=150).code == 0,
-                   120, "the groups go on")
-        back = c.nodes.pop(1).start()
-        expect(back.process.wait(60) == 0 and "given up as lost" in back.said(),
-               f"it ends, and says why: {back.said()[-600:]}")
-
-
-@test
 def slots_of_a_group_that_is_gone_are_served_again():
     """Breaks if its slots never serve, or a move from it never ends; or if the
     operator is not told before that old keys go. The meta group lives."""

@@ -149,8 +149,9 @@ static void what_is_on_its_way_to_an_old_leader_is_not_overtaken(void **state)
     trial_release(&t);
 }
 
-/* Would break: clients would be sent back to who has just refused them. */
-static void who_leads_no_more_does_not_name_itself(void **state)
+/* Would break: no node would answer for the group to clients of Redis Cluster,
+ * whose KEYS would leave it out; or one that is cut off would not know so. */
+static void who_leads_no_more_is_named_until_another_does(void **state)
 {
     struct cluster_options o = trial_three();
     struct sim_node *old;
@@ -159,10 +160,11 @@ static void who_leads_no_more_does_not_name_itself(void **state)
     trial_start(&t, &o);
     trial_run(&t, 5000);
     old = trial_elect(&t, 1);
-    assert_int_equal(shard_leader_node(old->loops[0].shard, 1), old->id);
+    assert_true(shard_leads(old->loops[0].shard, 1));
     trial_isolate(&t, old, true);
     trial_run(&t, 10000);
-    assert_int_equal(shard_leader_node(old->loops[0].shard, 1), 0);
+    assert_false(shard_leads(old->loops[0].shard, 1));
+    assert_int_equal(shard_leader_node(old->loops[0].shard, 1), old->id);
     trial_release(&t);
 }
 
@@ -174,7 +176,7 @@ int main(void)
         cmocka_unit_test(an_unknown_keyspace_is_refused),
         cmocka_unit_test(a_forwarded_request_is_not_forwarded_again),
         cmocka_unit_test(what_is_on_its_way_to_an_old_leader_is_not_overtaken),
-        cmocka_unit_test(who_leads_no_more_does_not_name_itself),
+        cmocka_unit_test(who_leads_no_more_is_named_until_another_does),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -57,6 +57,20 @@ static void it_learns_it_from_the_map(void **state)
     map_free(map);
 }
 
+/* Would break: one that was given up as lost, and is called by those who went
+ * on, would be dropped each time without hearing why. */
+static void it_learns_it_from_who_refuses_its_answer(void **state)
+{
+    struct peer_test *f = *state;
+    struct ask p;
+
+    peer_must_accept(f, &p, &f->hello);
+    f->hello.status = STATUS_NOT_FOUND;
+    peer_send_hello(&p, &f->hello);
+    must_have_ended(f);
+    ask_close(&p);
+}
+
 static int end(void **state)
 {
     struct peer_test *f = *state;
@@ -73,6 +87,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(it_learns_it_from_the_map,
                                         peer_setup_active, end),
+        cmocka_unit_test_setup_teardown(
+            it_learns_it_from_who_refuses_its_answer, peer_setup_active, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
