@@ -10,6 +10,13 @@ enum { HOOK_INSTRUCTIONS = 250 };
 
 /* ---- limits ---- */
 
+static void hook(lua_State *L, lua_Debug *where);
+
+static void hook_every(lua_State *L, int instructions)
+{
+    lua_sethook(L, hook, LUA_MASKCALL | LUA_MASKCOUNT, instructions);
+}
+
 static void *allocate(void *arg, void *old, size_t old_size, size_t size)
 {
     struct sandbox *s = arg;
@@ -21,6 +28,9 @@ static void *allocate(void *arg, void *old, size_t old_size, size_t size)
         return NULL;
     }
     s->used += size - old_size;
+    /* Not from here; but each of the next instructions may leave MiB behind. */
+    if (s->scene && size > old_size && s->used > s->collect_at)
+        hook_every(s->L, 1);
     if (size)
         return xrealloc(old, size);
     free(old);
@@ -48,6 +58,8 @@ static void hook(lua_State *L, lua_Debug *where)
     struct sandbox *s = sandbox_of(L);
 
     (void)where;
+    if (lua_gethookcount(L) != HOOK_INSTRUCTIONS)
+        hook_every(L, HOOK_INSTRUCTIONS);
     if (!s->scene)
         return;
     s->grace = 0;
@@ -244,7 +256,7 @@ void sandbox_open(struct sandbox *s)
     structs_open(L);
     protect(L, s);
     lua_settop(L, 0);
-    lua_sethook(L, hook, LUA_MASKCALL | LUA_MASKCOUNT, HOOK_INSTRUCTIONS);
+    hook_every(L, HOOK_INSTRUCTIONS);
     s->L = L;
 }
 

@@ -27,6 +27,10 @@ static void memory_ends_a_script_whatever_it_catches(void **state UNUSED)
     SAYS("local a, s = ('y'):rep(4e7), ('x'):rep(1e6) "
          "for i = 1, 100 do local b = s .. i; tostring(i) end return #a",
          "40000000");
+    SAYS("local a, s = ('y'):rep(4e7), ('x'):rep(1e6) "
+         "for i = 1, 100 do local b = s .. i end return #a", "40000000");
+    SAYS("local s, p = '', ('x'):rep(2e4) "
+         "for i = 1, 400 do s = s .. p end return #s", "8000000");
     fails("local function f() return 1 + f() end f()", "stack overflow");
 }
 
