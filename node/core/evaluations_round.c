@@ -96,12 +96,29 @@ static struct origin origin_of(const struct round *round, unsigned member)
                            .id = round->number * ROUND_MAX + member};
 }
 
+/* A script goes by its own time only for what it has written itself. So one
+ * that has read another's write runs again if that has expired meanwhile. */
+static void dismiss_outdated(struct shard *s, struct replica *r,
+                             struct round *round)
+{
+    int64_t offset;
+    uint64_t stamp;
+
+    if (!timekeeper_offset(s, r, &offset))
+        return; /* nothing is proposed now */
+    stamp = clock_peek(&r->clock, s->now, offset);
+    for (unsigned i = 1; i < round->n; i++)
+        if (round->rehearsal.takes[i].lasts <= stamp)
+            dismiss(s, round, i);
+}
+
 void round_propose(struct shard *s, struct replica *r, struct round *round,
                    struct effects *fx)
 {
     struct waiter waiters[ROUND_MAX];
     struct entry_writer entry = {0};
 
+    dismiss_outdated(s, r, round);
     for (unsigned i = 0; i < round->n && !round->spoiled; i++) {
         const struct held_request *x = round->members[i]->held;
         const struct command c = {

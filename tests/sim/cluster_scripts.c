@@ -3,6 +3,8 @@
  * A script's last word names a counter. Each letter of its source is a step:
  *   r  read the counter      w  write one more than was read
  *   p  publish               s  take long: only a slow scene gets past it
+ *   i  increment             x  if that gave 1: it expires in 5 ms
+ *   d  take 10 ms
  * Its answer is the number that it has read or written last. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +13,7 @@
 #include "node/machine/calls/rehearsal.h"
 #include "tests/sim/cluster.h"
 
-enum { SLOW_MS = 200 };
+enum { SLOW_MS = 200, DELAY_MS = 10 };
 
 struct playing {
     const struct mem_table *table;
@@ -61,6 +63,23 @@ static int64_t step(struct scene *c, uint8_t letter, struct slice key,
     return n;
 }
 
+/* Gives the integer that it answers; `word` may be NULL. */
+static int64_t command(struct scene *c, const char *name, struct slice key,
+                       const char *word)
+{
+    struct slice words[] = {slice_str(name), key, slice_str(word ? word : "")};
+    struct answer_item item = {0};
+    struct buf answer = {0};
+    struct reader r;
+
+    scene_command(c, words, word ? 3 : 2, false, &answer);
+    r = reader_of(buf_slice(&answer));
+    if (answer_read(&r, &item) != STATUS_OK)
+        item.integer = 0;
+    buf_release(&answer);
+    return item.integer;
+}
+
 static void run(void *arg, struct scene *c, const struct eval *script,
                 struct buf *answer)
 {
@@ -74,6 +93,12 @@ static void run(void *arg, struct scene *c, const struct eval *script,
     for (size_t i = 0; i < source.size && scene_goes_on(c); i++)
         if (source.data[i] == 's')
             p->spent_ms += c->slow ? SLOW_MS : SCENE_QUICK_MS;
+        else if (source.data[i] == 'd')
+            p->spent_ms += DELAY_MS;
+        else if (source.data[i] == 'i')
+            n = command(c, "incr", key, NULL);
+        else if (source.data[i] == 'x')
+            (void)(n == 1 && command(c, "pexpire", key, "5"));
         else
             n = step(c, source.data[i], key, n);
     answer_integer(answer, n);

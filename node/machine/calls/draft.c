@@ -10,6 +10,7 @@ struct known {
     uint8_t *data;
     size_t have, size; /* of it; of the whole */
     size_t room;
+    uint64_t turn;     /* in which it was written */
 };
 
 struct row {
@@ -27,6 +28,7 @@ struct draft {
     size_t n, slots;
     struct buf key;
     uint64_t call, pages, trees;
+    uint64_t turn, relied;
     struct row *changed; /* by this call */
     _Alignas(16) uint8_t first[16384];
 };
@@ -179,6 +181,7 @@ static uint8_t *rewrite(struct draft *d, struct row *row, size_t size,
     }
     k->present = k->written = true;
     k->have = k->size = size;
+    k->turn = d->turn;
     return k->data;
 }
 
@@ -231,17 +234,21 @@ static enum status key_row(struct call *c, struct slice key, uint32_t want,
 static enum status read_key(struct call *c, struct slice key, uint32_t want,
                             struct held *out)
 {
+    struct draft *d = c->on;
     struct layout_value v;
     struct row *row;
     enum status st = key_row(c, key, want, &row, &v);
 
-    if (st == STATUS_OK && row->now.present &&
-        (!v.expire_at_ms || v.expire_at_ms > c->clock_ms))
-        *out = (struct held){
-            .present = true, .type = v.type, .flags = v.flags,
-            .version = v.version, .deadline = v.expire_at_ms, .body = v.bytes,
-            .size = (uint32_t)(row->now.size - LAYOUT_VALUE_HEADER_BYTES)};
-    return st;
+    if (st != STATUS_OK || !row->now.present ||
+        (v.expire_at_ms && v.expire_at_ms <= c->clock_ms))
+        return st;
+    if (v.expire_at_ms && row->now.written && row->now.turn != d->turn)
+        d->relied = MIN_OF(d->relied, v.expire_at_ms);
+    *out = (struct held){
+        .present = true, .type = v.type, .flags = v.flags,
+        .version = v.version, .deadline = v.expire_at_ms, .body = v.bytes,
+        .size = (uint32_t)(row->now.size - LAYOUT_VALUE_HEADER_BYTES)};
+    return STATUS_OK;
 }
 
 static enum status write_key(struct call *c, struct slice key,
@@ -433,6 +440,17 @@ enum status draft_run(struct draft *d, const struct call_words *w,
 bool draft_wrote(const struct draft *d)
 {
     return d->changed;
+}
+
+void draft_turn(struct draft *d)
+{
+    d->turn++;
+    d->relied = UINT64_MAX;
+}
+
+uint64_t draft_relied(const struct draft *d)
+{
+    return d->relied;
 }
 
 size_t draft_bytes(const struct draft *d)

@@ -48,6 +48,11 @@ MUST_CHECK enum status draft_run(struct draft *d, const struct call_words *w,
                                  struct buf *out);
 /* Did the last call that ended OK write? */
 bool draft_wrote(const struct draft *d);
+/* Another script's calls begin. */
+void draft_turn(struct draft *d);
+/* When the first key expires that they have found as an earlier turn wrote it;
+ * UINT64_MAX: none does. */
+uint64_t draft_relied(const struct draft *d);
 /* Bytes that it holds. */
 size_t draft_bytes(const struct draft *d);
 

@@ -203,6 +203,7 @@ static bool conclude(struct running *x, struct take *t)
 
     exec_encode(&e, &t->exec);
     t->answer = x->answer.size;
+    t->lasts = draft_relied(x->draft);
     x->bytes += COMMAND_BYTES + t->operation->key.size + t->exec.size;
     if (x->r->done && x->bytes > x->r->bytes_max)
         return false;
@@ -232,6 +233,7 @@ static bool run_take(struct running *x, struct take *t)
     if (x->r->done && (c->begun_ms >= SCENE_QUICK_MS ||
                        draft_bytes(x->draft) > REHEARSAL_QUICK_BYTES / 2))
         return false;
+    draft_turn(x->draft);
     play(x, t, &e);
     /* What one wrote before it stopped is still in the draft. */
     return (!c->stop || break_off(x, t)) && conclude(x, t) && !c->stop;

@@ -28,6 +28,8 @@ struct take {
     /* What came of it: */
     struct buf exec;   /* the value of its EXEC, */
     size_t answer;     /* ... which ends with an answer of so many bytes */
+    uint64_t lasts;    /* its entry's time must be earlier: then a key expires
+                          that one before it has written, and it has read */
     struct buf messages; /* to be published behind it: u8 sharded, then channel
                             and message as words of proto/eval.h */
 };

@@ -60,6 +60,19 @@ static void plain_writes_come_before_or_behind(void **state UNUSED)
     assert_counted();
 }
 
+/* Broken: the second script of a round counts on a key that has expired for its
+ * entry, and makes it anew without a deadline: a rate limit holds for ever. */
+static void no_script_builds_on_what_expires_before_its_entry(
+    void **state UNUSED)
+{
+    for (unsigned i = 0; i < 4; i++)
+        script(leader, i, "ixd");
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(number_of(&told[i]), 1);
+    trial_run(&t, 100);
+    assert_int_equal(number_of(script(leader, 0, "r")), 0);
+}
+
 static void a_slow_script_holds_up_only_its_sender(void **state UNUSED)
 {
     struct told *slow = script(follower, 0, "ssssr");
@@ -213,6 +226,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SCRIPTING_TEST(scripts_on_one_key_share_an_entry),
         SCRIPTING_TEST(plain_writes_come_before_or_behind),
+        SCRIPTING_TEST(no_script_builds_on_what_expires_before_its_entry),
         SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender),
         SCRIPTING_TEST(copies_get_the_first_result),
         SCRIPTING_TEST(behind_its_void_a_script_is_not_executed),
