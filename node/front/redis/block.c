@@ -203,6 +203,15 @@ bool redis_is_blocked(const struct redis_client *c)
     return c->block && c->block->timer;
 }
 
+bool redis_block_is_forsaken(struct redis_client *c)
+{
+    if (!c->block)
+        return false;
+    if (!c->ending && conn_peer_has_ended(c->conn))
+        redis_farewell(c, NULL);
+    return c->ending || conn_closing(c->conn);
+}
+
 void redis_block_leave(struct redis_client *c)
 {
     if (redis_is_blocked(c))
@@ -371,16 +380,16 @@ static void begin_waiting(struct redis_block *b)
 /* Is there another call to try at once? Then it is prepared. */
 static bool tries_on(struct redis_block *b)
 {
+    bool anew = b->status == STATUS_CROSS_GROUP;
+
     if (b->phase != PHASE_TRYING)
         return false;
-    if (b->status == STATUS_CROSS_GROUP) {
-        b->apart = true;
-        prepare_one(b, 0);
-        return true;
-    }
-    if (!b->apart || b->at + 1 == b->plan.n)
+    if (!anew && (!b->apart || b->at + 1 == b->plan.n))
         return false;
-    prepare_one(b, b->at + 1);
+    if (redis_block_is_forsaken(b->cmd->client))
+        return false;
+    b->apart = true;
+    prepare_one(b, anew ? 0 : b->at + 1);
     return true;
 }
 

@@ -30,6 +30,9 @@ bool redis_would_block(struct redis *d, const struct redis_command *what,
 
 /* Has it found nothing, and waits? */
 bool redis_is_blocked(const struct redis_client *c);
+/* Has it a command that may block, and has gone? Asks the kernel, as nothing is
+ * read while a command waits behind that; the client is `ending` then. */
+bool redis_block_is_forsaken(struct redis_client *c);
 /* The client is `ending`: nothing more is taken for it. */
 void redis_block_leave(struct redis_client *c);
 /* As if its time were over, or with an error. False: it does not wait. */

@@ -86,6 +86,27 @@ static void keys_of_several_groups_are_tried_in_turn(void **state UNUSED)
     talk_close(fd);
 }
 
+/* Broken: the job of a later key goes to a worker that is no more. Its end
+ * comes in one packet with its commands, and is not read behind the PING. */
+static void no_further_key_is_tried_for_who_has_gone(void **state UNUSED)
+{
+    static const char *const lines[] = {"blpop a b c d e f g h 0\r\n",
+                                        "blpop a b c d e f g h 0\r\nping\r\n"};
+    int fd = talk_open();
+
+    talk(fd, "rpush h job\r\n", ":1\r\n");
+    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
+        int gone = talk_open();
+        assert_int_equal(send(gone, lines[i], strlen(lines[i]), MSG_MORE),
+                         strlen(lines[i]));
+        shutdown(gone, SHUT_WR);
+        talk_expect_end(gone);
+        close(gone);
+    }
+    talk(fd, "lpop h\r\n", "$3\r\njob\r\n");
+    talk_close(fd);
+}
+
 /* Broken: what a blocked command has moved wakes nobody. */
 static void what_one_moves_wakes_the_next(void **state UNUSED)
 {
@@ -162,6 +183,7 @@ int main(void)
         cmocka_unit_test(commands_behind_it_wait_and_those_before_leave),
         cmocka_unit_test(nothing_is_taken_for_who_has_gone),
         cmocka_unit_test(keys_of_several_groups_are_tried_in_turn),
+        cmocka_unit_test(no_further_key_is_tried_for_who_has_gone),
         cmocka_unit_test(what_one_moves_wakes_the_next),
         cmocka_unit_test(all_readers_of_a_stream_get_what_is_new),
         cmocka_unit_test(messages_pass_a_blocked_command),
