@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/block.h"
 #include "node/front/redis/pieces.h"
 #include "node/front/redis/script.h"
 
@@ -206,13 +207,23 @@ static void retry_later(struct redis_cmd *cmd, uint32_t part,
     come_back(cmd);
 }
 
-/* Ask again for what is to be asked again, or tell that it failed. */
+static bool is_lost(struct redis_cmd *cmd, uint32_t part)
+{
+    const struct redis_write *w = redis_write_of(cmd, part);
+
+    return w && w->lost;
+}
+
+/* Ask again for what is to be asked again, or tell that it failed. A blocking
+ * pop takes nothing for a client that has gone: only its void is sent, if it
+ * may have been executed or a copy of it still may be. */
 static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
 {
     struct redis_client *c = cmd->client;
     uint32_t *parts = cmd->again, n = cmd->n_again;
     uint32_t generation = cmd->generation;
     struct operation_reply failed = {.status = cmd->refused};
+    bool forsaken = redis_block_is_forsaken(c);
     struct buf room = {0};
 
     redis_retry_ends(cmd);
@@ -225,10 +236,14 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
             finish_part(cmd, parts[i], &failed);
             continue;
         }
+        if (forsaken && !is_lost(cmd, parts[i])) {
+            finish_part(cmd, parts[i], &failed);
+            continue;
+        }
         redis_part_operation(cmd, parts[i], &o);
         if (!cmd->is_read) {
             struct redis_write *w = redis_write_place(cmd, parts[i]);
-            w->voided |= verdict == REDIS_RETRY_VOID;
+            w->voided |= forsaken || verdict == REDIS_RETRY_VOID;
             if (w->voided)
                 o = given_up_void_of(&o, &room);
         }
@@ -344,11 +359,11 @@ static bool may_retry(struct redis_cmd *cmd, uint32_t part)
 {
     uint64_t limit = cmd->lost ? REDIS_GIVE_UP_MS : RETRY_MS;
 
-    /* What was not executed can be asked of others than a node that stops. And
-     * a blocking pop takes nothing for a client that has gone. */
-    if (!cmd->lost && (cmd->hurried || redis_refuses(cmd->client->door) ||
-                       (cmd->client->block && cmd->client->ending)))
+    /* What was not executed can be asked of others than a node that stops. */
+    if (!cmd->lost && (cmd->hurried || redis_refuses(cmd->client->door)))
         limit = 0;
+    if (cmd->client->block && cmd->client->ending && !is_lost(cmd, part))
+        limit = 0; /* see retry() */
     if (instant_since(node_now(), cmd->begun).ms >= limit) {
         cmd->client->in_vain = node_now();
         return false;

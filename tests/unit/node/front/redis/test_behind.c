@@ -227,11 +227,55 @@ static void so_do_the_parts_of_commands(void **state)
     try_all(KEYS);
 }
 
+/* The last write stands for a blocking pop. It ends so; then its client goes.
+ * Gives the first byte of its reply. */
+static char pop_is_left(enum status why, bool executed)
+{
+    struct redis_cmd *pop = &w.cmds[CMDS - 1];
+
+    for (; w.n_answered < CMDS - 1; w.n_answered++)
+        redis_result(&w.cmds[w.n_answered], 0, execute(&w.asked[w.n_answered]));
+    if (executed)
+        (void)execute(&w.asked[w.n_answered]);
+    w.n_answered++;
+    w.client.count = CMDS + 1;
+    w.client.block = (struct redis_block *)pop; /* only that it has one */
+    redis_result(pop, 0, &(struct operation_reply){.status = why});
+    assert_true(pop->is_retrying);
+    w.client.ending = true;
+    ask_again();
+    assert_true(pop->done);
+    return (char)pop->reply.data[0];
+}
+
+/* Broken: the next leader pops for a worker that left during the election; or
+ * one that only shut down its writing side is not given what was taken. */
+static void no_pop_is_sent_again_for_who_has_gone(void **state)
+{
+    static const enum status ends[] = {STATUS_NOT_LEADER, STATUS_TIMEOUT,
+                                       STATUS_UNKNOWN};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(ends); i++) {
+        begin(1);
+        assert_int_equal(pop_is_left(ends[i], false), '-');
+        assert_string_equal(w.written[0], "ab");
+        /* No copy of what was lost can be executed later. */
+        assert_int_equal(w.results[CMDS].clock != 0, ends[i] == STATUS_UNKNOWN);
+        end();
+    }
+    begin(1);
+    assert_int_equal(pop_is_left(STATUS_UNKNOWN, true), '+');
+    assert_string_equal(w.written[0], "abc");
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lost_writes_keep_their_order_whichever_were_executed),
         cmocka_unit_test(so_do_the_parts_of_commands),
+        cmocka_unit_test(no_pop_is_sent_again_for_who_has_gone),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
