@@ -1,19 +1,14 @@
-/* backpressure.c - values are read only when their client has room for them.
- *
- * A client has at most about REDIS_HOLD_BYTES to take: what waits in its output
- * and what is done before its turn. A read beyond that waits, but not the one
- * whose turn it is: all behind it wait for it. How much is asked for at once
- * follows from the size of the values that the client was sent lately, for a
- * new client as if they were large. What is passed on to other nodes cannot be
- * held back any more when it comes: far over the limit it is answered BUSY in
- * the value's place. Only a client that takes nothing at all while memory is
- * short is cut off. */
-#include "node/front/redis/redis.h"
+/* backpressure.c - see backpressure.h. */
+#include "node/front/redis/backpressure.h"
 
 #include <stdlib.h>
 
+#include "proto/calls.h"
+
 enum {
     USUAL_FIRST = 128 << 10,
+    TOLD_FIRST = 512 << 10,
+    TOLD_LARGE = 16 << 10, /* REDIS_CMDS_MAX of them fill a session */
     FETCHING_MAX = 16,    /* on workers, for one client */
     TAKEN_MAX = 32 << 20, /* waits for one client, with what comes */
     GARBLED_TICKS = 10 * REDIS_TICKS,
@@ -23,6 +18,7 @@ void redis_room_init(struct redis_client *c)
 {
     STAILQ_INIT(&c->held);
     c->usual = USUAL_FIRST;
+    c->told = TOLD_FIRST;
     c->fetching = 0;
     c->taking = (struct room_taking){.moved = c->door->l->ticks};
 }
@@ -34,14 +30,36 @@ static size_t waiting(const struct redis_client *c)
 
 bool redis_is_full(const struct redis_client *c)
 {
-    return waiting(c) + c->reads * c->usual > REDIS_HOLD_BYTES;
+    const struct redis *d = c->door;
+
+    if (c->telling && conn_set_pending(d->l->conns) + d->early > ROOM_MANY)
+        return true;
+    return waiting(c) + c->reads * c->usual + c->telling * c->told >
+           REDIS_HOLD_BYTES;
 }
 
-bool redis_takes(struct redis_cmd *cmd, size_t size)
+/* Writes with large replies go in batches, each when the one before is
+ * answered. A group whose session is full refuses the rest of an entry, and may
+ * have room in the next: what is in that one would overtake the refused. */
+static bool goes_in_batches(const struct redis_client *c)
 {
-    struct redis_client *c = cmd->client;
+    return c->told >= TOLD_LARGE;
+}
 
-    c->usual = MAX_OF(size, c->usual - c->usual / 8);
+bool redis_stays_full(const struct redis_client *c)
+{
+    return (c->telling && goes_in_batches(c)) || (c->count && redis_is_full(c));
+}
+
+static size_t lately(size_t before, size_t size)
+{
+    return MAX_OF(size, before - before / 8);
+}
+
+static bool fits(const struct redis_cmd *cmd, size_t size)
+{
+    const struct redis_client *c = cmd->client;
+
     if (!size || (TAILQ_FIRST(&c->cmds) == cmd && !conn_pending(c->conn)))
         return true;
     /* As at the native door: what all have to take counts, too. */
@@ -51,12 +69,87 @@ bool redis_takes(struct redis_cmd *cmd, size_t size)
                 ROOM_ALL_MAX);
 }
 
+bool redis_takes(struct redis_cmd *cmd, size_t size)
+{
+    struct redis_client *c = cmd->client;
+
+    c->usual = lately(c->usual, size);
+    if (fits(cmd, size))
+        return true;
+    cmd->dropped = (uint32_t)size;
+    if (!c->block)
+        redis_cmd_begins(cmd); /* it waits for its client, not for a group */
+    return false;
+}
+
+void redis_count_write(struct redis_cmd *cmd)
+{
+    const struct call_kind *call = cmd->what->call;
+    enum op op = cmd->op.op;
+
+    cmd->tells = !cmd->is_read &&
+                 (cmd->op.flags & OPERATION_PREVIOUS || op == OP_EXEC ||
+                  op == OP_EVAL ||
+                  (op == OP_CALL && call && call->traits & CALL_TELLS));
+    cmd->client->telling += cmd->tells;
+}
+
+static bool is_shut(const struct redis_client *c)
+{
+    size_t pending = conn_pending(c->conn);
+
+    return pending >= REDIS_HOLD_BYTES ||
+           (pending &&
+            room_is_short(conn_set_pending(c->door->l->conns), pending));
+}
+
+bool redis_has_room_to_tell(const struct redis_cmd *cmd)
+{
+    return cmd->write.by || !is_shut(cmd->client);
+}
+
+void redis_takes_written(struct redis_cmd *cmd, const struct operation_reply *r)
+{
+    struct redis_client *c = cmd->client;
+    size_t size = r->value.size;
+
+    c->usual = lately(c->usual, size);
+    /* Refusals and voids say nothing of how large replies are. */
+    if (cmd->tells &&
+        (size || (status_retry(r->status) == RETRY_NO && !cmd->write.voided)))
+        c->told = lately(c->told, size);
+}
+
+/* Only what is before a command counts: replies behind it wait for it. */
+struct redis_cmd *redis_first_without_room(const struct redis_client *c)
+{
+    size_t before = conn_pending(c->conn);
+    bool shut = is_shut(c);
+    struct redis_cmd *cmd;
+
+    TAILQ_FOREACH(cmd, &c->cmds, next) {
+        if (cmd->is_retrying &&
+            (shut || before >= REDIS_HOLD_BYTES || !fits(cmd, cmd->dropped)))
+            return cmd;
+        if (cmd->done) {
+            before += cmd->reply.size;
+        } else if (cmd->tells) {
+            before += c->told;
+            shut |= !cmd->is_retrying && goes_in_batches(c);
+        }
+    }
+    return NULL;
+}
+
 static bool has_room(const struct redis_client *c, const struct redis_cmd *cmd)
 {
     const struct redis *d = c->door;
     size_t pending = conn_pending(c->conn);
     size_t all = conn_set_pending(d->l->conns);
 
+    /* A write may wait for it, and keep its group from forgetting results. */
+    if (c->retrying && c->in_doubt)
+        return c->fetching < FETCHING_MAX;
     if (room_is_short(all, pending))
         return false;
     if (cmd && TAILQ_FIRST(&c->cmds) == cmd)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/again.h"
+#include "node/front/redis/backpressure.h"
 #include "node/front/redis/block.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/messages.h"
@@ -21,7 +22,6 @@ enum {
     FREE_KEEPING = 4096,      /* if it is one of so many */
     ID_BITS = 20,
     GENERATION_BITS = 24,
-    IN_VAIN_MS = 1000, /* a later command is a new try, with its own time */
 };
 
 enum where { WHERE_NONE, WHERE_CONN, WHERE_OWN, WHERE_SINK };
@@ -96,9 +96,7 @@ struct redis_cmd *redis_cmd_new(struct redis_client *c,
     cmd->protocol = c->protocol;
     cmd->database = c->database;
     cmd->seen = c->seen;
-    cmd->begun = node_now();
-    cmd->hurried = c->in_vain.ms &&
-                   instant_since(cmd->begun, c->in_vain).ms < IN_VAIN_MS;
+    redis_cmd_begins(cmd);
     TAILQ_INSERT_TAIL(&c->cmds, cmd, next);
     c->count++;
     return cmd;
@@ -125,6 +123,7 @@ static void settle(struct redis_cmd *cmd)
     c->kept -= cmd->kept;
     c->door->kept -= cmd->kept;
     cmd->kept = 0;
+    c->telling -= cmd->tells;
     if (cmd->is_retrying)
         redis_retry_ends(cmd);
     if (!cmd->is_read)
@@ -169,8 +168,7 @@ static bool still_stalled(const struct redis_client *c)
         return c->count > 0;
     case REDIS_STALL_ROOM:
         return c->count > REDIS_CMDS_MAX / 2 ||
-               c->kept > REDIS_KEEP_BYTES / 2 ||
-               (c->count && redis_is_full(c));
+               c->kept > REDIS_KEEP_BYTES / 2 || redis_stays_full(c);
     case REDIS_STALL_BUCKETS:
         for (uint64_t left = c->stalled_for; left; left &= left - 1)
             if (c->reading[__builtin_ctzll(left)])
@@ -333,7 +331,8 @@ static bool is_write(const struct redis_cmd *cmd, enum op op)
     return operation_is_write(op) && !(op == OP_EXEC && cmd->is_read);
 }
 
-/* A write may have to wait for its database, and for what was given up. */
+/* A write may have to wait for its database, for what was given up, and for
+ * its client. */
 static enum status may_write(const struct redis_cmd *cmd,
                              const struct operation *o)
 {
@@ -343,6 +342,8 @@ static enum status may_write(const struct redis_cmd *cmd,
     if (st == STATUS_OK && c->door->given_ups[cmd->database].count &&
         redis_settle_first(c, cmd->database, o))
         st = STATUS_UNAVAILABLE;
+    if (st == STATUS_OK && cmd->tells && !redis_has_room_to_tell(cmd))
+        st = STATUS_BUSY;
     return st;
 }
 
@@ -512,7 +513,9 @@ void redis_go(struct redis_cmd *cmd, redis_answer *answer)
 
     cmd->answer = answer;
     cmd->follows = redis_may_follow(cmd);
-    if (!operation_is_write(o->op) && !cmd->follows)
+    if (operation_is_write(o->op))
+        redis_count_write(cmd);
+    else if (!cmd->follows)
         redis_count_read(cmd);
     keep_operation(cmd);
     account(cmd);
@@ -649,6 +652,7 @@ void redis_reply(struct loop *l, const struct effect *e)
     struct redis_cmd *cmd = redis_cmd_of(redis_of(l), id);
     uint32_t part = (uint32_t)(id >> (ID_BITS + GENERATION_BITS));
     enum op op = e->reply.op;
+    bool write = cmd && is_write(cmd, op);
     struct operation_reply instead;
     struct buf room = {0};
 
@@ -658,10 +662,10 @@ void redis_reply(struct loop *l, const struct effect *e)
     }
     if (!cmd)
         return;
-    if (!redis_takes(cmd, r->value.size)) {
-        /* A read can be repeated; a write has happened. */
-        instead = (struct operation_reply){
-            .status = is_write(cmd, op) ? STATUS_UNKNOWN : STATUS_BUSY};
+    if (write)
+        redis_takes_written(cmd, r);
+    if (!write && !redis_takes(cmd, r->value.size)) {
+        instead = (struct operation_reply){.status = STATUS_BUSY};
         r = &instead;
     } else if (r->status == STATUS_NO_KEYSPACE) {
         instead = *r;

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "node/front/redis/backpressure.h"
 #include "proto/base/log.h"
 
 enum {

@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include "node/front/redis/again.h"
+#include "node/front/redis/backpressure.h"
 #include "node/front/redis/block.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/cursor.h"

@@ -25,7 +25,7 @@
  * way; above, nothing is read from it, unless it does not take its replies:
  * then AHEAD_MAX, as it may have to send everything before it reads. For all
  * clients of a loop: KEEP_ALL of arguments, and a bound of what MGET and KEYS
- * gather; above, TRYAGAIN.
+ * gather; above, TRYAGAIN. Replies that wait: backpressure.h.
  *
  * WAITING. A command that nobody can execute is asked again for 5 s. One behind
  * a command that was given up so has waited just as long: it is asked once.
@@ -217,6 +217,9 @@ struct redis_client {
     size_t kept;            /* bytes of their arguments */
     size_t early;           /* bytes of replies before their turn */
     size_t usual;           /* size of values it was sent lately */
+    unsigned telling;       /* writes not done whose replies may be large */
+    size_t told;            /* size of the replies of such lately */
+    bool in_doubt;          /* one to be asked again waits for those behind */
     unsigned fetching;      /* reads on workers */
     STAILQ_HEAD(, redis_held) held; /* reads there is no room for now */
     TAILQ_ENTRY(redis_client) in_holding; /* while `held` is not empty */
@@ -292,6 +295,7 @@ struct redis_cmd {
     uint32_t place, generation;
     unsigned protocol, database;
     bool done, is_retrying, issuing, is_read;
+    bool tells;                         /* counted in client->telling */
     bool follows;                       /* the SET before it: string.c */
     bool muted;                         /* its reply goes nowhere */
     bool waits;                         /* to ask for a piece: pieces.h */
@@ -326,6 +330,7 @@ struct redis_cmd {
     uint32_t n_again, again_cap;
     uint32_t marked;                    /* its first parts: their keys are in
                                            client->again */
+    uint32_t dropped;                   /* bytes read that had no room */
     enum status refused;                /* why they have to be */
     bool touched;                       /* a part of it was executed */
     bool changed;                       /* ... and may have changed something */
@@ -515,6 +520,8 @@ enum status redis_outcome(const struct redis_write *w,
 /* May this answer be another one the next time? */
 bool redis_is_worth_it(const struct redis_write *w,
                        const struct operation_reply *r);
+/* Its time begins now. */
+void redis_cmd_begins(struct redis_cmd *cmd);
 /* When an attempt is over that goes out now; `own`: to a group that is led by
  * this node. */
 instant redis_attempt_ends(const struct redis_cmd *cmd,
@@ -541,19 +548,6 @@ bool redis_has(const struct redis_client *c, unsigned database,
 enum status redis_database_ready(struct redis_client *c, unsigned database);
 void redis_database_made(struct redis *d, uint64_t database,
                          const struct operation_reply *r);
-
-/* ---- backpressure.c: reads wait while their client has much to take ---- */
-
-enum { REDIS_HOLD_BYTES = 4 << 20 };
-
-/* Does so much wait for the client that it should not ask for more? */
-bool redis_is_full(const struct redis_client *c);
-/* A reply with a value of this size has come; false: there is no room at all
- * for it. */
-bool redis_takes(struct redis_cmd *cmd, size_t size);
-void redis_room_init(struct redis_client *c);
-/* The client has gone. */
-void redis_forget_held(struct redis_client *c);
 
 /* ---- for commands: cmd.c ---- */
 

@@ -5,12 +5,14 @@
  * have been executed, or was not answered in time, for REDIS_GIVE_UP_MS: reads
  * as they are, writes with the session they had (dedup.c), so that they
  * get their first result if there is one. All of it in the order of commands,
- * and nothing of that client begins meanwhile. */
+ * and nothing of that client begins meanwhile. While the client has no room for
+ * the reply a command is held, and its time does not run. */
 #include "node/front/redis/again.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/backpressure.h"
 #include "node/front/redis/block.h"
 #include "node/front/redis/pieces.h"
 #include "node/front/redis/script.h"
@@ -18,6 +20,7 @@
 enum {
     RETRY_MS = 5000,
     RETRY_EVERY_MS = 50,
+    IN_VAIN_MS = 1000,        /* a later command is a new try, with its time */
     ATTEMPT_MS = 5000,        /* a silent leader is waited for so long */
     SCRIPT_MS = 7000,         /* ... and one that may run a script for 5 s */
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
@@ -73,6 +76,15 @@ bool redis_is_worth_it(const struct redis_write *w,
     return is_open(r->status) ||
            (w->lost && (status_retry(r->status) == RETRY_SAFE ||
                         (r->status == STATUS_QUOTA && !r->clock)));
+}
+
+void redis_cmd_begins(struct redis_cmd *cmd)
+{
+    instant in_vain = cmd->client->in_vain;
+
+    cmd->begun = node_now();
+    cmd->hurried = in_vain.ms &&
+                   instant_since(cmd->begun, in_vain).ms < IN_VAIN_MS;
 }
 
 /* It ends early enough for another one, at another node; but a page of a scan
@@ -179,7 +191,8 @@ static void come_back(struct redis_cmd *cmd)
     if (cmd->is_retrying)
         return;
     cmd->is_retrying = true;
-    cmd->client->retrying++;
+    if (!cmd->client->retrying++)
+        cmd->client->in_doubt = false;
     redis_mark_keys(cmd);
     if (TAILQ_EMPTY(&d->retrying))
         uv_timer_start(&d->retry, redis_on_retry, RETRY_EVERY_MS, 0);
@@ -228,7 +241,7 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
 
     redis_retry_ends(cmd);
     cmd->again = NULL;
-    cmd->n_again = cmd->again_cap = 0;
+    cmd->n_again = cmd->again_cap = cmd->dropped = 0;
     for (uint32_t i = 0; i < n && cmd->generation == generation; i++) {
         struct operation o;
         if (verdict == REDIS_RETRY_NEVER) {
@@ -285,6 +298,45 @@ static void leave(const struct leaving *x)
     }
 }
 
+/* Its client may take for ever, and a group forgets no result of this loop that
+ * is younger than the oldest write with a session. So what was refused gives
+ * its session back. What was lost does not wait: a void fetches its result, or
+ * makes it one that was refused. */
+static void hold(struct redis_cmd *cmd)
+{
+    bool lost = false;
+
+    for (uint32_t i = 0; i < cmd->n_again; i++) {
+        struct redis_write *w = redis_write_of(cmd, cmd->again[i]);
+        if (w && w->lost)
+            lost = true;
+        else if (w)
+            redis_write_end(w);
+    }
+    if (!lost)
+        redis_cmd_begins(cmd);
+    if (cmd->verdict != REDIS_RETRY_NOW && cmd->verdict != REDIS_RETRY_VOID)
+        return;
+    cmd->verdict = lost ? REDIS_RETRY_VOID : REDIS_RETRY_WAIT;
+}
+
+/* Not who may block, as he has one reply to come and a time of his own; nor
+ * when the node stops, which ends them. */
+static void hold_without_room(struct redis_client *c)
+{
+    struct redis_cmd *cmd;
+
+    c->in_doubt = false;
+    TAILQ_FOREACH(cmd, &c->cmds, next)
+        c->in_doubt |= cmd->is_retrying && !cmd->is_read &&
+                       cmd->verdict == REDIS_RETRY_WAIT;
+    if (c->block || redis_refuses(c->door))
+        return;
+    for (cmd = redis_first_without_room(c); cmd; cmd = TAILQ_NEXT(cmd, next))
+        if (cmd->is_retrying)
+            hold(cmd);
+}
+
 /* All that is to be asked again of one client: a refused command and those
  * refused behind it leave in their order, up to one that waits or has a void,
  * and so may yet begin anew. Voids leave youngest first, so that no late copy
@@ -296,6 +348,7 @@ static void retry_client(struct redis_client *c)
 
     x.n = 0;
     redis_look_behind(c);
+    hold_without_room(c);
     TAILQ_FOREACH(cmd, &c->cmds, next) {
         if (cmd->is_retrying && (cmd->verdict == REDIS_RETRY_WAIT ||
                                  cmd->verdict == REDIS_RETRY_VOID))

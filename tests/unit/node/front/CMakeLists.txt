@@ -28,7 +28,7 @@ foreach(t redis server string key scan page walk move bits tour database
   coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
     redis/talk.c LIBS coat_daemon_test)
 endforeach()
-foreach(t call pieces multi watch tuning script)
+foreach(t call pieces multi watch tuning script backpressure)
   coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
     redis/talk.c LIBS coat_daemon_test)
 endforeach()
@@ -50,4 +50,5 @@ endforeach()
 coat_unit_test(unit_node_front_redis_behind
   SOURCES redis/test_behind.c LIBS coat_front)
 target_link_options(unit_node_front_redis_behind PRIVATE
-  -Wl,--wrap=redis_submit,--wrap=conn_closing)
+  -Wl,--wrap=redis_submit,--wrap=conn_closing
+  -Wl,--wrap=conn_pending,--wrap=conn_set_pending)

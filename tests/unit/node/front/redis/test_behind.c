@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "node/front/redis/again.h"
+#include "node/front/redis/backpressure.h"
 
 enum { CMDS = 3, KEYS = 2, ASKED_MAX = 64, CLOCK = 900, ROUNDS_MAX = 3 };
 
@@ -30,11 +31,14 @@ static struct world {
     unsigned n_asked, n_answered;
     struct operation_reply results[ASKED_MAX]; /* by sequence */
     char written[KEYS][CMDS + 1];    /* by whom, in order: 'a', 'b', 'c' */
+    size_t pending;                  /* that the client has to take */
 } w;
 
 void submit(struct redis_cmd *cmd, uint32_t part, const struct operation *o)
     __asm__("__wrap_redis_submit");
 bool closing(const struct conn *c) __asm__("__wrap_conn_closing");
+size_t pending(const void *of) __asm__("__wrap_conn_pending");
+size_t all_pending(const void *of) __asm__("__wrap_conn_set_pending");
 
 void submit(struct redis_cmd *cmd, uint32_t part, const struct operation *o)
 {
@@ -51,6 +55,17 @@ bool closing(const struct conn *c)
 {
     (void)c;
     return false;
+}
+
+size_t pending(const void *of)
+{
+    (void)of;
+    return w.pending;
+}
+
+size_t all_pending(const void *of)
+{
+    return pending(of);
 }
 
 /* Once for each sequence. */
@@ -199,12 +214,35 @@ static void check(unsigned mask, uint32_t keys)
     }
 }
 
-static void try_all(uint32_t keys)
+/* While the client takes nothing, nothing more is executed, the group need not
+ * remember anything, and no time goes by. */
+static void stand_still(void)
+{
+    char before[sizeof w.written];
+    instant now = node_now();
+
+    memcpy(before, w.written, sizeof before);
+    w.pending = REDIS_HOLD_BYTES;
+    ask_again();
+    ask_again();
+    for (unsigned i = 0; i < CMDS; i++)
+        w.cmds[i].begun = (instant){1};
+    ask_again();
+    assert_memory_equal(before, w.written, sizeof before);
+    assert_null(w.door.senders.v[1]->oldest);
+    for (unsigned i = 0; i < CMDS; i++)
+        assert_true(w.cmds[i].done || instant_reached(w.cmds[i].begun, now));
+    w.pending = 0;
+}
+
+static void try_all(uint32_t keys, bool slow)
 {
     for (unsigned mask = 0; mask < 1u << CMDS * keys; mask++)
         for (unsigned heard = 0; heard <= CMDS * keys; heard++) {
             begin(keys);
             lose(mask, heard);
+            if (slow)
+                stand_still();
             ask_again();
             check(mask, keys);
             end();
@@ -216,7 +254,7 @@ static void try_all(uint32_t keys)
 static void lost_writes_keep_their_order_whichever_were_executed(void **state)
 {
     (void)state;
-    try_all(1);
+    try_all(1, false);
 }
 
 /* Broken: the same of MSET; or what was executed of one key would make an error
@@ -224,7 +262,62 @@ static void lost_writes_keep_their_order_whichever_were_executed(void **state)
 static void so_do_the_parts_of_commands(void **state)
 {
     (void)state;
-    try_all(KEYS);
+    try_all(KEYS, false);
+}
+
+/* Broken: replies pile up for who does not read; or his writes end with errors;
+ * or their sessions keep the group from forgetting the results of all others,
+ * until it refuses them. */
+static void writes_wait_for_a_client_that_does_not_read(void **state)
+{
+    (void)state;
+    try_all(1, true);
+    try_all(KEYS, true);
+}
+
+/* Broken: pops go on one by one for who takes none of their replies; or the
+ * result of one that was executed is not fetched. */
+static void no_pop_leaves_while_its_client_is_full(void **state)
+{
+    (void)state;
+    begin(1);
+    redis_write_end(&w.cmds[0].write);
+    w.pending = REDIS_HOLD_BYTES - 1;
+    assert_true(redis_has_room_to_tell(&w.cmds[0]));
+    w.pending++;
+    assert_false(redis_has_room_to_tell(&w.cmds[0]));
+    assert_true(redis_has_room_to_tell(&w.cmds[1]));
+    end();
+}
+
+/* Broken: a write waits for the read behind it, that for room, and the replies
+ * that take the room for the write: for ever. */
+static void a_read_that_a_write_waits_for_is_not_held(void **state)
+{
+    struct redis_cmd *read = &w.cmds[1], *pool[] = {read};
+    const struct operation_reply busy = {.status = STATUS_BUSY};
+    struct effect e = {.type = EFFECT_READ};
+
+    (void)state;
+    begin(1);
+    w.loop.doors[DOOR_REDIS] = &w.door;
+    w.door.cmds = pool;
+    w.door.n_cmds = 1;
+    TAILQ_INIT(&w.door.holding);
+    redis_room_init(&w.client);
+    w.client.early = REDIS_HOLD_BYTES;
+    read->is_read = true;
+    e.read.from.id = redis_cmd_id(read);
+    assert_true(redis_hold_read(&w.loop, &e));
+    redis_result(&w.cmds[0], 0, &busy);
+    redis_result(&w.cmds[2], 0, &busy);
+    assert_false(redis_wants_turn(&w.loop));
+    redis_on_retry(&w.door.retry);
+    assert_int_equal(w.n_asked, CMDS);
+    assert_true(redis_wants_turn(&w.loop));
+    free(STAILQ_FIRST(&w.client.held));
+    redis_keys_release(&w.client.again);
+    end();
 }
 
 /* The last write stands for a blocking pop. It ends so; then its client goes.
@@ -275,6 +368,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lost_writes_keep_their_order_whichever_were_executed),
         cmocka_unit_test(so_do_the_parts_of_commands),
+        cmocka_unit_test(writes_wait_for_a_client_that_does_not_read),
+        cmocka_unit_test(no_pop_leaves_while_its_client_is_full),
+        cmocka_unit_test(a_read_that_a_write_waits_for_is_not_held),
         cmocka_unit_test(no_pop_is_sent_again_for_who_has_gone),
     };
 
