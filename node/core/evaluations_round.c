@@ -106,7 +106,9 @@ static void dismiss_outdated(struct shard *s, struct replica *r,
 
     if (!timekeeper_offset(s, r, &offset))
         return; /* nothing is proposed now */
-    stamp = clock_peek(&r->clock, s->now, offset);
+    /* Slots that are being taken bring their source's clock along. */
+    stamp = MAX_OF(clock_peek(&r->clock, s->now, offset),
+                   r->machine.move.clock);
     for (unsigned i = 1; i < round->n; i++)
         if (round->rehearsal.takes[i].lasts <= stamp)
             dismiss(s, round, i);
