@@ -3,6 +3,7 @@ import json
 import os
 import shutil
 import subprocess
+import time
 
 import cluster
 from cluster import Cluster, Node, authority_of, expect, wait_until
@@ -141,6 +142,24 @@ def a_change_holds_on_every_node_when_it_returns():
         expect(is_error(r.ask("SET", "k", "v"), "NOPERM") and
                is_error(Resp(c.nodes[4].redis_port).ask("GET", "k"), "NOAUTH"),
                "alone it goes by what it knew")
+
+
+@test
+def scripts_of_who_may_only_read_outlive_their_leader():
+    """Breaks if what settles a lost script needs the right to write."""
+    with Cluster(groups=1) as c:
+        leader = c.wait_home(1)
+        add(c, "root", "admin")
+        log_in(c, "root")
+        add(c, "anna", "reader")
+        r = redis_as(c.nodes[leader % 3 + 1], "anna")
+        c.nodes[leader].pause()
+        for n in (1, 2):
+            r.send("EVAL_RO", f"return {n}", 1, "price")
+        time.sleep(0.2)  # most likely passed on by then; else it shows less
+        c.nodes[leader].kill()
+        replies = [r.read(), r.read()]
+        expect(replies == [1, 2], f"they are only delayed: {replies}")
 
 
 @test

@@ -385,7 +385,11 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
                             group, now, shard_clock(l->shard), &q.session);
     if (o->op == OP_EVAL && !cmd->write.lost)
         q.operation.argument |= EVAL_FIRST;
-    refused.status = guard_request(&c->pass, &q, now, &why);
+    /* A void changes nothing, and a script's key need not be its sender's. */
+    if (write && redis_write_place(cmd, part)->voided)
+        guard_own(l, &q, now);
+    else
+        refused.status = guard_request(&c->pass, &q, now, &why);
     if (refused.status != STATUS_OK)
         redis_result(cmd, part, &refused);
 }
