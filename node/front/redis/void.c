@@ -58,13 +58,15 @@ static bool is_of_old(const struct redis *d, unsigned database,
     return home && (home >= d->senders.n || d->senders.v[home] != e->by);
 }
 
+/* False: no further one is to be asked now. So it is when this one was refused
+ * at once: only a later turn of the loop can bring a leader. */
 static bool ask(struct redis_client *c, unsigned database, struct given_up *e)
 {
     struct redis *d = c->door;
     instant now = node_now();
     struct request q = {.operation = given_up_void(buf_slice(&e->key))};
     char keyspace[REDIS_KEYSPACE_SIZE];
-    unsigned at = place_for(d);
+    unsigned at = place_for(d), left;
     struct request_id id;
 
     if (at == REDIS_VOIDS_MAX || !given_up_ask(e, &id))
@@ -77,8 +79,9 @@ static bool ask(struct redis_client *c, unsigned database, struct given_up *e)
         .id = at, .tag = REDIS_TAG_VOID};
     q.deadline = instant_add(now, MS(VOID_MS));
     identity_session(e->by, &id, now, MS(VOID_MS), &q.session);
+    left = d->given_ups[database].count;
     guard_own(d->l, &q, now); /* it changes nothing */
-    return true;
+    return d->voids[at].of || d->given_ups[database].count < left;
 }
 
 bool redis_settle_first(struct redis_client *c, unsigned database,
@@ -86,12 +89,16 @@ bool redis_settle_first(struct redis_client *c, unsigned database,
 {
     struct redis *d = c->door;
     struct given_ups *all = &d->given_ups[database];
-    struct given_up *e = given_up_find_operation(all, o, node_now());
 
     /* After each question it may have been answered at once, and be gone. */
-    while (e && !is_of_old(d, database, e) && ask(c, database, e))
-        e = given_up_find_operation(all, o, node_now());
-    return e && !is_of_old(d, database, e);
+    for (bool more = true;;) {
+        struct given_up *e = given_up_find_operation(all, o, node_now());
+        if (!e || is_of_old(d, database, e))
+            return false;
+        if (!more)
+            return true;
+        more = ask(c, database, e);
+    }
 }
 
 void redis_void_answered(struct redis *d, uint64_t at,

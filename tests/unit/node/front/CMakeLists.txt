@@ -52,3 +52,4 @@ coat_unit_test(unit_node_front_redis_behind
 target_link_options(unit_node_front_redis_behind PRIVATE
   -Wl,--wrap=redis_submit,--wrap=conn_closing
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
+target_link_options(unit_node_front_redis_void PRIVATE -Wl,--wrap=guard_own)

@@ -17,6 +17,20 @@ static struct identity by;
 static const struct operation set = {.op = OP_SET,
                                      .key = {(const uint8_t *)"k", 1}};
 
+static unsigned n_refused;
+
+void refuse(struct loop *l, const struct request *q, instant now)
+    __asm__("__wrap_guard_own");
+
+/* As a shard does that reaches no leader. */
+void refuse(struct loop *l UNUSED, const struct request *q, instant now UNUSED)
+{
+    const struct operation_reply r = {.status = STATUS_UNAVAILABLE};
+
+    assert_true(++n_refused < 100);
+    redis_void_answered(&door, q->from.id, &r);
+}
+
 /* It is given up. */
 static void give_up(void)
 {
@@ -58,10 +72,26 @@ static void an_answer_to_the_void_settles_it(void **state)
     given_ups_release(&door.given_ups[0]);
 }
 
+/* Broken: a node without a leader asks again and again within one turn, and so
+ * never hears of one. */
+static void a_void_that_is_refused_at_once_waits(void **state)
+{
+    (void)state;
+    door.given_ups[0] = (struct given_ups){0};
+    identity_init(&by, (const uint8_t *)"sixteen bytes id");
+    give_up();
+    for (unsigned turn = 1; turn < 3; turn++) {
+        assert_true(redis_settle_first(&client, 0, &set));
+        assert_int_equal(n_refused, turn);
+    }
+    given_ups_release(&door.given_ups[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answer_to_the_void_settles_it),
+        cmocka_unit_test(a_void_that_is_refused_at_once_waits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
