@@ -15,7 +15,7 @@ static int prepare(struct cli *cli, struct change_map *m, struct survey *s)
         code = cli_fail(cli, m->what, COAT_NOT_INITIALISED, "");
     if (!code && m->plan)
         code = m->plan(s->map, &m->change, m->user);
-    if (!code)
+    if (!code || code == CHANGED_ALREADY)
         m->change.epoch = s->map->epoch;
     return code;
 }
@@ -47,8 +47,8 @@ int change_map(struct cli *cli, struct change_map *m)
     if (!code && m->dry_run && !m->untold)
         code = plan_show(cli, m->what, buf_slice(&a.value));
     m->id = a.argument;
-    m->epoch = a.version;
-    m->same = a.version == m->change.epoch;
+    m->epoch = code == CHANGED_ALREADY ? m->change.epoch : a.version;
+    m->same = m->epoch == m->change.epoch;
     buf_release(&a.value);
     buf_release(&value);
     return code;

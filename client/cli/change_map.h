@@ -2,8 +2,9 @@
  *
  * It is planned for the newest map that can be found, and carried out only if
  * that is still the newest: else all begins anew. So of two operators each acts
- * on what the other has done, and an answer that was lost does no harm: a
- * change that is there already changes nothing.
+ * on what the other has done. After an answer that was lost it is asked for
+ * again: most changes that are there already change nothing, the others need a
+ * plan that sees it.
  *
  *     static int plan(const struct cluster_map *map, struct map_change *c,
  *                     void *user) ...
@@ -37,7 +38,8 @@ struct change_map {
 
     /* what came of it */
     uint64_t id;              /* of the node, or of the new replica */
-    uint64_t epoch;           /* of the map that has it */
+    uint64_t epoch;           /* of a map that has it, also with
+                                 CHANGED_ALREADY */
     bool same;                /* it was so already */
 };
 

@@ -315,6 +315,35 @@ static int tell_slots(struct forcing *f, const struct claims *c)
     return code;
 }
 
+/* A map that is older than the claims' tells nothing, and what is planned for
+ * it is refused. */
+static int unless_concluded(const struct cluster_map *map, struct map_change *c,
+                            void *user)
+{
+    const struct cluster_map *before = user;
+    const struct map_group *g = map_group_find(map, c->group);
+
+    if (map->epoch <= before->epoch)
+        return 0;
+    return !g || (c->kind == (int)MAP_GROUP_SETTLE &&
+                  g->settle != map_group_find(before, c->group)->settle)
+               ? CHANGED_ALREADY
+               : 0;
+}
+
+/* SETTLE or DROP. Neither may be repeated after an answer that was lost: who
+ * settles again forgets its half of a move that has begun in between. */
+static int conclude(struct forcing *f, const struct claims *c,
+                    struct map_change last)
+{
+    struct change_map m = {.what = "recover", .plan = unless_concluded,
+                           .user = c->s.map, .change = last};
+    int code = change_map(f->cli, &m);
+
+    f->epoch = MAX_OF(f->epoch, m.epoch);
+    return code == CHANGED_ALREADY ? 0 : code;
+}
+
 /* Those that go on alone, or the others. */
 static int let_serve(struct forcing *f, const struct claims *c, bool alone,
                      uint64_t highest)
@@ -325,9 +354,10 @@ static int let_serve(struct forcing *f, const struct claims *c, bool alone,
         const struct map_group *g = map_group_find(c->s.map, c->v[i].group);
         if (g && (g->settle == UINT64_MAX) == alone &&
             !claim_is_settled(c->s.map, &c->v[i]))
-            code = change(f, (struct map_change){.kind = (int)MAP_GROUP_SETTLE,
-                                                 .group = g->id,
-                                                 .value = highest});
+            code = conclude(f, c,
+                            (struct map_change){.kind = (int)MAP_GROUP_SETTLE,
+                                                .group = g->id,
+                                                .value = highest});
     }
     return code;
 }
@@ -361,9 +391,9 @@ static int settle(struct forcing *f, struct claims_said *said)
         code = let_serve(f, &c, true, highest);
     for (unsigned i = 1; i < c.s.map->n_groups && !code; i++)
         if (c.s.map->groups[i].sealed)
-            code = change(f, (struct map_change){
-                                 .kind = (int)MAP_GROUP_DROP,
-                                 .group = c.s.map->groups[i].id});
+            code = conclude(f, &c, (struct map_change){
+                                       .kind = (int)MAP_GROUP_DROP,
+                                       .group = c.s.map->groups[i].id});
     forget(&c);
     return code;
 }

@@ -6,7 +6,20 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "proto/claims.h"
 #include "tests/unit/client/fake_cluster.h"
+
+static struct slice claim_of(const struct cluster_map *map, uint32_t group,
+                             struct buf *out)
+{
+    struct claim c = {.group = group, .final = true, .version = 12};
+
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (map->owner[s] == group)
+            slot_set_add(&c.owned, s);
+    claim_encode(&c, out);
+    return buf_slice(out);
+}
 
 void fake_status(struct fake_node *n, struct conn *c,
                  const struct frame_header *h)
@@ -15,7 +28,7 @@ void fake_status(struct fake_node *n, struct conn *c,
     const struct map_node *self = map_node_find(f->map, n->id);
     struct replica_status replicas[64] = {0};
     struct status_reply m = {.has_node = true};
-    struct buf b = {0};
+    struct buf b = {0}, claims[ARRAY_LEN(replicas)] = {0};
 
     m.node.node = n->not_initialised ? 0 : n->id;
     m.node.directory = slice_of(self->directory, ID_BYTES);
@@ -27,6 +40,7 @@ void fake_status(struct fake_node *n, struct conn *c,
     m.node.state = slice_str(n->not_initialised ? "blank" : "serving");
     m.node.uptime_ms = 90061000;
     m.node.level = n->level;
+    m.node.map_epoch = n->not_initialised ? 0 : f->map->epoch;
     m.node.resident_bytes = n->resident_bytes;
     m.node.has_memory = n->memory != NULL;
     if (n->memory)
@@ -55,10 +69,15 @@ void fake_status(struct fake_node *n, struct conn *c,
         for (unsigned k = 0; k < g->n_replicas; k++)
             replicas[m.node.n_replicas - 1].voters[k] = g->replicas[k].id;
         replicas[m.node.n_replicas - 1].n_voters = g->n_replicas;
+        if (f->claims && g->id)
+            replicas[m.node.n_replicas - 1].claim =
+                claim_of(f->map, g->id, &claims[i]);
     }
     n->looks++;
     status_reply_encode(&m, &b);
     fake_send(c, h, MESSAGE_STATUS_REPLY, &b);
+    for (unsigned i = 0; i < ARRAY_LEN(claims); i++)
+        buf_release(&claims[i]);
     buf_release(&b);
 }
 

@@ -12,6 +12,7 @@
 #include "client/coatcheck.h"
 #include "proto/codec.h"
 #include "proto/map.h"
+#include "proto/map_change.h"
 #include "proto/watch.h"
 #include "rpc/conn.h"
 #include "rpc/listener.h"
@@ -120,6 +121,9 @@ struct fake_cluster {
     struct conn_set *set;
     struct cluster_map *map;
     bool cancels_too_late; /* a move that is cancelled takes place at once */
+    /* Node `n` has carried out a change of the map, and not answered yet. */
+    void (*changed)(struct fake_node *n, const struct map_change *c);
+    bool claims;           /* replicas claim the slots that the map says */
     uint32_t leaders[64]; /* node id per group index; 0 unknown */
     uint32_t keyspace;    /* id of the one that all keys are in */
     struct fake_node nodes[FAKE_NODES_MAX];

@@ -88,9 +88,10 @@ static void finish_move(struct cluster_map *map, uint64_t move)
     assert_int_equal(map_change_apply(map, &c, NULL, NULL), STATUS_OK);
 }
 
-static void map_execute(struct fake_cluster *f, const struct operation *o,
+static void map_execute(struct fake_node *n, const struct operation *o,
                         struct operation_reply *m)
 {
+    struct fake_cluster *f = n->cluster;
     struct map_change c;
     const char *why = NULL;
 
@@ -103,6 +104,8 @@ static void map_execute(struct fake_cluster *f, const struct operation *o,
     m->version = f->map->epoch;
     m->has_value = why; /* as the reason of a refusal comes */
     m->value = slice_str(why ? why : "");
+    if (!m->status && f->changed)
+        f->changed(n, &c);
 }
 
 /* One operation but TRANSACT. */
@@ -119,7 +122,7 @@ static void execute(struct fake_node *n, const struct operation *o,
         return;
     }
     if (o->op == OP_MAP) {
-        map_execute(f, o, m);
+        map_execute(n, o, m);
         return;
     }
     text_of(key, o->key);

@@ -1,4 +1,5 @@
 /* test_cmd_recover.c - recover, as a program of its own. */
+#include "proto/map_recover.h"
 #include "tests/unit/client/cli/run_cli.h"
 
 static const char *e; /* the endpoints */
@@ -69,6 +70,57 @@ static void a_cluster_that_can_go_on_is_left_alone(void **state)
     nodes_stop(t);
 }
 
+static unsigned lost_kind, times; /* that it was carried out for group 1 */
+
+static void lose_once(struct fake_node *n, const struct map_change *c)
+{
+    if (c->kind == lost_kind && c->group == 1)
+        n->forgets = !times++;
+}
+
+/* Node 3 is lost, and group 1 has only a replica on `node`: on 1 it goes on
+ * alone, on 3 it is gone. The first answer to `kind` does not come. */
+static void force_losing(unsigned kind, uint32_t node)
+{
+    struct nodes *t = begin(1);
+    struct map_group *g = &t->f.map->groups[1];
+
+    fake_thread_pause(&t->f);
+    g->replicas[0] = *map_replica_on(g, node);
+    g->n_replicas = 1;
+    if (node == 1) {
+        g->replicas[0].was = g->replicas[0].id;
+        g->replicas[0].id = t->f.map->next_replica++;
+        g->settle = UINT64_MAX;
+    }
+    for (unsigned i = 0; i < t->f.map->n_groups; i++)
+        t->f.leaders[i] = 1;
+    t->f.nodes[0].mode = t->f.nodes[1].mode = FAKE_FORWARD;
+    t->f.claims = true;
+    t->f.changed = lose_once;
+    lost_kind = kind;
+    times = 0;
+    fake_thread_start(&t->f);
+    RUN_CODE(0, "-e", e, "--timeout=30000", "recover", "--lost=3", "--force");
+    nodes_stop(t);
+    assert_int_equal(times, 1);
+}
+
+/* Broken: a group settles once more, and forgets its half of a move that has
+ * begun in between. */
+static void a_group_settles_once_though_the_answer_is_lost(void **state)
+{
+    (void)state;
+    force_losing(MAP_GROUP_SETTLE, 1);
+}
+
+/* Broken: a recovery that is done ends with "there is no such group". */
+static void a_group_is_dropped_though_the_answer_is_lost(void **state)
+{
+    (void)state;
+    force_losing(MAP_GROUP_DROP, 3);
+}
+
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
@@ -90,6 +142,8 @@ int main(void)
         cmocka_unit_test(it_says_what_is_left),
         cmocka_unit_test(a_cluster_that_can_go_on_is_left_alone),
         cmocka_unit_test(nonsense_is_a_usage_error),
+        cmocka_unit_test(a_group_settles_once_though_the_answer_is_lost),
+        cmocka_unit_test(a_group_is_dropped_though_the_answer_is_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
