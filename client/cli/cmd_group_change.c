@@ -151,12 +151,12 @@ static bool are_placed(const struct waiting_look *l, void *user, unsigned *left)
     return done;
 }
 
-static int wait_for(struct cli *cli, struct wish *w)
+static int wait_for(struct cli *cli, struct wish *w, uint64_t epoch)
 {
     const struct waiting wait = {.what = w->what, .unit = "slots", .bar = true,
                                  .ms = w->a->how.ms, .done = are_placed,
                                  .by_plan = "replicas and slots move",
-                                 .user = w};
+                                 .epoch = epoch, .user = w};
 
     return wait_until(cli, &wait);
 }
@@ -235,7 +235,7 @@ int group_change(struct cli *cli, const struct group_args *a)
     if (code == CHANGED_ALREADY)
         code = EXIT_DONE;
     if (!code && a->how.wait)
-        code = wait_for(cli, &w);
+        code = wait_for(cli, &w, m.epoch);
     for (uint64_t i = 0; !code && i < MAX_OF(w.n, UINT64_C(1)); i++)
         say(cli, &w, w.n ? w.ids[i] : w.groups.first);
     free(w.ids);

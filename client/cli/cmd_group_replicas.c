@@ -68,6 +68,7 @@ int group_replicas(struct cli *cli, const struct group_args *a)
     m.dry_run = a->how.dry_run;
     wait.ms = a->how.ms;
     code = change_map(cli, &m);
+    wait.epoch = m.epoch;
     if (!code && a->how.wait && !m.dry_run)
         code = wait_until(cli, &wait);
     if (code || m.dry_run)

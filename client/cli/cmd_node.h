@@ -30,11 +30,12 @@ void node_say(struct cli *cli, uint32_t node, const char *state,
 /* ---- cmd_node_wait.c ---- */
 
 /* With --wait: until a->node leads nothing, or is no part of the cluster any
- * more. Gives what wait_until() does; `what` begins what is said. */
+ * more, by a map of at least `epoch`. Gives what wait_until() does; `what`
+ * begins what is said. */
 int node_wait_drained(struct cli *cli, const struct node_args *a,
-                      const char *what);
+                      uint64_t epoch, const char *what);
 int node_wait_gone(struct cli *cli, const struct node_args *a,
-                   const char *what);
+                   uint64_t epoch, const char *what);
 /* Until a new node has its replicas, and nothing else is under way. */
 int node_wait_filled(struct cli *cli, const struct node_args *a,
                      uint32_t node, const char *what);

@@ -296,6 +296,7 @@ int node_replace(struct cli *cli, const struct node_args *a)
     const struct map_node *old =
         code || !s.map ? NULL : map_node_find(s.map, a->node);
     bool wiped = old && !a->with && is_wiped(cli, s.map, old, &g);
+    uint64_t epoch = old ? s.map->epoch : 0;
     struct node_args as = *a;
 
     snprintf(g.what, sizeof g.what, "node replace %u", a->node);
@@ -310,7 +311,7 @@ int node_replace(struct cli *cli, const struct node_args *a)
         return code;
     if (!wiped)
         return node_change(cli, a);
-    code = node_wait_gone(cli, a, g.what);
+    code = node_wait_gone(cli, a, epoch, g.what);
     if (!code)
         node_say(cli, g.node, "joined", "node %u (%s) takes the place of node "
                  "%u", g.node, g.text, a->node);

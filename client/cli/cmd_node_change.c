@@ -101,7 +101,8 @@ static int plan(const struct cluster_map *map, struct map_change *c,
 }
 
 /* The rest of the command, once the map says what is to be. */
-static int finish(struct cli *cli, const struct node_args *a, const char *what)
+static int finish(struct cli *cli, const struct node_args *a, uint64_t epoch,
+                  const char *what)
 {
     bool waits = a->how.wait;
     int code;
@@ -111,7 +112,7 @@ static int finish(struct cli *cli, const struct node_args *a, const char *what)
         return EXIT_DONE;
     }
     if (!strcmp(a->verb, "drain")) {
-        code = node_wait_drained(cli, a, what);
+        code = node_wait_drained(cli, a, epoch, what);
         if (!code)
             node_say(cli, a->node, "draining",
                      waits ? "node %u leads nothing: after its next start it "
@@ -119,7 +120,7 @@ static int finish(struct cli *cli, const struct node_args *a, const char *what)
                            : "node %u hands over what it leads", a->node);
         return code;
     }
-    code = node_wait_gone(cli, a, what);
+    code = node_wait_gone(cli, a, epoch, what);
     if (!code)
         node_say(cli, a->node, waits ? "removed" : "leaving",
                  waits ? GONE_TEXT
@@ -144,5 +145,5 @@ int node_change(struct cli *cli, const struct node_args *a)
         node_say(cli, a->node, "removed", GONE_TEXT, a->node);
         return EXIT_DONE;
     }
-    return code || a->how.dry_run ? code : finish(cli, a, what);
+    return code || a->how.dry_run ? code : finish(cli, a, m.epoch, what);
 }

@@ -39,12 +39,12 @@ static bool is_drained(const struct waiting_look *l, void *user, unsigned *left)
 }
 
 int node_wait_drained(struct cli *cli, const struct node_args *a,
-                      const char *what)
+                      uint64_t epoch, const char *what)
 {
     uint32_t node = a->node;
     const struct waiting w = {.what = what, .unit = "groups handed over",
                               .ms = a->how.ms, .done = is_drained,
-                              .user = &node};
+                              .epoch = epoch, .user = &node};
 
     return a->how.wait ? wait_until(cli, &w) : EXIT_DONE;
 }
@@ -58,12 +58,12 @@ static bool has_gone(const struct waiting_look *l, void *user, unsigned *left)
 }
 
 int node_wait_gone(struct cli *cli, const struct node_args *a,
-                   const char *what)
+                   uint64_t epoch, const char *what)
 {
     uint32_t node = a->node;
     const struct waiting w = {.what = what, .unit = "replicas",
                               .ms = a->how.ms, .by_plan = "its replicas move",
-                              .done = has_gone, .user = &node};
+                              .done = has_gone, .epoch = epoch, .user = &node};
 
     return a->how.wait ? wait_until(cli, &w) : EXIT_DONE;
 }

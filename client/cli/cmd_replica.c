@@ -23,7 +23,6 @@ struct wish {
     const char *what;
     uint32_t group, from, to;
     uint64_t replica; /* that is to go from `from`; 0: it has */
-    uint64_t epoch;   /* of a map that has the wish */
     bool over;        /* it has been done before */
     bool undone;      /* the cluster has decided otherwise since */
 };
@@ -107,7 +106,6 @@ static int plan_move(const struct cluster_map *map, struct map_change *c,
     const struct map_replica *r;
     int code;
 
-    w->epoch = map->epoch;
     w->replica = 0;
     w->over = there && !map_replica_on(g, w->from) && w->from < map->next_node;
     if (w->over)
@@ -177,9 +175,8 @@ struct task {
 static int ask(struct cli *cli, struct wish *w, struct change_map *m,
                const struct wait_options *how, const struct task *t)
 {
-    const struct waiting wait = {.what = w->what, .unit = "", .ms = how->ms,
-                                 .by_plan = t->by_plan, .done = t->done,
-                                 .user = w};
+    struct waiting wait = {.what = w->what, .unit = "", .ms = how->ms,
+                           .by_plan = t->by_plan, .done = t->done, .user = w};
     int code;
 
     m->user = w;
@@ -192,7 +189,7 @@ static int ask(struct cli *cli, struct wish *w, struct change_map *m,
     }
     if ((code && code != CHANGED_ALREADY) || how->dry_run)
         return code;
-    w->epoch = MAX_OF(w->epoch, m->epoch);
+    wait.epoch = m->epoch;
     code = how->wait ? wait_until(cli, &wait) : EXIT_DONE;
     if (!code && w->undone)
         return cli_error(cli, EXIT_REFUSED,
@@ -225,7 +222,7 @@ static bool has_moved(const struct waiting_look *l, void *user, unsigned *left)
     const struct map_replica *old = g ? map_replica_find(g, w->replica) : NULL;
 
     *left = 1;
-    if (l->s->map->epoch < w->epoch || (old && old->state == REPLICA_LEAVING))
+    if (old && old->state == REPLICA_LEAVING)
         return false;
     w->undone = g && (old || !map_replica_on(g, w->to));
     return true;
@@ -273,9 +270,8 @@ static bool leads(const struct waiting_look *l, void *user, unsigned *left)
     *left = 1;
     if (!g || survey_group(l->s, (unsigned)(g - map->groups)).leader == w->to)
         return true;
-    w->undone = map->epoch >= w->epoch &&
-                (g->replicas[0].node != w->to ||
-                 g->replicas[0].state == REPLICA_LEAVING);
+    w->undone = g->replicas[0].node != w->to ||
+                g->replicas[0].state == REPLICA_LEAVING;
     return w->undone;
 }
 

@@ -22,6 +22,7 @@ struct waiting {
     bool bar;          /* a bar shows how much of that is done, while no replica
                           is copied */
     uint64_t ms;       /* at most; 0: as long as it takes */
+    uint64_t epoch;    /* of the change: older maps are not judged by */
     /* The cluster does it by itself: ask for its plan, which says what is in
      * the way. This is what waits if it is paused: "its replicas move"; NULL:
      * the plan does not matter. */

@@ -191,6 +191,7 @@ static void on_map(struct fake_node *n, struct conn *c,
                    const struct frame_header *h, struct slice payload)
 {
     struct fake_cluster *f = n->cluster;
+    const struct cluster_map *told = f->stale_answers ? f->stale : f->map;
     struct group_leader leaders[64];
     struct map_request in;
     struct map_reply m = {.leaders = leaders};
@@ -203,12 +204,13 @@ static void on_map(struct fake_node *n, struct conn *c,
     if (n->not_initialised) {
         m.status = STATUS_NOT_INITIALISED;
     } else {
-        for (unsigned i = 0; i < f->map->n_groups; i++)
+        for (unsigned i = 0; i < told->n_groups; i++)
             leaders[m.n_leaders++] = (struct group_leader){
-                f->map->groups[i].id, f->leaders[i]};
-        map_encode_for_clients(f->map, &map);
-        if (in.epoch_known != f->map->epoch)
+                told->groups[i].id, f->leaders[i]};
+        map_encode_for_clients(told, &map);
+        if (in.epoch_known != told->epoch)
             m.map = buf_slice(&map);
+        f->stale_answers -= f->stale_answers > 0;
     }
     map_reply_encode(&m, &b);
     fake_send(c, h, MESSAGE_MAP_REPLY, &b);
@@ -401,6 +403,7 @@ void fake_cluster_close(struct fake_cluster *f)
         buf_release(&f->results[i].reply);
     conn_set_free(f->set);
     map_free(f->map);
+    map_free(f->stale);
 }
 
 unsigned fake_group(const struct fake_cluster *f, const char *key)

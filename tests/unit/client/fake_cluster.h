@@ -124,6 +124,8 @@ struct fake_cluster {
     /* Node `n` has carried out a change of the map, and not answered yet. */
     void (*changed)(struct fake_node *n, const struct map_change *c);
     bool claims;           /* replicas claim the slots that the map says */
+    struct cluster_map *stale; /* owned; told in place of `map` ... */
+    unsigned stale_answers;    /* ... so many times more */
     uint32_t leaders[64]; /* node id per group index; 0 unknown */
     uint32_t keyspace;    /* id of the one that all keys are in */
     struct fake_node nodes[FAKE_NODES_MAX];

@@ -170,6 +170,13 @@ static inline struct nodes *nodes_start(unsigned n)
     return t;
 }
 
+/* As `changed`: from now on all nodes tell the map `stale`. */
+static inline void nodes_lag(struct fake_node *n,
+                             const struct map_change *c UNUSED)
+{
+    n->cluster->stale_answers = UINT32_MAX;
+}
+
 static inline void nodes_stop(struct nodes *t)
 {
     fake_thread_stop(&t->f);

@@ -63,6 +63,33 @@ static void groups_are_added_and_go(void **state)
     nodes_stop(t);
 }
 
+/* The nodes' map stays as it was before `group VERB A B --wait`, and before a
+ * fifth group came: in that nothing is left to do. */
+static void wait_at_nodes_that_lag(const char *verb, const char *a,
+                                   const char *b)
+{
+    const struct map_change add = {.kind = MAP_GROUP_ADD};
+    struct nodes *t = nodes_prepare(3);
+
+    t->f.stale = map_copy(t->f.map);
+    assert_int_equal(map_change_apply(t->f.map, &add, NULL, NULL), STATUS_OK);
+    t->f.changed = nodes_lag;
+    fake_thread_start(&t->f);
+    e = t->f.endpoints;
+    EXPECT(3, "", "--timeout=30000", "group", "--wait=1ms", verb, a, b);
+    nodes_stop(t);
+}
+
+/* Broken: a script goes on, and stops nodes, before anything has moved. */
+static void a_map_from_before_the_change_ends_no_waiting(void **state)
+{
+    (void)state;
+    wait_at_nodes_that_lag("add", "1", NULL);
+    wait_at_nodes_that_lag("remove", "1", NULL);
+    wait_at_nodes_that_lag("weight", "1", "200");
+    wait_at_nodes_that_lag("replicas", "5", "3");
+}
+
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
@@ -87,6 +114,7 @@ int main(void)
         cmocka_unit_test(a_group_gets_more_replicas_if_there_are_nodes),
         cmocka_unit_test(groups_are_added_and_go),
         cmocka_unit_test(nonsense_is_a_usage_error),
+        cmocka_unit_test(a_map_from_before_the_change_ends_no_waiting),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

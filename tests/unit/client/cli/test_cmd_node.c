@@ -118,6 +118,26 @@ static void what_could_not_end_well_is_refused(void **state)
     nodes_stop(t);
 }
 
+/* Would break: a map from before the node came is taken for one after it has
+ * gone, and the machine is switched off with its replicas. */
+static void a_map_from_before_a_node_came_ends_no_waiting(void **state)
+{
+    const struct map_change add = {
+        .kind = MAP_NODE_ADD,
+        .row = {.directory = {9}, .client_address = "gone/4",
+                .peer_address = "gone/4"}};
+    struct nodes *t = nodes_prepare(3);
+    const char *e = t->f.endpoints;
+
+    (void)state;
+    t->f.stale = map_copy(t->f.map);
+    assert_int_equal(map_change_apply(t->f.map, &add, NULL, NULL), STATUS_OK);
+    t->f.changed = nodes_lag;
+    fake_thread_start(&t->f);
+    EXPECT(3, "", "--timeout=30000", "node", "remove", "4", "--wait=1ms");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -125,6 +145,7 @@ int main(void)
         cmocka_unit_test(what_makes_no_sense_is_refused_by_name),
         cmocka_unit_test(who_has_gone_may_be_removed_again),
         cmocka_unit_test(what_could_not_end_well_is_refused),
+        cmocka_unit_test(a_map_from_before_a_node_came_ends_no_waiting),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
