@@ -83,6 +83,8 @@ static void put_question(struct ask *a, struct conn *c)
 
     if (send_to(c, a, &header))
         done(a, STATUS_INVALID, slice_str("the request is too large"));
+    else
+        a->sent = true;
 }
 
 static void on_up(struct dialer *d, struct conn *c)
@@ -186,7 +188,7 @@ static void run(struct asking *s, struct ask *asks, unsigned n,
         o.connect_timeout = timeout;
         o.tls.hub = s->tls;
         a->asking = s;
-        a->done = false;
+        a->done = a->sent = false;
         a->reply = (struct buf){0};
         a->dialer = dialer_new(s->set, &o, &events, a);
         dialer_start(a->dialer);

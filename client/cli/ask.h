@@ -27,6 +27,7 @@ struct ask {
                              TIMEOUT, or what an ErrorReply said */
     struct buf reply;
     char detail[256];     /* why, if not OK */
+    bool sent;            /* the question has left */
     /* private */
     struct asking *asking;
     struct dialer *dialer;

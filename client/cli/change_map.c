@@ -28,6 +28,7 @@ int change_map(struct cli *cli, struct change_map *m)
     struct buf value = {0};
     int code = 0;
 
+    m->doubted = 0;
     for (unsigned turn = 0;; turn++) {
         struct survey s;
         code = prepare(cli, m, &s);
@@ -36,13 +37,17 @@ int change_map(struct cli *cli, struct change_map *m)
             map_change_encode(&m->change, &value);
             meta_ask(&s, turn, op, buf_slice(&value),
                      MIN_OF(cli->timeout, (unsigned)TRY_MS), &a);
+            if (a.in_doubt && !m->dry_run)
+                m->doubted = MAX_OF(m->doubted, m->change.epoch);
         }
         survey_release(&s);
         if (code || !meta_is_open(&a) || meta_now() >= end)
             break;
         meta_pause(PAUSE_MS);
     }
-    if (!code && a.status)
+    if (m->doubted && (code > 0 || (!code && a.status)))
+        code = cli_fail(cli, m->what, COAT_UNKNOWN, a.why);
+    else if (!code && a.status)
         code = meta_fail(cli, m->what, &a);
     if (!code && m->dry_run && !m->untold)
         code = plan_show(cli, m->what, buf_slice(&a.value));

@@ -36,6 +36,10 @@ struct change_map {
                                  lead to, ... */
     bool untold;              /* ... or not: only whether it is refused */
 
+    /* A try for the map of this epoch, the newest such, may have been carried
+     * out; 0: none. A plan that sees that it was not may clear it. */
+    uint64_t doubted;
+
     /* what came of it */
     uint64_t id;              /* of the node, or of the new replica */
     uint64_t epoch;           /* of a map that has it, also with
@@ -44,7 +48,7 @@ struct change_map {
 };
 
 /* The exit code: 0 done, 1 no such node, group or replica, 3 unavailable, 4
- * refused. What is not 0 was said. */
+ * refused, 5 it may have been done. What is not 0 was said. */
 MUST_CHECK int change_map(struct cli *cli, struct change_map *m);
 
 #endif

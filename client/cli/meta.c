@@ -47,6 +47,9 @@ static void read_answer(const struct ask *a, struct meta_answer *out)
         why = m.reply.value.size ? m.reply.value : m.detail;
         buf_append(&out->value, m.reply.value.data, m.reply.value.size);
     }
+    out->in_doubt = a->sent && (status_retry(out->status) == RETRY_UNSAFE ||
+                                out->status == STATUS_TIMEOUT ||
+                                out->status == STATUS_CONNECTION);
     out->argument = m.reply.argument;
     out->version = m.reply.version;
     if (!out->status)

@@ -8,6 +8,7 @@
 
 struct meta_answer {
     enum status status;
+    bool in_doubt;      /* not OK, and yet it may have been carried out */
     uint32_t node;      /* that was asked */
     uint64_t argument, version;
     struct buf value;

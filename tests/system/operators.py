@@ -77,7 +77,7 @@ class Day:
         more."""
         two = [self.begin(*command) for _ in range(2)]
         for one in two:
-            self.ended(one, codes=(0, 3))
+            self.ended(one, codes=(0, 3, 5))
         self.ended(self.begin(*command))
 
     def interrupted(self, *command):

@@ -118,6 +118,80 @@ static void without_anybody_it_ends_in_time(void **state)
     cli.endpoints = t->f.endpoints;
 }
 
+static void lose_and_refuse(struct fake_node *n,
+                            const struct map_change *c UNUSED)
+{
+    n->forgets = 1;
+    for (unsigned i = 0; i < n->cluster->n_nodes; i++) {
+        n->cluster->nodes[i].mode = FAKE_REFUSE;
+        n->cluster->nodes[i].refusal = STATUS_NOT_LEADER;
+        n->cluster->nodes[i].refusals = UINT32_MAX;
+    }
+}
+
+static int nobody_is_left(const struct cluster_map *map UNUSED,
+                          struct map_change *c UNUSED, void *user UNUSED)
+{
+    cli.endpoints = "127.0.0.1:1";
+    return 0;
+}
+
+static void end_after_a_lost_answer(struct change_map *m)
+{
+    fake_thread_pause(&t->f);
+    for (unsigned i = 0; i < t->f.n_nodes; i++)
+        t->f.nodes[i].mode = FAKE_FORWARD;
+    t->f.changed = lose_and_refuse;
+    fake_thread_start(&t->f);
+    assert_int_equal(change_map(&cli, m), EXIT_UNKNOWN);
+    fflush(cli.err);
+    assert_has(said, "it may have been done");
+    assert_null(strstr(said, "nothing was done"));
+}
+
+/* Broken: who is told that nothing was done does it twice. */
+static void refusals_after_a_lost_answer_leave_it_unknown(void **state)
+{
+    struct change_map m = {.what = "pause",
+                           .change = {.kind = MAP_PAUSE, .value = 1}};
+
+    (void)state;
+    cli.timeout = 1500;
+    end_after_a_lost_answer(&m);
+}
+
+static void silence_after_a_lost_answer_leaves_it_unknown(void **state)
+{
+    struct change_map m = {.what = "pause", .plan = nobody_is_left,
+                           .change = {.kind = MAP_PAUSE, .value = 1}};
+
+    (void)state;
+    end_after_a_lost_answer(&m);
+}
+
+/* Broken: a node that is down, or a dry run, turns a refusal into a doubt. */
+static void what_cannot_have_been_done_is_not_unknown(void **state)
+{
+    struct change_map m = {.what = "node drain 9",
+                           .change = {.kind = MAP_NODE_STATE, .node = 9}};
+
+    (void)state;
+    fake_thread_pause(&t->f);
+    t->f.leaders[0] = 1;
+    fake_stop(&t->f.nodes[0]);
+    t->f.nodes[1].mode = t->f.nodes[2].mode = FAKE_FORWARD;
+    fake_thread_start(&t->f);
+    assert_int_equal(change_map(&cli, &m), EXIT_NOT_FOUND);
+    fake_thread_pause(&t->f);
+    t->f.nodes[1].mode = FAKE_DROP;
+    t->f.nodes[2].mode = FAKE_REFUSE;
+    t->f.nodes[2].refusal = STATUS_DENIED;
+    t->f.nodes[2].refusals = 1;
+    fake_thread_start(&t->f);
+    m.dry_run = true;
+    assert_int_equal(change_map(&cli, &m), EXIT_REFUSED);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -126,6 +200,9 @@ int main(void)
         TEST(a_refusal_tells_its_reason_and_has_its_exit_code),
         TEST(a_mute_endpoint_leaves_time_to_look_again),
         TEST(without_anybody_it_ends_in_time),
+        TEST(refusals_after_a_lost_answer_leave_it_unknown),
+        TEST(silence_after_a_lost_answer_leaves_it_unknown),
+        TEST(what_cannot_have_been_done_is_not_unknown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
