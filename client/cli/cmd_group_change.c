@@ -19,6 +19,8 @@ struct wish {
     struct group_choice groups; /* that it is about */
     uint32_t *ids;              /* of new ones, */
     uint64_t n;                 /* ... at most as many as are wanted */
+    uint32_t next;              /* the one that is asked for gets no lower id */
+    struct change_map *asking;
 };
 
 /* ---- what is asked for ---- */
@@ -33,18 +35,53 @@ static unsigned come(const struct cluster_map *map, uint32_t first)
     return n;
 }
 
+/* The group that a try in doubt has made, by a newer map; 0: none. One of ours
+ * that was born anew has a new id too, but makes them no more. */
+static uint32_t unanswered(const struct cluster_map *map, const struct wish *w)
+{
+    if (come(map, w->groups.first) <= w->n)
+        return 0;
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (map->groups[i].id >= w->next)
+            return map->groups[i].id;
+    return 0;
+}
+
+static void note_group(struct wish *w, uint32_t group)
+{
+    w->ids[w->n++] = group;
+    w->next = group + 1;
+}
+
+/* One more group. Others may add some meanwhile, and a map may be old: only
+ * after a try in doubt is a group that the map shows taken for ours. */
+static int plan_add(const struct cluster_map *map, struct map_change *c,
+                    void *user)
+{
+    struct wish *w = user;
+    uint32_t group;
+
+    c->value = w->a->weight;
+    if (map->epoch <= w->asking->doubted)
+        return 0; /* of all tries for one epoch at most one is carried out */
+    group = w->asking->doubted ? unanswered(map, w) : 0;
+    if (group) {
+        note_group(w, group);
+        return CHANGED_ALREADY;
+    }
+    w->asking->doubted = 0;
+    w->next = MAX_OF(w->next, map->next_group);
+    if (!w->n)
+        w->groups.first = w->next;
+    return 0;
+}
+
 static int plan(const struct cluster_map *map, struct map_change *c,
                 void *user)
 {
     struct wish *w = user;
     const struct group_args *a = w->a;
 
-    if (w->kind == MAP_GROUP_ADD) {
-        if (!w->groups.first)
-            w->groups.first = map->next_group;
-        c->value = a->weight;
-        return come(map, w->groups.first) < a->value ? 0 : CHANGED_ALREADY;
-    }
     c->group = a->group;
     c->value = w->kind == MAP_GROUP_LEAVE ? a->linger_ms : a->value;
     if (map_group_find(map, a->group))
@@ -163,9 +200,9 @@ static int wait_for(struct cli *cli, struct wish *w, uint64_t epoch)
 
 /* ---- what is said ---- */
 
-static void say(struct cli *cli, const struct wish *w, uint32_t group)
+static void say(struct cli *cli, const struct wish *w, uint32_t group,
+                bool waited)
 {
-    bool waited = w->a->how.wait;
     const char *text, *state;
 
     switch (w->kind) {
@@ -219,25 +256,30 @@ int group_change(struct cli *cli, const struct group_args *a)
                            .change = {.kind = w.kind}};
     int code;
 
+    w.asking = &m;
     w.groups.more = w.kind == MAP_GROUP_ADD;
-    if (w.kind == MAP_GROUP_ADD)
+    if (w.kind == MAP_GROUP_ADD) {
+        m.plan = plan_add;
         snprintf(w.what, sizeof w.what, "group add %" PRIu64, a->value);
-    else
+    } else {
         snprintf(w.what, sizeof w.what, "group %s %u", a->verb, a->group);
+    }
     if (a->how.dry_run)
         return show(cli, &w, &m);
     w.ids = xcalloc(a->value + 1, sizeof *w.ids);
     do {
         code = change_map(cli, &m);
         if (!code)
-            w.ids[w.n++] = (uint32_t)m.id;
+            note_group(&w, (uint32_t)m.id);
+        if (code == CHANGED_ALREADY)
+            code = EXIT_DONE;
     } while (!code && w.kind == MAP_GROUP_ADD && w.n < a->value);
-    if (code == CHANGED_ALREADY)
-        code = EXIT_DONE;
+    for (uint64_t i = 0; code && i < w.n; i++)
+        say(cli, &w, w.ids[i], false); /* these come all the same */
     if (!code && a->how.wait)
         code = wait_for(cli, &w, m.epoch);
     for (uint64_t i = 0; !code && i < MAX_OF(w.n, UINT64_C(1)); i++)
-        say(cli, &w, w.n ? w.ids[i] : w.groups.first);
+        say(cli, &w, w.n ? w.ids[i] : w.groups.first, a->how.wait);
     free(w.ids);
     return code;
 }

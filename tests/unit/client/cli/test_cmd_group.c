@@ -90,6 +90,96 @@ static void a_map_from_before_the_change_ends_no_waiting(void **state)
     wait_at_nodes_that_lag("replicas", "5", "3");
 }
 
+#define COMES(id)                                                              \
+    "group " #id " comes, and gets its share of the slots when its replicas "  \
+    "are there\n"
+
+static void add_group(struct cluster_map *map)
+{
+    const struct map_change add = {.kind = MAP_GROUP_ADD};
+
+    assert_int_equal(map_change_apply(map, &add, NULL, NULL), STATUS_OK);
+}
+
+/* One node, with the groups 1 to 4; not started. */
+static struct nodes *adding(void (*changed)(struct fake_node *,
+                                            const struct map_change *))
+{
+    struct nodes *t = nodes_prepare(1);
+
+    t->f.nodes[0].mode = FAKE_FORWARD;
+    t->f.changed = changed;
+    e = t->f.endpoints;
+    return t;
+}
+
+static void end_with(struct nodes *t, unsigned groups)
+{
+    fake_thread_pause(&t->f);
+    assert_int_equal(t->f.map->n_groups - 1, groups);
+    nodes_stop(t);
+}
+
+static void refuse_the_third(struct fake_node *n,
+                             const struct map_change *c UNUSED)
+{
+    n->mode = FAKE_REFUSE;
+    n->refusal = STATUS_DENIED;
+    n->refusals = n->cluster->map->next_group == 7;
+}
+
+/* Broken: who reads only an error begins again, and gets five for three. */
+static void an_add_that_fails_names_those_that_come(void **state)
+{
+    struct nodes *t = adding(refuse_the_third);
+
+    (void)state;
+    fake_thread_start(&t->f);
+    EXPECT(4, COMES(5) COMES(6), "group", "add", "3", "--wait");
+    end_with(t, 6);
+}
+
+static void lose_the_answer(struct fake_node *n,
+                            const struct map_change *c UNUSED)
+{
+    n->forgets = n->cluster->map->next_group != 7;
+}
+
+/* Broken: a group comes of which nobody was told, or one too many. */
+static void a_group_whose_answer_is_lost_is_named(void **state)
+{
+    struct nodes *t = adding(lose_the_answer);
+
+    (void)state;
+    fake_thread_start(&t->f);
+    EXPECT(0, COMES(5) COMES(6) COMES(7), "group", "add", "3");
+    end_with(t, 7);
+}
+
+static void another_adds_too(struct fake_node *n,
+                             const struct map_change *c UNUSED)
+{
+    add_group(n->cluster->map);
+}
+
+/* Broken: it ends well with fewer than were asked for. */
+static void groups_that_others_add_do_not_count(void **state)
+{
+    struct nodes *t = adding(NULL);
+
+    (void)state;
+    t->f.stale = map_copy(t->f.map);
+    t->f.stale_answers = 1;
+    add_group(t->f.map);
+    fake_thread_start(&t->f);
+    EXPECT(0, COMES(6), "group", "add");
+    end_with(t, 6);
+    t = adding(another_adds_too);
+    fake_thread_start(&t->f);
+    EXPECT(0, COMES(5) COMES(7), "group", "add", "2");
+    end_with(t, 8);
+}
+
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
@@ -115,6 +205,9 @@ int main(void)
         cmocka_unit_test(groups_are_added_and_go),
         cmocka_unit_test(nonsense_is_a_usage_error),
         cmocka_unit_test(a_map_from_before_the_change_ends_no_waiting),
+        cmocka_unit_test(an_add_that_fails_names_those_that_come),
+        cmocka_unit_test(a_group_whose_answer_is_lost_is_named),
+        cmocka_unit_test(groups_that_others_add_do_not_count),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
