@@ -159,6 +159,19 @@ static bool are_over(const struct waiting_look *l, void *user, unsigned *left)
     return !*left;
 }
 
+/* The exit code, when the moves are over. */
+static int judge(struct cli *cli, const struct move_args *a)
+{
+    if (!a->astray)
+        return EXIT_DONE;
+    if (a->id)
+        return cli_error(cli, EXIT_REFUSED, "%s: it was too late: the slots "
+                         "have been taken over", a->what);
+    return cli_error(cli, EXIT_REFUSED, "%s: %u slot%s not moved: a move was "
+                     "cancelled meanwhile", a->what, a->astray,
+                     a->astray == 1 ? " has" : "s have");
+}
+
 static int wait_for(struct cli *cli, struct move_args *a)
 {
     const struct waiting w = {.what = a->what, .unit = "moves",
@@ -166,14 +179,7 @@ static int wait_for(struct cli *cli, struct move_args *a)
                               .done = are_over, .user = a};
     int code = wait_until(cli, &w);
 
-    if (code || !a->astray)
-        return code;
-    if (a->id)
-        return cli_error(cli, EXIT_REFUSED, "%s: it was too late: the slots "
-                         "have been taken over", a->what);
-    return cli_error(cli, EXIT_REFUSED, "%s: %u slot%s not moved: a move was "
-                     "cancelled meanwhile", a->what, a->astray,
-                     a->astray == 1 ? " has" : "s have");
+    return code ? code : judge(cli, a);
 }
 
 /* ---- beginning ---- */
@@ -415,6 +421,8 @@ static int list(struct cli *cli)
     return code;
 }
 
+/* A move that was there, and is gone, has ended meanwhile: maybe by a try of
+ * ours whose answer was lost. Its slots tell how. */
 static int note_cancelled(const struct cluster_map *map, struct map_change *c,
                           void *user)
 {
@@ -424,6 +432,9 @@ static int note_cancelled(const struct cluster_map *map, struct map_change *c,
     if (m) {
         a->moves[0] = *m;
         a->n_moves = 1;
+    } else if (a->n_moves && c->value < map->next_move) {
+        a->astray = slots_elsewhere(map, &a->moves->slots, a->moves->from);
+        return CHANGED_ALREADY;
     }
     return 0;
 }
@@ -438,7 +449,9 @@ static int cancel(struct cli *cli, struct move_args *a)
 
     a->moves = xcalloc(1, sizeof *a->moves);
     code = change_map(cli, &m);
-    if (!code && a->how.wait)
+    if (code == CHANGED_ALREADY)
+        code = judge(cli, a);
+    else if (!code && a->how.wait)
         code = wait_for(cli, a);
     free(a->moves);
     if (code)

@@ -99,6 +99,31 @@ static void a_rebalance_moves_what_is_missing_once(void **state)
     nodes_stop(t);
 }
 
+static void lose_cancels(struct fake_node *n, const struct map_change *c)
+{
+    n->forgets = c->kind == MAP_MOVE_CANCEL;
+}
+
+/* Broken: a cancel that was carried out ends with "there is no such move"; or
+ * one that was too late with success. */
+static void a_cancel_whose_answer_is_lost_is_judged_by_the_slots(void **state)
+{
+    struct nodes *t = begin();
+
+    (void)state;
+    RUN_CODE(0, "-e", e, "move", "slots", "7", "--to", "2");
+    RUN_CODE(0, "-e", e, "move", "slots", "8", "--to", "2");
+    fake_thread_pause(&t->f);
+    t->f.changed = lose_cancels;
+    fake_thread_start(&t->f);
+    EXPECT(0, "move 2 is cancelled\n", "move", "cancel", "2");
+    fake_thread_pause(&t->f);
+    t->f.cancels_too_late = true;
+    fake_thread_start(&t->f);
+    EXPECT(4, "", "move", "cancel", "1");
+    nodes_stop(t);
+}
+
 static void nonsense_is_a_usage_error(void **state)
 {
     static const char *const slots[] = {"x", "", "1-", "-1", "5-4", "16384",
@@ -126,6 +151,7 @@ int main(void)
         cmocka_unit_test(a_cancel_that_comes_too_late_is_an_error),
         cmocka_unit_test(a_rebalance_moves_what_is_missing_once),
         cmocka_unit_test(nonsense_is_a_usage_error),
+        cmocka_unit_test(a_cancel_whose_answer_is_lost_is_judged_by_the_slots),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
