@@ -288,6 +288,17 @@ static bool is_wiped(struct cli *cli, const struct cluster_map *map,
     return !code && g->blank;
 }
 
+/* Has the map an heir for `old` that is still blank? Then its joining was
+ * interrupted before it got the map. */
+static bool is_half_in(struct cli *cli, const struct cluster_map *map,
+                       const struct map_node *old, struct guest *g)
+{
+    const struct map_node *heir = map_node_find(map, old->heir);
+
+    return heir && is_wiped(cli, map, heir, g) &&
+           !memcmp(g->row.directory, heir->directory, ID_BYTES);
+}
+
 int node_replace(struct cli *cli, const struct node_args *a)
 {
     struct guest g = {0};
@@ -295,7 +306,8 @@ int node_replace(struct cli *cli, const struct node_args *a)
     int code = survey_map(cli, &s);
     const struct map_node *old =
         code || !s.map ? NULL : map_node_find(s.map, a->node);
-    bool wiped = old && !a->with && is_wiped(cli, s.map, old, &g);
+    bool wiped = old && !a->with && (is_half_in(cli, s.map, old, &g) ||
+                                     is_wiped(cli, s.map, old, &g));
     uint64_t epoch = old ? s.map->epoch : 0;
     struct node_args as = *a;
 

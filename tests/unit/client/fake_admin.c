@@ -1,4 +1,4 @@
-/* fake_admin.c - STATUS and INIT of the fake nodes, and their thread. */
+/* fake_admin.c - STATUS, INIT and INVITE of the fake nodes; their thread. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "proto/claims.h"
+#include "proto/join.h"
 #include "tests/unit/client/fake_cluster.h"
 
 static struct slice claim_of(const struct cluster_map *map, uint32_t group,
@@ -123,6 +124,20 @@ void fake_init(struct fake_node *n, struct conn *c,
     }
     init_reply_encode(&m, &b);
     fake_send(c, h, MESSAGE_INIT_REPLY, &b);
+    buf_release(&b);
+}
+
+/* As one does that the map has already. */
+void fake_invite(struct fake_node *n, struct conn *c,
+                 const struct frame_header *h)
+{
+    const struct join_reply m = {.node = n->id};
+    struct buf b = {0};
+
+    n->invitations++;
+    n->not_initialised = false;
+    join_reply_encode(&m, &b);
+    fake_send(c, h, MESSAGE_INVITE_REPLY, &b);
     buf_release(&b);
 }
 

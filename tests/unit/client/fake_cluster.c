@@ -278,6 +278,8 @@ static void on_frame(struct conn *c, const struct frame_header *h,
         fake_status(n, c, h);
     else if (h->type == MESSAGE_INIT)
         fake_init(n, c, h, payload);
+    else if (h->type == MESSAGE_INVITE)
+        fake_invite(n, c, h);
     else
         on_request(n, c, h, payload);
     fake_sync(n->cluster);

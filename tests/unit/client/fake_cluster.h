@@ -68,6 +68,7 @@ struct fake_node {
     int steps[8];        /* the steps it was asked for */
     unsigned n_steps;
     bool active;         /* its accepted map was activated */
+    unsigned invitations; /* that it has followed */
     bool init_fails;     /* CREATE ends with IO_ERROR */
     bool has_no_room;    /* CHECK ends with DENIED */
     uint64_t lag, unapplied; /* more than is usual: of its followers; entries
@@ -201,7 +202,9 @@ void fake_operate_answer(struct conn *c, const struct frame_header *h,
                          struct slice reply, enum status status,
                          struct hint hint);
 
-/* Answers STATUS and INIT; fake_admin.c. */
+/* Answers STATUS, INIT and INVITE; fake_admin.c. */
+void fake_invite(struct fake_node *n, struct conn *c,
+                 const struct frame_header *h);
 void fake_status(struct fake_node *n, struct conn *c,
                  const struct frame_header *h);
 void fake_init(struct fake_node *n, struct conn *c,

@@ -138,6 +138,32 @@ static void a_map_from_before_a_node_came_ends_no_waiting(void **state)
     nodes_stop(t);
 }
 
+/* Would break: the map has the new node, which has never heard of that: it
+ * stays blank, however often the command is repeated. */
+static void a_replacement_that_was_interrupted_is_finished(void **state)
+{
+    struct nodes *t = nodes_prepare(4);
+    struct map_node *old = &t->f.map->nodes[2];
+    const char *e = t->f.endpoints;
+    struct run *r;
+
+    (void)state;
+    old->state = NODE_LEAVING;
+    old->heir = 4;
+    strcpy(old->client_address, "gone/3");
+    t->f.nodes[3].not_initialised = true;
+    fake_thread_start(&t->f);
+    RUN_CODE(0, "-e", e, "node", "replace", "3", "--dry-run");
+    r = RUN("-e", e, "node", "replace", "3");
+    assert_int_equal(r->code, 0);
+    assert_has(r->out, "takes the place of node 3");
+    free(r);
+    RUN_CODE(0, "-e", e, "node", "replace", "3");
+    fake_thread_pause(&t->f);
+    assert_int_equal(t->f.nodes[3].invitations, 1);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +172,7 @@ int main(void)
         cmocka_unit_test(who_has_gone_may_be_removed_again),
         cmocka_unit_test(what_could_not_end_well_is_refused),
         cmocka_unit_test(a_map_from_before_a_node_came_ends_no_waiting),
+        cmocka_unit_test(a_replacement_that_was_interrupted_is_finished),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
