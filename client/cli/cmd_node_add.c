@@ -169,14 +169,15 @@ static int invite(struct cli *cli, const struct survey *s,
     return code;
 }
 
-/* With --dry-run: the steps that would follow if it joined, for a->node if that
- * is given. */
+/* Would it be refused if it joined, for a->node if that is given? With
+ * --dry-run the steps that would follow are shown. */
 static int rehearse(struct cli *cli, const struct node_args *a,
                     const struct guest *g)
 {
     struct change_map m = {.what = g->what, .dry_run = true,
+                           .untold = !a->how.dry_run,
                            .change = {.kind = MAP_NODE_ADD, .node = a->node,
-                                      .row = g->row}};
+                                      .row = g->row, .forced = a->force}};
 
     if (!g->blank)
         return cli_error(cli, EXIT_REFUSED, "%s: refused: that node belongs to "
@@ -315,8 +316,9 @@ int node_replace(struct cli *cli, const struct node_args *a)
     if (wiped) {
         as.zone = old->zone;
         as.weight = old->weight;
-        code = a->how.dry_run ? rehearse(cli, &as, &g)
-                              : invite(cli, &s, &as, &g);
+        code = rehearse(cli, &as, &g);
+        if (!code && !a->how.dry_run)
+            code = invite(cli, &s, &as, &g);
     }
     survey_release(&s);
     if (code || (wiped && a->how.dry_run))

@@ -125,6 +125,19 @@ static enum status admit_by_facts(struct shard *s,
     return o.status ? refuse(s, o.status, "%s", o.text) : STATUS_OK;
 }
 
+/* A node that comes for another has that one removed. This is only told to who
+ * rehearses it: the joining itself cannot say that it is forced. */
+static enum status admit_heir(struct shard *s, const struct cluster_map *map,
+                              const struct map_change *c)
+{
+    const struct map_change removal = {.kind = MAP_NODE_STATE, .node = c->node,
+                                       .value = NODE_LEAVING,
+                                       .forced = c->forced};
+
+    return map_node_find(map, c->node) ? admit_by_facts(s, map, &removal)
+                                       : STATUS_OK;
+}
+
 static enum status admit_group_leaving(struct shard *s,
                                        const struct cluster_map *map,
                                        uint32_t group)
@@ -168,7 +181,7 @@ static enum status try_out(struct shard *s, const struct cluster_map *map,
 }
 
 static enum status admit(struct shard *s, const struct cluster_map *map,
-                         struct slice value)
+                         struct slice value, bool rehearsed)
 {
     struct map_change c;
     enum status st;
@@ -191,6 +204,8 @@ static enum status admit(struct shard *s, const struct cluster_map *map,
         st = admit_by_facts(s, map, &c);
     if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value == NODE_LEAVING)
         st = admit_leaving(s, map, c.node);
+    if (st == STATUS_OK && c.kind == MAP_NODE_ADD && rehearsed)
+        st = admit_heir(s, map, &c);
     if (st == STATUS_OK && c.kind == MAP_GROUP_LEAVE)
         st = admit_group_leaving(s, map, c.group);
     return st;
@@ -199,8 +214,9 @@ static enum status admit(struct shard *s, const struct cluster_map *map,
 bool admit_refuses(struct shard *s, const struct replica *r,
                    const struct routed *q, struct effects *fx)
 {
-    struct reply reply = {
-        .status = admit(s, r->machine.map, q->operation->value)};
+    struct reply reply = {.status = admit(s, r->machine.map,
+                                          q->operation->value,
+                                          routed_op(q) == OP_PLAN)};
 
     if (reply.status == STATUS_OK)
         return false;

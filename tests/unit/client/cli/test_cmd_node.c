@@ -164,6 +164,27 @@ static void a_replacement_that_was_interrupted_is_finished(void **state)
     nodes_stop(t);
 }
 
+/* Would break: the cluster is not asked first, and the joining itself is never
+ * refused for a group without a majority. */
+static void a_blank_node_is_not_invited_if_that_is_refused(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    const char *e = t->f.endpoints;
+
+    (void)state;
+    t->f.nodes[2].not_initialised = true;
+    for (unsigned i = 0; i < 3; i++) {
+        t->f.nodes[i].mode = FAKE_REFUSE;
+        t->f.nodes[i].refusal = STATUS_DENIED;
+        t->f.nodes[i].refusals = 1;
+    }
+    fake_thread_start(&t->f);
+    EXPECT(4, "", "node", "replace", "3");
+    fake_thread_pause(&t->f);
+    assert_int_equal(t->f.nodes[2].invitations, 0);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +194,7 @@ int main(void)
         cmocka_unit_test(what_could_not_end_well_is_refused),
         cmocka_unit_test(a_map_from_before_a_node_came_ends_no_waiting),
         cmocka_unit_test(a_replacement_that_was_interrupted_is_finished),
+        cmocka_unit_test(a_blank_node_is_not_invited_if_that_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,11 +31,11 @@ static const struct cluster_map *newest(void)
 }
 
 /* Asked of every node that is up in turn. */
-static enum status change(struct map_change c)
+static enum status ask(enum op op, struct map_change c)
 {
     static unsigned turn;
     struct sim_node *n;
-    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct operation o = {.op = op, .key = slice_str("-")};
     struct buf value = {0};
     enum status st;
 
@@ -48,6 +48,11 @@ static enum status change(struct map_change c)
     st = asking_wait()->status;
     buf_release(&value);
     return st;
+}
+
+static enum status change(struct map_change c)
+{
+    return ask(OP_MAP, c);
 }
 
 /* A change that is refused tells why, and the map is as it was. */
@@ -220,6 +225,43 @@ static void a_node_of_a_group_without_majority_stays(void **state)
     end();
 }
 
+/* Broken: a replacement is begun that no leader can carry out; or one that was
+ * forced cannot join. */
+static void an_heir_without_majority_is_refused_when_rehearsed(void **state)
+{
+    static const char why[] = "group 1 has no majority";
+    struct map_change c = {.kind = MAP_NODE_ADD,
+                           .row = {.directory = {0xee},
+                                   .client_address = "new:1",
+                                   .peer_address = "new:2"}};
+    struct sim_node *dead[2];
+
+    (void)state;
+    start(5, 0);
+    for (unsigned i = 0; i < 2; i++)
+        dead[i] = holder(1, i);
+    c.node = dead[0]->id;
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK);
+    for (unsigned i = 0; i < 2; i++)
+        start_crash(&t.c, dead[i]);
+    trial_run(&t, 8000);
+    assert_int_equal(ask(OP_PLAN, c), STATUS_DENIED);
+    assert_non_null(memmem(asking.value.data, asking.value.size, why,
+                           strlen(why)));
+    c.forced = true;
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK);
+    c.forced = false;
+    c.node = 0; /* for nobody */
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK);
+    c.node = dead[0]->id;
+    assert_int_equal(change(c), STATUS_OK);
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK); /* it has been begun */
+    c.node = 99;
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK);
+    trial_release(&t);
+    asking_end();
+}
+
 /* Broken: a rolling restart goes on while a node is down, and stops all. */
 static void who_makes_the_majority_is_not_drained(void **state)
 {
@@ -280,6 +322,7 @@ int main(void)
         cmocka_unit_test(a_node_of_a_group_without_majority_stays),
         cmocka_unit_test(who_makes_the_majority_is_not_drained),
         cmocka_unit_test(a_replica_moves_only_where_it_can_arrive),
+        cmocka_unit_test(an_heir_without_majority_is_refused_when_rehearsed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
