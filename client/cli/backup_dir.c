@@ -43,9 +43,15 @@ static void group_name(uint32_t group, char name[NAME_BYTES])
 
 /* ---- the folder ---- */
 
+/* Exactly as a backup writes it; the meta group has no file. */
 static bool is_ours(const char *name)
 {
-    return !strcmp(name, unfinished) || !strncmp(name, "group-", 6);
+    const char *dash = strchr(name, '-');
+    uint32_t group = dash ? (uint32_t)strtoul(dash + 1, NULL, 10) : 0;
+    char own[NAME_BYTES];
+
+    group_name(group, own);
+    return !strcmp(name, unfinished) || (group && !strcmp(name, own));
 }
 
 /* Nothing but what an unfinished backup has left, which goes. */

@@ -91,6 +91,25 @@ static void what_is_there_stays(void **state)
     assert_true(file_exists(path_of(path, "letter")));
 }
 
+/* Broken: somebody's files would be taken for what a backup has left. */
+static void names_that_look_like_its_own_stay(void **state)
+{
+    static const char *const names[] = {
+        "group-notes.txt", "group-1.jpg", "group-",   "group-0",
+        "group-01",        "group-+1",    "group--1", "group-4294967297"};
+    struct backup_dir d;
+
+    file_put(path_of(*state, "group-1"), slice_str(""));
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+        file_put(path_of(*state, names[i]), slice_str("dear"));
+        assert_false(backup_dir_make(&d, *state));
+        must_say(d.why, "is not empty");
+        backup_dir_close(&d);
+        assert_int_equal(dir_count(*state, "group"), 2);
+        assert_int_equal(unlink(path_of(*state, names[i])), 0);
+    }
+}
+
 /* Broken: damage would be found when the backup is needed, or nobody would know
  * what it is that is missing. */
 static void damage_is_named(void **state)
@@ -147,6 +166,8 @@ int main(void)
                                         scratch_setup, scratch_teardown),
         cmocka_unit_test_setup_teardown(what_is_there_stays, scratch_setup,
                                         scratch_teardown),
+        cmocka_unit_test_setup_teardown(names_that_look_like_its_own_stay,
+                                        scratch_setup, scratch_teardown),
         cmocka_unit_test_setup_teardown(damage_is_named, scratch_setup,
                                         scratch_teardown),
         cmocka_unit_test_setup_teardown(a_newer_format_is_told, scratch_setup,
