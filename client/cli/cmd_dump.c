@@ -141,6 +141,13 @@ static int unwritten(const struct dump *d, int code)
                      strerror(errno));
 }
 
+static int in_use(const struct dump *d)
+{
+    return cli_error(d->cli, EXIT_REFUSED, "dump: another dump is being "
+                     "written to %s: wait for it, or choose another file",
+                     d->args->path);
+}
+
 /* Where an earlier dump ended. */
 static int state_load(struct dump *d)
 {
@@ -178,11 +185,11 @@ static int file_open(struct dump *d)
         d->out = d->cli->out;
     } else if (d->cursor) {
         if (!part_file_go_on(&d->file, d->args->path, d->size, d->in_place))
-            return misfit(d);
+            return errno == EWOULDBLOCK ? in_use(d) : misfit(d);
         d->out = d->file.f;
     } else {
         if (!part_file_new(&d->file, d->args->path))
-            return unwritten(d, EXIT_USAGE);
+            return errno == EWOULDBLOCK ? in_use(d) : unwritten(d, EXIT_USAGE);
         d->out = d->file.f;
         /* Of another dump: --resume shall not go on there. */
         beside_drop(d->args->path, "dumped");

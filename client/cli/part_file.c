@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -47,11 +48,62 @@ static bool opened(struct part_file *p, FILE *f)
     return f != NULL;
 }
 
-static FILE *open_there(struct part_file *p)
+/* Always -1; errno stays. */
+static int give_up(int fd)
+{
+    int why = errno;
+
+    close(fd);
+    errno = why;
+    return -1;
+}
+
+/* Open it as it is, to be its only writer; -1: errno. Where the file system has
+ * no locks it goes without. */
+static int open_locked(const char *path, int flags)
+{
+    int fd = open(path, O_WRONLY | O_CLOEXEC | flags, 0666);
+    struct stat own, named;
+
+    if (fd < 0)
+        return -1;
+    if ((flock(fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK) ||
+        fstat(fd, &own))
+        return give_up(fd);
+    /* Who had the lock until just now has made it the finished file. */
+    if (stat(path, &named) || named.st_dev != own.st_dev ||
+        named.st_ino != own.st_ino) {
+        errno = EWOULDBLOCK;
+        return give_up(fd);
+    }
+    return fd;
+}
+
+/* Write on behind `size` bytes; EINVAL: there are not as many. Takes `fd`,
+ * which may be -1. */
+static FILE *cut(int fd, off_t size)
+{
+    struct stat st;
+    FILE *f = NULL;
+
+    if (fd < 0)
+        return NULL;
+    errno = EINVAL;
+    if (!fstat(fd, &st) && size <= st.st_size &&
+        (!S_ISREG(st.st_mode) ||
+         (!ftruncate(fd, size) && lseek(fd, size, SEEK_SET) == size)))
+        f = fdopen(fd, "w");
+    if (!f)
+        (void)give_up(fd);
+    return f;
+}
+
+/* `plain`: a file with a name; pipes and devices are anybody's. */
+static FILE *open_there(struct part_file *p, bool plain)
 {
     free(p->part);
     p->part = NULL;
-    return fopen(p->path, "w");
+    return plain ? cut(open_locked(p->path, 0), 0) : fopen(p->path, "w");
 }
 
 /* A link to a file that is still to come: make it there, not here. */
@@ -62,7 +114,7 @@ static bool make_linked(const char *path)
 
     if (lstat(path, &st) || !S_ISLNK(st.st_mode) || !stat(path, &st))
         return true;
-    f = fopen(path, "w");
+    f = fopen(path, "a");
     return f && !fclose(f);
 }
 
@@ -78,13 +130,35 @@ bool part_file_new(struct part_file *p, const char *path)
     named = name_it(p, path);
     there = !stat(p->path, &st);
     if (there && (!named || !S_ISREG(st.st_mode)))
-        return opened(p, open_there(p));
-    f = fopen(p->part, "w");
+        return opened(p, open_there(p, false));
+    f = cut(open_locked(p->part, O_CREAT), 0);
     if (!f && there && (errno == EACCES || errno == EROFS || errno == EPERM))
-        f = open_there(p);
+        f = open_there(p, true);
     else if (f && there)
         (void)fchmod(fileno(f), st.st_mode & 07777);
     return opened(p, f);
+}
+
+/* The file becomes the part, locked. An empty part keeps others out meanwhile:
+ * the renaming would replace theirs. */
+static int make_part(const struct part_file *p)
+{
+    int empty = open_locked(p->part, O_CREAT | O_EXCL), fd;
+
+    if (empty < 0) {
+        errno = errno == EEXIST ? EWOULDBLOCK : errno;
+        return -1;
+    }
+    fd = open_locked(p->path, 0);
+    if (fd >= 0 && rename(p->path, p->part))
+        fd = give_up(fd);
+    if (fd < 0) {
+        int why = errno;
+        (void)unlink(p->part);
+        errno = why;
+    }
+    (void)give_up(empty);
+    return fd;
 }
 
 bool part_file_go_on(struct part_file *p, const char *path, long long size,
@@ -92,24 +166,17 @@ bool part_file_go_on(struct part_file *p, const char *path, long long size,
 {
     struct stat st;
     bool there;
-    FILE *f;
 
     *p = (struct part_file){0};
     (void)name_it(p, path);
     there = !stat(p->part, &st);
     if ((!there && (!in_place || stat(p->path, &st))) ||
-        !S_ISREG(st.st_mode) || size < 0 || size > st.st_size) {
+        !S_ISREG(st.st_mode) || size < 0 || (!there && size > st.st_size)) {
         errno = EINVAL;
         return opened(p, NULL);
     }
-    if (!there && rename(p->path, p->part))
-        return opened(p, NULL);
-    f = fopen(p->part, "r+");
-    if (!f || (!ftruncate(fileno(f), (off_t)size) &&
-               !fseeko(f, (off_t)size, SEEK_SET)))
-        return opened(p, f);
-    fclose(f);
-    return opened(p, NULL);
+    return opened(p, cut(there ? open_locked(p->part, 0) : make_part(p),
+                         (off_t)size));
 }
 
 /* The new name is lasting when its folder is. */
@@ -129,11 +196,11 @@ bool part_file_end(struct part_file *p)
 {
     bool good = !fflush(p->f) && !ferror(p->f);
 
+    /* Closing ends the lock, so it comes last. */
     if (good && p->part)
-        good = !fsync(fileno(p->f));
+        good = !fsync(fileno(p->f)) && !rename(p->part, p->path) &&
+               sync_folder(p->path);
     good = !fclose(p->f) && good;
-    if (good && p->part)
-        good = !rename(p->part, p->path) && sync_folder(p->path);
     release(p);
     return good;
 }

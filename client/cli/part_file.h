@@ -3,7 +3,10 @@
  * What is written goes to FILE.part, which becomes FILE in the end. So a backup
  * that fails, or is interrupted, leaves the one before as it was; it can go on
  * later. What is no plain file (a pipe, a device) is written to at once; so is
- * a file whose folder takes no other one. */
+ * a file whose folder takes no other one.
+ *
+ * One writes at a time: the part is locked (flock) until it has the file's
+ * name, or is left. A second one gets EWOULDBLOCK and has changed nothing. */
 #ifndef CLIENT_CLI_PART_FILE_H
 #define CLIENT_CLI_PART_FILE_H
 

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <sys/resource.h>
 
+#include "client/cli/part_file.h"
 #include "tests/unit/client/cli/run_cli.h"
 
 static const char *e; /* the endpoints */
@@ -172,6 +173,43 @@ static void a_dump_of_nothing_leaves_the_file_alone(void **state)
     nodes_stop(t);
 }
 
+/* Broken: a dump that is late for its turn would damage the next one's file, or
+ * take away the place where that can go on. */
+static void a_second_dump_to_a_file_is_refused(void **state)
+{
+    struct nodes *t = nodes_start(1);
+    struct part_file first;
+    char cursor[256];
+    struct run *r;
+    FILE *f;
+
+    (void)state;
+    e = t->f.endpoints;
+    EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
+    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
+    assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
+    free(r);
+    assert_true(part_file_new(&first, path));
+    fputs("first", first.f);
+    fflush(first.f);
+    snprintf(dumped, sizeof dumped, "%s.dumped", path);
+    f = fopen(dumped, "w");
+    fprintf(f, "part 2 1 %s\n", cursor);
+    fclose(f);
+    for (unsigned resume = 0; resume < 2; resume++) {
+        r = resume ? RUN("-e", e, "dump", path, "--resume")
+                   : RUN("-e", e, "dump", path);
+        assert_int_equal(r->code, 4);
+        assert_has(r->err, "another dump is being written to");
+        free(r);
+    }
+    assert_true(part_file_end(&first));
+    assert_file("first");
+    assert_int_equal(unlink(dumped), 0);
+    unlink(path);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +218,7 @@ int main(void)
         cmocka_unit_test(a_dump_goes_on_before_what_was_not_written),
         cmocka_unit_test(a_dump_of_nothing_leaves_the_file_alone),
         cmocka_unit_test(a_dump_that_cannot_begin_leaves_the_file_alone),
+        cmocka_unit_test(a_second_dump_to_a_file_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -86,6 +86,33 @@ static void the_old_file_stays_until_the_new_one_is_whole(void **state)
     assert_int_equal(access(f->part, F_OK), -1);
 }
 
+/* Broken: two dumps at once would replace a good file by a mix of both. */
+static void one_writes_at_a_time(void **state)
+{
+    struct fixture *f = *state;
+    struct part_file p, second;
+
+    write_file(f->file, "old");
+    write_file(f->part, "what a longer one has left");
+    for (unsigned way = 0; way < 3; way++) { /* anew; the part; in place */
+        if (way == 1)
+            write_file(f->part, "old");
+        assert_true(way ? part_file_go_on(&p, f->file, 0, way == 2)
+                        : part_file_new(&p, f->file));
+        fputs("fir", p.f);
+        fflush(p.f);
+        assert_false(part_file_new(&second, f->file));
+        assert_int_equal(errno, EWOULDBLOCK);
+        assert_false(part_file_go_on(&second, f->file, 1, true));
+        assert_int_equal(errno, EWOULDBLOCK);
+        part_file_leave(&second);
+        must_read(f->part, "fir");
+        fputs("st", p.f);
+        assert_true(part_file_end(&p));
+        must_read(f->file, "first");
+    }
+}
+
 /* Broken: a dump that an earlier release began could not be resumed. */
 static void what_was_written_in_place_goes_on(void **state)
 {
@@ -96,6 +123,7 @@ static void what_was_written_in_place_goes_on(void **state)
     assert_false(part_file_go_on(&p, f->file, 7, true));
     assert_int_equal(errno, EINVAL);
     must_read(f->file, "abcdef");
+    assert_int_equal(access(f->part, F_OK), -1);
     assert_true(part_file_go_on(&p, f->file, 3, true));
     fputs("!", p.f);
     assert_true(part_file_end(&p));
@@ -177,6 +205,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         T(the_old_file_stays_until_the_new_one_is_whole),
+        T(one_writes_at_a_time),
         T(what_was_written_in_place_goes_on),
         T(without_its_part_a_dump_does_not_go_on),
         T(links_are_followed_and_devices_written_to),
