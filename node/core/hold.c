@@ -46,13 +46,32 @@ static bool stands_at(const struct replica *r, uint64_t version)
            machine_version(&r->machine, index) == version;
 }
 
+static void end(struct shard *s, struct replica *r, uint64_t id)
+{
+    if (r->hold.id != id)
+        return;
+    r->hold.id = 0;
+    shard_mark(s, r);
+}
+
+void hold_read_failed(struct shard *s, const struct read *x)
+{
+    struct backup_ask ask;
+    struct replica *r;
+
+    if (x->op != OP_SCAN || !x->backup ||
+        backup_ask_decode(slice_of(x->key, x->key_size), &ask) != STATUS_OK ||
+        ask.what != BACKUP_HOLD)
+        return;
+    r = shard_find(s, x->group);
+    if (r)
+        end(s, r, ask.view);
+}
+
 static void release(struct shard *s, struct replica *r, const struct request *q,
                     const struct backup_ask *ask, struct effects *fx)
 {
-    if (r->hold.id == ask->view) {
-        r->hold.id = 0;
-        shard_mark(s, r);
-    }
+    end(s, r, ask->view);
     if (!stands_at(r, ask->known) && !PLANTED(HOLD_EXPIRED_UNSEEN))
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_NOT_MET, fx);
     else if (PLANTED(HOLD_UNCONFIRMED))
@@ -82,6 +101,7 @@ bool hold_asked(struct shard *s, struct replica *r, const struct routed *q,
     r->hold.last =
         r->proposals.open.seq - proposals_open_empty(&r->proposals);
     r->hold.until = instant_add(s->now, MS(BACKUP_HOLD_MS));
-    readpath_take(s, r, &read, q->keyspace, 0, r->hold.last, fx);
+    if (!readpath_take(s, r, &read, q->keyspace, 0, r->hold.last, fx))
+        end(s, r, ask.view);
     return true;
 }

@@ -7,13 +7,14 @@
  * If all say so there was a moment at which each view was; else the backup
  * tries again. So holding only makes that likely: no clock is believed, and a
  * HOLD that comes late or twice does no harm. What is not released goes on
- * after BACKUP_HOLD_MS (proto/backup.h). */
+ * after BACKUP_HOLD_MS (proto/backup.h); after a HOLD that fails, at once. */
 #ifndef NODE_CORE_HOLD_H
 #define NODE_CORE_HOLD_H
 
 #include <stdbool.h>
 
 struct effects;
+struct read;
 struct replica;
 struct routed;
 struct shard;
@@ -22,6 +23,9 @@ struct shard;
  * here. False: it is another one. */
 bool hold_asked(struct shard *s, struct replica *r, const struct routed *q,
                 struct effects *fx);
+/* This read ends with another status than OK. If it is a HOLD's, nobody will
+ * release the group: it goes on. */
+void hold_read_failed(struct shard *s, const struct read *x);
 /* Shall nothing be submitted? */
 bool hold_stands(struct shard *s, struct replica *r);
 /* Groups whose time to hold is over go on. */

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "node/core/blocked.h"
+#include "node/core/hold.h"
 #include "node/core/jobs/mover.h"
 #include "node/core/jobs/users.h"
 #include "node/core/replies.h"
@@ -28,6 +29,7 @@ static void refuse(struct shard *s, struct read *x, enum status why,
                    struct effects *fx)
 {
     replies_refuse(s, x->from, x->op, x->group, why, fx);
+    hold_read_failed(s, x);
     s->scans -= x->op == OP_SCAN;
     read_free(&s->read_pool, x);
 }
@@ -130,7 +132,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct look *out)
     return STATUS_OK;
 }
 
-void readpath_take(struct shard *s, struct replica *r, const struct request *q,
+bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
                    uint32_t keyspace, uint16_t slot, uint64_t after,
                    struct effects *fx)
 {
@@ -146,7 +148,7 @@ void readpath_take(struct shard *s, struct replica *r, const struct request *q,
                                         : o->value.size);
     if (!x) {
         replies_refuse(s, q->from, o->op, r->group, STATUS_BUSY, fx);
-        return;
+        return false;
     }
     s->scans += scan;
     if (key)
@@ -172,16 +174,17 @@ void readpath_take(struct shard *s, struct replica *r, const struct request *q,
         (scan && PLANTED(SCAN_UNCONFIRMED))) {
         apply_for_reader(s, r, fx);
         read_store(s, r, x, true, fx);
-        return;
+        return true;
     }
     shard_wake_by(&s->earliest, q->deadline);
     if (PLANTED(READ_JOINS_ROUND) && r->reads.asking.n) {
         x->index = r->committed;
         read_list_add(&r->reads.asking, x);
-        return;
+        return true;
     }
     read_list_add(&r->reads.next, x);
     shard_mark(s, r);
+    return true;
 }
 
 void readpath_confirm(struct shard *s, struct replica *r,
@@ -403,6 +406,8 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
                           .has_value = e->scanned.status == STATUS_OK,
                           .value = e->scanned.page};
 
+    if (reply.status != STATUS_OK)
+        hold_read_failed(s, x);
     switch (reply.status) {
     case STATUS_OK:
         replies_send(s, x->from, OP_SCAN, &reply, fx);

@@ -18,8 +18,8 @@ struct shard;
 
 /* Take a read, a page of a scan or a watch for this group. It waits for the
  * connection's batch `after`, too (sent_last(); 0: none). BUSY if too many
- * wait. Copies. */
-void readpath_take(struct shard *s, struct replica *r, const struct request *q,
+ * wait: then false. Copies. */
+bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
                    uint32_t keyspace, uint16_t slot, uint64_t after,
                    struct effects *fx);
 /* Answer `q` with OK when a round has confirmed that this replica still led

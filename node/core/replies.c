@@ -3,6 +3,7 @@
 
 #include "node/core/evaluation_order.h"
 #include "node/core/evaluations.h"
+#include "node/core/hold.h"
 #include "node/core/jobs/controller.h"
 #include "node/core/jobs/mover.h"
 #include "node/core/jobs/reaper.h"
@@ -141,6 +142,7 @@ void replies_on_read_ended(void *arg, struct read *x, enum status why)
     struct answering *a = arg;
 
     replies_refuse(a->shard, x->from, x->op, x->group, why, a->fx);
+    hold_read_failed(a->shard, x);
     a->shard->scans -= x->op == OP_SCAN;
     read_free(&a->shard->read_pool, x);
 }

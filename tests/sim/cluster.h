@@ -292,6 +292,7 @@ struct cluster {
     unsigned loss, resend, again, delay_max, disk_max, store_max, mail_max,
         stall;
     bool log_reads_fail;
+    bool views_busy;         /* groups have all the views that they may */
     unsigned heals;          /* how often all was well again */
 
     struct {

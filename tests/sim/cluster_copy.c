@@ -156,8 +156,12 @@ void copy_backup(struct cluster *c, struct sim_loop *l, const struct effect *e)
     k->t = &r->open->live;
     k->backup = true;
     k->token = e->scan.token;
-    tell_view(k);
-    add_pages(k);
+    if (c->views_busy) {
+        k->status = STATUS_BUSY;
+    } else {
+        tell_view(k);
+        add_pages(k);
+    }
     cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), copy_done,
                   k);
 }

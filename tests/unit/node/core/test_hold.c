@@ -1,6 +1,8 @@
 /* test_hold.c - groups hold still for a backup, and go on. */
 #include "tests/unit/node/core/asking.h"
 
+#include "node/core/readpath.h"
+#include "node/core/shard_state.h"
 #include "proto/backup.h"
 #include "proto/copy_item.h"
 
@@ -124,6 +126,44 @@ static void a_hold_ends_by_itself_and_says_so(void **state)
     end();
 }
 
+static void is_written_soon(struct sim_node *leader)
+{
+    size_t write = trial_ask(&t, leader, OP_SET, 2);
+
+    trial_run(&t, 200);
+    assert_false(is_pending(write));
+    assert_int_equal(trial_past(&t, write)->status, STATUS_OK);
+}
+
+/* Broken: writes would wait for a backup that has nothing to release, and anew
+ * whenever it asks again. */
+static void a_hold_that_is_refused_holds_nothing(void **state)
+{
+    struct sim_node *leader;
+    size_t write;
+
+    (void)state;
+    start();
+    leader = trial_elect(&t, 1);
+    t.c.views_busy = true;
+    assert_int_equal(ask(leader, BACKUP_HOLD, 7)->status, STATUS_BUSY);
+    is_written_soon(leader);
+    t.c.views_busy = false;
+    leader->loops[0].shard->scans += SCANS_MAX;
+    assert_int_equal(ask(leader, BACKUP_HOLD, 7)->status, STATUS_BUSY);
+    leader->loops[0].shard->scans -= SCANS_MAX;
+    is_written_soon(leader);
+    /* What else is refused does not end a hold. */
+    hold(leader, 8);
+    write = trial_ask(&t, leader, OP_SET, 2);
+    t.c.views_busy = true;
+    assert_int_equal(ask(leader, BACKUP_PIN, 8)->status, STATUS_BUSY);
+    trial_run(&t, 200);
+    assert_true(is_pending(write));
+    trial_wait(&t, 2000, is_answered, &write, "the write");
+    end();
+}
+
 /* Broken: a leader that is cut off vouches for a group that has another one. */
 static void who_is_not_heard_vouches_for_nothing(void **state)
 {
@@ -144,6 +184,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_is_written_until_the_release),
         cmocka_unit_test(a_hold_ends_by_itself_and_says_so),
+        cmocka_unit_test(a_hold_that_is_refused_holds_nothing),
         cmocka_unit_test(who_is_not_heard_vouches_for_nothing),
     };
 
