@@ -20,6 +20,7 @@ struct kept_view {
     uint64_t id;
     uint32_t group;
     unsigned jobs;  /* pages that are being made of it */
+    bool dropped;   /* nobody finds it; it goes when these are made */
     instant until;
 };
 
@@ -110,6 +111,8 @@ static void work(uv_work_t *w)
 
 /* ---- answers ---- */
 
+static void let_go(struct loop *l);
+
 static void answer(struct loop *l, uint64_t token, enum status status,
                    struct slice page)
 {
@@ -132,6 +135,7 @@ static void done(uv_work_t *w, int canceled)
            j->status == STATUS_OK ? slice_of(j->page.data + j->begin,
                                              j->page.size - j->begin)
                                   : slice_of("", 0));
+    let_go(j->l);
     buf_release(&j->page);
     free(j);
 }
@@ -163,7 +167,7 @@ static struct kept_view *find(struct backups *b, uint32_t group, uint64_t id)
 {
     struct kept_view *k = b->first;
 
-    while (k && (k->id != id || k->group != group))
+    while (k && (k->id != id || k->group != group || k->dropped))
         k = k->next;
     return k;
 }
@@ -191,8 +195,8 @@ static struct kept_view *keep(struct backups *b, uint32_t group,
     return k;
 }
 
-/* Those that nobody reads and whose time is over, or whose store is not the
- * group's any more. */
+/* Those that nobody reads and that are dropped, whose time is over, or whose
+ * store is not the group's any more. */
 static void let_go(struct loop *l)
 {
     struct kept_view **at = &l->backups->first;
@@ -200,7 +204,8 @@ static void let_go(struct loop *l)
 
     while (*at) {
         struct kept_view *k = *at;
-        bool gone = stores_find(l, k->group) != store_view_store(k->view);
+        bool gone = k->dropped ||
+                    stores_find(l, k->group) != store_view_store(k->view);
         if (k->jobs || (!gone && !instant_reached(now, k->until))) {
             at = &k->next;
             continue;
@@ -237,7 +242,7 @@ void backups_ask(struct loop *l, const struct effect *e)
     if (k && ask.what == BACKUP_KEEP)
         touch(k);
     else if (k)
-        k->until = (instant){0};
+        k->dropped = true;
     answer(l, e->scan.token,
            k || ask.what == BACKUP_DROP ? STATUS_OK : missing,
            slice_of("", 0));

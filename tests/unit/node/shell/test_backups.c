@@ -41,18 +41,25 @@ static int teardown(void **state)
     return 0;
 }
 
-static enum status ask(struct ask *a, const struct backup_ask *b,
-                       struct slice *value)
+static void encode(const struct backup_ask *b, struct buf *payload)
 {
-    struct buf bytes = {0}, payload = {0};
+    struct buf bytes = {0};
     struct operate_request q = {
         .operation = {.op = OP_BACKUP, .key = slice_str("-")}};
-    struct operate_reply m;
 
     backup_ask_encode(b, &bytes);
     q.operation.value = buf_slice(&bytes);
-    operate_request_encode(&q, &payload);
+    operate_request_encode(&q, payload);
     buf_release(&bytes);
+}
+
+static enum status ask(struct ask *a, const struct backup_ask *b,
+                       struct slice *value)
+{
+    struct buf payload = {0};
+    struct operate_reply m;
+
+    encode(b, &payload);
     ask_one(a, MESSAGE_OPERATE, &payload, MESSAGE_OPERATE_REPLY);
     assert_int_equal(operate_reply_decode(a->payload, &m), STATUS_OK);
     *value = m.reply.value;
@@ -156,6 +163,38 @@ static void views_are_few_and_end(void **state)
     assert_int_equal(about(*state, BACKUP_DROP, v[0].id), STATUS_OK);
 }
 
+/* Broken: a backup that begins again would leave views behind for a minute, and
+ * soon get no more. */
+static void a_view_that_is_dropped_while_it_is_read_ends(void **state)
+{
+    static const enum backup_what both[] = {BACKUP_PAGE, BACKUP_DROP};
+    struct ask *a = *state;
+
+    for (unsigned i = 0; i <= BACKUPS_MAX; i++) {
+        struct backup_ask b = {.group = 1, .view = pin(a).id};
+        struct buf frames = {0};
+        /* In one piece, so that no worker is done between them. */
+        for (unsigned k = 0; k < ARRAY_LEN(both); k++) {
+            struct frame_header h = {.id = ++a->id, .type = MESSAGE_OPERATE,
+                                     .kind = FRAME_REQUEST,
+                                     .remaining = MS(30000)};
+            struct buf payload = {0};
+            struct slice bytes;
+            b.what = both[k];
+            encode(&b, &payload);
+            bytes = buf_slice(&payload);
+            frame_encode(buf_grow(&frames, FRAME_HEADER_SIZE), &h, &bytes, 1);
+            buf_append(&frames, bytes.data, bytes.size);
+            buf_release(&payload);
+        }
+        ask_send_bytes(a, buf_slice(&frames));
+        buf_release(&frames);
+        for (unsigned k = 0; k < ARRAY_LEN(both); k++)
+            assert_true(ask_receive(a));
+        assert_int_equal(about(a, BACKUP_KEEP, b.view), STATUS_NOT_FOUND);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -163,6 +202,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(views_are_few_and_end, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(
+            a_view_that_is_dropped_while_it_is_read_ends, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, start_filled, stop_shared);
