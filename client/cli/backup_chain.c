@@ -33,14 +33,22 @@ static bool is_base(const struct backup_dir *d, const char *path)
 }
 
 /* Where the base is: in the folder in which `d` is, or where it was; there
- * another one may have got its name since. */
+ * another one may have got its name since. A path such as "." does not say in
+ * which folder it is: the file system does. */
 static void find_base(const struct backup_dir *d, char at[PATH_MAX])
 {
     char *own = xstrdup(d->path), *base = xstrdup(d->m.base);
+    const char *name = basename(base);
+    char above[PATH_MAX];
 
-    snprintf(at, PATH_MAX, "%s/%s", dirname(own), basename(base));
-    if (!is_base(d, at) && !access(d->m.base, F_OK))
-        snprintf(at, PATH_MAX, "%s", d->m.base);
+    snprintf(at, PATH_MAX, "%s/%s", dirname(own), name);
+    snprintf(above, sizeof above, "%s/../%s", d->path, name);
+    if (!is_base(d, at)) {
+        if (is_base(d, above))
+            snprintf(at, PATH_MAX, "%s", above);
+        else if (!access(d->m.base, F_OK))
+            snprintf(at, PATH_MAX, "%s", d->m.base);
+    }
     free(own);
     free(base);
 }

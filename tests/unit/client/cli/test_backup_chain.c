@@ -1,4 +1,5 @@
 /* test_backup_chain.c - a backup and those that it needs read as one. */
+#include <limits.h>
 #include <unistd.h>
 
 #include "client/cli/backup_chain.h"
@@ -132,6 +133,7 @@ static void the_base_is_found_and_known(void **state)
 {
     const char *old = path_of(*state, "old"), *other = path_of(*state, "other");
     const char *new = path_of(*state, "new"), *moved = path_of(*state, "moved");
+    char here[PATH_MAX];
     struct backup_chain c;
 
     for (unsigned i = 0; i < KEYS; i++)
@@ -139,6 +141,12 @@ static void the_base_is_found_and_known(void **state)
     make(old, 1, 1, NULL, 0, 0);
     make(new, 2, 1, "/no/such/folder/old", 1, 50);
     assert_model(new, 2); /* it is beside it */
+    assert_non_null(getcwd(here, sizeof here));
+    assert_int_equal(chdir(new), 0);
+    assert_model(".", 2);
+    assert_model("./", 2);
+    assert_model("../new/.", 2);
+    assert_int_equal(chdir(here), 0);
     assert_int_equal(rename(old, moved), 0);
     assert_false(backup_chain_open(&c, new));
     must_say(c.why, "/no/such/folder/old, which is not there");
