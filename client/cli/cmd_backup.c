@@ -92,17 +92,19 @@ static uint64_t wall_ms(void)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-/* The youngest map that any node has: one that was asked alone may not have
- * heard of the last keyspace. */
-static int youngest_map(struct cli *cli, struct survey *s)
-{
-    struct cli all = *cli;
-    struct buf text = {0};
-    int code = survey_map(cli, s);
+/* A backup that is being made. */
+struct making {
+    struct backup_take take;
+    struct buf nodes; /* all that were in the last map, as -e would name them:
+                         those that it does name may die meanwhile */
+};
 
-    if (code || !s->map)
-        return code ? code
-                    : cli_fail(cli, "backup", COAT_NOT_INITIALISED, "");
+/* False: they are the same as before. */
+static bool note_nodes(struct buf *nodes, const struct survey *s)
+{
+    struct buf text = {0};
+    bool other;
+
     for (unsigned i = 0; i < MIN_OF(s->n_nodes, (unsigned)CLI_NODES_MAX); i++) {
         const char *one = s->nodes[i].text;
         if (i)
@@ -110,32 +112,72 @@ static int youngest_map(struct cli *cli, struct survey *s)
         buf_append(&text, one, strlen(one));
     }
     buf_u8(&text, 0);
-    all.endpoints = (const char *)text.data;
+    other = !slice_equal(buf_slice(&text), buf_slice(nodes));
+    buf_release(nodes);
+    *nodes = text;
+    return other;
+}
+
+/* To ask all nodes with; borrows k->nodes. */
+static struct cli to_all(const struct making *k)
+{
+    struct cli all = *k->take.cli;
+
+    all.endpoints = (const char *)k->nodes.data;
+    return all;
+}
+
+static int ask_map(struct cli *cli, struct survey *s)
+{
+    int code = survey_map(cli, s);
+
+    return code || s->map ? code
+                          : cli_fail(cli, "backup", COAT_NOT_INITIALISED, "");
+}
+
+/* The youngest map that any node has: one that was asked alone may not have
+ * heard of the last keyspace. */
+static int youngest_map(struct making *k, struct survey *s)
+{
+    struct cli all = to_all(k);
+    int code = ask_map(&all, s);
+
+    if (code || !note_nodes(&k->nodes, s))
+        return code;
     survey_release(s);
-    code = survey_map(&all, s);
-    buf_release(&text);
-    return code;
+    all = to_all(k);
+    return ask_map(&all, s);
+}
+
+/* Who came through the admin socket has no rights elsewhere. */
+static int keep_users(struct making *k)
+{
+    struct cli all = to_all(k), *cli = k->take.cli;
+
+    return backup_users_take(strncmp(cli->endpoints, "unix:/", 6) ? &all : cli,
+                             &k->take.dir->m);
 }
 
 /* Just after the views were taken: each keyspace that they have records of is
  * known, and one that is not being dropped is whole in them. */
 static int keep_keyspaces(struct backup_take *t)
 {
+    struct making *k = CONTAINER_OF(t, struct making, take);
     struct backup_manifest *m = &t->dir->m;
     struct cli *cli = t->cli;
     struct survey s;
-    int code = youngest_map(cli, &s);
+    int code = youngest_map(k, &s);
 
     if (!code && s.map->access_epoch) {
         /* Then the map again: a rule must not name an id that is given anew. */
-        code = backup_users_take(cli, m);
+        code = keep_users(k);
         survey_release(&s);
         if (!code)
-            code = youngest_map(cli, &s);
+            code = youngest_map(k, &s);
     }
     if (!code && memcmp(m->cluster, s.map->cluster, ID_BYTES) != 0)
         code = cli_error(cli, EXIT_REFUSED, "backup: another cluster answers "
-                         "at %s than before", cli->endpoints);
+                         "at %s than before", to_all(k).endpoints);
     if (!code && m->recovered != s.map->recovered)
         code = cli_error(cli, EXIT_REFUSED, "backup: groups were recovered "
                          "meanwhile: begin again");
@@ -153,14 +195,13 @@ static int keep_keyspaces(struct backup_take *t)
     return code;
 }
 
-static int begin(struct cli *cli, struct backup_manifest *m)
+static int begin(struct making *k, struct backup_manifest *m)
 {
     struct survey s;
-    int code = survey_map(cli, &s);
+    int code = ask_map(k->take.cli, &s);
 
-    if (!code && !s.map)
-        code = cli_fail(cli, "backup", COAT_NOT_INITIALISED, "");
     if (!code) {
+        (void)note_nodes(&k->nodes, &s);
         memcpy(m->cluster, s.map->cluster, ID_BYTES);
         m->recovered = s.map->recovered;
         m->created_ms = wall_ms();
@@ -222,28 +263,27 @@ static void tell_taken(struct cli *cli, const struct backup_take *t)
 }
 
 /* `m` is the manifest as far as it is known. */
-static int write_to(struct cli *cli, const struct backup_args *a,
-                    const struct backup_manifest *m,
-                    const struct backup_manifest *base)
+static int write_to(struct backup_take *t, const struct backup_args *a,
+                    const struct backup_manifest *m)
 {
+    struct cli *cli = t->cli;
     struct backup_dir d;
-    struct backup_take t = {.cli = cli, .dir = &d, .consistent = a->consistent,
-                            .base = base, .rate = a->rate,
-                            .on_views = keep_keyspaces};
     int code = backup_dir_make(&d, a->path)
                    ? 0
                    : cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
 
+    t->dir = &d;
     d.m = *m;
     if (a->consistent)
         d.m.flags |= BACKUP_CONSISTENT;
     if (!code)
-        code = backup_take(&t);
+        code = backup_take(t);
     if (!code && !backup_dir_finish(&d))
         code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
     if (!code)
-        tell_taken(cli, &t);
+        tell_taken(cli, t);
     backup_dir_close(&d);
+    t->dir = NULL;
     return code;
 }
 
@@ -251,15 +291,20 @@ static int make(struct cli *cli, const struct backup_args *a)
 {
     struct backup_manifest m = {0};
     struct backup_chain bases = {0};
-    int code = begin(cli, &m);
+    struct making k = {.take = {.cli = cli, .consistent = a->consistent,
+                                .rate = a->rate, .on_views = keep_keyspaces}};
+    int code = begin(&k, &m);
 
     if (!code && a->base)
         code = open_base(cli, a->base, &bases, &m);
+    if (!code && a->base)
+        k.take.base = &bases.dirs[0].m;
     if (!code)
-        code = write_to(cli, a, &m, a->base ? &bases.dirs[0].m : NULL);
+        code = write_to(&k.take, a, &m);
     else
         backup_manifest_release(&m);
     backup_chain_close(&bases);
+    buf_release(&k.nodes);
     return code;
 }
 

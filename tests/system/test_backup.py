@@ -179,16 +179,20 @@ def lose_leader(c, group):
 
 @test
 def backups_and_restores_outlive_leaders():
-    """Breaks if a backup that lost a leader lacks what that one had, or if a
-    restore cannot go on at the next one."""
+    """Breaks if a backup that lost a leader lacks what that one had, or needs
+    the one node that it was told of; or if a restore cannot go on at the next
+    leader."""
     with Cluster(3, 3) as c:
         hammer = Hammer(c, keys=20_000)
+        ask(c, "role", "add", "shop", "--read", "default/price:")
         hammer.wait()
         path = folder(c)
+        leader = c.nodes[c.wait_leader(1)]
         # Slow, so that it has a leader to lose.
-        child = begin(c, "backup", path, "--rate", "400K")
+        child = begin(c, "backup", path, "--rate", "400K",
+                      "-e", leader.endpoint)
         wait_until(lambda: os.path.exists(path + "/group-1"), 60, "it reads")
-        lose_leader(c, 1)
+        leader.kill()
         expect(child.poll() is None, "it was still at it")
         end(child, "backup")
         ask(c, "backup", "verify", path)
@@ -205,6 +209,7 @@ def backups_and_restores_outlive_leaders():
             end(child, "restore")
             hammer.cluster, hammer.journal = c, path + ".journal"
             hammer.verify()
+            expect("shop" in ask(c, "role", "list"), "the role is back")
     finally:
         remove(path)
         remove(path + ".journal")
