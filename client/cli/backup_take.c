@@ -58,6 +58,7 @@ struct taking {
     uint64_t epoch;     /* of the map that they are of */
     bool all;           /* every slot has its view: they are read */
     bool fresh;         /* ... and on_views() has not heard of these */
+    bool heard;         /* it has of some, since all began */
     uint64_t hold;      /* our number for holding still */
     instant not_before; /* rate, pauses */
     struct progress progress;
@@ -168,7 +169,7 @@ static void count_again(struct taking *x, const struct source *s,
 
 static void all_again(struct taking *x, const char *why)
 {
-    x->all = false;
+    x->all = x->heard = false;
     x->hold++;
     map_fetch_want(x->client);
     for (unsigned i = 0; i < x->n; i++)
@@ -481,11 +482,17 @@ static bool reach(struct taking *x)
 /* Outside of callbacks: it may block. */
 static void tell_views(struct taking *x)
 {
+    int code;
+
     if (!x->all || !x->fresh || x->code)
         return;
+    code = x->t->on_views ? x->t->on_views(x->t, x->heard) : 0;
     x->fresh = false;
-    if (x->t->on_views)
-        x->code = x->t->on_views(x->t);
+    x->heard = true;
+    if (code == BACKUP_TAKE_AGAIN)
+        all_again(x, "keyspaces are dropped all the time");
+    else
+        x->code = code;
     x->over |= x->code != 0;
     step(x);
 }

@@ -4,12 +4,15 @@
  * views together own every slot once they are read page by page, a few groups
  * at a time, so that memory is bounded however much there is. A group whose
  * leader is lost begins again; if the backup is to show one moment of all
- * groups, or a slot has moved meanwhile, all do. Blocking. */
+ * groups, or a slot has moved meanwhile, or on_views() asks for it, all do.
+ * Blocking. */
 #ifndef CLIENT_CLI_BACKUP_TAKE_H
 #define CLIENT_CLI_BACKUP_TAKE_H
 
 #include "client/cli/backup_dir.h"
 #include "client/cli/cli.h"
+
+enum { BACKUP_TAKE_AGAIN = -1 };
 
 struct backup_take {
     struct cli *cli;
@@ -19,9 +22,10 @@ struct backup_take {
     bool consistent;
     uint64_t rate;           /* bytes a second; 0: as fast as may be */
     /* All groups have a view: called when that is so, and whenever one got
-     * another, before these are read. 0, or the exit code with which all ends.
-     * May be NULL. */
-    int (*on_views)(struct backup_take *t);
+     * another, before these are read. `partly`: others may have kept theirs
+     * since the last call. 0; BACKUP_TAKE_AGAIN: all groups begin again; or the
+     * exit code with which all ends. May be NULL. */
+    int (*on_views)(struct backup_take *t, bool partly);
     /* what came of it */
     uint64_t keys, bytes;    /* users' keys; of files */
     unsigned again;          /* times that a group, or all, began again */

@@ -158,9 +158,23 @@ static int keep_users(struct making *k)
                              &k->take.dir->m);
 }
 
+static bool has_all_listed(const struct cluster_map *map,
+                           const struct backup_manifest *m)
+{
+    for (unsigned i = 0; i < m->n_keyspaces; i++) {
+        const struct map_keyspace *k =
+            map_keyspace_find(map, m->keyspaces[i].id);
+        if (!k || k->state != KEYSPACE_ACTIVE)
+            return false;
+    }
+    return true;
+}
+
 /* Just after the views were taken: each keyspace that they have records of is
- * known, and one that is not being dropped is whole in them. */
-static int keep_keyspaces(struct backup_take *t)
+ * known, and one that is not being dropped is whole in them. One list is for
+ * all groups: if a keyspace went between their views, neither it nor a new one
+ * of its name is in all of them. */
+static int keep_keyspaces(struct backup_take *t, bool partly)
 {
     struct making *k = CONTAINER_OF(t, struct making, take);
     struct backup_manifest *m = &t->dir->m;
@@ -181,6 +195,8 @@ static int keep_keyspaces(struct backup_take *t)
     if (!code && m->recovered != s.map->recovered)
         code = cli_error(cli, EXIT_REFUSED, "backup: groups were recovered "
                          "meanwhile: begin again");
+    if (!code && partly && !has_all_listed(s.map, m))
+        code = BACKUP_TAKE_AGAIN;
     if (!code) {
         m->next_keyspace = s.map->next_keyspace;
         m->next_together = s.map->next_together;

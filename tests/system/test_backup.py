@@ -180,11 +180,18 @@ def lose_leader(c, group):
 @test
 def backups_and_restores_outlive_leaders():
     """Breaks if a backup that lost a leader lacks what that one had, or needs
-    the one node that it was told of; or if a restore cannot go on at the next
-    leader."""
+    the one node that it was told of, or has only part of a keyspace that was
+    made anew meanwhile; or if a restore cannot go on at the next leader."""
+    old, new = ([f"{age}-{i}" for i in range(60)] for age in ("old", "new"))
+
+    def make_carts(c, keys):
+        ask(c, "keyspace", "create", "carts")
+        ask(c, "-k", "carts", "mset", *[w for k in keys for w in (k, "v")])
+
     with Cluster(3, 3) as c:
         hammer = Hammer(c, keys=20_000)
         ask(c, "role", "add", "shop", "--read", "default/price:")
+        make_carts(c, old)
         hammer.wait()
         path = folder(c)
         leader = c.nodes[c.wait_leader(1)]
@@ -192,7 +199,11 @@ def backups_and_restores_outlive_leaders():
         child = begin(c, "backup", path, "--rate", "400K",
                       "-e", leader.endpoint)
         wait_until(lambda: os.path.exists(path + "/group-1"), 60, "it reads")
+        child.send_signal(signal.SIGSTOP)
+        ask(c, "keyspace", "drop", "carts")
+        make_carts(c, new)
         leader.kill()
+        child.send_signal(signal.SIGCONT)
         expect(child.poll() is None, "it was still at it")
         end(child, "backup")
         ask(c, "backup", "verify", path)
@@ -210,6 +221,9 @@ def backups_and_restores_outlive_leaders():
             hammer.cluster, hammer.journal = c, path + ".journal"
             hammer.verify()
             expect("shop" in ask(c, "role", "list"), "the role is back")
+            carts = {json.loads(row)["key"] for row in
+                     ask(c, "-k", "carts", "dump", "-").splitlines()}
+            expect(carts in (set(old), set(new)), f"whole: {sorted(carts)}")
     finally:
         remove(path)
         remove(path + ".journal")

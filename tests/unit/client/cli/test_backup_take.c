@@ -56,12 +56,44 @@ static void a_rate_is_kept(void **state)
     backup_dir_close(&d);
 }
 
+static unsigned calls;
+
+static int again_once(struct backup_take *t, bool partly)
+{
+    struct ask a;
+
+    (void)t;
+    assert_false(partly);
+    if (calls++)
+        return 0;
+    ask_open(&a, shared->port);
+    ask_must_set(&a, "later", "v");
+    ask_close(&a);
+    return BACKUP_TAKE_AGAIN;
+}
+
+/* Broken: views would be read that do not fit the list of keyspaces. */
+static void all_begin_again_if_asked(void **state)
+{
+    struct backup_take t = {.on_views = again_once};
+    struct backup_dir d;
+    struct cli cli;
+
+    assert_int_equal(take(&t, &cli, &d, path_of(*state, "a")), 0);
+    assert_int_equal(calls, 2);
+    assert_int_equal(t.keys, RIG_KEYS + 1);
+    backup_dir_close(&d);
+    SAYS(shared, 0, NULL, "del", "later");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(each_key_is_taken_once, scratch_setup,
                                         scratch_teardown),
         cmocka_unit_test_setup_teardown(a_rate_is_kept, scratch_setup,
+                                        scratch_teardown),
+        cmocka_unit_test_setup_teardown(all_begin_again_if_asked, scratch_setup,
                                         scratch_teardown),
     };
 
