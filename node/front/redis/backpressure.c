@@ -9,6 +9,8 @@ enum {
     USUAL_FIRST = 128 << 10,
     TOLD_FIRST = 512 << 10,
     TOLD_LARGE = 16 << 10, /* REDIS_CMDS_MAX of them fill a session */
+    TOLD_SMALL = 1 << 10,
+    SMALL_HOLD_BYTES = 24 << 20,
     FETCHING_MAX = 16,    /* on workers, for one client */
     TAKEN_MAX = 32 << 20, /* waits for one client, with what comes */
     GARBLED_TICKS = 10 * REDIS_TICKS,
@@ -94,11 +96,18 @@ void redis_count_write(struct redis_cmd *cmd)
     cmd->client->telling += cmd->tells;
 }
 
+/* Where replies are small the commands may be the larger part, of which a
+ * client that sends all before it reads can have only so much waiting. */
+static size_t room_to_tell(const struct redis_client *c)
+{
+    return c->told < TOLD_SMALL ? SMALL_HOLD_BYTES : REDIS_HOLD_BYTES;
+}
+
 static bool is_shut(const struct redis_client *c)
 {
     size_t pending = conn_pending(c->conn);
 
-    return pending >= REDIS_HOLD_BYTES ||
+    return pending >= room_to_tell(c) ||
            (pending &&
             room_is_short(conn_set_pending(c->door->l->conns), pending));
 }
@@ -129,7 +138,7 @@ struct redis_cmd *redis_first_without_room(const struct redis_client *c)
 
     TAILQ_FOREACH(cmd, &c->cmds, next) {
         if (cmd->is_retrying &&
-            (shut || before >= REDIS_HOLD_BYTES || !fits(cmd, cmd->dropped)))
+            (shut || before >= room_to_tell(c) || !fits(cmd, cmd->dropped)))
             return cmd;
         if (cmd->done) {
             before += cmd->reply.size;

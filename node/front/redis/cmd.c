@@ -333,8 +333,7 @@ static bool is_write(const struct redis_cmd *cmd, enum op op)
 
 /* A write may have to wait for its database, for what was given up, and for
  * its client. */
-static enum status may_write(const struct redis_cmd *cmd,
-                             const struct operation *o)
+static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
 {
     struct redis_client *c = cmd->client;
     enum status st = redis_database_ready(c, cmd->database);
@@ -342,8 +341,10 @@ static enum status may_write(const struct redis_cmd *cmd,
     if (st == STATUS_OK && c->door->given_ups[cmd->database].count &&
         redis_settle_first(c, cmd->database, o))
         st = STATUS_UNAVAILABLE;
-    if (st == STATUS_OK && cmd->tells && !redis_has_room_to_tell(cmd))
+    if (st == STATUS_OK && cmd->tells && !redis_has_room_to_tell(cmd)) {
         st = STATUS_BUSY;
+        cmd->hurried = false; /* it has not waited for a group */
+    }
     return st;
 }
 

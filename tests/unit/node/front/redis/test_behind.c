@@ -125,6 +125,7 @@ static void begin(uint32_t keys)
     w.door.retry.data = w.client.door = &w.door;
     w.door.l = &w.loop;
     w.door.round = 1;
+    w.client.told = 4096;
     TAILQ_INIT(&w.door.retrying);
     TAILQ_INIT(&w.client.cmds);
     w.head.done = true;
@@ -287,6 +288,8 @@ static void no_pop_leaves_while_its_client_is_full(void **state)
     w.pending++;
     assert_false(redis_has_room_to_tell(&w.cmds[0]));
     assert_true(redis_has_room_to_tell(&w.cmds[1]));
+    w.client.told = 40; /* the commands may be the larger part */
+    assert_true(redis_has_room_to_tell(&w.cmds[0]));
     end();
 }
 

@@ -1,6 +1,7 @@
 /* test_block.c - commands that block, over the loops of one node. */
 #include "tests/unit/node/front/redis/listening.h"
 
+#include <signal.h>
 #include <sys/socket.h>
 
 static int open_blocked(int other, const char *lines, unsigned clients)
@@ -97,9 +98,11 @@ static void no_further_key_is_tried_for_who_has_gone(void **state UNUSED)
     talk(fd, "rpush h job\r\n", ":1\r\n");
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
         int gone = talk_open();
+        assert_int_equal(kill(redis_daemon->pid, SIGSTOP), 0);
         assert_int_equal(send(gone, lines[i], strlen(lines[i]), MSG_MORE),
                          strlen(lines[i]));
         shutdown(gone, SHUT_WR);
+        assert_int_equal(kill(redis_daemon->pid, SIGCONT), 0);
         talk_expect_end(gone);
         close(gone);
     }
