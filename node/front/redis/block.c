@@ -494,8 +494,12 @@ static void go_on(struct redis_block *b)
 void redis_block_turn(struct redis *d)
 {
     struct redis_block *b;
+    unsigned left = 0;
 
-    while ((b = TAILQ_FIRST(&d->blocks))) {
+    /* Who is refused at once is in line again: that is for the next turn. */
+    TAILQ_FOREACH(b, &d->blocks, in_line)
+        left++;
+    while (left-- && (b = TAILQ_FIRST(&d->blocks))) {
         TAILQ_REMOVE(&d->blocks, b, in_line);
         b->is_in_line = false;
         if (b->phase == PHASE_WAITING)

@@ -237,6 +237,7 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     uint32_t generation = cmd->generation;
     struct operation_reply failed = {.status = cmd->refused};
     bool forsaken = redis_block_is_forsaken(c);
+    bool rest = !n || cmd->issued < cmd->n_parts; /* else answers see to it */
     struct buf room = {0};
 
     redis_retry_ends(cmd);
@@ -265,7 +266,7 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     free(parts);
     buf_release(&room);
     /* The rest of it, before what is behind it begins. */
-    if (cmd->generation == generation && cmd->part_of && !cmd->done)
+    if (rest && cmd->generation == generation && cmd->part_of && !cmd->done)
         redis_issue(cmd);
     redis_resume(c);
 }

@@ -366,6 +366,41 @@ static void no_pop_is_sent_again_for_who_has_gone(void **state)
     end();
 }
 
+static bool bear(struct redis_cmd *cmd UNUSED, uint32_t part UNUSED,
+                 const struct operation_reply *r UNUSED)
+{
+    return true;
+}
+
+static void wait_on(struct redis_cmd *cmd UNUSED, enum redis_more *more)
+{
+    *more = REDIS_HELD;
+}
+
+/* Broken: a blocking command whose try ends within a retry, and that waits on,
+ * is sent once more: a pop for who has gone, or an error for who has not. */
+static void who_goes_back_to_waiting_is_not_sent_again(void **state)
+{
+    struct redis_cmd *pop = &w.cmds[CMDS - 1];
+
+    (void)state;
+    begin(1);
+    for (; w.n_answered < CMDS - 1; w.n_answered++)
+        redis_result(&w.cmds[w.n_answered], 0, execute(&w.asked[w.n_answered]));
+    w.n_answered++;
+    w.client.count = CMDS + 1;
+    w.client.block = (struct redis_block *)pop; /* only that it has one */
+    pop->part_of = set_of;
+    pop->gather = bear;
+    pop->whole = wait_on;
+    redis_result(pop, 0, &(struct operation_reply){.status = STATUS_TIMEOUT});
+    w.client.ending = true;
+    ask_again();
+    assert_false(pop->is_retrying);
+    assert_int_equal(w.n_asked, CMDS);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -375,6 +410,7 @@ int main(void)
         cmocka_unit_test(no_pop_leaves_while_its_client_is_full),
         cmocka_unit_test(a_read_that_a_write_waits_for_is_not_held),
         cmocka_unit_test(no_pop_is_sent_again_for_who_has_gone),
+        cmocka_unit_test(who_goes_back_to_waiting_is_not_sent_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
