@@ -11,7 +11,7 @@ enum { TICK = 10, CHECK_EVERY = 10, QUICK_MAX = 3, DELAY_UNSENT = 10 };
 
 void engine_wake(struct coat_client *c)
 {
-    if (c->ticking)
+    if (c->ticking || c->closing) /* then the timer carries out the end */
         return;
     c->ticking = true;
     /* At once: the first request shall not wait for its connection to begin. */

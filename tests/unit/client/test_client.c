@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include "client/engine.h"
 #include "tests/unit/client/fixture.h"
 
 /* Broken: the caller would learn of a mistake only over the network. */
@@ -306,6 +307,25 @@ static void without_memory_the_library_says_so(void **state)
     close(pipes[0]);
 }
 
+/* Broken: the tick would take the timer from the end, and on_close never
+ * come. */
+static void closing_goes_on_when_a_connection_fails_meanwhile(void **state)
+{
+    struct fixture *t = begin(1);
+    bool closed = false;
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    while (t->c->ticking)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    coat_client_close(t->c, mark, &closed);
+    map_fetch_hurry(t->c); /* as a dialer that fails in this turn does */
+    assert_false(t->c->ticking);
+    run_until(&t->loop, &closed);
+    t->c = NULL;
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -320,6 +340,7 @@ int main(void)
         cmocka_unit_test(a_forked_child_is_refused),
         cmocka_unit_test(wrong_options_give_no_client),
         cmocka_unit_test(without_memory_the_library_says_so),
+        cmocka_unit_test(closing_goes_on_when_a_connection_fails_meanwhile),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
