@@ -174,6 +174,7 @@ enum coat_status coat_mdelete_wait(struct coat_session *session,
  * before the function returns.
  *
  *   COAT_TIMEOUT          no node has answered
+ *   COAT_UNAUTHENTICATED  the login is missing or wrong
  *   COAT_NOT_INITIALISED  the cluster has not been initialised */
 typedef void coat_on_keyspace(const char *name,
                               const struct coat_keyspace *keyspace,

@@ -70,6 +70,13 @@ struct map_fetch {
     struct peer *turn;       /* asked last */
 };
 
+/* Why nobody would give us a map, the last time that it was so. */
+struct denial {
+    uint64_t failure; /* its number among the client's; 0: never */
+    enum status status;
+    char text[COAT_ERROR_MAX];
+};
+
 struct coat_client {
     uv_loop_t *loop;
     struct settings settings;
@@ -104,7 +111,7 @@ struct coat_client {
     unsigned watches;     /* of one group each */
     struct coat_counters counters;
     char trouble[COAT_ERROR_MAX]; /* the last failure to reach a node */
-    char denied[COAT_ERROR_MAX];  /* why nobody will give us a map */
+    struct denial denial;
     const char *why;              /* ... the last submission was refused */
 
     struct flow *flows, *flows_at; /* scans and watches; flow.h */
@@ -259,6 +266,9 @@ void peers_let_go(struct coat_client *c);
 void map_fetch_failed(struct coat_client *c, const struct outcome *o);
 /* Nobody will give us one, for this reason: who waits for it is told. */
 void map_fetch_denied(struct coat_client *c, const struct outcome *o);
+/* Was that so since failure number `since`? Then c->denial says why. What was
+ * before may have been mended. */
+bool map_fetch_is_denied(const struct coat_client *c, uint64_t since);
 /* From now on all goes to the keyspace of this name ("": the default one).
  * Nothing may be outstanding. */
 void map_fetch_keyspace(struct coat_client *c, const char *name);

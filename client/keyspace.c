@@ -83,20 +83,26 @@ static void tell(const struct map_keyspace *k, coat_on_keyspace *on_keyspace,
 static enum coat_status fetch_map(struct coat_session *s)
 {
     struct coat_client *c = session_client(s);
-    uint64_t fetches, end;
+    uint64_t fetches, born, end;
 
     session_begin(s);
     if (session_is_parents(s))
         return COAT_CLOSED;
     fetches = c->counters.map_fetches;
+    born = c->failures;
     end = uv_now(c->loop) + c->settings.timeout.ms;
     map_fetch_want(c);
-    while (c->counters.map_fetches == fetches && uv_now(c->loop) < end)
+    while (c->counters.map_fetches == fetches &&
+           !map_fetch_is_denied(c, born) && uv_now(c->loop) < end)
         session_turn(s);
     if (c->counters.map_fetches != fetches && c->routes.map)
         return COAT_OK;
-    session_say(s, c->denied[0] ? c->denied : c->trouble);
-    return c->denied[0] ? COAT_NOT_INITIALISED : COAT_TIMEOUT;
+    if (map_fetch_is_denied(c, born)) {
+        session_say(s, c->denial.text);
+        return (enum coat_status)c->denial.status;
+    }
+    session_say(s, c->trouble);
+    return COAT_TIMEOUT;
 }
 
 enum coat_status coat_keyspaces_wait(struct coat_session *session,

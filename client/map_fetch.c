@@ -200,10 +200,13 @@ static void routed(struct coat_client *c)
 void map_fetch_denied(struct coat_client *c, const struct outcome *o)
 {
     struct request_list *list = &c->unrouted;
+    struct denial *d = &c->denial;
     struct slice why = o->status == STATUS_UNAUTHENTICATED ? o->detail
                                                            : slice_of("", 0);
 
-    snprintf(c->denied, sizeof c->denied, "%s%s%.*s", status_text(o->status),
+    d->failure = ++c->failures;
+    d->status = o->status;
+    snprintf(d->text, sizeof d->text, "%s%s%.*s", status_text(o->status),
              why.size ? ": " : "", (int)MIN_OF(why.size, (size_t)200),
              why.size ? (const char *)why.data : "");
     /* Waiting does not help: say so. Only those here now: a callback may ask
@@ -212,9 +215,13 @@ void map_fetch_denied(struct coat_client *c, const struct outcome *o)
         engine_finish(c, list->first, o);
 }
 
+bool map_fetch_is_denied(const struct coat_client *c, uint64_t since)
+{
+    return c->denial.failure > since;
+}
+
 void map_fetch_failed(struct coat_client *c, const struct outcome *o)
 {
-    c->denied[0] = 0;
     engine_finish(c, c->map_fetch.pending, o);
     map_fetch_want(c);
     if (o->status == STATUS_NOT_INITIALISED ||

@@ -363,13 +363,14 @@ static bool has_map(struct coat_scan *s)
 
     if (c->routes.map)
         return true;
-    map_fetch_want(c);
-    if (c->denied[0])
-        fail(s, STATUS_NOT_INITIALISED, c->denied);
+    if (map_fetch_is_denied(c, s->flow.born))
+        fail(s, c->denial.status, c->denial.text);
     else if (reach_is_hopeless(c, s->flow.born))
         fail(s, STATUS_CONNECTION, c->trouble);
     else if (instant_reached(engine_now(c), s->deadline))
         fail(s, STATUS_TIMEOUT, c->trouble);
+    else
+        map_fetch_want(c);
     return false;
 }
 

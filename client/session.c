@@ -65,15 +65,15 @@ struct coat_session *coat_connect(const struct coat_options *options,
         return NULL;
     c = s->client;
     end = uv_now(&s->loop) + c->settings.timeout.ms;
-    while (!c->routes.map && !c->denied[0] && !reach_is_hopeless(c, 0) &&
-           uv_now(&s->loop) < end)
+    while (!c->routes.map && !map_fetch_is_denied(c, 0) &&
+           !reach_is_hopeless(c, 0) && uv_now(&s->loop) < end)
         uv_run(&s->loop, UV_RUN_ONCE);
     if (c->routes.map)
         return s;
     snprintf(error, error_size, "%s",
-             c->denied[0]    ? c->denied
-             : c->trouble[0] ? c->trouble
-                             : "no endpoint answered in time");
+             map_fetch_is_denied(c, 0) ? c->denial.text
+             : c->trouble[0]           ? c->trouble
+                                       : "no endpoint answered in time");
     coat_disconnect(s);
     return NULL;
 }

@@ -53,13 +53,14 @@ bool watch_has_map(struct coat_watch *w)
 
     if (c->routes.map && !needs_newer(w))
         return true;
-    map_fetch_want(c);
-    if (c->denied[0])
-        watch_fail(w, STATUS_NOT_INITIALISED, c->denied);
+    if (map_fetch_is_denied(c, w->flow.born))
+        watch_fail(w, c->denial.status, c->denial.text);
     else if (reach_is_hopeless(c, w->flow.born))
         watch_fail(w, STATUS_CONNECTION, c->trouble);
     else if (instant_reached(engine_now(c), w->deadline))
         watch_fail(w, STATUS_TIMEOUT, c->trouble);
+    else
+        map_fetch_want(c);
     return false;
 }
 

@@ -203,6 +203,8 @@ static void on_map(struct fake_node *n, struct conn *c,
     assert_int_equal(map_request_decode(payload, &in), STATUS_OK);
     if (n->not_initialised) {
         m.status = STATUS_NOT_INITIALISED;
+    } else if (n->wants_login) {
+        m.status = STATUS_UNAUTHENTICATED;
     } else {
         for (unsigned i = 0; i < told->n_groups; i++)
             leaders[m.n_leaders++] = (struct group_leader){

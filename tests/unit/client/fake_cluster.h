@@ -50,6 +50,7 @@ struct fake_node {
     bool hint_none;      /* NOT_LEADER without a hint */
     bool map_silent;     /* does not answer map requests */
     bool not_initialised;
+    bool wants_login;    /* gives no map: UNAUTHENTICATED */
     unsigned crowded;    /* connections still to be refused with BUSY */
     unsigned requests;   /* get, set, delete received */
     unsigned answers;    /* to so many of them, then to none; 0: to all */

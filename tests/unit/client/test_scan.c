@@ -438,6 +438,20 @@ static void slots_that_move_meanwhile_hide_no_key(void **state)
     }
 }
 
+/* Broken: a program would wait for `cluster init`, not ask for a password. */
+static void a_missing_login_is_called_so(void **state)
+{
+    struct fixture *t = begin(1);
+    struct seen *s;
+
+    (void)state;
+    t->f.nodes[0].wants_login = true;
+    s = run(t, NULL);
+    assert_int_equal(s->status, COAT_UNAUTHENTICATED);
+    free(s);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -456,6 +470,7 @@ int main(void)
         cmocka_unit_test(keys_that_live_together_have_any_tag),
         cmocka_unit_test(a_keyspace_that_was_made_anew_is_found),
         cmocka_unit_test(slots_that_move_meanwhile_hide_no_key),
+        cmocka_unit_test(a_missing_login_is_called_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

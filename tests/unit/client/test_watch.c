@@ -381,6 +381,49 @@ static void a_keyspace_that_was_made_anew_is_watched(void **state)
     stop(t);
 }
 
+/* Broken: who started before `cluster init` could never watch a key of a
+ * keyspace that is younger than his map. */
+static void a_map_that_was_denied_before_does_not_end_it(void **state)
+{
+    struct fixture *t = begin(1);
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct seen *s = calloc(1, sizeof *s);
+
+    (void)state;
+    t->f.nodes[0].not_initialised = true;
+    assert_int_equal(set(t, "k", "v").status, COAT_NOT_INITIALISED);
+    t->f.nodes[0].not_initialised = false;
+    while (!t->c->routes.map)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    fake_together(&t->f, "db1");
+    o.keyspace = "db1";
+    o.key = COAT_STR("k007");
+    assert_int_equal(coat_watch_start(t->c, &o, on_event, on_end, s, &s->watch),
+                     COAT_OK);
+    while (!s->ready && !s->done)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_false(s->done);
+    coat_watch_stop(s->watch);
+    free(s);
+    stop(t);
+}
+
+/* Broken: a program would wait for `cluster init`, not ask for a password. */
+static void a_missing_login_is_called_so(void **state)
+{
+    struct fixture *t = begin(1);
+    struct seen *s = calloc(1, sizeof *s);
+
+    (void)state;
+    t->f.nodes[0].wants_login = true;
+    assert_int_equal(coat_watch_start(t->c, NULL, on_event, on_end, s, NULL),
+                     COAT_OK);
+    run_until(&t->loop, &s->done);
+    assert_int_equal(s->status, COAT_UNAUTHENTICATED);
+    free(s);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -396,6 +439,8 @@ int main(void)
         cmocka_unit_test(closing_the_client_ends_it),
         cmocka_unit_test(a_key_that_lives_with_others_is_watched_where_it_is),
         cmocka_unit_test(a_keyspace_that_was_made_anew_is_watched),
+        cmocka_unit_test(a_map_that_was_denied_before_does_not_end_it),
+        cmocka_unit_test(a_missing_login_is_called_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
