@@ -55,6 +55,7 @@ struct peer {
     uint64_t failed; /* which failure of the client's was its last one, since
                         it was heard of; 0: none */
     bool stranger;   /* ... because it is no node of Coatcheck */
+    bool in_vain;    /* asked for the map in this round */
     /* NULL: not opened. Behind the options' connections_per_node are those that
      * only carry watches. */
     struct link **links;
@@ -62,7 +63,14 @@ struct peer {
     struct dial_line line; /* of their handshakes */
 };
 
+/* The questions for the map since one was given or denied. */
+struct map_round {
+    bool blank;       /* a node has said that it has no cluster ... */
+    instant blank_at; /* ... first at this time */
+};
+
 struct map_fetch {
+    struct map_round round;
     bool wanted;
     struct request *pending; /* asked, not answered */
     instant next_at;         /* not before */

@@ -4,7 +4,10 @@
  * failed lately last; one that has to be dialled first gets a little time
  * before the next one is tried as well.
  * Questions that follow each other closely are spread by growing, random
- * pauses: many clients learn of one failure at the same time. */
+ * pauses: many clients learn of one failure at the same time.
+ *
+ * What one node says may be true of it alone: it may have been made blank. So
+ * there is no cluster only when a ROUND of all nodes has brought no map. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,6 +72,51 @@ void map_fetch_up(struct coat_client *c, struct link *l)
         ask(c, l);
 }
 
+/* ---- rounds ---- */
+
+static void round_end(struct coat_client *c)
+{
+    c->map_fetch.round = (struct map_round){0};
+    for (struct peer *p = c->peers; p; p = p->next)
+        p->in_vain = false;
+}
+
+/* Was each node asked in vain, or could not be reached? */
+static bool round_is_over(const struct coat_client *c)
+{
+    for (const struct peer *p = c->peers; p; p = p->next)
+        if ((p->endpoint || p->in_map) && !p->in_vain &&
+            (!p->failed || peer_up_link(p)))
+            return false;
+    return true;
+}
+
+/* `p` gave no map. If it is news the round goes on without a pause. */
+static void round_note(struct coat_client *c, struct peer *p)
+{
+    bool news = !p->in_vain;
+
+    p->in_vain = true;
+    if (news && c->map_fetch.round.blank && !round_is_over(c))
+        c->map_fetch.next_at = engine_now(c);
+}
+
+/* Is there no cluster? Nodes that hang get half the time of a request: who
+ * waits for the first map shall hear this, not of a time-out. */
+static void round_look_blank(struct coat_client *c)
+{
+    const struct outcome o = {.status = STATUS_NOT_INITIALISED};
+    const struct map_round *round = &c->map_fetch.round;
+    duration waited = instant_since(engine_now(c), round->blank_at);
+
+    if (round->blank &&
+        (round_is_over(c) ||
+         (!c->routes.map && waited.ms >= c->settings.timeout.ms / 2)))
+        map_fetch_denied(c, &o);
+}
+
+/* ---- whom to ask ---- */
+
 /* The peer behind `p` in turn. */
 static struct peer *next_peer(struct coat_client *c, struct peer *p)
 {
@@ -101,7 +149,8 @@ void map_fetch_tick(struct coat_client *c)
     struct peer *p;
     struct link *l;
 
-    if (!f->wanted || f->pending ||
+    round_look_blank(c);
+    if (!f->wanted || f->pending || c->closing ||
         !instant_reached(engine_now(c), f->next_at))
         return;
     p = choose(c);
@@ -204,6 +253,7 @@ void map_fetch_denied(struct coat_client *c, const struct outcome *o)
     struct slice why = o->status == STATUS_UNAUTHENTICATED ? o->detail
                                                            : slice_of("", 0);
 
+    round_end(c);
     d->failure = ++c->failures;
     d->status = o->status;
     snprintf(d->text, sizeof d->text, "%s%s%.*s", status_text(o->status),
@@ -222,11 +272,23 @@ bool map_fetch_is_denied(const struct coat_client *c, uint64_t since)
 
 void map_fetch_failed(struct coat_client *c, const struct outcome *o)
 {
-    engine_finish(c, c->map_fetch.pending, o);
+    struct map_fetch *f = &c->map_fetch;
+    struct peer *p = f->pending->link->peer;
+
+    engine_finish(c, f->pending, o);
     map_fetch_want(c);
-    if (o->status == STATUS_NOT_INITIALISED ||
-        o->status == STATUS_UNAUTHENTICATED)
+    if (o->status == STATUS_UNAUTHENTICATED) {
         map_fetch_denied(c, o);
+        return;
+    }
+    if (o->status == STATUS_NOT_INITIALISED) {
+        snprintf(c->trouble, sizeof c->trouble, "%.120s: %s", p->text,
+                 status_text(o->status));
+        if (!f->round.blank)
+            f->round.blank_at = engine_now(c);
+        f->round.blank = true;
+    }
+    round_note(c, p); /* the next tick looks at the round */
 }
 
 static void take_reply(struct coat_client *c, const struct map_reply *m)
@@ -234,6 +296,7 @@ static void take_reply(struct coat_client *c, const struct map_reply *m)
     struct cluster_map *map;
 
     c->counters.map_fetches++;
+    round_end(c);
     if (m->map.size && !map_decode(m->map, &map) &&
         routes_set_map(&c->routes, map))
         follow_map(c);

@@ -157,6 +157,41 @@ static void a_silent_node_does_not_keep_the_map_away(void **state)
     stop(t);
 }
 
+static struct fixture *begin_patient(void)
+{
+    struct coat_options o = COAT_OPTIONS;
+
+    o.timeout = 60000;
+    return begin_with(3, o);
+}
+
+/* Broken: while a node is replaced no new client that names it gets in. */
+static void a_blank_node_does_not_keep_the_map_away(void **state)
+{
+    (void)state;
+    for (unsigned good = 0; good < 3; good++) {
+        struct fixture *t = begin_patient();
+        for (unsigned i = 0; i < 3; i++)
+            t->f.nodes[i].not_initialised = i != good;
+        assert_int_equal(set(t, "k", "v").status, COAT_OK);
+        stop(t);
+    }
+}
+
+/* Broken: who has forgotten `cluster init` would read of a time-out. */
+static void blank_nodes_are_believed_if_no_other_answers(void **state)
+{
+    struct fixture *t = begin_patient();
+
+    (void)state;
+    t->f.nodes[0].not_initialised = true;
+    t->f.nodes[1].map_silent = true;
+    fake_stop(&t->f.nodes[2]);
+    assert_int_equal(set(t, "k", "v").status, COAT_NOT_INITIALISED);
+    assert_true(t->f.nodes[0].map_requests < 10); /* it did not wait long */
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +200,8 @@ int main(void)
         cmocka_unit_test(nodes_of_a_newer_map_are_used),
         cmocka_unit_test(a_node_that_has_left_is_let_go),
         cmocka_unit_test(a_silent_node_does_not_keep_the_map_away),
+        cmocka_unit_test(a_blank_node_does_not_keep_the_map_away),
+        cmocka_unit_test(blank_nodes_are_believed_if_no_other_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
