@@ -20,6 +20,8 @@
  *    deleted meanwhile is found as it was at some moment of the scan, or not at
  *    all: a scan is read page by page, not as one snapshot. Each page includes
  *    every write that had ended before it was asked for (unless COAT_STALE).
+ *    With COAT_STALE keys may be missing whose slots go to another group
+ *    meanwhile, or have gone and a replica does not know yet.
  *  - Memory is bounded: two pages for each group, however large the range is.
  *
  * A WATCH delivers changes of keys as they happen:

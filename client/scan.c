@@ -16,6 +16,8 @@ enum {
     ANEW_MS = 50,          /* slots on their way are nobody's for a moment */
     IN_VAIN_MAX = 400,
     MISPLACED_MAX = 20,
+    STALE_ANEW_MAX = 2,
+    STALE_MAP_MS = 2000,   /* a node that is silent, and the next one */
 };
 
 /* ---- options ---- */
@@ -198,13 +200,13 @@ static bool is_waiting(const struct source *x)
     return !x->has_entry && !(x->done && !x->has_next);
 }
 
-/* A page says which slots its group had. Where a tag is the node finds out, and
- * replicas that lag may differ for long. */
+/* A page says which slots its group had. Where a tag is the node finds out.
+ * Replicas that lag may differ for long: a stale scan does not insist. */
 static void look_at_owners(struct source *x, uint64_t owns)
 {
     struct coat_scan *s = x->scan;
 
-    if (s->tag.size || s->flags & SCAN_STALE)
+    if (s->tag.size || s->stale_anew >= STALE_ANEW_MAX)
         return;
     s->n_told += !x->owner.told;
     scan_cover_page(&s->cover, &x->owner, owns);
@@ -355,6 +357,21 @@ static void begin_anew(struct coat_scan *s)
     s->counted = 0;
     s->anew_at = instant_add(engine_now(c), MS(ANEW_MS));
     map_fetch_want(c);
+    if (!(s->flags & SCAN_STALE))
+        return;
+    s->stale_anew++;
+    s->fetches = c->counters.map_fetches + 1;
+    s->deadline = instant_add(engine_now(c), MS(STALE_MAP_MS));
+}
+
+/* A stale scan has few tries: each waits for the map, if that comes soon. */
+static bool is_due(const struct coat_scan *s)
+{
+    const struct coat_client *c = s->flow.client;
+
+    return instant_reached(engine_now(c), s->anew_at) &&
+           (c->counters.map_fetches >= s->fetches ||
+            instant_reached(engine_now(c), s->deadline));
 }
 
 static bool has_map(struct coat_scan *s)
@@ -482,8 +499,7 @@ static void on_tick(struct flow *flow)
 {
     struct coat_scan *s = CONTAINER_OF(flow, struct coat_scan, flow);
 
-    if (!s->sources && !s->failed &&
-        instant_reached(engine_now(flow->client), s->anew_at) && has_map(s))
+    if (!s->sources && !s->failed && is_due(s) && has_map(s))
         open_sources(s);
     for (unsigned i = 0; i < s->n_sources; i++)
         if (s->sources[i].busy)

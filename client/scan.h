@@ -6,7 +6,8 @@
  *
  * Slots may go from group to group meanwhile. So all pages have to be of one
  * division of the slots (scan_cover.h); else the scan begins anew behind the
- * last key that was handed out. Stale ones take what they get.
+ * last key that was handed out. Stale ones do so twice at most, then they take
+ * what they get.
  *
  *   scan.c        pages asked for, merged, handed out; cursors
  *   scan_tools.c  counting, deleting, waiting */
@@ -59,6 +60,8 @@ struct coat_scan {
     bool moved;             /* some slots have moved: begin anew ... */
     instant anew_at;        /* ... not before this */
     unsigned in_vain;       /* so often in a row was some slot nobody's */
+    unsigned stale_anew;    /* so often a stale one has begun anew ... */
+    uint64_t fetches;       /* ... and waits until so many maps have come */
     unsigned misplaced;     /* so often a node did not know a group */
     struct merge merge;
     bool taken;             /* the top was handed out and has to move on */

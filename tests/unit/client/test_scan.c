@@ -452,6 +452,61 @@ static void a_missing_login_is_called_so(void **state)
     stop(t);
 }
 
+static struct seen *run_stale(struct fixture *t)
+{
+    struct coat_scan_options o = COAT_SCAN_OPTIONS;
+
+    o.consistency = COAT_STALE;
+    return run(t, &o);
+}
+
+/* The client's map has no slots in the last group, which has some by now. */
+static struct fixture *begin_behind(void)
+{
+    struct fixture *t = begin_filled();
+    struct cluster_map *now = t->f.map, *old = map_copy(now);
+    struct seen *s;
+
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
+        if (old->owner[i] == old->groups[old->n_groups - 1].id)
+            old->owner[i] = old->groups[1].id;
+    t->f.map = old;
+    s = run_stale(t);
+    check(s, 0, KEYS, false);
+    free(s);
+    map_free(old);
+    t->f.map = now;
+    now->epoch++;
+    return t;
+}
+
+/* Broken: a service that only scans would never see a new group's keys. */
+static void a_stale_scan_finds_a_group_that_its_map_does_not(void **state)
+{
+    struct fixture *t = begin_behind();
+    struct seen *s = run_stale(t);
+
+    (void)state;
+    check(s, 0, KEYS, false);
+    free(s);
+    stop(t);
+}
+
+/* Broken: what is to work while much is down would wait for a better map. */
+static void a_stale_scan_takes_what_it_gets_in_the_end(void **state)
+{
+    struct fixture *t = begin_behind();
+    struct seen *s;
+
+    (void)state;
+    t->f.map->epoch--; /* no node has a newer one */
+    s = run_stale(t);
+    assert_int_equal(s->status, COAT_OK);
+    assert_in_range(s->n, 1, KEYS - 1);
+    free(s);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -471,6 +526,8 @@ int main(void)
         cmocka_unit_test(a_keyspace_that_was_made_anew_is_found),
         cmocka_unit_test(slots_that_move_meanwhile_hide_no_key),
         cmocka_unit_test(a_missing_login_is_called_so),
+        cmocka_unit_test(a_stale_scan_finds_a_group_that_its_map_does_not),
+        cmocka_unit_test(a_stale_scan_takes_what_it_gets_in_the_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
