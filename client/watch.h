@@ -124,7 +124,8 @@ bool watch_follows(const struct coat_watch *w);
 bool watch_has_map(struct coat_watch *w);
 void watch_open_strands(struct coat_watch *w);
 void watch_close_strands(struct coat_watch *w);
-/* Is the strand's group still there? False: do not ask it now. */
+/* Is the strand's group still there? False: do not ask it now; all strands may
+ * have been freed. */
 bool strand_has_group(struct strand *x);
 /* All strands have been heard: is it one moment? */
 void watch_look_whole(struct coat_watch *w);

@@ -75,6 +75,14 @@ static void strand_over(struct strand *x)
     x->heard = x->ready = true;
 }
 
+/* Nothing was promised yet: all strands begin again, by a newer map. */
+static void begin_anew(struct coat_watch *w)
+{
+    watch_close_strands(w);
+    w->open_at = instant_add(engine_now(w->flow.client), MS(ANEW_MS));
+    map_fetch_want(w->flow.client); /* there may be more groups */
+}
+
 bool strand_has_group(struct strand *x)
 {
     struct coat_watch *w = x->watch;
@@ -85,6 +93,10 @@ bool strand_has_group(struct strand *x)
     if (map_group_find(c->routes.map, x->place.group))
         return true;
     /* It was taken out of the cluster, or is younger than our map. */
+    if (!w->whole) {
+        begin_anew(w);
+        return false;
+    }
     if (x->place.empty) {
         strand_over(x);
         return false;
@@ -210,11 +222,8 @@ void watch_look_whole(struct coat_watch *w)
     for (unsigned i = 0; i < w->n_strands; i++)
         sum ^= w->strands[i]->owned;
     w->whole = sum == watch_owned_all() || instant_reached(now, w->whole_by);
-    if (w->whole)
-        return;
-    watch_close_strands(w);
-    w->open_at = instant_add(now, MS(ANEW_MS));
-    map_fetch_want(w->flow.client); /* there may be more groups */
+    if (!w->whole)
+        begin_anew(w);
 }
 
 /* ---- where they go ---- */

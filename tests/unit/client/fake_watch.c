@@ -258,6 +258,10 @@ void fake_watch(struct fake_node *n, struct conn *c,
                              .previous = r.flags & WATCH_PREVIOUS,
                              .follows = r.flags & WATCH_FOLLOWS,
                              .slot = r.slot};
+    if (!map_group_find(f->map, r.group)) {
+        end_watch(f, w, STATUS_INVALID);
+        return;
+    }
     while (f->map->groups[w->group].id != r.group)
         w->group++;
     assert_true(r.begin.size < sizeof w->begin);

@@ -170,12 +170,51 @@ static void who_begins_behind_a_version_finds_the_former_group(void **state)
     stop(t);
 }
 
+static void remove_the_last_group(struct fixture *t)
+{
+    empty_the_last_group(t);
+    t->f.map->epoch++;
+    fake_end_watches(&t->f, --t->f.map->n_groups, STATUS_INVALID);
+}
+
+static bool misses_a_group(const struct coat_watch *w)
+{
+    for (unsigned i = 0; i < w->n_strands; i++)
+        if (!w->places[i]->over && w->strands[i]->failures > 8 &&
+            !map_group_find(w->flow.client->routes.map, w->places[i]->group))
+            return true;
+    return false;
+}
+
+/* Broken: who has been idle while a group was removed cannot watch. */
+static void a_group_that_went_before_it_began_is_not_waited_for(void **state)
+{
+    struct fixture *t = begin(1);
+    struct mirror m = {0};
+    unsigned last[KEYS] = {0};
+
+    (void)state;
+    assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* it has a map */
+    remove_the_last_group(t);
+    assert_int_equal(
+        coat_watch_start(t->c, NULL, on_event, on_end, &m, &m.watch), COAT_OK);
+    while (!m.ready) {
+        assert_false(m.done || misses_a_group(m.watch));
+        uv_run(&t->loop, UV_RUN_ONCE);
+    }
+    change(t, 0, last);
+    run_to(t, &m, 0, 1);
+    coat_watch_stop(m.watch);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_keys_are_followed_wherever_they_go),
         cmocka_unit_test(one_key_is_followed_wherever_it_goes),
         cmocka_unit_test(who_begins_behind_a_version_finds_the_former_group),
+        cmocka_unit_test(a_group_that_went_before_it_began_is_not_waited_for),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
