@@ -66,6 +66,21 @@ static void taken(struct place *const *places, unsigned n, struct place *at,
     at->until = m->last;
 }
 
+/* The mark's other group has had these slots. If its place stands before that
+ * it is needed, though the group had none there. False: it was let go. */
+static bool keep_other(struct place *const *places, unsigned n,
+                       const struct watch_mark *m)
+{
+    struct place *p = find(places, n, m->other);
+
+    if (!p || !p->empty ||
+        (m->kind == CHANGE_GIVEN ? p->version > m->first
+                                 : p->version >= m->last))
+        return true;
+    p->empty = false;
+    return !p->over;
+}
+
 enum status follow_mark(struct place *const *places, unsigned n, bool one,
                         struct place *at, const struct watch_mark *m,
                         struct place *opened)
@@ -73,6 +88,8 @@ enum status follow_mark(struct place *const *places, unsigned n, bool one,
     enum status st = STATUS_OK;
 
     opened->group = 0;
+    if (!one && !keep_other(places, n, m))
+        return STATUS_COMPACTED;
     if (one)
         follow_one(at, m);
     else if (m->kind == CHANGE_GIVEN)

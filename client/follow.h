@@ -19,7 +19,9 @@
  * never for a later one.
  *
  * A group that is taken out of the cluster has given all its slots before. Who
- * has heard of that needs it no more: its place is `over`.
+ * has heard of that, or began there when it had none, needs it no more: its
+ * place is `over`. If it has had slots again meanwhile, the marks of the other
+ * groups say so.
  *
  * Pure. */
 #ifndef CLIENT_FOLLOW_H
@@ -58,8 +60,8 @@ static inline struct place place_at(uint32_t group, uint64_t version)
  *
  * If `opened->group` is set then, that is one more place of the watch.
  * COMPACTED: it began in one group before the slots moved and in the other one
- * behind that, or has a place there that was made too late, and has missed what
- * was between. */
+ * behind that, or has a place there that was made too late or is over, and has
+ * missed what was between. */
 MUST_CHECK enum status follow_mark(struct place *const *places, unsigned n,
                                    bool one, struct place *at,
                                    const struct watch_mark *m,

@@ -307,6 +307,7 @@ void watch_on_part(void *strand, struct slice payload)
         x->place.known = true;
         x->place.version = x->place.began = x->place.last = q->part.through;
         x->owned = q->part.owned;
+        x->place.empty = x->follows && !w->one && !x->owned;
     }
     *w->last = q;
     w->last = &q->next;

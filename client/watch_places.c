@@ -240,7 +240,7 @@ void strand_on_mark(struct strand *x, const struct watch_event *e)
         st = follow_mark(w->places, w->n_strands, w->one, &x->place, &m,
                          &opened);
     if (st != STATUS_OK) {
-        watch_fail(w, st, "slots moved while it began");
+        watch_fail(w, st, "slots moved, and some of their changes were missed");
         strand_stop(x);
         return;
     }

@@ -141,6 +141,33 @@ static void who_is_over_holds_nobody_up(void **state)
     assert_false(follow_goes_on(places, 2, &old));
 }
 
+/* Would break: a group without slots gets some, changes them, gives them on and
+ * is removed, all unheard; and the watch goes on as if nothing had been. */
+static void a_group_that_has_had_slots_again_is_needed(void **state)
+{
+    for (unsigned over = 0; over < 2; over++) {
+        enum status want = over ? STATUS_COMPACTED : STATUS_OK;
+        begin(state);
+        new.empty = true;
+        new.over = over;
+        assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
+                         want);
+        assert_false(new.empty);
+        begin(state);
+        old.empty = true;
+        old.over = over;
+        assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+                         want);
+        assert_false(old.empty);
+    }
+    begin(state); /* these were its last ones, and it has told of that */
+    old.version = given.at;
+    old.empty = old.over = true;
+    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+                     STATUS_OK);
+    assert_true(old.empty);
+}
+
 #define TEST(f) cmocka_unit_test_setup(f, begin)
 
 int main(void)
@@ -152,6 +179,7 @@ int main(void)
         TEST(a_place_that_was_made_too_late_goes_back),
         TEST(a_watch_of_one_slot_goes_along),
         TEST(who_is_over_holds_nobody_up),
+        TEST(a_group_that_has_had_slots_again_is_needed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

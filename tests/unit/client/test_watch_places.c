@@ -208,6 +208,38 @@ static void a_group_that_went_before_it_began_is_not_waited_for(void **state)
     stop(t);
 }
 
+static bool has_let_a_group_go(const struct coat_watch *w)
+{
+    for (unsigned i = 0; i < w->n_strands; i++)
+        if (w->places[i]->over)
+            return true;
+    return false;
+}
+
+/* Broken: a watch that began between a group's last move and its removal would
+ * end COMPACTED. */
+static void a_group_without_slots_may_go(void **state)
+{
+    struct fixture *t = begin(1);
+    struct mirror m = {0};
+    unsigned last[KEYS] = {0};
+
+    (void)state;
+    assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* it has a map */
+    empty_the_last_group(t);
+    watch(t, NULL, &m);
+    remove_the_last_group(t);
+    while (!has_let_a_group_go(m.watch)) {
+        assert_false(misses_a_group(m.watch));
+        uv_run(&t->loop, UV_RUN_ONCE);
+        assert_false(m.done);
+    }
+    change(t, 0, last);
+    run_to(t, &m, 0, 1);
+    coat_watch_stop(m.watch);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +247,7 @@ int main(void)
         cmocka_unit_test(one_key_is_followed_wherever_it_goes),
         cmocka_unit_test(who_begins_behind_a_version_finds_the_former_group),
         cmocka_unit_test(a_group_that_went_before_it_began_is_not_waited_for),
+        cmocka_unit_test(a_group_without_slots_may_go),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
