@@ -310,6 +310,8 @@ typedef void coat_on_event(const struct coat_event *event, void *user);
  *                     1,048,576 watches, a node 20,000 for each of its threads;
  *                     one without `key` and `tag` counts once for each group
  *   COAT_CANCELLED    the client was closed
+ *   COAT_DENIED, COAT_UNAUTHENTICATED
+ *                     the user may not read that, or cannot log in (any more)
  *   COAT_TIMEOUT, COAT_CONNECTION, COAT_NOT_INITIALISED
  *                     no cluster was found */
 enum coat_status coat_watch_start(struct coat_client *client,

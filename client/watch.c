@@ -14,6 +14,8 @@ enum {
     TICK_MS = 10,
     QUIET_TICKS = 1000 / TICK_MS, /* besides three progress marks */
     REFUSED_MS = 30000, /* of a watch that has stood before */
+    LOGINS_MAX = 3,     /* a node that lags may not know the user yet */
+    LOGIN_PAUSE_MS = 500,
 };
 
 /* ---- options ---- */
@@ -123,6 +125,7 @@ static bool passes(enum status status)
     case STATUS_KEY_EMPTY:
     case STATUS_KEY_TOO_LARGE:
     case STATUS_DENIED:
+    case STATUS_UNAUTHENTICATED:
     case STATUS_BAD_MESSAGE:
     case STATUS_WRONG_VERSION:
     case STATUS_WRONG_CLUSTER:
@@ -199,7 +202,9 @@ static void on_end(const struct coat_reply *reply, void *user)
     x->asked = 0;
     if (misplaced)
         map_fetch_want(w->flow.client);
-    if (!passes(status) && !misplaced)
+    if (status == STATUS_UNAUTHENTICATED && ++x->logins < LOGINS_MAX)
+        x->ask_at = instant_add(engine_now(w->flow.client), MS(LOGIN_PAUSE_MS));
+    else if (!passes(status) && !misplaced)
         watch_fail(w, status, reply->detail);
     else if (is_full(x, status))
         watch_fail(w, status,
@@ -281,7 +286,7 @@ void watch_on_part(void *strand, struct slice payload)
     struct queued *q;
 
     x->quiet = 0;
-    x->failures = 0;
+    x->failures = x->logins = 0;
     x->refused_since.ms = 0;
     w->n_heard += !x->heard;
     x->heard = x->placed = true;

@@ -58,6 +58,7 @@ struct fake_node {
     unsigned watches, cancels; /* asked for; told to end */
     unsigned part_events; /* of a part at most; 0: many */
     bool no_more_watches; /* refuses them */
+    unsigned strangers;  /* watches still to be refused: UNAUTHENTICATED */
     bool frozen;         /* takes watches, but tells nothing, and no map */
     unsigned scans;      /* pages given */
     unsigned page_keys;  /* of a page at most; 0: as asked */

@@ -269,6 +269,11 @@ void fake_watch(struct fake_node *n, struct conn *c,
         memcpy(w->begin, r.begin.data, r.begin.size);
     if (n->frozen)
         return;
+    if (n->strangers) {
+        n->strangers--;
+        end_watch(f, w, STATUS_UNAUTHENTICATED);
+        return;
+    }
     if (f->leaders[w->group] != n->id || n->no_more_watches) {
         end_watch(f, w,
                   n->no_more_watches ? STATUS_TOO_MANY : STATUS_NOT_LEADER);

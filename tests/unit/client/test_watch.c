@@ -424,6 +424,29 @@ static void a_missing_login_is_called_so(void **state)
     stop(t);
 }
 
+/* Broken: one whose token is revoked would be silent, and go on guessing; or a
+ * node that lags would end it. */
+static void a_login_that_is_refused_ends_it_after_a_few_tries(void **state)
+{
+    struct fixture *t = begin(1);
+    struct fake_node *n = &t->f.nodes[0];
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct seen *s = calloc(1, sizeof *s);
+
+    (void)state;
+    o.key = COAT_STR("k");
+    n->strangers = 1;
+    start_watch(t, &o, s);
+    n->strangers = 4;
+    fake_break(n);
+    while (!s->done && n->strangers)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_int_equal(n->strangers, 1);
+    assert_int_equal(s->status, COAT_UNAUTHENTICATED);
+    free(s);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -441,6 +464,7 @@ int main(void)
         cmocka_unit_test(a_keyspace_that_was_made_anew_is_watched),
         cmocka_unit_test(a_map_that_was_denied_before_does_not_end_it),
         cmocka_unit_test(a_missing_login_is_called_so),
+        cmocka_unit_test(a_login_that_is_refused_ends_it_after_a_few_tries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
