@@ -40,6 +40,7 @@ struct link {
     bool heard;          /* a frame since it came up */
     instant hurried_at;  /* when its pause was cut short */
     enum status refused; /* the node refused the whole connection */
+    uint8_t cluster[ID_BYTES]; /* whose map it gave since it came up, or 0 */
     struct request_list queue; /* wait for it to be up, or to drain */
     struct request_list sent;  /* by time of sending */
 };
@@ -56,6 +57,7 @@ struct peer {
                         it was heard of; 0: none */
     bool stranger;   /* ... because it is no node of Coatcheck */
     bool in_vain;    /* asked for the map in this round */
+    bool ours;       /* it has given a map of our cluster */
     /* NULL: not opened. Behind the options' connections_per_node are those that
      * only carry watches. */
     struct link **links;
@@ -67,6 +69,8 @@ struct peer {
 struct map_round {
     bool blank;       /* a node has said that it has no cluster ... */
     instant blank_at; /* ... first at this time */
+    bool other;       /* one of ours has given another cluster's map ... */
+    uint64_t since;   /* ... first behind this failure of the client's */
 };
 
 struct map_fetch {

@@ -317,6 +317,7 @@ static void on_up(struct dialer *d, struct conn *conn)
 
     l->heard = l->shut_out = false;
     l->refused = STATUS_OK;
+    memset(l->cluster, 0, sizeof l->cluster);
     l->peer->suspect_until = (instant){0};
     l->client->counters.connects++;
     if (l->client->login.user[0])

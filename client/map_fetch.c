@@ -7,7 +7,12 @@
  * pauses: many clients learn of one failure at the same time.
  *
  * What one node says may be true of it alone: it may have been made blank. So
- * there is no cluster only when a ROUND of all nodes has brought no map. */
+ * there is no cluster only when a ROUND of all nodes has brought no map.
+ *
+ * A client stays with the cluster that gave its first map. Another one takes
+ * its place (a backup was restored) only if that answers where ours did, and a
+ * round finds ours nowhere. So an endpoint that names another cluster by
+ * mistake is never followed, even while ours is down. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,10 +49,16 @@ static void pause_next(struct coat_client *c)
     f->next_at = instant_add(now, retry_pause(f->in_a_row, &c->rng));
 }
 
+static bool is_ours(const struct coat_client *c, const uint8_t *cluster)
+{
+    return c->routes.map && !memcmp(cluster, c->routes.map->cluster, ID_BYTES);
+}
+
 static void ask(struct coat_client *c, struct link *l)
 {
     struct map_fetch *f = &c->map_fetch;
-    struct map_request m = {c->routes.map ? c->routes.map->epoch : 0};
+    /* Another cluster may have the same epoch, and would not send its map. */
+    struct map_request m = {is_ours(c, l->cluster) ? c->routes.map->epoch : 0};
     struct request *r = request_take(&c->pool);
 
     assert(!f->pending && l->up);
@@ -81,12 +92,13 @@ static void round_end(struct coat_client *c)
         p->in_vain = false;
 }
 
-/* Was each node asked in vain, or could not be reached? */
+/* Was each node asked in vain, or could not be reached? Our cluster is not
+ * given up for a failure that is older than the other one's answer. */
 static bool round_is_over(const struct coat_client *c)
 {
     for (const struct peer *p = c->peers; p; p = p->next)
         if ((p->endpoint || p->in_map) && !p->in_vain &&
-            (!p->failed || peer_up_link(p)))
+            (p->failed <= c->map_fetch.round.since || peer_up_link(p)))
             return false;
     return true;
 }
@@ -109,7 +121,7 @@ static void round_look_blank(struct coat_client *c)
     const struct map_round *round = &c->map_fetch.round;
     duration waited = instant_since(engine_now(c), round->blank_at);
 
-    if (round->blank &&
+    if (round->blank && !round->other &&
         (round_is_over(c) ||
          (!c->routes.map && waited.ms >= c->settings.timeout.ms / 2)))
         map_fetch_denied(c, &o);
@@ -291,15 +303,56 @@ void map_fetch_failed(struct coat_client *c, const struct outcome *o)
     round_note(c, p); /* the next tick looks at the round */
 }
 
-static void take_reply(struct coat_client *c, const struct map_reply *m)
+/* `p` has given another cluster's map. Has that taken the place of ours? */
+static bool is_successor(struct coat_client *c, struct peer *p)
+{
+    struct map_round *round = &c->map_fetch.round;
+    bool was_ours = p->in_map || p->ours;
+
+    if (was_ours && !round->other) {
+        round_end(c);
+        round->other = true;
+        round->since = c->failures;
+    }
+    round_note(c, p);
+    return was_ours && round_is_over(c);
+}
+
+/* Takes `map`. False: it is another cluster's, and we stay with ours. */
+static bool take_map(struct coat_client *c, struct link *l,
+                     struct cluster_map *map)
+{
+    memcpy(l->cluster, map->cluster, ID_BYTES);
+    if (c->routes.map && !is_ours(c, map->cluster)) {
+        if (!is_successor(c, l->peer)) {
+            snprintf(c->trouble, sizeof c->trouble,
+                     "%.200s is a node of another cluster", l->peer->text);
+            map_free(map);
+            return false;
+        }
+        routes_release(&c->routes);
+        for (struct peer *p = c->peers; p; p = p->next)
+            p->ours = false;
+    }
+    l->peer->ours = true;
+    if (routes_set_map(&c->routes, map))
+        follow_map(c);
+    return true;
+}
+
+static void take_reply(struct coat_client *c, struct link *l,
+                       const struct map_reply *m)
 {
     struct cluster_map *map;
 
+    if (m->map.size && !map_decode(m->map, &map) && !take_map(c, l, map)) {
+        map_fetch_want(c);
+        return;
+    }
     c->counters.map_fetches++;
     round_end(c);
-    if (m->map.size && !map_decode(m->map, &map) &&
-        routes_set_map(&c->routes, map))
-        follow_map(c);
+    if (m->clock_ms)
+        identity_told(&c->identities.time, engine_now(c), m->clock_ms);
     for (unsigned i = 0; i < m->n_leaders; i++)
         /* An unknown one: the node's leaders are newer than its map. */
         if (m->leaders[i].node &&
@@ -332,10 +385,7 @@ void map_fetch_reply(struct coat_client *c, struct link *l, uint64_t id,
         map_fetch_failed(c, &o);
     } else {
         engine_finish(c, r, &o);
-        if (m.clock_ms)
-            identity_told(&c->identities.time, engine_now(c),
-                          m.clock_ms);
-        take_reply(c, &m);
+        take_reply(c, l, &m);
     }
     arena_release(&arena);
     engine_run(c);

@@ -191,7 +191,8 @@ static void on_map(struct fake_node *n, struct conn *c,
                    const struct frame_header *h, struct slice payload)
 {
     struct fake_cluster *f = n->cluster;
-    const struct cluster_map *told = f->stale_answers ? f->stale : f->map;
+    const struct cluster_map *own = n->map ? n->map : f->map;
+    const struct cluster_map *told = f->stale_answers ? f->stale : own;
     struct group_leader leaders[64];
     struct map_request in;
     struct map_reply m = {.leaders = leaders};

@@ -192,6 +192,86 @@ static void blank_nodes_are_believed_if_no_other_answers(void **state)
     stop(t);
 }
 
+/* Until the node has been asked for the map so many more times. */
+static void ask_more(struct fixture *t, const struct fake_node *n,
+                     unsigned times)
+{
+    unsigned end = n->map_requests + times;
+
+    while (n->map_requests < end) {
+        map_fetch_want(t->c);
+        t->c->map_fetch.in_a_row = 0; /* short pauses */
+        uv_run(&t->loop, UV_RUN_ONCE);
+    }
+}
+
+/* Broken: after a restore running programs would keep the old groups. */
+static void a_cluster_in_the_place_of_ours_is_followed(void **state)
+{
+    (void)state;
+    for (unsigned epoch = 4; epoch <= 5; epoch++) {
+        struct fixture *t = begin_patient();
+        t->f.map->epoch = 5;
+        assert_int_equal(set(t, "k", "v").status, COAT_OK);
+        t->f.map->cluster[0]++;
+        t->f.map->epoch = epoch;
+        for (unsigned i = 0; i < 3; i++)
+            fake_break(&t->f.nodes[i]);
+        if (epoch == 4)
+            fake_stop(&t->f.nodes[2]);
+        for (unsigned i = 0; i < 100; i++)
+            if (t->c->routes.map->cluster[0] != t->f.map->cluster[0])
+                ask_more(t, &t->f.nodes[0], 1);
+        assert_memory_equal(t->c->routes.map->cluster, t->f.map->cluster,
+                            ID_BYTES);
+        t->f.leaders[fake_group(&t->f, "k")] = 1;
+        assert_int_equal(set(t, "k", "w").status, COAT_OK);
+        stop(t);
+    }
+}
+
+/* Broken: a node that was given to another cluster would take clients along. */
+static void another_cluster_is_not_followed_while_ours_answers(void **state)
+{
+    struct fixture *t = begin_patient();
+    struct cluster_map *other = map_copy(t->f.map);
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    other->cluster[0]++;
+    other->epoch += 10;
+    for (unsigned i = 0; i < 2; i++) {
+        t->f.nodes[i].map = other;
+        fake_break(&t->f.nodes[i]);
+    }
+    ask_more(t, &t->f.nodes[0], 4);
+    assert_memory_equal(t->c->routes.map->cluster, t->f.map->cluster, ID_BYTES);
+    stop(t);
+    map_free(other);
+}
+
+/* Broken: who names two clusters by mistake would write to both. */
+static void a_wrong_endpoint_is_not_followed_while_ours_is_down(void **state)
+{
+    struct fixture *t = begin(1);
+    struct fake_cluster *other = calloc(1, sizeof *other);
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    fake_cluster_init(other, &t->loop, 1, 8);
+    other->map->cluster[0]++;
+    other->map->epoch += 10;
+    peer_at(t->c, other->endpoints)->endpoint = true;
+    fake_stop(&t->f.nodes[0]);
+    while (!peer_at(t->c, t->f.endpoints)->failed)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    ask_more(t, &other->nodes[0], 4);
+    assert_memory_equal(t->c->routes.map->cluster, t->f.map->cluster, ID_BYTES);
+    fake_cluster_close(other);
+    stop(t);
+    free(other);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +282,9 @@ int main(void)
         cmocka_unit_test(a_silent_node_does_not_keep_the_map_away),
         cmocka_unit_test(a_blank_node_does_not_keep_the_map_away),
         cmocka_unit_test(blank_nodes_are_believed_if_no_other_answers),
+        cmocka_unit_test(a_cluster_in_the_place_of_ours_is_followed),
+        cmocka_unit_test(another_cluster_is_not_followed_while_ours_answers),
+        cmocka_unit_test(a_wrong_endpoint_is_not_followed_while_ours_is_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
