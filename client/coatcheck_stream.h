@@ -313,7 +313,9 @@ typedef void coat_on_event(const struct coat_event *event, void *user);
  *   COAT_DENIED, COAT_UNAUTHENTICATED
  *                     the user may not read that, or cannot log in (any more)
  *   COAT_TIMEOUT, COAT_CONNECTION, COAT_NOT_INITIALISED
- *                     no cluster was found */
+ *                     no cluster was found. COAT_CONNECTION also if for 30 s
+ *                     a certificate is refused, or another server answers, at
+ *                     every node */
 enum coat_status coat_watch_start(struct coat_client *client,
                                   const struct coat_watch_options *options,
                                   coat_on_event *on_event, coat_on_end *on_end,

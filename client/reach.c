@@ -20,15 +20,16 @@ static bool answers(const struct peer *p)
 }
 
 /* The oldest of the nodes' last failures. 0: one of them works or was not tried
- * yet, or it may be worth while to wait for them. */
-static uint64_t all_failed_since(const struct coat_client *c)
+ * yet, or it may be worth while to wait for them: for closed ports it is,
+ * unless `fail_fast`. */
+static uint64_t all_failed_since(const struct coat_client *c, bool fail_fast)
 {
     uint64_t oldest = UINT64_MAX;
 
     for (const struct peer *p = c->peers; p; p = p->next) {
         if (!p->endpoint && !p->in_map)
             continue;
-        if (!(c->settings.fail_fast || p->stranger) || answers(p))
+        if (!(fail_fast || p->stranger) || answers(p))
             return 0;
         oldest = MIN_OF(oldest, p->failed);
     }
@@ -37,7 +38,12 @@ static uint64_t all_failed_since(const struct coat_client *c)
 
 bool reach_is_hopeless(const struct coat_client *c, uint64_t since)
 {
-    return all_failed_since(c) > since;
+    return all_failed_since(c, c->settings.fail_fast) > since;
+}
+
+bool reach_is_refused(const struct coat_client *c)
+{
+    return all_failed_since(c, false) > 0;
 }
 
 static struct request *first_before(const struct request_list *list,
@@ -69,7 +75,7 @@ void reach_failed(struct coat_client *c, struct peer *p, bool stranger)
 
     p->failed = ++c->failures;
     p->stranger = stranger;
-    failure = all_failed_since(c);
+    failure = all_failed_since(c, c->settings.fail_fast);
     if (!failure) /* each of a thousand links would walk past all requests */
         return;
     end_before(c, &c->unrouted, failure);

@@ -480,6 +480,22 @@ static void strand_tick(struct strand *x)
         ask(x);
 }
 
+/* Nodes that are away come back; those that all refuse us, or are other servers
+ * now, need somebody to be told. A certificate may be renewed meanwhile. */
+static void look_refused(struct coat_watch *w)
+{
+    const struct coat_client *c = w->flow.client;
+    uint64_t patience = w->n_heard ? REFUSED_MS : c->settings.timeout.ms / 2;
+    instant now = engine_now(c);
+
+    if (!reach_is_refused(c))
+        w->refused_since.ms = 0;
+    else if (!w->refused_since.ms)
+        w->refused_since = now;
+    else if (instant_since(now, w->refused_since).ms > patience)
+        watch_fail(w, STATUS_CONNECTION, c->trouble);
+}
+
 static void on_tick(struct flow *flow)
 {
     struct coat_watch *w = CONTAINER_OF(flow, struct coat_watch, flow);
@@ -488,6 +504,8 @@ static void on_tick(struct flow *flow)
         instant_reached(engine_now(flow->client), w->open_at) &&
         watch_has_map(w))
         watch_open_strands(w);
+    if (w->strands)
+        look_refused(w);
     for (unsigned i = 0; i < w->n_strands; i++)
         strand_tick(w->strands[i]);
     watch_pump(w);

@@ -81,6 +81,7 @@ struct coat_watch {
     bool whole;             /* all strands together are one moment */
     instant whole_by;       /* ... or it has to do; 0: not all were heard */
     instant open_at;        /* strands, not before this */
+    instant refused_since;  /* by all nodes, all the time; 0: not */
     bool told_ready;
     struct queued *first, **last;
     size_t queued_bytes;

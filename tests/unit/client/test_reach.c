@@ -1,5 +1,6 @@
 /* test_reach.c - nobody is left to answer: closed ports, other servers. Each
  * request has a minute of time: one that waits for it fails by its status. */
+#include "client/engine.h"
 #include "tests/unit/client/fixture.h"
 
 #include <stdio.h>
@@ -51,11 +52,12 @@ static void on_connection(uv_stream_t *listener, int status)
     assert_int_equal(uv_read_start((uv_stream_t *)peer, on_alloc, on_read), 0);
 }
 
-static void other_open(struct other *o, uv_loop_t *loop, const char *answer)
+static void other_open(struct other *o, uv_loop_t *loop, uint16_t port,
+                       const char *answer)
 {
     struct sockaddr_in at;
 
-    *o = (struct other){.port = own_port()};
+    *o = (struct other){.port = port};
     snprintf(o->answer, sizeof o->answer, "%s", answer);
     snprintf(o->endpoint, sizeof o->endpoint, "127.0.0.1:%u", o->port);
     assert_int_equal(uv_ip4_addr("127.0.0.1", o->port, &at), 0);
@@ -106,7 +108,7 @@ static void another_server_is_named_at_once(void **state)
     for (unsigned i = 0; i < ARRAY_LEN(servers); i++) {
         struct answer a = {0}, b = {0};
         assert_int_equal(uv_loop_init(&loop), 0);
-        other_open(&o, &loop, servers[i].answer);
+        other_open(&o, &loop, own_port(), servers[i].answer);
         c = client_of(&loop, o.endpoint, 0);
         assert_int_equal(coat_get(c, COAT_STR("k"), NULL, answer_take, &a),
                          COAT_OK);
@@ -135,7 +137,7 @@ static void a_node_beside_another_server_answers(void **state)
     char both[400];
 
     (void)state;
-    other_open(&o, &t->loop, "HTTP/1.1 400 Bad Request\r\n\r\n");
+    other_open(&o, &t->loop, own_port(), "HTTP/1.1 400 Bad Request\r\n\r\n");
     snprintf(both, sizeof both, "%s,%s", o.endpoint, t->f.endpoints);
     c = client_of(&t->loop, both, 0);
     assert_int_equal(coat_set(c, COAT_STR("k"), COAT_STR("v"), NULL,
@@ -203,6 +205,36 @@ static void a_cluster_that_goes_away_is_told_too(void **state)
     stop(t);
 }
 
+static void on_watch_end(enum coat_status status, const char *detail,
+                         void *user)
+{
+    answer_take(&(struct coat_reply){.status = status, .detail = detail}, user);
+}
+
+/* Broken: a watch whose certificate has expired would be silent for ever. That
+ * counts as another server does. */
+static void a_watch_that_all_nodes_refuse_ends(void **state)
+{
+    struct fixture *t = begin(1);
+    uint16_t port = listener_address(t->f.nodes[0].listener)->port;
+    struct answer a = {0};
+    struct other o;
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    fake_stop(&t->f.nodes[0]);
+    uv_run(&t->loop, UV_RUN_NOWAIT); /* closes its port */
+    other_open(&o, &t->loop, port, "HTTP/1.1 400 Bad Request\r\n\r\n");
+    t->c->settings.timeout = MS(100); /* it does not wait long */
+    assert_int_equal(coat_watch_start(t->c, NULL, NULL, on_watch_end, &a, NULL),
+                     COAT_OK);
+    run_until(&t->loop, &a.done);
+    assert_int_equal(a.status, COAT_CONNECTION);
+    assert_non_null(strstr(a.detail, o.endpoint));
+    uv_close((uv_handle_t *)&o.listener, NULL);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +242,7 @@ int main(void)
         cmocka_unit_test(a_node_beside_another_server_answers),
         cmocka_unit_test(closed_ports_fail_fast_if_asked_to),
         cmocka_unit_test(a_cluster_that_goes_away_is_told_too),
+        cmocka_unit_test(a_watch_that_all_nodes_refuse_ends),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
