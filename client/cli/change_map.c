@@ -20,6 +20,23 @@ static int prepare(struct cli *cli, struct change_map *m, struct survey *s)
     return code;
 }
 
+/* A blank node may stand at the address of one of the map's: it knows nothing
+ * of the cluster, so `a` stays what was heard before. */
+static void ask_meta(const struct survey *s, unsigned turn, enum op op,
+                     struct slice value, uint64_t ms, struct meta_answer *a)
+{
+    struct meta_answer before = *a;
+
+    meta_ask(s, turn, op, value, ms, a);
+    if (a->status != STATUS_NOT_INITIALISED)
+        return;
+    before.value = a->value;
+    before.in_doubt = false;
+    *a = before;
+    if (!a->status)
+        a->status = STATUS_UNAVAILABLE;
+}
+
 int change_map(struct cli *cli, struct change_map *m)
 {
     uint64_t end = meta_now() + cli->timeout;
@@ -35,7 +52,7 @@ int change_map(struct cli *cli, struct change_map *m)
         if (!code) {
             buf_clear(&value);
             map_change_encode(&m->change, &value);
-            meta_ask(&s, turn, op, buf_slice(&value),
+            ask_meta(&s, turn, op, buf_slice(&value),
                      MIN_OF(cli->timeout, (unsigned)TRY_MS), &a);
             if (a.in_doubt && !m->dry_run)
                 m->doubted = MAX_OF(m->doubted, m->change.epoch);

@@ -73,8 +73,8 @@ class Day:
                f"{running.args[-4:]}: {running.returncode} {out}{err}")
 
     def twice_at_once(self, *command):
-        """By two operators, of whom one may be told to come again, and once
-        more."""
+        """By two operators, of whom one may be told to come again or left in
+        doubt, and once more."""
         two = [self.begin(*command) for _ in range(2)]
         for one in two:
             self.ended(one, codes=(0, 3, 5))

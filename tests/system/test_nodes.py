@@ -259,6 +259,7 @@ def a_node_that_answers_nothing_holds_up_no_command():
 def who_waits_for_a_leader_is_told_when_another_is_chosen():
     """--wait would never end, as leaders are spread again meanwhile."""
     with Cluster(nodes=3, groups=2) as c:
+        c.wait_homes()
         away = c.nodes[c.homes()[2]]  # it would lead two of three groups
         away.kill()  # so it cannot lead in between
         done = c.cli("leader", "transfer", "1", str(away.number), "--wait=2m")

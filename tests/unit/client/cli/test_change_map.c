@@ -192,11 +192,32 @@ static void what_cannot_have_been_done_is_not_unknown(void **state)
     assert_int_equal(change_map(&cli, &m), EXIT_REFUSED);
 }
 
+/* Broken: who replaces a wiped node while another is down is told to run
+ * `cluster init`. */
+static void a_blank_node_does_not_speak_for_the_cluster(void **state)
+{
+    struct change_map m = {.what = "pause", .change = {.kind = MAP_PAUSE}};
+
+    (void)state;
+    fake_thread_pause(&t->f);
+    for (unsigned i = 0; i < t->f.n_nodes; i++) {
+        t->f.nodes[i].mode = FAKE_REFUSE;
+        t->f.nodes[i].refusal = STATUS_NOT_INITIALISED;
+        t->f.nodes[i].refusals = UINT32_MAX;
+    }
+    fake_thread_start(&t->f);
+    cli.timeout = 1000;
+    assert_int_equal(change_map(&cli, &m), EXIT_UNAVAILABLE);
+    fflush(cli.err);
+    assert_null(strstr(said, "cluster init"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(who_was_too_slow_looks_again),
+        TEST(a_blank_node_does_not_speak_for_the_cluster),
         TEST(a_refusal_tells_its_reason_and_has_its_exit_code),
         TEST(a_mute_endpoint_leaves_time_to_look_again),
         TEST(without_anybody_it_ends_in_time),
