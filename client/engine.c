@@ -312,6 +312,8 @@ void engine_finish(struct coat_client *c, struct request *r,
     void *user = r->user;
 
     (void)calls_take(&c->calls, r->id); /* NULL when its time is over */
+    if (o->status == STATUS_UNAUTHENTICATED && r->link)
+        r->link->peer->shut_out = ++c->failures;
     if (r->op == REQUEST_MAP) {
         c->map_fetch.pending = NULL;
         request_give(&c->pool, r);

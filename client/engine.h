@@ -56,6 +56,7 @@ struct peer {
     uint64_t failed; /* which failure of the client's was its last one, since
                         it was heard of; 0: none */
     bool stranger;   /* ... because it is no node of Coatcheck */
+    uint64_t shut_out; /* which failure was its last refusal of the login */
     bool in_vain;    /* asked for the map in this round */
     bool ours;       /* it has given a map of our cluster */
     /* NULL: not opened. Behind the options' connections_per_node are those that
@@ -224,6 +225,9 @@ void reach_failed(struct coat_client *c, struct peer *p, bool stranger);
 bool reach_is_hopeless(const struct coat_client *c, uint64_t since);
 /* Is there another server, or a certificate that is refused, at every node? */
 bool reach_is_refused(const struct coat_client *c);
+/* Have two nodes refused the login since failure number `since`, or the only
+ * one? */
+bool reach_is_shut_out(const struct coat_client *c, uint64_t since);
 
 /* ---- leave.c ---- */
 

@@ -228,6 +228,7 @@ static void shut_out(struct link *l, const struct outcome *o)
     struct coat_client *c = l->client;
 
     l->shut_out = true;
+    l->peer->shut_out = ++c->failures;
     dialer_stop(l->dialer);
     c->map_fetch.wanted = false;
     for (unsigned n = l->queue.count; n > 0 && l->queue.first; n--)

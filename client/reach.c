@@ -46,6 +46,17 @@ bool reach_is_refused(const struct coat_client *c)
     return all_failed_since(c, false) > 0;
 }
 
+bool reach_is_shut_out(const struct coat_client *c, uint64_t since)
+{
+    unsigned nodes = 0, refused = 0;
+
+    for (const struct peer *p = c->peers; p; p = p->next) {
+        nodes += p->in_map;
+        refused += p->in_map && p->shut_out > since;
+    }
+    return refused >= MIN_OF(nodes, 2u);
+}
+
 static struct request *first_before(const struct request_list *list,
                                     uint64_t failure)
 {

@@ -16,6 +16,8 @@ enum {
     REFUSED_MS = 30000, /* of a watch that has stood before */
     LOGINS_MAX = 3,     /* a node that lags may not know the user yet */
     LOGIN_PAUSE_MS = 500,
+    LONE_LOGINS_MAX = 12, /* if one node alone refuses: some 30 s */
+    LONE_PAUSE_MS = 3000,
 };
 
 /* ---- options ---- */
@@ -192,6 +194,26 @@ static bool is_misplaced(const struct strand *x, enum status status)
            x->failures < TRIES;
 }
 
+/* A node has refused the login. It may be blank, or lag with its users, so the
+ * next one is asked. False: it is believed. */
+static bool logs_in_again(struct strand *x)
+{
+    struct coat_client *c = x->watch->flow.client;
+
+    if (!x->logins++)
+        x->logins_since = c->failures - 1;
+    if (x->logins >= (reach_is_shut_out(c, x->logins_since) ? LOGINS_MAX
+                                                            : LONE_LOGINS_MAX))
+        return false;
+    x->failures++;
+    x->ask_at = instant_add(engine_now(c), x->logins < LOGINS_MAX
+                                               ? MS(LOGIN_PAUSE_MS)
+                                               : MS(LONE_PAUSE_MS));
+    (void)routes_set_leader(&c->routes, x->place.group, 0);
+    map_fetch_want(c);
+    return true;
+}
+
 static void on_end(const struct coat_reply *reply, void *user)
 {
     struct strand *x = user;
@@ -202,9 +224,9 @@ static void on_end(const struct coat_reply *reply, void *user)
     x->asked = 0;
     if (misplaced)
         map_fetch_want(w->flow.client);
-    if (status == STATUS_UNAUTHENTICATED && ++x->logins < LOGINS_MAX)
-        x->ask_at = instant_add(engine_now(w->flow.client), MS(LOGIN_PAUSE_MS));
-    else if (!passes(status) && !misplaced)
+    if (status == STATUS_UNAUTHENTICATED && logs_in_again(x))
+        return;
+    if (!passes(status) && !misplaced)
         watch_fail(w, status, reply->detail);
     else if (is_full(x, status))
         watch_fail(w, status,

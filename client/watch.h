@@ -30,7 +30,8 @@ struct strand {
     uint64_t asked;       /* request under way; 0: none */
     instant ask_at;       /* not before */
     unsigned failures;    /* in a row */
-    unsigned logins;      /* refused since it was heard of */
+    unsigned logins;      /* refused since it was heard of ... */
+    uint64_t logins_since; /* ... behind this failure of the client's */
     instant refused_since; /* by its leader, all the time; 0: not */
     unsigned quiet;       /* ticks since it was heard of */
     unsigned queued;      /* parts that wait to be handed out */

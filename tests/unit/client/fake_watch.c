@@ -17,6 +17,8 @@ static void end_watch(struct fake_cluster *f, struct fake_watch *w,
     struct frame_header h = {.id = w->id};
     struct buf b = {0};
 
+    if (why == STATUS_UNAUTHENTICATED) /* a stranger is told nothing */
+        m.hint = (struct hint){0};
     error_reply_encode(&m, &b);
     if (!conn_closing(w->conn))
         fake_send(w->conn, &h, MESSAGE_ERROR, &b);

@@ -447,6 +447,65 @@ static void a_login_that_is_refused_ends_it_after_a_few_tries(void **state)
     stop(t);
 }
 
+/* A watch of "k" whose pauses are cut short, until it is ready or over. */
+static void watch_in_haste(struct fixture *t, struct seen *s)
+{
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+
+    o.key = COAT_STR("k");
+    assert_int_equal(coat_watch_start(t->c, &o, on_event, on_end, s, &s->watch),
+                     COAT_OK);
+    while (!s->ready && !s->done) {
+        if (s->watch->strands)
+            s->watch->strands[0]->ask_at.ms = 0;
+        uv_run(&t->loop, UV_RUN_ONCE);
+    }
+}
+
+/* Broken: a node that was made blank, or lags with its users, would end it. */
+static void one_node_that_refuses_the_login_does_not_end_it(void **state)
+{
+    (void)state;
+    for (unsigned leads = 0; leads < 2; leads++) {
+        struct fixture *t = begin(3);
+        struct seen *s = calloc(1, sizeof *s);
+        assert_int_equal(get(t, "k").status, COAT_NOT_FOUND);
+        fake_leader(&t->f, "k")->strangers = leads ? 4 : 1000;
+        if (!leads)
+            fake_lead(&t->f, "k", fake_other(&t->f, "k")->id);
+        watch_in_haste(t, s);
+        assert_true(s->ready);
+        coat_watch_stop(s->watch);
+        free(s);
+        stop(t);
+    }
+}
+
+/* Broken: it would go on guessing, at all nodes or at the one that is left. */
+static void a_login_that_nobody_takes_ends_it(void **state)
+{
+    (void)state;
+    for (unsigned up = 1; up <= 3; up += 2) {
+        struct fixture *t = begin(3);
+        struct seen *s = calloc(1, sizeof *s);
+        unsigned asked = 0;
+        assert_int_equal(get(t, "k").status, COAT_NOT_FOUND);
+        for (unsigned i = 0; i < 3; i++) {
+            t->f.nodes[i].strangers = 1000;
+            t->f.nodes[i].wants_login = true;
+            if (i >= up)
+                fake_stop(&t->f.nodes[i]);
+        }
+        watch_in_haste(t, s);
+        assert_int_equal(s->status, COAT_UNAUTHENTICATED);
+        for (unsigned i = 0; i < 3; i++)
+            asked += t->f.nodes[i].watches;
+        assert_in_range(asked, 3, 12);
+        free(s);
+        stop(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -465,6 +524,8 @@ int main(void)
         cmocka_unit_test(a_map_that_was_denied_before_does_not_end_it),
         cmocka_unit_test(a_missing_login_is_called_so),
         cmocka_unit_test(a_login_that_is_refused_ends_it_after_a_few_tries),
+        cmocka_unit_test(one_node_that_refuses_the_login_does_not_end_it),
+        cmocka_unit_test(a_login_that_nobody_takes_ends_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
