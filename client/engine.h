@@ -59,6 +59,8 @@ struct peer {
     uint64_t shut_out; /* which failure was its last refusal of the login */
     bool in_vain;    /* asked for the map in this round */
     bool ours;       /* it has given a map of our cluster */
+    bool left;       /* it was in the map, and is no more */
+    bool foreign;    /* its last map was another cluster's */
     /* NULL: not opened. Behind the options' connections_per_node are those that
      * only carry watches. */
     struct link **links;

@@ -212,14 +212,26 @@ void peers_let_go(struct coat_client *c)
     }
 }
 
+/* Who is asked in the place of a node that has no address for us. */
+static struct peer *stand_in(struct coat_client *c)
+{
+    for (struct peer *p = c->peers; p; p = p->next)
+        if (p->in_map)
+            return p;
+    c->peers->in_map = true;
+    return c->peers;
+}
+
 /* Peers for the map's nodes; those that are not in it any more are let go when
  * nothing is under way with them. */
 static void peers_follow_map(struct coat_client *c)
 {
     const struct cluster_map *map = c->routes.map;
 
-    for (struct peer *p = c->peers; p; p = p->next)
+    for (struct peer *p = c->peers; p; p = p->next) {
+        p->left |= p->in_map;
         p->in_map = false;
+    }
     free(c->node_peers);
     c->node_peers = xcalloc(map->n_nodes, sizeof(struct peer *));
     for (unsigned i = 0; i < map->n_nodes; i++) {
@@ -228,10 +240,16 @@ static void peers_follow_map(struct coat_client *c)
             address_is_path(c->settings.endpoints) || strchr(at, '/')
                 ? NULL
                 : peer_at(c, at);
-        /* A node with an unreadable address is asked through the others; all
-         * are, by who has come through a socket. */
-        c->node_peers[i] = n ? n : c->peers;
-        c->node_peers[i]->in_map = true;
+        c->node_peers[i] = n;
+        if (n)
+            n->in_map = true;
+    }
+    /* A node with an unreadable address is asked through the others; all are,
+     * by who has come through a socket. */
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        if (!c->node_peers[i])
+            c->node_peers[i] = stand_in(c);
+        c->node_peers[i]->left = false;
     }
     peers_let_go(c);
 }
@@ -307,7 +325,7 @@ void map_fetch_failed(struct coat_client *c, const struct outcome *o)
 static bool is_successor(struct coat_client *c, struct peer *p)
 {
     struct map_round *round = &c->map_fetch.round;
-    bool was_ours = p->in_map || p->ours;
+    bool was_ours = p->in_map || (p->ours && !p->left);
 
     if (was_ours && !round->other) {
         round_end(c);
@@ -327,12 +345,13 @@ static bool take_map(struct coat_client *c, struct link *l,
         if (!is_successor(c, l->peer)) {
             snprintf(c->trouble, sizeof c->trouble,
                      "%.200s is a node of another cluster", l->peer->text);
+            l->peer->foreign = true;
             map_free(map);
             return false;
         }
         routes_release(&c->routes);
         for (struct peer *p = c->peers; p; p = p->next)
-            p->ours = false;
+            p->ours = p->foreign = false;
     }
     l->peer->ours = true;
     if (routes_set_map(&c->routes, map))
@@ -351,6 +370,10 @@ static void take_reply(struct coat_client *c, struct link *l,
     }
     c->counters.map_fetches++;
     round_end(c);
+    l->peer->foreign = false;
+    for (struct peer *p = c->peers; p; p = p->next)
+        if (p->foreign) /* beside ours, so not in its place */
+            p->ours = false;
     if (m->clock_ms)
         identity_told(&c->identities.time, engine_now(c), m->clock_ms);
     for (unsigned i = 0; i < m->n_leaders; i++)

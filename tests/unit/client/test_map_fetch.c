@@ -272,6 +272,42 @@ static void a_wrong_endpoint_is_not_followed_while_ours_is_down(void **state)
     free(other);
 }
 
+/* Broken: when our nodes restart, weeks after one was given to another cluster,
+ * the client would go over to that. */
+static void an_endpoint_that_was_given_away_is_not_followed(void **state)
+{
+    enum { BY_ANOTHER_NAME, REMOVED };
+
+    (void)state;
+    for (unsigned how = BY_ANOTHER_NAME; how <= REMOVED; how++) {
+        struct fixture *t = begin(2);
+        struct fake_node *given = &t->f.nodes[1];
+        struct cluster_map *other = map_copy(t->f.map);
+        char *address = t->f.map->nodes[1].client_address;
+        other->cluster[0]++;
+        if (how == REMOVED)
+            ask_more(t, given, 2);
+        strcpy(address, "gone/2");
+        t->f.map->epoch++;
+        if (how == BY_ANOTHER_NAME) /* it never was in the map */
+            ask_more(t, given, 2);
+        else
+            ask_more(t, &t->f.nodes[0], 2);
+        given->map = other;
+        fake_break(given);
+        if (how == BY_ANOTHER_NAME) {
+            ask_more(t, given, 2);
+            ask_more(t, &t->f.nodes[0], 2);
+        }
+        fake_stop(&t->f.nodes[0]);
+        ask_more(t, given, 5);
+        assert_memory_equal(t->c->routes.map->cluster, t->f.map->cluster,
+                            ID_BYTES);
+        stop(t);
+        map_free(other);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +321,7 @@ int main(void)
         cmocka_unit_test(a_cluster_in_the_place_of_ours_is_followed),
         cmocka_unit_test(another_cluster_is_not_followed_while_ours_answers),
         cmocka_unit_test(a_wrong_endpoint_is_not_followed_while_ours_is_down),
+        cmocka_unit_test(an_endpoint_that_was_given_away_is_not_followed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
