@@ -33,6 +33,8 @@ struct strand {
     unsigned logins;      /* refused since it was heard of ... */
     uint64_t logins_since; /* ... behind this failure of the client's */
     instant refused_since; /* by its leader, all the time; 0: not */
+    uint64_t fetches;     /* its group is missed: so many maps have to have come
+                             before it counts as gone; 0: it is not */
     unsigned quiet;       /* ticks since it was heard of */
     unsigned queued;      /* parts that wait to be handed out */
     bool heard;           /* a part has come */

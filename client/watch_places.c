@@ -90,15 +90,22 @@ bool strand_has_group(struct strand *x)
 
     if (w->one && !x->placed)
         return true; /* the map will say */
-    if (map_group_find(c->routes.map, x->place.group))
+    if (map_group_find(c->routes.map, x->place.group)) {
+        x->fetches = 0;
         return true;
+    }
     /* It was taken out of the cluster, or is younger than our map. */
     if (!w->whole) {
         begin_anew(w);
         return false;
     }
     if (x->place.empty) {
-        strand_over(x);
+        if (!x->fetches) /* an answer that is on its way may be older */
+            x->fetches = c->counters.map_fetches + 1 + !!c->map_fetch.pending;
+        if (c->counters.map_fetches >= x->fetches)
+            strand_over(x);
+        else
+            map_fetch_want(c);
         return false;
     }
     map_fetch_want(c);

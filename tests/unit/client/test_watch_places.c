@@ -240,6 +240,38 @@ static void a_group_without_slots_may_go(void **state)
     stop(t);
 }
 
+/* Broken: a cursor that knows a new group, resumed by a client that has been
+ * idle, would end COMPACTED when that group gets slots. */
+static void a_group_that_is_younger_than_the_map_is_not_let_go(void **state)
+{
+    struct fixture *t = begin(1);
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct mirror m = {0};
+    unsigned last[KEYS] = {0};
+    struct cluster_map *old;
+    char *cursor;
+
+    (void)state;
+    assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* it has a map */
+    empty_the_last_group(t);
+    watch(t, NULL, &m);
+    o.cursor = cursor = coat_watch_cursor(m.watch);
+    coat_watch_stop(m.watch);
+    old = map_copy(t->f.map);
+    old->n_groups--;
+    routes_release(&t->c->routes);
+    assert_true(routes_set_map(&t->c->routes, old));
+    t->f.map->epoch++;
+    watch(t, &o, &m);
+    fake_take(&t->f, "k0", t->f.map->n_groups - 1);
+    fake_give(&t->f);
+    change(t, 0, last);
+    run_to(t, &m, 0, 1);
+    coat_watch_stop(m.watch);
+    free(cursor);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -248,6 +280,7 @@ int main(void)
         cmocka_unit_test(who_begins_behind_a_version_finds_the_former_group),
         cmocka_unit_test(a_group_that_went_before_it_began_is_not_waited_for),
         cmocka_unit_test(a_group_without_slots_may_go),
+        cmocka_unit_test(a_group_that_is_younger_than_the_map_is_not_let_go),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
