@@ -315,7 +315,8 @@ typedef void coat_on_event(const struct coat_event *event, void *user);
  *   COAT_TIMEOUT, COAT_CONNECTION, COAT_NOT_INITIALISED
  *                     no cluster was found. COAT_CONNECTION also if for 30 s
  *                     a certificate is refused, or another server answers, at
- *                     every node */
+ *                     every node; before the watch has begun, for half the
+ *                     client's timeout */
 enum coat_status coat_watch_start(struct coat_client *client,
                                   const struct coat_watch_options *options,
                                   coat_on_event *on_event, coat_on_end *on_end,

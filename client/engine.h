@@ -225,8 +225,9 @@ void reach_failed(struct coat_client *c, struct peer *p, bool stranger);
 /* Has every node that is known failed since failure number `since`, and is that
  * reason enough not to wait any longer? */
 bool reach_is_hopeless(const struct coat_client *c, uint64_t since);
-/* Is there another server, or a certificate that is refused, at every node? */
-bool reach_is_refused(const struct coat_client *c);
+/* Is there another server, or a certificate that is refused, at every node, as
+ * found since failure number `since`? */
+bool reach_is_refused(const struct coat_client *c, uint64_t since);
 /* Have two nodes refused the login since failure number `since`, or the only
  * one? */
 bool reach_is_shut_out(const struct coat_client *c, uint64_t since);

@@ -41,9 +41,9 @@ bool reach_is_hopeless(const struct coat_client *c, uint64_t since)
     return all_failed_since(c, c->settings.fail_fast) > since;
 }
 
-bool reach_is_refused(const struct coat_client *c)
+bool reach_is_refused(const struct coat_client *c, uint64_t since)
 {
-    return all_failed_since(c, false) > 0;
+    return all_failed_since(c, false) > since;
 }
 
 bool reach_is_shut_out(const struct coat_client *c, uint64_t since)

@@ -503,19 +503,23 @@ static void strand_tick(struct strand *x)
 }
 
 /* Nodes that are away come back; those that all refuse us, or are other servers
- * now, need somebody to be told. A certificate may be renewed meanwhile. */
+ * now, need somebody to be told. A certificate may be renewed meanwhile, and
+ * the loop may have stood still: each node is tried again at the end. */
 static void look_refused(struct coat_watch *w)
 {
     const struct coat_client *c = w->flow.client;
     uint64_t patience = w->n_heard ? REFUSED_MS : c->settings.timeout.ms / 2;
     instant now = engine_now(c);
 
-    if (!reach_is_refused(c))
-        w->refused_since.ms = 0;
+    if (!reach_is_refused(c, 0))
+        w->refused_since.ms = w->last_chance = 0;
     else if (!w->refused_since.ms)
         w->refused_since = now;
-    else if (instant_since(now, w->refused_since).ms > patience)
+    else if (w->last_chance && reach_is_refused(c, w->last_chance))
         watch_fail(w, STATUS_CONNECTION, c->trouble);
+    else if (!w->last_chance &&
+             instant_since(now, w->refused_since).ms > patience)
+        w->last_chance = c->failures;
 }
 
 static void on_tick(struct flow *flow)

@@ -85,6 +85,8 @@ struct coat_watch {
     instant whole_by;       /* ... or it has to do; 0: not all were heard */
     instant open_at;        /* strands, not before this */
     instant refused_since;  /* by all nodes, all the time; 0: not */
+    uint64_t last_chance;   /* the client's last failure when that had lasted
+                               too long; 0: it has not */
     bool told_ready;
     struct queued *first, **last;
     size_t queued_bytes;

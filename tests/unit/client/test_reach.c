@@ -1,6 +1,6 @@
 /* test_reach.c - nobody is left to answer: closed ports, other servers. Each
  * request has a minute of time: one that waits for it fails by its status. */
-#include "client/engine.h"
+#include "client/watch.h"
 #include "tests/unit/client/fixture.h"
 
 #include <stdio.h>
@@ -235,6 +235,38 @@ static void a_watch_that_all_nodes_refuse_ends(void **state)
     stop(t);
 }
 
+/* Broken: a program that has made no call for a while would lose its watch to
+ * what was mended meanwhile. */
+static void old_refusals_do_not_end_a_watch(void **state)
+{
+    struct fixture *t = begin(1);
+    struct fake_node *n = &t->f.nodes[0];
+    struct answer a = {0};
+    struct coat_watch *w;
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    n->frozen = true;
+    fake_break(n);
+    while (!t->c->counters.disconnects)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    reach_failed(t->c, t->c->peers, true);
+    t->c->settings.timeout = MS(100);
+    assert_int_equal(coat_watch_start(t->c, NULL, NULL, on_watch_end, &a, &w),
+                     COAT_OK);
+    w->refused_since.ms = 1; /* long ago */
+    while (!a.done && !n->watches)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_false(a.done);
+    n->frozen = false;
+    fake_change(&t->f, "k", "w");
+    while (!a.done && !w->n_heard)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_false(a.done);
+    coat_watch_stop(w);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -243,6 +275,7 @@ int main(void)
         cmocka_unit_test(closed_ports_fail_fast_if_asked_to),
         cmocka_unit_test(a_cluster_that_goes_away_is_told_too),
         cmocka_unit_test(a_watch_that_all_nodes_refuse_ends),
+        cmocka_unit_test(old_refusals_do_not_end_a_watch),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
