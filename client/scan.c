@@ -274,7 +274,7 @@ static void on_page(const struct coat_reply *reply, void *user)
     if (reply->status == COAT_OK)
         take_page(x, slice_from(reply->value));
     else if (is_misplaced(s, reply->status))
-        s->moved = true;
+        s->moved = s->astray = true;
     else
         fail(s, (enum status)reply->status, reply->detail);
     pump(s);
@@ -351,13 +351,14 @@ static void close_sources(struct coat_scan *s)
 static void begin_anew(struct coat_scan *s)
 {
     struct coat_client *c = s->flow.client;
+    bool is_try = s->flags & SCAN_STALE && !s->astray;
 
     close_sources(s);
-    s->moved = s->taken = false;
+    s->moved = s->astray = s->taken = false;
     s->counted = 0;
     s->anew_at = instant_add(engine_now(c), MS(ANEW_MS));
     map_fetch_want(c);
-    if (!(s->flags & SCAN_STALE))
+    if (!is_try)
         return;
     s->stale_anew++;
     s->fetches = c->counters.map_fetches + 1;

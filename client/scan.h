@@ -7,7 +7,8 @@
  * Slots may go from group to group meanwhile. So all pages have to be of one
  * division of the slots (scan_cover.h); else the scan begins anew behind the
  * last key that was handed out. Stale ones do so twice at most, then they take
- * what they get.
+ * what they get. Apart from that, each scan begins anew some times when a node
+ * does not know a group.
  *
  *   scan.c        pages asked for, merged, handed out; cursors
  *   scan_tools.c  counting, deleting, waiting */
@@ -63,6 +64,7 @@ struct coat_scan {
     unsigned stale_anew;    /* so often a stale one has begun anew ... */
     uint64_t fetches;       /* ... and waits until so many maps have come */
     unsigned misplaced;     /* so often a node did not know a group */
+    bool astray;            /* ... and that is why it begins anew */
     struct merge merge;
     bool taken;             /* the top was handed out and has to move on */
     struct buf last;        /* the key handed out last, or the cursor's */

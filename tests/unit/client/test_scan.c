@@ -1,4 +1,5 @@
 /* test_scan.c - scans over fake nodes: order, pauses, cursors, faults. */
+#include "client/scan.h"
 #include "tests/unit/client/fixture.h"
 
 #include <stdio.h>
@@ -507,6 +508,31 @@ static void a_stale_scan_takes_what_it_gets_in_the_end(void **state)
     stop(t);
 }
 
+/* Broken: nodes that do not know a group yet would make it wait for a map each
+ * time, and blind for groups that it does not know. */
+static void a_node_without_the_group_costs_a_stale_scan_no_try(void **state)
+{
+    struct fixture *t = begin_filled();
+    struct coat_scan_options o = COAT_SCAN_OPTIONS;
+    struct seen *s = calloc(1, sizeof *s);
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        t->f.nodes[i].mode = FAKE_REFUSE;
+        t->f.nodes[i].refusal = STATUS_INVALID;
+        t->f.nodes[i].refusals = 4;
+    }
+    o.consistency = COAT_STALE;
+    start_scan(t, &o, s);
+    while (!s->done) {
+        assert_false(s->scan->stale_anew || s->scan->fetches);
+        uv_run(&t->loop, UV_RUN_ONCE);
+    }
+    check(s, 0, KEYS, false);
+    free(s);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -528,6 +554,7 @@ int main(void)
         cmocka_unit_test(a_missing_login_is_called_so),
         cmocka_unit_test(a_stale_scan_finds_a_group_that_its_map_does_not),
         cmocka_unit_test(a_stale_scan_takes_what_it_gets_in_the_end),
+        cmocka_unit_test(a_node_without_the_group_costs_a_stale_scan_no_try),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
