@@ -58,6 +58,7 @@ struct peer {
     bool stranger;   /* ... because it is no node of Coatcheck */
     uint64_t shut_out; /* which failure was its last refusal of the login */
     bool in_vain;    /* asked for the map in this round */
+    bool mapless;    /* ... and it has a cluster, but no map to give */
     bool ours;       /* it has given a map of our cluster */
     bool left;       /* it was in the map, and is no more */
     bool foreign;    /* its last map was another cluster's */
@@ -68,7 +69,8 @@ struct peer {
     struct dial_line line; /* of their handshakes */
 };
 
-/* The questions for the map since one was given or denied. */
+/* The questions for the map since one was given or denied, or one of our nodes
+ * first gave another cluster's. */
 struct map_round {
     bool blank;       /* a node has said that it has no cluster ... */
     instant blank_at; /* ... first at this time */

@@ -89,7 +89,7 @@ static void round_end(struct coat_client *c)
 {
     c->map_fetch.round = (struct map_round){0};
     for (struct peer *p = c->peers; p; p = p->next)
-        p->in_vain = false;
+        p->in_vain = p->mapless = false;
 }
 
 /* Was each node asked in vain, or could not be reached? Our cluster is not
@@ -113,6 +113,14 @@ static void round_note(struct coat_client *c, struct peer *p)
         c->map_fetch.next_at = engine_now(c);
 }
 
+static bool round_found_cluster(const struct coat_client *c)
+{
+    for (const struct peer *p = c->peers; p; p = p->next)
+        if (p->mapless)
+            return true;
+    return c->map_fetch.round.other;
+}
+
 /* Is there no cluster? Nodes that hang get half the time of a request: who
  * waits for the first map shall hear this, not of a time-out. */
 static void round_look_blank(struct coat_client *c)
@@ -121,7 +129,7 @@ static void round_look_blank(struct coat_client *c)
     const struct map_round *round = &c->map_fetch.round;
     duration waited = instant_since(engine_now(c), round->blank_at);
 
-    if (round->blank && !round->other &&
+    if (round->blank && !round_found_cluster(c) &&
         (round_is_over(c) ||
          (!c->routes.map && waited.ms >= c->settings.timeout.ms / 2)))
         map_fetch_denied(c, &o);
@@ -318,6 +326,7 @@ void map_fetch_failed(struct coat_client *c, const struct outcome *o)
             f->round.blank_at = engine_now(c);
         f->round.blank = true;
     }
+    p->mapless = o->status == STATUS_UNAVAILABLE;
     round_note(c, p); /* the next tick looks at the round */
 }
 

@@ -204,6 +204,9 @@ static void on_map(struct fake_node *n, struct conn *c,
     assert_int_equal(map_request_decode(payload, &in), STATUS_OK);
     if (n->not_initialised) {
         m.status = STATUS_NOT_INITIALISED;
+    } else if (n->maps_unavailable) {
+        n->maps_unavailable--;
+        m.status = STATUS_UNAVAILABLE;
     } else if (n->wants_login) {
         m.status = STATUS_UNAUTHENTICATED;
     } else {

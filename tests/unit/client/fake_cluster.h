@@ -50,6 +50,7 @@ struct fake_node {
     bool hint_none;      /* NOT_LEADER without a hint */
     bool map_silent;     /* does not answer map requests */
     bool not_initialised;
+    unsigned maps_unavailable; /* so many map requests more are told so */
     const struct cluster_map *map; /* that it gives; NULL: the cluster's */
     bool wants_login;    /* gives no map: UNAUTHENTICATED */
     unsigned crowded;    /* connections still to be refused with BUSY */

@@ -308,6 +308,18 @@ static void an_endpoint_that_was_given_away_is_not_followed(void **state)
     }
 }
 
+/* Broken: a cluster that is starting would be said not to exist. */
+static void a_node_that_has_no_map_yet_is_waited_for(void **state)
+{
+    struct fixture *t = begin_patient();
+
+    (void)state;
+    t->f.nodes[0].not_initialised = t->f.nodes[1].not_initialised = true;
+    t->f.nodes[2].maps_unavailable = 2;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +334,7 @@ int main(void)
         cmocka_unit_test(another_cluster_is_not_followed_while_ours_answers),
         cmocka_unit_test(a_wrong_endpoint_is_not_followed_while_ours_is_down),
         cmocka_unit_test(an_endpoint_that_was_given_away_is_not_followed),
+        cmocka_unit_test(a_node_that_has_no_map_yet_is_waited_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
