@@ -99,6 +99,14 @@ static bool doubts_leader(const struct request *r)
                                    r->refusal == STATUS_NOT_LEADER);
 }
 
+/* Is it another cluster's? Only a map can say that this has changed. */
+static bool shuns(struct coat_client *c, const struct peer *p)
+{
+    if (p->foreign)
+        map_fetch_want(c);
+    return p->foreign;
+}
+
 /* The best node that is not suspect; the best one if all are. */
 static struct peer *choose_peer(struct coat_client *c, const struct request *r)
 {
@@ -114,7 +122,8 @@ static struct peer *choose_peer(struct coat_client *c, const struct request *r)
     if (!leader_first)
         (void)rng_next(&c->rng);
     for (unsigned i = 0; i < n; i++)
-        if (!peer_is_suspect(c, c->node_peers[nodes[i]]))
+        if (!shuns(c, c->node_peers[nodes[i]]) &&
+            !peer_is_suspect(c, c->node_peers[nodes[i]]))
             return c->node_peers[nodes[i]];
     return c->node_peers[nodes[0]];
 }
@@ -169,6 +178,10 @@ static bool is_early(struct coat_client *c, const struct request *r)
 bool engine_may_send(struct coat_client *c, struct request *r,
                      const struct link *l)
 {
+    if (r->op != REQUEST_MAP && shuns(c, l->peer)) {
+        engine_delay(c, r);
+        return false;
+    }
     if (!request_is_write(r)) {
         if (!request_is_ordered_read(r) || may_read(c, r, l))
             return true;

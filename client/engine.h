@@ -191,8 +191,8 @@ void engine_wake(struct coat_client *c);
 void engine_on_tick(uv_timer_t *timer);
 
 /* May this request, which is not on its way, go out on `l` now, for what was
- * submitted before it? False: it waits somewhere else and comes back by
- * itself. */
+ * submitted before it, and for whose node that is? False: it waits somewhere
+ * else and comes back by itself. */
 bool engine_may_send(struct coat_client *c, struct request *r,
                      const struct link *l);
 

@@ -320,6 +320,32 @@ static void a_node_that_has_no_map_yet_is_waited_for(void **state)
     stop(t);
 }
 
+/* Broken: a write would be executed by the other cluster, and end OK. */
+static void nothing_is_sent_to_a_node_of_another_cluster(void **state)
+{
+    struct fixture *t = begin_patient();
+    struct cluster_map *other = map_copy(t->f.map);
+    struct fake_node *n = fake_leader(&t->f, "k");
+    unsigned requests;
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    requests = n->requests;
+    other->cluster[0]++;
+    n->map = other;
+    fake_break(n);
+    while (!strstr(t->c->trouble, "another cluster"))
+        ask_more(t, n, 1);
+    t->c->settings.timeout = MS(100);
+    assert_int_not_equal(set(t, "k", "w").status, COAT_OK);
+    assert_int_equal(n->requests, requests);
+    t->c->settings.timeout = MS(60000);
+    n->map = NULL; /* it is ours again */
+    assert_int_equal(set(t, "k", "x").status, COAT_OK);
+    stop(t);
+    map_free(other);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -335,6 +361,7 @@ int main(void)
         cmocka_unit_test(a_wrong_endpoint_is_not_followed_while_ours_is_down),
         cmocka_unit_test(an_endpoint_that_was_given_away_is_not_followed),
         cmocka_unit_test(a_node_that_has_no_map_yet_is_waited_for),
+        cmocka_unit_test(nothing_is_sent_to_a_node_of_another_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
