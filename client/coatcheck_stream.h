@@ -136,7 +136,8 @@ typedef void coat_on_end(enum coat_status status, const char *detail,
  *   COAT_BAD_CURSOR  malformed, or of a scan with other options
  *   COAT_CLOSED      the client is being closed
  *
- * on_end gets COAT_OK, or what a request can end with (see coatcheck.h). */
+ * on_end gets COAT_OK, or what a request can end with (see coatcheck.h), or
+ * COAT_WRONG_CLUSTER: a restored cluster has taken over in the middle of it. */
 enum coat_status coat_scan_start(struct coat_client *client,
                                  const struct coat_scan_options *options,
                                  coat_on_entry *on_entry, coat_on_end *on_end,

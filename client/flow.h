@@ -14,6 +14,9 @@ struct flow {
     uint64_t born; /* behind this failure of the client's: reach.c */
     /* Every 10 ms; may end the flow, and others. */
     void (*on_tick)(struct flow *s);
+    /* The client goes over to another cluster. Calls nobody and closes no flow;
+     * may be NULL. */
+    void (*on_other_cluster)(struct flow *s);
     /* The client is being closed and has ended all requests: end now. */
     void (*on_close)(struct flow *s);
 };

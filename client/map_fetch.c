@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/engine.h"
+#include "client/flow.h"
 #include "client/retry.h"
 #include "proto/codec.h"
 
@@ -361,6 +361,9 @@ static bool take_map(struct coat_client *c, struct link *l,
         routes_release(&c->routes);
         for (struct peer *p = c->peers; p; p = p->next)
             p->ours = p->foreign = false;
+        for (struct flow *s = c->flows; s; s = s->next)
+            if (s->on_other_cluster)
+                s->on_other_cluster(s);
     }
     l->peer->ours = true;
     if (routes_set_map(&c->routes, map))

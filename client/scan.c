@@ -508,6 +508,16 @@ static void on_tick(struct flow *flow)
     pump(s);
 }
 
+static void on_other_cluster(struct flow *flow)
+{
+    struct coat_scan *s = CONTAINER_OF(flow, struct coat_scan, flow);
+
+    if (s->delivered)
+        fail(s, STATUS_WRONG_CLUSTER, "another cluster has taken over");
+    else if (s->sources)
+        s->moved = s->astray = true;
+}
+
 static void on_close(struct flow *flow)
 {
     struct coat_scan *s = CONTAINER_OF(flow, struct coat_scan, flow);
@@ -540,6 +550,7 @@ enum status scan_new(struct coat_client *c,
         return rv;
     }
     s->flow.on_tick = on_tick;
+    s->flow.on_other_cluster = on_other_cluster;
     s->flow.on_close = on_close;
     s->deadline = instant_add(engine_now(c),
                               s->timeout ? MS(s->timeout)

@@ -64,7 +64,7 @@ struct coat_scan {
     unsigned stale_anew;    /* so often a stale one has begun anew ... */
     uint64_t fetches;       /* ... and waits until so many maps have come */
     unsigned misplaced;     /* so often a node did not know a group */
-    bool astray;            /* ... and that is why it begins anew */
+    bool astray;            /* it begins anew for that, or another cluster */
     struct merge merge;
     bool taken;             /* the top was handed out and has to move on */
     struct buf last;        /* the key handed out last, or the cursor's */

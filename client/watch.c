@@ -537,6 +537,15 @@ static void on_tick(struct flow *flow)
     watch_pump(w);
 }
 
+/* One that has heard nothing yet begins there, or is told so by the nodes. */
+static void on_other_cluster(struct flow *flow)
+{
+    struct coat_watch *w = CONTAINER_OF(flow, struct coat_watch, flow);
+
+    if (w->n_heard)
+        watch_fail(w, STATUS_COMPACTED, "another cluster has taken over");
+}
+
 static void on_close(struct flow *flow)
 {
     struct coat_watch *w = CONTAINER_OF(flow, struct coat_watch, flow);
@@ -568,6 +577,7 @@ enum status watch_new(struct coat_client *c,
         return rv;
     }
     w->flow.on_tick = on_tick;
+    w->flow.on_other_cluster = on_other_cluster;
     w->flow.on_close = on_close;
     w->deadline = instant_add(engine_now(c), c->settings.timeout);
     *out = w;

@@ -533,6 +533,32 @@ static void a_node_without_the_group_costs_a_stale_scan_no_try(void **state)
     stop(t);
 }
 
+/* Broken: it would end OK with keys of two clusters. */
+static void it_ends_when_the_client_goes_to_another_cluster(void **state)
+{
+    struct fixture *t = begin_filled();
+    struct seen *s = calloc(1, sizeof *s);
+
+    (void)state;
+    s->pause_each = 1;
+    start_scan(t, NULL, s);
+    while (!s->n)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    t->f.map->cluster[0]++;
+    for (unsigned i = 0; i < t->f.n_nodes; i++)
+        fake_break(&t->f.nodes[i]);
+    while (t->c->routes.map->cluster[0] != t->f.map->cluster[0]) {
+        map_fetch_want(t->c);
+        uv_run(&t->loop, UV_RUN_ONCE);
+    }
+    s->pause_each = 0;
+    coat_scan_resume(s->scan);
+    run_until(&t->loop, &s->done);
+    assert_int_equal(s->status, COAT_WRONG_CLUSTER);
+    free(s);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -555,6 +581,7 @@ int main(void)
         cmocka_unit_test(a_stale_scan_finds_a_group_that_its_map_does_not),
         cmocka_unit_test(a_stale_scan_takes_what_it_gets_in_the_end),
         cmocka_unit_test(a_node_without_the_group_costs_a_stale_scan_no_try),
+        cmocka_unit_test(it_ends_when_the_client_goes_to_another_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -506,6 +506,29 @@ static void a_login_that_nobody_takes_ends_it(void **state)
     }
 }
 
+/* Broken: a copy would go on with the changes of a restored cluster. */
+static void it_ends_when_the_client_goes_to_another_cluster(void **state)
+{
+    struct fixture *t = begin(1);
+    struct seen *s = calloc(1, sizeof *s);
+
+    (void)state;
+    start_watch(t, NULL, s);
+    t->f.map->cluster[0]++;
+    for (unsigned i = 0; i < t->f.n_nodes; i++)
+        fake_break(&t->f.nodes[i]);
+    while (t->c->routes.map->cluster[0] != t->f.map->cluster[0]) {
+        map_fetch_want(t->c);
+        uv_run(&t->loop, UV_RUN_ONCE);
+    }
+    put(t, 0, 1);
+    while (!s->done && !s->n)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_int_equal(s->status, COAT_COMPACTED);
+    free(s);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -526,6 +549,7 @@ int main(void)
         cmocka_unit_test(a_login_that_is_refused_ends_it_after_a_few_tries),
         cmocka_unit_test(one_node_that_refuses_the_login_does_not_end_it),
         cmocka_unit_test(a_login_that_nobody_takes_ends_it),
+        cmocka_unit_test(it_ends_when_the_client_goes_to_another_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
