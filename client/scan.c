@@ -260,7 +260,7 @@ static void pump(struct coat_scan *s);
 static bool is_misplaced(struct coat_scan *s, enum coat_status status)
 {
     return status == COAT_INVALID && !s->tag.size &&
-           s->misplaced++ < MISPLACED_MAX;
+           (s->astray || s->misplaced++ < MISPLACED_MAX); /* once a round */
 }
 
 static void on_page(const struct coat_reply *reply, void *user)
@@ -356,7 +356,9 @@ static void begin_anew(struct coat_scan *s)
     close_sources(s);
     s->moved = s->astray = s->taken = false;
     s->counted = 0;
-    s->anew_at = instant_add(engine_now(c), MS(ANEW_MS));
+    /* Together long enough for a map whose first node is silent. */
+    s->anew_at = instant_add(engine_now(c),
+                             MS((uint64_t)ANEW_MS * (1 + s->misplaced / 6)));
     map_fetch_want(c);
     if (!is_try)
         return;
