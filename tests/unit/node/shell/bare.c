@@ -61,6 +61,9 @@ int bare_teardown(void **state)
     struct bare *b = *state;
     char root[SCRATCH_PATH];
 
+    /* A worker whose result the test has seen must not end in the next test. */
+    while (uv_default_loop()->active_reqs.count)
+        uv_run(uv_default_loop(), UV_RUN_ONCE);
     snprintf(root, sizeof root, "%s", b->n.dir.path);
     bare_release(b);
     scratch_remove(root);
