@@ -7,8 +7,8 @@
  * request, with its session; from then on all is as with a small write.
  *
  *   taken -> parts: WINDOW under way -> all there: JOIN -> the group answers
- *                  \-> deadline, or a refusal that lasts (a full disk):
- *                      refused, certainly not executed
+ *                  \-> deadline, or a refusal that lasts (a full disk, its
+ *                      slot has moved): refused, certainly not executed
  *
  * Parts in a row keep logs and disks of three nodes busy, and each write of
  * others waits for some of them. So while there are others, large writes rest:
@@ -28,6 +28,7 @@
 #include <stdlib.h>
 
 #include "node/core/held.h"
+#include "node/core/propose.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
 #include "node/core/shard_state.h"
@@ -41,6 +42,7 @@ enum {
     PART_MS = 2000,    /* then a part without an answer is sent again */
     OTHERS_MS = 100,   /* others are there for so long after a write */
     REST_MS = 200,     /* at most, between parts */
+    LEFT_MS = PART_MS + REST_MS + ROOM_MS, /* no part for so long: none comes */
 };
 
 struct large_write {
@@ -261,6 +263,16 @@ void large_told(struct shard *s, uint64_t id, const struct reply *r)
     shard_wake_by(&s->larges->next, s->now);
 }
 
+/* Parts do not move with their slot, and its former group takes no more. */
+static void note_moved(const struct shard *s, struct large_write *x)
+{
+    if (owners_group(s, x->write->q.slot) == x->write->q.group)
+        return;
+    x->have = 0;
+    x->why = STATUS_MOVED;
+    x->refused = true;
+}
+
 static void send_part(struct shard *s, struct large_write *x,
                       struct effects *fx)
 {
@@ -306,6 +318,26 @@ static void send_parts(struct shard *s, struct large_write *x,
         send_part(s, x, fx);
     if (!instant_reached(s->now, x->again))
         shard_wake_by(&s->larges->next, x->again);
+}
+
+void large_make_room(struct shard *s, struct replica *r,
+                     const struct operation *part, struct effects *fx)
+{
+    uint64_t left[PARTS_VALUES_MAX];
+    unsigned n = 0;
+    struct part x;
+
+    if (!part_decode(part, &x) || x.at ||
+        parts_have_room(&r->machine.parts, x.total))
+        return;
+    for (const struct gathered *g = r->machine.parts.head; g; g = g->next)
+        if (g->id != x.id && g->clock_ms + LEFT_MS < r->applied_clock_ms)
+            left[n++] = g->id;
+    for (unsigned i = 0; i < n; i++) {
+        const struct operation drop = {.op = OP_JOIN, .argument = left[i]};
+        if (!propose_own(s, r, &drop, fx))
+            return;
+    }
 }
 
 /* ---- the end ---- */
@@ -384,7 +416,9 @@ void large_turn(struct shard *s, struct effects *fx)
         return;
     l->next = INSTANT_NEVER;
     while ((x = *at)) {
-        bool whole = x->have == value_of(x).size;
+        bool whole;
+        note_moved(s, x);
+        whole = x->have == value_of(x).size;
         if (whole || x->refused ||
             instant_reached(s->now, x->write->q.deadline)) {
             end(s, at, whole, fx);

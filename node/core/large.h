@@ -9,6 +9,8 @@
 
 struct effects;
 struct larges;
+struct operation;
+struct replica;
 struct reply;
 struct routed;
 struct shard;
@@ -21,6 +23,10 @@ void large_free(struct larges *l);
 bool large_takes(struct shard *s, const struct routed *q, struct effects *fx);
 /* The answer to a part of the write with this number. */
 void large_told(struct shard *s, uint64_t id, const struct reply *r);
+/* A part is about to be proposed here. If values that their senders have left
+ * take its room, they are dropped before it. */
+void large_make_room(struct shard *s, struct replica *r,
+                     const struct operation *part, struct effects *fx);
 void large_turn(struct shard *s, struct effects *fx);
 /* When it wants a turn. */
 instant large_wake_at(const struct shard *s);

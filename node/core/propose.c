@@ -6,6 +6,7 @@
 #include "node/core/jobs/admit.h"
 #include "node/core/jobs/tenancy.h"
 #include "node/core/jobs/users.h"
+#include "node/core/large.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
 #include "node/core/shard_state.h"
@@ -182,6 +183,8 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
         st = STATUS_WRONG_VERSION; /* its replicas would stop */
     if (st == STATUS_NO_KEYSPACE)
         st = replies_no_keyspace(s, q->from.conn, q->keyspace);
+    if (st == STATUS_OK && op == OP_PART)
+        large_make_room(s, r, q->operation, fx);
     if (st == STATUS_OK)
         st = add_here(s, r, &c, &w, fx);
     if (st != STATUS_OK)

@@ -59,13 +59,18 @@ static struct gathered **find(const struct parts *p, uint64_t id)
     return (struct gathered **)at;
 }
 
+bool parts_have_room(const struct parts *p, uint32_t total)
+{
+    return p->n < PARTS_VALUES_MAX && p->bytes + total <= PARTS_BYTES_MAX;
+}
+
 /* NULL: there is no room. */
 static struct gathered *begin(struct parts *p, uint64_t id, uint32_t total,
                               uint32_t step)
 {
     struct gathered *g;
 
-    if (p->n == PARTS_VALUES_MAX || p->bytes + total > PARTS_BYTES_MAX)
+    if (!parts_have_room(p, total))
         return NULL;
     g = xcalloc(1, sizeof *g);
     g->id = id;

@@ -23,7 +23,8 @@
  *
  * Parts come in order, each but the last as long as the first; what is there
  * already or does not fit to it changes nothing, so they can be repeated. What
- * nobody goes on with is dropped after PARTS_IDLE_MS of the group's clock.
+ * nobody goes on with is dropped after PARTS_IDLE_MS of the group's clock, or
+ * by a JOIN without an operation.
  *
  * Bounded: see the limits; beyond them a new value's first part gets BUSY.
  * Pure, deterministic: all replicas hold the same. */
@@ -87,6 +88,9 @@ struct parts {
 
 /* Forget all, and their memory. */
 void parts_clear(struct parts *p);
+
+/* Is there room for one more value of this size? */
+bool parts_have_room(const struct parts *p, uint32_t total);
 
 /* A part stands in the entry at `index`. Copies; appends its record to `set`,
  * which shares the copy.

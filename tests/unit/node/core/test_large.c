@@ -1,25 +1,31 @@
 /* test_large.c - large writes are sent in parts, others do not wait. */
-#include "tests/unit/node/core/asking.h"
+#include "tests/unit/node/core/slot_moves.h"
 
 #include "node/core/large.h"
 #include "node/core/owners.h"
 #include "node/core/requests.h"
+#include "proto/slot.h"
 
 enum { PART = 200, SIZE = 9000 };
 
 static struct trial t;
 static struct buf value;
 
+static void start_with(const struct cluster_options *o)
+{
+    trial_start(&t, o);
+    trial_run(&t, 1000);
+    asking_begin(&t);
+    buf_clear(&value);
+    memset(buf_grow(&value, SIZE), 'v', SIZE);
+}
+
 static void start(size_t part_bytes)
 {
     struct cluster_options o = trial_three();
 
     o.part_bytes = part_bytes;
-    trial_start(&t, &o);
-    trial_run(&t, 1000);
-    asking_begin(&t);
-    buf_clear(&value);
-    memset(buf_grow(&value, SIZE), 'v', SIZE);
+    start_with(&o);
 }
 
 static void end(void)
@@ -377,9 +383,13 @@ static void who_waits_behind_it_is_not_overtaken_by_way_of_another_group(
     q.group = 1;
     q.operation = &large;
     assert_true(large_takes(s, &q, fx));
+    do
+        q.slot++;
+    while (owners_group(s, q.slot) != 1);
+    q.operation = &small;
+    assert_true(large_takes(s, &q, fx));
     owners_told(s, q.slot, 2);
     q.group = 2;
-    q.operation = &small;
     assert_true(large_takes(s, &q, fx));
     large_turn(s, fx);
     for (unsigned i = 0; i < fx->n; i++)
@@ -387,6 +397,79 @@ static void who_waits_behind_it_is_not_overtaken_by_way_of_another_group(
     assert_int_equal(replies, 1); /* of `ending`: nothing stood behind it */
     trial_release(&t);
     buf_release(&value);
+}
+
+static enum status large_status;
+
+static void large_replied(void *arg, struct sim_node *n, const struct effect *e)
+{
+    if (e->reply.to.conn != other.conn) {
+        asking_replied(arg, n, e);
+        return;
+    }
+    large_status = e->reply.reply.status;
+    other.answered = true;
+}
+
+/* Broken: its parts are sent to the former group until its deadline. */
+static void it_is_refused_when_its_slot_has_moved(void **state)
+{
+    struct cluster_options o = trial_three();
+    uint16_t slot = slot_of(slice_str("k"));
+    struct request q = {.from = {.conn = UINT64_C(1) << 32 | 62, .id = 1}};
+    struct sim_node *n;
+    uint32_t from;
+    uint64_t move;
+
+    (void)state;
+    o.part_bytes = PART;
+    o.groups = 2;
+    start_with(&o);
+    from = moves_map()->owner[slot];
+    move = moves_map()->next_move;
+    n = trial_other(&t, trial_elect(&t, from));
+    q.operation = set("k");
+    q.deadline = (instant){t.c.now + 60000};
+    other = (struct small){.conn = q.from.conn};
+    t.c.judge.replied = large_replied;
+    loop_request(&t.c, &n->loops[0], &q);
+    trial_isolate(&t, n, true); /* no part meets the handover */
+    trial_run(&t, 3000);
+    moves_one(slot, 3 - from);
+    moves_wait(move);
+    trial_isolate(&t, n, false);
+    trial_wait(&t, 5000, small_answered, NULL, "a refusal");
+    assert_int_equal(large_status, STATUS_MOVED);
+    assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
+    is_there(n, "k");
+    end();
+}
+
+/* Broken: after a few were given up the group takes none for 10 s. */
+static void those_that_were_left_make_room(void **state)
+{
+    const struct parts *parts;
+    struct sim_node *n;
+
+    (void)state;
+    start(PART);
+    n = trial_elect(&t, 1);
+    parts = &trial_replica(n, 1)->machine.parts;
+    other = (struct small){.conn = UINT64_C(1) << 32 | 62};
+    t.c.judge.replied = large_replied;
+    for (unsigned i = 1; i <= PARTS_VALUES_MAX; i++) {
+        struct request q = {.from = {.conn = other.conn, .id = i},
+                            .operation = set("k"),
+                            .deadline = {t.c.now + 3}};
+        loop_request(&t.c, &n->loops[0], &q);
+        trial_run(&t, 50);
+        assert_int_equal(parts->n, i);
+    }
+    trial_run(&t, 2500);
+    assert_int_equal(parts->n, PARTS_VALUES_MAX);
+    assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
+    is_there(n, "k");
+    end();
 }
 
 int main(void)
@@ -404,6 +487,8 @@ int main(void)
         cmocka_unit_test(those_behind_it_go_in_parts_too),
         cmocka_unit_test(
             who_waits_behind_it_is_not_overtaken_by_way_of_another_group),
+        cmocka_unit_test(it_is_refused_when_its_slot_has_moved),
+        cmocka_unit_test(those_that_were_left_make_room),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
