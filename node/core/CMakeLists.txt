@@ -17,7 +17,7 @@ target_sources(coat_core PRIVATE replica/replica.c replica/apply.c
   replica/clock.c replica/expect.c)
 # Who hears of which change.
 target_sources(coat_core PRIVATE watch/recent.c watch/watch_index.c
-  watch/watches.c watch/remember.c watch/marks.c)
+  watch/watches.c watch/watches_view.c watch/remember.c watch/marks.c)
 # Who waits until there is something.
 target_sources(coat_core PRIVATE blocked.c watch/deeds.c)
 # What leaders do unasked.

@@ -8,6 +8,7 @@
 #include "node/core/shard_state.h"
 #include "node/core/watch/marks.h"
 #include "node/core/watch/remember.h"
+#include "node/core/watch/watches_view.h"
 #include "proto/base/planted.h"
 #include "proto/scan.h"
 #include "proto/slot.h"
@@ -248,6 +249,8 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->deeds = m.flags & WATCH_DEEDS;
     w->follows = m.flags & WATCH_FOLLOWS;
     w->key_slot = marks_slot(keyspace, &m);
+    w->of_owner =
+        w->follows && m.flags & WATCH_OWNER && m.slot != WATCH_ANY_SLOT;
     w->owned = d->owned;
     w->after = m.after;
     if (m.flags & WATCH_FROM_NOW) {
@@ -292,53 +295,11 @@ void watches_cancel(struct shard *s, struct origin from, bool whole,
 
 /* ---- events into parts ---- */
 
-/* What this watch is told of it. */
-static struct watch_event view_of(const struct watch *w,
-                                  const struct watch_event *e)
-{
-    struct watch_event out = *e;
-
-    if (watch_is_mark(e->kind))
-        return marks_view(e);
-    if (!w->previous) {
-        out.flags = 0;
-        out.previous = slice_of(NULL, 0);
-    } else if (e->key.size + e->value.size + e->previous.size >
-               KEY_BYTES_MAX + (size_t)VALUE_BYTES_MAX) {
-        out.flags = WATCH_HAD_LARGE;
-        out.previous = slice_of(NULL, 0);
-    }
-    return out;
-}
-
-/* Does it miss in this event what it asked for? */
-static bool unlisted(const struct watch *w, const struct watch_event *e)
-{
-    return w->previous && !e->flags && e->kind != CHANGE_DEED;
-}
-
-/* Is this event of the history the watch's affair? */
-static bool concerns(const struct watch *w, uint32_t keyspace,
+static bool has_room(const struct shard *s, const struct watch *w,
                      const struct watch_event *e)
 {
-    if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->deeds))
-        return false;
-    return watch_is_mark(e->kind)
-               ? marks_for(w, e) != MARK_OF_OTHERS
-               : watch_range_has(&w->range, keyspace, e->key);
-}
-
-/* Why this event of the history cannot be told, or NULL. */
-static const char *untold(const struct watch *w, enum recent_read kind,
-                          const struct watch_event *e)
-{
-    if (watch_is_mark(e->kind))
-        return marks_for(w, e) == MARK_ENDS
-                   ? "slots have moved, which this library does not follow"
-                   : NULL;
-    if (kind == RECENT_LARGE)
-        return "a value was too large for the history";
-    return unlisted(w, e) ? "what was before was not kept so far back" : NULL;
+    return s->watches->bytes < WATCH_FULL_BYTES ||
+           w->out.size + watch_event_bytes(e) <= WATCH_SMALL_BYTES;
 }
 
 static void append(struct shard *s, struct watch *w,
@@ -369,7 +330,7 @@ static void on_match(void *arg, struct watch_range *range)
         (m->event.kind == CHANGE_DEED && !w->deeds))
         return;
     e = view_of(w, &m->event);
-    if (unlisted(w, &e) ||
+    if (view_is_unlisted(w, &e) || !has_room(m->shard, w, &e) ||
         (w->out.size &&
          w->out.size + watch_event_bytes(&e) > WATCH_LIVE_BYTES_MAX) ||
         (w->in_flight && m->shard->watches->bytes > WATCH_SHARD_BYTES)) {
@@ -448,8 +409,12 @@ void watches_moved(struct shard *s, struct replica *r, struct effects *fx)
     const struct recent_place place =
         recent_add(&d->recent, &c, recent_bytes_max(s));
 
-    (void)fx;
-    for (struct watch *w = d->first; w; w = w->next) {
+    for (struct watch *w = d->first, *next; w; w = next) {
+        next = w->next;
+        /* It may begin behind the mark. */
+        if (!w->greeted && w->of_owner &&
+            !slots_own(r->slots, (uint16_t)w->key_slot))
+            watch_end(s, w, STATUS_MOVED, fx);
         if (w->state != WATCH_LIVE)
             continue;
         w->state = WATCH_BEHIND;
@@ -484,16 +449,19 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
             break;
         }
         *left -= MIN_OF(*left, watch_event_bytes(&e));
-        if (!concerns(w, keyspace, &e))
+        if (!view_concerns(w, keyspace, &e))
             continue;
-        w->untold = untold(w, kind, &e);
+        w->untold = view_untold(w, kind, &e);
         if (w->untold) {
             w->at = before;
             return w->out_events != 0; /* what comes before it is told */
         }
         told = view_of(w, &e);
-        if (w->out.size &&
-            w->out.size + watch_event_bytes(&told) > WATCH_PART_BYTES_MAX) {
+        w->lacks_room = !has_room(s, w, &told);
+        s->watches->lack_room |= w->lacks_room;
+        if (w->lacks_room ||
+            (w->out.size &&
+             w->out.size + watch_event_bytes(&told) > WATCH_PART_BYTES_MAX)) {
             w->at = before;
             return true;
         }
@@ -592,7 +560,7 @@ static void look_at(struct shard *s, struct watch *w, size_t *left,
     }
     if (w->out_events || progress_due(s, w)) {
         tell(s, w, fx);
-    } else if (w->state == WATCH_BEHIND) {
+    } else if (w->state == WATCH_BEHIND && !w->lacks_room) {
         mark(s, w); /* a turn allows no more */
     }
 }
@@ -612,11 +580,29 @@ static void tick(struct shard *s)
     s->watches->next_progress = next;
 }
 
+/* Is there room again for those that wait for it? */
+static bool room_is_back(const struct shard *s)
+{
+    return s->watches->lack_room && s->watches->bytes < WATCH_FULL_BYTES;
+}
+
+static void tell_of_room(struct shard *s)
+{
+    s->watches->lack_room = false;
+    for (struct watch *w = s->watches->all; w; w = w->all_next) {
+        if (w->lacks_room)
+            mark(s, w);
+        w->lacks_room = false;
+    }
+}
+
 void watches_turn(struct shard *s, struct effects *fx)
 {
     size_t left = WATCH_TURN_BYTES;
     struct watch *list;
 
+    if (room_is_back(s))
+        tell_of_room(s);
     if (instant_reached(s->now, s->watches->next_progress))
         tick(s);
     list = s->watches->dirty;
@@ -631,7 +617,7 @@ void watches_turn(struct shard *s, struct effects *fx)
 
 bool watches_want_turn(const struct shard *s)
 {
-    return s->watches->dirty;
+    return s->watches->dirty || room_is_back(s);
 }
 
 instant watches_wake_at(const struct shard *s)

@@ -15,7 +15,8 @@
  * EVENT_WATCH_TAKEN when the client's connection has room for more), and at
  * most LIVE_BYTES_MAX waiting. One that does not read falls behind, then out of
  * the history: COMPACTED. So a slow watch costs its own memory bound and nobody
- * else's time.
+ * else's time. Only while all parts together are WATCH_FULL_BYTES do large
+ * events wait in the history for everybody.
  *
  * One that asks what was before, from now on, begins when its group lists that
  * (remember.c); until then it waits. When it comes to a change of its range
@@ -43,6 +44,8 @@ enum {
     WATCHES_MAX = 20000,              /* of a shard */
     WATCH_LIVE_BYTES_MAX = 64 * 1024, /* wait while a part is on its way */
     WATCH_SHARD_BYTES = 64 << 20,     /* of all watches of a shard */
+    WATCH_FULL_BYTES = 256 << 20,     /* then parts are small, or wait: */
+    WATCH_SMALL_BYTES = 4096,
     WATCH_TURN_BYTES = 2 << 20,       /* of history read in one turn */
     WATCH_BUCKETS = 256,              /* by connection; a power of two */
 };
@@ -61,10 +64,12 @@ struct watch {
     bool previous;            /* wants to know what was before */
     bool deeds;               /* ... and what changes no value */
     bool follows;             /* is told of slots that move */
+    bool of_owner;            /* begins only where its slot is */
     uint32_t key_slot;        /* of all its keys, or WATCH_ANY_SLOT */
     uint32_t owned;           /* watch_owned() where it began */
     const char *untold;       /* why it ends where it is; NULL: it does not */
     bool waits;               /* for its group to list that */
+    bool lacks_room;          /* for its next event */
     bool greeted, in_flight, dirty;
     uint32_t progress_ms;
     uint64_t after;           /* has been told everything up to here */
@@ -82,6 +87,7 @@ struct watches {
     struct watch *dirty;      /* to look at when the turn ends */
     unsigned count;           /* of `all` */
     size_t bytes;             /* of parts and bounds */
+    bool lack_room;           /* some of them may */
     instant next_progress;
     instant next_remember;    /* see remember.c */
 };

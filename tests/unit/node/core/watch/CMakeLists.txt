@@ -12,5 +12,6 @@ endforeach()
 set(watch ${CMAKE_SOURCE_DIR}/node/core/watch)
 coat_unit_test(unit_node_core_watch_alone SOURCES test_alone.c
   ${watch}/watches.c ${watch}/remember.c ${watch}/recent.c
-  ${watch}/watch_index.c ${watch}/marks.c ${CMAKE_SOURCE_DIR}/node/core/effects.c
+  ${watch}/watch_index.c ${watch}/marks.c ${watch}/watches_view.c
+  ${CMAKE_SOURCE_DIR}/node/core/effects.c
   LIBS coat_machine coat_proto)

@@ -8,6 +8,7 @@
 #include "node/core/shard_state.h"
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watches.h"
+#include "proto/slot.h"
 #include "tests/unit/proto/map_sample.h"
 
 enum { CONN = 5 };
@@ -90,18 +91,24 @@ static int end(void **state)
     return 0;
 }
 
+static void watch_so(const struct watch_request *m)
+{
+    struct buf bytes = {0};
+
+    watch_encode(m, &bytes);
+    watches_begin(&s, &r, (struct origin){.conn = CONN, .id = 1}, 0,
+                  buf_slice(&bytes), &fx);
+    buf_release(&bytes);
+}
+
 /* Watch all keys with that prefix from now on. */
 static void watch(const char *prefix, unsigned flags)
 {
     const struct watch_request m = {
         .group = 1, .flags = WATCH_FROM_NOW | flags, .kind = WATCH_PREFIX,
         .begin = slice_str(prefix), .slot = WATCH_ANY_SLOT};
-    struct buf bytes = {0};
 
-    watch_encode(&m, &bytes);
-    watches_begin(&s, &r, (struct origin){.conn = CONN, .id = 1}, 0,
-                  buf_slice(&bytes), &fx);
-    buf_release(&bytes);
+    watch_so(&m);
 }
 
 static void put(const char *key, struct slice value)
@@ -134,13 +141,15 @@ static int turn(char last[8])
     return (int)part.events;
 }
 
-/* The client's connection has taken that part. */
+/* The client's connection has taken what went out last. */
 static void taken(void)
 {
     struct event e = {.type = EVENT_WATCH_TAKEN};
 
-    e.watch_taken.token = fx.v[0].watch.token;
-    watches_on_taken(&s, &e);
+    for (unsigned i = 0; i < MAX_OF(fx.n, 1u); i++) {
+        e.watch_taken.token = fx.v[i].watch.token;
+        watches_on_taken(&s, &e);
+    }
 }
 
 /* ---- tests ---- */
@@ -257,6 +266,73 @@ static void who_follows_is_told_and_goes_on(void **state)
     assert_int_equal(ended, STATUS_OK);
 }
 
+/* Would break: it begins behind the mark, and hears nothing for ever. */
+static void who_has_not_begun_is_sent_after_its_slot(void **state)
+{
+    const struct watch_request m = {
+        .group = 1, .kind = WATCH_KEY, .begin = slice_str("a"),
+        .flags = WATCH_FROM_NOW | WATCH_PREVIOUS | WATCH_FOLLOWS | WATCH_OWNER,
+        .slot = slot_of(slice_str("a"))};
+    char last[8];
+
+    (void)state;
+    memset(r.slots, 255, sizeof r.slots);
+    watch_so(&m);
+    assert_int_equal(turn(last), -1);
+    assert_int_equal(ended, STATUS_OK);
+    memset(r.slots, 0, sizeof r.slots);
+    r.machine.remember_until = s.now.ms + 300000;
+    give();
+    assert_int_equal(ended, STATUS_MOVED);
+}
+
+/* Turns until nothing is to be done: how many events go out? */
+static unsigned all_turns(void)
+{
+    unsigned events = 0;
+    struct watch_part part;
+
+    fx.n = 0;
+    for (unsigned i = 0; watches_want_turn(&s); i++) {
+        assert_true(i < 1000);
+        watches_turn(&s, &fx);
+    }
+    for (unsigned i = 0; i < fx.n; i++) {
+        assert_int_equal(watch_part_decode(fx.v[i].watch.part, &part),
+                         STATUS_OK);
+        events += part.events;
+    }
+    return events;
+}
+
+/* Would break: one write costs its size for each watch at once, and the node
+ * runs out of memory. */
+static void many_watches_take_turns_at_a_large_value(void **state)
+{
+    enum { N = 400 };
+    static uint8_t bytes[1 << 20];
+    unsigned told = 0;
+
+    (void)state;
+    for (unsigned i = 0; i < N; i++)
+        watch("a", 0);
+    watch("b", 0);
+    assert_int_equal(all_turns(), 0);
+    taken();
+    put("a", slice_of(bytes, sizeof bytes));
+    put("b", slice_str("who wants little does not wait"));
+    for (unsigned round = 0; told < N + 1; round++) {
+        unsigned events = all_turns();
+        assert_in_range(events, 1, N - 1);
+        assert_true(s.watches->bytes < WATCH_FULL_BYTES + 4 * sizeof bytes);
+        assert_true(round || s.watches->all->in_flight); /* the last one */
+        told += events;
+        taken();
+    }
+    assert_int_equal(told, N + 1);
+    assert_int_equal(ended, STATUS_OK);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
 
 int main(void)
@@ -268,6 +344,8 @@ int main(void)
         TEST(watches_end_with_the_leadership),
         TEST(who_does_not_follow_ends_where_slots_went),
         TEST(who_follows_is_told_and_goes_on),
+        TEST(who_has_not_begun_is_sent_after_its_slot),
+        TEST(many_watches_take_turns_at_a_large_value),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
