@@ -401,6 +401,7 @@ struct effect {
             unsigned n;
             size_t bytes_max; /* of what is wanted over all answers; what
                                  exceeds it is cut: see struct fetched */
+            bool some;        /* ... or, with this, is not read at all */
         } fetch;
         struct {
             const struct write_set *set; /* valid until EVENT_APPLIED */

@@ -399,7 +399,8 @@ enum status desk_fill(struct desk *d, const struct fetched *records)
     enum status st = STATUS_OK;
 
     for (size_t i = 0; i < n && st == STATUS_OK; i++)
-        st = learn(d, rows[i], rows[i]->missing, &records[i], NULL);
+        if (!records[i].unread)
+            st = learn(d, rows[i], rows[i]->missing, &records[i], NULL);
     forget_missing(d);
     return st;
 }

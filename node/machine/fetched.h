@@ -16,6 +16,7 @@ struct fetched {
     struct slice record; /* its beginning: at least fetch_given() bytes, but
                             only FETCH_CUT_BYTES once the answers before it
                             hold bytes_max already */
+    bool unread;         /* nothing is said of it: see FETCH's `some` */
 };
 enum {
     FETCH_CUT_BYTES = 64,

@@ -16,6 +16,7 @@ struct fetched_records fetched_of(const struct effect *e)
         .want = e->fetch.want,
         .n = e->fetch.n,
         .bytes_max = e->fetch.bytes_max,
+        .some = e->fetch.some,
         .records = xcalloc(e->fetch.n, sizeof(struct fetched)),
         .values = xcalloc(e->fetch.n, sizeof(struct store_value)),
         .copied = xcalloc(e->fetch.n, sizeof(size_t)),
@@ -63,8 +64,9 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
                          const struct store_view *view, struct near *near)
 {
     size_t sum = 0;
+    unsigned i;
 
-    for (unsigned i = 0; i < f->n; i++) {
+    for (i = 0; i < f->n && !(f->some && sum >= f->bytes_max); i++) {
         struct store_value *v = &f->values[i];
         size_t asked = f->want[i] & ~FETCH_SMALL;
         enum status st =
@@ -86,6 +88,8 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
             copy(f, i, fetch_given(size, f->want[i]));
         sum += want;
     }
+    for (; i < f->n; i++)
+        f->records[i] = (struct fetched){.unread = true};
     point(f);
     return STATUS_OK;
 }

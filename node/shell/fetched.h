@@ -20,6 +20,7 @@ struct fetched_records {
     const uint32_t *want;
     unsigned n;
     size_t bytes_max;
+    bool some;
     struct fetched *records;     /* the answers */
     struct store_value *values;  /* those that are pinned */
     struct buf copies;

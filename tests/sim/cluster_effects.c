@@ -328,7 +328,8 @@ static void fetch_done(struct cluster *c, struct sim_loop *l, void *arg,
         const struct mem_row *row =
             mem_table_get(&r->open->live, e->fetch.keys[i]);
         size_t n;
-        if (!row)
+        records[i].unread = e->fetch.some && sum >= e->fetch.bytes_max;
+        if (!row || records[i].unread)
             continue;
         records[i].present = true;
         records[i].record = mem_row_value(row);

@@ -100,6 +100,7 @@ static void fetch_more(struct shard *s, struct replica *r, bool results,
     a->state = APPLY_FETCHING;
     e->fetch.n = machine_missing(step, &e->fetch.keys, &e->fetch.want);
     e->fetch.bytes_max = s->o.view_bytes_max;
+    e->fetch.some = true; /* who still needs the rest names it again */
 }
 
 /* Entry a->next, or the rest of it. False: it waits. */

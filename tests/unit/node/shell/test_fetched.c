@@ -107,12 +107,31 @@ static void what_exceeds_the_bound_is_cut(void **state)
     end(b, s);
 }
 
+/* Broken: a pop of 10,000 values of 1 MiB read them all, to be refused. */
+static void a_call_gets_nothing_beyond_the_bound(void **state)
+{
+    struct bare *b = *state;
+    struct store *s = store_with_records(b);
+    uint32_t want[] = {INT32_MAX, INT32_MAX, INT32_MAX, 20};
+    struct effect e = {.fetch = {keys, want, 4, LARGE, .some = true}};
+    struct fetched_records f = fetched_of(&e);
+
+    assert_int_equal(fetched_read(&f, s, NULL, &(struct near){0}), STATUS_OK);
+    assert_int_equal(f.records[0].record.size, LARGE);
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(f.records[i].unread, i > 0);
+    fetched_free(&f);
+    end(b, s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_little_of_a_large_value_holds_little,
                                         setup, bare_teardown),
         cmocka_unit_test_setup_teardown(what_exceeds_the_bound_is_cut,
+                                        setup, bare_teardown),
+        cmocka_unit_test_setup_teardown(a_call_gets_nothing_beyond_the_bound,
                                         setup, bare_teardown),
     };
 
