@@ -70,9 +70,16 @@ static struct reader calls_of(const struct operation *o)
                                                             : slice_str(""));
 }
 
+static bool has_more_words(struct reader r, unsigned than)
+{
+    while (than-- && reader_left(&r) && !r.failed)
+        reader_bytes(&r, reader_u32(&r));
+    return !r.failed && reader_left(&r);
+}
+
 bool call_may_be_long(const struct operation *o)
 {
-    enum { COUNT_DIGITS = 4 };
+    enum { COUNT_DIGITS = 4, PATTERN_BYTES = 128, SOURCES = 16 };
     struct reader r = reader_of(o->value);
 
     switch ((uint32_t)o->argument) {
@@ -83,6 +90,20 @@ bool call_may_be_long(const struct operation *o)
     case CALL_ZRANDMEMBER:
         reader_bytes(&r, reader_u32(&r));
         return reader_u32(&r) > COUNT_DIGITS;
+    case CALL_HSCAN: /* a pattern costs its size for each byte, or element */
+    case CALL_SSCAN:
+    case CALL_ZSCAN:
+    case CALL_SORT_RO:
+        return o->value.size > PATTERN_BYTES;
+    case CALL_SINTER: /* the same pages again and again */
+    case CALL_SINTERCARD:
+    case CALL_SUNION:
+    case CALL_SDIFF:
+    case CALL_ZINTER:
+    case CALL_ZINTERCARD:
+    case CALL_ZUNION:
+    case CALL_ZDIFF:
+        return has_more_words(r, SOURCES);
     default:
         return false;
     }

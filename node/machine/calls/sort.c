@@ -83,6 +83,8 @@ static bool find(struct sorting *x, const struct pattern *p, struct slice name,
     if (!p->has_star ||
         p->before.size + name.size + p->behind.size > KEY_BYTES_MAX)
         return p->itself;
+    if (x->c->stop == STATUS_TOO_LARGE)
+        return false; /* no more keys are made up, of which none is read */
     buf_clear(&x->key);
     buf_append(&x->key, p->before.data, p->before.size);
     buf_append(&x->key, name.data, name.size);

@@ -86,6 +86,21 @@ static void many_random_picks_are_not_for_a_loop(void **state UNUSED)
     assert_false(call_may_be_long(&o));
 }
 
+static void nor_are_long_patterns_and_many_sources(void **state UNUSED)
+{
+    char text[300] = "SSCAN k 0 MATCH ";
+    struct operation o = call("SSCAN k 0 MATCH user:* COUNT 100");
+
+    assert_false(call_may_be_long(&o));
+    memset(text + strlen(text), 'a', 200);
+    o = call(text);
+    assert_true(call_may_be_long(&o));
+    o = call("ZUNION 3 a b c WITHSCORES");
+    assert_false(call_may_be_long(&o));
+    o = call("ZUNION 20 z z z z z z z z z z z z z z z z z z z z");
+    assert_true(call_may_be_long(&o));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +108,7 @@ int main(void)
         cmocka_unit_test(what_is_no_whole_call_is_refused),
         cmocka_unit_test(pops_and_deletes_add_nothing),
         cmocka_unit_test(many_random_picks_are_not_for_a_loop),
+        cmocka_unit_test(nor_are_long_patterns_and_many_sources),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
