@@ -7,8 +7,12 @@
  * request, with its session; from then on all is as with a small write.
  *
  *   taken -> parts: WINDOW under way -> all there: JOIN -> the group answers
- *                  \-> deadline, or a refusal that lasts (a full disk, its
- *                      slot has moved): refused, certainly not executed
+ *                  \-> deadline, or a refusal that lasts (a full disk):
+ *                      refused, certainly not executed
+ *
+ * Parts do not move with their slot: the write begins anew at its new group.
+ * So that it can do that after a JOIN too, which may meet the handover, it is
+ * kept until the JOIN is answered while its slot is to move.
  *
  * Parts in a row keep logs and disks of three nodes busy, and each write of
  * others waits for some of them. So while there are others, large writes rest:
@@ -32,6 +36,7 @@
 #include "node/core/replies.h"
 #include "node/core/requests.h"
 #include "node/core/shard_state.h"
+#include "proto/map_move.h"
 
 enum {
     WINDOW = 2,        /* parts of one write that have no answer yet */
@@ -39,16 +44,26 @@ enum {
     AGAIN_MS = 5,      /* after a refusal, */
     ROOM_MS = 250,     /* ... by the group, which has too many: each try is an
                           entry of its log */
+    FROZEN_MS = 20,    /* ... as its slot is being handed over */
     PART_MS = 2000,    /* then a part without an answer is sent again */
     OTHERS_MS = 100,   /* others are there for so long after a write */
     REST_MS = 200,     /* at most, between parts */
     LEFT_MS = PART_MS + REST_MS + ROOM_MS, /* no part for so long: none comes */
 };
 
+enum large_stage {
+    SENDING,
+    JOINING,  /* its JOIN has no answer yet */
+    JOINED,   /* its client has that answer: it is done with, */
+    REPEATED, /* ... or may send it again */
+};
+
 struct large_write {
     struct large_write *next;
     struct held_request *write;
     struct held_request *behind, **behind_end; /* of the same connection */
+    enum large_stage stage;
+    uint32_t first_group; /* where it began */
     uint64_t id;
     size_t have;       /* bytes that the group has, as it said last */
     size_t sent;
@@ -146,7 +161,8 @@ static struct large_write *before(const struct shard *s,
             continue;
         if (has_slot(s, x, q))
             return x;
-        if (!of_group && x->write->q.group == q->group)
+        if (!of_group &&
+            (x->write->q.group == q->group || x->first_group == q->group))
             of_group = x;
     }
     return of_group;
@@ -170,6 +186,7 @@ static void begin(struct shard *s, struct held_request *write,
     x->behind_end = &x->behind;
     while (*x->behind_end)
         x->behind_end = &(*x->behind_end)->next;
+    x->first_group = write->q.group;
     x->begun = s->now;
     x->id = rng_next(&s->rng);
     x->why = STATUS_UNAVAILABLE;
@@ -217,8 +234,22 @@ static struct slice value_of(const struct large_write *x)
  * write. */
 static bool lasts(enum status why)
 {
-    return why == STATUS_DISK_FULL || why == STATUS_MOVED ||
-           status_retry(why) == RETRY_NO;
+    return why == STATUS_DISK_FULL || status_retry(why) == RETRY_NO;
+}
+
+/* Only what was applied has a clock. */
+static bool group_is_busy(const struct reply *r)
+{
+    return r->status == STATUS_BUSY && r->clock;
+}
+
+static void pause_after(const struct shard *s, struct large_write *x,
+                        const struct reply *r)
+{
+    x->why = r->status;
+    x->again = instant_add(s->now, MS(group_is_busy(r)            ? ROOM_MS
+                                      : r->status == STATUS_MOVED ? FROZEN_MS
+                                                                  : AGAIN_MS));
 }
 
 static bool others_write(const struct shard *s)
@@ -245,7 +276,7 @@ void large_told(struct shard *s, uint64_t id, const struct reply *r)
 
     while (x && x->id != id)
         x = x->next;
-    if (!x)
+    if (!x || x->stage != SENDING)
         return;
     x->under_way--;
     if (r->status == STATUS_OK) {
@@ -253,24 +284,24 @@ void large_told(struct shard *s, uint64_t id, const struct reply *r)
         if (!x->under_way)
             rest(s, x);
     } else {
-        x->why = r->status;
         x->refused |= lasts(r->status);
-        /* Only what was applied has a clock. */
-        x->again = instant_add(s->now, MS(r->status == STATUS_BUSY && r->clock
-                                              ? ROOM_MS
-                                              : AGAIN_MS));
+        pause_after(s, x, r);
     }
     shard_wake_by(&s->larges->next, s->now);
 }
 
-/* Parts do not move with their slot, and its former group takes no more. */
-static void note_moved(const struct shard *s, struct large_write *x)
+static bool has_moved(const struct shard *s, const struct large_write *x)
 {
-    if (owners_group(s, x->write->q.slot) == x->write->q.group)
-        return;
-    x->have = 0;
-    x->why = STATUS_MOVED;
-    x->refused = true;
+    return owners_group(s, x->write->q.slot) != x->write->q.group;
+}
+
+/* Under another number: answers to earlier parts are nobody's. */
+static void begin_anew(struct shard *s, struct large_write *x)
+{
+    x->write->q.group = owners_group(s, x->write->q.slot);
+    x->stage = SENDING;
+    x->id = rng_next(&s->rng);
+    x->have = x->under_way = 0;
 }
 
 static void send_part(struct shard *s, struct large_write *x,
@@ -342,6 +373,14 @@ void large_make_room(struct shard *s, struct replica *r,
 
 /* ---- the end ---- */
 
+static bool is_to_move(const struct shard *s, uint16_t slot)
+{
+    for (unsigned i = 0; i < s->map->n_moves; i++)
+        if (slot_set_has(&s->map->moves[i].slots, slot))
+            return true;
+    return false;
+}
+
 static void join(struct shard *s, struct large_write *x, struct effects *fx)
 {
     struct operation rest = x->write->operation;
@@ -354,6 +393,8 @@ static void join(struct shard *s, struct large_write *x, struct effects *fx)
     o.value = buf_slice(&s->larges->part);
     q.operation = &o;
     q.asked = x->write->operation.op;
+    x->refused = false; /* a part that was there already */
+    x->stage = is_to_move(s, q.slot) ? JOINING : JOINED;
     requests_route(s, &q, fx);
 }
 
@@ -370,18 +411,36 @@ static void refuse(struct shard *s, const struct large_write *x,
     replies_refuse(s, q->from, q->operation->op, q->group, why, fx);
 }
 
+bool large_keeps(struct shard *s, struct origin to, const struct reply *r)
+{
+    struct large_write *x = s->larges->head;
+
+    while (x && !(x->stage == JOINING &&
+                  !memcmp(&x->write->q.from, &to, sizeof to)))
+        x = x->next;
+    if (!x)
+        return false;
+    shard_wake_by(&s->larges->next, s->now);
+    if (r->status == STATUS_MOVED || group_is_busy(r) ||
+        (status_retry(r->status) == RETRY_SAFE && has_moved(s, x))) {
+        begin_anew(s, x);
+        pause_after(s, x, r);
+        return true;
+    }
+    x->stage = status_retry(r->status) == RETRY_NO ? JOINED : REPEATED;
+    return false;
+}
+
 /* Take it out; what waits behind it goes on, or is refused with it. */
-static void end(struct shard *s, struct large_write **at, bool whole,
-                struct effects *fx)
+static void end(struct shard *s, struct large_write **at, struct effects *fx)
 {
     struct large_write *x = *at;
+    bool whole = x->stage == JOINED;
     struct held_request *next;
 
     *at = x->next;
     s->larges->n--;
-    if (whole)
-        join(s, x, fx);
-    else
+    if (x->stage == SENDING)
         refuse(s, x, fx);
     for (struct held_request *b = x->behind; b; b = next) {
         next = b->next;
@@ -416,16 +475,17 @@ void large_turn(struct shard *s, struct effects *fx)
         return;
     l->next = INSTANT_NEVER;
     while ((x = *at)) {
-        bool whole;
-        note_moved(s, x);
-        whole = x->have == value_of(x).size;
-        if (whole || x->refused ||
+        if (x->stage == SENDING && has_moved(s, x))
+            begin_anew(s, x);
+        if (x->stage == SENDING && x->have == value_of(x).size)
+            join(s, x, fx);
+        if (x->stage >= JOINED || x->refused ||
             instant_reached(s->now, x->write->q.deadline)) {
-            end(s, at, whole, fx);
+            end(s, at, fx);
             continue;
         }
         shard_wake_by(&l->next, x->write->q.deadline);
-        if (active < ACTIVE) {
+        if (x->stage == SENDING && active < ACTIVE) {
             send_parts(s, x, fx);
             /* Who is being refused holds nobody up. */
             active += instant_reached(s->now, x->again);

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/base/time.h"
+#include "node/core/event.h"
 
 struct effects;
 struct larges;
@@ -23,6 +23,9 @@ void large_free(struct larges *l);
 bool large_takes(struct shard *s, const struct routed *q, struct effects *fx);
 /* The answer to a part of the write with this number. */
 void large_told(struct shard *s, uint64_t id, const struct reply *r);
+/* Is this answer to a client that of a JOIN which met a move? Then he is not
+ * told: his write begins anew. */
+bool large_keeps(struct shard *s, struct origin to, const struct reply *r);
 /* A part is about to be proposed here. If values that their senders have left
  * take its room, they are dropped before it. */
 void large_make_room(struct shard *s, struct replica *r,

@@ -76,6 +76,8 @@ void replies_send(struct shard *s, struct origin to, enum op op,
         forward_reply_encode(peers_out(p, CHANNEL_BULK), to.id, p->refused, r);
         return;
     }
+    if (operation_is(op, KIND_PARTS) && large_keeps(s, to, r))
+        return;
     if (op == OP_EVAL)
         evaluation_order_answered(s, to, r->status);
     e = effects_add(fx, EFFECT_REPLY, r->hint_group);

@@ -412,7 +412,7 @@ static void large_replied(void *arg, struct sim_node *n, const struct effect *e)
 }
 
 /* Broken: its parts are sent to the former group until its deadline. */
-static void it_is_refused_when_its_slot_has_moved(void **state)
+static void it_follows_its_slot(void **state)
 {
     struct cluster_options o = trial_three();
     uint16_t slot = slot_of(slice_str("k"));
@@ -438,9 +438,8 @@ static void it_is_refused_when_its_slot_has_moved(void **state)
     moves_one(slot, 3 - from);
     moves_wait(move);
     trial_isolate(&t, n, false);
-    trial_wait(&t, 5000, small_answered, NULL, "a refusal");
-    assert_int_equal(large_status, STATUS_MOVED);
-    assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
+    trial_wait(&t, 5000, small_answered, NULL, "an answer");
+    assert_int_equal(large_status, STATUS_OK);
     is_there(n, "k");
     end();
 }
@@ -487,7 +486,7 @@ int main(void)
         cmocka_unit_test(those_behind_it_go_in_parts_too),
         cmocka_unit_test(
             who_waits_behind_it_is_not_overtaken_by_way_of_another_group),
-        cmocka_unit_test(it_is_refused_when_its_slot_has_moved),
+        cmocka_unit_test(it_follows_its_slot),
         cmocka_unit_test(those_that_were_left_make_room),
     };
 

@@ -10,6 +10,7 @@
 enum {
     UNDER_WAY = 16,
     REQUESTS_MAX = 60000,
+    PART = 200,
 };
 #define PIPE_CONN (UINT64_C(1) << 32 | 62)
 
@@ -20,10 +21,11 @@ static struct pipeline {
     struct sim_node *door;
     unsigned sent, answered;
     unsigned refused;
+    bool large; /* they set it instead, large and small in turn */
     struct {
         bool answered;
         enum status status;
-        uint64_t number; /* the counter's */
+        uint64_t number; /* the counter's, or with `large` the version */
     } got[REQUESTS_MAX];
 } pipeline;
 
@@ -41,24 +43,30 @@ static void replied(void *arg, struct sim_node *n, const struct effect *e)
     }
     assert_in_range(i, 0, pipeline.sent - 1);
     assert_false(pipeline.got[i].answered);
-    assert_in_range(r->value.size, 0, sizeof text - 1);
+    assert_true(pipeline.large || r->value.size < sizeof text);
     if (r->value.size)
         snprintf(text, sizeof text, "%.*s", (int)r->value.size,
                  (const char *)r->value.data);
     pipeline.got[i].answered = true;
     pipeline.got[i].status = r->status;
-    pipeline.got[i].number = strtoull(text, NULL, 10);
+    pipeline.got[i].number =
+        pipeline.large ? r->version : strtoull(text, NULL, 10);
     pipeline.answered++;
 }
 
 static void send_one(void)
 {
+    static const uint8_t value[3 * PART];
     unsigned i = pipeline.sent++;
     struct request q = {.from = {.conn = PIPE_CONN, .id = i},
                         .operation = {.op = i % 2 ? OP_GET : OP_INCR,
                                       .key = key, .argument = 1 - i % 2},
                         .deadline = {t.c.now + 20000}};
 
+    if (pipeline.large && i % 2 == 0)
+        q.operation = (struct operation){
+            .op = OP_SET, .key = key,
+            .value = slice_of(value, i % 4 ? 1 : sizeof value)};
     assert_in_range(i, 0, REQUESTS_MAX - 1);
     loop_request(&t.c, &pipeline.door->loops[0], &q);
 }
@@ -92,10 +100,12 @@ static void judge(void)
             pipeline.refused++;
             continue;
         }
-        if (i % 2)
+        if (i % 2) {
             assert_true(number >= counted); /* it may see later ones, too */
-        else
-            assert_int_equal(number, ++counted);
+            continue;
+        }
+        assert_true(pipeline.large ? number > counted : number == counted + 1);
+        counted = number;
     }
 }
 
@@ -106,6 +116,7 @@ static void start(unsigned loops, uint64_t seed)
     o.seed = seed;
     o.groups = 2;
     o.loops = loops;
+    o.part_bytes = PART;
     trial_start(&t, &o);
     asking_begin(&t);
     t.c.judge.replied = replied;
@@ -121,16 +132,12 @@ static void end(void)
     asking_end();
 }
 
-/* Would break: a read does not see the write that was sent before it, or a
- * write is executed before an earlier one, because the two went to different
- * groups; or who asks while nobody has the slot is refused, and has to ask
- * again, behind what it has sent meanwhile. */
-static void a_pipeline_keeps_its_order_while_its_slot_moves(void **state)
+static void to_and_fro(bool large)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 6; seed++) {
         start(1 + seed % 2, seed);
         pipeline.door = &t.c.nodes[seed % 3];
+        pipeline.large = large;
         pipe_run(100);
         for (uint64_t move = 1; move <= 6; move++) {
             moves_one(slot_of(key), 3 - moves_map()->owner[slot_of(key)]);
@@ -143,10 +150,29 @@ static void a_pipeline_keeps_its_order_while_its_slot_moves(void **state)
     }
 }
 
+/* Would break: a read does not see the write that was sent before it, or a
+ * write is executed before an earlier one, because the two went to different
+ * groups; or who asks while nobody has the slot is refused, and has to ask
+ * again, behind what it has sent meanwhile. */
+static void a_pipeline_keeps_its_order_while_its_slot_moves(void **state)
+{
+    (void)state;
+    to_and_fro(false);
+}
+
+/* Would break: a write in parts is refused at the handover, and cannot be sent
+ * again, as the one behind it has been executed. */
+static void so_does_one_with_large_values(void **state)
+{
+    (void)state;
+    to_and_fro(true);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pipeline_keeps_its_order_while_its_slot_moves),
+        cmocka_unit_test(so_does_one_with_large_values),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
