@@ -287,16 +287,34 @@ static _Noreturn void no_progress(struct trial *t, const size_t *asked,
     cluster_fail(&t->c, "no progress: %u of %u probes", bad, probes);
 }
 
+/* Has the node a replica with writes of which it will hear no more, as its
+ * group has put it out? Their connection waits until the map says that. */
+static bool waits_for_the_map(struct trial *t, struct sim_node *n)
+{
+    for (uint32_t group = 1; group < CLUSTER_GROUPS_MAX; group++) {
+        const struct replica *r = trial_replica(n, group);
+        struct sim_node *leader = trial_leader(t, group);
+        if (r && proposals_in_flight(&r->proposals) && leader &&
+            !members_find(group_members(trial_replica(leader, group)->raft),
+                          r->id))
+            return true;
+    }
+    return false;
+}
+
 /* Sets through each node to each group until all succeed. */
 static void progress(struct trial *t)
 {
     unsigned probes = t->c.o.nodes * t->c.o.groups, good = 0;
     size_t asked[CLUSTER_NODES_MAX * CLUSTER_GROUPS_MAX];
-    uint64_t end = t->c.now + PROGRESS_MS;
+    uint64_t end = t->c.now + PROGRESS_MS, latest = end + PROGRESS_MS;
     struct history *h = &t->clients.h;
 
     memset(asked, 0xff, sizeof asked);
     while (good < probes) {
+        for (unsigned i = 0; i < t->c.o.nodes && t->c.now >= end; i++)
+            if (waits_for_the_map(t, &t->c.nodes[i]))
+                end = latest;
         if (t->c.now >= end)
             no_progress(t, asked, probes);
         for (unsigned i = 0; i < probes; i++) {

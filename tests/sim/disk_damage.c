@@ -102,13 +102,42 @@ static uint32_t some_place(uint32_t size, struct rng *rng)
     return rng_below(rng, 2) ? at : at - at % WAL_BLOCK;
 }
 
+/* The last batch that begins before the end of the file, or NULL. */
+static const struct disk_batch *last_begun(const struct disk *d,
+                                           const struct disk_file *f)
+{
+    const struct disk_batch *last = NULL;
+
+    for (const struct disk_batch *b = d->batch; b < d->batch + DISK_BATCHES;
+         b++)
+        if (b->segment == f->id && b->offset + WAL_BLOCK <= f->size &&
+            (!last || b->offset > last->offset))
+            last = b;
+    return last;
+}
+
+static bool has_header(const struct disk_file *f, const struct disk_batch *b)
+{
+    struct wal_header h;
+
+    return wal_header_decode(slice_of(f->bytes + b->offset, WAL_BLOCK), &h) ==
+               WAL_HEADER_OURS &&
+           h.segment == f->id && h.offset == b->offset;
+}
+
+/* Not right behind a batch that is lost without a trace: nobody could tell that
+ * from a log that ends there (R12). */
 bool disk_shorten(struct disk *d, struct rng *rng)
 {
     struct disk_file *f = some_file(d, rng);
+    const struct disk_batch *b;
 
     if (!f || !f->size)
         return false;
     f->size = some_place(rng_below(rng, 4) ? used_of(d, f) : f->size, rng);
+    while ((b = last_begun(d, f)) && !has_header(f, b) &&
+           b->offset + b->size < used_of(d, f))
+        f->size = b->offset;
     f->worn_from = MIN_OF(f->worn_from, f->size);
     f->worn_to = MIN_OF(f->worn_to, f->size);
     return true;

@@ -131,7 +131,7 @@ static void forge_to(struct happening *h, struct sim_node *n,
 
     if (f.from == r->id)
         second_leader(&f);
-    else if (f.from && !group_installing(r->raft))
+    else if (f.from && !group_installing(r->raft) && group_members(r->raft)->n)
         kinds[draw(h, ARRAY_LEN(kinds) - 1)](&f);
 }
 
