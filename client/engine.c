@@ -253,21 +253,21 @@ static void leave_order(struct coat_client *c, struct request *r,
     wake(c, r->order.hash, doubt);
 }
 
-/* A refusal is true of the last try only; so is INVALID, which an id gets whose
- * time seems too far ahead, and a limit that the group was not asked about.
- * What else keeps a void from its group says nothing of the write. */
+/* Only the group's log looks for a first result. Whatever refuses a doubtful
+ * write before that is true of the last try only. But what was written to a
+ * keyspace that is gone is gone, too; and success needs no clock, unless it may
+ * be a void's. */
 static enum status status_for_caller(const struct request *r,
                                      const struct outcome *o)
 {
-    if (r->order.doubtful &&
-        (status_retry(o->status) == RETRY_SAFE ||
-         o->status == STATUS_INVALID || o->status == STATUS_DENIED ||
-         o->status == STATUS_UNAUTHENTICATED ||
-         (o->status == STATUS_QUOTA && !o->clock)))
+    if (!r->order.doubtful || identity_is_decided(o->status, o->clock) ||
+        o->status == STATUS_NO_KEYSPACE)
+        return o->status;
+    if (r->order.voided && !o->clock)
         return STATUS_UNKNOWN;
-    if (r->order.voided && !o->clock && o->status != STATUS_NO_KEYSPACE)
-        return STATUS_UNKNOWN;
-    return o->status;
+    return o->status == STATUS_OK || status_retry(o->status) == RETRY_UNSAFE
+               ? o->status
+               : STATUS_UNKNOWN;
 }
 
 /* What it knows of its identity: was it decided, or is it given up? */

@@ -491,6 +491,46 @@ static void an_unreadable_reply_breaks_the_connection(void **state)
     stop(t);
 }
 
+/* The answer to a set that was executed is lost; its next try gets `refusal`
+ * before any log has seen it. */
+static void refused_after_a_loss(enum status refusal, enum coat_status told)
+{
+    struct fixture *t = begin_once(1);
+    struct fake_node *n = &t->f.nodes[0];
+    struct answer a;
+
+    n->forgets = 1;
+    set_start(t, "k", "v", &a);
+    while (n->forgets)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    n->mode = FAKE_REFUSE;
+    n->refusal = refusal;
+    n->refusals = 1;
+    run_until(&t->loop, &a.done);
+    assert_string_equal(fake_value(&t->f, "k"), "v");
+    assert_int_equal(a.status, told);
+    /* What is unknown is settled before the next write. */
+    assert_int_equal(set(t, "k", "w").status, COAT_OK);
+    assert_int_equal(t->f.repeated, told == COAT_UNKNOWN);
+    stop(t);
+}
+
+/* Broken: a script that was executed would be reported as refused, because a
+ * slot of its keys has moved before it was sent again. */
+static void only_its_group_says_what_became_of_a_lost_write(void **state)
+{
+    static const enum status refusals[] = {
+        STATUS_CROSS_GROUP, STATUS_WRONG_VERSION, STATUS_TOO_LARGE,
+        STATUS_NOT_MET,     STATUS_BAD_MESSAGE,   STATUS_DENIED,
+        STATUS_QUOTA,       STATUS_DISK_FULL};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(refusals); i++)
+        refused_after_a_loss(refusals[i], COAT_UNKNOWN);
+    refused_after_a_loss(STATUS_NO_KEYSPACE, COAT_NO_KEYSPACE);
+    refused_after_a_loss(STATUS_OK, COAT_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -519,6 +559,7 @@ int main(void)
         cmocka_unit_test(any_endpoint_will_do),
         cmocka_unit_test(stale_reads_are_spread_over_the_replicas),
         cmocka_unit_test(an_unreadable_reply_breaks_the_connection),
+        cmocka_unit_test(only_its_group_says_what_became_of_a_lost_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
