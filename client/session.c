@@ -8,8 +8,11 @@
 
 #include "client/engine.h"
 
+enum { PULSE_MS = 10 }; /* as exact as coatcheck.h says that times are */
+
 struct coat_session {
     uv_loop_t loop;
+    uv_timer_t pulse;
     struct coat_client *client;
     bool waiting;
     enum coat_status status;
@@ -19,6 +22,14 @@ struct coat_session {
     struct coat_reply reply; /* of coat_session_reply; value in `kept` */
     struct buf kept;
 };
+
+/* A turn of the loop runs callbacks before it polls, too: those of timers in
+ * libuv before 1.45. If one ends what is waited for, and the client's tick with
+ * it, only this timer ends the poll. It also has those look again who wait
+ * until some time. */
+static void on_pulse(uv_timer_t *timer UNUSED)
+{
+}
 
 struct coat_session *session_new(const struct coat_options *options,
                                  char *error, size_t error_size)
@@ -38,6 +49,9 @@ struct coat_session *session_new(const struct coat_options *options,
         free(s);
         return NULL;
     }
+    if (uv_timer_init(&s->loop, &s->pulse))
+        abort(); /* libuv knows no failure here */
+    uv_timer_start(&s->pulse, on_pulse, PULSE_MS, PULSE_MS);
     return s;
 }
 
@@ -46,6 +60,7 @@ void coat_disconnect(struct coat_session *s)
     if (!s || session_is_parents(s))
         return;
     coat_client_close(s->client, NULL, NULL);
+    uv_close((uv_handle_t *)&s->pulse, NULL);
     while (uv_run(&s->loop, UV_RUN_DEFAULT))
         ;
     if (uv_loop_close(&s->loop))
@@ -67,7 +82,7 @@ struct coat_session *coat_connect(const struct coat_options *options,
     end = uv_now(&s->loop) + c->settings.timeout.ms;
     while (!c->routes.map && !map_fetch_is_denied(c, 0) &&
            !reach_is_hopeless(c, 0) && uv_now(&s->loop) < end)
-        uv_run(&s->loop, UV_RUN_ONCE);
+        session_turn(s);
     if (c->routes.map)
         return s;
     snprintf(error, error_size, "%s",
@@ -152,7 +167,7 @@ static enum coat_status wait_for(struct coat_session *s,
     }
     s->waiting = true;
     while (s->waiting)
-        uv_run(&s->loop, UV_RUN_ONCE);
+        session_turn(s);
     return s->status;
 }
 
@@ -276,7 +291,7 @@ static enum coat_status many_wait(struct many *m, enum coat_status submitted,
         return submitted;
     s->waiting = true;
     while (s->waiting)
-        uv_run(&s->loop, UV_RUN_ONCE);
+        session_turn(s);
     if (!submitted)
         return m->worst;
     session_say(s, coat_client_refusal(s->client));

@@ -17,7 +17,8 @@ MUST_CHECK struct coat_session *session_new(const struct coat_options *options,
 bool session_is_parents(const struct coat_session *session);
 
 /* For what waits in its own way: the session's client; before each call of the
- * caller (clears the detail); one turn of the loop; what went wrong. */
+ * caller (clears the detail); one turn of the loop, which waits for 10 ms at
+ * most; what went wrong. */
 struct coat_client *session_client(struct coat_session *session);
 void session_begin(struct coat_session *session);
 void session_turn(struct coat_session *session);

@@ -5,6 +5,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 #include <cmocka.h>
 
 #include "client/session.h"
@@ -155,6 +156,41 @@ static void names_that_hang_hold_nobody(void **state)
     resolver_let_go();
 }
 
+enum { FIRST_ENDS_MS = 300, SECOND_ENDS_MS = 320 };
+
+/* Takes until the time of the second request is over. */
+static void dawdle(const struct coat_reply *reply UNUSED, void *user UNUSED)
+{
+    uv_sleep(2 * (SECOND_ENDS_MS - FIRST_ENDS_MS));
+}
+
+/* Broken: a call whose time is over as a turn of the loop begins would wait for
+ * ever: libuv before 1.45 runs timers, and then polls. */
+static void a_call_that_a_timer_ends_returns(void **state)
+{
+    const struct coat_call first = {.timeout = FIRST_ENDS_MS};
+    const struct coat_call second = {.timeout = SECOND_ENDS_MS};
+    struct fixture *t = prepare();
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        t->f.nodes[i].mode = FAKE_REFUSE;
+        t->f.nodes[i].refusal = STATUS_BUSY;
+        t->f.nodes[i].refusals = UINT32_MAX;
+    }
+    fake_thread_start(&t->f);
+    open_session(t);
+    alarm(60);
+    assert_int_equal(coat_get(coat_session_client(t->s), COAT_STR("a"), &first,
+                              dawdle, NULL),
+                     COAT_OK);
+    assert_int_not_equal(
+        coat_set_wait(t->s, COAT_STR("b"), COAT_STR("v"), &second, NULL),
+        COAT_OK);
+    alarm(0);
+    finish(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +198,7 @@ int main(void)
         cmocka_unit_test(a_connection_that_ended_meanwhile_is_noticed),
         cmocka_unit_test(connecting_says_why_it_fails),
         cmocka_unit_test(names_that_hang_hold_nobody),
+        cmocka_unit_test(a_call_that_a_timer_ends_returns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
