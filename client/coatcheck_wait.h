@@ -285,6 +285,20 @@ void coat_election_end(struct coat_election *election, coat_on_close *on_end,
  * that only the leader may take, and present the token with each write. */
 uint64_t coat_election_token(const struct coat_election *election);
 
+/* What came of the last try to take or to renew the lock. An election goes on
+ * whatever that was: ask now and then while it does not make you the leader.
+ *
+ *   COAT_OK       it succeeded, or none has ended yet
+ *   COAT_NOT_MET  somebody else has the lock, or it was not ours any more
+ *   COAT_DENIED, COAT_UNAUTHENTICATED, COAT_NO_KEYSPACE
+ *                 we cannot lead until that is mended
+ *
+ * or any other status of a write. */
+enum coat_status coat_election_status(const struct coat_election *election);
+
+/* More about that, or "". Valid until the loop runs again. */
+const char *coat_election_detail(const struct coat_election *election);
+
 #ifdef __cplusplus
 }
 #endif

@@ -14,6 +14,7 @@
  * the time is from before that: so the clock is asked whenever something is
  * said, and a good answer that comes too late makes nobody a leader. */
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "client/lease.h"
@@ -34,6 +35,8 @@ struct coat_election {
     bool asked;         /* a request is under way */
     uint64_t asked_at;  /* ms */
     uint64_t token, until;
+    enum coat_status status; /* of the last request */
+    char detail[COAT_ERROR_MAX];
     uv_timer_t timer;
 };
 
@@ -129,6 +132,13 @@ static void on_kept(struct coat_election *e, const struct coat_reply *reply)
                    : MIN_OF(e->ttl / 20, (uint64_t)TRY_EVERY_MAX));
 }
 
+static void note(struct coat_election *e, enum coat_status status,
+                 const char *detail)
+{
+    e->status = status == COAT_NOT_FOUND ? COAT_NOT_MET : status;
+    snprintf(e->detail, sizeof e->detail, "%s", detail);
+}
+
 static void give_back(struct coat_election *e);
 
 static void on_reply(const struct coat_reply *reply, void *user)
@@ -136,6 +146,7 @@ static void on_reply(const struct coat_reply *reply, void *user)
     struct coat_election *e = user;
 
     e->asked = false;
+    note(e, reply->status, reply->detail);
     if (e->state == ENDING) {
         /* The try that was under way may have taken it after all. */
         if (!e->token && reply->status == COAT_OK && reply->version)
@@ -194,8 +205,12 @@ static void on_timer(uv_timer_t *timer)
         if (e->state == ENDING)
             return; /* the callback ended it */
     }
-    if (!e->asked)
-        e->asked = ask(e) == COAT_OK;
+    if (!e->asked) {
+        enum coat_status refusal = ask(e);
+        e->asked = !refusal;
+        if (refusal)
+            note(e, refusal, coat_client_refusal(e->client));
+    }
     if (e->state == LEADING)
         lead_on(e, e->ttl / 3);
     else if (!e->asked)
@@ -243,4 +258,14 @@ void coat_election_end(struct coat_election *e, coat_on_close *on_end,
 uint64_t coat_election_token(const struct coat_election *e)
 {
     return e->state == LEADING && lease_now() < e->until ? e->token : 0;
+}
+
+enum coat_status coat_election_status(const struct coat_election *e)
+{
+    return e->status;
+}
+
+const char *coat_election_detail(const struct coat_election *e)
+{
+    return e->detail;
 }

@@ -202,6 +202,41 @@ static void what_is_no_election_is_refused(void **state)
     stop(t);
 }
 
+static void until_it_says(struct fixture *t, const struct coat_election *e,
+                          enum coat_status status)
+{
+    while (coat_election_status(e) != status)
+        uv_run(&t->loop, UV_RUN_ONCE);
+}
+
+/* Broken: a program that can never lead would wait for ever, and could not say
+ * why. */
+static void it_says_why_it_does_not_lead(void **state)
+{
+    struct fixture *t = begin_once(1);
+    struct fake_node *n = &t->f.nodes[0];
+    struct seat a = {0};
+    struct coat_election *x = stand(t, &a, 1000);
+
+    (void)state;
+    assert_int_equal(coat_election_status(x), COAT_OK);
+    fake_put(&t->f, "boss", "other");
+    until_it_says(t, x, COAT_NOT_MET);
+    n->mode = FAKE_REFUSE;
+    n->refusal = STATUS_NO_KEYSPACE;
+    n->refusals = UINT32_MAX;
+    until_it_says(t, x, COAT_NO_KEYSPACE);
+    assert_string_equal(coat_election_detail(x), "");
+    fake_stop(n);
+    while (!strstr(coat_election_detail(x), "127.0.0.1:"))
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_int_not_equal(coat_election_status(x), COAT_OK);
+    assert_int_equal(a.changes, 0);
+    coat_election_end(x, on_end, &a);
+    run_until(&t->loop, &a.ended);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +245,7 @@ int main(void)
         cmocka_unit_test(an_answer_that_comes_too_late_makes_no_leader),
         cmocka_unit_test(who_wakes_after_its_time_does_not_lead),
         cmocka_unit_test(what_is_no_election_is_refused),
+        cmocka_unit_test(it_says_why_it_does_not_lead),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
