@@ -452,6 +452,10 @@ void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
         settle_renew(c, r);
         return;
     }
+    if (r->order.voided && settle_void_denied(r, o)) {
+        engine_ready(c, r);
+        return;
+    }
     if (o->status == STATUS_OK || o->status == STATUS_NOT_FOUND) {
         if (is_early(c, r))
             engine_ready(c, r);

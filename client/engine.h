@@ -214,6 +214,9 @@ bool settle_void_won(const struct request *r, const struct outcome *o);
 /* Then `r`, which has come back, is as if it had been refused, and has no id.
  */
 void settle_renew(struct coat_client *c, struct request *r);
+/* Does this answer to `r` deny its void, and is there a modest one? Then that
+ * is sent from now on. */
+bool settle_void_denied(struct request *r, const struct outcome *o);
 /* So much is unsettled that no more writes are taken. */
 bool settle_is_full(const struct coat_client *c);
 /* Now and then: forget what is settled, make room. */

@@ -69,6 +69,7 @@ struct request {
     enum status refusal;      /* the last one, OK if none */
     char refusal_detail[96];
     bool has_session;          /* a write that carries an id */
+    bool modest;               /* it is, or sends, a modest void: given_up.h */
     struct identity *by;       /* whose; NULL: it was not sent yet */
     struct request_id session;
     struct buf payload; /* the encoded request */

@@ -16,8 +16,7 @@ void settle_gave_up(struct coat_client *c, const struct request *r)
     struct operate_request m;
 
     identity_gave_up(r->by, &r->session);
-    /* Keyspaces are the meta group's, where no key is. */
-    if (c->closing || r->operation == OP_KEYSPACE ||
+    if (c->closing ||
         operate_request_decode(buf_slice(&r->payload), &m, NULL) != STATUS_OK)
         return;
     given_up_add_operation(&c->given_ups, r->by, &r->session, &m.operation,
@@ -42,6 +41,7 @@ static bool ask(struct coat_client *c, struct given_up *e)
         .session = {.sequence = 1},
     };
     struct request *r = request_take(&c->pool);
+    struct buf room = {0};
 
     r->op = REQUEST_VOID;
     r->slot = e->slot;
@@ -59,7 +59,11 @@ static bool ask(struct coat_client *c, struct given_up *e)
         request_give(&c->pool, r);
         return false;
     }
+    r->modest = e->modest;
+    if (r->modest)
+        m.operation = given_up_modest(e, r->session.sequence, &room);
     operate_request_encode(&m, &r->payload);
+    buf_release(&room);
     engine_wake(c);
     request_move(r, REQUEST_READY, &c->ready);
     engine_dispatch(c, r);
@@ -82,6 +86,21 @@ static void wake(struct coat_client *c, struct given_up *e, bool at_once)
     e->waiting = NULL;
 }
 
+/* Asking again would not help: those that waited end, and are not executed.
+ * Takes `waiting`. */
+static void turn_away(struct coat_client *c, struct request_list *waiting,
+                      const struct outcome *o)
+{
+    struct outcome end = {.status = o->status, .detail = o->detail};
+
+    if (o->status == STATUS_DENIED)
+        end.detail = slice_str("an earlier write of unknown outcome comes "
+                               "first, and the user has lost the right to it");
+    while (waiting && waiting->first)
+        engine_finish(c, waiting->first, &end);
+    free(waiting);
+}
+
 /* Transactions and calls may write several keys: each may have something
  * open. */
 static struct given_up *unsettled(struct coat_client *c,
@@ -89,6 +108,8 @@ static struct given_up *unsettled(struct coat_client *c,
 {
     struct operate_request m;
 
+    if (operation_is(r->operation, KIND_META)) /* no key is there */
+        return NULL;
     if ((r->operation != OP_TRANSACT && r->operation != OP_CALL &&
          r->operation != OP_EVAL) ||
         operate_request_decode(buf_slice(&r->payload), &m, NULL) != STATUS_OK)
@@ -121,8 +142,14 @@ void settle_ended(struct coat_client *c, struct request *r,
     /* What was in a keyspace that is gone is gone, too. */
     bool decided = identity_is_decided(o->status, o->clock) ||
                    o->status == STATUS_NO_KEYSPACE;
+    bool denied = o->status == STATUS_DENIED;
+    bool hopeless =
+        (denied && r->modest) || o->status == STATUS_UNAUTHENTICATED;
+    struct request_list *refused = NULL;
     bool settled;
 
+    if (denied)
+        e->modest = !r->modest;
     if (decided && o->clock)
         identity_answered(r->by, &r->session, o->status);
     settled = given_up_answered(&c->given_ups, e, r->session.sequence,
@@ -130,13 +157,18 @@ void settle_ended(struct coat_client *c, struct request *r,
     request_give(&c->pool, r);
     if (c->closing)
         return;
-    if (settled || !decided)
-        wake(c, e, settled);
-    else if (e->waiting)
+    if (hopeless && !settled) {
+        refused = e->waiting;
+        e->waiting = NULL;
+    } else if (settled || !decided) {
+        wake(c, e, settled || denied);
+    } else if (e->waiting) {
         while (ask(c, e))
             continue;
+    }
     if (!e->n && !e->asked && !e->waiting)
         given_up_drop(&c->given_ups, e);
+    turn_away(c, refused, o); /* last: callbacks may submit */
 }
 
 /* ---- voids of writes that go on ---- */
@@ -156,7 +188,8 @@ struct slice settle_void_of(struct coat_client *c, const struct request *r)
     struct operate_request m = decoded(r);
     struct buf room = {0};
 
-    m.operation = given_up_void_of(&m.operation, &room);
+    m.operation = r->modest ? given_up_modest_of(&m.operation, r->by, &room)
+                            : given_up_void_of(&m.operation, &room);
     buf_clear(&c->void_payload);
     operate_request_encode(&m, &c->void_payload);
     buf_release(&room);
@@ -166,12 +199,28 @@ struct slice settle_void_of(struct coat_client *c, const struct request *r)
 bool settle_void_won(const struct request *r, const struct outcome *o)
 {
     const struct operation_reply reply = {.status = o->status,
+                                          .has_value = o->has_value,
+                                          .value = o->value,
                                           .version = o->version,
                                           .clock = o->clock,
                                           .argument = o->argument};
     struct operate_request m = decoded(r);
 
-    return given_up_void_won(&m.operation, &reply);
+    /* One of the first kind may have come through before rights changed. */
+    return given_up_void_won(&m.operation, &reply) ||
+           (r->modest && given_up_modest_won(&m.operation, r->by, &reply));
+}
+
+bool settle_void_denied(struct request *r, const struct outcome *o)
+{
+    struct operate_request m;
+
+    if (o->status != STATUS_DENIED || r->modest)
+        return false;
+    m = decoded(r);
+    r->modest = given_up_has_modest(&m.operation);
+    r->attempts -= r->modest; /* that void was none of its own */
+    return r->modest;
 }
 
 void settle_renew(struct coat_client *c, struct request *r)

@@ -4,7 +4,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/answer.h"
 #include "proto/base/planted.h"
+#include "proto/eval.h"
 #include "proto/slot.h"
 
 /* LEEWAY: our idea of the cluster's time may be wrong by so much. */
@@ -68,6 +70,101 @@ bool given_up_void_won(const struct operation *o,
     return r->status == STATUS_NOT_MET && r->clock && r->argument == place &&
            (!place || !r->version);
 }
+
+/* ---- modest voids ---- */
+
+/* It answers with the name of its sender, which no other script knows. */
+static struct operation modest_script(struct slice key,
+                                      const struct identity *by,
+                                      struct buf *room)
+{
+    const struct slice words[] = {slice_str("return ARGV[1]"), slice_str("1"),
+                                  key, slice_of(by->client, sizeof by->client)};
+    struct operation o;
+
+    buf_clear(room);
+    if (eval_encode(words, ARRAY_LEN(words), true, room, &o))
+        assert(!"a script of our own that is refused");
+    return o;
+}
+
+/* Whether it holds does not depend on the key. */
+static struct operation modest_compare(struct slice key, bool holds,
+                                       struct buf *room)
+{
+    const struct compare c = {
+        .what = COMPARE_VERSION, .key = key,
+        .relation = holds ? RELATION_AT_LEAST : RELATION_LESS};
+
+    buf_clear(room);
+    transaction_begin(room, 1, 0, 0);
+    transaction_compare_encode(room, &c);
+    return (struct operation){.op = OP_TRANSACT, .key = key,
+                              .value = buf_slice(room)};
+}
+
+struct operation given_up_modest(const struct given_up *e, uint64_t sequence,
+                                 struct buf *room)
+{
+    unsigned at = 0;
+
+    while (at < e->n && e->writes[at].sequence != sequence)
+        at++;
+    assert(at < e->n);
+    return e->writes[at].script
+               ? modest_script(buf_slice(&e->key), e->by, room)
+               : modest_compare(buf_slice(&e->key), true, room);
+}
+
+/* Its lists; none if `o` is something else. */
+static struct transaction transaction_of(const struct operation *o)
+{
+    struct transaction t;
+
+    if (o->op != OP_TRANSACT || transaction_decode(o->value, &t) != STATUS_OK)
+        return (struct transaction){0};
+    return t;
+}
+
+/* The compare answers "this list ran, and is empty": of a list that `o` has.
+ * These four bytes are no number and no answer of a call, but a previous value
+ * may be anything. */
+bool given_up_has_modest(const struct operation *o)
+{
+    struct transaction t = transaction_of(o);
+
+    if (o->op == OP_TRANSACT && o->flags & OPERATION_IF_FENCE)
+        return t.n_then + t.n_else;
+    return !(o->flags & OPERATION_PREVIOUS);
+}
+
+struct operation given_up_modest_of(const struct operation *o,
+                                    const struct identity *by, struct buf *room)
+{
+    assert(given_up_has_modest(o));
+    return o->op == OP_EVAL
+               ? modest_script(o->key, by, room)
+               : modest_compare(o->key, transaction_of(o).n_then, room);
+}
+
+bool given_up_modest_won(const struct operation *o, const struct identity *by,
+                         const struct operation_reply *r)
+{
+    struct buf own = {0};
+    bool won;
+
+    if (r->status != STATUS_OK || !r->clock || !r->has_value)
+        return false;
+    if (o->op == OP_EVAL)
+        answer_bytes(&own, slice_of(by->client, sizeof by->client));
+    else
+        buf_u32(&own, transaction_of(o).n_then > 0);
+    won = slice_equal(r->value, buf_slice(&own));
+    buf_release(&own);
+    return won;
+}
+
+/* ---- the table ---- */
 
 static struct given_up **bucket_of(const struct given_ups *g, uint16_t slot)
 {
@@ -139,7 +236,7 @@ struct given_up *given_up_add(struct given_ups *g, struct identity *by,
         e->writes = xrealloc(e->writes, e->cap * sizeof *e->writes);
         g->bytes += bytes_of(e);
     }
-    e->writes[e->n++] = (struct given_up_write){id->sequence, false};
+    e->writes[e->n++] = (struct given_up_write){.sequence = id->sequence};
     e->newest = MAX_OF(e->newest, id->sequence);
     e->tried = false;
     g->count++;
@@ -202,6 +299,7 @@ struct looking {
     struct identity *by;
     const struct request_id *id;
     instant now;
+    bool script;
     int last;               /* slot; neighbours are mostly of the same one */
     struct given_up *found;
 };
@@ -210,20 +308,51 @@ static bool add_key(void *arg, struct slice key)
 {
     struct looking *x = arg;
     uint16_t slot = slot_of(key);
+    struct given_up *e;
 
-    if (slot != x->last)
-        (void)given_up_add(x->g, x->by, x->id, slot, key, x->now);
+    if (slot == x->last)
+        return true;
     x->last = slot;
+    e = given_up_add(x->g, x->by, x->id, slot, key, x->now);
+    e->writes[e->n - 1].script = x->script;
+    /* A script may have named a key to which its sender has no right. */
+    if (!x->script) {
+        x->g->bytes -= bytes_of(e);
+        buf_clear(&e->key);
+        buf_append(&e->key, key.data, key.size);
+        x->g->bytes += bytes_of(e);
+    }
     return true;
+}
+
+/* A fence that is presented is kept with its key. */
+static bool may_write_a_key(const struct operation *o)
+{
+    struct transaction t = transaction_of(o);
+    struct operation inside;
+
+    if (o->op == OP_EVAL)
+        return (uint8_t)o->argument != EVAL_SCRIPT ||
+               !(o->argument & EVAL_READ_ONLY);
+    if (o->op != OP_TRANSACT || o->flags & OPERATION_IF_FENCE)
+        return !operation_is(o->op, KIND_META);
+    for (unsigned i = 0; i < t.n_then + t.n_else; i++)
+        if (operation_decode(&t.operations, &inside) != STATUS_OK ||
+            operation_is_write(inside.op))
+            return true;
+    return false;
 }
 
 void given_up_add_operation(struct given_ups *g, struct identity *by,
                             const struct request_id *id,
                             const struct operation *o, instant now)
 {
-    struct looking x = {.g = g, .by = by, .id = id, .now = now, .last = -1};
+    struct looking x = {.g = g, .by = by, .id = id, .now = now,
+                        .script = o->op == OP_EVAL, .last = -1};
 
-    (void)operation_written_keys(o, add_key, &x);
+    identity_gave_up(by, id);
+    if (may_write_a_key(o))
+        (void)operation_written_keys(o, add_key, &x);
 }
 
 static bool find_key(void *arg, struct slice key)

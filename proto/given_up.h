@@ -24,6 +24,7 @@
 struct given_up_write {
     uint64_t sequence;
     bool asked;             /* its void is under way */
+    bool script;            /* it was an OP_EVAL */
 };
 
 /* Those of one slot and one identity. */
@@ -36,6 +37,7 @@ struct given_up {
     uint64_t newest;        /* the highest there was */
     unsigned asked;         /* voids under way */
     bool tried;             /* one void was answered, and did not do */
+    bool modest;            /* the owner's: a plain void was denied */
     uint64_t not_after;     /* the latest of them; goes with their voids */
     instant until;          /* by our clock: nothing of it can come any more */
     struct buf key;         /* one of the slot's, by which voids are routed */
@@ -70,15 +72,31 @@ struct operation given_up_void_of(const struct operation *o, struct buf *room);
 bool given_up_void_won(const struct operation *o,
                        const struct operation_reply *r);
 
+/* Those voids need the right to write their key, and as transactions to read
+ * it. Who is denied them sends a MODEST one, which needs no right that its
+ * write did not, and tells nothing of any key: for a script another script,
+ * else a transaction that only compares. It is the second choice: a nearly full
+ * disk refuses transactions, and scripts take longer. It is made in `room`.
+ *
+ * This is that of the write `sequence` of `e`. */
+struct operation given_up_modest(const struct given_up *e, uint64_t sequence,
+                                 struct buf *room);
+/* Has `o` one whose answer can be told from its own? If not, its sender has
+ * had all rights for the other void. (A transaction that only compares changes
+ * nothing, and may count as not executed.) */
+bool given_up_has_modest(const struct operation *o);
+/* As given_up_void_of() and given_up_void_won(), for such an `o` of `by`. */
+struct operation given_up_modest_of(const struct operation *o,
+                                    const struct identity *by,
+                                    struct buf *room);
+bool given_up_modest_won(const struct operation *o, const struct identity *by,
+                         const struct operation_reply *r);
+
 /* `id` of `by` is given up; `key` is copied. Also tells the identity. Gives its
  * entry. What may write several keys is to be found by the slot of each. */
 struct given_up *given_up_add(struct given_ups *g, struct identity *by,
                               const struct request_id *id, uint16_t slot,
                               struct slice key, instant now);
-
-void given_up_add_operation(struct given_ups *g, struct identity *by,
-                            const struct request_id *id,
-                            const struct operation *o, instant now);
 
 /* Something of this slot that is not settled, NULL if there is nothing. */
 struct given_up *given_up_find(struct given_ups *g, uint16_t slot,
@@ -89,7 +107,8 @@ struct given_up *given_up_find_operation(struct given_ups *g,
                                          instant now);
 
 /* The same for every slot that `o` may write: a copy goes to a second key, a
- * transaction to many. `o` is one that operation_check() likes. */
+ * transaction to many. `o` is one that operation_check() likes. Nothing is kept
+ * of one that can write no key. */
 void given_up_add_operation(struct given_ups *g, struct identity *by,
                             const struct request_id *id,
                             const struct operation *o, instant now);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "proto/eval.h"
 #include "proto/given_up.h"
 
 enum { SLOT = 77, SECOND = 1000 };
@@ -203,6 +204,65 @@ static void the_void_of_any_transaction_is_within_the_limits(void **state)
     buf_release(&room);
 }
 
+/* Broken: writes would wait for a void, and a reader be denied one, though
+ * nothing could undo them. */
+static void what_can_write_no_key_is_not_kept(void **state)
+{
+    const struct slice k = slice_str("k");
+    const struct operation get = {.op = OP_GET, .key = k};
+    struct operation ops[] = {
+        {.op = OP_TRANSACT, .key = k},
+        {.op = OP_EVAL, .key = k, .argument = EVAL_SCRIPT | EVAL_READ_ONLY},
+        {.op = OP_MAP, .key = k},
+        {.op = OP_TRANSACT, .key = k, .flags = OPERATION_IF_FENCE}};
+    struct request_id id;
+    struct buf t = {0};
+    struct table x;
+
+    (void)state;
+    transaction_begin(&t, 0, 1, 0);
+    operation_encode(&get, &t);
+    ops[0].value = ops[3].value = buf_slice(&t);
+    begin(&x);
+    sent(&x, &id);
+    for (unsigned i = 0; i < ARRAY_LEN(ops); i++) {
+        given_up_add_operation(&x.g, &x.by, &id, &ops[i], now);
+        assert_int_equal(x.g.count, i == 3);
+        assert_int_equal(x.by.gave_up, id.sequence);
+    }
+    given_ups_release(&x.g);
+    buf_release(&t);
+}
+
+/* Broken: a write would be executed twice, as its own answer looks like that of
+ * its void. */
+static void no_write_answers_like_its_modest_void(void **state)
+{
+    const struct operation set = {.op = OP_SET, .key = slice_str("k")};
+    struct operation o = set;
+    struct buf t = {0};
+    struct table x;
+
+    (void)state;
+    begin(&x);
+    o.flags = OPERATION_PREVIOUS;
+    assert_false(given_up_has_modest(&o));
+    o = (struct operation){.op = OP_TRANSACT, .key = set.key};
+    for (uint8_t first = 0; first < 2; first++) {
+        uint8_t ran[4] = {first};
+        const struct operation_reply r = {.has_value = true, .clock = 1,
+                                          .value = slice_of(ran, sizeof ran)};
+        buf_clear(&t);
+        transaction_begin(&t, 0, first, !first);
+        operation_encode(&set, &t);
+        o.value = buf_slice(&t);
+        assert_true(given_up_modest_won(&o, &x.by, &r));
+        ran[0] = !first; /* its empty list */
+        assert_false(given_up_modest_won(&o, &x.by, &r));
+    }
+    buf_release(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -212,6 +272,8 @@ int main(void)
         cmocka_unit_test(what_is_too_old_to_come_is_forgotten),
         cmocka_unit_test(all_keys_of_an_operation_are_remembered),
         cmocka_unit_test(the_void_of_any_transaction_is_within_the_limits),
+        cmocka_unit_test(what_can_write_no_key_is_not_kept),
+        cmocka_unit_test(no_write_answers_like_its_modest_void),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
