@@ -360,6 +360,18 @@ static void note_refusal(struct request *r, const struct outcome *o)
     text_of(o->detail, r->refusal_detail, sizeof r->refusal_detail);
 }
 
+void engine_put_off(struct coat_client *c, struct request *r,
+                    const struct outcome *o)
+{
+    assert(r->place == REQUEST_QUEUED);
+    if (r->op == REQUEST_WATCH) { /* asked anew from another place */
+        engine_finish(c, r, o);
+        return;
+    }
+    note_refusal(r, o);
+    delay(c, r, retry_pause(++r->pauses, &c->rng));
+}
+
 /* `elsewhere`: the refusal named another node. */
 static void refused(struct coat_client *c, struct request *r,
                     const struct outcome *o, bool elsewhere)

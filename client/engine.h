@@ -74,6 +74,8 @@ struct peer {
 struct map_round {
     bool blank;       /* a node has said that it has no cluster ... */
     instant blank_at; /* ... first at this time */
+    bool closed;      /* ... or may have none, and does not serve us ... */
+    char why[128];    /* ... for this reason */
     bool other;       /* one of ours has given another cluster's map ... */
     uint64_t since;   /* ... first behind this failure of the client's */
 };
@@ -183,6 +185,10 @@ void engine_finish(struct coat_client *c, struct request *r,
                    const struct outcome *o);
 /* A request that was not sent goes its way again a little later. */
 void engine_delay(struct coat_client *c, struct request *r);
+/* The same, with growing pauses, as its node does not serve us: `o` is what it
+ * ends with if no other one does. Only from loop callbacks. */
+void engine_put_off(struct coat_client *c, struct request *r,
+                    const struct outcome *o);
 void engine_ready(struct coat_client *c, struct request *r);
 /* Others of its key may have waited for what just happened to the write `r`. */
 void engine_wake_key(struct coat_client *c, const struct request *r);
@@ -290,6 +296,10 @@ void map_fetch_reply(struct coat_client *c, struct link *l, uint64_t id,
 void peers_let_go(struct coat_client *c);
 /* There will be no answer. */
 void map_fetch_failed(struct coat_client *c, const struct outcome *o);
+/* `p` does not serve us (UNAUTHENTICATED), maybe only because it is blank. That
+ * is believed when no other node gives a map. */
+void map_fetch_turned_away(struct coat_client *c, struct peer *p,
+                           const struct outcome *o);
 /* Nobody will give us one, for this reason: who waits for it is told. */
 void map_fetch_denied(struct coat_client *c, const struct outcome *o);
 /* Was that so since failure number `since`? Then c->denial says why. What was

@@ -237,6 +237,21 @@ static void shut_out(struct link *l, const struct outcome *o)
     engine_run(c);
 }
 
+/* No guess was made: another node may take the login. */
+static void pass_over(struct link *l, const struct outcome *o)
+{
+    struct coat_client *c = l->client;
+
+    l->shut_out = true;
+    l->peer->shut_out = ++c->failures;
+    dialer_stop(l->dialer);
+    peer_suspect(c, l->peer, SUSPECT_FAILED);
+    map_fetch_turned_away(c, l->peer, o);
+    for (unsigned n = l->queue.count; n > 0 && l->queue.first; n--)
+        engine_put_off(c, l->queue.first, o);
+    engine_run(c);
+}
+
 static void on_login(struct link *l, const struct frame_header *header,
                      struct slice payload)
 {
@@ -247,7 +262,10 @@ static void on_login(struct link *l, const struct frame_header *header,
     if (o.status == STATUS_OK) {
         let_in(l);
     } else if (o.status == STATUS_UNAUTHENTICATED) {
-        shut_out(l, &o);
+        if (login_met_no_users(header, payload))
+            pass_over(l, &o);
+        else
+            shut_out(l, &o);
     } else if (dialer_conn(l->dialer)) {
         snprintf(why, sizeof why, "%.*s",
                  (int)MIN_OF(o.detail.size, sizeof why),

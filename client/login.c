@@ -122,3 +122,11 @@ enum status login_answer(const struct frame_header *h, struct slice payload,
     /* An earlier release: while one takes part the cluster has no users. */
     return error.status == STATUS_BAD_MESSAGE ? STATUS_OK : error.status;
 }
+
+bool login_met_no_users(const struct frame_header *h, struct slice payload)
+{
+    struct auth_reply m;
+
+    return h->type == MESSAGE_AUTH_REPLY &&
+           auth_reply_decode(payload, &m) == STATUS_OK && !m.epoch;
+}

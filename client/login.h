@@ -31,5 +31,8 @@ void login_send(const struct login *l, struct conn *c);
  * borrows. */
 MUST_CHECK enum status login_answer(const struct frame_header *h,
                                     struct slice payload, struct slice *detail);
+/* Is that frame of a node without users, as a blank one is? It has not looked
+ * at the password, and does not speak for other nodes. */
+bool login_met_no_users(const struct frame_header *h, struct slice payload);
 
 #endif

@@ -7,7 +7,9 @@
  * pauses: many clients learn of one failure at the same time.
  *
  * What one node says may be true of it alone: it may have been made blank. So
- * there is no cluster only when a ROUND of all nodes has brought no map.
+ * there is no cluster only when a ROUND of all nodes has brought no map. With
+ * TLS a blank node does not even say so to other machines, it turns them away:
+ * that takes a round, too. A password that was looked at is not tried again.
  *
  * A client stays with the cluster that gave its first map. Another one takes
  * its place (a backup was restored) only if that answers where ours did, and a
@@ -113,6 +115,15 @@ static void round_note(struct coat_client *c, struct peer *p)
         c->map_fetch.next_at = engine_now(c);
 }
 
+static void round_note_blank(struct coat_client *c)
+{
+    struct map_round *round = &c->map_fetch.round;
+
+    if (!round->blank)
+        round->blank_at = engine_now(c);
+    round->blank = true;
+}
+
 static bool round_found_cluster(const struct coat_client *c)
 {
     for (const struct peer *p = c->peers; p; p = p->next)
@@ -125,14 +136,20 @@ static bool round_found_cluster(const struct coat_client *c)
  * waits for the first map shall hear this, not of a time-out. */
 static void round_look_blank(struct coat_client *c)
 {
-    const struct outcome o = {.status = STATUS_NOT_INITIALISED};
-    const struct map_round *round = &c->map_fetch.round;
-    duration waited = instant_since(engine_now(c), round->blank_at);
+    const struct map_round round = c->map_fetch.round; /* it may end here */
+    const struct outcome o = {
+        .status = round.closed ? STATUS_UNAUTHENTICATED
+                               : STATUS_NOT_INITIALISED,
+        .detail = slice_str(round.why)};
+    duration waited = instant_since(engine_now(c), round.blank_at);
 
-    if (round->blank && !round_found_cluster(c) &&
-        (round_is_over(c) ||
-         (!c->routes.map && waited.ms >= c->settings.timeout.ms / 2)))
-        map_fetch_denied(c, &o);
+    if (!round.blank || round_found_cluster(c) ||
+        (!round_is_over(c) &&
+         (c->routes.map || waited.ms < c->settings.timeout.ms / 2)))
+        return;
+    if (round.closed && c->login.user[0]) /* only a new request logs in again */
+        c->map_fetch.wanted = false;
+    map_fetch_denied(c, &o);
 }
 
 /* ---- whom to ask ---- */
@@ -308,6 +325,22 @@ bool map_fetch_is_denied(const struct coat_client *c, uint64_t since)
     return c->denial.failure > since;
 }
 
+void map_fetch_turned_away(struct coat_client *c, struct peer *p,
+                           const struct outcome *o)
+{
+    struct map_round *round = &c->map_fetch.round;
+
+    round->closed = true;
+    snprintf(round->why, sizeof round->why, "%.*s",
+             (int)MIN_OF(o->detail.size, sizeof round->why),
+             o->detail.size ? (const char *)o->detail.data : "");
+    snprintf(c->trouble, sizeof c->trouble, "%.120s: %s", p->text, round->why);
+    p->mapless = false;
+    round_note_blank(c);
+    round_note(c, p);
+    map_fetch_want(c);
+}
+
 void map_fetch_failed(struct coat_client *c, const struct outcome *o)
 {
     struct map_fetch *f = &c->map_fetch;
@@ -316,15 +349,16 @@ void map_fetch_failed(struct coat_client *c, const struct outcome *o)
     engine_finish(c, f->pending, o);
     map_fetch_want(c);
     if (o->status == STATUS_UNAUTHENTICATED) {
-        map_fetch_denied(c, o);
+        if (c->settings.tls && !c->login.user[0])
+            map_fetch_turned_away(c, p, o);
+        else
+            map_fetch_denied(c, o);
         return;
     }
     if (o->status == STATUS_NOT_INITIALISED) {
         snprintf(c->trouble, sizeof c->trouble, "%.120s: %s", p->text,
                  status_text(o->status));
-        if (!f->round.blank)
-            f->round.blank_at = engine_now(c);
-        f->round.blank = true;
+        round_note_blank(c);
     }
     p->mapless = o->status == STATUS_UNAVAILABLE;
     round_note(c, p); /* the next tick looks at the round */

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "proto/keyspace.h"
+#include "proto/login.h"
 #include "proto/slot.h"
 #include "tests/unit/client/fake_cluster.h"
 #include "tests/unit/rpc/own_port.h"
@@ -224,6 +225,20 @@ static void on_map(struct fake_node *n, struct conn *c,
     buf_release(&b);
 }
 
+static void on_login(struct fake_node *n, struct conn *c,
+                     const struct frame_header *h)
+{
+    const struct auth_reply m = {
+        .status = n->login, .epoch = n->users_epoch,
+        .detail = slice_str(n->users_epoch ? "wrong password" : "no users")};
+    struct buf b = {0};
+
+    n->logins++;
+    auth_reply_encode(&m, &b);
+    fake_send(c, h, MESSAGE_AUTH_REPLY, &b);
+    buf_release(&b);
+}
+
 static void on_request(struct fake_node *n, struct conn *c,
                        const struct frame_header *h, struct slice payload)
 {
@@ -280,6 +295,8 @@ static void on_frame(struct conn *c, const struct frame_header *h,
         fake_watch(n, c, h, payload);
     else if (h->type == MESSAGE_MAP)
         on_map(n, c, h, payload);
+    else if (h->type == MESSAGE_AUTH)
+        on_login(n, c, h);
     else if (h->type == MESSAGE_STATUS)
         fake_status(n, c, h);
     else if (h->type == MESSAGE_INIT)

@@ -53,6 +53,9 @@ struct fake_node {
     unsigned maps_unavailable; /* so many map requests more are told so */
     const struct cluster_map *map; /* that it gives; NULL: the cluster's */
     bool wants_login;    /* gives no map: UNAUTHENTICATED */
+    enum status login;   /* its answer to each one */
+    uint64_t users_epoch; /* 0: it has no users */
+    unsigned logins;     /* that it has answered */
     unsigned crowded;    /* connections still to be refused with BUSY */
     unsigned requests;   /* get, set, delete received */
     unsigned answers;    /* to so many of them, then to none; 0: to all */

@@ -346,6 +346,111 @@ static void nothing_is_sent_to_a_node_of_another_cluster(void **state)
     map_free(other);
 }
 
+/* ---- blank nodes with TLS, which turn away who comes from elsewhere ---- */
+
+/* Nodes of `blank`, a mask, are such; the others answer a login so. */
+static struct fixture *begin_login(unsigned blank, enum status others)
+{
+    struct coat_options o = COAT_OPTIONS;
+    struct fixture *t;
+
+    o.timeout = 60000;
+    o.user = "anna";
+    o.password = "sesame";
+    t = begin_with(3, o);
+    for (unsigned i = 0; i < 3; i++) {
+        struct fake_node *n = &t->f.nodes[i];
+        n->login = blank >> i & 1 ? STATUS_UNAUTHENTICATED : others;
+        n->users_epoch = blank >> i & 1 ? 0 : 7;
+        n->mode = FAKE_FORWARD;
+    }
+    return t;
+}
+
+/* Broken: while a node is replaced no client that names it first gets in, and
+ * requests that are sent to it fail. */
+static void a_blank_node_does_not_refuse_a_login_for_all(void **state)
+{
+    (void)state;
+    for (unsigned good = 0; good < 3; good++) {
+        struct fixture *t = begin_login(7 & ~(1u << good), STATUS_OK);
+        fake_lead(&t->f, "k", t->f.nodes[(good + 1) % 3].id);
+        assert_int_equal(set(t, "k", "v").status, COAT_OK);
+        stop(t);
+    }
+}
+
+/* Broken: the same, for who logs in by a certificate. */
+static void a_blank_node_does_not_refuse_a_certificate_for_all(void **state)
+{
+    (void)state;
+    for (unsigned good = 0; good <= 3; good++) {
+        struct fixture *t = begin_patient();
+        t->c->settings.tls = true; /* its connections are plain all the same */
+        for (unsigned i = 0; i < 3; i++)
+            t->f.nodes[i].wants_login = i != good;
+        assert_int_equal(set(t, "k", "v").status,
+                         good < 3 ? COAT_OK : COAT_UNAUTHENTICATED);
+        stop(t);
+    }
+}
+
+/* Broken: one wrong password would count at every node. */
+static void a_wrong_password_is_tried_once(void **state)
+{
+    struct fixture *t = begin_login(1, STATUS_UNAUTHENTICATED);
+    struct answer a = set(t, "k", "v");
+
+    (void)state;
+    assert_int_equal(a.status, COAT_UNAUTHENTICATED);
+    assert_string_equal(a.detail, "wrong password");
+    assert_int_equal(t->f.nodes[1].logins + t->f.nodes[2].logins, 1);
+    assert_false(t->c->map_fetch.wanted);
+    stop(t);
+}
+
+/* Broken: who is served by no node would read of a time-out, and go on. */
+static void who_is_turned_away_by_all_is_told_why(void **state)
+{
+    struct fixture *t = begin_login(7, STATUS_OK);
+    struct answer a;
+
+    (void)state;
+    fake_stop(&t->f.nodes[2]);
+    a = set(t, "k", "v");
+    assert_int_equal(a.status, COAT_UNAUTHENTICATED);
+    assert_string_equal(a.detail, "no users");
+    assert_false(t->c->map_fetch.wanted);
+    t->f.nodes[0].login = t->f.nodes[1].login = STATUS_OK;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    stop(t);
+}
+
+/* Broken: a request would shake hands with a blank node every 20 ms, and end as
+ * a time-out that says nothing. */
+static void a_request_that_is_turned_away_pauses(void **state)
+{
+    struct fixture *t = begin_login(6, STATUS_OK);
+    struct request *r;
+    struct answer a;
+
+    (void)state;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    t->f.nodes[0].login = STATUS_UNAUTHENTICATED;
+    t->f.nodes[0].users_epoch = 0;
+    fake_break(&t->f.nodes[0]);
+    while (peer_up_link(t->c->node_peers[0]))
+        uv_run(&t->loop, UV_RUN_ONCE);
+    set_start(t, "k", "w", &a);
+    while (!(r = t->c->delayed.first) || r->pauses < 3)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_int_equal(r->refusal, STATUS_UNAUTHENTICATED);
+    t->f.nodes[0].login = STATUS_OK;
+    run_until(&t->loop, &a.done);
+    assert_int_equal(a.status, COAT_OK);
+    stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -362,6 +467,11 @@ int main(void)
         cmocka_unit_test(an_endpoint_that_was_given_away_is_not_followed),
         cmocka_unit_test(a_node_that_has_no_map_yet_is_waited_for),
         cmocka_unit_test(nothing_is_sent_to_a_node_of_another_cluster),
+        cmocka_unit_test(a_blank_node_does_not_refuse_a_login_for_all),
+        cmocka_unit_test(a_blank_node_does_not_refuse_a_certificate_for_all),
+        cmocka_unit_test(a_wrong_password_is_tried_once),
+        cmocka_unit_test(who_is_turned_away_by_all_is_told_why),
+        cmocka_unit_test(a_request_that_is_turned_away_pauses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
