@@ -45,6 +45,25 @@ static uint64_t number_of(const struct backup_chain *chain)
     return get_u64(chain->dirs[0].m.id) | 1;
 }
 
+/* Can the cluster never have all of this backup, by what an earlier release has
+ * let happen? 0, or the exit code. Ids of keyspaces are given once, and groups
+ * take no records of one that was dropped. */
+static int refuse_spoiled(struct cli *cli, const struct cluster_map *map,
+                          const struct backup_manifest *m)
+{
+    for (unsigned i = 0; i < m->n_keyspaces; i++) {
+        const struct map_keyspace *k = &m->keyspaces[i];
+        const struct map_keyspace *has =
+            map_keyspace_named(map, slice_str(k->name));
+        if (has ? has->id != k->id : map_keyspace_given(map, k->id))
+            return cli_error(cli, EXIT_REFUSED, "restore: refused: this "
+                             "cluster has or had another keyspace in the place "
+                             "of the backup's '%s': make the cluster anew",
+                             k->name);
+    }
+    return 0;
+}
+
 /* Is it a cluster that waits for a backup? CHANGED_ALREADY: it has got this
  * one. */
 static int look_at_cluster(struct cli *cli, struct backup_give *g)
@@ -60,6 +79,8 @@ static int look_at_cluster(struct cli *cli, struct backup_give *g)
         code = cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster is "
                          "in use; a backup goes into a new one, made with "
                          "`coatcheck cluster init --for-restore`");
+    else if (!code)
+        code = refuse_spoiled(cli, s.map, &g->chain->dirs[0].m);
     g->clock_ms = code ? 0 : s.clock_ms;
     survey_release(&s);
     return code;

@@ -101,10 +101,23 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
     buf_release(&value);
 }
 
+/* Why it can never have all of the backup, by what an earlier release has let
+ * happen; NULL: it can. */
+static const char *spoiled(const struct shard *s, const struct replica *r)
+{
+    for (unsigned i = 0; i < s->map->n_keyspaces; i++)
+        if (s->map->keyspaces[i].state == KEYSPACE_ACTIVE &&
+            keyspaces_is_purged(&r->machine.keyspaces, s->map->keyspaces[i].id))
+            return "a keyspace was dropped that had an id of the backup's: "
+                   "make the cluster anew";
+    return NULL;
+}
+
 void restore_asked(struct shard *s, struct replica *r, const struct routed *q,
                    struct effects *fx)
 {
     enum move_phase phase = r->machine.move.phase;
+    const char *why = spoiled(s, r);
     struct restore_ask ask;
 
     if (restore_ask_decode(q->operation->value, &ask) != STATUS_OK)
@@ -116,6 +129,8 @@ void restore_asked(struct shard *s, struct replica *r, const struct routed *q,
     else if (!mover_leads(r)) /* what earlier leaders did is not known yet */
         replies_refuse(s, q->from, OP_RESTORE, r->group, STATUS_UNAVAILABLE,
                        fx);
+    else if (why)
+        answer(s, q, STATUS_DENIED, why, fx);
     else if (ask.what == RESTORE_STATE)
         tell_state(s, r, q, fx);
     else if (ask.what == RESTORE_BEGIN)
@@ -135,7 +150,10 @@ bool restore_refuses(struct shard *s, const struct request *q,
         .status = STATUS_UNAVAILABLE,
         .detail = "this new cluster waits for `coatcheck restore`"};
 
-    if (!s->map->restoring || op == OP_RESTORE || operation_is(op, KIND_META))
+    /* The ids of keyspaces are the backup's to give, and one that was dropped
+     * takes no records any more. */
+    if (!s->map->restoring || op == OP_RESTORE ||
+        (operation_is(op, KIND_META) && op != OP_KEYSPACE))
         return false;
     replies_send(s, q->from, op, &r, fx);
     return true;

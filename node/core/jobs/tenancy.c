@@ -388,10 +388,14 @@ enum status tenancy_change(const struct shard *s, const struct operation *o)
     struct keyspace_change c;
 
     if (o->op != OP_KEYSPACE ||
-        keyspace_change_decode(o->value, false, &c) != STATUS_OK ||
-        !(c.set & KEYSPACE_SET_TOGETHER))
+        keyspace_change_decode(o->value, false, &c) != STATUS_OK)
         return STATUS_OK; /* or the door has not looked */
-    return peers_older(s) ? STATUS_WRONG_VERSION : STATUS_OK;
+    /* Nodes of earlier releases pass on what restore_refuses(). */
+    if (s->map->restoring && c.action != KEYSPACE_PURGED)
+        return STATUS_UNAVAILABLE;
+    return c.set & KEYSPACE_SET_TOGETHER && peers_older(s)
+               ? STATUS_WRONG_VERSION
+               : STATUS_OK;
 }
 
 enum status tenancy_admit(struct shard *s, struct replica *r,

@@ -25,7 +25,8 @@ struct tenancy {
 enum status tenancy_admit(struct shard *s, struct replica *r,
                           uint32_t keyspace, struct effects *fx);
 /* May the meta group be asked for this? WRONG_VERSION: a change of a keyspace
- * that a node which is connected would not understand. */
+ * that a node which is connected would not understand. UNAVAILABLE: the cluster
+ * waits for a backup. */
 enum status tenancy_change(const struct shard *s, const struct operation *o);
 
 /* ---- settings into a group's log ---- */

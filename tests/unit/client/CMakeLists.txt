@@ -52,10 +52,12 @@ foreach(t backup_dir backup_chain)
   coat_unit_test(unit_client_cli_${t} SOURCES cli/test_${t}.c ${scratch}
     LIBS coat_cli)
 endforeach()
-foreach(t backup_take backup_give cmd_backup cmd_restore)
+foreach(t backup_take backup_give cmd_backup)
   coat_unit_test(unit_client_cli_${t} SOURCES cli/test_${t}.c
     LIBS coat_daemon_test coat_cli)
 endforeach()
+client_program_test(unit_client_cli_cmd_restore cli/test_cmd_restore.c)
+target_link_libraries(unit_client_cli_cmd_restore PRIVATE coat_daemon_test)
 
 # Collections in dumps, on the calls themselves.
 coat_unit_test(unit_client_cli_collection_rows SOURCES

@@ -1,5 +1,8 @@
 /* test_cmd_restore.c - the command restore, against real daemons. */
 #include "tests/unit/client/cli/backup_rig.h"
+#include "tests/unit/client/cli/run_cli.h"
+
+#include "proto/keyspace.h"
 
 /* It serves nobody, and says why: unless the time ended while a node was just
  * being asked. */
@@ -58,6 +61,53 @@ static void a_damaged_one_changes_nothing(void **state)
     SAYS(shared, 4, "this cluster is in use", "restore", path);
 }
 
+/* Fake nodes that wait for a backup, to stand for an earlier release's. */
+static struct nodes *waiting_nodes(void)
+{
+    struct nodes *t = nodes_prepare(1);
+
+    t->f.map->restoring = true;
+    t->f.nodes[0].mode = FAKE_FORWARD;
+    return t;
+}
+
+/* It is refused with these words, and nothing is changed. Ends the nodes. */
+static void must_refuse(struct nodes *t, const char *path, const char *words)
+{
+    uint64_t epoch = t->f.map->epoch;
+    struct run *r;
+
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "restore", path);
+    fake_thread_pause(&t->f);
+    assert_has(r->err, words);
+    assert_has(r->err, "make the cluster anew");
+    assert_int_equal(r->code, 4);
+    assert_int_equal(t->f.map->epoch, epoch);
+    free(r);
+    nodes_stop(t);
+}
+
+/* Broken: the operator drops the keyspace that is in the way, and the backup's
+ * one with its id comes back empty. */
+static void a_cluster_that_has_given_an_id_is_refused(void **state)
+{
+    const struct keyspace_change create = {.action = KEYSPACE_CREATE};
+    const char *path = path_of(*state, "b");
+    struct nodes *t;
+    uint32_t id;
+
+    SAYS(shared, 0, NULL, "keyspace", "create", "bar");
+    SAYS(shared, 0, NULL, "backup", path);
+    t = waiting_nodes();
+    assert_int_equal(keyspace_apply(t->f.map, slice_str("foo"), &create, &id),
+                     STATUS_OK);
+    must_refuse(t, path, "has or had another keyspace");
+    t = waiting_nodes();
+    t->f.map->next_keyspace = 2; /* dropped, purged and forgotten */
+    must_refuse(t, path, "has or had another keyspace");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -65,6 +115,9 @@ int main(void)
                                         scratch_teardown),
         cmocka_unit_test_setup_teardown(a_damaged_one_changes_nothing,
                                         scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_cluster_that_has_given_an_id_is_refused, scratch_setup,
+            scratch_teardown),
     };
 
     return cmocka_run_group_tests(tests, rig_start, stop_shared);

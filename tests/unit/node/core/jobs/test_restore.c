@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "proto/copy_item.h"
+#include "proto/keyspace.h"
 #include "proto/map_change.h"
 #include "proto/restore.h"
 #include "proto/slot.h"
@@ -186,12 +187,71 @@ static void types_wait_for_their_level(void **state)
     end();
 }
 
+static enum status keyspace(struct sim_node *n, enum keyspace_action action)
+{
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("foo")};
+    struct buf value = {0};
+    enum status st;
+
+    keyspace_change_encode(&(struct keyspace_change){.action = action}, &value);
+    o.value = buf_slice(&value);
+    st = ask_op(n, "", o, NULL)->status;
+    buf_release(&value);
+    return st;
+}
+
+/* Broken: an id of the backup is given, or purged, before its keys come. */
+static void keyspaces_wait_for_the_backup(void **state)
+{
+    const struct map_change foo = {.kind = MAP_RESTORE_KEYSPACE,
+                                   .keyspace = {.id = 1, .name = "foo"}};
+    struct sim_node *door;
+
+    (void)state;
+    start(true);
+    trial_run(&t, 5000); /* leadership is where it belongs */
+    door = trial_other(&t, trial_elect(&t, 0));
+    assert_int_equal(keyspace(door, KEYSPACE_CREATE), STATUS_UNAVAILABLE);
+    assert_non_null(asking.reply.detail);
+    assert_int_equal(change(foo), STATUS_OK);
+    trial_run(&t, 1000);
+    /* As one of an earlier release, it passes them on. */
+    door->loops[0].shard->map->restoring = false;
+    assert_int_equal(keyspace(door, KEYSPACE_DROP), STATUS_UNAVAILABLE);
+    assert_int_equal(change((struct map_change){.kind = MAP_RESTORED}),
+                     STATUS_OK);
+    assert_int_equal(keyspace(door, KEYSPACE_DROP), STATUS_OK);
+    end();
+}
+
+/* Broken: where an earlier release let a keyspace be dropped, the records of
+ * the backup's one with that id are left out, and nobody hears of it. */
+static void who_has_purged_a_keyspace_of_the_backup_refuses(void **state)
+{
+    const struct map_change bar = {.kind = MAP_RESTORE_KEYSPACE,
+                                   .keyspace = {.id = 1, .name = "bar"}};
+
+    (void)state;
+    start(true);
+    keyspaces_purged(&trial_replica(trial_elect(&t, 1), 1)->machine.keyspaces,
+                     1);
+    assert_int_equal(step(RESTORE_STATE), STATUS_OK);
+    assert_int_equal(change(bar), STATUS_OK);
+    trial_run(&t, 1000);
+    assert_int_equal(step(RESTORE_STATE), STATUS_DENIED);
+    assert_int_equal(step(RESTORE_TAKE), STATUS_DENIED);
+    trial_release(&t);
+    asking_end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_group_gets_each_page_once),
         cmocka_unit_test(a_cluster_in_use_takes_nothing),
         cmocka_unit_test(types_wait_for_their_level),
+        cmocka_unit_test(keyspaces_wait_for_the_backup),
+        cmocka_unit_test(who_has_purged_a_keyspace_of_the_backup_refuses),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
