@@ -360,6 +360,7 @@ static int judge(struct cli *cli, const struct survey *s,
     struct claims_said said;
     struct buf why = {0};
     unsigned fine = 0;
+    bool needed;
     int code = 0;
 
     if (!recover_possible(q, &why)) {
@@ -371,7 +372,13 @@ static int judge(struct cli *cli, const struct survey *s,
         fine += all[i].state == RECOVER_FINE;
     }
     foreseen = recover_foresee(q, &said) ? &said : NULL;
-    if (forced && (fine < map->n_groups || is_begun(map)))
+    needed = fine < map->n_groups || is_begun(map);
+    if (needed && map->restoring)
+        code = cli_error(cli, EXIT_REFUSED,
+                         "recover: refused: its groups may have only a part of "
+                         "their backup: make the cluster anew, and restore "
+                         "again");
+    else if (needed && forced)
         code = force(cli, s, q, all, foreseen);
     else if (fine == map->n_groups)
         code = cli_error(cli, EXIT_REFUSED,

@@ -51,6 +51,10 @@ static uint64_t number_of(const struct backup_chain *chain)
 static int refuse_spoiled(struct cli *cli, const struct cluster_map *map,
                           const struct backup_manifest *m)
 {
+    if (map->recovered)
+        return cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster "
+                         "was recovered before it had all of a backup: make "
+                         "the cluster anew");
     for (unsigned i = 0; i < m->n_keyspaces; i++) {
         const struct map_keyspace *k = &m->keyspaces[i];
         const struct map_keyspace *has =

@@ -196,6 +196,10 @@ static enum status admit(struct shard *s, const struct cluster_map *map,
     if (is_finding(&c))
         return refuse(s, STATUS_DENIED,
                       "only the cluster itself finds that out");
+    if (map->restoring && (unsigned)c.kind >= MAP_NODE_LOST)
+        return refuse(s, STATUS_DENIED,
+                      "its groups may have only a part of their backup: make "
+                      "the cluster anew, and restore again");
     st = c.kind == MAP_LEVEL ? admit_level(s, map, &c) : STATUS_OK;
     if (st == STATUS_OK)
         st = try_out(s, map, &c);

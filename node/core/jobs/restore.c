@@ -105,6 +105,10 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
  * happen; NULL: it can. */
 static const char *spoiled(const struct shard *s, const struct replica *r)
 {
+    /* Who has settled owns its slots, with whatever had come of them. */
+    if (s->map->recovered || r->machine.move.last > RESTORE_MOVE)
+        return "it was recovered before it had all of the backup: make the "
+               "cluster anew";
     for (unsigned i = 0; i < s->map->n_keyspaces; i++)
         if (s->map->keyspaces[i].state == KEYSPACE_ACTIVE &&
             keyspaces_is_purged(&r->machine.keyspaces, s->map->keyspaces[i].id))

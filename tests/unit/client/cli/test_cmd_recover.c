@@ -70,6 +70,25 @@ static void a_cluster_that_can_go_on_is_left_alone(void **state)
     nodes_stop(t);
 }
 
+/* Broken: groups get their slots with a part of the backup's keys. */
+static void a_cluster_that_is_being_restored_is_refused(void **state)
+{
+    struct nodes *t = begin(2);
+
+    (void)state;
+    fake_thread_pause(&t->f);
+    t->f.map->restoring = true;
+    fake_thread_start(&t->f);
+    for (unsigned forced = 0; forced < 2; forced++) {
+        struct run *r =
+            RUN("-e", e, "recover", "--lost=2,3", forced ? "--force" : NULL);
+        assert_int_equal(r->code, 4);
+        assert_has(r->err, "make the cluster anew");
+        free(r);
+    }
+    nodes_stop(t);
+}
+
 static unsigned lost_kind, times; /* that it was carried out for group 1 */
 
 static void lose_once(struct fake_node *n, const struct map_change *c)
@@ -141,6 +160,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_says_what_is_left),
         cmocka_unit_test(a_cluster_that_can_go_on_is_left_alone),
+        cmocka_unit_test(a_cluster_that_is_being_restored_is_refused),
         cmocka_unit_test(nonsense_is_a_usage_error),
         cmocka_unit_test(a_group_settles_once_though_the_answer_is_lost),
         cmocka_unit_test(a_group_is_dropped_though_the_answer_is_lost),

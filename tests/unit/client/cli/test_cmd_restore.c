@@ -108,6 +108,18 @@ static void a_cluster_that_has_given_an_id_is_refused(void **state)
     must_refuse(t, path, "has or had another keyspace");
 }
 
+/* Broken: groups that have a part say that they are done, and it serves. */
+static void a_cluster_that_was_recovered_is_refused(void **state)
+{
+    const char *path = path_of(*state, "b");
+    struct nodes *t;
+
+    SAYS(shared, 0, NULL, "backup", path);
+    t = waiting_nodes();
+    t->f.map->recovered = t->f.map->epoch;
+    must_refuse(t, path, "was recovered");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -117,6 +129,9 @@ int main(void)
                                         scratch_setup, scratch_teardown),
         cmocka_unit_test_setup_teardown(
             a_cluster_that_has_given_an_id_is_refused, scratch_setup,
+            scratch_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_cluster_that_was_recovered_is_refused, scratch_setup,
             scratch_teardown),
     };
 

@@ -244,6 +244,37 @@ static void who_has_purged_a_keyspace_of_the_backup_refuses(void **state)
     asking_end();
 }
 
+/* Broken: a part of the backup would be served as if it were all. */
+static void no_recovery_ends_a_restore(void **state)
+{
+    (void)state;
+    start(true);
+    assert_int_equal(change((struct map_change){
+                         .kind = (enum map_change_kind)MAP_GROUP_SEAL,
+                         .group = 1}), STATUS_DENIED);
+    end();
+}
+
+static bool has_settled(struct trial *x, void *arg UNUSED)
+{
+    return trial_replica(trial_elect(x, 1), 1)->machine.move.last >
+           RESTORE_MOVE;
+}
+
+/* Broken: the same, where an earlier release has let it be recovered. */
+static void who_was_recovered_is_not_done(void **state)
+{
+    (void)state;
+    start(true);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    assert_int_equal(page("a", 0, 1, false), STATUS_OK);
+    trial_replica(trial_elect(&t, 1), 1)->settle = RESTORE_MOVE + 1;
+    trial_wait(&t, 5000, has_settled, NULL, "an OP_RECOVER");
+    assert_int_equal(step(RESTORE_STATE), STATUS_DENIED);
+    trial_release(&t);
+    asking_end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +283,8 @@ int main(void)
         cmocka_unit_test(types_wait_for_their_level),
         cmocka_unit_test(keyspaces_wait_for_the_backup),
         cmocka_unit_test(who_has_purged_a_keyspace_of_the_backup_refuses),
+        cmocka_unit_test(no_recovery_ends_a_restore),
+        cmocka_unit_test(who_was_recovered_is_not_done),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
