@@ -507,6 +507,7 @@ static void adopt_map(struct shard *s, const struct cluster_map *map)
     log_info("map_adopted", "epoch=%lu", (unsigned long)map->epoch);
     s->map = map_copy(map);
     shard_hints_follow(s, before);
+    recover_forget(s, before);
     owners_map(s, before);
     waiting_look(s);
     map_free(before);

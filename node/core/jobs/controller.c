@@ -163,6 +163,17 @@ static void heard_group(struct shard *s, uint32_t node,
     c->groups[at].facts.leader = node;
 }
 
+void controller_forget_group(struct shard *s, uint32_t group)
+{
+    struct controller *c = s->jobs->controller;
+    unsigned at = SORTED_PLACE(c->groups, c->n_groups, group, group);
+
+    if (at == c->n_groups || c->groups[at].group != group)
+        return;
+    memmove(&c->groups[at], &c->groups[at + 1],
+            (--c->n_groups - at) * sizeof *c->groups);
+}
+
 /* Instead of all that this shard said before. */
 static void heard_broken(struct shard *s, uint32_t node, unsigned shard,
                          const struct told_facts *t)

@@ -27,6 +27,8 @@ void controller_turn(struct shard *s, struct effects *fx);
 /* A shard has told its facts; false: malformed. */
 bool controller_on_facts(struct shard *s, const struct peer *p,
                          struct slice body);
+/* What was told of this group holds no more, whatever its term was. */
+void controller_forget_group(struct shard *s, uint32_t group);
 /* The change that was proposed is decided. */
 void controller_decided(struct shard *s, const struct reply *r);
 

@@ -116,6 +116,16 @@ void quotas_forget_group(struct quotas *all, uint32_t group)
     }
 }
 
+void quotas_rewind_group(struct quotas *all, uint32_t group)
+{
+    for (unsigned i = 0; i < all->n; i++) {
+        struct quota *q = &all->v[i];
+        unsigned at = SORTED_PLACE(q->v, q->n, group, group);
+        if (at < q->n && q->v[at].group == group)
+            q->v[at].index = 0;
+    }
+}
+
 uint64_t quota_share(const struct quota_ask *a, uint64_t *most)
 {
     bool waits = a->unknown && a->waiting;

@@ -76,6 +76,9 @@ void quotas_forget(struct quotas *q, uint32_t keyspace);
 
 /* This group is no more. */
 void quotas_forget_group(struct quotas *q, uint32_t group);
+/* Its log may go back: what it tells next is believed, whatever the index.
+ * Until then it holds what it held. */
+void quotas_rewind_group(struct quotas *q, uint32_t group);
 
 /* One measure of a share, keys or bytes. */
 struct quota_ask {

@@ -37,6 +37,31 @@ void recover_map(struct shard *s, struct effects *fx)
     }
 }
 
+/* Has it been sealed, or has a replica gone on alone, since it was `old`? A
+ * shard need not see every map. */
+static bool goes_back(const struct map_group *g, const struct map_group *old)
+{
+    bool back = g->sealed || old->sealed;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        back |= g->replicas[i].was && !map_replica_find(old, g->replicas[i].id);
+    return back;
+}
+
+void recover_forget(struct shard *s, const struct cluster_map *before)
+{
+    for (unsigned i = 0; i < s->map->n_groups; i++) {
+        const struct map_group *g = &s->map->groups[i];
+        const struct map_group *old = map_group_find(before, g->id);
+        if (!old || !goes_back(g, old))
+            continue;
+        s->hints[i].node = 0;
+        s->hints[i].term = 0;
+        controller_forget_group(s, g->id);
+        quotas_rewind_group(&s->jobs->tenancy.quotas, g->id);
+    }
+}
+
 bool recover_waits(const struct shard *s, const struct replica *r)
 {
     return r->group ? r->settle > r->machine.move.last

@@ -13,11 +13,17 @@
 #include "node/core/event.h"
 #include "proto/claims.h"
 
+struct cluster_map;
 struct replica;
 struct shard;
 
 /* There is a younger map. */
 void recover_map(struct shard *s, struct effects *fx);
+/* The shard has just adopted the map that follows `before`, and its hints. Who
+ * goes on alone does so from its own term and entry, which may be earlier than
+ * what was heard of the lost ones: forget that, or its leader would be taken
+ * for a deposed one. */
+void recover_forget(struct shard *s, const struct cluster_map *before);
 /* Has its log still to get an OP_RECOVER? */
 bool recover_waits(const struct shard *s, const struct replica *r);
 /* Every now and then: propose it, if this replica leads. */

@@ -4,7 +4,9 @@
 
 #include <stdio.h>
 
+#include "node/core/jobs/jobs.h"
 #include "proto/claims.h"
+#include "proto/keyspace.h"
 #include "proto/map_recover.h"
 #include "proto/recover.h"
 #include "proto/slot.h"
@@ -201,7 +203,7 @@ static bool collect(struct trial *x, void *arg)
     struct sim_node *meta = trial_leader(x, 0);
     struct replica *m = meta ? trial_replica(meta, 0) : NULL;
 
-    if (!m || !m->machine.map || m->machine.map->epoch < MAP_LEAP)
+    if (!m || !m->machine.map || !m->machine.map->recovered)
         return false;
     for (uint32_t g = 1; g <= x->c.o.groups; g++) {
         struct sim_node *n = trial_leader(x, g);
@@ -491,6 +493,169 @@ static void who_is_sealed_takes_no_part(void **state)
     end();
 }
 
+/* ---- what the others remember of a group that goes back ---- */
+
+static struct sim_node *node_of(const struct map_group *g, unsigned row)
+{
+    return &t.c.nodes[g->replicas[row].node - 1];
+}
+
+/* A data group without a replica where the meta group is led. */
+static const struct map_group *apart_from_meta(void)
+{
+    const struct cluster_map *map = t.c.initial;
+    unsigned i = 1;
+
+    while (map_replica_on(&map->groups[i], map->groups[0].replicas[0].node))
+        assert_true(++i < map->n_groups);
+    return &map->groups[i];
+}
+
+static struct operation incr_in(uint32_t group, char *key, size_t size)
+{
+    struct operation o = incr(0, key, size);
+
+    for (unsigned k = 1; t.c.initial->owner[slot_in(0, o.key)] != group; k++)
+        o = incr(k, key, size);
+    return o;
+}
+
+/* With a meta group that has its majority. */
+static void recover_by_log(void)
+{
+    struct recover_group all[CLUSTER_GROUPS_MAX];
+    struct left x;
+
+    look(&x); /* it borrows from the nodes' maps, until they change */
+    for (uint32_t g = 1; g <= t.c.o.groups; g++)
+        all[g] = recover_group(&x.q, map_group_find(x.map, g));
+    for (unsigned i = 0; i < x.q.n_lost; i++)
+        ask_change(&(struct map_change){
+            .kind = (enum map_change_kind)MAP_NODE_LOST, .node = x.lost[i]});
+    for (uint32_t g = 1; g <= t.c.o.groups; g++) {
+        if (all[g].state == RECOVER_FINE)
+            continue;
+        ask_change(&(struct map_change){
+            .kind = (enum map_change_kind)MAP_GROUP_SEAL, .group = g});
+        trial_run(&t, 1000);
+        ask_change(&(struct map_change){
+            .kind = (enum map_change_kind)MAP_GROUP_ALONE, .group = g,
+            .replica = all[g].replica, .value = all[g].last_index});
+    }
+    map_free(x.map);
+    settle();
+    trial_run(&t, 2000);
+}
+
+/* Of five nodes two are lost, and with them the last terms and entries of a
+ * group, which all others have heard of. Gives the group. Keyspace 1 has a
+ * limit. */
+static uint32_t go_back(void)
+{
+    const struct keyspace_change limited = {
+        .action = KEYSPACE_CREATE, .set = KEYSPACE_SET_KEYS, .keys_max = 100};
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("limited")};
+    struct cluster_options options = trial_three();
+    const struct map_group *g;
+    struct buf value = {0};
+    uint64_t term, applied;
+    char key[32];
+
+    options.nodes = 5;
+    options.groups = 4;
+    options.contiguous = true;
+    trial_start(&t, &options);
+    t.c.judge = (struct cluster_judge){0};
+    asking_begin(&t);
+    keyspace_change_encode(&limited, &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(ask_op(&t.c.nodes[0], "", o, NULL)->status, STATUS_OK);
+    buf_release(&value);
+    g = apart_from_meta();
+    start_crash(&t.c, node_of(g, 0));
+    for (unsigned i = 0; i < 6; i++) {
+        struct sim_node *n = trial_elect(&t, g->id);
+        start_crash(&t.c, n);
+        start_node(&t.c, n);
+    }
+    o = incr_in(g->id, key, sizeof key);
+    for (unsigned i = 0; i < 100; i++)
+        ask_op(trial_elect(&t, g->id), "", o, NULL);
+    trial_run(&t, 2000);
+    term = trial_replica(trial_elect(&t, g->id), g->id)->term;
+    applied = trial_replica(trial_elect(&t, g->id), g->id)->applied;
+    start_crash(&t.c, node_of(g, 1));
+    start_crash(&t.c, node_of(g, 2));
+    start_node(&t.c, node_of(g, 0));
+    trial_run(&t, 3000);
+    /* Else they would get replicas at once, and hear of it as such. */
+    ask_change(&(struct map_change){.kind = MAP_PAUSE, .value = 1});
+    recover_by_log();
+    assert_true(trial_replica(node_of(g, 0), g->id)->term < term);
+    assert_true(trial_replica(node_of(g, 0), g->id)->applied < applied);
+    return g->id;
+}
+
+/* Broken: nodes without a replica pass requests on to a lost node for ever. */
+static void all_find_the_leader_of_an_earlier_term(void **state)
+{
+    uint32_t group = go_back();
+    char key[32];
+    struct operation o = incr_in(group, key, sizeof key);
+
+    (void)state;
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        struct sim_node *n = &t.c.nodes[i];
+        if (!n->up)
+            continue;
+        assert_int_equal(shard_leader_node(n->loops[0].shard, group),
+                         trial_leader(&t, group)->id);
+        assert_int_equal(ask_op(n, "", o, NULL)->status, STATUS_OK);
+    }
+    end();
+}
+
+static bool has_three_voters(struct trial *x, void *arg)
+{
+    const struct map_group *g = map_group_find(
+        trial_replica(trial_elect(x, 0), 0)->machine.map, *(uint32_t *)arg);
+    unsigned voters = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        voters += g->replicas[i].state == REPLICA_ACTIVE;
+    return voters == 3;
+}
+
+/* Broken: the controller takes its leader for a deposed one, and the group
+ * stays with one replica. */
+static void who_went_back_gets_replicas_again(void **state)
+{
+    uint32_t group = go_back();
+
+    (void)state;
+    ask_change(&(struct map_change){.kind = MAP_PAUSE});
+    trial_wait(&t, 60000, has_three_voters, &group, "three voters");
+    end();
+}
+
+/* Broken: others count what the group held before, so a limit is exceeded or
+ * cannot be reached. */
+static void what_it_holds_now_is_believed(void **state)
+{
+    uint32_t group = go_back();
+
+    (void)state;
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        const struct shard *s = t.c.nodes[i].loops[0].shard;
+        const struct quota_use *u;
+        if (!t.c.nodes[i].up)
+            continue;
+        u = quota_of(quotas_find(&s->jobs->tenancy.quotas, 1), group);
+        assert_in_range(instant_since(s->now, u->heard).ms, 0, 1000);
+    }
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -500,6 +665,9 @@ int main(void)
         cmocka_unit_test(who_comes_back_changes_nothing),
         cmocka_unit_test(who_is_sealed_takes_no_part),
         cmocka_unit_test(who_writes_more_is_no_later_owner),
+        cmocka_unit_test(all_find_the_leader_of_an_earlier_term),
+        cmocka_unit_test(what_it_holds_now_is_believed),
+        cmocka_unit_test(who_went_back_gets_replicas_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
