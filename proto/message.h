@@ -176,6 +176,8 @@ struct node_status {
     struct slice peer_address;
     struct slice name; /* that its certificate has; empty: no TLS */
     uint64_t map_epoch;
+    bool map_unsaved; /* that map is not on its disk; earlier programs do not
+                         tell it */
     const struct replica_status *replicas;
     unsigned n_replicas;
     uint64_t wal_bytes;

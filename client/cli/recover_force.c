@@ -119,6 +119,7 @@ out:
 
 /* ---- waiting ---- */
 
+/* On their disks: who starts again without the seal takes part again. */
 static bool have_map(const struct waiting_look *l, void *user, unsigned *left)
 {
     const struct forcing *f = user;
@@ -127,7 +128,8 @@ static bool have_map(const struct waiting_look *l, void *user, unsigned *left)
     for (unsigned i = 0; i < l->s->n_nodes; i++) {
         const struct survey_node *n = &l->s->nodes[i];
         *left += !is_lost(f, n->in_map->id) &&
-                 (!n->answered || n->status.map_epoch < f->epoch);
+                 (!n->answered || n->status.map_epoch < f->epoch ||
+                  n->status.map_unsaved);
     }
     return !*left;
 }

@@ -121,3 +121,35 @@ def slots_of_a_group_that_is_gone_are_served_again():
         expect(done.code == 4 and "before groups were recovered" in done.err,
                f"keys may have gone back since the base: {done.err}")
         ask(c, "backup", later)
+
+
+@test
+def a_seal_counts_when_it_is_on_every_disk():
+    """Breaks if the recovery goes on while a node has the seal only in memory:
+    started again, its replicas would take part as if nothing had been."""
+    with Cluster(nodes=3, groups=3, replicas=1) as c:
+        c.nodes[3].kill()
+        shutil.rmtree(c.nodes.pop(3).data)
+        node = c.nodes[2]
+        node.kill()
+        node.daemon = "coatcheckd_failpoints"
+        node.environment = {"COAT_FAILPOINT": "map_before=error@1+"}
+        node.start().wait_ready()
+
+        def force(ms):
+            return c.cli("--timeout", ms, "recover", "--lost", "3", "--force",
+                         seconds=150)
+
+        def waits():
+            done = force("1000")
+            expect(done.code != 0, "it went on without node 2's disk")
+            return "still under way" in done.err
+        wait_until(waits, 60, "it waits for the map to be saved")
+        wait_until(lambda: "cannot save the cluster map" in
+                   c.cli("status").text, 60, "status says why")
+        groups = json.loads(ask(c, "-o", "json", "group", "list"))
+        expect(len(groups) == 3, f"no group has gone yet: {groups}")
+        node.kill()
+        node.environment = {}
+        node.start().wait_ready()
+        wait_until(lambda: force("30000").code == 0, 120, "it goes on")

@@ -21,7 +21,7 @@
 
 enum {
     NOTES_MAX = 16,
-    NODE_NOTES_MAX = 7,
+    NODE_NOTES_MAX = 8,
     NOTE_SIZE = 400,
     ASKED_BYTES_MAX = 16 << 20, /* for the clients of one loop */
 };
@@ -47,7 +47,7 @@ struct status_post {
     struct vitals vitals;      /* ... of these, too */
     /* the node's, from the main loop */
     enum init_state init;
-    bool stopping, refused, mapless;
+    bool stopping, refused, mapless, map_unsaved;
     uint64_t map_epoch, wal_bytes, wal_syncs;
     uint32_t peers[NODE_COUNT_MAX];
     unsigned n_peers;
@@ -124,6 +124,7 @@ static void add_node(struct loop *main, struct status_post *x)
     x->refused = n->dir.lineage.refused;
     x->mapless = x->init == INIT_STATE_ACTIVE && !n->dir.map;
     x->map_epoch = n->dir.map ? n->dir.map->epoch : 0;
+    x->map_unsaved = n->map_unsaved;
     x->wal_syncs = disk_syncs(n->disk);
     if (n->journal.wal)
         x->wal_bytes = wal_bytes(n->journal.wal);
@@ -140,6 +141,10 @@ static void add_node(struct loop *main, struct status_post *x)
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
                  "its cluster map is lost: it waits for another node to bring "
                  "it");
+    if (x->map_unsaved)
+        snprintf(x->notes[x->n_notes++], NOTE_SIZE,
+                 "it cannot save the cluster map, and keeps trying: see its "
+                 "log and its disk");
     if (join_trouble(n))
         snprintf(x->notes[x->n_notes++], NOTE_SIZE, "it cannot join: %s",
                  join_trouble(n));
@@ -211,6 +216,7 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     s->peer_address = slice_str(n->o.peer_advertise);
     s->name = slice_str(security_name(&n->o.security));
     s->map_epoch = x->map_epoch;
+    s->map_unsaved = x->map_unsaved;
     s->replicas = all;
     s->wal_bytes = x->wal_bytes;
     s->wal_syncs = x->wal_syncs;

@@ -43,6 +43,7 @@ static struct status_reply sample(const struct slice *notes)
             .version = slice_str("0.1.0"), .uptime_ms = 1234,
             .boot_count = 2, .client_address = slice_str("h:1"),
             .peer_address = slice_str("h:2"), .map_epoch = 3,
+            .map_unsaved = true,
             .replicas = replicas, .n_replicas = 2, .wal_bytes = 4,
             .wal_syncs = 5, .resident_bytes = 6, .requests = 7,
             .has_memory = true, .memory = {11, 12, 13, 14, 15, 1ull << 40},
@@ -100,6 +101,7 @@ static void a_status_reads_back_whole(void **state)
     assert_true(slice_equal(out.node.client_address, slice_str("h:1")));
     assert_true(slice_equal(out.node.peer_address, slice_str("h:2")));
     assert_int_equal(out.node.map_epoch, 3);
+    assert_true(out.node.map_unsaved);
     assert_int_equal(out.node.n_replicas, 2);
     assert_replica(&out.node.replicas[0], &replicas[0]);
     assert_replica(&out.node.replicas[1], &replicas[1]);
