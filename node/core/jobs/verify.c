@@ -143,18 +143,34 @@ static void tell(struct shard *s, const struct replica *r, uint32_t node,
     buf_release(&body);
 }
 
+/* Its own place, or else a new one, or that of one who has gone;
+ * REPLICA_ROWS_MAX: there is none. */
+static unsigned place_for(const struct replica *r, uint64_t replica)
+{
+    const struct group_verify *g = &r->jobs->verify;
+    const struct members *list = group_members(r->raft);
+    unsigned i = 0;
+
+    while (i < g->n_answers && g->answers[i].replica != replica)
+        i++;
+    if (i < REPLICA_ROWS_MAX)
+        return i;
+    i = 0;
+    while (i < g->n_answers && members_find(list, g->answers[i].replica))
+        i++;
+    return i;
+}
+
 /* The last answer of each replica is kept: it may come before the leader itself
  * has applied the entry. */
 static void take(struct shard *s, struct replica *r,
                  const struct verify_answer *a)
 {
     struct group_verify *g = &r->jobs->verify;
-    unsigned i = 0;
+    unsigned i = place_for(r, a->replica);
 
-    while (i < g->n_answers && g->answers[i].replica != a->replica)
-        i++;
     if (i == REPLICA_ROWS_MAX)
-        i = 0; /* of one that has gone */
+        return;
     g->n_answers = MAX_OF(g->n_answers, i + 1);
     g->answers[i] = *a;
     look_by(s, s->now);

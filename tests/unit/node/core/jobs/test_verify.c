@@ -117,6 +117,30 @@ static void who_was_set_aside_is_rebuilt(void **state)
     end();
 }
 
+/* Broken: answers of replicas that have gone take all places, and under a
+ * leader that stays long nobody is found out any more. */
+static void replicas_that_have_gone_make_room(void **state)
+{
+    struct sim_node *leader;
+    struct rebuilt w;
+    uint64_t term;
+
+    (void)state;
+    begin(1, 2);
+    trial_run(&t, 5000); /* leadership is where it belongs */
+    leader = trial_elect(&t, 1);
+    term = trial_replica(leader, 1)->term;
+    w.node = trial_other(&t, leader);
+    for (unsigned i = 0; i < REPLICA_ROWS_MAX + 2; i++) {
+        w.old = trial_replica(w.node, 1)->id;
+        alter(w.node);
+        trial_wait(&t, 30000, is_rebuilt, &w, "another replica in its place");
+        trial_run(&t, EVERY_MS);
+    }
+    assert_int_equal(trial_replica(leader, 1)->term, term);
+    end();
+}
+
 /* Broken: what clients read is wrong as long as that node leads. */
 static void a_leader_that_differs_hands_over_and_stops(void **state)
 {
@@ -260,6 +284,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_follower_that_differs_is_set_aside),
         cmocka_unit_test(who_was_set_aside_is_rebuilt),
+        cmocka_unit_test(replicas_that_have_gone_make_room),
         cmocka_unit_test(a_leader_that_differs_hands_over_and_stops),
         cmocka_unit_test(without_a_majority_nobody_stops),
         cmocka_unit_test(what_nobody_can_read_stops_nobody),
