@@ -17,9 +17,10 @@ struct wish {
     char what[64];
     enum map_change_kind kind;
     struct group_choice groups; /* that it is about */
-    uint32_t *ids;              /* of new ones, */
+    uint32_t *ids;              /* of new ones (0: it was removed), */
     uint64_t n;                 /* ... at most as many as are wanted */
     uint32_t next;              /* the one that is asked for gets no lower id */
+    uint32_t unseen;            /* no map so far had a group from this id on */
     struct change_map *asking;
 };
 
@@ -53,6 +54,32 @@ static void note_group(struct wish *w, uint32_t group)
     w->next = group + 1;
 }
 
+static bool is_ours(const struct wish *w, uint32_t group)
+{
+    for (uint64_t i = 0; i < w->n; i++)
+        if (w->ids[i] == group)
+            return true;
+    return false;
+}
+
+/* One of ours that could not be born has another id by now. The map does not
+ * say which: it is taken to be the first that has come since the last look. */
+static void follow_births(struct wish *w, const struct cluster_map *map)
+{
+    for (uint64_t i = 0; i < w->n; i++) {
+        uint32_t was = w->ids[i];
+        if (was >= map->next_group || map_group_find(map, was))
+            continue;
+        w->ids[i] = 0;
+        for (unsigned k = 1; k < map->n_groups && !w->ids[i]; k++) {
+            uint32_t id = map->groups[k].id;
+            if (id > was && id >= w->unseen && !is_ours(w, id))
+                w->ids[i] = id;
+        }
+    }
+    w->unseen = MAX_OF(w->unseen, map->next_group);
+}
+
 /* One more group. Others may add some meanwhile, and a map may be old: only
  * after a try in doubt is a group that the map shows taken for ours. */
 static int plan_add(const struct cluster_map *map, struct map_change *c,
@@ -70,6 +97,7 @@ static int plan_add(const struct cluster_map *map, struct map_change *c,
         return CHANGED_ALREADY;
     }
     w->asking->doubted = 0;
+    follow_births(w, map);
     w->next = MAX_OF(w->next, map->next_group);
     if (!w->n)
         w->groups.first = w->next;
@@ -180,11 +208,8 @@ static bool are_placed(const struct waiting_look *l, void *user, unsigned *left)
         done &= !group_is_chosen(&w->groups, map->moves[i].from) &&
                 !group_is_chosen(&w->groups, map->moves[i].to);
     *left = done ? 0 : group_slots_left(map, &w->groups);
-    /* One that could not be born has another id by now. */
-    for (unsigned i = w->n = 0; w->groups.more && i < map->n_groups; i++)
-        if (group_is_chosen(&w->groups, map->groups[i].id) &&
-            w->n < w->a->value)
-            w->ids[w->n++] = map->groups[i].id;
+    if (w->groups.more)
+        follow_births(w, map);
     return done;
 }
 
@@ -205,6 +230,8 @@ static void say(struct cli *cli, const struct wish *w, uint32_t group,
 {
     const char *text, *state;
 
+    if (w->groups.more && !group)
+        return; /* somebody has removed it */
     switch (w->kind) {
     case MAP_GROUP_ADD:
         state = waited ? "serving" : "born";
@@ -279,7 +306,7 @@ int group_change(struct cli *cli, const struct group_args *a)
     if (!code && a->how.wait)
         code = wait_for(cli, &w, m.epoch);
     for (uint64_t i = 0; !code && i < MAX_OF(w.n, UINT64_C(1)); i++)
-        say(cli, &w, w.n ? w.ids[i] : w.groups.first, a->how.wait);
+        say(cli, &w, w.groups.more ? w.ids[i] : w.groups.first, a->how.wait);
     free(w.ids);
     return code;
 }

@@ -180,6 +180,49 @@ static void groups_that_others_add_do_not_count(void **state)
     end_with(t, 8);
 }
 
+#define HAS(id) "group " #id " has its share of the slots\n"
+
+/* Another one adds a group, too; and all are placed at once. */
+static void all_are_placed(struct fake_node *n,
+                           const struct map_change *c UNUSED)
+{
+    struct cluster_map *map = n->cluster->map;
+
+    add_group(map);
+    for (unsigned i = 1; i < map->n_groups; i++)
+        map->groups[i].state = GROUP_SERVING;
+}
+
+/* ... but 5 is born anew, as 8, when 7 has been added. */
+static void the_first_is_born_anew(struct fake_node *n,
+                                   const struct map_change *c)
+{
+    const struct map_change anew = {.kind = MAP_GROUP_ADD, .group = 5};
+    struct cluster_map *map = n->cluster->map;
+
+    if (map->next_group == 6) {
+        add_group(map);
+        return;
+    }
+    assert_int_equal(map_change_apply(map, &anew, NULL, NULL), STATUS_OK);
+    all_are_placed(n, c);
+}
+
+/* Broken: a script gives weights to, or removes, somebody else's groups. */
+static void who_waits_is_told_his_own_groups(void **state)
+{
+    struct nodes *t = adding(all_are_placed);
+
+    (void)state;
+    fake_thread_start(&t->f);
+    EXPECT(0, HAS(5) HAS(7), "group", "add", "2", "--wait");
+    end_with(t, 8);
+    t = adding(the_first_is_born_anew);
+    fake_thread_start(&t->f);
+    EXPECT(0, HAS(8) HAS(7), "group", "add", "2", "--wait");
+    end_with(t, 8);
+}
+
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
@@ -208,6 +251,7 @@ int main(void)
         cmocka_unit_test(an_add_that_fails_names_those_that_come),
         cmocka_unit_test(a_group_whose_answer_is_lost_is_named),
         cmocka_unit_test(groups_that_others_add_do_not_count),
+        cmocka_unit_test(who_waits_is_told_his_own_groups),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
