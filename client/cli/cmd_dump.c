@@ -104,6 +104,7 @@ struct dump {
     struct space *spaces; /* of --all-keyspaces */
     unsigned n_spaces;
     const char *keyspace; /* the one under way; NULL: not said */
+    char *state;          /* FILE.dumped, as --resume has read it */
     char *cursor;         /* where it begins; NULL: at the first key */
     char *begun;          /* ... of this one of all keyspaces; or NULL */
     long long size;       /* of what was written before, */
@@ -148,22 +149,54 @@ static int in_use(const struct dump *d)
                      d->args->path);
 }
 
+static int outdated(const struct dump *d)
+{
+    return cli_error(d->cli, EXIT_REFUSED, "dump: another dump has written to "
+                     "%s meanwhile: run it again, or choose another file",
+                     d->args->path);
+}
+
+/* Gives what FILE.dumped says; NULL with ENOENT: there is none. */
+static char *state_read(const struct dump *d)
+{
+    FILE *f = beside_open(d->args->path, "dumped");
+    char *line = NULL;
+    size_t size = 0;
+
+    if (!f)
+        return NULL;
+    if (getline(&line, &size, f) < 0) {
+        free(line);
+        line = xstrdup("");
+    }
+    fclose(f);
+    return line;
+}
+
 /* Where an earlier dump ended. */
 static int state_load(struct dump *d)
 {
-    FILE *f = beside_open(d->args->path, "dumped");
-    int n, part = 0;
+    int n;
 
-    if (!f && errno == ENOENT)
-        return EXIT_DONE; /* nothing yet: from the beginning */
-    n = f ? fscanf(f, "part%n", &part) : 0;
-    d->in_place = !part;
-    n = f ? fscanf(f, "%lld %" SCNu64 " %ms %ms", &d->size, &d->began_at,
-                   &d->cursor, &d->begun)
-          : 0;
-    if (f)
-        fclose(f);
+    d->state = state_read(d);
+    if (!d->state) /* nothing yet: from the beginning */
+        return errno == ENOENT ? EXIT_DONE : misfit(d);
+    d->in_place = strncmp(d->state, "part", 4) != 0;
+    n = sscanf(d->state + (d->in_place ? 0 : 4), "%lld %" SCNu64 " %ms %ms",
+               &d->size, &d->began_at, &d->cursor, &d->begun);
     return n == 3 + d->args->all ? EXIT_DONE : misfit(d);
+}
+
+/* The file is locked only when the cluster has answered: another dump may have
+ * been in it until then. */
+static bool state_holds(void *user)
+{
+    const struct dump *d = user;
+    char *now = state_read(d);
+    bool same = now && !strcmp(now, d->state);
+
+    free(now);
+    return same;
 }
 
 /* Nothing to write: a file that is there may be the only copy of what was. */
@@ -184,8 +217,11 @@ static int file_open(struct dump *d)
     if (!strcmp(d->args->path, "-")) {
         d->out = d->cli->out;
     } else if (d->cursor) {
-        if (!part_file_go_on(&d->file, d->args->path, d->size, d->in_place))
-            return errno == EWOULDBLOCK ? in_use(d) : misfit(d);
+        const struct part_place at = {d->size, d->in_place, state_holds, d};
+        if (!part_file_go_on(&d->file, d->args->path, at))
+            return errno == EWOULDBLOCK ? in_use(d)
+                   : errno == ESTALE    ? outdated(d)
+                                        : misfit(d);
         d->out = d->file.f;
     } else {
         if (!part_file_new(&d->file, d->args->path))
@@ -404,6 +440,7 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
     }
     if (d.keys.session)
         keys_close(&d.keys);
+    free(d.state);
     free(d.cursor);
     free(d.begun);
     free(d.spaces);

@@ -139,9 +139,20 @@ bool part_file_new(struct part_file *p, const char *path)
     return opened(p, f);
 }
 
+/* As open_locked(); ESTALE: another one has written since `at` was found. */
+static int open_at(const char *path, const struct part_place *at)
+{
+    int fd = open_locked(path, 0);
+
+    if (fd < 0 || !at->holds || at->holds(at->user))
+        return fd;
+    errno = ESTALE;
+    return give_up(fd);
+}
+
 /* The file becomes the part, locked. An empty part keeps others out meanwhile:
  * the renaming would replace theirs. */
-static int make_part(const struct part_file *p)
+static int make_part(const struct part_file *p, const struct part_place *at)
 {
     int empty = open_locked(p->part, O_CREAT | O_EXCL), fd;
 
@@ -149,7 +160,7 @@ static int make_part(const struct part_file *p)
         errno = errno == EEXIST ? EWOULDBLOCK : errno;
         return -1;
     }
-    fd = open_locked(p->path, 0);
+    fd = open_at(p->path, at);
     if (fd >= 0 && rename(p->path, p->part))
         fd = give_up(fd);
     if (fd < 0) {
@@ -161,8 +172,8 @@ static int make_part(const struct part_file *p)
     return fd;
 }
 
-bool part_file_go_on(struct part_file *p, const char *path, long long size,
-                     bool in_place)
+bool part_file_go_on(struct part_file *p, const char *path,
+                     struct part_place at)
 {
     struct stat st;
     bool there;
@@ -170,13 +181,14 @@ bool part_file_go_on(struct part_file *p, const char *path, long long size,
     *p = (struct part_file){0};
     (void)name_it(p, path);
     there = !stat(p->part, &st);
-    if ((!there && (!in_place || stat(p->path, &st))) ||
-        !S_ISREG(st.st_mode) || size < 0 || (!there && size > st.st_size)) {
+    if ((!there && (!at.in_place || stat(p->path, &st))) ||
+        !S_ISREG(st.st_mode) || at.size < 0 ||
+        (!there && at.size > st.st_size)) {
         errno = EINVAL;
         return opened(p, NULL);
     }
-    return opened(p, cut(there ? open_locked(p->part, 0) : make_part(p),
-                         (off_t)size));
+    return opened(p, cut(there ? open_at(p->part, &at) : make_part(p, &at),
+                         (off_t)at.size));
 }
 
 /* The new name is lasting when its folder is. */

@@ -23,11 +23,23 @@ struct part_file {
 
 /* Begin anew. False: errno says why; there is nothing to release. */
 MUST_CHECK bool part_file_new(struct part_file *p, const char *path);
+
+/* Where an earlier writer has ended. That was found out without the lock. */
+struct part_place {
+    long long size;
+    bool in_place;
+    /* Is it still so? Asked under the lock, before anything is changed. NULL:
+     * it is. */
+    bool (*holds)(void *user);
+    void *user;
+};
+
 /* Go on behind the first `size` bytes of what is there already, in FILE.part;
  * if that is not there and `in_place`, in FILE: earlier releases wrote there.
- * What is behind them is cut off. False with EINVAL: there are not as many. */
+ * What is behind them is cut off. False with EINVAL: there are not as many;
+ * with ESTALE: `at` holds no more. */
 MUST_CHECK bool part_file_go_on(struct part_file *p, const char *path,
-                                long long size, bool in_place);
+                                struct part_place at);
 
 /* It is whole: make it lasting, under its own name. False: errno says why; the
  * part stays. Releases `p`. */

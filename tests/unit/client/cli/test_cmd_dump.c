@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 #include <signal.h>
+#include <sys/inotify.h>
 #include <sys/resource.h>
 
 #include "client/cli/part_file.h"
@@ -210,6 +211,70 @@ static void a_second_dump_to_a_file_is_refused(void **state)
     nodes_stop(t);
 }
 
+static void write_file(const char *name, const char *text)
+{
+    FILE *f = fopen(name, "w");
+
+    fputs(text, f);
+    fclose(f);
+}
+
+struct meanwhile {
+    struct nodes *t;
+    int events; /* of FILE.dumped */
+    char part[64];
+};
+
+/* When the position has been read another dump begins, and fails. Only then the
+ * nodes answer. */
+static void *dump_meanwhile(void *arg)
+{
+    struct meanwhile *m = arg;
+    char event[256];
+
+    if (read(m->events, event, sizeof event) <= 0)
+        abort();
+    write_file(m->part, "other keys\n");
+    write_file(dumped, "part 11 1 other\n");
+    fake_thread_start(&m->t->f);
+    return NULL;
+}
+
+/* Broken: it goes on in the middle of another dump's lines, and ends well. */
+static void a_position_that_is_outdated_is_not_used(void **state)
+{
+    struct meanwhile m = {nodes_start(1), inotify_init1(IN_CLOEXEC), ""};
+    char cursor[256], position[300];
+    pthread_t other;
+    struct run *r;
+
+    (void)state;
+    e = m.t->f.endpoints;
+    EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
+    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
+    assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
+    free(r);
+    snprintf(m.part, sizeof m.part, "%s.part", path);
+    snprintf(dumped, sizeof dumped, "%s.dumped", path);
+    snprintf(position, sizeof position, "part 2 1 %s\n", cursor);
+    write_file(m.part, "a\n");
+    write_file(dumped, position);
+    assert_true(inotify_add_watch(m.events, dumped, IN_CLOSE_NOWRITE) >= 0);
+    fake_thread_pause(&m.t->f);
+    assert_int_equal(pthread_create(&other, NULL, dump_meanwhile, &m), 0);
+    r = RUN("-e", e, "--timeout=30000", "dump", path, "--resume");
+    pthread_join(other, NULL);
+    close(m.events);
+    nodes_stop(m.t);
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "another dump has written to");
+    free(r);
+    assert_int_equal(rename(m.part, path), 0);
+    assert_file("other keys\n");
+    assert_int_equal(unlink(dumped), 0);
+    unlink(path);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +284,7 @@ int main(void)
         cmocka_unit_test(a_dump_of_nothing_leaves_the_file_alone),
         cmocka_unit_test(a_dump_that_cannot_begin_leaves_the_file_alone),
         cmocka_unit_test(a_second_dump_to_a_file_is_refused),
+        cmocka_unit_test(a_position_that_is_outdated_is_not_used),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

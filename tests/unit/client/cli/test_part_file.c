@@ -62,6 +62,11 @@ static int teardown(void **state)
     return 0;
 }
 
+static struct part_place at(long long size, bool in_place)
+{
+    return (struct part_place){.size = size, .in_place = in_place};
+}
+
 /* Broken: a backup that fails would cost the one before. */
 static void the_old_file_stays_until_the_new_one_is_whole(void **state)
 {
@@ -77,7 +82,7 @@ static void the_old_file_stays_until_the_new_one_is_whole(void **state)
     must_read(f->file, "old");
     part_file_leave(&p);
     must_read(f->file, "old");
-    assert_true(part_file_go_on(&p, f->file, 2, false));
+    assert_true(part_file_go_on(&p, f->file, at(2, false)));
     fputs("xt", p.f);
     assert_true(part_file_end(&p));
     must_read(f->file, "next");
@@ -97,13 +102,13 @@ static void one_writes_at_a_time(void **state)
     for (unsigned way = 0; way < 3; way++) { /* anew; the part; in place */
         if (way == 1)
             write_file(f->part, "old");
-        assert_true(way ? part_file_go_on(&p, f->file, 0, way == 2)
+        assert_true(way ? part_file_go_on(&p, f->file, at(0, way == 2))
                         : part_file_new(&p, f->file));
         fputs("fir", p.f);
         fflush(p.f);
         assert_false(part_file_new(&second, f->file));
         assert_int_equal(errno, EWOULDBLOCK);
-        assert_false(part_file_go_on(&second, f->file, 1, true));
+        assert_false(part_file_go_on(&second, f->file, at(1, true)));
         assert_int_equal(errno, EWOULDBLOCK);
         part_file_leave(&second);
         must_read(f->part, "fir");
@@ -120,11 +125,11 @@ static void what_was_written_in_place_goes_on(void **state)
     struct part_file p;
 
     write_file(f->file, "abcdef");
-    assert_false(part_file_go_on(&p, f->file, 7, true));
+    assert_false(part_file_go_on(&p, f->file, at(7, true)));
     assert_int_equal(errno, EINVAL);
     must_read(f->file, "abcdef");
     assert_int_equal(access(f->part, F_OK), -1);
-    assert_true(part_file_go_on(&p, f->file, 3, true));
+    assert_true(part_file_go_on(&p, f->file, at(3, true)));
     fputs("!", p.f);
     assert_true(part_file_end(&p));
     must_read(f->file, "abc!");
@@ -138,7 +143,7 @@ static void without_its_part_a_dump_does_not_go_on(void **state)
     struct part_file p;
 
     write_file(f->file, "the one before");
-    assert_false(part_file_go_on(&p, f->file, 3, false));
+    assert_false(part_file_go_on(&p, f->file, at(3, false)));
     assert_int_equal(errno, EINVAL);
     must_read(f->file, "the one before");
 }
