@@ -251,6 +251,13 @@ bool redis_say_error(struct redis_client *c, const char *text)
     return answer(c, NULL, NULL, text);
 }
 
+/* Names of channels have bounds of their own (pubsub.c), as keys have. */
+static bool has_too_many_words(const struct redis_command *what, uint32_t n)
+{
+    return n > WORDS_MAX && what && !what->first && !redis_keys_move(what) &&
+           !(what->flags & REDIS_PUBSUB) && what->start != redis_pubsub;
+}
+
 /* Does it have to wait for a WATCH that may be under way? */
 static bool waits_for_watch(const struct redis_client *c,
                             const struct redis_command *what)
@@ -278,7 +285,7 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
     }
     if (fits && what->now == redis_exec && c->multi && c->multi->phase)
         return redis_multi_exec(c, a);
-    if (what && !what->first && a->n > WORDS_MAX && !redis_keys_move(what))
+    if (has_too_many_words(what, a->n))
         return answer(c, NULL, a, "ERR too many arguments: a command that "
                                   "names no keys takes at most 4095");
     if (fits && !(c->pass.who && c->pass.who->rights & RIGHT_ADMIN))

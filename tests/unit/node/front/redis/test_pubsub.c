@@ -111,6 +111,42 @@ static void a_long_pattern_is_refused_with_those_beside_it(void **state UNUSED)
     talk_close(fd);
 }
 
+static void send_with_names(int fd, const char *command, unsigned n)
+{
+    struct buf b = {0};
+    char name[16];
+
+    buf_append(&b, command, strlen(command));
+    for (unsigned i = 0; i < n; i++)
+        buf_append(&b, name, (size_t)snprintf(name, sizeof name, " c%u", i));
+    buf_append(&b, "\r\n", 2);
+    talk_send_bytes(fd, buf_slice(&b));
+    buf_release(&b);
+}
+
+/* Broken: a client that has lost its connection, and names all its channels in
+ * one command, hears nothing any more. */
+static void thousands_of_channels_fit_into_one_command(void **state UNUSED)
+{
+    enum { MANY = 5000 };
+    static const char *const commands[] = {"subscribe", "unsubscribe",
+                                           "psubscribe", "punsubscribe"};
+    int fd = talk_open();
+    char line[60];
+
+    for (unsigned k = 0; k < ARRAY_LEN(commands); k++) {
+        send_with_names(fd, commands[k], MANY);
+        for (unsigned i = 0; i < MANY; i++) {
+            snprintf(line, sizeof line, "%s c%u :%u", commands[k], i,
+                     k % 2 ? MANY - 1 - i : i + 1);
+            hears(fd, line);
+        }
+    }
+    send_with_names(fd, "pubsub numsub", MANY);
+    talk_expect(fd, "*10000\r\n$2\r\nc0\r\n:0\r\n");
+    talk_close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -120,6 +156,7 @@ int main(void)
         cmocka_unit_test(a_message_leaves_behind_the_writes_before_it),
         cmocka_unit_test(replies_can_be_turned_off_but_not_messages),
         cmocka_unit_test(a_long_pattern_is_refused_with_those_beside_it),
+        cmocka_unit_test(thousands_of_channels_fit_into_one_command),
     };
     return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
 }
