@@ -163,6 +163,7 @@ static bool still_stalled(const struct redis_client *c)
         return true;
     switch ((enum redis_stall)c->stalled) {
     case REDIS_STALL_NONE:
+    case REDIS_STALL_TURN:
         break;
     case REDIS_STALL_EMPTY:
         return c->count > 0;

@@ -11,6 +11,7 @@ enum {
     EXEC_HEAD_BYTES = 24,
     CHECK_HEAD_BYTES = 18,
     ROOM_KEPT = 4096, /* of each buffer, from one transaction to the next */
+    REPLY_BYTES = 1 << 20, /* are written in one go; then no further guest is */
 };
 
 /* ---- what a client holds ---- */
@@ -489,6 +490,7 @@ static bool run_guest(struct redis_client *c)
 static bool reply(struct redis_client *c)
 {
     struct redis_multi *m = c->multi;
+    size_t enough = conn_pending(c->conn) + c->early + REPLY_BYTES;
 
     while (!conn_closing(c->conn)) {
         if ((!m->begun || m->told < calls_before_guest(m)) &&
@@ -496,6 +498,10 @@ static bool reply(struct redis_client *c)
             return false;
         if (m->guests_at == m->guests.size)
             break;
+        if (conn_pending(c->conn) + c->early > enough) {
+            redis_yield(c);
+            return false;
+        }
         if (!run_guest(c))
             return false;
     }

@@ -6,7 +6,8 @@
  *
  * Commands that name no keys (PING, INFO, PUBLISH ...) are GUESTS. They run as
  * ordinary commands when the rest has been executed, and their replies stand
- * between its answers. Meanwhile the EXEC stays in the connection's input:
+ * between its answers; as in a pipeline they wait while the client does not
+ * read. Meanwhile the EXEC stays in the connection's input:
  *
  *   CLOSED -MULTI-> OPEN -EXEC-> DECIDING -executed-> REPLYING -> CLOSED
  *

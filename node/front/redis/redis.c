@@ -33,6 +33,20 @@ void redis_stall(struct redis_client *c, enum redis_stall why)
     conn_pause(c->conn);
 }
 
+void redis_yield(struct redis_client *c)
+{
+    redis_stall(c, REDIS_STALL_TURN);
+    c->door->yielded = true;
+}
+
+static void resume_yielded(struct redis *d)
+{
+    d->yielded = false;
+    for (uint32_t i = 0; i < d->n_clients; i++)
+        if (d->clients[i]->stalled == REDIS_STALL_TURN)
+            redis_resume(d->clients[i]);
+}
+
 /* Slots are hashes already, and keys that share a tag are used together. */
 uint64_t redis_bucket(struct slice key)
 {
@@ -562,6 +576,8 @@ static void turn(struct loop *l)
 {
     struct redis *d = redis_of(l);
 
+    if (d->yielded)
+        resume_yielded(d);
     redis_turn(l);
     redis_pieces_turn(d);
     redis_take_leave(d);

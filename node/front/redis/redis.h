@@ -163,6 +163,7 @@ enum redis_stall {
     REDIS_STALL_ROOM,    /* fewer or smaller commands under way */
     REDIS_STALL_EMPTY,   /* none under way */
     REDIS_STALL_BUCKETS, /* no reads under way in some buckets */
+    REDIS_STALL_TURN,    /* others have had theirs: redis_yield() */
 };
 
 enum {
@@ -415,6 +416,7 @@ struct redis {
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
+    bool yielded;           /* some client waits for the turn */
     unsigned hurry;         /* turns that are wanted at once */
     uint64_t round;         /* of asking again */
     size_t looked;          /* at so many keys in this round */
@@ -460,6 +462,9 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
 bool redis_say(struct redis_client *c, redis_now *now);
 bool redis_say_error(struct redis_client *c, const char *text);
 void redis_stall(struct redis_client *c, enum redis_stall why);
+/* Stall it until the next turn; and as for any command, for as long as its
+ * connection has too much to send. */
+void redis_yield(struct redis_client *c);
 uint64_t redis_bucket(struct slice key);
 /* The last words to a client whose input is dropped, as it alone (`one`) or all
  * together have sent too much. Static. */

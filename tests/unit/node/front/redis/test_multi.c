@@ -2,6 +2,7 @@
 #include "tests/unit/node/front/redis/talk.h"
 
 #include <stdio.h>
+#include <sys/socket.h>
 
 #include "proto/exec.h"
 
@@ -151,6 +152,47 @@ static void a_transaction_has_bounds(void **state UNUSED)
     talk_close(fd);
 }
 
+/* The reply to COMMAND, which is long. */
+static void read_table(int fd, struct buf *table)
+{
+    static const char end[] = "$3\r\nEND\r\n";
+    const size_t size = strlen(end);
+
+    talk_send(fd, "command\r\necho END\r\n");
+    while (table->size < size ||
+           memcmp(table->data + table->size - size, end, size))
+        assert_int_equal(recv(fd, buf_grow(table, 1), 1, 0), 1);
+    table->size -= size;
+}
+
+/* Broken: a few KiB of commands without keys make the node build, in one go,
+ * hundreds of MiB that nobody takes. */
+static void replies_of_commands_without_keys_wait_for_room(void **state UNUSED)
+{
+    int fd = talk_open(), other = talk_open();
+    struct buf table = {0};
+    char text[4000];
+    unsigned n;
+
+    read_table(fd, &table);
+    n = (unsigned)((64 << 20) / table.size);
+    talk(fd, "multi\r\nset g 1\r\n", OK Q);
+    for (unsigned i = 0; i < n; i++)
+        talk(fd, "command\r\n", Q);
+    talk(fd, "client setname through\r\nincr g\r\n", Q Q);
+    snprintf(text, sizeof text, "*%u\r\n" OK, n + 3);
+    talk(fd, "exec\r\nping\r\n", text);
+    talk_send(other, "client list\r\n");
+    talk_read_reply(other, text, sizeof text);
+    assert_null(strstr(text, "name=through"));
+    for (unsigned i = 0; i < n; i++)
+        talk_expect_bytes(fd, buf_slice(&table));
+    talk(fd, "client getname\r\n", OK ":2\r\n+PONG\r\n$7\r\nthrough\r\n");
+    buf_release(&table);
+    talk_close(other);
+    talk_close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +203,7 @@ int main(void)
         cmocka_unit_test(transactions_keep_their_order_in_a_pipeline),
         cmocka_unit_test(keys_of_several_groups_are_refused),
         cmocka_unit_test(a_transaction_has_bounds),
+        cmocka_unit_test(replies_of_commands_without_keys_wait_for_room),
     };
 
     return cmocka_run_group_tests(tests, redis_daemon_start,
