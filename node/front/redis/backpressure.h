@@ -7,7 +7,8 @@
  * new client as if they were large. What is passed on to other nodes cannot be
  * held back any more when it comes: far over the limit it is answered BUSY in
  * the value's place. Only a client that takes nothing at all while memory is
- * short is cut off.
+ * short is cut off. What is answered at once waits while so much is done before
+ * its turn; with nothing under way, when its connection stops reading.
  *
  * The reply to a write is never dropped. So writes that tell what was there
  * (pops, GETDEL, EXEC, EVAL ...) are counted like reads, by the size of their

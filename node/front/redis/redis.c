@@ -222,7 +222,8 @@ static bool answer(struct redis_client *c, const struct redis_command *what,
     struct buf *out;
     size_t before;
 
-    if (c->count >= REDIS_CMDS_MAX) {
+    if (c->count >= REDIS_CMDS_MAX ||
+        (c->count && c->early >= REDIS_HOLD_BYTES)) {
         redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }

@@ -52,4 +52,14 @@ coat_unit_test(unit_node_front_redis_behind
 target_link_options(unit_node_front_redis_behind PRIVATE
   -Wl,--wrap=redis_submit,--wrap=conn_closing
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
+# With a door in the test's own process (redis/staged.h).
+foreach(t backpressure)
+  target_sources(unit_node_front_redis_${t} PRIVATE redis/staged.c)
+  target_link_libraries(unit_node_front_redis_${t} PRIVATE coat_front)
+  foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
+          conn_closing conn_close conn_peer conn_pause conn_resume node_now
+          shard_map guard_own links_mail)
+    target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
+  endforeach()
+endforeach()
 target_link_options(unit_node_front_redis_void PRIVATE -Wl,--wrap=guard_own)

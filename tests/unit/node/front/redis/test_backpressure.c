@@ -6,6 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "node/front/redis/backpressure.h"
+#include "tests/unit/node/front/redis/staged.h"
+
 enum { SIZE = 1 << 20, MANY = 64, OTHERS = 100, SMALL = 100 };
 
 /* All clients of a loop write under one session. */
@@ -69,10 +72,56 @@ static void a_slow_reader_gets_all_that_it_pops(void **state UNUSED)
     talk_close(other);
 }
 
+/* Broken: behind one command under way a thousand replies of 16 MiB wait. */
+static void replies_behind_a_command_under_way_are_bounded(void **state UNUSED)
+{
+    static const struct redis_command slow = {.name = "slow"};
+    struct redis_client *c = staged_client();
+    struct redis_cmd *first = redis_cmd_new(c, &slow);
+    struct buf echo = {0}, b = {0};
+    unsigned n = 0;
+
+    buf_append(&echo, "*2\r\n$4\r\necho\r\n", 14);
+    element(0, &b);
+    buf_append(&echo, b.data, b.size);
+    while (n < MANY && staged_sends(c, buf_slice(&echo)))
+        n++;
+    assert_int_equal(n, REDIS_HOLD_BYTES / SIZE);
+    assert_true(c->conn->paused);
+    (void)redis_begin(first);
+    redis_end(first);
+    assert_false(c->conn->paused); /* though it has read nothing */
+    assert_true(staged_sends(c, buf_slice(&echo)));
+    assert_int_equal(c->conn->out.size, (n + 1) * b.size);
+    buf_release(&echo);
+    buf_release(&b);
+}
+
+/* Broken: the door waits for a client that waits until it has sent all. */
+static void who_sends_all_before_he_reads_gets_through(void **state UNUSED)
+{
+    int fd = talk_open();
+    struct buf b = {0};
+
+    for (unsigned i = 0; i < MANY; i++) {
+        talk_send(fd, i % 8 ? "" : "set w 1\r\n");
+        talk_send(fd, "*2\r\n$4\r\necho\r\n");
+        talk_send_bytes(fd, element(i, &b));
+    }
+    for (unsigned i = 0; i < MANY; i++) {
+        talk_expect(fd, i % 8 ? "" : "+OK\r\n");
+        talk_expect_bytes(fd, element(i, &b));
+    }
+    buf_release(&b);
+    talk_close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_reader_gets_all_that_it_pops),
+        cmocka_unit_test(who_sends_all_before_he_reads_gets_through),
+        STAGED(replies_behind_a_command_under_way_are_bounded),
     };
 
     return cmocka_run_group_tests(tests, start_with_one_loop,
