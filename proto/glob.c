@@ -47,32 +47,48 @@ static bool item_takes(struct slice p, size_t *at, uint8_t c)
 
 /* Only the last * seen has to give bytes back: what an earlier one could take
  * more, the later one can take as well. */
-bool glob_match(struct slice p, struct slice key)
+enum glob_verdict glob_go_on(struct glob *g, struct slice p, struct slice key,
+                             int64_t *steps)
 {
-    size_t at = 0, i = 0, star = 0, taken = 0;
-    bool starred = false;
+    size_t at = g->at, i = g->i, star = g->star, taken = g->taken;
+    int64_t left = *steps;
+    bool failed = false;
 
-    while (i < key.size) {
+    while (i < key.size && left > 0 && !failed) {
+        size_t before = at;
+        bool takes;
         if (at < p.size && p.data[at] == '*') {
-            starred = true;
             star = ++at;
             taken = i;
-            if (at == p.size)
-                return true;
+            i = at == p.size ? key.size : i;
+            left--;
             continue;
         }
-        if (at < p.size && item_takes(p, &at, key.data[i])) {
+        takes = at < p.size && item_takes(p, &at, key.data[i]);
+        left -= (int64_t)(at - before) + !takes;
+        if (takes) {
             i++;
-            continue;
+        } else if (star) {
+            at = star;
+            i = ++taken;
+        } else {
+            failed = true;
         }
-        if (!starred)
-            return false;
-        at = star;
-        i = ++taken;
     }
-    while (at < p.size && p.data[at] == '*')
-        at++;
-    return at == p.size;
+    for (; i == key.size && at < p.size && p.data[at] == '*'; at++)
+        left--;
+    *steps = left;
+    *g = (struct glob){at, i, star, taken};
+    if (i < key.size)
+        return failed ? GLOB_NO : GLOB_OPEN;
+    return at == p.size ? GLOB_YES : GLOB_NO;
+}
+
+bool glob_match(struct slice p, struct slice key)
+{
+    int64_t steps = INT64_MAX;
+
+    return glob_go_on(&(struct glob){0}, p, key, &steps) == GLOB_YES;
 }
 
 /* Is there a ] for the set whose inside begins at p[*at]? Moves *at behind

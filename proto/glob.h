@@ -18,6 +18,18 @@
 
 bool glob_match(struct slice pattern, struct slice key);
 
+/* The same in pieces. Zero-initialised it is at its beginning. */
+struct glob {
+    size_t at, i;       /* in the pattern, in the key */
+    size_t star, taken; /* the same behind the last *; `star` 0: none yet */
+};
+enum glob_verdict { GLOB_NO, GLOB_YES, GLOB_OPEN };
+
+/* Go on for `*steps`, and take off those that were made; the last item of the
+ * pattern may go beyond. OPEN: call again, with the same pattern and key. */
+enum glob_verdict glob_go_on(struct glob *g, struct slice pattern,
+                             struct slice key, int64_t *steps);
+
 /* NULL, or what is wrong with the pattern and what to do: a static text. */
 const char *glob_check(struct slice pattern);
 

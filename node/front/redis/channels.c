@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "proto/glob.h"
+enum { NAME_STEPS = 16 }; /* to come to one: it is seldom in the cache */
 
 void channels_init(struct channels *t, uint64_t seed)
 {
@@ -47,6 +47,79 @@ bool channels_have_room(const struct channels *t, enum space space, uint32_t n,
            (space != SPACE_PATTERNS || t->count[space] + n <= PATTERNS_MAX);
 }
 
+/* ---- the walk ---- */
+
+static void walk_to_topic(struct channels_walk *w, const struct topic *ch)
+{
+    w->topic = ch && ch->number <= w->last ? ch : NULL;
+    w->glob = (struct glob){0};
+}
+
+static void walk_to_listener(struct channels_walk *w,
+                             const struct subscription *s)
+{
+    w->listener = s && s->number <= w->last ? s : NULL;
+}
+
+void channels_walk_names(struct channels *t, enum space space)
+{
+    t->walk = (struct channels_walk){.topic = TAILQ_FIRST(&t->in[space]),
+                                     .last = t->joined};
+}
+
+/* `other` is the pattern, or else each topic's name is. */
+static const struct topic *next_match(struct channels_walk *w,
+                                      struct slice other, bool is_pattern,
+                                      int64_t *steps)
+{
+    while (w->topic && *steps > 0) {
+        const struct topic *ch = w->topic;
+        struct slice own = channel_name(ch);
+        enum glob_verdict v = glob_go_on(&w->glob, is_pattern ? other : own,
+                                         is_pattern ? own : other, steps);
+        *steps -= NAME_STEPS;
+        if (v != GLOB_OPEN)
+            walk_to_topic(w, TAILQ_NEXT(ch, in_space));
+        if (v == GLOB_YES)
+            return ch;
+    }
+    return NULL;
+}
+
+const struct topic *channels_next_name(struct channels *t, struct slice pattern,
+                                       int64_t *steps)
+{
+    return next_match(&t->walk, pattern, true, steps);
+}
+
+void channels_walk_listeners(struct channels *t, enum space space,
+                             struct slice name)
+{
+    const struct topic *ch = channels_find(t, space, name);
+
+    channels_walk_names(t, SPACE_PATTERNS);
+    if (space == SPACE_SHARDS)
+        t->walk.topic = NULL;
+    if (ch)
+        t->walk.listener = TAILQ_FIRST(&ch->listeners);
+}
+
+const struct subscription *channels_listener(struct channels *t,
+                                             struct slice name, int64_t *steps)
+{
+    struct channels_walk *w = &t->walk;
+    const struct topic *ch;
+
+    while (!w->listener && (ch = next_match(w, name, false, steps)))
+        walk_to_listener(w, TAILQ_FIRST(&ch->listeners));
+    return *steps > 0 ? w->listener : NULL;
+}
+
+void channels_pass_listener(struct channels *t)
+{
+    walk_to_listener(&t->walk, TAILQ_NEXT(t->walk.listener, in_channel));
+}
+
 /* ---- names ---- */
 
 static uint64_t name_hash(const struct channels *t, enum space space,
@@ -78,6 +151,7 @@ static struct topic *channel_new(struct channels *t, enum space space,
     TAILQ_INIT(&ch->listeners);
     ch->space = space;
     ch->of_keys = channels_are_of_keys(space, name);
+    ch->number = t->joined + 1;
     ch->size = name.size;
     if (name.size)
         memcpy(ch->name, name.data, name.size);
@@ -91,6 +165,8 @@ static struct topic *channel_new(struct channels *t, enum space space,
 
 static void channel_free(struct channels *t, struct topic *ch)
 {
+    if (t->walk.topic == ch)
+        walk_to_topic(&t->walk, TAILQ_NEXT(ch, in_space));
     hashed_remove(&t->names, &ch->by_name);
     TAILQ_REMOVE(&t->in[ch->space], ch, in_space);
     t->count[ch->space]--;
@@ -136,6 +212,7 @@ void channels_join(struct channels *t, struct subscriber *who, enum space space,
     s = xcalloc(1, sizeof *s);
     s->channel = ch;
     s->subscriber = who;
+    s->number = ++t->joined;
     hashed_add(&t->pairs, &s->by_pair, pair_hash(ch, who));
     TAILQ_INSERT_TAIL(&ch->listeners, s, in_channel);
     LIST_INSERT_HEAD(&who->to[space], s, in_subscriber);
@@ -149,6 +226,8 @@ static void cancel(struct channels *t, struct subscription *s)
 {
     struct topic *ch = s->channel;
 
+    if (t->walk.listener == s)
+        channels_pass_listener(t);
     hashed_remove(&t->pairs, &s->by_pair);
     TAILQ_REMOVE(&ch->listeners, s, in_channel);
     LIST_REMOVE(s, in_subscriber);

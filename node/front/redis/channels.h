@@ -9,6 +9,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/hashed.h"
+#include "proto/glob.h"
 #include "proto/limits.h"
 
 /* Numbers on the wire: question.h. */
@@ -27,6 +28,7 @@ struct subscription {
     LIST_ENTRY(subscription) in_subscriber;
     struct topic *channel;
     struct subscriber *subscriber;
+    uint64_t number; /* later ones have higher ones */
 };
 
 /* A name that somebody listens to. */
@@ -37,6 +39,7 @@ struct topic {
     uint32_t count;                       /* of them */
     enum space space;
     bool of_keys;                         /* channels_are_of_keys() */
+    uint64_t number;                      /* of its first subscription */
     size_t size;
     uint8_t name[];
 };
@@ -48,6 +51,14 @@ struct subscriber {
     uint32_t all;
 };
 
+/* Where the one walk is that may be under way. */
+struct channels_walk {
+    const struct subscription *listener; /* NULL: it goes on with ... */
+    const struct topic *topic;           /* NULL: there are no more */
+    struct glob glob;                    /* of that */
+    uint64_t last;                       /* later numbers are left out */
+};
+
 struct channels {
     struct hashed names, pairs;
     TAILQ_HEAD(, topic) in[SPACES];   /* oldest first */
@@ -55,6 +66,8 @@ struct channels {
     uint32_t of_keys;                 /* names that are */
     size_t bytes;
     uint64_t seed;
+    uint64_t joined;                  /* the last subscription's number */
+    struct channels_walk walk;
 };
 
 void channels_init(struct channels *t, uint64_t seed);
@@ -82,5 +95,30 @@ void channels_leave_all(struct channels *t, struct subscriber *who);
 /* NULL: nobody listens to it. */
 struct topic *channels_find(const struct channels *t, enum space space,
                               struct slice name);
+
+/* ---- a walk, in pieces ----
+ *
+ * Between two calls anybody may join and leave: it comes once to all that was
+ * there at its beginning and still is. Its `steps` are those of glob.h, and a
+ * few for each name; NULL is given at its end, and when they are used up. To
+ * begin one ends the one before. */
+
+/* Over the subscriptions by which a message to this channel comes. */
+void channels_walk_listeners(struct channels *t, enum space space,
+                             struct slice name);
+/* The one that it is at, until channels_pass_listener(). */
+const struct subscription *channels_listener(struct channels *t,
+                                             struct slice name, int64_t *steps);
+void channels_pass_listener(struct channels *t);
+
+/* Over the names of a space; the next one that matches. */
+void channels_walk_names(struct channels *t, enum space space);
+const struct topic *channels_next_name(struct channels *t, struct slice pattern,
+                                       int64_t *steps);
+
+static inline bool channels_walk_is_over(const struct channels *t)
+{
+    return !t->walk.listener && !t->walk.topic;
+}
 
 #endif

@@ -9,7 +9,8 @@
  * own.
  *
  * Only so much is under way that the links have room for it: who publishes
- * faster than the slowest node takes it has to wait, and nothing is lost. */
+ * faster than the slowest node takes it has to wait, and nothing is lost. Only
+ * for a node that is late nobody waits: what it cannot keep is lost. */
 #include "node/front/redis/messages.h"
 
 #include <assert.h>
@@ -19,13 +20,14 @@
 #include "node/shell/links.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
-#include "proto/glob.h"
 
 enum {
     ANSWER_MS = 1000,
     OUT_BYTES = 8 << 20,   /* of questions under way; or one larger one */
     LINK_BYTES = 44 << 20, /* wait for a node, with all else: it gets no more */
     LINK_LATE_BYTES = 16 << 20,
+    KEPT_BYTES = 256 << 20, /* of other nodes' questions on their tour; of a
+                               loop's own that are not answered */
 };
 
 struct errand {
@@ -34,6 +36,9 @@ struct errand {
     struct question question; /* they say */
     struct buf tally;         /* of this node's loops */
     unsigned next;            /* the loop to ask */
+    struct delivery delivery; /* there, and how far it is: */
+    struct reader rows;
+    uint32_t row;
     uint32_t from;            /* the node that asks; 0: this one, and then: */
     struct loop *asker;
     struct buf ids;
@@ -49,10 +54,11 @@ struct errand {
     uint32_t *owing;          /* nodes */
 };
 
-/* The main loop's. */
 struct everywhere {
+    size_t asked_bytes; /* by this loop; the rest is the main loop's */
     TAILQ_HEAD(, errand) waiting, open; /* oldest first */
     size_t out_bytes;                   /* of the open ones */
+    size_t kept_bytes;                  /* of those of other nodes */
     bool starting;
     uint64_t last_id;
     unsigned n_late;
@@ -79,6 +85,12 @@ static void errand_free(struct errand *x)
     free(x);
 }
 
+/* What one holds for a question of this size; its tally is smaller. */
+static size_t cost_of(size_t size)
+{
+    return sizeof(struct errand) + size;
+}
+
 /* False: it is not among them. */
 static bool take_out(uint32_t *nodes, unsigned *n, uint32_t node)
 {
@@ -92,15 +104,19 @@ static bool take_out(uint32_t *nodes, unsigned *n, uint32_t node)
 
 /* ---- what one loop says ---- */
 
-static void list_channels(const struct redis *d, const struct question_row *row,
-                          struct buf *tally)
+/* False: there may be more. */
+static bool list_channels(struct redis *d, struct errand *x,
+                          const struct question_row *row)
 {
     const struct topic *ch;
 
-    TAILQ_FOREACH(ch, &d->channels.in[row->space], in_space)
-        if (slice_equal(row->name, slice_str("*")) ||
-            glob_match(row->name, channel_name(ch)))
-            tally_name(tally, channel_name(ch));
+    if (!x->delivery.walks)
+        channels_walk_names(&d->channels, row->space);
+    while ((ch = channels_next_name(&d->channels, row->name,
+                                    &d->deliveries.steps)))
+        tally_name(&x->tally, channel_name(ch));
+    x->delivery.walks = !channels_walk_is_over(&d->channels);
+    return !x->delivery.walks;
 }
 
 static uint32_t count_of(struct redis *d, enum question_kind kind,
@@ -108,8 +124,6 @@ static uint32_t count_of(struct redis *d, enum question_kind kind,
 {
     const struct topic *ch;
 
-    if (kind == QUESTION_PUBLISH)
-        return redis_push(d, row, row->name);
     if (kind == QUESTION_KILL || kind == QUESTION_FORGET)
         return redis_script_asked(d, kind);
     if (kind == QUESTION_SETTLED)
@@ -119,16 +133,35 @@ static uint32_t count_of(struct redis *d, enum question_kind kind,
     return ch ? ch->count : 0;
 }
 
-static void answer_here(struct redis *d, struct errand *x)
+/* False: not all of it yet. */
+static bool answer_row(struct redis *d, struct errand *x,
+                       const struct question_row *row)
 {
-    struct reader r = reader_of(x->question.body);
+    uint32_t count = 0;
+    bool whole = true;
+
+    if (x->question.kind == QUESTION_CHANNELS)
+        return list_channels(d, x, row);
+    if (x->question.kind == QUESTION_PUBLISH)
+        whole = redis_push(d, &x->delivery, row, row->name, &count);
+    else
+        count = count_of(d, x->question.kind, row);
+    tally_count(&x->tally, x->row, count);
+    return whole;
+}
+
+static bool answer_here(struct redis *d, struct delivery *delivery)
+{
+    struct errand *x = CONTAINER_OF(delivery, struct errand, delivery);
+    struct reader r = x->rows;
     struct question_row row;
 
-    for (uint32_t i = 0; question_next(&r, &row); i++)
-        if (x->question.kind == QUESTION_CHANNELS)
-            list_channels(d, &row, &x->tally);
-        else
-            tally_count(&x->tally, i, count_of(d, x->question.kind, &row));
+    for (; question_next(&r, &row); x->row++) {
+        if (!answer_row(d, x, &row))
+            return false;
+        x->rows = r;
+    }
+    return true;
 }
 
 /* ---- the way back ---- */
@@ -138,6 +171,7 @@ static void run_heard(struct loop *to, struct post *p)
     struct errand *x = CONTAINER_OF(p, struct errand, post);
     const struct question answer = tally_of(&x->tally);
 
+    redis_of(to)->everywhere->asked_bytes -= cost_of(x->bytes.size);
     x->heard(redis_of(to), &x->question, &answer, buf_slice(&x->ids));
     errand_free(x);
 }
@@ -167,6 +201,7 @@ static void run_toured(struct loop *to, struct post *p)
     if (x->from) {
         (void)links_mail(to->node, x->from, DOOR_REDIS, buf_slice(&x->tally),
                          LINK_BYTES);
+        redis_of(to)->everywhere->kept_bytes -= cost_of(x->bytes.size);
         errand_free(x);
         return;
     }
@@ -176,15 +211,24 @@ static void run_toured(struct loop *to, struct post *p)
 
 /* ---- the way there ---- */
 
+static void travel_on(struct redis *d, struct delivery *delivery)
+{
+    struct errand *x = CONTAINER_OF(delivery, struct errand, delivery);
+    struct node *n = d->l->node;
+
+    if (++x->next == n->n_loops)
+        x->post.run = run_toured;
+    post_to(d->l, &n->loops[x->next % n->n_loops], &x->post);
+}
+
 static void run_tour(struct loop *to, struct post *p)
 {
     struct errand *x = CONTAINER_OF(p, struct errand, post);
-    struct node *n = to->node;
 
-    answer_here(redis_of(to), x);
-    if (++x->next == n->n_loops)
-        p->run = run_toured;
-    post_to(to, &n->loops[x->next % n->n_loops], p);
+    x->delivery = (struct delivery){.go_on = answer_here, .done = travel_on};
+    x->rows = reader_of(x->question.body);
+    x->row = 0;
+    redis_deliver(redis_of(to), &x->delivery);
 }
 
 /* On the main loop. */
@@ -265,8 +309,14 @@ void redis_ask_everywhere(struct redis *d, struct buf *question,
     *x = (struct errand){.post = {.run = run_asked, .bytes = question->size},
                          .bytes = *question, .asker = d->l, .ids = *ids,
                          .near = near, .heard = heard};
+    d->everywhere->asked_bytes += cost_of(question->size);
     *question = *ids = (struct buf){0};
     post_to(d->l, &d->l->node->loops[0], &x->post);
+}
+
+bool redis_everywhere_is_full(const struct redis *d)
+{
+    return d->everywhere->asked_bytes > KEPT_BYTES;
 }
 
 /* ---- other nodes ---- */
@@ -293,6 +343,7 @@ static bool take_answer(struct redis *d, uint32_t node,
 
 bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
 {
+    struct everywhere *e = redis_of(l)->everywhere;
     struct question q;
     struct errand *x;
 
@@ -300,11 +351,13 @@ bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
         return false;
     if (question_is_answer(q.kind))
         return take_answer(redis_of(l), node, &q);
-    if (post_behind(l->node)) {
+    if (post_behind(l->node) ||
+        e->kept_bytes + cost_of(bytes.size) > KEPT_BYTES) {
         log_warn("messages_lost", "node=%u why=\"a loop of this node does not "
                  "keep up\"", node);
         return true;
     }
+    e->kept_bytes += cost_of(bytes.size);
     x = xcalloc(1, sizeof *x);
     x->post.bytes = bytes.size;
     x->from = node;

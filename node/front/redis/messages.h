@@ -4,6 +4,7 @@
  *   pubsub.c      who subscribes; PUBSUB
  *   publish.c     what is published in one turn leaves as one question
  *   everywhere.c  a question (question.h) goes to all loops of all nodes
+ *   deliveries.c  each loop works on them in order, so much in one turn
  *   push.c        a message is given to those of this loop who listen
  *   notify.c      what groups have done becomes messages
  *   notify_set.c  CONFIG SET notify-keyspace-events
@@ -65,6 +66,9 @@ struct everywhere *redis_everywhere_new(uint64_t seed);
  * answered something. */
 void redis_ask_everywhere(struct redis *d, struct buf *question,
                           struct buf *ids, bool near, redis_heard *heard);
+/* So much that this loop has asked is not answered, also of clients that have
+ * gone, that no large question should follow. */
+bool redis_everywhere_is_full(const struct redis *d);
 /* As struct door has them. */
 bool redis_mail(struct loop *l, uint32_t node, struct slice bytes);
 void redis_everywhere_tick(struct redis *d);
@@ -76,9 +80,11 @@ enum { REDIS_PUSHED_MAX = 32 << 20 }; /* wait for one, then it is cut off */
 /* The beginning of what a client did not ask for: `n` items follow. */
 void redis_push_begin(struct buf *out, unsigned protocol, unsigned n);
 /* Give it to all here who listen and may read `secret`, as a key of the row's
- * database. Gives how many. */
-uint32_t redis_push(struct redis *d, const struct question_row *message,
-                    struct slice secret);
+ * database; adds how many to `*count`. For the go_on() of `x`. False: not all
+ * have it yet; call again with the same message. */
+bool redis_push(struct redis *d, struct delivery *x,
+                const struct question_row *message, struct slice secret,
+                uint32_t *count);
 /* A command is over: what had to wait for that leaves. */
 void redis_push_kept(struct redis_client *c);
 

@@ -6,7 +6,8 @@
  * (AWAIT_DEEDS). The place moves only with an answer that is given out, so
  * whoever leads next goes on exactly there. Where a group has taken slots its
  * place waits until that of their former group has come to their end: a key's
- * deeds are told in their order.
+ * deeds are told in their order. A group is asked for more when all of its last
+ * answer has been told.
  *
  * Who subscribes is answered when all places are known. */
 #include "node/front/redis/messages.h"
@@ -29,7 +30,7 @@ struct place_in_group {
     uint32_t group;
     uint64_t id;      /* by which answers come */
     uint64_t after;   /* AWAIT_FROM_NOW: not known yet; 0: it is a new group */
-    bool asked;
+    bool asked;       /* or its answer is being told */
     bool rests;       /* until the next tick: it was refused */
     uint32_t former;  /* it waits for this group's place ... */
     uint64_t until;   /* ... to have come to this version */
@@ -44,7 +45,18 @@ struct notifier {
     uint64_t epoch;   /* of the map whose groups these are */
     struct place_in_group *places; /* sorted */
     unsigned n, unknown;
+    unsigned stops;
     struct buf channel;
+};
+
+/* An answer of a group, until all of it is told. */
+struct telling {
+    struct delivery delivery;
+    uint32_t group;
+    unsigned stops;    /* the notifier's: after one more nobody wants it */
+    struct buf value;
+    struct deeds rest; /* of that */
+    bool event;        /* the first has been told to its key's channel */
 };
 
 struct notifier *redis_notifier_new(uint64_t seed)
@@ -142,7 +154,8 @@ static void stop(struct notifier *n)
 {
     free(n->places);
     buf_release(&n->channel);
-    *n = (struct notifier){.id = n->id, .holds = n->holds};
+    *n = (struct notifier){.id = n->id, .holds = n->holds,
+                           .stops = n->stops + 1};
 }
 
 static bool waits_for_former(const struct notifier *n,
@@ -238,35 +251,81 @@ static bool knows_all(const struct cluster_map *map, struct deeds all)
     return true;
 }
 
-static void tell(struct redis *d, const char *kind, unsigned database,
-                 struct slice name, struct slice text, struct slice key)
+/* To one of its two channels. False: not to all who listen yet. */
+static bool tell(struct redis *d, struct telling *t, const struct deed_row *row)
 {
+    const struct cluster_map *map = shard_map(d->l->shard);
+    const char *deed = letters_tell(map->notify, row->deed);
     struct buf *channel = &d->notifier->channel;
+    struct question_row m = {.space = SPACE_CHANNELS};
+    uint32_t count = 0;
+    struct slice name;
     char prefix[24];
-    int n = snprintf(prefix, sizeof prefix, "__key%s@%u__:", kind, database);
+    int n;
 
+    if (!deed ||
+        !(map->notify & (t->event ? LETTER_KEYEVENT : LETTER_KEYSPACE)))
+        return true;
+    m.database = database_of(map, row->keyspace);
+    if (m.database == NO_DATABASE)
+        return true;
+    n = snprintf(prefix, sizeof prefix, "__key%s@%u__:",
+                 t->event ? "event" : "space", m.database);
+    name = t->event ? slice_str(deed) : row->key;
     buf_clear(channel);
     buf_append(channel, prefix, (size_t)n);
     buf_append(channel, name.data, name.size);
-    redis_push(d, &(struct question_row){SPACE_CHANNELS, database,
-                                         buf_slice(channel), text}, key);
+    m.name = buf_slice(channel);
+    m.text = t->event ? row->key : slice_str(deed);
+    return redis_push(d, &t->delivery, &m, row->key, &count);
 }
 
-static void tell_all(struct redis *d, const struct cluster_map *map,
-                     struct deeds *all)
+static bool tell_all(struct redis *d, struct delivery *x)
 {
+    struct telling *t = CONTAINER_OF(x, struct telling, delivery);
+    struct deeds behind = t->rest;
     struct deed_row row;
 
-    while (deeds_next(all, &row)) {
-        const char *deed = letters_tell(map->notify, row.deed);
-        unsigned database = deed ? database_of(map, row.keyspace) : NO_DATABASE;
-        if (database == NO_DATABASE)
-            continue;
-        if (map->notify & LETTER_KEYSPACE)
-            tell(d, "space", database, row.key, slice_str(deed), row.key);
-        if (map->notify & LETTER_KEYEVENT)
-            tell(d, "event", database, slice_str(deed), row.key, row.key);
+    while (t->stops == d->notifier->stops && deeds_next(&behind, &row)) {
+        do {
+            if (!tell(d, t, &row))
+                return false;
+            x->walks = false; /* also if the setting has changed meanwhile */
+            t->event = !t->event;
+        } while (t->event);
+        t->rest = behind;
     }
+    return true;
+}
+
+static void told(struct redis *d, struct delivery *x)
+{
+    struct telling *t = CONTAINER_OF(x, struct telling, delivery);
+    struct notifier *n = d->notifier;
+    struct place_in_group *p = place_of(n, t->group);
+
+    if (p && t->stops == n->stops) {
+        p->asked = false;
+        n->due = true;
+        redis_hurry(d);
+    }
+    buf_release(&t->value);
+    free(t);
+}
+
+/* `all` is what `value` says; copies. */
+static void begin_telling(struct redis *d, struct place_in_group *p,
+                          struct slice value, const struct deeds *all)
+{
+    struct telling *t = xmalloc(sizeof *t);
+    size_t size = reader_left(&all->rows);
+
+    *t = (struct telling){.delivery = {.go_on = tell_all, .done = told},
+                          .group = p->group, .stops = d->notifier->stops};
+    buf_append(&t->value, value.data + value.size - size, size);
+    t->rest.rows = reader_of(buf_slice(&t->value));
+    p->asked = true;
+    redis_deliver(d, &t->delivery);
 }
 
 /* False: it has to be asked for again. */
@@ -289,7 +348,8 @@ static bool take(struct redis *d, struct place_in_group *p,
     p->after = r->version;
     p->former = all.former;
     p->until = all.until;
-    tell_all(d, map, &all);
+    if (reader_left(&all.rows))
+        begin_telling(d, p, r->value, &all);
     return true;
 }
 

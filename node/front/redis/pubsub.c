@@ -347,7 +347,9 @@ void redis_pubsub(struct redis_cmd *cmd, const struct redis_args *a)
 
     if (redis_fail_without_messages(cmd))
         return;
-    if (redis_arg_is(a, 1, "CHANNELS") && a->n <= 3) {
+    if (redis_everywhere_is_full(cmd->client->door)) {
+        redis_fail(cmd, "TRYAGAIN not executed: too many questions wait");
+    } else if (redis_arg_is(a, 1, "CHANNELS") && a->n <= 3) {
         ask_names(cmd, a, SPACE_CHANNELS);
     } else if (redis_arg_is(a, 1, "SHARDCHANNELS") && a->n <= 3) {
         ask_names(cmd, a, SPACE_SHARDS);

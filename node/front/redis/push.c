@@ -6,11 +6,12 @@
 #include "node/front/redis/messages.h"
 
 #include "node/front/redis/multi.h"
-#include "proto/glob.h"
 
 enum {
     PUSHED_ALL_MAX = 2 * ROOM_ALL_MAX, /* wait for all clients of the loop: */
     PUSHED_FEW = 256 << 10,            /* ... then so much for one */
+    PUSH_STEPS = 32,                   /* of a message, and of each copy; */
+    STEP_BYTES = 4,                    /* one more for so many of its bytes */
 };
 
 struct pushing {
@@ -19,7 +20,6 @@ struct pushing {
     struct slice secret;
     bool known;        /* ... is: */
     uint64_t keyspace; /* as rights.h wants it */
-    uint32_t count;
 };
 
 void redis_push_begin(struct buf *out, unsigned protocol, unsigned n)
@@ -121,44 +121,50 @@ static void write_message(struct buf *out, unsigned protocol,
     resp_bulk(out, m->text);
 }
 
-static void give(struct pushing *p, const struct topic *by)
+/* False: it is not for him. */
+static bool give(struct pushing *p, struct redis_client *c,
+                 const struct topic *by)
 {
-    const struct subscription *s;
+    struct buf *out;
+    size_t size;
 
-    TAILQ_FOREACH(s, &by->listeners, in_channel) {
-        struct redis_client *c =
-            CONTAINER_OF(s->subscriber, struct redis_client, subscriber);
-        struct buf *out;
-        size_t before;
-        if (c->ending || conn_closing(c->conn) || !may_read(p, c->pass.who))
-            continue;
-        if (is_too_slow(c, p->message->name.size + p->message->text.size)) {
-            redis_cut_off(c);
-            continue;
-        }
-        out = push_begin(c);
-        if (!out)
-            continue;
-        before = out->size;
-        write_message(out, c->protocol, by, p->message);
-        push_end(c, out, out->size - before);
-        p->count++;
+    if (c->ending || conn_closing(c->conn) || !may_read(p, c->pass.who))
+        return false;
+    if (is_too_slow(c, p->message->name.size + p->message->text.size)) {
+        redis_cut_off(c);
+        return false;
     }
+    out = push_begin(c);
+    if (!out)
+        return false;
+    size = out->size;
+    write_message(out, c->protocol, by, p->message);
+    size = out->size - size;
+    push_end(c, out, size);
+    p->door->deliveries.steps -= (int64_t)(size / STEP_BYTES);
+    return true;
 }
 
-uint32_t redis_push(struct redis *d, const struct question_row *message,
-                    struct slice secret)
+bool redis_push(struct redis *d, struct delivery *x,
+                const struct question_row *message, struct slice secret,
+                uint32_t *count)
 {
     struct pushing p = {.door = d, .message = message, .secret = secret};
-    const struct topic *ch =
-        channels_find(&d->channels, message->space, message->name);
+    int64_t *steps = &d->deliveries.steps;
+    const struct subscription *s;
 
-    if (ch)
-        give(&p, ch);
-    if (message->space == SPACE_SHARDS)
-        return p.count;
-    TAILQ_FOREACH(ch, &d->channels.in[SPACE_PATTERNS], in_space)
-        if (glob_match(channel_name(ch), message->name))
-            give(&p, ch);
-    return p.count;
+    if (*steps <= 0)
+        return false;
+    if (!x->walks)
+        channels_walk_listeners(&d->channels, message->space, message->name);
+    *steps -= PUSH_STEPS + (int64_t)(message->name.size / STEP_BYTES);
+    while ((s = channels_listener(&d->channels, message->name, steps))) {
+        struct redis_client *c =
+            CONTAINER_OF(s->subscriber, struct redis_client, subscriber);
+        *count += give(&p, c, s->channel);
+        *steps -= PUSH_STEPS;
+        channels_pass_listener(&d->channels);
+    }
+    x->walks = !channels_walk_is_over(&d->channels);
+    return !x->walks;
 }

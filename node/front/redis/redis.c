@@ -531,6 +531,7 @@ static void *make(struct loop *l)
     TAILQ_INIT(&d->blocks);
     TAILQ_INIT(&d->pieces);
     channels_init(&d->channels, d->seed);
+    redis_deliveries_init(&d->deliveries);
     d->publishing = redis_publishing_new();
     d->everywhere = redis_everywhere_new(rng_next(&d->rng));
     d->notifier = redis_notifier_new(rng_next(&d->rng));
@@ -583,6 +584,7 @@ static void turn(struct loop *l)
     redis_pieces_turn(d);
     redis_take_leave(d);
     redis_block_turn(d);
+    redis_deliveries_turn(d);
     redis_notify_turn(d);
     redis_publish_turn(d);
     if (d->hurry)
@@ -592,7 +594,8 @@ static void turn(struct loop *l)
 static bool wants_turn(const struct loop *l)
 {
     return redis_of(l)->hurry || redis_wants_turn(l) ||
-           redis_pieces_want_turn(redis_of(l));
+           redis_pieces_want_turn(redis_of(l)) ||
+           redis_deliveries_want_turn(redis_of(l));
 }
 
 static void tick(struct loop *l)

@@ -38,6 +38,7 @@
 
 #include "node/front/doors.h"
 #include "node/front/redis/channels.h"
+#include "node/front/redis/deliveries.h"
 #include "node/front/redis/keys.h"
 #include "node/front/backpressure.h"
 #include "node/front/guard.h"
@@ -408,7 +409,8 @@ struct redis {
     struct redis_void voids[REDIS_VOIDS_MAX];
     struct redis_database databases[REDIS_DATABASES];
     LIST_HEAD(, acl_job) acl_jobs;
-    struct channels channels; /* messages.h, as are these four: */
+    struct channels channels; /* messages.h, as are these five: */
+    struct deliveries deliveries;
     struct publishing *publishing;
     struct everywhere *everywhere;
     struct notifier *notifier;

@@ -15,6 +15,17 @@ static bool match(const char *pattern, const char *key)
     return glob_match(slice_str(pattern), slice_str(key));
 }
 
+static bool match_by_steps(const char *pattern, const char *key)
+{
+    struct glob g = {0};
+    enum glob_verdict v;
+
+    do
+        v = glob_go_on(&g, slice_str(pattern), slice_str(key), &(int64_t){1});
+    while (v == GLOB_OPEN);
+    return v == GLOB_YES;
+}
+
 static void wildcards_sets_and_escapes(void **state)
 {
     (void)state;
@@ -88,6 +99,8 @@ static void it_agrees_with_trying_every_split(void **state)
         pattern[np] = key[nk] = 0;
         if (slow(pattern, key) != match(pattern, key))
             fail_msg("%s %s", pattern, key);
+        if (slow(pattern, key) != match_by_steps(pattern, key))
+            fail_msg("by steps: %s %s", pattern, key);
     }
 }
 
