@@ -12,8 +12,11 @@
 #define NODE_FRONT_REDIS_DELIVERIES_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>
+
+#include "proto/base/time.h"
 
 struct redis;
 
@@ -25,6 +28,11 @@ struct delivery {
     /* It has left the line, and is its owner's again. May add others. */
     void (*done)(struct redis *d, struct delivery *x);
     bool walks; /* it has begun a walk over the channels, and not ended it */
+
+    /* Of the message at hand: push.c. */
+    size_t lacks; /* it waits for room for so many bytes; 0: it does not */
+    instant until;
+    bool in_vain; /* it has, and does no more */
 };
 
 struct deliveries {

@@ -85,6 +85,8 @@ void redis_push_begin(struct buf *out, unsigned protocol, unsigned n);
 bool redis_push(struct redis *d, struct delivery *x,
                 const struct question_row *message, struct slice secret,
                 uint32_t *count);
+/* May so much more wait for the clients of this loop? */
+bool redis_push_has_room(const struct redis *d, size_t size);
 /* A command is over: what had to wait for that leaves. */
 void redis_push_kept(struct redis_client *c);
 

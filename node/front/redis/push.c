@@ -2,7 +2,10 @@
  *
  * It stands behind the replies to the commands that its client has under way,
  * unless that is one that blocks, and never inside of the array of an EXEC.
- * Nobody waits for a client that does not read: it is cut off. */
+ *
+ * A client that does not read is cut off. But each has a copy of its own, so
+ * one large message can take all room before anybody could read: then it waits,
+ * and all behind it, for ROOM_MS at a time. */
 #include "node/front/redis/messages.h"
 
 #include "node/front/redis/multi.h"
@@ -10,6 +13,7 @@
 enum {
     PUSHED_ALL_MAX = 2 * ROOM_ALL_MAX, /* wait for all clients of the loop: */
     PUSHED_FEW = 256 << 10,            /* ... then so much for one */
+    ROOM_MS = 5000,
     PUSH_STEPS = 32,                   /* of a message, and of each copy; */
     STEP_BYTES = 4,                    /* one more for so many of its bytes */
 };
@@ -98,12 +102,55 @@ static bool may_read(struct pushing *p, const struct holder *h)
     return rights_cover(h, RIGHT_READ, p->keyspace, p->secret);
 }
 
+static size_t waiting(const struct redis_client *c)
+{
+    return conn_pending(c->conn) + c->early;
+}
+
+bool redis_push_has_room(const struct redis *d, size_t size)
+{
+    return conn_set_pending(d->l->conns) + d->early + size <= PUSHED_ALL_MAX;
+}
+
 static bool is_too_slow(const struct redis_client *c, size_t size)
 {
-    size_t own = conn_pending(c->conn) + c->early + size;
-    size_t all = conn_set_pending(c->door->l->conns) + c->door->early + size;
+    return waiting(c) + size >
+           (redis_push_has_room(c->door, size) ? REDIS_PUSHED_MAX : PUSHED_FEW);
+}
 
-    return own > (all > PUSHED_ALL_MAX ? PUSHED_FEW : REDIS_PUSHED_MAX);
+/* False: there are none. */
+static bool cut_off_slow_listeners(struct redis *d)
+{
+    bool any = false;
+
+    for (uint32_t i = 0; i < d->n_clients; i++) {
+        struct redis_client *c = d->clients[i];
+        if (c->conn && c->subscriber.all && !conn_closing(c->conn) &&
+            waiting(c) > PUSHED_FEW) {
+            redis_cut_off(c);
+            any = true;
+        }
+    }
+    return any;
+}
+
+/* Is room for the next copy waited for? When the time is over it is made; if
+ * those who have it are no listeners the message goes on without. */
+static bool waits_for_room(struct redis *d, struct delivery *x, size_t size)
+{
+    instant now;
+
+    if (size <= PUSHED_FEW || x->in_vain || redis_push_has_room(d, size)) {
+        x->lacks = 0;
+        return false;
+    }
+    now = node_now();
+    if (x->lacks && !instant_reached(now, x->until))
+        return true;
+    x->in_vain = x->lacks && !cut_off_slow_listeners(d);
+    x->lacks = x->in_vain ? 0 : size;
+    x->until = instant_add(now, MS(ROOM_MS));
+    return !x->in_vain;
 }
 
 static void write_message(struct buf *out, unsigned protocol,
@@ -121,15 +168,18 @@ static void write_message(struct buf *out, unsigned protocol,
     resp_bulk(out, m->text);
 }
 
-/* False: it is not for him. */
+static bool is_for(struct pushing *p, const struct redis_client *c)
+{
+    return !c->ending && !conn_closing(c->conn) && may_read(p, c->pass.who);
+}
+
+/* False: he is cut off. */
 static bool give(struct pushing *p, struct redis_client *c,
                  const struct topic *by)
 {
     struct buf *out;
     size_t size;
 
-    if (c->ending || conn_closing(c->conn) || !may_read(p, c->pass.who))
-        return false;
     if (is_too_slow(c, p->message->name.size + p->message->text.size)) {
         redis_cut_off(c);
         return false;
@@ -155,16 +205,25 @@ bool redis_push(struct redis *d, struct delivery *x,
 
     if (*steps <= 0)
         return false;
-    if (!x->walks)
+    if (!x->walks) {
         channels_walk_listeners(&d->channels, message->space, message->name);
+        x->walks = true;
+        x->in_vain = false;
+        x->lacks = 0;
+    }
     *steps -= PUSH_STEPS + (int64_t)(message->name.size / STEP_BYTES);
     while ((s = channels_listener(&d->channels, message->name, steps))) {
         struct redis_client *c =
             CONTAINER_OF(s->subscriber, struct redis_client, subscriber);
-        *count += give(&p, c, s->channel);
+        if (is_for(&p, c)) {
+            if (waits_for_room(d, x, message->name.size + message->text.size))
+                return false;
+            *count += give(&p, c, s->channel);
+        }
         *steps -= PUSH_STEPS;
         channels_pass_listener(&d->channels);
     }
+    x->lacks = 0; /* whom it waited for may have gone */
     x->walks = !channels_walk_is_over(&d->channels);
     return !x->walks;
 }

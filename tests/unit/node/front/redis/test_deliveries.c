@@ -221,6 +221,69 @@ static void what_other_nodes_send_meanwhile_is_bounded(void **state UNUSED)
     buf_release(&b);
 }
 
+enum { LARGE = 1 << 20, LISTENERS = 8, FITTING = 3 };
+
+/* To listeners of whom there is room for FITTING. Gives who publishes. */
+static struct redis_client *publish_large(void)
+{
+    struct redis_client *from;
+    struct buf b = {0};
+
+    for (unsigned i = 0; i < LISTENERS; i++)
+        says(staged_client(), "subscribe c\r\n");
+    staged.ballast = (512 << 20) - FITTING * LARGE - LARGE / 2;
+    resp_array(&b, 3);
+    resp_bulk_text(&b, "publish");
+    resp_bulk_text(&b, "c");
+    buf_append(&b, "$1048576\r\n", 10);
+    memset(buf_grow(&b, LARGE), 'x', LARGE);
+    buf_append(&b, "\r\n", 2);
+    from = staged_client();
+    assert_true(staged_sends(from, buf_slice(&b)));
+    buf_release(&b);
+    turns_until_done();
+    return from;
+}
+
+/* Broken: one large message cuts off listeners who read all at once. */
+static void a_large_message_waits_for_room(void **state UNUSED)
+{
+    struct redis_client *from = publish_large();
+
+    for (unsigned i = 0; i < LISTENERS; i++) {
+        assert_false(staged.conns[i].closed);
+        assert_in_range(staged.conns[i].out.size, LARGE, LARGE + 100);
+        assert_true(conn_set_pending(NULL) <= 512 << 20);
+        buf_clear(&staged.conns[i].out);
+        staged.now.ms += 4000;
+        turns_until_done();
+    }
+    staged_hears(from, ":8\r\n");
+}
+
+/* Broken: those who do not read hold up all messages for ever, or others are
+ * cut off in their place. */
+static void but_not_long_for_those_who_do_not_read(void **state UNUSED)
+{
+    struct redis_client *from = publish_large();
+
+    staged.now.ms += 5000;
+    staged_turn();
+    for (unsigned i = 0; i < LISTENERS; i++) {
+        assert_int_equal(staged.conns[i].closed, i < FITTING);
+        buf_clear(&staged.conns[i].out);
+    }
+    turns_until_done();
+    assert_true(staged.conns[FITTING].out.size > LARGE);
+    for (unsigned i = FITTING; i < LISTENERS; i++)
+        buf_clear(&staged.conns[i].out);
+    staged.ballast = 512 << 20; /* of none who listen */
+    staged.now.ms += 5000;
+    staged_turn();
+    staged_hears(from, ":6\r\n");
+    assert_true(staged.conns[LISTENERS - 1].closed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,6 +294,8 @@ int main(void)
         STAGED(listeners_come_and_go_meanwhile),
         STAGED(what_clients_ask_meanwhile_is_bounded),
         STAGED(what_other_nodes_send_meanwhile_is_bounded),
+        STAGED(a_large_message_waits_for_room),
+        STAGED(but_not_long_for_those_who_do_not_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
