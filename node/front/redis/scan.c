@@ -108,7 +108,8 @@ void redis_keys(struct redis_cmd *cmd, const struct redis_args *a)
 /* ---- RANDOMKEY ---- */
 
 /* The first key of a group, its last one, then one of those behind a random
- * point between them. An empty group: the next one. */
+ * point between them. An empty group: the next one. That all are empty counts
+ * only if no slot has moved meanwhile. */
 enum { STAGE_LOW, STAGE_HIGH, STAGE_MIDDLE };
 
 /* A key's place between two others, in `to`: equal beginnings stay, then comes
@@ -142,28 +143,41 @@ static void between(struct rng *rng, struct slice low, struct slice high,
 static void random_next_group(struct redis_cmd *cmd, struct walk *w)
 {
     const struct cluster_map *map = shard_map(cmd->client->door->l->shard);
-    bool one = redis_home(cmd->client->door->l, cmd->database);
 
     do
         w->group = (w->group + 1) % map->n_groups;
     while (!redis_has(cmd->client, cmd->database, &map->groups[w->group],
                       false));
     w->v[0].group = map->groups[w->group].id;
-    cmd->repeat = ++w->tries < (one ? 1 : map->n_groups - 1);
+    w->v[0].owner = (struct scan_owner){0};
+}
+
+static void random_begin(struct redis_cmd *cmd, struct walk *w)
+{
+    struct redis *d = cmd->client->door;
+    const struct cluster_map *map = shard_map(d->l->shard);
+
+    w->v[0].group = 0;
+    w->tries = 1;
+    if (redis_home(d->l, cmd->database))
+        return;
+    w->tries = 0;
+    for (unsigned i = 0; i < map->n_groups; i++)
+        w->tries += redis_has(cmd->client, cmd->database, &map->groups[i],
+                              false);
+    w->group = (uint32_t)rng_below(&d->rng, map->n_groups);
+    random_next_group(cmd, w);
 }
 
 static bool random_gather(struct redis_cmd *cmd, uint32_t part,
                           const struct operation_reply *r)
 {
     struct walk *w = cmd->state;
-    struct scan_page page = {0};
+    struct scan_page page;
     struct scan_record k;
     bool found;
 
-    /* INVALID: the group has just gone, and is as good as empty. */
-    if (r->status != STATUS_INVALID &&
-        (r->status != STATUS_OK ||
-         scan_page_decode(r->value, &page) != STATUS_OK))
+    if (!redis_walk_page(cmd, part, r, &page))
         return false;
     found = scan_page_record(&page, &k);
     if (!found && page.flags & SCAN_PAGE_MORE && !(w->flags & SCAN_REVERSE)) {
@@ -172,7 +186,9 @@ static bool random_gather(struct redis_cmd *cmd, uint32_t part,
     }
     if (w->stage == STAGE_LOW && !found) {
         buf_clear(&w->v[part].next);
-        random_next_group(cmd, w);
+        cmd->repeat = --w->tries > 0;
+        if (cmd->repeat)
+            random_next_group(cmd, w);
     } else if (w->stage == STAGE_LOW) {
         buf_append(&w->low, k.key.data, k.key.size);
         buf_append(&cmd->gathered, k.key.data, k.key.size);
@@ -204,6 +220,14 @@ static bool random_gather(struct redis_cmd *cmd, uint32_t part,
     return true;
 }
 
+static void random_whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    if (cmd->gathered.size || !redis_walk_is_in_vain(cmd))
+        return;
+    random_begin(cmd, cmd->state);
+    *more = REDIS_LATER;
+}
+
 static void random_joined(struct redis_cmd *cmd, struct buf *out)
 {
     if (cmd->gathered.size)
@@ -224,10 +248,8 @@ void redis_randomkey(struct redis_cmd *cmd, const struct redis_args *a)
     w->flags = SCAN_KEYS_ONLY;
     w->keys_max = 1;
     w->v[0].database = cmd->database;
-    w->group = (uint32_t)rng_below(&cmd->client->door->rng, map->n_groups);
-    random_next_group(cmd, w);
-    w->tries = 0;
-    cmd->repeat = false;
+    random_begin(cmd, w);
+    cmd->whole = random_whole;
     redis_go_parts(cmd, 1, redis_walk_ask, random_gather, random_joined);
 }
 

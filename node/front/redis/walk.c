@@ -161,20 +161,29 @@ static bool is_whole(const struct walk *w)
     return !w->unknown;
 }
 
-void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
+bool redis_walk_is_in_vain(struct redis_cmd *cmd)
 {
     struct walk *w = cmd->state;
 
     if (is_whole(w) || (w->told && redis_is_clustered(cmd->client)))
-        return;
+        return false;
     if (++w->in_vain > IN_VAIN_MAX) {
         cmd->failed = STATUS_BUSY;
-        return;
+        return false;
     }
-    parts_free(w);
     memset(w->covers, 0, sizeof w->covers);
     w->there = 0;
     w->unknown = false;
+    return true;
+}
+
+void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    struct walk *w = cmd->state;
+
+    if (!redis_walk_is_in_vain(cmd))
+        return;
+    parts_free(w);
     add_parts(cmd, w, shard_map(cmd->client->door->l->shard));
     cmd->n_parts = w->n;
     buf_clear(&cmd->gathered);

@@ -44,7 +44,7 @@ struct walk {
                            gone, or come */
     unsigned in_vain;   /* so often had some slot moved */
     uint32_t group;     /* of RANDOMKEY: its place in the map */
-    unsigned tries;     /* of RANDOMKEY: groups found empty */
+    unsigned tries;     /* of RANDOMKEY: groups left to look at */
     uint8_t stage;      /* of RANDOMKEY; others: the pattern is matched here */
     struct buf low, high; /* ... the first and the last key */
     /* Of SCAN. */
@@ -76,6 +76,9 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
 /* ... go on behind it. */
 void redis_walk_on(struct redis_cmd *cmd, uint32_t part,
                    const struct scan_page *page);
+/* Has it to begin anew, as its pages do not have every key once? Then they are
+ * forgotten. If that was so too often the command has failed instead. */
+bool redis_walk_is_in_vain(struct redis_cmd *cmd);
 /* A redis_whole: unless the pages have every key once all begins anew. */
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more);
 /* Where the pattern is matched: by the groups, unless it is too long for them

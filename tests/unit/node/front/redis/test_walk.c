@@ -101,6 +101,27 @@ static void flushing_leaves_nothing_while_slots_move(void **state)
     stop_moving(moving);
 }
 
+/* Would break: a database whose only key is on its way is told to be empty. */
+static void a_random_key_is_found_while_slots_move(void **state)
+{
+    int fd = talk_open();
+    pthread_t moving;
+
+    (void)state;
+    talk(fd, "flushall\r\nset k 1\r\nselect 1\r\nset one 1\r\n",
+         "+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
+    moving = start_moving();
+    do {
+        int spread = talk_open();
+        talk_send(spread, "randomkey\r\nrandomkey\r\nrandomkey\r\n");
+        talk(fd, "randomkey\r\nrandomkey\r\n", "$3\r\none\r\n$3\r\none\r\n");
+        talk_expect(spread, "$1\r\nk\r\n$1\r\nk\r\n$1\r\nk\r\n");
+        talk_close(spread);
+    } while (!over);
+    stop_moving(moving);
+    talk_close(fd);
+}
+
 static int start(void **state)
 {
     redis_daemon_start(state);
@@ -112,6 +133,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_key_is_missed_while_slots_move),
         cmocka_unit_test(flushing_leaves_nothing_while_slots_move),
+        cmocka_unit_test(a_random_key_is_found_while_slots_move),
     };
     return cmocka_run_group_tests(tests, start, redis_daemon_stop);
 }
