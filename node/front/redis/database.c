@@ -20,6 +20,7 @@
 
 enum {
     MAKE_MS = 5000,
+    PAUSE_MS = 100, /* from an answer to the next question */
     NEWS_MS = 1000, /* a refusal is told to others for so long */
 };
 
@@ -93,7 +94,7 @@ enum status redis_database_ready(struct redis_client *c, unsigned database)
         return STATUS_OK;
     if (b->refused && instant_since(node_now(), b->at).ms < NEWS_MS)
         return b->refused;
-    if (!b->asked)
+    if (!b->asked && instant_since(node_now(), b->at).ms >= PAUSE_MS)
         ask(c, database);
     return STATUS_UNAVAILABLE;
 }

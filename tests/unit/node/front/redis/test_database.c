@@ -2,6 +2,8 @@
  * With several nodes: tests/system/test_databases.py. */
 #include "tests/unit/node/front/redis/talk.h"
 
+#include "tests/unit/node/front/redis/staged.h"
+
 /* Would break: whoever ignores that SELECT fails empties database 0. */
 static void databases_are_there_and_apart(void **state)
 {
@@ -60,12 +62,33 @@ static void nothing_moves_between_them(void **state)
     talk_close(fd);
 }
 
+/* Would break: until the map comes that has it, or the meta group has a leader,
+ * each answer is followed by the same question at once. */
+static void one_is_asked_for_again_only_after_a_pause(void **state)
+{
+    static const enum status answers[] = {STATUS_UNAVAILABLE, STATUS_OK,
+                                          STATUS_EXISTS};
+    struct redis_client *c = staged_client();
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(answers); i++) {
+        assert_int_equal(redis_database_ready(c, 3), STATUS_UNAVAILABLE);
+        assert_int_equal(staged.asked, i + 1);
+        redis_database_made(staged.door, 3,
+                            &(struct operation_reply){.status = answers[i]});
+        assert_int_equal(redis_database_ready(c, 3), STATUS_UNAVAILABLE);
+        assert_int_equal(staged.asked, i + 1);
+        staged.now.ms += 100;
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(databases_are_there_and_apart),
         cmocka_unit_test(only_a_write_makes_one),
         cmocka_unit_test(nothing_moves_between_them),
+        STAGED(one_is_asked_for_again_only_after_a_pause),
     };
 
     return cmocka_run_group_tests(tests, redis_daemon_start,
