@@ -365,6 +365,7 @@ static void finish(struct asker *x, const struct reply *r)
     struct heard *h = &x->of->heard[x->heard];
 
     if (r->status != STATUS_EXPIRED && r->status != STATUS_NO_KEYSPACE &&
+        r->status != STATUS_WRONG_VERSION &&
         r->status != STATUS_TOO_LARGE) { /* a door or a leader said so */
         not_before_it_was_asked(x, r);
         rows_heard(x, r);

@@ -4,7 +4,33 @@
 #include "raft/wal/format.h"
 #include "tests/sim/disk.h"
 
-/* A batch that is not the youngest and is still there. */
+/* The last batch that begins before the end of the file, or NULL. */
+static const struct disk_batch *last_begun(const struct disk *d,
+                                           const struct disk_file *f)
+{
+    const struct disk_batch *last = NULL;
+
+    for (const struct disk_batch *b = d->batch; b < d->batch + DISK_BATCHES;
+         b++)
+        if (b->segment == f->id && b->offset + WAL_BLOCK <= f->size &&
+            (!last || b->offset > last->offset))
+            last = b;
+    return last;
+}
+
+/* Where the batches end that are known of it, or somewhere. */
+static uint32_t used_of(const struct disk *d, const struct disk_file *f)
+{
+    uint32_t end = 0;
+
+    for (unsigned i = 0; i < DISK_BATCHES; i++)
+        if (d->batch[i].segment == f->id)
+            end = MAX_OF(end, d->batch[i].offset + d->batch[i].size);
+    return end ? end : f->size;
+}
+
+/* A batch that is still there and is not the youngest, also not of those that a
+ * cut has left. */
 static const struct disk_batch *some_batch(struct disk *d, struct rng *rng)
 {
     uint64_t have = MIN_OF(d->n_batches, (uint64_t)DISK_BATCHES);
@@ -16,7 +42,9 @@ static const struct disk_batch *some_batch(struct disk *d, struct rng *rng)
         uint64_t back = 2 + rng_below(rng, most);
         struct disk_batch *b =
             &d->batch[(d->n_batches - 1 - back) % DISK_BATCHES];
-        if (b->segment && disk_find(d, b->segment))
+        const struct disk_file *f =
+            b->segment ? disk_find(d, b->segment) : NULL;
+        if (f && (f->size >= used_of(d, f) || b != last_begun(d, f)))
             return b;
     }
     return NULL;
@@ -83,37 +111,12 @@ static struct disk_file *some_file(struct disk *d, struct rng *rng)
     return f && rng_below(rng, 4) ? f : &d->file[rng_below(rng, d->files)];
 }
 
-/* Where the batches end that are known of it, or somewhere. */
-static uint32_t used_of(const struct disk *d, const struct disk_file *f)
-{
-    uint32_t end = 0;
-
-    for (unsigned i = 0; i < DISK_BATCHES; i++)
-        if (d->batch[i].segment == f->id)
-            end = MAX_OF(end, d->batch[i].offset + d->batch[i].size);
-    return end ? end : f->size;
-}
-
 /* Half of them on the boundary of a block, where each batch begins. */
 static uint32_t some_place(uint32_t size, struct rng *rng)
 {
     uint32_t at = (uint32_t)rng_below(rng, size);
 
     return rng_below(rng, 2) ? at : at - at % WAL_BLOCK;
-}
-
-/* The last batch that begins before the end of the file, or NULL. */
-static const struct disk_batch *last_begun(const struct disk *d,
-                                           const struct disk_file *f)
-{
-    const struct disk_batch *last = NULL;
-
-    for (const struct disk_batch *b = d->batch; b < d->batch + DISK_BATCHES;
-         b++)
-        if (b->segment == f->id && b->offset + WAL_BLOCK <= f->size &&
-            (!last || b->offset > last->offset))
-            last = b;
-    return last;
 }
 
 static bool has_header(const struct disk_file *f, const struct disk_batch *b)
