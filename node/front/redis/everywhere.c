@@ -228,7 +228,14 @@ static void run_tour(struct loop *to, struct post *p)
     x->delivery = (struct delivery){.go_on = answer_here, .done = travel_on};
     x->rows = reader_of(x->question.body);
     x->row = 0;
-    redis_deliver(redis_of(to), &x->delivery);
+    if (x->question.kind != QUESTION_KILL &&
+        x->question.kind != QUESTION_FORGET) {
+        redis_deliver(redis_of(to), &x->delivery);
+        return;
+    }
+    /* Behind messages they could meet scripts of later. */
+    (void)answer_here(redis_of(to), &x->delivery);
+    travel_on(redis_of(to), &x->delivery);
 }
 
 /* On the main loop. */

@@ -286,6 +286,8 @@ static bool tell_all(struct redis *d, struct delivery *x)
     struct deeds behind = t->rest;
     struct deed_row row;
 
+    if (!d->l->shard)
+        return true; /* the node stops */
     while (t->stops == d->notifier->stops && deeds_next(&behind, &row)) {
         do {
             if (!tell(d, t, &row))
