@@ -8,6 +8,7 @@
 #include "proto/codec.h"
 
 enum { WALK_TICKS = 100 }; /* a second */
+enum { ROOM_VOIDS_MAX = 4096 }; /* under way, that nobody waits for */
 
 /* ---- giving up ---- */
 
@@ -249,12 +250,17 @@ static bool is_short(const struct coat_client *c)
 }
 
 /* Nobody waits for these, but there is little room for more. The newest of an
- * identity decides the others. */
+ * identity finds out whether its group answers; then the others follow. */
 static void make_room(void *arg, struct given_up *e)
 {
     struct coat_client *c = arg;
+    size_t voids = MIN_OF(c->settings.requests_max, (unsigned)ROOM_VOIDS_MAX);
 
-    if (is_short(c) && !e->asked && e->newest == e->by->gave_up)
+    if (!is_short(c) || e->asked)
+        return;
+    if (e->newest == e->by->gave_up ||
+        (identity_is_outrun(e->by, e->newest) &&
+         c->calls.count < c->outstanding + c->watches + voids))
         (void)ask(c, e);
 }
 

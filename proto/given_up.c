@@ -247,30 +247,24 @@ struct given_up *given_up_add(struct given_ups *g, struct identity *by,
     return e;
 }
 
-/* Strike out what is settled. */
-static void prune(struct given_ups *g, struct given_up *e, instant now)
+/* Strike out those with a lower number. */
+static void strike_below(struct given_ups *g, struct given_up *e,
+                         uint64_t sequence)
 {
     unsigned n = 0;
 
-    if (instant_reached(now, e->until)) {
-        g->count -= e->n;
-        e->n = 0;
-    }
     for (unsigned i = 0; i < e->n; i++)
-        if (!identity_is_dead(e->by, e->writes[i].sequence))
+        if (e->writes[i].sequence >= sequence)
             e->writes[n++] = e->writes[i];
     g->count -= e->n - n;
     e->n = n;
 }
 
-/* Unsettled ones are left as they are: that costs nothing however many. */
-static bool is_settled(struct given_ups *g, struct given_up *e, instant now)
+/* Strike out what can come no more. */
+static void prune(struct given_ups *g, struct given_up *e, instant now)
 {
-    if (e->n && !identity_is_dead(e->by, e->writes[0].sequence) &&
-        !instant_reached(now, e->until))
-        return false;
-    prune(g, e, now);
-    return !e->n;
+    if (instant_reached(now, e->until))
+        strike_below(g, e, UINT64_MAX);
 }
 
 struct given_up *given_up_find(struct given_ups *g, uint16_t slot,
@@ -284,7 +278,8 @@ struct given_up *given_up_find(struct given_ups *g, uint16_t slot,
         next = e->next;
         if (e->slot != slot)
             continue;
-        if (!is_settled(g, e, now))
+        prune(g, e, now);
+        if (e->n)
             return e;
         if (!e->asked && !e->waiting)
             given_up_drop(g, e);
@@ -406,6 +401,7 @@ uint64_t given_up_ask(struct given_up *e, struct request_id *id)
                               .acknowledged = w->sequence};
     if (oldest)
         id->acknowledged = MIN_OF(oldest->sequence, w->sequence);
+    w->acknowledged = id->acknowledged;
     return w->sequence;
 }
 
@@ -419,8 +415,11 @@ bool given_up_answered(struct given_ups *g, struct given_up *e,
     while (at < e->n && e->writes[at].sequence != sequence)
         at++;
     if (at < e->n && decided) {
+        /* Not by an answer that came too late: identity_answered(). */
+        uint64_t heard = MIN_OF(e->writes[at].acknowledged, e->by->heard);
         e->writes[at] = e->writes[--e->n];
         g->count--;
+        strike_below(g, e, heard);
     } else if (at < e->n) {
         e->writes[at].asked = false;
     }

@@ -10,9 +10,9 @@
  * nothing, and neither does one that is given up if nothing is written there
  * any more.
  *
- * The group's answer to any later write that says "replies below N have
- * arrived" decides all below N as well (proto/identity.h), so one void mostly
- * settles them all.
+ * The answer to a void that says "replies below N have arrived" decides all
+ * below N as well (proto/identity.h), so one void mostly settles its slot. But
+ * no other: that may be another group's by now, which has heard nothing.
  *
  * Pure. Entries are by slot, so that a search takes one look however many there
  * are. */
@@ -23,6 +23,7 @@
 
 struct given_up_write {
     uint64_t sequence;
+    uint64_t acknowledged;  /* as its void said */
     bool asked;             /* its void is under way */
     bool script;            /* it was an OP_EVAL */
 };

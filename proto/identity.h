@@ -12,10 +12,12 @@
  * stuck must not make the others remember more.
  *
  * Of a write that is given up a copy may still be on its way. It is dead as
- * soon as the group has answered a write that said "replies below have arrived"
- * with a higher number (identity_is_dead), or its time is over. Writes behind
- * it are valid at least as long as it is, so that the group remembers what was
- * said for as long as the copy could come.
+ * soon as the group that has its slot has answered a write that said "replies
+ * below have arrived" with a higher number, or its time is over. Slots move,
+ * and no answer says which group gave it: so that is known only of writes to
+ * the same slot (given_up.h). Writes behind it are valid at least as long as it
+ * is, so that the group remembers what was said for as long as the copy could
+ * come.
  *
  * Pure. See proto/operation.h, struct session. */
 #ifndef PROTO_IDENTITY_H
@@ -38,7 +40,7 @@ struct identity {
     uint8_t client[16];
     uint64_t next;              /* sequence to give */
     struct request_id *oldest, *newest;
-    uint64_t heard;             /* the group knows that replies below it have
+    uint64_t heard;             /* some group knows that replies below it have
                                    arrived */
     uint64_t gave_up;           /* the highest that was given up */
     uint64_t open_until;        /* until then copies of writes that have ended
@@ -88,9 +90,10 @@ void identity_gave_up(struct identity *i, const struct request_id *id);
  * others is looked at.) */
 void identity_answered(struct identity *i, const struct request_id *id,
                        enum status answer);
-/* Was a write that was given up, number `sequence`, outrun by an answer? */
-static inline bool identity_is_dead(const struct identity *i,
-                                    uint64_t sequence)
+/* Was a write that was given up, number `sequence`, outrun by an answer? Then
+ * its void is likely to be answered too. It need not be dead. */
+static inline bool identity_is_outrun(const struct identity *i,
+                                      uint64_t sequence)
 {
     return sequence < i->heard;
 }

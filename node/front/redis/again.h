@@ -44,10 +44,9 @@ void redis_writes_forget(struct redis_cmd *cmd);
 /* A part's outcome is unknown, and nobody will ask again. */
 void redis_gave_up(struct redis_cmd *cmd, uint32_t part,
                    const struct redis_write *w);
-/* Must this client's write to a database wait until something of its keys is
- * settled? It is being asked for then. */
-bool redis_settle_first(struct redis_client *c, unsigned database,
-                        const struct operation *o);
+/* Must this write of a command wait until something of its keys is settled? It
+ * is being asked for then. */
+bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o);
 void redis_void_answered(struct redis *d, uint64_t at,
                          const struct operation_reply *r);
 

@@ -340,7 +340,7 @@ static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
     enum status st = redis_database_ready(c, cmd->database);
 
     if (st == STATUS_OK && c->door->given_ups[cmd->database].count &&
-        redis_settle_first(c, cmd->database, o))
+        redis_settle_first(cmd, o))
         st = STATUS_UNAVAILABLE;
     if (st == STATUS_OK && cmd->tells && !redis_has_room_to_tell(cmd)) {
         st = STATUS_BUSY;

@@ -84,9 +84,10 @@ static bool ask(struct redis_client *c, unsigned database, struct given_up *e)
     return d->voids[at].of || d->given_ups[database].count < left;
 }
 
-bool redis_settle_first(struct redis_client *c, unsigned database,
-                        const struct operation *o)
+bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o)
 {
+    struct redis_client *c = cmd->client;
+    unsigned database = cmd->database;
     struct redis *d = c->door;
     struct given_ups *all = &d->given_ups[database];
 
@@ -95,6 +96,8 @@ bool redis_settle_first(struct redis_client *c, unsigned database,
         struct given_up *e = given_up_find_operation(all, o, node_now());
         if (!e || is_of_old(d, database, e))
             return false;
+        if (identity_is_outrun(e->by, e->newest))
+            cmd->hurried = false; /* it does not wait for a silent group */
         if (!more)
             return true;
         more = ask(c, database, e);
@@ -116,4 +119,6 @@ void redis_void_answered(struct redis *d, uint64_t at,
     if (given_up_answered(all, e, v->id.sequence, decided, node_now()) &&
         !e->asked)
         given_up_drop(all, e);
+    if (decided)
+        redis_retry_soon(d); /* a write waits for it */
 }

@@ -161,6 +161,36 @@ static void one_answer_settles_all_that_is_older(void **state)
     stop(t);
 }
 
+/* Broken: what one group was told would count for another, which then executes
+ * a late copy. The client hears of both moves afterwards. */
+static void an_answer_about_another_slot_settles_nothing(void **state)
+{
+    struct fixture *t = begin_once(1);
+    struct fake_node *n = &t->f.nodes[0];
+    unsigned group = fake_group(&t->f, "k"), i = 0;
+    char other[16];
+
+    (void)state;
+    do
+        snprintf(other, sizeof other, "k%u", i++);
+    while (fake_group(&t->f, other) != group);
+    assert_int_equal(set(t, "k", "first").status, COAT_OK);
+    n->mode = FAKE_HOLD;
+    assert_int_equal(set_within(t, "k", "given up", &brief), COAT_UNKNOWN);
+    n->mode = FAKE_SERVE;
+    fake_take(&t->f, other, group % 8 + 1);
+    assert_int_equal(set(t, other, "v").status, COAT_OK);
+    fake_take(&t->f, "k", (group + 1) % 8 + 1);
+    while (t->c->routes.map->epoch != t->f.map->epoch) {
+        map_fetch_want(t->c);
+        assert_int_equal(get(t, "k").status, COAT_OK);
+    }
+    assert_int_equal(set(t, "k", "later").status, COAT_OK);
+    fake_release(n, false);
+    assert_string_equal(fake_value(&t->f, "k"), "later");
+    stop(t);
+}
+
 /* Broken: a transaction would come late over a key that is not its first. */
 static void all_keys_of_a_transaction_are_settled(void **state)
 {
@@ -242,6 +272,38 @@ static void what_is_unsettled_is_bounded_and_makes_room(void **state)
     }
     run_until(&t->loop, &a[0].done);
     assert_int_equal(a[0].status, COAT_OK);
+    stop(t);
+}
+
+/* Broken: after an outage room would come back by one slot in a second. */
+static void room_is_made_in_all_slots_once_the_group_answers(void **state)
+{
+    enum { WRITES = 16 };
+    struct coat_options o = COAT_OPTIONS;
+    struct fixture *t = calloc(1, sizeof *t);
+    struct answer a[WRITES];
+    char key[16];
+
+    (void)state;
+    o.requests_max = WRITES;
+    start(t, 1, o);
+    assert_int_equal(set(t, "k", "first").status, COAT_OK);
+    t->f.nodes[0].mode = FAKE_SILENT;
+    for (unsigned n = 0, i = 0; n < WRITES; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        if (fake_group(&t->f, key) == fake_group(&t->f, "k"))
+            start_set(t, key, "v", &brief, &a[n++]);
+    }
+    for (unsigned i = 0; i < WRITES; i++)
+        run_until(&t->loop, &a[i].done);
+    t->f.nodes[0].mode = FAKE_SERVE;
+    for (unsigned walk = 0; walk < 2; walk++) {
+        t->c->ticks = 0;
+        settle_tick(t->c);
+        while (t->c->calls.count)
+            uv_run(&t->loop, UV_RUN_ONCE);
+    }
+    assert_in_range(t->c->given_ups.count, 0, WRITES / 2);
     stop(t);
 }
 
@@ -548,9 +610,11 @@ int main(void)
         cmocka_unit_test(what_was_executed_stays_executed),
         cmocka_unit_test(a_write_that_waits_ends_as_not_executed),
         cmocka_unit_test(one_answer_settles_all_that_is_older),
+        cmocka_unit_test(an_answer_about_another_slot_settles_nothing),
         cmocka_unit_test(all_keys_of_a_transaction_are_settled),
         cmocka_unit_test(a_transaction_waits_for_all_of_its_keys),
         cmocka_unit_test(what_is_unsettled_is_bounded_and_makes_room),
+        cmocka_unit_test(room_is_made_in_all_slots_once_the_group_answers),
         cmocka_unit_test(each_group_knows_the_client_by_another_name),
         cmocka_unit_test(lost_writes_keep_their_order_whichever_were_executed),
         cmocka_unit_test(a_refused_write_does_not_follow_a_lost_one),

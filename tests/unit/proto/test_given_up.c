@@ -99,10 +99,10 @@ static void an_answer_settles_what_the_group_was_told_of(void **state)
     assert_int_equal(n, 3); /* at once */
     identity_forget(&t.by, &older);
     sent(&t, &next);
-    identity_answered(&t.by, &next, STATUS_OK); /* anybody's */
-    assert_null(given_up_find(&t.g, SLOT, now));
+    identity_answered(&t.by, &next, STATUS_OK); /* of whichever group */
+    assert_ptr_equal(given_up_find(&t.g, SLOT, now), e);
     for (uint64_t i = 8; i < 11; i++)
-        assert_true(given_up_answered(&t.g, e, i, true, now));
+        assert_int_equal(given_up_answered(&t.g, e, i, true, now), i == 10);
     given_up_drop(&t.g, e);
     identity_forget(&t.by, &next);
     given_ups_release(&t.g);
@@ -112,19 +112,22 @@ static void an_answer_settles_what_the_group_was_told_of(void **state)
 static void a_late_answer_settles_nothing(void **state)
 {
     struct table t;
-    struct request_id a, b;
+    struct request_id id;
+    struct given_up *e;
 
     (void)state;
-    begin(&t);
-    sent(&t, &a);
-    give_up(&t, &a, SLOT);
-    sent(&t, &b);
-    identity_answered(&t.by, &b, STATUS_EXPIRED);
-    assert_non_null(given_up_find(&t.g, SLOT, now));
-    identity_answered(&t.by, &b, STATUS_OK);
-    assert_null(given_up_find(&t.g, SLOT, now));
-    identity_forget(&t.by, &b);
-    given_ups_release(&t.g);
+    for (unsigned late = 0; late < 2; late++) {
+        begin(&t);
+        for (unsigned i = 0; i < 2; i++) {
+            sent(&t, &id);
+            give_up(&t, &id, SLOT);
+        }
+        e = given_up_find(&t.g, SLOT, now);
+        assert_int_equal(given_up_ask(e, &id), 2);
+        identity_answered(&t.by, &id, late ? STATUS_EXPIRED : STATUS_NOT_MET);
+        assert_int_equal(given_up_answered(&t.g, e, 2, true, now), !late);
+        given_ups_release(&t.g);
+    }
 }
 
 /* Broken: a client would remember for ever what nobody writes any more; or

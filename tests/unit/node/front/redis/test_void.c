@@ -18,6 +18,7 @@ static const struct operation set = {.op = OP_SET,
                                      .key = {(const uint8_t *)"k", 1}};
 
 static unsigned n_refused;
+static struct request last; /* the void that was sent last */
 
 void refuse(struct loop *l, const struct request *q, instant now)
     __asm__("__wrap_guard_own");
@@ -28,19 +29,29 @@ void refuse(struct loop *l UNUSED, const struct request *q, instant now UNUSED)
     const struct operation_reply r = {.status = STATUS_UNAVAILABLE};
 
     assert_true(++n_refused < 100);
+    last = *q;
     redis_void_answered(&door, q->from.id, &r);
 }
 
-/* It is given up. */
-static void give_up(void)
+/* Does a SET of "k" have to? */
+static bool waits(unsigned database)
 {
-    struct redis_cmd cmd = {.client = &client};
+    struct redis_cmd cmd = {.client = &client, .database = database};
+
+    return redis_settle_first(&cmd, &set);
+}
+
+/* It is given up. */
+static void give_up(unsigned database, const char *key)
+{
+    struct redis_cmd cmd = {.client = &client, .database = database};
+    unsigned before = door.given_ups[database].count;
     struct redis_write w = {.by = &by, .lost = true};
     struct session unused;
 
-    cmd.op = (struct operation){.op = OP_SET, .key = slice_str("k")};
+    cmd.op = (struct operation){.op = OP_SET, .key = slice_str(key)};
     redis_gave_up(&cmd, 0, &w); /* it never left */
-    assert_int_equal(door.given_ups[0].count, 0);
+    assert_int_equal(door.given_ups[database].count, before);
     identity_add(&by, &w.id);
     identity_session(&by, &w.id, node_now(), MS(1000), &unused);
     redis_gave_up(&cmd, 0, &w);
@@ -55,8 +66,8 @@ static void an_answer_to_the_void_settles_it(void **state)
 
     (void)state;
     identity_init(&by, (const uint8_t *)"sixteen bytes id");
-    assert_false(redis_settle_first(&client, 0, &set));
-    give_up();
+    assert_false(waits(0));
+    give_up(0, "k");
     for (unsigned i = 0; i < 2; i++) {
         e = given_up_find(&door.given_ups[0], slot_of(slice_str("k")),
                           node_now());
@@ -68,7 +79,7 @@ static void an_answer_to_the_void_settles_it(void **state)
         r = (struct operation_reply){.status = STATUS_NOT_MET, .clock = 900};
     }
     assert_int_equal(door.given_ups[0].count, 0);
-    assert_false(redis_settle_first(&client, 0, &set));
+    assert_false(waits(0));
     given_ups_release(&door.given_ups[0]);
 }
 
@@ -79,11 +90,37 @@ static void a_void_that_is_refused_at_once_waits(void **state)
     (void)state;
     door.given_ups[0] = (struct given_ups){0};
     identity_init(&by, (const uint8_t *)"sixteen bytes id");
-    give_up();
+    give_up(0, "k");
     for (unsigned turn = 1; turn < 3; turn++) {
-        assert_true(redis_settle_first(&client, 0, &set));
+        assert_true(waits(0));
         assert_int_equal(n_refused, turn);
     }
+    given_ups_release(&door.given_ups[0]);
+}
+
+/* Broken: the answer of one group would settle what is another group's by now,
+ * and has heard nothing. */
+static void an_answer_about_another_slot_settles_nothing(void **state)
+{
+    const struct operation_reply r = {.status = STATUS_NOT_MET, .clock = 900};
+    struct redis_cmd cmd = {.client = &client, .hurried = true};
+    struct given_up *e;
+
+    (void)state;
+    identity_init(&by, (const uint8_t *)"sixteen bytes id");
+    give_up(0, "k");
+    give_up(0, "moved");
+    assert_true(redis_settle_first(&cmd, &set));
+    assert_true(cmd.hurried);
+    last = (struct request){0};
+    e = given_up_find(&door.given_ups[0], slot_of(slice_str("moved")),
+                      node_now());
+    assert_int_equal(given_up_ask(e, &door.voids[7].id), 2);
+    door.voids[7].of = e;
+    redis_void_answered(&door, 7, &r);
+    assert_true(redis_settle_first(&cmd, &set));
+    assert_int_equal(last.session.sequence, 1);
+    assert_false(cmd.hurried); /* the outage is over: it may wait */
     given_ups_release(&door.given_ups[0]);
 }
 
@@ -92,6 +129,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answer_to_the_void_settles_it),
         cmocka_unit_test(a_void_that_is_refused_at_once_waits),
+        cmocka_unit_test(an_answer_about_another_slot_settles_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
