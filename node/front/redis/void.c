@@ -4,7 +4,8 @@
  * After REDIS_GIVE_UP_MS a client is told that nobody knows what became of its
  * write. Its next one to that slot counts as refused, and is asked again soon,
  * until the group has answered the void: mostly the first time. Whose client
- * wrote what does not matter.
+ * wrote what does not matter; nor whether the slot has moved since, or the
+ * database was made anew: the void goes where the next write will.
  *
  * A client that has been told so too often is disconnected: who has gone has no
  * later write. */
@@ -47,17 +48,6 @@ static unsigned place_for(const struct redis *d)
     return i;
 }
 
-/* Where keys live together the group was told by its own name for us. If that
- * is another one by now the database was dropped and made anew: what was sent
- * to the old one is dead. */
-static bool is_of_old(const struct redis *d, unsigned database,
-                      const struct given_up *e)
-{
-    uint32_t home = redis_home(d->l, database);
-
-    return home && (home >= d->senders.n || d->senders.v[home] != e->by);
-}
-
 /* False: no further one is to be asked now. So it is when this one was refused
  * at once: only a later turn of the loop can bring a leader. */
 static bool ask(struct redis_client *c, unsigned database, struct given_up *e)
@@ -94,7 +84,7 @@ bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o)
     /* After each question it may have been answered at once, and be gone. */
     for (bool more = true;;) {
         struct given_up *e = given_up_find_operation(all, o, node_now());
-        if (!e || is_of_old(d, database, e))
+        if (!e)
             return false;
         if (identity_is_outrun(e->by, e->newest))
             cmd->hurried = false; /* it does not wait for a silent group */

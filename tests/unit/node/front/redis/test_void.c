@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "node/core/shard_state.h"
 #include "node/front/redis/again.h"
 #include "proto/slot.h"
 
@@ -124,12 +125,42 @@ static void an_answer_about_another_slot_settles_nothing(void **state)
     given_ups_release(&door.given_ups[0]);
 }
 
+/* Broken: once the slot of a database has moved, a write would go out while a
+ * copy of an earlier one is on its way there. */
+static void a_database_that_has_moved_is_settled_too(void **state)
+{
+    struct map_keyspace db1 = {.id = KEYSPACE_TOGETHER | 1, .name = "db1",
+                               .state = KEYSPACE_ACTIVE};
+    static struct cluster_map map = {.n_keyspaces = 1};
+    static struct shard shard = {.map = &map};
+    static struct loop loop = {.shard = &shard};
+    struct identity *senders[] = {NULL, &by};
+
+    (void)state;
+    map.keyspaces = &db1;
+    door.l = &loop;
+    door.senders = (struct redis_senders){senders, ARRAY_LEN(senders)};
+    identity_init(&by, (const uint8_t *)"sixteen bytes id");
+    give_up(1, "k");
+    for (uint32_t group = 1; group < 3; group++) {
+        map.owner[slot_in(db1.id, set.key)] = group;
+        assert_int_equal(redis_home(&loop, 1), group);
+        last = (struct request){0};
+        assert_true(waits(1));
+        assert_memory_equal(last.session.client, by.client, sizeof by.client);
+        assert_int_equal(last.session.sequence, 1);
+    }
+    given_ups_release(&door.given_ups[1]);
+    door = (struct redis){0};
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answer_to_the_void_settles_it),
         cmocka_unit_test(a_void_that_is_refused_at_once_waits),
         cmocka_unit_test(an_answer_about_another_slot_settles_nothing),
+        cmocka_unit_test(a_database_that_has_moved_is_settled_too),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
