@@ -337,6 +337,7 @@ struct redis_cmd {
     bool touched;                       /* a part of it was executed */
     bool changed;                       /* ... and may have changed something */
     bool lost;                          /* an attempt had no answer */
+    bool rerun;                         /* a script, once more: script.c */
     bool hurried;                       /* one before it waited in vain */
     bool in_the_way;                    /* lost, and one before it waits */
     uint8_t verdict;                    /* on asking again; retry.c */

@@ -279,13 +279,21 @@ bool redis_eval_goes_on(struct redis_cmd *cmd, const struct operation_reply *r)
         ask_all(cmd, QUESTION_FORGET);
         return true;
     }
-    if (r->status != STATUS_CROSS_GROUP || !r->value.size || cmd->write.lost ||
+    if (r->status != STATUS_CROSS_GROUP || cmd->write.lost ||
         !(cmd->op.argument & EVAL_ANYWHERE))
         return false;
+    if (r->value.size) {
+        buf_append(&cmd->gathered, r->value.data, r->value.size);
+        cmd->op.key = buf_slice(&cmd->gathered);
+        cmd->op.argument &= ~(uint64_t)EVAL_ANYWHERE;
+    } else if (identity_is_decided(r->status, r->clock) && !cmd->rerun) {
+        /* A key has left while it ran. Nothing was written, and that is its
+         * session's result for good. The next run says where to go. */
+        cmd->rerun = true;
+    } else {
+        return false;
+    }
     redis_write_end(&cmd->write);
-    buf_append(&cmd->gathered, r->value.data, r->value.size);
-    cmd->op.key = buf_slice(&cmd->gathered);
-    cmd->op.argument &= ~(uint64_t)EVAL_ANYWHERE;
     redis_submit(cmd, 0, &cmd->op);
     return true;
 }

@@ -10,6 +10,7 @@
 
 #include "node/front/redis/again.h"
 #include "node/front/redis/backpressure.h"
+#include "proto/eval.h"
 
 enum { CMDS = 3, KEYS = 2, ASKED_MAX = 64, CLOCK = 900, ROUNDS_MAX = 3 };
 
@@ -401,6 +402,62 @@ static void who_goes_back_to_waiting_is_not_sent_again(void **state)
     end();
 }
 
+/* The first command is a script that was sent with these flags. */
+static struct redis_cmd *begin_script(uint64_t flags)
+{
+    begin(1);
+    w.cmds[0].op = (struct operation){.op = OP_EVAL, .argument = flags,
+                                      .key = slice_str("eval")};
+    return &w.cmds[0];
+}
+
+/* What the log says of its writes when one of their keys has left. */
+static const struct operation_reply left = {.status = STATUS_CROSS_GROUP,
+                                            .clock = CLOCK};
+
+/* Broken: CROSSSLOT for a script with one key, which moved while it ran. */
+static void a_script_follows_its_key_that_has_moved(void **state)
+{
+    const struct operation_reply elsewhere = {
+        .status = STATUS_CROSS_GROUP, .has_value = true,
+        .value = slice_str("x")};
+    struct redis_cmd *cmd = begin_script(EVAL_ANYWHERE);
+
+    (void)state;
+    redis_result(cmd, 0, &left);
+    assert_int_equal(w.n_asked, CMDS + 1);
+    assert_int_equal(w.asked[CMDS].sequence, CMDS + 1); /* a new session */
+    redis_result(cmd, 0, &elsewhere);
+    assert_int_equal(w.n_asked, CMDS + 2);
+    assert_true(slice_equal(cmd->op.key, elsewhere.value));
+    redis_result(cmd, 0, execute(&(struct asked){cmd, 0, CMDS + 2, false}));
+    assert_memory_equal(cmd->reply.data, "+OK", 3);
+    buf_release(&cmd->gathered);
+    end();
+}
+
+/* Broken: a script whose keys are apart would run for ever; or one would get a
+ * new session while a copy with the old one may still be executed. */
+static void a_script_runs_anew_once_and_only_if_decided(void **state)
+{
+    enum { TWICE, DECLARED, LOST, UNDECIDED, CASES };
+
+    (void)state;
+    for (unsigned i = 0; i < CASES; i++) {
+        struct redis_cmd *cmd = begin_script(i == DECLARED ? 0 : EVAL_ANYWHERE);
+        struct operation_reply r = left;
+        cmd->write.lost = i == LOST;
+        r.clock = i == UNDECIDED ? 0 : CLOCK;
+        if (i == TWICE)
+            redis_result(cmd, 0, &r);
+        assert_false(cmd->done);
+        redis_result(cmd, 0, &r);
+        assert_int_equal(w.n_asked, CMDS + (i == TWICE));
+        assert_memory_equal(cmd->reply.data, "-CROSSSLOT", 10);
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -411,6 +468,8 @@ int main(void)
         cmocka_unit_test(a_read_that_a_write_waits_for_is_not_held),
         cmocka_unit_test(no_pop_is_sent_again_for_who_has_gone),
         cmocka_unit_test(who_goes_back_to_waiting_is_not_sent_again),
+        cmocka_unit_test(a_script_follows_its_key_that_has_moved),
+        cmocka_unit_test(a_script_runs_anew_once_and_only_if_decided),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
