@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tests/unit/rpc/own_port.h"
+
 static const uint8_t directory_2[ID_BYTES] = {2, 2, 2};
 
 static struct cluster_map *map_of_two(struct ask *a)
@@ -19,8 +21,8 @@ static struct cluster_map *map_of_two(struct ask *a)
            s.client_address.size);
     memcpy(nodes[0].peer_address, s.peer_address.data, s.peer_address.size);
     memcpy(nodes[1].directory, directory_2, ID_BYTES);
-    snprintf(nodes[1].client_address, ADDRESS_MAX, "127.0.0.1:9");
-    snprintf(nodes[1].peer_address, ADDRESS_MAX, "127.0.0.1:10");
+    snprintf(nodes[1].client_address, ADDRESS_MAX, "127.0.0.1:%u", own_port());
+    snprintf(nodes[1].peer_address, ADDRESS_MAX, "127.0.0.1:%u", own_port());
     assert_int_equal(map_initial(&plan, &map, NULL), STATUS_OK);
     return map;
 }
