@@ -89,7 +89,7 @@
     X(INSTALL_SWITCHED, false)                                                 \
     X(DROP_BEFORE, false)                                                      \
     X(DROP_AFTER, false)                                                       \
-    /* cluster init and start: start.c */                                      \
+    /* cluster init and start: start_init.c, start.c */                        \
     X(CREATE_STORES_MADE, true)                                                \
     X(CREATE_LOG_WRITTEN, true)                                                \
     X(START_LOG_OPENED, false)                                                 \
