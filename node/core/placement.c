@@ -37,6 +37,15 @@ static enum placement of_row(const struct map_group *g,
                                                     : PLACEMENT_LOST;
 }
 
+/* Has the group nothing but what an earlier replica left on this row's node? */
+static bool is_last(const struct map_group *g, const struct map_replica *row)
+{
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        if (&g->replicas[i] != row && g->replicas[i].state != REPLICA_CREATING)
+            return false;
+    return row->was != 0;
+}
+
 enum placement placement_of(const struct cluster_map *map, uint32_t node,
                             const struct placed *have)
 {
@@ -49,6 +58,8 @@ enum placement placement_of(const struct cluster_map *map, uint32_t node,
                 have->replica == row->was || /* it goes on with its data */
                 PLANTED(OLD_DATA_NEW_ID)))
         return of_row(g, row, have);
+    if (row && is_last(g, row))
+        return PLACEMENT_LATER;
     /* The map may be older than the replica: it was damaged, or an older copy
      * took its place. Without an id nobody knows. */
     return have->replica && have->epoch < map->epoch ? PLACEMENT_OLD

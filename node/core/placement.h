@@ -12,7 +12,9 @@
  * lost, whatever the map says of it: it may have voted with that data.
  *
  * Data of a replica that the map does not have any more goes, log first, the id
- * last; until then the group's next replica on this node does not begin.
+ * last; until then the group's next replica on this node does not begin. Never
+ * where a replica goes on alone (proto/map_recover.h), until another has its
+ * data: whatever its id says, this may be all that there is of the group.
  *
  * A new group begins with ONE replica, the only one that votes: log first, then
  * a store of a group that has no slots. Nothing can have been in it as long as

@@ -15,6 +15,7 @@
 
 #include "node/shell/node.h"
 #include "node/shell/post.h"
+#include "node/shell/replicas.h"
 #include "node/shell/walfiles.h"
 #include "proto/base/log.h"
 
@@ -285,6 +286,8 @@ static void copy_more(struct node *n, struct copy_post *x)
         if (st != STATUS_OK && !c->later)
             c->broken = "its log cannot be read";
     }
+    /* Only now: a map that came meanwhile is there before this letter. */
+    c->later |= replicas_renaming(n, c->group);
     x->post.run = run_copied;
     post_to(&n->loops[0], loop_of(n, c->group), &x->post);
 }
@@ -300,7 +303,7 @@ static void run_copy(struct loop *to, struct post *p)
     /* Term and vote, too, have to be durable before anything rests on them. */
     if (!c->ticket)
         c->ticket = n->journal.last_ticket;
-    c->later = wal_durable(w) < c->ticket;
+    c->later = wal_durable(w) < c->ticket || replicas_renaming(n, c->group);
     if (!c->later && (!wal_group(w, c->group, &c->info) ||
                       c->info.quarantined))
         c->broken = "its log is damaged or gone";

@@ -71,6 +71,7 @@ void node_save_map(struct node *n, const struct cluster_map *map)
         map_free(n->dir.map);
         n->dir.map = map_copy(map);
     }
+    replicas_rename(n);
     users_follow_map(n, map);
     for (unsigned i = 0; i < n->n_loops; i++) {
         struct map_post *p = xcalloc(1, sizeof *p);

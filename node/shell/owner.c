@@ -73,6 +73,15 @@ enum status owner_write(const struct node *n, uint32_t group,
     return write_id(n, group, replica, epoch, false);
 }
 
+enum status owner_rename(const struct node *n, uint32_t group,
+                         uint64_t replica, uint64_t epoch)
+{
+    struct placed p;
+
+    owner_read(n, group, &p);
+    return write_id(n, group, replica, epoch, p.differs);
+}
+
 enum status owner_set_aside(const struct node *n, uint32_t group)
 {
     struct placed p;

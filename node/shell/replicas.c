@@ -36,6 +36,7 @@ struct held {
     enum step step;
     bool runs;           /* a shard has it */
     bool born;           /* it begins a new group */
+    bool renamed;        /* it goes on alone; the disk has its earlier id */
     uint64_t ticket;     /* of COMING, FORGETTING */
     struct store *store; /* that the shard had, until a worker closes it */
     bool closed;         /* ... which waits for those who still read it */
@@ -254,6 +255,7 @@ static void go(struct node *n, struct held *h)
     log_info("replica_goes", "group=%u replica=%" PRIu64 " epoch=%" PRIu64,
              h->group, h->replica, n->dir.map->epoch);
     h->step = STEP_GOING;
+    h->renamed = false;
     if (h->runs)
         post_about(&n->loops[0], loop_of(n, h->group), run_drop,
                    (struct replica_post){.group = h->group});
@@ -350,6 +352,43 @@ static void come(struct node *n, const struct map_group *g,
     }
 }
 
+/* ---- going on alone ---- */
+
+void replicas_rename(struct node *n)
+{
+    const struct cluster_map *map = n->dir.map;
+
+    for (unsigned i = 0; n->replicas && i < n->replicas->n; i++) {
+        struct held *h = &n->replicas->v[i];
+        const struct map_group *g = map_group_find(map, h->group);
+        const struct map_replica *row = g ? map_replica_on(g, n->id) : NULL;
+        if (!row || row->was != h->replica || h->step != STEP_NONE)
+            continue;
+        h->replica = row->id;
+        h->epoch = map->epoch;
+        h->renamed = true;
+    }
+}
+
+static void write_new_id(struct node *n, struct held *h)
+{
+    enum status st = owner_rename(n, h->group, h->replica, h->epoch);
+
+    h->renamed = st != STATUS_OK;
+    if (!h->renamed)
+        return;
+    log_error("replica_id_not_kept", "group=%u why=\"%s\"", h->group,
+              status_text(st));
+    n->replicas->again = true;
+}
+
+bool replicas_renaming(struct node *n, uint32_t group)
+{
+    const struct held *h = n->replicas ? held_of(n, group) : NULL;
+
+    return h && h->renamed;
+}
+
 /* ---- the map says ---- */
 
 static enum placed_log log_of(struct node *n, uint32_t group)
@@ -382,6 +421,8 @@ void replicas_follow(struct node *n)
         else if (!h->runs && what != PLACEMENT_LATER)
             begin(n, h, "its node's map was too old: start the node again",
                   false);
+        if (h->renamed)
+            write_new_id(n, h);
     }
     for (unsigned i = 0; i < map->n_groups; i++) {
         const struct map_group *g = &map->groups[i];

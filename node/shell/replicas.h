@@ -6,7 +6,13 @@
  * of it, the log forgets it, durably, its stores go, then its id; only then may
  * the group's next replica on this node begin. While its group has too few,
  * what it has is kept aside (relics.h). A stop in between is finished by the
- * next start. On the main loop, unless it says otherwise. */
+ * next start.
+ *
+ * One that goes on alone (proto/map_recover.h) keeps its data under a new id.
+ * That is written before the replica begins again: so whoever has heard of an
+ * id, and makes a map that names it, finds it here also after a stop.
+ *
+ * On the main loop, unless it says otherwise. */
 #ifndef NODE_SHELL_REPLICAS_H
 #define NODE_SHELL_REPLICAS_H
 
@@ -22,6 +28,11 @@ void replicas_found(struct node *n, uint32_t group, uint64_t replica,
 /* Parts of the log were lost that may have been of any group. */
 void replicas_log_lost(struct node *n);
 
+/* The node has a younger map, saved or not, and no shard has it yet: who goes
+ * on alone gets its new id. For every map: each names only the id before. */
+void replicas_rename(struct node *n);
+/* Is that id not on the disk yet? Then it must not begin again. */
+bool replicas_renaming(struct node *n, uint32_t group);
 /* The shards have begun, or have a younger map, which is on the disk. */
 void replicas_follow(struct node *n);
 /* More of the log is durable. */

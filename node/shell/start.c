@@ -399,8 +399,10 @@ static bool runs(const struct found *f)
            (f->what == PLACEMENT_EMPTY && f->in_log);
 }
 
-/* From now on it is known whose data that is. */
-static void keep_owner(struct node *n, const struct found *f)
+/* From now on it is known whose data that is. An earlier id must not stay: the
+ * next map that names the new one would take the data for an old replica's. */
+static enum status keep_owner(struct node *n, const struct found *f,
+                              char *error)
 {
     uint64_t replica = f->placed.replica, epoch = f->placed.epoch;
     enum status st = STATUS_OK;
@@ -408,7 +410,14 @@ static void keep_owner(struct node *n, const struct found *f)
     if (runs(f) && replica != f->replica) {
         replica = f->replica;
         epoch = n->dir.map->epoch;
-        st = owner_write(n, f->group, replica, epoch);
+        st = f->placed.replica ? owner_rename(n, f->group, replica, epoch)
+                               : owner_write(n, f->group, replica, epoch);
+    }
+    if (st != STATUS_OK && f->placed.replica) {
+        snprintf(error, DATADIR_ERROR_SIZE,
+                 "cannot write %s/groups/%u/replica: %s", n->dir.path, f->group,
+                 status_text(st));
+        return st;
     }
     if (st != STATUS_OK) /* the next start tries again */
         log_warn("replica_id_not_kept", "group=%u why=\"%s\"", f->group,
@@ -416,6 +425,7 @@ static void keep_owner(struct node *n, const struct found *f)
     if (runs(f) || (replica && f->what != PLACEMENT_EMPTY &&
                     f->what != PLACEMENT_BORN))
         replicas_found(n, f->group, replica, epoch, runs(f));
+    return STATUS_OK;
 }
 
 static enum status finish_installs(struct starting *s)
@@ -434,6 +444,26 @@ static enum status finish_installs(struct starting *s)
         any = true;
     }
     return any ? disk_settle(n, false) : STATUS_OK;
+}
+
+static enum status make_shards(struct starting *s, char *error)
+{
+    struct node *n = s->n;
+
+    for (unsigned i = 0; i < s->count; i++) {
+        enum status st = keep_owner(n, &s->v[i], error);
+        if (st != STATUS_OK)
+            return st;
+    }
+    n->id = s->node;
+    for (unsigned i = 0; i < n->n_loops; i++)
+        make_shard(&n->loops[i]);
+    shard_access_restore(n->loops[0].prepared,
+                         rights_bytes(n->loops[0].rights));
+    for (unsigned i = 0; i < s->count; i++)
+        if (runs(&s->v[i]))
+            add_replica(loop_of(n, s->v[i].group), &s->v[i], false);
+    return STATUS_OK;
 }
 
 enum status start_replicas(struct node *n, char *error)
@@ -481,16 +511,7 @@ enum status start_replicas(struct node *n, char *error)
                  n->dir.path, status_text(st));
         goto out;
     }
-    n->id = self->id;
-    for (unsigned i = 0; i < n->n_loops; i++)
-        make_shard(&n->loops[i]);
-    shard_access_restore(n->loops[0].prepared,
-                         rights_bytes(n->loops[0].rights));
-    for (unsigned i = 0; i < s.count; i++) {
-        keep_owner(n, &s.v[i]);
-        if (runs(&s.v[i]))
-            add_replica(loop_of(n, s.v[i].group), &s.v[i], false);
-    }
+    st = make_shards(&s, error);
 out:
     for (unsigned i = 0; i < s.count; i++)
         release_found(&s.v[i]);
@@ -519,18 +540,6 @@ void start_begin(struct node *n)
 
 /* ---- again, while the node runs ---- */
 
-/* From now on the data is that of the replica that goes on with it, of whose id
- * nobody has heard yet. NULL, or what is wrong. */
-static const char *take_over(const struct node *n, struct found *f,
-                             uint64_t epoch)
-{
-    owner_read(n, f->group, &f->placed);
-    return f->placed.replica == f->replica ||
-                   owner_write(n, f->group, f->replica, epoch) == STATUS_OK
-               ? NULL
-               : "its id cannot be written";
-}
-
 void start_again(struct loop *l, const struct log_copy *log)
 {
     const struct cluster_map *map = shard_map(l->shard);
@@ -539,13 +548,11 @@ void start_again(struct loop *l, const struct log_copy *log)
     struct found f = {.group = log->group, .replica = m ? m->id : 0,
                       .alone = m && m->was};
 
-    if (f.alone)
-        f.broken = take_over(l->node, &f, map->epoch);
     f.placed.store = stores_find(l, log->group) != NULL;
     f.what = f.placed.store ? PLACEMENT_READY : PLACEMENT_EMPTY;
     if (!m) /* it is on its way out */
         f.broken = "the cluster map has it no more";
-    else if (f.placed.store && !f.broken)
+    else if (f.placed.store)
         read_records(l, &f);
     f.log = (struct wal_recovered_group){.group = log->group,
                                          .term = log->info.term,

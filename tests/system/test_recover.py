@@ -76,6 +76,47 @@ def the_last_of_three_goes_on():
 
 
 @test
+def the_last_of_three_goes_on_a_second_time():
+    """Breaks if a node that has run since the first recovery takes its data for
+    an earlier replica's at the second one, and removes the last copy."""
+    def lose(*numbers):
+        for number in numbers:
+            c.nodes[number].kill()
+            shutil.rmtree(c.nodes.pop(number).data)
+
+        def goes_on():
+            done = c.cli("--timeout", "10000", "recover", "--lost",
+                         ",".join(map(str, numbers)), "--force", endpoint=1)
+            expect("replica_goes" not in c.nodes[1].said(),
+                   "the last node gives up a replica")
+            return done.code == 0
+        wait_until(goes_on, 120, f"the groups go on without {numbers}")
+
+    def whole():
+        status = c.status(endpoint=1)
+        return status and status["healthy"] and all(
+            g["replicas"] == 3 for g in status["groups"]) and all(
+            r["role"] in ("leader", "follower")
+            for r in c.replicas_seen().values())
+
+    with Cluster(nodes=3, groups=1) as c:
+        for i in range(10):
+            c.set(f"key {i}", b"%d" % i)
+        c.wait_healthy()
+        lose(2, 3)
+        joined = [joins(c, 4), joins(c, 5)]
+        wait_until(whole, 120, "three replicas of each group again")
+        # The cluster's numbers for them have leapt.
+        ids = [int(n["node"]) for n in c.status(endpoint=1)["nodes"]
+               if n["reachable"] and int(n["node"]) != 1]
+        c.nodes = {1: c.nodes[1], **dict(zip(ids, joined, strict=True))}
+        lose(*ids)
+        for i in range(10):
+            expect(c.get(f"key {i}", endpoint=1) == b"%d" % i, f"key {i}")
+        c.set("new", b"1", endpoint=1)
+
+
+@test
 def slots_of_a_group_that_is_gone_are_served_again():
     """Breaks if its slots never serve, or a move from it never ends; or if the
     operator is not told before that old keys go. The meta group lives."""

@@ -104,6 +104,30 @@ static void an_earlier_replicas_data_goes(void **state)
     ask_all(rows, ARRAY_LEN(rows));
 }
 
+/* Would break: the last data of a group goes, because its node has missed an
+ * id that it had in between. */
+static void data_stays_where_a_replica_goes_on_alone(void **state)
+{
+    struct cluster_map *map = map_with(REPLICA_ACTIVE);
+    struct map_group *g = &map->groups[1];
+    struct placed have = {.group = GROUP, .replica = 68, .epoch = 3,
+                          .store = true, .log = PLACED_LOG_FILLED};
+    struct map_replica *other = &g->replicas[g->replicas[0].node == NODE];
+
+    (void)state;
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        if (g->replicas[i].node == NODE)
+            g->replicas[i].was = 69;
+        else
+            g->replicas[i].state = REPLICA_CREATING;
+    assert_int_equal(placement_of(map, NODE, &have), PLACEMENT_LATER);
+    other->state = REPLICA_ACTIVE;
+    assert_int_equal(placement_of(map, NODE, &have), PLACEMENT_OLD);
+    have.replica = 69;
+    assert_int_equal(placement_of(map, NODE, &have), PLACEMENT_READY);
+    map_free(map);
+}
+
 /* Releases before this one wrote no ids. What they left belongs to the rows of
  * then, none of which was of a replica that joins. */
 static void data_without_an_id_is_that_of_an_old_row(void **state)
@@ -164,6 +188,7 @@ int main(void)
         cmocka_unit_test(a_group_lacks_who_does_not_vote_yet),
         cmocka_unit_test(a_replica_begins_empty_once),
         cmocka_unit_test(an_earlier_replicas_data_goes),
+        cmocka_unit_test(data_stays_where_a_replica_goes_on_alone),
         cmocka_unit_test(data_without_an_id_is_that_of_an_old_row),
         cmocka_unit_test(an_empty_replica_keeps_term_and_vote),
     };

@@ -35,23 +35,35 @@ static inline uint64_t add_row(struct cluster_map *map)
     return apply(map, (struct map_change){.kind = MAP_REPLICA_ADD, .node = 1});
 }
 
-static inline void send_map(struct peer_test *f)
+static inline void map_item(const struct cluster_map *map, struct buf *items)
 {
-    struct buf b = {0};
+    size_t begun = item_begin(items, ITEM_MAP_DATA);
+
+    map_encode(map, items);
+    item_end(items, begun);
+}
+
+/* In one frame; releases them. */
+static inline void send_items(struct peer_test *f, struct buf *items)
+{
     struct ask p;
-    size_t begun;
 
     ask_open(&p, f->d->peer_port);
     peer_send_hello(&p, &f->hello);
     assert_int_equal(peer_take_answer(&p).status, STATUS_OK);
-    begun = item_begin(&b, ITEM_MAP_DATA);
-    map_encode(f->map, &b);
-    item_end(&b, begun);
-    ask_send(&p, FRAME_ONEWAY, MESSAGE_ITEMS, 0, buf_slice(&b));
-    buf_release(&b);
+    ask_send(&p, FRAME_ONEWAY, MESSAGE_ITEMS, 0, buf_slice(items));
+    buf_release(items);
     while (ask_receive_within(&p, 100) > 0)
         continue; /* what it has to say does not matter */
     ask_close(&p);
+}
+
+static inline void send_map(struct peer_test *f)
+{
+    struct buf items = {0};
+
+    map_item(f->map, &items);
+    send_items(f, &items);
 }
 
 /* Wait until node 1 has this replica, which knows nothing yet; 0: none. */

@@ -64,13 +64,133 @@ static void a_crash_at_any_step_is_made_up_for(void **state)
     ask_again(f);
 }
 
+/* ---- replicas that go on alone ---- */
+
+static uint64_t row_of(const struct peer_test *f, uint32_t node)
+{
+    return map_replica_on(map_group_find(f->map, GROUP), node)->id;
+}
+
+/* As `recover` has it done; gives node 1's new id. */
+static uint64_t go_on_alone(struct peer_test *f)
+{
+    apply(f->map, (struct map_change){.kind = (int)MAP_GROUP_SEAL});
+    return apply(f->map, (struct map_change){.kind = (int)MAP_GROUP_ALONE,
+                                             .replica = row_of(f, 1)});
+}
+
+/* Wait until it leads under that id, which it can only with its data. */
+static void must_lead(struct peer_test *f, uint64_t replica)
+{
+    for (unsigned tries = 0; tries < 3000; tries++) {
+        bool leads = false;
+        struct ask a;
+        struct node_status s;
+        ask_open(&a, f->d->port);
+        s = ask_status(&a);
+        for (unsigned i = 0; i < s.n_replicas; i++)
+            leads |= s.replicas[i].replica == replica &&
+                     s.replicas[i].leader && s.replicas[i].applied_index > 1;
+        ask_close(&a);
+        assert_false(daemon_said(f->d, "replica_goes"));
+        if (leads)
+            return;
+        usleep(10000);
+    }
+    fail_msg("replica %u does not lead", (unsigned)replica);
+}
+
+static void start_with(struct peer_test *f, const char *failpoint)
+{
+    f->d->failpoints = true;
+    setenv("COAT_FAILPOINT", failpoint, 1);
+    daemon_start(f->d);
+    unsetenv("COAT_FAILPOINT");
+    ask_again(f);
+}
+
+/* Would break: the second recovery takes the group's only data for that of an
+ * earlier replica, and removes it; the sooner it comes the surer. */
+static void data_goes_on_through_recoveries_in_a_row(void **state)
+{
+    struct peer_test *f = *state;
+    struct buf items = {0};
+    uint64_t id;
+
+    for (unsigned i = 0; i < 2; i++) {
+        id = go_on_alone(f);
+        send_map(f);
+        must_lead(f, id);
+    }
+    for (unsigned i = 0; i < 2; i++) { /* no time to begin in between */
+        id = go_on_alone(f);
+        map_item(f->map, &items);
+    }
+    send_items(f, &items);
+    must_lead(f, id);
+    daemon_kill(f->d);
+    daemon_start(f->d);
+    must_lead(f, id);
+    ask_again(f);
+}
+
+/* Would break: a node that does not know the id which its data is said to have
+ * had removes what the group has nowhere else. */
+static void the_only_data_stays_whatever_map_was_missed(void **state)
+{
+    struct peer_test *f = *state;
+
+    go_on_alone(f);
+    go_on_alone(f);
+    send_map(f);
+    daemon_wait_said(f->d, "map_adopted");
+    for (unsigned i = 0; i < 2; i++) {
+        daemon_stop(f->d);
+        assert_false(daemon_said(f->d, "replica_goes"));
+        daemon_start(f->d);
+    }
+    assert_true(file_exists(path_of(f->d->data, "groups/1/CURRENT")));
+    ask_again(f);
+}
+
+/* Would break: a write that fails once makes the last replica a damaged one,
+ * whose group the next `recover` gives up; or it runs under an id that a start
+ * does not find beside its data. */
+static void a_new_id_is_on_disk_before_it_is_used(void **state)
+{
+    struct peer_test *f = *state;
+    uint64_t id;
+
+    daemon_stop(f->d);
+    start_with(f, "replica_id_before=error");
+    id = go_on_alone(f);
+    send_map(f);
+    must_lead(f, id);
+    daemon_stop(f->d);
+    start_with(f, "replica_id_before=crash");
+    id = go_on_alone(f);
+    send_map(f);
+    daemon_wait_said(f->d, "failpoint_acts");
+    daemon_kill(f->d);
+    setenv("COAT_FAILPOINT", "replica_id_before=error", 1);
+    assert_int_equal(daemon_start_refused(f->d), 1);
+    unsetenv("COAT_FAILPOINT");
+    assert_true(daemon_said(f->d, "groups/1/replica"));
+    daemon_start(f->d);
+    must_lead(f, id);
+    ask_again(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(replicas_follow_the_map, setup_active,
-                                        peer_teardown),
-        cmocka_unit_test_setup_teardown(a_crash_at_any_step_is_made_up_for,
-                                        setup_active, peer_teardown),
+#define T(name)                                                                \
+    cmocka_unit_test_setup_teardown(name, setup_active, peer_teardown)
+        T(replicas_follow_the_map),
+        T(a_crash_at_any_step_is_made_up_for),
+        T(data_goes_on_through_recoveries_in_a_row),
+        T(the_only_data_stays_whatever_map_was_missed),
+        T(a_new_id_is_on_disk_before_it_is_used),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
