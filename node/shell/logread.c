@@ -287,6 +287,7 @@ static void copy_more(struct node *n, struct copy_post *x)
             c->broken = "its log cannot be read";
     }
     /* Only now: a map that came meanwhile is there before this letter. */
+    c->replica = replicas_id(n, c->group);
     c->later |= replicas_renaming(n, c->group);
     x->post.run = run_copied;
     post_to(&n->loops[0], loop_of(n, c->group), &x->post);

@@ -17,6 +17,7 @@ struct node;
 /* What the log holds of a group, for start_again(). */
 struct log_copy {
     uint32_t group;
+    uint64_t replica; /* whose log it is, whoever the map has here by now */
     uint64_t applied; /* payloads up to here are left out */
     uint64_t ticket;  /* what has to be durable first; 0: as of the first try */
     bool later;       /* not all is on disk yet: try again */

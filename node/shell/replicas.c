@@ -382,6 +382,13 @@ static void write_new_id(struct node *n, struct held *h)
     n->replicas->again = true;
 }
 
+uint64_t replicas_id(struct node *n, uint32_t group)
+{
+    const struct held *h = n->replicas ? held_of(n, group) : NULL;
+
+    return h ? h->replica : 0;
+}
+
 bool replicas_renaming(struct node *n, uint32_t group)
 {
     const struct held *h = n->replicas ? held_of(n, group) : NULL;

@@ -31,6 +31,8 @@ void replicas_log_lost(struct node *n);
 /* The node has a younger map, saved or not, and no shard has it yet: who goes
  * on alone gets its new id. For every map: each names only the id before. */
 void replicas_rename(struct node *n);
+/* Whose data the node has of this group; 0: nobody's. */
+uint64_t replicas_id(struct node *n, uint32_t group);
 /* Is that id not on the disk yet? Then it must not begin again. */
 bool replicas_renaming(struct node *n, uint32_t group);
 /* The shards have begun, or have a younger map, which is on the disk. */

@@ -545,12 +545,12 @@ void start_again(struct loop *l, const struct log_copy *log)
     const struct cluster_map *map = shard_map(l->shard);
     const struct map_group *g = map_group_find(map, log->group);
     const struct map_replica *m = g ? map_replica_on(g, l->node->id) : NULL;
-    struct found f = {.group = log->group, .replica = m ? m->id : 0,
+    struct found f = {.group = log->group, .replica = log->replica,
                       .alone = m && m->was};
 
     f.placed.store = stores_find(l, log->group) != NULL;
     f.what = f.placed.store ? PLACEMENT_READY : PLACEMENT_EMPTY;
-    if (!m) /* it is on its way out */
+    if (!m || m->id != f.replica) /* it is on its way out */
         f.broken = "the cluster map has it no more";
     else if (f.placed.store)
         read_records(l, &f);

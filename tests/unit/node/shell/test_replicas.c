@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "raft/message.h"
+
 /* Would break: a machine has to be stopped for each replica that moves; what it
  * gives away fills its disk. */
 static void replicas_follow_the_map(void **state)
@@ -181,6 +183,53 @@ static void a_new_id_is_on_disk_before_it_is_used(void **state)
     ask_again(f);
 }
 
+/* Node 2's replica says that it leads term 5. */
+static void send_append(struct peer_test *f, uint64_t to)
+{
+    struct message *m = message_new(MESSAGE_APPEND, 0);
+    struct buf items = {0};
+    size_t begun = item_begin(&items, ITEM_RAFT);
+
+    m->group = GROUP;
+    m->from = row_of(f, 2);
+    m->to = to;
+    m->term = 5;
+    m->append.prev_index = m->append.prev_term = 1;
+    message_encode(m, &items);
+    item_end(&items, begun);
+    message_free(m);
+    send_items(f, &items);
+}
+
+/* Would break: while the map cannot be saved no replica goes; one that begins
+ * again then has its store, log and vote speak as the next one on its node. */
+static void a_restart_does_not_take_the_next_replicas_id(void **state)
+{
+    struct peer_test *f = *state;
+    uint64_t old = row_of(f, 1);
+    struct node_status s;
+
+    daemon_stop(f->d);
+    start_with(f, "map_before=error@1+");
+    send_append(f, old);
+    for (unsigned i = 0; ask_status(&f->client).replicas[GROUP].term < 5; i++) {
+        assert_true(i < 3000);
+        usleep(10000);
+    }
+    remove_row(f->map);
+    add_row(f->map);
+    /* Two leaders in one term stop a replica, and it begins again. */
+    f->map->groups[GROUP].replicas[0].id = f->map->next_replica++;
+    send_map(f);
+    daemon_wait_said(f->d, "map_adopted");
+    send_append(f, old);
+    daemon_wait_said(f->d, "replica_restart");
+    s = ask_status(&f->client);
+    assert_int_equal(s.replicas[GROUP].group, GROUP);
+    assert_int_equal(s.replicas[GROUP].replica, old);
+    assert_true(slice_equal(s.replicas[GROUP].role, slice_str("quarantined")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -191,6 +240,7 @@ int main(void)
         T(data_goes_on_through_recoveries_in_a_row),
         T(the_only_data_stays_whatever_map_was_missed),
         T(a_new_id_is_on_disk_before_it_is_used),
+        T(a_restart_does_not_take_the_next_replicas_id),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
