@@ -45,8 +45,10 @@ struct held {
 struct replicas {
     struct held *v; /* at most one for each group */
     unsigned n, cap;
-    bool log_lost;
     bool again;     /* something could not be done */
+    /* Replicas with a lower id may have been in what the log has lost. */
+    uint64_t lost_below;
+    uint64_t lost_epoch; /* of the map that said so; 0: no other one will */
 };
 
 static struct replicas *replicas_of(struct node *n)
@@ -88,7 +90,10 @@ void replicas_found(struct node *n, uint32_t group, uint64_t replica,
 
 void replicas_log_lost(struct node *n)
 {
-    replicas_of(n)->log_lost = true;
+    struct replicas *r = replicas_of(n);
+
+    r->lost_below = n->dir.map->next_replica;
+    r->lost_epoch = n->dir.map->epoch;
 }
 
 void replicas_free(struct node *n)
@@ -398,12 +403,23 @@ bool replicas_renaming(struct node *n, uint32_t group)
 
 /* ---- the map says ---- */
 
-static enum placed_log log_of(struct node *n, uint32_t group)
+/* The map of the start may have been older than the log: an earlier copy of the
+ * file. The first one that the cluster sends is believed. */
+static void bound_loss(struct replicas *r, const struct cluster_map *map)
+{
+    if (!r->lost_epoch || map->epoch <= r->lost_epoch)
+        return;
+    r->lost_below = map->next_replica;
+    r->lost_epoch = 0;
+}
+
+static enum placed_log log_of(struct node *n, uint32_t group, uint64_t replica)
 {
     struct wal_group_info info;
 
     if (!wal_group(n->journal.wal, group, &info))
-        return n->replicas->log_lost ? PLACED_LOG_DAMAGED : PLACED_LOG_NONE;
+        return replica < n->replicas->lost_below ? PLACED_LOG_DAMAGED
+                                                 : PLACED_LOG_NONE;
     return info.quarantined ? PLACED_LOG_DAMAGED : placement_log(info.last);
 }
 
@@ -412,6 +428,7 @@ void replicas_follow(struct node *n)
     struct replicas *r = replicas_of(n);
     const struct cluster_map *map = n->dir.map;
 
+    bound_loss(r, map);
     if (!n->journal.wal || n->stopping || n->map_unsaved ||
         n->dir.lineage.refused)
         return;
@@ -437,7 +454,7 @@ void replicas_follow(struct node *n)
         enum placement what;
         if (held_of(n, g->id) || !map_replica_on(g, n->id))
             continue;
-        p.log = log_of(n, g->id);
+        p.log = log_of(n, g->id, map_replica_on(g, n->id)->id);
         what = placement_of(map, n->id, &p);
         if (what == PLACEMENT_EMPTY || what == PLACEMENT_LOST ||
             what == PLACEMENT_BORN)

@@ -25,7 +25,9 @@ struct node;
 /* At a start: this is on the disk. `runs`: a shard has it. */
 void replicas_found(struct node *n, uint32_t group, uint64_t replica,
                     uint64_t epoch, bool runs);
-/* Parts of the log were lost that may have been of any group. */
+/* Parts of the log were lost that may have been of any group. No replica begins
+ * empty that this map knows of, or the next one that comes: it is lost. Later
+ * ones cannot have been in that log. */
 void replicas_log_lost(struct node *n);
 
 /* The node has a younger map, saved or not, and no shard has it yet: who goes

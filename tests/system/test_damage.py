@@ -31,6 +31,23 @@ def flip_byte_in_log(node):
     return os.path.basename(path), at
 
 
+def flip_byte_in_a_header(node):
+    """As flip_byte_in_log(), in the header of the newest segment's first batch
+    of values: nobody knows any more whose records it had."""
+    for path in sorted(glob.glob(os.path.join(node.data, "wal", "*.seg")),
+                       reverse=True):
+        with open(path, "r+b") as f:
+            data = f.read()
+            value = data.find(b" attempt ")
+            if value < 0:
+                continue  # made in advance
+            at = data.rindex(b"COATWAL\n", 0, value) + 32  # its number
+            f.seek(at)
+            f.write(bytes([data[at] ^ 0x40]))
+            return
+    expect(False, "no value is in the log")
+
+
 def follower_of_all(c):
     """A node that leads as few groups as possible."""
     leads = {n: 0 for n in c.nodes}
@@ -114,6 +131,31 @@ def a_damaged_log_is_mended_by_the_cluster():
         hammer.verify(endpoint=victim.number)
         wait_until(lambda: not glob.glob(os.path.join(
             victim.data, "groups", "*.damaged")), 30, "the old data goes")
+
+
+@test
+def a_log_that_has_lost_a_whole_batch_is_mended_by_the_cluster():
+    """Breaks if the node takes each new replica for one that may have been in
+    that batch: they are made and lost until somebody starts it again."""
+    with Cluster(groups=1) as c:
+        hammer = Hammer(c, keys=3000)
+        hammer.wait()
+        c.wait_healthy()
+        victim = c.nodes[follower_of_all(c)]
+        victim.kill()
+        flip_byte_in_a_header(victim)
+        victim.start().wait_ready()
+        wait_until(lambda: "replica_comes" in victim.said(), 60,
+                   "the damaged replica gives way")
+
+        def mended():
+            expect(victim.said().count("its store is missing") < 4,
+                   "one new replica after the other is taken for lost")
+            roles = [r["role"] for (_, n), r in c.replicas_seen().items()
+                     if n == victim.number]
+            return len(roles) == 2 and set(roles) <= {"leader", "follower"}
+        wait_until(mended, 90, "another replica is in its place")
+        hammer.verify(endpoint=victim.number)
 
 
 @test

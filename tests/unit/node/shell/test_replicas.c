@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "raft/message.h"
+#include "raft/wal/format.h"
 
 /* Would break: a machine has to be stopped for each replica that moves; what it
  * gives away fills its disk. */
@@ -64,6 +65,61 @@ static void a_crash_at_any_step_is_made_up_for(void **state)
     }
     daemon_start(f->d);
     ask_again(f);
+}
+
+/* The first batch behind the opening of the newest segment loses its header. */
+static void lose_a_batch(struct daemon *d)
+{
+    for (unsigned id = 16; id; id--) {
+        char name[32];
+        struct buf b;
+        bool used;
+        snprintf(name, sizeof name, "wal/%016x.seg", id);
+        if (!file_exists(path_of(d->data, name)))
+            continue;
+        file_get(path_of(d->data, name), &b);
+        used = b.size > 16 && !memcmp(b.data + 8, "COATWAL", 7);
+        buf_release(&b);
+        if (used) {
+            file_flip(path_of(d->data, name), WAL_BLOCK + 40);
+            return;
+        }
+    }
+    fail_msg("the log is empty");
+}
+
+/* Would break: a replica begins blank that a map older than the log did not
+ * know of, and that may have voted; or none begins here ever again. */
+static void a_lost_batch_costs_only_replicas_that_it_may_have_had(void **state)
+{
+    struct peer_test *f = *state;
+    struct node_status s;
+    unsigned tries = 0;
+    uint64_t id;
+
+    remove_row(f->map); /* three batches */
+    id = add_row(f->map);
+    send_map(f);
+    must_have(f, id);
+    remove_row(f->map);
+    send_map(f);
+    must_have(f, 0);
+    while (file_exists(path_of(f->d->data, "groups/1")) && tries++ < 3000)
+        usleep(10000);
+    daemon_stop(f->d);
+    lose_a_batch(f->d);
+    daemon_start(f->d);
+    ask_again(f);
+    id = add_row(f->map);
+    send_map(f);
+    daemon_wait_said(f->d, "its store is missing");
+    s = ask_status(&f->client);
+    assert_int_equal(s.replicas[GROUP].replica, id);
+    assert_true(slice_equal(s.replicas[GROUP].role, slice_str("lost")));
+    remove_row(f->map);
+    id = add_row(f->map);
+    send_map(f);
+    must_have(f, id);
 }
 
 /* ---- replicas that go on alone ---- */
@@ -237,6 +293,7 @@ int main(void)
     cmocka_unit_test_setup_teardown(name, setup_active, peer_teardown)
         T(replicas_follow_the_map),
         T(a_crash_at_any_step_is_made_up_for),
+        T(a_lost_batch_costs_only_replicas_that_it_may_have_had),
         T(data_goes_on_through_recoveries_in_a_row),
         T(the_only_data_stays_whatever_map_was_missed),
         T(a_new_id_is_on_disk_before_it_is_used),
