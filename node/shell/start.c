@@ -89,20 +89,27 @@ static void read_records(struct loop *l, struct found *f)
     f->flushed = flushed.applied_index;
 }
 
-static void read_store(struct loop *l, struct found *f)
+/* What keeps a store shut and says nothing about it is no damage, for which the
+ * replica would be given up: it ends the start. */
+static enum status read_store(struct loop *l, struct found *f, char *error)
 {
-    char error[DATADIR_ERROR_SIZE] = "";
-    enum status st = stores_open(l, f->group, f->install_id, error);
+    char why[DATADIR_ERROR_SIZE] = "";
+    enum status st = stores_open(l, f->group, f->install_id, why);
 
-    f->placed.store = st != STATUS_NOT_FOUND;
-    if (st == STATUS_NOT_FOUND)
-        return; /* judge() says what that means */
-    if (st != STATUS_OK) {
-        log_error("store_refused", "group=%u error=\"%s\"", f->group, error);
-        f->broken = "its store cannot be opened";
-        return;
+    if (st == STATUS_DISK_FULL || st == STATUS_BUSY || st == STATUS_DENIED) {
+        snprintf(error, DATADIR_ERROR_SIZE,
+                 "cannot open the store of group %u: %.*s", f->group,
+                 DATADIR_ERROR_SIZE - 64, why);
+        return st;
     }
-    read_records(l, f);
+    f->placed.store = st != STATUS_NOT_FOUND; /* judge() says what that means */
+    if (st == STATUS_OK) {
+        read_records(l, f);
+    } else if (f->placed.store) {
+        log_error("store_refused", "group=%u error=\"%s\"", f->group, why);
+        f->broken = "its store cannot be opened";
+    }
+    return STATUS_OK;
 }
 
 /* ---- the log ---- */
@@ -491,10 +498,11 @@ enum status start_replicas(struct node *n, char *error)
         goto out;
     }
     node_divide_files(n, stores_to_come(&s));
-    for (unsigned i = 0; i < s.count; i++)
+    for (unsigned i = 0; i < s.count && st == STATUS_OK; i++)
         if (is_ours(&s, &s.v[i]))
-            read_store(loop_of(n, s.v[i].group), &s.v[i]);
-    st = walfiles_open(n, each_group, &s, &lost_unnamed, error);
+            st = read_store(loop_of(n, s.v[i].group), &s.v[i], error);
+    if (st == STATUS_OK)
+        st = walfiles_open(n, each_group, &s, &lost_unnamed, error);
     if (st != STATUS_OK)
         goto out;
     if (lost_unnamed)

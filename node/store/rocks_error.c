@@ -48,6 +48,23 @@ enum status rocks_status(const char *text)
     return STATUS_IO_ERROR;
 }
 
+enum status rocks_open_status(const char *text)
+{
+    static const struct rule of_opening[] = {
+        {"IO error", "Too many open files", STATUS_BUSY},
+        {"IO error", "Cannot allocate memory", STATUS_BUSY},
+        {"IO error", "Permission denied", STATUS_DENIED},
+        {"IO error", "Read-only file system", STATUS_DENIED},
+    };
+
+    /* Whatever the class: it may be told as the cause of a Corruption. */
+    for (size_t i = 0; text && i < ARRAY_LEN(of_opening); i++)
+        if (strstr(text, of_opening[i].prefix) &&
+            strstr(text, of_opening[i].inside))
+            return of_opening[i].status;
+    return rocks_status(text);
+}
+
 static bool harmless(enum status status)
 {
     return status == STATUS_OK || status == STATUS_STALLED ||

@@ -17,6 +17,9 @@
 /* The status of an error text; NULL is OK. Pure. A text that matches nothing
  * is IO_ERROR: never take an unknown error for a harmless one. */
 enum status rocks_status(const char *text);
+/* The same of opening a store, but BUSY where the machine is short of files or
+ * memory and DENIED where we may not: neither says anything about the store. */
+enum status rocks_open_status(const char *text);
 
 /* Where an error happened, for the log. */
 struct rocks_place {

@@ -15,7 +15,11 @@
 #include "node/store/store_private.h"
 #include "proto/base/log.h"
 
-enum { TIMER_SLACK_NS = 1000000000 };
+enum {
+    TIMER_SLACK_NS = 1000000000,
+    OPEN_BYTES = 256 << 10, /* well above what opening writes: options, and a
+                             * new list of the tables */
+};
 
 enum status store_sync_parent(const char *path)
 {
@@ -112,6 +116,28 @@ static enum status check_mode(const struct store_options *options,
     return status;
 }
 
+/* Can opening write what it has to, in `dir`, or beside it if that is not made
+ * yet? RocksDB may abort when the disk fills meanwhile. A file is tried, as
+ * statvfs() knows of no quota; where that cannot be done RocksDB has to say. */
+static enum status check_room(const char *dir, char *error, size_t error_size)
+{
+    char *place = xstrdup(dir), *slash = strrchr(place, '/');
+    int fd, why;
+
+    if (slash && access(dir, F_OK))
+        slash[1] = '\0';
+    fd = open(place, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    why = fd < 0 || fallocate(fd, 0, 0, OPEN_BYTES) ? errno : 0;
+    if (fd >= 0)
+        close(fd);
+    free(place);
+    if (why != ENOSPC && why != EDQUOT)
+        return STATUS_OK;
+    if (error && error_size)
+        snprintf(error, error_size, "%s: no space left to open it", dir);
+    return STATUS_DISK_FULL;
+}
+
 enum status store_open(struct store_env *env,
                        const struct store_options *options,
                        struct store **out, char *error, size_t error_size)
@@ -130,6 +156,8 @@ enum status store_open(struct store_env *env,
 
     *out = NULL;
     status = check_mode(options, &create, error, error_size);
+    if (status == STATUS_OK)
+        status = check_room(options->dir, error, error_size);
     if (status != STATUS_OK)
         return status;
     o = store_env_open_options(env);
@@ -144,7 +172,9 @@ enum status store_open(struct store_env *env,
     rocksdb_options_destroy(o);
     if (!db || err) {
         assert(!db);
-        return rocks_error(place, "open", err, error, error_size);
+        status = rocks_open_status(err);
+        (void)rocks_error(place, "open", err, error, error_size);
+        return status;
     }
     s = xcalloc(1, sizeof *s);
     s->env = env;

@@ -68,8 +68,10 @@ struct store_options {
  *
  * STATUS_NOT_FOUND  STORE_OPEN and there is no store
  * STATUS_EXISTS     STORE_CREATE and there is one
- * STATUS_BUSY       another process has it open
- * STATUS_CORRUPT, STATUS_IO_ERROR, STATUS_DISK_FULL */
+ * STATUS_BUSY       another process has it open; too few files, or memory
+ * STATUS_DENIED     its files may not be read or written
+ * STATUS_DISK_FULL  less than 256 KiB are free
+ * STATUS_CORRUPT, STATUS_IO_ERROR */
 MUST_CHECK enum status store_open(struct store_env *env,
                                   const struct store_options *options,
                                   struct store **out, char *error,

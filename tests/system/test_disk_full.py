@@ -228,6 +228,43 @@ def a_start_on_a_full_disk_is_refused_and_harms_nothing():
 
 
 @test
+def a_store_without_room_to_be_opened_is_not_damaged():
+    """Breaks if a start that has room for its identity, and not for all its
+    stores, quarantines whole replicas."""
+    with Cluster(nodes=1, groups=8, start=False,
+                 options=("--unsafe-disk", "--segment-mib", "32",
+                          "--cache-mib", "8",
+                          "--disk-reserve-mib", "1")) as c:
+        with small_disk(c, 1, 400 * MIB) as node:
+            filler = os.path.join(node.data, "filler")
+            c.start()
+            for i in range(5):
+                c.set(f"k{i}", value_of(i))
+            refusals = []
+            for kib in (16, 32, 64, 128, 256, 1024):
+                if node.running():
+                    node.kill()
+                fill(filler, leave=kib << 10)
+                node.start()
+                wait_until(lambda: not node.running() or
+                           "node_ready" in node.said(), 60, "it starts or not")
+                expect("replica_stopped" not in node.said(),
+                       f"with {kib} KiB: {node.said()[-800:]}")
+                if not node.running():
+                    expect(node.process.returncode == 1, "exit code 1")
+                    refusals.append(node.said().strip().splitlines()[-1])
+            expect(all("full" in r or "space" in r for r in refusals) and
+                   any("store of group" in r for r in refusals),
+                   f"the errors say what is missing, and for what: {refusals}")
+            if node.running():
+                node.kill()
+            os.remove(filler)
+            node.start().wait_ready()
+            c.wait_healthy()
+            check(c, range(5), "when there is room")
+
+
+@test
 def a_full_disk_refuses_to_begin_and_survives_many_starts():
     """Breaks if cluster init waits for space for ever, the daemon with it, or
     if each start on a full disk takes something that the next one lacks."""

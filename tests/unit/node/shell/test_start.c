@@ -3,6 +3,7 @@
 #include "tests/unit/node/shell/ask.h"
 #include "tests/unit/node/shell/daemon.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -116,6 +117,32 @@ static void damaged_current_quarantines_one_replica(void **state)
     file_flip(path_of(d->data, "groups/2/CURRENT"), 14);
     scratch_remove(path_of(d->data, "groups/2/store-0"));
     must_serve_without(d, 2, "quarantined", "its store cannot be opened");
+}
+
+/* Would break: a whole store that cannot be opened just now is given up as
+ * damaged. Here another program has it; no space: test_disk_full.py. */
+static void store_that_cannot_be_had_now_ends_the_start(void **state)
+{
+    struct daemon *d = *state;
+    struct flock whole = {.l_type = F_WRLCK};
+    struct ask a;
+    int fd;
+
+    make_and_stop(d);
+    fd = open(path_of(d->data, "groups/2/store-0/LOCK"), O_RDWR | O_CLOEXEC);
+    assert_int_equal(fcntl(fd, F_SETLK, &whole), 0);
+    assert_int_equal(daemon_start_refused(d), 1);
+    must_say(d->log, "cannot open the store of group 2");
+    close(fd);
+    daemon_start(d);
+    ask_open(&a, d->port);
+    for (unsigned i = 0; i < 64; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "key-%u", i);
+        ask_get(&a, key, key);
+    }
+    ask_close(&a);
+    daemon_stop(d);
 }
 
 /* Would break: a store from an old backup, behind what the log still has,
@@ -253,6 +280,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         T(missing_store_is_lost_and_never_made_again),
         T(damaged_current_quarantines_one_replica),
+        T(store_that_cannot_be_had_now_ends_the_start),
         T(missing_log_stops_every_replica),
         T(older_log_than_its_stores_stops_every_replica),
         T(switched_store_without_its_reset_is_finished),

@@ -189,10 +189,34 @@ static void what_rocksdb_cannot_do_is_our_mistake(void **state)
     remove_tree(root);
 }
 
+/* Broken: a whole store is given up as damaged because of the machine's limits,
+ * or a damaged one keeps its node from starting. */
+static void what_keeps_a_store_shut_need_not_be_damage(void **state)
+{
+    static const struct {
+        const char *text;
+        enum status status;
+    } cases[] = {
+        {"IO error: While open a file for appending: d/MANIFEST-000007: Too "
+         "many open files in system", STATUS_BUSY},
+        {"Corruption: IO error: While open a file for random read: d/9.sst: "
+         "Too many open files", STATUS_BUSY},
+        {"IO error: While open a file for lock: d/LOCK: Permission denied",
+         STATUS_DENIED},
+        {"IO error: While pread: d/9.sst: Input/output error", STATUS_IO_ERROR},
+        {"Corruption: bad record length", STATUS_CORRUPT},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_int_equal(rocks_open_status(cases[i].text), cases[i].status);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(texts_become_statuses),
+        cmocka_unit_test(what_keeps_a_store_shut_need_not_be_damage),
         cmocka_unit_test(a_repeated_error_is_logged_once),
         cmocka_unit_test(a_table_of_a_newer_format_is_corruption),
         cmocka_unit_test(what_rocksdb_cannot_do_is_our_mistake),
