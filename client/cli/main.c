@@ -53,6 +53,7 @@ int main(int argc, char **argv)
 
     streams_reserve();
     signal(SIGPIPE, SIG_IGN); /* a lost connection is a status */
+    signal(SIGCHLD, SIG_DFL); /* ignored, no child could be waited for */
     cli.out_is_terminal = isatty(STDOUT_FILENO);
     cli.err_is_terminal = isatty(STDERR_FILENO);
     cli.in_is_terminal = isatty(STDIN_FILENO);

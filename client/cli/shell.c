@@ -84,10 +84,13 @@ static void run(struct shell *sh)
     }
     if (!pid)
         run_child(sh);
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    sh->code = WIFEXITED(status) ? WEXITSTATUS(status)
-                                 : 128 + WTERMSIG(status);
+    if (TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0)
+        sh->code = cli_error(sh->cli, EXIT_UNKNOWN,
+                             "cannot wait for the command: %s",
+                             strerror(errno));
+    else
+        sh->code = WIFEXITED(status) ? WEXITSTATUS(status)
+                                     : 128 + WTERMSIG(status);
 }
 
 /* A command takes its arguments as main() does: up to a NUL. */

@@ -134,6 +134,25 @@ static inline struct run *run_cli_input(const char *input, size_t input_size,
         free(run_);                                                            \
     } while (0)
 
+/* A script of sh, in which "$0" is coatcheck and "$1" the endpoints. */
+static inline struct run *run_script(const char *endpoints, const char *script)
+{
+    return run_child("/bin/sh",
+                     (const char *const[]){"-c", script, COATCHECK, endpoints,
+                                           NULL},
+                     NULL, 0, -1);
+}
+
+/* The same against `e`; exit code and output have to be these. */
+#define EXPECT_SCRIPT(want, output, script)                                    \
+    do {                                                                       \
+        struct run *run_ = run_script(e, script);                              \
+        if (run_->code != (want))                                              \
+            fail_msg("exit %d: %s", run_->code, run_->err);                    \
+        assert_string_equal(run_->out, output);                                \
+        free(run_);                                                            \
+    } while (0)
+
 static inline void assert_has(const char *text, const char *part)
 {
     if (!strstr(text, part))

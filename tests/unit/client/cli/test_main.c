@@ -86,6 +86,21 @@ static void a_closed_output_is_an_error_and_nothing_else(void **state)
     nodes_stop(t);
 }
 
+/* Broken: started by a program that ignores SIGCHLD, lock would keep its lock
+ * for ever, and the shell make up exit codes. */
+static void children_are_waited_for_whatever_was_inherited(void **state)
+{
+    struct nodes *t = nodes_start(1);
+    const char *e = t->f.endpoints;
+
+    (void)state;
+    EXPECT_SCRIPT(7, "", "timeout -s KILL 30 env --ignore-signal=CHLD "
+                         "\"$0\" -e $1 lock l sh -c 'exit 7'");
+    EXPECT_SCRIPT(1, "", "echo get l | env --ignore-signal=CHLD "
+                         "\"$0\" -e $1 shell");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +108,7 @@ int main(void)
         cmocka_unit_test(output_that_cannot_be_written_is_an_error),
         cmocka_unit_test(a_reader_that_goes_away_ends_it_silently),
         cmocka_unit_test(a_closed_output_is_an_error_and_nothing_else),
+        cmocka_unit_test(children_are_waited_for_whatever_was_inherited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
