@@ -9,7 +9,7 @@ add_library(coat_cli STATIC cli.c report.c ask.c survey.c histogram.c bench.c
   range_options.c jsonl.c text_in.c json_parts.c csv.c fields.c rows.c columns.c
   progress.c beside.c cmd_keys.c cmd_many.c cmd_change.c
   cmd_scan.c cmd_watch.c cmd_load.c cmd_dump.c cmd_txn.c cmd_run.c
-  cmd_lock.c
+  cmd_lock.c cmd_lock_keeper.c
   cmd_keyspace.c cmd_status.c cmd_map.c cmd_cluster.c cmd_bench.c shell.c cmd_help.c)
 target_sources(coat_cli PRIVATE alarms.c cmd_health.c)
 target_sources(coat_cli PRIVATE part_file.c space_rows.c collection_rows.c)

@@ -2,18 +2,19 @@
  *
  * With a command behind it `lock` holds the lock while that runs: it keeps it
  * alive, and ends the command if it cannot. The command never outlives it: who
- * ends `lock` ends both. */
+ * ends `lock` ends both, and what the command has started
+ * (cmd_lock_keeper.h). */
 #include <argp.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "client/cli/cmd_lock_keeper.h"
 #include "client/cli/keys.h"
 #include "client/cli/parse.h"
 #include "client/engine.h"
@@ -146,24 +147,23 @@ static void signals_restore(const struct sigaction *before)
         sigaction(signals[i], &before[i], NULL);
 }
 
-/* `before`: what our signals did when we were started. The command gets that,
- * not what we made of it; SIGPIPE is ignored by main(). */
-static pid_t start(char **command, uint64_t token,
-                   const struct sigaction *before)
-{
-    pid_t pid, parent = getpid();
-    char text[24];
+struct start {
+    char **command;
+    uint64_t token;
+    /* What our signals did when we were started. The command gets that, not
+     * what we made of it; SIGPIPE is ignored by main(). */
+    struct sigaction before[SIGNALS];
+};
 
-    snprintf(text, sizeof text, "%" PRIu64, token);
-    fflush(NULL);
-    pid = fork();
-    if (pid)
-        return pid;
-    signals_restore(before);
+static void become_command(const void *arg, const sigset_t *mask)
+{
+    const struct start *s = arg;
+    char **command = s->command, text[24];
+
+    snprintf(text, sizeof text, "%" PRIu64, s->token);
+    signals_restore(s->before);
     signal(SIGPIPE, SIG_DFL);
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
-    if (getppid() != parent)
-        _exit(128 + SIGTERM);
+    sigprocmask(SIG_SETMASK, mask, NULL);
     setenv("COATCHECK_TOKEN", text, 1);
     execvp(command[0], command);
     fprintf(stderr, "coatcheck: lock: cannot run %s: %s\n", command[0],
@@ -207,20 +207,23 @@ static bool keep(struct keys *k, const struct lock_args *a, uint64_t token,
     return rv != COAT_NOT_MET && lease_now() < *until;
 }
 
-static int hold(struct keys *k, const struct lock_args *a, uint64_t token)
+/* *ended: false if the command may still run. */
+static int hold(struct keys *k, const struct lock_args *a, uint64_t token,
+                bool *ended)
 {
-    struct sigaction before[SIGNALS];
+    struct start start = {.command = a->command, .token = token};
     uint64_t until = 0;
     int status = 0, code = EXIT_DONE;
     pid_t pid;
 
+    *ended = true;
     /* Taking it may have taken long: from here on the time is known. */
     if (!keep(k, a, token, &until))
         return cli_error(k->cli, EXIT_NOT_FOUND,
                          "lock %s: it was lost at once; allow more --ttl",
                          a->name);
-    signals_catch(before);
-    pid = start(a->command, token, before);
+    signals_catch(start.before);
+    pid = keeper_start(become_command, &start);
     if (pid < 0)
         code = cli_error(k->cli, EXIT_REFUSED, "lock: cannot fork: %s",
                          strerror(errno));
@@ -228,16 +231,14 @@ static int hold(struct keys *k, const struct lock_args *a, uint64_t token)
                                 &status)) {
         if (keep(k, a, token, &until))
             continue;
-        kill(pid, SIGTERM);
+        keeper_end(pid);
         code = cli_error(k->cli, EXIT_NOT_FOUND,
                          "lock %s: it was lost; the command is ended",
                          a->name);
-        if (!wait_child(pid, lease_now() + 5000, &status)) {
-            kill(pid, SIGKILL);
-            (void)waitpid(pid, &status, 0);
-        }
+        (void)wait_child(pid, UINT64_MAX, &status);
     }
-    signals_restore(before);
+    signals_restore(start.before);
+    *ended = WIFEXITED(status); /* else somebody has killed the keeper */
     if (code)
         return code;
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
@@ -266,8 +267,10 @@ int cmd_lock(struct cli *cli, int argc, char **argv)
     } else if (rv) {
         code = keys_fail(&k, "lock", slice_str(a.name), rv);
     } else if (a.command) {
-        code = hold(&k, &a, token);
-        (void)coat_unlock(k.session, COAT_STR(a.name), token);
+        bool ended;
+        code = hold(&k, &a, token, &ended);
+        if (ended) /* else it expires */
+            (void)coat_unlock(k.session, COAT_STR(a.name), token);
     } else {
         print_token(cli, a.name, token);
     }

@@ -93,6 +93,110 @@ static void a_command_ends_with_the_lock(void **state)
     nodes_stop(t);
 }
 
+/* Runs `lock` around a script of sh, to which JOB is a command that does `then`
+ * and works on for a minute; $LOCK is the process of `lock`. Every job has
+ * a pipe open: `cat` ends when none is left. */
+static struct run *run_job(const char *ttl, const char *script,
+                           const char *then)
+{
+    char all[1024];
+
+    snprintf(all, sizeof all,
+             "export JOB='%s; exec sleep 60'; "
+             "sh -c 'export LOCK=$$; exec \"$@\"' - env --default-signal "
+             "\"$0\" -e $1 --timeout 2000 lock l --ttl %s sh -c '%s' | "
+             "timeout 20 cat",
+             then, ttl, script);
+    return run_script(e, all);
+}
+
+static void assert_job_ends(const char *ttl, const char *script,
+                            const char *then)
+{
+    struct run *r = run_job(ttl, script, then);
+
+    if (r->code)
+        fail_msg("it runs on after '%s'", then);
+    assert_string_equal(r->out, "begun\n");
+    free(r);
+}
+
+/* Broken: only the shell would end, and its job run on beside the next
+ * holder. */
+static void all_that_a_command_has_started_ends_with_it(void **state)
+{
+    static const char waits[] = "sh -c \"$JOB\"; echo done";
+    struct nodes *t = nodes_start(1);
+
+    (void)state;
+    e = t->f.endpoints;
+    assert_job_ends("600s", waits, "echo begun; kill -TERM $LOCK");
+    assert_job_ends("600s", waits, "echo begun; kill -HUP $LOCK");
+    assert_job_ends("600s", waits, "echo begun; kill -KILL $PPID");
+    assert_job_ends("600s", "trap \"exit 0\" TERM; setsid sh -c \"$JOB\" & "
+                            "wait", "echo begun; kill -TERM $LOCK");
+    EXPECT(1, "", "get", "l");
+    assert_job_ends("600s", waits, "echo begun; kill -KILL $LOCK");
+    nodes_stop(t);
+}
+
+/* Broken: the same when the cluster is gone. */
+static void all_of_it_ends_when_the_lock_is_lost(void **state)
+{
+    struct nodes *t = nodes_prepare(1);
+    struct run *r;
+
+    (void)state;
+    e = t->f.endpoints;
+    t->f.nodes[0].answers = 2; /* it is taken, and kept once */
+    fake_thread_start(&t->f);
+    r = run_job("1s", "sh -c \"$JOB\"; echo done", ":");
+    assert_int_equal(r->code, 0);
+    assert_string_equal(r->out, "");
+    assert_has(r->err, "the command is ended");
+    free(r);
+    nodes_stop(t);
+}
+
+/* Broken: the next holder would begin while a job still tidies up, or one that
+ * does not listen would never end. */
+static void the_lock_is_held_until_the_last_one_has_ended(void **state)
+{
+    struct nodes *t = nodes_start(1);
+
+    (void)state;
+    e = t->f.endpoints;
+    EXPECT_SCRIPT(0, "me",
+                  "export C=\"$0\" E=$1 JOB='"
+                  "trap \"\\\"$C\\\" -e $E get l; exec sleep 60\" TERM; "
+                  "kill -KILL $PPID; for i in $(seq 600); do sleep 0.1; done'; "
+                  "\"$0\" -e $1 lock l --owner me sh -c 'sh -c \"$JOB\"; :' | "
+                  "timeout 30 cat");
+    EXPECT(1, "", "get", "l");
+    nodes_stop(t);
+}
+
+/* Broken: no server could be started under a lock; or what reads the output of
+ * `lock`, and is its child by exec, would be ended with the command. */
+static void others_are_left_alone(void **state)
+{
+    struct nodes *t = nodes_start(1);
+
+    (void)state;
+    e = t->f.endpoints;
+    EXPECT_SCRIPT(0, "alive\n",
+                  "export AFTER='while kill -0 $LOCK; do sleep 0.02; done; "
+                  "echo alive'; "
+                  "sh -c 'export LOCK=$$; exec \"$@\"' - \"$0\" -e $1 lock l "
+                  "sh -c 'sh -c \"$AFTER\" &' | cat");
+    EXPECT_SCRIPT(0, "alive\n",
+                  "export AFTER='while kill -0 $LOCK; do sleep 0.02; done; "
+                  "echo alive'; "
+                  "sh -c 'export LOCK=$$; sh -c \"$AFTER\" & exec \"$@\"' - "
+                  "\"$0\" -e $1 lock l sh -c 'kill -TERM $$' | cat");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -100,6 +204,10 @@ int main(void)
         cmocka_unit_test(a_command_runs_under_the_lock),
         cmocka_unit_test(who_ends_it_ends_the_command),
         cmocka_unit_test(a_command_ends_with_the_lock),
+        cmocka_unit_test(all_that_a_command_has_started_ends_with_it),
+        cmocka_unit_test(all_of_it_ends_when_the_lock_is_lost),
+        cmocka_unit_test(the_lock_is_held_until_the_last_one_has_ended),
+        cmocka_unit_test(others_are_left_alone),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
