@@ -2,7 +2,7 @@
  *
  * Each line runs in a process of its own, like any command, so that Ctrl-C ends
  * a command and not the shell, and no command can leave something behind in the
- * next one. */
+ * next one. A script, which nobody types, ends with Ctrl-C. */
 #include <editline/readline.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,6 +27,7 @@ struct shell {
     struct words words;
     char keyspace[80]; /* of `use`; "" as the options said */
     bool person;       /* a terminal, with a prompt */
+    bool typed;        /* no script: somebody sees an error before going on */
     int code;          /* of the last command */
 };
 
@@ -49,7 +51,8 @@ static void run_child(struct shell *sh)
     static const char *const outputs[] = {"table", "json", "raw"};
     int n = 0;
 
-    signal(SIGINT, SIG_DFL);
+    if (sh->typed)
+        signal(SIGINT, SIG_DFL);
     snprintf(timeout, sizeof timeout, "%u", sh->cli->timeout);
     argv[n++] = arg("coatcheck");
     argv[n++] = arg("-e");
@@ -70,27 +73,33 @@ static void run_child(struct shell *sh)
     _exit(n);
 }
 
+/* An interrupt takes effect here when the command has had its last word. */
 static void run(struct shell *sh)
 {
+    sigset_t interrupt, before;
     int status;
     pid_t pid;
 
     fflush(NULL);
+    sigemptyset(&interrupt);
+    sigaddset(&interrupt, SIGINT);
+    sigprocmask(SIG_BLOCK, &interrupt, &before);
     pid = fork();
-    if (pid < 0) {
+    if (!pid) {
+        sigprocmask(SIG_SETMASK, &before, NULL);
+        run_child(sh);
+    }
+    if (pid < 0)
         sh->code = cli_error(sh->cli, EXIT_REFUSED, "cannot fork: %s",
                              strerror(errno));
-        return;
-    }
-    if (!pid)
-        run_child(sh);
-    if (TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0)
+    else if (TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0)
         sh->code = cli_error(sh->cli, EXIT_UNKNOWN,
                              "cannot wait for the command: %s",
                              strerror(errno));
     else
         sh->code = WIFEXITED(status) ? WEXITSTATUS(status)
                                      : 128 + WTERMSIG(status);
+    sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
 /* A command takes its arguments as main() does: up to a NUL. */
@@ -105,12 +114,36 @@ static const char *line_split(struct words *w, struct slice line)
     return why;
 }
 
+/* `why`: what is wrong with the line, or NULL. False: the shell is to end, for
+ * the next lines were meant for another keyspace. */
+static bool use(struct shell *sh, const char *why)
+{
+    const struct words *w = &sh->words;
+
+    if (!why && w->n > 2)
+        why = "one keyspace, please";
+    else if (!why && w->n == 2 && !word(w, 1).size)
+        why = "the name is empty (leave it out for 'default')";
+    else if (!why && w->n == 2 && word(w, 1).size >= sizeof sh->keyspace)
+        why = "the name is too long for a keyspace";
+    if (why) {
+        sh->code = cli_error(sh->cli, EXIT_USAGE, "use: %s%s", why,
+                             sh->typed ? "" : "; the script ends here");
+        return sh->typed;
+    }
+    snprintf(sh->keyspace, sizeof sh->keyspace, "%s",
+             w->n == 2 ? word_text(w, 1) : "");
+    return true;
+}
+
 /* False: the shell is to end. */
 static bool line_run(struct shell *sh, struct slice line)
 {
     const char *why = line_split(&sh->words, line);
     const struct words *w = &sh->words;
 
+    if (w->n && !strcasecmp(word_text(w, 0), "use")) /* as commands are */
+        return use(sh, why);
     if (why) {
         sh->code = cli_error(sh->cli, EXIT_USAGE, "%s", why);
         return true;
@@ -119,12 +152,6 @@ static bool line_run(struct shell *sh, struct slice line)
         return true;
     if (word_is(w, 0, "exit") || word_is(w, 0, "quit"))
         return false;
-    if (word_is(w, 0, "use") && w->n <= 2 &&
-        (w->n == 1 || word(w, 1).size < sizeof sh->keyspace)) {
-        snprintf(sh->keyspace, sizeof sh->keyspace, "%s",
-                 w->n == 2 ? word_text(w, 1) : "");
-        return true;
-    }
     if (word_is(w, 0, "shell")) {
         sh->code = cli_error(sh->cli, EXIT_USAGE, "this is the shell");
         return true;
@@ -335,19 +362,22 @@ int cmd_shell(struct cli *cli, int argc, char **argv)
         "exit code is the last command's.",
         cli_common, NULL, NULL};
     struct shell sh = {.cli = cli};
-    void (*before)(int);
+    void (*before)(int) = SIG_DFL;
 
     if (cli_parse(cli, &argp, argc, argv, NULL))
         return EXIT_USAGE;
     if (cli->keyspace)
         snprintf(sh.keyspace, sizeof sh.keyspace, "%s", cli->keyspace);
-    sh.person = isatty(STDIN_FILENO) && cli->out_is_terminal;
-    before = signal(SIGINT, SIG_IGN);
+    sh.typed = isatty(STDIN_FILENO);
+    sh.person = sh.typed && cli->out_is_terminal;
+    if (sh.typed)
+        before = signal(SIGINT, SIG_IGN);
     if (sh.person)
         talk(&sh);
     else
         read_lines(&sh);
-    signal(SIGINT, before);
+    if (sh.typed)
+        signal(SIGINT, before);
     words_release(&sh.words);
     return sh.code;
 }

@@ -221,6 +221,48 @@ static void no_command_and_no_terminal_is_a_mistake(void **state)
     RUN_CODE(2, "-e", "127.0.0.1:1");
 }
 
+/* Broken: Ctrl-C would only skip a line of a script. */
+static void an_interrupt_ends_a_script(void **state)
+{
+    struct nodes *t = nodes_start(1);
+
+    (void)state;
+    e = t->f.endpoints;
+    /* As a terminal does it: to all of the process group. */
+    EXPECT_SCRIPT(128 + SIGINT, "",
+                  "printf '%s\\n' \"lock l sh -c 'kill -INT 0'\" 'set k v' | "
+                  "setsid env --default-signal=INT \"$0\" -e $1 shell");
+    EXPECT(1, "", "mget", "k", "l");
+    nodes_stop(t);
+}
+
+/* Broken: the rest of a script would change the keys of another keyspace. */
+static void a_script_ends_at_a_use_that_is_refused(void **state)
+{
+    static const char *const names[] = {
+        "\"\"", "two words", "'open", "\"a\\x00\"",
+        ("0123456789012345678901234567890123456789"
+         "0123456789012345678901234567890123456789")};
+    struct nodes *t = nodes_start(1);
+    char script[200];
+    struct run *r;
+
+    (void)state;
+    e = t->f.endpoints;
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+        snprintf(script, sizeof script, " use %s\nset k v\n", names[i]);
+        r = shell(script, false);
+        assert_string_equal(r->out, "");
+        assert_int_equal(r->code, 2);
+        assert_one_line(r->err);
+        free(r);
+    }
+    r = shell("use a\nuse\nset k v\n", false);
+    assert_string_equal(r->out, "ok\n");
+    free(r);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +274,8 @@ int main(void)
         cmocka_unit_test(letters_beyond_ascii_are_kept),
         cmocka_unit_test(an_interrupt_at_the_prompt_drops_the_line_only),
         cmocka_unit_test(no_command_and_no_terminal_is_a_mistake),
+        cmocka_unit_test(an_interrupt_ends_a_script),
+        cmocka_unit_test(a_script_ends_at_a_use_that_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
