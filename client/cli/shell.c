@@ -59,8 +59,10 @@ static void run_child(struct shell *sh)
     argv[n++] = arg(sh->cli->endpoints);
     argv[n++] = arg("-o");
     argv[n++] = arg(outputs[sh->cli->output]);
-    argv[n++] = arg("--timeout");
-    argv[n++] = timeout;
+    if (sh->cli->timeout_given) { /* else each command has its own */
+        argv[n++] = arg("--timeout");
+        argv[n++] = timeout;
+    }
     if (sh->keyspace[0]) {
         argv[n++] = arg("-k");
         argv[n++] = sh->keyspace;

@@ -263,6 +263,41 @@ static void a_script_ends_at_a_use_that_is_refused(void **state)
     nodes_stop(t);
 }
 
+/* The time that the write of a `load` in the shell says it has, in ms. */
+static uint64_t patience_of_load(const char *options)
+{
+    struct nodes *t = nodes_prepare(1);
+    const struct fake_node *n = &t->f.nodes[0];
+    char script[1024];
+    uint64_t ms;
+    FILE *f;
+
+    t->f.nodes[0].mode = FAKE_HOLD;
+    snprintf(script, sizeof script,
+             "exec 3<<E\nkey,value\nk,v\nE\n"
+             "echo load /dev/fd/3 | '%s' -e %.40s %s shell 2>/dev/null",
+             COATCHECK, t->f.endpoints, options);
+    f = popen(script, "r"); /* NOLINT(cert-env33-c) */
+    assert_non_null(f);
+    while (!n->n_held)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    ms = n->held[0].header.remaining.ms;
+    t->f.nodes[0].mode = FAKE_SERVE;
+    fake_release(&t->f.nodes[0], false);
+    fake_thread_start(&t->f);
+    assert_int_equal(pclose(f), 0);
+    nodes_stop(t);
+    return ms;
+}
+
+/* Broken: in the shell load and recover would give up after 5 s. */
+static void a_command_keeps_its_own_timeout(void **state)
+{
+    (void)state;
+    assert_in_range(patience_of_load(""), 20001, 60000);
+    assert_in_range(patience_of_load("--timeout 20000"), 5001, 20000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -276,6 +311,7 @@ int main(void)
         cmocka_unit_test(no_command_and_no_terminal_is_a_mistake),
         cmocka_unit_test(an_interrupt_ends_a_script),
         cmocka_unit_test(a_script_ends_at_a_use_that_is_refused),
+        cmocka_unit_test(a_command_keeps_its_own_timeout),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
