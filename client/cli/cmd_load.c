@@ -276,6 +276,15 @@ static void row_failed(struct load *l, const struct slot *s,
     snprintf(l->detail, sizeof l->detail, "%s", detail);
 }
 
+/* A request has ended. Timers end them too, and libuv runs those before it
+ * polls: with nothing left to wake it, that poll would never return. */
+static void answered(struct load *l, enum coat_status status)
+{
+    if (status != COAT_CONNECTION)
+        l->client->settings.fail_fast = false;
+    uv_stop(&l->loop);
+}
+
 static void on_written(const struct coat_reply *r, void *user)
 {
     const struct coat_write never = {.flags = COAT_PERSIST};
@@ -283,8 +292,7 @@ static void on_written(const struct coat_reply *r, void *user)
     enum coat_status rv = r->status;
     struct buf key = s->stays;
 
-    if (r->status != COAT_CONNECTION)
-        s->load->client->settings.fail_fast = false;
+    answered(s->load, r->status);
     s->stays = (struct buf){0};
     if (!rv && key.size)
         rv = coat_expire(s->load->client, COAT_BYTES(key.data, key.size),
@@ -321,8 +329,7 @@ static void on_run(const struct coat_reply *r, void *user)
     struct coat_answer *a = r->status ? NULL : coat_answer_of(r->value);
     struct slot *s = user;
 
-    if (r->status != COAT_CONNECTION)
-        s->load->client->settings.fail_fast = false;
+    answered(s->load, r->status);
     if (r->status)
         row_failed(s->load, s, r->status, r->detail);
     else if (a && a->kind == COAT_ANSWER_ERROR)
@@ -401,6 +408,7 @@ static int row_write(struct load *l, bool collection)
 }
 
 struct made {
+    struct load *load;
     enum coat_status status;
     bool done;
     char detail[COAT_ERROR_MAX];
@@ -410,6 +418,7 @@ static void on_made(const struct coat_reply *r, void *user)
 {
     struct made *m = user;
 
+    answered(m->load, r->status);
     m->status = r->status;
     m->done = true;
     snprintf(m->detail, sizeof m->detail, "%s", r->detail);
@@ -418,7 +427,7 @@ static void on_made(const struct coat_reply *r, void *user)
 static enum coat_status space_do(struct load *l, bool alter, const char *name,
                                  const struct coat_keyspace *k, struct made *m)
 {
-    *m = (struct made){0};
+    *m = (struct made){.load = l};
     m->status =
         alter ? coat_keyspace_alter(l->client, name, k, NULL, on_made, m)
               : coat_keyspace_create(l->client, name, k, NULL, on_made, m);

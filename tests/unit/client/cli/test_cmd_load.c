@@ -170,6 +170,29 @@ static void what_cannot_be_loaded_is_named(void **state)
     EXPECT(2, "", "load", "x", "--window", "0");
 }
 
+/* Broken: a refused write whose time ran out while load waited for its input
+ * would end before the loop polls, and the poll never. The rows that are over
+ * let the loop turn, and ask nothing. */
+static void a_write_that_runs_out_of_time_ends_the_load(void **state)
+{
+    struct nodes *t = nodes_prepare(1);
+    struct run *r;
+
+    (void)state;
+    t->f.nodes[0].mode = FAKE_REFUSE;
+    t->f.nodes[0].refusal = STATUS_BUSY;
+    t->f.nodes[0].refusals = UINT32_MAX;
+    fake_thread_start(&t->f);
+    r = run_script(t->f.endpoints,
+                   "(echo key,value,deadline_ms; echo a,1,; "
+                   "yes b,2,1700000000000 | head -n 60000; sleep 1.2) | timeout"
+                   " 30 \"$0\" -e $1 --timeout 1000 load --window 65536 -");
+    assert_in_range(r->code, 3, 5);
+    assert_has(r->err, "load: line 2");
+    free(r);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -178,6 +201,7 @@ int main(void)
         cmocka_unit_test(tables_are_loaded_by_the_names_of_their_fields),
         cmocka_unit_test(a_deadline_that_is_over_removes_nothing),
         cmocka_unit_test(what_cannot_be_loaded_is_named),
+        cmocka_unit_test(a_write_that_runs_out_of_time_ends_the_load),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
