@@ -97,8 +97,9 @@ static json_t *elements_of(unsigned type, const struct coat_answer *items,
     return fits ? all : NULL;
 }
 
+/* `more`: it is not the collection's last. */
 static void row_write(struct reading *r, const struct coat_answer *items,
-                      FILE *out)
+                      bool more, FILE *out)
 {
     json_t *elements = elements_of(r->type, items, false);
     const char *name = elements ? "elements" : "elements_base64";
@@ -107,7 +108,7 @@ static void row_write(struct reading *r, const struct coat_answer *items,
     if (!elements)
         elements = elements_of(r->type, items, true);
     if (!json_array_size(elements) &&
-        (r->more || (!r->from && r->type != STREAM))) {
+        (more || (!r->from && r->type != STREAM))) {
         json_decref(elements);
         return;
     }
@@ -118,13 +119,45 @@ static void row_write(struct reading *r, const struct coat_answer *items,
     json_object_set_new(j, "type", json_string(types[r->type].name));
     if (r->from)
         json_object_set_new(j, "from", json_integer((json_int_t)r->from));
-    if (r->more)
+    if (more)
         json_object_set_new(j, "more", json_true());
     if (r->d->deadline)
         json_object_set_new(j, "deadline_ms", json_u64(r->d->deadline));
     r->from += json_array_size(elements);
     json_object_set_new(j, name, elements);
     json_print_line(j, out);
+}
+
+/* Of all texts in it; each counts one more, for it may be empty. */
+static size_t bytes_of(const struct coat_answer *a)
+{
+    size_t bytes = a->bytes.size + 1;
+
+    for (size_t i = 0; i < a->n; i++)
+        bytes += bytes_of(&a->items[i]);
+    return bytes;
+}
+
+/* One answer may be many times as long as a row. */
+static void rows_write(struct reading *r, const struct coat_answer *items,
+                       FILE *out)
+{
+    unsigned each = MAX_OF(types[r->type].texts, 1u);
+    struct coat_answer row = {.items = items->items};
+    size_t bytes = 0;
+
+    for (size_t i = 0; i + each <= items->n; i += each) {
+        const struct coat_answer one = {.n = each, .items = &items->items[i]};
+        size_t size = bytes_of(&one);
+        if (row.n && bytes + size > COLLECTION_ROW_BYTES) {
+            row_write(r, &row, true, out);
+            row = (struct coat_answer){.items = one.items};
+            bytes = 0;
+        }
+        row.n += each;
+        bytes += size;
+    }
+    row_write(r, &row, r->more, out);
 }
 
 static enum coat_status ask(struct reading *r, struct coat_answer **answer)
@@ -173,7 +206,7 @@ static const struct coat_answer *look_at(struct reading *r,
     return r->type == STREAM ? a : &a->items[1];
 }
 
-/* One row; `out` NULL: only if it is the whole, to `whole`. */
+/* One answer; `out` NULL: only if it is the whole, to `whole`. */
 static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
 {
     const struct coat_answer *items;
@@ -186,7 +219,7 @@ static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
         return rv;
     items = look_at(r, answer);
     if (items && (out || !r->more))
-        row_write(r, items, out ? out : whole);
+        rows_write(r, items, out ? out : whole);
     coat_answer_free(answer);
     return items ? COAT_OK : COAT_BAD_MESSAGE;
 }

@@ -18,7 +18,11 @@
 #include "client/cli/columns.h"
 #include "client/coatcheck.h"
 
-enum { COLLECTION_ROW_ELEMENTS = 1000 }; /* about */
+enum {
+    COLLECTION_ROW_ELEMENTS = 1000, /* about */
+    COLLECTION_ROW_BYTES = 1 << 20, /* of its texts, or it has one element: load
+                                       takes no line of any length */
+};
 
 /* Run a command. `answer` as of coat_run_wait(); NULL: nobody waits for it. */
 typedef enum coat_status collection_run(void *arg,

@@ -169,6 +169,44 @@ static void wrong_rows_are_refused(void **state)
         assert_non_null(load(*state, rows[i]));
 }
 
+/* Broken: 1,000 large elements would be one line, longer than load reads. */
+static void rows_are_cut_by_their_bytes(void **state)
+{
+    enum { ELEMENT = 400000, ELEMENTS = 7 };
+    static const char *const kinds[][4] = {
+        {"list", "RPUSH", NULL, "llen k"},
+        {"hash", "HSET", NULL, "hlen k"},
+        {"stream", "XADD", "f", "xlen k"}};
+    char *large = xcalloc(1, ELEMENT), *text, *again;
+    struct caller *c = *state;
+
+    for (unsigned k = 0; k < ARRAY_LEN(kinds); k++) {
+        for (unsigned i = 1; i <= ELEMENTS; i++) {
+            const char name = (char)('0' + i);
+            struct coat_bytes w[5] = {COAT_STR(kinds[k][1]), COAT_STR("k")};
+            size_t n = 2;
+            if (k)
+                w[n++] = COAT_BYTES(&name, 1);
+            if (kinds[k][2])
+                w[n++] = COAT_STR(kinds[k][2]);
+            memset(large, i == 4 ? 0xff : name, ELEMENT);
+            w[n++] = COAT_BYTES(large, ELEMENT);
+            assert_int_equal(run(c, w, n, NULL), COAT_OK);
+        }
+        text = dump(c, kinds[k][0], COAT_OK);
+        for (const char *at = text; *at; at = strchr(at, '\n') + 1)
+            assert_in_range(strcspn(at, "\n"), 1, 3 * ELEMENT);
+        assert_null(load(c, text));
+        assert_says(c, kinds[k][3], "7");
+        again = dump(c, kinds[k][0], COAT_OK);
+        assert_true(!strcmp(again, text));
+        free(again);
+        free(text);
+        caller_says(c, "del k");
+    }
+    free(large);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -176,6 +214,7 @@ int main(void)
         CALLER_TEST(large_ones_come_back_whole),
         CALLER_TEST(a_long_list_that_changes_is_refused),
         CALLER_TEST(wrong_rows_are_refused),
+        CALLER_TEST(rows_are_cut_by_their_bytes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
