@@ -11,7 +11,7 @@
 
 enum {
     LIST_TRIES = 5,
-    COMMAND_BYTES = 200 << 10, /* about, of one that adds */
+    COMMAND_BYTES = 200 << 10, /* of one that adds several elements */
     COMMAND_WORDS = 1000,
     PLACE_BYTES = 48,          /* of a cursor, a stream's id, a number */
 };
@@ -409,6 +409,17 @@ const char *collection_row_read(struct collection_load *l,
 
 /* ---- load: commands ---- */
 
+/* The bytes of the element that begins here. */
+static size_t element_bytes(struct reader in)
+{
+    size_t bytes = 0;
+
+    for (uint32_t size; (size = reader_u32(&in)) != ELEMENT_ENDS; bytes += size)
+        (void)reader_bytes(&in, size);
+    return bytes;
+}
+
+/* An element may be as large as a command: it joins others only if it fits. */
 static enum coat_status add_elements(const struct collection_load *l,
                                      collection_run *run, void *arg)
 {
@@ -428,7 +439,8 @@ static enum coat_status add_elements(const struct collection_load *l,
             buf_append(&words, &one, sizeof one);
             bytes += size;
         } else if (l->type == STREAM || !reader_left(&in) ||
-                   bytes >= COMMAND_BYTES || n >= COMMAND_WORDS) {
+                   bytes + element_bytes(in) > COMMAND_BYTES ||
+                   n >= COMMAND_WORDS) {
             rv = run(arg, (const void *)words.data, n, NULL);
             words.size = sizeof head;
             bytes = 0;

@@ -207,6 +207,40 @@ static void rows_are_cut_by_their_bytes(void **state)
     free(large);
 }
 
+/* Refuses what the library does; counts the elements in *arg. */
+static enum coat_status measure(void *arg, const struct coat_bytes *words,
+                                size_t n, struct coat_answer **answer UNUSED)
+{
+    size_t bytes = 0, *elements = arg;
+
+    for (size_t i = 2; i < n; i++)
+        bytes += words[i].size;
+    *elements += n - 2;
+    return bytes > VALUE_BYTES_MAX ? COAT_VALUE_TOO_LARGE : COAT_OK;
+}
+
+/* Broken: a list that could be written could not be loaded. */
+static void the_largest_element_has_a_command_of_its_own(void **state)
+{
+    struct collection_load l = {0};
+    const struct record r = {0};
+    struct fields f = {0};
+    size_t elements = 0;
+    char *row;
+
+    (void)state;
+    assert_true(asprintf(&row, "{\"type\":\"list\",\"elements\":"
+                               "[\"%*s\",\"%*s\",\"\"]}",
+                         2000, "", VALUE_BYTES_MAX - 1000, "") > 0);
+    assert_null(fields_of_object(&f, slice_str(row)));
+    assert_null(collection_row_read(&l, &f, slice_str("k")));
+    assert_int_equal(collection_row_run(&l, &r, measure, &elements), COAT_OK);
+    assert_int_equal(elements, 3);
+    collection_load_release(&l);
+    fields_release(&f);
+    free(row);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +249,7 @@ int main(void)
         CALLER_TEST(a_long_list_that_changes_is_refused),
         CALLER_TEST(wrong_rows_are_refused),
         CALLER_TEST(rows_are_cut_by_their_bytes),
+        cmocka_unit_test(the_largest_element_has_a_command_of_its_own),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
