@@ -16,6 +16,7 @@
 
 #include "client/cli/beside.h"
 #include "client/cli/cli.h"
+#include "client/cli/cmd_load_place.h"
 #include "client/cli/collection_rows.h"
 #include "client/cli/columns.h"
 #include "client/cli/parse.h"
@@ -137,16 +138,16 @@ struct load {
                                do not */
     bool open;              /* the file */
     bool spaces;            /* it begins with a row that makes a keyspace */
-    uint64_t size;          /* of the file; 0: unknown */
     uint64_t count;         /* rows read so far */
     uint64_t first_open;    /* rows before it are written */
-    uint64_t whole;         /* ... and before this one whole collections */
+    struct load_place whole; /* ... whole collections before this one */
     struct collection_load collection;
     bool passed;            /* ... whose deadline was over */
     uint64_t further;       /* rows that are not their collection's first */
     struct slot {
         struct load *load;
         uint64_t row, line; /* its number from 0, and where it begins */
+        uint32_t sum;       /* of the rows up to it */
         bool done;
         struct buf stays;   /* this key of it never expires; else empty */
         bool more;          /* its collection goes on in the next row */
@@ -187,12 +188,8 @@ static void keyspace_enter(struct load *l, const char *name)
 
 static void state_save(struct load *l)
 {
-    if (!l->size)
-        return;
-    /* The second number was once a place in the file. */
-    beside_write(l->args->path, "loaded",
-                 "%" PRIu64 " %" PRIu64 " %" PRIu64 "\n", l->whole,
-                 l->rows.in.offset, l->size);
+    if (l->whole.size)
+        load_place_write(l->args->path, &l->whole, l->rows.in.offset);
     l->saved = l->first_open;
 }
 
@@ -231,27 +228,50 @@ static bool row_pass(struct load *l)
     return !space_enter(l, &k, name);
 }
 
+static int misfit(const struct load *l, const char *why)
+{
+    return cli_error(l->cli, EXIT_USAGE,
+                     "load: %s.loaded does not fit %s: %s; delete it to begin "
+                     "anew", l->args->path, l->args->path, why);
+}
+
 static int state_load(struct load *l)
 {
-    FILE *f = beside_open(l->args->path, "loaded");
-    uint64_t rows, offset, size;
-    int n;
+    struct load_place was;
+    const char *why;
 
-    if (!f && errno == ENOENT)
-        return EXIT_DONE; /* nothing yet: from the beginning */
-    n = f ? fscanf(f, "%" SCNu64 " %" SCNu64 " %" SCNu64, &rows, &offset,
-                   &size)
-          : 0;
-    if (f)
-        fclose(f);
-    while (n == 3 && size <= l->size && l->count < rows && row_pass(l))
+    if (!load_place_read(l->args->path, &was))
+        return misfit(l, "it cannot be read");
+    while (l->count < was.rows && row_pass(l))
         l->count++;
-    if (n != 3 || l->count < rows)
-        return cli_error(l->cli, EXIT_USAGE,
-                         "load: %s.loaded does not fit %s: delete it to begin "
-                         "anew", l->args->path, l->args->path);
-    l->first_open = l->whole = l->saved = rows;
-    return EXIT_DONE;
+    l->first_open = l->whole.rows = l->saved = l->count;
+    l->whole.sum = l->rows.sum;
+    if (was.rows)
+        memcpy(l->whole.cluster, was.cluster, sizeof was.cluster);
+    why = load_place_misfit(&was, &l->whole);
+    return why ? misfit(l, why) : EXIT_DONE;
+}
+
+/* Is this the cluster that has the rows which were passed over? Its map tells,
+ * and the client's timer runs until that is there. */
+static int state_check_cluster(struct load *l)
+{
+    struct coat_client *c = l->client;
+    instant end = instant_add(engine_now(c), c->settings.timeout);
+
+    while (!c->routes.map) {
+        if (map_fetch_is_denied(c, 0))
+            return cli_fail(l->cli, "load", (enum coat_status)c->denial.status,
+                            c->denial.text);
+        if (reach_is_hopeless(c, 0))
+            return cli_fail(l->cli, "load", COAT_CONNECTION, c->trouble);
+        if (instant_reached(engine_now(c), end))
+            return cli_fail(l->cli, "load", COAT_TIMEOUT, c->trouble);
+        uv_run(&l->loop, UV_RUN_ONCE);
+    }
+    return load_place_claim(&l->whole, c->routes.map->cluster)
+               ? EXIT_DONE
+               : misfit(l, "its rows went to another cluster");
 }
 
 /* ---- rows ---- */
@@ -260,9 +280,13 @@ static void row_done(struct load *l, struct slot *s)
 {
     s->done = true;
     while (l->first_open < l->count &&
-           l->ring[l->first_open % l->args->window].done)
-        if (!l->ring[l->first_open++ % l->args->window].more)
-            l->whole = l->first_open;
+           (s = &l->ring[l->first_open % l->args->window])->done) {
+        l->first_open++;
+        if (s->more)
+            continue;
+        l->whole.rows = l->first_open;
+        l->whole.sum = s->sum;
+    }
 }
 
 static void row_failed(struct load *l, const struct slot *s,
@@ -282,6 +306,8 @@ static void answered(struct load *l, enum coat_status status)
 {
     if (status != COAT_CONNECTION)
         l->client->settings.fail_fast = false;
+    if (!status && !l->whole.cluster[0] && l->client->routes.map)
+        (void)load_place_claim(&l->whole, l->client->routes.map->cluster);
     uv_stop(&l->loop);
 }
 
@@ -376,7 +402,7 @@ static int row_write(struct load *l, bool collection)
     enum coat_status rv;
 
     *s = (struct slot){.load = l, .row = l->count, .line = l->rows.line,
-                       .more = l->collection.more};
+                       .sum = l->rows.sum, .more = l->collection.more};
     l->further += !first;
     if (first)
         l->passed = r->deadline && !l->args->past && r->deadline <= wall_ms();
@@ -474,7 +500,8 @@ static int space_write(struct load *l)
     if (!m.status) {
         l->ring[l->count % l->args->window] =
             (struct slot){.load = l, .row = l->count, .done = true};
-        l->first_open = l->whole = ++l->count;
+        l->first_open = l->whole.rows = ++l->count;
+        l->whole.sum = l->rows.sum;
         l->made++;
         return EXIT_DONE;
     }
@@ -544,7 +571,8 @@ static int rows_write(struct load *l)
         code = row_take(l);
         if (l->count % 256 == 0) /* replies come while rows are read */
             uv_run(&l->loop, UV_RUN_NOWAIT);
-        progress_at(&l->progress, l->first_open, l->rows.in.offset, l->size);
+        progress_at(&l->progress, l->first_open, l->rows.in.offset,
+                    l->whole.size);
         if (l->first_open - l->saved >= SAVE_EVERY)
             state_save(l);
     }
@@ -561,6 +589,7 @@ static int rows_write(struct load *l)
 
 static int file_open(struct load *l)
 {
+    const struct load_args *a = l->args;
     bool is_input = !strcmp(l->args->path, "-");
     int fd = is_input ? dup(STDIN_FILENO)
                       : open(l->args->path, O_RDONLY | O_CLOEXEC);
@@ -573,7 +602,12 @@ static int file_open(struct load *l)
     l->open = true;
     if (is_input)
         return EXIT_DONE;
-    l->size = (uint64_t)st.st_size;
+    l->whole.size = (uint64_t)st.st_size;
+    snprintf(l->whole.keyspace, sizeof l->whole.keyspace, "%s",
+             l->cli->keyspace ? l->cli->keyspace : "");
+    /* Other fields of the same rows are other keys. */
+    rows_sum(&l->rows, slice_str(a->key ? a->key : "key"));
+    rows_sum(&l->rows, slice_str(a->value ? a->value : a->key ? "" : "value"));
     if (l->args->resume)
         return state_load(l);
     state_drop(l); /* of another load: --resume shall not go on there */
@@ -596,7 +630,7 @@ static int client_open(struct load *l)
         return cli_error(l->cli, EXIT_USAGE, "load: %s", error);
     if (!l->columns.one_keyspace) /* where it goes on */
         map_fetch_keyspace(l->client, l->keyspace);
-    return EXIT_DONE;
+    return l->whole.cluster[0] ? state_check_cluster(l) : EXIT_DONE;
 }
 
 static void load_close(struct load *l)

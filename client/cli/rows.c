@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <zlib.h>
 
 #include "client/cli/json_parts.h"
 
@@ -33,6 +34,16 @@ bool rows_failed(const struct rows *r, char *text, size_t size)
     else if (r->in.why[0])
         snprintf(text, size, "%s", r->in.why);
     return r->why || r->in.why[0];
+}
+
+void rows_sum(struct rows *r, struct slice text)
+{
+    uint8_t size[4];
+
+    put_u32(size, (uint32_t)text.size);
+    r->sum = (uint32_t)crc32_z(r->sum, size, sizeof size);
+    if (text.size) /* zlib takes NULL for a new beginning */
+        r->sum = (uint32_t)crc32_z(r->sum, text.data, text.size);
 }
 
 static bool fail(struct rows *r, const char *why)
@@ -181,8 +192,11 @@ static bool next_csv(struct rows *r, struct csv_row *row)
         text_in_take(&r->in, n);
         /* Blanks alone may be a table's only field. */
         if (r->header->n > 1 ? !csv_is_blank(row) : row->field[0].size)
-            return true;
+            break;
     }
+    for (unsigned i = 0; i < row->n; i++)
+        rows_sum(r, csv_field(row, i));
+    return true;
 }
 
 static bool is_empty(struct slice line)
@@ -289,6 +303,7 @@ static bool next(struct rows *r, struct slice *object)
         if (!next_of_array(r, object))
             return false;
     }
+    rows_sum(r, *object);
     text_in_take(&r->in, object->size);
     return true;
 }

@@ -25,6 +25,8 @@ struct rows {
     const char *why;         /* what is wrong with it; or in.why is set */
     char at[40];             /* the text where that shows; maybe "" */
     struct fields fields;    /* of the last row */
+    uint32_t sum;            /* CRC-32 of all rows so far, a table's header too,
+                                but not of what is between them */
 };
 
 /* Takes `fd`; see text_in_open(). */
@@ -36,6 +38,9 @@ void rows_close(struct rows *r);
 bool rows_next(struct rows *r);
 /* The same, without reading its fields. */
 bool rows_skip(struct rows *r);
+
+/* Have r->sum depend on this text, too. */
+void rows_sum(struct rows *r, struct slice text);
 
 /* What ended it but the file's end: an English text into `text`. */
 bool rows_failed(const struct rows *r, char *text, size_t size);

@@ -193,6 +193,76 @@ static void a_write_that_runs_out_of_time_ends_the_load(void **state)
     nodes_stop(t);
 }
 
+static void assert_misfit(struct run *r, const char *why)
+{
+    assert_int_equal(r->code, 2);
+    assert_has(r->err, "does not fit");
+    assert_has(r->err, why);
+    free(r);
+}
+
+/* Broken: rows would be left out that were never written there, and load say
+ * that all is well. */
+static void a_load_goes_on_only_with_the_same_rows_and_place(void **state)
+{
+    static const char *const files[][3] = {
+        {"{\"key\":\"a\",\"value\":1}\nnonsense, and much more of it\n",
+         "{\"key\":\"x\",\"value\":1}\n{\"key\":\"b\",\"value\":222222222222}",
+         "{\"key\":\"a\",\"value\":1}\r\n{\"key\":\"b\",\"value\":2}\r\n"},
+        {"key,value\na,1\nb,2,too much\n", "value,key\na,1\nb,222222222222\n",
+         "key,value\r\na,1\r\nb,2\r\n"}};
+    struct nodes *t = nodes_start(1), *other = nodes_prepare(1);
+
+    (void)state;
+    e = t->f.endpoints;
+    other->f.map->cluster[0] ^= 1;
+    fake_thread_start(&other->f);
+    for (unsigned i = 0; i < ARRAY_LEN(files); i++) {
+        file_write(files[i][0]);
+        EXPECT(2, "", "load", path);
+        file_write(files[i][1]);
+        assert_misfit(RUN("-e", e, "load", path, "--resume"), "other rows");
+        file_write(files[i][2]); /* corrected, and shorter than it was */
+        assert_misfit(RUN("-e", e, "load", path, "--resume", "--key=value"),
+                      "other rows");
+        assert_misfit(RUN("-e", e, "-k", "carts", "load", path, "--resume"),
+                      "keyspace");
+        assert_misfit(RUN("-e", other->f.endpoints, "load", path, "--resume"),
+                      "cluster");
+        RUN_CODE(3, "-e", "127.0.0.1:1", "load", path, "--resume");
+        EXPECT(0, "ok\n", "set", "a", "stays");
+        EXPECT(0, "", "load", path, "--resume");
+        EXPECT(0, "a\tstays\nb\t2\n", "mget", "a", "b");
+        RUN_CODE(0, "-e", e, "del", "b");
+    }
+    unlink(path);
+    nodes_stop(other);
+    nodes_stop(t);
+}
+
+/* Broken: a load could not go on after an upgrade, or a second time, or after
+ * one that went to the wrong address. */
+static void what_an_earlier_release_remembered_holds(void **state)
+{
+    struct nodes *t = nodes_start(1);
+    FILE *f = fopen(loaded, "w");
+
+    (void)state;
+    e = t->f.endpoints;
+    fputs("1 20 20\n", f);
+    fclose(f);
+    file_write("key,value\na,1\nb,2\nc,3,4\n");
+    EXPECT(2, "", "load", path, "--resume");
+    file_write("key,value\na,1\nb,2\nc,333\n");
+    EXPECT(0, "", "load", path, "--resume");
+    EXPECT(1, "b\t2\nc\t333\n", "mget", "a", "b", "c");
+    RUN_CODE(3, "-e", "127.0.0.1:1", "-k", "wrong", "load", path);
+    EXPECT(0, "", "load", path, "--resume");
+    EXPECT(0, "1", "get", "a");
+    unlink(path);
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +272,8 @@ int main(void)
         cmocka_unit_test(a_deadline_that_is_over_removes_nothing),
         cmocka_unit_test(what_cannot_be_loaded_is_named),
         cmocka_unit_test(a_write_that_runs_out_of_time_ends_the_load),
+        cmocka_unit_test(a_load_goes_on_only_with_the_same_rows_and_place),
+        cmocka_unit_test(what_an_earlier_release_remembered_holds),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
