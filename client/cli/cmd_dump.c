@@ -19,6 +19,7 @@
 #include "client/cli/progress.h"
 #include "client/cli/range_options.h"
 #include "client/cli/space_rows.h"
+#include "client/engine.h"
 #include "client/session.h"
 
 enum { KEY_RESUME = 300, KEY_ALL, SAVE_EVERY = 50000 };
@@ -277,11 +278,24 @@ static int collection_write(struct dump *d, const char *keyspace,
     return rv ? keys_fail(&d->runs, "dump", c.key, rv) : EXIT_DONE;
 }
 
+/* May keys that are loaded into the keyspace under way get a default ttl? */
+static bool fades(const struct dump *d)
+{
+    const struct cluster_map *map = session_client(d->keys.session)->routes.map;
+    const char *name = d->keyspace ? d->keyspace : d->cli->keyspace;
+    const struct map_keyspace *k =
+        map ? map_keyspace_named(map, slice_str(name ? name : "default"))
+            : NULL;
+
+    return !k || k->default_ttl_ms;
+}
+
 /* `rv` and `e`: what the scan gave first. */
 static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
                                       enum coat_status rv, struct coat_entry e)
 {
     bool named = d->keyspace && strcmp(d->keyspace, "default") != 0;
+    bool persist = fades(d);
 
     for (; !rv && !ferror(d->out); rv = coat_scan_next(scan, &e)) {
         const char *type = coat_scan_type(scan);
@@ -290,7 +304,8 @@ static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
         else
             jsonl_write(d->out, named ? d->keyspace : NULL,
                         slice_of(e.key.data, e.key.size),
-                        slice_of(e.value.data, e.value.size), e.deadline);
+                        slice_of(e.value.data, e.value.size), e.deadline,
+                        persist);
         if (d->code)
             return COAT_OK; /* the cursor is behind what is not written */
         d->count++;

@@ -419,7 +419,7 @@ static int row_write(struct load *l, bool collection)
         collection_write(l, s);
         return EXIT_DONE;
     }
-    if (l->fades && !r->deadline && !r->ttl)
+    if (r->persist || (l->fades && !r->deadline && !r->ttl))
         buf_append(&s->stays, r->key.data, r->key.size);
     while ((rv = coat_set_with(l->client, COAT_BYTES(r->key.data, r->key.size),
                                COAT_BYTES(r->value.data, r->value.size),

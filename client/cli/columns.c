@@ -180,6 +180,16 @@ static bool keyspace_read(struct columns *c, const struct fields *f,
     return true;
 }
 
+/* Only there, too; with another value it is somebody else's field. */
+static int persist_field(const struct columns *c, const struct fields *f)
+{
+    int i = c->key || c->value ? -1 : fields_find(f, "persist");
+
+    return i >= 0 && slice_equal(field_value(f, (unsigned)i), slice_str("true"))
+               ? i
+               : -1;
+}
+
 static bool is_taken(const struct columns *c, const struct fields *f,
                      unsigned i)
 {
@@ -189,6 +199,7 @@ static bool is_taken(const struct columns *c, const struct fields *f,
         if (slice_equal(field_name(f, i), slice_str(ours[k])))
             return true;
     return fields_find(f, key) == (int)i || keyspace_field(c, f) == (int)i ||
+           persist_field(c, f) == (int)i ||
            fields_find(f, c->value ? c->value : "value") == (int)i ||
            (!c->key && fields_find(f, "key_base64") == (int)i) ||
            (!c->value && fields_find(f, "value_base64") == (int)i);
@@ -212,6 +223,10 @@ static bool times_read(struct columns *c, const struct fields *f,
     if (!time_read(c, f, "deadline_ms", &out->deadline) ||
         !time_read(c, f, "ttl_ms", &out->ttl))
         return false;
+    out->persist = persist_field(c, f) >= 0;
+    if (out->persist && (out->deadline || out->ttl))
+        return fail(c, "\"%s\" says that it never expires, and a time that it "
+                       "does", "persist");
     return !out->deadline || !out->ttl ||
            fail(c, "deadline_ms or ttl_ms, not both%s", "");
 }
@@ -220,6 +235,7 @@ bool columns_read(struct columns *c, const struct fields *f,
                   struct record *out)
 {
     out->deadline = out->ttl = 0;
+    out->persist = false;
     if (!keyspace_read(c, f, out))
         return false;
     if (!bytes_read(c, f, c->key ? c->key : "key",

@@ -1,9 +1,9 @@
 /* columns.h - which fields of a row are the key, its value and its deadline.
  *
  * Without wishes those of dump: key or key_base64, value or value_base64,
- * deadline_ms or ttl_ms, or neither, and maybe the keyspace. Who names the
- * key's field (`--key id`) gets the whole row as a JSON object, or the field of
- * `--value`.
+ * deadline_ms, ttl_ms, "persist":true or none of them, and maybe the keyspace.
+ * Who names the key's field (`--key id`) gets the whole row as a JSON object,
+ * or the field of `--value`.
  *
  * Nothing is ignored in silence: a field that looks like a time and is none of
  * ours is refused, as a key that never expires, or at once, is found out late;
@@ -29,6 +29,7 @@ struct columns {
 struct record {
     struct buf key, value;
     uint64_t deadline, ttl; /* 0: none */
+    bool persist;           /* none, whatever its keyspace's default ttl */
     char keyspace[KEYSPACE_NAME_MAX + 1]; /* empty: "default", or none */
 };
 void record_release(struct record *r);

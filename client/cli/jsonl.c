@@ -6,7 +6,7 @@
 #include "client/cli/report.h"
 
 void jsonl_write(FILE *f, const char *keyspace, struct slice key,
-                 struct slice value, uint64_t deadline)
+                 struct slice value, uint64_t deadline, bool persist)
 {
     json_t *j = json_object();
 
@@ -16,5 +16,7 @@ void jsonl_write(FILE *f, const char *keyspace, struct slice key,
     json_set_bytes(j, "value", value);
     if (deadline)
         json_object_set_new(j, "deadline_ms", json_u64(deadline));
+    else if (persist)
+        json_object_set_new(j, "persist", json_true());
     json_print_line(j, f);
 }

@@ -14,8 +14,8 @@
 #include "proto/base/bytes.h"
 
 /* Write one, with its end of line. `keyspace` NULL: not said; `deadline` 0:
- * none. */
+ * none, which with `persist` is said, as "persist":true. */
 void jsonl_write(FILE *f, const char *keyspace, struct slice key,
-                 struct slice value, uint64_t deadline);
+                 struct slice value, uint64_t deadline, bool persist);
 
 #endif

@@ -95,6 +95,37 @@ def the_default_keyspace_is_no_exception():
 
 
 @test
+def a_dump_of_one_keyspace_keeps_what_never_expires():
+    """Breaks if a default ttl gets hold of permanent keys on their way through
+    a file, or no longer of rows that say nothing."""
+    with Cluster(1, 2) as c:
+        path = os.path.join(c.folder, "one")
+
+        def do(*words, **how):
+            done = c.cli(*words, **how)
+            expect(done.code == 0, f"{words}: {done.err}")
+            expect("no use" not in done.err, f"{words}: {done.err}")
+            return done.text
+
+        do("keyspace", "create", "carts", "--default-ttl", "30m")
+        do("keyspace", "create", "plain")
+        do("keyspace", "alter", "default", "--default-ttl", "30m")
+        wanted = {"stays": ("1", False), "goes": ("2", True)}
+        for k in ("carts", "default"):
+            where = ["-k", k] if k != "default" else []
+            do(*where, "mset", "stays", "1", "goes", "2")
+            do(*where, "persist", "stays")
+            do(*where, "dump", path)
+            do(*where, "load", path)
+            expect(keys_of(c, k) == wanted, f"{k}: {keys_of(c, k)}")
+        do("-k", "plain", "load", path)
+        expect(keys_of(c, "plain") == wanted, "also without a default ttl")
+        expect("persist" not in do("-k", "plain", "dump", "-"), "not said")
+        do("-k", "carts", "load", "-", stdin=b'{"key":"new","value":"3"}')
+        expect(keys_of(c, "carts")["new"] == ("3", True), "the default holds")
+
+
+@test
 def a_dump_that_is_killed_leaves_the_one_before():
     """Breaks if a good backup is lost to one that was interrupted, or if that
     cannot go on."""

@@ -69,6 +69,8 @@ static void a_time_that_is_not_ours_is_refused(void **state)
     EXPECT_REFUSED(&c, "{\"key\":\"k\",\"value\":1,\"ttl_ms\":-1}", "ttl_ms");
     EXPECT_REFUSED(&c, "{\"key\":\"k\",\"value\":1,\"ttl_ms\":1,"
                        "\"deadline_ms\":2}", "not both");
+    EXPECT_REFUSED(&c, "{\"key\":\"k\",\"value\":1,\"ttl_ms\":1,"
+                       "\"persist\":true}", "persist");
     columns_release(&c);
 }
 

@@ -33,7 +33,8 @@ static void any_key_and_value_reads_back(void **state)
                                  : (uint8_t)(' ' + (r >> 16) % 90);
         }
         jsonl_write(f, NULL, slice_of(bytes, split),
-                    slice_of(bytes + split, sizeof bytes - split), round);
+                    slice_of(bytes + split, sizeof bytes - split), round,
+                    true);
         fclose(f);
         assert_ptr_equal(memchr(text, '\n', size), text + size - 1);
         rows_of_text(&rows, text, size);
@@ -44,6 +45,7 @@ static void any_key_and_value_reads_back(void **state)
         assert_int_equal(got.value.size, sizeof bytes - split);
         assert_memory_equal(got.value.data, bytes + split, got.value.size);
         assert_int_equal(got.deadline, round);
+        assert_int_equal(got.persist, !round);
         rows_close(&rows);
         free(text);
     }
