@@ -120,7 +120,8 @@ static void state_save(struct dump *d, const struct coat_scan *scan)
 
     /* fflush() succeeds when there is nothing left to write, also after an
      * error: what it did not take is lost. */
-    if (d->out == d->cli->out || ferror(d->out) || fflush(d->out))
+    if (d->out == d->cli->out || ferror(d->out) || fflush(d->out) ||
+        part_file_is_given(d->args->path))
         return;
     cursor = coat_scan_cursor(scan);
     beside_write(d->args->path, "dumped", "part %lld %" PRIu64 " %s%s%s\n",
@@ -206,7 +207,8 @@ static int nothing(struct dump *d)
     struct stat st;
 
     if (d->cursor || !strcmp(d->args->path, "-") ||
-        stat(d->args->path, &st) || !st.st_size)
+        stat(d->args->path, &st) || !st.st_size ||
+        part_file_is_given(d->args->path))
         return EXIT_DONE;
     return cli_error(d->cli, EXIT_NOT_FOUND,
                      "dump: there are no keys; %s is left as it was",

@@ -1,13 +1,16 @@
 /* cmd_keys.c - the commands set, get and del. */
 #include <argp.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/cli/keys.h"
+#include "client/cli/part_file.h"
 #include "client/cli/range_options.h"
 #include "client/cli/write_options.h"
 
@@ -185,53 +188,67 @@ static void get_print(struct cli *cli, const char *key,
     json_print(j, cli->out);
 }
 
-static bool write_all(const char *path, struct slice value,
-                      const struct stat *like)
+static bool write_all(FILE *f, struct slice value)
 {
-    FILE *f = fopen(path, "wb");
-    bool ok;
+    return !value.size || fwrite(value.data, 1, value.size, f) == value.size;
+}
 
-    if (!f)
-        return false;
-    ok = !like || !fchmod(fileno(f), like->st_mode & 07777);
-    ok = ok && (!value.size ||
-                fwrite(value.data, 1, value.size, f) == value.size);
-    return !fclose(f) && ok;
+/* Make a file in the folder of `path`, with a name that nobody else has, which
+ * comes into `name`. Not by mkstemp(): umask and the folder's ACL shall have
+ * their say. -1: errno. */
+static int open_beside(const char *path, mode_t mode, struct buf *name)
+{
+    const char *slash = strrchr(path, '/');
+    uint64_t chance;
+    char own[32];
+
+    if (getrandom(&chance, sizeof chance, 0) != (ssize_t)sizeof chance)
+        return -1;
+    snprintf(own, sizeof own, ".coatcheck.%016" PRIx64, chance);
+    buf_append(name, path, slash ? (size_t)(slash + 1 - path) : 0);
+    buf_append(name, own, strlen(own) + 1);
+    return open((char *)name->data, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                mode);
 }
 
 static bool file_replace(const char *path, struct slice value,
                          const struct stat *like)
 {
     struct buf other = {0};
-    bool ok;
-    int error;
+    int fd = open_beside(path, like ? 0600 : 0666, &other), error;
+    FILE *f = fd < 0 ? NULL : fdopen(fd, "wb");
+    bool ok = f && (!like || !fchmod(fd, like->st_mode & 07777)) &&
+              write_all(f, value);
 
-    buf_append(&other, path, strlen(path));
-    buf_append(&other, ".new", sizeof ".new");
-    ok = write_all((char *)other.data, value, like);
-    if (ok)
-        ok = !rename((char *)other.data, path);
-    if (!ok) {
-        error = errno;
+    if (fd >= 0)
+        ok = !(f ? fclose(f) : close(fd)) && ok;
+    ok = ok && !rename((char *)other.data, path);
+    error = errno;
+    if (!ok && fd >= 0)
         (void)unlink((char *)other.data);
-        errno = error;
-    }
     buf_release(&other);
+    errno = error;
     return ok;
 }
 
 /* A file becomes the value as a whole or not at all, and keeps its mode. What
- * is no file (a pipe, /dev/stdout) is written to, never replaced. */
+ * is no file, or open already (a pipe, /dev/stdout), is written to, never
+ * replaced. */
 static bool value_write(const char *path, struct slice value)
 {
+    struct part_file there;
     struct stat st;
     char *target;
     bool ok;
 
     if (stat(path, &st))
         return file_replace(path, value, NULL);
-    if (!S_ISREG(st.st_mode))
-        return write_all(path, value, NULL);
+    if (!S_ISREG(st.st_mode) || part_file_is_given(path)) {
+        if (!part_file_new(&there, path))
+            return false;
+        ok = write_all(there.f, value);
+        return part_file_end(&there) && ok;
+    }
     target = realpath(path, NULL); /* links stay links */
     ok = target && file_replace(target, value, &st);
     free(target);

@@ -118,6 +118,49 @@ static bool make_linked(const char *path)
     return f && !fclose(f);
 }
 
+/* The descriptor of ours that `path` leads to, link by link; -1: none. */
+static int descriptor_named(const char *path)
+{
+    enum { LINKS_MAX = 40 }; /* as the kernel's */
+    char ours[PATH_MAX], at[PATH_MAX], copy[PATH_MAX], folder[PATH_MAX];
+    char target[PATH_MAX];
+    int size = snprintf(at, sizeof at, "%s", path);
+
+    if (!realpath("/proc/self/fd", ours))
+        return -1;
+    for (unsigned i = 0; i < LINKS_MAX && size < PATH_MAX; i++) {
+        ssize_t n = readlink(at, target, sizeof target - 1);
+        memcpy(copy, at, (size_t)size + 1);
+        if (n <= 0 || !realpath(dirname(copy), folder))
+            break;
+        if (!strcmp(folder, ours))
+            return (int)strtol(basename(at), NULL, 10);
+        target[n] = 0;
+        size = snprintf(at, sizeof at, "%s/%s", target[0] == '/' ? "" : folder,
+                        target);
+    }
+    return -1;
+}
+
+bool part_file_is_given(const char *path)
+{
+    struct stat st;
+
+    return !stat(path, &st) && S_ISREG(st.st_mode) &&
+           descriptor_named(path) >= 0;
+}
+
+/* Opening it by its name would begin at its first byte. */
+static FILE *open_given(const char *path)
+{
+    int fd = fcntl(descriptor_named(path), F_DUPFD_CLOEXEC, 0);
+    FILE *f = fd < 0 ? NULL : fdopen(fd, "w");
+
+    if (!f && fd >= 0)
+        (void)give_up(fd);
+    return f;
+}
+
 bool part_file_new(struct part_file *p, const char *path)
 {
     struct stat st;
@@ -125,6 +168,8 @@ bool part_file_new(struct part_file *p, const char *path)
     FILE *f;
 
     *p = (struct part_file){0};
+    if (part_file_is_given(path))
+        return opened(p, open_given(path));
     if (!make_linked(path))
         return false;
     named = name_it(p, path);

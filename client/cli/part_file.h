@@ -3,7 +3,7 @@
  * What is written goes to FILE.part, which becomes FILE in the end. So a backup
  * that fails, or is interrupted, leaves the one before as it was; it can go on
  * later. What is no plain file (a pipe, a device) is written to at once; so is
- * a file whose folder takes no other one.
+ * a file whose folder takes no other one, and one that we were given open.
  *
  * One writes at a time: the part is locked (flock) until it has the file's
  * name, or is left. A second one gets EWOULDBLOCK and has changed nothing. */
@@ -20,6 +20,11 @@ struct part_file {
     char *path; /* of the file itself, links followed */
     char *part; /* where it is written; NULL: there */
 };
+
+/* Is this a name for a plain file that we have open, as /dev/stdout is after
+ * `>> log`? Whoever opened it has said where in it we write; it is never
+ * replaced or cut. */
+bool part_file_is_given(const char *path);
 
 /* Begin anew. False: errno says why; there is nothing to release. */
 MUST_CHECK bool part_file_new(struct part_file *p, const char *path);

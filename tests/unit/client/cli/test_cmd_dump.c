@@ -275,6 +275,21 @@ static void a_position_that_is_outdated_is_not_used(void **state)
     unlink(path);
 }
 
+/* Broken: a log would be replaced by what was to be added to it. */
+static void a_dump_to_an_open_stream_is_added_to_it(void **state)
+{
+    struct nodes *t = nodes_start(1);
+
+    (void)state;
+    e = t->f.endpoints;
+    RUN_CODE(0, "-e", e, "set", "k", "v");
+    EXPECT_SCRIPT(0, "old\n{\"key\":\"k\",\"value\":\"v\"}\n",
+                  "f=$(mktemp test_dump.XXXXXX); trap 'rm $f' EXIT; "
+                  "echo old >$f; \"$0\" -e $1 dump /dev/stdout >>$f && "
+                  "\"$0\" -e $1 dump --prefix none /dev/stdout >>$f && cat $f");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +300,7 @@ int main(void)
         cmocka_unit_test(a_dump_that_cannot_begin_leaves_the_file_alone),
         cmocka_unit_test(a_second_dump_to_a_file_is_refused),
         cmocka_unit_test(a_position_that_is_outdated_is_not_used),
+        cmocka_unit_test(a_dump_to_an_open_stream_is_added_to_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -264,6 +264,39 @@ static void a_refusal_exits_with_4_and_an_absence_with_3(void **state)
     RUN_CODE(3, "-e", gone, "--timeout", "100", "set", "k", "v");
 }
 
+/* Broken: somebody's app.conf.new would be lost, or two gets write into one
+ * file. */
+static void no_other_file_is_touched(void **state)
+{
+    struct nodes *t = nodes_start(1);
+
+    (void)state;
+    e = t->f.endpoints;
+    RUN_CODE(0, "-e", e, "set", "k", "value");
+    EXPECT_SCRIPT(0, "a\na.new\nvaluemine\n640\n",
+                  "cd $(mktemp -d test_get.XXXXXX); echo mine >a.new; "
+                  "umask 027; for i in 1 2 3 4; do "
+                  "\"$0\" -e $1 get k -f a || echo failed & done; wait; "
+                  "ls -A; cat a a.new; stat -c %a a; rm -r \"$PWD\"");
+    nodes_stop(t);
+}
+
+/* Broken: a log would be replaced by what was to be added to it. */
+static void an_open_stream_is_written_where_it_stands(void **state)
+{
+    struct nodes *t = nodes_start(1);
+
+    (void)state;
+    e = t->f.endpoints;
+    RUN_CODE(0, "-e", e, "set", "k", "v");
+    EXPECT_SCRIPT(0, "old\nvv<v>",
+                  "f=$(mktemp test_get.XXXXXX); echo old >$f; "
+                  "\"$0\" -e $1 get k -f /dev/stdout >>$f; "
+                  "\"$0\" -e $1 get k -f /dev/fd/7 7>>$f; cat $f; rm $f; "
+                  "printf '<'; \"$0\" -e $1 get k -f /dev/stdout; printf '>'");
+    nodes_stop(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +310,8 @@ int main(void)
         cmocka_unit_test(a_value_can_come_from_a_file),
         cmocka_unit_test(an_unknown_outcome_exits_with_5),
         cmocka_unit_test(a_refusal_exits_with_4_and_an_absence_with_3),
+        cmocka_unit_test(no_other_file_is_touched),
+        cmocka_unit_test(an_open_stream_is_written_where_it_stands),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
