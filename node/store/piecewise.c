@@ -35,7 +35,11 @@ bool piecewise_open(struct piecewise *p, const char *path)
         return false;
     }
     snprintf(p->name, sizeof p->name, "/proc/self/fd/%d", p->memory);
-    p->file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    /* What has this name may have another one, too: a table that RocksDB has
+     * taken in by a link. */
+    p->file = unlink(path) && errno != ENOENT
+                  ? -1
+                  : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (p->file >= 0)
         return true;
     error = errno;

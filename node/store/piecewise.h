@@ -25,7 +25,8 @@ struct piecewise {
                                         to its end, and nothing twice */
 };
 
-/* Make the file `path`, or empty it. False, here and below: errno says why. */
+/* Make a new file `path`; one that has this name loses it, and is not written
+ * to. False, here and below: errno says why. */
 MUST_CHECK bool piecewise_open(struct piecewise *p, const char *path);
 /* Have at most `bytes` more of what is written sent to the disk; `*more`: there
  * is still some. */

@@ -117,17 +117,23 @@ static void a_file_that_cannot_be_made_is_told_by_its_error(void **state)
 static void a_full_disk_is_told_by_its_error(void **state)
 {
     struct piecewise p;
+    struct place at;
     bool more;
     int fd;
 
     (void)state;
-    assert_true(piecewise_open(&p, "/dev/full"));
+    place_make(&at);
+    assert_true(piecewise_open(&p, at.path));
+    fd = open("/dev/full", O_WRONLY); /* not as its path: that is removed */
+    assert_int_equal(dup2(fd, p.file), p.file);
+    close(fd);
     fd = open(p.name, O_WRONLY);
     assert_int_equal(write(fd, "value", 5), 5);
     assert_false(piecewise_send(&p, SIZE, &more));
     assert_int_equal(errno, ENOSPC);
     close(fd);
     piecewise_close(&p);
+    place_remove(&at);
 }
 
 int main(void)

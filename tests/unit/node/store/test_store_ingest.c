@@ -1,6 +1,7 @@
 /* test_store_ingest.c - a flush that fails keeps everything and heals. */
 #include "tests/unit/node/store/fixture.h"
 
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -172,6 +173,27 @@ static void a_half_written_file_is_removed_at_open(void **state)
     assert_int_equal(flushed_index(f->store), 1);
 }
 
+/* Broken: RocksDB links the file under its own name and may fail to remove
+ * ours; the next flush then wrote over a table that is in use. */
+static void a_name_that_stayed_does_not_cost_a_table(void **state)
+{
+    struct fixture *f = *state;
+    char path[400];
+    glob_t tables;
+
+    put(f->store, "a", "1");
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    snprintf(path, sizeof path, "%s/*.sst", f->dir);
+    assert_int_equal(glob(path, 0, NULL, &tables), 0);
+    part_path(f, path, sizeof path);
+    assert_int_equal(link(tables.gl_pathv[0], path), 0);
+    globfree(&tables);
+    put_many(f->store, "b", 10);
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    fixture_reopen(f);
+    expect(f->store, NULL, "a", "1");
+}
+
 #define WITH_STORE(t)                                                          \
     cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
 
@@ -183,6 +205,7 @@ int main(void)
         WITH_STORE(a_failed_flush_is_wanted_again),
         WITH_STORE(an_open_walk_does_not_see_the_flush),
         WITH_STORE(a_half_written_file_is_removed_at_open),
+        WITH_STORE(a_name_that_stayed_does_not_cost_a_table),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
