@@ -244,8 +244,9 @@ MUST_CHECK enum status store_flushed_record(struct store *s, struct buf *bytes,
 MUST_CHECK enum status store_flush_wait(struct store *s);
 
 /* Keys were deleted, and for a while no more: begin to give their space back,
- * in the background. True: it needs a flush first. Cheap: ask about once a
- * second. Owner only. */
+ * in the background; that of keys deleted before store_open, once space is
+ * scarce (store_env_space). True: it needs a flush first. Cheap: ask about once
+ * a second. Owner only. */
 bool store_reclaim_look(struct store *s);
 
 /* Give back some memory of pages that are deleted or beyond the budget, as each

@@ -136,7 +136,8 @@ static void set_rest(struct store_env *e, rocksdb_options_t *o)
     rocksdb_options_set_max_open_files(o, -1);
     rocksdb_options_set_max_file_opening_threads(o, 1);
     rocksdb_options_set_table_cache_numshardbits(o, 2);
-    rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
+    /* Which files have deletes has to be known at once: store_reclaim.c. */
+    rocksdb_options_set_skip_stats_update_on_db_open(o, 0);
     /* Give snapshots and iterators back without unlinking files on a loop. */
     rocksdb_options_set_avoid_unnecessary_blocking_io(o, 1);
     rocksdb_options_set_bytes_per_sync(o, MIB);

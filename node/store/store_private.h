@@ -89,9 +89,9 @@ struct store_reclaim {
     struct store_range deleted[STORE_RANGES], working[STORE_RANGES];
     uint64_t first_ms, last_ms; /* when that was; first_ms 0: nothing */
     uint64_t flush;         /* it will be in the files after this flush; */
-    uint64_t taken;         /* ... `working` after this one; 0: it is empty,
-                             * or the thread's */
-    uint64_t taken_ms;      /* when that was */
+    uint64_t taken;         /* ... `working` after this one */
+    uint64_t taken_ms;      /* when that was; 0: it is empty, or the thread's */
+    bool earlier;           /* its files may have deletes that nobody noted */
     pthread_t thread;
     bool thread_made;       /* and not joined */
     atomic_bool works, stop;

@@ -14,7 +14,11 @@
  * A compaction keeps what was deleted for whoever still reads an earlier state,
  * also one that RocksDB begins by itself; and does not come back to it when
  * nobody does any more. So this waits for such readers, and then writes the
- * files anew in which deletes have come to the end and are still there. */
+ * files anew in which deletes have come to the end and are still there.
+ *
+ * What was deleted before the store was opened is known only by the files that
+ * have deletes. Those span far more keys than went, mostly all: so they are
+ * looked at once, and not before space is scarce. */
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -54,13 +58,13 @@ static void keep(struct buf *bound, struct slice key)
     buf_append(bound, key.data, key.size);
 }
 
-void store_reclaim_note(struct store *s, struct slice begin, struct slice end)
+/* False: these keys are not worth it. */
+static bool widen(struct store_reclaim *r, struct slice begin, struct slice end)
 {
-    struct store_reclaim *r = &s->reclaim;
     struct store_range *x = range_of(r, begin);
 
     if (!x)
-        return;
+        return false;
     if (!x->last.size || slice_compare(begin, buf_slice(&x->first)) < 0)
         keep(&x->first, begin);
     if (!x->last.size || slice_compare(end, buf_slice(&x->last)) > 0)
@@ -68,7 +72,60 @@ void store_reclaim_note(struct store *s, struct slice begin, struct slice end)
     r->last_ms = store_now_ms();
     if (!r->first_ms)
         r->first_ms = r->last_ms;
-    r->flush = s->tables_frozen + 1;
+    return true;
+}
+
+void store_reclaim_note(struct store *s, struct slice begin, struct slice end)
+{
+    if (widen(&s->reclaim, begin, end))
+        s->reclaim.flush = s->tables_frozen + 1;
+}
+
+/* Of a file's keys [first, last], those that begin with `prefix`; of bodies
+ * the keys of their heads. */
+static void recall_kind(struct store_reclaim *r, struct slice first,
+                        struct slice last, struct slice prefix)
+{
+    size_t skip = prefix.size - 1;
+    uint8_t bytes[2] = {0};
+    struct slice behind = slice_of(bytes, prefix.size);
+
+    memcpy(bytes, prefix.data, prefix.size);
+    bytes[skip]++;
+    if (slice_compare(last, prefix) < 0 || slice_compare(first, behind) >= 0)
+        return;
+    if (slice_compare(first, prefix) < 0)
+        first = prefix;
+    if (slice_compare(last, behind) > 0)
+        last = behind;
+    (void)widen(r, slice_of(first.data + skip, first.size - skip),
+                slice_of(last.data + skip, last.size - skip));
+}
+
+/* Note the keys of the files that have deletes, of single keys or of ranges.
+ * Where files are scarce RocksDB has not counted in all: no entries. */
+static void recall(struct store *s)
+{
+    static const uint8_t kinds[] = {LAYOUT_DATA, LAYOUT_PART, LAYOUT_PAGE};
+    static const uint8_t bodies[] = {APART_KIND, LAYOUT_DATA};
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(s->db);
+    int n = rocksdb_livefiles_count(files);
+
+    for (int i = 0; i < n; i++) {
+        bool unknown = !rocksdb_livefiles_entries(files, i) &&
+                       rocksdb_livefiles_level(files, i) < STORE_LEVELS - 1;
+        struct slice first, last;
+        if (!unknown && !rocksdb_livefiles_deletions(files, i))
+            continue;
+        first.data = (const uint8_t *)rocksdb_livefiles_smallestkey(
+            files, i, &first.size);
+        last.data = (const uint8_t *)rocksdb_livefiles_largestkey(files, i,
+                                                                  &last.size);
+        for (unsigned k = 0; k < ARRAY_LEN(kinds); k++)
+            recall_kind(&s->reclaim, first, last, slice_of(&kinds[k], 1));
+        recall_kind(&s->reclaim, first, last, slice_of(bodies, sizeof bodies));
+    }
+    rocksdb_livefiles_destroy(files);
 }
 
 static void compact_keys(struct store *s, rocksdb_compactoptions_t *o,
@@ -168,7 +225,7 @@ static void begin(struct store *s)
     struct store_reclaim *r = &s->reclaim;
 
     store_reclaim_end(s); /* the last one has ended */
-    r->taken = 0;
+    r->taken_ms = 0;
     atomic_store(&r->stop, false);
     atomic_store(&r->works, true);
     r->thread_made = !pthread_create(&r->thread, NULL, thread_main, s);
@@ -200,7 +257,11 @@ bool store_reclaim_look(struct store *s)
 
     if (atomic_load(&r->works) || rests(s, now))
         return false;
-    if (!r->taken) {
+    if (r->earlier && atomic_load(&s->env->space_scarce)) {
+        r->earlier = false;
+        recall(s);
+    }
+    if (!r->taken_ms) {
         if (!r->first_ms || (now < r->last_ms + after &&
                              now < r->first_ms + LONG_TIMES * after))
             return false;

@@ -228,6 +228,101 @@ static void it_begins_although_more_is_deleted(void **state)
     fixture_release(&f);
 }
 
+/* Until it has nothing more to do. */
+static void look_to_the_end(struct store *s)
+{
+    do
+        look(s);
+    while (s->reclaim.first_ms || s->reclaim.taken_ms ||
+           atomic_load(&s->reclaim.works));
+}
+
+static void delete_singly(struct store *s)
+{
+    char key[32];
+
+    for (unsigned i = 0; i < RECORDS; i++) {
+        snprintf(key, sizeof key, "dkey0.%04u", i);
+        del(s, key);
+    }
+}
+
+static void delete_as_range(struct store *s)
+{
+    del_range(s, "dkey0", "dkey1");
+}
+
+/* Broken: a node that stopped before the space was back stayed full. */
+static void a_restart_does_not_forget_what_was_deleted(void **state)
+{
+    void (*const ways[])(struct store *) = {delete_singly, delete_as_range};
+    struct fixture f;
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(ways); i++) {
+        uint64_t before;
+        fixture_init(&f, &soon);
+        fixture_open(&f);
+        put_many(f.store, "dkey0.", RECORDS);
+        put(f.store, "dkey1", "stays");
+        flush(f.store);
+        before = bytes_on_disk(f.store);
+        ways[i](f.store);
+        flush(f.store);
+        fixture_reopen(&f);
+        look_to_the_end(f.store);
+        assert_false(f.store->reclaim.thread_made); /* there is room */
+        store_env_space(f.env, true);
+        look_to_the_end(f.store);
+        assert_true(bytes_on_disk(f.store) < before / 10);
+        expect(f.store, NULL, "dkey1", "stays");
+        fixture_release(&f);
+    }
+}
+
+/* Would break: the same for bodies, which lie in files of their own. */
+static void nor_that_large_values_were(void **state)
+{
+    enum { BYTES = 256 * 1024 };
+    struct write_set w = {0};
+    struct fixture f;
+
+    (void)state;
+    fixture_init(&f, &soon);
+    fixture_open(&f);
+    memset(write_set_put_reserve(&w, slice_str("dlarge"), BYTES), 'v', BYTES);
+    assert_int_equal(store_apply(f.store, &w), STATUS_OK);
+    write_set_release(&w);
+    flush(f.store);
+    put(f.store, "dlarge", "small"); /* a delete only among the bodies */
+    flush(f.store);
+    fixture_reopen(&f);
+    store_env_space(f.env, true);
+    look_to_the_end(f.store);
+    assert_true(bytes_on_disk(f.store) < BYTES / 10);
+    expect(f.store, NULL, "dlarge", "small");
+    fixture_release(&f);
+}
+
+/* Would break: each start on a full disk writes all stores anew. */
+static void a_restart_compacts_nothing_where_no_key_went(void **state)
+{
+    struct fixture f;
+
+    (void)state;
+    fixture_init(&f, &soon);
+    fixture_open(&f);
+    put_many(f.store, "dkey", 10);
+    flush(f.store);
+    del(f.store, "r-session");
+    flush(f.store);
+    fixture_reopen(&f);
+    store_env_space(f.env, true);
+    look_to_the_end(f.store);
+    assert_false(f.store->reclaim.thread_made);
+    fixture_release(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +333,9 @@ int main(void)
             it_rests_when_nothing_was_deleted_and_behind_its_work),
         cmocka_unit_test(closing_ends_it),
         cmocka_unit_test(it_begins_although_more_is_deleted),
+        cmocka_unit_test(a_restart_does_not_forget_what_was_deleted),
+        cmocka_unit_test(nor_that_large_values_were),
+        cmocka_unit_test(a_restart_compacts_nothing_where_no_key_went),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
