@@ -227,6 +227,14 @@ enum status stores_create(struct node *n, uint32_t group,
 
 /* ---- effects ---- */
 
+static void want_flush(struct loop *l, uint32_t group)
+{
+    struct event e = {.type = EVENT_FLUSH_WANTED, .now = node_now()};
+
+    e.flush_wanted.group = group;
+    loop_step(l, &e);
+}
+
 void stores_apply(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
@@ -240,11 +248,8 @@ void stores_apply(struct loop *l, const struct effect *e)
     FAILPOINT_PASS(APPLY_AFTER);
     durations_add(&l->meter.apply, (uint32_t)node_now_us().us - began);
     loop_step(l, &done);
-    if (store && store_flush_wanted(store)) {
-        struct event wanted = {.type = EVENT_FLUSH_WANTED, .now = done.now};
-        wanted.flush_wanted.group = e->group;
-        loop_step(l, &wanted);
-    }
+    if (store && store_flush_wanted(store))
+        want_flush(l, e->group);
 }
 
 struct read_job {
@@ -550,12 +555,8 @@ static void ask_log(struct loop *l, struct slot *x)
 /* What was deleted gives its space back, behind a flush if need be. */
 static void reclaim(struct loop *l, struct slot *x)
 {
-    struct event e = {.type = EVENT_FLUSH_WANTED, .now = node_now()};
-
-    if (!x->store || x->flushing || !store_reclaim_look(x->store))
-        return;
-    e.flush_wanted.group = x->group;
-    loop_step(l, &e);
+    if (x->store && !x->flushing && store_reclaim_look(x->store))
+        want_flush(l, x->group);
 }
 
 void stores_tick(struct loop *l)
@@ -572,6 +573,8 @@ void stores_tick(struct loop *l)
             store_tidy(x->store);
         if (x->flushing && !store_flush_busy(x->store))
             flushed(l, x);
+        else if (x->store && !x->flushing && store_flush_owed(x->store))
+            want_flush(l, x->group);
         if (x->restart_wanted && !x->copying)
             ask_log(l, x);
     }

@@ -220,6 +220,10 @@ MUST_CHECK enum status store_group_record(struct store *s,
  * per loop turn after applying. */
 bool store_flush_wanted(struct store *s);
 
+/* Of those, what holds although nothing more is applied: a failed flush is to
+ * be tried again. Cheap: ask from a timer. Owner only. */
+bool store_flush_owed(struct store *s);
+
 /* Start flushing what is applied so far, in the background; or what a failed
  * flush left. Never waits for the disk; takes RocksDB's mutex.
  * OK       started, or nothing to flush

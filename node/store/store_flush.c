@@ -117,21 +117,21 @@ unsigned store_flush_rest_us(struct store *s)
 
 /* ---- the owner's side ---- */
 
+bool store_flush_owed(struct store *s)
+{
+    return store_flush_state(s) == FLUSH_FAILED &&
+           store_now_ms() >= s->flush_again_ms;
+}
+
 bool store_flush_wanted(struct store *s)
 {
     struct store_env *e = s->env;
     uint64_t active = atomic_load(&s->active_bytes);
     uint64_t group = e->options.group_flush_bytes;
 
-    switch (store_flush_state(s)) {
-    case FLUSH_NONE:
-        break;
-    case FLUSH_RUNNING:
-        return false;
-    case FLUSH_FAILED:
-        return store_now_ms() >= s->flush_again_ms;
-    }
-    if (!active)
+    if (store_flush_owed(s))
+        return true;
+    if (store_flush_state(s) != FLUSH_NONE || !active)
         return false;
     if (atomic_load(&s->table_bytes) >= group ||
         atomic_load(&s->unflushed_bytes) >= LOG_FACTOR * group)

@@ -27,7 +27,7 @@ target_compile_definitions(coat_daemon_test PRIVATE
 add_dependencies(coat_daemon_test coatcheckd coatcheckd_failpoints coatcheck)
 foreach(t node loop stop start start_init links greet heal doubt items
         checkpoints looks scans copies backups expiry_scan replicas relics
-        join meet removed birth)
+        join meet removed birth stores_failing)
   coat_unit_test(unit_node_shell_${t} SOURCES test_${t}.c
     LIBS coat_daemon_test)
   # They make logs of 32 MiB segments and sync them, many times, and wait for

@@ -1,0 +1,69 @@
+/* test_stores_failing.c - a daemon one of whose stores cannot be flushed. */
+#include "tests/unit/node/shell/daemon.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "tests/unit/node/shell/ask.h"
+
+enum { TRIES = 2000, TRY_US = 10000 }; /* only a hang takes as long */
+
+static const char store[] = "groups/1/store-0";
+static const char obstacle[] = "groups/1/store-0/flush.part";
+
+/* A flush of its only group has failed, and nothing more is written. */
+static int setup(void **state)
+{
+    static char value[200 * 1024]; /* not in parts, which are deleted */
+    struct daemon *d = daemon_new();
+    struct ask a;
+
+    *state = d;
+    d->args[0] = "--memory-mib"; /* it flushes at a quarter of that */
+    d->args[1] = "64";
+    daemon_start(d);
+    daemon_init(d, "1");
+    assert_int_equal(mkdir(path_of(d->data, obstacle), 0700), 0);
+    memset(value, 'v', sizeof value - 1);
+    ask_open(&a, d->port);
+    for (unsigned i = 0; i < 88; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "k%u", i);
+        ask_must_set(&a, key, value);
+    }
+    ask_close(&a);
+    daemon_wait_said(d, "op=flush_write");
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    daemon_free(*state);
+    return 0;
+}
+
+/* Broken: only the next write asked for another try; until then the table kept
+ * its memory, and its entries the log. */
+static void an_idle_group_tries_its_flush_again(void **state)
+{
+    struct daemon *d = *state;
+    unsigned tables = dir_count(path_of(d->data, store), ".sst");
+
+    assert_int_equal(rmdir(path_of(d->data, obstacle)), 0);
+    for (unsigned i = 0; dir_count(path_of(d->data, store), ".sst") == tables;
+         i++) {
+        assert_true(i < TRIES);
+        usleep(TRY_US);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        T(an_idle_group_tries_its_flush_again),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
