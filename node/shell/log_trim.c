@@ -322,16 +322,11 @@ static void scrub(struct node *n)
 static void flush_largest(struct node *n)
 {
     struct event e = {.type = EVENT_FLUSH_WANTED, .now = node_now()};
-    struct store_env_stats stats;
+    uint64_t tag;
 
-    /* With what is being flushed: counted without, a node that is loaded takes
-     * 130 MiB more, and is no faster. */
-    if (!n->env || !store_env_is_full(n->env))
+    if (!n->env || !store_env_ask_flush(n->env, &tag))
         return;
-    store_env_stats(n->env, &stats);
-    if (!stats.largest_bytes)
-        return;
-    e.flush_wanted.group = (uint32_t)stats.largest_tag;
+    e.flush_wanted.group = (uint32_t)tag;
     loop_post_event(&n->loops[0], loop_of(n, e.flush_wanted.group), &e);
 }
 

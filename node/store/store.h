@@ -214,14 +214,16 @@ MUST_CHECK enum status store_group_record(struct store *s,
 /* Does this store have to flush now? Yes above group_flush_bytes of table (or
  * three times that of writes: overwriting fills the log, not the table), and
  * when the node is above node_flush_bytes and no other store has more
- * unflushed. Pages in their cache (page_cache.h) count only for the node: the
- * longer they stay, the more changes share a write. No while it flushes; after
- * a failed flush not before half a second has passed. Cheap (atomics); ask once
- * per loop turn after applying. */
+ * unflushed, but for those that owe a flush. Pages in their cache
+ * (page_cache.h) count only for the node: the longer they stay, the more
+ * changes share a write. No while it flushes; after a failed flush not before
+ * half a second has passed. Cheap (atomics); ask once per loop turn after
+ * applying. */
 bool store_flush_wanted(struct store *s);
 
 /* Of those, what holds although nothing more is applied: a failed flush is to
- * be tried again. Cheap: ask from a timer. Owner only. */
+ * be tried again, or one that was wanted has not begun. Cheap: ask from a
+ * timer. Owner only. */
 bool store_flush_owed(struct store *s);
 
 /* Start flushing what is applied so far, in the background; or what a failed

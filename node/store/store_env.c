@@ -26,6 +26,7 @@ enum {
     NOT_TABLES = 10,
     FEW_TABLES = 64,
     CACHE_PART_BITS_MAX = 6,
+    LEAST_SHARE = 16, /* of node_flush_bytes: for less nobody flushes */
 };
 #define MIB ((uint64_t)1024 * 1024)
 
@@ -332,44 +333,70 @@ void store_env_remove(struct store_env *e, struct store *s)
     pthread_mutex_unlock(&e->mutex);
 }
 
-/* The store with most to flush that is not flushing; NULL when none has any.
- * Under the mutex. */
-static struct store *largest(struct store_env *e, uint64_t *bytes)
+/* The store that has to flush for the node's memory, or NULL: the largest that
+ * is not flushing. `running`: count what is being flushed, too. Under the
+ * mutex.
+ *
+ * One that was asked and has not begun (it gets a snapshot, or has too many
+ * files), or has failed, is passed over. Of the room that those leave below the
+ * limit where writes stall the others fill half before they flush, as they do
+ * of all of it otherwise: so they neither stall nor make tiny files. */
+static struct store *next_to_flush(struct store_env *e, bool running)
 {
-    struct store *found = NULL;
+    uint64_t budget = e->options.node_flush_bytes;
+    uint64_t most = 0, sum = 0, held = 0;
+    struct store *largest = NULL;
 
-    *bytes = 0;
     for (struct store *s = e->stores; s; s = s->next) {
         uint64_t active = atomic_load(&s->active_bytes);
-        if (active > *bytes && store_flush_state(s) == FLUSH_NONE) {
-            *bytes = active;
-            found = s;
+        uint64_t flushing = atomic_load(&s->flushing_bytes);
+        enum flush_state state = store_flush_state(s);
+        if (state == FLUSH_FAILED ||
+            (state == FLUSH_NONE && atomic_load(&s->flush_asked))) {
+            held += active + flushing;
+            continue;
+        }
+        sum += active + (running ? flushing : 0);
+        if (state == FLUSH_NONE && active > most) {
+            most = active;
+            largest = s;
         }
     }
-    return found;
+    return sum + held / 2 >= budget && sum >= budget / LEAST_SHARE ? largest
+                                                                   : NULL;
 }
 
-bool store_env_is_largest(struct store_env *e, const struct store *s)
+bool store_env_is_next(struct store_env *e, const struct store *s)
 {
-    uint64_t bytes;
     bool is;
 
     pthread_mutex_lock(&e->mutex);
-    is = largest(e, &bytes) == s;
+    is = next_to_flush(e, false) == s;
     pthread_mutex_unlock(&e->mutex);
     return is;
 }
 
-bool store_env_is_full(const struct store_env *e)
+bool store_env_ask_flush(struct store_env *e, uint64_t *tag)
 {
-    return atomic_load(&e->active_bytes) + atomic_load(&e->flushing_bytes) >=
-           e->options.node_flush_bytes;
+    struct store *s;
+
+    if (atomic_load(&e->active_bytes) + atomic_load(&e->flushing_bytes) <
+        e->options.node_flush_bytes)
+        return false;
+    /* With what is being flushed: counted without, a node that is loaded takes
+     * 130 MiB more, and is no faster. */
+    pthread_mutex_lock(&e->mutex);
+    s = next_to_flush(e, true);
+    if (s) {
+        atomic_store(&s->flush_asked, true);
+        *tag = s->tag;
+    }
+    pthread_mutex_unlock(&e->mutex);
+    return s != NULL;
 }
 
 void store_env_stats(struct store_env *e, struct store_env_stats *out)
 {
-    struct store *s;
-
     *out = (struct store_env_stats){
         .cache_bytes = rocksdb_cache_get_usage(e->cache),
         .cache_pinned_bytes = rocksdb_cache_get_pinned_usage(e->cache),
@@ -377,9 +404,4 @@ void store_env_stats(struct store_env *e, struct store_env_stats *out)
         .memtable_bytes = atomic_load(&e->active_bytes) +
                           atomic_load(&e->flushing_bytes),
     };
-    pthread_mutex_lock(&e->mutex);
-    s = largest(e, &out->largest_bytes);
-    if (s)
-        out->largest_tag = s->tag;
-    pthread_mutex_unlock(&e->mutex);
 }

@@ -92,16 +92,15 @@ struct store_env_stats {
     uint64_t cache_pinned_bytes;   /* of them in use right now */
     uint64_t row_cache_bytes;      /* in the row caches of all stores */
     uint64_t memtable_bytes;       /* unflushed, all stores */
-    uint64_t largest_tag;          /* the store with the largest table */
-    uint64_t largest_bytes;        /* that is not flushing; 0: there is none */
 };
 
-/* Is so much unflushed that the largest table has to be flushed, also if nobody
- * writes to it? Cheap, however many stores there are. */
-bool store_env_is_full(const struct store_env *env);
+/* Is so much unflushed that a store has to flush, also if nobody writes to it?
+ * Then `*tag` names it, and it owes that flush (store_flush_owed); until it
+ * begins, the next calls pass it over. Cheap while there is room, however many
+ * stores there are. */
+bool store_env_ask_flush(struct store_env *env, uint64_t *tag);
 
-/* Takes a mutex for a few hundred nanoseconds; calls nothing of RocksDB that
- * could wait. */
+/* Calls nothing of RocksDB that could wait. */
 void store_env_stats(struct store_env *env, struct store_env_stats *out);
 
 #endif

@@ -78,11 +78,13 @@ enum status store_budget_status(struct store *s)
     struct store_env *e = s->env;
     uint64_t all = atomic_load(&e->active_bytes) +
                    atomic_load(&e->flushing_bytes);
+    uint64_t of_one = 3 * e->options.node_flush_bytes / 2;
     enum status status;
 
-    /* One store's pages leave room for the others. */
+    /* Its pages, and what it does not get flushed, leave room for others. */
     if (all <= 2 * e->options.node_flush_bytes &&
-        atomic_load(&s->page_bytes) <= 3 * e->options.node_flush_bytes / 2 &&
+        atomic_load(&s->page_bytes) <= of_one &&
+        atomic_load(&s->active_bytes) <= of_one &&
         atomic_load(&s->table_bytes) < 2 * e->options.group_flush_bytes)
         return STATUS_OK;
     status = failed_status(s);
@@ -119,8 +121,12 @@ unsigned store_flush_rest_us(struct store *s)
 
 bool store_flush_owed(struct store *s)
 {
-    return store_flush_state(s) == FLUSH_FAILED &&
-           store_now_ms() >= s->flush_again_ms;
+    enum flush_state state = store_flush_state(s);
+
+    if (state == FLUSH_FAILED)
+        return store_now_ms() >= s->flush_again_ms;
+    return state == FLUSH_NONE && atomic_load(&s->flush_asked) &&
+           atomic_load(&s->active_bytes);
 }
 
 bool store_flush_wanted(struct store *s)
@@ -133,11 +139,13 @@ bool store_flush_wanted(struct store *s)
         return true;
     if (store_flush_state(s) != FLUSH_NONE || !active)
         return false;
-    if (atomic_load(&s->table_bytes) >= group ||
-        atomic_load(&s->unflushed_bytes) >= LOG_FACTOR * group)
-        return true;
-    return atomic_load(&e->active_bytes) >= e->options.node_flush_bytes &&
-           store_env_is_largest(e, s);
+    if (atomic_load(&s->table_bytes) < group &&
+        atomic_load(&s->unflushed_bytes) < LOG_FACTOR * group &&
+        (atomic_load(&e->active_bytes) < e->options.node_flush_bytes ||
+         !store_env_is_next(e, s)))
+        return false;
+    atomic_store(&s->flush_asked, true);
+    return true;
 }
 
 enum status store_background_status(struct store *s)
@@ -303,6 +311,7 @@ static void ended(struct store *s)
     s->base = base;
     s->flush_status = STATUS_OK;
     atomic_store(&s->tables_flushed, s->tables_frozen);
+    atomic_store(&s->flush_asked, false);
     atomic_store(&s->flush_state, FLUSH_NONE);
     store_account(s);
     pthread_cond_broadcast(&s->flush_ended);

@@ -139,6 +139,8 @@ struct store {
     atomic_uint_fast64_t unflushed_bytes; /* applied since the active table
                                            * was made */
     atomic_int flush_state; /* enum flush_state */
+    atomic_bool flush_asked; /* for one that has not ended yet; set by anybody,
+                              * without the lock */
     atomic_uint_fast64_t tables_flushed; /* of those that were frozen */
 
     /* Guards what follows. Held for memory only, never while the disk works.
@@ -182,8 +184,8 @@ rocksdb_options_t *store_env_open_options(struct store_env *env);
 void store_env_add(struct store_env *env, struct store *s);
 void store_env_remove(struct store_env *env, struct store *s);
 
-/* Is there no other store with a larger active table that is not flushing? */
-bool store_env_is_largest(struct store_env *env, const struct store *s);
+/* Do the active tables of `env` call for a flush, and is it the turn of `s`? */
+bool store_env_is_next(struct store_env *env, const struct store *s);
 
 /* Under the lock: the active table, with all that was applied but for what the
  * page cache has; and with that too. */

@@ -111,7 +111,6 @@ static void the_node_budget_flushes_the_largest_store(void **state)
     assert_false(store_flush_wanted(f.store));
     store_env_stats(f.env, &stats);
     assert_true(stats.memtable_bytes >= 4 << 20);
-    assert_true(stats.largest_bytes > 3 << 20);
     assert_int_equal(store_flush_wait(g.store), STATUS_OK);
     assert_false(store_flush_wanted(g.store));
     assert_false(store_flush_wanted(f.store));
@@ -131,7 +130,7 @@ static void a_store_at_rest_is_named_before_the_others_stall(void **state)
     struct store_env_options options = {.node_flush_bytes = 1 << 20};
     struct fixture f, g;
     struct store_env *env_of_g;
-    struct store_env_stats stats;
+    uint64_t tag;
 
     (void)state;
     fixture_init(&f, &options);
@@ -141,11 +140,18 @@ static void a_store_at_rest_is_named_before_the_others_stall(void **state)
     fixture_open(&f);
     fixture_open(&g);
     put_many(g.store, "a", 700);
-    put_many(f.store, "a", 600);
+    put_many(f.store, "a", 500);
     assert_false(store_flush_wanted(f.store));
-    store_env_stats(f.env, &stats);
-    assert_true(store_env_is_full(f.env));
-    assert_true(stats.largest_bytes > stats.memtable_bytes / 2);
+    assert_true(store_env_ask_flush(f.env, &tag));
+    assert_int_equal(tag, 7);
+    assert_true(store_flush_owed(g.store));
+    assert_false(store_env_ask_flush(f.env, &tag));
+    put_many(f.store, "b", 200); /* and if it does not begin, the next one */
+    assert_true(store_env_ask_flush(f.env, &tag));
+    assert_true(store_flush_owed(f.store));
+    assert_int_equal(store_flush_wait(g.store), STATUS_OK);
+    put(g.store, "k", "v");
+    assert_false(store_flush_owed(g.store));
     store_close(g.store);
     g.store = NULL;
     g.env = env_of_g;
@@ -281,12 +287,10 @@ static void a_closed_store_leaves_the_account(void **state)
     put_many(f->store, "a", 1000);
     store_env_stats(f->env, &stats);
     assert_true(stats.memtable_bytes > 1000 << 10);
-    assert_int_equal(stats.largest_tag, 7);
     store_close(f->store);
     f->store = NULL;
     store_env_stats(f->env, &stats);
     assert_int_equal(stats.memtable_bytes, 0);
-    assert_int_equal(stats.largest_bytes, 0);
 }
 
 #define WITH_STORE(t)                                                          \
@@ -358,6 +362,79 @@ static void a_flush_that_somebody_waits_for_does_not_rest(void **state)
     fixture_release(&f);
 }
 
+/* Another store of the fixture's node. */
+static struct store *open_beside(struct fixture *f, unsigned tag)
+{
+    char dir[320];
+    struct store_options o = {.dir = dir, .mode = STORE_CREATE, .tag = tag};
+    struct store *s;
+
+    snprintf(dir, sizeof dir, "%s/beside-%u", f->root, tag);
+    assert_int_equal(store_open(f->env, &o, &s, NULL, 0), STATUS_OK);
+    return s;
+}
+
+/* Write 3 MiB as an owner does; none may stall. Gives the flushes. */
+static unsigned write_and_flush(struct store *s)
+{
+    unsigned flushes = 0;
+
+    for (unsigned i = 0; i < 150; i++) {
+        char prefix[16];
+        snprintf(prefix, sizeof prefix, "k%u.", i);
+        put_many(s, prefix, 20);
+        if (!store_flush_wanted(s))
+            continue;
+        assert_int_equal(store_flush_wait(s), STATUS_OK);
+        flushes++;
+    }
+    return flushes;
+}
+
+/* Broken: while the largest store got a snapshot, and so could not be flushed,
+ * no other one was, and all writes of the node stalled. */
+static void a_store_that_does_not_flush_is_passed_over(void **state)
+{
+    struct store_env_options options = {.node_flush_bytes = 1 << 20};
+    struct fixture f;
+    struct store *other;
+
+    (void)state;
+    fixture_init(&f, &options);
+    fixture_open(&f);
+    other = open_beside(&f, 8);
+    put_many(f.store, "a", 1200);
+    assert_true(store_flush_wanted(f.store));
+    assert_in_range(write_and_flush(other), 3, 12); /* no tiny files */
+    assert_true(store_flush_wanted(f.store));
+    store_close(other);
+    fixture_release(&f);
+}
+
+/* Broken: a store with too many files took all of the node's memory. */
+static void a_store_that_does_not_flush_leaves_room(void **state)
+{
+    struct store_env_options options = {.node_flush_bytes = 1 << 20};
+    struct store_stats stats = {0};
+    struct fixture f;
+    struct store *other;
+
+    (void)state;
+    fixture_init(&f, &options);
+    fixture_open(&f);
+    other = open_beside(&f, 8);
+    for (unsigned i = 0; !stats.write_stopped; i++) {
+        char prefix[16];
+        snprintf(prefix, sizeof prefix, "a%u.", i);
+        put_many(f.store, prefix, 20);
+        store_stats(f.store, &stats);
+    }
+    assert_true(store_flush_wanted(f.store));
+    assert_in_range(write_and_flush(other), 3, 20);
+    store_close(other);
+    fixture_release(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -374,6 +451,8 @@ int main(void)
         cmocka_unit_test(
             a_flush_rests_the_less_the_more_comes_in_meanwhile),
         cmocka_unit_test(a_flush_that_somebody_waits_for_does_not_rest),
+        cmocka_unit_test(a_store_that_does_not_flush_is_passed_over),
+        cmocka_unit_test(a_store_that_does_not_flush_leaves_room),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
