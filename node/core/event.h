@@ -207,7 +207,8 @@ struct event {
         } fetched;
         struct {
             uint32_t group;
-            enum status status; /* OK, STALLED (ask again), IO_ERROR */
+            enum status status; /* OK; CORRUPT; else ask again: STALLED,
+                                   DISK_FULL, IO_ERROR */
         } applied;
         struct {
             uint64_t token;
@@ -267,7 +268,8 @@ struct event {
         struct {
             uint32_t group;
             enum status status;
-            uint64_t index; /* the flushed group record's applied index */
+            uint64_t index; /* the flushed group record's applied index, also
+                               if this flush failed; 0: unknown */
             uint64_t bytes; /* of the store by now; 0: unknown */
         } flushed;
         struct {

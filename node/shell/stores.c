@@ -512,6 +512,8 @@ static void flushed(struct loop *l, struct slot *x)
                            : store_flushed_record(x->store, &bytes, &record);
     if (e.flushed.status == STATUS_OK)
         e.flushed.index = record.applied_index;
+    if (e.flushed.status == STATUS_OK)
+        e.flushed.status = store_flush_status(x->store);
     e.flushed.bytes = stores_bytes(l, x->group);
     loop_step(l, &e);
     FAILPOINT_PASS(FLUSHED_AFTER);

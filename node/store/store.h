@@ -24,7 +24,9 @@
  *   STATUS_IO_ERROR    the disk or RocksDB failed
  *   STATUS_DISK_FULL   the same for want of space
  * A flush that fails loses nothing: its table stays, is read as before, and is
- * flushed again when the owner asks for it, until that works. */
+ * flushed again when the owner asks for it, until that works. After a
+ * compaction has failed, but for want of space, none does until the store is
+ * opened again. */
 #ifndef NODE_STORE_STORE_H
 #define NODE_STORE_STORE_H
 
@@ -237,6 +239,10 @@ MUST_CHECK enum status store_flush_begin(struct store *s);
 /* Is a flush running, or waiting for its thread? Cheap: poll from a timer
  * (10-100 ms). When it turns false read store_flushed_record. Owner only. */
 bool store_flush_busy(struct store *s);
+
+/* How the last flush that has ended did: OK, DISK_FULL, IO_ERROR, CORRUPT. Any
+ * thread. */
+MUST_CHECK enum status store_flush_status(const struct store *s);
 
 /* The group record as it stands in the tables on disk: what survives a crash.
  * Nothing else decides what is flushed. NOT_FOUND when nothing is. MAY WAIT

@@ -329,6 +329,7 @@ void store_env_remove(struct store_env *e, struct store *s)
     *at = s->next;
     atomic_fetch_sub(&e->active_bytes, atomic_load(&s->active_bytes));
     atomic_fetch_sub(&e->flushing_bytes, atomic_load(&s->flushing_bytes));
+    atomic_fetch_sub(&e->stuck_bytes, atomic_load(&s->stuck_bytes));
     e->store_count--;
     pthread_mutex_unlock(&e->mutex);
 }
@@ -344,6 +345,7 @@ void store_env_remove(struct store_env *e, struct store *s)
 static struct store *next_to_flush(struct store_env *e, bool running)
 {
     uint64_t budget = e->options.node_flush_bytes;
+    uint64_t excused = store_env_excused(e);
     uint64_t most = 0, sum = 0, held = 0;
     struct store *largest = NULL;
 
@@ -351,7 +353,7 @@ static struct store *next_to_flush(struct store_env *e, bool running)
         uint64_t active = atomic_load(&s->active_bytes);
         uint64_t flushing = atomic_load(&s->flushing_bytes);
         enum flush_state state = store_flush_state(s);
-        if (state == FLUSH_FAILED ||
+        if (store_flush_status(s) != STATUS_OK ||
             (state == FLUSH_NONE && atomic_load(&s->flush_asked))) {
             held += active + flushing;
             continue;
@@ -362,6 +364,7 @@ static struct store *next_to_flush(struct store_env *e, bool running)
             largest = s;
         }
     }
+    held -= MIN_OF(held, excused);
     return sum + held / 2 >= budget && sum >= budget / LEAST_SHARE ? largest
                                                                    : NULL;
 }

@@ -3,7 +3,8 @@
  * One block cache and one budget of row caches, one pool of background threads,
  * one rate limit, and the account of table bytes by which flushes are chosen.
  * Memory is bounded by cache_bytes + row_cache_bytes + node_flush_bytes (twice
- * that while flushes lag, then store_apply answers STATUS_STALLED).
+ * that while flushes lag, then store_apply answers STATUS_STALLED). Stores
+ * whose flushes fail may hold twice node_flush_bytes beside that.
  *
  * Thread rules: every function may be called from any thread. A store_env must
  * outlive its stores. RocksDB's background threads belong to the process: with

@@ -47,30 +47,35 @@ static void account_set(atomic_uint_fast64_t *of_store,
     atomic_fetch_add(of_env, bytes - before); /* may be below zero: wraps */
 }
 
+/* Its last flush failed, and not for what all stores of a node lack alike. */
+static bool is_stuck(const struct store *s)
+{
+    enum status status = store_flush_status(s);
+
+    return status != STATUS_OK && status != STATUS_DISK_FULL;
+}
+
 void store_account(struct store *s)
 {
     uint64_t table = table_bytes(s->active);
     uint64_t pages = s->active_page_bytes + page_cache_dirty_bytes(s->pages);
     uint64_t flushing_pages = s->immutable ? s->immutable_page_bytes : 0;
+    uint64_t flushing =
+        s->immutable ? table_bytes(s->immutable) + flushing_pages : 0;
+    uint64_t stuck = is_stuck(s) ? table + pages + flushing : 0;
 
     atomic_store_explicit(&s->table_bytes, table, memory_order_relaxed);
     atomic_store_explicit(&s->page_bytes, pages + flushing_pages,
                           memory_order_relaxed);
     account_set(&s->active_bytes, &s->env->active_bytes, table + pages);
-    account_set(&s->flushing_bytes, &s->env->flushing_bytes,
-                s->immutable ? table_bytes(s->immutable) + flushing_pages : 0);
+    account_set(&s->flushing_bytes, &s->env->flushing_bytes, flushing);
+    if (stuck != atomic_load(&s->stuck_bytes))
+        account_set(&s->stuck_bytes, &s->env->stuck_bytes, stuck);
 }
 
-/* Why the last flush failed; OK when it did not. */
-static enum status failed_status(struct store *s)
+enum status store_flush_status(const struct store *s)
 {
-    enum status status = STATUS_OK;
-
-    pthread_mutex_lock(&s->lock);
-    if (store_flush_state(s) == FLUSH_FAILED)
-        status = s->flush_status;
-    pthread_mutex_unlock(&s->lock);
-    return status;
+    return (enum status)atomic_load(&s->flush_status);
 }
 
 enum status store_budget_status(struct store *s)
@@ -78,16 +83,17 @@ enum status store_budget_status(struct store *s)
     struct store_env *e = s->env;
     uint64_t all = atomic_load(&e->active_bytes) +
                    atomic_load(&e->flushing_bytes);
+    uint64_t excused = is_stuck(s) ? 0 : store_env_excused(e);
     uint64_t of_one = 3 * e->options.node_flush_bytes / 2;
     enum status status;
 
     /* Its pages, and what it does not get flushed, leave room for others. */
-    if (all <= 2 * e->options.node_flush_bytes &&
+    if (all <= 2 * e->options.node_flush_bytes + excused &&
         atomic_load(&s->page_bytes) <= of_one &&
         atomic_load(&s->active_bytes) <= of_one &&
         atomic_load(&s->table_bytes) < 2 * e->options.group_flush_bytes)
         return STATUS_OK;
-    status = failed_status(s);
+    status = store_flush_status(s);
     return status == STATUS_OK ? STATUS_STALLED : status;
 }
 
@@ -258,7 +264,7 @@ enum status store_flush_wait(struct store *s)
         }
         if (s->immutable) {
             if (mine) {
-                status = s->flush_status;
+                status = store_flush_status(s);
                 break;
             }
         } else {
@@ -309,7 +315,7 @@ static void ended(struct store *s)
     s->immutable = NULL;
     s->immutable_view = NULL;
     s->base = base;
-    s->flush_status = STATUS_OK;
+    atomic_store(&s->flush_status, STATUS_OK);
     atomic_store(&s->tables_flushed, s->tables_frozen);
     atomic_store(&s->flush_asked, false);
     atomic_store(&s->flush_state, FLUSH_NONE);
@@ -324,10 +330,11 @@ static void ended(struct store *s)
 static void failed(struct store *s, enum status status)
 {
     pthread_mutex_lock(&s->lock);
-    s->flush_status = status;
+    atomic_store(&s->flush_status, status);
     s->flush_again_ms = store_now_ms() + AGAIN_MS;
     s->flushes_failed++;
     atomic_store(&s->flush_state, FLUSH_FAILED);
+    store_account(s);
     pthread_cond_broadcast(&s->flush_ended);
     pthread_mutex_unlock(&s->lock);
 }

@@ -44,6 +44,7 @@ struct store_env {
     /* The sums of all stores' table bytes. */
     atomic_uint_fast64_t active_bytes;
     atomic_uint_fast64_t flushing_bytes;
+    atomic_uint_fast64_t stuck_bytes; /* of both: store_env_excused() */
 
     atomic_bool census_busy; /* a thread counts a store's keys */
     atomic_bool reclaim_busy; /* a thread compacts what was deleted */
@@ -138,7 +139,9 @@ struct store {
     atomic_uint_fast64_t page_bytes;      /* of both */
     atomic_uint_fast64_t unflushed_bytes; /* applied since the active table
                                            * was made */
+    atomic_uint_fast64_t stuck_bytes;     /* all, while flushes fail */
     atomic_int flush_state; /* enum flush_state */
+    atomic_int flush_status; /* enum status, of the last one that ended */
     atomic_bool flush_asked; /* for one that has not ended yet; set by anybody,
                               * without the lock */
     atomic_uint_fast64_t tables_flushed; /* of those that were frozen */
@@ -161,7 +164,6 @@ struct store {
                                         * as it was */
     struct store_base *base;
     struct store_view *view_now; /* of the present state, or NULL */
-    enum status flush_status;    /* of FAILED */
     uint64_t flush_again_ms;     /* on the monotonic clock */
     uint64_t flushes_failed;
 
@@ -183,6 +185,15 @@ rocksdb_options_t *store_env_open_options(struct store_env *env);
 /* Put into and take out of the env's list. */
 void store_env_add(struct store_env *env, struct store *s);
 void store_env_remove(struct store_env *env, struct store *s);
+
+/* Bytes that count only against the stores that have them: those whose flushes
+ * fail although there is space. Bounded, for all may fail one after another. */
+static inline uint64_t store_env_excused(const struct store_env *e)
+{
+    uint64_t stuck = atomic_load(&e->stuck_bytes);
+
+    return MIN_OF(stuck, 2 * e->options.node_flush_bytes);
+}
 
 /* Do the active tables of `env` call for a flush, and is it the turn of `s`? */
 bool store_env_is_next(struct store_env *env, const struct store *s);

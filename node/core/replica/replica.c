@@ -8,7 +8,10 @@
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 
-enum { FLUSH_AGAIN_MS = 1000 }; /* after a refused flush */
+enum {
+    FLUSH_AGAIN_MS = 1000,   /* after a refused flush */
+    FLUSH_FAILURES_MAX = 60, /* in a row: that error does not pass */
+};
 
 struct replica *replica_new(struct shard *s, const struct replica_restore *o)
 {
@@ -187,6 +190,7 @@ void replica_start(struct shard *s, struct replica *r,
     }
     r->mode = REPLICA_SERVING;
     r->flushing = false;
+    replica_forget_failures(r);
     r->restart_at = INSTANT_NEVER;
     r->raft = group_new(&options);
     if (group_start(r->raft, s->now, &o->raft, &s->raft_fx) != STATUS_OK) {
@@ -564,6 +568,44 @@ void replica_on_flush_wanted(struct shard *s, const struct event *e,
         replica_flush(s, r, fx);
 }
 
+void replica_forget_failures(struct replica *r)
+{
+    if (r->flush_failures)
+        r->trouble[0] = 0;
+    r->flush_failures = 0;
+}
+
+/* Would the others be a majority, and so be able to make an heir? */
+static bool is_spare(const struct replica *r)
+{
+    const struct members *m = group_members(r->raft);
+
+    return !members_is_voter(m, r->id) ||
+           members_voters(m) > members_quorum(m);
+}
+
+/* A store that is damaged, or whose disk keeps failing, is given up; never for
+ * want of space. One that its group needs serves for as long as it can. */
+static void judge_flush(struct shard *s, struct replica *r, enum status status,
+                        struct effects *fx)
+{
+    char why[sizeof r->reason];
+
+    if (status == STATUS_OK || status == STATUS_STALLED ||
+        status == STATUS_DISK_FULL || status == STATUS_CANCELLED) {
+        replica_forget_failures(r);
+        return;
+    }
+    r->flush_failures += r->flush_failures < FLUSH_FAILURES_MAX;
+    snprintf(why, sizeof why, "the store cannot be flushed (%s)",
+             status_name(status));
+    if ((status == STATUS_CORRUPT || r->flush_failures == FLUSH_FAILURES_MAX) &&
+        is_spare(r))
+        replica_stop(s, r, REPLICA_QUARANTINED, why, fx);
+    else
+        snprintf(r->trouble, sizeof r->trouble, "%s", why);
+}
+
 void replica_on_flushed(struct shard *s, const struct event *e,
                         struct effects *fx)
 {
@@ -576,10 +618,11 @@ void replica_on_flushed(struct shard *s, const struct event *e,
         r->store_bytes = e->flushed.bytes;
     if (e->flushed.status != STATUS_OK)
         r->flush_again = instant_add(s->now, MS(FLUSH_AGAIN_MS));
-    else if (rests(r))
+    if (r->raft && r->mode == REPLICA_SERVING)
+        judge_flush(s, r, e->flushed.status, fx);
+    if (rests(r))
         r->flushed = MAX_OF(r->flushed, MIN_OF(e->flushed.index, r->applied));
-    if (!r->raft || e->flushed.status != STATUS_OK ||
-        e->flushed.index <= r->flushed)
+    if (!r->raft || e->flushed.index <= r->flushed)
         return;
     r->flushed =
         PLANTED(RELEASED_UNFLUSHED) ? r->applied : e->flushed.index;

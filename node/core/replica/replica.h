@@ -80,6 +80,7 @@ struct replica {
     uint64_t unflushed_bytes;  /* of log, applied since the last flush began */
     bool flushing;
     instant flush_again;       /* a flush was refused: not before this */
+    unsigned flush_failures;   /* in a row, by an error of the disk */
 
     unsigned restarts;         /* after failures, without success between */
     instant restart_at;        /* INSTANT_NEVER: stays as it is, */
@@ -180,6 +181,8 @@ void replica_flush(struct shard *s, struct replica *r, struct effects *fx);
 /* ... of those that have applied much since, and of the one with most if all
  * together have. True: it came to that, and more may be due soon. */
 bool replica_flush_due(struct shard *s, struct effects *fx);
+/* The store is another one, or works again. */
+void replica_forget_failures(struct replica *r);
 void replica_on_flushed(struct shard *s, const struct event *e,
                         struct effects *fx);
 void replica_on_flush_wanted(struct shard *s, const struct event *e,

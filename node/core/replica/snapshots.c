@@ -458,6 +458,7 @@ static void installed(struct shard *s, struct replica *r, struct effects *fx)
         r->store_bytes += in->files[i].size;
     r->restarts = 0;
     r->flushing = false; /* of the old store: nobody may answer it any more */
+    replica_forget_failures(r);
     r->mode = REPLICA_SERVING;
     s->events->reset(r);
     log_info("snapshot_installed", "group=%u index=%lu", r->group,

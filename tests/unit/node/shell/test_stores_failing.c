@@ -59,11 +59,37 @@ static void an_idle_group_tries_its_flush_again(void **state)
     }
 }
 
+static void wait_status(struct daemon *d, const char *text, bool said)
+{
+    static char out[16384];
+
+    for (unsigned i = 0;; i++) {
+        daemon_cli(d, out, sizeof out, "status", NULL);
+        if ((strstr(out, text) != NULL) == said)
+            return;
+        if (i == TRIES / 10)
+            fail_msg("%s", out);
+        usleep(10 * TRY_US);
+    }
+}
+
+/* Broken: a flush that failed was told as one that had worked. */
+static void status_tells_of_it_until_it_has_passed(void **state)
+{
+    struct daemon *d = *state;
+
+    wait_status(d, "cannot be flushed", true);
+    assert_int_equal(rmdir(path_of(d->data, obstacle)), 0);
+    wait_status(d, "cannot be flushed", false);
+    assert_false(daemon_said(d, "replica_stopped"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         T(an_idle_group_tries_its_flush_again),
+        T(status_tells_of_it_until_it_has_passed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,8 @@
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "node/store/store_private.h"
 
@@ -435,6 +437,38 @@ static void a_store_that_does_not_flush_leaves_room(void **state)
     fixture_release(&f);
 }
 
+/* Broken: the tables of a store that could not be flushed stayed in the node's
+ * account, and all its groups stalled until it was started again. */
+static void a_store_whose_flushes_fail_stalls_no_other(void **state)
+{
+    struct store_env_options options = {.node_flush_bytes = 1 << 20};
+    struct write_set w = {0};
+    struct fixture f;
+    struct store *other;
+    char path[400];
+
+    (void)state;
+    fixture_init(&f, &options);
+    fixture_open(&f);
+    other = open_beside(&f, 8);
+    snprintf(path, sizeof path, "%s/" STORE_INGEST_FILE, f.dir);
+    assert_int_equal(mkdir(path, 0700), 0);
+    put_many(f.store, "a", 1100);
+    assert_int_equal(store_flush_wait(f.store), STATUS_IO_ERROR);
+    put_many(f.store, "b", 1000);
+    write_set_put(&w, slice_str("k"), slice_str("v"));
+    assert_int_equal(store_apply(f.store, &w), STATUS_IO_ERROR);
+    assert_in_range(write_and_flush(other), 2, 4);
+
+    assert_int_equal(rmdir(path), 0); /* then they count again */
+    assert_int_equal(store_flush_wait(f.store), STATUS_OK);
+    put_many(f.store, "c", 2100);
+    assert_int_equal(store_apply(other, &w), STATUS_STALLED);
+    write_set_release(&w);
+    store_close(other);
+    fixture_release(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -453,6 +487,7 @@ int main(void)
         cmocka_unit_test(a_flush_that_somebody_waits_for_does_not_rest),
         cmocka_unit_test(a_store_that_does_not_flush_is_passed_over),
         cmocka_unit_test(a_store_that_does_not_flush_leaves_room),
+        cmocka_unit_test(a_store_whose_flushes_fail_stalls_no_other),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
