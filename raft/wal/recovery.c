@@ -266,7 +266,7 @@ static uint32_t replay_segment(struct wal_recovery *r, const struct file *f,
     }
     if (has_end && s.at < end)
         lose_end(p, f->id, s.at, end - s.at, f->bytes.size < end);
-    else if (last && !has_end && may_follow(f, s, flags))
+    else if (!has_end && may_follow(f, s, flags))
         lose_end(p, f->id, s.at, 0,
                  s.cut || s.at + WAL_BLOCK > f->bytes.size);
     return s.at;

@@ -133,6 +133,37 @@ static void a_segment_cut_behind_its_content_is_whole(void **state)
     wal_recovered_free(found);
 }
 
+/* Would break: only the opening behind a cut remembers it; without that one the
+ * groups would look whole, and vote. */
+static void a_cut_is_seen_without_the_opening_behind_it(void **state)
+{
+    uint32_t size = two_groups() - 3 * WAL_BLOCK;
+    struct wal_recovery *r = wal_recovery_new(&options);
+    struct wal_recovered *found;
+    struct buf cut = {0}; /* as if the process ended before it was removed */
+    (void)state;
+
+    buf_append(&cut, disk_bytes(&disk, 1), size);
+    disk_find(&disk, 1)->size = size;
+    story_restart();
+    story_flush();
+    story_create(3);
+    story_append_alone(3, 100);
+    story_seal();
+    story_stop();
+    memset(disk_bytes(&disk, 2), 0, WAL_BLOCK);
+    assert_int_equal(wal_recovery_segment(r, 1, buf_slice(&cut)), STATUS_OK);
+    assert_int_equal(wal_recovery_segment(r, 2,
+                                          slice_of(disk_bytes(&disk, 2),
+                                                   options.segment_bytes)),
+                     STATUS_OK);
+    found = wal_recovery_finish(r);
+    assert_true(is_bad(found, 1) && is_bad(found, 2));
+    assert_int_equal(last_of(found, 3), 1);
+    wal_recovered_free(found);
+    buf_release(&cut);
+}
+
 /* Would break: a segment that is full to its last block would look cut. */
 static void a_full_segment_ends_with_its_footer(void **state)
 {
@@ -336,6 +367,7 @@ int main(void)
         TEST(a_newest_segment_cut_anywhere_is_damage),
         TEST(a_segment_cut_in_its_opening_was_used),
         TEST(a_segment_cut_behind_its_content_is_whole),
+        TEST(a_cut_is_seen_without_the_opening_behind_it),
         TEST(a_full_segment_ends_with_its_footer),
         TEST(an_older_segment_cut_anywhere_is_damage),
         TEST(an_unreadable_newest_segment_is_never_a_blank_one),
