@@ -311,6 +311,20 @@ static bool goes_without_heir(const struct thought *t,
     return why == PLAN_DEAD && places_staying(g) > 3 && !heir_is_busy(t, g);
 }
 
+/* Its heir would make three voters, and its going two again, of which either
+ * stops the group by failing. */
+static bool grows_first(const struct thought *t, const struct map_group *g,
+                        enum plan_reason why)
+{
+    unsigned now;
+
+    if (why != PLAN_LEAVING || !is_settled(g) || g->n_replicas != 2 ||
+        places_wanted(t->map, g) <= 2)
+        return false;
+    (void)places_others(&t->places, g, &now);
+    return now >= 2;
+}
+
 static struct plan replace(struct thought *t, const struct map_group *g,
                            const struct map_replica *r, enum plan_reason why)
 {
@@ -332,6 +346,8 @@ static struct plan replace(struct thought *t, const struct map_group *g,
         w.why = PLAN_COPYING;
         return wait_for(t, w);
     }
+    if (grows_first(t, g, why))
+        return (struct plan){0}; /* how_many() */
     if (places_staying(g) <= places_wanted(t->map, g)) {
         /* Alone, it gets others first: how_many(). */
         c.node = places_staying(g) > 1 ? heir_of(t, g, r) : 0;

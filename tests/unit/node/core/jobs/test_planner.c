@@ -207,6 +207,27 @@ static void a_node_that_leaves_is_emptied_and_goes(void **state)
     release(s);
 }
 
+/* Broken: it goes from three voters back to two, and if one of these has just
+ * failed the group stands still for good. */
+static void two_replicas_get_a_third_before_one_goes(void **state)
+{
+    struct scene *s = scene(3, 1);
+    struct map_group *g;
+    unsigned first = 0;
+
+    (void)state;
+    join(s, 4, "");
+    g = &s->map->groups[1];
+    g->n_replicas = 2;
+    node(s, g->replicas[0].node)->state = NODE_LEAVING;
+    run(s);
+    while (s->steps[first].change.group != 1)
+        first++;
+    assert_int_equal(s->steps[first].change.kind, MAP_REPLICA_ADD);
+    assert_int_equal(s->map->n_nodes, 3);
+    release(s);
+}
+
 static void the_heir_that_was_named_takes_over(void **state)
 {
     struct scene *s = scene(4, 12);
@@ -597,6 +618,7 @@ int main(void)
         cmocka_unit_test(a_lone_replica_gets_others_before_it_goes),
         cmocka_unit_test(what_has_one_replica_on_purpose_stays_where_it_is),
         cmocka_unit_test(a_node_that_leaves_is_emptied_and_goes),
+        cmocka_unit_test(two_replicas_get_a_third_before_one_goes),
         cmocka_unit_test(the_heir_that_was_named_takes_over),
         cmocka_unit_test(a_silent_node_is_replaced_when_its_time_is_over),
         cmocka_unit_test(silence_of_many_replaces_nobody),
