@@ -313,9 +313,10 @@ static void answered(struct load *l, enum coat_status status)
 
 static void on_written(const struct coat_reply *r, void *user)
 {
-    const struct coat_write never = {.flags = COAT_PERSIST};
-    struct slot *s = user;
-    enum coat_status rv = r->status;
+    const struct coat_write never = {.flags = COAT_PERSIST | COAT_IF_VERSION,
+                                     .if_version = r->version};
+    struct slot *s = user; /* NOT_MET: a later write has its own deadline */
+    enum coat_status rv = r->status == COAT_NOT_MET ? COAT_OK : r->status;
     struct buf key = s->stays;
 
     answered(s->load, r->status);

@@ -53,6 +53,11 @@ bool load_place_claim(struct load_place *p, const uint8_t cluster[ID_BYTES])
     return !strcmp(p->cluster, text);
 }
 
+static const char *keyspace_of(const struct load_place *p)
+{
+    return p->keyspace[0] ? p->keyspace : "default";
+}
+
 const char *load_place_misfit(const struct load_place *was,
                               const struct load_place *now)
 {
@@ -64,7 +69,7 @@ const char *load_place_misfit(const struct load_place *was,
         return NULL;
     if (now->sum != was->sum)
         return "other rows were loaded, or other fields of them";
-    return strcmp(now->keyspace, was->keyspace) != 0
+    return strcmp(keyspace_of(now), keyspace_of(was)) != 0
                ? "its rows went to another keyspace (-k)"
                : NULL;
 }

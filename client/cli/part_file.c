@@ -145,9 +145,13 @@ static int descriptor_named(const char *path)
 bool part_file_is_given(const char *path)
 {
     struct stat st;
+    int fd;
 
-    return !stat(path, &st) && S_ISREG(st.st_mode) &&
-           descriptor_named(path) >= 0;
+    if (stat(path, &st) || !S_ISREG(st.st_mode))
+        return false;
+    fd = descriptor_named(path);
+    return fd == STDOUT_FILENO || fd == STDERR_FILENO ||
+           (fd >= 0 && fcntl(fd, F_GETFL) & O_APPEND);
 }
 
 /* Opening it by its name would begin at its first byte. */

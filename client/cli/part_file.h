@@ -21,9 +21,9 @@ struct part_file {
     char *part; /* where it is written; NULL: there */
 };
 
-/* Is this a name for a plain file that we have open, as /dev/stdout is after
- * `>> log`? Whoever opened it has said where in it we write; it is never
- * replaced or cut. */
+/* Is this a name for a plain file that is our output, as /dev/stdout is after
+ * `> log`, or that we have open for appending? Whoever opened it has said where
+ * in it we write; it is never replaced or cut. */
 bool part_file_is_given(const char *path);
 
 /* Begin anew. False: errno says why; there is nothing to release. */

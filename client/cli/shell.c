@@ -124,8 +124,6 @@ static bool use(struct shell *sh, const char *why)
 
     if (!why && w->n > 2)
         why = "one keyspace, please";
-    else if (!why && w->n == 2 && !word(w, 1).size)
-        why = "the name is empty (leave it out for 'default')";
     else if (!why && w->n == 2 && word(w, 1).size >= sizeof sh->keyspace)
         why = "the name is too long for a keyspace";
     if (why) {

@@ -123,6 +123,10 @@ def a_dump_of_one_keyspace_keeps_what_never_expires():
         expect("persist" not in do("-k", "plain", "dump", "-"), "not said")
         do("-k", "carts", "load", "-", stdin=b'{"key":"new","value":"3"}')
         expect(keys_of(c, "carts")["new"] == ("3", True), "the default holds")
+        do("-k", "carts", "load", "-",
+           stdin=b'{"key":"twice","value":"4","persist":true}\n'
+                 b'{"key":"twice","value":"5","ttl_ms":600000}\n')
+        expect(keys_of(c, "carts")["twice"] == ("5", True), "the later row")
 
 
 @test

@@ -188,7 +188,6 @@ static void what_has_no_name_is_written_to(void **state)
     assert_null(p.part);
     fputs("new", p.f);
     assert_true(part_file_end(&p));
-    rewind(f);
     assert_int_equal(fread(got, 1, sizeof got - 1, f), 3);
     assert_string_equal(got, "new");
     fclose(f);

@@ -240,7 +240,7 @@ static void an_interrupt_ends_a_script(void **state)
 static void a_script_ends_at_a_use_that_is_refused(void **state)
 {
     static const char *const names[] = {
-        "\"\"", "two words", "'open", "\"a\\x00\"",
+        "two words", "'open", "\"a\\x00\"",
         ("0123456789012345678901234567890123456789"
          "0123456789012345678901234567890123456789")};
     struct nodes *t = nodes_start(1);
@@ -257,7 +257,7 @@ static void a_script_ends_at_a_use_that_is_refused(void **state)
         assert_one_line(r->err);
         free(r);
     }
-    r = shell("use a\nuse\nset k v\n", false);
+    r = shell("use a\nuse\nuse a\nuse \"\"\nset k v\n", false);
     assert_string_equal(r->out, "ok\n");
     free(r);
     nodes_stop(t);
