@@ -316,13 +316,16 @@ static bool goes_without_heir(const struct thought *t,
 static bool grows_first(const struct thought *t, const struct map_group *g,
                         enum plan_reason why)
 {
-    unsigned now;
+    unsigned now, heirs = 0;
 
     if (why != PLAN_LEAVING || !is_settled(g) || g->n_replicas != 2 ||
         places_wanted(t->map, g) <= 2)
         return false;
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        heirs +=
+            map_node_find(t->map, g->replicas[i].node)->state == NODE_LEAVING;
     (void)places_others(&t->places, g, &now);
-    return now >= 2;
+    return now > heirs;
 }
 
 static struct plan replace(struct thought *t, const struct map_group *g,

@@ -11,7 +11,8 @@
  *      any more leave the map, nodes without replicas that are to go do so;
  *   2. replicas that can never take part again, and those of nodes that have
  *      been silent for `replace_after`, get an heir;
- *   3. replicas of nodes that are to go get an heir;
+ *   3. replicas of nodes that are to go get an heir; a group of two gets its
+ *      third first, if there are nodes enough;
  *   4. groups with fewer or more replicas than wanted; zones with too many;
  *   5. groups that come, go or weigh something else (groups.h);
  *   6. balance: replicas, then preferred leaders, then bytes.

@@ -226,6 +226,14 @@ static void two_replicas_get_a_third_before_one_goes(void **state)
     assert_int_equal(s->steps[first].change.kind, MAP_REPLICA_ADD);
     assert_int_equal(s->map->n_nodes, 3);
     release(s);
+
+    s = scene(2, 1); /* but not on a node that an heir needs */
+    join(s, 3, "");
+    join(s, 4, "");
+    node(s, 1)->state = node(s, 2)->state = NODE_LEAVING;
+    run(s);
+    assert_int_equal(s->map->n_nodes, 2);
+    release(s);
 }
 
 static void the_heir_that_was_named_takes_over(void **state)
