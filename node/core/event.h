@@ -207,8 +207,8 @@ struct event {
         } fetched;
         struct {
             uint32_t group;
-            enum status status; /* OK; CORRUPT; else ask again: STALLED,
-                                   DISK_FULL, IO_ERROR */
+            enum status status; /* OK; ask again: STALLED, DISK_FULL;
+                                   CORRUPT, IO_ERROR */
         } applied;
         struct {
             uint64_t token;

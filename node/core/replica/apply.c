@@ -481,11 +481,16 @@ void apply_on_applied(struct shard *s, const struct event *e,
         r->apply.state = APPLY_IDLE;
         replica_stop(s, r, REPLICA_QUARANTINED, "the store is damaged", fx);
         return;
-    default: /* whether an error passes its flushes tell: replica.c */
+    case STATUS_STALLED:
+    case STATUS_DISK_FULL:
         r->apply.state = APPLY_STALLED;
         r->apply.stalled_at = instant_min(r->apply.stalled_at, s->now);
         r->apply.retry_at = instant_add(s->now, MS(STALL_RETRY_MS));
         shard_wake_by(&s->next_stall, r->apply.retry_at);
+        return;
+    default:
+        r->apply.state = APPLY_IDLE;
+        replica_stop(s, r, REPLICA_FAILED, "the store cannot be written", fx);
         return;
     }
 }

@@ -8,10 +8,7 @@
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 
-enum {
-    FLUSH_AGAIN_MS = 1000,   /* after a refused flush */
-    FLUSH_FAILURES_MAX = 60, /* in a row: that error does not pass */
-};
+enum { FLUSH_AGAIN_MS = 1000 }; /* after a refused flush */
 
 struct replica *replica_new(struct shard *s, const struct replica_restore *o)
 {
@@ -550,9 +547,10 @@ void replica_on_flush_wanted(struct shard *s, const struct event *e,
         r->mode == REPLICA_SERVING &&
         release(r, keep, fx) >= e->flush_wanted.index)
         return;
-    /* What is flushed, or belongs to a replica that does nothing more here, is
-     * not going to move by itself. */
-    if (e->flush_wanted.pinned && (!runs || r->applied <= r->flushed)) {
+    /* What is flushed or cannot be, or belongs to a replica that does nothing
+     * more here, is not going to move by itself. */
+    if (e->flush_wanted.pinned &&
+        (!runs || r->applied <= r->flushed || r->flush_fails)) {
         /* What stayed for a replica that was behind may go by now: nothing
          * else asks once the group is idle, or is led by another. */
         if (runs && r->mode == REPLICA_SERVING) {
@@ -570,40 +568,22 @@ void replica_on_flush_wanted(struct shard *s, const struct event *e,
 
 void replica_forget_failures(struct replica *r)
 {
-    if (r->flush_failures)
+    if (r->flush_fails)
         r->trouble[0] = 0;
-    r->flush_failures = 0;
+    r->flush_fails = false;
 }
 
-/* Would the others be a majority, and so be able to make an heir? */
-static bool is_spare(const struct replica *r)
+/* It serves on until its memory is used up (apply.c): the error may pass, and
+ * the other replicas may have it too, or be down. */
+static void note_flush(struct replica *r, enum status status)
 {
-    const struct members *m = group_members(r->raft);
-
-    return !members_is_voter(m, r->id) ||
-           members_voters(m) > members_quorum(m);
-}
-
-/* A store that is damaged, or whose disk keeps failing, is given up; never for
- * want of space. One that its group needs serves for as long as it can. */
-static void judge_flush(struct shard *s, struct replica *r, enum status status,
-                        struct effects *fx)
-{
-    char why[sizeof r->reason];
-
+    replica_forget_failures(r);
     if (status == STATUS_OK || status == STATUS_STALLED ||
-        status == STATUS_DISK_FULL || status == STATUS_CANCELLED) {
-        replica_forget_failures(r);
+        status == STATUS_DISK_FULL || status == STATUS_CANCELLED)
         return;
-    }
-    r->flush_failures += r->flush_failures < FLUSH_FAILURES_MAX;
-    snprintf(why, sizeof why, "the store cannot be flushed (%s)",
+    r->flush_fails = true;
+    snprintf(r->trouble, sizeof r->trouble, "the store cannot be flushed (%s)",
              status_name(status));
-    if ((status == STATUS_CORRUPT || r->flush_failures == FLUSH_FAILURES_MAX) &&
-        is_spare(r))
-        replica_stop(s, r, REPLICA_QUARANTINED, why, fx);
-    else
-        snprintf(r->trouble, sizeof r->trouble, "%s", why);
 }
 
 void replica_on_flushed(struct shard *s, const struct event *e,
@@ -619,7 +599,7 @@ void replica_on_flushed(struct shard *s, const struct event *e,
     if (e->flushed.status != STATUS_OK)
         r->flush_again = instant_add(s->now, MS(FLUSH_AGAIN_MS));
     if (r->raft && r->mode == REPLICA_SERVING)
-        judge_flush(s, r, e->flushed.status, fx);
+        note_flush(r, e->flushed.status);
     if (rests(r))
         r->flushed = MAX_OF(r->flushed, MIN_OF(e->flushed.index, r->applied));
     if (!r->raft || e->flushed.index <= r->flushed)

@@ -80,7 +80,7 @@ struct replica {
     uint64_t unflushed_bytes;  /* of log, applied since the last flush began */
     bool flushing;
     instant flush_again;       /* a flush was refused: not before this */
-    unsigned flush_failures;   /* in a row, by an error of the disk */
+    bool flush_fails;          /* the last one did, by an error of the disk */
 
     unsigned restarts;         /* after failures, without success between */
     instant restart_at;        /* INSTANT_NEVER: stays as it is, */

@@ -405,38 +405,19 @@ static void few_entries_gather_and_none_of_the_meta_group(void **state)
     trial_release(&t);
 }
 
-/* The store of group 1 answers the next write so. Gives the request. */
-static size_t refuse_a_write(struct sim_node *leader, enum status status)
+/* The store of group 1 answers the next write so. */
+static void refuse_a_write(struct sim_node *leader, enum status status)
 {
     struct event e = {.type = EVENT_APPLIED, .applied = {1, status}};
     struct replica *r = trial_replica(leader, 1);
-    size_t number;
 
     t.c.stall = 1000;
-    number = trial_ask(&t, leader, OP_SET, 0);
+    trial_ask(&t, leader, OP_SET, 0);
     trial_run(&t, 100);
     t.c.stall = 0;
     assert_int_equal(r->apply.state, APPLY_STALLED);
     r->apply.state = APPLY_WRITING;
     loop_step(&t.c, loop_of(leader, 1), &e);
-    return number;
-}
-
-/* Broken: one error of the disk stopped the replica until the node's next
- * start, and nothing was made in its place. */
-static void a_write_that_meets_an_error_is_tried_again(void **state)
-{
-    struct cluster_options o = trial_three();
-    size_t number;
-
-    (void)state;
-    trial_start(&t, &o);
-    number = refuse_a_write(trial_elect(&t, 1), STATUS_IO_ERROR);
-    trial_run(&t, 100);
-    assert_int_equal(trial_past(&t, number)->state, PAST_ANSWERED);
-    assert_int_equal(trial_past(&t, number)->status, STATUS_OK);
-    trial_judge(&t);
-    trial_release(&t);
 }
 
 /* Broken: it was FAILED, of which the controller is not told. */
@@ -465,48 +446,38 @@ static enum replica_mode after_flushes(struct sim_node *n, unsigned times,
     return trial_replica(n, 1)->mode;
 }
 
-/* Broken: a store that could never be flushed again was not replaced. Would
- * break: one is for a full disk, or for an error that passes. */
-static void only_flushes_that_fail_for_good_quarantine(void **state)
+/* Would break: an error that all nodes have, or one beside a node that is down,
+ * stops a group that could still serve. */
+static void a_replica_whose_flushes_fail_goes_on(void **state)
 {
-    static const enum status harmless[] = {STATUS_OK, STATUS_DISK_FULL,
-                                           STATUS_STALLED};
     struct cluster_options o = trial_three();
+    struct event pinned = {.type = EVENT_FLUSH_WANTED};
+    struct effects fx = {0};
     struct sim_node *n;
+    struct shard *s;
+    unsigned rewrites = 0;
 
     (void)state;
     trial_start(&t, &o);
     n = trial_elect(&t, 1);
-    for (unsigned i = 0; i < ARRAY_LEN(harmless); i++) {
-        assert_int_equal(after_flushes(n, 59, STATUS_IO_ERROR),
-                         REPLICA_SERVING);
-        assert_int_equal(after_flushes(n, 100, harmless[i]), REPLICA_SERVING);
-    }
-    assert_int_equal(after_flushes(n, 60, STATUS_IO_ERROR),
-                     REPLICA_QUARANTINED);
-    assert_int_equal(after_flushes(trial_other(&t, n), 1, STATUS_CORRUPT),
-                     REPLICA_QUARANTINED);
-    trial_release(&t);
-}
+    s = loop_of(n, 1)->shard;
+    assert_int_equal(after_flushes(n, 100, STATUS_IO_ERROR), REPLICA_SERVING);
+    assert_int_equal(after_flushes(n, 1, STATUS_CORRUPT), REPLICA_SERVING);
+    assert_non_null(shard_replica_reason(s, 1));
+    assert_int_equal(trial_answer(&t, n, OP_SET, 0)->status, STATUS_OK);
 
-/* Would break: a group that could still serve is stopped for the sake of an
- * heir that nobody can make. */
-static void a_replica_that_its_group_needs_goes_on(void **state)
-{
-    (void)state;
-    for (unsigned nodes = 1; nodes <= 2; nodes++) {
-        struct cluster_options o = trial_three();
-        struct sim_node *n;
-        o.nodes = o.replicas = nodes;
-        trial_start(&t, &o);
-        n = trial_elect(&t, 1);
-        assert_int_equal(after_flushes(n, 100, STATUS_IO_ERROR),
-                         REPLICA_SERVING);
-        assert_int_equal(after_flushes(n, 1, STATUS_CORRUPT), REPLICA_SERVING);
-        assert_non_null(shard_replica_reason(loop_of(n, 1)->shard, 1));
-        assert_int_equal(trial_answer(&t, n, OP_SET, 0)->status, STATUS_OK);
-        trial_release(&t);
-    }
+    /* Nor does it keep the log of the node's other groups from being freed. */
+    after_flushes(n, 1, STATUS_IO_ERROR);
+    assert_true(trial_replica(n, 1)->applied > trial_replica(n, 1)->flushed);
+    pinned.flush_wanted.group = 1;
+    pinned.flush_wanted.pinned = true;
+    pinned.flush_wanted.keep = KEEP_TRAILING;
+    replica_on_flush_wanted(s, &pinned, &fx);
+    for (unsigned i = 0; i < fx.n; i++)
+        rewrites += fx.v[i].type == EFFECT_REWRITE;
+    assert_int_equal(rewrites, 1);
+    effects_release(&fx);
+    trial_release(&t);
 }
 
 int main(void)
@@ -521,10 +492,8 @@ int main(void)
         cmocka_unit_test(followers_let_entries_gather_for_a_moment),
         cmocka_unit_test(nothing_gathers_where_somebody_reads),
         cmocka_unit_test(few_entries_gather_and_none_of_the_meta_group),
-        cmocka_unit_test(a_write_that_meets_an_error_is_tried_again),
         cmocka_unit_test(a_write_that_meets_damage_quarantines),
-        cmocka_unit_test(only_flushes_that_fail_for_good_quarantine),
-        cmocka_unit_test(a_replica_that_its_group_needs_goes_on),
+        cmocka_unit_test(a_replica_whose_flushes_fail_goes_on),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
