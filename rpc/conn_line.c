@@ -3,6 +3,8 @@
  * The system names the readable sockets in the same order each time, so without
  * a line the first ones could keep the last ones waiting for ever. Who finds no
  * time waits; a flush calls the next ones, when all that were called have read.
+ * Who read just before that flush could not join yet. It is called when it
+ * comes, or the last ones would be left out of every second round.
  *
  * Every poll looks at each socket that was left unread, and libuv polls up to
  * 48 times in a row while 1,024 are readable. So the end of a long line is
@@ -30,6 +32,12 @@ void conn_line_leave(struct conn *c)
     c->in_line_as = LINE_NONE;
 }
 
+static void call(struct conn *c)
+{
+    c->in_line_as = LINE_CALLED;
+    c->set->called_count++;
+}
+
 /* Only who surely has something to read: all would wait for one that has not.
  * After a read in this turn the stream may only be trying for more. */
 static void join(struct conn *c)
@@ -38,6 +46,11 @@ static void join(struct conn *c)
 
     if (c->in_line_as != LINE_NONE || c->read_in == set->turn)
         return;
+    if (set->late && c->read_in == set->late &&
+        set->called_count < CALLED_MAX) {
+        call(c);
+        return;
+    }
     TAILQ_INSERT_TAIL(&set->line, c, in_line);
     c->in_line_as = ++set->line_count > WAITING_MAX ? LINE_PARKED
                                                     : LINE_WAITING;
@@ -94,9 +107,9 @@ void conn_line_turn(struct conn_set *set)
     while (set->called_count < CALLED_MAX && (c = TAILQ_FIRST(&set->line))) {
         bool parked = c->in_line_as == LINE_PARKED;
         conn_line_leave(c);
-        c->in_line_as = LINE_CALLED;
-        set->called_count++;
+        call(c);
         if (parked)
             conn_update_reading(c);
     }
+    set->late = set->called_count && !set->line_count ? set->turn - 1 : 0;
 }

@@ -49,6 +49,7 @@ struct conn_set {
     struct conn_list line; /* who waits or is parked, oldest first */
     unsigned line_count, parked_count, called_count;
     uint64_t turn; /* flushes so far */
+    uint64_t late; /* the turn behind which a whole line was called, or 0 */
 
     /* Runs while `ready` is not empty: the loop does not wait then. */
     uv_idle_t idle;

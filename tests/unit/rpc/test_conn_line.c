@@ -2,14 +2,17 @@
 #include "tests/unit/rpc/bench.h"
 
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "rpc/conn_private.h"
+#include "rpc/tcp.h"
+
+enum { CONNS = 6 };
 
 struct crowd {
-    struct conn *conns[6];
-    unsigned frames[6], count, served; /* by the last turn */
-    struct conn_set *set;
+    struct conn *conns[CONNS];
+    unsigned frames[CONNS], served; /* by the last turn */
 };
 
 static unsigned place_in(const struct crowd *m, const struct conn *c)
@@ -43,52 +46,45 @@ static void crowd_on_close(struct conn *c, enum status why, const char *detail)
     (void)detail;
 }
 
-static void crowd_on_accept(struct listener *l, struct stream *s, void *user)
-{
-    static const struct conn_events events = {crowd_on_frame, NULL,
-                                              crowd_on_close};
-    struct crowd *m = user;
-
-    (void)l;
-    m->conns[m->count++] = conn_new(m->set, s, &events, m);
-}
-
 /* Would break: while many clients send, nobody else's work on the loop is done:
  * a leader forgets its heartbeats. And the first clients, which the system
- * always names first, must not keep the last ones waiting. */
+ * always names first, must not keep the last ones waiting.
+ *
+ * The line is fair in reads. For one read to take one frame, all of it must be
+ * there: so these are pairs of sockets. TCP's window cuts frames as it likes.
+ */
 static void reading_ends_in_time_and_everybody_has_a_turn(void **state)
 {
-    enum { FRAMES = 6, CONNS = 6 };
+    enum { FRAMES = 12, AHEAD = 2 };
+    static const struct conn_events events = {crowd_on_frame, NULL,
+                                              crowd_on_close};
     static uint8_t value[READ_SIZE - FRAME_HEADER_SIZE];
-    struct listener_options lo = {.address = {.host = "127.0.0.1"},
-                                  .conns_max = CONNS};
     struct conn_options o = conn_options_default();
-    char error[LISTENER_ERROR_SIZE];
+    struct conn_set *set;
     struct crowd m = {0};
     struct buf f = {0};
-    struct listener *l;
     uv_loop_t loop;
-    int fds[CONNS];
+    unsigned sent[CONNS] = {0};
+    int fds[CONNS][2];
 
     (void)state;
     rules_begin();
     assert_int_equal(uv_loop_init(&loop), 0);
     o.reading_ms = 1;
-    m.set = conn_set_new(&loop, o);
-    l = listener_new(&loop, &lo, crowd_on_accept, &m, error);
-    assert_non_null(l);
-    /* One read takes one frame. */
+    set = conn_set_new(&loop, o);
     put_frame(&f, FRAME_REQUEST, MESSAGE_SET, 1, slice_of(value, sizeof value));
     for (unsigned i = 0; i < CONNS; i++) {
-        fds[i] = raw_connect(listener_address(l)->port);
-        for (unsigned k = 0; k < FRAMES; k++)
-            raw_send(fds[i], buf_slice(&f));
+        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fds[i]), 0);
+        m.conns[i] =
+            conn_new(set, tcp_adopt(&loop, fds[i][0], false), &events, &m);
     }
-    while (m.count < CONNS)
-        uv_run(&loop, UV_RUN_ONCE);
     for (unsigned all = 0; all < CONNS * FRAMES; all += m.served) {
         unsigned least = FRAMES, most = 0;
-        conn_set_flush(m.set);
+        for (unsigned i = 0; i < CONNS; i++)
+            for (; sent[i] < MIN_OF(m.frames[i] + AHEAD, (unsigned)FRAMES);
+                 sent[i]++)
+                raw_send(fds[i][1], buf_slice(&f));
+        conn_set_flush(set);
         m.served = 0;
         uv_run(&loop, UV_RUN_ONCE);
         assert_true(m.served <= 1);
@@ -98,12 +94,11 @@ static void reading_ends_in_time_and_everybody_has_a_turn(void **state)
         }
         assert_true(most - least <= 2);
     }
-    conn_set_free(m.set);
-    listener_free(l);
+    conn_set_free(set);
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&loop), 0);
     for (unsigned i = 0; i < CONNS; i++)
-        close(fds[i]);
+        close(fds[i][1]);
     buf_release(&f);
     rules_end();
 }
