@@ -331,6 +331,8 @@ static void same_as_first(struct asker *x, const struct reply *r)
     uint64_t value =
         r->has_value ? 1 + XXH3_64bits(r->value.data, r->value.size) : 0;
 
+    if (r->status == STATUS_WRONG_VERSION && !r->clock)
+        return; /* of no execution: a door has not heard of the level */
     if (!f->known) {
         *f = (struct first_answer){true,        r->status, r->version,
                                    r->argument, r->clock,  value};

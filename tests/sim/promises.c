@@ -260,6 +260,7 @@ void promises_died(struct promises *p, struct sim_node *n)
             x->granted = 0;
         }
     }
+    memset(p->asked[n->place], 0, sizeof p->asked[n->place]);
 }
 
 /* Does replica `r` of `n` have all that the other one has, and hear its leader?
