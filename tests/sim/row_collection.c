@@ -6,6 +6,7 @@
  * plain sets, renamed, and expire. One of which nobody knows is deleted. */
 #include "tests/sim/rows.h"
 
+#include "node/machine/calls/pager.h"
 #include "proto/exec.h"
 #include "proto/keyspace.h"
 #include "tests/sim/model.h"
@@ -284,14 +285,22 @@ static void answers_as(struct collections *s, struct stored_calls *on,
                      (int)key.size, (const char *)key.data);
 }
 
+/* But for the one with spare numbers (pager.h), which no reader needs. These
+ * collections are too small for a second one. */
 static unsigned pages_of(const struct mem_table *t, uint32_t keyspace,
                          uint64_t tree)
 {
     uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+    unsigned from = mem_table_lower(t, layout_page_key(key, keyspace, tree, 0));
     unsigned end =
         mem_table_lower(t, layout_page_key(key, keyspace, tree, UINT32_MAX));
+    bool spare = false;
 
-    return end - mem_table_lower(t, layout_page_key(key, keyspace, tree, 0));
+    for (unsigned i = from; i < end; i++) {
+        struct slice page = mem_row_value(&t->v[i]);
+        spare |= page.size >= 2 && get_u16(page.data) == PAGER_CHAIN_LEVEL;
+    }
+    return end - from - spare;
 }
 
 /* Asking for every element reads every page that is of any use. */

@@ -4,7 +4,6 @@
 #include "proto/base/planted.h"
 
 enum {
-    CHAIN_LEVEL = 255,
     CHAIN_HEAD_BYTES = 8,
     CHAIN_NUMBERS_MAX = 1022,
     MOVED = PAGER_SPARE_MAX / 2, /* to or from the chain at a time */
@@ -85,7 +84,8 @@ static bool chain_read(struct pager *p, struct slice *page, uint32_t *n)
 {
     if (!pager_read(p, p->chain, page))
         return false;
-    if (page->size < CHAIN_HEAD_BYTES || get_u16(page->data) != CHAIN_LEVEL)
+    if (page->size < CHAIN_HEAD_BYTES ||
+        get_u16(page->data) != PAGER_CHAIN_LEVEL)
         return pager_damaged(p);
     *n = get_u16(page->data + 2);
     return (*n <= CHAIN_NUMBERS_MAX && chain_used(*n) <= page->size) ||
@@ -100,7 +100,7 @@ static uint8_t *chain_write(struct pager *p, uint32_t n, size_t kept)
 
     if (at) {
         memset(at + kept, 0, size - kept);
-        put_u16(at, CHAIN_LEVEL);
+        put_u16(at, PAGER_CHAIN_LEVEL);
         put_u16(at + 2, (uint16_t)n);
     }
     return at;

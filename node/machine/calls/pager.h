@@ -22,6 +22,7 @@
 
 #define PAGE_NONE UINT32_MAX
 enum { PAGER_SPARE_MAX = 16, PAGER_BYTES = 5 + 4 * PAGER_SPARE_MAX };
+enum { PAGER_CHAIN_LEVEL = 255 }; /* with which a page of the chain begins */
 
 struct pager {
     struct call *call;
