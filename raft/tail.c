@@ -7,7 +7,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/memory.h"
 
-enum { SLOTS_MIN = 64 };
+enum { SLOTS_MIN = 64, SLOTS_KEPT = 16384 };
 
 struct tail_slot {
     struct group_entry entry;
@@ -37,6 +37,29 @@ static void drop_payload(struct tail *t, struct tail_slot *s)
     s->entry.payload = NULL;
 }
 
+/* Each index keeps its place modulo the capacity. */
+static void resize(struct tail *t, uint64_t cap)
+{
+    struct tail_slot *slots = xcalloc(cap, sizeof *slots);
+
+    for (uint64_t i = t->first; i <= t->last; i++)
+        slots[i & (cap - 1)] = *slot(t, i);
+    free(t->slots);
+    t->slots = slots;
+    t->cap = cap;
+}
+
+/* A ring that a long log has left nearly empty gives its memory back. */
+static void shrink(struct tail *t)
+{
+    uint64_t cap = t->cap;
+
+    while (cap > SLOTS_KEPT && t->last + 1 - t->first < cap / 8)
+        cap /= 2;
+    if (cap != t->cap)
+        resize(t, cap);
+}
+
 void tail_init(struct tail *t, uint64_t first, struct tail_budget *budget)
 {
     assert(first > 0);
@@ -61,19 +84,7 @@ void tail_reset(struct tail *t, uint64_t first)
         drop_payload(t, slot(t, i));
     t->first = t->payload_from = first;
     t->last = first - 1;
-}
-
-/* Twice the room; each index keeps its place modulo the capacity. */
-static void grow(struct tail *t)
-{
-    uint64_t cap = t->cap ? t->cap * 2 : SLOTS_MIN;
-    struct tail_slot *slots = xcalloc(cap, sizeof *slots);
-
-    for (uint64_t i = t->first; i <= t->last; i++)
-        slots[i & (cap - 1)] = *slot(t, i);
-    free(t->slots);
-    t->slots = slots;
-    t->cap = cap;
+    shrink(t);
 }
 
 void tail_append(struct tail *t, const struct group_entry *e, size_t size)
@@ -85,7 +96,7 @@ void tail_append(struct tail *t, const struct group_entry *e, size_t size)
     assert(!e->payload || e->payload->size == size);
     assert(size <= UINT32_MAX);
     if (index - t->first >= t->cap)
-        grow(t);
+        resize(t, t->cap ? t->cap * 2 : SLOTS_MIN);
     s = slot(t, index);
     s->entry = *e;
     blob_ref(e->payload);
@@ -112,6 +123,7 @@ void tail_forget(struct tail *t, uint64_t upto)
         drop_payload(t, slot(t, t->first));
     if (t->payload_from < t->first)
         t->payload_from = t->first;
+    shrink(t);
 }
 
 void tail_trim(struct tail *t, uint64_t upto)

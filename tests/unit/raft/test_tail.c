@@ -36,6 +36,24 @@ static void entries_survive_growth_at_any_offset(void **state)
     }
 }
 
+/* Would break: each group would keep the memory of its longest log. */
+static void a_ring_that_is_nearly_empty_shrinks(void **state)
+{
+    enum { LONG = 100000 };
+    struct tail t;
+
+    (void)state;
+    tail_init(&t, 1, NULL);
+    for (uint64_t i = 1; i <= LONG; i++)
+        fill(&t, 1, i);
+    tail_forget(&t, LONG - 100);
+    assert_true(t.cap < LONG / 4);
+    for (uint64_t i = t.first; i <= t.last; i++)
+        assert_int_equal(tail_term(&t, i), i);
+    assert_int_equal(tail_bytes(&t, t.first, t.last), 1000);
+    tail_release(&t);
+}
+
 /* A forgotten suffix must not come back when shorter entries replace it. */
 static void tail_forgets_what_is_truncated(void **state)
 {
@@ -180,6 +198,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_survive_growth_at_any_offset),
+        cmocka_unit_test(a_ring_that_is_nearly_empty_shrinks),
         cmocka_unit_test(tail_forgets_what_is_truncated),
         cmocka_unit_test(payloads_leave_oldest_first_when_over_budget),
         cmocka_unit_test(trimming_goes_on_after_a_truncation),
