@@ -111,6 +111,7 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
     }
     if (st == STATUS_OK)
         st = members_decode(e->checkpoint.members, &members);
+    send->asked_at = s->now; /* nobody could ask before */
     send->state = SEND_SERVING; /* an END that comes inside drops it */
     if (st == STATUS_OK) {
         send->index = e->checkpoint.index;

@@ -28,6 +28,31 @@ static bool installing(struct trial *x UNUSED, void *arg)
            r->receive.state >= RECEIVE_FILES;
 }
 
+static bool sends(struct trial *x, void *arg)
+{
+    const struct replica *r = trial_replica(trial_leader(x, 1), 1);
+
+    return (int)r->send.state == *(int *)arg;
+}
+
+/* Broken: a checkpoint that took seconds would be dropped for the next replica
+ * that waits, before the first one could ask for it. */
+static void a_receiver_is_quiet_only_since_its_checkpoint(void **state)
+{
+    struct cluster_options o = flushing(600000);
+    struct snapshot_send *send;
+
+    (void)state;
+    start_node(&t.c, left_behind(&o));
+    trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
+    send = &trial_replica(trial_leader(&t, 1), 1)->send;
+    send->asked_at = (instant){0};
+    trial_wait(&t, 5000, sends, &(int){SEND_SERVING}, "its end");
+    assert_false(send->listed);
+    assert_true(send->asked_at.ms > 0);
+    trial_release(&t);
+}
+
 static const struct snapshot_piece *piece_asked(const struct replica *r)
 {
     for (unsigned i = 0; i < SNAPSHOT_WINDOW; i++)
@@ -555,6 +580,7 @@ int main(void)
         cmocka_unit_test(a_replica_behind_the_log_gets_the_store),
         cmocka_unit_test(
             a_piece_is_given_of_the_snapshot_that_is_asked_for_only),
+        cmocka_unit_test(a_receiver_is_quiet_only_since_its_checkpoint),
         cmocka_unit_test(a_slow_sender_is_not_asked_for_the_same_again),
         cmocka_unit_test(a_piece_that_comes_again_is_passed_over),
         cmocka_unit_test(what_is_under_way_fills_a_window),
