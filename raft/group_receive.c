@@ -8,6 +8,9 @@
 
 /* What libraft 0.22 puts into its own results. */
 enum { RESULT_VERSION = 2, RESULT_FEATURES = 1 };
+/* A follower's entries that wait for its store: so many windows, and of all
+ * groups so many budgets. */
+enum { BACKLOG_TIMES = 4 };
 
 struct received {
     struct step step;
@@ -120,6 +123,21 @@ static bool settle_pending(struct group *g, const struct message *m,
     return group_commit_members(g, fx);
 }
 
+/* What is not applied stays in memory, so a store that is slower than the log
+ * must slow its leader's sending down. Only what is committed counts: that can
+ * be applied without anything more. */
+static bool has_enough_to_apply(const struct group *g)
+{
+    const struct tail_budget *b = g->o.budget;
+    uint64_t bytes =
+        tail_bytes(&g->tail, MAX_OF(g->applied + 1, g->tail.first),
+                   MIN_OF(g->commit, g->tail.last));
+
+    return bytes > BACKLOG_TIMES * g->o.inflight_bytes_max ||
+           (b && bytes > MESSAGE_BYTES_SPLIT &&
+            b->bytes / BACKLOG_TIMES > b->bytes_max);
+}
+
 static void receive_append(struct group *g, const struct message *m,
                            struct group_effects *fx)
 {
@@ -138,7 +156,7 @@ static void receive_append(struct group *g, const struct message *m,
         seg.entries = m->entries + at;
         seg.n = at < m->n_entries ? guard_segment(m, at) : 0;
         /* A lower term is refused anyway; an install takes no entries. */
-        if (m->term < g->term)
+        if (m->term < g->term || (seg.n && has_enough_to_apply(g)))
             seg.n = 0;
         if (!settle_pending(g, m, &seg, fx) ||
             !step_segment(g, m, &seg, &more, fx))

@@ -286,6 +286,54 @@ static void an_old_message_does_not_lengthen_the_log(void **state)
     one_release(&x);
 }
 
+/* Gives how many entries of `size` bytes it takes, of 20, if the leader has
+ * committed up to `commit`. */
+static uint64_t takes(struct one *x, size_t size, uint64_t commit)
+{
+    uint64_t before = group_last(x->g);
+
+    for (unsigned i = 0; i < 20; i++) {
+        struct message *m = one_append(2, 1, group_last(x->g), 1, commit, 1);
+        blob_unref(m->entries[0].payload);
+        m->entries[0].payload = blob_new(size);
+        assert_int_equal(one_receive(x, m), STATUS_OK);
+        one_persist(x);
+        one_clear(x);
+    }
+    return group_last(x->g) - before;
+}
+
+/* Would break: a follower whose store is slower than its log runs out of
+ * memory; or one waits for a commit that needs what it does not take. */
+static void who_does_not_apply_takes_no_more(void **state)
+{
+    struct one x = {.options.inflight_bytes_max = 1000};
+
+    (void)state;
+    one_start(&x, 3, 1, 5, 1);
+    assert_int_equal(takes(&x, 1000, 5), 20);
+    group_applied(x.g, 5);
+    takes(&x, 1000, 100);
+    assert_int_equal(takes(&x, 1000, 100), 0);
+    group_applied(x.g, group_last(x.g));
+    assert_int_equal(takes(&x, 1000, 100), 5);
+    one_release(&x);
+}
+
+/* The same, of many groups that each have less. */
+static void a_spent_budget_leaves_each_group_little(void **state)
+{
+    struct tail_budget budget = {.bytes_max = 1000};
+    struct one x = {.options.budget = &budget};
+
+    (void)state;
+    one_start(&x, 3, 1, 5, 1);
+    assert_int_equal(takes(&x, MESSAGE_BYTES_SPLIT / 2 + 1, 100), 2);
+    budget.bytes_max = 64 << 20;
+    assert_int_equal(takes(&x, MESSAGE_BYTES_SPLIT / 2, 100), 20);
+    one_release(&x);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -299,6 +347,8 @@ int main(void)
         cmocka_unit_test(a_voter_forgets_a_silent_leader),
         cmocka_unit_test(a_standby_forgets_a_silent_leader_for_good),
         cmocka_unit_test(an_old_message_does_not_lengthen_the_log),
+        cmocka_unit_test(who_does_not_apply_takes_no_more),
+        cmocka_unit_test(a_spent_budget_leaves_each_group_little),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
