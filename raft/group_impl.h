@@ -47,6 +47,10 @@ struct peer {
     /* Entries being read from the wal for it: next .. end; token 0: none. */
     uint64_t read_token, read_next, read_end;
     unsigned reads_failed; /* one after the other */
+    uint64_t sent;         /* the highest entry that has left for it */
+    instant beat_next;     /* a heartbeat goes ahead of what is on its way */
+    uint64_t probed;       /* this large entry was a probe; ... */
+    instant probe_next;    /* ... it may be one again */
     /* It rejects what it had acknowledged: how often in a row, since when. */
     unsigned contradictions;
     instant contradicted_at;

@@ -67,7 +67,12 @@ void group_send_durable(struct group *g, struct group_effects *fx)
     g->n_waiting = kept;
 }
 
-/* ---- AppendEntries ---- */
+/* ---- AppendEntries ----
+ *
+ * libraft takes a rejection for a loss, and sends a whole window again: at
+ * once, with every heartbeat until that is answered, and once more then. On a
+ * line that takes longer for a window than for a heartbeat this never ends. So
+ * a probe is small, and nothing overtakes entries (docs/decisions/0002). */
 
 static struct message *append_message(const struct group *g, uint64_t to,
                                       uint64_t prev, unsigned n)
@@ -86,6 +91,34 @@ static struct message *append_message(const struct group *g, uint64_t to,
 static bool can_anchor(const struct group *g, uint64_t prev)
 {
     return prev == 0 || group_term_at(g, prev) != 0;
+}
+
+static bool has_much_on_its_way(const struct group *g, const struct peer *p,
+                                uint64_t match)
+{
+    return p->sent > match && match && can_anchor(g, match) &&
+           tail_bytes(&g->tail, match + 1, p->sent) > MESSAGE_BYTES_FEW;
+}
+
+/* Takes `m`. Who waits for much is told by the quick way that we still lead. */
+static void send_in_order(struct group *g, struct message *m,
+                          struct group_effects *fx)
+{
+    struct peer *p = group_peer(g, m->to);
+    uint64_t match = group_match(g, m->to);
+    uint64_t end = m->append.prev_index + m->n_entries;
+    bool follows = p && has_much_on_its_way(g, p, match);
+
+    m->append.follows = follows;
+    m->append.catches_up = m->n_entries && end <= m->append.commit &&
+                           !guard_probes(&g->r, m->to);
+    if (p && m->n_entries)
+        p->sent = MAX_OF(p->sent, end);
+    group_send(g, m, fx);
+    if (follows && instant_reached(g->now, p->beat_next)) {
+        p->beat_next = instant_add(g->now, g->o.heartbeat);
+        group_send(g, append_message(g, p->replica, match, 0), fx);
+    }
 }
 
 /* How many entries from `first` on, at most up to `end`, are in memory and go
@@ -120,7 +153,7 @@ static uint64_t send_ready(struct group *g, uint64_t to, uint64_t first,
             blob_ref(m->entries[i].payload);
         }
         first += n;
-        group_send(g, m, fx);
+        send_in_order(g, m, fx);
     }
     return first;
 }
@@ -136,40 +169,78 @@ static void read_on(struct group *g, struct peer *p, struct group_effects *fx)
                                      (uint64_t)MESSAGE_ENTRIES_MAX);
 }
 
+/* Where a probe behind `prev` ends; libraft's ends at `end`. Reading and large
+ * entries are only for who answers and agrees, and the latter may be long on
+ * their way. */
+static uint64_t probe_end(struct group *g, struct peer *p, uint64_t prev,
+                          uint64_t end)
+{
+    uint64_t last = prev + 1;
+    bool large = tail_bytes(&g->tail, last, last) > MESSAGE_BYTES_FEW;
+    bool takes = p->heard && prev <= group_match(g, p->replica) &&
+                 instant_since(g->now, p->heard_at).ms < g->o.election.ms;
+
+    if (!takes && (large || !tail_has_payload(&g->tail, last)))
+        return prev;
+    if (large) {
+        if (last == p->probed && !instant_reached(g->now, p->probe_next))
+            return prev;
+        p->probed = last;
+        p->probe_next = instant_add(g->now, g->o.election);
+    }
+    while (last < end &&
+           tail_bytes(&g->tail, prev + 1, last + 1) <= MESSAGE_BYTES_FEW)
+        last++;
+    return last;
+}
+
 /* While entries are being read for a peer, everything else to it would come
- * too early and be rejected: keep it quiet with an empty message that fits to
- * what it has. */
+ * too early and be rejected: what goes on from them is read too, and it is kept
+ * quiet with an empty message that fits to what it gets. */
+static void send_while_reading(struct group *g, struct peer *p, uint64_t prev,
+                               uint64_t end, struct group_effects *fx)
+{
+    if (prev == p->read_end)
+        p->read_end = end;
+    prev = p->read_next - 1;
+    if (can_anchor(g, prev))
+        send_in_order(g, append_message(g, p->replica, prev, 0), fx);
+}
+
 static void send_append(struct group *g, const struct raft_message *out,
                         struct group_effects *fx)
 {
     const struct raft_append_entries *a = &out->append_entries;
     struct peer *p = group_peer(g, out->server_id);
-    uint64_t prev = a->prev_log_index;
+    uint64_t prev = a->prev_log_index, end = prev + a->n_entries;
     uint64_t next;
 
     if (p && p->read_token) {
-        prev = p->read_next - 1;
-        if (can_anchor(g, prev))
-            group_send(g, append_message(g, out->server_id, prev, 0), fx);
+        send_while_reading(g, p, prev, end, fx);
         return;
     }
-    if (a->n_entries == 0) {
+    if (p && end > prev &&
+        (!tail_has_payload(&g->tail, prev + 1) ||
+         tail_bytes(&g->tail, prev + 1, end) > MESSAGE_BYTES_FEW) &&
+        guard_probes(&g->r, p->replica))
+        end = probe_end(g, p, prev, end);
+    if (end == prev) {
         struct message *m = append_message(g, out->server_id, prev, 0);
         m->append.prev_term = a->prev_log_term;
-        group_send(g, m, fx);
+        send_in_order(g, m, fx);
         return;
     }
-    next = send_ready(g, out->server_id, prev + 1, prev + a->n_entries, fx);
-    if (next > prev + a->n_entries || !p)
+    next = send_ready(g, out->server_id, prev + 1, end, fx);
+    if (next > end || !p)
         return;
     if (next == prev + 1) {
-        group_send(g, append_message(g, out->server_id, prev, 0), fx);
-        /* Do not read what it may reject: first it is to agree on `prev`. */
-        if (prev > group_match(g, out->server_id))
+        send_in_order(g, append_message(g, out->server_id, prev, 0), fx);
+        /* Do not read what it may reject: what lies before has not left. */
+        if (prev > MAX_OF(group_match(g, out->server_id), p->sent))
             return;
     }
     p->read_next = next;
-    p->read_end = prev + a->n_entries;
+    p->read_end = end;
     read_on(g, p, fx);
 }
 
@@ -253,7 +324,7 @@ void group_log_read_done(struct group *g, instant now, uint64_t token,
         m->entries[i] = entries[i];
         blob_ref(entries[i].payload);
     }
-    group_send(g, m, fx);
+    send_in_order(g, m, fx);
     p->read_next = send_ready(g, p->replica, p->read_next + n, p->read_end, fx);
     if (p->read_next <= p->read_end)
         read_on(g, p, fx);

@@ -113,6 +113,16 @@ bool guard_forget_match(struct raft *r, uint64_t replica, uint64_t next)
     return false;
 }
 
+bool guard_probes(const struct raft *r, uint64_t replica)
+{
+    if (!progress_known(r))
+        return false;
+    for (unsigned i = 0; i < r->configuration.n; i++)
+        if (r->configuration.servers[i].id == replica)
+            return r->leader_state.progress[i].state == 0;
+    return false;
+}
+
 bool guard_in_step(const struct raft *r, uint64_t last)
 {
     bool in_step = progress_known(r);

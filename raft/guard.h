@@ -66,6 +66,10 @@ MUST_CHECK bool guard_forget_match(struct raft *r, uint64_t replica,
  * for votes. During a TIMEOUT it is a standby; then guard_vote_done. */
 int guard_no_candidate(struct raft *r);
 
+/* Does it lead, and wait for an answer of `replica` before it counts anything
+ * as sent? Until then it sends a whole window with every heartbeat. */
+bool guard_probes(const struct raft *r, uint64_t replica);
+
 /* libraft knows no groups that rest (group_rest.c). Does it lead, and know
  * that all others have everything up to `last`? */
 bool guard_in_step(const struct raft *r, uint64_t last);

@@ -38,11 +38,6 @@ void message_free(struct message *m)
     free(m);
 }
 
-bool message_is_bulk(const struct message *m)
-{
-    return m->type == MESSAGE_INSTALL || m->n_entries > 0;
-}
-
 static size_t members_size(const struct members *m)
 {
     size_t size = 9;

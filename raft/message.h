@@ -35,6 +35,8 @@ enum {
     /* A sender splits at this many payload bytes; one larger entry goes
      * alone. */
     MESSAGE_BYTES_SPLIT = 1024 * 1024,
+    /* More bytes of entries than this may take a slower way than others. */
+    MESSAGE_BYTES_FEW = 32 * 1024,
     MESSAGE_HEADER_BYTES = 32,
     /* Among append_result.features; libraft does not see it. */
     MESSAGE_KNOWS_FORGOT = 0x8000,
@@ -55,6 +57,11 @@ struct message {
             /* Not 0: you had acknowledged everything up to here and have lost
              * it. Only for who understands it (MESSAGE_KNOWS_FORGOT). */
             uint64_t forgot;
+            /* Not on the wire. More than a few bytes are on their way, and it
+             * would be rejected if it overtook them: */
+            bool follows;
+            /* It is no probe, and others have committed its entries: */
+            bool catches_up;
         } append;
         struct {
             uint64_t rejected; /* 0: accepted; else the prev_index refused */
@@ -95,9 +102,6 @@ struct message_header {
 struct message *message_new(enum message_type type, unsigned n_entries);
 /* Frees it and gives back its references to payloads. NULL is legal. */
 void message_free(struct message *m);
-
-/* Is it urgent and small (control channel), or does it carry entries? */
-bool message_is_bulk(const struct message *m);
 
 /* Bytes that message_encode will append. */
 size_t message_size(const struct message *m);

@@ -3,7 +3,8 @@
  * Items to a node gather during a turn and leave as one frame per channel. What
  * carries entries goes by the control channel too while it is little (one write
  * instead of two); beyond BULK_BYTES it takes the bulk channel, and sticks to
- * it for a while, so that entries do not overtake each other at each change. */
+ * it for a while, so that entries do not overtake each other at each change.
+ * What follows entries that may still wait there takes it too. */
 #include "node/core/shard_state.h"
 
 #include <assert.h>
@@ -12,8 +13,9 @@
 #include "proto/base/log.h"
 
 enum {
-    BULK_BYTES = 32 * 1024,
+    BULK_BYTES = MESSAGE_BYTES_FEW,
     BULK_STICKY_MS = 100,
+    CATCH_UP_TURN_BYTES = 16 << 20, /* to one node in one turn */
     FORWARD_TURN_BYTES = 24 << 20, /* to one node in one turn: requests passed
                                       on, and their values */
 };
@@ -115,6 +117,7 @@ void peers_send_raft(struct shard *s, struct message *m)
 {
     uint32_t to = shard_node_of(s, m->group, m->to);
     struct peer *p = to ? peers_with(s, to, m->group) : NULL;
+    bool follows = m->type == MESSAGE_APPEND && m->append.follows;
     struct buf *out;
     size_t begun;
 
@@ -122,7 +125,14 @@ void peers_send_raft(struct shard *s, struct message *m)
         return;
     if (s->disk_hangs && m->type == MESSAGE_APPEND)
         return; /* others shall elect a leader with a working disk */
-    out = m->n_entries ? &p->raft : &p->out[CHANNEL_CONTROL];
+    /* The windows of many groups are more than a connection holds. The next
+     * append finds what is missing; probes go, so no group stands still. */
+    if (m->n_entries && m->append.catches_up &&
+        (p->full || p->raft.size > CATCH_UP_TURN_BYTES))
+        return;
+    if (follows)
+        p->bulk_until = instant_add(s->now, MS(BULK_STICKY_MS));
+    out = m->n_entries || follows ? &p->raft : &p->out[CHANNEL_CONTROL];
     p->dirty = true;
     begun = item_begin(out, ITEM_RAFT);
     message_encode(m, out);

@@ -100,6 +100,16 @@ class NetCluster(Cluster):
                 f"10.201.0.{target}/32")
         self.cuts = set()
 
+    def narrow(self, n, rate):
+        """The line to node n carries only so much, such as "100mbit"; Skipped
+        where the kernel has no tbf."""
+        done = subprocess.run(
+            ["tc", "-n", self.name, "qdisc", "replace", "dev", f"wire{n}",
+             "root", "tbf", "rate", rate, "burst", "128k", "latency", "20ms"],
+            capture_output=True, text=True)
+        if done.returncode:
+            raise Skipped(f"no tbf here: {done.stderr.strip()}")
+
     def slow(self, n, *what):
         """netem on what node n sends, such as "delay", "50ms", "loss", "2%";
         Skipped where the kernel has no netem."""

@@ -1,7 +1,7 @@
 """test_partitions.py - the network between the nodes is cut or slow; what
 clients see, who reach every node, stays linearizable, and a majority that can
 talk goes on. Skipped where network namespaces cannot be made."""
-from cluster import expect, wait_until
+from cluster import Hammer, expect, wait_until
 from harness import test
 from namespaces import NetCluster
 from recorder import Recorder
@@ -115,3 +115,19 @@ def histories_over_slow_links_are_linearizable():
             r.wait_more()
             c.heal()
             c.wait_healthy()
+
+
+@test
+def a_node_catches_up_over_a_narrow_line():
+    """Breaks if what is on its way to a follower is sent again and again: 25 MB
+    then become more than its connection holds, which is 64 MiB."""
+    with NetCluster(groups=1) as c:
+        leader = c.wait_home(1)
+        behind = next(n for n in c.nodes if n != leader)
+        c.narrow(behind, "100mbit")
+        with c.without(behind, asleep=False):
+            h = Hammer(c, 6000, concurrency=8, value_size=4096)
+            h.wait()
+        expect("does not take" not in c.nodes[leader].said(),
+               "a connection overflowed")
+        h.verify(behind)

@@ -31,47 +31,133 @@ static void followers_share_the_payload(void **state)
     one_release(&x);
 }
 
+/* A leader whose follower 3 has entry 6, and 2 also the `n` behind it. */
+static void ahead(struct one *x, unsigned n, size_t size)
+{
+    one_start(x, 3, 1, 5, 1);
+    one_elect(x);
+    one_accept(x, 3, 6);
+    for (unsigned i = 0; i < n; i++)
+        assert_int_equal(one_submit(x, size), STATUS_OK);
+    one_persist(x);
+    one_accept(x, 2, group_last(x->g));
+    one_clear(x);
+}
+
+/* The k-th append to 3, or NULL. */
+static struct message *to_3(struct one *x, unsigned k)
+{
+    struct message *m;
+
+    for (unsigned i = 0; (m = one_sent(x, MESSAGE_APPEND, i)); i++)
+        if (m->to == 3 && !k--)
+            break;
+    return m;
+}
+
+static unsigned entries_to_3(struct one *x)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; to_3(x, i); i++)
+        n += to_3(x, i)->n_entries;
+    return n;
+}
+
+static void heartbeat(struct one *x)
+{
+    one_accept(x, 2, group_last(x->g));
+    x->now = instant_add(x->now, MS(100));
+    group_timeout(x->g, x->now, &x->fx);
+}
+
 /* A frame has a largest size; many entries go in several messages that fit
  * to each other. */
 static void large_batches_are_split_in_order(void **state)
 {
     struct one x = {0};
-    uint64_t next = 7;
+    uint64_t next = 8;
     unsigned messages = 0;
 
     (void)state;
-    one_start(&x, 3, 1, 5, 1);
-    one_elect(&x);
-    one_accept(&x, 3, 6);
-    for (int i = 0; i < 10; i++)
-        assert_int_equal(one_submit(&x, 300 * 1024), STATUS_OK);
-    one_persist(&x);
+    ahead(&x, 10, 300 << 10);
+    one_reject(&x, 3, 16, 6); /* it lost all of it */
     one_clear(&x);
-    /* 3 lost all of it: silent long enough to be probed from 7 on. */
-    for (int i = 0; i < 8; i++) {
-        one_accept(&x, 2, group_last(x.g));
-        x.now = group_deadline(x.g);
-        group_timeout(x.g, x.now, &x.fx);
-    }
-    one_clear(&x);
-    one_reject(&x, 3, 16, 6);
-    x.now = group_deadline(x.g);
-    group_timeout(x.g, x.now, &x.fx);
-    for (unsigned i = 0; one_sent(&x, MESSAGE_APPEND, i); i++) {
-        struct message *m = one_sent(&x, MESSAGE_APPEND, i);
-        size_t size = 0;
-        if (m->to != 3 || m->n_entries == 0)
-            continue;
-        if (m->append.prev_index + 1 != next)
-            continue;
-        for (unsigned k = 0; k < m->n_entries; k++)
-            size += m->entries[k].payload->size;
-        assert_true(size <= MESSAGE_BYTES_SPLIT);
+    one_accept(&x, 3, 7);
+    for (struct message *m; (m = to_3(&x, messages)); messages++) {
+        assert_int_equal(m->append.prev_index + 1, next);
+        assert_int_equal(m->n_entries, 3);
+        assert_true(m->append.catches_up);
         next += m->n_entries;
-        messages++;
     }
-    assert_int_equal(next, 17);
-    assert_int_equal(messages, 4);
+    assert_int_equal(messages, 3);
+    one_release(&x);
+}
+
+/* Would break: on a line that takes longer for a window than for a heartbeat,
+ * copies of it pile up until the connection is closed. */
+static void a_probe_is_small(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    ahead(&x, 100, MESSAGE_BYTES_FEW / 4);
+    one_reject(&x, 3, 106, 6);
+    assert_int_equal(entries_to_3(&x), 4);
+    assert_false(to_3(&x, 0)->append.catches_up); /* it is never left out */
+    heartbeat(&x);
+    assert_int_equal(entries_to_3(&x), 8);
+    one_clear(&x);
+    one_accept(&x, 3, 10);
+    assert_int_equal(entries_to_3(&x), 96);
+    one_release(&x);
+}
+
+/* ... or of one large entry; but one that was lost has to come again. */
+static void a_large_probe_is_rare_and_for_who_answers(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    ahead(&x, 3, MESSAGE_BYTES_FEW + 1);
+    one_reject(&x, 3, 9, 6);
+    for (unsigned i = 0; i < 5; i++) {
+        assert_int_equal(entries_to_3(&x), 1);
+        one_accept(&x, 3, 6);
+        heartbeat(&x);
+    }
+    assert_int_equal(entries_to_3(&x), 2);
+    for (unsigned i = 0; i < 20; i++)
+        heartbeat(&x);
+    assert_int_equal(entries_to_3(&x), 2);
+    one_accept(&x, 3, 6);
+    heartbeat(&x);
+    assert_int_equal(entries_to_3(&x), 3);
+    one_release(&x);
+}
+
+/* Would break: a heartbeat that overtakes entries is rejected, and they are
+ * sent again; or a follower whose entries wait hears nothing of its leader. */
+static void nothing_overtakes_much_but_what_fits_anyway(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    ahead(&x, 3, MESSAGE_BYTES_FEW);
+    heartbeat(&x);
+    assert_int_equal(to_3(&x, 0)->append.prev_index, 9);
+    assert_true(to_3(&x, 0)->append.follows);
+    assert_int_equal(to_3(&x, 1)->append.prev_index, 6);
+    assert_false(to_3(&x, 1)->append.follows);
+    one_clear(&x);
+    assert_int_equal(one_submit(&x, 1), STATUS_OK);
+    assert_true(to_3(&x, 0)->append.follows);
+    assert_false(to_3(&x, 0)->append.catches_up);
+    assert_null(to_3(&x, 1));
+    one_accept(&x, 3, 9);
+    one_clear(&x);
+    assert_int_equal(one_submit(&x, 1), STATUS_OK);
+    assert_false(to_3(&x, 0)->append.follows);
     one_release(&x);
 }
 
@@ -167,6 +253,47 @@ static void a_follower_is_kept_quiet_while_we_read(void **state)
         assert_int_equal(m->append.prev_index, 1);
     }
     assert_int_equal(one_count(&x, GROUP_LOG_READ), 0);
+    one_release(&x);
+}
+
+/* Would break: libraft takes them for sent, and finds out by a rejection. */
+static void what_is_submitted_while_we_read_follows(void **state)
+{
+    const struct group_entry *e = wal_entries();
+    struct tail_budget budget = {0};
+    struct one x = {0};
+    uint64_t token = lagging(&x, &budget)->log_read.token;
+
+    (void)state;
+    assert_int_equal(one_submit(&x, 1), STATUS_OK);
+    one_clear(&x);
+    group_log_read_done(x.g, x.now, token, e, 4, &x.fx);
+    assert_int_equal(entries_to_3(&x), 6);
+    free_entries(e);
+    one_release(&x);
+}
+
+/* Would break: each group of a dead node is read for with every heartbeat. */
+static void nothing_is_read_for_who_does_not_answer(void **state)
+{
+    const struct group_entry *e = wal_entries();
+    struct tail_budget budget = {0};
+    struct one x = {0};
+    uint64_t token = lagging(&x, &budget)->log_read.token;
+
+    (void)state;
+    one_reject(&x, 3, 6, 1);
+    for (unsigned i = 0; i < 5; i++)
+        heartbeat(&x);
+    group_log_read_done(x.g, x.now, token, e, 4, &x.fx);
+    one_clear(&x);
+    heartbeat(&x);
+    assert_non_null(to_3(&x, 0));
+    assert_int_equal(one_count(&x, GROUP_LOG_READ), 0);
+    one_accept(&x, 3, 1);
+    heartbeat(&x);
+    assert_int_equal(one_count(&x, GROUP_LOG_READ), 1);
+    free_entries(e);
     one_release(&x);
 }
 
@@ -349,6 +476,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(followers_share_the_payload),
         cmocka_unit_test(large_batches_are_split_in_order),
+        cmocka_unit_test(a_probe_is_small),
+        cmocka_unit_test(a_large_probe_is_rare_and_for_who_answers),
+        cmocka_unit_test(nothing_overtakes_much_but_what_fits_anyway),
+        cmocka_unit_test(what_is_submitted_while_we_read_follows),
+        cmocka_unit_test(nothing_is_read_for_who_does_not_answer),
         cmocka_unit_test(old_entries_are_read_from_the_wal),
         cmocka_unit_test(a_follower_is_kept_quiet_while_we_read),
         cmocka_unit_test(a_read_of_an_earlier_leadership_is_dropped),

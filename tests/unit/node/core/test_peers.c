@@ -135,6 +135,43 @@ static void a_crowded_peer_is_not_asked_by_half(void **state)
     trial_release(&t);
 }
 
+/* Would break: what follows much would overtake it; or the windows of many
+ * groups that catch up would be more than their connection holds. */
+static void appends_keep_their_order_and_the_connection(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct message *beat = message_new(MESSAGE_APPEND, 0);
+    struct message *old = message_new(MESSAGE_APPEND, 1);
+    struct sim_node *leader, *other;
+    struct shard *s;
+    struct peer *p;
+    size_t before;
+
+    (void)state;
+    leader = settled_leader(&o);
+    other = trial_other(&t, leader);
+    s = leader->loops[0].shard;
+    p = peers_find(s, other->id, 0);
+    beat->group = old->group = 1;
+    beat->to = old->to = group_replica(trial_replica(other, 1)->raft);
+    beat->append.follows = old->append.catches_up = true;
+    before = p->raft.size;
+    assert_true(instant_reached(s->now, p->bulk_until));
+    tell_full(leader, other->id, true);
+    peers_send_raft(s, old);
+    assert_int_equal(p->raft.size, before);
+    peers_send_raft(s, beat);
+    assert_true(p->raft.size > before);
+    assert_false(instant_reached(s->now, p->bulk_until));
+    before = p->raft.size;
+    p->full = false;
+    peers_send_raft(s, old);
+    assert_true(p->raft.size > before);
+    message_free(beat);
+    message_free(old);
+    trial_release(&t);
+}
+
 static void turn(struct shard *s, uint64_t ms)
 {
     const struct event e = {.type = EVENT_TURN, .now = {ms}, .wall_ms = ms};
@@ -193,6 +230,7 @@ int main(void)
         cmocka_unit_test(reads_survive_a_lost_control_connection),
         cmocka_unit_test(a_crowded_peer_gets_nothing_passed_on),
         cmocka_unit_test(a_crowded_peer_is_not_asked_by_half),
+        cmocka_unit_test(appends_keep_their_order_and_the_connection),
         cmocka_unit_test(who_was_removed_is_forgotten_when_it_has_gone),
     };
 
