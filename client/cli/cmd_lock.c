@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -121,7 +122,7 @@ static int not_met(struct cli *cli, const char *verb, const char *name,
 
 /* What we were asked to end with; the command is told, and waited for. (Ctrl-C
  * reaches it by itself.) */
-static volatile sig_atomic_t asked;
+static atomic_int asked;
 
 static void on_signal(int number)
 {
@@ -177,11 +178,12 @@ static bool wait_child(pid_t pid, uint64_t until, int *status)
     struct timespec pause = {0, 20000000};
 
     while (lease_now() < until) {
+        int number;
         if (waitpid(pid, status, WNOHANG) == pid)
             return true;
-        if (asked)
-            kill(pid, asked);
-        asked = 0;
+        number = atomic_exchange(&asked, 0); /* one may come at any moment */
+        if (number)
+            kill(pid, number);
         nanosleep(&pause, NULL);
     }
     return false;
