@@ -67,22 +67,46 @@ static void turn(struct bench *b)
         conn_resume(b->conn);
 }
 
-/* Send so many messages without reading; gives how many were taken. */
-static size_t pour(struct bench *b, char digit, size_t n)
+/* One turn, in which up to `n` messages are sent; gives how many were. */
+static size_t offer(struct bench *b, char digit, size_t n)
 {
     char text[50000];
-    size_t at = 0;
-    unsigned idle = 0;
+    ssize_t k;
 
-    memset(text, digit, sizeof text);
-    while (at < n && idle < 2000) {
-        ssize_t k = send(b->fd, text, MIN_OF(n - at, sizeof text),
-                         MSG_DONTWAIT | MSG_NOSIGNAL);
-        idle = k > 0 ? 0 : idle + 1;
-        at += k > 0 ? (size_t)k : 0;
-        turn(b);
+    n = MIN_OF(n, sizeof text);
+    memset(text, digit, n);
+    k = send(b->fd, text, n, MSG_DONTWAIT | MSG_NOSIGNAL);
+    assert_true(k > 0 || errno == EAGAIN);
+    turn(b);
+    return k > 0 ? (size_t)k : 0;
+}
+
+/* Send so many messages without reading. All have to be taken, however long TCP
+ * pauses; else the bench's alarm ends the test. */
+static void pour(struct bench *b, char digit, size_t n)
+{
+    while (n)
+        n -= offer(b, digit, n);
+}
+
+/* The same, but the connection has to stop taking them before. */
+static void pour_in_vain(struct bench *b, char digit, size_t n)
+{
+    enum { IDLE_TURNS = 2000 };
+
+    for (unsigned idle = 0; idle < IDLE_TURNS;) {
+        size_t k = offer(b, digit, n);
+        n -= k;
+        assert_true(n > 0);
+        assert_non_null(b->conn);
+        /* While it reads, a pause is TCP's. */
+        idle = k || !b->conn->flying || conn_reads_ahead(b->conn) ? 0
+                                                                  : idle + 1;
+        if (idle == IDLE_TURNS && b->conn->in_at) {
+            conn_slow_look(b->set); /* drops what is done: room, maybe */
+            idle = 0;
+        }
     }
-    return at;
 }
 
 /* Read until the end; gives how much, and what came last. */
@@ -95,10 +119,13 @@ static size_t drain(struct bench *b, char *last, size_t size)
     memset(last, 0, size + 1);
     while (n) {
         n = recv(b->fd, text, sizeof text, MSG_DONTWAIT);
-        if (n > 0 && (size_t)n >= size)
-            memcpy(last, text + n - size, size);
         assert_true(n >= 0 || errno == EAGAIN);
-        got += n > 0 ? (size_t)n : 0;
+        if (n > 0) {
+            size_t fresh = MIN_OF((size_t)n, size);
+            memmove(last, last + fresh, size - fresh);
+            memcpy(last + size - fresh, text + n - fresh, fresh);
+            got += (size_t)n;
+        }
         turn(b);
     }
     return got;
@@ -114,8 +141,8 @@ static void who_does_not_read_yet_is_read_all_the_same(void **state)
 
     (void)state;
     open_echo(&b, conn_options_default(), 64 << 20);
-    assert_int_equal(pour(&b, '1', 30000), 30000);
-    assert_int_equal(pour(&b, '0', MANY), MANY);
+    pour(&b, '1', 30000);
+    pour(&b, '0', MANY);
     assert_true(b.conn->in.size - b.conn->in_at > MANY / 2);
     assert_int_equal(shutdown(b.fd, SHUT_WR), 0);
     assert_int_equal(drain(&b, last, 4), 30000 * UNIT);
@@ -134,14 +161,14 @@ static void beyond_the_limit_it_is_told_so_and_can_read_that(void **state)
 
     (void)state;
     open_echo(&b, conn_options_default(), 1 << 20);
-    assert_int_equal(pour(&b, '1', 30000), 30000);
-    assert_true(pour(&b, '0', 64 << 20) < 64 << 20);
+    pour(&b, '1', 30000);
+    pour_in_vain(&b, '0', 64 << 20);
     assert_true(b.conn->in.size <= 1 << 20);
     for (unsigned i = 0; i < 30 && !overfull; i++)
         conn_slow_look(b.set);
     assert_int_equal(overfull, 1);
     assert_int_equal(overfull_one, 1);
-    assert_true(pour(&b, '0', 8 << 20) == 8 << 20); /* it can go on */
+    pour(&b, '0', 8 << 20); /* it can go on */
     assert_int_equal(shutdown(b.fd, SHUT_WR), 0);
     assert_true(drain(&b, last, 4) < (size_t)30000 * UNIT);
     assert_string_equal(last, "full");
@@ -159,8 +186,8 @@ static void all_together_have_a_limit_too(void **state)
     (void)state;
     o.partial_max = 2 << 20;
     open_echo(&b, o, 64 << 20);
-    assert_int_equal(pour(&b, '1', 30000), 30000);
-    assert_true(pour(&b, '0', 64 << 20) < 64 << 20);
+    pour(&b, '1', 30000);
+    pour_in_vain(&b, '0', 64 << 20);
     assert_true(b.set->partial <= 2 << 20);
     for (unsigned i = 0; i < 30 && !overfull; i++)
         conn_slow_look(b.set);

@@ -151,6 +151,34 @@ static void until_up(struct wire *w, unsigned n)
     WIRE_UNTIL(w, w->ups == n && w->accepts == n);
 }
 
+static void find_timer(uv_handle_t *h, void *arg)
+{
+    uv_timer_t **found = arg;
+
+    if (h->type != UV_TIMER || !uv_is_active(h))
+        return;
+    assert_null(*found);
+    *found = (uv_timer_t *)h;
+}
+
+/* Once the dialer is in this state its time there is over; gives how much it
+ * had left. A short limit would also end what has to succeed. No turn waits: a
+ * timer that is due runs before the poll, which would then wait for nothing. */
+static duration time_out(struct wire *w, enum dialer_state in)
+{
+    uv_timer_t *timer = NULL;
+    duration left;
+
+    while (dialer_state(w->d) != in)
+        uv_run(&w->loop, UV_RUN_NOWAIT);
+    uv_walk(&w->loop, find_timer, &timer);
+    assert_non_null(timer);
+    left = MS(uv_timer_get_due_in(timer));
+    assert_int_equal(uv_timer_start(timer, timer->timer_cb, 0, 0), 0);
+    uv_run(&w->loop, UV_RUN_NOWAIT);
+    return left;
+}
+
 static void it_connects_and_carries_frames(void **state)
 {
     struct buf f = {0};
@@ -316,15 +344,17 @@ static void a_name_that_takes_longer_than_a_try_is_used(void **state)
     wire_open(&w, "127.0.0.1");
     a.port = listener_address(w.l)->port;
     o = dialer_options_default(&a, 1);
-    o.connect_timeout = MS(5);
-    o.backoff_min = o.backoff_max = MS(60000); /* unless it is found */
+    o.connect_timeout = MS(100000);
+    o.backoff_min = o.backoff_max = MS(600000); /* unless it is found */
     dialer_free(w.d);
     w.d = dialer_new(w.set, &o, &events, &w);
     dialer_start(w.d);
-    WIRE_UNTIL(&w, w.fails == 1);
+    assert_in_range(time_out(&w, DIALER_RESOLVING).ms, 1, 100000);
+    assert_int_equal(w.fails, 1);
     assert_non_null(strstr(w.detail, "its name is still being looked up"));
     dialer_start(w.d); /* in a hurry */
-    WIRE_UNTIL(&w, w.fails == 2);
+    time_out(&w, DIALER_RESOLVING);
+    assert_int_equal(w.fails, 2);
     resolver_let_go();
     until_up(&w, 1);
     assert_int_equal(resolver_asked("late"), 1);
@@ -474,10 +504,11 @@ static void each_address_has_its_share_of_the_time(void **state)
     w.l = listener_new(&w.loop, &lo, on_accept, &w, error);
     assert_non_null(w.l);
     o = dialer_options_default(&a, 1);
-    o.connect_timeout = MS(1000);
+    o.connect_timeout = MS(200000);
     dialer_free(w.d);
     w.d = dialer_new(w.set, &o, &events, &w);
     dialer_start(w.d);
+    assert_in_range(time_out(&w, DIALER_CONNECTING).ms, 1, 100000);
     until_up(&w, 1);
     assert_int_equal(w.fails, 0);
     close(deaf);

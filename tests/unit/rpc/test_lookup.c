@@ -54,6 +54,7 @@ static void names_that_hang_keep_nobody_waiting(void **state)
 
     (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
+    resolver_hold();
     for (unsigned i = 0; i < 8; i++) {
         char host[16];
         snprintf(host, sizeof host, "hang%u", i);
@@ -162,10 +163,12 @@ static void a_forked_child_looks_up_and_exits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        /* First: a thread of another test that is just ending may hold a lock
+         * of the sanitizer's, and in the child nobody would give it back. */
+        cmocka_unit_test(a_forked_child_looks_up_and_exits),
         cmocka_unit_test(names_that_hang_keep_nobody_waiting),
         cmocka_unit_test(who_leaves_does_not_wait),
         cmocka_unit_test(too_many_names_are_refused_by_name),
-        cmocka_unit_test(a_forked_child_looks_up_and_exits),
     };
 
     alarm(60); /* who waits for what never comes ends */
