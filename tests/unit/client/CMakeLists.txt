@@ -7,6 +7,7 @@ foreach(t status options order settle leave retry routes request engine link map
     reach session wait environment operate transact batch lock election keyspace)
   coat_unit_test(unit_client_${t} SOURCES test_${t}.c LIBS client_fake)
 endforeach()
+target_link_options(unit_client_map_fetch PRIVATE -Wl,--wrap=uv_now)
 
 # Scans and watches.
 foreach(t cursor merge flow scan scan_tools watch watch_places watch_tools

@@ -363,6 +363,14 @@ static void on_accept(struct listener *l UNUSED, struct stream *stream,
 
 /* ---- life ---- */
 
+/* libuv before 1.45 runs the timers that are due before it polls. If one of
+ * them brings what a test waits for, UV_RUN_ONCE would then wait for ever. */
+enum { PULSE_MS = 20 };
+
+static void on_pulse(uv_timer_t *timer UNUSED)
+{
+}
+
 void fake_cluster_init(struct fake_cluster *f, uv_loop_t *loop, unsigned nodes,
                        unsigned groups)
 {
@@ -374,6 +382,9 @@ void fake_cluster_init(struct fake_cluster *f, uv_loop_t *loop, unsigned nodes,
     signal(SIGPIPE, SIG_IGN); /* for the fake nodes' sockets */
     memset(f, 0, sizeof *f);
     f->loop = loop;
+    uv_timer_init(loop, &f->pulse);
+    uv_timer_start(&f->pulse, on_pulse, PULSE_MS, PULSE_MS);
+    uv_unref((uv_handle_t *)&f->pulse);
     f->n_nodes = nodes;
     f->set = conn_set_new(loop, conn_options_default());
     conn_set_drive(f->set);
@@ -426,6 +437,7 @@ void fake_cluster_close(struct fake_cluster *f)
     }
     for (unsigned i = 0; i < f->n_results; i++)
         buf_release(&f->results[i].reply);
+    uv_close((uv_handle_t *)&f->pulse, NULL);
     conn_set_free(f->set);
     map_free(f->map);
     map_free(f->stale);

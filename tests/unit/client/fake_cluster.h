@@ -126,6 +126,7 @@ enum { FAKE_WATCHES_MAX = 256 };
 
 struct fake_cluster {
     uv_loop_t *loop;
+    uv_timer_t pulse; /* no turn of the loop waits for long */
     struct conn_set *set;
     struct cluster_map *map;
     bool cancels_too_late; /* a move that is cancelled takes place at once */
@@ -163,7 +164,7 @@ struct fake_cluster {
 /* `nodes` nodes with `groups` data groups, each led by its first replica. */
 void fake_cluster_init(struct fake_cluster *f, uv_loop_t *loop, unsigned nodes,
                        unsigned groups);
-/* Closes everything; the loop has to run on. */
+/* Closes everything; the loop has to run on, and `f` to stay until then. */
 void fake_cluster_close(struct fake_cluster *f);
 
 /* The group index of a key, its leader's node, and setting that. */

@@ -9,6 +9,17 @@
 #include "client/engine.h"
 #include "tests/unit/client/fixture.h"
 
+/* Not 0: the client's clock stands at this time. Its timers go on. */
+static uint64_t clock_held;
+
+uint64_t real_now(const uv_loop_t *loop) __asm__("__real_uv_now");
+uint64_t held_now(const uv_loop_t *loop) __asm__("__wrap_uv_now");
+
+uint64_t held_now(const uv_loop_t *loop)
+{
+    return clock_held ? clock_held : real_now(loop);
+}
+
 static unsigned asked(const struct fixture *t)
 {
     unsigned n = 0;
@@ -399,9 +410,12 @@ static void a_blank_node_does_not_refuse_a_certificate_for_all(void **state)
 static void a_wrong_password_is_tried_once(void **state)
 {
     struct fixture *t = begin_login(1, STATUS_UNAUTHENTICATED);
-    struct answer a = set(t, "k", "v");
+    struct answer a;
 
     (void)state;
+    clock_held = uv_now(&t->loop); /* beside a slow node the next is dialled */
+    a = set(t, "k", "v");
+    clock_held = 0;
     assert_int_equal(a.status, COAT_UNAUTHENTICATED);
     assert_string_equal(a.detail, "wrong password");
     assert_int_equal(t->f.nodes[1].logins + t->f.nodes[2].logins, 1);
@@ -409,18 +423,37 @@ static void a_wrong_password_is_tried_once(void **state)
     stop(t);
 }
 
+/* An answer, and whether the map was wanted at that moment: later a dialer that
+ * fails again may want it. */
+struct told {
+    struct answer a;
+    const struct coat_client *c;
+    bool wanted;
+};
+
+static void told_take(const struct coat_reply *reply, void *user)
+{
+    struct told *told = user;
+
+    answer_take(reply, &told->a);
+    told->wanted = told->c->map_fetch.wanted;
+}
+
 /* Broken: who is served by no node would read of a time-out, and go on. */
 static void who_is_turned_away_by_all_is_told_why(void **state)
 {
     struct fixture *t = begin_login(7, STATUS_OK);
-    struct answer a;
+    struct told told = {.c = t->c};
 
     (void)state;
     fake_stop(&t->f.nodes[2]);
-    a = set(t, "k", "v");
-    assert_int_equal(a.status, COAT_UNAUTHENTICATED);
-    assert_string_equal(a.detail, "no users");
-    assert_false(t->c->map_fetch.wanted);
+    assert_int_equal(coat_set(t->c, COAT_STR("k"), COAT_STR("v"), NULL,
+                              told_take, &told),
+                     COAT_OK);
+    run_until(&t->loop, &told.a.done);
+    assert_int_equal(told.a.status, COAT_UNAUTHENTICATED);
+    assert_string_equal(told.a.detail, "no users");
+    assert_false(told.wanted);
     t->f.nodes[0].login = t->f.nodes[1].login = STATUS_OK;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     stop(t);

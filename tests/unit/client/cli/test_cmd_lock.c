@@ -9,6 +9,8 @@
 
 #include "tests/unit/client/cli/run_cli.h"
 
+enum { TTL_MAX = 8000 };
+
 static const char *e; /* the endpoints */
 
 static void a_lock_is_taken_once(void **state)
@@ -72,25 +74,51 @@ static void who_ends_it_ends_the_command(void **state)
     nodes_stop(t);
 }
 
+/* What `run` gives with a node that gives the lock, keeps it once, and is then
+ * silent. On a machine that is too slow for `ttl` the command does not even
+ * begin: that shows nothing, and is done again with more. */
+static struct run *run_until_lost(struct run *(*run)(unsigned ttl),
+                                  unsigned *ttl)
+{
+    for (;; *ttl *= 2) {
+        struct nodes *t = nodes_prepare(1);
+        struct run *r;
+        e = t->f.endpoints;
+        t->f.nodes[0].answers = 2;
+        fake_thread_start(&t->f);
+        r = run(*ttl);
+        nodes_stop(t);
+        if (strstr(r->err, "the command is ended") || *ttl >= TTL_MAX)
+            return r;
+        free(r);
+    }
+}
+
+/* A command that tells for how many tenths of a second it has run. */
+static struct run *run_counter(unsigned ttl)
+{
+    static const char script[] = "i=0; trap 'echo $i; exit' TERM; "
+                                 "while :; do sleep 0.1; i=$((i + 1)); done";
+    char time[16], timeout[16];
+
+    snprintf(time, sizeof time, "%u", ttl);
+    snprintf(timeout, sizeof timeout, "%u", 4 * ttl);
+    return RUN("-e", e, "--timeout", timeout, "lock", "l", "--ttl", time, "sh",
+               "-c", script);
+}
+
 /* Broken: while the cluster does not answer the command would run on for as
  * long as a request may take, and somebody else have the lock meanwhile. */
 static void a_command_ends_with_the_lock(void **state)
 {
-    struct nodes *t = nodes_prepare(1);
-    struct run *r;
+    unsigned ttl = 500;
+    struct run *r = run_until_lost(run_counter, &ttl);
 
     (void)state;
-    e = t->f.endpoints;
-    t->f.nodes[0].answers = 2; /* it is taken, and kept once */
-    fake_thread_start(&t->f);
-    r = RUN("-e", e, "--timeout", "2000", "lock", "l", "--ttl", "500", "sh",
-            "-c", "i=0; trap 'echo $i; exit' TERM; "
-            "while :; do sleep 0.1; i=$((i + 1)); done");
     assert_int_equal(r->code, 1);
     assert_has(r->err, "the command is ended");
-    assert_true(strtol(r->out, NULL, 10) < 12);
+    assert_true(strtol(r->out, NULL, 10) * 100 < 3L * ttl);
     free(r);
-    nodes_stop(t);
 }
 
 /* Runs `lock` around a script of sh, to which JOB is a command that does `then`
@@ -140,22 +168,25 @@ static void all_that_a_command_has_started_ends_with_it(void **state)
     nodes_stop(t);
 }
 
+static struct run *run_silent_job(unsigned ttl)
+{
+    char time[16];
+
+    snprintf(time, sizeof time, "%u", ttl);
+    return run_job(time, "sh -c \"$JOB\"; echo done", ":");
+}
+
 /* Broken: the same when the cluster is gone. */
 static void all_of_it_ends_when_the_lock_is_lost(void **state)
 {
-    struct nodes *t = nodes_prepare(1);
-    struct run *r;
+    unsigned ttl = 1000;
+    struct run *r = run_until_lost(run_silent_job, &ttl);
 
     (void)state;
-    e = t->f.endpoints;
-    t->f.nodes[0].answers = 2; /* it is taken, and kept once */
-    fake_thread_start(&t->f);
-    r = run_job("1s", "sh -c \"$JOB\"; echo done", ":");
     assert_int_equal(r->code, 0);
     assert_string_equal(r->out, "");
     assert_has(r->err, "the command is ended");
     free(r);
-    nodes_stop(t);
 }
 
 /* Broken: the next holder would begin while a job still tidies up, or one that
