@@ -83,7 +83,8 @@ static void who_is_too_early_goes_on_later(void **state UNUSED)
         jobs[i].errand.bytes = 20000; /* 20 ms */
         background_add(&b, &jobs[i].errand);
     }
-    if (uv_hrtime() - start < 20000000) /* else we were held up */
+    /* Else we were held up until the second one's turn. */
+    if (uv_hrtime() / 1000 - start / 1000 < 20000 - PACE_AHEAD_US)
         assert_int_equal(b.running, 1);
     uv_run(&uv, UV_RUN_DEFAULT);
     assert_int_equal(over, 4);

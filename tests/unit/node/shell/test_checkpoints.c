@@ -206,11 +206,14 @@ static void kill_amid_an_install_is_repeated_from_the_start(void **state)
     struct fixture *f = *state;
 
     leave_behind(f);
+    f->d[2]->args[0] = "--snapshot-mib=1"; /* no kill comes too late */
     for (unsigned i = 0; i < 3; i++) {
         daemon_start(f->d[2]);
         daemon_wait_said(f->d[2], "snapshot_install group=1");
         daemon_kill(f->d[2]);
+        assert_false(daemon_said(f->d[2], "snapshot_installed"));
     }
+    f->d[2]->args[0] = NULL;
     daemon_start(f->d[2]);
     must_hold_all(f, 1);
     daemon_stop(f->d[2]);
