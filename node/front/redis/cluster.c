@@ -5,7 +5,10 @@
  * replicas: any node takes any command, so there is nothing a client could do
  * with them, and a node is a leader and a follower at the same time. Neighbours
  * with one leader are one range. A group without a known leader is told at its
- * preferred node, which passes on. */
+ * preferred node, which passes on.
+ *
+ * A node that is away is told in Redis' words, but only once it is told without
+ * slots: clients drop such a node, and refuse a map with gaps. */
 #include "node/front/redis/redis.h"
 
 #include <inttypes.h>
@@ -33,6 +36,8 @@ struct view {
     unsigned n;
     unsigned led;      /* slots whose group has a known leader */
     unsigned masters;  /* nodes that have slots */
+    uint32_t linked[NODE_COUNT_MAX]; /* nodes to which this one has a link */
+    unsigned n_linked;
 };
 
 static const struct map_node *node_of_group(const struct loop *l,
@@ -60,6 +65,7 @@ static void look(const struct loop *l, struct view *v)
     bool *led;
 
     *v = (struct view){.map = shard_map(l->shard)};
+    v->n_linked = shard_peers_up(l->shard, v->linked, NODE_COUNT_MAX);
     of = xcalloc(v->map->n_groups, sizeof *of);
     led = xcalloc(v->map->n_groups, sizeof *led);
     v->ranges = xmalloc(SLOT_COUNT * sizeof *v->ranges);
@@ -99,6 +105,24 @@ static const struct map_node *self_of(const struct redis_client *c)
 {
     return map_node_find(shard_map(c->door->l->shard),
                          c->door->l->node->id);
+}
+
+struct health {
+    bool unlinked; /* from this node */
+    bool failed;   /* by the cluster's word, in the map */
+};
+
+static struct health health_of(const struct redis_client *c,
+                               const struct view *v, const struct map_node *m)
+{
+    struct health h = {.unlinked = true, .failed = m->silent_since || m->lost};
+    bool needed = m == self_of(c);
+
+    for (unsigned i = 0; i < v->n; i++)
+        needed |= v->ranges[i].node == m;
+    for (unsigned i = 0; i < v->n_linked; i++)
+        h.unlinked &= v->linked[i] != m->id;
+    return needed ? (struct health){0} : h;
 }
 
 bool redis_is_clustered(const struct redis_client *c)
@@ -179,7 +203,7 @@ static void reply_shard(struct redis_client *c, const struct view *v,
     resp_bulk_text(out, "replication-offset");
     resp_integer(out, 0);
     resp_bulk_text(out, "health");
-    resp_bulk_text(out, "online");
+    resp_bulk_text(out, health_of(c, v, m).failed ? "fail" : "online");
 }
 
 static void cluster_shards(struct redis_client *c, const struct redis_args *a,
@@ -204,7 +228,8 @@ static void append_node(struct redis_client *c, const struct view *v,
                         const struct map_node *m, struct buf *b)
 {
     bool self = m == self_of(c);
-    char id[REDIS_NODE_ID_SIZE], text[ADDRESS_MAX + 120];
+    struct health h = health_of(c, v, m);
+    char id[REDIS_NODE_ID_SIZE], text[ADDRESS_MAX + 130];
     struct address at, peer;
     char error[ADDRESS_ERROR_SIZE];
     int n;
@@ -215,9 +240,10 @@ static void append_node(struct redis_client *c, const struct view *v,
     redis_node_id(m, id);
     address_of(m, &at); /* an IPv6 address stands here without brackets */
     n = snprintf(text, sizeof text,
-                 "%s %s:%u@%u %smaster - 0 0 %" PRIu64 " connected", id,
+                 "%s %s:%u@%u %smaster%s - 0 0 %" PRIu64 " %sconnected", id,
                  at.host, at.port, peer.port, self ? "myself," : "",
-                 v->map->epoch);
+                 h.failed ? ",fail" : h.unlinked ? ",fail?" : "",
+                 v->map->epoch, h.unlinked ? "dis" : "");
     buf_append(b, text, (size_t)n);
     for (unsigned i = 0; i < v->n; i++) {
         const struct range *r = &v->ranges[i];

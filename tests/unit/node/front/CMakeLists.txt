@@ -54,7 +54,10 @@ target_link_options(unit_node_front_redis_behind PRIVATE
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
 # With a door in the test's own process (redis/staged.h).
 coat_unit_test(unit_node_front_redis_deliveries SOURCES redis/test_deliveries.c)
-foreach(t backpressure deliveries database)
+coat_unit_test(unit_node_front_redis_cluster SOURCES redis/test_cluster.c)
+target_link_options(unit_node_front_redis_cluster PRIVATE
+  -Wl,--wrap=shard_leader_node,--wrap=shard_peers_up)
+foreach(t backpressure deliveries database cluster)
   target_sources(unit_node_front_redis_${t} PRIVATE redis/staged.c)
   target_link_libraries(unit_node_front_redis_${t} PRIVATE coat_front)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
