@@ -15,6 +15,7 @@ static int protected_call(lua_State *L)
 {
     int n = sandbox_guarded(L);
 
+    sandbox_of(L)->running = L; /* the error may be a coroutine's */
     sandbox_check(L);
     if (!lua_toboolean(L, 1) && lua_istable(L, 2)) {
         lua_getfield(L, 2, "err");
@@ -42,6 +43,42 @@ static int handled_call(lua_State *L)
     lua_settop(L, 2);
     lua_pushcclosure(L, handle, 1);
     return sandbox_guarded(L);
+}
+
+/* ---- coroutines ---- */
+
+/* If an error passes, pcall tells who runs, or the hook does at the call of
+ * xpcall's handler. A hook for returns would slow every call. */
+static int switch_to(lua_State *L, lua_State *coroutine)
+{
+    struct sandbox *s = sandbox_of(L);
+    int n;
+
+    s->running = coroutine ? coroutine : L;
+    n = sandbox_guarded(L);
+    s->running = L;
+    return n;
+}
+
+static int resume(lua_State *L)
+{
+    return switch_to(L, lua_tothread(L, 1));
+}
+
+static int resume_wrapped(lua_State *L)
+{
+    return switch_to(L, lua_tothread(L, lua_upvalueindex(1)));
+}
+
+/* The library's function has the coroutine as its upvalue. It is guarded as by
+ * sandbox_guard(). */
+static int wrap(lua_State *L)
+{
+    sandbox_guarded(L);
+    lua_getupvalue(L, -1, 1);
+    lua_insert(L, -2);
+    lua_pushcclosure(L, resume_wrapped, 2);
+    return 1;
 }
 
 /* ---- code ---- */
@@ -131,6 +168,20 @@ static int unpack_all(lua_State *L)
     return (int)MAX_OF(last - first + 1, 0);
 }
 
+static int highest_index(lua_State *L)
+{
+    double most = 0;
+
+    luaL_checktype(L, 1, LUA_TTABLE);
+    for (lua_pushnil(L); lua_next(L, 1); lua_pop(L, 1)) {
+        sandbox_step(L);
+        if (lua_type(L, -2) == LUA_TNUMBER)
+            most = MAX_OF(most, lua_tonumber(L, -2));
+    }
+    lua_pushnumber(L, most);
+    return 1;
+}
+
 /* A table with few elements can have any length. */
 static int length_of(lua_State *L)
 {
@@ -175,7 +226,7 @@ static int take_out(lua_State *L)
     return 1;
 }
 
-static int less(lua_State *L)
+int builtins_less(lua_State *L)
 {
     lua_pushboolean(L, lua_lessthan(L, 1, 2));
     return 1;
@@ -189,7 +240,7 @@ static int sort(lua_State *L)
         return luaL_error(L, "array too big");
     if (lua_isnoneornil(L, 2)) {
         lua_settop(L, 1);
-        lua_pushcfunction(L, less);
+        lua_pushcfunction(L, builtins_less);
     }
     return sandbox_guarded(L);
 }
@@ -272,6 +323,8 @@ void builtins_open(lua_State *L)
         {"_G", "next", read_raw},           {"_G", "pairs", all_pairs},
         {"_G", "unpack", unpack_all},       {"table", "insert", insert},
         {"table", "remove", take_out},      {"table", "sort", sort},
+        {"table", "foreach", read_raw},     {"table", "maxn", highest_index},
+        {"coroutine", "resume", resume},    {"coroutine", "wrap", wrap},
         {"string", "rep", repeat},          {"bit", "tohex", to_hex},
         {"math", "random", pick},           {"math", "randomseed", seed},
     };

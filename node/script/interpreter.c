@@ -46,13 +46,29 @@ static struct interpreter *interpreter_of(lua_State *L)
 
 /* ---- errors ---- */
 
+/* Of the function that failed, as Redis has it: its sort calls none. */
+static int failed_level(lua_State *L)
+{
+    lua_Debug frame;
+    bool own;
+
+    if (!lua_getstack(L, 1, &frame))
+        return 1;
+    lua_getinfo(L, "f", &frame);
+    own = lua_tocfunction(L, -1) == builtins_less;
+    lua_pop(L, 1);
+    return own ? 2 : 1;
+}
+
 /* The handler: it notes the line of the script. */
 static int note_error(lua_State *L)
 {
     struct interpreter *i = interpreter_of(L);
+    int first = failed_level(L);
     lua_Debug frame;
 
-    for (int level = 1; level <= 2 && lua_getstack(L, level, &frame); level++) {
+    for (int level = first;
+         level <= first + 1 && lua_getstack(L, level, &frame); level++) {
         lua_getinfo(L, "Sl", &frame);
         snprintf(i->where, sizeof i->where, "%.64s:%d", frame.source,
                  frame.currentline);

@@ -38,6 +38,7 @@ static void measure_table(lua_State *L, int depth, size_t *bytes)
         luaL_error(L, "Cannot serialise, excessive nesting (%d)", depth);
     sandbox_check(L);
     for (lua_pushnil(L); lua_next(L, -2); items++) {
+        sandbox_step(L);
         if (lua_type(L, -2) == LUA_TSTRING)
             *bytes += string_bytes(sandbox_string(L, -2));
         array &= lua_type(L, -2) == LUA_TNUMBER;

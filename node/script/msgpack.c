@@ -82,6 +82,7 @@ static void pack_table(lua_State *L, unsigned depth)
     sandbox_check(L);
     for (lua_pushnil(L); lua_next(L, -2); lua_pop(L, 1)) {
         double key = lua_type(L, -2) == LUA_TNUMBER ? lua_tonumber(L, -2) : 0;
+        sandbox_step(L);
         array &= key >= 1 && key == floor(key);
         last = MAX_OF(last, key);
         n++;
@@ -99,6 +100,7 @@ static void pack_table(lua_State *L, unsigned depth)
     if (array)
         return;
     for (lua_pushnil(L); lua_next(L, -2);) {
+        sandbox_step(L);
         lua_pushvalue(L, -2);
         pack_value(L, depth + 1);
         pack_value(L, depth + 1);

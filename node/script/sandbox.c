@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 /* One instruction may compare two strings of many MiB. */
-enum { HOOK_INSTRUCTIONS = 250 };
+enum { HOOK_INSTRUCTIONS = 250, CHECK_STEPS = 16 };
 
 /* ---- limits ---- */
 
@@ -30,9 +30,12 @@ static void *allocate(void *arg, void *old, size_t old_size, size_t size)
     s->used += size - old_size;
     /* Not from here; but each of the next instructions may leave MiB behind. */
     if (s->scene && size > old_size && s->used > s->collect_at)
-        hook_every(s->L, 1);
+        hook_every(s->running, 1);
     if (size)
         return xrealloc(old, size);
+    _Static_assert(LUAI_EXTRASPACE == 0, "a coroutine begins its block");
+    if (old == s->running) /* an error has left it, and nobody has told yet */
+        s->running = s->L;
     free(old);
     return NULL;
 }
@@ -53,11 +56,18 @@ void sandbox_check(lua_State *L)
     lua_error(L);
 }
 
+void sandbox_step(lua_State *L)
+{
+    if (++sandbox_of(L)->steps % CHECK_STEPS == 0)
+        sandbox_check(L);
+}
+
 static void hook(lua_State *L, lua_Debug *where)
 {
     struct sandbox *s = sandbox_of(L);
 
     (void)where;
+    s->running = L; /* where one goes on without a call, builtins.c tells */
     if (lua_gethookcount(L) != HOOK_INSTRUCTIONS)
         hook_every(L, HOOK_INSTRUCTIONS);
     if (!s->scene)
@@ -94,6 +104,8 @@ void sandbox_enter(struct sandbox *s, struct scene *c)
     s->limit = s->used + scene_memory_max(c);
     s->collect_at = s->used + scene_memory_max(c) / 2;
     s->grace = 0;
+    s->running = s->L;
+    s->steps = 0;
     s->protocol = 2;
     s->random = rng_next(&c->rng);
     s->scene = c;
@@ -208,7 +220,10 @@ static void protect(lua_State *L, struct sandbox *s)
     }
     lua_pushliteral(L, "");
     lua_getmetatable(L, -1);
-    lua_pushvalue(L, shown);
+    lua_newtable(L);
+    lua_getglobal(L, "string");
+    lua_setfield(L, -2, "__index");
+    stand_in(L, shown);
     lua_setfield(L, -2, "__metatable");
 
     lua_pushvalue(L, LUA_GLOBALSINDEX);

@@ -16,6 +16,7 @@
 
 struct sandbox {
     lua_State *L;        /* NULL: closed */
+    lua_State *running;  /* that, or a coroutine: each has a hook of its own */
     struct scene *scene; /* NULL between scripts: then nothing is limited */
     size_t used, limit;  /* bytes of the state */
     size_t grace;        /* beyond that, for what must not fail */
@@ -27,6 +28,7 @@ struct sandbox {
     bool read_only;
     int protocol;        /* as redis.setresp() has set it */
     uint64_t random;
+    unsigned steps;      /* of sandbox_step() */
     int sparse_ratio, sparse_safe; /* json.c */
     struct buf words, text;        /* scratch: not across calls of Lua code */
 };
@@ -48,6 +50,10 @@ static inline struct sandbox *sandbox_of(lua_State *L)
 /* ---- limits: these raise an error if the scene stops ---- */
 
 void sandbox_check(lua_State *L);
+/* That, now and then: for each string that a loop makes and each key that it
+ * passes. Lua's hash skips bytes of long strings, so one such step may have to
+ * go by all strings that there are. */
+void sandbox_step(lua_State *L);
 /* So many more bytes are going to be needed. */
 void sandbox_expect(lua_State *L, size_t bytes);
 /* `size` more bytes at the end of the scratch `text`. */
@@ -79,8 +85,10 @@ static inline struct slice sandbox_string(lua_State *L, int index)
     return slice_of(text, size);
 }
 
+/* It is a sandbox_step(): only within a script, and it may raise an error. */
 static inline void sandbox_push(lua_State *L, struct slice text)
 {
+    sandbox_step(L);
     lua_pushlstring(L, text.size ? (const char *)text.data : "", text.size);
 }
 
@@ -98,6 +106,9 @@ void redis_api_open(lua_State *L);
 void json_open(lua_State *L);
 void msgpack_open(lua_State *L);
 void structs_open(lua_State *L);
+
+/* What table.sort calls if the script gives it no function. */
+int builtins_less(lua_State *L);
 
 /* ---- values.c ---- */
 

@@ -168,6 +168,7 @@ static void add_keyed(lua_State *L, struct buf *out, enum answer_kind kind,
     uint32_t n = 0;
 
     for (lua_pushnil(L); lua_next(L, -2); n++) {
+        sandbox_step(L);
         lua_pushvalue(L, -2);
         add(L, out, depth + 1);
         if (kind == ANSWER_MAP)

@@ -248,6 +248,14 @@ local v = value(0)
 try(cmsgpack.pack, v)
 try(cjson.encode, {cmsgpack.unpack(cmsgpack.pack(v))})
 try(bit.tohex, bit.bxor(math.random(2^30), bit.rol(i, i)), math.random(-9, 9))
+""", r"""
+local function again(s) return cjson.encode({cjson.decode(s)}) end
+local s = some({'[', ']', '{"a":', '}', ',', ':', ' ', '"', '"b"', 'true', '+',
+    'null', '-', '0', '1.5', 'e', 'x', '\\', '\\n', '\\u00e9', '\\ud83d',
+    '\\ude00', '\0'}, 4)
+for _, around in ipairs{'%s', '[%s]', '{"a":%s}', '"%s"'} do
+    try(again, (around:gsub('%%s', s)))
+end
 """)
 COMMANDS = [("EVAL", source, 1, "k", "7") for source in (
     "return {redis.call('zadd', KEYS[1], 1.5, 'a', 2, 'b'), "
@@ -256,6 +264,15 @@ COMMANDS = [("EVAL", source, 1, "k", "7") for source in (
     "redis.call('incr', KEYS[1])", "return redis.pcall('incr', KEYS[1])",
     "return redis.call('del', KEYS[1])", "error('a')", "x = 1", "return y",
     "return {err='A b'}", "return +", "redis.call()", "local a = {} + 1",
+    "table.sort({1, 'a'})", "table.sort({1, 2}, error)", "coroutine.resume(1)",
+    "string.gsub('a', 'a', error)", "local function f() f() end f()",
+    "coroutine.wrap(1)", "coroutine.wrap(function() error('a') end)()",
+    "local f = coroutine.wrap(function() end) f() f()",
+    "local f f = coroutine.wrap(function() f() end) f()",
+    "local function f() coroutine.wrap(f)() end "
+    "return select(2, pcall(f)):sub(-40)",
+    "local c = coroutine.create(function(a) error(coroutine.yield(a, 2)) end) "
+    "local r = coroutine.resume return {{r(c, 1)}, {r(c, 'b')}, {r(c)}}",
     "return redis.call('get')", "cjson.decode('{')", "#!lua flags=x\n")] + [
     ("EVAL", "", 2, "k"), ("EVAL", "", -1), ("EVAL", "", "x"), ("EVAL", "", 0),
     ("EVALSHA", "a", 0), ("EVAL_RO", ADD, 1, "k"), ("SCRIPT", "LOAD", "("),
@@ -270,8 +287,8 @@ COMMANDS = [("EVAL", source, 1, "k", "7") for source in (
 
 @test
 def scripts_answer_as_in_redis():
-    """Breaks if patterns, struct or cmsgpack, which are our own, or the texts
-    of errors differ from those of a real redis-server."""
+    """Breaks if patterns, struct or cmsgpack, which are our own, cjson or the
+    texts of errors differ from those of a real redis-server."""
     with Cluster(nodes=1, groups=1) as c, RealRedis() as real:
         ours, theirs = Resp(c.nodes[1].redis_port), Resp(real.port)
         for command, got, wanted in zip(COMMANDS, ours.pipeline(COMMANDS),

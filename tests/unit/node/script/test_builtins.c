@@ -33,8 +33,16 @@ static void tables_work_as_ever(void **state UNUSED)
     SAYS("local a = {3, 1, 2} table.sort(a) return {unpack(a, 2)}", "[2 3]");
     SAYS("local a = {3, 1, 2} table.sort(a, function(x, y) return x > y end) "
          "return a", "[3 2 1]");
+    SAYS("return {table.maxn{1, [7] = 1, ['9'] = 1}, table.maxn{[-1] = 1}}",
+         "[7 0]");
     SAYS("return {('ab'):rep(3), ('ab'):rep(0), (''):rep(2e9)}",
          "['ababab' '' '']");
+}
+
+static void foreach_sees_what_a_library_has(void **state UNUSED)
+{
+    SAYS("return table.foreach(string, function(name, f) "
+         "if f == string.upper then return name end end)", "'upper'");
 }
 
 /* Broken: each takes minutes, or writes beyond a buffer. */
@@ -66,6 +74,7 @@ int main(void)
         THEATRE_TEST(nothing_leads_out),
         THEATRE_TEST(errors_are_caught_as_in_redis),
         THEATRE_TEST(tables_work_as_ever),
+        THEATRE_TEST(foreach_sees_what_a_library_has),
         THEATRE_TEST(extreme_arguments_do_no_harm),
         THEATRE_TEST(chance_is_new_unless_it_is_seeded),
     };

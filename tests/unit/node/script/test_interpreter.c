@@ -22,6 +22,9 @@ static void errors_are_worded_as_by_redis(void **state UNUSED)
     fails("\n\nredis.call('incr')", "-ERR Wrong number of args calling Redis "
                                     "command from script script: ");
     fails("\n\nredis.call('incr')", ", on @user_script:3.");
+    fails("\ntable.sort({3, 1, 2, 'a'})", ", on @user_script:2.");
+    fails("string.gsub('a', 'a', error)", ", on =[C]:-1.");
+    fails("local function f()\nreturn 1 + f() end\nf()", "on @user_script:2.");
     fails("error({err='MINE a\\nb'})", "-MINE a b script: ");
     fails("error({})", "-ERR unknown error script: ");
     fails("error()", "-ERR nil script: ");

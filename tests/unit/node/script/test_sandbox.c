@@ -1,6 +1,8 @@
 /* test_sandbox.c - no script outlasts its limits, or leaves anything. */
 #include "tests/unit/node/script/script_test.h"
 
+#include <stdio.h>
+
 static void nothing_keeps_a_script_alive(void **state UNUSED)
 {
     is_ended("while true do end");
@@ -15,6 +17,75 @@ static void nothing_keeps_a_script_alive(void **state UNUSED)
     fails("while true do pcall(redis.call, 'ping') end", "killed by user");
     t->killed = false;
     SAYS("return redis.call('get', 'k')", "null");
+}
+
+/* How often the limits are looked at, beside 2,000 strings in `o` and in keys,
+ * and with as many arguments if `wordy`. */
+static uint64_t looks_of(const char *statement, bool wordy)
+{
+    static struct slice words[2002];
+    struct operation *o;
+    struct buf *value;
+    char source[200];
+
+    snprintf(source, sizeof source,
+             "local o = {} for i = 1, 2000 do o['k' .. i] = i end %s",
+             statement);
+    words[0] = slice_str(source);
+    for (size_t i = 1; i < ARRAY_LEN(words); i++)
+        words[i] = slice_str("0");
+    theatre_clear(t);
+    t->looks_per_ms = UINT64_MAX;
+    o = theatre_take(t, &value);
+    assert_null(eval_encode(words, wordy ? ARRAY_LEN(words) : 2, false, value,
+                            o));
+    assert_null(strpbrk(theatre_play(t), "-!"));
+    return t->looks;
+}
+
+/* Broken: among strings that Lua's hash does not tell apart one call takes many
+ * seconds, whatever the limit, and SCRIPT KILL does not end it. */
+static void many_strings_in_one_call_are_no_way_round(void **state UNUSED)
+{
+    static const char *const calls[] = {
+        "redis.call('lrange', 'l', 0, -1)",
+        "redis.setresp(3) redis.call('hgetall', 'h')",
+        "redis.setresp(3) redis.call('smembers', 's')",
+        "cmsgpack.unpack(('\\161a'):rep(2000))",
+        "cmsgpack.unpack('\\220\\7\\208' .. ('\\161a'):rep(2000))",
+        "struct.unpack(('c1'):rep(2000), ('a'):rep(2000))",
+        "string.gsub(('a'):rep(2000), 'a', o)",
+        "cjson.encode(o)", "cmsgpack.pack(o)", "table.maxn(o)",
+        "return {map = o}"};
+    uint64_t enough;
+
+    SAYS("for i = 1, 2000 do redis.call('rpush', 'l', i) "
+         "redis.call('hset', 'h', i, i) redis.call('sadd', 's', i) end",
+         "null");
+    enough = looks_of("", false) + 100;
+    for (size_t i = 0; i < ARRAY_LEN(calls); i++)
+        if (looks_of(calls[i], false) < enough)
+            fail_msg("the limits are hardly looked at in %s", calls[i]);
+    assert_true(looks_of("", true) >= enough);
+    is_ended("pcall(redis.call, 'lrange', 'l', 0, -1)");
+}
+
+static void garbage_does_not_count_in_coroutines(void **state UNUSED)
+{
+    SAYS("return coroutine.wrap(function() local s, t = ('x'):rep(4e6) "
+         "for i = 1, 40 do t = s .. i end return #t end)()", "4000002");
+    /* Behind a yield, and behind the end of an inner one, nothing is called. */
+    SAYS("local s, t = ('x'):rep(4e6) local f = coroutine.wrap(function() "
+         "coroutine.yield() for i = 1, 40 do t = s .. i end "
+         "pcall(coroutine.wrap(function() error() end)) "
+         "for i = 1, 40 do t = s .. i end end) f() f() "
+         "for i = 1, 40 do t = s .. i end return #t", "4000002");
+    SAYS("local s, t = ('x'):rep(4e6) local c = coroutine.create(function() "
+         "coroutine.yield() for i = 1, 40 do t = s .. i end "
+         "xpcall(coroutine.wrap(function() error() end), type) "
+         "for i = 1, 40 do t = s .. i end end) "
+         "coroutine.resume(c) coroutine.resume(c) "
+         "for i = 1, 40 do t = s .. i end return #t", "4000002");
 }
 
 static void memory_ends_a_script_whatever_it_catches(void **state UNUSED)
@@ -42,6 +113,9 @@ static void libraries_cannot_be_changed(void **state UNUSED)
         "_G.tostring = 1", "rawset(_G, 'x', 1)", "rawset(math, 'pi', 3)",
         "table.insert(cjson, 1)", "setmetatable(_G, {})",
         "setmetatable(bit, nil)", "getmetatable(_G).__index = {}",
+        "getmetatable('').__index.len = 1", "rawset(getmetatable(''), 1, 1)",
+        "rawget(getmetatable(''), '__index').len = 1",
+        "table.foreach(_G, function(k, v) if k == 'bit' then v.x = 1 end end)",
         "getmetatable('').__index = {}", "getfenv(tostring).x = 1",
         "rawget(_G, 'table').x = 1", "select(2, pairs(struct)).x = 1",
         "loadstring('x = 1')()", "getfenv(0).x = 1",
@@ -51,6 +125,12 @@ static void libraries_cannot_be_changed(void **state UNUSED)
         fails(tries[i], "Attempt to modify a readonly table");
     SAYS("return {rawget(_G, 'x') == nil, rawget(math, 'pi'), "
          "next(bit) ~= nil}", "[1 3 1]");
+}
+
+static void the_metatable_of_strings_can_be_read(void **state UNUSED)
+{
+    SAYS("local m = getmetatable('') "
+         "return {m.__index.upper('a'), m.__index == string}", "['A' 1]");
 }
 
 static void what_a_script_sets_ends_with_it(void **state UNUSED)
@@ -67,8 +147,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         THEATRE_TEST(nothing_keeps_a_script_alive),
+        THEATRE_TEST(many_strings_in_one_call_are_no_way_round),
+        THEATRE_TEST(garbage_does_not_count_in_coroutines),
         THEATRE_TEST(memory_ends_a_script_whatever_it_catches),
         THEATRE_TEST(libraries_cannot_be_changed),
+        THEATRE_TEST(the_metatable_of_strings_can_be_read),
         THEATRE_TEST(what_a_script_sets_ends_with_it),
     };
 
