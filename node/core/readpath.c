@@ -487,5 +487,5 @@ bool readpath_on_ack(struct shard *s, struct peer *p, struct slice body,
 {
     struct confirming c = {s, fx};
 
-    return rounds_answer(&p->rounds, body, confirm, &c);
+    return rounds_answer(&p->rounds, s->now, body, confirm, &c);
 }

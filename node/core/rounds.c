@@ -30,7 +30,8 @@ bool rounds_send(struct rounds *r, instant now, duration lost,
 
     if (!r->n_next)
         return false;
-    if (r->in_flight && instant_since(now, r->sent).ms < lost.ms)
+    if (r->in_flight &&
+        instant_since(now, r->sent).ms < MAX_OF(lost.ms, r->patience.ms))
         return false;
     r->asked = r->next;
     r->n_asked = r->n_next;
@@ -54,7 +55,12 @@ bool rounds_send(struct rounds *r, instant now, duration lost,
     return true;
 }
 
-bool rounds_answer(struct rounds *r, struct slice body,
+static void wait_twice(struct rounds *r, uint64_t ms)
+{
+    r->patience = MS(MIN_OF(2 * ms, (uint64_t)ROUND_LOST_MS_MAX));
+}
+
+bool rounds_answer(struct rounds *r, instant now, struct slice body,
                    rounds_confirm *confirm, void *arg)
 {
     struct reader in = reader_of(body);
@@ -64,11 +70,14 @@ bool rounds_answer(struct rounds *r, struct slice body,
 
     if (in.failed || reader_left(&in))
         return false;
+    if (r->in_flight && id < r->id)
+        wait_twice(r, MAX_OF(r->patience.ms, (uint64_t)ROUND_LOST_MS));
     if (!r->in_flight || (id != r->id && !PLANTED(READ_ANY_ROUND)))
         return true;
     if (n != r->n_asked)
         return PLANTED(READ_ANY_ROUND) && id != r->id;
     r->in_flight = false;
+    wait_twice(r, instant_since(now, r->sent).ms);
     for (uint32_t i = 0; i < n; i++)
         if (yes.data[i])
             confirm(arg, &r->asked[i]);

@@ -14,7 +14,10 @@
 
 #include "node/core/peer_item.h"
 
-enum { ROUND_LOST_MS = 100 }; /* then it is asked anew */
+enum {
+    ROUND_LOST_MS = 100,      /* then it is asked anew; ... */
+    ROUND_LOST_MS_MAX = 3200, /* ... later of a peer whose answers come late */
+};
 
 struct round_entry {
     uint32_t group;
@@ -30,6 +33,7 @@ struct rounds {
                              asked: its groups keep their replicas */
     bool in_flight;
     instant sent;
+    duration patience;    /* learnt from its answers */
     struct round_entry *asked; /* the round in flight */
     unsigned n_asked, cap_asked;
     struct round_entry *next;  /* for the next one */
@@ -42,16 +46,18 @@ void rounds_release(struct rounds *r);
 void rounds_ask(struct rounds *r, uint32_t group, uint64_t replica,
                 uint64_t term, uint64_t seq);
 
-/* If nothing is in flight (or what was is older than `lost`) and something is
- * wanted: append a READ_ROUND item to `out`. */
+/* If nothing is in flight (or what was is older than `lost`, and than this
+ * peer's answers take) and something is wanted: append a READ_ROUND item to
+ * `out`. */
 bool rounds_send(struct rounds *r, instant now, duration lost,
                  struct buf *out);
 
 /* An answer came. False when it is malformed. Calls `confirm` for each group
- * that said yes; an answer to another round than the one in flight is
- * ignored. */
+ * that said yes. An answer to another round than the one in flight confirms
+ * nothing: that one was given up too early, so the next is waited for longer.
+ */
 typedef void rounds_confirm(void *arg, const struct round_entry *e);
-bool rounds_answer(struct rounds *r, struct slice body,
+bool rounds_answer(struct rounds *r, instant now, struct slice body,
                    rounds_confirm *confirm, void *arg);
 
 /* The peer is gone: nothing is in flight or wanted any more. */

@@ -109,7 +109,7 @@ static void round_answers(struct slice body)
     rounds_ask(&r, 8, 100 + 8, 1, 1);
     if (!rounds_send(&r, (instant){0}, MS(1), &b))
         abort();
-    (void)rounds_answer(&r, body, confirm, &confirmed);
+    (void)rounds_answer(&r, (instant){0}, body, confirm, &confirmed);
     if (confirmed > 2)
         abort();
     buf_release(&b);

@@ -34,8 +34,8 @@ static uint64_t round_in(struct buf *b, uint32_t n)
     return id;
 }
 
-static bool ack(struct rounds *r, uint64_t id, const char *yes,
-                struct confirmed *c)
+static bool ack_at(struct rounds *r, instant now, uint64_t id, const char *yes,
+                   struct confirmed *c)
 {
     struct buf b = {0};
     bool ok;
@@ -45,9 +45,45 @@ static bool ack(struct rounds *r, uint64_t id, const char *yes,
     buf_u32(&b, (uint32_t)strlen(yes));
     for (; *yes; yes++)
         buf_u8(&b, *yes == 'y');
-    ok = rounds_answer(r, buf_slice(&b), confirm, c);
+    ok = rounds_answer(r, now, buf_slice(&b), confirm, c);
     buf_release(&b);
     return ok;
+}
+
+static bool ack(struct rounds *r, uint64_t id, const char *yes,
+                struct confirmed *c)
+{
+    return ack_at(r, r->sent, id, yes, c);
+}
+
+/* Would break: beyond a round trip of 100 ms each round is replaced before its
+ * answer comes, and no read ever ends. */
+static void a_peer_that_is_far_away_confirms(void **state)
+{
+    enum { TRIP = 3, TICKS = 30 }; /* of ROUND_LOST_MS */
+    uint64_t sent[TICKS] = {0};
+    struct rounds r = {0};
+    struct confirmed c;
+    struct buf b = {0};
+    unsigned confirmed = 0;
+
+    (void)state;
+    for (unsigned i = 0; i < TICKS; i++) {
+        instant now = {(uint64_t)i * ROUND_LOST_MS};
+        if (i >= TRIP && sent[i - TRIP]) {
+            assert_true(ack_at(&r, now, sent[i - TRIP], "y", &c));
+            confirmed += c.n;
+        }
+        if (!r.n_next)
+            rounds_ask(&r, 3, 103, 7, 11);
+        if (rounds_send(&r, now, MS(ROUND_LOST_MS), &b))
+            sent[i] = round_in(&b, 1);
+    }
+    assert_true(confirmed >= TICKS / TRIP - 2);
+    assert_true(ack(&r, r.id, "y", &c)); /* it is quick again */
+    assert_true(r.patience.ms < ROUND_LOST_MS);
+    buf_release(&b);
+    rounds_release(&r);
 }
 
 static void one_round_carries_all_groups(void **state)
@@ -191,11 +227,11 @@ static void malformed_answers_are_refused(void **state)
     buf_u16(&good, 0x0101);
     for (size_t size = 0; size < good.size; size++) {
         struct slice part = exact_copy(buf_slice(&good), size);
-        assert_false(rounds_answer(&r, part, confirm, &c));
+        assert_false(rounds_answer(&r, r.sent, part, confirm, &c));
         exact_free(part);
     }
     assert_int_equal(c.n, 0);
-    assert_true(rounds_answer(&r, buf_slice(&good), confirm, &c));
+    assert_true(rounds_answer(&r, r.sent, buf_slice(&good), confirm, &c));
     assert_int_equal(c.n, 2);
     buf_release(&b);
     buf_release(&good);
@@ -226,6 +262,7 @@ int main(void)
         cmocka_unit_test(a_release_without_names_is_asked_as_before),
         cmocka_unit_test(what_comes_meanwhile_waits_for_the_next),
         cmocka_unit_test(an_answer_to_another_round_confirms_nothing),
+        cmocka_unit_test(a_peer_that_is_far_away_confirms),
         cmocka_unit_test(a_lost_connection_ends_the_round),
         cmocka_unit_test(malformed_answers_are_refused),
         cmocka_unit_test(the_lists_grow_and_change_places),
