@@ -49,8 +49,8 @@ struct peer {
     unsigned reads_failed; /* one after the other */
     uint64_t sent;         /* the highest entry that has left for it */
     instant beat_next;     /* a heartbeat goes ahead of what is on its way */
-    uint64_t probed;       /* this large entry was a probe; ... */
-    instant probe_next;    /* ... it may be one again */
+    uint64_t probed;       /* this large entry is on its way as a probe; or 0 */
+    bool reads_probe;      /* what is being read is one */
     /* It rejects what it had acknowledged: how often in a row, since when. */
     unsigned contradictions;
     instant contradicted_at;
@@ -99,6 +99,7 @@ struct group {
     uint64_t commit;      /* given out */
     uint64_t applied;
     uint64_t flushed;
+    bool sated; /* as follower: it has too much to apply */
 
     /* As follower: who was seen leading `term`, or 0. */
     uint64_t leader_seen, leader_term;

@@ -125,17 +125,20 @@ static bool settle_pending(struct group *g, const struct message *m,
 
 /* What is not applied stays in memory, so a store that is slower than the log
  * must slow its leader's sending down. Only what is committed counts: that can
- * be applied without anything more. */
-static bool has_enough_to_apply(const struct group *g)
+ * be applied without anything more. Each refusal wastes what is on its way, so
+ * it lasts until half is gone. */
+static bool is_sated(struct group *g)
 {
     const struct tail_budget *b = g->o.budget;
     uint64_t bytes =
         tail_bytes(&g->tail, MAX_OF(g->applied + 1, g->tail.first),
                    MIN_OF(g->commit, g->tail.last));
 
-    return bytes > BACKLOG_TIMES * g->o.inflight_bytes_max ||
-           (b && bytes > MESSAGE_BYTES_SPLIT &&
-            b->bytes / BACKLOG_TIMES > b->bytes_max);
+    bytes *= g->sated ? 2 : 1;
+    g->sated = bytes > BACKLOG_TIMES * g->o.inflight_bytes_max ||
+               (b && bytes > MESSAGE_BYTES_SPLIT &&
+                b->bytes / BACKLOG_TIMES > b->bytes_max);
+    return g->sated;
 }
 
 static void receive_append(struct group *g, const struct message *m,
@@ -156,7 +159,7 @@ static void receive_append(struct group *g, const struct message *m,
         seg.entries = m->entries + at;
         seg.n = at < m->n_entries ? guard_segment(m, at) : 0;
         /* A lower term is refused anyway; an install takes no entries. */
-        if (m->term < g->term || (seg.n && has_enough_to_apply(g)))
+        if (m->term < g->term || (seg.n && is_sated(g)))
             seg.n = 0;
         if (!settle_pending(g, m, &seg, fx) ||
             !step_segment(g, m, &seg, &more, fx))
@@ -198,6 +201,11 @@ static void receive_append_result(struct group *g, const struct message *m,
         p->heard_at = g->now;
         p->knows_forgot =
             m->append_result.features & MESSAGE_KNOWS_FORGOT;
+        if (p->probed && m->append_result.rejected == p->probed) {
+            p->probed = 0;
+            if (guard_probes(&g->r, m->from))
+                return; /* the question was ours, not libraft's */
+        }
         if (guard_rejection_stale(m, group_match(g, m->from))) {
             group_contradicted(g, p, m, fx);
             return;

@@ -169,42 +169,49 @@ static void read_on(struct group *g, struct peer *p, struct group_effects *fx)
                                      (uint64_t)MESSAGE_ENTRIES_MAX);
 }
 
-/* Where a probe behind `prev` ends; libraft's ends at `end`. Reading and large
- * entries are only for who answers and agrees, and the latter may be long on
- * their way. */
-static uint64_t probe_end(struct group *g, struct peer *p, uint64_t prev,
-                          uint64_t end)
+/* Cut libraft's probe, which ends at `*end`. Reading and large entries are only
+ * for who answers and agrees. A large one goes once: until the follower has
+ * rejected what asks for it, it is on its way. False: nothing more to send. */
+static bool cut_probe(struct group *g, struct peer *p, uint64_t prev,
+                      uint64_t *end, struct group_effects *fx)
 {
-    uint64_t last = prev + 1;
-    bool large = tail_bytes(&g->tail, last, last) > MESSAGE_BYTES_FEW;
     bool takes = p->heard && prev <= group_match(g, p->replica) &&
                  instant_since(g->now, p->heard_at).ms < g->o.election.ms;
+    uint64_t last = prev;
 
-    if (!takes && (large || !tail_has_payload(&g->tail, last)))
-        return prev;
-    if (large) {
-        if (last == p->probed && !instant_reached(g->now, p->probe_next))
-            return prev;
-        p->probed = last;
-        p->probe_next = instant_add(g->now, g->o.election);
-    }
-    while (last < end &&
+    while (last < *end && (takes || tail_has_payload(&g->tail, last + 1)) &&
            tail_bytes(&g->tail, prev + 1, last + 1) <= MESSAGE_BYTES_FEW)
         last++;
-    return last;
+    if (last == prev && takes) {
+        if (p->probed == prev + 1) {
+            send_in_order(g, append_message(g, p->replica, p->probed, 0), fx);
+            return false;
+        }
+        p->probed = ++last;
+    }
+    *end = last;
+    return true;
 }
 
 /* While entries are being read for a peer, everything else to it would come
  * too early and be rejected: what goes on from them is read too, and it is kept
- * quiet with an empty message that fits to what it gets. */
-static void send_while_reading(struct group *g, struct peer *p, uint64_t prev,
-                               uint64_t end, struct group_effects *fx)
+ * quiet with an empty message that fits to what it gets. False: it has lost
+ * some of them, so the rest is of no use. */
+static bool reads_on(struct group *g, struct peer *p, uint64_t prev,
+                     uint64_t end, struct group_effects *fx)
 {
-    if (prev == p->read_end)
-        p->read_end = end;
+    if (!guard_probes(&g->r, p->replica)) {
+        p->reads_probe = false;
+        if (prev <= p->read_end)
+            p->read_end = MAX_OF(p->read_end, end);
+    } else if (!p->reads_probe) {
+        p->read_token = 0;
+        return false;
+    }
     prev = p->read_next - 1;
     if (can_anchor(g, prev))
         send_in_order(g, append_message(g, p->replica, prev, 0), fx);
+    return true;
 }
 
 static void send_append(struct group *g, const struct raft_message *out,
@@ -215,15 +222,13 @@ static void send_append(struct group *g, const struct raft_message *out,
     uint64_t prev = a->prev_log_index, end = prev + a->n_entries;
     uint64_t next;
 
-    if (p && p->read_token) {
-        send_while_reading(g, p, prev, end, fx);
+    if (p && p->read_token && reads_on(g, p, prev, end, fx))
         return;
-    }
     if (p && end > prev &&
-        (!tail_has_payload(&g->tail, prev + 1) ||
+        (prev + 1 < g->tail.payload_from ||
          tail_bytes(&g->tail, prev + 1, end) > MESSAGE_BYTES_FEW) &&
-        guard_probes(&g->r, p->replica))
-        end = probe_end(g, p, prev, end);
+        guard_probes(&g->r, p->replica) && !cut_probe(g, p, prev, &end, fx))
+        return;
     if (end == prev) {
         struct message *m = append_message(g, out->server_id, prev, 0);
         m->append.prev_term = a->prev_log_term;
@@ -241,6 +246,7 @@ static void send_append(struct group *g, const struct raft_message *out,
     }
     p->read_next = next;
     p->read_end = end;
+    p->reads_probe = guard_probes(&g->r, p->replica);
     read_on(g, p, fx);
 }
 

@@ -15,7 +15,7 @@
 enum {
     BULK_BYTES = MESSAGE_BYTES_FEW,
     BULK_STICKY_MS = 100,
-    CATCH_UP_TURN_BYTES = 16 << 20, /* to one node in one turn */
+    ENTRIES_BYTES = 16 << 20, /* to one node: see has_room() */
     FORWARD_TURN_BYTES = 24 << 20, /* to one node in one turn: requests passed
                                       on, and their values */
 };
@@ -113,6 +113,15 @@ void peers_tell(struct peer *p, enum item_type type, struct slice body)
     item_end(out, begun);
 }
 
+/* The windows of many groups are more than a connection holds. What others have
+ * committed gives way first; probes do not, so that no group stands still. */
+static bool has_room(const struct peer *p, const struct message *m)
+{
+    size_t waiting = p->raft.size + (p->full ? ENTRIES_BYTES + p->beyond : 0);
+
+    return waiting < (size_t)ENTRIES_BYTES * (m->append.catches_up ? 1 : 2);
+}
+
 void peers_send_raft(struct shard *s, struct message *m)
 {
     uint32_t to = shard_node_of(s, m->group, m->to);
@@ -125,11 +134,8 @@ void peers_send_raft(struct shard *s, struct message *m)
         return;
     if (s->disk_hangs && m->type == MESSAGE_APPEND)
         return; /* others shall elect a leader with a working disk */
-    /* The windows of many groups are more than a connection holds. The next
-     * append finds what is missing; probes go, so no group stands still. */
-    if (m->n_entries && m->append.catches_up &&
-        (p->full || p->raft.size > CATCH_UP_TURN_BYTES))
-        return;
+    if (m->n_entries && !has_room(p, m))
+        return; /* the next append finds what is missing */
     if (follows)
         p->bulk_until = instant_add(s->now, MS(BULK_STICKY_MS));
     out = m->n_entries || follows ? &p->raft : &p->out[CHANNEL_CONTROL];
@@ -182,6 +188,7 @@ void peers_flush(struct shard *s, struct effects *fx)
         if (!p->dirty)
             continue;
         p->dirty = false;
+        p->beyond = p->full ? p->beyond + p->raft.size : 0;
         bulk = p->up[CHANNEL_BULK] &&
                (p->raft.size > BULK_BYTES ||
                 !instant_reached(s->now, p->bulk_until));

@@ -114,25 +114,52 @@ static void a_probe_is_small(void **state)
 }
 
 /* ... or of one large entry; but one that was lost has to come again. */
-static void a_large_probe_is_rare_and_for_who_answers(void **state)
+static void a_large_probe_goes_once_and_to_who_answers(void **state)
 {
     struct one x = {0};
 
     (void)state;
     ahead(&x, 3, MESSAGE_BYTES_FEW + 1);
     one_reject(&x, 3, 9, 6);
-    for (unsigned i = 0; i < 5; i++) {
-        assert_int_equal(entries_to_3(&x), 1);
+    assert_int_equal(entries_to_3(&x), 1);
+    for (unsigned i = 0; i < 20; i++) {
+        one_clear(&x);
         one_accept(&x, 3, 6);
         heartbeat(&x);
+        assert_int_equal(entries_to_3(&x), 0);
+        assert_int_equal(to_3(&x, 0)->append.prev_index, 7);
+        assert_true(to_3(&x, 0)->append.follows);
     }
-    assert_int_equal(entries_to_3(&x), 2);
+    one_reject(&x, 3, 7, 6);
+    heartbeat(&x);
+    assert_int_equal(entries_to_3(&x), 1);
+    one_reject(&x, 3, 7, 6);
+    x.now = instant_add(x.now, MS(400));
     for (unsigned i = 0; i < 20; i++)
         heartbeat(&x);
-    assert_int_equal(entries_to_3(&x), 2);
+    assert_int_equal(entries_to_3(&x), 1);
     one_accept(&x, 3, 6);
     heartbeat(&x);
-    assert_int_equal(entries_to_3(&x), 3);
+    assert_int_equal(entries_to_3(&x), 2);
+    one_release(&x);
+}
+
+/* Would break: the answers to our questions about a large probe would hide that
+ * it has lost its log. */
+static void a_large_probe_hides_no_lost_log(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    ahead(&x, 3, MESSAGE_BYTES_FEW + 1);
+    one_reject(&x, 3, 9, 2);
+    for (unsigned i = 0; i < 20 && group_match(x.g, 3); i++) {
+        for (unsigned k = 0; to_3(&x, k) && group_match(x.g, 3); k++)
+            one_reject(&x, 3, to_3(&x, k)->append.prev_index, 2);
+        one_clear(&x);
+        heartbeat(&x);
+    }
+    assert_int_equal(group_match(x.g, 3), 0);
     one_release(&x);
 }
 
@@ -273,16 +300,41 @@ static void what_is_submitted_while_we_read_follows(void **state)
     one_release(&x);
 }
 
+/* Would break: a probe that takes several reads is answered before its end, and
+ * the window that libraft sends then is lost. */
+static void a_probe_that_is_being_read_becomes_a_window(void **state)
+{
+    const struct group_entry *e = wal_entries();
+    struct tail_budget budget = {0};
+    struct one x = {0};
+
+    (void)state;
+    lagging(&x, &budget);
+    assert_int_equal(one_submit(&x, MESSAGE_BYTES_FEW), STATUS_OK);
+    one_clear(&x);
+    one_reject(&x, 3, 7, 1);
+    for (unsigned i = 0; i < 2; i++) {
+        uint64_t token = one_find(&x, GROUP_LOG_READ, i)->log_read.token;
+        group_log_read_done(x.g, x.now, token, e, 2, &x.fx);
+        one_accept(&x, 3, 3);
+    }
+    assert_int_equal(entries_to_3(&x), 6);
+    free_entries(e);
+    one_release(&x);
+}
+
 /* Would break: each group of a dead node is read for with every heartbeat. */
 static void nothing_is_read_for_who_does_not_answer(void **state)
 {
     const struct group_entry *e = wal_entries();
     struct tail_budget budget = {0};
     struct one x = {0};
-    uint64_t token = lagging(&x, &budget)->log_read.token;
+    uint64_t token;
 
     (void)state;
+    lagging(&x, &budget);
     one_reject(&x, 3, 6, 1);
+    token = one_find(&x, GROUP_LOG_READ, 1)->log_read.token; /* the probe's */
     for (unsigned i = 0; i < 5; i++)
         heartbeat(&x);
     group_log_read_done(x.g, x.now, token, e, 4, &x.fx);
@@ -477,9 +529,11 @@ int main(void)
         cmocka_unit_test(followers_share_the_payload),
         cmocka_unit_test(large_batches_are_split_in_order),
         cmocka_unit_test(a_probe_is_small),
-        cmocka_unit_test(a_large_probe_is_rare_and_for_who_answers),
+        cmocka_unit_test(a_large_probe_goes_once_and_to_who_answers),
+        cmocka_unit_test(a_large_probe_hides_no_lost_log),
         cmocka_unit_test(nothing_overtakes_much_but_what_fits_anyway),
         cmocka_unit_test(what_is_submitted_while_we_read_follows),
+        cmocka_unit_test(a_probe_that_is_being_read_becomes_a_window),
         cmocka_unit_test(nothing_is_read_for_who_does_not_answer),
         cmocka_unit_test(old_entries_are_read_from_the_wal),
         cmocka_unit_test(a_follower_is_kept_quiet_while_we_read),

@@ -164,7 +164,11 @@ static void appends_keep_their_order_and_the_connection(void **state)
     assert_true(p->raft.size > before);
     assert_false(instant_reached(s->now, p->bulk_until));
     before = p->raft.size;
-    p->full = false;
+    old->append.catches_up = false;
+    p->beyond = 16 << 20;
+    peers_send_raft(s, old);
+    assert_int_equal(p->raft.size, before);
+    p->beyond = 0;
     peers_send_raft(s, old);
     assert_true(p->raft.size > before);
     message_free(beat);
