@@ -177,9 +177,9 @@ static unsigned count_used(const struct wal_recovery *r)
 }
 
 /* Where the segment after this one says that this one ended. Its opening need
- * not be whole: it was begun only after everything before it was durable. */
+ * not be `whole`: it was begun only after everything before it was durable. */
 static bool end_from_next(const struct wal_recovery *r, const struct file *f,
-                          uint32_t *end)
+                          uint32_t *end, bool *whole)
 {
     const struct file *next = f + 1;
     struct wal_scan s;
@@ -191,6 +191,7 @@ static bool end_from_next(const struct wal_recovery *r, const struct file *f,
     if (!wal_scan_at(&s, 0, &h) || !(h.flags & WAL_BATCH_OPENING))
         return false;
     *end = h.prev_end;
+    *whole = wal_body_good(&h, next->bytes.data, r->replay->key);
     return true;
 }
 
@@ -233,6 +234,17 @@ static void lose_end(struct wal_replay *p, uint64_t segment, uint32_t from,
     wal_replay_lost(p, p->last_batch + 1);
 }
 
+/* Behind the end that an opening states: is there the torn batch that it cut?
+ */
+static bool goes_on(const struct wal_scan *s)
+{
+    struct wal_scan rest = *s;
+    struct wal_header h;
+    uint32_t from;
+
+    return wal_scan_next(&rest, &h, &from);
+}
+
 /* Replay one segment; gives where its content ends. `last`: no younger one has
  * content, so an unreadable batch at its end was never finished. */
 static uint32_t replay_segment(struct wal_recovery *r, const struct file *f,
@@ -242,7 +254,8 @@ static uint32_t replay_segment(struct wal_recovery *r, const struct file *f,
     struct wal_scan s = scan_of(r, f);
     struct wal_header h;
     uint32_t from, end;
-    bool has_end = end_from_next(r, f, &end);
+    bool told = false; /* the next opening says who has lost something */
+    bool has_end = end_from_next(r, f, &end, &told);
     uint32_t flags = 0;
 
     if (has_end)
@@ -252,21 +265,22 @@ static uint32_t replay_segment(struct wal_recovery *r, const struct file *f,
         const uint8_t *batch = f->bytes.data + h.offset;
         bool good = wal_body_good(&h, batch, p->key);
 
+        account_gap(p, &h, from, whole_before);
         if (!good && last && !has_end && !PLANTED(TORN_IS_DAMAGE) &&
             (is_torn(f, &s, &h) || PLANTED(TORN_IN_THE_MIDDLE))) {
             wal_replay_note(p, WAL_DAMAGE_TORN, f->id, h.offset, h.length);
             return h.offset;
         }
-        account_gap(p, &h, from, whole_before);
         flags = h.flags;
         if (good)
             wal_replay_batch(p, &h, batch);
         else
             wal_replay_damaged(p, &h, batch);
     }
+    s.bytes = f->bytes;
     if (has_end && s.at < end)
         lose_end(p, f->id, s.at, end - s.at, f->bytes.size < end);
-    else if (!has_end && may_follow(f, s, flags))
+    else if (!told && !goes_on(&s) && may_follow(f, s, flags))
         lose_end(p, f->id, s.at, 0,
                  s.cut || s.at + WAL_BLOCK > f->bytes.size);
     return s.at;

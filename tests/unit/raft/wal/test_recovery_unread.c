@@ -164,6 +164,52 @@ static void a_cut_is_seen_without_the_opening_behind_it(void **state)
     buf_release(&cut);
 }
 
+/* Would break: the start that saw the loss ends while it writes its opening.
+ * That one's header says where the log ended, and only its body who is hurt. */
+static void a_torn_opening_hides_no_lost_end(void **state)
+{
+    uint32_t size = two_groups() - 3 * WAL_BLOCK;
+    struct wal_recovered *found;
+    (void)state;
+
+    disk_find(&disk, 1)->size = size;
+    story_restart();
+    story_create(3);
+    disk.hold_writes = true;
+    disk_pump(&disk, wal, &options, at_us(0));
+    assert_int_equal(disk.flying.offset, 0);
+    memcpy(disk_bytes(&disk, 2), disk.flying.data, WAL_HEADER_BYTES);
+    story_stop();
+    found = recover();
+    assert_true(is_bad(found, 1) && is_bad(found, 2));
+    wal_recovered_free(found);
+    disk_find(&disk, 1)->size = options.segment_bytes;
+    found = recover_without(1, size, options.segment_bytes - size);
+    assert_true(is_bad(found, 1) && is_bad(found, 2));
+    wal_recovered_free(found);
+}
+
+/* Would break: a batch without a header would be cut with the torn one behind
+ * it, which was begun only when that one was durable. */
+static void a_torn_batch_hides_no_lost_one_before_it(void **state)
+{
+    struct wal_recovered *found;
+    unsigned b;
+    (void)state;
+
+    story_create(1);
+    story_append_alone(1, 100);
+    story_append_alone(1, 100);
+    b = story_append_alone(1, 100);
+    story_stop();
+    spoil_header(b - 1);
+    spoil_body(b);
+    found = recover();
+    assert_true(noted(found, WAL_DAMAGE_HEADER));
+    assert_true(is_bad(found, 1));
+    wal_recovered_free(found);
+}
+
 /* Would break: a segment that is full to its last block would look cut. */
 static void a_full_segment_ends_with_its_footer(void **state)
 {
@@ -368,6 +414,8 @@ int main(void)
         TEST(a_segment_cut_in_its_opening_was_used),
         TEST(a_segment_cut_behind_its_content_is_whole),
         TEST(a_cut_is_seen_without_the_opening_behind_it),
+        TEST(a_torn_opening_hides_no_lost_end),
+        TEST(a_torn_batch_hides_no_lost_one_before_it),
         TEST(a_full_segment_ends_with_its_footer),
         TEST(an_older_segment_cut_anywhere_is_damage),
         TEST(an_unreadable_newest_segment_is_never_a_blank_one),
