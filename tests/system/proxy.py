@@ -7,17 +7,20 @@
 Nodes tell clients the proxies' addresses instead of their own, so a client that
 learns the cluster's map cannot go around them. A reply is lost by cutting the
 connection when it has come from the node: whatever it answers has happened, and
-the client is never told."""
+the client is never told.
+
+FarApart puts proxies between the nodes instead, which only hold bytes back."""
 import random
 import socket
 import threading
+import time
 
 
 class Proxy:
     """In front of one node, on a port of its own."""
 
-    def __init__(self, target, chance, seed):
-        self.target, self.chance = target, chance
+    def __init__(self, target, chance, seed, delay=0):
+        self.target, self.chance, self.delay = target, chance, delay
         self.rng = random.Random(seed)
         self.lost = self.accepted = 0
         self.closing = False
@@ -71,6 +74,8 @@ class Proxy:
                 if replies and self.rng.random() < self.chance:
                     self.lost += 1
                     break
+                if self.delay:
+                    time.sleep(self.delay)
                 sink.sendall(data)
         except OSError:
             pass
@@ -116,3 +121,14 @@ class Proxies:
     def lost(self):
         """How many replies so far."""
         return sum(p.lost for p in self.all)
+
+
+class FarApart(Proxies):
+    """All that nodes say to each other takes one to two times `seconds`."""
+
+    def __init__(self, cluster, seconds):
+        self.all = []
+        for node in cluster.nodes.values():
+            proxy = Proxy(node.peer_port, 0, node.number, seconds)
+            node.extra += ["--advertise-peer", proxy.endpoint]
+            self.all.append(proxy)

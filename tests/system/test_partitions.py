@@ -1,9 +1,10 @@
 """test_partitions.py - the network between the nodes is cut or slow; what
 clients see, who reach every node, stays linearizable, and a majority that can
 talk goes on. Skipped where network namespaces cannot be made."""
-from cluster import Hammer, expect, wait_until
+from cluster import Cluster, Hammer, expect, wait_until
 from harness import test
 from namespaces import NetCluster
+from proxy import FarApart
 from recorder import Recorder
 
 
@@ -131,3 +132,14 @@ def a_node_catches_up_over_a_narrow_line():
         expect("does not take" not in c.nodes[leader].said(),
                "a connection overflowed")
         h.verify(behind)
+
+
+@test
+def nodes_that_are_far_apart_serve_reads():
+    """Breaks if a leader gives its question up before the answer can be there:
+    a round trip takes 120 ms and more."""
+    with Cluster(groups=1, start=False) as c, FarApart(c, 0.06):
+        c.start()
+        for n in c.nodes:
+            c.set("far", b"%d" % n, endpoint=n)
+            expect(c.get("far", endpoint=n) == b"%d" % n, f"node {n}")
