@@ -117,7 +117,8 @@ static bool known(const struct file *f, uint64_t from, uint64_t to)
 /* May a batch have been behind those that `s` has seen? `flags` are the last
  * one's. Each segment ends with a footer, and before that there is room for
  * one: so the block behind any other batch is there, and a batch that is
- * durable begins in it. */
+ * durable begins in it. Behind a footer the file may end; if it does not, a log
+ * without room for another segment may have gone on there (W6). */
 static bool may_follow(const struct file *f, struct wal_scan s, uint32_t flags)
 {
     struct wal_header h;
@@ -125,7 +126,7 @@ static bool may_follow(const struct file *f, struct wal_scan s, uint32_t flags)
 
     return wal_scan_next(&s, &h, &from) ||
            (s.cut && !PLANTED(TRUNCATED_IS_SHORT)) ||
-           (!(flags & WAL_BATCH_FOOTER) &&
+           ((!(flags & WAL_BATCH_FOOTER) || s.at < f->bytes.size) &&
             !known(f, s.at, (uint64_t)s.at + WAL_BLOCK));
 }
 
@@ -234,15 +235,16 @@ static void lose_end(struct wal_replay *p, uint64_t segment, uint32_t from,
     wal_replay_lost(p, p->last_batch + 1);
 }
 
-/* Behind the end that an opening states: is there the torn batch that it cut?
- */
-static bool goes_on(const struct wal_scan *s)
+/* Is all that lies behind `s` a torn batch, which the next opening has cut? */
+static bool ends_torn(const struct wal_recovery *r, const struct file *f,
+                      struct wal_scan s)
 {
-    struct wal_scan rest = *s;
     struct wal_header h;
     uint32_t from;
 
-    return wal_scan_next(&rest, &h, &from);
+    return wal_scan_next(&s, &h, &from) && h.offset == from &&
+           !wal_body_good(&h, f->bytes.data + h.offset, r->replay->key) &&
+           is_torn(f, &s, &h);
 }
 
 /* Replay one segment; gives where its content ends. `last`: no younger one has
@@ -278,9 +280,12 @@ static uint32_t replay_segment(struct wal_recovery *r, const struct file *f,
             wal_replay_damaged(p, &h, batch);
     }
     s.bytes = f->bytes;
-    if (has_end && s.at < end)
+    if (has_end && s.at < end) {
         lose_end(p, f->id, s.at, end - s.at, f->bytes.size < end);
-    else if (!told && !goes_on(&s) && may_follow(f, s, flags))
+        /* Ours replaces the opening that proves it, and may be torn too. */
+        return last && end <= f->bytes.size ? end : s.at;
+    }
+    if (!told && !ends_torn(r, f, s) && may_follow(f, s, flags))
         lose_end(p, f->id, s.at, 0,
                  s.cut || s.at + WAL_BLOCK > f->bytes.size);
     return s.at;

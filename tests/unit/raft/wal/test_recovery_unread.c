@@ -164,6 +164,18 @@ static void a_cut_is_seen_without_the_opening_behind_it(void **state)
     buf_release(&cut);
 }
 
+/* A start of which only the header of its opening gets to segment 2. */
+static void die_in_the_opening(void)
+{
+    story_restart();
+    story_create(3);
+    disk.hold_writes = true;
+    disk_pump(&disk, wal, &options, at_us(0));
+    assert_int_equal(disk.flying.offset, 0);
+    memcpy(disk_bytes(&disk, 2), disk.flying.data, WAL_HEADER_BYTES);
+    story_stop();
+}
+
 /* Would break: the start that saw the loss ends while it writes its opening.
  * That one's header says where the log ended, and only its body who is hurt. */
 static void a_torn_opening_hides_no_lost_end(void **state)
@@ -173,19 +185,35 @@ static void a_torn_opening_hides_no_lost_end(void **state)
     (void)state;
 
     disk_find(&disk, 1)->size = size;
-    story_restart();
-    story_create(3);
-    disk.hold_writes = true;
-    disk_pump(&disk, wal, &options, at_us(0));
-    assert_int_equal(disk.flying.offset, 0);
-    memcpy(disk_bytes(&disk, 2), disk.flying.data, WAL_HEADER_BYTES);
-    story_stop();
+    die_in_the_opening();
     found = recover();
     assert_true(is_bad(found, 1) && is_bad(found, 2));
     wal_recovered_free(found);
     disk_find(&disk, 1)->size = options.segment_bytes;
     found = recover_without(1, size, options.segment_bytes - size);
     assert_true(is_bad(found, 1) && is_bad(found, 2));
+    wal_recovered_free(found);
+    found = recover(); /* it can be read again, and lies behind that end */
+    assert_true(is_bad(found, 1) && is_bad(found, 2));
+    wal_recovered_free(found);
+}
+
+/* Would break: the header of a torn opening is all that proves a loss, and the
+ * next opening, torn too, lies over it. */
+static void a_second_torn_opening_keeps_the_proof(void **state)
+{
+    struct wal_recovered *found;
+    unsigned b;
+    (void)state;
+
+    story_create(1);
+    story_append_alone(1, 100);
+    b = story_append_alone(1, 100);
+    die_in_the_opening();
+    spoil_header(b);
+    die_in_the_opening();
+    found = recover();
+    assert_true(is_bad(found, 1));
     wal_recovered_free(found);
 }
 
@@ -228,6 +256,29 @@ static void a_full_segment_ends_with_its_footer(void **state)
     found = recover_cut(1, s.end);
     assert_int_equal(found->n_damage, 0);
     assert_int_equal(last_of(found, 1), last - 1);
+    wal_recovered_free(found);
+}
+
+/* Would break: on a full disk a log goes on behind a footer, and what cannot be
+ * read of that would be taken for its end. */
+static void a_footer_does_not_vouch_for_what_is_behind_it(void **state)
+{
+    struct wal_recovered *found;
+    struct wal_segment_info s;
+    (void)state;
+
+    story_create(1);
+    for (unsigned i = 0; i < 4; i++)
+        story_append_alone(1, 13000);
+    assert_true(wal_segment_next(wal, 0, &s));
+    assert_true(s.end < options.segment_bytes);
+    story_stop();
+    memset(disk_bytes(&disk, 2), 0, options.segment_bytes);
+    found = recover();
+    assert_int_equal(found->n_damage, 0);
+    wal_recovered_free(found);
+    found = recover_without(1, s.end, WAL_BLOCK);
+    assert_true(is_bad(found, 1));
     wal_recovered_free(found);
 }
 
@@ -415,8 +466,10 @@ int main(void)
         TEST(a_segment_cut_behind_its_content_is_whole),
         TEST(a_cut_is_seen_without_the_opening_behind_it),
         TEST(a_torn_opening_hides_no_lost_end),
+        TEST(a_second_torn_opening_keeps_the_proof),
         TEST(a_torn_batch_hides_no_lost_one_before_it),
         TEST(a_full_segment_ends_with_its_footer),
+        TEST(a_footer_does_not_vouch_for_what_is_behind_it),
         TEST(an_older_segment_cut_anywhere_is_damage),
         TEST(an_unreadable_newest_segment_is_never_a_blank_one),
         TEST(an_unreadable_batch_is_damage_also_at_the_end),
