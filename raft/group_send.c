@@ -226,6 +226,7 @@ static void send_append(struct group *g, const struct raft_message *out,
         return;
     if (p && end > prev &&
         (prev + 1 < g->tail.payload_from ||
+         !tail_has_payload(&g->tail, prev + 1) ||
          tail_bytes(&g->tail, prev + 1, end) > MESSAGE_BYTES_FEW) &&
         guard_probes(&g->r, p->replica) && !cut_probe(g, p, prev, &end, fx))
         return;

@@ -146,7 +146,8 @@ enum event_type {
     EVENT_REQUEST,       /* a door decoded a request */
     EVENT_PEER_UP,       /* a channel to a node works */
     EVENT_PEER_DOWN,
-    EVENT_PEER_FULL,     /* much waits to be sent to a node, or no longer */
+    EVENT_PEER_FULL,     /* much waits to be sent to a node, or no longer; told
+                            again while no more waits than then */
     EVENT_PEER_FRAME,    /* a frame of items from a node */
     EVENT_PERSISTED,     /* a replica's persists up to `seq` are durable */
     EVENT_FETCHED,       /* answers FETCH */

@@ -262,9 +262,10 @@ void peers_on_full(struct shard *s, const struct event *e)
 
     for (unsigned i = 0; i < s->n_peers; i++) {
         struct peer *p = &s->peers[i];
-        if (p->node == e->peer.node &&
-            (!sibling || p->shard == e->peer.shard))
-            p->full = e->peer.full;
+        if (p->node != e->peer.node || (sibling && p->shard != e->peer.shard))
+            continue;
+        p->full = e->peer.full;
+        p->beyond = 0;
     }
 }
 

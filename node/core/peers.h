@@ -32,7 +32,8 @@ struct peer {
     uint64_t number[2];        /* of the connections that are up */
     uint32_t bulk_number;      /* of bulk connections with it, so far */
     bool full;                 /* much waits to be sent by the bulk channel */
-    size_t beyond;             /* ... and so many bytes of entries since */
+    size_t beyond;             /* ... and so many bytes of entries since
+                                  that was told last */
     bool nearly_full;          /* its disk, as it told last */
     bool knows_parts;          /* of large commands, as it said last */
     bool older;                /* it does not know all that clients can ask of

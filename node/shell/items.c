@@ -120,6 +120,7 @@ static void set_full(struct lane *lane, bool full)
     struct links *l = lane->link->links;
 
     lane->full = full;
+    lane->sent_full = 0;
     l->full += full ? 1 : -1u;
     log_info(full ? "peer_slow" : "peer_keeps_up", "node=%u",
              lane->link->node);
@@ -139,6 +140,8 @@ static void send_items(struct node *n, uint32_t node, unsigned from,
                              .id = (uint64_t)from << 16 | to};
     enum status st = STATUS_OK;
 
+    if (c && lane->full)
+        lane->sent_full += items.size;
     while (c && items.size && st == STATUS_OK) {
         struct slice part = slice_of(items.data, frame_part(items));
         st = conn_send(c, &h, &part, 1,
@@ -184,9 +187,15 @@ void links_turn(struct node *n)
 
     for (unsigned i = 0; l->full && i < l->count; i++) {
         struct lane *lane = &l->v[i]->lanes[CHANNEL_BULK];
-        if (lane->full &&
-            (!lane->conn || conn_pending(lane->conn) < EMPTY_BYTES))
+        size_t pending = lane->conn ? conn_pending(lane->conn) : 0;
+        if (lane->full && pending < EMPTY_BYTES) {
             set_full(lane, false);
+        } else if (lane->full && pending < FULL_BYTES &&
+                   lane->sent_full >= EMPTY_BYTES) {
+            /* What was sent since has left, though it may never get empty. */
+            lane->sent_full = 0;
+            lane_event(lane, EVENT_PEER_FULL);
+        }
     }
 }
 

@@ -23,6 +23,7 @@ struct lane {
     struct conn *conn;      /* said hello; NULL: down */
     bool dialed;            /* conn is the dialer's */
     bool full;              /* much waits to be sent: the shards know */
+    size_t sent_full;       /* bytes since they were told so */
     enum status told;       /* the trouble that the log tells of; OK: none */
     unsigned shards;        /* of that node, as it said */
     uint64_t number;        /* of conn */

@@ -168,7 +168,8 @@ static void appends_keep_their_order_and_the_connection(void **state)
     p->beyond = 16 << 20;
     peers_send_raft(s, old);
     assert_int_equal(p->raft.size, before);
-    p->beyond = 0;
+    tell_full(leader, other->id, true); /* again: no more than then waits */
+    before = p->raft.size;
     peers_send_raft(s, old);
     assert_true(p->raft.size > before);
     message_free(beat);
