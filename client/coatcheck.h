@@ -158,7 +158,7 @@ struct coat_options {
     enum coat_consistency consistency;
 
     unsigned timeout;         /* of a request with all its retries; 5000 */
-    unsigned attempt_timeout; /* until a read tries another node; 1000 */
+    unsigned attempt_timeout; /* of silence, then another node is asked; 1000 */
     unsigned connect_timeout; /* to look a host up, then to connect to any of
                                  its addresses; 2000, or half of `timeout` */
     unsigned attempts_max;    /* most attempts of one request; 64 */

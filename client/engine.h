@@ -30,6 +30,15 @@
 enum { CLIENT_WATCHES_MAX = 1 << 20 };
 enum { CLIENT_REPEATED = 256 };
 
+/* What has moved on a connection since it came up, as links_check() saw it. */
+struct link_progress {
+    uint64_t delivered, received; /* bytes, at the last look */
+    instant drained_at; /* a backlog of ours had become smaller */
+    instant large_at;   /* a large frame was arriving */
+    instant answered;   /* when the youngest request was sent that has a reply,
+                           or the beginning of one */
+};
+
 /* One connection to a node, number `index` of those to it. */
 struct link {
     struct coat_client *client;
@@ -41,6 +50,7 @@ struct link {
     instant hurried_at;  /* when its pause was cut short */
     enum status refused; /* the node refused the whole connection */
     uint8_t cluster[ID_BYTES]; /* whose map it gave since it came up, or 0 */
+    struct link_progress progress;
     struct request_list queue; /* wait for it to be up, or to drain */
     struct request_list sent;  /* by time of sending */
 };
@@ -276,8 +286,12 @@ void link_submit(struct link *l, struct request *r);
 void link_cancel(struct link *l, uint64_t id);
 /* Stop connections to a peer without work. */
 void peer_rest(struct peer *p);
-/* Reads that wait for an answer too long go elsewhere. */
+/* What may be repeated, and has met with silence for too long, goes elsewhere.
+ */
 void links_check(struct coat_client *c);
+/* The last time that bytes moved behind which may stand what the node owed the
+ * sent request `r` by the time `due`. */
+instant link_moved_at(const struct request *r, instant due);
 /* Free the peer and its connections; no request is on them any more. */
 void peer_free(struct peer *p);
 

@@ -128,6 +128,16 @@ void flow_forget(struct coat_client *c, uint64_t id)
     r->user = NULL;
 }
 
+bool flow_is_held_up(struct coat_client *c, uint64_t id, duration patience,
+                     duration late)
+{
+    const struct request *r = id ? calls_find(&c->calls, id) : NULL;
+    instant now = engine_now(c), due = {now.ms - MIN_OF(now.ms, late.ms)};
+
+    return r && r->place == REQUEST_SENT &&
+           instant_since(now, link_moved_at(r, due)).ms < patience.ms;
+}
+
 void flow_silent(struct coat_client *c, uint64_t id)
 {
     const struct request *r = id ? calls_find(&c->calls, id) : NULL;

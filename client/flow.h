@@ -46,6 +46,11 @@ MUST_CHECK enum status flow_submit(struct coat_client *c,
 /* Its reply is not wanted any more; 0 and ended ones are legal. */
 void flow_forget(struct coat_client *c, uint64_t id);
 
+/* Nothing has come for it for `patience`, and `late` more. Have bytes moved
+ * within `patience` behind which that may stand? */
+bool flow_is_held_up(struct coat_client *c, uint64_t id, duration patience,
+                     duration late);
+
 /* The node that has it does not answer, though its connection stands: others
  * come first from now on, and who leads is asked anew. */
 void flow_silent(struct coat_client *c, uint64_t id);

@@ -11,6 +11,7 @@
 /* How long others are preferred after a failure, in ms. */
 enum { SUSPECT_FAILED = 500, SUSPECT_LOST = 200, SUSPECT_SILENT = 1000 };
 enum { HURRY_INTERVAL = 200, BYTES_PER_MS = 2048 };
+enum { LARGE = 16 * 1024 };  /* bytes; fewer hold nothing up */
 enum { WATCHES_MAX = 4096 }; /* that a node serves on one connection */
 
 static const uint16_t types[] = {
@@ -73,7 +74,8 @@ static bool link_send(struct link *l, struct request *r)
     c->counters.retries += r->attempts > 0 && r->op != REQUEST_MAP;
     r->attempts++;
     r->turn = ++c->turns;
-    r->since = now;
+    r->since = r->moved_at = now;
+    r->ends_at = conn_accepted(conn);
     r->link = l;
     request_move(r, REQUEST_SENT, &l->sent);
     if (request_is_write(r)) {
@@ -274,13 +276,22 @@ static void on_login(struct link *l, const struct frame_header *header,
     }
 }
 
+/* A frame for `r` comes. Gives `r` if that waits for it here, else NULL. */
+static struct request *note_answer(struct link *l, struct request *r)
+{
+    if (!r || r->place != REQUEST_SENT || r->link != l)
+        return NULL;
+    l->progress.answered.ms = MAX_OF(l->progress.answered.ms, r->since.ms);
+    return r;
+}
+
 static void on_frame(struct dialer *d, const struct frame_header *header,
                      struct slice payload)
 {
     struct link *l = dialer_user(d);
     struct coat_client *c = l->client;
     struct outcome o;
-    const struct request *r;
+    struct request *r;
     bool first = !l->heard;
 
     l->heard = true;
@@ -324,6 +335,7 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
             l->refused = STATUS_BUSY;
         return;
     }
+    (void)note_answer(l, r);
     engine_reply(c, l, header->id, &o);
     engine_run(c);
 }
@@ -336,6 +348,7 @@ static void on_up(struct dialer *d, struct conn *conn)
 
     l->heard = l->shut_out = false;
     l->refused = STATUS_OK;
+    l->progress = (struct link_progress){0};
     memset(l->cluster, 0, sizeof l->cluster);
     l->peer->suspect_until = (instant){0};
     l->client->counters.connects++;
@@ -528,17 +541,95 @@ void peer_free(struct peer *p)
 
 /* ---- silence ---- */
 
-/* What is large takes longer, and sending it again makes it worse. */
+/* On a narrow line a request waits for bytes, not for its node, and sending it
+ * again makes that worse. So its silence counts from when bytes last moved that
+ * may stand before it or its reply. Others do not count: a node may well serve
+ * all groups but one. */
+
+/* A backlog that drains counts for the requests that are still in it. The
+ * kernel of a stopped node takes bytes, too, but only until it is full. */
+static void look_at_output(struct link *l, const struct conn *conn, instant now)
+{
+    struct link_progress *p = &l->progress;
+    uint64_t accepted = conn_accepted(conn), delivered;
+
+    if (accepted - p->delivered < LARGE)
+        return;
+    delivered = conn_delivered(conn);
+    if (delivered <= p->delivered)
+        return;
+    p->delivered = delivered;
+    if (accepted - delivered < LARGE)
+        return;
+    p->drained_at = now;
+    for (struct request *r = l->sent.last; r && r->ends_at > delivered;
+         r = r->prev)
+        r->moved_at = now;
+}
+
+/* A frame that is partly here, and grows, counts for its own request, and as a
+ * reply for those that were sent behind that. Replies come in any order, so a
+ * large frame counts for older ones as well; unless the node has answered what
+ * was sent when their time was over. */
+static void look_at_input(struct link *l, const struct conn *conn, instant now)
+{
+    struct link_progress *p = &l->progress;
+    uint64_t limit = l->client->settings.attempt_timeout.ms;
+    bool grew = conn_received(conn) != p->received, large;
+    struct frame_header header;
+    struct request *own;
+
+    p->received = conn_received(conn);
+    if (!grew || !conn_arriving(conn, &header))
+        return;
+    large = header.payload_size >= LARGE;
+    if (large)
+        p->large_at = now;
+    own = note_answer(l, calls_find(&l->client->calls, header.id));
+    if (own)
+        own->moved_at = now;
+    for (struct request *r = l->sent.last; r; r = r->prev) {
+        bool behind = own && header.kind == FRAME_REPLY && r->turn > own->turn;
+        if (!behind && !(large && r->since.ms + limit >= p->answered.ms))
+            break;
+        r->moved_at = now;
+    }
+}
+
+instant link_moved_at(const struct request *r, instant due)
+{
+    const struct link_progress *p = &r->link->progress;
+
+    assert(r->place == REQUEST_SENT);
+    return p->answered.ms <= due.ms && p->large_at.ms > r->moved_at.ms
+               ? p->large_at
+               : r->moved_at;
+}
+
+/* What is large takes its group longer, too. */
 static bool is_silent(const struct request *r, instant too_old)
 {
-    return r->since.ms + r->payload.size / BYTES_PER_MS < too_old.ms;
+    return r->moved_at.ms + r->payload.size / BYTES_PER_MS < too_old.ms;
+}
+
+/* Is its queue waited in with reason? A node reads nothing while much of its
+ * own waits to be sent. */
+static bool is_moving(const struct link *l, instant too_old)
+{
+    return l->up && (l->progress.drained_at.ms >= too_old.ms ||
+                     l->progress.large_at.ms >= too_old.ms);
 }
 
 static void link_check(struct link *l, instant too_old)
 {
     struct coat_client *c = l->client;
+    struct conn *conn = l->up ? dialer_conn(l->dialer) : NULL;
     struct request *r = l->sent.first, *next;
 
+    if (conn) {
+        look_at_output(l, conn, engine_now(c));
+        look_at_input(l, conn, engine_now(c));
+    }
     for (; r && r->since.ms < too_old.ms; r = next) {
         next = r->next;
         if (r->op == REQUEST_MAP || r->op == REQUEST_WATCH ||
@@ -551,7 +642,8 @@ static void link_check(struct link *l, instant too_old)
         map_fetch_want(c);
         engine_ready(c, r);
     }
-    while (l->queue.first && l->queue.first->since.ms < too_old.ms) {
+    while (l->queue.first && l->queue.first->since.ms < too_old.ms &&
+           !is_moving(l, too_old)) {
         peer_suspect(c, l->peer, SUSPECT_SILENT);
         engine_delay(c, l->queue.first);
     }

@@ -60,6 +60,8 @@ struct request {
     instant deadline;
     uint64_t born;     /* behind this failure of the client's: reach.c */
     instant since;   /* in this place; of QUEUED and SENT */
+    instant moved_at; /* of SENT: its silence counts from here; link.c */
+    uint64_t ends_at; /* ... its last byte's place in what its link sends */
     instant wake_at; /* of DELAYED */
     uint64_t id;     /* in the table of calls */
     struct link *link; /* of QUEUED and SENT */

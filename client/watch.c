@@ -480,6 +480,17 @@ void watch_pump(struct coat_watch *w)
 
 /* ---- strands ---- */
 
+/* A part takes its time on a narrow line, and so does what stands before it. */
+static bool is_silent(const struct strand *x)
+{
+    uint64_t patience = QUIET_TICKS + 3 * x->watch->progress / TICK_MS;
+
+    return x->quiet > patience &&
+           !flow_is_held_up(x->watch->flow.client, x->asked,
+                            MS(patience * TICK_MS),
+                            MS((x->quiet - patience) * TICK_MS));
+}
+
 static void strand_tick(struct strand *x)
 {
     struct coat_watch *w = x->watch;
@@ -489,7 +500,8 @@ static void strand_tick(struct strand *x)
         flow_end(c, x->asked); /* the cluster was upgraded */
         x->asked = 0;
     }
-    if (x->asked && ++x->quiet > QUIET_TICKS + 3 * w->progress / TICK_MS) {
+    x->quiet += x->asked != 0;
+    if (x->asked && is_silent(x)) {
         flow_silent(c, x->asked);
         flow_end(c, x->asked);
         x->asked = 0;

@@ -195,6 +195,17 @@ uint64_t conn_sent(const struct conn *c);
 /* What waits to be sent by all connections of the set; costs nothing. */
 size_t conn_set_pending(const struct conn_set *set);
 
+/* Bytes that it has accepted for sending since it began; costs nothing. */
+uint64_t conn_accepted(const struct conn *c);
+/* So many of them the peer's machine has acknowledged, or a few more. Of a
+ * dialled connection; asks the kernel. */
+uint64_t conn_delivered(const struct conn *c);
+/* Bytes that were read since it began. */
+uint64_t conn_received(const struct conn *c);
+/* Has a frame's header come, and not all of its payload? Its checksum is not
+ * checked yet. Not from inside on_frame. */
+bool conn_arriving(const struct conn *c, struct frame_header *header);
+
 /* Accept only payloads of this size from now on, at most the set's. */
 void conn_limit(struct conn *c, uint32_t payload_max);
 

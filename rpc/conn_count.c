@@ -28,3 +28,29 @@ uint32_t conn_round_trip_us(const struct conn *c)
 {
     return conn_look(c).round_trip_us;
 }
+
+uint64_t conn_accepted(const struct conn *c)
+{
+    return c->sent + conn_pending(c);
+}
+
+uint64_t conn_delivered(const struct conn *c)
+{
+    uint64_t given = conn_accepted(c) - c->out.size;
+    uint64_t under_way = conn_look(c).under_way;
+
+    return given - MIN_OF(given, under_way);
+}
+
+uint64_t conn_received(const struct conn *c)
+{
+    return c->received;
+}
+
+bool conn_arriving(const struct conn *c, struct frame_header *header)
+{
+    if (!c->events->on_frame || c->stashed || c->in.size < FRAME_HEADER_SIZE)
+        return false;
+    *header = frame_peek(c->in.data);
+    return true;
+}

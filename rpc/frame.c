@@ -66,6 +66,17 @@ static uint32_t frame_crc(const uint8_t *at, struct slice payload)
     return payload.size ? crc32c(crc, payload.data, payload.size) : crc;
 }
 
+struct frame_header frame_peek(const uint8_t *at)
+{
+    return (struct frame_header){
+        .id = get_u64(at + AT_ID),
+        .remaining = MS(get_u32(at + AT_REMAINING)),
+        .payload_size = get_u32(at + AT_LENGTH),
+        .type = get_u16(at + AT_TYPE),
+        .kind = at[AT_KIND],
+    };
+}
+
 enum frame_result frame_parse(struct slice bytes, uint32_t payload_max,
                               struct frame_header *header,
                               struct slice *payload, size_t *size)
@@ -91,13 +102,7 @@ enum frame_result frame_parse(struct slice bytes, uint32_t payload_max,
     *payload = slice_of(at + FRAME_HEADER_SIZE, length);
     if (get_u32(at + AT_CRC) != frame_crc(at, *payload))
         return FRAME_DAMAGED;
-    *header = (struct frame_header){
-        .id = get_u64(at + AT_ID),
-        .remaining = MS(get_u32(at + AT_REMAINING)),
-        .payload_size = length,
-        .type = get_u16(at + AT_TYPE),
-        .kind = at[AT_KIND],
-    };
+    *header = frame_peek(at);
     return FRAME_OK;
 }
 

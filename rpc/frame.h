@@ -62,6 +62,9 @@ MUST_CHECK enum frame_result frame_parse(struct slice bytes,
                                          struct frame_header *header,
                                          struct slice *payload, size_t *size);
 
+/* The header at at[FRAME_HEADER_SIZE], as it stands: nothing is checked. */
+struct frame_header frame_peek(const uint8_t *at);
+
 /* The status that a result closes a connection with; not for the first two. */
 enum status frame_status(enum frame_result r);
 

@@ -48,6 +48,9 @@ struct stream_look {
     bool lost;
     bool ended;    /* it sends no more, though that may not have been read */
     uint32_t round_trip_us; /* smoothed; 0: not known */
+    /* Of a dialled one: bytes that it was given, and that the peer's machine
+     * has not acknowledged. With what carries them, so maybe a few more. */
+    size_t under_way;
 };
 
 /* Who the peer has proved to be, by a certificate. */

@@ -306,10 +306,22 @@ static enum status dialled_shutdown(struct stream *s)
     return STATUS_OK;
 }
 
+static size_t dialled_under_way(struct tcp *t)
+{
+    uv_os_fd_t fd;
+    int held = 0;
+
+    if (t->closing || uv_fileno((uv_handle_t *)&t->handle, &fd) ||
+        ioctl(fd, TIOCOUTQ, &held))
+        held = 0;
+    return (size_t)held + (t->quiet.sending ? t->quiet.left.size : 0);
+}
+
 /* The kernel gives up on its peer: nothing else has to be known. */
 static struct stream_look dialled_look(struct stream *s)
 {
     return (struct stream_look){.unsent = SIZE_MAX,
+                                .under_way = dialled_under_way(tcp_of(s)),
                                 .round_trip_us = tcp_look(s).round_trip_us};
 }
 

@@ -8,6 +8,10 @@ foreach(t status options order settle leave retry routes request engine link map
   coat_unit_test(unit_client_${t} SOURCES test_${t}.c LIBS client_fake)
 endforeach()
 target_link_options(unit_client_map_fetch PRIVATE -Wl,--wrap=uv_now)
+coat_unit_test(unit_client_link_silence SOURCES test_link_silence.c
+  LIBS client_fake)
+target_link_options(unit_client_link_silence PRIVATE
+  -Wl,--wrap=uv_now,--wrap=conn_delivered)
 
 # Scans and watches.
 foreach(t cursor merge flow scan scan_tools watch watch_places watch_tools

@@ -7,7 +7,7 @@ coat_unit_test(unit_rpc_dial_line SOURCES test_dial_line.c LIBS coat_rpc_pure)
 coat_unit_test(unit_rpc_secret SOURCES test_secret.c LIBS coat_secret)
 coat_unit_test(unit_rpc_pipe SOURCES test_pipe.c LIBS coat_rpc)
 foreach(t tcp quiet conn conn_bytes conn_input conn_line conn_set conn_slow
-    listener lookup dialer errand mailbox)
+    conn_count listener lookup dialer errand mailbox)
   coat_unit_test(unit_rpc_${t} SOURCES test_${t}.c bench.c LIBS coat_rpc)
 endforeach()
 # TLS: certificates of the tests' own, and streams in memory.

@@ -122,6 +122,8 @@ static void a_socket_that_takes_little_gets_all_in_the_end(void **state UNUSED)
     assert_true(d->server.writing);
     unsent = d->server.stream->ops->look(d->server.stream).unsent;
     assert_int_equal(unsent, LARGE - 16384); /* one record has stayed behind */
+    assert_int_equal(d->server.stream->ops->look(d->server.stream).under_way,
+                     unsent);
     assert_true(end_shutdown(&d->server));
     end_read(&d->client, true);
     duplex_settle(d);
