@@ -40,3 +40,43 @@ void move_pages_decided(struct move_pages *p, bool taken)
     p->out -= p->out > 0;
     p->ends |= !taken; /* nor will those behind it be */
 }
+
+static duration twice(duration d)
+{
+    return MS(MIN_OF(2 * d.ms, (uint64_t)MOVE_PAGE_WAIT_MAX_MS));
+}
+
+static bool is_same(const struct move_whom *a, const struct move_whom *b)
+{
+    return a->node && a->node == b->node && a->term == b->term &&
+           a->connections[0] == b->connections[0] &&
+           a->connections[1] == b->connections[1];
+}
+
+bool move_question_put(struct move_question *q, const struct move_whom *whom,
+                       const struct copy_ask *a, duration least, instant now)
+{
+    uint64_t place = copy_place(a->at);
+
+    if (!is_same(&q->whom, whom))
+        *q = (struct move_question){.whom = *whom};
+    if (q->pass != a->pass || q->place != place) {
+        q->pass = a->pass;
+        q->place = place;
+        q->first = now;
+    } else if (q->open) {
+        duration wait = MS(MAX_OF(q->wait.ms, least.ms));
+        if (instant_since(now, q->last).ms < wait.ms)
+            return false;
+        q->wait = twice(wait);
+    }
+    q->open = true;
+    q->last = now;
+    return true;
+}
+
+void move_question_answered(struct move_question *q, instant now)
+{
+    q->open = false;
+    q->wait = twice(instant_since(now, q->first));
+}

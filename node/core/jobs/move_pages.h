@@ -4,14 +4,19 @@
  * before it ends: up to MOVE_PAGES_AHEAD are in the log and not decided. One
  * that the log has no room for is kept until it has. Nothing of this counts:
  * the machine takes a page only where it stands (move.h), and who begins anew
- * begins there. Pure. */
+ * begins there.
+ *
+ * A page that is late may be lost, or on a narrow line, where each copy of it
+ * delays the next page. So it is asked for ever more seldom, and the next one
+ * is given twice the time that it took. Pure. */
 #ifndef NODE_CORE_JOBS_MOVE_PAGES_H
 #define NODE_CORE_JOBS_MOVE_PAGES_H
 
 #include "node/machine/copy_page.h"
 #include "node/machine/move.h"
+#include "proto/base/time.h"
 
-enum { MOVE_PAGES_AHEAD = 2 };
+enum { MOVE_PAGES_AHEAD = 2, MOVE_PAGE_WAIT_MAX_MS = 8000 };
 
 struct move_pages {
     struct buf kept; /* the log had no room for it yet; empty: none */
@@ -43,5 +48,35 @@ void move_pages_proposed(struct move_pages *p, const struct move *own,
                          struct slice page);
 /* One of them was decided: was it taken? */
 void move_pages_decided(struct move_pages *p, bool taken);
+
+/* Who is asked for pages. When any of it changes, what was asked is lost. */
+struct move_whom {
+    uint32_t node; /* 0: nobody can be reached */
+    uint64_t term;
+    uint64_t connections[2];
+};
+
+/* The last question for a page. Zero-initialised: there was none. */
+struct move_question {
+    struct move_whom whom;
+    uint32_t pass;
+    uint64_t place;      /* copy_place() */
+    bool open;           /* its page may be on the way */
+    instant first, last; /* when it was put */
+    duration wait;
+};
+
+/* Is it time to ask for this page? Then that counts as done. An open question
+ * is not repeated to the same one before `least` has passed. */
+bool move_question_put(struct move_question *q, const struct move_whom *whom,
+                       const struct copy_ask *a, duration least, instant now);
+/* Is a page with this head what was asked for? */
+static inline bool move_question_is_for(const struct move_question *q,
+                                        const struct copy_head *h)
+{
+    return h->pass == q->pass && h->after == q->place;
+}
+/* Its page has come. */
+void move_question_answered(struct move_question *q, instant now);
 
 #endif

@@ -14,7 +14,8 @@
 
 enum {
     AGAIN_MS = 200,       /* without an answer; what waits is looked at */
-    PAGE_AGAIN_MS = 1000, /* without a page; while slots are frozen as above */
+    PAGE_AGAIN_MS = 1000, /* without a page, at least (move_pages.h); while
+                             slots are frozen as above */
     UNHEARD_MS = 3000,    /* without any: operators are told */
     BUSY_MS = 20,
     CREDIT_MS = 50,
@@ -93,10 +94,10 @@ static void ask(struct shard *s, struct replica *r, uint32_t source,
     if (!g->unheard)
         g->asked_at = s->now;
     g->unheard = true;
-    g->out = about == MOVE_ABOUT_PAGE ? MOVE_OUT_PAGE : MOVE_OUT_QUESTION;
-    rest(s, g, g->out == MOVE_OUT_PAGE && g->source.phase != MOVE_FROZEN
-                   ? PAGE_AGAIN_MS
-                   : AGAIN_MS);
+    if (about == MOVE_ABOUT_PAGE)
+        return; /* ask_page() knows how long */
+    g->out = MOVE_OUT_QUESTION;
+    rest(s, g, AGAIN_MS);
 }
 
 static void propose_step(struct shard *s, struct replica *r, struct slice step,
@@ -155,6 +156,24 @@ static void take_step(struct shard *s, struct replica *r,
     buf_release(&value);
 }
 
+static struct move_whom whom_of(struct shard *s, uint32_t source)
+{
+    struct move_whom w = {.node = shard_leader_node(s, source)};
+    const struct peer *p =
+        w.node && w.node != s->o.node ? peers_with(s, w.node, source) : NULL;
+    int place = shard_place_of(s, source);
+
+    if (w.node != s->o.node &&
+        !(p && p->up[CHANNEL_CONTROL] && p->up[CHANNEL_BULK]))
+        return (struct move_whom){0};
+    if (p)
+        memcpy(w.connections, p->number, sizeof w.connections);
+    w.term = place == NO_PLACE ? 0 : s->hints[place].term;
+    return w;
+}
+
+/* However long a page is waited for, the driver looks up as often as ever: for
+ * another leader, a cancel, a freeze that has lasted too long. */
 static void ask_page(struct shard *s, struct replica *r,
                      const struct map_move *m)
 {
@@ -163,7 +182,9 @@ static void ask_page(struct shard *s, struct replica *r,
                                .bytes = MOVE_PAGE_BYTES,
                                .at = move_pages_at(&r->jobs->mover.pages,
                                                    own)};
+    const struct move_whom whom = whom_of(s, m->from);
     struct group_mover *g = &r->jobs->mover;
+    uint64_t again = g->source.phase == MOVE_FROZEN ? AGAIN_MS : PAGE_AGAIN_MS;
     struct buf value = {0};
 
     if (s->nearly_full) {
@@ -176,6 +197,10 @@ static void ask_page(struct shard *s, struct replica *r,
         mover_look(s, g->until);
         return;
     }
+    g->out = MOVE_OUT_PAGE;
+    rest(s, g, again);
+    if (!move_question_put(&g->question, &whom, &a, MS(again), s->now))
+        return;
     copy_ask_encode(&a, &value);
     ask(s, r, m->from, MOVE_ABOUT_PAGE, buf_slice(&value));
     buf_release(&value);
@@ -267,6 +292,7 @@ static void drive(struct shard *s, struct replica *r, struct effects *fx)
         g->knows = g->unheard = false;
         move_release(&g->source);
         g->out = MOVE_OUT_NOTHING;
+        g->question = (struct move_question){0};
         g->until = s->now;
         g->ended = g->frozen_pass = 0;
         buf_clear(&g->pages.kept);
@@ -326,22 +352,33 @@ static bool take_page(struct shard *s, struct replica *r,
     struct group_mover *g = &r->jobs->mover;
     const struct move *own = &r->machine.move;
     struct copy_head head;
+    bool fits;
 
-    if (g->out != MOVE_OUT_PAGE || g->pages.kept.size)
+    if (g->out != MOVE_OUT_PAGE || g->pages.kept.size) {
+        g->question.open = false;
         return true; /* late */
+    }
     if (m->status != STATUS_OK) {
-        g->out = MOVE_OUT_NOTHING;
-        g->knows &= m->status == STATUS_BUSY; /* else: how is it? */
+        g->question.open = false;
+        /* BUSY may be for a copy of the page, which itself still comes. */
+        if (m->status != STATUS_BUSY) {
+            g->out = MOVE_OUT_NOTHING;
+            g->knows = false; /* how is it? */
+        }
         rest(s, g, BUSY_MS);
         return true;
     }
     if (copy_check(m->body, &head) != STATUS_OK)
         return false;
+    fits = move_pages_fits(&g->pages, own, &head);
+    if (!fits && !move_question_is_for(&g->question, &head))
+        return true; /* of another one who asked, or of an earlier question */
+    move_question_answered(&g->question, s->now);
     g->out = MOVE_OUT_NOTHING;
     g->until = s->now;
     mover_look(s, s->now);
-    if (!move_pages_fits(&g->pages, own, &head))
-        return true; /* of another one who asked, or of an earlier question */
+    if (!fits)
+        return true; /* the one before it was refused meanwhile */
     pace(s, g, m->body.size);
     if (!propose_page(s, r, m->body, fx))
         buf_append(&g->pages.kept, m->body.data, m->body.size);

@@ -77,6 +77,7 @@ struct group_mover {
     bool knows;              /* ... if it was */
     enum move_out out;       /* no answer yet ... */
     instant until;           /* ... and until then none is missed; also: rest */
+    struct move_question question; /* for a page: is it repeated then? */
     bool unheard;            /* no question has had an answer ... */
     instant asked_at;        /* ... since this one */
     instant page_at;         /* for the rate's sake no page before this */

@@ -75,9 +75,44 @@ static void behind_a_refused_page_it_begins_anew(void **state)
     buf_release(&page);
 }
 
+/* Would break: one slow page, or a connection that has ended, makes a move
+ * stand for seconds whenever a question is lost. */
+static void patience_ends_with_its_reason(void **state)
+{
+    struct move_whom whom = {.node = 2, .term = 1};
+    uint64_t *changes[] = {&whom.term, &whom.connections[0],
+                           &whom.connections[1]};
+    struct copy_ask a = {.pass = 1, .at = slice_str("a")};
+    struct move_question q = {0};
+    instant now = {5000};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(changes); i++) {
+        ++*changes[i];
+        assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+        now.ms += 100;
+        assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+        now.ms += 100;
+        assert_false(move_question_put(&q, &whom, &a, MS(100), now));
+    }
+    move_question_answered(&q, now);
+    a.pass++;
+    assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+    now.ms += 399;
+    assert_false(move_question_put(&q, &whom, &a, MS(100), now));
+    a.at = slice_str("b");
+    assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+    move_question_answered(&q, now); /* a quick one */
+    a.at = slice_str("c");
+    assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+    now.ms += 100;
+    assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(patience_ends_with_its_reason),
         cmocka_unit_test(the_next_page_begins_behind_those_under_way),
         cmocka_unit_test(behind_a_refused_page_it_begins_anew),
     };

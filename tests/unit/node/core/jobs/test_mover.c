@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/core/jobs/jobs.h"
+#include "node/core/jobs/move_item.h"
 #include "node/core/jobs/planner.h"
 #include "node/core/readpath.h"
 #include "proto/slot.h"
@@ -392,9 +393,153 @@ static void who_reads_what_was_given_away_does_not_say_that_it_is_gone(
     end();
 }
 
+/* ---- a narrow line: the test stands in for the source's pages ---- */
+
+static struct {
+    struct shard *s;
+    struct replica *r;
+    struct effects fx;
+    uint32_t source; /* the node that leads it */
+} line;
+
+/* From here on the world stands still, and only the target's driver runs. Its
+ * first question for a page is still to come. */
+static void line_begin(void)
+{
+    struct sim_node *n;
+
+    start(1, 1);
+    fill_disks(true);
+    moves_all(1, 2);
+    trial_run(&t, 1000);
+    fill_disks(false);
+    n = trial_elect(&t, 2);
+    line.s = n->loops[0].shard;
+    line.r = trial_replica(n, 2);
+    line.source = trial_other(&t, n)->id;
+    line.r->jobs->mover.until = line.s->now;
+    mover_look(line.s, line.s->now);
+    /* Hints alone say who leads the source. */
+    trial_replica(n, 1)->leader = 0;
+    trial_replica(n, 1)->role = GROUP_FOLLOWER;
+    line.s->hints[shard_place_of(line.s, 1)].node = line.source;
+    assert_int_equal(shard_leader_node(line.s, 1), line.source);
+}
+
+static void line_end(void)
+{
+    effects_release(&line.fx);
+    line.fx = (struct effects){0};
+    trial_release(&t);
+    asking_end();
+}
+
+/* How often the source's leader is asked for a page within so long. */
+static unsigned asked_within(unsigned ms)
+{
+    struct buf *out = &peers_with(line.s, line.source, 1)->out[CHANNEL_CONTROL];
+    unsigned asked = 0;
+    enum item_type type;
+    struct move_item m;
+    struct slice body;
+    struct reader in;
+
+    buf_clear(out);
+    for (; ms; ms--, line.s->now.ms++)
+        mover_turn(line.s, &line.fx);
+    in = reader_of(buf_slice(out));
+    while (item_next(&in, &type, &body))
+        asked += type == ITEM_MOVE && move_item_decode(body, &m) &&
+                 m.about == MOVE_ABOUT_PAGE;
+    return asked;
+}
+
+/* With OK the first page of the move. */
+static void source_says(enum status status)
+{
+    const struct copy_head head = {.pass = 1, .move = 1,
+                                   .after = copy_place(slice_of(NULL, 0))};
+    const struct copy_item here = {.kind = COPY_HERE, .key = slice_str("k")};
+    struct buf page = {0}, item = {0};
+
+    if (status == STATUS_OK) {
+        copy_head_write(&head, buf_grow(&page, COPY_HEAD_BYTES));
+        copy_item_append(&here, &page);
+    }
+    move_item_encode(&(struct move_item){.about = MOVE_ABOUT_PAGE,
+                                         .answers = true, .to = 2, .from = 1,
+                                         .status = status,
+                                         .body = buf_slice(&page)}, &item);
+    assert_true(mover_on_item(line.s, peers_with(line.s, line.source, 1),
+                              buf_slice(&item), &line.fx));
+    buf_release(&page);
+    buf_release(&item);
+}
+
+/* Broken: once a page was asked for twice all behind it are, and each delay
+ * adds a copy, until the connection is full of them. */
+static void a_page_that_comes_twice_asks_for_nothing(void **state UNUSED)
+{
+    line_begin();
+    assert_int_equal(asked_within(1700), 2);
+    source_says(STATUS_OK);
+    assert_int_equal(asked_within(500), 1); /* the next one */
+    source_says(STATUS_OK);
+    assert_int_equal(asked_within(2800), 0); /* as slow as the first, twice */
+    assert_int_equal(line.r->jobs->mover.pages.out, 1);
+    assert_int_equal(asked_within(1000), 1);
+    line_end();
+}
+
+/* Broken: a slow line gets a copy each second; or a move stands for long after
+ * its source's leader has died. */
+static void a_late_page_is_asked_for_ever_more_seldom(void **state UNUSED)
+{
+    line_begin();
+    assert_int_equal(asked_within(15000), 4); /* at 0, 1, 3 and 7 s */
+    assert_int_equal(asked_within(17000), 3); /* at 15, 23 and 31 s */
+    line.source = 6 - line.source - line.s->o.node;
+    line.s->hints[shard_place_of(line.s, 1)].node = line.source;
+    assert_int_equal(asked_within(2000), 2);
+    line_end();
+}
+
+/* Broken: the page that crowds the connection is thrown away when it comes. */
+static void a_page_is_taken_behind_the_refusal_of_its_copy(void **state UNUSED)
+{
+    line_begin();
+    assert_int_equal(asked_within(1100), 2);
+    source_says(STATUS_BUSY);
+    assert_int_equal(asked_within(50), 1);
+    source_says(STATUS_BUSY);
+    source_says(STATUS_OK);
+    assert_int_equal(line.r->jobs->mover.pages.out, 1);
+    line_end();
+}
+
+/* Broken: clients wait for frozen slots as long as the driver for a page. */
+static void patience_does_not_keep_slots_frozen(void **state UNUSED)
+{
+    struct group_mover *g;
+
+    line_begin();
+    g = &line.r->jobs->mover;
+    g->source.phase = MOVE_FROZEN;
+    g->frozen_at = line.s->now;
+    assert_int_equal(asked_within(400), 2);
+    assert_false(g->proposed);
+    assert_int_equal(asked_within(1), 0);
+    assert_true(g->proposed); /* the SKIP */
+    line_end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_page_that_comes_twice_asks_for_nothing),
+        cmocka_unit_test(a_late_page_is_asked_for_ever_more_seldom),
+        cmocka_unit_test(a_page_is_taken_behind_the_refusal_of_its_copy),
+        cmocka_unit_test(patience_does_not_keep_slots_frozen),
         cmocka_unit_test(a_page_waits_until_the_log_has_room),
         cmocka_unit_test(slots_that_the_store_has_not_taken_are_not_read),
         cmocka_unit_test(
