@@ -45,10 +45,13 @@ enum {
     ROOM_MS = 250,     /* ... by the group, which has too many: each try is an
                           entry of its log */
     FROZEN_MS = 20,    /* ... as its slot is being handed over */
-    PART_MS = 2000,    /* then a part without an answer is sent again */
+    PART_MS = 2000,    /* then a part without an answer is sent again; each
+                          time twice as long, as the line may be slow, */
+    PART_MAX_MS = 8000, /* ... but within PARTS_IDLE_MS */
     OTHERS_MS = 100,   /* others are there for so long after a write */
     REST_MS = 200,     /* at most, between parts */
-    LEFT_MS = PART_MS + REST_MS + ROOM_MS, /* no part for so long: none comes */
+    /* No part for so long: none comes, or it is too slow to keep others out. */
+    LEFT_MS = PART_MS + REST_MS + ROOM_MS,
 };
 
 enum large_stage {
@@ -70,6 +73,8 @@ struct large_write {
     unsigned under_way;
     instant begun;
     instant sent_at;   /* the first part of those under way */
+    instant told_at;   /* ... or the last answer, or when `wait` grew */
+    duration wait;     /* for a part's answer */
     instant rested;    /* not before */
     instant again;     /* after a refusal: not before */
     enum status why;   /* the last refusal, */
@@ -188,6 +193,7 @@ static void begin(struct shard *s, struct held_request *write,
         x->behind_end = &(*x->behind_end)->next;
     x->first_group = write->q.group;
     x->begun = s->now;
+    x->wait = MS(PART_MS);
     x->id = rng_next(&s->rng);
     x->why = STATUS_UNAVAILABLE;
     while (*end)
@@ -270,6 +276,15 @@ static void rest(const struct shard *s, struct large_write *x)
                                                   (uint64_t)REST_MS)));
 }
 
+/* A part has failed. Parts that are late together count once. */
+static void wait_longer_if_late(const struct shard *s, struct large_write *x)
+{
+    if (instant_since(s->now, x->told_at).ms < x->wait.ms)
+        return;
+    x->wait = MS(MIN_OF(2 * x->wait.ms, (uint64_t)PART_MAX_MS));
+    x->told_at = s->now;
+}
+
 void large_told(struct shard *s, uint64_t id, const struct reply *r)
 {
     struct large_write *x = s->larges->head;
@@ -281,9 +296,11 @@ void large_told(struct shard *s, uint64_t id, const struct reply *r)
     x->under_way--;
     if (r->status == STATUS_OK) {
         x->have = MIN_OF((size_t)r->argument, value_of(x).size);
+        x->told_at = s->now;
         if (!x->under_way)
             rest(s, x);
     } else {
+        wait_longer_if_late(s, x);
         x->refused |= lasts(r->status);
         pause_after(s, x, r);
     }
@@ -323,7 +340,7 @@ static void send_part(struct shard *s, struct large_write *x,
     q.from = (struct origin){.conn = ORIGIN_SELF, .id = x->id};
     q.operation = &part;
     q.session = &none;
-    q.deadline = instant_min(q.deadline, instant_add(s->now, MS(PART_MS)));
+    q.deadline = instant_min(q.deadline, instant_add(s->now, x->wait));
     x->sent += size;
     x->under_way++;
     requests_route(s, &q, fx); /* which may have the answer at once */
@@ -342,7 +359,7 @@ static void send_parts(struct shard *s, struct large_write *x,
         return; /* a rest comes first */
     if (!x->under_way) {
         x->sent = x->have; /* what got lost is sent again */
-        x->sent_at = s->now;
+        x->sent_at = x->told_at = s->now;
     }
     while (x->under_way < WINDOW && x->sent < value_of(x).size &&
            instant_reached(s->now, x->again))

@@ -484,17 +484,29 @@ void requests_sweep(struct shard *s, struct effects *fx)
     s->earliest = next;
 }
 
+static bool follows(const struct shard *s, const struct forwarded *w)
+{
+    uint32_t leader;
+
+    if (!w->used ||
+        (w->op != OP_AWAIT &&
+         (w->op != OP_PART || w->from.conn != ORIGIN_SELF)))
+        return false;
+    leader = shard_leader_node(s, w->group);
+    return leader != w->node && (leader || w->op == OP_AWAIT);
+}
+
 void requests_follow(struct shard *s, struct effects *fx)
 {
     struct answering a = {s, NULL, fx};
 
-    if (!s->awaits_passed_on || !instant_reached(s->now, s->next_follow))
+    if ((!s->awaits_passed_on && !large_count(s)) ||
+        !instant_reached(s->now, s->next_follow))
         return;
     s->next_follow = instant_add(s->now, MS(FOLLOW_EVERY_MS));
     for (uint32_t at = 0; at < s->forwards.n; at++) {
         struct forwarded w = s->forwards.v[at];
-        if (w.used && w.op == OP_AWAIT &&
-            w.node != shard_leader_node(s, w.group) &&
+        if (follows(s, &w) &&
             forwards_take(&s->forwards, (uint64_t)w.generation << 32 | at, &w))
             answer_forwarded(&a, &w, STATUS_NOT_LEADER);
     }

@@ -62,8 +62,8 @@ void requests_meta(struct shard *s, const struct operation *o,
 
 /* Answer all who are past their deadline. */
 void requests_sweep(struct shard *s, struct effects *fx);
-/* Answer the waits (blocked.h) that were passed on to a node that leads no
- * more: it may be silent for ever. */
+/* Answer the waits (blocked.h), and the shard's own parts (large.h), that were
+ * passed on to a node that leads no more: it may be silent for ever. */
 void requests_follow(struct shard *s, struct effects *fx);
 /* Answer what was passed on to this node: its bulk connection ended. */
 void requests_node_down(struct shard *s, uint32_t node, struct effects *fx);

@@ -471,9 +471,64 @@ static void those_that_were_left_make_room(void **state)
     end();
 }
 
+/* Of four parts, through `n`, which has a minute for it. */
+static void send_patiently(struct sim_node *n)
+{
+    struct request q = {.from = {.conn = ASKING_CONN, .id = ++asking.id},
+                        .operation = set("k"), .deadline = {t.c.now + 60000}};
+
+    q.operation.value.size = value.size = (size_t)4 * PART;
+    asking.answered = false;
+    loop_request(&t.c, &n->loops[0], &q);
+}
+
+/* Broken: each answer comes when its part has been given up. */
+static void it_advances_where_answers_take_seconds(void **state UNUSED)
+{
+    struct sim_node *leader, *n;
+
+    start(PART);
+    leader = trial_elect(&t, 1);
+    n = trial_other(&t, leader);
+    network_lag(&t.c, n->place, leader->place, 4500);
+    send_patiently(n);
+    trial_wait(&t, 30000, asking_answered, NULL, "an answer");
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    network_lag(&t.c, n->place, leader->place, 0);
+    is_there(leader, "k");
+    end();
+}
+
+/* Broken: who has learnt to wait long does so for a leader that is silent,
+ * while there is another one. */
+static void patience_ends_with_the_leader(void **state UNUSED)
+{
+    struct sim_node *leader, *n;
+
+    start(PART);
+    leader = trial_elect(&t, 1);
+    n = trial_other(&t, leader);
+    network_lag(&t.c, n->place, leader->place, 20000);
+    send_patiently(n);
+    trial_run(&t, 6500); /* its parts have 8 s from here */
+    assert_false(asking.answered);
+    leader->paused_until = t.c.now + 7000; /* its connections last */
+    trial_wait(&t, 5000, asking_answered, NULL, "an answer");
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    network_lag(&t.c, n->place, leader->place, 0);
+    network_hurry(&t.c);
+    trial_run(&t, PARTS_IDLE_MS + 10000);
+    is_there(n, "k");
+    trial_release(&t);
+    asking_end();
+    buf_release(&value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_advances_where_answers_take_seconds),
+        cmocka_unit_test(patience_ends_with_the_leader),
         cmocka_unit_test(it_goes_in_parts_through_any_node),
         cmocka_unit_test(a_full_disk_refuses_it_at_once),
         cmocka_unit_test(who_does_not_know_parts_gets_none),
