@@ -13,6 +13,7 @@
 
 enum {
     ASK_AGAIN_MS = 200,
+    ASK_AGAIN_MAX_MS = 3200,
     SEARCH_MS = 10000, /* for a document that may be lost with its nodes */
     MEND_AGAIN_MS = 1000,
 };
@@ -63,20 +64,29 @@ static struct peer *whom(struct shard *s, unsigned turn)
     return NULL;
 }
 
-static void fetch(struct shard *s, struct users_job *u)
+/* Each question may bring a whole document, which is long on a narrow line: so
+ * the wait is as long as all before it together. Not where it is `searched`:
+ * all nodes have to be asked within SEARCH_MS. */
+static void fetch(struct shard *s, struct users_job *u, bool searched)
 {
     uint8_t have[8];
     struct peer *p;
+    duration wait;
 
-    if (u->wanted != s->map->access_epoch) {
+    if (u->wanted != s->map->access_epoch || (searched && u->waited.ms)) {
         u->wanted = s->map->access_epoch;
         u->since = u->next = s->now;
         u->asked = 0;
+        u->waited = MS(0);
     }
     if (!instant_reached(s->now, u->next))
         return;
-    u->next = instant_add(s->now, MS(ASK_AGAIN_MS));
     p = whom(s, u->asked++);
+    wait = MS(p ? MAX_OF(u->waited.ms, (uint64_t)ASK_AGAIN_MS) : ASK_AGAIN_MS);
+    u->next = instant_add(s->now, wait);
+    u->waited = MS(p && !searched ? MIN_OF(u->waited.ms + wait.ms,
+                                           (uint64_t)ASK_AGAIN_MAX_MS)
+                                  : 0);
     put_u64(have, epoch_of(&u->document));
     if (p)
         peers_tell(p, ITEM_ACCESS_ASK, slice_of(have, sizeof have));
@@ -197,7 +207,7 @@ void users_turn(struct shard *s, struct effects *fx)
     if (r && r->machine.map && r->machine.access.size)
         offer(s, buf_slice(&r->machine.access), fx);
     if (epoch_of(&u->document) < s->map->access_epoch)
-        fetch(s, u);
+        fetch(s, u, r && r->machine.map && is_doubtful(r));
     else
         u->next = INSTANT_NEVER;
     if (r && r->machine.map && is_doubtful(r) && mover_leads(r) &&

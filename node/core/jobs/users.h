@@ -3,8 +3,9 @@
  *
  * The map says at which epoch it last changed. A node's first shard, whose own
  * is older, takes it from its replica of the meta group, or asks other nodes
- * in turn; then it has the shell keep it (EFFECT_ACCESS_SAVE). It never takes
- * one that is younger than its map, whose keyspaces the rules name.
+ * in turn, ever more seldom; then it has the shell keep it
+ * (EFFECT_ACCESS_SAVE). It never takes one that is younger than its map, whose
+ * keyspaces the rules name.
  *
  *   ITEM_ACCESS_ASK   u64: the epoch of the one that the asker has
  *   ITEM_ACCESS_DATA  a younger document; who has none says nothing
@@ -29,6 +30,7 @@ struct users_job {
     uint64_t wanted;     /* the epoch that is being asked for, ... */
     instant since;       /* ... since then, */
     unsigned asked;      /* ... so often */
+    duration waited;     /* in vain, as far as it delays the next question */
     instant next;        /* when there is something to do, or NEVER */
     instant mend_again;
 };

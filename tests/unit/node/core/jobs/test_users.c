@@ -2,6 +2,7 @@
  * happens. */
 #include "tests/unit/node/core/asking.h"
 
+#include "node/core/jobs/jobs.h"
 #include "proto/map_recover.h"
 #include "tests/sim/course.h"
 #include "tests/sim/users.h"
@@ -190,9 +191,87 @@ static void users_change_in_storms(void **state UNUSED)
     assert_true(changes > 3);
 }
 
+/* How often `s` asks within so long, while the world stands still. */
+static unsigned asked_within(struct shard *s, unsigned ms)
+{
+    struct effects fx = {0};
+    unsigned asked = 0;
+
+    for (; ms; ms--, s->now.ms++)
+        users_turn(s, &fx);
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct buf *out = &s->peers[i].out[CHANNEL_CONTROL];
+        struct reader in = reader_of(buf_slice(out));
+        enum item_type type;
+        struct slice body;
+        while (item_next(&in, &type, &body))
+            asked += type == ITEM_ACCESS_ASK;
+        buf_clear(out);
+    }
+    effects_release(&fx);
+    return asked;
+}
+
+/* The map says that the users have changed. */
+static void outdate(struct sim_node *n)
+{
+    ((struct cluster_map *)n->loops[0].shard->map)->access_epoch++;
+}
+
+static void connect_all(struct shard *s, bool up)
+{
+    for (unsigned i = 0; i < s->n_peers; i++)
+        s->peers[i].up[CHANNEL_CONTROL] = up;
+}
+
+/* Broken: a narrow line is filled with copies of the document; or a right that
+ * was withdrawn holds for longer than it has to. */
+static void a_late_document_is_asked_for_ever_more_seldom(void **state UNUSED)
+{
+    struct sim_node *n;
+    struct shard *s;
+
+    start(4, 0);
+    n = without_meta();
+    s = n->loops[0].shard;
+    outdate(n);
+    assert_int_equal(asked_within(s, 401), 3);
+    assert_int_equal(asked_within(s, 6000), 4);
+    assert_int_equal(asked_within(s, 32000), 10);
+    outdate(n);
+    assert_int_equal(asked_within(s, 401), 3);
+    connect_all(s, false);
+    assert_int_equal(asked_within(s, 10000), 0);
+    connect_all(s, true);
+    assert_int_equal(asked_within(s, 600), 3);
+    end();
+}
+
+/* Broken: a recovery says that the users are lost, and has not asked the node
+ * that has them. */
+static void a_search_for_lost_users_does_not_slow_down(void **state UNUSED)
+{
+    struct sim_node *n;
+    struct shard *s;
+
+    start(3, 0);
+    n = trial_elect(&t, 0);
+    s = n->loops[0].shard;
+    outdate(n);
+    asked_within(s, 20000);
+    trial_replica(n, 0)->machine.map->access_epoch = s->map->access_epoch;
+    assert_int_equal(asked_within(s, 10000), 50);
+    assert_int_equal(s->jobs->users.mend_again.ms, 0);
+    asked_within(s, 1);
+    assert_int_not_equal(s->jobs->users.mend_again.ms, 0);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_late_document_is_asked_for_ever_more_seldom),
+        cmocka_unit_test(a_search_for_lost_users_does_not_slow_down),
         cmocka_unit_test(every_node_has_a_change_within_a_second),
         cmocka_unit_test(before_its_level_nothing_is_proposed),
         cmocka_unit_test(a_recovery_keeps_the_youngest_users),
