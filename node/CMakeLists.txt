@@ -75,7 +75,7 @@ target_sources(coat_front PRIVATE front/redis/channels.c front/redis/question.c
   front/redis/everywhere.c front/redis/publish.c front/redis/pubsub.c
   front/redis/push.c front/redis/letters.c front/redis/notify.c
   front/redis/notify_set.c front/redis/block_words.c front/redis/block.c
-  front/redis/kill.c front/redis/deliveries.c)
+  front/redis/kill.c front/redis/deliveries.c front/redis/lateness.c)
 # EVAL and SCRIPT.
 target_sources(coat_front PRIVATE front/redis/script.c)
 target_link_libraries(coat_front PUBLIC coat_shell)

@@ -16,13 +16,13 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/front/redis/lateness.h"
 #include "node/front/redis/script.h"
 #include "node/shell/links.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
 
 enum {
-    ANSWER_MS = 1000,
     OUT_BYTES = 8 << 20,   /* of questions under way; or one larger one */
     LINK_BYTES = 44 << 20, /* wait for a node, with all else: it gets no more */
     LINK_LATE_BYTES = 16 << 20,
@@ -49,7 +49,7 @@ struct errand {
     TAILQ_ENTRY(errand) in_open; /* or among the waiting */
     struct buf others;        /* the tally of other nodes */
     bool toured;
-    instant until;
+    instant asked;
     unsigned n_owing;
     uint32_t *owing;          /* nodes */
 };
@@ -61,8 +61,7 @@ struct everywhere {
     size_t kept_bytes;                  /* of those of other nodes */
     bool starting;
     uint64_t last_id;
-    unsigned n_late;
-    uint32_t late[NODE_COUNT_MAX]; /* nodes that are not waited for */
+    struct lateness lateness;
 };
 
 struct everywhere *redis_everywhere_new(uint64_t seed)
@@ -91,15 +90,13 @@ static size_t cost_of(size_t size)
     return sizeof(struct errand) + size;
 }
 
-/* False: it is not among them. */
-static bool take_out(uint32_t *nodes, unsigned *n, uint32_t node)
+static void take_out(uint32_t *nodes, unsigned *n, uint32_t node)
 {
     for (unsigned i = 0; i < *n; i++)
         if (nodes[i] == node) {
             nodes[i] = nodes[--*n];
-            return true;
+            return;
         }
-    return false;
 }
 
 /* ---- what one loop says ---- */
@@ -246,14 +243,6 @@ static void begin_tour(struct loop *l, struct errand *x)
     run_tour(l, &x->post);
 }
 
-static bool is_late(const struct everywhere *e, uint32_t node)
-{
-    for (unsigned i = 0; i < e->n_late; i++)
-        if (e->late[i] == node)
-            return true;
-    return false;
-}
-
 static void send_to_others(struct redis *d, struct errand *x)
 {
     const struct cluster_map *map = shard_map(d->l->shard);
@@ -262,7 +251,7 @@ static void send_to_others(struct redis *d, struct errand *x)
     x->owing = xcalloc(map->n_nodes, sizeof *x->owing);
     for (unsigned i = 0; i < map->n_nodes; i++) {
         uint32_t node = map->nodes[i].id;
-        bool late = is_late(d->everywhere, node);
+        bool late = lateness_is_late(&d->everywhere->lateness, node);
         if (links_mail(n, node, DOOR_REDIS, buf_slice(&x->bytes),
                        late ? LINK_LATE_BYTES : LINK_BYTES) && !late)
             x->owing[x->n_owing++] = node;
@@ -276,7 +265,7 @@ static void start(struct redis *d, struct errand *x)
     if (question_decode(buf_slice(&x->bytes), &x->question) != STATUS_OK)
         assert(!"a question of our own");
     tally_begin(&x->others, &x->question);
-    x->until = instant_add(node_now(), MS(ANSWER_MS));
+    x->asked = node_now();
     TAILQ_INSERT_TAIL(&d->everywhere->open, x, in_open);
     d->everywhere->out_bytes += x->bytes.size;
     if (!x->near && d->l->shard)
@@ -334,7 +323,7 @@ static bool take_answer(struct redis *d, uint32_t node,
     struct everywhere *e = d->everywhere;
     struct errand *x;
 
-    if (take_out(e->late, &e->n_late, node))
+    if (lateness_answered(&e->lateness, node, answer->id, node_now()))
         log_info("messages_answered", "node=%u", node);
     TAILQ_FOREACH(x, &e->open, in_open)
         if (x->question.id == answer->id)
@@ -375,34 +364,27 @@ bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
     return true;
 }
 
-static void note_late(struct everywhere *e, uint32_t node)
-{
-    if (is_late(e, node) || e->n_late == NODE_COUNT_MAX)
-        return;
-    e->late[e->n_late++] = node;
-    log_warn("messages_not_answered", "node=%u", node);
-}
-
 void redis_everywhere_tick(struct redis *d)
 {
     struct everywhere *e = d->everywhere;
+    struct lateness *l = &e->lateness;
     const struct node *n = d->l->node;
     instant now;
 
-    if (!e->n_late && TAILQ_EMPTY(&e->open))
+    if (!l->n && TAILQ_EMPTY(&e->open))
         return;
     now = node_now();
-    for (unsigned i = e->n_late; i-- > 0;)
-        if (!links_can_mail(n, e->late[i]))
-            e->late[i] = e->late[--e->n_late]; /* it begins anew */
+    for (unsigned i = l->n; i-- > 0;)
+        if (!links_can_mail(n, l->v[i].node))
+            lateness_forget(l, l->v[i].node);
     for (struct errand *x = TAILQ_FIRST(&e->open), *next; x; x = next) {
         next = TAILQ_NEXT(x, in_open);
         for (unsigned i = x->n_owing; i-- > 0;) {
             uint32_t node = x->owing[i];
             bool there = links_can_mail(n, node);
-            if (there && instant_reached(now, x->until))
-                note_late(e, node);
-            if (!there || is_late(e, node))
+            if (there && lateness_owes(l, node, x->question.id, x->asked, now))
+                log_warn("messages_not_answered", "node=%u", node);
+            if (!there || lateness_is_late(l, node))
                 x->owing[i] = x->owing[--x->n_owing];
         }
         finish_if_whole(d, x);

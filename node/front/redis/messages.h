@@ -62,8 +62,7 @@ struct everywhere *redis_everywhere_new(uint64_t seed);
 /* Ask all loops of this node, and unless `near` those of the others; questions
  * of one loop arrive in their order. Takes both buffers; `ids` is the caller's
  * own. `heard` may be called before return. Not while a reply is being written.
- * Another node is waited for a second; if it is late, no more until it has
- * answered something. */
+ * Another node is waited for unless it is late (lateness.h). */
 void redis_ask_everywhere(struct redis *d, struct buf *question,
                           struct buf *ids, bool near, redis_heard *heard);
 /* So much that this loop has asked is not answered, also of clients that have

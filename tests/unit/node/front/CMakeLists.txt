@@ -43,7 +43,7 @@ foreach(t pubsub push everywhere notify block kill)
 endforeach()
 target_sources(unit_node_front_redis_everywhere PRIVATE
   ${CMAKE_SOURCE_DIR}/node/front/redis/question.c)
-foreach(t channels question letters block_words)
+foreach(t channels question letters block_words lateness)
   coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
     LIBS coat_front)
 endforeach()
