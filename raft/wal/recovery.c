@@ -177,22 +177,21 @@ static unsigned count_used(const struct wal_recovery *r)
     return used;
 }
 
-/* Where the segment after this one says that this one ended. Its opening need
- * not be `whole`: it was begun only after everything before it was durable. */
-static bool end_from_next(const struct wal_recovery *r, const struct file *f,
-                          uint32_t *end, bool *whole)
+/* The opening of the segment after this one, which says where this one ended.
+ * It need not be `whole`: it was begun only after everything before it was
+ * durable. */
+static bool next_opening(const struct wal_recovery *r, const struct file *f,
+                         struct wal_header *h, bool *whole)
 {
     const struct file *next = f + 1;
     struct wal_scan s;
-    struct wal_header h;
 
     if (next >= r->files + r->n || next->id != f->id + 1)
         return false;
     s = scan_of(r, next);
-    if (!wal_scan_at(&s, 0, &h) || !(h.flags & WAL_BATCH_OPENING))
+    if (!wal_scan_at(&s, 0, h) || !(h->flags & WAL_BATCH_OPENING))
         return false;
-    *end = h.prev_end;
-    *whole = wal_body_good(&h, next->bytes.data, r->replay->key);
+    *whole = wal_body_good(h, next->bytes.data, r->replay->key);
     return true;
 }
 
@@ -254,11 +253,10 @@ static uint32_t replay_segment(struct wal_recovery *r, const struct file *f,
 {
     struct wal_replay *p = r->replay;
     struct wal_scan s = scan_of(r, f);
-    struct wal_header h;
-    uint32_t from, end;
+    struct wal_header h, next = {0};
     bool told = false; /* the next opening says who has lost something */
-    bool has_end = end_from_next(r, f, &end, &told);
-    uint32_t flags = 0;
+    bool has_end = next_opening(r, f, &next, &told);
+    uint32_t from, end = next.prev_end, flags = 0;
 
     if (has_end)
         s.bytes.size = MIN_OF(s.bytes.size, end);
@@ -282,8 +280,12 @@ static uint32_t replay_segment(struct wal_recovery *r, const struct file *f,
     s.bytes = f->bytes;
     if (has_end && s.at < end) {
         lose_end(p, f->id, s.at, end - s.at, f->bytes.size < end);
-        /* Ours replaces the opening that proves it, and may be torn too. */
-        return last && end <= f->bytes.size ? end : s.at;
+        if (!last || end > f->bytes.size)
+            return s.at;
+        /* Ours replaces the opening that proves it, and may be torn too: it
+         * states the same end, and has no number of what may be read again. */
+        p->last_batch = MAX_OF(p->last_batch, next.number - 1);
+        return end;
     }
     if (!told && !ends_torn(r, f, s) && may_follow(f, s, flags))
         lose_end(p, f->id, s.at, 0,

@@ -217,6 +217,35 @@ static void a_second_torn_opening_keeps_the_proof(void **state)
     wal_recovered_free(found);
 }
 
+/* Would break: the log goes on with numbers that the lost batches have too, and
+ * once those can be read again they hide what was written since. */
+static void numbers_go_on_behind_a_loss_that_is_proved(void **state)
+{
+    struct wal_recovered *found;
+    unsigned b[4];
+    (void)state;
+
+    story_create(1);
+    story_append_alone(1, 100);
+    for (unsigned i = 0; i < 4; i++)
+        b[i] = story_append_alone(1, 100);
+    die_in_the_opening();
+    for (unsigned i = 0; i < 4; i++)
+        spoil_header(b[i]);
+    story_restart();
+    story_create(2);
+    story_append_alone(2, 100);
+    story_stop();
+    for (unsigned readable = 0; readable < 2; readable++) {
+        found = recover();
+        assert_true(is_bad(found, 1));
+        assert_int_equal(last_of(found, 2), 1);
+        wal_recovered_free(found);
+        for (unsigned i = 0; i < 4; i++)
+            spoil_header(b[i]);
+    }
+}
+
 /* Would break: a batch without a header would be cut with the torn one behind
  * it, which was begun only when that one was durable. */
 static void a_torn_batch_hides_no_lost_one_before_it(void **state)
@@ -467,6 +496,7 @@ int main(void)
         TEST(a_cut_is_seen_without_the_opening_behind_it),
         TEST(a_torn_opening_hides_no_lost_end),
         TEST(a_second_torn_opening_keeps_the_proof),
+        TEST(numbers_go_on_behind_a_loss_that_is_proved),
         TEST(a_torn_batch_hides_no_lost_one_before_it),
         TEST(a_full_segment_ends_with_its_footer),
         TEST(a_footer_does_not_vouch_for_what_is_behind_it),
