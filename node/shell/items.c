@@ -3,7 +3,7 @@
  * A frame's id says which shard speaks to which: from << 16 | to.
  *
  * What cannot leave yet is bounded: the shards are told when a node takes its
- * bulk channel's frames slowly (FULL_BYTES wait), so that they pass nothing
+ * bulk channel's frames slowly (crowding.h), so that they pass nothing
  * more on to it; beyond the connection's own bound (conn.h, pending_max) it is
  * closed. What comes in for a loop that does not keep up is bounded likewise:
  * beyond BEHIND_BYTES the connection is closed. */
@@ -19,8 +19,6 @@
 
 enum {
     FRAME_ITEMS_MAX = 2 << 20, /* more is split, if it is several items */
-    FULL_BYTES = 16 << 20,     /* wait to be sent to one node ... */
-    EMPTY_BYTES = 4 << 20,     /* ... and so few, until more may come */
     BEHIND_BYTES = 128 << 20,  /* wait for one loop */
 };
 
@@ -115,15 +113,20 @@ static size_t frame_part(struct slice items)
     return size;
 }
 
-static void set_full(struct lane *lane, bool full)
+static void look_at_crowding(struct lane *lane)
 {
     struct links *l = lane->link->links;
+    const struct conn *c = lane->conn;
+    bool was = lane->crowding.full;
 
-    lane->full = full;
-    lane->sent_full = 0;
-    l->full += full ? 1 : -1u;
-    log_info(full ? "peer_slow" : "peer_keeps_up", "node=%u",
-             lane->link->node);
+    if (!crowding_look(&lane->crowding, c ? conn_pending(c) : 0,
+                       c ? conn_accepted(c) : 0))
+        return;
+    if (lane->crowding.full != was) {
+        l->full += was ? -1u : 1;
+        log_info(was ? "peer_keeps_up" : "peer_slow", "node=%u",
+                 lane->link->node);
+    }
     lane_event(lane, EVENT_PEER_FULL);
 }
 
@@ -140,8 +143,6 @@ static void send_items(struct node *n, uint32_t node, unsigned from,
                              .id = (uint64_t)from << 16 | to};
     enum status st = STATUS_OK;
 
-    if (c && lane->full)
-        lane->sent_full += items.size;
     while (c && items.size && st == STATUS_OK) {
         struct slice part = slice_of(items.data, frame_part(items));
         st = conn_send(c, &h, &part, 1,
@@ -153,9 +154,8 @@ static void send_items(struct node *n, uint32_t node, unsigned from,
      * sides know what is lost. */
     if (st != STATUS_OK && st != STATUS_CLOSED)
         conn_close(c, st, "the peer does not take its messages");
-    else if (c && channel == CHANNEL_BULK && !lane->full &&
-             conn_pending(c) > FULL_BYTES)
-        set_full(lane, true);
+    else if (c && channel == CHANNEL_BULK && !lane->crowding.full)
+        look_at_crowding(lane);
 }
 
 bool links_can_mail(const struct node *n, uint32_t node)
@@ -187,15 +187,8 @@ void links_turn(struct node *n)
 
     for (unsigned i = 0; l->full && i < l->count; i++) {
         struct lane *lane = &l->v[i]->lanes[CHANNEL_BULK];
-        size_t pending = lane->conn ? conn_pending(lane->conn) : 0;
-        if (lane->full && pending < EMPTY_BYTES) {
-            set_full(lane, false);
-        } else if (lane->full && pending < FULL_BYTES &&
-                   lane->sent_full >= EMPTY_BYTES) {
-            /* What was sent since has left, though it may never get empty. */
-            lane->sent_full = 0;
-            lane_event(lane, EVENT_PEER_FULL);
-        }
+        if (lane->crowding.full)
+            look_at_crowding(lane);
     }
 }
 

@@ -8,6 +8,7 @@
 #define NODE_SHELL_LANES_H
 
 #include "node/core/hello.h"
+#include "node/shell/crowding.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "rpc/conn.h"
@@ -22,8 +23,7 @@ struct lane {
     struct dialer *dialer;  /* NULL: the other side dials */
     struct conn *conn;      /* said hello; NULL: down */
     bool dialed;            /* conn is the dialer's */
-    bool full;              /* much waits to be sent: the shards know */
-    size_t sent_full;       /* bytes since they were told so */
+    struct crowding crowding; /* of the bulk channel */
     enum status told;       /* the trouble that the log tells of; OK: none */
     unsigned shards;        /* of that node, as it said */
     uint64_t number;        /* of conn */

@@ -75,7 +75,7 @@ void lane_event(struct lane *lane, enum event_type type)
     e.peer.channel = lane->channel;
     e.peer.shards = lane->shards;
     e.peer.number = lane->number;
-    e.peer.full = lane->full;
+    e.peer.full = lane->crowding.full;
     e.peer.knows_parts = lane->link->knows_parts;
     e.peer.older = ~lane->link->knows & HELLO_KNOWS_KEYS;
     e.peer.level = hello_level(lane->link->knows);
@@ -512,7 +512,7 @@ static void drop(struct links *l, unsigned at)
         struct lane *lane = &link->lanes[c];
         lane_down(lane, lane->conn, STATUS_WRONG_NODE, "the node was removed");
         dialer_free(lane->dialer);
-        l->full -= lane->full;
+        l->full -= lane->crowding.full;
     }
     for (struct accepted *a = l->accepted; a; a = a->next)
         if (a->lane && a->lane->link == link)
