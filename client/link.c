@@ -567,10 +567,18 @@ static void look_at_output(struct link *l, const struct conn *conn, instant now)
         r->moved_at = now;
 }
 
+/* Would `r` have half of its time left if it went elsewhere after `limit`? */
+static bool is_early(const struct request *r, instant now, uint64_t limit)
+{
+    return instant_since(now, r->since).ms + limit <=
+           instant_since(r->deadline, r->since).ms / 2;
+}
+
 /* A frame that is partly here, and grows, counts for its own request, and as a
  * reply for those that were sent behind that. Replies come in any order, so a
  * large frame counts for older ones as well; unless the node has answered what
- * was sent when their time was over. */
+ * was sent when their time was over. Parts have no end, so those of others
+ * count for half of a request's time. */
 static void look_at_input(struct link *l, const struct conn *conn, instant now)
 {
     struct link_progress *p = &l->progress;
@@ -592,7 +600,8 @@ static void look_at_input(struct link *l, const struct conn *conn, instant now)
         bool behind = own && header.kind == FRAME_REPLY && r->turn > own->turn;
         if (!behind && !(large && r->since.ms + limit >= p->answered.ms))
             break;
-        r->moved_at = now;
+        if (header.kind != FRAME_PART || is_early(r, now, limit))
+            r->moved_at = now;
     }
 }
 

@@ -360,6 +360,22 @@ static void a_part_that_stands_still_is_silence(void **state UNUSED)
     goes_after(id, WATCH_MS);
 }
 
+/* Broken: beside a busy watch a silent leader would cost a request all of its
+ * time. */
+static void parts_count_for_half_of_a_requests_time(void **state UNUSED)
+{
+    uint64_t watching = watch(), id;
+
+    t->c->settings.timeout = MS(6 * ATTEMPT_MS);
+    id = ask(NULL);
+    part_comes(watching);
+    trickle(3 * ATTEMPT_MS);
+    assert_true(stays(id));
+    trickle(LOOK_MS);
+    assert_false(stays(id));
+    assert_true(stays(watching));
+}
+
 /* Broken: a watch that is served no more would stay while others are. */
 static void a_silent_watch_is_left_among_large_replies(void **state UNUSED)
 {
@@ -384,6 +400,7 @@ int main(void)
         TEST(a_queue_waits_behind_a_large_reply),
         TEST(a_part_that_is_arriving_is_waited_for),
         TEST(a_part_that_stands_still_is_silence),
+        TEST(parts_count_for_half_of_a_requests_time),
         TEST(a_silent_watch_is_left_among_large_replies),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
