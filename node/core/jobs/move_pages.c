@@ -63,8 +63,11 @@ bool move_question_put(struct move_question *q, const struct move_whom *whom,
     if (q->pass != a->pass || q->place != place) {
         q->pass = a->pass;
         q->place = place;
+        q->open = false;
+    }
+    if (!q->open) {
         q->first = now;
-    } else if (q->open) {
+    } else {
         duration wait = MS(MAX_OF(q->wait.ms, least.ms));
         if (instant_since(now, q->last).ms < wait.ms)
             return false;
