@@ -27,7 +27,7 @@ static struct lateness_node *find_or_add(struct lateness *l, uint32_t node)
 
 bool lateness_is_late(const struct lateness *l, uint32_t node)
 {
-    unsigned i = place_of(l, node);
+    unsigned i = l->n_late ? place_of(l, node) : l->n;
 
     return i < l->n && l->v[i].late;
 }
@@ -38,6 +38,7 @@ bool lateness_answered(struct lateness *l, uint32_t node, uint64_t id,
     struct lateness_node *x = find_or_add(l, node);
     bool was_late = x && x->late;
 
+    l->n_late -= was_late;
     if (x)
         *x = (struct lateness_node){.node = node, .id = id, .at = now};
     return was_late;
@@ -57,6 +58,7 @@ bool lateness_owes(struct lateness *l, uint32_t node, uint64_t id,
     if (!x || x->late || (is_recent(x->at, now) && (int64_t)(id - x->id) > 0))
         return false;
     x->late = true;
+    l->n_late++;
     return true;
 }
 
@@ -64,6 +66,8 @@ void lateness_forget(struct lateness *l, uint32_t node)
 {
     unsigned i = place_of(l, node);
 
-    if (i < l->n)
-        l->v[i] = l->v[--l->n];
+    if (i == l->n)
+        return;
+    l->n_late -= l->v[i].late;
+    l->v[i] = l->v[--l->n];
 }

@@ -2,9 +2,8 @@
  *
  * A node is late with a question that is a second old, unless it has answered
  * an earlier one within that time: then the question waits its turn, on a
- * narrow line or at a busy node. An answer to a later one excuses nothing, as
- * nodes answer in order: so every wait ends. Who is late stays so until it
- * answers anything.
+ * narrow line or at a busy node. An answer to a later one excuses nothing: so
+ * every wait ends. Who is late stays so until it answers anything.
  *
  * Pure. Bounded by NODE_COUNT_MAX. */
 #ifndef NODE_FRONT_REDIS_LATENESS_H
@@ -27,7 +26,7 @@ struct lateness_node {
 
 /* Zero-initialised: nobody is late. */
 struct lateness {
-    unsigned n;
+    unsigned n, n_late;
     struct lateness_node v[NODE_COUNT_MAX];
 };
 
