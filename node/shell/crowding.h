@@ -4,7 +4,8 @@
  * A bulk channel is full from CROWDING_FULL on, and until it is down to
  * CROWDING_EMPTY. The shards bound what they send from when they were told; but
  * snapshots and mail may keep it from ever getting empty. So they are told
- * again when much has been sent since, and no more waits than at first. Pure. */
+ * again when much has been sent since, and no more waits than at first.
+ * Pure. */
 #ifndef NODE_SHELL_CROWDING_H
 #define NODE_SHELL_CROWDING_H
 

@@ -366,7 +366,7 @@ static void parts_count_for_half_of_a_requests_time(void **state UNUSED)
 {
     uint64_t watching = watch(), id;
 
-    t->c->settings.timeout = MS(6 * ATTEMPT_MS);
+    t->c->settings.timeout = MS((uint64_t)6 * ATTEMPT_MS);
     id = ask(NULL);
     part_comes(watching);
     trickle(3 * ATTEMPT_MS);
