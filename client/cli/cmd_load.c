@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -559,11 +560,29 @@ static int row_take(struct load *l)
     return code;
 }
 
+/* A pipe's writer may take its time: what it has given is written meanwhile,
+ * and the time of the next rows counts from when they come. */
+static bool await_input(void *arg, int fd)
+{
+    struct pollfd input = {.fd = fd, .events = POLLIN};
+    struct load *l = arg;
+    int wait = 0;
+
+    while (!l->failed && poll(&input, 1, wait) == 0) {
+        uv_run(&l->loop, UV_RUN_NOWAIT);
+        wait = coat_outstanding(l->client) ? 1 : -1;
+    }
+    uv_update_time(&l->loop);
+    return !l->failed;
+}
+
 static int rows_write(struct load *l)
 {
     char why[300];
     int code = EXIT_DONE;
 
+    l->rows.in.await = await_input;
+    l->rows.in.arg = l;
     while (!code && !l->failed && rows_next(&l->rows)) {
         while (l->count - l->first_open >= l->args->window && !l->failed)
             uv_run(&l->loop, UV_RUN_ONCE);

@@ -118,6 +118,8 @@ static bool read_piece(struct text_in *t, struct buf *to)
 {
     ssize_t n;
 
+    if (t->await && !t->await(t->arg, t->fd))
+        return fail(t, "it is not read to its end");
     do
         n = read(t->fd, buf_reserve(to, TEXT_IN_PIECE), TEXT_IN_PIECE);
     while (n < 0 && errno == EINTR);

@@ -22,6 +22,10 @@ enum {
 
 struct text_in {
     int fd;
+    /* If it is set: called before each read, to do other work until `fd` has
+     * something. False: no more is read. */
+    bool (*await)(void *arg, int fd);
+    void *arg;
     uint64_t offset; /* read so far */
     struct z_stream_s *gzip; /* NULL: it is not packed */
     struct buf packed;

@@ -3,6 +3,7 @@ import json
 import os
 import signal
 import subprocess
+import time
 
 from cluster import Cluster, expect, program, wait_until
 from harness import test
@@ -127,6 +128,33 @@ def a_dump_of_one_keyspace_keeps_what_never_expires():
            stdin=b'{"key":"twice","value":"4","persist":true}\n'
                  b'{"key":"twice","value":"5","ttl_ms":600000}\n')
         expect(keys_of(c, "carts")["twice"] == ("5", True), "the later row")
+
+
+@test
+def a_load_waits_for_a_pipe_that_stalls():
+    """Breaks if rows wait for later ones, if their time runs out while nothing
+    comes, or if a failure is told only when the pipe goes on."""
+    with Cluster(1, 1) as c:
+        def begin(*options):
+            child = subprocess.Popen(
+                [program("coatcheck"), "-e", c.nodes[1].endpoint, *options,
+                 "load", "-"], stdin=subprocess.PIPE, stderr=subprocess.PIPE,
+                bufsize=0)
+            child.stdin.write(b'{"key":"first","value":"1"}\n')
+            return child
+
+        expect(c.cli("set", "a", "1").code == 0, "set")
+        with begin("--timeout", "4000") as child:
+            wait_until(lambda: c.cli("get", "first").code == 0, 30,
+                       "the first row is written")
+            time.sleep(4.5)
+            _, said = child.communicate(b'{"key":"second","value":"2"}\n', 60)
+            expect(child.returncode == 0, said.decode())
+        expect(c.cli("get", "second").code == 0, "the second row is written")
+        with begin("-k", "nowhere") as child:
+            wait_until(lambda: child.poll() is not None, 30, "it ends")
+            said = child.stderr.read().decode()
+            expect(child.returncode and "load: line 1" in said, said)
 
 
 @test
