@@ -101,11 +101,14 @@ static void only_what_a_leader_knows_is_forgotten(void **state)
     (void)state;
     one_start(&x, 3, 1, LAST - 1, 1);
     assert_false(guard_forget_match(&x.g->r, 3, 1)); /* it does not lead */
+    assert_false(guard_probes(&x.g->r, 3));
     one_elect(&x);
     one_accept(&x, 3, LAST);
     assert_false(guard_forget_match(&x.g->r, 9, 1)); /* nobody's */
+    assert_false(guard_probes(&x.g->r, 9));
     assert_int_equal(group_match(x.g, 3), LAST);
     assert_true(guard_forget_match(&x.g->r, 3, 1));
+    assert_true(guard_probes(&x.g->r, 3));
     assert_int_equal(group_match(x.g, 3), 0);
     assert_int_equal(group_match(x.g, 2), LAST);
     one_release(&x);

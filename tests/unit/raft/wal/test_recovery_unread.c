@@ -198,6 +198,39 @@ static void a_torn_opening_hides_no_lost_end(void **state)
     wal_recovered_free(found);
 }
 
+/* Would break: two crashes in a row would cost a node its replicas; or what
+ * was more than a torn batch would be cut by an opening that names nobody. */
+static void a_torn_opening_cuts_one_torn_batch_and_no_more(void **state)
+{
+    struct wal_recovered *found;
+    unsigned kept, first, second;
+    (void)state;
+
+    story_create(1);
+    story_append_alone(1, 100);
+    kept = story_append_alone(1, 100);
+    first = story_append_alone(1, 100);
+    second = story_append_alone(1, 100);
+    spoil_body(first);
+    spoil_header(second);
+    die_in_the_opening();
+    found = recover();
+    assert_int_equal(last_of(found, 1), 2);
+    wal_recovered_free(found);
+    found = recover_cut(1, batch[kept].offset);
+    assert_true(is_bad(found, 1) && noted(found, WAL_DAMAGE_CUT));
+    wal_recovered_free(found);
+    spoil_header(second); /* back: the first one was durable */
+    found = recover();
+    assert_true(is_bad(found, 1));
+    wal_recovered_free(found);
+    spoil_header(first);
+    spoil_body(second);
+    found = recover();
+    assert_true(is_bad(found, 1));
+    wal_recovered_free(found);
+}
+
 /* Would break: the header of a torn opening is all that proves a loss, and the
  * next opening, torn too, lies over it. */
 static void a_second_torn_opening_keeps_the_proof(void **state)
@@ -495,6 +528,7 @@ int main(void)
         TEST(a_segment_cut_behind_its_content_is_whole),
         TEST(a_cut_is_seen_without_the_opening_behind_it),
         TEST(a_torn_opening_hides_no_lost_end),
+        TEST(a_torn_opening_cuts_one_torn_batch_and_no_more),
         TEST(a_second_torn_opening_keeps_the_proof),
         TEST(numbers_go_on_behind_a_loss_that_is_proved),
         TEST(a_torn_batch_hides_no_lost_one_before_it),
