@@ -3,7 +3,6 @@
  * Rows are written in any order, so what is remembered for --resume is the
  * first row that is not known to be written. Loading one twice is harmless; of
  * a collection that has several rows all are loaded again. */
-#include <argp.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -17,10 +16,10 @@
 
 #include "client/cli/beside.h"
 #include "client/cli/cli.h"
+#include "client/cli/cmd_load_args.h"
 #include "client/cli/cmd_load_place.h"
 #include "client/cli/collection_rows.h"
 #include "client/cli/columns.h"
-#include "client/cli/parse.h"
 #include "client/cli/progress.h"
 #include "client/cli/rows.h"
 #include "client/cli/space_rows.h"
@@ -28,103 +27,12 @@
 #include "client/engine.h"
 
 enum {
-    WINDOW_DEFAULT = 2048,
-    WINDOW_MAX = 65536,
     SAVE_EVERY = 20000,
     PATIENCE_MS = 60000, /* a window of large values takes a slow disk long */
-};
-enum {
-    KEY_WINDOW = 300,
-    KEY_RESUME,
-    KEY_KEY,
-    KEY_VALUE,
-    KEY_ENCODING,
-    KEY_PAST,
 };
 
 /* A deadline before 1973 is seconds, taken for milliseconds. */
 #define DEADLINE_IS_SECONDS UINT64_C(100000000000)
-
-struct load_args {
-    const char *path, *key, *value, *encoding;
-    bool resume, past;
-    uint64_t window;
-};
-
-static const struct argp_option options[] = {
-    {"resume", KEY_RESUME, NULL, 0,
-     "Continue an earlier load of this file (the position is kept in "
-     "FILE.loaded)",
-     0},
-    {"window", KEY_WINDOW, "N", 0,
-     "Maximum of outstanding writes (default: 2048)",
-     0},
-    {"key", KEY_KEY, "FIELD", 0,
-     "The field that is the key (default: key)", 1},
-    {"value", KEY_VALUE, "FIELD", 0,
-     "The field that is the value (default: value; with --key the whole row "
-     "as a JSON object)", 1},
-    {"encoding", KEY_ENCODING, "NAME", 0,
-     "The file's encoding, if it is not Unicode: windows-1252, latin1, ...", 1},
-    {"past", KEY_PAST, NULL, 0,
-     "Accept rows whose deadline has passed; they delete their keys", 2},
-    {0},
-};
-
-static error_t take(int key, char *arg, struct argp_state *state)
-{
-    struct load_args *a = state->input;
-
-    switch (key) {
-    case KEY_RESUME:
-        a->resume = true;
-        return 0;
-    case KEY_WINDOW:
-        if (!parse_u64(arg, &a->window) || !a->window ||
-            a->window > WINDOW_MAX)
-            argp_error(state, "--window is 1 to %d, not '%s'", WINDOW_MAX,
-                       arg);
-        return 0;
-    case KEY_KEY:
-        a->key = arg;
-        return 0;
-    case KEY_VALUE:
-        a->value = arg;
-        return 0;
-    case KEY_ENCODING:
-        a->encoding = arg;
-        return 0;
-    case KEY_PAST:
-        a->past = true;
-        return 0;
-    case ARGP_KEY_ARG:
-        if (state->arg_num)
-            argp_error(state, "one file, please");
-        a->path = arg;
-        return 0;
-    case ARGP_KEY_END:
-        if (!a->path)
-            argp_error(state, "which file?");
-        if (a->resume && !strcmp(a->path, "-"))
-            argp_error(state, "standard input cannot be resumed");
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
-}
-
-static const struct argp argp = {
-    options, take, "FILE|-",
-    "Write the keys of a file: JSON lines as dump makes them, "
-    "{\"key\":\"k\",\"value\":\"v\"}, with key_base64 and value_base64 for "
-    "binary data, and deadline_ms or ttl_ms if the key expires; a JSON array "
-    "of such objects; or a table (CSV, TSV) whose first line has these names. "
-    "Use --key and --value for other field names. The file may be compressed "
-    "with gzip, and may be UTF-16. A row with a keyspace field goes to that "
-    "keyspace; the output of dump --all-keyspaces recreates its keyspaces.\v"
-    "Stops at the first row that cannot be written, and says which; all rows "
-    "before it were written. --resume continues from that row.",
-    cli_common, NULL, NULL};
 
 struct load {
     struct cli *cli;
@@ -696,11 +604,11 @@ static int finish(struct load *l, int code)
 
 int cmd_load(struct cli *cli, int argc, char **argv)
 {
-    struct load_args a = {.window = WINDOW_DEFAULT};
+    struct load_args a;
     struct load l = {.cli = cli, .args = &a};
     int code;
 
-    if (cli_parse(cli, &argp, argc, argv, &a))
+    if (!load_args_parse(cli, argc, argv, &a))
         return EXIT_USAGE;
     l.columns.key = a.key;
     l.columns.value = a.value;
