@@ -18,6 +18,7 @@
 
 #include "client/cli/cli.h"
 #include "tests/unit/client/fake_cluster.h"
+#include "tests/unit/rpc/own_port.h"
 
 enum { RUN_OUTPUT_MAX = 4 * 1024 * 1024, RUN_ARGS_MAX = 32 };
 
@@ -27,6 +28,16 @@ struct run {
     char err[RUN_OUTPUT_MAX];
     size_t out_size, err_size;
 };
+
+/* An endpoint of this test's own at which nobody listens; always the same. */
+static inline const char *closed_port(void)
+{
+    static char endpoint[sizeof "127.0.0.1:65535"];
+
+    if (!endpoint[0])
+        (void)snprintf(endpoint, sizeof endpoint, "127.0.0.1:%u", own_port());
+    return endpoint;
+}
 
 static inline size_t read_file(FILE *f, char *to)
 {

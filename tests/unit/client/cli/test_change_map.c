@@ -112,7 +112,7 @@ static void without_anybody_it_ends_in_time(void **state)
     struct change_map m = {.what = "pause", .change = {.kind = MAP_PAUSE}};
 
     (void)state;
-    cli.endpoints = "127.0.0.1:1";
+    cli.endpoints = closed_port();
     cli.timeout = 300;
     assert_int_equal(change_map(&cli, &m), EXIT_UNAVAILABLE);
     cli.endpoints = t->f.endpoints;
@@ -132,7 +132,7 @@ static void lose_and_refuse(struct fake_node *n,
 static int nobody_is_left(const struct cluster_map *map UNUSED,
                           struct map_change *c UNUSED, void *user UNUSED)
 {
-    cli.endpoints = "127.0.0.1:1";
+    cli.endpoints = closed_port();
     return 0;
 }
 

@@ -67,7 +67,7 @@ static void a_command_that_is_none_is_told_which_was_meant(void **state)
 /* Broken: a key with a line end in it would make two lines of one error. */
 static void an_error_is_one_line_whatever_the_key(void **state)
 {
-    struct run *r = RUN("-e", "127.0.0.1:1", "--timeout", "50", "get", "a\nb");
+    struct run *r = RUN("-e", closed_port(), "--timeout", "50", "get", "a\nb");
 
     (void)state;
     assert_one_line(r->err);
@@ -107,12 +107,12 @@ static void a_closed_port_is_told_at_once(void **state)
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
         struct run *r = run_cli_input(
             row, sizeof row - 1, false,
-            (const char *const[]){"-e", "127.0.0.1:1", "--timeout", "3600000",
+            (const char *const[]){"-e", closed_port(), "--timeout", "3600000",
                                   lines[i][0], lines[i][1], lines[i][2],
                                   NULL});
         if (r->code != 3)
             fail_msg("%s: exit %d, %s", lines[i][0], r->code, r->err);
-        assert_has(r->err, "127.0.0.1:1");
+        assert_has(r->err, closed_port());
         free(r);
     }
 }

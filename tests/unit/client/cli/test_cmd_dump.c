@@ -145,7 +145,7 @@ static void a_dump_that_cannot_begin_leaves_the_file_alone(void **state)
     (void)state;
     fputs("kept", f);
     fclose(f);
-    e = "127.0.0.1:1";
+    e = closed_port();
     EXPECT(3, "", "--timeout", "200", "dump", path);
     assert_file("kept");
     unlink(path);

@@ -226,7 +226,7 @@ static void who_waits_is_told_his_own_groups(void **state)
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     EXPECT(2, "", "group");
     EXPECT(2, "", "group", "replicas", "1");
     EXPECT(2, "", "group", "replicas", "1", "2");

@@ -39,7 +39,7 @@ static void keyspaces_come_and_go(void **state)
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     EXPECT(2, "", "keyspace");
     EXPECT(2, "", "keyspace", "paint", "x");
     EXPECT(2, "", "keyspace", "create");

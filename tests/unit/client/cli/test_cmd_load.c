@@ -160,7 +160,7 @@ static void what_cannot_be_loaded_is_named(void **state)
     struct run *r;
 
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     r = RUN("-e", e, "load", "/no/such/file");
     assert_int_equal(r->code, 2);
     assert_has(r->err, "/no/such/file");
@@ -229,7 +229,7 @@ static void a_load_goes_on_only_with_the_same_rows_and_place(void **state)
                       "keyspace");
         assert_misfit(RUN("-e", other->f.endpoints, "load", path, "--resume"),
                       "cluster");
-        RUN_CODE(3, "-e", "127.0.0.1:1", "load", path, "--resume");
+        RUN_CODE(3, "-e", closed_port(), "load", path, "--resume");
         EXPECT(0, "ok\n", "set", "a", "stays");
         EXPECT(0, "", "load", path, "--resume");
         EXPECT(0, "a\tstays\nb\t2\n", "mget", "a", "b");
@@ -256,7 +256,7 @@ static void what_an_earlier_release_remembered_holds(void **state)
     file_write("key,value\na,1\nb,2\nc,333\n");
     EXPECT(0, "", "load", path, "--resume");
     EXPECT(1, "b\t2\nc\t333\n", "mget", "a", "b", "c");
-    RUN_CODE(3, "-e", "127.0.0.1:1", "-k", "wrong", "load", path);
+    RUN_CODE(3, "-e", closed_port(), "-k", "wrong", "load", path);
     EXPECT(0, "", "load", path, "--resume");
     EXPECT(0, "1", "get", "a");
     unlink(path);

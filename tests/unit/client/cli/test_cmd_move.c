@@ -130,7 +130,7 @@ static void nonsense_is_a_usage_error(void **state)
                                         "1,", "1;2", "group=0", "group="};
 
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     for (unsigned i = 0; i < ARRAY_LEN(slots); i++)
         EXPECT(2, "", "move", "slots", slots[i], "--to", "2");
     EXPECT(2, "", "move");

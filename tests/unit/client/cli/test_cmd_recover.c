@@ -143,7 +143,7 @@ static void a_group_is_dropped_though_the_answer_is_lost(void **state)
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     EXPECT(2, "", "recover");
     EXPECT(2, "", "recover", "2");
     EXPECT(2, "", "recover", "--lost", "");

@@ -37,7 +37,7 @@ static void a_replica_and_a_leader_move(void **state)
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     EXPECT(2, "", "replica");
     EXPECT(2, "", "replica", "move", "1", "2");
     EXPECT(2, "", "replica", "move", "1", "2", "2");

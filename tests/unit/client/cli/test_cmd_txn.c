@@ -82,7 +82,7 @@ static void clauses_that_are_none_are_refused(void **state)
     struct run *r;
 
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     for (unsigned i = 0; i < sizeof bad / sizeof *bad; i++) {
         r = RUN("-e", e, "txn", bad[i]);
         assert_int_equal(r->code, 2);

@@ -24,7 +24,7 @@ static void it_may_be_repeated(void **state)
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     EXPECT(2, "", "upgrade", "3");
     EXPECT(3, "", "--timeout", "300", "upgrade");
 }

@@ -197,7 +197,7 @@ static void of_patterns_only_a_prefix_can_be_watched(void **state)
 static void wrong_options_are_refused(void **state)
 {
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     RUN_CODE(2, "-e", e, "watch", "a", "b");
     RUN_CODE(2, "-e", e, "watch", "");
     RUN_CODE(2, "-e", e, "watch", "a", "--prefix", "b");

@@ -74,7 +74,7 @@ static void a_set_that_is_not_closed_is_refused_by_name(void **state)
 
     (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
-        struct run *r = RUN("-e", "127.0.0.1:1", lines[i][0], lines[i][1],
+        struct run *r = RUN("-e", closed_port(), lines[i][0], lines[i][1],
                             lines[i][2]);
         assert_int_equal(r->code, 2);
         assert_has(r->err, "'x[a': a [ of the pattern has no ]");

@@ -108,7 +108,7 @@ static void use_names_a_keyspace(void **state)
     struct run *r;
 
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     r = shell("use a/b\nget k\n", false);
     assert_int_equal(r->code, 2);
     assert_has(r->err, "keyspace");
@@ -164,6 +164,7 @@ static void type_at_prompt(struct screen *s, const char *text)
 
 static pid_t shell_start(struct screen *s, const char *locale)
 {
+    const char *nobody = closed_port();
     pid_t child = forkpty(&s->terminal, NULL, NULL, NULL);
 
     assert_true(child >= 0);
@@ -171,7 +172,7 @@ static pid_t shell_start(struct screen *s, const char *locale)
         setenv("COATCHECK_HISTORY", "", 1);
         setenv("TERM", "dumb", 1);
         setenv("LC_ALL", locale, 1);
-        execl(COATCHECK, COATCHECK, "-e", "127.0.0.1:1", (char *)NULL);
+        execl(COATCHECK, COATCHECK, "-e", nobody, (char *)NULL);
         _exit(127);
     }
     return child;
@@ -218,7 +219,7 @@ static void an_interrupt_at_the_prompt_drops_the_line_only(void **state)
 static void no_command_and_no_terminal_is_a_mistake(void **state)
 {
     (void)state;
-    RUN_CODE(2, "-e", "127.0.0.1:1");
+    RUN_CODE(2, "-e", closed_port());
 }
 
 /* Broken: Ctrl-C would only skip a line of a script. */

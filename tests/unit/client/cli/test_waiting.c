@@ -91,11 +91,11 @@ static void the_time_ends_it_and_what_is_left_is_said(void **state)
 static bool leaves(const struct waiting_look *l, void *user, unsigned *left)
 {
     char *endpoint = user;
-    bool over = !strcmp(endpoint, "127.0.0.1:1"); /* nobody is there */
+    bool over = !strcmp(endpoint, closed_port());
 
     assert_non_null(l->s->map);
     *left = !over;
-    strcpy(endpoint, "127.0.0.1:1");
+    memcpy(endpoint, closed_port(), strlen(closed_port()) + 1);
     return over;
 }
 

@@ -73,7 +73,7 @@ static void a_deadline_that_is_over_has_to_be_meant(void **state)
 static void nonsense_is_refused_with_a_reason(void **state)
 {
     (void)state;
-    e = "127.0.0.1:1";
+    e = closed_port();
     EXPECT(2, "", "set", "k", "v", "--ttl", "soon");
     EXPECT(2, "", "set", "k", "v", "--ttl", "1s", "--deadline", "5");
     EXPECT(2, "", "set", "k", "v", "--ttl", "1s", "--keep-ttl");
