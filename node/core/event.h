@@ -203,7 +203,7 @@ struct event {
         } persisted;
         struct {
             uint32_t group;
-            enum status status;
+            enum status status; /* STALLED: ask again; so of all reads */
             const struct fetched *records; /* per key, in FETCH's order */
         } fetched;
         struct {

@@ -311,13 +311,17 @@ static bool came_too_late(const struct shard *s, const struct read *x)
     return r && r->given != x->given;
 }
 
-static void store_failed(struct shard *s, const struct read *x,
+static void store_failed(struct shard *s, const struct read *x, enum status st,
                          struct effects *fx)
 {
     struct replica *r = shard_find(s, x->group);
 
     replies_refuse(s, x->from, x->op, x->group, STATUS_UNAVAILABLE, fx);
-    if (r && r->raft && r->id == x->replica)
+    if (!r || !r->raft || r->id != x->replica)
+        return;
+    if (st == STATUS_STALLED)
+        apply_read_stalled(s, r, fx);
+    else
         replica_stop(s, r, REPLICA_QUARANTINED, "the store cannot be read", fx);
 }
 
@@ -333,8 +337,8 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
         st = replies_no_keyspace(s, x->from.conn, x->keyspace);
     if (st == STATUS_OK)
         replies_send(s, x->from, OP_LOOK, &reply, fx);
-    else if (st == STATUS_IO_ERROR)
-        store_failed(s, x, fx);
+    else if (st == STATUS_IO_ERROR || st == STATUS_STALLED)
+        store_failed(s, x, st, fx);
     else if (st != STATUS_CANCELLED)
         replies_refuse(s, x->from, OP_LOOK, x->group, st, fx);
     read_free(&s->read_pool, x);
@@ -394,7 +398,7 @@ void readpath_on_read(struct shard *s, const struct event *e,
         reply.status == STATUS_WRONG_TYPE)
         replies_send(s, x->from, OP_GET, &reply, fx);
     else
-        store_failed(s, x, fx);
+        store_failed(s, x, reply.status, fx);
     read_free(&s->read_pool, x);
 }
 
@@ -415,7 +419,8 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
     case STATUS_CORRUPT:
     case STATUS_WRONG_VERSION:
     case STATUS_IO_ERROR:
-        store_failed(s, x, fx);
+    case STATUS_STALLED:
+        store_failed(s, x, reply.status, fx);
         break;
     default: /* what was asked for cannot be, or not here */
         replies_refuse(s, x->from, OP_SCAN, x->group, reply.status, fx);

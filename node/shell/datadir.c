@@ -215,7 +215,7 @@ static void explain_denied(const struct datadir *d, const char *what,
              d->path, what, owner, self, self);
 }
 
-static enum status lock(struct datadir *d, char *error)
+enum status datadir_lock(struct datadir *d, char *error)
 {
     char path[4200], pid[32];
     struct flock l = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
@@ -491,7 +491,7 @@ enum status datadir_open_at(struct datadir *d, const char *path,
                  "cannot make data directory %s: %s", path, strerror(errno));
         return st;
     }
-    st = lock(d, error);
+    st = datadir_lock(d, error);
     if (st == STATUS_OK)
         st = check_filesystem(d, unsafe_disk, error);
     if (st == STATUS_OK)

@@ -58,7 +58,7 @@ struct datadir {
  * STATUS_WRONG_VERSION  written by a newer version
  * STATUS_CORRUPT        a file is damaged or missing, and so is its copy
  * STATUS_DENIED         the file system is refused, or a file is another user's
- * STATUS_IO_ERROR */
+ * STATUS_DISK_FULL, STATUS_IO_ERROR */
 MUST_CHECK enum status datadir_open(struct datadir *d, const char *path,
                                     bool unsafe_disk, char *error);
 /* The same. Should the identity be lost, `address`, under which other nodes
@@ -66,6 +66,8 @@ MUST_CHECK enum status datadir_open(struct datadir *d, const char *path,
 MUST_CHECK enum status datadir_open_at(struct datadir *d, const char *path,
                                        bool unsafe_disk, const char *address,
                                        char *error);
+/* Lock alone one that could not be opened; datadir_close() whatever it gives.*/
+MUST_CHECK enum status datadir_lock(struct datadir *d, char *error);
 /* Why the file `what` of it cannot be used, and what is safe to do: one line in
  * error[DATADIR_ERROR_SIZE]. `st` is file_recall()'s, not NOT_FOUND. */
 void datadir_explain(const struct datadir *d, enum status st, const char *what,

@@ -36,8 +36,15 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
     *record = r->value.bytes;
     *size = r->value.size;
     r->failed |= st != STATUS_OK && st != STATUS_NOT_FOUND &&
-                 st != STATUS_INCOMPLETE;
+                 st != STATUS_INCOMPLETE && st != STATUS_STALLED;
+    r->stalled |= st == STATUS_STALLED;
     return st;
+}
+
+/* What a look comes to that has ended with `st`. */
+static enum status outcome(const struct store_reader *r, enum status st)
+{
+    return r->failed ? STATUS_IO_ERROR : r->stalled ? STATUS_STALLED : st;
 }
 
 static struct event answer_of(uint64_t token, enum status st,
@@ -75,8 +82,7 @@ static void look_work(uv_work_t *w)
 
     j->status =
         look_run(&j->looker, &j->look, LOOK_ON_WORKER, store_reader_read, &r);
-    if (r.failed)
-        j->status = STATUS_IO_ERROR;
+    j->status = outcome(&r, j->status);
     store_reader_release(&r);
     draft_free(j->looker.draft); /* here: it may be large */
     j->looker.draft = NULL;
@@ -217,11 +223,11 @@ void looks_run(struct loop *l, struct looks *k, struct near *near,
     if (st == STATUS_OK)
         st = look_run(&k->looker, &look, LOOK_ON_LOOP, store_reader_read, &r);
     store_reader_release(&r);
-    if (st == STATUS_INCOMPLETE && !r.failed) {
+    st = outcome(&r, st);
+    if (st == STATUS_INCOMPLETE) {
         look_on_worker(l, k, store_view_take(store), &look, e);
     } else {
-        done = answer_of(e->read.token, r.failed ? STATUS_IO_ERROR : st,
-                         &k->looker);
+        done = answer_of(e->read.token, st, &k->looker);
         loop_step_replies(l, &done);
     }
     looker_rest(&k->looker);

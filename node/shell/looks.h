@@ -20,6 +20,7 @@ struct store_reader {
     struct near *near;
     struct store_value value;      /* read last */
     bool failed;                   /* the store could not be read */
+    bool stalled;                  /* ... or not just now */
 };
 
 struct store_reader store_reader_of(const struct store_view *view);

@@ -14,6 +14,7 @@
 #include "node/shell/exposure.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/join.h"
+#include "node/shell/leftovers.h"
 #include "node/shell/links.h"
 #include "node/shell/log_trim.h"
 #include "node/shell/memory_share.h"
@@ -321,6 +322,21 @@ static void make_loops(struct node *n)
     node_divide_files(n, 0);
 }
 
+static enum status open_directory(struct node *n, char *error)
+{
+    const struct node_options *o = &n->o;
+    enum status st = datadir_open_at(&n->dir, o->data, o->unsafe_disk,
+                                     o->peer_advertise, error);
+
+    if (st != STATUS_DISK_FULL)
+        return st;
+    if (datadir_lock(&n->dir, error) == STATUS_OK)
+        leftovers_make_room(n);
+    datadir_close(&n->dir);
+    return datadir_open_at(&n->dir, o->data, o->unsafe_disk, o->peer_advertise,
+                           error);
+}
+
 int node_run(const struct node_options *o)
 {
     struct node *n = xcalloc(1, sizeof *n);
@@ -330,8 +346,7 @@ int node_run(const struct node_options *o)
 
     n->o = *o;
     n->started_ms = node_now().ms;
-    if (datadir_open_at(&n->dir, o->data, o->unsafe_disk, o->peer_advertise,
-                        error) != STATUS_OK)
+    if (open_directory(n, error) != STATUS_OK)
         goto refuse;
     n->exposed = exposure_start(o, inherited);
     if (removed_earlier(n)) {

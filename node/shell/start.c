@@ -16,6 +16,7 @@
 #include "node/core/placement.h"
 #include "node/shell/disk.h"
 #include "node/shell/failpoint.h"
+#include "node/shell/leftovers.h"
 #include "node/shell/links.h"
 #include "node/shell/logread.h"
 #include "node/shell/node.h"
@@ -65,7 +66,7 @@ struct starting {
 
 /* ---- the stores ---- */
 
-static void read_records(struct loop *l, struct found *f)
+static enum status read_records(struct loop *l, struct found *f)
 {
     struct store *s = stores_find(l, f->group);
     struct group_record flushed;
@@ -82,11 +83,11 @@ static void read_records(struct loop *l, struct found *f)
                        &f->map);
     if (st == STATUS_OK)
         st = store_kept(s, &f->kept);
-    if (st != STATUS_OK) {
+    if (st == STATUS_OK)
+        f->flushed = flushed.applied_index;
+    else
         f->broken = "its store's records are missing or damaged";
-        return;
-    }
-    f->flushed = flushed.applied_index;
+    return st;
 }
 
 /* What keeps a store shut and says nothing about it is no damage, for which the
@@ -96,6 +97,14 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
     char why[DATADIR_ERROR_SIZE] = "";
     enum status st = stores_open(l, f->group, f->install_id, why);
 
+    if (st == STATUS_DISK_FULL) {
+        leftovers_make_room(l->node);
+        st = stores_open(l, f->group, f->install_id, why);
+    }
+    if (st == STATUS_OK && read_records(l, f) == STATUS_STALLED) {
+        st = STATUS_BUSY;
+        snprintf(why, sizeof why, "too few open files or too little memory");
+    }
     if (st == STATUS_DISK_FULL || st == STATUS_BUSY || st == STATUS_DENIED) {
         snprintf(error, DATADIR_ERROR_SIZE,
                  "cannot open the store of group %u: %.*s", f->group,
@@ -103,9 +112,7 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
         return st;
     }
     f->placed.store = st != STATUS_NOT_FOUND; /* judge() says what that means */
-    if (st == STATUS_OK) {
-        read_records(l, f);
-    } else if (f->placed.store) {
+    if (st != STATUS_OK && f->placed.store) {
         log_error("store_refused", "group=%u error=\"%s\"", f->group, why);
         f->broken = "its store cannot be opened";
     }
@@ -247,29 +254,12 @@ static void release_found(struct found *f)
     buf_release(&f->flushed_bytes);
 }
 
-/* Directories that no CURRENT names: of an install or a checkpoint that a stop
- * cut short. */
 static void remove_leftovers(struct loop *l, const struct found *f)
 {
-    char dir[4300], path[4600], error[DATADIR_ERROR_SIZE];
     struct store *s = stores_find(l, f->group);
-    uv_fs_t list;
-    uv_dirent_t e;
-    int found;
 
-    if (!s && f->what != PLACEMENT_EMPTY && f->what != PLACEMENT_BORN)
-        return;
-    stores_group_path(l->node, f->group, dir, sizeof dir);
-    found = uv_fs_scandir(NULL, &list, dir, 0, NULL);
-    while (found > 0 && !uv_fs_scandir_next(&list, &e)) {
-        snprintf(path, sizeof path, "%s/%.255s", dir, e.name);
-        if ((strncmp(e.name, "store-", 6) && strncmp(e.name, "send-", 5)) ||
-            (s && !strcmp(path, store_dir(s))))
-            continue;
-        if (store_destroy(path, error, sizeof error) != STATUS_OK)
-            log_warn("leftover_stays", "path=%s error=\"%s\"", path, error);
-    }
-    uv_fs_req_cleanup(&list);
+    if (s || f->what == PLACEMENT_EMPTY || f->what == PLACEMENT_BORN)
+        leftovers_remove(l->node, f->group, s ? store_dir(s) : NULL);
 }
 
 /* Does it have a store? Those that join an active node get one when there is
@@ -548,7 +538,7 @@ void start_begin(struct node *n)
 
 /* ---- again, while the node runs ---- */
 
-void start_again(struct loop *l, const struct log_copy *log)
+bool start_again(struct loop *l, const struct log_copy *log)
 {
     const struct cluster_map *map = shard_map(l->shard);
     const struct map_group *g = map_group_find(map, log->group);
@@ -558,10 +548,12 @@ void start_again(struct loop *l, const struct log_copy *log)
 
     f.placed.store = stores_find(l, log->group) != NULL;
     f.what = f.placed.store ? PLACEMENT_READY : PLACEMENT_EMPTY;
-    if (!m || m->id != f.replica) /* it is on its way out */
+    if (!m || m->id != f.replica) { /* it is on its way out */
         f.broken = "the cluster map has it no more";
-    else if (f.placed.store)
-        read_records(l, &f);
+    } else if (f.placed.store && read_records(l, &f) == STATUS_STALLED) {
+        release_found(&f);
+        return false;
+    }
     f.log = (struct wal_recovered_group){.group = log->group,
                                          .term = log->info.term,
                                          .vote = log->info.vote,
@@ -582,6 +574,7 @@ void start_again(struct loop *l, const struct log_copy *log)
     f.n_entries = 0;
     release_found(&f);
     loop_drain(l); /* no turn here: timers come after the sockets */
+    return true;
 }
 
 void start_born(struct loop *l, uint32_t group, uint64_t replica,

@@ -3,6 +3,7 @@
 #ifndef NODE_SHELL_START_H
 #define NODE_SHELL_START_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/macros.h"
@@ -47,7 +48,8 @@ struct store;
 void start_born(struct loop *l, uint32_t group, uint64_t replica,
                 struct store *store);
 
-/* Start a replica again that stopped itself (EFFECT_RESTART). */
-void start_again(struct loop *l, const struct log_copy *log);
+/* Start a replica again that stopped itself (EFFECT_RESTART). False: its store
+ * cannot be read just now, and nothing was done. */
+MUST_CHECK bool start_again(struct loop *l, const struct log_copy *log);
 
 #endif

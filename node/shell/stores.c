@@ -127,14 +127,17 @@ enum status stores_write_current(const struct node *n, uint32_t group,
     return st;
 }
 
-static enum status read_current(const char *dir, char *name,
-                                uint8_t *install_id)
+enum status stores_current(const struct node *n, uint32_t group,
+                           char path[STORES_PATH_SIZE], uint8_t *install_id)
 {
+    char dir[PATH_SIZE];
     struct buf b = {0};
     struct reader r;
     struct slice rest, text;
-    enum status st = file_read(dir, "CURRENT", &b);
+    enum status st;
 
+    stores_group_path(n, group, dir, sizeof dir);
+    st = file_read(dir, "CURRENT", &b);
     if (st == STATUS_OK)
         st = file_unseal(&b, "COATCU", CURRENT_LEVEL, &rest);
     if (st != STATUS_OK)
@@ -148,8 +151,8 @@ static enum status read_current(const char *dir, char *name,
         st = STATUS_CORRUPT;
         goto out;
     }
-    memcpy(name, text.data, text.size);
-    name[text.size] = 0;
+    snprintf(path, STORES_PATH_SIZE, "%s/%.*s", dir, (int)text.size,
+             (const char *)text.data);
 out:
     buf_release(&b);
     return st;
@@ -159,18 +162,16 @@ enum status stores_open_apart(struct node *n, uint32_t group,
                               uint8_t *install_id, struct store **out,
                               char *error)
 {
-    char dir[PATH_SIZE], path[PATH_SIZE + 300], name[256];
+    char path[STORES_PATH_SIZE];
     struct store_options o = {.dir = path, .mode = STORE_OPEN, .tag = group};
-    enum status st;
+    enum status st = stores_current(n, group, path, install_id);
 
-    stores_group_path(n, group, dir, sizeof dir);
-    st = read_current(dir, name, install_id);
     if (st != STATUS_OK) {
-        snprintf(error, DATADIR_ERROR_SIZE, "%s/CURRENT: %s", dir,
+        stores_group_path(n, group, path, sizeof path);
+        snprintf(error, DATADIR_ERROR_SIZE, "%s/CURRENT: %s", path,
                  status_text(st));
         return st;
     }
-    snprintf(path, sizeof path, "%s/%s", dir, name);
     st = store_open(n->env, &o, out, error, DATADIR_ERROR_SIZE);
     /* A store that CURRENT names and is not there is damage, not news. */
     return st == STATUS_NOT_FOUND ? STATUS_CORRUPT : st;
@@ -605,7 +606,8 @@ void stores_log_copied(struct loop *l, const struct log_copy *log)
     if (log->later)
         return;
     x->restart_wanted = false;
-    start_again(l, log);
+    if (!start_again(l, log))
+        x->restart_wanted = true; /* at the next tick */
 }
 
 void stores_flush_all(struct loop *l)

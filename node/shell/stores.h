@@ -69,6 +69,11 @@ void stores_close(struct loop *l);
 /* groups/N as a path. */
 void stores_group_path(const struct node *n, uint32_t group, char *path,
                        size_t size);
+/* The path of the store that the group's CURRENT names, and its install id. */
+enum { STORES_PATH_SIZE = 4600 };
+MUST_CHECK enum status stores_current(const struct node *n, uint32_t group,
+                                      char path[STORES_PATH_SIZE],
+                                      uint8_t *install_id);
 MUST_CHECK enum status stores_write_current(const struct node *n,
                                             uint32_t group, const char *name,
                                             const uint8_t *install_id);

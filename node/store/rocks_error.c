@@ -48,20 +48,25 @@ enum status rocks_status(const char *text)
     return STATUS_IO_ERROR;
 }
 
+/* Whatever the class: it may be told as the cause of a Corruption. */
+static bool has_cause(const char *text, const char *cause)
+{
+    return text && strstr(text, "IO error") && strstr(text, cause);
+}
+
+static bool is_shortage(const char *text)
+{
+    return has_cause(text, "Too many open files") ||
+           has_cause(text, "Cannot allocate memory");
+}
+
 enum status rocks_open_status(const char *text)
 {
-    static const struct rule of_opening[] = {
-        {"IO error", "Too many open files", STATUS_BUSY},
-        {"IO error", "Cannot allocate memory", STATUS_BUSY},
-        {"IO error", "Permission denied", STATUS_DENIED},
-        {"IO error", "Read-only file system", STATUS_DENIED},
-    };
-
-    /* Whatever the class: it may be told as the cause of a Corruption. */
-    for (size_t i = 0; text && i < ARRAY_LEN(of_opening); i++)
-        if (strstr(text, of_opening[i].prefix) &&
-            strstr(text, of_opening[i].inside))
-            return of_opening[i].status;
+    if (is_shortage(text))
+        return STATUS_BUSY;
+    if (has_cause(text, "Permission denied") ||
+        has_cause(text, "Read-only file system"))
+        return STATUS_DENIED;
     return rocks_status(text);
 }
 
@@ -88,4 +93,13 @@ enum status rocks_error(struct rocks_place place, const char *what,
                   status_name(status), errptr);
     rocksdb_free(errptr);
     return status;
+}
+
+enum status rocks_read_error(struct rocks_place place, const char *what,
+                             char *errptr)
+{
+    bool passes = is_shortage(errptr);
+    enum status status = rocks_error(place, what, errptr, NULL, 0);
+
+    return passes ? STATUS_STALLED : status;
 }

@@ -33,5 +33,9 @@ struct rocks_place {
  * worse than STALLED and INCOMPLETE. Copies the text to `error` unless NULL. */
 enum status rocks_error(struct rocks_place place, const char *what,
                         char *errptr, char *error, size_t error_size);
+/* The same of a read, which may have to open a table: STALLED where the machine
+ * is short of files or memory. That is logged, too. */
+enum status rocks_read_error(struct rocks_place place, const char *what,
+                             char *errptr);
 
 #endif

@@ -23,6 +23,8 @@
  *   STATUS_CORRUPT     damage on disk: quarantine the replica
  *   STATUS_IO_ERROR    the disk or RocksDB failed
  *   STATUS_DISK_FULL   the same for want of space
+ *   STATUS_STALLED     of a read: the machine is short of files or memory. That
+ *                      says nothing about the store: ask again
  * A flush that fails loses nothing: its table stays, is read as before, and is
  * flushed again when the owner asks for it, until that works. After a
  * compaction has failed, but for want of space, none does until the store is
@@ -89,6 +91,9 @@ void store_close(struct store *s);
  * WAIT when it was the last. */
 struct store *store_ref(struct store *s);
 void store_unref(struct store *s);
+
+/* Is there a store in `dir`? OK, NOT_FOUND; anything else: nobody knows. */
+MUST_CHECK enum status store_present(const char *dir);
 
 /* Delete a closed store's directory and sync its parent. Deletes only what
  * RocksDB made; MAY WAIT. A directory that is not there is OK.

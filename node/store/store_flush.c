@@ -294,7 +294,7 @@ enum status store_flushed_record(struct store *s, struct buf *bytes,
                              key.size, &err);
     if (err) {
         assert(!pin);
-        return rocks_error(store_place(s), "flushed_record", err, NULL, 0);
+        return rocks_read_error(store_place(s), "flushed_record", err);
     }
     return store_record_take(pin, bytes, out);
 }

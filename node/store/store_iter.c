@@ -383,5 +383,5 @@ enum status store_iter_status(const struct store_iter *it)
     if (it->status != STATUS_OK)
         return it->status;
     rocksdb_iter_get_error(it->rocks, &err);
-    return rocks_error(store_place(it->view->store), "iterate", err, NULL, 0);
+    return rocks_read_error(store_place(it->view->store), "iterate", err);
 }

@@ -314,9 +314,6 @@ static inline enum flush_state store_flush_state(const struct store *s)
     return (enum flush_state)atomic_load(&s->flush_state);
 }
 
-/* Is there a store in `dir`? OK, NOT_FOUND; anything else: nobody knows. */
-MUST_CHECK enum status store_present(const char *dir);
-
 /* Sync the directory that `path` stands in. STATUS_IO_ERROR. */
 MUST_CHECK enum status store_sync_parent(const char *path);
 

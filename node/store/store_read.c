@@ -210,7 +210,7 @@ static enum status get_body(struct store *s, const struct store_view *view,
                              (const char *)k.data, k.size, &err);
     buf_release(&k);
     if (err) {
-        status = rocks_error(store_place(s), "get", err, NULL, 0);
+        status = rocks_read_error(store_place(s), "get", err);
     } else if (!pin) {
         status = damaged(s, "a large value is missing");
     } else if (!store_pin_tells(pin, tier)) {
@@ -296,7 +296,7 @@ enum status store_get_some(struct store *s, const struct store_view *view,
                              (const char *)key.data, key.size, &err);
     if (err) {
         assert(!pin);
-        return rocks_error(store_place(s), "get", err, NULL, 0);
+        return rocks_read_error(store_place(s), "get", err);
     }
     if (!pin)
         return not_found(s, view, key, &b);
@@ -405,7 +405,7 @@ static void multi_get_chunk(struct store *s, const struct store_view *view,
         size_t i = which[j];
         if (errs[j]) {
             statuses[i] =
-                rocks_error(store_place(s), "multi_get", errs[j], NULL, 0);
+                rocks_read_error(store_place(s), "multi_get", errs[j]);
             if (pins[j])
                 rocksdb_pinnableslice_destroy(pins[j]);
         } else if (pins[j]) {

@@ -127,6 +127,7 @@ struct sim_replica {
     bool flushing, restart_wanted;
     bool applying, fetching; /* asked for and not answered */
     bool unreadable;   /* its store's files are damaged: reads may fail */
+    bool short_of_files; /* no read of its store works just now */
     bool undigested;   /* a block that only comparing comes by is damaged */
     bool accused;      /* was shown a second leader of its term (L7) */
     uint64_t seen_applied; /* at the last crash: must be in the log again */
@@ -220,6 +221,7 @@ struct cluster_options {
     uint64_t verify_ms;      /* replicas compare all they have so often, at any
                                 level; 0: never */
     uint64_t users_ms;       /* users change about so often; 0: never */
+    bool reads_stall;        /* while writes of stores stall, so do reads */
 };
 
 /* Called by the world; any may be NULL. */
@@ -464,6 +466,9 @@ void stream_part(struct cluster *c, struct sim_loop *l,
                  const struct effect *e);
 
 /* ---- cluster_look.c ---- */
+
+/* Does this read end with STALLED? */
+bool read_stalls(struct cluster *c, const struct sim_replica *r);
 
 /* A peek_ask, whose `arg` is the loop. */
 void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,

@@ -187,6 +187,8 @@ void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e)
     k->status = e->copy.waste ? waste_run(&from, ask.move, ask.at, &k->bytes,
                                           &k->next)
                               : copy_run(&from, &ask, &k->bytes);
+    if (k->status == STATUS_OK && read_stalls(c, r))
+        k->status = STATUS_STALLED;
     cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), copy_done,
                   k);
 }

@@ -5,6 +5,7 @@
 
 struct looking {
     uint32_t group;
+    enum status status;
     struct buf keys, next;
     uint64_t *held;
     unsigned n;
@@ -17,6 +18,7 @@ static void look_done(struct cluster *c, struct sim_loop *l, void *arg,
     struct event e = {.type = EVENT_DUE};
 
     e.due.group = k->group;
+    e.due.status = k->status;
     e.due.keys = buf_slice(&k->keys);
     e.due.held = k->held;
     e.due.n = k->n;
@@ -58,6 +60,7 @@ void due_look(struct cluster *c, struct sim_loop *l, const struct effect *e)
     t = &r->open->live;
 
     k->group = e->group;
+    k->status = read_stalls(c, r) ? STATUS_STALLED : STATUS_OK;
     k->held = xcalloc(e->due.max + 1, sizeof *k->held);
     for (unsigned i = mem_table_lower(t, e->due.from); i < t->n; i++) {
         struct slice key = mem_row_key(&t->v[i]);

@@ -343,8 +343,9 @@ static void fetch_done(struct cluster *c, struct sim_loop *l, void *arg,
     }
     done.fetched.group = e->group;
     done.fetched.records = records;
-    if (damaged(c, r))
-        done.fetched.status = STATUS_IO_ERROR;
+    done.fetched.status = damaged(c, r)       ? STATUS_IO_ERROR
+                          : read_stalls(c, r) ? STATUS_STALLED
+                                              : STATUS_OK;
     loop_step(c, l, &done);
     free(records);
     free(e);
@@ -405,6 +406,8 @@ static void read_key(struct cluster *c, struct sim_loop *l,
 
     if (damaged(c, replica)) {
         r.status = STATUS_IO_ERROR;
+    } else if (read_stalls(c, replica)) {
+        r.status = STATUS_STALLED;
     } else if (row) {
         r.status = STATUS_OK;
         r.bytes = blob_ref(row->bytes);

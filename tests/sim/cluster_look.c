@@ -14,7 +14,7 @@ void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
     struct fetched f = {0};
     struct blob *shared = NULL;
 
-    if (!r || !r->open || r->unreadable ||
+    if (!r || !r->open || r->unreadable || r->short_of_files ||
         cluster_odds(l->cluster, STREAM_STORE, 300))
         return;
     if (r->applying)
@@ -45,6 +45,12 @@ static enum status read_row(void *arg, struct slice key, uint32_t want,
     *size = record->size;
     record->size = MIN_OF(record->size, (size_t)want);
     return STATUS_OK;
+}
+
+bool read_stalls(struct cluster *c, const struct sim_replica *r)
+{
+    return r->short_of_files ||
+           (c->o.reads_stall && cluster_odds(c, STREAM_STORE, c->stall));
 }
 
 struct looked {
@@ -81,6 +87,8 @@ void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
     if (x->status == STATUS_OK && r->unreadable &&
         cluster_odds(c, STREAM_STORE, 300))
         x->status = STATUS_IO_ERROR;
+    if (x->status == STATUS_OK && read_stalls(c, r))
+        x->status = STATUS_STALLED;
     if (x->status == STATUS_OK)
         x->status =
             look_run(&k, &look, LOOK_ON_WORKER, read_row, &r->open->live);

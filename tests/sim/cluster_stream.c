@@ -65,6 +65,8 @@ void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
             walk(c, &run, &r->open->live);
         s->status = scan_run_end(&run);
     }
+    if (s->status == STATUS_OK && read_stalls(c, r))
+        s->status = STATUS_STALLED;
     cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max),
                   scan_done, s);
 }

@@ -35,6 +35,7 @@ static const char usage[] =
     "  --types          one of these three, and keys hold collections\n"
     "  --verify MS      replicas compare all they have, so often\n"
     "  --users MS       users change, about so often\n"
+    "  --reads-stall    while writes of stores stall, so do reads\n"
     "  --tally FILE     append a line per 100 seeds and per failure\n"
     "  --pause-file F   wait while F exists\n"
     "  --loss KIND      of what is gone for good (faults.h) only this, and in\n"
@@ -53,7 +54,7 @@ enum {
     OPT_HASHES, OPT_LARGE, OPT_TALLY, OPT_PAUSE, OPT_SKIP, OPT_NODES,
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
-    OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES,
+    OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_READS_STALL,
     OPT_HELP,
 };
 
@@ -86,6 +87,7 @@ static const struct option options[] = {
     {"types", no_argument, NULL, OPT_TYPES},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
+    {"reads-stall", no_argument, NULL, OPT_READS_STALL},
     {"help", no_argument, NULL, OPT_HELP},
     {0},
 };
@@ -190,6 +192,7 @@ static void take(struct run *r, int option)
     case OPT_TYPES: r->wanders = WANDER_TYPES; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
+    case OPT_READS_STALL: s->reads_stall = true; break;
     case OPT_TALLY: r->tally = optarg; break;
     case OPT_PAUSE: r->pause_file = optarg; break;
     case OPT_SKIP:

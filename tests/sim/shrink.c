@@ -68,6 +68,7 @@ void smaller_apply(const struct smaller *s, struct course *x)
     x->losses = s->losses;
     x->o.verify_ms = s->verify_ms;
     x->o.users_ms = s->users_ms;
+    x->o.reads_stall = s->reads_stall;
 }
 
 static size_t put(char *out, size_t size, size_t at, const char *text)
@@ -99,6 +100,8 @@ void smaller_command(const struct smaller *s, uint64_t seed, char *out,
         at = put_number(out, size, at, "verify", s->verify_ms);
     if (s->users_ms)
         at = put_number(out, size, at, "users", s->users_ms);
+    if (s->reads_stall)
+        at = put(out, size, at, " --reads-stall");
     if (s->nodes)
         at = put_number(out, size, at, "nodes", s->nodes);
     if (s->groups)

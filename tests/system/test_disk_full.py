@@ -265,6 +265,40 @@ def a_store_without_room_to_be_opened_is_not_damaged():
 
 
 @test
+def a_start_without_room_removes_what_snapshots_have_left():
+    """Breaks if a node that was killed while a snapshot filled its disk never
+    starts again, or makes room with a store that it may still need."""
+    with Cluster(nodes=1, groups=2, start=False,
+                 options=("--unsafe-disk", "--segment-mib", "32",
+                          "--disk-reserve-mib", "1")) as c:
+        with small_disk(c, 1, 400 * MIB) as node:
+            def leave(name, kib):
+                """A store of that name has all the room but so much."""
+                folder = os.path.join(node.data, "groups", "1", name)
+                os.mkdir(folder)
+                fill(os.path.join(folder, "000099.sst"), leave=kib << 10)
+                return folder
+
+            c.start()
+            c.set("k0", value_of(0))
+            # With none the identity cannot be written, with some no store.
+            for name, kib in (("half-7", 0), ("half-8", 128), ("store-9", 0),
+                              ("send-3", 128)):
+                node.kill()
+                folder = leave(name, kib)
+                node.start().wait_ready()
+                expect(not os.path.exists(folder), f"{name} has gone")
+                check(c, [0], f"without {name}")
+            node.kill()
+            named = os.path.join(node.data, "groups", "1", "store-0")
+            os.rename(named, named + "1")
+            fill(os.path.join(node.data, "filler"))
+            node.start()
+            expect(node.process.wait(60) == 1, "nothing could be removed")
+            expect(os.path.exists(named + "1/CURRENT"), "the only store stays")
+
+
+@test
 def a_full_disk_refuses_to_begin_and_survives_many_starts():
     """Breaks if cluster init waits for space for ever, the daemon with it, or
     if each start on a full disk takes something that the next one lacks."""

@@ -24,6 +24,7 @@ enum {
     RAISE_EVERY_MS = 200, /* the bound of who does not lead */
     LOOK_AHEAD_MS = 5000, /* clocks may change their mind meanwhile */
     PURGE_EVERY_MS = 500,
+    STALLED_MS = 200,     /* after a look that the store could not serve */
 };
 
 static void look_by(struct shard *s, instant t)
@@ -202,9 +203,13 @@ void reaper_on_due(struct shard *s, const struct event *e, struct effects *fx)
     g->walking = false;
     if (e->due.status != STATUS_OK) {
         expiry_looked(x, 1, slice_of("", 0)); /* as if nothing was learned */
-        if (r->raft)
-            replica_stop(s, r, REPLICA_QUARANTINED,
-                         "the store cannot be read", fx);
+        if (e->due.status == STATUS_STALLED) {
+            g->look_at = instant_add(s->now, MS(STALLED_MS));
+            look_by(s, g->look_at);
+        } else if (r->raft) {
+            replica_stop(s, r, REPLICA_QUARANTINED, "the store cannot be read",
+                         fx);
+        }
         return;
     }
     if (walking) {

@@ -78,6 +78,18 @@ static void note_wait(struct shard *s, const struct batch *b)
         s->waits.by_ms[MIN_OF(ms, (uint64_t)SHARD_WAITS_MS - 1)]++;
 }
 
+static void fetch_missing(struct shard *s, struct replica *r,
+                          struct effects *fx)
+{
+    struct effect *e = effects_add(fx, EFFECT_FETCH, r->group);
+
+    r->apply.state = APPLY_FETCHING;
+    e->fetch.n = machine_missing(applying_step(&r->apply), &e->fetch.keys,
+                                 &e->fetch.want);
+    e->fetch.bytes_max = s->o.view_bytes_max;
+    e->fetch.some = true; /* who still needs the rest names it again */
+}
+
 /* A call of entry a->next waits. The results so far lie in the shard's room,
  * which other groups use meanwhile. */
 static void fetch_more(struct shard *s, struct replica *r, bool results,
@@ -85,7 +97,6 @@ static void fetch_more(struct shard *s, struct replica *r, bool results,
 {
     struct applying *a = &r->apply;
     struct machine_step *step = applying_step(a);
-    struct effect *e = effects_add(fx, EFFECT_FETCH, r->group);
 
     buf_clear(&a->results);
     if (results)
@@ -97,10 +108,7 @@ static void fetch_more(struct shard *s, struct replica *r, bool results,
             !machine_try(&r->machine, step, blob_slice(entry->payload)))
             break;
     }
-    a->state = APPLY_FETCHING;
-    e->fetch.n = machine_missing(step, &e->fetch.keys, &e->fetch.want);
-    e->fetch.bytes_max = s->o.view_bytes_max;
-    e->fetch.some = true; /* who still needs the rest names it again */
+    fetch_missing(s, r, fx);
 }
 
 /* Entry a->next, or the rest of it. False: it waits. */
@@ -141,13 +149,19 @@ static bool execute_entry(struct shard *s, struct replica *r,
     return true;
 }
 
+static void write_out(struct replica *r, struct effects *fx)
+{
+    r->apply.state = APPLY_WRITING;
+    effects_add(fx, EFFECT_APPLY, r->group)->apply.set =
+        &applying_step(&r->apply)->set;
+}
+
 /* Execute entries applied+1 .. last into the write set, or go on with that;
  * fewer when they turn out to be large. */
 static void execute(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct applying *a = &r->apply;
     struct machine_step *step = applying_step(a);
-    struct effect *e;
 
     if (!step->waits) {
         a->next = r->applied + 1;
@@ -178,9 +192,7 @@ static void execute(struct shard *s, struct replica *r, struct effects *fx)
         a->halved--; /* twice as many would do */
     a->done_seq = r->proposals.done;
     put_record(r);
-    a->state = APPLY_WRITING;
-    e = effects_add(fx, EFFECT_APPLY, r->group);
-    e->apply.set = &step->set;
+    write_out(r, fx);
 }
 
 static bool is_given_up(const struct shard *s, uint32_t group, uint64_t index)
@@ -359,6 +371,16 @@ static void cancelled(struct shard *s, struct replica *r, struct effects *fx)
     apply_more(s, r, fx);
 }
 
+/* The store cannot do it just now: apply_retry() asks again. */
+static void stall(struct shard *s, struct applying *a)
+{
+    a->stalled_in = a->state;
+    a->state = APPLY_STALLED;
+    a->stalled_at = instant_min(a->stalled_at, s->now);
+    a->retry_at = instant_add(s->now, MS(STALL_RETRY_MS));
+    shard_wake_by(&s->next_stall, a->retry_at);
+}
+
 void apply_on_fetched(struct shard *s, const struct event *e,
                       struct effects *fx)
 {
@@ -374,6 +396,10 @@ void apply_on_fetched(struct shard *s, const struct event *e,
         return;
     }
     st = e->fetched.status;
+    if (st == STATUS_STALLED) {
+        stall(s, a);
+        return;
+    }
     if (st == STATUS_OK && applying_step(a)->waits)
         st = machine_found(applying_step(a), e->fetched.records);
     else if (st == STATUS_OK)
@@ -483,10 +509,7 @@ void apply_on_applied(struct shard *s, const struct event *e,
         return;
     case STATUS_STALLED:
     case STATUS_DISK_FULL:
-        r->apply.state = APPLY_STALLED;
-        r->apply.stalled_at = instant_min(r->apply.stalled_at, s->now);
-        r->apply.retry_at = instant_add(s->now, MS(STALL_RETRY_MS));
-        shard_wake_by(&s->next_stall, r->apply.retry_at);
+        stall(s, &r->apply);
         return;
     default:
         r->apply.state = APPLY_IDLE;
@@ -495,36 +518,50 @@ void apply_on_applied(struct shard *s, const struct event *e,
     }
 }
 
-/* A leader whose store refuses writes for longer than an election timeout gives
+/* A leader whose store has refused for longer than an election timeout gives
  * way to one whose store does not (SAFETY, Grey failure). */
-static void give_way(struct shard *s, struct replica *r, struct effects *fx)
+static void give_way(struct shard *s, struct replica *r, instant *since,
+                     struct effects *fx)
 {
     if (r->role != GROUP_LEADER ||
-        instant_since(s->now, r->apply.stalled_at).ms < s->o.election.ms)
+        instant_since(s->now, *since).ms < s->o.election.ms)
         return;
-    r->apply.stalled_at = s->now; /* not again at once */
+    *since = s->now; /* not again at once */
     log_warn("store_refuses", "group=%u", r->group);
     if (group_transfer(r->raft, s->now, 0, &s->raft_fx) != STATUS_OK)
         log_warn("transfer_refused", "group=%u", r->group);
     replica_carry(s, r, fx);
 }
 
+/* Reads of what is in memory go on meanwhile, so one that succeeds says
+ * nothing: it is over when none has stalled for two election timeouts. */
+void apply_read_stalled(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct applying *a = &r->apply;
+
+    if (instant_reached(s->now, a->unread_until))
+        a->unread_since = s->now;
+    a->unread_until = instant_add(s->now, MS(2 * s->o.election.ms));
+    give_way(s, r, &a->unread_since, fx);
+}
+
 void apply_retry(struct shard *s, struct replica *r, struct effects *fx)
 {
-    struct effect *e;
-
     if (r->apply.state != APPLY_STALLED)
         return;
     if (!instant_reached(s->now, r->apply.retry_at)) {
         shard_wake_by(&s->next_stall, r->apply.retry_at);
         return;
     }
-    give_way(s, r, fx);
+    give_way(s, r, &r->apply.stalled_at, fx);
     if (r->apply.state != APPLY_STALLED)
         return; /* it stopped */
-    r->apply.state = APPLY_WRITING;
-    e = effects_add(fx, EFFECT_APPLY, r->group);
-    e->apply.set = &applying_step(&r->apply)->set;
+    if (r->apply.stalled_in == APPLY_WRITING)
+        write_out(r, fx);
+    else if (applying_step(&r->apply)->waits)
+        fetch_missing(s, r, fx);
+    else
+        fetch(s, r, fx);
 }
 
 /* Who waits for a step that is stalled is told at his deadline. */

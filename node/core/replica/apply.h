@@ -3,8 +3,9 @@
  * One step at a time per group:
  *
  *   IDLE --committed entries--> FETCHING --view--> WRITING --applied--> IDLE
- *     \-----nothing to fetch----------------------/   ^
- *                                          STALLED ---/ tried again
+ *     \-----nothing to fetch----------------------/
+ *
+ * What the store cannot do just now, of either, is STALLED and tried again.
  *
  * A step takes as many committed entries as about 2 ms of work hold, asks the
  * machine what they need, fetches that, and executes them all into one write
@@ -57,6 +58,8 @@ struct applying {
     instant read_until;        /* ... and until then, as somebody reads it */
     instant retry_at;          /* of STALLED */
     instant stalled_at;        /* since when; INSTANT_NEVER: not */
+    enum apply_state stalled_in; /* FETCHING or WRITING: what is tried again */
+    instant unread_since, unread_until; /* clients' reads stall */
     bool cancelled;            /* FETCHING or WRITING for nothing any more */
 };
 
@@ -86,5 +89,8 @@ void apply_cancel(struct shard *s, struct replica *r, struct effects *fx);
 instant apply_expire(struct shard *s, struct replica *r, struct effects *fx);
 /* Try a stalled step again if it is time. */
 void apply_retry(struct shard *s, struct replica *r, struct effects *fx);
+/* A client's read has stalled. If they go on so a leader gives way, as for a
+ * step. */
+void apply_read_stalled(struct shard *s, struct replica *r, struct effects *fx);
 
 #endif

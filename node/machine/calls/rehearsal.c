@@ -178,8 +178,9 @@ static bool break_off(struct running *x, struct take *t)
                 "nothing was written";
     }
     if (!error) {
-        bool damage = c->stop == STATUS_CORRUPT || c->stop == STATUS_IO_ERROR;
-        x->r->next = damage ? STATUS_UNAVAILABLE : c->stop;
+        bool unread = c->stop == STATUS_CORRUPT || c->stop == STATUS_IO_ERROR ||
+                      c->stop == STATUS_STALLED;
+        x->r->next = unread ? STATUS_UNAVAILABLE : c->stop;
         return false;
     }
     buf_clear(&x->answer);

@@ -10,7 +10,8 @@ add_subdirectory(watch)
 
 # Whole clusters of real shards: tests/sim.
 foreach(what shard requests propose replies sent peers inbox readpath
-    shard_status shard_cluster timekeeper operations_cluster loss)
+    shard_status shard_cluster timekeeper operations_cluster loss
+    stalled_reads)
   coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c
     LIBS coat_sim)
 endforeach()

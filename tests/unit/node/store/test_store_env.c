@@ -6,7 +6,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+#include "node/store/store_iter.h"
 
 /* A shutdown frees the env when no store is open: a wrong count frees it under
  * a running one, or waits for ever. */
@@ -212,6 +215,69 @@ static void a_store_keeps_to_its_part_of_the_files(void **state)
     fixture_release(&f);
 }
 
+/* How each way of reading `key` ends. */
+static void read_each_way(struct store *s, const char *key, enum status ends[3])
+{
+    const struct slice k = slice_str(key);
+    const struct store_iter_options o = {.lower = k, .tier = STORE_ANY};
+    struct store_view *view = store_view_take(s);
+    struct store_iter *it = store_iter_new(view, &o);
+    struct store_value v;
+    enum status its;
+
+    ends[0] = store_get(s, view, k, STORE_ANY, &v);
+    store_value_release(&v);
+    ends[1] = store_multi_get(s, view, &k, 1, STORE_ANY, &v, &its);
+    store_value_release(&v);
+    for (store_iter_first(it); store_iter_valid(it);)
+        store_iter_next(it);
+    ends[2] = store_iter_status(it);
+    store_iter_free(it);
+    store_view_unref(view);
+}
+
+/* Would break: a whole store is given up as damaged because the machine was
+ * short of files for a moment, when a table had to be opened. */
+static void reads_stall_while_no_table_can_be_opened(void **state)
+{
+    enum { TABLES = 24 };
+    struct store_env_options o = {.no_compaction = true};
+    enum status ends[TABLES][3];
+    unsigned stalled[3] = {0};
+    struct rlimit usual, none;
+    char keys[TABLES][16];
+    struct fixture f;
+
+    (void)state;
+    fixture_init(&f, &o);
+    store_env_limit_files(f.env, STORE_FILES_MIN);
+    fixture_open(&f);
+    for (unsigned i = 0; i < TABLES; i++) {
+        (void)snprintf(keys[i], sizeof keys[i], "key%u", i);
+        put(f.store, keys[i], "v");
+        assert_int_equal(store_flush_wait(f.store), STATUS_OK);
+    }
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    none = (struct rlimit){0, usual.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
+    for (unsigned i = 0; i < TABLES; i++)
+        read_each_way(f.store, keys[i], ends[i]);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    for (unsigned i = 0; i < TABLES; i++) {
+        for (unsigned way = 0; way < 3; way++) {
+            assert_true(ends[i][way] == STATUS_OK ||
+                        ends[i][way] == STATUS_STALLED);
+            stalled[way] += ends[i][way] == STATUS_STALLED;
+        }
+        read_each_way(f.store, keys[i], ends[i]);
+        for (unsigned way = 0; way < 3; way++)
+            assert_int_equal(ends[i][way], STATUS_OK);
+        expect(f.store, NULL, keys[i], "v");
+    }
+    assert_true(stalled[0] && stalled[1] && stalled[2]);
+    fixture_release(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +287,7 @@ int main(void)
         cmocka_unit_test(
             compactions_are_patient_and_who_opens_a_store_is_not),
         cmocka_unit_test(a_store_keeps_to_its_part_of_the_files),
+        cmocka_unit_test(reads_stall_while_no_table_can_be_opened),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
