@@ -189,7 +189,7 @@ static void ask(struct watcher *w, struct sim_node *n)
     w->asked = true;
     w->at_node = n->place;
     w->heard_at = w->of->c->now;
-    w->skip = w->count;
+    w->skip += w->count; /* the last watch may have ended before they came */
     w->count = 0;
     w->in_progress = w->skip ? w->in_progress : 0;
     q.from = (struct origin){
@@ -257,7 +257,7 @@ static void begin_anew(struct watcher *w)
 {
     row_of(w)->resyncs++;
     w->known = false;
-    w->count = 0;
+    w->count = w->skip = 0;
     w->in_progress = 0;
 }
 
