@@ -386,7 +386,7 @@ void blocked_on_read(struct shard *s, struct read *x, const struct event *e,
             wake(s, q, &v, c.count, fx);
         return;
     }
-    /* Who reads it for himself stops the replica. */
+    /* Who reads it for himself meets the error, and deals with it. */
     for (struct wait *w = TAILQ_FIRST(&q->waits), *next; w; w = next) {
         next = TAILQ_NEXT(w, in_queue);
         end(s, w, STATUS_OK, fx);

@@ -242,7 +242,9 @@ enum status datadir_lock(struct datadir *d, char *error)
         return STATUS_BUSY;
     }
     n = snprintf(pid, sizeof pid, "%d\n", (int)getpid());
-    if (ftruncate(d->lock_fd, 0) || write(d->lock_fd, pid, (size_t)n) != n) {
+    /* It is for people to read; on a full disk the lock holds without. */
+    if ((ftruncate(d->lock_fd, 0) || write(d->lock_fd, pid, (size_t)n) != n) &&
+        errno != ENOSPC && errno != EDQUOT) {
         snprintf(error, DATADIR_ERROR_SIZE, "cannot write %s: %s", path,
                  strerror(errno));
         return STATUS_IO_ERROR;

@@ -545,13 +545,16 @@ static void ask_log(struct loop *l, struct slot *x)
 {
     struct group_record record = {0};
     struct buf bytes = {0};
+    enum status st = x->store
+                         ? store_group_record(x->store, NULL, &bytes, &record)
+                         : STATUS_NOT_FOUND;
 
-    if (!x->store ||
-        store_group_record(x->store, NULL, &bytes, &record) != STATUS_OK)
+    if (st != STATUS_OK)
         record.applied_index = 0; /* start_again() will say so */
-    x->copying = true;
-    logread_copy(l, x->group, record.applied_index, x->restart_ticket,
-                 stores_log_copied);
+    x->copying = st != STATUS_STALLED; /* else at the next tick */
+    if (x->copying)
+        logread_copy(l, x->group, record.applied_index, x->restart_ticket,
+                     stores_log_copied);
     buf_release(&bytes);
 }
 
