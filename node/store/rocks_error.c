@@ -1,6 +1,7 @@
 /* rocks_error.c - see rocks_error.h. */
 #include "node/store/rocks_error.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <rocksdb/c.h>
 #include <stdbool.h>
@@ -76,6 +77,17 @@ static bool harmless(enum status status)
            status == STATUS_INCOMPLETE || status == STATUS_NOT_FOUND;
 }
 
+static void tell(struct rocks_place place, const char *what, enum status status,
+                 const char *text)
+{
+    if (!harmless(status) &&
+        (!place.last || atomic_exchange(place.last, (int)status) !=
+                            (int)status))
+        log_error("store_error", "store=%" PRIu64 " dir=%s op=%s status=%s "
+                  "text=\"%s\"", place.tag, place.dir, what,
+                  status_name(status), text);
+}
+
 enum status rocks_error(struct rocks_place place, const char *what,
                         char *errptr, char *error, size_t error_size)
 {
@@ -85,12 +97,7 @@ enum status rocks_error(struct rocks_place place, const char *what,
         return STATUS_OK;
     if (error && error_size)
         snprintf(error, error_size, "%s", errptr);
-    if (!harmless(status) &&
-        (!place.last || atomic_exchange(place.last, (int)status) !=
-                            (int)status))
-        log_error("store_error", "store=%" PRIu64 " dir=%s op=%s status=%s "
-                  "text=\"%s\"", place.tag, place.dir, what,
-                  status_name(status), errptr);
+    tell(place, what, status, errptr);
     rocksdb_free(errptr);
     return status;
 }
@@ -102,4 +109,15 @@ enum status rocks_read_error(struct rocks_place place, const char *what,
     enum status status = rocks_error(place, what, errptr, NULL, 0);
 
     return passes ? STATUS_STALLED : status;
+}
+
+enum status rocks_read_errno(struct rocks_place place, const char *what,
+                             int cause)
+{
+    char room[64];
+
+    if (cause != EIO && cause != EMFILE && cause != ENFILE && cause != ENOMEM)
+        return STATUS_OK;
+    tell(place, what, STATUS_IO_ERROR, strerror_r(cause, room, sizeof room));
+    return cause == EIO ? STATUS_IO_ERROR : STATUS_STALLED;
 }

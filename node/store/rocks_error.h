@@ -37,5 +37,9 @@ enum status rocks_error(struct rocks_place place, const char *what,
  * is short of files or memory. That is logged, too. */
 enum status rocks_read_error(struct rocks_place place, const char *what,
                              char *errptr);
+/* The same by what a read that RocksDB calls good has left in errno: OK unless
+ * that is a shortage or EIO. */
+enum status rocks_read_errno(struct rocks_place place, const char *what,
+                             int cause);
 
 #endif

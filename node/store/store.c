@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "node/store/edges.h"
 #include "node/store/flush_files.h"
 #include "node/store/patient.h"
 #include "node/store/store_private.h"
@@ -223,6 +224,7 @@ static void close_now(struct store *s)
     row_cache_free(s->rows);
     page_cache_free(s->pages);
     store_base_unref(s->base);
+    edges_unref(s->edges);
     table_view_unref(s->immutable_view);
     table_unref(s->immutable);
     table_unref(s->active);

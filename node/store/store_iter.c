@@ -11,14 +11,14 @@
 #include <stdlib.h>
 
 #include "node/store/apart.h"
+#include "node/store/rocks_walk.h"
 #include "node/store/store_private.h"
 
 enum { ACTIVE, IMMUTABLE, ROCKS, SOURCES };
 
 struct store_iter {
     struct store_view *view;
-    rocksdb_iterator_t *rocks;
-    rocksdb_readoptions_t *options; /* RocksDB keeps pointers into bounds */
+    struct rocks_walk rocks;
     struct buf bounds;              /* lower, then upper */
     struct slice lower, upper;      /* of them; empty: none */
     const struct table_view *views[ROCKS]; /* NULL: nothing there */
@@ -43,7 +43,7 @@ struct store_iter *store_iter_new(struct store_view *v,
     struct slice from = options->lower;
     struct slice to = options->upper, last = store_census_key();
     size_t lower, upper;
-    rocksdb_readoptions_t *o = rocksdb_readoptions_create();
+    struct store_iter_options below = *options;
 
     if (slice_compare(from, apart_end()) < 0)
         from = apart_end(); /* bodies of large values are no records */
@@ -59,21 +59,13 @@ struct store_iter *store_iter_new(struct store_view *v,
     for (int i = 0; i < ROCKS; i++)
         table_iter_init(&it->tables[i], it->views[i]);
     it->winner = -1;
-    it->options = o;
     buf_append(&it->bounds, from.data, lower);
     buf_append(&it->bounds, to.data, upper);
     it->lower = slice_of(it->bounds.data, lower);
     it->upper = slice_of(it->bounds.data + lower, upper);
-    rocksdb_readoptions_set_iterate_lower_bound(
-        o, (const char *)it->lower.data, lower);
-    rocksdb_readoptions_set_iterate_upper_bound(
-        o, (const char *)it->upper.data, upper);
-    rocksdb_readoptions_set_snapshot(o, v->base->snapshot);
-    rocksdb_readoptions_set_fill_cache(o, !options->keep_cache);
-    rocksdb_readoptions_set_background_purge_on_iterator_cleanup(o, 1);
-    if (options->tier == STORE_CACHE_ONLY)
-        rocksdb_readoptions_set_read_tier(o, 1);
-    it->rocks = rocksdb_create_iterator(v->store->db, o);
+    below.lower = it->lower;
+    below.upper = it->upper;
+    rocks_walk_open(&it->rocks, v, &below);
     return it;
 }
 
@@ -82,8 +74,7 @@ void store_iter_free(struct store_iter *it)
     if (!it)
         return;
     store_value_release(&it->read);
-    rocksdb_iter_destroy(it->rocks);
-    rocksdb_readoptions_destroy(it->options);
+    rocks_walk_close(&it->rocks);
     buf_release(&it->bounds);
     store_view_unref(it->view);
     free(it);
@@ -97,11 +88,7 @@ static void load(struct store_iter *it, int i)
     struct slice key = {0};
 
     if (i == ROCKS) {
-        if (rocksdb_iter_valid(it->rocks)) {
-            size_t size;
-            const char *data = rocksdb_iter_key(it->rocks, &size);
-            key = slice_of(data, size);
-        }
+        key = it->rocks.key;
     } else if (it->views[i] && table_iter_valid(&it->tables[i])) {
         key = table_iter_key(&it->tables[i]);
         if (it->upper.size && slice_compare(key, it->upper) >= 0)
@@ -114,16 +101,12 @@ static void load(struct store_iter *it, int i)
 
 static void step(struct store_iter *it, int i)
 {
-    if (i == ROCKS) {
-        if (it->back)
-            rocksdb_iter_prev(it->rocks);
-        else
-            rocksdb_iter_next(it->rocks);
-    } else if (it->back) {
+    if (i == ROCKS)
+        rocks_walk_step(&it->rocks);
+    else if (it->back)
         table_iter_prev(&it->tables[i]);
-    } else {
+    else
         table_iter_next(&it->tables[i]);
-    }
     load(it, i);
 }
 
@@ -131,11 +114,7 @@ static void step(struct store_iter *it, int i)
 static void seek(struct store_iter *it, int i, struct slice key)
 {
     if (i == ROCKS) {
-        if (it->back)
-            rocksdb_iter_seek_for_prev(it->rocks, (const char *)key.data,
-                                       key.size);
-        else
-            rocksdb_iter_seek(it->rocks, (const char *)key.data, key.size);
+        rocks_walk_seek(&it->rocks, key, it->back);
     } else if (it->views[i]) {
         if (it->back)
             table_iter_seek_back(&it->tables[i], key);
@@ -152,13 +131,6 @@ static bool at(const struct store_iter *it, int i, struct slice key)
 }
 
 /* ---- all of them ---- */
-
-/* RocksDB's walk has ended by an error: what would come is not known. */
-static bool failed(const struct store_iter *it)
-{
-    return !it->keys[ROCKS].size &&
-           store_iter_status(it) != STATUS_OK;
-}
 
 static int nearest(const struct store_iter *it)
 {
@@ -221,12 +193,10 @@ static void read_alone(struct store_iter *it, int i)
 static void win(struct store_iter *it, int i, enum table_answer answer)
 {
     struct slice begin;
-    const char *data;
     size_t size;
 
     if (i == ROCKS) {
-        data = rocksdb_iter_value(it->rocks, &size);
-        it->value = slice_of(data, size);
+        it->value = rocks_walk_value(&it->rocks);
         if (apart_head_parse(it->keys[i], it->value, &size, &begin))
             answer = TABLE_PATCHED;
     }
@@ -247,8 +217,8 @@ static void settle(struct store_iter *it)
     store_value_release(&it->read);
     for (;;) {
         it->winner = -1;
-        if (failed(it))
-            return;
+        if (store_iter_status(it) != STATUS_OK)
+            return; /* what would come is not known */
         i = nearest(it);
         if (i < 0)
             return;
@@ -266,7 +236,6 @@ static void settle(struct store_iter *it)
 static void go(struct store_iter *it, bool back, struct slice key)
 {
     it->back = back;
-    it->status = STATUS_OK;
     for (int i = 0; i < SOURCES; i++)
         seek(it, i, key);
     settle(it);
@@ -282,8 +251,7 @@ void store_iter_first(struct store_iter *it)
 void store_iter_last(struct store_iter *it)
 {
     it->back = true;
-    it->status = STATUS_OK;
-    rocksdb_iter_seek_to_last(it->rocks);
+    rocks_walk_last(&it->rocks);
     load(it, ROCKS);
     for (int i = 0; i < ROCKS; i++) {
         if (!it->views[i])
@@ -378,10 +346,5 @@ size_t store_iter_size(const struct store_iter *it)
 
 enum status store_iter_status(const struct store_iter *it)
 {
-    char *err = NULL;
-
-    if (it->status != STATUS_OK)
-        return it->status;
-    rocksdb_iter_get_error(it->rocks, &err);
-    return rocks_read_error(store_place(it->view->store), "iterate", err);
+    return it->status != STATUS_OK ? it->status : it->rocks.status;
 }

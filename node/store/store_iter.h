@@ -7,8 +7,8 @@
  *     store_iter_free(it);
  *
  * An iterator becomes invalid at its bounds AND on errors: look at the status
- * behind every loop. Used by one thread at a time. Holds a reference to its
- * view. */
+ * behind the last loop. After an error it stays so, wherever it seeks. Used by
+ * the thread that makes it. Holds a reference to its view. */
 #ifndef NODE_STORE_STORE_ITER_H
 #define NODE_STORE_STORE_ITER_H
 
@@ -29,8 +29,8 @@ struct store_iter_options {
                            * for scans of everything */
 };
 
-/* A new iterator, not positioned (invalid). Copies the bounds. Give it back
- * with store_iter_free (NULL is legal). */
+/* A new iterator, not positioned (invalid). Copies the bounds. MAY WAIT. Give
+ * it back with store_iter_free (NULL is legal). */
 struct store_iter *store_iter_new(struct store_view *v,
                                   const struct store_iter_options *options);
 void store_iter_free(struct store_iter *it);
@@ -55,7 +55,7 @@ struct slice store_iter_value(const struct store_iter *it);
 /* Of the whole value, of which options.want may leave the beginning. */
 size_t store_iter_size(const struct store_iter *it);
 
-/* OK (a bound was reached), INCOMPLETE, CORRUPT or IO_ERROR. */
+/* OK (a bound was reached), INCOMPLETE, STALLED, CORRUPT or IO_ERROR. */
 MUST_CHECK enum status store_iter_status(const struct store_iter *it);
 
 #endif

@@ -164,6 +164,7 @@ struct store {
                                         * as it was */
     struct store_base *base;
     struct store_view *view_now; /* of the present state, or NULL */
+    struct edges *edges;         /* that were listed last, or NULL */
     uint64_t flush_again_ms;     /* on the monotonic clock */
     uint64_t flushes_failed;
 

@@ -158,6 +158,35 @@ def a_log_that_has_lost_a_whole_batch_is_mended_by_the_cluster():
         hammer.verify(endpoint=victim.number)
 
 
+def flip_bytes_in_tables(node, most=None):
+    """In all of group 1, or in the largest ones."""
+    tables = glob.glob(os.path.join(node.data, "groups/1/store-*/*.sst"))
+    expect(tables, "its store has tables")
+    for path in sorted(tables, key=os.path.getsize, reverse=True)[:most]:
+        with open(path, "r+b") as f:
+            f.seek(os.path.getsize(path) // 3)
+            some = f.read(16)
+            f.seek(-len(some), os.SEEK_CUR)
+            f.write(bytes(b ^ 0x40 for b in some))
+
+
+@test
+def a_backup_does_not_end_well_at_a_damaged_block():
+    """Breaks if a backup has the keys before it, and is called whole."""
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        Hammer(c, keys=3000).wait()
+        expect(node.stop() == 0, "it stops")
+        flip_bytes_in_tables(node, most=1)
+        node.start().wait_ready()
+        expect("replica_stopped" not in node.said(), "the start sees nothing")
+        c.wait_leader(1)
+        done = c.cli("--timeout", "2000", "backup",
+                     os.path.join(c.folder, "backup"))
+        expect(done.code != 0, f"the backup fails: {done.text}")
+        expect("the store cannot be read" in node.said(), "the node says why")
+
+
 @test
 def a_damaged_table_of_a_store_is_mended_by_the_cluster():
     """Breaks if a replica goes on with a table that it cannot read, or stays
@@ -175,14 +204,7 @@ def a_damaged_table_of_a_store_is_mended_by_the_cluster():
             return c.replicas_seen().get((1, victim.number), {})
         old = wait_until(replica, 30, "it tells its replica")["replica"]
         expect(victim.stop() == 0, "the victim stops")
-        tables = glob.glob(os.path.join(victim.data, "groups/1/store-*/*.sst"))
-        expect(tables, "its store has tables")
-        for path in tables:
-            with open(path, "r+b") as f:
-                f.seek(os.path.getsize(path) // 3)
-                some = f.read(16)
-                f.seek(-len(some), os.SEEK_CUR)
-                f.write(bytes(b ^ 0x40 for b in some))
+        flip_bytes_in_tables(victim)
         victim.start().wait_ready()
 
         def rebuilt():

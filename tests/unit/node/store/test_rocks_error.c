@@ -2,6 +2,7 @@
 #include "tests/unit/node/store/fixture.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <rocksdb/c.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -212,12 +213,26 @@ static void what_keeps_a_store_shut_need_not_be_damage(void **state)
         assert_int_equal(rocks_open_status(cases[i].text), cases[i].status);
 }
 
+/* Broken: what any system call leaves in errno quarantines a replica, or an
+ * error that RocksDB has dropped goes unseen. */
+static void errno_tells_of_a_read_that_failed(void **state)
+{
+    const struct rocks_place place = {"d", 1, NULL};
+
+    (void)state;
+    assert_int_equal(rocks_read_errno(place, "get", EAGAIN), STATUS_OK);
+    assert_int_equal(rocks_read_errno(place, "get", EINTR), STATUS_OK);
+    assert_int_equal(rocks_read_errno(place, "get", ENFILE), STATUS_STALLED);
+    assert_int_equal(rocks_read_errno(place, "get", EIO), STATUS_IO_ERROR);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(texts_become_statuses),
         cmocka_unit_test(what_keeps_a_store_shut_need_not_be_damage),
         cmocka_unit_test(a_repeated_error_is_logged_once),
+        cmocka_unit_test(errno_tells_of_a_read_that_failed),
         cmocka_unit_test(a_table_of_a_newer_format_is_corruption),
         cmocka_unit_test(what_rocksdb_cannot_do_is_our_mistake),
     };
