@@ -196,8 +196,8 @@ static void kept_path(const struct node *n, uint32_t group, char *path,
     memcpy(path + strlen(path), damaged, sizeof damaged);
 }
 
-/* Of the files in a directory, and of those in its directories. */
-static uint64_t bytes_in(const char *dir, bool *store)
+/* Of the files in a directory, and of those in its `stores`. */
+static uint64_t bytes_in(const char *dir, bool stores)
 {
     char path[PATH_SIZE + 300];
     uint64_t bytes = 0;
@@ -207,9 +207,8 @@ static uint64_t bytes_in(const char *dir, bool *store)
 
     while (found > 0 && !uv_fs_scandir_next(&files, &e)) {
         snprintf(path, sizeof path, "%s/%.255s", dir, e.name);
-        if (store && !strncmp(e.name, "store-", 6)) {
-            *store = true;
-            bytes += bytes_in(path, NULL);
+        if (stores && !strncmp(e.name, "store-", 6)) {
+            bytes += bytes_in(path, false);
             continue;
         }
         if (!uv_fs_stat(NULL, &one, path, NULL))
@@ -220,16 +219,34 @@ static uint64_t bytes_in(const char *dir, bool *store)
     return bytes;
 }
 
+/* OK, NOT_FOUND; IO_ERROR: nobody knows, so nothing may be removed. */
+static enum status find_store(const char *dir)
+{
+    enum status st = STATUS_NOT_FOUND;
+    uv_fs_t files;
+    uv_dirent_t e;
+    int found = uv_fs_scandir(NULL, &files, dir, 0, NULL);
+
+    while (found > 0 && !uv_fs_scandir_next(&files, &e))
+        if (!strncmp(e.name, "store-", 6))
+            st = STATUS_OK;
+    uv_fs_req_cleanup(&files);
+    if (found >= 0 || found == UV_ENOENT)
+        return st;
+    log_error("replica_stays", "path=%s why=\"%s\"", dir, uv_strerror(found));
+    return STATUS_IO_ERROR;
+}
+
 enum status owner_keep(const struct node *n, uint32_t group)
 {
     char from[PATH_SIZE], to[PATH_SIZE], groups[PATH_SIZE];
-    bool store = false;
+    enum status st;
 
     stores_group_path(n, group, from, sizeof from);
     kept_path(n, group, to, sizeof to);
-    bytes_in(from, &store);
-    if (!store)
-        return STATUS_NOT_FOUND;
+    st = find_store(from);
+    if (st != STATUS_OK)
+        return st;
     if (!access(to, F_OK))
         return STATUS_EXISTS;
     snprintf(groups, sizeof groups, "%s/groups", n->dir.path);
@@ -246,10 +263,9 @@ enum status owner_keep(const struct node *n, uint32_t group)
 uint64_t owner_kept_bytes(const struct node *n, uint32_t group)
 {
     char dir[PATH_SIZE];
-    bool store;
 
     kept_path(n, group, dir, sizeof dir);
-    return bytes_in(dir, &store);
+    return bytes_in(dir, true);
 }
 
 void owner_remove_kept(const struct node *n, uint32_t group)

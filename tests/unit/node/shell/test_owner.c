@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "node/shell/owner.h"
@@ -159,6 +160,25 @@ static void what_was_kept_goes_before_sets_are_refused(void **state)
     relics_free(&b->n);
 }
 
+/* Would break: a damaged store that was to be kept is removed, because the
+ * machine was short of files when somebody looked whether there is one. */
+static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
+{
+    struct bare *b = *state;
+    struct rlimit usual;
+    enum status st;
+
+    make_store(b, 3);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(
+        setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}), 0);
+    st = owner_keep(&b->n, 3);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(st, STATUS_IO_ERROR);
+    assert_int_equal(owner_keep(&b->n, 3), STATUS_OK);
+    assert_int_equal(owner_keep(&b->n, 3), STATUS_NOT_FOUND);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +193,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(
             what_was_kept_goes_before_sets_are_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_folder_that_cannot_be_listed_is_not_empty, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
