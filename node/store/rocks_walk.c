@@ -10,7 +10,7 @@ enum { REREAD_KEYS_MAX = 256 }; /* a deleted range may have millions */
 
 /* They borrow the bounds. */
 static rocksdb_readoptions_t *options_of(struct slice lower, struct slice upper,
-                                         enum store_tier tier)
+                                         const struct store_iter_options *how)
 {
     rocksdb_readoptions_t *o = rocksdb_readoptions_create();
 
@@ -19,19 +19,20 @@ static rocksdb_readoptions_t *options_of(struct slice lower, struct slice upper,
     rocksdb_readoptions_set_iterate_upper_bound(o, (const char *)upper.data,
                                                 upper.size);
     rocksdb_readoptions_set_background_purge_on_iterator_cleanup(o, 1);
-    rocksdb_readoptions_set_read_tier(o, tier == STORE_CACHE_ONLY);
+    rocksdb_readoptions_set_read_tier(o, how->tier == STORE_CACHE_ONLY);
+    rocksdb_readoptions_set_fill_cache(o, !how->keep_cache);
     return o;
 }
 
-void rocks_walk_open(struct rocks_walk *w, const struct store_view *view,
-                     const struct store_iter_options *o)
+void rocks_walk_open(struct rocks_walk *w, struct store *s,
+                     const struct store_base *base,
+                     const struct store_iter_options *o, size_t ahead)
 {
-    *w = (struct rocks_walk){.store = view->store, .tier = o->tier,
-                             .lower = o->lower, .upper = o->upper,
-                             .options = options_of(o->lower, o->upper, o->tier),
+    *w = (struct rocks_walk){.store = s, .o = *o, .reads_ahead = ahead > 0,
+                             .options = options_of(o->lower, o->upper, o),
                              .counts = rocksdb_perfcontext_create()};
-    rocksdb_readoptions_set_snapshot(w->options, view->base->snapshot);
-    rocksdb_readoptions_set_fill_cache(w->options, !o->keep_cache);
+    rocksdb_readoptions_set_snapshot(w->options, base->snapshot);
+    rocksdb_readoptions_set_readahead_size(w->options, ahead);
     w->it = rocksdb_create_iterator(w->store->db, w->options);
     w->edges = edges_take(w->store);
 }
@@ -86,7 +87,7 @@ static enum status reread(const struct rocks_walk *w, struct slice from,
         return STATUS_OK;
     buf_append(&behind, high.data, high.size);
     buf_u8(&behind, 0);
-    o = options_of(low, buf_slice(&behind), w->tier);
+    o = options_of(low, buf_slice(&behind), &w->o);
     rocksdb_readoptions_set_ignore_range_deletions(o, 1);
     it = rocksdb_create_iterator(w->store->db, o);
     seek(it, from, w->back);
@@ -121,13 +122,15 @@ static uint64_t count(const struct rocks_walk *w, int metric)
     return rocksdb_perfcontext_metric(w->counts, metric);
 }
 
-/* A jump is a seek inside, and a damaged block is never in the cache. Backwards
- * RocksDB stands one key further than it says, so that doubt lasts a move. */
+/* A jump is a seek inside, and a damaged block is never in the cache; what was
+ * read ahead is not counted. Backwards RocksDB stands one key further than it
+ * says, so that doubt lasts a move. */
 static enum status check(struct rocks_walk *w, int cause)
 {
-    const bool doubt = count(w, rocksdb_block_read_count) != w->reads &&
-                       count(w, rocksdb_seek_child_seek_count) != w->seeks;
-    const struct slice bound = w->back ? w->lower : w->upper;
+    const bool doubt =
+        count(w, rocksdb_seek_child_seek_count) != w->seeks &&
+        (w->reads_ahead || count(w, rocksdb_block_read_count) != w->reads);
+    const struct slice bound = w->back ? w->o.lower : w->o.upper;
     const struct slice to = w->key.size ? w->key : bound;
     enum status status = w->key.size ? STATUS_OK : status_of(w, w->it);
     struct slice edge;
@@ -176,8 +179,8 @@ void rocks_walk_seek(struct rocks_walk *w, struct slice key, bool back)
 void rocks_walk_last(struct rocks_walk *w)
 {
     w->back = true;
-    w->edge = edges_before(w->edges, w->upper, false);
-    leave(w, w->upper);
+    w->edge = edges_before(w->edges, w->o.upper, false);
+    leave(w, w->o.upper);
     rocksdb_iter_seek_to_last(w->it);
     arrive(w);
 }

@@ -10,7 +10,7 @@
  * Not seen with those releases: a damaged block among records that a range of
  * the same table deletes, or far from both ends of one jump.
  *
- * Private to node/store. Used by the thread that opens it; all of it MAY WAIT.*/
+ * Private to node/store. Used by the thread that opens it; all MAY WAIT. */
 #ifndef NODE_STORE_ROCKS_WALK_H
 #define NODE_STORE_ROCKS_WALK_H
 
@@ -23,8 +23,8 @@ struct rocks_walk {
     enum status status; /* of the first error */
 
     struct store *store;
-    enum store_tier tier;
-    struct slice lower, upper;
+    struct store_iter_options o;
+    bool reads_ahead;
     rocksdb_iterator_t *it;
     rocksdb_readoptions_t *options;
     rocksdb_perfcontext_t *counts; /* the thread's */
@@ -36,10 +36,13 @@ struct rocks_walk {
     size_t edge;                   /* so many lie below the position */
 };
 
-/* Over the view's files. Both bounds have bytes; they and the view are borrowed
- * until it is closed. `o->want` means nothing here. */
-void rocks_walk_open(struct rocks_walk *w, const struct store_view *view,
-                     const struct store_iter_options *o);
+/* Over the files of `base`. Both bounds have bytes; they and the base are
+ * borrowed until it is closed. `o->want` means nothing here. `ahead`: so many
+ * bytes of a file are read at once; 0: as RocksDB likes. */
+struct store_base;
+void rocks_walk_open(struct rocks_walk *w, struct store *s,
+                     const struct store_base *base,
+                     const struct store_iter_options *o, size_t ahead);
 void rocks_walk_close(struct rocks_walk *w);
 
 /* To the first key >= `key`, or `back` to the last one <= it; within bounds. */

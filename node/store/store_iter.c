@@ -65,7 +65,7 @@ struct store_iter *store_iter_new(struct store_view *v,
     it->upper = slice_of(it->bounds.data + lower, upper);
     below.lower = it->lower;
     below.upper = it->upper;
-    rocks_walk_open(&it->rocks, v, &below);
+    rocks_walk_open(&it->rocks, v->store, v->base, &below, 0);
     return it;
 }
 

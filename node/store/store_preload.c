@@ -7,6 +7,7 @@
  * only after a quarter as many as that were: whatever keeps missing, this costs
  * less than the misses. Nothing that is in the cache has to go for it. */
 #include "node/store/apart.h"
+#include "node/store/rocks_walk.h"
 #include "node/store/store_private.h"
 
 enum {
@@ -46,36 +47,32 @@ bool store_preload_begin(struct store *s)
 /* Errors end it: they are for those to find who need the records. */
 void store_preload_read(struct store *s)
 {
-    static const char end[1] = {LAYOUT_DATA + 1};
+    static const uint8_t bounds[2] = {LAYOUT_DATA, LAYOUT_DATA + 1};
+    const struct store_iter_options o = {.lower = slice_of(bounds, 1),
+                                         .upper = slice_of(bounds + 1, 1),
+                                         .tier = STORE_ANY, .keep_cache = true};
     struct store_preload *p = &s->preload;
-    rocksdb_readoptions_t *o = rocksdb_readoptions_create();
-    rocksdb_iterator_t *it;
+    struct rocks_walk w;
     size_t bytes = 0;
 
-    rocksdb_readoptions_set_snapshot(o, p->base->snapshot);
-    rocksdb_readoptions_set_iterate_upper_bound(o, end, sizeof end);
-    rocksdb_readoptions_set_readahead_size(o, READ_BYTES);
-    rocksdb_readoptions_set_fill_cache(o, 0);
-    it = rocksdb_create_iterator(s->db, o);
-    rocksdb_iter_seek(it, (const char *)p->from.data, p->from.size);
+    rocks_walk_open(&w, s, p->base, &o, READ_BYTES);
+    rocks_walk_seek(&w, buf_slice(&p->from), false);
     buf_clear(&p->from);
-    for (; rocksdb_iter_valid(it); rocksdb_iter_next(it)) {
-        struct slice key, value, begin;
+    for (; w.status == STATUS_OK && w.key.size; rocks_walk_step(&w)) {
+        struct slice key = w.key, value, begin;
         size_t size;
-        key.data = (const uint8_t *)rocksdb_iter_key(it, &key.size);
         if (bytes >= PIECE_BYTES) {
             buf_append(&p->from, key.data, key.size);
             break;
         }
-        value.data = (const uint8_t *)rocksdb_iter_value(it, &value.size);
+        value = rocks_walk_value(&w);
         bytes += key.size + value.size;
         p->walked++;
         if (key.size + value.size <= ROW_BYTES_MAX &&
             !apart_head_parse(key, value, &size, &begin))
             write_set_put(&p->piece, key, value);
     }
-    rocksdb_iter_destroy(it);
-    rocksdb_readoptions_destroy(o);
+    rocks_walk_close(&w);
 }
 
 void store_preload_end(struct store *s)

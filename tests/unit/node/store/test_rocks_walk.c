@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "node/store/store_iter.h"
+#include "node/store/store_private.h"
 #include "proto/base/rng.h"
 
 enum {
@@ -28,7 +29,7 @@ static unsigned n_paths;
 
 static struct slice key_of(unsigned i, char room[KEY_SIZE])
 {
-    (void)snprintf(room, KEY_SIZE, "key%04u", i);
+    (void)snprintf(room, KEY_SIZE, "d%04u", i); /* LAYOUT_DATA */
     return slice_str(room);
 }
 
@@ -218,7 +219,7 @@ static void an_error_outlasts_later_seeks(void **state UNUSED)
     fixture_open(&f);
     it = iter("", "");
     assert_true(walk(it, false) < KEYS);
-    store_iter_seek(it, slice_str("key0200"));
+    store_iter_seek(it, slice_str("d0200"));
     assert_false(store_iter_valid(it));
     store_iter_last(it);
     assert_false(store_iter_valid(it));
@@ -233,7 +234,7 @@ static void damage_beyond_the_bounds_is_not_met(void **state UNUSED)
     flip(paths[TABLES - 1], 100);
     fixture_open(&f);
     for (int back = 0; back < 2; back++) {
-        struct store_iter *it = iter("key0100", "key0400");
+        struct store_iter *it = iter("d0100", "d0400");
         unsigned n = 0;
         for ((back ? store_iter_last : store_iter_first)(it);
              store_iter_valid(it);
@@ -280,6 +281,27 @@ static bool walk_is_true(unsigned i, bool back, unsigned *errors)
     return right;
 }
 
+/* The same of what a preload brings into memory, which gets ask first. */
+static bool preload_is_true(void)
+{
+    char room[KEY_SIZE];
+    bool right = true;
+
+    atomic_store(&f.store->preload.misses, 1000000);
+    while (store_preload_begin(f.store)) {
+        store_preload_read(f.store);
+        store_preload_end(f.store);
+    }
+    for (unsigned i = 0; i < KEYS; i++) {
+        struct store_value v;
+        if (store_get(f.store, NULL, key_of(i, room), STORE_OWN, &v) ==
+            STATUS_OK)
+            right &= v.bytes.data[0] == layer_of(i);
+        store_value_release(&v);
+    }
+    return right;
+}
+
 /* Would break: with RocksDB 7.8 a level is left out from its damaged block on,
  * if a deleted range comes next: keys are missing, and old values are back. */
 static void beside_deleted_ranges_nothing_untrue_is_told(void **state UNUSED)
@@ -302,6 +324,7 @@ static void beside_deleted_ranges_nothing_untrue_is_told(void **state UNUSED)
             for (unsigned i = 0; i < KEYS; i += 37)
                 for (int back = 0; back < 2; back++)
                     wrong += !walk_is_true(i, back, &errors);
+            wrong += !preload_is_true();
             flip(paths[n], at);
         }
     }
