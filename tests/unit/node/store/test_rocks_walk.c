@@ -86,6 +86,7 @@ static void make(unsigned layers)
     fixture_init(&f, &(struct store_env_options){.no_compaction = true});
     rocksdb_options_set_create_if_missing(o, 1);
     rocksdb_options_set_disable_auto_compactions(o, 1);
+    rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
     rocksdb_options_set_compression(o, rocksdb_no_compression);
     db = rocksdb_open(o, f.dir, &error);
     assert_null(error);
