@@ -189,6 +189,8 @@ void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e)
                               : copy_run(&from, &ask, &k->bytes);
     if (k->status == STATUS_OK && read_stalls(c, r))
         k->status = STATUS_STALLED;
+    if (r->pages_damaged)
+        k->status = STATUS_CORRUPT;
     cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), copy_done,
                   k);
 }

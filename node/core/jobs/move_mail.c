@@ -169,10 +169,18 @@ static void rest(struct shard *s, struct mover *m)
     mover_look(s, m->rested);
 }
 
+/* Another replica may be able to. Nobody stops for it, as for damage that
+ * comparing finds (verify.h): all of them may have it. */
+static bool is_unread(enum status st)
+{
+    return st == STATUS_CORRUPT || st == STATUS_IO_ERROR ||
+           st == STATUS_STALLED;
+}
+
 void mover_on_copied(struct shard *s, const struct event *e, struct effects *fx)
 {
     struct move_copy *c = s->jobs->mover.copies;
-    struct move_copy *end = c + MOVE_COPIES_MAX;
+    struct move_copy *end = c + MOVE_COPIES_MAX, copy;
 
     while (c < end && c->token != e->copied.token)
         c++;
@@ -181,6 +189,7 @@ void mover_on_copied(struct shard *s, const struct event *e, struct effects *fx)
     if (c->token == s->jobs->mover.yielding)
         rest(s, &s->jobs->mover);
     c->token = 0;
+    copy = *c; /* its place may be taken meanwhile */
     if (!c->waste)
         mover_send(s, c->way,
                    &(struct move_item){.about = MOVE_ABOUT_PAGE,
@@ -189,5 +198,7 @@ void mover_on_copied(struct shard *s, const struct event *e, struct effects *fx)
                                        .status = e->copied.status,
                                        .body = e->copied.bytes});
     else if (is_wanted(s, c))
-        move_waste_found(s, shard_find(s, c->group), e, fx);
+        move_waste_found(s, shard_find(s, copy.group), e, fx);
+    if (is_unread(e->copied.status) && is_wanted(s, &copy))
+        apply_read_stalled(s, shard_find(s, copy.group), fx);
 }

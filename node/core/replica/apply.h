@@ -59,7 +59,7 @@ struct applying {
     instant retry_at;          /* of STALLED */
     instant stalled_at;        /* since when; INSTANT_NEVER: not */
     enum apply_state stalled_in; /* FETCHING or WRITING: what is tried again */
-    instant unread_since, unread_until; /* clients' reads stall */
+    instant unread_since, unread_until; /* reads stall */
     bool cancelled;            /* FETCHING or WRITING for nothing any more */
 };
 
@@ -89,8 +89,8 @@ void apply_cancel(struct shard *s, struct replica *r, struct effects *fx);
 instant apply_expire(struct shard *s, struct replica *r, struct effects *fx);
 /* Try a stalled step again if it is time. */
 void apply_retry(struct shard *s, struct replica *r, struct effects *fx);
-/* A client's read has stalled. If they go on so a leader gives way, as for a
- * step. */
+/* A client's read has stalled, or a move's has failed. If they go on so a
+ * leader gives way, as for a step. */
 void apply_read_stalled(struct shard *s, struct replica *r, struct effects *fx);
 
 #endif

@@ -104,6 +104,26 @@ static void whoever_falls_a_move_goes_on(void **state)
     }
 }
 
+/* Broken: a move stands still for as long as its source's leader cannot read a
+ * block that the other replicas can. */
+static void a_leader_that_cannot_read_its_pages_gives_way(void **state)
+{
+    struct sim_replica *unreadable;
+
+    (void)state;
+    start(1, 1);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
+                         STATUS_OK);
+    trial_run(&t, 5000); /* leadership is where the map wants it */
+    unreadable = cluster_replica(trial_elect(&t, 1), 1);
+    unreadable->pages_damaged = true;
+    moves_all(1, 2);
+    moves_wait(1);
+    assert_int_equal(keys_in(2), 2 * KEYS_PER_GROUP);
+    end();
+}
+
 /* Looks for waste, of a move that is none, as if three groups wanted to. */
 static unsigned begun_of_three(struct shard *s, uint32_t *bytes)
 {
@@ -547,6 +567,7 @@ int main(void)
         cmocka_unit_test(slots_take_their_keys_along),
         cmocka_unit_test(clients_go_on_meanwhile),
         cmocka_unit_test(whoever_falls_a_move_goes_on),
+        cmocka_unit_test(a_leader_that_cannot_read_its_pages_gives_way),
         cmocka_unit_test(walks_give_way_to_clients),
         cmocka_unit_test(a_move_says_why_it_waits),
         cmocka_unit_test(a_move_can_be_cancelled),
