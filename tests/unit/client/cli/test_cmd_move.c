@@ -88,12 +88,14 @@ static void a_rebalance_moves_what_is_missing_once(void **state)
     assert_int_equal(r->code, 0);
     assert_has(r->out, "of group 1 go to group 2");
     free(r);
+    fake_thread_pause(&t->f);
     for (unsigned i = 0; i < t->f.map->n_moves; i++)
         moved += slot_set_count(&t->f.map->moves[i].slots);
     assert_int_equal(t->f.map->n_moves, t->f.map->n_groups - 2);
     assert_in_range(moved,
                     SLOT_COUNT - SLOT_COUNT / (t->f.map->n_groups - 1) - 1,
                     SLOT_COUNT - SLOT_COUNT / (t->f.map->n_groups - 1));
+    fake_thread_start(&t->f);
     EXPECT(0, "the slots are, or go, where they belong\n", "rebalance");
     EXPECT(0, "{\n  \"moves\": []\n}\n", "-o", "json", "rebalance");
     nodes_stop(t);

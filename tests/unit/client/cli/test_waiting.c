@@ -144,7 +144,7 @@ static void a_paused_cluster_is_not_waited_for(void **state)
  * script that was interrupted goes on with the next node. */
 static void an_interrupt_ends_the_waiting_and_says_so(void **state)
 {
-    struct nodes *t = nodes_start(3);
+    struct nodes *t = nodes_prepare(3);
     char text[512] = {0};
     size_t size = 0;
     int pipes[2], status;
@@ -165,6 +165,7 @@ static void an_interrupt_ends_the_waiting_and_says_so(void **state)
         signal(SIGINT, SIG_DFL);
         _exit(wait_until(&cli, &w));
     }
+    fake_thread_start(&t->f); /* TSan gives the child of threads no signals */
     close(pipes[1]);
     assert_true(read(pipes[0], text, 1) == 1); /* it waits */
     assert_int_equal(kill(child, SIGINT), 0);
