@@ -379,7 +379,8 @@ static bool is_successor(struct coat_client *c, struct peer *p)
     return was_ours && round_is_over(c);
 }
 
-/* Takes `map`. False: it is another cluster's, and we stay with ours. */
+/* Takes `map`. False: it is another cluster's, and we stay with ours. Else `l`
+ * may be gone: a node that has left gives a map without itself. */
 static bool take_map(struct coat_client *c, struct link *l,
                      struct cluster_map *map)
 {
@@ -400,6 +401,7 @@ static bool take_map(struct coat_client *c, struct link *l,
                 s->on_other_cluster(s);
     }
     l->peer->ours = true;
+    l->peer->foreign = false;
     if (routes_set_map(&c->routes, map))
         follow_map(c);
     return true;
@@ -410,13 +412,14 @@ static void take_reply(struct coat_client *c, struct link *l,
 {
     struct cluster_map *map;
 
-    if (m->map.size && !map_decode(m->map, &map) && !take_map(c, l, map)) {
+    if (!m->map.size || map_decode(m->map, &map) != STATUS_OK) {
+        l->peer->foreign = false;
+    } else if (!take_map(c, l, map)) {
         map_fetch_want(c);
         return;
     }
     c->counters.map_fetches++;
     round_end(c);
-    l->peer->foreign = false;
     for (struct peer *p = c->peers; p; p = p->next)
         if (p->foreign) /* beside ours, so not in its place */
             p->ours = false;

@@ -96,8 +96,23 @@ static void nodes_of_a_newer_map_are_used(void **state)
     stop(t);
 }
 
-/* Broken: connections to nodes that left would stay open for ever. */
-static void a_node_that_has_left_is_let_go(void **state)
+/* The client gets the next map from the node at this address. */
+static void fetch_from(struct fixture *t, const char *address)
+{
+    const uint64_t before = t->c->counters.map_fetches;
+
+    t->c->map_fetch.turn = NULL;
+    for (struct peer *p = t->c->peers; strcmp(p->text, address) != 0;
+         p = p->next)
+        t->c->map_fetch.turn = p;
+    map_fetch_want(t->c);
+    while (t->c->counters.map_fetches == before)
+        uv_run(&t->loop, UV_RUN_ONCE);
+}
+
+/* A node leaves; the client hears of it by a refusal, or from the node
+ * `itself`. */
+static void let_go(bool itself)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t = calloc(1, sizeof *t);
@@ -106,7 +121,6 @@ static void a_node_that_has_left_is_let_go(void **state)
     char one[300], left[ADDRESS_MAX + 1];
     unsigned known = 0;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&t->loop), 0);
     fake_cluster_init(&t->f, &t->loop, 3, 8);
     snprintf(one, sizeof one, "%s", t->f.map->nodes[0].client_address);
@@ -135,6 +149,8 @@ static void a_node_that_has_left_is_let_go(void **state)
     t->f.nodes[2].mode = FAKE_REFUSE;
     t->f.nodes[2].refusal = STATUS_MOVED;
     t->f.nodes[2].refusals = 1000;
+    if (itself)
+        fetch_from(t, left);
     for (unsigned i = 0; i < 30; i++) {
         char key[16];
         snprintf(key, sizeof key, "k%u", i);
@@ -154,6 +170,20 @@ static void a_node_that_has_left_is_let_go(void **state)
         uv_run(&t->loop, UV_RUN_ONCE);
     }
     stop(t);
+}
+
+/* Broken: connections to nodes that left would stay open for ever. */
+static void a_node_that_has_left_is_let_go(void **state)
+{
+    (void)state;
+    let_go(false);
+}
+
+/* Broken: the connection on which the map came is used when it was freed. */
+static void a_node_may_tell_that_it_has_left(void **state)
+{
+    (void)state;
+    let_go(true);
 }
 
 /* Broken: a node that hangs would keep the client from learning the map. */
@@ -491,6 +521,7 @@ int main(void)
         cmocka_unit_test(many_reasons_to_ask_make_few_questions),
         cmocka_unit_test(nodes_of_a_newer_map_are_used),
         cmocka_unit_test(a_node_that_has_left_is_let_go),
+        cmocka_unit_test(a_node_may_tell_that_it_has_left),
         cmocka_unit_test(a_silent_node_does_not_keep_the_map_away),
         cmocka_unit_test(a_blank_node_does_not_keep_the_map_away),
         cmocka_unit_test(blank_nodes_are_believed_if_no_other_answers),
