@@ -1,4 +1,4 @@
-/* rocks_walk.h - an iterator of RocksDB that tells every error, for good.
+/* rocks_walk.h - an iterator of RocksDB whose errors are found, and stay.
  *
  * Its own forgets an error at the next seek. And releases before 8.7 drop one
  * that they meet between two tables of a level, or just before they jump over a
