@@ -15,7 +15,7 @@ add_library(coat_shell STATIC shell/node.c shell/lines.c shell/loop.c
   shell/background.c shell/pace.c shell/heed.c shell/failpoint.c shell/links.c
   shell/doubt.c shell/heal.c shell/greet.c shell/items.c shell/start.c
   shell/start_init.c shell/owner.c shell/relics.c shell/replicas.c
-  shell/doors.c shell/gather.c shell/leftovers.c)
+  shell/doors.c shell/gather.c shell/leftovers.c shell/reopen.c)
 # What is counted, and how the node is doing.
 target_sources(coat_shell PRIVATE shell/meter.c shell/vitals.c)
 # What systemd is told.

@@ -387,6 +387,10 @@ struct effect {
             uint64_t index;
         } release;
         struct {
+            bool reopen; /* close its store and open it anew first; it may lose
+                            what was not flushed */
+        } restart;
+        struct {
             uint32_t node;  /* this node's own id: a sibling shard */
             unsigned shard;
             enum channel channel;

@@ -259,7 +259,8 @@ void shard_replica_restart(struct shard *s, instant now,
     if (!r || r->raft || r->mode == REPLICA_REFUSED ||
         r->mode == REPLICA_DROPPED)
         return;
-    r->id = restore->replica; /* another one if it goes on alone */
+    if (restore->replica)
+        r->id = restore->replica; /* another one if it goes on alone */
     log_info("replica_restart", "group=%u try=%u", r->group, r->restarts);
     replica_start(s, r, restore, fx);
     s->next_deadline = (instant){0};

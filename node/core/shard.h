@@ -66,7 +66,10 @@ void shard_free(struct shard *s);
 /* What a replica starts from. Bytes are borrowed until return. */
 struct replica_restore {
     uint32_t group;
-    uint64_t replica;
+    uint64_t replica;         /* 0, when it begins again: as it was */
+    bool later;               /* its store cannot be opened or read just now,
+                                 and nothing below counts: EFFECT_RESTART comes
+                                 again */
     const char *broken;       /* NULL, or why it must not take part */
     bool lost;                /* with `broken`: missing, not damaged */
     bool refused;             /* instead: it is of an older copy of the node's

@@ -97,7 +97,11 @@ const char *init_state_name(enum init_state s);
  * UNKNOWN: it was renamed, but the directory could not be synced. */
 MUST_CHECK enum status file_replace(const char *dir, const char *name,
                                     struct slice bytes);
-/* Read a whole file into `out`. NOT_FOUND, DENIED, IO_ERROR. */
+/* Is this errno a want of open files or of memory? That passes, and says
+ * nothing about a file. */
+bool file_shortage(int cause);
+/* Read a whole file into `out`. NOT_FOUND, DENIED, IO_ERROR; BUSY: a shortage.
+ */
 MUST_CHECK enum status file_read(const char *dir, const char *name,
                                  struct buf *out);
 /* The beginning of such files, of all versions: six letters of `magic` | u16
@@ -119,6 +123,7 @@ MUST_CHECK enum status file_keep(const char *dir, const char *name,
  * file: OK, CORRUPT, WRONG_VERSION.
  * NOT_FOUND              there is neither
  * DENIED, WRONG_VERSION  as it is: the copy counts for nothing then
+ * BUSY                   likewise: a shortage
  * CORRUPT, IO_ERROR      neither is good */
 MUST_CHECK enum status
 file_recall(const char *dir, const char *name,

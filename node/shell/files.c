@@ -140,6 +140,11 @@ enum status file_replace(const char *dir, const char *name, struct slice bytes)
     return st;
 }
 
+bool file_shortage(int cause)
+{
+    return cause == EMFILE || cause == ENFILE || cause == ENOMEM;
+}
+
 enum status file_read(const char *dir, const char *name, struct buf *out)
 {
     char path[4300];
@@ -150,13 +155,13 @@ enum status file_read(const char *dir, const char *name, struct buf *out)
     snprintf(path, sizeof path, "%s/%s", dir, name);
     fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
-        return errno_status();
+        return file_shortage(errno) ? STATUS_BUSY : errno_status();
     for (;;) {
         ssize_t n = read(fd, buf_reserve(out, 65536), 65536);
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            st = STATUS_IO_ERROR;
+            st = file_shortage(errno) ? STATUS_BUSY : STATUS_IO_ERROR;
         if (n <= 0)
             break;
         out->size += (size_t)n;
@@ -199,7 +204,7 @@ file_recall(const char *dir, const char *name,
 
     if (st == STATUS_OK)
         st = check(arg, out);
-    if (st == STATUS_DENIED || st == STATUS_WRONG_VERSION)
+    if (st == STATUS_DENIED || st == STATUS_WRONG_VERSION || st == STATUS_BUSY)
         return st;
     copies_of(dir, copies, sizeof copies);
     copied = file_read(copies, name, &copy);

@@ -140,7 +140,7 @@ static void unreadable(struct node *n, const struct wal_span *span)
 
 static void rewrite_read(struct node *n, void *arg UNUSED,
                          const struct wal_span *span,
-                         const struct wal_entry *entries)
+                         const struct wal_entry *entries, bool stalled)
 {
     if (!n->relief)
         return;
@@ -148,10 +148,10 @@ static void rewrite_read(struct node *n, void *arg UNUSED,
     /* What was overwritten or released meanwhile must not come back. */
     if (!logread_still(n, span))
         return;
-    if (!entries)
+    if (!entries && !stalled)
         unreadable(n, span);
-    else if (!wal_accepts_deletes(n->journal.wal))
-        /* A copy takes space before it gives any. */
+    else if (stalled || !wal_accepts_deletes(n->journal.wal))
+        /* Not now; and a copy takes space before it gives any. */
         n->relief->rested = n->loops[0].ticks + REWRITE_REST_TICKS;
     else if (wal_may_rewrite(n->journal.wal, span->group, span->first))
         wal_append(n->journal.wal, span->group, span->first, entries,

@@ -27,6 +27,8 @@ static bool read_range(int fd, uint8_t *to, uint32_t size, uint32_t offset)
         ssize_t got = pread(fd, to + done, size - done, (off_t)offset + done);
         if (got < 0 && errno == EINTR)
             continue;
+        if (got == 0)
+            errno = ENODATA;
         if (got <= 0)
             return false;
         done += (uint32_t)got;
@@ -34,7 +36,8 @@ static bool read_range(int fd, uint8_t *to, uint32_t size, uint32_t offset)
     return true;
 }
 
-bool logread_bytes(const char *dir, const struct wal_span *span, uint8_t *to)
+enum status logread_bytes(const char *dir, const struct wal_span *span,
+                          uint8_t *to)
 {
     uint32_t at = 0;
 
@@ -42,13 +45,14 @@ bool logread_bytes(const char *dir, const struct wal_span *span, uint8_t *to)
         const struct wal_range *r = &span->range[i];
         int fd = walfiles_descriptor(dir, r->segment, false);
         bool read = fd >= 0 && read_range(fd, to + at, r->size, r->offset);
+        int cause = errno;
         if (fd >= 0)
             close(fd);
         if (!read)
-            return false;
+            return file_shortage(cause) ? STATUS_STALLED : STATUS_IO_ERROR;
         at += r->size;
     }
-    return true;
+    return STATUS_OK;
 }
 
 /* ---- a span ---- */
@@ -60,7 +64,7 @@ struct span_job {
     struct wal_span span;
     uint8_t *bytes;
     struct wal_entry entries[WAL_SPAN_ENTRIES];
-    bool read;
+    enum status status;
     logread_done *done;
     void *arg;
 };
@@ -70,9 +74,10 @@ static void span_work(uv_work_t *w)
     struct span_job *j = w->data;
 
     j->bytes = xmalloc(j->span.bytes);
-    j->read = logread_bytes(j->dir, &j->span, j->bytes) &&
-              wal_span_decode(&j->span, slice_of(j->bytes, j->span.bytes),
-                              j->entries) == STATUS_OK;
+    j->status = logread_bytes(j->dir, &j->span, j->bytes);
+    if (j->status == STATUS_OK)
+        j->status = wal_span_decode(
+            &j->span, slice_of(j->bytes, j->span.bytes), j->entries);
 }
 
 static void span_done(uv_work_t *w, int canceled)
@@ -80,7 +85,8 @@ static void span_done(uv_work_t *w, int canceled)
     struct span_job *j = w->data;
 
     (void)canceled;
-    j->done(j->n, j->arg, &j->span, j->read ? j->entries : NULL);
+    j->done(j->n, j->arg, &j->span, j->status == STATUS_OK ? j->entries : NULL,
+            j->status == STATUS_STALLED);
     free(j->bytes);
     free(j);
 }
@@ -147,7 +153,7 @@ static void run_answer(struct loop *to, struct post *p)
 
 /* Without entries: the group asks again, or sends a snapshot. */
 static void answer(struct node *n, void *arg, const struct wal_span *span,
-                   const struct wal_entry *in)
+                   const struct wal_entry *in, bool stalled UNUSED)
 {
     struct read_post *x = arg;
 
@@ -171,7 +177,7 @@ static void run_find(struct loop *to, struct post *p)
 
     if (wal_find(n->journal.wal, x->group, x->from, READ_BYTES, &span) !=
         STATUS_OK)
-        answer(n, x, NULL, NULL);
+        answer(n, x, NULL, NULL, false);
     else
         logread_start(n, &span, answer, x);
 }
@@ -240,12 +246,13 @@ static void copy_take(struct log_copy *c, const struct wal_span *span,
 }
 
 static void copy_read(struct node *n, void *arg, const struct wal_span *span,
-                      const struct wal_entry *in)
+                      const struct wal_entry *in, bool stalled)
 {
     struct copy_post *x = arg;
     struct log_copy *c = &x->log;
 
-    if (!in && span->count == 1 && logread_still(n, span))
+    c->later = stalled;
+    if (!in && !stalled && span->count == 1 && logread_still(n, span))
         c->broken = "its log cannot be read";
     for (unsigned i = 0; in && i < span->count; i++)
         copy_take(c, span, i, in[i].data);

@@ -20,7 +20,7 @@ struct log_copy {
     uint64_t replica; /* whose log it is, whoever the map has here by now */
     uint64_t applied; /* payloads up to here are left out */
     uint64_t ticket;  /* what has to be durable first; 0: as of the first try */
-    bool later;       /* not all is on disk yet: try again */
+    bool later;       /* not all is on disk yet, or to be had now: try again */
     const char *broken; /* it cannot be had; NULL: it is all there */
     struct wal_group_info info;
     struct group_entry *entries; /* info.first .. info.last, with payloads */
@@ -29,15 +29,17 @@ struct log_copy {
 };
 void log_copy_release(struct log_copy *c);
 
-/* Read a span's ranges one behind the other; false: they cannot be read. Any
- * thread. */
-bool logread_bytes(const char *dir, const struct wal_span *span, uint8_t *to);
+/* Read a span's ranges one behind the other. Any thread.
+ * IO_ERROR  they cannot be read
+ * STALLED   not now: the machine is short of files or memory */
+MUST_CHECK enum status logread_bytes(const char *dir,
+                                     const struct wal_span *span, uint8_t *to);
 /* Read a span on a worker, then call `done` on the main loop. `entries` are
  * borrowed until it returns; NULL: they cannot be read, or are not there any
- * more (logread_still tells). */
+ * more (logread_still tells); or, if `stalled`, not now. */
 typedef void logread_done(struct node *n, void *arg,
                           const struct wal_span *span,
-                          const struct wal_entry *entries);
+                          const struct wal_entry *entries, bool stalled);
 void logread_start(struct node *n, const struct wal_span *span,
                    logread_done *done, void *arg);
 /* Do these entries still lie there? */

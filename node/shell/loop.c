@@ -379,7 +379,7 @@ static void carry_out(struct loop *l, const struct effect *e)
         save(l, e);
         break;
     case EFFECT_RESTART:
-        stores_restart_wanted(l, e->group);
+        stores_restart_wanted(l, e);
         break;
     case EFFECT_REWRITE:
         rewrite(l, e);

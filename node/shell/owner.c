@@ -17,7 +17,7 @@ enum { LEVEL = 1, PATH_SIZE = 4300 };
 
 static const char magic[] = "COATRE", name[] = "replica";
 
-void owner_read(const struct node *n, uint32_t group, struct placed *out)
+enum status owner_read(const struct node *n, uint32_t group, struct placed *out)
 {
     char dir[PATH_SIZE];
     struct buf b = {0};
@@ -33,11 +33,15 @@ void owner_read(const struct node *n, uint32_t group, struct placed *out)
         out->replica = get_u64(rest.data);
         out->epoch = get_u64(rest.data + 8);
         out->differs = rest.size >= 24 && get_u64(rest.data + 16);
+    } else if (st == STATUS_BUSY || st == STATUS_DENIED) {
+        buf_release(&b);
+        return st;
     } else if (st != STATUS_NOT_FOUND) {
         log_error("replica_id_lost", "path=%s/%s why=\"%s\"", dir, name,
                   status_text(st == STATUS_OK ? STATUS_CORRUPT : st));
     }
     buf_release(&b);
+    return STATUS_OK;
 }
 
 static enum status write_id(const struct node *n, uint32_t group,
@@ -77,16 +81,18 @@ enum status owner_rename(const struct node *n, uint32_t group,
                          uint64_t replica, uint64_t epoch)
 {
     struct placed p;
+    enum status st = owner_read(n, group, &p);
 
-    owner_read(n, group, &p);
-    return write_id(n, group, replica, epoch, p.differs);
+    return st == STATUS_OK ? write_id(n, group, replica, epoch, p.differs) : st;
 }
 
 enum status owner_set_aside(const struct node *n, uint32_t group)
 {
     struct placed p;
+    enum status st = owner_read(n, group, &p);
 
-    owner_read(n, group, &p);
+    if (st != STATUS_OK)
+        return st;
     return p.replica ? write_id(n, group, p.replica, p.epoch, true)
                      : STATUS_NOT_FOUND;
 }

@@ -22,8 +22,10 @@
 struct node;
 
 /* Fill group, replica, epoch and differs; but for the first they are 0 if the
- * file is not there or damaged, which is told in the log. */
-void owner_read(const struct node *n, uint32_t group, struct placed *out);
+ * file is not there or damaged, which is told in the log.
+ * BUSY, DENIED  it may be whole, and cannot be read: nothing is known */
+MUST_CHECK enum status owner_read(const struct node *n, uint32_t group,
+                                  struct placed *out);
 
 /* Make it durable, and the directory if it is not there. */
 MUST_CHECK enum status owner_write(const struct node *n, uint32_t group,

@@ -145,26 +145,12 @@ struct remove_job {
     enum status status;
 };
 
-/* Does nobody have its store open any more? */
-static bool is_closed(struct remove_job *j)
-{
-    if (j->store && !j->closed) {
-        store_close(store_ref(j->store));
-        j->closed = true;
-    }
-    if (j->store && store_is_shared(j->store))
-        return false;
-    store_unref(j->store);
-    j->store = NULL;
-    return true;
-}
-
 static void remove_work(uv_work_t *w)
 {
     struct remove_job *j = w->data;
 
     j->status = STATUS_BUSY;
-    if (!is_closed(j))
+    if (!store_close_last(&j->store, &j->closed))
         return;
     if (j->keep)
         j->status = owner_keep(j->n, j->group);

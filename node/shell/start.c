@@ -33,6 +33,9 @@
 #include "proto/rights.h"
 #include "raft/wal/recovery.h"
 
+static const char shortage[] = "too few open files or too little memory";
+static const char unopened[] = "its store cannot be opened";
+
 /* What was read for one replica. */
 struct found {
     uint32_t group;
@@ -42,6 +45,7 @@ struct found {
     bool alone;           /* it goes on alone: proto/map_recover.h */
     const char *broken;
     bool lost;
+    bool later;           /* its store cannot be read just now */
     uint8_t install_id[WAL_INSTALL_ID_BYTES];
     struct group_record record;
     struct buf record_bytes, flushed_bytes;
@@ -103,7 +107,7 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
     }
     if (st == STATUS_OK && read_records(l, f) == STATUS_STALLED) {
         st = STATUS_BUSY;
-        snprintf(why, sizeof why, "too few open files or too little memory");
+        snprintf(why, sizeof why, "%s", shortage);
     }
     if (st == STATUS_DISK_FULL || st == STATUS_BUSY || st == STATUS_DENIED) {
         snprintf(error, DATADIR_ERROR_SIZE,
@@ -114,7 +118,7 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
     f->placed.store = st != STATUS_NOT_FOUND; /* judge() says what that means */
     if (st != STATUS_OK && f->placed.store) {
         log_error("store_refused", "group=%u error=\"%s\"", f->group, why);
-        f->broken = "its store cannot be opened";
+        f->broken = unopened;
     }
     return STATUS_OK;
 }
@@ -194,6 +198,7 @@ static void add_replica(struct loop *l, struct found *f, bool again)
     struct replica_restore r = {
         .group = f->group,
         .replica = f->replica,
+        .later = f->later,
         .broken = f->broken,
         .lost = f->lost,
         .refused = l->refused,
@@ -332,7 +337,6 @@ static void add_found(void *arg, uint32_t group)
     f = &s->v[s->count++];
     *f = (struct found){.group = group, .replica = r ? r->id : 0,
                         .alone = r && r->was};
-    owner_read(s->n, group, &f->placed);
 }
 
 /* All that the map has for this node, and all that is there. */
@@ -344,6 +348,18 @@ static enum status collect(struct starting *s)
         if (map_replica_on(&map->groups[i], s->node))
             add_found(s, map->groups[i].id);
     return owner_list(s->n, add_found, s);
+}
+
+static enum status read_owner(const struct node *n, struct found *f,
+                              char *error)
+{
+    enum status st = owner_read(n, f->group, &f->placed);
+
+    if (st != STATUS_OK)
+        snprintf(error, DATADIR_ERROR_SIZE,
+                 "cannot read %s/groups/%u/replica: %s", n->dir.path, f->group,
+                 st == STATUS_BUSY ? shortage : status_text(st));
+    return st;
 }
 
 /* Any group of the map may get a replica here while the node runs, as long as
@@ -432,8 +448,15 @@ static enum status finish_installs(struct starting *s)
 
     for (unsigned i = 0; i < s->count; i++) {
         struct found *f = &s->v[i];
+        char dir[STORES_PATH_SIZE];
+        enum status st;
         if (!f->finish_install)
             continue;
+        /* The stop may have come before CURRENT was synced. */
+        stores_group_path(n, f->group, dir, sizeof dir);
+        st = dir_sync(dir);
+        if (st != STATUS_OK)
+            return st;
         wal_reset(n->journal.wal, f->group, f->record.applied_index,
                   f->record.applied_term, f->install_id, node_now_us());
         f->log.first = f->record.applied_index + 1;
@@ -488,6 +511,8 @@ enum status start_replicas(struct node *n, char *error)
         goto out;
     }
     node_divide_files(n, stores_to_come(&s));
+    for (unsigned i = 0; i < s.count && st == STATUS_OK; i++)
+        st = read_owner(n, &s.v[i], error);
     for (unsigned i = 0; i < s.count && st == STATUS_OK; i++)
         if (is_ours(&s, &s.v[i]))
             st = read_store(loop_of(n, s.v[i].group), &s.v[i], error);
@@ -577,6 +602,15 @@ bool start_again(struct loop *l, const struct log_copy *log)
     return true;
 }
 
+void start_unopened(struct loop *l, uint32_t group, bool damaged)
+{
+    const struct replica_restore r = {.group = group, .later = !damaged,
+                                      .broken = unopened};
+
+    shard_replica_restart(l->shard, node_now(), &r, &l->fx);
+    loop_drain(l);
+}
+
 void start_born(struct loop *l, uint32_t group, uint64_t replica,
                 struct store *store)
 {
@@ -587,7 +621,7 @@ void start_born(struct loop *l, uint32_t group, uint64_t replica,
     f.log = (struct wal_recovered_group){.group = group, .term = 1,
                                          .first = 2, .last = 1};
     stores_replace(l, group, store);
-    read_records(l, &f);
+    f.later = read_records(l, &f) == STATUS_STALLED;
     add_replica(l, &f, false);
     release_found(&f);
     loop_drain(l);

@@ -16,6 +16,7 @@
 #include "node/shell/logread.h"
 #include "node/shell/looks.h"
 #include "node/shell/node.h"
+#include "node/shell/reopen.h"
 #include "node/shell/start.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
@@ -31,6 +32,8 @@ struct slot {
     bool flushing;
     bool restart_wanted, copying;
     uint64_t restart_ticket;
+    bool reopen_wanted;
+    struct reopening *reopening; /* has `store` meanwhile */
 };
 
 struct stores {
@@ -558,6 +561,31 @@ static void ask_log(struct loop *l, struct slot *x)
     buf_release(&bytes);
 }
 
+static void reopened(struct loop *l, uint32_t group, enum status status,
+                     struct store *store)
+{
+    struct slot *x = slot_of_group(l->stores, group);
+
+    x->reopening = NULL;
+    x->store = store;
+    x->reopen_wanted = false;
+    x->restart_wanted = status == STATUS_OK;
+    if (status != STATUS_OK && l->shard)
+        start_unopened(l, group, status == STATUS_CORRUPT);
+}
+
+static void restart(struct loop *l, struct slot *x)
+{
+    if (x->reopening) {
+        reopen_tick(x->reopening);
+    } else if (!x->reopen_wanted) {
+        ask_log(l, x);
+    } else if (!x->flushing) {
+        x->reopening = reopen_begin(l, x->group, x->store, reopened);
+        x->store = NULL;
+    }
+}
+
 /* What was deleted gives its space back, behind a flush if need be. */
 static void reclaim(struct loop *l, struct slot *x)
 {
@@ -582,19 +610,20 @@ void stores_tick(struct loop *l)
         else if (x->store && !x->flushing && store_flush_owed(x->store))
             want_flush(l, x->group);
         if (x->restart_wanted && !x->copying)
-            ask_log(l, x);
+            restart(l, x);
     }
     if (l->ticks % PRELOAD_TICKS == 0)
         preload(l);
 }
 
-void stores_restart_wanted(struct loop *l, uint32_t group)
+void stores_restart_wanted(struct loop *l, const struct effect *e)
 {
-    struct slot *x = slot_of_group(l->stores, group);
+    struct slot *x = slot_of_group(l->stores, e->group);
 
     if (!x)
         return;
     x->restart_wanted = true;
+    x->reopen_wanted = e->restart.reopen;
     x->restart_ticket = 0;
 }
 
@@ -632,8 +661,10 @@ void stores_close(struct loop *l)
 
     looks_release(&s->looks);
     stores_flush_all(l);
-    for (unsigned i = 0; i < s->n_slots; i++)
+    for (unsigned i = 0; i < s->n_slots; i++) {
+        reopen_cancel(s->v[i].reopening);
         store_close(s->v[i].store);
+    }
     free(s->v);
     free(s);
     l->stores = NULL;

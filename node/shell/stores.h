@@ -59,8 +59,9 @@ unsigned stores_expect(struct loop *l, const struct effect *e, unsigned n);
 void stores_expect_apply(const struct loop *l, uint32_t group);
 void stores_flush(struct loop *l, const struct effect *e);
 void stores_tick(struct loop *l);
-/* From the next tick on ask for the log of this group, until start_again(). */
-void stores_restart_wanted(struct loop *l, uint32_t group);
+/* EFFECT_RESTART: from the next tick on open the store anew, if that is asked
+ * for, and ask for the log of the group, until start_again(). */
+void stores_restart_wanted(struct loop *l, const struct effect *e);
 void stores_log_copied(struct loop *l, const struct log_copy *log);
 /* Flush all; waits. */
 void stores_flush_all(struct loop *l);

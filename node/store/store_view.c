@@ -93,7 +93,15 @@ struct store *store_view_store(const struct store_view *v)
     return v->store;
 }
 
-bool store_is_shared(const struct store *s)
+bool store_close_last(struct store **s, bool *closed)
 {
-    return atomic_load(&s->refs) > 1;
+    if (*s && !*closed) {
+        store_close(store_ref(*s));
+        *closed = true;
+    }
+    if (*s && atomic_load(&(*s)->refs) > 1)
+        return false;
+    store_unref(*s);
+    *s = NULL;
+    return true;
 }

@@ -30,8 +30,9 @@ void store_view_unref(struct store_view *v);
 /* The store it is a view of; borrowed. */
 struct store *store_view_store(const struct store_view *v);
 
-/* Does a view, or anybody but the caller, hold a reference to the store? Asked
- * when it is closed: then nobody else gets one any more. */
-bool store_is_shared(const struct store *s);
+/* Close `*s` (NULL is legal) for who needs its directory afterwards. False:
+ * somebody still reads it; call again later, with the same `*closed`, which is
+ * false at first. True: it is gone, and `*s` NULL. WAITS for the disk. */
+MUST_CHECK bool store_close_last(struct store **s, bool *closed);
 
 #endif

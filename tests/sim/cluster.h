@@ -124,7 +124,9 @@ struct sim_replica {
     struct mem_store *open; /* `current`, unless an install is under way */
     struct install *install;
     struct checkpoint *checkpoints;
-    bool flushing, restart_wanted;
+    bool flushing, restart_wanted, reopen_wanted;
+    bool unwritable;   /* until its store is opened anew, */
+    unsigned failures; /* ... for this time in this process */
     bool applying, fetching; /* asked for and not answered */
     bool unreadable;   /* its store's files are damaged: reads may fail */
     bool short_of_files; /* no read of its store works just now */
@@ -223,6 +225,7 @@ struct cluster_options {
                                 level; 0: never */
     uint64_t users_ms;       /* users change about so often; 0: never */
     bool reads_stall;        /* while writes of stores stall, so do reads */
+    bool writes_fail;        /* ... some fail, until a store is opened anew */
 };
 
 /* Called by the world; any may be NULL. */
@@ -470,6 +473,8 @@ void stream_part(struct cluster *c, struct sim_loop *l,
 
 /* Does this read end with STALLED? */
 bool read_stalls(struct cluster *c, const struct sim_replica *r);
+/* What its store says to a write: OK, STALLED or IO_ERROR. */
+enum status write_status(struct cluster *c, struct sim_replica *r);
 
 /* A peek_ask, whose `arg` is the loop. */
 void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,

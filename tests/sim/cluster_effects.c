@@ -254,9 +254,8 @@ static void apply_done(struct cluster *c, struct sim_loop *l, void *arg,
         r = must_find(c, l, e);
         r->applying = false;
         done.applied.group = e->group;
-        if (cluster_odds(c, STREAM_STORE, c->stall)) {
-            done.applied.status = STATUS_STALLED;
-        } else {
+        done.applied.status = write_status(c, r);
+        if (done.applied.status == STATUS_OK) {
             mem_store_apply(r->open, e->apply.set);
             if (PLANTED(LEVEL_BY_CONSTANT))
                 plant_level(l->node, r->open);
@@ -600,12 +599,13 @@ static void send_items(struct cluster *c, struct sim_loop *l,
 
 /* ---- all ---- */
 
-static void restart(struct cluster *c, struct sim_replica *r)
+static void restart(struct cluster *c, struct sim_replica *r, bool reopen)
 {
     if (r->install && r->install->committing)
         cluster_fail(c, "group %u begins again while its store is switched",
                      r->group);
     r->restart_wanted = true;
+    r->reopen_wanted = reopen;
 }
 
 static void reply(struct cluster *c, struct sim_loop *l,
@@ -683,7 +683,7 @@ void effects_carry_out(struct cluster *c, struct sim_loop *l,
         users_save(c, l);
         break;
     case EFFECT_RESTART:
-        restart(c, must_find(c, l, e));
+        restart(c, must_find(c, l, e), e->restart.reopen);
         break;
     case EFFECT_REWRITE:
         loop_letter(c, l, &l->node->loops[0], rewrite_run, effect_copy(e));

@@ -407,6 +407,8 @@ void start_node(struct cluster *c, struct sim_node *n)
         struct sim_replica *r = &n->replicas[i];
         r->open = r->current;
         r->flushing = r->restart_wanted = r->applying = r->fetching = false;
+        r->unwritable = false;
+        r->failures = 0;
         r->rests = false;
         r->step = STEP_NONE;
         take_found(c, n, log, r, &f[i]);
@@ -470,6 +472,31 @@ struct restarting {
     struct found f;
 };
 
+enum status write_status(struct cluster *c, struct sim_replica *r)
+{
+    enum { FAILURES_MAX = 4 }; /* after more a replica may stay out */
+    bool stalls = cluster_odds(c, STREAM_STORE, c->stall);
+
+    if (stalls && c->o.writes_fail && r->failures < FAILURES_MAX &&
+        cluster_odds(c, STREAM_STORE, 50)) {
+        r->unwritable = true;
+        r->failures++;
+    }
+    return r->unwritable ? STATUS_IO_ERROR
+           : stalls      ? STATUS_STALLED
+                         : STATUS_OK;
+}
+
+/* False: it is closed, and cannot be opened just now. */
+static bool reopen(struct cluster *c, struct sim_replica *r)
+{
+    mem_store_crash(r->open, cluster_odds(c, STREAM_STORE, 200)
+                                 ? r->open->n_pending
+                                 : 0);
+    r->unwritable = false;
+    return !cluster_odds(c, STREAM_STORE, c->stall);
+}
+
 /* On the replica's loop, with a copy of its log. */
 static void restart_run(struct cluster *c, struct sim_loop *l, void *arg,
                         bool dropped)
@@ -479,8 +506,10 @@ static void restart_run(struct cluster *c, struct sim_loop *l, void *arg,
     struct sim_replica *r =
         dropped ? NULL : cluster_replica(l->node, a->group);
 
-    if (r && r->restart_wanted) {
-        struct replica_restore o = restore_of(l->node, r, &a->f);
+    if (r && r->restart_wanted && !(r->reopen_wanted && r->flushing)) {
+        struct replica_restore o = {.group = r->group, .later = true};
+        if (!r->reopen_wanted || reopen(c, r))
+            o = restore_of(l->node, r, &a->f);
         cluster_say(c, "restart group %u on node %u", r->group, l->node->id);
         c->count.restarts++;
         r->restart_wanted = false;

@@ -176,6 +176,8 @@ static void check_stopped(struct invariants *v, const struct sim_node *n,
     for (unsigned i = 0; i < ARRAY_LEN(reasons); i++)
         if (!strcmp(r->reason, reasons[i]))
             return;
+    if (r->reopen && disk->failures)
+        return;
     if (disk->accused && !strcmp(r->reason, "two leaders in one term"))
         return;
     cluster_fail(v->c, "node %u group %u has stopped: %s", n->id, r->group,
@@ -254,7 +256,7 @@ void invariants_stepped(struct invariants *v, struct sim_loop *l)
         if (verify_trouble(r) && !v->c->o.victims && !n->damaged)
             cluster_fail(v->c, "node %u group %u: %s", n->id, r->group,
                          verify_trouble(r));
-        if (r->applied < *applied)
+        if (r->applied < *applied && !r->reopen)
             cluster_fail(v->c, "node %u group %u: applied went back from "
                          "%" PRIu64 " to %" PRIu64,
                          n->id, r->group, *applied, r->applied);

@@ -36,6 +36,7 @@ static const char usage[] =
     "  --verify MS      replicas compare all they have, so often\n"
     "  --users MS       users change, about so often\n"
     "  --reads-stall    while writes of stores stall, so do reads\n"
+    "  --writes-fail    ... and some fail, until a store is opened anew\n"
     "  --tally FILE     append a line per 100 seeds and per failure\n"
     "  --pause-file F   wait while F exists\n"
     "  --loss KIND      of what is gone for good (faults.h) only this, and in\n"
@@ -55,6 +56,7 @@ enum {
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_READS_STALL,
+    OPT_WRITES_FAIL,
     OPT_HELP,
 };
 
@@ -88,6 +90,7 @@ static const struct option options[] = {
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
     {"reads-stall", no_argument, NULL, OPT_READS_STALL},
+    {"writes-fail", no_argument, NULL, OPT_WRITES_FAIL},
     {"help", no_argument, NULL, OPT_HELP},
     {0},
 };
@@ -193,6 +196,7 @@ static void take(struct run *r, int option)
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
     case OPT_READS_STALL: s->reads_stall = true; break;
+    case OPT_WRITES_FAIL: s->writes_fail = true; break;
     case OPT_TALLY: r->tally = optarg; break;
     case OPT_PAUSE: r->pause_file = optarg; break;
     case OPT_SKIP:

@@ -69,6 +69,7 @@ void smaller_apply(const struct smaller *s, struct course *x)
     x->o.verify_ms = s->verify_ms;
     x->o.users_ms = s->users_ms;
     x->o.reads_stall = s->reads_stall;
+    x->o.writes_fail = s->writes_fail;
 }
 
 static size_t put(char *out, size_t size, size_t at, const char *text)
@@ -102,6 +103,8 @@ void smaller_command(const struct smaller *s, uint64_t seed, char *out,
         at = put_number(out, size, at, "users", s->users_ms);
     if (s->reads_stall)
         at = put(out, size, at, " --reads-stall");
+    if (s->writes_fail)
+        at = put(out, size, at, " --writes-fail");
     if (s->nodes)
         at = put_number(out, size, at, "nodes", s->nodes);
     if (s->groups)

@@ -513,7 +513,7 @@ void apply_on_applied(struct shard *s, const struct event *e,
         return;
     default:
         r->apply.state = APPLY_IDLE;
-        replica_stop(s, r, REPLICA_FAILED, "the store cannot be written", fx);
+        replica_unwritable(s, r, fx);
         return;
     }
 }

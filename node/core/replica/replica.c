@@ -8,7 +8,12 @@
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 
-enum { FLUSH_AGAIN_MS = 1000 }; /* after a refused flush */
+enum {
+    FLUSH_AGAIN_MS = 1000, /* after a refused flush */
+    OPEN_AGAIN_MS = 2000,
+    RESTARTS_MAX = 8,
+    RESTART_MS = 500, /* the first; then twice as long each time */
+};
 
 struct replica *replica_new(struct shard *s, const struct replica_restore *o)
 {
@@ -92,6 +97,20 @@ void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
     r->raft = NULL;
 }
 
+static void restart_in(struct shard *s, struct replica *r, unsigned ms)
+{
+    r->restart_at = instant_add(s->now, MS(ms));
+    shard_wake_by(&s->next_stall, r->restart_at);
+}
+
+void replica_unwritable(struct shard *s, struct replica *r, struct effects *fx)
+{
+    replica_stop(s, r, REPLICA_FAILED, "the store cannot be written", fx);
+    r->reopen = true;
+    if (r->reopens < RESTARTS_MAX)
+        restart_in(s, r, RESTART_MS << r->reopens++);
+}
+
 static const char refused_why[] =
     "this node's data directory is an older copy, or has one beside it";
 
@@ -166,6 +185,7 @@ void replica_start(struct shard *s, struct replica *r,
     };
 
     r->restarting = false;
+    r->reopen = o->later;
     r->store_bytes = o->store_bytes;
     replica_follow_map(s, r);
     if (o->refused) {
@@ -175,6 +195,11 @@ void replica_start(struct shard *s, struct replica *r,
         return;
     }
     r->applied_clock_at = s->now;
+    if (o->later) {
+        replica_stop(s, r, REPLICA_FAILED, "the store cannot be opened", fx);
+        restart_in(s, r, OPEN_AGAIN_MS);
+        return;
+    }
     if (o->broken) {
         replica_stop(s, r, o->lost ? REPLICA_LOST : REPLICA_QUARANTINED,
                      o->broken, fx);
@@ -383,14 +408,12 @@ static void carry_one(struct shard *s, struct replica *r,
  * snapshot there may be no space for days. */
 static void restart_later(struct shard *s, struct replica *r, bool installing)
 {
-    enum { RESTARTS_MAX = 8, RESTART_MS = 500 };
     unsigned doubled = MIN_OF(r->restarts, RESTARTS_MAX - 1u);
 
     if (r->restarts == RESTARTS_MAX && !installing)
         return;
-    r->restart_at = instant_add(s->now, MS(RESTART_MS << doubled));
+    restart_in(s, r, RESTART_MS << doubled);
     r->restarts = doubled + 1;
-    shard_wake_by(&s->next_stall, r->restart_at);
 }
 
 void replica_restart_if_due(struct shard *s, struct replica *r,
@@ -401,7 +424,11 @@ void replica_restart_if_due(struct shard *s, struct replica *r,
         instant_reached(s->now, r->restart_at)) {
         r->restart_at = INSTANT_NEVER;
         r->restarting = true;
-        effects_add(fx, EFFECT_RESTART, r->group);
+        effects_add(fx, EFFECT_RESTART, r->group)->restart.reopen = r->reopen;
+        if (r->reopen) { /* no more than that is certain */
+            r->applied = r->flushed;
+            r->unflushed_bytes = 0;
+        }
     }
 }
 
@@ -604,6 +631,7 @@ void replica_on_flushed(struct shard *s, const struct event *e,
         r->flushed = MAX_OF(r->flushed, MIN_OF(e->flushed.index, r->applied));
     if (!r->raft || e->flushed.index <= r->flushed)
         return;
+    r->reopens = 0;
     r->flushed =
         PLANTED(RELEASED_UNFLUSHED) ? r->applied : e->flushed.index;
     group_flushed(r->raft, s->now, r->flushed, &s->raft_fx);

@@ -85,6 +85,8 @@ struct replica {
     unsigned restarts;         /* after failures, without success between */
     instant restart_at;        /* INSTANT_NEVER: stays as it is, */
     bool restarting;           /* ... or it is being begun again */
+    bool reopen;               /* ... for which its store has to be opened */
+    unsigned reopens;          /* since a flush has worked */
     uint64_t switching;        /* stopped while an INSTALL_* with this token was
                                   under way: not before its answer; 0: none */
     struct snapshot_file *switching_files; /* which that effect points to */
@@ -168,6 +170,9 @@ void replica_follow_map(struct shard *s, struct replica *r);
 /* It must not go on: say why, answer everybody, keep nothing running. */
 void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
                   const char *reason, struct effects *fx);
+/* Its store takes no more: it stops, and begins again from the store opened
+ * anew, a few times. */
+void replica_unwritable(struct shard *s, struct replica *r, struct effects *fx);
 /* EVENT_REFUSED: none may go on. */
 void replica_refuse_all(struct shard *s, struct effects *fx);
 /* Free what stopped in earlier turns: its effects have been carried out. */

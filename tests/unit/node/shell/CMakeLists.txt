@@ -11,7 +11,7 @@ foreach(t renewal exposure security)
 endforeach()
 # With the inside of a daemon in the test's own process (bare.c).
 foreach(t walfiles walopen stores owner log_trim logread fetched
-        installs verify near ahead leftovers)
+        installs verify near ahead leftovers reopen)
   coat_unit_test(unit_node_shell_${t} SOURCES test_${t}.c bare.c ${scratch}
     LIBS coat_shell)
 endforeach()

@@ -145,7 +145,7 @@ void bare_must_read(struct bare *b, uint32_t group, uint64_t index,
     assert_int_equal(wal_find(b->n.journal.wal, group, index, 1 << 20, &span),
                      STATUS_OK);
     bytes = xmalloc(span.bytes);
-    assert_true(logread_bytes(b->wal, &span, bytes));
+    assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_OK);
     assert_int_equal(wal_span_decode(&span, slice_of(bytes, span.bytes), out),
                      STATUS_OK);
     assert_true(slice_equal(out[0].data, slice_str(text)));

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -140,4 +141,16 @@ bool dir_in_memory(const char *path)
     struct statfs fs;
 
     return !statfs(path, &fs) && fs.f_type == 0x01021994;
+}
+
+void no_files(bool none)
+{
+    static struct rlimit usual;
+
+    if (none)
+        assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(
+        setrlimit(RLIMIT_NOFILE, &(struct rlimit){none ? 0 : usual.rlim_cur,
+                                                  usual.rlim_max}),
+        0);
 }

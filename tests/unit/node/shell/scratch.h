@@ -43,6 +43,8 @@ unsigned dir_count(const char *dir, const char *part);
 /* `text` must contain `part`; a failure prints both. */
 void must_say(const char *text, const char *part);
 
+/* Let this process open no file, or as many as before. */
+void no_files(bool none);
 /* Is the directory on a file system that lives in memory? */
 bool dir_in_memory(const char *path);
 

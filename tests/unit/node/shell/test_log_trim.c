@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "node/shell/log_trim.h"
@@ -180,16 +179,13 @@ static void a_missing_segment_is_told(void **state)
  * and flushes all its stores for that. */
 static void a_segment_that_is_not_opened_is_not_missing(void **state)
 {
-    struct rlimit before, none;
     struct bare *b = *state;
 
     bare_reset(b, 1, 1);
     fill(b, 1, 12);
-    assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
-    none = (struct rlimit){0, before.rlim_max};
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
+    no_files(true);
     scrub_all(b);
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+    no_files(false);
     assert_null(relief_damage(&b->n));
 }
 

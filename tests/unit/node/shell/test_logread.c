@@ -44,12 +44,12 @@ static void span_of_a_missing_or_short_file_is_refused(void **state)
     assert_int_equal(wal_find(b->n.journal.wal, 1, 2, 1 << 20, &span),
                      STATUS_OK);
     bytes = xmalloc(span.bytes);
-    assert_true(logread_bytes(b->wal, &span, bytes));
+    assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_OK);
     assert_int_equal(truncate(bare_segment(b, span.range[0].segment),
                               span.range[0].offset + 3), 0);
-    assert_false(logread_bytes(b->wal, &span, bytes));
+    assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_IO_ERROR);
     assert_int_equal(unlink(bare_segment(b, span.range[0].segment)), 0);
-    assert_false(logread_bytes(b->wal, &span, bytes));
+    assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_IO_ERROR);
     free(bytes);
 }
 
@@ -61,11 +61,12 @@ struct answer {
 };
 
 static void note(struct node *n, void *arg, const struct wal_span *span,
-                 const struct wal_entry *entries)
+                 const struct wal_entry *entries, bool stalled)
 {
     struct answer *a = arg;
 
     (void)n;
+    assert_false(stalled);
     a->count++;
     a->found = entries != NULL;
     a->index = span->first;
@@ -214,6 +215,26 @@ static void only_what_is_not_applied_has_to_be_readable(void **state)
     buf_release(&copied.text);
 }
 
+/* Broken: the replica was quarantined. */
+static void a_log_that_cannot_be_opened_now_is_copied_later(void **state)
+{
+    struct bare *b = *state;
+
+    bare_reset(b, 1, 1);
+    bare_append(b, 1, "new");
+    bare_settle(b);
+    copy_log(b, 1);
+    no_files(true);
+    logread_copy(&b->n.loops[0], 1, 1, 0, note_copy);
+    wait_workers(b);
+    no_files(false);
+    assert_true(copied.later);
+    assert_false(copied.broken);
+    copy_log(b, 1);
+    assert_true(slice_equal(buf_slice(&copied.text), slice_str("new")));
+    buf_release(&copied.text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +245,7 @@ int main(void)
         T(spans_are_read_on_a_worker),
         T(what_moved_meanwhile_is_told),
         T(only_what_is_not_applied_has_to_be_readable),
+        T(a_log_that_cannot_be_opened_now_is_copied_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

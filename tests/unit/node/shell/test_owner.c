@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "node/shell/owner.h"
@@ -33,7 +32,7 @@ static void must_be(struct bare *b, uint32_t group, uint64_t replica,
 {
     struct placed p;
 
-    owner_read(&b->n, group, &p);
+    assert_int_equal(owner_read(&b->n, group, &p), STATUS_OK);
     assert_int_equal(p.group, group);
     assert_int_equal(p.replica, replica);
     assert_int_equal(p.epoch, epoch);
@@ -70,15 +69,29 @@ static void who_differs_is_set_aside_for_good(void **state)
 
     assert_int_equal(owner_set_aside(&b->n, 3), STATUS_NOT_FOUND);
     assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
-    owner_read(&b->n, 3, &p);
+    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
     assert_false(p.differs);
     assert_int_equal(owner_set_aside(&b->n, 3), STATUS_OK);
     must_be(b, 3, 70, 9);
-    owner_read(&b->n, 3, &p);
+    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
     assert_true(p.differs);
     assert_int_equal(owner_write(&b->n, 3, 71, 10), STATUS_OK);
-    owner_read(&b->n, 3, &p);
+    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
     assert_false(p.differs);
+}
+
+/* Broken: a file that could not be opened was one without the mark. */
+static void a_want_of_files_tells_nothing_of_the_owner(void **state)
+{
+    struct bare *b = *state;
+    struct placed p;
+    enum status st;
+
+    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    no_files(true);
+    st = owner_read(&b->n, 3, &p);
+    no_files(false);
+    assert_int_equal(st, STATUS_BUSY);
 }
 
 /* Nobody is to be taken for somebody because of a bit. */
@@ -165,15 +178,12 @@ static void what_was_kept_goes_before_sets_are_refused(void **state)
 static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
 {
     struct bare *b = *state;
-    struct rlimit usual;
     enum status st;
 
     make_store(b, 3);
-    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
-    assert_int_equal(
-        setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}), 0);
+    no_files(true);
     st = owner_keep(&b->n, 3);
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    no_files(false);
     assert_int_equal(st, STATUS_IO_ERROR);
     assert_int_equal(owner_keep(&b->n, 3), STATUS_OK);
     assert_int_equal(owner_keep(&b->n, 3), STATUS_NOT_FOUND);
@@ -195,6 +205,8 @@ int main(void)
             what_was_kept_goes_before_sets_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_folder_that_cannot_be_listed_is_not_empty, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_want_of_files_tells_nothing_of_the_owner, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,10 +13,11 @@ enum { TRIES = 2000, TRY_US = 10000 }; /* only a hang takes as long */
 static const char store[] = "groups/1/store-0";
 static const char obstacle[] = "groups/1/store-0/flush.part";
 
+static char value[200 * 1024]; /* not in parts, which are deleted */
+
 /* A flush of its only group has failed, and nothing more is written. */
 static int setup(void **state)
 {
-    static char value[200 * 1024]; /* not in parts, which are deleted */
     struct daemon *d = daemon_new();
     struct ask a;
 
@@ -84,12 +85,39 @@ static void status_tells_of_it_until_it_has_passed(void **state)
     assert_false(daemon_said(d, "replica_stopped"));
 }
 
+/* Broken: it stayed out until its node was restarted. */
+static void a_replica_that_had_no_memory_left_comes_back(void **state)
+{
+    struct daemon *d = *state;
+    unsigned written = 0;
+    char key[16];
+    struct ask a;
+
+    ask_open(&a, d->port);
+    while (!daemon_said(d, "the store cannot be written")) {
+        assert_true(written < TRIES);
+        snprintf(key, sizeof key, "more%u", written);
+        written += ask_set(&a, key, value) == STATUS_OK;
+    }
+    daemon_wait_said(d, "store_not_flushed");
+    assert_int_equal(rmdir(path_of(d->data, obstacle)), 0);
+    ask_must_set(&a, "again", "served");
+    while (written--) {
+        snprintf(key, sizeof key, "more%u", written);
+        ask_get(&a, key, value);
+    }
+    ask_get(&a, "k0", value);
+    ask_close(&a);
+    daemon_stop(d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         T(an_idle_group_tries_its_flush_again),
         T(status_tells_of_it_until_it_has_passed),
+        T(a_replica_that_had_no_memory_left_comes_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -435,6 +435,41 @@ static void a_write_that_meets_damage_quarantines(void **state)
     trial_release(&t);
 }
 
+static bool has_caught_up(struct trial *x, void *arg)
+{
+    struct sim_node *leader = trial_leader(x, 1);
+    const struct replica *r = trial_replica(arg, 1);
+
+    return leader && r->mode == REPLICA_SERVING &&
+           r->applied == trial_replica(leader, 1)->applied;
+}
+
+/* Broken: it was out until its node was restarted. Would break: a store that
+ * is never flushed again is opened for ever. */
+static void an_unwritable_store_is_opened_anew_a_few_times(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *n;
+
+    (void)state;
+    o.flush_bytes = 1 << 30;
+    trial_start(&t, &o);
+    n = trial_other(&t, trial_elect(&t, 1));
+    cluster_replica(n, 1)->failures = 1;
+    for (unsigned i = 0; i <= 8; i++) {
+        trial_wait(&t, 100000, has_caught_up, n, "the replica");
+        assert_int_equal(t.c.count.restarts, i);
+        cluster_replica(n, 1)->unwritable = true;
+        trial_ask(&t, trial_elect(&t, 1), OP_SET, 0);
+        trial_run(&t, 300);
+        assert_int_equal(trial_replica(n, 1)->mode, REPLICA_FAILED);
+    }
+    trial_run(&t, 200000);
+    assert_int_equal(trial_replica(n, 1)->mode, REPLICA_FAILED);
+    assert_int_equal(t.c.count.restarts, 8);
+    trial_release(&t);
+}
+
 static enum replica_mode after_flushes(struct sim_node *n, unsigned times,
                                        enum status status)
 {
@@ -493,6 +528,7 @@ int main(void)
         cmocka_unit_test(nothing_gathers_where_somebody_reads),
         cmocka_unit_test(few_entries_gather_and_none_of_the_meta_group),
         cmocka_unit_test(a_write_that_meets_damage_quarantines),
+        cmocka_unit_test(an_unwritable_store_is_opened_anew_a_few_times),
         cmocka_unit_test(a_replica_whose_flushes_fail_goes_on),
     };
 
