@@ -167,8 +167,9 @@ static enum status make_new(const char *dir, const char *path, uint32_t bytes,
         st = failed("sync", dir, error);
     else
         st = sync_folder(dir, error);
-    if (st != STATUS_OK)
-        unlink(path); /* the next try needs the name */
+    /* The next try needs the name. */
+    if (st != STATUS_OK && unlink(path) && errno != ENOENT)
+        node_die("log_directory_not_synced", dir);
     FAILPOINT_PASS(SEGMENT_CREATED);
     return st;
 }

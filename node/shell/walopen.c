@@ -2,8 +2,10 @@
  *
  * DATA/wal/ID holds the log id, which is random and in every batch; beside it
  * lie the segments (walfiles.c). An error of the disk is no statement about
- * what is there: a folder that cannot be listed ends the start, and of blocks
- * that cannot be read recovery is told just that. No segment is written to. */
+ * what is there: a folder that cannot be listed ends the start, and so does a
+ * read that fails for another reason than its blocks. Of blocks that cannot be
+ * read, nor after a pause, recovery is told just that. No segment is written
+ * to. */
 #include "node/shell/walfiles.h"
 
 #include <dirent.h>
@@ -29,6 +31,7 @@ enum {
     /* A disk may take seconds for each block that it cannot read: behind so
      * many in a row the rest of the piece counts as one of them. */
     BAD_ROW_MAX = 16,
+    AGAIN_S = 1,
 };
 
 struct mapped {
@@ -186,7 +189,7 @@ static enum status log_id(struct opening *o, uint8_t *id)
 /* ---- one file ---- */
 
 /* How far can the file be read from `at` on? Gives `at` itself when the block
- * there cannot. */
+ * there cannot, and why in errno. */
 static size_t read_on(int fd, uint8_t *scratch, size_t at, size_t size)
 {
     size_t want = MIN_OF(size - at, (size_t)PIECE_BYTES);
@@ -197,6 +200,8 @@ static size_t read_on(int fd, uint8_t *scratch, size_t at, size_t size)
     while ((got = pread(fd, scratch, want, (off_t)at)) <= 0) {
         if (got < 0 && errno == EINTR)
             continue;
+        if (!got)
+            errno = ENODATA;
         if (want <= WAL_BLOCK)
             return at;
         want = WAL_BLOCK;
@@ -204,20 +209,33 @@ static size_t read_on(int fd, uint8_t *scratch, size_t at, size_t size)
     return at + (size_t)got;
 }
 
-/* Read every block once; gives the ranges that the disk does not give. */
-static struct hole *find_holes(int fd, size_t size, unsigned *n)
+/* What disks, and file systems that check, say of a block. */
+static bool is_bad_block(int cause)
+{
+    return cause == EIO || cause == EBADMSG || cause == EUCLEAN ||
+           cause == EILSEQ || cause == ENODATA;
+}
+
+/* Read every block once; gives the ranges that the disk does not give. `*cause`
+ * is the errno that has ended it early, or 0. */
+static struct hole *find_holes(int fd, size_t size, unsigned *n, int *cause)
 {
     uint8_t *scratch = xmalloc(PIECE_BYTES);
     struct hole *holes = NULL;
     size_t row = 0;
 
     *n = 0;
+    *cause = 0;
     for (size_t at = 0; at < size;) {
         size_t to = read_on(fd, scratch, at, size);
         if (to > at) {
             at = to;
             row = 0;
             continue;
+        }
+        if (!is_bad_block(errno)) {
+            *cause = errno;
+            break;
         }
         at -= at % WAL_BLOCK;
         to = at + WAL_BLOCK;
@@ -266,6 +284,7 @@ static enum status map_file(struct opening *o, int fd, const char *path,
     struct hole *holes = NULL;
     enum status st = STATUS_OK;
     unsigned n = 0;
+    int cause;
 
     if (size) {
         m.at = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, 0);
@@ -274,8 +293,14 @@ static enum status map_file(struct opening *o, int fd, const char *path,
         o->maps = xrealloc(o->maps, (o->n_maps + 1) * sizeof *o->maps);
         o->maps[o->n_maps++] = m;
         madvise(m.at, size, MADV_SEQUENTIAL);
-        holes = find_holes(fd, size, &n);
-        st = cover_holes(&m, holes, n, path);
+        holes = find_holes(fd, size, &n, &cause);
+        if (n && !cause) { /* what is given up now is so for good */
+            free(holes);
+            sleep(AGAIN_S);
+            holes = find_holes(fd, size, &n, &cause);
+        }
+        st = cause ? refuse(o, "read", path, strerror(cause))
+                   : cover_holes(&m, holes, n, path);
     }
     if (st == STATUS_OK)
         st = wal_recovery_segment(o->recovery, id,

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -151,6 +152,44 @@ static void failed_creation_leaves_nothing(void **state)
     assert_int_equal(dir_count(*state, ""), 0);
 }
 
+static bool folder_fails;
+
+int fsync(int fd)
+{
+    struct stat st;
+
+    if (!folder_fails || fstat(fd, &st) || !S_ISDIR(st.st_mode))
+        return (int)syscall(SYS_fsync, fd);
+    errno = EIO;
+    return -1;
+}
+
+int unlink(const char *path)
+{
+    if (!folder_fails)
+        return unlinkat(AT_FDCWD, path, 0);
+    errno = EIO;
+    return -1;
+}
+
+/* Broken: no later try got the name, and the node said for ever that its disk
+ * was full. */
+static void a_name_that_neither_lasts_nor_goes_ends_the_node(void **state)
+{
+    pid_t pid = fork();
+    int how;
+
+    assert_true(pid >= 0);
+    if (!pid) {
+        folder_fails = true;
+        (void)create(*state, 1, 0, 65536);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(pid, &how, 0), pid);
+    assert_true(WIFEXITED(how));
+    assert_int_equal(WEXITSTATUS(how), 1);
+}
+
 /* Would break: a segment that recovery was not told of, with all that was
  * acknowledged in it, would be gone. */
 static void a_segment_that_exists_is_never_replaced(void **state)
@@ -273,6 +312,7 @@ int main(void)
         T(recycled_segments_are_renamed_not_copied),
         T(segments_of_another_size_are_made_anew),
         T(failed_creation_leaves_nothing),
+        T(a_name_that_neither_lasts_nor_goes_ends_the_node),
         T(a_segment_that_exists_is_never_replaced),
         T(removing_is_repeatable),
         T(descriptors_are_for_what_was_asked),

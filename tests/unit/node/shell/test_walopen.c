@@ -19,6 +19,8 @@ static struct {
     const char *name; /* of the file whose bytes from .. to cannot be read */
     off_t from, to;
     bool whole_reads; /* a read that meets them gives nothing at all */
+    int cause;        /* its errno; 0: EIO */
+    bool passes;      /* with the next pause */
     int names;        /* listing a folder ends after so many; -1: never */
 } bad = {.names = -1};
 
@@ -31,12 +33,19 @@ ssize_t pread(int fd, void *to, size_t n, off_t at)
     if (bad.name && readlink(link, path, sizeof path - 1) > 0 &&
         strstr(path, bad.name) && at < bad.to && at + (off_t)n > bad.from) {
         if (at >= bad.from || bad.whole_reads) {
-            errno = EIO;
+            errno = bad.cause ? bad.cause : EIO;
             return -1;
         }
         n = (size_t)(bad.from - at);
     }
     return syscall(SYS_pread64, fd, to, n, at);
+}
+
+unsigned sleep(unsigned seconds UNUSED)
+{
+    if (bad.passes)
+        bad.name = NULL;
+    return 0;
 }
 
 struct dirent *readdir(DIR *d)
@@ -53,6 +62,8 @@ struct dirent *readdir(DIR *d)
 static void disk_is_good(void)
 {
     bad.name = NULL;
+    bad.cause = 0;
+    bad.passes = false;
     bad.names = -1;
 }
 
@@ -439,6 +450,44 @@ static void an_unreadable_newest_segment_is_not_a_blank_one(void **state)
     bare_release(&b);
 }
 
+static void no_read_of_the_first_segment_works(struct bare *b, const char *dir)
+{
+    bare_init(b, dir);
+    write_some(b);
+    bad.name = "0001.seg";
+    bad.from = 0;
+    bad.to = BARE_SEGMENT_BYTES;
+}
+
+/* Broken: the segment counted as damaged, and went with what was acknowledged
+ * in it. */
+static void want_of_memory_ends_the_start_and_costs_nothing(void **state)
+{
+    struct bare b;
+
+    no_read_of_the_first_segment_works(&b, *state);
+    bad.cause = ENOMEM;
+    assert_int_equal(bare_open_log(&b), STATUS_IO_ERROR);
+    must_say(b.error, "0001.seg: Cannot allocate memory");
+    disk_is_good();
+    bare_must_open_log(&b);
+    must_have_some(&b);
+    bare_release(&b);
+}
+
+/* Broken: as above, for a disk that was away for a moment. */
+static void blocks_are_read_again_after_a_pause(void **state)
+{
+    struct bare b;
+
+    no_read_of_the_first_segment_works(&b, *state);
+    bad.passes = true;
+    bare_must_open_log(&b);
+    disk_is_good();
+    must_have_some(&b);
+    bare_release(&b);
+}
+
 /* Would break: a file that lost its end would be a short log whose replicas
  * vote. */
 static void a_segment_without_its_end_quarantines_its_groups(void **state)
@@ -483,6 +532,8 @@ int main(void)
         T(a_folder_that_cannot_be_listed_ends_the_start),
         T(an_unreadable_block_quarantines_its_group_alone),
         T(an_unreadable_newest_segment_is_not_a_blank_one),
+        T(want_of_memory_ends_the_start_and_costs_nothing),
+        T(blocks_are_read_again_after_a_pause),
         T(a_segment_without_its_end_quarantines_its_groups),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
