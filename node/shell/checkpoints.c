@@ -3,6 +3,7 @@
  * groups/N/send-TOKEN holds a checkpoint while it is being sent. */
 #include "node/shell/checkpoints.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -289,16 +290,19 @@ static void serve_work(struct errand *e)
     struct serve_job *j = CONTAINER_OF(e, struct serve_job, errand);
     int fd = open(j->path, O_RDONLY | O_CLOEXEC);
     uint8_t *bytes = xmalloc(j->size);
-    ssize_t got = -1;
+    ssize_t got = fd < 0 ? -1 : pread(fd, bytes, j->size, (off_t)j->ask.offset);
+    int cause = got < 0 ? errno : ENODATA;
 
-    if (fd >= 0) {
-        got = pread(fd, bytes, j->size, (off_t)j->ask.offset);
+    if (fd >= 0)
         close(fd);
-    }
     if (got == (ssize_t)j->size)
         answer(j, STATUS_OK, slice_of(bytes, j->size));
     else
         answer(j, STATUS_IO_ERROR, slice_of("", 0));
+    if (got != (ssize_t)j->size && cause != ENOENT) /* dropped meanwhile */
+        log_error("snapshot_unreadable", "path=%s offset=%" PRIu64
+                  " error=\"%s\"", j->path, j->ask.offset,
+                  uv_strerror(uv_translate_sys_error(cause)));
     free(bytes);
 }
 
