@@ -41,7 +41,7 @@ static enum status check_boots(const void *arg, const struct buf *b)
     return good ? STATUS_OK : STATUS_CORRUPT;
 }
 
-void greet_load(struct links *l)
+enum status greet_load(struct links *l, char *error)
 {
     struct buf b = {0};
     enum status st =
@@ -49,10 +49,14 @@ void greet_load(struct links *l)
 
     if (st == STATUS_OK && !boots_decode(&l->boots, buf_slice(&b)))
         st = STATUS_CORRUPT;
-    if (st != STATUS_OK && st != STATUS_NOT_FOUND)
+    buf_release(&b);
+    if (st == STATUS_CORRUPT)
         log_warn("boots_not_read", "path=%s/boots status=%s", l->n->dir.path,
                  status_name(st));
-    buf_release(&b);
+    if (st == STATUS_OK || st == STATUS_NOT_FOUND || st == STATUS_CORRUPT)
+        return STATUS_OK;
+    datadir_explain(&l->n->dir, st, "boots", error);
+    return st;
 }
 
 /* ---- hello ---- */
@@ -235,6 +239,7 @@ void greet_tick(struct links *l)
 {
     enum { MARK_MS = FAILPOINT_SCALE > 1 ? 1000 : 3600 * 1000 };
 
+    save_boots(l); /* if that has failed */
     if (instant_since(node_now(), l->marked_at).ms >= MARK_MS &&
         disk_syncs(l->n->disk) != l->marked_syncs &&
         !l->n->dir.lineage.refused && !l->stopping)

@@ -77,8 +77,8 @@ void lane_refused(struct lane *lane, struct conn *c, const struct hello *h);
 
 /* ---- greet.c ---- */
 
-/* What was met in earlier lives. */
-void greet_load(struct links *l);
+/* What was met in earlier lives; see links_load(). */
+MUST_CHECK enum status greet_load(struct links *l, char *error);
 /* Our cluster map; NULL: we belong to no cluster yet. */
 const struct cluster_map *greet_map(const struct links *l);
 void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,

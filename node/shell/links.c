@@ -38,8 +38,12 @@ struct links *links_new(struct node *n)
 
     l->n = n;
     l->marked_at = node_now();
-    greet_load(l);
     return l;
+}
+
+enum status links_load(struct node *n, char *error)
+{
+    return greet_load(n->links, error);
 }
 
 struct link *link_of(const struct links *l, uint32_t node)

@@ -13,6 +13,10 @@ struct loop;
 struct node;
 
 struct links *links_new(struct node *n);
+/* Read which boots of other nodes were met. Not OK: the file may be whole and
+ * cannot be read, see error[DATADIR_ERROR_SIZE]; without it an older copy of
+ * another node would be let in. */
+MUST_CHECK enum status links_load(struct node *n, char *error);
 /* The map or the node's part in it has changed. */
 void links_follow_map(struct node *n);
 MUST_CHECK bool links_listen(struct node *n, char *error);

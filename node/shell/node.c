@@ -357,7 +357,8 @@ int node_run(const struct node_options *o)
     if (!doubt_decide(n, error))
         goto refuse;
     make_loops(n);
-    if (!security_start(n, error) || users_open(n, error) != STATUS_OK)
+    if (links_load(n, error) != STATUS_OK || !security_start(n, error) ||
+        users_open(n, error) != STATUS_OK)
         goto refuse;
     start_main_handles(n, &tick);
     if (n->dir.init == INIT_STATE_ACTIVE && n->dir.map &&

@@ -2,6 +2,10 @@
  * daemon is node 1 of a cluster of two, the test speaks as node 2. */
 #include "tests/unit/node/shell/peer.h"
 
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 static bool is_state(struct peer_test *f, const char *state)
 {
     struct node_status s = ask_status(&f->client);
@@ -205,6 +209,60 @@ static void who_hears_of_an_unknown_boot_takes_part_no_more(void **state)
     peer_must_refuse(f, &f->hello, STATUS_WRONG_NODE);
 }
 
+/* Broken: the node went on without, let in any older copy, and wrote that over
+ * both good files. */
+static void boots_that_cannot_be_read_end_the_start(void **state)
+{
+    static const char *const names[][2] = {{"boots", "first"},
+                                           {"copies/boots", "second"}};
+    struct peer_test *f = *state;
+    const char *data = f->d->data;
+    struct ask p;
+
+    lineage_boot(&f->hello.lineage, 6, 66);
+    peer_must_accept(f, &p, &f->hello);
+    ask_close(&p);
+    ask_close(&f->client);
+    daemon_stop(f->d);
+    for (unsigned i = 0; i < 2; i++) {
+        const char *path = path_of(data, names[i][0]);
+        assert_int_equal(rename(path, path_of(data, names[i][1])), 0);
+        assert_int_equal(mkdir(path, 0700), 0);
+    }
+    assert_int_equal(daemon_start_refused(f->d), 1);
+    assert_true(daemon_said(f->d, "boots cannot be read"));
+    for (unsigned i = 0; i < 2; i++) {
+        const char *path = path_of(data, names[i][0]);
+        assert_int_equal(rmdir(path), 0);
+        assert_int_equal(rename(path_of(data, names[i][1]), path), 0);
+    }
+    daemon_start(f->d);
+    ask_open(&f->client, f->d->port);
+    assert_int_equal(remembered(f), 66);
+}
+
+/* Broken: only the next hello tried again, on an idle cluster none. */
+static void boots_that_were_not_saved_are_saved_later(void **state)
+{
+    struct peer_test *f = *state;
+    const char *data = f->d->data;
+    struct ask p;
+
+    assert_int_equal(mkdir(path_of(data, "boots.new"), 0700), 0);
+    lineage_boot(&f->hello.lineage, 6, 66);
+    peer_must_accept(f, &p, &f->hello);
+    daemon_wait_said(f->d, "boots_not_saved");
+    assert_false(file_exists(path_of(data, "boots")));
+    assert_int_equal(rmdir(path_of(data, "boots.new")), 0);
+    for (unsigned i = 0; !file_exists(path_of(data, "boots")); i++) {
+        assert_true(i < 3000); /* only a hang takes as long */
+        usleep(10000);
+    }
+    ask_close(&p);
+    restart(f);
+    assert_int_equal(remembered(f), 66);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +275,8 @@ int main(void)
         T(who_calls_again_is_asked_anew),
         T(who_does_not_answer_makes_way),
         T(who_hears_of_an_unknown_boot_takes_part_no_more),
+        T(boots_that_cannot_be_read_end_the_start),
+        T(boots_that_were_not_saved_are_saved_later),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
