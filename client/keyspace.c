@@ -109,9 +109,14 @@ enum coat_status coat_keyspaces_wait(struct coat_session *session,
                                      coat_on_keyspace *on_keyspace, void *user)
 {
     enum coat_status rv = fetch_map(session);
-    const struct cluster_map *map = session_client(session)->routes.map;
+    struct cluster_map *map;
 
-    for (unsigned i = 0; !rv && i < map->n_keyspaces; i++)
+    if (rv)
+        return rv;
+    /* The callback may use the session, which may get another map. */
+    map = map_copy(session_client(session)->routes.map);
+    for (unsigned i = 0; i < map->n_keyspaces; i++)
         tell(&map->keyspaces[i], on_keyspace, user);
-    return rv;
+    map_free(map);
+    return COAT_OK;
 }

@@ -59,6 +59,8 @@ void request_move(struct request *r, enum request_place place,
     unlink_from_list(r);
     append(list, r);
     r->place = place;
+    if (place != REQUEST_QUEUED && place != REQUEST_SENT)
+        r->link = NULL; /* which may go while it waits elsewhere */
 }
 
 struct request *request_take(struct request_pool *pool)

@@ -73,10 +73,52 @@ static void what_is_created_is_listed(void **state)
     free(f);
 }
 
+static void drop(const char *name, const struct coat_keyspace *k, void *session)
+{
+    struct seen seen = {0};
+
+    (void)k;
+    assert_int_equal(coat_keyspaces_wait(session, take, &seen), COAT_OK);
+    if (strcmp(name, "default") != 0)
+        assert_int_equal(coat_keyspace_drop_wait(session, name, NULL, NULL),
+                         COAT_OK);
+}
+
+/* Broken: the list was that of a map which the next one freed. */
+static void who_is_told_may_use_the_session(void **state)
+{
+    static const char *const names[] = {"a", "b", "c", "d"};
+    struct coat_options o = COAT_OPTIONS;
+    char error[COAT_ERROR_MAX];
+    uv_loop_t loop;
+    struct fake_cluster *f = calloc(1, sizeof *f);
+    struct coat_session *s;
+    struct seen seen = {0};
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    fake_cluster_init(f, &loop, 3, 4);
+    fake_thread_start(f);
+    o.endpoints = f->endpoints;
+    s = coat_connect(&o, error, sizeof error);
+    assert_non_null(s);
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(
+            coat_keyspace_create_wait(s, names[i], NULL, NULL, NULL), COAT_OK);
+    assert_int_equal(coat_keyspaces_wait(s, drop, s), COAT_OK);
+    assert_int_equal(coat_keyspaces_wait(s, take, &seen), COAT_OK);
+    assert_int_equal(seen.dropping, 4);
+    coat_disconnect(s);
+    fake_thread_stop(f);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_created_is_listed),
+        cmocka_unit_test(who_is_told_may_use_the_session),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -60,11 +60,31 @@ static void the_pool_gives_small_buffers_again(void **state)
     assert_null(pool.free.first);
 }
 
+/* Broken: one that was parked kept its link, which was freed when that node
+ * left; a refused login then wrote there. */
+static void only_what_a_link_has_points_to_it(void **state)
+{
+    struct request_pool pool = {0};
+    struct request_list list = {0};
+    struct request *r = request_take(&pool);
+
+    (void)state;
+    request_move(r, REQUEST_READY, &list);
+    r->link = (struct link *)&list;
+    request_move(r, REQUEST_QUEUED, &list);
+    assert_non_null(r->link);
+    request_move(r, REQUEST_PARKED, &list);
+    assert_null(r->link);
+    request_give(&pool, r);
+    request_pool_release(&pool);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_request_is_in_one_list_at_a_time),
         cmocka_unit_test(the_pool_gives_small_buffers_again),
+        cmocka_unit_test(only_what_a_link_has_points_to_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
