@@ -475,6 +475,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->alone = c->ending = c->garbled = c->clustered = false;
     c->listens_soon = c->muted = false;
     c->skips = 0;
+    c->taken = c->seen = c->ends = c->script.looked = 0;
     c->stalled = REDIS_STALL_NONE;
     c->in_vain = (instant){0};
     c->farewell[0] = 0;
