@@ -24,6 +24,8 @@ struct asking {
     duration grace;
 };
 
+enum { QUESTION_ID = 1, FIRST_ID = 2 };
+
 static struct login login;
 
 void ask_login(const struct login *l)
@@ -56,12 +58,11 @@ static void done(struct ask *a, enum status status, struct slice detail)
 
 /* A question without a payload gets that of one for the map: it makes servers
  * of other protocols answer, and nodes do not look at it. */
-static enum status send_to(struct conn *c, const struct ask *a,
+static enum status send_to(struct conn *c, struct slice part,
                            const struct frame_header *header)
 {
     const struct map_request line = {0};
     struct buf payload = {0};
-    struct slice part = a->payload;
     enum status rv;
 
     map_request_encode(&line, &payload);
@@ -72,16 +73,16 @@ static enum status send_to(struct conn *c, const struct ask *a,
     return rv;
 }
 
-static void put_question(struct ask *a, struct conn *c)
+static void put_question(struct ask *a, struct conn *c, bool first)
 {
     struct frame_header header = {
-        .id = 1,
+        .id = first ? FIRST_ID : QUESTION_ID,
         .remaining = a->asking->timeout,
-        .type = a->type,
+        .type = first ? MESSAGE_OPERATE : a->type,
         .kind = FRAME_REQUEST,
     };
 
-    if (send_to(c, a, &header))
+    if (send_to(c, first ? a->first : a->payload, &header))
         done(a, STATUS_INVALID, slice_str("the request is too large"));
     else
         a->sent = true;
@@ -94,7 +95,7 @@ static void on_up(struct dialer *d, struct conn *c)
     if (login.user[0] && !a->anonymous)
         login_send(&login, c);
     else
-        put_question(a, c);
+        put_question(a, c, a->goes_on);
 }
 
 static void on_login(struct ask *a, const struct frame_header *header,
@@ -106,7 +107,16 @@ static void on_login(struct ask *a, const struct frame_header *header,
     if (st != STATUS_OK)
         done(a, st, detail);
     else if (dialer_conn(a->dialer))
-        put_question(a, dialer_conn(a->dialer));
+        put_question(a, dialer_conn(a->dialer), a->goes_on);
+}
+
+static void on_first(struct ask *a, const struct frame_header *header,
+                     struct slice payload)
+{
+    if (header->type != MESSAGE_OPERATE_REPLY || !a->goes_on(payload))
+        done(a, STATUS_UNAVAILABLE, slice_str(""));
+    else if (dialer_conn(a->dialer))
+        put_question(a, dialer_conn(a->dialer), false);
 }
 
 static void on_frame(struct dialer *d, const struct frame_header *header,
@@ -130,7 +140,11 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
             done(a, error.status, error.detail);
         return;
     }
-    if (header->id != 1 || header->type != a->type + 1) {
+    if (header->id == FIRST_ID && a->goes_on) {
+        on_first(a, header, payload);
+        return;
+    }
+    if (header->id != QUESTION_ID || header->type != a->type + 1) {
         done(a, STATUS_BAD_MESSAGE, slice_str("unexpected reply"));
         return;
     }

@@ -22,6 +22,11 @@ struct ask {
     uint16_t type;        /* MESSAGE_MAP, _STATUS, _INIT */
     struct slice payload; /* borrowed */
     bool anonymous;       /* without a login */
+    /* If there is `goes_on`: this OperateRequest goes before it, on the same
+     * connection. Unless the reply to that is liked all ends UNAVAILABLE. */
+    struct slice first;   /* borrowed */
+    bool (*goes_on)(struct slice reply);
+    const void *user;
     /* the answer */
     enum status status;   /* OK: `reply` is the answer's payload; CONNECTION,
                              TIMEOUT, or what an ErrorReply said */

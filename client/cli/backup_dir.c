@@ -12,6 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/eval.h"
+#include "proto/slot.h"
+
 enum {
     SYNC_BYTES = 64 << 20, /* so that the end waits for no more */
     NAME_BYTES = 32,
@@ -397,4 +400,26 @@ void backup_reader_rest(struct backup_reader *r)
         close(r->fd);
     r->fd = -1;
     buf_release(&r->chunk);
+}
+
+/* ---- records and the list of keyspaces ---- */
+
+uint32_t backup_keyspace_of(const struct copy_item *i)
+{
+    enum copy_owner owner;
+    uint32_t keyspace;
+    uint16_t slot;
+
+    if (copy_item_owner(i, &owner, &slot, &keyspace) != STATUS_OK)
+        return 0;
+    return keyspace == EVAL_SHELF_KEYSPACE ? 0 : keyspace;
+}
+
+/* As map_keyspace_given(). */
+bool backup_is_unlisted(const struct backup_manifest *m, uint32_t keyspace)
+{
+    if (!keyspace_is_together(keyspace))
+        return keyspace && keyspace >= m->next_keyspace;
+    return (keyspace & ~KEYSPACE_TOGETHER) / KEYSPACE_CHOICES >=
+           m->next_together;
 }

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 #include "proto/backup_file.h"
+#include "proto/copy_item.h"
 
 struct backup_dir {
     char *path;
@@ -70,5 +71,13 @@ struct slice backup_reader_items(const struct backup_reader *r);
 void backup_reader_back(struct backup_reader *r);
 /* Let the memory and the file go; the place stays. */
 void backup_reader_rest(struct backup_reader *r);
+
+/* ---- records and the list of keyspaces ---- */
+
+/* Whose record it is; 0 also for what is in no keyspace of a map. */
+uint32_t backup_keyspace_of(const struct copy_item *i);
+/* Had the manifest's map not given out this id yet? Then the keyspace is
+ * missing from its list, and not because it was dropped. */
+bool backup_is_unlisted(const struct backup_manifest *m, uint32_t keyspace);
 
 #endif

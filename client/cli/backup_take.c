@@ -13,6 +13,7 @@
 #include "proto/backup.h"
 #include "proto/codec.h"
 #include "proto/copy_item.h"
+#include "proto/slot.h"
 
 enum {
     ACTIVE_MAX = 4,       /* groups that are read at a time */
@@ -228,9 +229,19 @@ static void take_view(struct source *s, struct slice bytes)
     s->file.row.slots = v.slots;
 }
 
+static void note_keyspace(struct backup_take *t, const struct copy_item *i)
+{
+    uint32_t id = backup_keyspace_of(i);
+    uint32_t *last = keyspace_is_together(id) ? &t->last_together
+                                              : &t->last_keyspace;
+
+    *last = MAX_OF(*last, id);
+}
+
 /* Users' keys among the items, and where these end: a page may close with a
  * place of the walk, which is none. `at` becomes the last item's place. */
-static bool look_through(struct slice *items, unsigned *keys, struct buf *at)
+static bool look_through(struct backup_take *t, struct slice *items,
+                         unsigned *keys, struct buf *at)
 {
     struct reader r = reader_of(*items);
     const uint8_t *end = items->data;
@@ -241,8 +252,10 @@ static bool look_through(struct slice *items, unsigned *keys, struct buf *at)
         if (copy_item_read(&r, &i) != STATUS_OK)
             return false;
         *keys += copy_item_is_data(&i);
-        if (i.kind != COPY_HERE)
-            end = r.at;
+        if (i.kind == COPY_HERE)
+            continue;
+        end = r.at;
+        note_keyspace(t, &i);
     }
     if (i.key.size)
         copy_behind(&i, at);
@@ -257,7 +270,7 @@ static void take_page(struct source *s, struct slice bytes)
     unsigned flags, keys;
 
     if (backup_page_decode(bytes, &flags, &items) != STATUS_OK ||
-        !look_through(&items, &keys, &s->at)) {
+        !look_through(x->t, &items, &keys, &s->at)) {
         fail(x, COAT_BAD_MESSAGE, "an unreadable page", s);
         return;
     }

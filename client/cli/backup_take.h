@@ -29,6 +29,8 @@ struct backup_take {
     /* what came of it */
     uint64_t keys, bytes;    /* users' keys; of files */
     unsigned again;          /* times that a group, or all, began again */
+    uint32_t last_keyspace, last_together; /* the highest id of either kind that
+                                              records had, or 0 */
 };
 
 /* 0, or the exit code: it was said why. */

@@ -11,12 +11,14 @@
 #include "client/cli/backup_chain.h"
 #include "client/cli/backup_take.h"
 #include "client/cli/backup_users.h"
+#include "client/cli/current_map.h"
 #include "client/cli/parse.h"
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
 #include "client/cli/survey.h"
 
 enum { KEY_BASE = 300, KEY_CONSISTENT, KEY_RATE };
+enum { CONFIRM_MS_MAX = 15000 }; /* nobody asks for the views meanwhile */
 
 struct backup_args {
     const char *path, *base;
@@ -97,6 +99,8 @@ struct making {
     struct backup_take take;
     struct buf nodes; /* all that were in the last map, as -e would name them:
                          those that it does name may die meanwhile */
+    struct cluster_map *map; /* the last one asked for */
+    bool confirmed;          /* ... is known to have been current then */
 };
 
 /* False: they are the same as before. */
@@ -135,8 +139,7 @@ static int ask_map(struct cli *cli, struct survey *s)
                           : cli_fail(cli, "backup", COAT_NOT_INITIALISED, "");
 }
 
-/* The youngest map that any node has: one that was asked alone may not have
- * heard of the last keyspace. */
+/* The youngest map that the nodes tell soon. */
 static int youngest_map(struct making *k, struct survey *s)
 {
     struct cli all = to_all(k);
@@ -147,6 +150,28 @@ static int youngest_map(struct making *k, struct survey *s)
     survey_release(s);
     all = to_all(k);
     return ask_map(&all, s);
+}
+
+/* k->map becomes the current one: a node may not have heard of the last
+ * keyspace. While the meta group has no leader a backup is wanted more than
+ * ever: then the youngest one has to do, and the records tell whether it does
+ * (check_list()). */
+static int renew_map(struct making *k)
+{
+    struct cli *cli = k->take.cli;
+    struct survey s;
+    int code = youngest_map(k, &s);
+
+    if (!code) {
+        map_free(k->map);
+        k->map = current_map(cli, s.map,
+                             MIN_OF(cli->timeout, (unsigned)CONFIRM_MS_MAX));
+        k->confirmed = k->map;
+        if (!k->map)
+            k->map = map_copy(s.map);
+    }
+    survey_release(&s);
+    return code;
 }
 
 /* Who came through the admin socket has no rights elsewhere. */
@@ -179,36 +204,53 @@ static int keep_keyspaces(struct backup_take *t, bool partly)
     struct making *k = CONTAINER_OF(t, struct making, take);
     struct backup_manifest *m = &t->dir->m;
     struct cli *cli = t->cli;
-    struct survey s;
-    int code = youngest_map(k, &s);
+    int code = renew_map(k);
 
-    if (!code && s.map->access_epoch) {
+    if (!code && k->map->access_epoch) {
         /* Then the map again: a rule must not name an id that is given anew. */
         code = keep_users(k);
-        survey_release(&s);
         if (!code)
-            code = youngest_map(k, &s);
+            code = renew_map(k);
     }
-    if (!code && memcmp(m->cluster, s.map->cluster, ID_BYTES) != 0)
+    if (!code && memcmp(m->cluster, k->map->cluster, ID_BYTES) != 0)
         code = cli_error(cli, EXIT_REFUSED, "backup: another cluster answers "
                          "at %s than before", to_all(k).endpoints);
-    if (!code && m->recovered != s.map->recovered)
+    if (!code && m->recovered != k->map->recovered)
         code = cli_error(cli, EXIT_REFUSED, "backup: groups were recovered "
                          "meanwhile: begin again");
-    if (!code && partly && !has_all_listed(s.map, m))
+    if (!code && partly && !has_all_listed(k->map, m))
         code = BACKUP_TAKE_AGAIN;
     if (!code) {
-        m->next_keyspace = s.map->next_keyspace;
-        m->next_together = s.map->next_together;
+        m->next_keyspace = k->map->next_keyspace;
+        m->next_together = k->map->next_together;
         m->keyspaces = xrealloc(m->keyspaces,
-                                s.map->n_keyspaces * sizeof *m->keyspaces);
+                                k->map->n_keyspaces * sizeof *m->keyspaces);
         m->n_keyspaces = 0;
-        for (unsigned i = 0; i < s.map->n_keyspaces; i++)
-            if (s.map->keyspaces[i].state == KEYSPACE_ACTIVE)
-                m->keyspaces[m->n_keyspaces++] = s.map->keyspaces[i];
+        for (unsigned i = 0; i < k->map->n_keyspaces; i++)
+            if (k->map->keyspaces[i].state == KEYSPACE_ACTIVE)
+                m->keyspaces[m->n_keyspaces++] = k->map->keyspaces[i];
     }
-    survey_release(&s);
     return code;
+}
+
+/* All is read. Has the list each keyspace that there were records of? A current
+ * map has, but for those that `recover` has lost. */
+static int check_list(const struct making *k)
+{
+    const struct backup_take *t = &k->take;
+    const struct backup_manifest *m = &t->dir->m;
+
+    if (!(k->confirmed && m->recovered) &&
+        (backup_is_unlisted(m, t->last_keyspace) ||
+         backup_is_unlisted(m, t->last_together)))
+        return cli_error(t->cli, EXIT_UNAVAILABLE, "backup: there are keys of "
+                         "a keyspace that the nodes which answered do not know "
+                         "yet: see `coatcheck status`, and begin again");
+    if (!k->confirmed)
+        fputs("coatcheck: backup: the meta group did not confirm the list of "
+              "keyspaces: all keys are in the backup, but the latest changes "
+              "of keyspaces may not be\n", t->cli->err);
+    return 0;
 }
 
 static int begin(struct making *k, struct backup_manifest *m)
@@ -279,9 +321,10 @@ static void tell_taken(struct cli *cli, const struct backup_take *t)
 }
 
 /* `m` is the manifest as far as it is known. */
-static int write_to(struct backup_take *t, const struct backup_args *a,
+static int write_to(struct making *k, const struct backup_args *a,
                     const struct backup_manifest *m)
 {
+    struct backup_take *t = &k->take;
     struct cli *cli = t->cli;
     struct backup_dir d;
     int code = backup_dir_make(&d, a->path)
@@ -294,6 +337,8 @@ static int write_to(struct backup_take *t, const struct backup_args *a,
         d.m.flags |= BACKUP_CONSISTENT;
     if (!code)
         code = backup_take(t);
+    if (!code)
+        code = check_list(k);
     if (!code && !backup_dir_finish(&d))
         code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
     if (!code)
@@ -316,11 +361,12 @@ static int make(struct cli *cli, const struct backup_args *a)
     if (!code && a->base)
         k.take.base = &bases.dirs[0].m;
     if (!code)
-        code = write_to(&k.take, a, &m);
+        code = write_to(&k, a, &m);
     else
         backup_manifest_release(&m);
     backup_chain_close(&bases);
     buf_release(&k.nodes);
+    map_free(k.map);
     return code;
 }
 

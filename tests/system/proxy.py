@@ -9,11 +9,17 @@ learns the cluster's map cannot go around them. A reply is lost by cutting the
 connection when it has come from the node: whatever it answers has happened, and
 the client is never told.
 
-FarApart puts proxies between the nodes instead, which only hold bytes back."""
+FarApart puts proxies between the nodes instead, which only hold bytes back.
+one_behind() uses both for a node that has an old map and tells it first."""
+import contextlib
 import random
 import socket
 import threading
 import time
+
+from cluster import Cluster, expect
+
+MAP_REPLY = b"\x11\0"  # as a frame's header has it
 
 
 class Proxy:
@@ -24,6 +30,8 @@ class Proxy:
         self.rng = random.Random(seed)
         self.lost = self.accepted = 0
         self.closing = False
+        self.refuses = False  # new connections
+        self.map_delay = 0  # seconds, for what begins as a reply with a map
         self.pairs = set()
         self.lock = threading.Lock()
         self.socket = socket.create_server(("127.0.0.1", 0))
@@ -44,6 +52,9 @@ class Proxy:
                 client, _ = self.socket.accept()
             except OSError:
                 return
+            if self.refuses:
+                client.close()
+                continue
             self.accepted += 1
             threading.Thread(target=self._serve, args=(client,),
                              daemon=True).start()
@@ -76,6 +87,8 @@ class Proxy:
                     break
                 if self.delay:
                     time.sleep(self.delay)
+                if self.map_delay and replies and data[10:12] == MAP_REPLY:
+                    time.sleep(self.map_delay)
                 sink.sendall(data)
         except OSError:
             pass
@@ -132,3 +145,30 @@ class FarApart(Proxies):
             proxy = Proxy(node.peer_port, 0, node.number, seconds)
             node.extra += ["--advertise-peer", proxy.endpoint]
             self.all.append(proxy)
+
+
+@contextlib.contextmanager
+def one_behind(leaderless=False):
+    """A cluster whose node 3 is cut off from its peers, and has not heard of
+    the keyspace "young" with the key "k". The others take 1.2 s for a map.
+
+    leaderless: node 1 has all keys, and node 2 is dead, so that the meta group
+    has no leader."""
+    with Cluster(3, 1, 1 if leaderless else 3, start=False) as c, \
+            Proxies(c, 0) as doors, FarApart(c, 0) as peers:
+        c.start()
+        expect(c.homes()[1] == 1, "the first group is on the first node")
+        c.set("old", b"1")
+        c.nodes[3].kill()
+        for words in (["keyspace", "create", "young"],
+                      ["-k", "young", "set", "k", "v"]):
+            done = c.cli(*words)
+            expect(done.code == 0, f"{words}: {done.err}")
+        if leaderless:
+            c.nodes[2].kill()
+        for proxy in peers.all:
+            proxy.refuses = True
+        c.nodes[3].start().wait_ready()
+        for proxy in doors.all[:2]:
+            proxy.map_delay = 1.2
+        yield c

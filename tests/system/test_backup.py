@@ -9,7 +9,8 @@ import threading
 from cluster import Cluster, Hammer, die_with_parent, expect, program, \
     wait_until
 from harness import test
-from resp import Resp
+from proxy import one_behind
+from resp import Error, Resp
 
 WAITING = ("--for-restore",)
 
@@ -262,3 +263,49 @@ def a_backup_of_what_is_younger_comes_back_as_it_was():
     finally:
         remove(base)
         remove(path)
+
+
+@test(plain="its proxies look into frames")
+def a_backup_does_not_go_by_an_old_map():
+    """Breaks if the node that answers first decides which keyspaces there
+    are."""
+    with one_behind() as c:
+        path = os.path.join(c.folder, "backup")
+        done = c.cli("--timeout", "10000", "-o", "json", "backup", path,
+                     endpoint=3)
+        expect(done.code == 0, f"backup: {done.err}")
+        expect(json.loads(done.text)["keyspaces"] == 2, done.text)
+
+
+@test(plain="users cannot be read without the meta group")
+def a_backup_needs_no_leader_of_the_meta_group():
+    """Breaks if there is no backup when it is needed most, or nobody is told
+    what it may lack."""
+    with Cluster(3, 1, replicas=1) as c:
+        path = os.path.join(c.folder, "backup")
+        ask(c, "keyspace", "create", "carts")
+        ask(c, "-k", "carts", "set", "k", "v")
+        redis = Resp(c.nodes[1].redis_port)  # scripts are in no map's keyspace
+        wait_until(lambda: not isinstance(
+            redis.ask("SCRIPT", "LOAD", "return 1"), Error), 30, "a script")
+        redis.close()
+        home = c.homes()[1]
+        for number in set(c.nodes) - {home}:
+            c.nodes[number].kill()
+        done = c.cli("--timeout", "3000", "backup", path, endpoint=home)
+        expect(done.code == 0 and "did not confirm" in done.err, done.err)
+        expect("is whole" in ask(c, "backup", "verify", path), "whole")
+
+
+@test(plain="its proxies look into frames")
+def an_old_map_is_noticed_without_the_meta_group():
+    """Breaks if a backup that nobody could confirm lacks a keyspace's keys."""
+    with one_behind(leaderless=True) as c:
+        path = os.path.join(c.folder, "backup")
+        done = c.cli("--timeout", "5000", "-o", "json", "backup", path,
+                     endpoint=3)
+        if done.code == 0:  # node 3 was slower still
+            expect(json.loads(done.text)["keyspaces"] == 2, done.text)
+        else:
+            expect(done.code == 3 and "do not know yet" in done.err, done.err)
+            expect(not os.path.exists(f"{path}/manifest"), "it is none")

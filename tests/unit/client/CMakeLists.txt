@@ -43,6 +43,7 @@ foreach(t cli main report ask survey histogram bench cmd_keys cmd_status cmd_map
     fields rows columns progress beside cmd_load
     range_options near cmd_scan cmd_watch cmd_dump cmd_keyspace change_map
     cmd_group cmd_move cmd_recover cmd_replica cmd_upgrade meta plan cmd_plan cmd_pause
+    current_map
     cmd_node part_file space_rows copies waiting wait_options)
   client_program_test(unit_client_cli_${t} cli/test_${t}.c)
 endforeach()

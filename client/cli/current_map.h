@@ -1,0 +1,23 @@
+/* current_map.h - a cluster map that lacks nothing from before it was asked
+ * for.
+ *
+ * A node tells the map that it has, and one that is cut off has an old one. But
+ * it says that there is no keyspace of some name only when its map is as young
+ * as a linearizable read of the meta group has shown (node/core/parked.c). So
+ * each node is asked about a keyspace that nobody has, and then, on the same
+ * connection, for its map. That takes no right but to log in, and changes
+ * nothing. Blocking. */
+#ifndef CLIENT_CLI_CURRENT_MAP_H
+#define CLIENT_CLI_CURRENT_MAP_H
+
+#include "client/cli/cli.h"
+#include "proto/map.h"
+
+/* Ask the nodes of `known`, or the admin socket if that is the endpoint, for at
+ * most `ms`. Gives a map of the same cluster. NULL: the meta group has no
+ * leader, or no node that reaches it answers; nothing was printed. */
+MUST_CHECK struct cluster_map *current_map(struct cli *cli,
+                                           const struct cluster_map *known,
+                                           uint64_t ms);
+
+#endif
