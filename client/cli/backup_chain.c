@@ -2,6 +2,7 @@
 #include "client/cli/backup_chain.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdarg.h>
@@ -106,12 +107,34 @@ uint64_t backup_chain_chunks(const struct backup_chain *c)
     return chunks;
 }
 
+static void count_unlisted(struct backup_chain *c, struct slice items)
+{
+    struct reader r = reader_of(items);
+    struct copy_item i;
+
+    while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK) {
+        if (!backup_is_unlisted(&c->dirs[0].m, backup_keyspace_of(&i)))
+            continue;
+        c->unlisted_records++;
+        c->unlisted_keys += copy_item_is_data(&i);
+    }
+}
+
+bool backup_chain_lists_all(struct backup_chain *c)
+{
+    return !c->unlisted_records ||
+           fail(c, "%s has %" PRIu64 " key%s of keyspaces that its manifest "
+                "does not list, which cannot be restored", c->dirs[0].path,
+                c->unlisted_keys, c->unlisted_keys == 1 ? "" : "s");
+}
+
 unsigned backup_chain_check(struct backup_chain *c, backup_tell *tell,
                             void *user)
 {
     uint64_t chunks = 0;
     unsigned damaged = 0;
 
+    c->unlisted_records = c->unlisted_keys = 0;
     for (unsigned i = 0; i < c->n; i++) {
         struct backup_dir *d = &c->dirs[i];
         for (unsigned k = 0; k < d->m.n_groups; k++) {
@@ -123,6 +146,8 @@ unsigned backup_chain_check(struct backup_chain *c, backup_tell *tell,
                 got = backup_reader_next(&r);
                 bad = got == BACKUP_READ_DAMAGED || got == BACKUP_READ_LOST;
                 damaged += bad;
+                if (!i && got == BACKUP_READ_CHUNK)
+                    count_unlisted(c, backup_reader_items(&r));
                 tell(chunks + r.next, bad ? d->why : NULL, user);
             }
             chunks += r.group->chunks;

@@ -16,6 +16,9 @@ enum { BACKUP_CHAIN_MAX = 64 };
 struct backup_chain {
     struct backup_dir *dirs; /* the newest first */
     unsigned n;
+    /* backup_chain_check() counts what the newest one has of keyspaces that its
+     * list lacks: backup_is_unlisted(). */
+    uint64_t unlisted_records, unlisted_keys;
     char why[1024];          /* what went wrong */
 };
 
@@ -33,6 +36,9 @@ uint64_t backup_chain_chunks(const struct backup_chain *c);
 /* Of whole ones: is every value there that the newest one needs of the others?
  * False: `why`. */
 MUST_CHECK bool backup_chain_fits(struct backup_chain *c);
+
+/* Of checked ones: false, with `why`, if there are unlisted records. */
+MUST_CHECK bool backup_chain_lists_all(struct backup_chain *c);
 
 /* ---- all that is in it ---- */
 

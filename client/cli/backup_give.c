@@ -457,6 +457,21 @@ static void release(struct giving *x)
     free(x->targets);
 }
 
+int backup_give_unlisted(struct cli *cli, const char *what,
+                         struct backup_chain *c, bool wanted)
+{
+    if (backup_chain_lists_all(c))
+        return 0;
+    if (!wanted && !c->dirs[0].m.recovered)
+        return cli_error(cli, EXIT_REFUSED, "%s: %s: use another backup, or "
+                         "`restore --skip-unlisted` for the rest", what,
+                         c->why);
+    fprintf(cli->err, "coatcheck: %s: warning: %s%s\n", what, c->why,
+            wanted ? "" : "; an earlier `recover` may have left them behind");
+    c->why[0] = 0;
+    return 0;
+}
+
 int backup_give(struct backup_give *g)
 {
     const struct backup_manifest *m = &g->chain->dirs[0].m;

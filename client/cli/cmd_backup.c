@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "client/cli/backup_chain.h"
+#include "client/cli/backup_give.h"
 #include "client/cli/backup_take.h"
 #include "client/cli/backup_users.h"
 #include "client/cli/current_map.h"
@@ -446,6 +447,8 @@ static int verify(struct cli *cli, const char *path)
     else if (!backup_chain_fits(&c))
         code = cli_error(cli, EXIT_REFUSED, "backup verify: %s", c.why);
     else
+        code = backup_give_unlisted(cli, "backup verify", &c, false);
+    if (!code)
         tell_whole(cli, &c);
     backup_chain_close(&c);
     return code;

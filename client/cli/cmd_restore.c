@@ -10,18 +10,35 @@
 #include "client/cli/report.h"
 #include "client/cli/survey.h"
 
+enum { KEY_SKIP_UNLISTED = 300 };
+
+struct restore_args {
+    const char *path;
+    bool skip_unlisted;
+};
+
+static const struct argp_option options[] = {
+    {"skip-unlisted", KEY_SKIP_UNLISTED, NULL, 0,
+     "Restore a backup whose manifest lacks some keyspaces, without their keys",
+     0},
+    {0},
+};
+
 static error_t take(int key, char *arg, struct argp_state *state)
 {
-    const char **path = state->input;
+    struct restore_args *a = state->input;
 
     switch (key) {
+    case KEY_SKIP_UNLISTED:
+        a->skip_unlisted = true;
+        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
             argp_error(state, "one folder, please");
-        *path = arg;
+        a->path = arg;
         return 0;
     case ARGP_KEY_END:
-        if (!*path)
+        if (!a->path)
             argp_error(state, "which backup?");
         return 0;
     default:
@@ -30,7 +47,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
 }
 
 static const struct argp argp = {
-    NULL, take, "DIR",
+    options, take, "DIR",
     "Restore the backup in the folder DIR into a new cluster, made with "
     "`coatcheck cluster init --for-restore`, of any number of nodes and "
     "groups. The cluster serves no clients until the restore is complete.\v"
@@ -202,19 +219,21 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
 {
     struct backup_chain chain;
     struct backup_give g = {.cli = cli, .chain = &chain};
-    const char *path = NULL;
+    struct restore_args a = {0};
     int code;
 
-    if (cli_parse(cli, &argp, argc, argv, &path))
+    if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;
     if (cli->keyspace)
         return cli_error(cli, EXIT_USAGE, "restore: -k does not go with it: a "
                          "backup has all keyspaces; see load for one");
-    code = backup_chain_open(&chain, path)
+    code = backup_chain_open(&chain, a.path)
                ? look_at_cluster(cli, &g)
                : cli_error(cli, EXIT_REFUSED, "restore: %s", chain.why);
     if (!code)
         code = check(cli, &chain);
+    if (!code)
+        code = backup_give_unlisted(cli, "restore", &chain, a.skip_unlisted);
     if (!code)
         code = announce(cli, &chain);
     if (!code)

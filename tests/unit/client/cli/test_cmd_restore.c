@@ -2,7 +2,9 @@
 #include "tests/unit/client/cli/backup_rig.h"
 #include "tests/unit/client/cli/run_cli.h"
 
+#include "client/cli/backup_dir.h"
 #include "proto/keyspace.h"
+#include "proto/slot.h"
 
 /* It serves nobody, and says why: unless the time ended while a node was just
  * being asked. */
@@ -120,6 +122,52 @@ static void a_cluster_that_was_recovered_is_refused(void **state)
     must_refuse(t, path, "was recovered");
 }
 
+/* The manifest becomes as by a map from before the keyspace `name` was made,
+ * which is the last one of its kind. */
+static void unlist(const char *path, const char *name, uint64_t recovered)
+{
+    struct backup_dir d;
+    struct map_keyspace *k;
+
+    assert_true(backup_dir_open(&d, path));
+    for (k = d.m.keyspaces; strcmp(k->name, name) != 0; k++)
+        ;
+    --*(keyspace_is_together(k->id) ? &d.m.next_together : &d.m.next_keyspace);
+    d.m.n_keyspaces--;
+    memmove(k, k + 1,
+            (size_t)(d.m.keyspaces + d.m.n_keyspaces - k) * sizeof *k);
+    d.m.recovered = recovered;
+    assert_true(backup_dir_finish(&d));
+    backup_dir_close(&d);
+}
+
+/* Broken: a keyspace's keys are thrown away, and all is said to be well. */
+static void keys_of_an_unlisted_keyspace_are_not_passed_over(void **state)
+{
+    char path[PATH_MAX];
+    struct daemon *d = rig_waiting("1");
+
+    snprintf(path, sizeof path, "%s/b", (const char *)*state);
+    SAYS(shared, 0, NULL, "keyspace", "create", "young");
+    SAYS(shared, 0, NULL, "keyspace", "create", "one", "--together");
+    SAYS(shared, 0, NULL, "-k", "young", "mset", "a", "1", "b", "2");
+    SAYS(shared, 0, NULL, "-k", "one", "set", "a", "1");
+    SAYS(shared, 0, NULL, "backup", path);
+    SAYS(shared, 0, "is whole", "backup", "verify", path);
+    unlist(path, "young", 0);
+    SAYS(shared, 4, "2 keys of keyspaces that", "backup", "verify", path);
+    unlist(path, "one", 0);
+    SAYS(d, 4, "3 keys of keyspaces that", "restore", path);
+    SAYS(d, 0, "3 keys of keyspaces that", "restore", path, "--skip-unlisted");
+    rig_has_all(d);
+    rig_end(d);
+    /* `recover` may leave such records behind. */
+    snprintf(path, sizeof path, "%s/recovered", (const char *)*state);
+    SAYS(shared, 0, NULL, "backup", path);
+    unlist(path, "one", 7);
+    SAYS(shared, 0, "1 key of keyspaces that", "backup", "verify", path);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +180,9 @@ int main(void)
             scratch_teardown),
         cmocka_unit_test_setup_teardown(
             a_cluster_that_was_recovered_is_refused, scratch_setup,
+            scratch_teardown),
+        cmocka_unit_test_setup_teardown(
+            keys_of_an_unlisted_keyspace_are_not_passed_over, scratch_setup,
             scratch_teardown),
     };
 
