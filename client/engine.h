@@ -322,5 +322,8 @@ bool map_fetch_is_denied(const struct coat_client *c, uint64_t since);
 /* From now on all goes to the keyspace of this name ("": the default one).
  * Nothing may be outstanding. */
 void map_fetch_keyspace(struct coat_client *c, const char *name);
+/* Takes a map that was got elsewhere. True: it is a younger one of our cluster,
+ * and the client goes by it. Not from a callback. */
+bool map_fetch_offer(struct coat_client *c, struct cluster_map *map);
 
 #endif

@@ -295,6 +295,18 @@ void map_fetch_keyspace(struct coat_client *c, const char *name)
         follow_map(c);
 }
 
+bool map_fetch_offer(struct coat_client *c, struct cluster_map *map)
+{
+    if (!is_ours(c, map->cluster)) {
+        map_free(map);
+        return false;
+    }
+    if (!routes_set_map(&c->routes, map))
+        return false;
+    follow_map(c);
+    return true;
+}
+
 static void routed(struct coat_client *c)
 {
     while (c->unrouted.first)

@@ -13,6 +13,7 @@
 
 #include "client/cli/beside.h"
 #include "client/cli/collection_rows.h"
+#include "client/cli/current_map.h"
 #include "client/cli/jsonl.h"
 #include "client/cli/keys.h"
 #include "client/cli/part_file.h"
@@ -386,15 +387,30 @@ static void space_add(const char *name, const struct coat_keyspace *k,
     d->spaces[d->n_spaces++].settings = *k;
 }
 
-/* How many keyspaces there are; the list is of any use only to --all. */
+/* As the session's map has them, after one node has told its own. */
 static int spaces_list(struct dump *d)
 {
-    enum coat_status rv =
-        coat_keyspaces_wait(d->keys.session, space_add, d);
+    enum coat_status rv;
 
+    d->n_spaces = 0;
+    rv = coat_keyspaces_wait(d->keys.session, space_add, d);
     return rv ? cli_fail(d->cli, "dump", rv,
                          coat_session_detail(d->keys.session))
               : EXIT_DONE;
+}
+
+/* That node may be cut off, and not know the last keyspace. */
+static int spaces_confirm(struct dump *d)
+{
+    struct coat_client *c = session_client(d->keys.session);
+    struct cluster_map *map =
+        current_map(d->cli, c->routes.map, d->cli->timeout);
+
+    if (!map)
+        return cli_error(d->cli, EXIT_UNAVAILABLE, "dump: the meta group did "
+                         "not confirm which keyspaces there are: see "
+                         "`coatcheck status`; one can be dumped without it");
+    return map_fetch_offer(c, map) ? spaces_list(d) : EXIT_DONE;
 }
 
 static int spaces_dump(struct dump *d)
@@ -402,6 +418,8 @@ static int spaces_dump(struct dump *d)
     unsigned i = 0;
     int code = spaces_list(d);
 
+    if (!code)
+        code = spaces_confirm(d);
     while (!code && d->begun && i < d->n_spaces &&
            strcmp(d->spaces[i].name, d->begun) != 0)
         i++;

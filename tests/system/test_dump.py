@@ -7,6 +7,7 @@ import time
 
 from cluster import Cluster, expect, program, wait_until
 from harness import test
+from proxy import one_behind
 
 
 def rows(path):
@@ -184,3 +185,28 @@ def a_dump_that_is_killed_leaves_the_one_before():
         expect([r["key"] for r in rows(path)] ==
                ["a"] + [f"k{i:06}" for i in range(150000)],
                "all keys, each once")
+
+
+@test(plain="its proxies look into frames")
+def a_dump_of_all_does_not_go_by_an_old_map():
+    """Breaks if a good file is replaced by one that lacks a keyspace."""
+    with one_behind() as c:
+        done = c.cli("dump", "--all-keyspaces", "-", endpoint=3)
+        expect(done.code == 0, f"dump: {done.err}")
+        expect('"keyspace":"young","key":"k"' in done.text, done.text)
+
+
+@test
+def a_dump_of_all_needs_the_meta_group():
+    """Breaks if a list that nobody vouches for is taken for all keyspaces."""
+    with Cluster(3, 1, replicas=1) as c:
+        path = os.path.join(c.folder, "all")
+        c.set("k", b"v")
+        home = c.homes()[1]
+        for number in set(c.nodes) - {home}:
+            c.nodes[number].kill()
+        done = c.cli("--timeout", "3000", "dump", "--all-keyspaces", path,
+                     endpoint=home)
+        expect(done.code == 3 and "did not confirm" in done.err, done.err)
+        expect(not os.path.exists(path), "nothing is written")
+        expect(c.cli("dump", path, endpoint=home).code == 0, "one keyspace")
