@@ -2,7 +2,12 @@
  *
  * A dump takes its file's place when it is whole (part_file.h). For --resume a
  * file beside it remembers how many bytes of it are good, a cursor, and which
- * keyspace that is in; what was written behind them is cut off. */
+ * keyspace that is in; what was written behind them is cut off:
+ *
+ *   part SIZE KEYS CURSOR [KEYSPACE]
+ *   of CLUSTER [KEYSPACE-ID]
+ *
+ * Earlier releases neither write nor read the second line. */
 #include <argp.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -19,6 +24,7 @@
 #include "client/cli/part_file.h"
 #include "client/cli/progress.h"
 #include "client/cli/range_options.h"
+#include "client/cli/report.h"
 #include "client/cli/space_rows.h"
 #include "client/engine.h"
 #include "client/session.h"
@@ -93,6 +99,12 @@ struct space {
     struct coat_keyspace settings;
 };
 
+/* Where keys come from. A name does not say that: it may be given again. */
+struct source {
+    char cluster[2 * ID_BYTES + 1]; /* empty: not known */
+    char id[16];                    /* of the keyspace; the same */
+};
+
 struct dump {
     struct cli *cli;
     const struct dump_args *args;
@@ -106,6 +118,8 @@ struct dump {
     struct space *spaces; /* of --all-keyspaces */
     unsigned n_spaces;
     const char *keyspace; /* the one under way; NULL: not said */
+    struct source source; /* ... as its scan began */
+    struct source saved;  /* ... as FILE.dumped has it */
     char *state;          /* FILE.dumped, as --resume has read it */
     char *cursor;         /* where it begins; NULL: at the first key */
     char *begun;          /* ... of this one of all keyspaces; or NULL */
@@ -114,6 +128,31 @@ struct dump {
     uint64_t count, began_at;
     struct progress progress;
 };
+
+/* By the session's map. `space` NULL: the keyspace of -k. */
+static struct source source_of(const struct dump *d, const struct space *space)
+{
+    const struct coat_client *c = session_client(d->keys.session);
+    const struct map_keyspace *k;
+    struct source s = {0};
+
+    if (!c->routes.map)
+        return s;
+    id_format(c->routes.map->cluster, s.cluster);
+    k = map_keyspace_named(c->routes.map, slice_str(c->settings.keyspace));
+    if (space || k)
+        snprintf(s.id, sizeof s.id, "%u", space ? space->settings.id : k->id);
+    return s;
+}
+
+/* Is it what the dump that goes on has read? */
+static bool is_as_saved(const struct dump *d, const struct space *space)
+{
+    const struct source now = source_of(d, space), *was = &d->saved;
+
+    return (!was->cluster[0] || !strcmp(was->cluster, now.cluster)) &&
+           (!was->id[0] || !strcmp(was->id, now.id));
+}
 
 static void state_save(struct dump *d, const struct coat_scan *scan)
 {
@@ -125,10 +164,12 @@ static void state_save(struct dump *d, const struct coat_scan *scan)
         part_file_is_given(d->args->path))
         return;
     cursor = coat_scan_cursor(scan);
-    beside_write(d->args->path, "dumped", "part %lld %" PRIu64 " %s%s%s\n",
+    beside_write(d->args->path, "dumped",
+                 "part %lld %" PRIu64 " %s%s%s\nof %s %s\n",
                  (long long)ftello(d->out), d->began_at + d->count,
                  cursor ? cursor : "", d->keyspace ? " " : "",
-                 d->keyspace ? d->keyspace : "");
+                 d->keyspace ? d->keyspace : "", d->source.cluster,
+                 d->source.id);
     free(cursor);
 }
 
@@ -168,7 +209,7 @@ static char *state_read(const struct dump *d)
 
     if (!f)
         return NULL;
-    if (getline(&line, &size, f) < 0) {
+    if (getdelim(&line, &size, 0, f) < 0) {
         free(line);
         line = xstrdup("");
     }
@@ -179,14 +220,22 @@ static char *state_read(const struct dump *d)
 /* Where an earlier dump ended. */
 static int state_load(struct dump *d)
 {
+    char *first, *second;
     int n;
 
     d->state = state_read(d);
     if (!d->state) /* nothing yet: from the beginning */
         return errno == ENOENT ? EXIT_DONE : misfit(d);
     d->in_place = strncmp(d->state, "part", 4) != 0;
-    n = sscanf(d->state + (d->in_place ? 0 : 4), "%lld %" SCNu64 " %ms %ms",
+    first = xstrdup(d->state);
+    second = strchr(first, '\n');
+    if (second) {
+        *second++ = 0;
+        (void)sscanf(second, "of %32s %15s", d->saved.cluster, d->saved.id);
+    }
+    n = sscanf(first + (d->in_place ? 0 : 4), "%lld %" SCNu64 " %ms %ms",
                &d->size, &d->began_at, &d->cursor, &d->begun);
+    free(first);
     return n == 3 + d->args->all ? EXIT_DONE : misfit(d);
 }
 
@@ -350,6 +399,7 @@ static int space_dump(struct dump *d, const struct space *space)
     rv = coat_scan_open(d->keys.session, &o, &scan);
     if (!rv)
         rv = coat_scan_next(scan, &first);
+    d->source = source_of(d, space);
     if (!d->out && !space && rv == COAT_NOT_FOUND)
         code = nothing(d);
     if (!d->out && !code &&
@@ -423,7 +473,7 @@ static int spaces_dump(struct dump *d)
     while (!code && d->begun && i < d->n_spaces &&
            strcmp(d->spaces[i].name, d->begun) != 0)
         i++;
-    if (!code && i == d->n_spaces)
+    if (!code && (i == d->n_spaces || !is_as_saved(d, &d->spaces[i])))
         return misfit(d); /* the one that it was in has gone */
     for (; !code && i < d->n_spaces && !(d->out && ferror(d->out)); i++)
         code = space_dump(d, &d->spaces[i]);
@@ -432,6 +482,25 @@ static int spaces_dump(struct dump *d)
     if (!code && !d->out)
         code = spaces_begin(d, d->spaces + d->n_spaces);
     return code;
+}
+
+/* The keyspace of -k. It goes on also while the meta group has no leader: then
+ * by the map that there is. "default" is never dropped. */
+static int one_dump(struct dump *d)
+{
+    struct coat_client *c = session_client(d->keys.session);
+    int code = d->saved.cluster[0] ? spaces_list(d) : EXIT_DONE;
+
+    if (code)
+        return code;
+    d->n_spaces = 0; /* the file gets no settings */
+    if (d->saved.id[0] && strcmp(d->saved.id, "0") != 0) {
+        struct cluster_map *map =
+            current_map(d->cli, c->routes.map, d->cli->timeout);
+        if (map)
+            (void)map_fetch_offer(c, map);
+    }
+    return is_as_saved(d, NULL) ? space_dump(d, NULL) : misfit(d);
 }
 
 /* All is there, or it ends here. */
@@ -470,7 +539,7 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
     if (!code && !keys_open_lasting(&d.keys, cli))
         code = EXIT_USAGE;
     if (!code) {
-        code = a.all ? spaces_dump(&d) : space_dump(&d, NULL);
+        code = a.all ? spaces_dump(&d) : one_dump(&d);
         code = file_end(&d, code);
     }
     if (d.keys.session)

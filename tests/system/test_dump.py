@@ -1,11 +1,12 @@
 """test_dump.py - a dump of everything, and a cluster made from it."""
 import json
 import os
+import resource
 import signal
 import subprocess
 import time
 
-from cluster import Cluster, expect, program, wait_until
+from cluster import PATIENT, Cluster, expect, program, wait_until
 from harness import test
 from proxy import one_behind
 
@@ -210,3 +211,74 @@ def a_dump_of_all_needs_the_meta_group():
         expect(done.code == 3 and "did not confirm" in done.err, done.err)
         expect(not os.path.exists(path), "nothing is written")
         expect(c.cli("dump", path, endpoint=home).code == 0, "one keyspace")
+
+
+def must(c, *words, **how):
+    done = c.cli(*words, **how)
+    expect(done.code == 0, f"{words}: {done.code} {done.err}")
+    return done
+
+
+def interrupt(c, path, keyspace, *words):
+    """A dump that ends in `keyspace`, which has 50000 keys and some more: its
+    file may not grow so far."""
+    def limit():
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (size, size))
+    row = f'{{"keyspace":"{keyspace}","key":"k00000","value":"v"}}\n'
+    size = 51000 * len(row)
+    large = json.dumps({"key": "large", "value": "v" * size})
+    lines = [f'{{"key":"k{i:05}","value":"v"}}' for i in range(50001)]
+    must(c, "-k", keyspace, "load", "-",
+         stdin="\n".join([*lines, large]).encode())
+    done = subprocess.run([*c.prefix, program("coatcheck"), *PATIENT, "-e",
+                           c.endpoints, *words, path], preexec_fn=limit,
+                          capture_output=True)
+    expect(done.returncode and os.path.exists(path + ".dumped"), done.stderr)
+
+
+def goes_on_only_where_it_was(*words):
+    def refused(c, why):
+        done = c.cli(*words, path, "--resume")
+        expect(done.code == 2 and "does not fit" in done.err,
+               f"{why}: {done.code} {done.err}")
+    with Cluster(1, 1) as c:
+        path = os.path.join(c.folder, "all")
+        for name in "ab":
+            must(c, "keyspace", "create", name)
+        interrupt(c, path, "a", *words)
+        kept = {}
+        for name in (path + ".part", path + ".dumped"):
+            with open(name, "rb") as f:
+                kept[name] = f.read()
+
+        def put_back(lines):
+            for name, data in kept.items():
+                if name.endswith(".dumped"):
+                    data = b"".join(data.splitlines(True)[:lines])
+                with open(name, "wb") as f:
+                    f.write(data)
+        for lines in (1, None):  # 1: as the earlier release wrote it
+            put_back(lines)
+            must(c, *words, path, "--resume")
+            expect(sum("key" in r for r in rows(path)) == 50002, "each once")
+        put_back(None)
+        if not c.has_user:  # else clients trust one cluster at a time
+            with Cluster(1, 1) as other:
+                must(other, "keyspace", "create", "a")
+                refused(other, "another cluster")
+        must(c, "keyspace", "drop", "a")
+        must(c, "keyspace", "create", "a")
+        refused(c, "another keyspace of that name")
+
+
+@test
+def a_dump_of_all_goes_on_only_where_it_was():
+    """Breaks if keyspaces are left out, or keys of two clusters are mixed."""
+    goes_on_only_where_it_was("dump", "--all-keyspaces")
+
+
+@test
+def a_dump_of_one_goes_on_only_where_it_was():
+    """Breaks if keys of two keyspaces of one name are mixed."""
+    goes_on_only_where_it_was("-k", "a", "dump")
