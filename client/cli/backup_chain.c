@@ -71,7 +71,9 @@ bool backup_chain_open(struct backup_chain *c, const char *path)
         return false;
     while (backup_has_base(&c->dirs[c->n - 1].m)) {
         const struct backup_dir *d = &c->dirs[c->n - 1];
-        if (!d->m.base || c->n == BACKUP_CHAIN_MAX)
+        if (!d->m.base)
+            return fail(c, "%s does not say where its base is", d->path);
+        if (c->n == BACKUP_CHAIN_MAX)
             return fail(c, "%s has too many backups before it", path);
         find_base(d, at);
         if (access(at, F_OK))

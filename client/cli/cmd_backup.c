@@ -1,6 +1,7 @@
 /* cmd_backup.c - the command backup: all keys, settings and what makes writes
  * safe to repeat, into a folder; and is such a folder whole? */
 #include <argp.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -293,6 +294,10 @@ static int open_base(struct cli *cli, const char *path,
                          "none", BACKUP_CHAIN_MAX);
     memcpy(m->base_id, base->id, ID_BYTES);
     m->base = realpath(path, NULL);
+    if (!m->base)
+        return cli_error(cli, EXIT_USAGE, "backup: cannot find the full path "
+                         "of the base, by which a restore looks for it: %s: %s",
+                         strerror(errno), path);
     return 0;
 }
 

@@ -61,6 +61,33 @@ static void a_base_is_found_beside_it(void **state)
     SAYS(shared, 0, "is whole", "backup", "verify", path_of(old, "more"));
 }
 
+/* Broken: a backup ends well and can never be opened. Here the base's whole
+ * path is too long; so it is below a folder that may not be searched. */
+static void a_base_without_a_path_is_refused(void **state)
+{
+    const char *more = path_of(*state, "more");
+    char deep[PATH_MAX], link[PATH_MAX], name[201] = "";
+
+    memset(name, 'd', sizeof name - 1);
+    snprintf(deep, sizeof deep, "%s", (const char *)*state);
+    for (unsigned i = 0; i < 22; i++) {
+        if (i == 11) {
+            assert_int_equal(symlink(deep, path_of(*state, "link")), 0);
+            snprintf(deep, sizeof deep, "%s/link", (const char *)*state);
+        }
+        snprintf(deep + strlen(deep), sizeof deep - strlen(deep), "/%s", name);
+        assert_int_equal(mkdir(deep, 0700), 0);
+        if (i == 11)
+            memcpy(link, deep, sizeof link);
+    }
+    SAYS(shared, 0, NULL, "backup", deep);
+    SAYS(shared, 2, "cannot find the full path", "backup", more, "--base",
+         deep);
+    assert_false(file_exists(more));
+    /* Short enough to be removed. */
+    assert_int_equal(rename(link, path_of(*state, "half")), 0);
+}
+
 /* Broken: a mistyped command would leave something behind. */
 static void what_is_wrong_is_said(void **state)
 {
@@ -86,6 +113,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_could_not_be_restored_is_not_made,
                                         scratch_setup, scratch_teardown),
         cmocka_unit_test_setup_teardown(a_base_is_found_beside_it,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_base_without_a_path_is_refused,
                                         scratch_setup, scratch_teardown),
         cmocka_unit_test_setup_teardown(what_is_wrong_is_said, scratch_setup,
                                         scratch_teardown),
