@@ -57,6 +57,19 @@ static bool is_ours(const char *name)
     return !strcmp(name, unfinished) || (group && !strcmp(name, own));
 }
 
+/* NULL at the end, and after an error, which clears `*good`. */
+static const struct dirent *next_entry(struct backup_dir *d, DIR *list,
+                                       bool *good)
+{
+    const struct dirent *e;
+
+    errno = 0;
+    e = readdir(list);
+    if (!e && errno)
+        *good = fail_at(d, "read", NULL);
+    return e;
+}
+
 /* Nothing but what an unfinished backup has left, which goes. */
 static bool make_empty(struct backup_dir *d)
 {
@@ -70,7 +83,7 @@ static bool make_empty(struct backup_dir *d)
             close(fd);
         return fail_at(d, "read", NULL);
     }
-    while (good && (e = readdir(list))) {
+    while (good && (e = next_entry(d, list, &good))) {
         if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, ".."))
             continue;
         if (!strcmp(e->d_name, manifest))
@@ -80,7 +93,7 @@ static bool make_empty(struct backup_dir *d)
             good = fail(d, "%s is not empty: choose a new folder", d->path);
     }
     rewinddir(list);
-    while (good && (e = readdir(list)))
+    while (good && (e = next_entry(d, list, &good)))
         if (is_ours(e->d_name) && unlinkat(d->fd, e->d_name, 0))
             good = fail_at(d, "delete", e->d_name);
     closedir(list);

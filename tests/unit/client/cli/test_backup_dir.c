@@ -1,4 +1,8 @@
 /* test_backup_dir.c - the folder of a backup: made, read, damaged. */
+#include <dirent.h>
+#include <dlfcn.h>
+#include <errno.h>
+#include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -159,6 +163,53 @@ static void a_newer_format_is_told(void **state)
     backup_dir_close(&d);
 }
 
+static unsigned ends_left = UINT_MAX; /* of lists, before readdir() fails */
+
+/* In the place of the C library's, which has the name with 64 for large
+ * files. */
+struct dirent *readdir(DIR *list)
+{
+    const char *name = sizeof(struct dirent) == sizeof(struct dirent64)
+                           ? "readdir64"
+                           : "readdir";
+    struct dirent *(*real)(DIR *) = dlsym(RTLD_NEXT, name);
+    struct dirent *e;
+
+    if (!ends_left) {
+        errno = EIO;
+        return NULL;
+    }
+    e = real(list);
+    ends_left -= !e;
+    return e;
+}
+
+static void must_not_make(const char *path, unsigned ends)
+{
+    struct backup_dir d;
+    bool made;
+
+    ends_left = ends;
+    made = backup_dir_make(&d, path);
+    ends_left = UINT_MAX;
+    assert_false(made);
+    must_say(d.why, "cannot read");
+    must_say(d.why, strerror(EIO));
+    backup_dir_close(&d);
+}
+
+/* Broken: a finished backup is overwritten; or an unfinished one's files stay
+ * among those of the next. */
+static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
+{
+    const char *path = path_of(*state, "b");
+
+    make(path);
+    must_not_make(path, 0);
+    assert_int_equal(unlink(path_of(path, "manifest")), 0);
+    must_not_make(path, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +219,9 @@ int main(void)
                                         scratch_teardown),
         cmocka_unit_test_setup_teardown(names_that_look_like_its_own_stay,
                                         scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_folder_that_cannot_be_listed_is_not_empty, scratch_setup,
+            scratch_teardown),
         cmocka_unit_test_setup_teardown(damage_is_named, scratch_setup,
                                         scratch_teardown),
         cmocka_unit_test_setup_teardown(a_newer_format_is_told, scratch_setup,
