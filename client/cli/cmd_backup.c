@@ -124,12 +124,14 @@ static bool note_nodes(struct buf *nodes, const struct survey *s)
     return other;
 }
 
-/* To ask all nodes with; borrows k->nodes. */
+/* To ask all nodes with; borrows k->nodes. Who came through the admin socket
+ * has no rights elsewhere, and stays there. */
 static struct cli to_all(const struct making *k)
 {
     struct cli all = *k->take.cli;
 
-    all.endpoints = (const char *)k->nodes.data;
+    if (strncmp(all.endpoints, "unix:/", 6) != 0)
+        all.endpoints = (const char *)k->nodes.data;
     return all;
 }
 
@@ -176,13 +178,11 @@ static int renew_map(struct making *k)
     return code;
 }
 
-/* Who came through the admin socket has no rights elsewhere. */
 static int keep_users(struct making *k)
 {
-    struct cli all = to_all(k), *cli = k->take.cli;
+    struct cli all = to_all(k);
 
-    return backup_users_take(strncmp(cli->endpoints, "unix:/", 6) ? &all : cli,
-                             &k->take.dir->m);
+    return backup_users_take(&all, &k->take.dir->m);
 }
 
 static bool has_all_listed(const struct cluster_map *map,

@@ -309,3 +309,25 @@ def an_old_map_is_noticed_without_the_meta_group():
         else:
             expect(done.code == 3 and "do not know yet" in done.err, done.err)
             expect(not os.path.exists(f"{path}/manifest"), "it is none")
+
+
+@test(plain="it makes its own users")
+def the_list_of_keyspaces_takes_no_more_rights():
+    """Breaks if the admin socket is not enough for a backup, or who may read
+    all keys cannot dump them."""
+    with Cluster(1, 1, start=False) as c:
+        socket = os.path.join(c.folder, "admin.sock")
+        c.nodes[1].extra += ["--admin-socket", socket]
+        c.start()
+        c.set("k", b"v")
+        for words in (["user", "add", "root", "--role", "admin"],
+                      ["user", "add", "ann", "--role", "reader"]):
+            done = c.cli(*words, "--new-password-file", "-",
+                         stdin=b"password1234", endpoint=f"unix:{socket}")
+            expect(done.code == 0, done.err)
+        done = c.cli("backup", os.path.join(c.folder, "backup"),
+                     endpoint=f"unix:{socket}")
+        expect(done.code == 0 and "confirm" not in done.err, done.err)
+        c.prefix = ["env", "COATCHECK_USER=ann",
+                    "COATCHECK_PASSWORD=password1234"]
+        expect('"key":"k"' in everything(c), "a reader's dump")
