@@ -13,21 +13,46 @@
 
 #include "proto/base/bytes.h"
 
-/* False: no file has this name yet. Or one is there without a name of its own:
- * /dev/stdout, as somebody's temporary file that is deleted already. */
-static bool name_it(struct part_file *p, const char *path)
+enum { LINKS_MAX = 40 }; /* as the kernel's */
+
+/* Gives the name that `path` leads to, link by link; NULL: errno. Unlike
+ * realpath() it needs no right to the folders above the working one. */
+static char *links_followed(const char *path)
 {
-    bool named;
+    char at[PATH_MAX], target[PATH_MAX];
+    size_t size = (size_t)snprintf(at, sizeof at, "%s", path);
+
+    for (unsigned i = 0; i <= LINKS_MAX && size < sizeof at; i++) {
+        ssize_t n = readlink(at, target, sizeof target - 1);
+        const char *slash = strrchr(at, '/');
+        if (n < 0)
+            return errno == EINVAL ? xstrdup(at) : NULL; /* it is no link */
+        target[n] = 0;
+        size = slash && target[0] != '/' ? (size_t)(slash + 1 - at) : 0;
+        size += (size_t)snprintf(at + size, sizeof at - size, "%s", target);
+    }
+    errno = size < sizeof at ? ELOOP : ENAMETOOLONG;
+    return NULL;
+}
+
+/* Gives 0, or why the file's own name is not known. ENOENT: no file has this
+ * name yet. Or one is there without a name of its own: /dev/stdout, as
+ * somebody's temporary file that is deleted already. */
+static int name_it(struct part_file *p, const char *path)
+{
     size_t size;
+    int why;
 
     p->path = realpath(path, NULL);
-    named = p->path != NULL;
-    if (!named)
+    if (!p->path)
+        p->path = links_followed(path);
+    why = p->path ? 0 : errno;
+    if (!p->path)
         p->path = xstrdup(path);
     size = strlen(p->path) + sizeof ".part";
     p->part = xcalloc(1, size);
     snprintf(p->part, size, "%s.part", p->path);
-    return named;
+    return why;
 }
 
 static void release(struct part_file *p)
@@ -121,7 +146,6 @@ static bool make_linked(const char *path)
 /* The descriptor of ours that `path` leads to, link by link; -1: none. */
 static int descriptor_named(const char *path)
 {
-    enum { LINKS_MAX = 40 }; /* as the kernel's */
     char ours[PATH_MAX], at[PATH_MAX], copy[PATH_MAX], folder[PATH_MAX];
     char target[PATH_MAX];
     int size = snprintf(at, sizeof at, "%s", path);
@@ -131,8 +155,11 @@ static int descriptor_named(const char *path)
     for (unsigned i = 0; i < LINKS_MAX && size < PATH_MAX; i++) {
         ssize_t n = readlink(at, target, sizeof target - 1);
         memcpy(copy, at, (size_t)size + 1);
-        if (n <= 0 || !realpath(dirname(copy), folder))
+        const char *above = dirname(copy);
+        if (n <= 0)
             break;
+        if (!realpath(above, folder)) /* see links_followed() */
+            snprintf(folder, sizeof folder, "%s", above);
         if (!strcmp(folder, ours))
             return (int)strtol(basename(at), NULL, 10);
         target[n] = 0;
@@ -165,10 +192,24 @@ static FILE *open_given(const char *path)
     return f;
 }
 
+/* The part could not be opened, as errno says. Is that because its folder takes
+ * no other file? If a part is there that we may not write, errno is EEXIST. */
+static bool folder_is_closed(const char *part)
+{
+    struct stat st;
+    int why = errno;
+
+    if (why != EACCES && why != EROFS && why != EPERM)
+        return false;
+    errno = lstat(part, &st) || why == EROFS ? why : EEXIST;
+    return errno != EEXIST;
+}
+
 bool part_file_new(struct part_file *p, const char *path)
 {
     struct stat st;
-    bool there, named;
+    int unnamed;
+    bool there;
     FILE *f;
 
     *p = (struct part_file){0};
@@ -176,12 +217,18 @@ bool part_file_new(struct part_file *p, const char *path)
         return opened(p, open_given(path));
     if (!make_linked(path))
         return false;
-    named = name_it(p, path);
+    unnamed = name_it(p, path);
     there = !stat(p->path, &st);
-    if (there && (!named || !S_ISREG(st.st_mode)))
+    /* Its name is hidden from us: it can have no part, and much to lose. */
+    if (there && unnamed && unnamed != ENOENT && S_ISREG(st.st_mode) &&
+        st.st_nlink && st.st_size) {
+        errno = unnamed;
+        return opened(p, NULL);
+    }
+    if (there && (unnamed || !S_ISREG(st.st_mode)))
         return opened(p, open_there(p, false));
     f = cut(open_locked(p->part, O_CREAT), 0);
-    if (!f && there && (errno == EACCES || errno == EROFS || errno == EPERM))
+    if (!f && folder_is_closed(p->part) && there)
         f = open_there(p, true);
     else if (f && there)
         (void)fchmod(fileno(f), st.st_mode & 07777);

@@ -26,7 +26,8 @@ struct part_file {
  * in it we write; it is never replaced or cut. */
 bool part_file_is_given(const char *path);
 
-/* Begin anew. False: errno says why; there is nothing to release. */
+/* Begin anew. False: errno says why; there is nothing to release. EEXIST: a
+ * part is there that we may not write, such as another user's. */
 MUST_CHECK bool part_file_new(struct part_file *p, const char *path);
 
 /* Where an earlier writer has ended. That was found out without the lock. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
 
@@ -205,6 +206,95 @@ static void a_folder_that_is_not_there_is_an_error(void **state)
     part_file_leave(&p); /* harmless */
 }
 
+enum { NOBODY = 65534 };
+
+/* Write "new" to `name` in `folder`, as a user whom permissions bind, and end
+ * it if `whole`. With `hidden` that user cannot search the folder above. Gives
+ * errno, 0 if all went well. */
+static int user_writes(const char *folder, const char *name, bool hidden,
+                       bool whole)
+{
+    pid_t pid = fork();
+    struct part_file p;
+    int how, why = 0;
+
+    assert_true(pid >= 0);
+    if (pid) {
+        assert_int_equal(waitpid(pid, &how, 0), pid);
+        assert_true(WIFEXITED(how));
+        return WEXITSTATUS(how);
+    }
+    if (chdir(folder) || (hidden && chmod("..", 0)) ||
+        (!geteuid() && (setgid(NOBODY) || setuid(NOBODY))))
+        _exit(255);
+    if (!part_file_new(&p, name) || fputs("new", p.f) < 0 ||
+        (whole && !part_file_end(&p)))
+        why = errno;
+    part_file_leave(&p);
+    _exit(why);
+}
+
+/* Broken: after `sudo -u backup` in root's home a dump that fails would cost
+ * the one before. */
+static void a_file_below_a_closed_folder_has_its_part(void **state)
+{
+    struct fixture *f = *state;
+    char inner[80], file[100], link[100];
+    struct stat st;
+
+    snprintf(inner, sizeof inner, "%s/inner", f->folder);
+    snprintf(file, sizeof file, "%s/keys", inner);
+    snprintf(link, sizeof link, "%s/latest", inner);
+    assert_int_equal(mkdir(inner, 0700), 0);
+    assert_int_equal(chmod(inner, 0777), 0);
+    assert_int_equal(symlink("keys", link), 0);
+    for (unsigned way = 0; way < 4; way++) {
+        bool whole = way % 2;
+        int why;
+        write_file(file, "old");
+        assert_int_equal(chmod(file, 0666), 0);
+        why = user_writes(inner, way < 2 ? "keys" : "latest", true, whole);
+        assert_int_equal(chmod(f->folder, 0700), 0);
+        assert_int_equal(why, 0);
+        must_read(file, whole ? "new" : "old");
+    }
+    assert_int_equal(lstat(link, &st), 0);
+    assert_true(S_ISLNK(st.st_mode));
+    assert_int_equal(unlink(link) | unlink(file) | rmdir(inner), 0);
+}
+
+/* Broken: after root's dump was interrupted, every dump of the usual user would
+ * be written over the one before. */
+static void the_part_of_another_user_is_in_the_way(void **state)
+{
+    struct fixture *f = *state;
+    int why;
+
+    write_file(f->file, "old");
+    write_file(f->part, "theirs");
+    assert_int_equal(chmod(f->folder, 0777) | chmod(f->file, 0666) |
+                         chmod(f->part, 0444), 0);
+    why = user_writes(f->folder, "keys", false, false);
+    must_read(f->file, "old");
+    must_read(f->part, "theirs");
+    assert_int_equal(why, EEXIST);
+}
+
+/* Broken: a file that was made for us in a folder of root's would be of no
+ * use. */
+static void a_folder_that_takes_no_part_has_its_file_written(void **state)
+{
+    struct fixture *f = *state;
+    int why;
+
+    write_file(f->file, "old");
+    assert_int_equal(chmod(f->file, 0666) | chmod(f->folder, 0555), 0);
+    why = user_writes(f->folder, "keys", false, true);
+    assert_int_equal(chmod(f->folder, 0700), 0);
+    assert_int_equal(why, 0);
+    must_read(f->file, "new");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -216,6 +306,9 @@ int main(void)
         T(links_are_followed_and_devices_written_to),
         T(what_has_no_name_is_written_to),
         T(a_folder_that_is_not_there_is_an_error),
+        T(a_file_below_a_closed_folder_has_its_part),
+        T(the_part_of_another_user_is_in_the_way),
+        T(a_folder_that_takes_no_part_has_its_file_written),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
