@@ -182,6 +182,10 @@ static int misfit(const struct dump *d)
 
 static int unwritten(const struct dump *d, int code)
 {
+    if (errno == EEXIST)
+        return cli_error(d->cli, code, "dump: the .part file of %s is there "
+                         "and cannot be written: delete it, or choose another "
+                         "file", d->args->path);
     return cli_error(d->cli, code, "dump: cannot write %s: %s", d->args->path,
                      strerror(errno));
 }
@@ -293,14 +297,21 @@ static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
     return coat_run_wait(((struct keys *)arg)->session, words, n, NULL, answer);
 }
 
-static enum coat_status version_of(void *arg, struct slice key, uint64_t *out)
+static enum coat_status look(void *arg, struct slice key, bool value,
+                             const struct coat_reply **out)
 {
     struct keys *k = arg;
+    enum coat_status rv = (value ? coat_get : coat_look)(
+        session_client(k->session), COAT_BYTES(key.data, key.size), NULL,
+        coat_session_reply, k->session);
+
+    return keys_wait(k, rv, out);
+}
+
+static enum coat_status version_of(void *arg, struct slice key, uint64_t *out)
+{
     const struct coat_reply *reply;
-    enum coat_status rv = keys_wait(
-        k, coat_look(session_client(k->session), COAT_BYTES(key.data, key.size),
-                     NULL, coat_session_reply, k->session),
-        &reply);
+    enum coat_status rv = look(arg, key, false, &reply);
 
     *out = rv ? 0 : reply->version;
     return rv == COAT_NOT_FOUND ? COAT_OK : rv;
@@ -308,11 +319,12 @@ static enum coat_status version_of(void *arg, struct slice key, uint64_t *out)
 
 /* Gives the exit code. */
 static int collection_write(struct dump *d, const char *keyspace,
-                            const char *type, const struct coat_entry *e)
+                            const char *type, const struct coat_entry *e,
+                            bool persist)
 {
     const struct collection_dump c = {
         keyspace, type, slice_of(e->key.data, e->key.size), e->deadline,
-        run, version_of, &d->runs};
+        run, version_of, &d->runs, look, persist};
     enum coat_status rv;
 
     if (!d->runs.session) {
@@ -326,6 +338,10 @@ static int collection_write(struct dump *d, const char *keyspace,
     if (rv == COAT_BUSY)
         return keys_fail_with(&d->runs, "dump", c.key, rv,
                               "a long list that changes all the time cannot be "
+                              "dumped: take a `coatcheck backup`");
+    if (rv == COAT_WRONG_TYPE)
+        return keys_fail_with(&d->runs, "dump", c.key, rv,
+                              "a key whose type changes all the time cannot be "
                               "dumped: take a `coatcheck backup`");
     return rv ? keys_fail(&d->runs, "dump", c.key, rv) : EXIT_DONE;
 }
@@ -352,7 +368,8 @@ static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
     for (; !rv && !ferror(d->out); rv = coat_scan_next(scan, &e)) {
         const char *type = coat_scan_type(scan);
         if (strcmp(type, "string") != 0)
-            d->code = collection_write(d, named ? d->keyspace : NULL, type, &e);
+            d->code = collection_write(d, named ? d->keyspace : NULL, type, &e,
+                                       persist);
         else
             jsonl_write(d->out, named ? d->keyspace : NULL,
                         slice_of(e.key.data, e.key.size),

@@ -40,6 +40,11 @@ struct collection_dump {
     /* The key's version now; 0: it is not there. */
     enum coat_status (*version)(void *arg, struct slice key, uint64_t *out);
     void *arg;
+    /* As coat_look(), or with `value` coat_get(). *out is valid until the next
+     * call of one of these functions. */
+    enum coat_status (*look)(void *arg, struct slice key, bool value,
+                             const struct coat_reply **out);
+    bool persist; /* of jsonl_write(), should it be a string by now */
 };
 
 /* Write its rows, none if it has gone. Elements that are there all the time are

@@ -42,7 +42,7 @@ static enum coat_status version_of(void *arg UNUSED, struct slice key UNUSED,
 static char *dump(struct caller *c, const char *type, enum coat_status status)
 {
     const struct collection_dump d = {NULL, type, slice_str("k"), 0, run,
-                                      version_of, c};
+                                      version_of, c, NULL, false};
     char *text;
     size_t size;
     FILE *f = open_memstream(&text, &size);
