@@ -7,17 +7,19 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "client/cli/jsonl.h"
 #include "client/cli/report.h"
 
 enum {
     LIST_TRIES = 5,
+    TYPE_TRIES = 20,
     COMMAND_BYTES = 200 << 10, /* of one that adds several elements */
     COMMAND_WORDS = 1000,
     PLACE_BYTES = 48,          /* of a cursor, a stream's id, a number */
 };
 #define ELEMENT_ENDS UINT32_MAX
 
-enum { HASH, SET, ZSET, LIST, STREAM, TYPES };
+enum { HASH, SET, ZSET, LIST, STREAM, TYPES }; /* coat_look() tells one more */
 static const struct {
     const char *name, *reads, *adds;
     unsigned texts; /* of an element; 0: an id, and pairs */
@@ -53,7 +55,10 @@ struct reading {
     unsigned count;          /* that are asked for at once */
     char place[PLACE_BYTES]; /* where it goes on, but in a list */
     bool more;
+    bool empty;              /* a stream without entries, or no key at all */
 };
+
+static const struct coat_answer no_items = {.kind = COAT_ANSWER_ARRAY};
 
 /* Append an answer's text, or all that are in it. False: one is no UTF-8. */
 static bool add_texts(json_t *to, const struct coat_answer *a, bool packed)
@@ -184,12 +189,9 @@ static enum coat_status ask(struct reading *r, struct coat_answer **answer)
 static const struct coat_answer *look_at(struct reading *r,
                                          const struct coat_answer *a)
 {
-    static const struct coat_answer none = {.kind = COAT_ANSWER_ARRAY};
     const struct coat_answer *place;
 
     r->more = false;
-    if (a->kind == COAT_ANSWER_ERROR) /* another key has its name by now */
-        return !strncmp(a->bytes.data, "WRONGTYPE", 9) ? &none : NULL;
     if (a->kind != COAT_ANSWER_ARRAY)
         return NULL;
     r->more = a->n >= r->count;
@@ -206,7 +208,8 @@ static const struct coat_answer *look_at(struct reading *r,
     return r->type == STREAM ? a : &a->items[1];
 }
 
-/* One answer; `out` NULL: only if it is the whole, to `whole`. */
+/* One answer; `out` NULL: only if it is the whole, to `whole`.
+ * COAT_WRONG_TYPE: another key has its name by now, or may have: r->empty. */
 static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
 {
     const struct coat_answer *items;
@@ -217,6 +220,13 @@ static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
         r->count /= 2;
     if (rv)
         return rv;
+    r->empty = r->type == STREAM && !r->from &&
+               answer->kind == COAT_ANSWER_ARRAY && !answer->n;
+    if (r->empty || (answer->kind == COAT_ANSWER_ERROR &&
+                     !strncmp(answer->bytes.data, "WRONGTYPE", 9))) {
+        coat_answer_free(answer);
+        return COAT_WRONG_TYPE;
+    }
     items = look_at(r, answer);
     if (items && (out || !r->more))
         rows_write(r, items, out ? out : whole);
@@ -224,13 +234,15 @@ static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
     return items ? COAT_OK : COAT_BAD_MESSAGE;
 }
 
-static enum coat_status read_all(struct reading r, FILE *out)
+static enum coat_status read_all(struct reading *r, FILE *out)
 {
     enum coat_status rv;
 
     do
-        rv = read_some(&r, out, NULL);
-    while (!rv && r.more && !ferror(out));
+        rv = read_some(r, out, NULL);
+    while (!rv && r->more && !ferror(out));
+    if (rv == COAT_WRONG_TYPE && r->from) /* its rows need a last one */
+        row_write(r, &no_items, false, out);
     return rv;
 }
 
@@ -257,7 +269,7 @@ static enum coat_status read_still(struct reading r, FILE *out)
         aside ? d->version(d->arg, d->key, &before) : COAT_IO_ERROR;
 
     if (!rv)
-        rv = read_all(r, aside);
+        rv = read_all(&r, aside);
     if (!rv)
         rv = d->version(d->arg, d->key, &after);
     if (!rv && (before != after || !after))
@@ -269,24 +281,71 @@ static enum coat_status read_still(struct reading r, FILE *out)
     return rv;
 }
 
-enum coat_status collection_rows_write(const struct collection_dump *d,
-                                       FILE *out)
+/* The rows of the key, if it has the type of `r`. */
+static enum coat_status read_as(struct reading *r, FILE *out)
 {
-    struct reading r = {.d = d, .type = type_of(slice_str(d->type)),
-                        .count = COLLECTION_ROW_ELEMENTS};
     enum coat_status rv;
 
-    if (r.type == TYPES)
+    if (r->type >= TYPES)
         return COAT_WRONG_VERSION;
-    r.place[0] = r.type == STREAM ? '-' : '0';
-    if (r.type != LIST)
+    r->count = COLLECTION_ROW_ELEMENTS;
+    r->place[0] = r->type == STREAM ? '-' : '0';
+    if (r->type != LIST)
         return read_all(r, out);
-    rv = read_some(&r, NULL, out);
-    if (rv || !r.more)
+    rv = read_some(r, NULL, out);
+    if (rv || !r->more)
         return rv;
     rv = COAT_BUSY;
     for (unsigned i = 0; i < LIST_TRIES && rv == COAT_BUSY; i++)
-        rv = read_still(r, out);
+        rv = read_still(*r, out);
+    return rv;
+}
+
+/* The row of the key, if it is a string. */
+static enum coat_status read_string(const struct collection_dump *d, FILE *out)
+{
+    const struct coat_reply *got;
+    enum coat_status rv = d->look(d->arg, d->key, true, &got);
+
+    if (!rv)
+        jsonl_write(out, d->keyspace, d->key,
+                    slice_of(got->value.data, got->value.size), got->deadline,
+                    d->persist);
+    return rv == COAT_NOT_FOUND ? COAT_OK : rv;
+}
+
+/* XRANGE says the same of an empty stream and of no key. It was the stream if
+ * that had one version before and after; of a queue that never rests it has to
+ * do that it was a stream both times. */
+enum coat_status collection_rows_write(const struct collection_dump *d,
+                                       FILE *out)
+{
+    struct collection_dump now = *d;
+    struct reading r = {.d = &now, .type = type_of(slice_str(d->type))};
+    enum coat_status rv = read_as(&r, out);
+    uint64_t version = 0; /* before it was read last; 0: unknown */
+
+    for (unsigned i = 1; i <= TYPE_TRIES && rv == COAT_WRONG_TYPE; i++) {
+        const struct coat_reply *seen;
+        bool was_empty = r.empty;
+        rv = d->look(d->arg, d->key, false, &seen);
+        if (rv)
+            return rv == COAT_NOT_FOUND ? COAT_OK : rv;
+        r = (struct reading){.d = &now};
+        if (!seen->value.size) {
+            rv = read_string(d, out);
+            continue;
+        }
+        r.type = *(const uint8_t *)seen->value.data - 1u;
+        now.deadline = seen->deadline;
+        if (was_empty && r.type == STREAM &&
+            (seen->version == version || i == TYPE_TRIES)) {
+            row_write(&r, &no_items, false, out);
+            return COAT_OK;
+        }
+        version = seen->version;
+        rv = read_as(&r, out);
+    }
     return rv;
 }
 

@@ -48,9 +48,12 @@ struct collection_dump {
 };
 
 /* Write its rows, none if it has gone. Elements that are there all the time are
- * in them; a list is as it was at one moment.
- * COAT_BUSY: a long list that changes all the time. COAT_WRONG_VERSION: no type
- * that is known. COAT_IO_ERROR: no temporary file. Those of `run`. */
+ * in them; a list is as it was at one moment. A key that has another type by
+ * now is written as that, a string too; if some of its rows were written before
+ * they are ended, and load replaces them by what follows.
+ * COAT_BUSY: a long list that changes all the time. COAT_WRONG_TYPE: a type
+ * that does. COAT_WRONG_VERSION: no type that is known. COAT_IO_ERROR: no
+ * temporary file. Those of `run` and `look`. */
 enum coat_status collection_rows_write(const struct collection_dump *d,
                                        FILE *out);
 

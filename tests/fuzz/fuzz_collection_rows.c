@@ -101,10 +101,21 @@ static struct coat_answer *ask(struct loading *l, const char *command)
     return a;
 }
 
+/* Nobody else writes here: only an empty stream is looked at again. */
+static enum coat_status look(void *arg UNUSED, struct slice key UNUSED,
+                             bool value UNUSED, const struct coat_reply **out)
+{
+    static const struct coat_reply stream = {.value = {"\5", 1}, .version = 1};
+
+    *out = &stream;
+    return COAT_OK;
+}
+
 static char *dump(struct loading *l, const char *type)
 {
     const struct collection_dump d = {
-        .type = type, .key = buf_slice(&l->rows.key), .run = run, .arg = l};
+        .type = type, .key = buf_slice(&l->rows.key), .run = run, .arg = l,
+        .look = look};
     char *text;
     size_t size;
     FILE *f = open_memstream(&text, &size);

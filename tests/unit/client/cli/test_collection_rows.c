@@ -12,19 +12,38 @@
 
 static uint64_t version, changes; /* it grows by that at each look */
 
+/* What another client says before the requests of a dump, one line before each;
+ * "": nothing. NULL ends it. */
+static const char *const *meanwhile;
+
+static void others_write(struct caller *c)
+{
+    if (!meanwhile || !*meanwhile)
+        return;
+    if (**meanwhile) {
+        caller_says(c, "del k");
+        caller_says(c, "%s", *meanwhile);
+        version++;
+    }
+    meanwhile++;
+}
+
 static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
                             struct coat_answer **answer)
 {
     struct slice *list = xcalloc(n, sizeof *list);
     struct call_words w = {.words = list, .n = (uint32_t)n};
     struct caller *c = arg;
+    enum status st;
 
     for (size_t i = 0; i < n; i++)
         list[i] = slice_of(words[i].data, words[i].size);
     w.kind = call_kind_named(list[0]);
+    others_write(c);
     buf_clear(&c->answer);
-    assert_int_equal(draft_run(c->draft, &w, 0, c->clock_ms, &c->answer),
-                     STATUS_OK);
+    st = draft_run(c->draft, &w, 0, c->clock_ms, &c->answer);
+    if (st != STATUS_NOT_MET || !answer) /* else its answer is the error */
+        assert_int_equal(st, STATUS_OK);
     if (answer)
         *answer = coat_answer_of(COAT_BYTES(c->answer.data, c->answer.size));
     free(list);
@@ -38,17 +57,42 @@ static enum coat_status version_of(void *arg UNUSED, struct slice key UNUSED,
     return COAT_OK;
 }
 
+/* Strings hold "v"; what is looked at expires at 7, unless it is a stream. */
+static enum coat_status look(void *arg, struct slice key UNUSED, bool value,
+                             const struct coat_reply **out)
+{
+    static const char *const names[] = {"+string", "+hash", "+set",
+                                        "+zset",   "+list", "+stream"};
+    static struct coat_reply reply;
+    static uint8_t type;
+    const char *name;
+
+    others_write(arg);
+    name = caller_says(arg, "type k");
+    for (type = 0; type < ARRAY_LEN(names) && strcmp(name, names[type]) != 0;)
+        type++;
+    reply = (struct coat_reply){
+        .version = 1 + (version += changes), .deadline = type == 5 ? 0 : 7,
+        .value = value ? COAT_STR("v") : COAT_BYTES(&type, type != 0)};
+    *out = &reply;
+    return type == ARRAY_LEN(names) ? COAT_NOT_FOUND
+           : value && type          ? COAT_WRONG_TYPE
+                                    : COAT_OK;
+}
+
 /* The rows of the key "k"; to be freed. */
 static char *dump(struct caller *c, const char *type, enum coat_status status)
 {
     const struct collection_dump d = {NULL, type, slice_str("k"), 0, run,
-                                      version_of, c, NULL, false};
+                                      version_of, c, look, false};
     char *text;
     size_t size;
     FILE *f = open_memstream(&text, &size);
+    enum coat_status rv = collection_rows_write(&d, f);
 
-    assert_int_equal(collection_rows_write(&d, f), status);
+    meanwhile = NULL;
     fclose(f);
+    assert_int_equal(rv, status);
     return text;
 }
 
@@ -150,6 +194,83 @@ static void a_long_list_that_changes_is_refused(void **state)
     free(text);
 }
 
+/* The scan has seen a `type`; the dump ends so while others say `lines`. */
+static void dump_ends(struct caller *c, const char *type,
+                      const char *const *lines, const char *end, bool whole)
+{
+    char *text;
+
+    meanwhile = lines;
+    text = dump(c, type, COAT_OK);
+    assert_true(strlen(text) >= strlen(end));
+    assert_string_equal(whole ? text : text + strlen(text) - strlen(end), end);
+    free(text);
+}
+#define LINES(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define STRING_ROW "{\"key\":\"k\",\"value\":\"v\",\"deadline_ms\":\"7\"}\n"
+
+/* Broken: a load would bring back, for ever, a stream that was deleted. */
+static void a_stream_that_has_gone_has_no_row(void **state)
+{
+    dump_ends(*state, "stream", LINES("del k"), "", true);
+    dump_ends(*state, "stream", LINES("del k", "xadd k 1 f v"),
+              "{\"key\":\"k\",\"type\":\"stream\","
+              "\"elements\":[[\"1-0\",\"f\",\"v\"]]}\n", true);
+}
+
+/* Broken: a queue that is busy, and mostly empty, would end the dump. */
+static void an_empty_stream_that_changes_has_its_row(void **state)
+{
+    changes = 1;
+    dump_ends(*state, "stream", LINES("xadd k maxlen 0 1 f v"),
+              "{\"key\":\"k\",\"type\":\"stream\",\"elements\":[]}\n", true);
+    changes = 0;
+}
+
+/* Broken: a key that was there all the time would be in no row. */
+static void a_key_is_dumped_as_what_it_has_become(void **state)
+{
+    static const char *const types[] = {"hash", "set", "zset", "list",
+                                        "stream"};
+
+    for (unsigned i = 0; i < ARRAY_LEN(types); i++)
+        dump_ends(*state, types[i], LINES("set k v"), STRING_ROW, true);
+    dump_ends(*state, "hash", LINES("set k v", "del k"), "", true);
+    dump_ends(*state, "hash", LINES("set k v", "", "del k"), "", true);
+    dump_ends(*state, "hash", LINES("set k v", "", "sadd k m"),
+              "{\"key\":\"k\",\"type\":\"set\",\"deadline_ms\":\"7\","
+              "\"elements\":[\"m\"]}\n", true);
+}
+
+/* Broken: a load would leave the beginning of what was replaced, or nothing. */
+static void a_large_one_may_be_replaced_while_it_is_read(void **state)
+{
+    struct caller *c = *state;
+
+    for (unsigned i = 1; i <= COLLECTION_ROW_ELEMENTS + 1; i++)
+        caller_says(c, "rpush k %u", i);
+    dump_ends(c, "list", LINES("", "", "set k v"), STRING_ROW, true);
+    caller_says(c, "del k");
+    for (unsigned i = 1; i <= COLLECTION_ROW_ELEMENTS + 1; i++)
+        caller_says(c, "xadd k %u f v", i);
+    dump_ends(c, "stream", LINES("", "set k v"),
+              "\"from\":1000,\"elements\":[]}\n" STRING_ROW, false);
+}
+
+/* Broken: the dump would never end, or lack the key in silence. */
+static void a_type_that_changes_all_the_time_is_refused(void **state)
+{
+    const char *lines[200] = {0};
+    char *text;
+
+    for (unsigned i = 0; i + 1 < ARRAY_LEN(lines); i++)
+        lines[i] = i % 2 ? "hset k f v" : "sadd k m";
+    meanwhile = lines;
+    text = dump(*state, "hash", COAT_WRONG_TYPE);
+    assert_string_equal(text, "");
+    free(text);
+}
+
 static void wrong_rows_are_refused(void **state)
 {
     static const char *const rows[] = {
@@ -247,6 +368,11 @@ int main(void)
         CALLER_TEST(each_type_has_its_row),
         CALLER_TEST(large_ones_come_back_whole),
         CALLER_TEST(a_long_list_that_changes_is_refused),
+        CALLER_TEST(a_stream_that_has_gone_has_no_row),
+        CALLER_TEST(an_empty_stream_that_changes_has_its_row),
+        CALLER_TEST(a_key_is_dumped_as_what_it_has_become),
+        CALLER_TEST(a_large_one_may_be_replaced_while_it_is_read),
+        CALLER_TEST(a_type_that_changes_all_the_time_is_refused),
         CALLER_TEST(wrong_rows_are_refused),
         CALLER_TEST(rows_are_cut_by_their_bytes),
         cmocka_unit_test(the_largest_element_has_a_command_of_its_own),
