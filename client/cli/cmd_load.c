@@ -18,6 +18,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/cmd_load_args.h"
 #include "client/cli/cmd_load_place.h"
+#include "client/cli/cmd_load_until.h"
 #include "client/cli/collection_rows.h"
 #include "client/cli/columns.h"
 #include "client/cli/progress.h"
@@ -25,6 +26,7 @@
 #include "client/cli/space_rows.h"
 #include "client/cli/words.h"
 #include "client/engine.h"
+#include "client/operate.h"
 
 enum {
     SAVE_EVERY = 20000,
@@ -263,13 +265,14 @@ static void drain(struct load *l)
 static void on_run(const struct coat_reply *r, void *user)
 {
     struct coat_answer *a = r->status ? NULL : coat_answer_of(r->value);
+    const char *error = a ? load_until_error(a) : NULL;
     struct slot *s = user;
 
     answered(s->load, r->status);
     if (r->status)
         row_failed(s->load, s, r->status, r->detail);
-    else if (a && a->kind == COAT_ANSWER_ERROR)
-        row_failed(s->load, s, COAT_INVALID, a->bytes.data);
+    else if (error)
+        row_failed(s->load, s, COAT_INVALID, error);
     else if (!--s->out)
         row_done(s->load, s);
     coat_answer_free(a);
@@ -290,13 +293,33 @@ static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
     return rv;
 }
 
+/* The same, and at that moment the key gets the row's deadline. */
+static enum coat_status run_until(void *arg, const struct coat_bytes *words,
+                                  size_t n, struct coat_answer **answer UNUSED)
+{
+    struct slot *s = arg;
+    struct load *l = s->load;
+    struct buf value = {0};
+    struct operation o;
+    enum coat_status rv = COAT_VALUE_TOO_LARGE;
+    bool fits = load_until_encode(words, n, l->record.deadline, &value, &o);
+
+    while (fits &&
+           (rv = operate_submit(l->client, &o, NULL, on_run, s)) == COAT_BUSY &&
+           coat_outstanding(l->client))
+        uv_run(&l->loop, UV_RUN_ONCE);
+    buf_release(&value);
+    s->out += !rv;
+    return rv;
+}
+
 static void collection_write(struct load *l, struct slot *s)
 {
     enum coat_status rv;
 
     s->out = 1;
     l->count++;
-    rv = collection_row_run(&l->collection, &l->record, run, s);
+    rv = collection_row_run(&l->collection, &l->record, run, run_until, s);
     if (rv)
         row_failed(l, s, rv, "");
     else if (!--s->out)

@@ -468,6 +468,38 @@ const char *collection_row_read(struct collection_load *l,
 
 /* ---- load: commands ---- */
 
+struct writing {
+    const struct collection_load *l;
+    const struct record *r;
+    collection_run *run, *run_until;
+    void *arg;
+};
+
+/* `command`: PEXPIRE or PEXPIREAT. */
+static enum coat_status expire(const struct writing *w, const char *command,
+                               uint64_t ms)
+{
+    char time[PLACE_BYTES];
+    int size = snprintf(time, sizeof time, "%" PRIu64, ms);
+    const struct coat_bytes words[] = {
+        word(command), {w->l->key.data, w->l->key.size}, {time, (size_t)size}};
+
+    return w->run(w->arg, words, ARRAY_LEN(words), NULL);
+}
+
+/* A command that makes the key if it is not there, or no longer. */
+static enum coat_status add(const struct writing *w,
+                            const struct coat_bytes *words, size_t n)
+{
+    enum coat_status rv =
+        (w->r->deadline ? w->run_until : w->run)(w->arg, words, n, NULL);
+
+    if (rv != COAT_VALUE_TOO_LARGE || !w->r->deadline)
+        return rv;
+    rv = w->run(w->arg, words, n, NULL);
+    return rv ? rv : expire(w, "PEXPIREAT", w->r->deadline);
+}
+
 /* The bytes of the element that begins here. */
 static size_t element_bytes(struct reader in)
 {
@@ -479,9 +511,9 @@ static size_t element_bytes(struct reader in)
 }
 
 /* An element may be as large as a command: it joins others only if it fits. */
-static enum coat_status add_elements(const struct collection_load *l,
-                                     collection_run *run, void *arg)
+static enum coat_status add_elements(const struct writing *w)
 {
+    const struct collection_load *l = w->l;
     const struct coat_bytes head[2] = {word(types[l->type].adds),
                                        {l->key.data, l->key.size}};
     struct reader in = reader_of(buf_slice(&l->texts));
@@ -500,7 +532,7 @@ static enum coat_status add_elements(const struct collection_load *l,
         } else if (l->type == STREAM || !reader_left(&in) ||
                    bytes + element_bytes(in) > COMMAND_BYTES ||
                    n >= COMMAND_WORDS) {
-            rv = run(arg, (const void *)words.data, n, NULL);
+            rv = add(w, (const void *)words.data, n);
             words.size = sizeof head;
             bytes = 0;
         }
@@ -511,25 +543,26 @@ static enum coat_status add_elements(const struct collection_load *l,
 
 enum coat_status collection_row_run(const struct collection_load *l,
                                     const struct record *r,
-                                    collection_run *run, void *arg)
+                                    collection_run *run,
+                                    collection_run *run_until, void *arg)
 {
+    const struct writing to = {l, r, run, run_until, arg};
     struct coat_bytes w[7] = {word("DEL"), {l->key.data, l->key.size},
                               word("MAXLEN"), word("0"), word("0-1"),
                               word("-"), word("-")};
     enum coat_status rv = l->first ? run(arg, w, 2, NULL) : COAT_OK;
-    char time[PLACE_BYTES];
 
     w[0] = word("XADD"); /* a stream may be empty */
     if (!rv && l->type == STREAM && !l->elements && !l->more)
-        rv = run(arg, w, 7, NULL);
+        rv = add(&to, w, 7);
     if (!rv)
-        rv = add_elements(l, run, arg);
-    /* A keyspace's default ttl has nothing to say. */
-    w[0] = word("PERSIST");
-    if (rv || l->more || (!r->deadline && !r->ttl))
-        return rv ? rv : run(arg, w, 2, NULL);
-    snprintf(time, sizeof time, "%" PRIu64, r->ttl ? r->ttl : r->deadline);
-    w[0] = word(r->ttl ? "PEXPIRE" : "PEXPIREAT");
-    w[2] = word(time);
-    return run(arg, w, 3, NULL);
+        rv = add_elements(&to);
+    if (rv)
+        return rv;
+    if (r->deadline) /* what added something has seen to it */
+        return l->texts.size ? COAT_OK : expire(&to, "PEXPIREAT", r->deadline);
+    if (r->ttl && !l->more)
+        return expire(&to, "PEXPIRE", r->ttl);
+    w[0] = word("PERSIST"); /* a keyspace's default ttl has nothing to say */
+    return run(arg, w, 2, NULL);
 }

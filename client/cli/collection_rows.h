@@ -76,10 +76,15 @@ bool collection_row_is(const struct fields *f);
 const char *collection_row_read(struct collection_load *l,
                                 const struct fields *f, struct slice key);
 /* The commands that write the row that was read, in their order, until one is
- * not COAT_OK. The first row replaces the key; the last one sets its deadline,
- * as `r` has it. */
+ * not COAT_OK. The first row replaces the key; a ttl counts from the last one.
+ *
+ * If `r` has a deadline, what adds elements goes by `run_until`, which gives
+ * the key that deadline at the same moment: wherever the load ends, and however
+ * late a row is, nothing outlives it. Where that is COAT_VALUE_TOO_LARGE they
+ * are two commands. */
 enum coat_status collection_row_run(const struct collection_load *l,
                                     const struct record *r,
-                                    collection_run *run, void *arg);
+                                    collection_run *run,
+                                    collection_run *run_until, void *arg);
 
 #endif

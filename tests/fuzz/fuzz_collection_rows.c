@@ -4,6 +4,7 @@
  * loaded without an error has the elements of its rows, and its dump, loaded,
  * gives the same dump. */
 #include <assert.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "client/cli/collection_rows.h"
@@ -21,6 +22,7 @@ struct loading {
     struct fields fields;
     struct record record;
     struct collection_load rows;
+    bool over; /* the deadline of one of the last collection's rows */
 };
 
 static enum status nothing(void *arg UNUSED, struct slice key UNUSED,
@@ -69,6 +71,19 @@ static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
     return COAT_OK;
 }
 
+static enum coat_status run_until(void *arg, const struct coat_bytes *words,
+                                  size_t n, struct coat_answer **answer)
+{
+    const struct loading *l = arg;
+    char time[24];
+    int size = snprintf(time, sizeof time, "%" PRIu64, l->record.deadline);
+    const struct coat_bytes expire[] = {COAT_STR("PEXPIREAT"), words[1],
+                                        {time, (size_t)size}};
+    enum coat_status rv = run(arg, words, n, answer);
+
+    return rv ? rv : run(arg, expire, ARRAY_LEN(expire), NULL);
+}
+
 /* Takes the first line of `text`. False: `load` would end here. */
 static bool load_row(struct loading *l, struct slice *text)
 {
@@ -86,7 +101,8 @@ static bool load_row(struct loading *l, struct slice *text)
            columns_read_key(&l->columns, &l->fields, &l->record) &&
            !collection_row_read(&l->rows, &l->fields,
                                 buf_slice(&l->record.key)) &&
-           collection_row_run(&l->rows, &l->record, run, l) == COAT_OK;
+           collection_row_run(&l->rows, &l->record, run, run_until, l) ==
+               COAT_OK;
 }
 
 /* Of the last row's key; to be freed. */
@@ -150,13 +166,13 @@ static void check(struct loading *l)
     const char *name = type->bytes.data;
 
     if (!strcmp(name, "none")) {
-        assert(!l->rows.elements || l->record.deadline);
+        assert(!l->rows.elements || l->over);
     } else if (l->rows.elements < COLLECTION_ROW_ELEMENTS) {
         check_dump(l, name); /* a longer list would go by a file */
     }
     if (!strcmp(name, "list") || !strcmp(name, "stream")) {
         struct coat_answer *n = ask(l, *name == 'l' ? "LLEN" : "XLEN");
-        assert((uint64_t)n->integer == l->rows.elements);
+        assert((uint64_t)n->integer == l->rows.elements || l->over);
         coat_answer_free(n);
     }
     coat_answer_free(type);
@@ -168,9 +184,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct loading l;
 
     loading_init(&l);
-    while (text.size && load_row(&l, &text))
+    while (text.size && load_row(&l, &text)) {
+        l.over = (l.over && !l.rows.first) ||
+                 (l.record.deadline && l.record.deadline <= CLOCK_MS);
         if (!l.rows.more)
             check(&l);
+    }
     loading_release(&l);
     return 0;
 }

@@ -68,6 +68,8 @@ target_link_libraries(unit_client_cli_cmd_restore PRIVATE coat_daemon_test)
 # Collections in dumps, on the calls themselves.
 coat_unit_test(unit_client_cli_collection_rows SOURCES
   cli/test_collection_rows.c LIBS coat_cli coat_caller)
+coat_unit_test(unit_client_cli_cmd_load_until SOURCES
+  cli/test_cmd_load_until.c LIBS coat_cli)
 
 # Certificates.
 foreach(t cert cmd_cert)

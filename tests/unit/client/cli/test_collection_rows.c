@@ -111,7 +111,8 @@ static const char *load(struct caller *c, const char *lines)
         assert_true(collection_row_is(&f));
         why = collection_row_read(&l, &f, slice_str("k"));
         if (!why)
-            assert_int_equal(collection_row_run(&l, &r, run, c), COAT_OK);
+            assert_int_equal(collection_row_run(&l, &r, run, NULL, c),
+                             COAT_OK);
     }
     fields_release(&f);
     collection_load_release(&l);
@@ -355,11 +356,39 @@ static void the_largest_element_has_a_command_of_its_own(void **state)
                          2000, "", VALUE_BYTES_MAX - 1000, "") > 0);
     assert_null(fields_of_object(&f, slice_str(row)));
     assert_null(collection_row_read(&l, &f, slice_str("k")));
-    assert_int_equal(collection_row_run(&l, &r, measure, &elements), COAT_OK);
+    assert_int_equal(collection_row_run(&l, &r, measure, NULL, &elements),
+                     COAT_OK);
     assert_int_equal(elements, 3);
     collection_load_release(&l);
     fields_release(&f);
     free(row);
+}
+
+static enum coat_status too_large(void *arg UNUSED,
+                                  const struct coat_bytes *words UNUSED,
+                                  size_t n UNUSED,
+                                  struct coat_answer **answer UNUSED)
+{
+    return COAT_VALUE_TOO_LARGE;
+}
+
+/* Broken: the largest element could be loaded only without a deadline. */
+static void a_deadline_that_has_no_room_follows(void **state)
+{
+    static const char row[] =
+        "{\"type\":\"list\",\"more\":true,\"elements\":[\"a\"]}";
+    const struct record r = {.deadline = 2000000};
+    struct collection_load l = {0};
+    struct fields f = {0};
+
+    assert_null(fields_of_object(&f, slice_str(row)));
+    assert_null(collection_row_read(&l, &f, slice_str("k")));
+    assert_int_equal(collection_row_run(&l, &r, run, too_large, *state),
+                     COAT_OK);
+    assert_says(*state, "llen k", "1");
+    assert_says(*state, "pexpiretime k", "2000000");
+    collection_load_release(&l);
+    fields_release(&f);
 }
 
 int main(void)
@@ -376,6 +405,7 @@ int main(void)
         CALLER_TEST(wrong_rows_are_refused),
         CALLER_TEST(rows_are_cut_by_their_bytes),
         cmocka_unit_test(the_largest_element_has_a_command_of_its_own),
+        CALLER_TEST(a_deadline_that_has_no_room_follows),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,77 @@
+"""test_load.py - loads that end, or are late, within a collection."""
+import json
+import os
+import subprocess
+import time
+
+from cluster import Cluster, expect, program, wait_until
+from harness import test
+
+ELEMENTS = {"hash": [["f", "v"]], "set": ["m"], "zset": [["m", "1"]],
+            "list": ["e"], "stream": [["1-1", "f", "v"]]}
+OVER = 1700000000000
+
+
+def row(kind, deadline, before=0, more=True, elements=None):
+    """Of the key that has its type's name."""
+    return json.dumps({"key": kind, "type": kind, "from": before, "more": more,
+                       "deadline_ms": str(deadline),
+                       "elements": elements or ELEMENTS[kind]}).encode() + b"\n"
+
+
+def number(c, *words):
+    done = c.cli("run", *words)
+    expect(done.code == 0, f"{words}: {done.err}")
+    return int(done.text)
+
+
+def tomorrow():
+    return int(time.time() + 86400) * 1000
+
+
+@test
+def half_a_collection_has_its_deadline():
+    """Breaks if a load that stops between two rows leaves a key that never
+    expires: --resume passes over its rows once their deadline is over."""
+    deadline = tomorrow()
+    with Cluster(1, 1) as c:
+        path = os.path.join(c.folder, "rows")
+
+        def load(rows, code, *options):
+            with open(path, "wb") as f:
+                f.write(rows)
+            done = c.cli("load", path, *options)
+            expect(done.code == code, f"load: {done.code} {done.err}")
+            return done.err
+
+        for kind in ELEMENTS:
+            load(row(kind, deadline) + b"nonsense\n", 2)
+            expect(number(c, "PEXPIRETIME", kind) == deadline, f"half a {kind}")
+            load(row(kind, OVER) + b"nonsense\n", 2, "--past")
+            expect(not number(c, "EXISTS", kind), f"a {kind} that is over")
+        first = row("list", deadline)
+        load(first + b"nonsense\n", 2)
+        load(first + row("list", deadline, 1, False), 0, "--resume")
+        expect(number(c, "LLEN", "list") == 2, "each element once")
+        expect(number(c, "PEXPIRETIME", "list") == deadline, "all of the list")
+        said = load(row("stream", deadline) + row("stream", deadline, 1, False),
+                    2)
+        expect("line 2" in said and "XADD" in said, f"an id twice: {said}")
+
+
+@test
+def a_collection_that_goes_during_its_load_stays_mortal():
+    """Breaks if the row that comes after the deadline makes the key anew,
+    without one. The test deletes the key where time would."""
+    deadline = tomorrow()
+    with Cluster(1, 1) as c:
+        with subprocess.Popen(
+                [program("coatcheck"), "-e", c.nodes[1].endpoint, "load", "-"],
+                stdin=subprocess.PIPE, stderr=subprocess.DEVNULL,
+                bufsize=0) as child:
+            for before in range(2):
+                expect(number(c, "DEL", "hash") == before, "it goes")
+                child.stdin.write(row("hash", deadline, before))
+                wait_until(lambda: number(c, "EXISTS", "hash"), 30, "a row")
+            child.kill()
+        expect(number(c, "PEXPIRETIME", "hash") == deadline, "it expires")
