@@ -356,7 +356,7 @@ void datadir_explain(const struct datadir *d, enum status st, const char *what,
         snprintf(error, DATADIR_ERROR_SIZE,
                  "data directory %.200s: %s cannot be read: %s. Look after the "
                  "disk; nothing here was changed",
-                 d->path, what, status_text(st));
+                 d->path, what, file_status_text(st));
     else
         snprintf(error, DATADIR_ERROR_SIZE,
                  "data directory %.200s: %s is damaged or missing, and so is "

@@ -100,8 +100,9 @@ MUST_CHECK enum status file_replace(const char *dir, const char *name,
 /* Is this errno a want of open files or of memory? That passes, and says
  * nothing about a file. */
 bool file_shortage(int cause);
-/* Read a whole file into `out`. NOT_FOUND, DENIED, IO_ERROR; BUSY: a shortage.
- */
+/* As status_text(), of what reading a file gave. */
+const char *file_status_text(enum status st);
+/* Read a whole file into `out`. NOT_FOUND, DENIED, IO_ERROR; BUSY: shortage. */
 MUST_CHECK enum status file_read(const char *dir, const char *name,
                                  struct buf *out);
 /* The beginning of such files, of all versions: six letters of `magic` | u16

@@ -36,6 +36,8 @@ enum { PATH_SIZE = 4300, LETTERS_MAX = 16 };
 /* Inline syncs are for disks that answer within this. */
 enum { INLINE_US_MAX = 1000, SLOW_US = 100000, SLOW_TOLD_MS = 60000 };
 
+enum { OPEN_AGAIN_US = 10000 };
+
 enum {
     FILL_PIECE_BYTES = 256 * 1024,
     FILL_REST_US = 40000, /* between pieces: 6 MiB/s */
@@ -43,7 +45,8 @@ enum {
 
 struct write_job {
     struct letter letter;
-    int fd;
+    int fd;           /* -1: the thread opens it, ... */
+    uint64_t segment; /* ... which is this one */
     const uint8_t *data;
     uint32_t size;
     uint64_t offset;
@@ -113,6 +116,18 @@ static void write_and_sync(struct write_job *j)
     j->took_us = node_now_us().us - began;
 }
 
+/* Gives -1 while the machine is short of files or memory. */
+static int open_segment(const struct disk *d, uint64_t segment)
+{
+    int fd = walfiles_descriptor(d->dir, segment, true);
+
+    if (fd < 0 && !file_shortage(errno))
+        node_die("log_segment_gone", strerror(errno));
+    if (fd >= 0)
+        walfiles_direct(fd);
+    return fd;
+}
+
 static void disk_thread(void *arg)
 {
     struct disk *d = arg;
@@ -122,6 +137,10 @@ static void disk_thread(void *arg)
         struct letter *l;
         while ((l = letters_pop(&in))) {
             struct write_job *j = CONTAINER_OF(l, struct write_job, letter);
+            while (j->fd < 0) { /* to others it is a disk that hangs */
+                usleep(OPEN_AGAIN_US);
+                j->fd = open_segment(d, j->segment);
+            }
             write_and_sync(j);
             if (mailbox_post(d->to_loop, &j->letter) != STATUS_OK)
                 node_die("disk_mailbox", "full");
@@ -213,6 +232,7 @@ static void on_letters(struct mailbox *m, struct letters *l, void *user)
     (void)m;
     while ((one = letters_pop(l))) {
         n->disk->writing = false;
+        n->disk->fd = n->disk->job.fd;
         written(n, CONTAINER_OF(one, struct write_job, letter));
     }
 }
@@ -283,16 +303,16 @@ static bool start_write(struct node *n, const struct wal_effect *e)
     if (d->segment != e->segment || d->fd < 0) {
         if (d->fd >= 0)
             close(d->fd);
-        d->fd = walfiles_descriptor(d->dir, e->segment, true);
+        d->fd = open_segment(d, e->segment);
         if (d->fd < 0)
-            node_die("log_segment_gone", strerror(errno));
-        walfiles_direct(d->fd);
+            log_error("wal_waits", "why=\"%s\"", strerror(errno));
         d->segment = e->segment;
     }
-    d->job = (struct write_job){.fd = d->fd, .data = e->data,
-                                .size = e->size, .offset = e->offset};
+    d->job = (struct write_job){.fd = d->fd, .segment = e->segment,
+                                .data = e->data, .size = e->size,
+                                .offset = e->offset};
     d->position = e->segment * segment_bytes(n) + e->offset + e->size;
-    if (inline_now(d, e->size)) {
+    if (d->fd >= 0 && inline_now(d, e->size)) {
         write_and_sync(&d->job);
         written(n, &d->job);
         return true;

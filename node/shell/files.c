@@ -112,6 +112,23 @@ static enum status write_all(int fd, struct slice bytes)
     return STATUS_OK;
 }
 
+/* The folder is opened first: a want of files leaves all as it was. */
+static enum status rename_synced(const char *dir, const char *from,
+                                 const char *to)
+{
+    int folder = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    enum status st = STATUS_OK;
+
+    if (folder < 0)
+        return errno_status();
+    if (FAILPOINT(FILE_SYNCED) || rename(from, to))
+        st = errno_status();
+    else if (FAILPOINT(FILE_RENAMED) || fsync(folder))
+        st = STATUS_UNKNOWN; /* which of the two is there after a crash */
+    close(folder);
+    return st;
+}
+
 enum status file_replace(const char *dir, const char *name, struct slice bytes)
 {
     char path[4300], temp[4300];
@@ -128,11 +145,8 @@ enum status file_replace(const char *dir, const char *name, struct slice bytes)
         st = errno_status();
     if (close(fd) && st == STATUS_OK)
         st = errno_status();
-    if (st == STATUS_OK && (FAILPOINT(FILE_SYNCED) || rename(temp, path)))
-        st = errno_status();
-    if (st == STATUS_OK &&
-        (FAILPOINT(FILE_RENAMED) || dir_sync(dir) != STATUS_OK))
-        st = STATUS_UNKNOWN; /* which of the two is there after a crash */
+    if (st == STATUS_OK)
+        st = rename_synced(dir, temp, path);
     FAILPOINT_PASS(FILE_REPLACED);
     if (st != STATUS_OK)
         log_error("file_replace_failed", "path=%s status=%s", path,
@@ -143,6 +157,12 @@ enum status file_replace(const char *dir, const char *name, struct slice bytes)
 bool file_shortage(int cause)
 {
     return cause == EMFILE || cause == ENFILE || cause == ENOMEM;
+}
+
+const char *file_status_text(enum status st)
+{
+    return st == STATUS_BUSY ? "too few open files or too little memory"
+                             : status_text(st);
 }
 
 enum status file_read(const char *dir, const char *name, struct buf *out)

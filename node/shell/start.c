@@ -33,7 +33,6 @@
 #include "proto/rights.h"
 #include "raft/wal/recovery.h"
 
-static const char shortage[] = "too few open files or too little memory";
 static const char unopened[] = "its store cannot be opened";
 
 /* What was read for one replica. */
@@ -107,7 +106,7 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
     }
     if (st == STATUS_OK && read_records(l, f) == STATUS_STALLED) {
         st = STATUS_BUSY;
-        snprintf(why, sizeof why, "%s", shortage);
+        snprintf(why, sizeof why, "%s", file_status_text(st));
     }
     if (st == STATUS_DISK_FULL || st == STATUS_BUSY || st == STATUS_DENIED) {
         snprintf(error, DATADIR_ERROR_SIZE,
@@ -358,7 +357,7 @@ static enum status read_owner(const struct node *n, struct found *f,
     if (st != STATUS_OK)
         snprintf(error, DATADIR_ERROR_SIZE,
                  "cannot read %s/groups/%u/replica: %s", n->dir.path, f->group,
-                 st == STATUS_BUSY ? shortage : status_text(st));
+                 file_status_text(st));
     return st;
 }
 

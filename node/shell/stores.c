@@ -172,7 +172,7 @@ enum status stores_open_apart(struct node *n, uint32_t group,
     if (st != STATUS_OK) {
         stores_group_path(n, group, path, sizeof path);
         snprintf(error, DATADIR_ERROR_SIZE, "%s/CURRENT: %s", path,
-                 status_text(st));
+                 file_status_text(st));
         return st;
     }
     st = store_open(n->env, &o, out, error, DATADIR_ERROR_SIZE);

@@ -174,6 +174,27 @@ static enum status make_new(const char *dir, const char *path, uint32_t bytes,
     return st;
 }
 
+/* The folder is opened first: behind the new name nothing may fail. */
+static enum status recycle(const char *dir, const char *from, const char *path,
+                           char *error)
+{
+    int folder = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    enum status st = STATUS_OK;
+
+    if (folder < 0)
+        return failed("open", dir, error);
+    if (FAILPOINT(SEGMENT_RECYCLE_BEFORE) || rename_fresh(from, path)) {
+        st = failed("recycle", from, error);
+    } else {
+        FAILPOINT_PASS(SEGMENT_RECYCLE_RENAMED);
+        if (fsync(folder))
+            node_die("log_directory_not_synced", dir);
+        FAILPOINT_PASS(SEGMENT_RECYCLED);
+    }
+    close(folder);
+    return st;
+}
+
 enum status walfiles_create(const char *dir, uint64_t segment,
                             uint64_t recycle_from, uint32_t bytes,
                             walfiles_pace *pace, void *arg, char *error)
@@ -185,15 +206,8 @@ enum status walfiles_create(const char *dir, uint64_t segment,
     if (!recycle_from)
         return make_new(dir, path, bytes, pace, arg, error);
     segment_path(dir, recycle_from, from);
-    if (!stat(from, &st) && st.st_size == (off_t)bytes) {
-        if (FAILPOINT(SEGMENT_RECYCLE_BEFORE) || rename_fresh(from, path))
-            return failed("recycle", from, error);
-        FAILPOINT_PASS(SEGMENT_RECYCLE_RENAMED);
-        if (dir_sync(dir) != STATUS_OK)
-            node_die("log_directory_not_synced", dir);
-        FAILPOINT_PASS(SEGMENT_RECYCLED);
-        return STATUS_OK;
-    }
+    if (!stat(from, &st) && st.st_size == (off_t)bytes)
+        return recycle(dir, from, path, error);
     if (unlink(from) && errno != ENOENT)
         return failed("remove", from, error);
     return make_new(dir, path, bytes, pace, arg, error);

@@ -105,6 +105,29 @@ static void a_file_that_fails_again_and_again_is_told_once(void **state)
     log_set(NULL, LOG_LEVEL_INFO);
 }
 
+/* Broken: the node ended, and with it all that the same shortage met. */
+static void a_write_waits_until_its_segment_can_be_opened(void **state)
+{
+    struct bare *b = *state;
+    struct wal *w = b->n.journal.wal;
+    bool waited;
+
+    bare_reset(b, 1, 1);
+    bare_settle(b);
+    bare_append(b, 1, "waits");
+    no_files(true);
+    for (unsigned i = 0; i < 50; i++) {
+        disk_pump(&b->n);
+        uv_run(b->n.loops[0].uv, UV_RUN_NOWAIT);
+        usleep(1000);
+    }
+    waited = wal_pending_bytes(w) > 0;
+    no_files(false);
+    assert_true(waited);
+    bare_settle(b);
+    bare_must_read(b, 1, 2, "waits");
+}
+
 /* Would break: an acknowledgement of what no disk holds. The daemon's files may
  * not grow or be written beyond one block any more: the next write of the log
  * fails, nobody is answered, and the process ends. What was answered before is
@@ -146,6 +169,7 @@ int main(void)
         T(settled_records_are_on_disk_and_readable),
         T(a_segment_has_time_while_the_reserve_is_whole),
         T(a_file_that_fails_again_and_again_is_told_once),
+        T(a_write_waits_until_its_segment_can_be_opened),
         cmocka_unit_test(failed_log_write_ends_the_daemon_without_an_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -152,6 +152,20 @@ static void failed_creation_leaves_nothing(void **state)
     assert_int_equal(dir_count(*state, ""), 0);
 }
 
+/* Broken: the folder could not be opened to be synced, and the node ended. */
+static void without_files_nothing_is_recycled(void **state)
+{
+    enum status st;
+
+    assert_int_equal(create(*state, 1, 0, 65536), STATUS_OK);
+    no_files(true);
+    st = create(*state, 2, 1, 65536);
+    no_files(false);
+    assert_int_equal(st, STATUS_IO_ERROR);
+    assert_true(file_exists(segment_of(*state, 1)));
+    assert_int_equal(create(*state, 2, 1, 65536), STATUS_OK);
+}
+
 static bool folder_fails;
 
 int fsync(int fd)
@@ -312,6 +326,7 @@ int main(void)
         T(recycled_segments_are_renamed_not_copied),
         T(segments_of_another_size_are_made_anew),
         T(failed_creation_leaves_nothing),
+        T(without_files_nothing_is_recycled),
         T(a_name_that_neither_lasts_nor_goes_ends_the_node),
         T(a_segment_that_exists_is_never_replaced),
         T(removing_is_repeatable),
