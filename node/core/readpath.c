@@ -98,6 +98,7 @@ static void read_store(struct shard *s, const struct replica *r,
         return;
     }
     x->given = r->given;
+    x->setbacks = r->setbacks;
     e = effects_add(fx, EFFECT_READ, x->group);
     e->read.token = (uint64_t)(uintptr_t)x;
     e->read.key = slice_of(x->key, x->key_size);
@@ -115,7 +116,8 @@ enum status shard_look(struct shard *s, uint64_t token, struct look *out)
     const struct replica *r = shard_find(s, x->group);
     const struct move *move;
 
-    if (!r || r->id != x->replica || r->mode != REPLICA_SERVING)
+    if (!r || r->id != x->replica || r->mode != REPLICA_SERVING ||
+        r->setbacks != x->setbacks)
         return STATUS_UNAVAILABLE;
     if (keyspaces_is_purged(&r->machine.keyspaces, x->keyspace))
         return STATUS_NO_KEYSPACE;
@@ -311,6 +313,14 @@ static bool came_too_late(const struct shard *s, const struct read *x)
     return r && r->given != x->given;
 }
 
+/* Or until the store was opened anew, without what it was confirmed for. */
+static bool was_set_back(const struct shard *s, const struct read *x)
+{
+    const struct replica *r = shard_find(s, x->group);
+
+    return r && r->setbacks != x->setbacks;
+}
+
 static void store_failed(struct shard *s, const struct read *x, enum status st,
                          struct effects *fx)
 {
@@ -377,6 +387,10 @@ void readpath_on_read(struct shard *s, const struct event *e,
     }
     if (x->op == OP_LOOK) {
         on_looked(s, x, e, fx);
+        return;
+    }
+    if (reply.status != STATUS_CANCELLED && was_set_back(s, x)) {
+        refuse(s, x, STATUS_UNAVAILABLE, fx);
         return;
     }
     if (reply.status == STATUS_NOT_FOUND && came_too_late(s, x)) {

@@ -27,8 +27,6 @@ static void open_anew(struct reopening *r)
 
     r->status = stores_open_apart(r->l->node, r->group, install_id, &r->opened,
                                   error);
-    if (r->status == STATUS_NOT_FOUND)
-        r->status = STATUS_CORRUPT;
     if (r->status != STATUS_OK)
         log_error("store_refused", "group=%u error=\"%s\"", r->group, error);
 }

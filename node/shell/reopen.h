@@ -17,9 +17,8 @@ struct loop;
 struct reopening;
 struct store;
 
-/* OK       `store` is the callee's
- * CORRUPT  it is damaged, or gone
- * else     it cannot be opened now; the log says why */
+/* `status` is that of stores_open(), and told in the log; `store`, if that is
+ * OK, the callee's. */
 typedef void reopen_done(struct loop *l, uint32_t group, enum status status,
                          struct store *store);
 

@@ -94,7 +94,13 @@ static enum status read_records(struct loop *l, struct found *f)
 }
 
 /* What keeps a store shut and says nothing about it is no damage, for which the
- * replica would be given up: it ends the start. */
+ * replica would be given up. */
+static bool is_no_damage(enum status st)
+{
+    return st == STATUS_DISK_FULL || st == STATUS_BUSY || st == STATUS_DENIED;
+}
+
+/* That ends the start. */
 static enum status read_store(struct loop *l, struct found *f, char *error)
 {
     char why[DATADIR_ERROR_SIZE] = "";
@@ -108,7 +114,7 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
         st = STATUS_BUSY;
         snprintf(why, sizeof why, "%s", file_status_text(st));
     }
-    if (st == STATUS_DISK_FULL || st == STATUS_BUSY || st == STATUS_DENIED) {
+    if (is_no_damage(st)) {
         snprintf(error, DATADIR_ERROR_SIZE,
                  "cannot open the store of group %u: %.*s", f->group,
                  DATADIR_ERROR_SIZE - 64, why);
@@ -601,10 +607,10 @@ bool start_again(struct loop *l, const struct log_copy *log)
     return true;
 }
 
-void start_unopened(struct loop *l, uint32_t group, bool damaged)
+void start_unopened(struct loop *l, uint32_t group, enum status why)
 {
-    const struct replica_restore r = {.group = group, .later = !damaged,
-                                      .broken = unopened};
+    const struct replica_restore r = {
+        .group = group, .later = is_no_damage(why), .broken = unopened};
 
     shard_replica_restart(l->shard, node_now(), &r, &l->fx);
     loop_drain(l);

@@ -51,8 +51,8 @@ void start_born(struct loop *l, uint32_t group, uint64_t replica,
 /* Start a replica again that stopped itself (EFFECT_RESTART). False: its store
  * cannot be read just now, and nothing was done. */
 MUST_CHECK bool start_again(struct loop *l, const struct log_copy *log);
-/* Instead: its store was closed for that, and cannot be opened. `damaged`: nor
- * will it ever be. */
-void start_unopened(struct loop *l, uint32_t group, bool damaged);
+/* Instead: its store was closed for that, and cannot be opened. What would end
+ * a start is waited for; else the replica is quarantined, as by a start. */
+void start_unopened(struct loop *l, uint32_t group, enum status why);
 
 #endif

@@ -571,7 +571,7 @@ static void reopened(struct loop *l, uint32_t group, enum status status,
     x->reopen_wanted = false;
     x->restart_wanted = status == STATUS_OK;
     if (status != STATUS_OK && l->shard)
-        start_unopened(l, group, status == STATUS_CORRUPT);
+        start_unopened(l, group, status);
 }
 
 static void restart(struct loop *l, struct slot *x)

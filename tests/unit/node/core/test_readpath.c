@@ -2,6 +2,8 @@
 #include "tests/unit/node/core/asking.h"
 
 #include "node/core/readpath.h"
+#include "node/machine/calls/look.h"
+#include "proto/calls.h"
 #include "proto/scan.h"
 
 static struct trial t;
@@ -307,6 +309,64 @@ static void a_store_that_cannot_be_read_is_quarantined(void **state)
     trial_release(&t);
 }
 
+/* Ask as a door does that has no room for the answer; gives the READ's token. */
+static uint64_t held_read(struct sim_node *n, struct operation o)
+{
+    struct event e = {.type = EVENT_REQUEST, .now = cluster_clock(&t.c, n)};
+    struct effects fx = {0};
+    uint64_t token;
+
+    o.flags |= OPERATION_STALE; /* so that no round comes between */
+    e.request = &(struct request){.from = {.conn = ASKING_CONN}, .operation = o,
+                                  .deadline = INSTANT_NEVER};
+    shard_step(loop_of(n, 1)->shard, &e, &fx);
+    assert_int_equal(fx.n, 1);
+    assert_int_equal(fx.v[0].type, EFFECT_READ);
+    token = fx.v[0].read.token;
+    effects_release(&fx);
+    return token;
+}
+
+/* Broken: it was read from the store that had lost what was not flushed. */
+static void a_read_that_was_held_over_a_reopening_is_refused(void **state)
+{
+    const struct slice words[] = {slice_str("HLEN"), slice_str("k")};
+    struct cluster_options o = trial_three();
+    struct event read = {.type = EVENT_READ};
+    struct operation hlen;
+    struct buf value = {0};
+    struct sim_node *n;
+    struct look look;
+    uint64_t token;
+
+    (void)state;
+    o.groups = 1;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    n = trial_elect(&t, 1);
+    trial_run(&t, 1000);
+    call_encode(&(struct call_words){call_kind_named(words[0]), words, 2}, 0,
+                &value, &hlen);
+    token = held_read(n, hlen);
+    read.read.token =
+        held_read(n, (struct operation){.op = OP_GET, .key = words[1]});
+    assert_int_equal(shard_look(loop_of(n, 1)->shard, token, &look), STATUS_OK);
+    cluster_replica(n, 1)->unwritable = true;
+    cluster_replica(n, 1)->failures = 1;
+    trial_ask(&t, n, OP_SET, 0);
+    trial_run(&t, 3000);
+    assert_int_equal(t.c.count.restarts, 1);
+    assert_int_equal(trial_replica(n, 1)->mode, REPLICA_SERVING);
+    assert_int_equal(shard_look(loop_of(n, 1)->shard, token, &look),
+                     STATUS_UNAVAILABLE);
+    read.read.status = STATUS_NOT_FOUND;
+    loop_step(&t.c, loop_of(n, 1), &read);
+    assert_int_equal(asking_wait()->status, STATUS_UNAVAILABLE);
+    buf_release(&value);
+    trial_release(&t);
+    asking_end();
+}
+
 /* How many keys does a stale scan find there? */
 static uint32_t count(struct sim_node *n)
 {
@@ -393,6 +453,7 @@ int main(void)
         cmocka_unit_test(reads_of_a_burst_share_a_round),
         cmocka_unit_test(a_read_does_not_join_the_round_under_way),
         cmocka_unit_test(a_store_that_cannot_be_read_is_quarantined),
+        cmocka_unit_test(a_read_that_was_held_over_a_reopening_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -184,7 +184,7 @@ static void a_shortage_is_told_from_damage(void **state)
     assert_int_equal(st, STATUS_BUSY);
     assert_null(got.store);
     assert_int_equal(reopen(b), STATUS_OK);
-    assert_int_equal(unlink(path_of(b->n.dir.path, "groups/3/CURRENT")), 0);
+    file_flip(path_of(b->n.dir.path, "groups/3/CURRENT"), 14);
     assert_int_equal(reopen(b), STATUS_CORRUPT);
 }
 

@@ -85,20 +85,30 @@ static void status_tells_of_it_until_it_has_passed(void **state)
     assert_false(daemon_said(d, "replica_stopped"));
 }
 
+/* Gives how many values it took. */
+static unsigned use_memory_up(struct daemon *d, struct ask *a)
+{
+    unsigned written = 0;
+    char key[16];
+
+    while (!daemon_said(d, "the store cannot be written")) {
+        assert_true(written < TRIES);
+        snprintf(key, sizeof key, "more%u", written);
+        written += ask_set(a, key, value) == STATUS_OK;
+    }
+    return written;
+}
+
 /* Broken: it stayed out until its node was restarted. */
 static void a_replica_that_had_no_memory_left_comes_back(void **state)
 {
     struct daemon *d = *state;
-    unsigned written = 0;
+    unsigned written;
     char key[16];
     struct ask a;
 
     ask_open(&a, d->port);
-    while (!daemon_said(d, "the store cannot be written")) {
-        assert_true(written < TRIES);
-        snprintf(key, sizeof key, "more%u", written);
-        written += ask_set(&a, key, value) == STATUS_OK;
-    }
+    written = use_memory_up(d, &a);
     daemon_wait_said(d, "store_not_flushed");
     assert_int_equal(rmdir(path_of(d->data, obstacle)), 0);
     ask_must_set(&a, "again", "served");
@@ -111,6 +121,22 @@ static void a_replica_that_had_no_memory_left_comes_back(void **state)
     daemon_stop(d);
 }
 
+/* Would break: nobody replaces it, and what it has keeps the node's log. */
+static void a_store_that_does_not_open_again_is_quarantined(void **state)
+{
+    struct daemon *d = *state;
+    const char *lock = path_of(path_of(d->data, store), "LOCK");
+    struct ask a;
+
+    assert_int_equal(unlink(lock), 0);
+    assert_int_equal(mkdir(lock, 0700), 0);
+    ask_open(&a, d->port);
+    (void)use_memory_up(d, &a);
+    ask_close(&a);
+    wait_status(d, "quarantined", true);
+    daemon_stop(d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -118,6 +144,7 @@ int main(void)
         T(an_idle_group_tries_its_flush_again),
         T(status_tells_of_it_until_it_has_passed),
         T(a_replica_that_had_no_memory_left_comes_back),
+        T(a_store_that_does_not_open_again_is_quarantined),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
