@@ -111,6 +111,23 @@ static enum status admit_leaving(struct shard *s, const struct cluster_map *map,
                   why.silent ? " beside those that do not answer" : "");
 }
 
+/* A removal is not taken back. map_change_apply() allows that, as logs of
+ * earlier releases may have it. One that is proposed is not in the map yet: a
+ * change that names its epoch fails behind it, any other has to wait. */
+static enum status admit_staying(struct shard *s, const struct replica *r,
+                                 const struct map_change *c)
+{
+    if (map_node_find(r->machine.map, c->node)->state == NODE_LEAVING)
+        return refuse(s, STATUS_DENIED,
+                      "node %u is being removed; that is not taken back",
+                      c->node);
+    if (!c->epoch &&
+        (r->applied < r->lead_floor || proposals_in_flight(&r->proposals) ||
+         !proposals_open_empty(&r->proposals)))
+        return refuse(s, STATUS_BUSY, "another change is under way");
+    return STATUS_OK;
+}
+
 static enum status admit_by_facts(struct shard *s,
                                   const struct cluster_map *map,
                                   const struct map_change *c)
@@ -180,9 +197,10 @@ static enum status try_out(struct shard *s, const struct cluster_map *map,
     return st ? refuse(s, st, "%s", why ? why : status_text(st)) : STATUS_OK;
 }
 
-static enum status admit(struct shard *s, const struct cluster_map *map,
+static enum status admit(struct shard *s, const struct replica *r,
                          struct slice value, bool rehearsed)
 {
+    const struct cluster_map *map = r->machine.map;
     struct map_change c;
     enum status st;
 
@@ -203,6 +221,8 @@ static enum status admit(struct shard *s, const struct cluster_map *map,
     st = c.kind == MAP_LEVEL ? admit_level(s, map, &c) : STATUS_OK;
     if (st == STATUS_OK)
         st = try_out(s, map, &c);
+    if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value != NODE_LEAVING)
+        st = admit_staying(s, r, &c);
     if (st == STATUS_OK &&
         (c.kind == MAP_NODE_STATE || c.kind == MAP_REPLICA_LEAVE))
         st = admit_by_facts(s, map, &c);
@@ -218,8 +238,7 @@ static enum status admit(struct shard *s, const struct cluster_map *map,
 bool admit_refuses(struct shard *s, const struct replica *r,
                    const struct routed *q, struct effects *fx)
 {
-    struct reply reply = {.status = admit(s, r->machine.map,
-                                          q->operation->value,
+    struct reply reply = {.status = admit(s, r, q->operation->value,
                                           routed_op(q) == OP_PLAN)};
 
     if (reply.status == STATUS_OK)

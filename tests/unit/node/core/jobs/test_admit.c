@@ -109,6 +109,53 @@ static void a_node_that_is_needed_stays(void **state)
     end();
 }
 
+/* Broken: who may only drain nodes undoes what an admin has ordered. */
+static void a_removal_is_not_taken_back(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 4,
+                           .value = NODE_LEAVING};
+
+    (void)state;
+    start(4, 0);
+    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
+                     STATUS_OK);
+    assert_int_equal(change(c), STATUS_OK);
+    assert_int_equal(change(c), STATUS_OK); /* it may be repeated */
+    c.value = NODE_SERVING;
+    assert_refused(c, STATUS_DENIED, "node 4 is being removed");
+    c.value = NODE_DRAINING;
+    assert_refused(c, STATUS_DENIED, "node 4 is being removed");
+    c.forced = true;
+    assert_refused(c, STATUS_DENIED, "node 4 is being removed");
+    assert_int_equal(map_node_find(newest(), 4)->state, NODE_LEAVING);
+    end();
+}
+
+/* Broken: he undoes it by asking while it is in the log, and not applied. */
+static void nor_is_one_that_is_under_way(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 4};
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct buf value = {0};
+
+    (void)state;
+    start(4, 0);
+    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
+                     STATUS_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        c.value = i ? NODE_SERVING : NODE_LEAVING;
+        buf_clear(&value);
+        map_change_encode(&c, &value);
+        o.value = buf_slice(&value);
+        asking_send(trial_leader(&t, 0), "", &o, NULL);
+    }
+    assert_int_equal(asking_wait()->status, STATUS_BUSY);
+    trial_run(&t, 1000);
+    assert_int_equal(map_node_find(newest(), 4)->state, NODE_LEAVING);
+    buf_release(&value);
+    end();
+}
+
 /* Broken: a removal is begun that no disk has room for. */
 static void what_fits_nowhere_stays(void **state)
 {
@@ -316,6 +363,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_node_takes_a_change),
         cmocka_unit_test(a_node_that_is_needed_stays),
+        cmocka_unit_test(a_removal_is_not_taken_back),
+        cmocka_unit_test(nor_is_one_that_is_under_way),
         cmocka_unit_test(what_fits_nowhere_stays),
         cmocka_unit_test(what_the_cluster_finds_out_nobody_says),
         cmocka_unit_test(a_level_is_raised_when_all_know_it),
