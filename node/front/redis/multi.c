@@ -415,6 +415,34 @@ static void say_no_array(struct redis_client *c, const struct redis_args *a,
     redis_no_array(out, c->protocol);
 }
 
+/* Why a guest would be refused now, maybe in `text`; NULL: none would. When
+ * they run it is too late: the rest has been executed. */
+static const char *guest_refusal(struct redis_client *c, char *text,
+                                 size_t size)
+{
+    struct reader r = reader_of(buf_slice(&c->multi->guests));
+    struct resp_parser parser = {0};
+    const char *refusal = NULL;
+
+    if (c->pass.who && c->pass.who->rights & RIGHT_ADMIN)
+        return NULL; /* as is everybody where there are no users */
+    while (!refusal && reader_left(&r)) {
+        struct redis_args a = {.parser = &parser};
+        struct reader rest;
+        size_t used = 0;
+        (void)reader_u32(&r);
+        rest = r;
+        if (resp_parse(&parser, reader_bytes(&rest, reader_left(&rest)),
+                       &used) != RESP_COMMAND)
+            break; /* run_guest() sees to that */
+        a.n = parser.n_args;
+        refusal = redis_refusal(c, redis_command_of(&a), &a, text, size);
+        reader_bytes(&r, used);
+    }
+    resp_parser_release(&parser);
+    return refusal;
+}
+
 /* False: it has to wait. If its phase is still OPEN all is said, or will be. */
 static bool decide(struct redis_client *c, const struct redis_args *a)
 {
@@ -424,10 +452,15 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
         looking = {.name = "exec", .flags = REDIS_READONLY | REDIS_ALONE,
                    .start = start_looking};
     struct redis_multi *m = c->multi;
+    const char *refusal;
+    char text[240];
 
     if (m->spoiled)
         return redis_say_error(c, "EXECABORT Transaction discarded because of "
                                   "previous errors.");
+    refusal = m->n_guests ? guest_refusal(c, text, sizeof text) : NULL;
+    if (refusal)
+        return redis_say_error(c, refusal);
     if (m->watches.broken)
         return redis_say(c, say_no_array);
     if (m->watches.n && !m->writes)

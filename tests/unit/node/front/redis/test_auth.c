@@ -10,6 +10,7 @@
     "-NOPERM this user has no permissions to access one of the keys used as "  \
     "arguments\r\n"
 #define OK "+OK\r\n"
+#define QUEUED "+QUEUED\r\n"
 
 static int setup(void **state)
 {
@@ -109,6 +110,26 @@ static void calls_and_transactions_need_them_too(void **state UNUSED)
     talk_close(root);
 }
 
+/* Broken: a transaction is executed but for its commands without keys. */
+static void exec_looks_again_at_commands_without_keys(void **state UNUSED)
+{
+    int root = open_with("auth root sesame\r\n"), fd;
+
+    talk(root, "acl setuser p on >pw ~p:* ~ch:* +@all\r\n", OK);
+    fd = open_with("auth p pw\r\n");
+    talk(fd, "multi\r\nping\r\nset p:m 1\r\npublish ch:1 x\r\nexec\r\n",
+         OK QUEUED QUEUED QUEUED "*3\r\n+PONG\r\n" OK ":0\r\n");
+    talk(fd, "multi\r\nping\r\nset p:m 2\r\npublish ch:1 x\r\n",
+         OK QUEUED QUEUED QUEUED);
+    talk(root, "acl setuser p resetkeys ~p:*\r\n", OK);
+    talk(fd, "exec\r\nget p:m\r\n",
+         "-NOPERM this user has no permissions to access one of the channels "
+         "used as arguments\r\n$1\r\n1\r\n");
+    talk(root, "acl deluser p\r\n", ":1\r\n");
+    talk_close(fd);
+    talk_close(root);
+}
+
 /* Broken: KEYS and SCAN show the names of others' keys, or none at all. */
 static void scans_stay_within_a_prefix(void **state UNUSED)
 {
@@ -162,6 +183,7 @@ int main(void)
         cmocka_unit_test(strangers_are_bounded),
         cmocka_unit_test(keys_need_their_rights),
         cmocka_unit_test(calls_and_transactions_need_them_too),
+        cmocka_unit_test(exec_looks_again_at_commands_without_keys),
         cmocka_unit_test(scans_stay_within_a_prefix),
         cmocka_unit_test(users_are_made_shown_and_removed),
     };
