@@ -302,3 +302,29 @@ def scripts_answer_as_in_redis():
             same([(i, a, b) for i, (a, b) in enumerate(zip(got, wanted))
                   if a != b][:3], [])
             same(len(got), len(wanted))
+
+
+@test
+def who_is_killed_while_his_source_is_fetched_leaves_nothing():
+    """Breaks if the next connection in his place takes his EVALSHA for its own,
+    does not look for the source, and says that the node is busy."""
+    with Cluster(groups=1, options=("--threads", "1")) as c:
+        node, others = c.nodes[1], (c.nodes[2], c.nodes[3])
+        sha = Resp(others[0].redis_port).ask("SCRIPT", "LOAD", "return 7")
+        admin, first = Resp(node.redis_port), Resp(node.redis_port)
+        victim = first.ask("CLIENT", "ID")
+
+        def listed():
+            return admin.ask("CLIENT", "LIST", "ID", victim)
+        for other in others:
+            other.pause()  # nobody can tell him the source
+        try:
+            first.send("EVALSHA", sha, 0)
+            wait_until(lambda: b"cmd=evalsha" in listed(), 60, "he waits")
+            same(admin.ask("CLIENT", "KILL", "ID", victim), 1)
+            wait_until(lambda: not listed(), 60, "his place is free")
+        finally:
+            for other in others:
+                other.resume()
+        wait_until(lambda: admin.ask("SET", "k", "v") == "OK", 60, "a leader")
+        same(Resp(node.redis_port).ask("EVALSHA", sha, 0), 7)
