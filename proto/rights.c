@@ -374,6 +374,15 @@ enum lack rights_lack_for_scripts(const struct holder *h)
     return h->n_sets || h->rights & RIGHTS_OF_KEYS ? LACK_NOTHING : LACK_READ;
 }
 
+enum lack rights_lack_for_first_script(const struct holder *h)
+{
+    for (unsigned i = 0; i < h->n_sets; i++)
+        for (unsigned of = READS; of <= WRITES; of++)
+            if (h->sets[i]->of[of].n > h->sets[i]->of[of].particular)
+                return LACK_NOTHING;
+    return h->rights & RIGHTS_OF_KEYS ? LACK_NOTHING : LACK_READ;
+}
+
 static void add_grant(struct buf *out, unsigned use, struct slice prefix)
 {
     buf_u8(out, (uint8_t)use);

@@ -83,6 +83,8 @@ enum lack rights_lack_for_call(const struct holder *h, uint64_t keyspace,
                                const struct call_words *w, uint32_t *place);
 /* For running scripts: some right for some key. */
 enum lack rights_lack_for_scripts(const struct holder *h);
+/* ... in a keyspace that is not there yet: by a rule for every keyspace. */
+enum lack rights_lack_for_first_script(const struct holder *h);
 /* Append what it may do in a keyspace, as the grants of a script (eval.h). */
 void rights_grants(const struct holder *h, uint64_t keyspace, struct buf *out);
 

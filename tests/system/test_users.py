@@ -1,6 +1,7 @@
 """test_users.py - users and rights on a cluster of several nodes."""
 import json
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -160,6 +161,46 @@ def scripts_of_who_may_only_read_outlive_their_leader():
         c.nodes[leader].kill()
         replies = [r.read(), r.read()]
         expect(replies == [1, 2], f"they are only delayed: {replies}")
+
+
+@test
+def a_database_is_made_only_by_who_has_a_rule_there():
+    """Breaks if a script, or a transaction whose database was dropped, makes a
+    keyspace for who may do nothing in it; or if nobody knows who made one."""
+    with guarded(nodes=1, options=("--threads", "1")) as c:
+        def made():
+            return re.findall(r"\bdb\d+", done(c, "keyspace", "list").text)
+        done(c, "keyspace", "create", "db3")
+        done(c, "role", "add", "some", "--read", "default/a:", "--read-write",
+             "db3")
+        done(c, "role", "add", "anywhere", "--read", "*/a:")
+        add(c, "anna", "some")
+        add(c, "bob", "anywhere")
+        anna, script = redis_as(c.nodes[1], "anna"), ("EVAL_RO", "return 1", 0)
+        expect(anna.ask(*script) == 1, "she may run scripts")
+        anna.ask("SELECT", 7)
+        sha = anna.ask("SCRIPT", "LOAD", "return 1")
+        expect(anna.ask("SCRIPT", "EXISTS", sha) == [1], "that is of no keys")
+        for words in (script, ("EVAL", "return 1", 0), ("EVALSHA", sha, 0)):
+            expect(is_error(anna.ask(*words), "NOPERM"), f"{words}")
+        replies = anna.pipeline([("MULTI",), script, ("EXEC",)])
+        expect(is_error(replies[1], "NOPERM") and
+               is_error(replies[2], "EXECABORT"), f"queued: {replies}")
+        late = [redis_as(c.nodes[1], "anna") for _ in range(2)]
+        for r, words in zip(late, (script, ("SET", "k", "v"))):
+            expect(r.pipeline([("SELECT", 3), ("MULTI",), words])[2] ==
+                   "QUEUED", f"{words} is queued")
+        done(c, "keyspace", "drop", "db3")
+        wait_until(lambda: not made(), 60, "the only loop has that map")
+        for r in late:
+            expect(is_error(r.ask("EXEC"), "NOPERM"), "the rule has ended")
+        expect(made() == [], f"she has made none: {made()}")
+        bob = redis_as(c.nodes[1], "bob")
+        expect(bob.pipeline([("SELECT", 7), script]) == ["OK", 1] and
+               made() == ["db7"], "a rule for every keyspace will do")
+        lines = re.findall(r"audit_change user=(\w+) .*keyspace_create "
+                           r"name=db7", c.nodes[1].said())
+        expect(lines == ["bob"], f"he is in the audit log, once: {lines}")
 
 
 @test

@@ -337,7 +337,7 @@ static bool is_write(const struct redis_cmd *cmd, enum op op)
 static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
 {
     struct redis_client *c = cmd->client;
-    enum status st = redis_database_ready(c, cmd->database);
+    enum status st = redis_database_for(cmd, o);
 
     if (st == STATUS_OK && c->door->given_ups[cmd->database].count &&
         redis_settle_first(cmd, o))

@@ -8,11 +8,15 @@
  *
  * Each loop asks for a keyspace once at a time; that several do, here and on
  * other nodes, makes one all the same. A write waits for it as for a leader
- * (retry.c). It is never executed in another database. */
+ * (retry.c). It is never executed in another database.
+ *
+ * It is asked for ten times a second while that fails. The audit log has one of
+ * those questions a minute, and always the one that made it. */
 #include "node/front/redis/redis.h"
 
 #include <stdio.h>
 
+#include "node/front/audit.h"
 #include "proto/base/log.h"
 #include "proto/keyspace.h"
 #include "proto/map_group.h"
@@ -63,25 +67,55 @@ bool redis_has(const struct redis_client *c, unsigned database,
 
 /* ---- making one ---- */
 
-static void ask(struct redis_client *c, unsigned database)
+/* Its key is in `name`, its value in `value`. */
+static struct operation making(unsigned database,
+                               char name[REDIS_KEYSPACE_SIZE],
+                               struct buf *value)
 {
     const struct keyspace_change change = {.action = KEYSPACE_CREATE,
                                            .set = KEYSPACE_SET_TOGETHER};
+
+    keyspace_change_encode(&change, value);
+    return (struct operation){.op = OP_KEYSPACE,
+                              .key = redis_keyspace(database, name),
+                              .value = buf_slice(value)};
+}
+
+static void audit_question(struct redis_database *b, unsigned database)
+{
+    char name[REDIS_KEYSPACE_SIZE];
+    struct buf value = {0};
+    const struct operation o = making(database, name, &value);
+
+    audit_asked(slice_str(b->user), b->from, database, &o);
+    b->audited = true;
+    b->audited_at = node_now();
+    buf_release(&value);
+}
+
+static void ask(struct redis_client *c, unsigned database)
+{
     struct redis *d = c->door;
+    struct redis_database *b = &d->databases[database];
+    struct slice user = pass_name(&c->pass);
     instant now = node_now();
     char name[REDIS_KEYSPACE_SIZE];
     struct buf value = {0};
     struct request q = {
         .from = {.conn = origin_conn(c->generation, c->place, DOOR_REDIS),
                  .id = database, .tag = REDIS_TAG_DATABASE},
-        .operation = {.op = OP_KEYSPACE,
-                      .key = redis_keyspace(database, name)},
+        .operation = making(database, name, &value),
         .deadline = instant_add(now, MS(MAKE_MS)),
     };
 
-    keyspace_change_encode(&change, &value);
-    q.operation.value = buf_slice(&value);
-    d->databases[database].asked = true;
+    b->asked = true;
+    b->audited = false;
+    snprintf(b->user, sizeof b->user, "%.*s", (int)user.size,
+             (const char *)user.data);
+    memcpy(b->from, c->pass.from, sizeof b->from);
+    if (!b->audited_at.ms ||
+        instant_since(now, b->audited_at).ms >= AUDIT_EVERY_MS)
+        audit_question(b, database);
     guard_own(d->l, &q, now); /* may answer at once */
     buf_release(&value);
 }
@@ -99,11 +133,32 @@ enum status redis_database_ready(struct redis_client *c, unsigned database)
     return STATUS_UNAVAILABLE;
 }
 
+/* The guard sees the write only when its keyspace is there. Since the command
+ * was let in or queued, that may have been dropped, or a right withdrawn. */
+enum status redis_database_for(struct redis_cmd *cmd, const struct operation *o)
+{
+    struct redis_client *c = cmd->client;
+    const char *why;
+    enum lack lack;
+
+    if (!cmd->database || keyspace_of(c->door->l, cmd->database))
+        return STATUS_OK;
+    lack = o->op == OP_EVAL
+               ? rights_lack_for_first_script(c->pass.who)
+               : rights_lack_for(c->pass.who, RIGHTS_NO_KEYSPACE, o);
+    return lack ? guard_deny(&c->pass, lack, cmd->what->name, &why)
+                : redis_database_ready(c, cmd->database);
+}
+
 void redis_database_made(struct redis *d, uint64_t database,
                          const struct operation_reply *r)
 {
     struct redis_database *b = &d->databases[database];
 
+    if (r->status == STATUS_OK && !b->audited)
+        audit_question(b, (unsigned)database);
+    if (b->audited)
+        audit_answered(slice_str(b->user), b->from, database, OP_KEYSPACE, r);
     b->asked = false;
     b->at = node_now();
     b->refused = STATUS_OK;

@@ -389,6 +389,9 @@ struct redis_database {
     enum status refused;    /* why, at that time; OK: it was not */
     enum status told;       /* in the log, last */
     instant at;
+    char user[ACCESS_NAME_MAX + 1], from[PASS_FROM_SIZE]; /* who asked last */
+    bool audited;           /* that is in the audit log */
+    instant audited_at;     /* the last time that one was; 0: never */
 };
 
 struct redis {
@@ -554,6 +557,9 @@ bool redis_has(const struct redis_client *c, unsigned database,
 /* May something be written there? UNAVAILABLE: soon, it is being made;
  * WRONG_VERSION: not before all nodes are upgraded. */
 enum status redis_database_ready(struct redis_client *c, unsigned database);
+/* The same for a write of who has logged in; DENIED: he may not make it. */
+enum status redis_database_for(struct redis_cmd *cmd,
+                               const struct operation *o);
 void redis_database_made(struct redis *d, uint64_t database,
                          const struct operation_reply *r);
 

@@ -166,13 +166,16 @@ static enum lack for_pubsub(const struct holder *h, uint64_t keyspace,
     return for_channels(h, RIGHT_READ, keyspace, a, 2, a->n - 1, key);
 }
 
-/* What it does with these and other keys is looked at when it runs. */
+/* What it does with these and other keys is looked at when it runs. It makes
+ * its database's keyspace; SCRIPT does not. */
 static enum lack for_script(const struct holder *h, uint64_t keyspace,
                             const struct redis_command *what,
                             const struct redis_args *a, uint32_t *key)
 {
     unsigned rights = strchr(what->name, '_') ? RIGHT_READ : RIGHTS_OF_KEYS;
-    enum lack lack = rights_lack_for_scripts(h);
+    bool makes = what->flags & REDIS_SCRIPT && keyspace == RIGHTS_NO_KEYSPACE;
+    enum lack lack =
+        makes ? rights_lack_for_first_script(h) : rights_lack_for_scripts(h);
     int64_t n = 0;
 
     if (what->flags & REDIS_SCRIPT && !resp_to_integer(redis_arg(a, 2), &n))

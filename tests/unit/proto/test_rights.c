@@ -125,6 +125,29 @@ static void the_table_says_what_the_rules_say(void **state UNUSED)
     assert_in_range(ranges, TABLES * QUESTIONS / 20, allowed);
 }
 
+/* Broken: who has rules for some keyspaces has others made by his scripts. */
+static void a_first_script_needs_a_rule_for_every_keyspace(void **state UNUSED)
+{
+    unsigned allowed = 0;
+    struct drawn d;
+    struct rng rng;
+
+    rng_init(&rng, 56);
+    for (unsigned t = 0; t < TABLES; t++) {
+        bool may = false;
+        draw_table(&rng, &d);
+        for (unsigned r = 0; r < ROLES; r++)
+            for (unsigned i = 0; i < d.n[r]; i++)
+                may |= d.rules[r][i].everywhere;
+        assert_int_equal(!rights_lack_for_first_script(d.holder), may);
+        allowed += may;
+        rights_free(d.table);
+    }
+    assert_in_range(allowed, 1, TABLES - 1);
+    assert_int_equal(rights_lack_for_first_script(&rights_of_all),
+                     LACK_NOTHING);
+}
+
 enum { LONG_SIZE = 40 };
 
 /* One of the stems from `first` on, and at least one letter. */
@@ -255,6 +278,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_table_says_what_the_rules_say),
+        cmocka_unit_test(a_first_script_needs_a_rule_for_every_keyspace),
         cmocka_unit_test(long_prefixes_are_told_apart),
         cmocka_unit_test(each_user_has_his_own_roles_however_many),
         cmocka_unit_test(who_reads_less_is_found),

@@ -2,6 +2,10 @@
  * With several nodes: tests/system/test_databases.py. */
 #include "tests/unit/node/front/redis/talk.h"
 
+#include <stdio.h>
+
+#include "node/front/audit.h"
+#include "proto/base/log.h"
 #include "tests/unit/node/front/redis/staged.h"
 
 /* Would break: whoever ignores that SELECT fails empties database 0. */
@@ -82,6 +86,61 @@ static void one_is_asked_for_again_only_after_a_pause(void **state)
     }
 }
 
+static char audited[1024];
+
+static void keep_audit(enum log_level level UNUSED, const char *line)
+{
+    size_t n = strlen(audited);
+
+    snprintf(audited + n, sizeof audited - n, "%s\n", line);
+}
+
+static struct redis_client *client_named(const char *user)
+{
+    struct redis_client *c = staged_client();
+
+    snprintf(c->pass.user, sizeof c->pass.user, "%s", user);
+    snprintf(c->pass.from, sizeof c->pass.from, "-");
+    return c;
+}
+
+/* It has database 3 asked for, with this result; that much is logged. */
+static void causes(struct redis_client *c, enum status st, const char *lines)
+{
+    unsigned asked = staged.asked;
+
+    audited[0] = 0;
+    assert_int_equal(redis_database_ready(c, 3), STATUS_UNAVAILABLE);
+    assert_int_equal(staged.asked, asked + 1);
+    redis_database_made(staged.door, 3,
+                        &(struct operation_reply){.status = st});
+    assert_string_equal(audited, lines);
+    staged.now.ms += 100;
+}
+
+#define LINES(user, status)                                                    \
+    "audit_change user=" user " from=- request=3 what=keyspace_create "        \
+    "name=db3\naudit_result user=" user " from=- request=3 op=KEYSPACE "       \
+    "status=" status " epoch=0\n"
+
+/* Would break: nobody knows who made a keyspace; or, while the meta group has
+ * no leader, those who wait use up the room of the audit log. */
+static void who_has_one_made_is_in_the_audit_log(void **state)
+{
+    struct redis_client *anna = client_named("anna");
+    struct redis_client *bob = client_named("bob");
+
+    (void)state;
+    log_set(keep_audit, LOG_LEVEL_ERROR);
+    causes(anna, STATUS_UNAVAILABLE, LINES("anna", "UNAVAILABLE"));
+    for (unsigned i = 0; i < 100; i++)
+        causes(i % 2 ? anna : bob, STATUS_UNAVAILABLE, "");
+    staged.now.ms += AUDIT_EVERY_MS;
+    causes(anna, STATUS_UNAVAILABLE, LINES("anna", "UNAVAILABLE"));
+    causes(bob, STATUS_OK, LINES("bob", "OK"));
+    causes(anna, STATUS_EXISTS, ""); /* the map is on its way */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -89,6 +148,7 @@ int main(void)
         cmocka_unit_test(only_a_write_makes_one),
         cmocka_unit_test(nothing_moves_between_them),
         STAGED(one_is_asked_for_again_only_after_a_pause),
+        STAGED(who_has_one_made_is_in_the_audit_log),
     };
 
     return cmocka_run_group_tests(tests, redis_daemon_start,
