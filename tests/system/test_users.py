@@ -77,7 +77,6 @@ def who_has_no_rights_can_do_nothing():
     with guarded() as c:
         c.set("k", b"1")
         add(c, "nobody")
-        before = done(c, "-o", "json", "map").text
         log_in(c, "nobody")
         others = []
         for line in COMMANDS.split(";"):
@@ -97,9 +96,11 @@ def who_has_no_rights_can_do_nothing():
             if name not in HARMLESS:
                 expect(is_error(nobody.ask(*words), "NOPERM"), f"{words}")
         log_in(c, "root")
-        expect(c.get("k") == b"1" and
-               json.loads(done(c, "-o", "json", "map").text)["epoch"] ==
-               json.loads(before)["epoch"], "nothing has changed")
+        expect(c.get("k") == b"1", "the key is as it was")
+        # Not by the map's epoch: a new cluster raises that by itself.
+        said = "".join(n.said() for n in c.nodes.values())
+        expect("audit_change user=root" in said and
+               "audit_change user=nobody" not in said, "nothing has changed")
 
 
 @test
