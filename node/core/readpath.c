@@ -98,7 +98,7 @@ static void read_store(struct shard *s, const struct replica *r,
         return;
     }
     x->given = r->given;
-    x->setbacks = r->setbacks;
+    x->era = r->era;
     e = effects_add(fx, EFFECT_READ, x->group);
     e->read.token = (uint64_t)(uintptr_t)x;
     e->read.key = slice_of(x->key, x->key_size);
@@ -106,6 +106,13 @@ static void read_store(struct shard *s, const struct replica *r,
     e->read.want =
         x->meta ? LAYOUT_VALUE_HEADER_BYTES + LAYOUT_TREE_HEAD_BYTES : 0;
     e->read.look = x->op == OP_LOOK;
+}
+
+/* Than when `x` was to be read: it may lack what that was confirmed for, or the
+ * key's slot. */
+static bool has_other_store(const struct replica *r, const struct read *x)
+{
+    return r->id != x->replica || r->era != x->era;
 }
 
 /* A door may have held it back: clock and slots are those of the state that is
@@ -116,8 +123,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct look *out)
     const struct replica *r = shard_find(s, x->group);
     const struct move *move;
 
-    if (!r || r->id != x->replica || r->mode != REPLICA_SERVING ||
-        r->setbacks != x->setbacks)
+    if (!r || has_other_store(r, x) || r->mode != REPLICA_SERVING)
         return STATUS_UNAVAILABLE;
     if (keyspaces_is_purged(&r->machine.keyspaces, x->keyspace))
         return STATUS_NO_KEYSPACE;
@@ -304,23 +310,6 @@ void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
     }
 }
 
-/* A door may have held it back until its client had room: what slots that have
- * gone since have left behind is discarded then. */
-static bool came_too_late(const struct shard *s, const struct read *x)
-{
-    const struct replica *r = shard_find(s, x->group);
-
-    return r && r->given != x->given;
-}
-
-/* Or until the store was opened anew, without what it was confirmed for. */
-static bool was_set_back(const struct shard *s, const struct read *x)
-{
-    const struct replica *r = shard_find(s, x->group);
-
-    return r && r->setbacks != x->setbacks;
-}
-
 static void store_failed(struct shard *s, const struct read *x, enum status st,
                          struct effects *fx)
 {
@@ -376,6 +365,7 @@ void readpath_on_read(struct shard *s, const struct event *e,
                       struct effects *fx)
 {
     struct read *x = (struct read *)(uintptr_t)e->read.token;
+    const struct replica *r = shard_find(s, x->group);
     struct reply reply = {.status = e->read.status, .clock = x->clock_ms};
     struct layout_value v;
     uint64_t clock_ms =
@@ -389,11 +379,13 @@ void readpath_on_read(struct shard *s, const struct event *e,
         on_looked(s, x, e, fx);
         return;
     }
-    if (reply.status != STATUS_CANCELLED && was_set_back(s, x)) {
+    /* A door may have held it back until its client had room. */
+    if (reply.status != STATUS_CANCELLED && r && has_other_store(r, x)) {
         refuse(s, x, STATUS_UNAVAILABLE, fx);
         return;
     }
-    if (reply.status == STATUS_NOT_FOUND && came_too_late(s, x)) {
+    /* What slots that have gone meanwhile have left behind is discarded. */
+    if (reply.status == STATUS_NOT_FOUND && r && r->given != x->given) {
         refuse(s, x, STATUS_MOVED, fx);
         return;
     }

@@ -32,7 +32,7 @@ struct read {
     uint32_t key_size;
     uint16_t slot;       /* of OP_GET, OP_LOOK */
     uint32_t given;      /* replica.given when the store was asked, */
-    uint32_t setbacks;   /* ... and replica.setbacks */
+    uint32_t era;        /* ... and replica.era */
     bool meta;           /* only what is known of the value */
     bool stale;
     uint64_t clock_ms;   /* the group clock when the store was asked */

@@ -428,7 +428,7 @@ void replica_restart_if_due(struct shard *s, struct replica *r,
         if (r->reopen) { /* no more than that is certain */
             r->applied = r->flushed;
             r->unflushed_bytes = 0;
-            r->setbacks++;
+            r->era++;
         }
     }
 }

@@ -87,7 +87,8 @@ struct replica {
     bool restarting;           /* ... or it is being begun again */
     bool reopen;               /* ... for which its store has to be opened */
     unsigned reopens;          /* since a flush has worked */
-    uint32_t setbacks;         /* how often `applied` may have gone back */
+    uint32_t era;              /* its store is another one in the next: opened
+                                  anew, or a snapshot */
     uint64_t switching;        /* stopped while an INSTALL_* with this token was
                                   under way: not before its answer; 0: none */
     struct snapshot_file *switching_files; /* which that effect points to */

@@ -499,6 +499,8 @@ void snapshots_on_install(struct shard *s, const struct event *e,
     struct snapshot_receive *in = r ? &r->receive : NULL;
     struct snapshot_piece *piece;
 
+    if (r && e->install.kept) /* the store is another one */
+        r->era++;
     /* Store and log are one again, the old or the new: it may begin. */
     if (r && r->switching && r->switching == e->install.token) {
         r->switching = 0;

@@ -5,8 +5,7 @@
 #include "node/machine/calls/look.h"
 #include "proto/calls.h"
 #include "proto/scan.h"
-
-static struct trial t;
+#include "tests/unit/node/core/replica/left_behind.h"
 
 static bool led_by_another(struct trial *x, void *arg)
 {
@@ -327,17 +326,60 @@ static uint64_t held_read(struct sim_node *n, struct operation o)
     return token;
 }
 
+static uint64_t held_get(struct sim_node *n)
+{
+    return held_read(n,
+                     (struct operation){.op = OP_GET, .key = slice_str("k")});
+}
+
+/* Now there is room, and the store has no such key. */
+static enum status find_nothing(struct sim_node *n, uint64_t token)
+{
+    struct event e = {
+        .type = EVENT_READ,
+        .read = {.token = token, .status = STATUS_NOT_FOUND}};
+
+    asking.answered = false;
+    loop_step(&t.c, loop_of(n, 1), &e);
+    return asking_wait()->status;
+}
+
+/* Broken: the key's slot had gone meanwhile, of which such a store tells
+ * nobody, and the key was said not to be there. */
+static void a_held_read_is_not_of_a_snapshot_or_another_replica(void **state)
+{
+    struct cluster_options o = flushing(0);
+    struct sim_node *n;
+    uint64_t token;
+
+    (void)state;
+    o.groups = 1;
+    n = left_behind(&o);
+    start_node(&t.c, n);
+    asking_begin(&t);
+    assert_int_equal(find_nothing(n, held_get(n)), STATUS_NOT_FOUND);
+    token = held_get(n);
+    trial_run(&t, 5000);
+    assert_int_equal(t.c.count.installs, 1);
+    assert_int_equal(find_nothing(n, token), STATUS_UNAVAILABLE);
+    trial_replica(n, 1)->id++; /* it asks the one before this */
+    token = held_get(n);
+    trial_replica(n, 1)->id--;
+    assert_int_equal(find_nothing(n, token), STATUS_UNAVAILABLE);
+    trial_release(&t);
+    asking_end();
+}
+
 /* Broken: it was read from the store that had lost what was not flushed. */
 static void a_read_that_was_held_over_a_reopening_is_refused(void **state)
 {
     const struct slice words[] = {slice_str("HLEN"), slice_str("k")};
     struct cluster_options o = trial_three();
-    struct event read = {.type = EVENT_READ};
     struct operation hlen;
     struct buf value = {0};
     struct sim_node *n;
     struct look look;
-    uint64_t token;
+    uint64_t token, get;
 
     (void)state;
     o.groups = 1;
@@ -348,8 +390,7 @@ static void a_read_that_was_held_over_a_reopening_is_refused(void **state)
     call_encode(&(struct call_words){call_kind_named(words[0]), words, 2}, 0,
                 &value, &hlen);
     token = held_read(n, hlen);
-    read.read.token =
-        held_read(n, (struct operation){.op = OP_GET, .key = words[1]});
+    get = held_get(n);
     assert_int_equal(shard_look(loop_of(n, 1)->shard, token, &look), STATUS_OK);
     cluster_replica(n, 1)->unwritable = true;
     cluster_replica(n, 1)->failures = 1;
@@ -359,9 +400,7 @@ static void a_read_that_was_held_over_a_reopening_is_refused(void **state)
     assert_int_equal(trial_replica(n, 1)->mode, REPLICA_SERVING);
     assert_int_equal(shard_look(loop_of(n, 1)->shard, token, &look),
                      STATUS_UNAVAILABLE);
-    read.read.status = STATUS_NOT_FOUND;
-    loop_step(&t.c, loop_of(n, 1), &read);
-    assert_int_equal(asking_wait()->status, STATUS_UNAVAILABLE);
+    assert_int_equal(find_nothing(n, get), STATUS_UNAVAILABLE);
     buf_release(&value);
     trial_release(&t);
     asking_end();
@@ -454,6 +493,7 @@ int main(void)
         cmocka_unit_test(a_read_does_not_join_the_round_under_way),
         cmocka_unit_test(a_store_that_cannot_be_read_is_quarantined),
         cmocka_unit_test(a_read_that_was_held_over_a_reopening_is_refused),
+        cmocka_unit_test(a_held_read_is_not_of_a_snapshot_or_another_replica),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
