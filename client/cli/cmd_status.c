@@ -36,8 +36,9 @@ static const struct argp status_argp = {
     .doc =
     "Show the state of all nodes and groups, and the alarms that are on. "
     "Exits with 3 if no node answers; "
-    "\"healthy\" of -o json is true if every node answers and every group has "
-    "a leader and all of its replicas, none of them far behind.",
+    "\"healthy\" of -o json is true if every node answers and is ready, and "
+    "every group has a leader and all of its replicas, none of them far "
+    "behind.",
 };
 
 static const char *text_of(struct slice s, char *to, size_t size)
@@ -402,7 +403,9 @@ static void print_json(struct cli *cli, const struct survey *s, bool healthy)
 /* ---- the command ---- */
 
 /* Does no replica lack more than what is on its way while clients write? Each
- * figure is of one node at one moment: nodes answer at different ones. */
+ * figure is of one node at one moment: nodes answer at different ones. A
+ * leader remembers how far a replica was before its node was restarted, so the
+ * replica has to know of a leader, too. */
 static bool is_in_step(const struct survey *s, const struct map_group *g,
                        const struct survey_group *v)
 {
@@ -411,7 +414,8 @@ static bool is_in_step(const struct survey *s, const struct map_group *g,
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct replica_status *r =
             survey_replica(s, g->replicas[i].node, g->id);
-        if (!r || r->last_index > r->applied_index + IN_STEP_ENTRIES)
+        if (!r || !r->leader ||
+            r->last_index > r->applied_index + IN_STEP_ENTRIES)
             return false;
     }
     return v->lag_known && v->lag <= IN_STEP_ENTRIES;
@@ -422,7 +426,7 @@ static bool is_healthy(const struct survey *s)
     if (!s->map)
         return false;
     for (unsigned i = 0; i < s->n_nodes; i++)
-        if (!s->nodes[i].answered)
+        if (!s->nodes[i].answered || s->nodes[i].status.health.unready.size)
             return false;
     for (unsigned i = 0; i < s->map->n_groups; i++) {
         const struct map_group *g = &s->map->groups[i];

@@ -38,7 +38,8 @@ void fake_status(struct fake_node *n, struct conn *c,
     m.node.version = slice_str("9.9");
     m.node.client_address = slice_str(self->client_address);
     m.node.peer_address = slice_str(self->peer_address);
-    m.node.state = slice_str(n->not_initialised ? "blank" : "serving");
+    m.node.state = slice_str(n->not_initialised ? "blank"
+                             : n->stopping      ? "stopping" : "serving");
     m.node.uptime_ms = 90061000;
     m.node.level = n->level;
     m.node.map_epoch = n->not_initialised ? 0 : f->map->epoch;
@@ -60,7 +61,8 @@ void fake_status(struct fake_node *n, struct conn *c,
             .group = g->id, .replica = p->id, .term = 3,
             .role = slice_str(n->install_of ? "installing"
                               : leads       ? "leader" : "follower"),
-            .leader = f->leaders[i], .last_index = 12 + n->unapplied,
+            .leader = n->follows_nobody && !leads ? 0 : f->leaders[i],
+            .last_index = 12 + n->unapplied,
             .commit_index = 11,
             .applied_index = 10, .lag_known = leads && !n->hears_nobody,
             .lag_max = 2 + n->lag,

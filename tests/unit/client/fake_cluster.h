@@ -81,6 +81,8 @@ struct fake_node {
     uint64_t lag, unapplied; /* more than is usual: of its followers; entries
                                 of its own log */
     bool hears_nobody;   /* as leader: knows no follower's lag */
+    bool follows_nobody; /* as follower: knows no leader */
+    bool stopping;       /* says so of itself */
     uint64_t resident_bytes;
     const struct node_memory *memory; /* NULL: it does not tell */
     const struct node_health *health; /* the same */

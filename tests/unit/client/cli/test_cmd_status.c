@@ -230,6 +230,28 @@ static void who_is_behind_makes_it_unhealthy(void **state)
     }
 }
 
+/* Broken: leaders remember a restarted node as in step, and a rolling restart
+ * stops the next one before it is back. A drained node is well. */
+static void who_has_reached_nobody_makes_it_unhealthy(void **state)
+{
+    const struct node_health ready = {0};
+    const struct node_health not = {.unready = slice_str("it is stopping")};
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        struct nodes *t = nodes_prepare(3);
+        struct run *r;
+        t->f.map->nodes[2].state = NODE_DRAINING;
+        t->f.nodes[2].health = i == 0 ? &ready : i == 1 ? &not : NULL;
+        t->f.nodes[2].follows_nobody = i == 2; /* of an earlier release */
+        fake_thread_start(&t->f);
+        r = RUN("-e", t->f.endpoints, "-o", "json", "status");
+        assert_has(r->out, i ? "\"healthy\": false" : "\"healthy\": true");
+        free(r);
+        nodes_stop(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -243,6 +265,7 @@ int main(void)
         cmocka_unit_test(blank_nodes_are_shown_with_what_to_do),
         cmocka_unit_test(nobody_there_exits_with_3),
         cmocka_unit_test(who_is_behind_makes_it_unhealthy),
+        cmocka_unit_test(who_has_reached_nobody_makes_it_unhealthy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
