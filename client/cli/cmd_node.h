@@ -29,8 +29,9 @@ void node_say(struct cli *cli, uint32_t node, const char *state,
 
 /* ---- cmd_node_wait.c ---- */
 
-/* With --wait: until a->node leads nothing, or is no part of the cluster any
- * more, by a map of at least `epoch`. Gives what wait_until() does; `what`
+/* With --wait: until a->node leads nothing and (unless a->force) its groups
+ * have a majority without it; or until it is no part of the cluster any more.
+ * Both by a map of at least `epoch`. Gives what wait_until() does; `what`
  * begins what is said. */
 int node_wait_drained(struct cli *cli, const struct node_args *a,
                       uint64_t epoch, const char *what);

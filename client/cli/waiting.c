@@ -152,8 +152,12 @@ static void tell(struct state *st, const struct waiting *w,
     const char *more = copying;
 
     copies_text(&st->copies, copying);
-    if (!copying[0])
+    if (w->why && w->why[0]) {
+        copying[0] = 0;
+        more = w->why;
+    } else if (!copying[0]) {
         more = busy_with(w, look, busy);
+    }
     if (st->most > 1)
         snprintf(count, sizeof count, "%s %u/%u", w->unit, st->most - st->left,
                  st->most);

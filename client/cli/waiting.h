@@ -33,6 +33,9 @@ struct waiting {
      * leaves it as it was. */
     bool (*done)(const struct waiting_look *look, void *user, unsigned *left);
     void *user;
+    /* Where `done` writes what is in the way, if the plan does not know it;
+     * empty: nothing. May be NULL. */
+    const char *why;
 };
 
 /* 0 when it is done. EXIT_UNAVAILABLE after saying why it is not: the time is

@@ -185,6 +185,41 @@ static void a_blank_node_is_not_invited_if_that_is_refused(void **state)
     nodes_stop(t);
 }
 
+/* Would break: a node has died a moment before another one is drained, which is
+ * then stopped, too. */
+static void a_drain_waits_for_a_majority_of_the_others(void **state)
+{
+    static const char *const why[] = {
+        "as node 3 does not answer", "as node 3 follows no leader",
+        "as node 3 has a replica that cannot vote", "as node 3 is stopping"};
+
+    (void)state;
+    for (unsigned i = 0; i <= ARRAY_LEN(why); i++) {
+        struct nodes *t = nodes_prepare(3);
+        const char *e = t->f.endpoints;
+        struct run *r;
+        for (unsigned k = 0; k < t->f.map->n_groups; k++)
+            t->f.leaders[k] = 1;
+        if (i == 0)
+            fake_stop(&t->f.nodes[2]);
+        t->f.nodes[2].follows_nobody = i == 1;
+        t->f.nodes[2].install_of = i == 2;
+        t->f.nodes[2].stopping = i == 3;
+        fake_thread_start(&t->f);
+        if (i < ARRAY_LEN(why)) {
+            r = RUN("-e", e, "node", "drain", "2", "--wait=1s");
+            assert_int_equal(r->code, 3);
+            assert_has(r->err, "no majority while node 2 is stopped");
+            assert_has(r->err, why[i]);
+            free(r);
+            RUN_CODE(0, "-e", e, "node", "drain", "2", "--wait=1m", "--force");
+        } else {
+            RUN_CODE(0, "-e", e, "node", "drain", "2", "--wait=1m");
+        }
+        nodes_stop(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -195,6 +230,7 @@ int main(void)
         cmocka_unit_test(a_map_from_before_a_node_came_ends_no_waiting),
         cmocka_unit_test(a_replacement_that_was_interrupted_is_finished),
         cmocka_unit_test(a_blank_node_is_not_invited_if_that_is_refused),
+        cmocka_unit_test(a_drain_waits_for_a_majority_of_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
