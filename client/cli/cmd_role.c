@@ -246,6 +246,8 @@ int cmd_role(struct cli *cli, int argc, char **argv)
     if (a.verb == LIST)
         return user_list_roles(cli);
     snprintf(what, sizeof what, "role %s %s", verbs[a.verb], a.name);
+    for (unsigned i = 0; i < a.n_rules; i++)
+        c.names_keyspaces |= !slice_equal(a.rules[i].keyspace, slice_str("*"));
     code = users_change(cli, &c);
     return code ? code : users_done(cli, &c);
 }

@@ -12,6 +12,7 @@
 enum {
     TRY_MS = 2000, /* the first one; then twice as long each time */
     PAUSE_MS = 50,
+    CONFIRMS_LEVEL = 3, /* below it neither slots move nor are there users */
     LEADERS_BYTES_MAX = 64 * 1024,
 };
 
@@ -115,4 +116,31 @@ struct cluster_map *current_map(struct cli *cli,
     buf_release(&question);
     free(asks);
     return map;
+}
+
+bool current_map_try(struct cli *cli, struct survey *s, uint64_t ms)
+{
+    struct cluster_map *map =
+        current_map(cli, s->map, MIN_OF(ms, (uint64_t)cli->timeout));
+
+    if (!map)
+        return false;
+    if (map->epoch > s->map->epoch)
+        survey_adopt(s, map);
+    else
+        map_free(map);
+    return true;
+}
+
+int current_map_need(struct cli *cli, const char *what, struct survey *s)
+{
+    if (s->map->restoring || s->map->level < CONFIRMS_LEVEL) {
+        current_map_try(cli, s, CURRENT_MAP_QUICK_MS);
+        return 0;
+    }
+    return current_map_try(cli, s, cli->timeout)
+               ? 0
+               : cli_error(cli, EXIT_UNAVAILABLE, "%s: the meta group did not "
+                           "confirm the cluster map: see `coatcheck status`",
+                           what);
 }

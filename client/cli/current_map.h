@@ -10,8 +10,7 @@
 #ifndef CLIENT_CLI_CURRENT_MAP_H
 #define CLIENT_CLI_CURRENT_MAP_H
 
-#include "client/cli/cli.h"
-#include "proto/map.h"
+#include "client/cli/survey.h"
 
 /* Ask the nodes of `known`, or the admin socket if that is the endpoint, for at
  * most `ms`. Gives a map of the same cluster. NULL: the meta group has no
@@ -19,5 +18,18 @@
 MUST_CHECK struct cluster_map *current_map(struct cli *cli,
                                            const struct cluster_map *known,
                                            uint64_t ms);
+
+/* These two let `s`, which has a map, go by the current one: survey_adopt(). */
+
+enum { CURRENT_MAP_QUICK_MS = 1000 }; /* where there may well be none */
+
+/* For who can do without: gives up after `ms`, or --timeout if that is less. Is
+ * its map current now? */
+bool current_map_try(struct cli *cli, struct survey *s, uint64_t ms);
+/* Gives up after --timeout: EXIT_UNAVAILABLE, after saying so; else 0. No node
+ * confirms a map while its cluster waits for a restore, or if it is of the
+ * first release: in such clusters this only tries. */
+MUST_CHECK int current_map_need(struct cli *cli, const char *what,
+                                struct survey *s);
 
 #endif

@@ -70,11 +70,11 @@ static bool is_denied(const struct ask *a)
     return a->status == STATUS_DENIED || a->status == STATUS_UNAUTHENTICATED;
 }
 
-static void note_mute(struct survey *s, const struct ask *a)
+static void note_mute(struct survey *s, const struct address *a)
 {
     char asked[ADDRESS_MAX + 1];
 
-    address_format(&a->address, asked);
+    address_format(a, asked);
     for (unsigned i = 0; i < s->n_nodes; i++)
         s->nodes[i].mute |= !strcmp(s->nodes[i].text, asked);
 }
@@ -140,9 +140,32 @@ int survey_map(struct cli *cli, struct survey *s)
     }
     for (unsigned i = 0; i < n; i++)
         if (asks[i].status == STATUS_TIMEOUT)
-            note_mute(s, &asks[i]);
+            note_mute(s, &asks[i].address);
     ask_release(asks, n);
     return code;
+}
+
+void survey_adopt(struct survey *s, struct cluster_map *map)
+{
+    const struct survey old = *s;
+
+    s->map = map;
+    s->leaders = xcalloc(map->n_groups, sizeof *s->leaders);
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = map_group_find(old.map, map->groups[i].id);
+        if (g)
+            s->leaders[i] = old.leaders[g - old.map->groups];
+    }
+    s->nodes = xcalloc(map->n_nodes, sizeof *s->nodes);
+    s->n_nodes = 0;
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        add_node(s, map->nodes[i].client_address, &map->nodes[i]);
+    for (unsigned i = 0; i < old.n_nodes; i++)
+        if (old.nodes[i].mute)
+            note_mute(s, &old.nodes[i].address);
+    map_free(old.map);
+    free(old.leaders);
+    free(old.nodes);
 }
 
 int survey_endpoints(struct cli *cli, struct survey *s)

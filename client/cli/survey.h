@@ -37,8 +37,11 @@ struct survey {
  * survey_release() in either case. Once an endpoint has given a map the others
  * have a tenth of the timeout for a newer one. */
 MUST_CHECK int survey_map(struct cli *cli, struct survey *s);
-/* In place of that: the nodes are the endpoints, and nobody is asked for a map.
- * 0, or EXIT_USAGE. */
+/* After it has found a map: go by this later one, and by its nodes. Takes it.
+ * Pointers into the former map and nodes end. */
+void survey_adopt(struct survey *s, struct cluster_map *map);
+/* In place of survey_map(): the nodes are the endpoints, and nobody is asked
+ * for a map. 0, or EXIT_USAGE. */
 MUST_CHECK int survey_endpoints(struct cli *cli, struct survey *s);
 /* After one of them: ask every node. If that is denied it is said, once, and
  * cli->denied is set. */

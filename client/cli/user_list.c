@@ -3,6 +3,7 @@
 
 #include <time.h>
 
+#include "client/cli/current_map.h"
 #include "client/cli/report.h"
 
 enum { CELLS = 5, NAME_SIZE = ACCESS_NAME_MAX + 1 };
@@ -20,6 +21,19 @@ static int begin(struct cli *cli, struct listing *l, const char *what,
     *l = (struct listing){.json = json_array()};
     report_init(&l->report, columns, n);
     return users_read(cli, what, &l->users);
+}
+
+/* Rules have the ids of keyspaces, and the map their names. An old list is of
+ * more use than none to who has to repair something. */
+static void renew_names(struct cli *cli, struct listing *l, const char *what)
+{
+    struct survey *s = &l->users.survey;
+
+    if (s->map->restoring)
+        current_map_try(cli, s, CURRENT_MAP_QUICK_MS);
+    else if (!current_map_try(cli, s, cli->timeout))
+        fprintf(cli->err, "coatcheck: %s: the meta group did not confirm the "
+                "cluster map: what is said of keyspaces may be old\n", what);
 }
 
 static void end_row(struct listing *l, json_t *j)
@@ -149,6 +163,8 @@ int user_list(struct cli *cli)
     struct listing l;
     int code = begin(cli, &l, "user list", columns, ARRAY_LEN(columns));
 
+    if (!code)
+        renew_names(cli, &l, "user list");
     for (unsigned i = 0; !code && i < l.users.access.n_users; i++)
         user_row(&l, &l.users.access.users[i]);
     return end(cli, &l, code);
@@ -234,6 +250,8 @@ int user_list_roles(struct cli *cli)
     struct listing l;
     int code = begin(cli, &l, "role list", columns, ARRAY_LEN(columns));
 
+    if (!code)
+        renew_names(cli, &l, "role list");
     for (unsigned i = 0; !code && i < ACCESS_READY_ROLES; i++)
         role_row(&l, &access_ready_roles[i], true);
     for (unsigned i = 0; !code && i < l.users.access.n_roles; i++)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "client/cli/current_map.h"
 #include "client/cli/meta.h"
 #include "client/cli/report.h"
 #include "proto/login.h"
@@ -171,6 +172,8 @@ static int try_once(struct cli *cli, struct users_change *c, unsigned turn,
     struct users u;
     int code = users_read(cli, c->what, &u);
 
+    if (!code && c->names_keyspaces)
+        code = current_map_need(cli, c->what, &u.survey);
     if (!code && lost->size && was_made(&u, buf_slice(lost))) {
         a->status = STATUS_OK;
         a->version = u.access.epoch;

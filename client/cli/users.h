@@ -14,7 +14,8 @@ struct users {
     struct access access; /* borrows from them */
 };
 
-/* As the meta group has them now. users_release() in either case. */
+/* As the meta group has them now; the map may be older (current_map.h).
+ * users_release() in either case. */
 MUST_CHECK int users_read(struct cli *cli, const char *what, struct users *u);
 void users_release(struct users *u);
 
@@ -26,6 +27,7 @@ struct users_change {
                 struct buf *body);
     enum access_change_kind kind; /* `plan` may set it */
     void *user;
+    bool names_keyspaces; /* `plan` needs a map that is not old */
     uint64_t epoch; /* of the users afterwards */
 };
 

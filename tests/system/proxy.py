@@ -17,7 +17,7 @@ import socket
 import threading
 import time
 
-from cluster import Cluster, expect
+from cluster import Cluster, expect, wait_until
 
 MAP_REPLY = b"\x11\0"  # as a frame's header has it
 
@@ -148,27 +148,37 @@ class FarApart(Proxies):
 
 
 @contextlib.contextmanager
-def one_behind(leaderless=False):
+def one_behind(leaderless=False, known=(), missed=(), map_delay=1.2):
     """A cluster whose node 3 is cut off from its peers, and has not heard of
-    the keyspace "young" with the key "k". The others take 1.2 s for a map.
+    the keyspace "young" with the key "k". The others take `map_delay`
+    seconds for a map.
 
     leaderless: node 1 has all keys, and node 2 is dead, so that the meta group
-    has no leader."""
+    has no leader.
+    known, missed: more commands, of which node 3 has heard, and has not."""
+    def run(*commands):
+        for words in commands:
+            done = c.cli(*words)
+            expect(done.code == 0, f"{words}: {done.err}")
+
     with Cluster(3, 1, 1 if leaderless else 3, start=False) as c, \
             Proxies(c, 0) as doors, FarApart(c, 0) as peers:
         c.start()
         expect(c.homes()[1] == 1, "the first group is on the first node")
         c.set("old", b"1")
+        if known:
+            run(*known)
+            epoch = max(int(n["map_epoch"]) for n in c.status()["nodes"])
+            wait_until(lambda: int(c.status()["nodes"][2]["map_epoch"]) >=
+                       epoch, 30, "node 3 has the map")
         c.nodes[3].kill()
-        for words in (["keyspace", "create", "young"],
-                      ["-k", "young", "set", "k", "v"]):
-            done = c.cli(*words)
-            expect(done.code == 0, f"{words}: {done.err}")
+        run(["keyspace", "create", "young"], ["-k", "young", "set", "k", "v"],
+            *missed)
         if leaderless:
             c.nodes[2].kill()
         for proxy in peers.all:
             proxy.refuses = True
         c.nodes[3].start().wait_ready()
         for proxy in doors.all[:2]:
-            proxy.map_delay = 1.2
+            proxy.map_delay = map_delay
         yield c

@@ -6,6 +6,7 @@ import subprocess
 
 from cluster import Cluster, expect, program
 from harness import shared_cluster, test
+from proxy import one_behind
 
 
 @test
@@ -231,3 +232,25 @@ def sets_survive_the_whole_clusters_restart():
         c.wait_healthy()
         for i in range(20):
             expect(c.get(f"survivor-{i}") == str(i).encode(), f"{i} lost")
+
+
+@test(plain="its proxies look into frames")
+def roles_do_not_go_by_an_old_map():
+    """Breaks if a right that was revoked stays, as the rule of an earlier
+    keyspace of that name went in its place; or one is listed as dropped."""
+    def rights(endpoint):
+        done = c.cli("role", "list", endpoint=endpoint)
+        expect(done.code == 0, f"role list: {done.err}")
+        return done.text
+
+    grant = ["shop", "--read-write", "carts"]
+    create = ["keyspace", "create", "carts"]
+    with one_behind(known=[create, ["role", "add", *grant]],
+                    missed=[["keyspace", "drop", "carts"], create,
+                            ["role", "grant", *grant, "--read", "young"]]) as c:
+        listed = rights(3)
+        # It waits so long for node 3 to go by it.
+        done = c.cli("--timeout", "8000", "role", "revoke", *grant, endpoint=3)
+        expect(done.code == 0, f"revoke: {done.code} {done.err}")
+        expect("carts" not in rights(1), "the right is gone")
+        expect("read young/" in listed and "write carts/" in listed, listed)
