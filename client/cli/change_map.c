@@ -1,10 +1,52 @@
 /* change_map.c - see change_map.h. */
 #include "client/cli/change_map.h"
 
+#include <stdlib.h>
+
+#include "client/cli/current_map.h"
 #include "client/cli/meta.h"
 #include "client/cli/plan.h"
 
 enum { TRY_MS = 2000, PAUSE_MS = 50 };
+
+/* What the plan says meanwhile is kept in `*said`, which is the caller's. */
+static int plan_quietly(struct cli *cli, struct change_map *m,
+                        const struct cluster_map *map, char **said)
+{
+    FILE *err = cli->err;
+    size_t size;
+    int code;
+
+    cli->err = open_memstream(said, &size);
+    if (!cli->err)
+        abort();
+    code = m->plan(map, &m->change, m->user);
+    fclose(cli->err);
+    cli->err = err;
+    return code;
+}
+
+/* The meta group refuses a change that was planned for an old map. If none is
+ * asked for nobody would notice that it is old. */
+static int plan(struct cli *cli, struct change_map *m, struct survey *s)
+{
+    uint64_t epoch = s->map->epoch;
+    char *said = NULL;
+    int code = plan_quietly(cli, m, s->map, &said), failed = 0;
+
+    if (code == CHANGED_ALREADY && m->undoable)
+        failed = current_map_need(cli, m->what, s);
+    else if (code > 0)
+        current_map_try(cli, s, CURRENT_MAP_QUICK_MS);
+    if (failed)
+        code = failed;
+    else if (s->map->epoch != epoch)
+        code = m->plan(s->map, &m->change, m->user);
+    else if (said)
+        fputs(said, cli->err);
+    free(said);
+    return code;
+}
 
 /* The newest map that can be found, and the change that it asks for. */
 static int prepare(struct cli *cli, struct change_map *m, struct survey *s)
@@ -14,7 +56,7 @@ static int prepare(struct cli *cli, struct change_map *m, struct survey *s)
     if (!code && !s->map)
         code = cli_fail(cli, m->what, COAT_NOT_INITIALISED, "");
     if (!code && m->plan)
-        code = m->plan(s->map, &m->change, m->user);
+        code = plan(cli, m, s);
     if (!code || code == CHANGED_ALREADY)
         m->change.epoch = s->map->epoch;
     return code;

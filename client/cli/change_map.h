@@ -4,7 +4,8 @@
  * that is still the newest: else all begins anew. So of two operators each acts
  * on what the other has done. After an answer that was lost it is asked for
  * again: most changes that are there already change nothing, the others need a
- * plan that sees it.
+ * plan that sees it. A plan that refuses is asked again if a later map can be
+ * had quickly.
  *
  *     static int plan(const struct cluster_map *map, struct map_change *c,
  *                     void *user) ...
@@ -32,6 +33,9 @@ struct change_map {
                 void *user);
     void *user;
     struct map_change change; /* without its epoch */
+    bool undoable;            /* what the plan finds so already may have been
+                                 undone since: only a current map is believed
+                                 (current_map.h) */
     bool dry_run;             /* change nothing: print the steps that it would
                                  lead to, ... */
     bool untold;              /* ... or not: only whether it is refused */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/change_map.h"
+#include "client/cli/current_map.h"
 #include "client/cli/parse.h"
 #include "client/cli/plan.h"
 #include "client/cli/report.h"
@@ -172,10 +173,10 @@ static int judge(struct cli *cli, const struct move_args *a)
                      a->astray == 1 ? " has" : "s have");
 }
 
-static int wait_for(struct cli *cli, struct move_args *a)
+static int wait_for(struct cli *cli, struct move_args *a, uint64_t epoch)
 {
     const struct waiting w = {.what = a->what, .unit = "moves",
-                              .ms = a->how.ms, .of_moves = true,
+                              .ms = a->how.ms, .epoch = epoch, .of_moves = true,
                               .done = are_over, .user = a};
     int code = wait_until(cli, &w);
 
@@ -303,6 +304,8 @@ static int show_all(struct cli *cli, struct move_args *a,
 
     if (!code && !s.map)
         code = cli_fail(cli, a->what, COAT_NOT_INITIALISED, "");
+    if (!code)
+        current_map_try(cli, &s, CURRENT_MAP_QUICK_MS);
     while (!code && !(code = plan(s.map, &c, a))) {
         if (map_change_apply(s.map, &c, &id, &why)) {
             code = cli_error(cli, EXIT_REFUSED, "%s: refused: %s", a->what,
@@ -323,11 +326,14 @@ static int begin_all(struct cli *cli, struct move_args *a,
 {
     json_t *list = json_array();
     int code = a->how.dry_run ? show_all(cli, a, plan, list) : EXIT_DONE;
+    uint64_t epoch = 0;
 
     while (!code && !a->how.dry_run) {
         struct change_map m = {.what = a->what, .plan = plan, .user = a,
+                               .undoable = true,
                                .change = {.kind = MAP_MOVE_BEGIN}};
         code = change_map(cli, &m);
+        epoch = m.epoch;
         if (code)
             break;
         json_array_append_new(list, json_integer((json_int_t)m.id));
@@ -339,7 +345,7 @@ static int begin_all(struct cli *cli, struct move_args *a,
         say_all(cli, list);
     json_decref(list);
     if (!code && a->n_moves && a->how.wait && !a->how.dry_run)
-        code = wait_for(cli, a);
+        code = wait_for(cli, a, epoch);
     free(a->moves);
     return code;
 }
@@ -452,7 +458,7 @@ static int cancel(struct cli *cli, struct move_args *a)
     if (code == CHANGED_ALREADY)
         code = judge(cli, a);
     else if (!code && a->how.wait)
-        code = wait_for(cli, a);
+        code = wait_for(cli, a, m.epoch);
     free(a->moves);
     if (code)
         return code;

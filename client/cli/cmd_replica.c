@@ -236,7 +236,7 @@ int cmd_replica(struct cli *cli, int argc, char **argv)
     struct replica_args a = {0};
     char what[64];
     struct wish w = {.cli = cli, .what = what};
-    struct change_map m = {.plan = plan_move,
+    struct change_map m = {.plan = plan_move, .undoable = true,
                            .change = {.kind = MAP_REPLICA_LEAVE}};
 
     if (cli_parse(cli, &move_argp, argc, argv, &a))

@@ -201,13 +201,17 @@ static void learn(struct state *st, const struct cluster_map *map)
     buf_append(&st->others, "", 1);
 }
 
-/* Whom the user has named may be the very node that goes: then ask others. */
-static int find_map(struct cli *quiet, struct state *st, struct survey *s)
+/* Whom the user has named may be the very node that goes: or one that is cut
+ * off and has no map of `epoch`: then ask others. */
+static int find_map(struct cli *quiet, uint64_t epoch, struct state *st,
+                    struct survey *s)
 {
     struct cli others = *quiet;
     int code = survey_map(quiet, s);
+    bool behind = !code && s->map && s->map->epoch < epoch &&
+                  !address_is_path(&s->socket); /* no rights elsewhere */
 
-    if (code && st->others.size) {
+    if ((code || behind) && st->others.size) {
         survey_release(s);
         others.endpoints = (const char *)st->others.data;
         code = survey_map(&others, s);
@@ -226,7 +230,7 @@ static bool look(struct cli *cli, struct cli *quiet, const struct waiting *w,
     struct waiting_look l = {.s = &s};
     bool over = false;
 
-    *code = find_map(quiet, st, &s);
+    *code = find_map(quiet, w->epoch, st, &s);
     if (!*code && s.map) {
         survey_nodes(quiet, &s);
         if (st->plans && !plan_of(&s, st->turn, ANSWER_MS, &plan))

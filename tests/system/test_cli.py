@@ -254,3 +254,17 @@ def roles_do_not_go_by_an_old_map():
         expect(done.code == 0, f"revoke: {done.code} {done.err}")
         expect("carts" not in rights(1), "the right is gone")
         expect("read young/" in listed and "write carts/" in listed, listed)
+
+
+@test(plain="its proxies look into frames")
+def moves_do_not_go_by_an_old_map():
+    """Breaks if --wait ends as slots were there once, or never as the node that
+    is asked does not hear of their move."""
+    def move(group):
+        return ["move", "slots", "0-99", "--to", group, "--wait=2m"]
+
+    with one_behind(known=[["group", "add", "--wait=2m"], ["pause"], move("1")],
+                    missed=[move("2")], map_delay=0) as c:
+        done = c.cli(*move("1"), endpoint=3, seconds=150)
+        expect(done.code == 0 and "100 slots of group 2 go to group 1" in
+               done.text, f"{done.code} {done.text} {done.err}")

@@ -154,6 +154,19 @@ static void execute(struct fake_node *n, struct conn *c,
     answer(c, h, STATUS_OK, f->n_log, hint);
 }
 
+/* The question of client/cli/current_map.h? */
+static bool leaves_no_keyspace(const struct fake_cluster *f,
+                               const struct frame_header *h,
+                               struct slice payload)
+{
+    struct operate_request q;
+
+    return h->type == MESSAGE_OPERATE &&
+           !operate_request_decode(payload, &q, NULL) &&
+           q.operation.op == OP_LEAVE &&
+           !map_keyspace_named(f->map, q.keyspace);
+}
+
 static void serve(struct fake_node *n, struct conn *c,
                   const struct frame_header *h, struct slice payload)
 {
@@ -166,6 +179,11 @@ static void serve(struct fake_node *n, struct conn *c,
 
     if (h->type == MESSAGE_SCAN) {
         fake_scan(n, c, h, payload);
+        return;
+    }
+    if (leaves_no_keyspace(f, h, payload)) {
+        /* With a map of its own it is cut off from the meta group. */
+        answer(c, h, n->map ? STATUS_UNAVAILABLE : STATUS_NO_KEYSPACE, 0, hint);
         return;
     }
     copy(key, key_of(h, payload, &value));

@@ -146,6 +146,43 @@ static void nonsense_is_a_usage_error(void **state)
     EXPECT(2, "", "rebalance", "1");
 }
 
+/* Broken: a node that is cut off says that slots are where they once were, or
+ * that a young group is none. */
+static void an_old_map_does_not_say_that_it_is_done(void **state)
+{
+    struct nodes *t = begin();
+    struct cluster_map *old;
+
+    (void)state;
+    fake_thread_pause(&t->f);
+    old = map_copy(t->f.map);
+    old->n_groups--; /* lacks group 4 */
+    t->f.nodes[2].map = old;
+    t->f.map->epoch++;
+    t->f.map->owner[7] = 2;
+    t->f.map->owner[8] = 4;
+    e = old->nodes[2].client_address;
+    fake_thread_start(&t->f);
+    EXPECT(0, "move 1: 1 slot of group 2 goes to group 1\n", "move", "slots",
+           "7", "--to", "1", "--dry-run");
+    EXPECT(0, "move 1: 1 slot of group 2 goes to group 1\n", "move", "slots",
+           "7", "--to", "1");
+    EXPECT(0, "the slots are, or go, where they belong\n", "move", "slots", "8",
+           "--to", "4");
+    fake_thread_pause(&t->f);
+    t->f.nodes[0].map = t->f.nodes[1].map = old;
+    fake_thread_start(&t->f);
+    EXPECT(3, "", "--timeout=1000", "move", "slots", "8", "--to", "1");
+    EXPECT(1, "", "move", "slots", "8", "--to", "4");
+    fake_thread_pause(&t->f);
+    old->restoring = true; /* then nobody confirms a map */
+    fake_thread_start(&t->f);
+    RUN_CODE(0, "-e", e, "move", "slots", "8", "--to", "1");
+    nodes_stop(t);
+    old->n_groups++;
+    map_free(old);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +191,7 @@ int main(void)
         cmocka_unit_test(a_rebalance_moves_what_is_missing_once),
         cmocka_unit_test(nonsense_is_a_usage_error),
         cmocka_unit_test(a_cancel_whose_answer_is_lost_is_judged_by_the_slots),
+        cmocka_unit_test(an_old_map_does_not_say_that_it_is_done),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -46,11 +46,38 @@ static void nonsense_is_a_usage_error(void **state)
     EXPECT(2, "", "leader", "transfer", "1", "2", "3");
 }
 
+/* Broken: a node that is cut off says that a replica is where it once was. */
+static void an_old_map_does_not_say_that_it_has_moved(void **state)
+{
+    struct nodes *t = nodes_prepare(4);
+    struct cluster_map *old = map_copy(t->f.map);
+    struct map_group *g = &t->f.map->groups[1];
+    uint32_t was = g->replicas[2].node, is = 1;
+    char from[16], to[16];
+
+    (void)state;
+    while (map_replica_on(g, is))
+        is++;
+    g->replicas[2].node = is;
+    t->f.map->epoch++;
+    t->f.nodes[3].map = old;
+    snprintf(from, sizeof from, "%u", is);
+    snprintf(to, sizeof to, "%u", was);
+    fake_thread_start(&t->f);
+    RUN_CODE(0, "-e", old->nodes[3].client_address, "replica", "move", "1",
+             from, to);
+    fake_thread_pause(&t->f);
+    assert_non_null(map_replica_on(&t->f.map->groups[1], was));
+    nodes_stop(t);
+    map_free(old);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_replica_and_a_leader_move),
         cmocka_unit_test(nonsense_is_a_usage_error),
+        cmocka_unit_test(an_old_map_does_not_say_that_it_has_moved),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
