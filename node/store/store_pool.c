@@ -9,13 +9,6 @@
 #include "node/store/store_private.h"
 #include "proto/base/log.h"
 
-void store_pool_init(struct store_env *e)
-{
-    pthread_cond_init(&e->pool.work, NULL);
-    pthread_cond_init(&e->pool.ended, NULL);
-    e->pool.last = &e->pool.first;
-}
-
 static void *thread_main(void *arg)
 {
     struct store_env *e = arg;
@@ -55,12 +48,22 @@ static void thread_add(struct store_env *e)
 
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&p->threads[p->thread_count], NULL, thread_main, e)) {
+    p->thread_count +=
+        !pthread_create(&p->threads[p->thread_count], NULL, thread_main, e);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+/* The first thread is made now: without further ones all goes on. */
+void store_pool_init(struct store_env *e)
+{
+    pthread_cond_init(&e->pool.work, NULL);
+    pthread_cond_init(&e->pool.ended, NULL);
+    e->pool.last = &e->pool.first;
+    thread_add(e);
+    if (!e->pool.thread_count) {
         log_error("store_thread", "cannot make a thread");
         abort();
     }
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    p->thread_count++;
 }
 
 void store_pool_add(struct store_env *e, struct store *s)

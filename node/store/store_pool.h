@@ -1,7 +1,7 @@
 /* store_pool.h - the threads that carry flushes out; for node/store only.
  *
- * A few threads of the env, made when the first flush begins. A store stands
- * in the queue at most once. Everything here is guarded by env->mutex. */
+ * A few threads of the env, one made with it, others as flushes begin. A store
+ * stands in the queue at most once. All here is guarded by env->mutex. */
 #ifndef NODE_STORE_STORE_POOL_H
 #define NODE_STORE_STORE_POOL_H
 

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "node/store/store_private.h"
+
 /* Holds the first flush that comes at its first step. */
 struct gate {
     sem_t arrived, open;
@@ -172,6 +174,17 @@ static void flushes_are_patient(void **state)
     fixture_release(&f);
 }
 
+/* Broken: it was made at the first flush, and a want of memory at that moment
+ * aborted the node. */
+static void the_first_thread_is_there_from_the_start(void **state)
+{
+    struct store_env *env = store_env_new(NULL);
+
+    (void)state;
+    assert_int_equal(env->pool.thread_count, 1);
+    store_env_free(env);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +192,7 @@ int main(void)
         cmocka_unit_test(closing_takes_a_waiting_flush_back),
         cmocka_unit_test(closing_gives_a_running_flush_up),
         cmocka_unit_test(flushes_are_patient),
+        cmocka_unit_test(the_first_thread_is_there_from_the_start),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
