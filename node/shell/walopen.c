@@ -168,6 +168,8 @@ static enum status log_id(struct opening *o, uint8_t *id)
     buf_release(&b);
     if (good)
         return STATUS_OK;
+    if (st == STATUS_BUSY)
+        return refuse(o, "read the ID in", o->dir, file_status_text(st));
     if (id_in_segments(o, id)) {
         log_warn("wal_id_restored", "path=%s/ID was=\"%s\"", o->dir,
                  st == STATUS_OK ? "damaged" : status_text(st));

@@ -21,6 +21,7 @@ static struct {
     bool whole_reads; /* a read that meets them gives nothing at all */
     int cause;        /* its errno; 0: EIO */
     bool passes;      /* with the next pause */
+    bool id_short;    /* reading the ID meets a want of memory */
     int names;        /* listing a folder ends after so many; -1: never */
 } bad = {.names = -1};
 
@@ -39,6 +40,14 @@ ssize_t pread(int fd, void *to, size_t n, off_t at)
         n = (size_t)(bad.from - at);
     }
     return syscall(SYS_pread64, fd, to, n, at);
+}
+
+ssize_t read(int fd, void *to, size_t n)
+{
+    if (!bad.id_short)
+        return syscall(SYS_read, fd, to, n);
+    errno = ENOMEM;
+    return -1;
 }
 
 unsigned sleep(unsigned seconds UNUSED)
@@ -63,7 +72,7 @@ static void disk_is_good(void)
 {
     bad.name = NULL;
     bad.cause = 0;
-    bad.passes = false;
+    bad.passes = bad.id_short = false;
     bad.names = -1;
 }
 
@@ -470,6 +479,10 @@ static void want_of_memory_ends_the_start_and_costs_nothing(void **state)
     assert_int_equal(bare_open_log(&b), STATUS_IO_ERROR);
     must_say(b.error, "0001.seg: Cannot allocate memory");
     disk_is_good();
+    bad.id_short = true;
+    assert_int_equal(bare_open_log(&b), STATUS_IO_ERROR);
+    disk_is_good();
+    must_say(b.error, "too little memory");
     bare_must_open_log(&b);
     must_have_some(&b);
     bare_release(&b);
