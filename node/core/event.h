@@ -287,6 +287,8 @@ struct event {
             struct slice members;
             const struct snapshot_file *files;
             unsigned n_files;
+            bool halted; /* it has failed, as will all until the store is opened
+                            anew */
         } checkpoint;
         struct {
             uint32_t group;

@@ -55,10 +55,12 @@ struct drop_job {
     struct store *store; /* closed first; may be NULL */
     char dir[PATH_SIZE];
     enum status status;
+    unsigned failures;
 };
 
 static void drop_work(uv_work_t *w)
 {
+    enum { FAILURES_MAX = 60 }; /* then it is left to the next start */
     struct drop_job *j = w->data;
     char error[WORK_BUFFER];
 
@@ -66,12 +68,14 @@ static void drop_work(uv_work_t *w)
     store_close(j->store);
     j->store = NULL;
     j->status = store_destroy(j->dir, error, sizeof error);
+    if (j->status == STATUS_IO_ERROR && ++j->failures < FAILURES_MAX)
+        j->status = STATUS_BUSY;
     if (j->status != STATUS_OK && j->status != STATUS_BUSY)
         log_warn("store_stays", "dir=%s error=\"%s\"", j->dir, error);
     FAILPOINT_PASS(DROP_AFTER);
 }
 
-/* A read that began before still has it open: later. */
+/* A read that began before still has it open, or the error may pass: later. */
 static void drop_done(uv_work_t *w, int canceled)
 {
     struct drop_job *j = w->data;
@@ -126,6 +130,7 @@ struct make_job {
     struct group_record record;
     struct buf record_bytes;
     enum status status;
+    bool halted;
 };
 
 /* Files that may change have no identity. */
@@ -182,6 +187,7 @@ static void make_work(uv_work_t *w)
     if (j->status != STATUS_OK)
         log_error("checkpoint_failed", "dir=%s status=%s", j->made->dir,
                   status_name(j->status));
+    j->halted = j->status == STATUS_IO_ERROR && store_is_halted(j->store);
 }
 
 static void checkpoint_free(struct checkpoint *c)
@@ -201,6 +207,7 @@ static void make_done(uv_work_t *w, int canceled)
     e.checkpoint.group = j->made->group;
     e.checkpoint.token = j->made->token;
     e.checkpoint.status = j->status;
+    e.checkpoint.halted = j->halted;
     if (j->status == STATUS_OK) {
         e.checkpoint.index = j->record.applied_index;
         e.checkpoint.term = j->record.applied_term;
@@ -213,6 +220,10 @@ static void make_done(uv_work_t *w, int canceled)
     }
     loop_step(l, &e);
     if (j->status != STATUS_OK) {
+        char unfinished[PATH_SIZE]; /* as RocksDB calls it */
+        snprintf(unfinished, sizeof unfinished, "%.*s.tmp", PATH_SIZE - 5,
+                 j->made->dir);
+        checkpoints_discard(l, NULL, unfinished);
         checkpoints_discard(l, NULL, j->made->dir);
         checkpoint_free(j->made);
     }

@@ -15,6 +15,11 @@
 #include "node/store/store_iter.h"
 #include "node/store/store_private.h"
 
+bool store_is_halted(struct store *s)
+{
+    return store_background_status(s) == STATUS_IO_ERROR;
+}
+
 enum status store_checkpoint(struct store *s, const char *dir, char *error,
                              size_t error_size)
 {

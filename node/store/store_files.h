@@ -7,6 +7,10 @@
 
 #include "node/store/store_view.h"
 
+/* Has a compaction met an error that is neither damage nor a full disk? Then
+ * flushes and checkpoints fail until the store is opened again. */
+bool store_is_halted(struct store *s);
+
 /* Flush and link all live files into the new directory `dir` (same file
  * system; must not exist; its parent must). The copy is synced and holds the
  * state of one store_apply at or after the call. Applying may go on meanwhile.

@@ -1,5 +1,4 @@
 """test_users.py - users and rights on a cluster of several nodes."""
-import json
 import os
 import re
 import shutil

@@ -114,6 +114,7 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
     send->asked_at = s->now; /* nobody could ask before */
     send->state = SEND_SERVING; /* an END that comes inside drops it */
     if (st == STATUS_OK) {
+        r->reopens = 0; /* a checkpoint is flushed */
         send->index = e->checkpoint.index;
         send->n_files = e->checkpoint.n_files;
         buf_clear(&send->manifest);
@@ -137,6 +138,9 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
             group_snapshot_failed(r->raft, s->now, send->to, &s->raft_fx);
     }
     replica_carry(s, r, fx);
+    /* A group that cannot commit without that replica uses no memory up. */
+    if (e->checkpoint.halted && r->raft)
+        replica_unwritable(s, r, fx);
 }
 
 bool snapshots_on_ask(struct shard *s, struct peer *p, struct slice body,

@@ -308,7 +308,7 @@ static void a_store_that_cannot_be_read_is_quarantined(void **state)
     trial_release(&t);
 }
 
-/* Ask as a door does that has no room for the answer; gives the READ's token. */
+/* Ask as a door that has no room for the answer; gives the READ's token. */
 static uint64_t held_read(struct sim_node *n, struct operation o)
 {
     struct event e = {.type = EVENT_REQUEST, .now = cluster_clock(&t.c, n)};

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <utime.h>
 
+#include "node/shell/checkpoints.h"
 #include "node/shell/installs.h"
 #include "node/store/store_files.h"
 
@@ -153,6 +154,30 @@ static void what_is_written_to_is_in_use(void **state)
     } while (st.st_mtime == 1);
 }
 
+/* Broken: the shortage that had failed its install left it until a restart. */
+static void a_store_that_cannot_go_now_goes_later(void **state)
+{
+    static struct checkpoints *never_freed;
+    struct loop *l = &((struct bare *)*state)->n.loops[0];
+    const char *dir = path_of(group, "store-7");
+
+    never_freed = checkpoints_new(l);
+    l->checkpoints = never_freed;
+    assert_int_equal(mkdir(dir, 0700), 0);
+    file_put(path_of(dir, "000001.sst"), slice_str("table"));
+    no_files(true);
+    checkpoints_discard(l, NULL, dir);
+    while (l->uv->active_reqs.count)
+        uv_run(l->uv, UV_RUN_ONCE);
+    no_files(false);
+    assert_true(file_exists(dir));
+    l->ticks = 0;
+    checkpoints_tick(l);
+    while (l->uv->active_reqs.count)
+        uv_run(l->uv, UV_RUN_ONCE);
+    assert_false(file_exists(dir));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +185,7 @@ int main(void)
         T(a_file_has_its_name_when_all_of_it_is_there),
         T(the_next_install_takes_over_what_is_the_same),
         T(what_is_written_to_is_in_use),
+        T(a_store_that_cannot_go_now_goes_later),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,7 +7,7 @@
 #include "node/shell/reopen.h"
 #include "node/shell/stores.h"
 #include "node/store/store.h"
-#include "node/store/store_view.h"
+#include "node/store/store_files.h"
 
 enum { GROUP = 3 };
 enum { TRIES = 3000, TRY_US = 10000 }; /* only a hang takes as long */
@@ -164,11 +164,13 @@ static void a_compaction_that_had_no_files_is_got_over(void **state)
         store_stats(got.store, &stats);
     }
     no_files(false);
+    assert_true(store_is_halted(got.store));
     put("klost");
     assert_int_equal(store_flush_wait(got.store), STATUS_IO_ERROR);
     assert_int_equal(reopen(b), STATUS_OK);
     assert_int_equal(get("klost"), STATUS_NOT_FOUND); /* the log has it */
     assert_int_equal(get("kflushed"), STATUS_OK);
+    assert_false(store_is_halted(got.store));
     assert_int_equal(flush_a_table(), STATUS_OK);
 }
 

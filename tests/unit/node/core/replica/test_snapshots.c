@@ -53,6 +53,32 @@ static void a_receiver_is_quiet_only_since_its_checkpoint(void **state)
     trial_release(&t);
 }
 
+/* Broken: it tried for ever, and its group lacked that replica. */
+static void a_leader_whose_store_has_halted_opens_it_anew(void **state)
+{
+    struct cluster_options o = flushing(0);
+    struct event e = {.type = EVENT_CHECKPOINT};
+    struct sim_node *lost = left_behind(&o), *leader;
+
+    (void)state;
+    start_node(&t.c, lost);
+    trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
+    leader = trial_leader(&t, 1);
+    cluster_replica(leader, 1)->failures = 1;
+    e.checkpoint.group = 1;
+    e.checkpoint.token = trial_replica(leader, 1)->send.token;
+    e.checkpoint.status = STATUS_IO_ERROR;
+    e.checkpoint.halted = true;
+    loop_step(&t.c, loop_of(leader, 1), &e);
+    assert_int_equal(trial_replica(leader, 1)->mode, REPLICA_FAILED);
+    trial_run(&t, 15000);
+    assert_int_equal(t.c.count.restarts, 1);
+    assert_int_equal(trial_replica(leader, 1)->mode, REPLICA_SERVING);
+    assert_int_equal(trial_replica(lost, 1)->applied,
+                     trial_replica(leader, 1)->applied);
+    trial_release(&t);
+}
+
 static const struct snapshot_piece *piece_asked(const struct replica *r)
 {
     for (unsigned i = 0; i < SNAPSHOT_WINDOW; i++)
@@ -580,6 +606,7 @@ int main(void)
         cmocka_unit_test(a_replica_behind_the_log_gets_the_store),
         cmocka_unit_test(
             a_piece_is_given_of_the_snapshot_that_is_asked_for_only),
+        cmocka_unit_test(a_leader_whose_store_has_halted_opens_it_anew),
         cmocka_unit_test(a_receiver_is_quiet_only_since_its_checkpoint),
         cmocka_unit_test(a_slow_sender_is_not_asked_for_the_same_again),
         cmocka_unit_test(a_piece_that_comes_again_is_passed_over),
