@@ -118,6 +118,11 @@ struct cluster_map *current_map(struct cli *cli,
     return map;
 }
 
+bool current_map_is_due(const struct cluster_map *known)
+{
+    return !known->restoring && known->level >= CONFIRMS_LEVEL;
+}
+
 bool current_map_try(struct cli *cli, struct survey *s, uint64_t ms)
 {
     struct cluster_map *map =
@@ -134,7 +139,7 @@ bool current_map_try(struct cli *cli, struct survey *s, uint64_t ms)
 
 int current_map_need(struct cli *cli, const char *what, struct survey *s)
 {
-    if (s->map->restoring || s->map->level < CONFIRMS_LEVEL) {
+    if (!current_map_is_due(s->map)) {
         current_map_try(cli, s, CURRENT_MAP_QUICK_MS);
         return 0;
     }

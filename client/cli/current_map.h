@@ -19,6 +19,10 @@ MUST_CHECK struct cluster_map *current_map(struct cli *cli,
                                            const struct cluster_map *known,
                                            uint64_t ms);
 
+/* No node confirms a map while its cluster waits for a restore, or if it is of
+ * the first release. False: the cluster of `known` may be such a one. */
+bool current_map_is_due(const struct cluster_map *known);
+
 /* These two let `s`, which has a map, go by the current one: survey_adopt(). */
 
 enum { CURRENT_MAP_QUICK_MS = 1000 }; /* where there may well be none */
@@ -26,9 +30,8 @@ enum { CURRENT_MAP_QUICK_MS = 1000 }; /* where there may well be none */
 /* For who can do without: gives up after `ms`, or --timeout if that is less. Is
  * its map current now? */
 bool current_map_try(struct cli *cli, struct survey *s, uint64_t ms);
-/* Gives up after --timeout: EXIT_UNAVAILABLE, after saying so; else 0. No node
- * confirms a map while its cluster waits for a restore, or if it is of the
- * first release: in such clusters this only tries. */
+/* Gives up after --timeout: EXIT_UNAVAILABLE, after saying so; else 0. Where
+ * none is due it only tries. */
 MUST_CHECK int current_map_need(struct cli *cli, const char *what,
                                 struct survey *s);
 

@@ -68,6 +68,19 @@ def upgrade_is_refused(c, number):
 
 
 @test
+def all_of_the_first_release_is_dumped():
+    """Breaks if the command line waits for what such a node never says."""
+    build_release_1()
+    with Cluster(nodes=1, groups=1, start=False) as c:
+        c.nodes[1].daemon = FIRST
+        c.start()
+        c.set("kept", b"1")
+        done = c.cli("dump", "--all-keyspaces", "-")
+        expect(done.code == 0 and '"kept"' in done.text,
+               f"{done.code} {done.text} {done.err}")
+
+
+@test
 def an_older_daemon_beside_new_ones_is_upgraded_under_load():
     """Breaks if a cluster cannot be upgraded node by node: if an older program
     cannot read what a new one sends or has stored, if the level is raised while
