@@ -404,6 +404,7 @@ static void who_reads_what_was_given_away_does_not_say_that_it_is_gone(
     moves_wait(1);
     x = confirmed(l->shard, r, key);
     x->given = given;
+    x->era = r->era;
     e.read.token = (uint64_t)(uintptr_t)x;
     e.read.status = STATUS_NOT_FOUND;
     loop_step(&t.c, l, &e);
