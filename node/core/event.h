@@ -476,6 +476,8 @@ struct effect {
         } log_read;
         struct {
             uint64_t token;
+            bool as_it_is; /* else it is read through first, and is CORRUPT if
+                              a block is damaged */
         } checkpoint;
         struct {
             uint64_t token;

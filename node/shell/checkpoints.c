@@ -11,16 +11,24 @@
 #include <unistd.h>
 
 #include "node/core/peer_item.h"
+#include "node/core/shard.h"
 #include "node/shell/background.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/links.h"
 #include "node/shell/node.h"
 #include "node/shell/stores.h"
+#include "node/store/patient.h"
 #include "node/store/store.h"
 #include "node/store/store_files.h"
+#include "node/store/store_scrub.h"
 #include "proto/base/log.h"
 
-enum { PATH_SIZE = 4700, WORK_BUFFER = 512 };
+enum {
+    PATH_SIZE = 4700,
+    WORK_BUFFER = 512,
+    SCRUB_BYTES = 2 << 20, /* at a time, */
+    SCRUB_SPEED = 8,       /* ... and so much faster than pieces are sent */
+};
 
 /* One checkpoint being sent. */
 struct checkpoint {
@@ -34,7 +42,7 @@ struct checkpoint {
 
 struct checkpoints {
     struct checkpoint *sending;
-    struct background serving; /* pieces */
+    struct background serving; /* pieces, and what is read before */
     struct drop_job *read;     /* stores that readers still hold */
 };
 
@@ -124,9 +132,11 @@ void checkpoints_discard(struct loop *l, struct store *store, const char *dir)
 
 struct make_job {
     uv_work_t work;
+    struct errand errand;      /* what does not fit into that */
     struct loop *l;
     struct checkpoint *made;
     struct store *store;
+    struct store_scrub *scrub; /* NULL: it goes as it is */
     struct group_record record;
     struct buf record_bytes;
     enum status status;
@@ -166,6 +176,48 @@ static enum status list_files(struct checkpoint *c)
     return st;
 }
 
+static enum status describe(struct make_job *j)
+{
+    char error[WORK_BUFFER];
+    enum status st = store_read_record(j->l->node->env, j->made->dir,
+                                       &j->record_bytes, &j->record, error,
+                                       sizeof error);
+
+    if (st != STATUS_OK)
+        return st;
+    return FAILPOINT(CHECKPOINT_READ) ? STATUS_IO_ERROR : list_files(j->made);
+}
+
+static enum status scrub(struct store_scrub *s)
+{
+    bool patient = patient_begin();
+    enum status st = store_scrub_go(s, SCRUB_BYTES);
+
+    if (patient)
+        patient_end();
+    return st;
+}
+
+/* The checkpoint is there if j->status is OK; it is INCOMPLETE until all is
+ * read. */
+static void read_work(struct errand *e)
+{
+    struct make_job *j = CONTAINER_OF(e, struct make_job, errand);
+
+    if (j->scrub && j->status == STATUS_OK)
+        j->status = scrub(j->scrub);
+    if (j->status == STATUS_INCOMPLETE)
+        return;
+    store_scrub_free(j->scrub);
+    if (j->status == STATUS_OK)
+        j->status = describe(j);
+    if (j->status == STATUS_CANCELLED)
+        log_info("checkpoint_given_up", "dir=%s", j->made->dir);
+    else if (j->status != STATUS_OK)
+        log_error("checkpoint_failed", "dir=%s status=%s", j->made->dir,
+                  status_name(j->status));
+}
+
 static void make_work(uv_work_t *w)
 {
     struct make_job *j = w->data;
@@ -177,17 +229,8 @@ static void make_work(uv_work_t *w)
                                        sizeof error);
     if (j->status == STATUS_OK && FAILPOINT(CHECKPOINT_MADE))
         j->status = STATUS_IO_ERROR;
-    if (j->status == STATUS_OK)
-        j->status = store_read_record(j->l->node->env, j->made->dir,
-                                      &j->record_bytes, &j->record, error,
-                                      sizeof error);
-    if (j->status == STATUS_OK)
-        j->status = FAILPOINT(CHECKPOINT_READ) ? STATUS_IO_ERROR
-                                               : list_files(j->made);
-    if (j->status != STATUS_OK)
-        log_error("checkpoint_failed", "dir=%s status=%s", j->made->dir,
-                  status_name(j->status));
     j->halted = j->status == STATUS_IO_ERROR && store_is_halted(j->store);
+    read_work(&j->errand);
 }
 
 static void checkpoint_free(struct checkpoint *c)
@@ -196,14 +239,11 @@ static void checkpoint_free(struct checkpoint *c)
     free(c);
 }
 
-static void make_done(uv_work_t *w, int canceled)
+static void make_end(struct make_job *j)
 {
-    struct make_job *j = w->data;
     struct loop *l = j->l;
     struct event e = {.type = EVENT_CHECKPOINT, .now = node_now()};
 
-    (void)canceled;
-    store_unref(j->store);
     e.checkpoint.group = j->made->group;
     e.checkpoint.token = j->made->token;
     e.checkpoint.status = j->status;
@@ -231,6 +271,32 @@ static void make_done(uv_work_t *w, int canceled)
     free(j);
 }
 
+static void read_done(struct errand *e)
+{
+    struct make_job *j = CONTAINER_OF(e, struct make_job, errand);
+    struct loop *l = j->l;
+    bool wanted;
+
+    if (j->status != STATUS_INCOMPLETE) {
+        make_end(j);
+        return;
+    }
+    wanted = l->shard &&
+             shard_wants_checkpoint(l->shard, j->made->group, j->made->token);
+    j->status = wanted ? STATUS_OK : STATUS_CANCELLED;
+    e->bytes = wanted ? SCRUB_BYTES / SCRUB_SPEED : 0;
+    background_add(&l->checkpoints->serving, e);
+}
+
+static void make_done(uv_work_t *w, int canceled)
+{
+    struct make_job *j = w->data;
+
+    (void)canceled;
+    store_unref(j->store);
+    read_done(&j->errand);
+}
+
 void checkpoints_make(struct loop *l, const struct effect *e)
 {
     struct make_job *j = xcalloc(1, sizeof *j);
@@ -246,6 +312,10 @@ void checkpoints_make(struct loop *l, const struct effect *e)
     snprintf(j->made->dir, sizeof j->made->dir, "%s/send-%" PRIu64, dir,
              e->checkpoint.token);
     j->store = store_ref(store);
+    j->errand.run = read_work;
+    j->errand.done = read_done;
+    if (!e->checkpoint.as_it_is)
+        j->scrub = store_scrub_new(l->node->env, j->made->dir);
     if (uv_queue_work(l->uv, &j->work, make_work, make_done))
         node_die("worker", "cannot queue");
 }

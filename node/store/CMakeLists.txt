@@ -12,6 +12,6 @@ add_library(coat_store STATIC layout.c apart.c write_set.c table.c table_iter.c
   store.c store_write.c store_read.c store_pool.c store_flush.c store_compact.c store_ingest.c
   flush_files.c piecewise.c store_reclaim.c store_census.c census.c store_preload.c
   store_view.c store_kept.c store_iter.c store_files.c patient.c edges.c
-  rocks_walk.c)
+  rocks_walk.c store_scrub.c)
 target_link_libraries(coat_store PUBLIC coat_proto
   PRIVATE ${rocksdb} Threads::Threads)

@@ -34,6 +34,7 @@ static void identify(struct snapshot_file *f, struct slice bytes)
 struct making {
     uint32_t group;
     uint64_t token;
+    bool as_it_is;
 };
 
 static void made(struct cluster *c, struct sim_loop *l, void *arg,
@@ -73,10 +74,12 @@ static void made(struct cluster *c, struct sim_loop *l, void *arg,
     e.checkpoint.members = record.members;
     e.checkpoint.files = k->files;
     e.checkpoint.n_files = CHECKPOINT_FILES;
-    if (cluster_odds(c, STREAM_STORE, c->stall / 4)) {
+    if (cluster_odds(c, STREAM_STORE, c->stall / 4))
         e.checkpoint.status = STATUS_IO_ERROR;
+    else if (r->rotten && !m->as_it_is)
+        e.checkpoint.status = STATUS_CORRUPT;
+    if (e.checkpoint.status != STATUS_OK)
         r->checkpoints = k->next;
-    }
     loop_step(c, l, &e);
     if (e.checkpoint.status != STATUS_OK) {
         for (unsigned i = 0; i < CHECKPOINT_FILES; i++)
@@ -95,6 +98,7 @@ static void make(struct cluster *c, struct sim_loop *l,
     c->count.snapshots++;
     m->group = e->group;
     m->token = e->checkpoint.token;
+    m->as_it_is = e->checkpoint.as_it_is;
     cluster_later(c, l, 1 + cluster_draw(c, STREAM_STORE, 4 * c->store_max),
                   made, m);
 }

@@ -218,6 +218,43 @@ def a_damaged_table_of_a_store_is_mended_by_the_cluster():
 
 
 @test
+def a_damaged_block_is_not_copied_to_a_new_replica():
+    """Breaks if a leader sends files that it has not read: after two such
+    snapshots no replica has those keys."""
+    with Cluster(groups=1) as c:
+        hammer = Hammer(c, keys=3000)
+        hammer.wait()
+        c.wait_healthy()
+        damaged = c.nodes[c.wait_home(1)]
+        new = next(n for n in c.nodes.values() if n is not damaged)
+
+        def replica():
+            return c.replicas_seen().get((1, new.number), {})
+        old = wait_until(replica, 30, "it tells its replica")["replica"]
+        expect(damaged.stop() == 0, "the leader stops")
+        flip_bytes_in_tables(damaged, most=1)
+        damaged.start().wait_ready()
+        expect(c.wait_home(1) == damaged.number, "it leads again")
+        expect(new.stop() == 0, "a follower stops")
+        for store in glob.glob(os.path.join(new.data, "groups/1/store-*")):
+            shutil.rmtree(store)
+        new.start().wait_ready()
+
+        def rebuilt():
+            r = replica()
+            return r.get("replica", old) != old and r["role"] in (
+                "leader", "follower")
+        wait_until(rebuilt, 90, "another replica is in its place")
+        damaged.kill()
+        wait_until(lambda: c.cli("leader", "transfer", "1",
+                                 str(new.number)).code == 0 and
+                   replica().get("role") == "leader", 30, "the new one leads")
+        hammer.verify()
+        expect("the store cannot be read" not in new.said(), "it has all keys")
+        expect("store_damaged" in damaged.said(), "the damage is told")
+
+
+@test
 def a_node_whose_data_was_deleted_never_becomes_an_empty_voter():
     """Breaks if a blank node under a known address counts for a majority: it
     has forgotten what it voted for and what it acknowledged."""

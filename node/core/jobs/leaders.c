@@ -34,6 +34,8 @@ static const struct map_replica *better_leader(struct shard *s,
     const struct map_replica *self = map_replica_find(g, r->id);
     bool away = s->nearly_full || (self && !is_meant_to_lead(s, self));
 
+    if (!away && snapshots_under_way(s, r))
+        return NULL;
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct map_replica *m = &g->replicas[i];
         if (!is_meant_to_lead(s, m))

@@ -2,7 +2,8 @@
  *
  * That is the first row of the group in the map that stays and whose node
  * serves. Away from a node that is being drained, and from one whose disk is
- * nearly full, anybody will do; nobody hands it to such a node. */
+ * nearly full, anybody will do; nobody hands it to such a node. Any other one
+ * first sends the snapshot that it has begun. */
 #ifndef NODE_CORE_JOBS_LEADERS_H
 #define NODE_CORE_JOBS_LEADERS_H
 

@@ -111,6 +111,7 @@ struct replica {
     struct watched *watched;   /* see watch/watches.h */
     struct group_jobs *jobs;   /* see jobs/jobs.h */
     struct snapshot_send send;
+    struct snapshot_damage damage;
     struct snapshot_receive receive;
     unsigned checkpointing;    /* asked for and not answered */
 

@@ -16,6 +16,8 @@ enum {
     RECEIVER_GONE_MS = 60000, /* nothing was asked for: the log must go on */
     RECEIVER_QUIET_MS = 3000, /* ... and another one waits for its turn */
     RECEIVER_SLOW_MS = 15000, /* the same, but this one has begun */
+    DAMAGE_TURNS = 2,      /* for each other voter, */
+    DAMAGE_TURN_MS = 3000, /* ... and so far apart */
 };
 
 void snapshots_release(struct replica *r)
@@ -36,6 +38,49 @@ static bool is_quiet(const struct shard *s, const struct snapshot_send *send)
     return instant_since(s->now, send->asked_at).ms > ms;
 }
 
+bool snapshots_under_way(const struct shard *s, const struct replica *r)
+{
+    return r->send.state == SEND_CHECKPOINTING ||
+           (r->send.state == SEND_SERVING && !is_quiet(s, &r->send));
+}
+
+/* Its store is damaged: try to hand over to the next of the other voters.
+ * False when all have had their turns. */
+static bool pass_on(struct shard *s, struct replica *r)
+{
+    const struct members *m = group_members(r->raft);
+    struct snapshot_damage *d = &r->damage;
+    uint64_t others[MEMBERS_MAX], heir;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < m->n; i++)
+        if (m->v[i].role == MEMBER_VOTER && m->v[i].replica != r->id &&
+            m->v[i].replica != d->to)
+            others[n++] = m->v[i].replica;
+    if (!n || d->turns >= n * DAMAGE_TURNS)
+        return false;
+    heir = others[d->turns++ % n];
+    d->next = instant_add(s->now, MS(DAMAGE_TURN_MS));
+    /* Nothing is written while it waits for one that cannot take over. */
+    if (group_caught_up(r->raft, s->now, heir, UINT64_MAX) &&
+        group_match(r->raft, heir) >= d->wanted &&
+        group_transfer(r->raft, s->now, heir, &s->raft_fx) == STATUS_OK)
+        log_warn("snapshot_left_to", "group=%u node=%u", r->group,
+                 shard_node_of(s, r->group, heir));
+    return true;
+}
+
+/* Who needed a snapshot has got one, or has gone: turns begin anew. */
+static void forget_damage(struct replica *r)
+{
+    const struct snapshot_damage *d = &r->damage;
+
+    if (d->to && r->role == GROUP_LEADER &&
+        (!members_find(group_members(r->raft), d->to) ||
+         group_match(r->raft, d->to) >= d->wanted))
+        r->damage = (struct snapshot_damage){0};
+}
+
 void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
                       uint64_t index, struct effects *fx)
 {
@@ -48,7 +93,11 @@ void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
         snapshots_end(s, r, quiet, fx);
         group_snapshot_failed(r->raft, s->now, quiet, &s->raft_fx);
     }
-    if (send->state != SEND_NONE) { /* one at a time: it will ask again */
+    forget_damage(r);
+    /* One at a time, and none of a damaged store: it will ask again. */
+    if (send->state != SEND_NONE ||
+        (r->damage.to &&
+         (!instant_reached(s->now, r->damage.next) || pass_on(s, r)))) {
         group_snapshot_failed(r->raft, s->now, to, &s->raft_fx);
         return;
     }
@@ -65,6 +114,20 @@ void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
     r->checkpointing++;
     e = effects_add(fx, EFFECT_CHECKPOINT, r->group);
     e->checkpoint.token = send->token;
+    e->checkpoint.as_it_is = r->damage.to;
+    if (r->damage.to)
+        log_error("snapshot_damaged", "group=%u to_node=%u why=\"no other "
+                  "replica has sent a sound one\"", r->group,
+                  shard_node_of(s, r->group, to));
+    r->damage = (struct snapshot_damage){0};
+}
+
+bool shard_wants_checkpoint(struct shard *s, uint32_t group, uint64_t token)
+{
+    const struct replica *r = shard_find(s, group);
+
+    return r && r->raft && r->send.state == SEND_CHECKPOINTING &&
+           r->send.token == token;
 }
 
 void snapshots_end(struct shard *s, struct replica *r, uint64_t to,
@@ -104,8 +167,7 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
 
     if (r && r->checkpointing)
         r->checkpointing--;
-    if (!r || !r->raft || send->state != SEND_CHECKPOINTING ||
-        send->token != e->checkpoint.token) {
+    if (!r || !shard_wants_checkpoint(s, r->group, e->checkpoint.token)) {
         drop_checkpoint(e, fx);
         return;
     }
@@ -136,6 +198,12 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
         drop_checkpoint(e, fx);
         if (st != STATUS_NOT_FOUND)
             group_snapshot_failed(r->raft, s->now, send->to, &s->raft_fx);
+    }
+    if (e->checkpoint.status == STATUS_CORRUPT) {
+        log_error("store_damaged", "group=%u", r->group);
+        r->damage = (struct snapshot_damage){.to = send->to,
+                                             .wanted = send->wanted};
+        (void)pass_on(s, r);
     }
     replica_carry(s, r, fx);
     /* A group that cannot commit without that replica uses no memory up. */
@@ -464,6 +532,7 @@ static void installed(struct shard *s, struct replica *r, struct effects *fx)
     r->restarts = 0;
     r->flushing = false; /* of the old store: nobody may answer it any more */
     replica_forget_failures(r);
+    r->damage = (struct snapshot_damage){0};
     r->mode = REPLICA_SERVING;
     s->events->reset(r);
     log_info("snapshot_installed", "group=%u index=%lu", r->group,
@@ -593,6 +662,7 @@ static bool waits_for_sender(const struct snapshot_receive *in)
 
 void snapshots_tick(struct shard *s, struct replica *r, struct effects *fx)
 {
+    forget_damage(r);
     if (r->raft && r->send.state == SEND_SERVING &&
         instant_since(s->now, r->send.asked_at).ms > RECEIVER_GONE_MS)
         receiver_gone(s, r, fx);

@@ -8,6 +8,11 @@
  * goes on behind it. SAFETY, Snapshots, has the rules; the shell's install code
  * carries them out in their order.
  *
+ * A checkpoint is read through before it is announced. A leader that finds
+ * damage hands over, so that a sound replica sends its store. Only when each
+ * other voter has had its turns, and leadership came back each time, the files
+ * go as they are: a replica that lacks some keys is better than none.
+ *
  * Several pieces are asked for at once, and written as they come, in any order.
  * What a node has asked for and not written yet is all that a snapshot takes of
  * its memory: SNAPSHOT_NODE_BYTES, and a little of each group if many get one
@@ -53,6 +58,13 @@ struct snapshot_send {
     unsigned n_files;
     bool listed;             /* its receiver has asked for this manifest */
     instant asked_at;        /* its receiver was heard of last */
+};
+
+/* What a leader does about damage that a checkpoint has shown. */
+struct snapshot_damage {
+    uint64_t to, wanted;     /* as that checkpoint's; `to` 0: none is known */
+    unsigned turns;          /* so often it has tried to hand over */
+    instant next;            /* nothing more is done before */
 };
 
 enum snapshot_receive_state {
@@ -123,6 +135,9 @@ void snapshots_end(struct shard *s, struct replica *r, uint64_t to,
                    struct effects *fx);
 void snapshots_on_checkpoint(struct shard *s, const struct event *e,
                              struct effects *fx);
+/* Is one being made, or fetched by a receiver that is heard of? Another leader
+ * would have to begin anew. */
+bool snapshots_under_way(const struct shard *s, const struct replica *r);
 /* A shard asks for a piece; false: malformed. */
 bool snapshots_on_ask(struct shard *s, struct peer *p, struct slice body,
                       struct effects *fx);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "proto/scan.h"
 
@@ -262,6 +263,42 @@ static void files_that_have_come_are_not_sent_again(void **state)
     assert_int_equal(whole_files(f->d[2]), 0);
 }
 
+/* Of the first two nodes: the one that has a checkpoint. */
+static unsigned who_makes_one(struct fixture *f)
+{
+    for (unsigned i = 0; i < 12000; i++) {
+        if (dir_count(path_of(f->d[i % 2]->data, "groups/1"), "send-"))
+            return i % 2;
+        (void)usleep(10000);
+    }
+    fail_msg("nobody makes a checkpoint");
+    return 0;
+}
+
+/* Would break: a large store is read to its end for a snapshot that nobody
+ * wants any more; or a node cannot stop meanwhile. */
+static void reading_a_checkpoint_ends_with_the_leadership(void **state)
+{
+    struct fixture *f = *state;
+    unsigned leader;
+
+    leave_behind(f);
+    for (unsigned n = 0; n < 2; n++) {
+        daemon_stop(f->d[n]);
+        f->d[n]->args[0] = "--snapshot-mib=1"; /* it takes 9 s and more */
+        daemon_start(f->d[n]);
+    }
+    daemon_start(f->d[2]);
+    leader = who_makes_one(f);
+    daemon_kill(f->d[2]);
+    daemon_kill(f->d[!leader]);
+    daemon_wait_said(f->d[leader], "checkpoint_given_up");
+    daemon_stop(f->d[leader]);
+    for (unsigned n = 0; n < NODES; n++)
+        daemon_start(f->d[n]);
+    daemon_stop(f->d[who_makes_one(f)]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -269,6 +306,7 @@ int main(void)
         T(replica_left_behind_gets_a_snapshot_and_keeps_it),
         T(kill_amid_an_install_is_repeated_from_the_start),
         T(files_that_have_come_are_not_sent_again),
+        T(reading_a_checkpoint_ends_with_the_leadership),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

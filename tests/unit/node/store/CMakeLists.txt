@@ -6,7 +6,7 @@ foreach(name layout apart flush_files piecewise census store_census write_set ta
     store_reclaim
     store_ingest store_files store_model store_crash store_kept patient
     store_write store_preload store_owner table_read page_cache store_pages
-    edges rocks_walk)
+    edges rocks_walk store_scrub)
   coat_unit_test(unit_node_store_${name}
     SOURCES test_${name}.c fixture.c
     LIBS coat_store Threads::Threads)

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include <cmocka.h>
 
@@ -44,6 +45,9 @@ int fixture_teardown(void **state);
 /* The disk fails while a folder is listed: after so many more names readdir()
  * gives an error, once. */
 void fail_listing_after(unsigned names);
+
+/* Damage a file at this byte; done twice it is as before. */
+void flip_bit(const char *path, off_t at);
 
 /* Make or remove a directory tree below $TMPDIR or /tmp. */
 void temp_root(char *out, size_t size);

@@ -2,7 +2,6 @@
  * as if that were all, and never leaves a part out. */
 #include "tests/unit/node/store/fixture.h"
 
-#include <fcntl.h>
 #include <rocksdb/c.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -157,17 +156,6 @@ static void must_end(bool back, enum status status)
     store_iter_free(it);
 }
 
-static void flip(const char *path, off_t at)
-{
-    int fd = open(path, O_RDWR | O_CLOEXEC);
-    uint8_t byte;
-
-    assert_int_equal(pread(fd, &byte, 1, at), 1);
-    byte ^= 0x40;
-    assert_int_equal(pwrite(fd, &byte, 1, at), 1);
-    close(fd);
-}
-
 /* Would break: with RocksDB 7.8 a scan, a backup or a slot's move ends where a
  * table's first block is damaged, and says that it is complete. */
 static void damage_in_any_block_is_told(void **state UNUSED)
@@ -177,11 +165,11 @@ static void damage_in_any_block_is_told(void **state UNUSED)
     for (size_t i = 0; i < ARRAY_LEN(tables); i++)
         for (off_t at = 100; at < (off_t)KEYS_EACH * VALUE_BYTES;
              at += STRIDE) {
-            flip(paths[tables[i]], at);
+            flip_bit(paths[tables[i]], at);
             fixture_reopen(&f);
             must_end(false, STATUS_CORRUPT);
             must_end(true, STATUS_CORRUPT);
-            flip(paths[tables[i]], at);
+            flip_bit(paths[tables[i]], at);
         }
     fixture_reopen(&f);
     must_end(false, STATUS_OK);
@@ -216,7 +204,7 @@ static void an_error_outlasts_later_seeks(void **state UNUSED)
 {
     struct store_iter *it;
 
-    flip(paths[1], (off_t)KEYS_EACH * VALUE_BYTES / 2);
+    flip_bit(paths[1], (off_t)KEYS_EACH * VALUE_BYTES / 2);
     fixture_open(&f);
     it = iter("", "");
     assert_true(walk(it, false) < KEYS);
@@ -231,8 +219,8 @@ static void an_error_outlasts_later_seeks(void **state UNUSED)
 /* Would break: one damaged block fails the scans of all other tables. */
 static void damage_beyond_the_bounds_is_not_met(void **state UNUSED)
 {
-    flip(paths[0], 100);
-    flip(paths[TABLES - 1], 100);
+    flip_bit(paths[0], 100);
+    flip_bit(paths[TABLES - 1], 100);
     fixture_open(&f);
     for (int back = 0; back < 2; back++) {
         struct store_iter *it = iter("d0100", "d0400");
@@ -320,13 +308,13 @@ static void beside_deleted_ranges_nothing_untrue_is_told(void **state UNUSED)
         assert_int_equal(stat(paths[n], &st), 0);
         /* Its end has what is needed to open the store. */
         for (off_t at = 100; at < st.st_size / 4 * 3; at += 4000) {
-            flip(paths[n], at);
+            flip_bit(paths[n], at);
             fixture_reopen(&f);
             for (unsigned i = 0; i < KEYS; i += 37)
                 for (int back = 0; back < 2; back++)
                     wrong += !walk_is_true(i, back, &errors);
             wrong += !preload_is_true();
-            flip(paths[n], at);
+            flip_bit(paths[n], at);
         }
     }
     assert_int_equal(wrong, 0);

@@ -5,7 +5,7 @@ foreach(what proposals reads clock)
 endforeach()
 coat_unit_test(unit_node_core_replica_journal SOURCES test_journal.c
   ${CMAKE_SOURCE_DIR}/tests/unit/raft/wal/disk.c LIBS coat_core)
-foreach(what replica apply snapshots switch)
+foreach(what replica apply snapshots switch damaged_sender)
   coat_unit_test(unit_node_core_replica_${what} SOURCES test_${what}.c
     LIBS coat_sim)
 endforeach()

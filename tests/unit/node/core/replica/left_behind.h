@@ -8,15 +8,11 @@
 
 static struct trial t;
 
-/* A node is away until the log behind it is gone; gives it, still down. */
-static inline struct sim_node *left_behind(const struct cluster_options *o)
+/* `lost` is away until the log behind it is gone, and still down. */
+static inline void leave_behind(struct sim_node *leader, struct sim_node *lost)
 {
-    struct sim_node *leader, *lost;
+    uint64_t had = trial_replica(leader, 1)->applied;
 
-    trial_start(&t, o);
-    trial_run(&t, 5000);
-    leader = trial_elect(&t, 1);
-    lost = trial_other(&t, leader);
     start_crash(&t.c, lost);
     trial_run(&t, 500);
     for (unsigned i = 0; i < 100; i++) {
@@ -25,7 +21,19 @@ static inline struct sim_node *left_behind(const struct cluster_options *o)
         assert_true(st == STATUS_OK || st == STATUS_NOT_FOUND);
     }
     trial_run(&t, 500);
-    assert_true(group_first(trial_replica(leader, 1)->raft) > 50);
+    assert_true(group_first(trial_replica(leader, 1)->raft) > had + 50);
+}
+
+/* The same in a new cluster; gives that node. */
+static inline struct sim_node *left_behind(const struct cluster_options *o)
+{
+    struct sim_node *leader, *lost;
+
+    trial_start(&t, o);
+    trial_run(&t, 5000);
+    leader = trial_elect(&t, 1);
+    lost = trial_other(&t, leader);
+    leave_behind(leader, lost);
     return lost;
 }
 

@@ -1,0 +1,105 @@
+/* store_scrub.c - see store_scrub.h. */
+#include "node/store/store_scrub.h"
+
+#include <stdlib.h>
+
+#include "node/store/store_private.h"
+
+enum {
+    OPEN_FILES = 20, /* the least that RocksDB takes; each keeps its index */
+    AHEAD_BYTES = 256 << 10,
+    RECORD_BYTES = 64, /* what a step costs beside the bytes of its record */
+};
+
+struct store_scrub {
+    struct store_env *env;
+    struct rocks_place place;
+    rocksdb_t *db; /* NULL: not open yet */
+    rocksdb_readoptions_t *how;
+    rocksdb_iterator_t *it;
+};
+
+struct store_scrub *store_scrub_new(struct store_env *env, const char *dir)
+{
+    struct store_scrub *s = xcalloc(1, sizeof *s);
+
+    s->env = env;
+    s->place.dir = dir;
+    return s;
+}
+
+void store_scrub_free(struct store_scrub *s)
+{
+    if (s && s->db) {
+        rocksdb_iter_destroy(s->it);
+        rocksdb_readoptions_destroy(s->how);
+        rocksdb_close(s->db);
+    }
+    free(s);
+}
+
+/* The shared cache knows a table by its content, not its place: it would answer
+ * with what the live store has read while the block was sound. */
+static rocksdb_options_t *options_of(const struct store_env *env)
+{
+    rocksdb_options_t *o = rocksdb_options_create_copy(env->base);
+    rocksdb_block_based_table_options_t *tables =
+        rocksdb_block_based_options_create();
+
+    rocksdb_block_based_options_set_no_block_cache(tables, 1);
+    rocksdb_options_set_block_based_table_factory(o, tables);
+    rocksdb_block_based_options_destroy(tables);
+    rocksdb_options_set_max_open_files(o, OPEN_FILES);
+    rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
+    /* Never jump over a key's older values. */
+    rocksdb_options_set_max_sequential_skip_in_iterations(o, UINT64_MAX);
+    return o;
+}
+
+/* Takes the error. */
+static enum status verdict(const struct store_scrub *s, char *err)
+{
+    enum status st = rocks_open_status(err);
+
+    (void)rocks_error(s->place, "scrub", err, NULL, 0);
+    return st == STATUS_IO_ERROR ? STATUS_CORRUPT : st;
+}
+
+/* A walk that knows no deleted ranges drops no error: rocks_walk.h. */
+static enum status begin(struct store_scrub *s)
+{
+    rocksdb_options_t *o = options_of(s->env);
+    char *err = NULL;
+
+    s->db = rocksdb_open_for_read_only(o, s->place.dir, 0, &err);
+    rocksdb_options_destroy(o);
+    if (!s->db)
+        return verdict(s, err);
+    s->how = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_ignore_range_deletions(s->how, 1);
+    rocksdb_readoptions_set_readahead_size(s->how, AHEAD_BYTES);
+    s->it = rocksdb_create_iterator(s->db, s->how);
+    rocksdb_iter_seek_to_first(s->it);
+    return STATUS_OK;
+}
+
+enum status store_scrub_go(struct store_scrub *s, size_t bytes)
+{
+    enum status st = s->db ? STATUS_OK : begin(s);
+    char *err = NULL;
+    size_t seen = 0;
+
+    if (st != STATUS_OK)
+        return st;
+    while (rocksdb_iter_valid(s->it)) {
+        size_t key, value;
+        if (seen >= bytes)
+            return STATUS_INCOMPLETE;
+        (void)rocksdb_iter_key(s->it, &key);
+        (void)rocksdb_iter_value(s->it, &value);
+        seen += key + value + RECORD_BYTES;
+        rocksdb_iter_next(s->it);
+    }
+    rocksdb_iter_get_error(s->it, &err);
+    return verdict(s, err);
+}

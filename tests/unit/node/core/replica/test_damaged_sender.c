@@ -1,0 +1,122 @@
+/* test_damaged_sender.c - whose store is sent when the leader's is damaged. */
+#include "tests/unit/node/core/replica/left_behind.h"
+
+static bool has_a_list(struct trial *x UNUSED, void *arg)
+{
+    const struct replica *r = trial_replica(arg, 1);
+
+    return r && r->receive.state >= RECEIVE_BEGINNING;
+}
+
+/* `lost` comes back, and gets a store within `ms`: whose? */
+static struct sim_node *sender_to(struct sim_node *lost, uint64_t ms)
+{
+    struct sim_node *sender;
+
+    start_node(&t.c, lost);
+    trial_wait(&t, ms, has_a_list, lost, "a snapshot");
+    sender = trial_leader(&t, 1);
+    assert_int_equal(trial_replica(lost, 1)->receive.from,
+                     trial_replica(sender, 1)->id);
+    return sender;
+}
+
+static struct sim_node *third(const struct sim_node *a,
+                              const struct sim_node *b)
+{
+    struct sim_node *n = t.c.nodes;
+
+    while (n == a || n == b)
+        n++;
+    return n;
+}
+
+/* Broken: the damage was copied, and then only one replica had those keys. More
+ * often than it has turns: they begin anew each time. */
+static void a_damaged_leader_leaves_the_snapshot_to_a_sound_one(void **state)
+{
+    struct cluster_options o = flushing(0);
+    struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
+
+    (void)state;
+    cluster_replica(damaged, 1)->rotten = true;
+    for (unsigned round = 1; round <= 4; round++) {
+        assert_ptr_equal(sender_to(lost, 5000), third(lost, damaged));
+        trial_run(&t, 8000);
+        assert_int_equal(t.c.count.installs, round);
+        assert_ptr_equal(trial_leader(&t, 1), damaged); /* at home again */
+        leave_behind(damaged, lost);
+    }
+    trial_release(&t);
+}
+
+/* Broken: leadership goes home, to the damaged one, before a large store has
+ * come. */
+static void leadership_stays_while_its_snapshot_is_fetched(void **state)
+{
+    struct cluster_options o = flushing(2000000);
+    struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
+    struct sim_node *sound = third(lost, damaged);
+
+    (void)state;
+    cluster_replica(damaged, 1)->rotten = true;
+    assert_ptr_equal(sender_to(lost, 5000), sound);
+    trial_replica(sound, 1)->led_since = (instant){0};
+    start_crash(&t.c, lost);
+    trial_run(&t, 10000);
+    assert_ptr_equal(trial_leader(&t, 1), sound);
+    trial_run(&t, 10000); /* not for one that asks no more */
+    assert_ptr_equal(trial_leader(&t, 1), damaged);
+    trial_release(&t);
+}
+
+static void must_catch_up(struct sim_node *lost)
+{
+    trial_run(&t, 10000);
+    assert_int_equal(t.c.count.installs, 1);
+    assert_int_equal(trial_replica(lost, 1)->applied,
+                     trial_replica(trial_leader(&t, 1), 1)->applied);
+}
+
+/* Broken: a group whose replicas all have one bad block never gets another
+ * one, and changes its leader for ever. */
+static void where_all_are_damaged_a_store_goes_as_it_is(void **state)
+{
+    struct cluster_options o = flushing(0);
+    struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
+
+    (void)state;
+    cluster_replica(damaged, 1)->rotten = true;
+    cluster_replica(third(lost, damaged), 1)->rotten = true;
+    (void)sender_to(lost, 20000);
+    must_catch_up(lost);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+/* Broken: without that replica there is no majority, and never will be. */
+static void where_the_sound_one_is_down_a_store_goes_as_it_is(void **state)
+{
+    struct cluster_options o = flushing(0);
+    struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
+
+    (void)state;
+    cluster_replica(damaged, 1)->rotten = true;
+    start_crash(&t.c, third(lost, damaged));
+    assert_ptr_equal(sender_to(lost, 20000), damaged);
+    must_catch_up(lost);
+    assert_int_equal(trial_answer(&t, damaged, OP_SET, 0)->status, STATUS_OK);
+    trial_release(&t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_damaged_leader_leaves_the_snapshot_to_a_sound_one),
+        cmocka_unit_test(leadership_stays_while_its_snapshot_is_fetched),
+        cmocka_unit_test(where_all_are_damaged_a_store_goes_as_it_is),
+        cmocka_unit_test(where_the_sound_one_is_down_a_store_goes_as_it_is),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
