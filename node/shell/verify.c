@@ -82,7 +82,7 @@ void verify_begin(struct loop *l, const struct effect *e)
     if (!store) {
         struct event done = {.type = EVENT_DIGEST, .now = node_now()};
         done.digest.group = e->group;
-        done.digest.status = STATUS_IO_ERROR;
+        done.digest.status = STATUS_UNAVAILABLE;
         loop_step(l, &done);
         return;
     }

@@ -18,7 +18,7 @@ void verify_begin(struct loop *l, const struct effect *e);
 void verify_set_aside(struct loop *l, uint32_t group);
 
 /* The work of DIGEST: digest the view's records from the key `from` on. MAY
- * WAIT for the disk. CORRUPT, IO_ERROR */
+ * WAIT for the disk. CORRUPT, IO_ERROR; STALLED in a shortage */
 MUST_CHECK enum status verify_walk(struct store_view *view, struct slice from,
                                    struct digest *d);
 

@@ -131,7 +131,7 @@ struct sim_replica {
     bool unreadable;   /* its store's files are damaged: reads may fail */
     bool short_of_files; /* no read of its store works just now */
     bool pages_damaged; /* a block that only moves come by is damaged */
-    bool undigested;   /* a block that only comparing comes by is damaged */
+    enum status undigested; /* of a block that only comparing comes by */
     bool rotten;       /* a block that only checkpoints come by is damaged */
     bool accused;      /* was shown a second leader of its term (L7) */
     uint64_t seen_applied; /* at the last crash: must be in the log again */

@@ -16,8 +16,8 @@ static void digest_done(struct cluster *c, struct sim_loop *l, void *arg,
     struct event e = {.type = EVENT_DIGEST};
 
     e.digest.group = k->group;
-    if (!dropped && cluster_replica(l->node, k->group)->undigested)
-        e.digest.status = STATUS_CORRUPT;
+    if (!dropped)
+        e.digest.status = cluster_replica(l->node, k->group)->undigested;
     e.digest.records = k->digest.records;
     e.digest.sum = k->digest.sum;
     e.digest.next = buf_slice(&k->digest.next);

@@ -397,8 +397,8 @@ void verify_applied(struct shard *s, struct replica *r, struct effects *fx)
     e->digest.bytes_max = a->bytes_max;
 }
 
-/* Who cannot read its store does not stop by itself: snapshots are files, so
- * the others may have the same damaged block, and all would stop at once. */
+/* Who cannot read its store does not stop by itself: a snapshot may have
+ * given the others the same damaged block, and all would stop at once. */
 static void on_digest(struct shard *s, struct replica *r,
                       const struct event *e)
 {
@@ -410,8 +410,9 @@ static void on_digest(struct shard *s, struct replica *r,
     if (e->digest.status != STATUS_OK)
         log_error("verify_failed", "group=%u status=%s", r->group,
                   status_name(e->digest.status));
-    if (e->digest.status != STATUS_OK && e->digest.status != STATUS_CORRUPT)
-        return;
+    if (e->digest.status != STATUS_OK && e->digest.status != STATUS_CORRUPT &&
+        e->digest.status != STATUS_IO_ERROR)
+        return; /* a shortage says nothing of the store */
     g->own.records = e->digest.records;
     g->own.sum = e->digest.sum;
     if (e->digest.status != STATUS_OK) {

@@ -200,7 +200,7 @@ static void what_nobody_can_read_stops_nobody(void **state)
         n = trial_other(&t, leader);
         for (unsigned i = 0; i < t.c.o.nodes; i++)
             if (&t.c.nodes[i] == n || damaged == 3)
-                cluster_replica(&t.c.nodes[i], 1)->undigested = true;
+                cluster_replica(&t.c.nodes[i], 1)->undigested = STATUS_CORRUPT;
         n->damaged = true;
         if (damaged == 1) {
             trial_wait(&t, EVERY_MS * 3, is_out, n, "the damaged one stops");
@@ -211,6 +211,25 @@ static void what_nobody_can_read_stops_nobody(void **state)
         }
         trial_release(&t);
     }
+}
+
+/* Broken: a replica with a sector that its disk does not give is never made
+ * anew; or one is whose machine is short of files. */
+static void a_bad_sector_is_damage_and_a_shortage_is_none(void **state)
+{
+    struct sim_node *n;
+
+    (void)state;
+    begin(1, 1);
+    n = trial_other(&t, trial_elect(&t, 1));
+    cluster_replica(n, 1)->undigested = STATUS_STALLED;
+    trial_run(&t, EVERY_MS * 3);
+    assert_false(is_out(&t, n));
+    cluster_replica(n, 1)->undigested = STATUS_IO_ERROR;
+    n->damaged = true;
+    trial_wait(&t, 70000, is_out, n, "the damaged one stops");
+    must_go_on(n);
+    trial_release(&t);
 }
 
 /* Broken: a day passes before anybody looks at the disk of a node that was
@@ -288,6 +307,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_differs_hands_over_and_stops),
         cmocka_unit_test(without_a_majority_nobody_stops),
         cmocka_unit_test(what_nobody_can_read_stops_nobody),
+        cmocka_unit_test(a_bad_sector_is_damage_and_a_shortage_is_none),
         cmocka_unit_test(who_comes_back_is_looked_at_soon),
         cmocka_unit_test(a_pass_takes_its_time),
         cmocka_unit_test(no_storm_makes_equal_replicas_differ),
