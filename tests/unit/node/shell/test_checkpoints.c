@@ -4,6 +4,7 @@
 #include "tests/unit/node/shell/daemon.h"
 
 #include <dirent.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -299,6 +300,31 @@ static void reading_a_checkpoint_ends_with_the_leadership(void **state)
     daemon_stop(f->d[who_makes_one(f)]);
 }
 
+/* Would break: a file that cannot be read when its turn has come is sent short,
+ * or nobody says why the snapshot fails. */
+static void a_piece_that_cannot_be_read_is_told(void **state)
+{
+    struct fixture *f = *state;
+    struct daemon *sender;
+    glob_t found;
+
+    leave_behind(f);
+    f->d[2]->args[0] = "--snapshot-mib=1"; /* the last file is far off */
+    daemon_start(f->d[2]);
+    daemon_wait_said(f->d[2], "snapshot_install group=1");
+    sender = f->d[who_makes_one(f)];
+    assert_int_equal(glob(path_of(sender->data, "groups/1/send-*/MANIFEST-*"),
+                          0, NULL, &found),
+                     0);
+    assert_int_equal(truncate(found.gl_pathv[0], 1), 0); /* it is a copy */
+    globfree(&found);
+    daemon_kill(f->d[2]);
+    f->d[2]->args[0] = NULL;
+    daemon_start(f->d[2]);
+    daemon_wait_said(sender, "snapshot_unreadable");
+    must_hold_all(f, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,6 +333,7 @@ int main(void)
         T(kill_amid_an_install_is_repeated_from_the_start),
         T(files_that_have_come_are_not_sent_again),
         T(reading_a_checkpoint_ends_with_the_leadership),
+        T(a_piece_that_cannot_be_read_is_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -169,6 +169,30 @@ static void a_folder_above_need_not_be_readable(void **state)
     assert_int_equal(how, 0);
 }
 
+/* Would break: a want of files between rename and sync leaves unknown which
+ * content lasts, and that ends the node. */
+static void a_folder_that_is_not_opened_keeps_the_old_content(void **state)
+{
+    const char *dir = *state;
+    pid_t pid;
+    int how;
+
+    assert_int_equal(file_replace(dir, "f", slice_str("old")), STATUS_OK);
+    assert_int_equal(chmod(dir, 0333), 0);
+    pid = fork();
+    assert_true(pid >= 0);
+    if (!pid && !geteuid() && setuid(65534))
+        _exit(STATUS_INTERNAL);
+    if (!pid)
+        _exit(file_replace(dir, "f", slice_str("new")));
+    assert_int_equal(waitpid(pid, &how, 0), pid);
+    assert_int_equal(chmod(dir, 0700), 0);
+    assert_true(file_exists(path_of(dir, "f.new")));
+    assert_true(WIFEXITED(how));
+    assert_int_equal(WEXITSTATUS(how), STATUS_DENIED);
+    must_hold(dir, "f", "old");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +206,7 @@ int main(void)
         T(folders_are_made_once_and_one_level_deep),
         T(folders_may_be_relative),
         T(a_folder_above_need_not_be_readable),
+        T(a_folder_that_is_not_opened_keeps_the_old_content),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
