@@ -256,7 +256,8 @@ static const struct argp transfer_argp = {
     .children = wait_children,
     .doc =
     "Transfer a group's leadership to NODE and make that its preferred leader. "
-    "Takes a few seconds; writes wait for some milliseconds meanwhile.\v"
+    "Takes a few seconds, after any snapshot that the group's leader is "
+    "sending; writes wait for some milliseconds meanwhile.\v"
     "The node needs a replica of the group. The cluster spreads leaders by "
     "itself and may change that again; `coatcheck pause` prevents that.",
 };

@@ -289,6 +289,8 @@ struct event {
             unsigned n_files;
             bool halted; /* it has failed, as will all until the store is opened
                             anew */
+            bool served; /* no answer, but later: it is CORRUPT after all, as a
+                            piece cannot be read */
         } checkpoint;
         struct {
             uint32_t group;

@@ -106,8 +106,8 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx);
 MUST_CHECK enum status shard_look(struct shard *s, uint64_t token,
                                   struct look *out);
 
-/* Is the EFFECT_CHECKPOINT with this token still of use? One that is not may be
- * answered CANCELLED. */
+/* Is the EFFECT_CHECKPOINT with this token still of use, if only to learn that
+ * the store is sound? One that is not may be answered CANCELLED. */
 bool shard_wants_checkpoint(struct shard *s, uint32_t group, uint64_t token);
 
 /* When EVENT_TURN is wanted even if nothing happens. */

@@ -347,6 +347,8 @@ struct serve_job {
     struct snapshot_ask ask;
     char path[PATH_SIZE];
     uint32_t size;
+    uint64_t token;
+    bool damaged;
     struct buf items;
 };
 
@@ -380,10 +382,12 @@ static void serve_work(struct errand *e)
         answer(j, STATUS_OK, slice_of(bytes, j->size));
     else
         answer(j, STATUS_IO_ERROR, slice_of("", 0));
-    if (got != (ssize_t)j->size && cause != ENOENT) /* dropped meanwhile */
+    if (got != (ssize_t)j->size && cause != ENOENT) { /* dropped meanwhile */
         log_error("snapshot_unreadable", "path=%s offset=%" PRIu64
                   " error=\"%s\"", j->path, j->ask.offset,
                   uv_strerror(uv_translate_sys_error(cause)));
+        j->damaged = !file_shortage(cause);
+    }
     free(bytes);
 }
 
@@ -393,6 +397,14 @@ static void serve_done(struct errand *e)
 
     links_send(j->l, j->node, j->shard, CHANNEL_BULK, 0,
                buf_slice(&j->items));
+    if (j->damaged) {
+        struct event found = {.type = EVENT_CHECKPOINT, .now = node_now()};
+        found.checkpoint.group = j->ask.group;
+        found.checkpoint.token = j->token;
+        found.checkpoint.status = STATUS_CORRUPT;
+        found.checkpoint.served = true;
+        loop_step(j->l, &found);
+    }
     buf_release(&j->items);
     free(j);
 }
@@ -412,6 +424,7 @@ void checkpoints_serve(struct loop *l, const struct effect *e)
     j->node = e->serve.node;
     j->shard = e->serve.shard;
     j->ask = *ask;
+    j->token = e->serve.token;
     while (c && (c->group != e->group || c->token != e->serve.token))
         c = c->next;
     if (!c || ask->file >= c->n_files ||

@@ -61,6 +61,11 @@ static bool is_shortage(const char *text)
            has_cause(text, "Cannot allocate memory");
 }
 
+bool rocks_is_bad_block(const char *text)
+{
+    return has_cause(text, "Input/output error");
+}
+
 enum status rocks_open_status(const char *text)
 {
     if (is_shortage(text))

@@ -8,6 +8,7 @@
 #define NODE_STORE_ROCKS_ERROR_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,6 +21,9 @@ enum status rocks_status(const char *text);
 /* The same of opening a store, but BUSY where the machine is short of files or
  * memory and DENIED where we may not: neither says anything about the store. */
 enum status rocks_open_status(const char *text);
+
+/* Is it the disk that does not give, or take, a block? Pure. */
+bool rocks_is_bad_block(const char *text);
 
 /* Where an error happened, for the log. */
 struct rocks_place {

@@ -34,8 +34,6 @@ static const struct map_replica *better_leader(struct shard *s,
     const struct map_replica *self = map_replica_find(g, r->id);
     bool away = s->nearly_full || (self && !is_meant_to_lead(s, self));
 
-    if (!away && snapshots_under_way(s, r))
-        return NULL;
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct map_replica *m = &g->replicas[i];
         if (!is_meant_to_lead(s, m))
@@ -53,9 +51,11 @@ static void balance(struct shard *s, struct replica *r, struct effects *fx)
     const struct map_group *g = map_group_find(s->map, r->group);
     const struct map_node *node = map_node_find(s->map, s->o.node);
     bool waits = !node || node->state == NODE_SERVING;
+    bool hurries = s->nearly_full || (node && node->state == NODE_DRAINING);
     const struct map_replica *to;
 
     if (!g || r->role != GROUP_LEADER ||
+        (!hurries && snapshots_under_way(s, r)) ||
         (waits && instant_since(s->now, r->led_since).ms < BALANCE_AFTER_MS))
         return;
     to = better_leader(s, r, g);

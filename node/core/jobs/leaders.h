@@ -2,8 +2,9 @@
  *
  * That is the first row of the group in the map that stays and whose node
  * serves. Away from a node that is being drained, and from one whose disk is
- * nearly full, anybody will do; nobody hands it to such a node. Any other one
- * first sends the snapshot that it has begun. */
+ * nearly full, anybody will do; nobody hands it to such a node but a leader
+ * that is damaged (snapshots.h). Any other one, even if it is leaving, first
+ * sends the snapshot that it has begun. */
 #ifndef NODE_CORE_JOBS_LEADERS_H
 #define NODE_CORE_JOBS_LEADERS_H
 

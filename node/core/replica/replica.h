@@ -112,6 +112,7 @@ struct replica {
     struct group_jobs *jobs;   /* see jobs/jobs.h */
     struct snapshot_send send;
     struct snapshot_damage damage;
+    struct snapshot_sound sound;
     struct snapshot_receive receive;
     unsigned checkpointing;    /* asked for and not answered */
 

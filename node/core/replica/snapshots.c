@@ -16,8 +16,10 @@ enum {
     RECEIVER_GONE_MS = 60000, /* nothing was asked for: the log must go on */
     RECEIVER_QUIET_MS = 3000, /* ... and another one waits for its turn */
     RECEIVER_SLOW_MS = 15000, /* the same, but this one has begun */
-    DAMAGE_TURNS = 2,      /* for each other voter, */
-    DAMAGE_TURN_MS = 3000, /* ... and so far apart */
+    TURNS = 16,            /* of other voters, until damage is sent; */
+    TURNS_EACH_IN_NEED = 2, /* ... where nothing is committed meanwhile */
+    TURN_MS = 3000,        /* each lasts so much longer than the one before */
+    SOUND_MS = 600000,
 };
 
 void snapshots_release(struct replica *r)
@@ -40,8 +42,15 @@ static bool is_quiet(const struct shard *s, const struct snapshot_send *send)
 
 bool snapshots_under_way(const struct shard *s, const struct replica *r)
 {
-    return r->send.state == SEND_CHECKPOINTING ||
+    return r->checkpointing ||
            (r->send.state == SEND_SERVING && !is_quiet(s, &r->send));
+}
+
+static bool could_send(const struct shard *s, const struct replica *r,
+                       uint64_t replica)
+{
+    return group_caught_up(r->raft, s->now, replica, UINT64_MAX) &&
+           group_match(r->raft, replica) >= r->damage.wanted;
 }
 
 /* Its store is damaged: try to hand over to the next of the other voters.
@@ -51,19 +60,25 @@ static bool pass_on(struct shard *s, struct replica *r)
     const struct members *m = group_members(r->raft);
     struct snapshot_damage *d = &r->damage;
     uint64_t others[MEMBERS_MAX], heir;
-    unsigned n = 0;
+    unsigned n = 0, there = 1;
+    bool need;
 
-    for (unsigned i = 0; i < m->n; i++)
-        if (m->v[i].role == MEMBER_VOTER && m->v[i].replica != r->id &&
-            m->v[i].replica != d->to)
-            others[n++] = m->v[i].replica;
-    if (!n || d->turns >= n * DAMAGE_TURNS)
+    for (unsigned i = 0; i < m->n; i++) {
+        uint64_t id = m->v[i].replica;
+        if (m->v[i].role != MEMBER_VOTER || id == r->id || id == d->to)
+            continue;
+        others[n++] = id;
+        there += could_send(s, r, id);
+    }
+    need = there < members_quorum(m);
+    if (need && instant_since(s->now, r->led_since).ms < s->o.election.ms)
+        return true; /* not all have answered this leader yet */
+    if (!n || d->turns >= (need ? n * TURNS_EACH_IN_NEED : TURNS))
         return false;
     heir = others[d->turns++ % n];
-    d->next = instant_add(s->now, MS(DAMAGE_TURN_MS));
+    d->next = instant_add(s->now, MS((uint64_t)d->turns * TURN_MS));
     /* Nothing is written while it waits for one that cannot take over. */
-    if (group_caught_up(r->raft, s->now, heir, UINT64_MAX) &&
-        group_match(r->raft, heir) >= d->wanted &&
+    if (could_send(s, r, heir) &&
         group_transfer(r->raft, s->now, heir, &s->raft_fx) == STATUS_OK)
         log_warn("snapshot_left_to", "group=%u node=%u", r->group,
                  shard_node_of(s, r->group, heir));
@@ -95,7 +110,7 @@ void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
     }
     forget_damage(r);
     /* One at a time, and none of a damaged store: it will ask again. */
-    if (send->state != SEND_NONE ||
+    if (send->state != SEND_NONE || r->checkpointing ||
         (r->damage.to &&
          (!instant_reached(s->now, r->damage.next) || pass_on(s, r)))) {
         group_snapshot_failed(r->raft, s->now, to, &s->raft_fx);
@@ -108,13 +123,15 @@ void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
         .asked_at = s->now,
         .wanted = index,
         .manifest = send->manifest,
+        .unread = r->damage.to || (r->sound.to == to &&
+                                   !instant_reached(s->now, r->sound.until)),
     };
     log_info("snapshot_wanted", "group=%u to_node=%u index=%lu", r->group,
              shard_node_of(s, r->group, to), (unsigned long)index);
     r->checkpointing++;
     e = effects_add(fx, EFFECT_CHECKPOINT, r->group);
     e->checkpoint.token = send->token;
-    e->checkpoint.as_it_is = r->damage.to;
+    e->checkpoint.as_it_is = send->unread;
     if (r->damage.to)
         log_error("snapshot_damaged", "group=%u to_node=%u why=\"no other "
                   "replica has sent a sound one\"", r->group,
@@ -126,8 +143,7 @@ bool shard_wants_checkpoint(struct shard *s, uint32_t group, uint64_t token)
 {
     const struct replica *r = shard_find(s, group);
 
-    return r && r->raft && r->send.state == SEND_CHECKPOINTING &&
-           r->send.token == token;
+    return r && r->role == GROUP_LEADER && r->send.token == token;
 }
 
 void snapshots_end(struct shard *s, struct replica *r, uint64_t to,
@@ -157,6 +173,31 @@ static void drop_checkpoint(const struct event *e, struct effects *fx)
     out->checkpoint.token = e->checkpoint.token;
 }
 
+static void stop_serving(struct shard *s, struct replica *r, struct effects *fx)
+{
+    uint64_t to = r->send.to;
+
+    snapshots_end(s, r, to, fx);
+    group_snapshot_failed(r->raft, s->now, to, &s->raft_fx);
+    replica_carry(s, r, fx);
+}
+
+/* What the last checkpoint has shown of the store, even if it comes late. */
+static void learn(const struct shard *s, struct replica *r, enum status st)
+{
+    const struct snapshot_send *send = &r->send;
+
+    if (st == STATUS_OK && !send->unread)
+        r->sound = (struct snapshot_sound){
+            send->to, instant_add(s->now, MS(SOUND_MS))};
+    if (st != STATUS_CORRUPT || r->damage.to)
+        return;
+    log_error("store_damaged", "group=%u", r->group);
+    r->sound = (struct snapshot_sound){0};
+    r->damage = (struct snapshot_damage){.to = send->to,
+                                         .wanted = send->wanted};
+}
+
 void snapshots_on_checkpoint(struct shard *s, const struct event *e,
                              struct effects *fx)
 {
@@ -164,10 +205,18 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
     struct snapshot_send *send = r ? &r->send : NULL;
     struct members members = {0};
     enum status st = e->checkpoint.status;
+    bool last = r && r->raft && send->token == e->checkpoint.token;
 
+    if (last)
+        learn(s, r, st);
+    if (e->checkpoint.served) {
+        if (last && send->state == SEND_SERVING)
+            stop_serving(s, r, fx);
+        return;
+    }
     if (r && r->checkpointing)
         r->checkpointing--;
-    if (!r || !shard_wants_checkpoint(s, r->group, e->checkpoint.token)) {
+    if (!last || send->state != SEND_CHECKPOINTING) {
         drop_checkpoint(e, fx);
         return;
     }
@@ -198,12 +247,6 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
         drop_checkpoint(e, fx);
         if (st != STATUS_NOT_FOUND)
             group_snapshot_failed(r->raft, s->now, send->to, &s->raft_fx);
-    }
-    if (e->checkpoint.status == STATUS_CORRUPT) {
-        log_error("store_damaged", "group=%u", r->group);
-        r->damage = (struct snapshot_damage){.to = send->to,
-                                             .wanted = send->wanted};
-        (void)pass_on(s, r);
     }
     replica_carry(s, r, fx);
     /* A group that cannot commit without that replica uses no memory up. */
@@ -533,6 +576,7 @@ static void installed(struct shard *s, struct replica *r, struct effects *fx)
     r->flushing = false; /* of the old store: nobody may answer it any more */
     replica_forget_failures(r);
     r->damage = (struct snapshot_damage){0};
+    r->sound = (struct snapshot_sound){0};
     r->mode = REPLICA_SERVING;
     s->events->reset(r);
     log_info("snapshot_installed", "group=%u index=%lu", r->group,
@@ -612,13 +656,9 @@ void snapshots_on_install(struct shard *s, const struct event *e,
 static void receiver_gone(struct shard *s, struct replica *r,
                           struct effects *fx)
 {
-    uint64_t to = r->send.to;
-
     log_warn("snapshot_receiver_gone", "group=%u to_node=%u", r->group,
-             shard_node_of(s, r->group, to));
-    snapshots_end(s, r, to, fx);
-    group_snapshot_failed(r->raft, s->now, to, &s->raft_fx);
-    replica_carry(s, r, fx);
+             shard_node_of(s, r->group, r->send.to));
+    stop_serving(s, r, fx);
 }
 
 /* How long the sender of what `r` receives may be silent. */

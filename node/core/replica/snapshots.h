@@ -9,9 +9,9 @@
  * carries them out in their order.
  *
  * A checkpoint is read through before it is announced. A leader that finds
- * damage hands over, so that a sound replica sends its store. Only when each
- * other voter has had its turns, and leadership came back each time, the files
- * go as they are: a replica that lacks some keys is better than none.
+ * damage hands over, so that a sound replica sends its store. Only when the
+ * other voters have had their turns, and leadership came back each time, the
+ * files go as they are: docs/decisions/0071.
  *
  * Several pieces are asked for at once, and written as they come, in any order.
  * What a node has asked for and not written yet is all that a snapshot takes of
@@ -56,6 +56,7 @@ struct snapshot_send {
     struct buf manifest;     /* with identities, ... */
     size_t plain_bytes;      /* ... which are behind these */
     unsigned n_files;
+    bool unread;             /* it was not to be read through */
     bool listed;             /* its receiver has asked for this manifest */
     instant asked_at;        /* its receiver was heard of last */
 };
@@ -65,6 +66,14 @@ struct snapshot_damage {
     uint64_t to, wanted;     /* as that checkpoint's; `to` 0: none is known */
     unsigned turns;          /* so often it has tried to hand over */
     instant next;            /* nothing more is done before */
+};
+
+/* The store was read through for `to`, and is sound: further attempts begin at
+ * once. Else a store that takes longer to read than its log can be kept would
+ * never be sent. */
+struct snapshot_sound {
+    uint64_t to;
+    instant until;
 };
 
 enum snapshot_receive_state {

@@ -322,6 +322,7 @@ static void a_piece_that_cannot_be_read_is_told(void **state)
     f->d[2]->args[0] = NULL;
     daemon_start(f->d[2]);
     daemon_wait_said(sender, "snapshot_unreadable");
+    daemon_wait_said(sender, "store_damaged");
     must_hold_all(f, 1);
 }
 

@@ -211,6 +211,10 @@ static void what_keeps_a_store_shut_need_not_be_damage(void **state)
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_int_equal(rocks_open_status(cases[i].text), cases[i].status);
+    assert_true(rocks_is_bad_block("IO error: While reading from file "
+                                   "MANIFEST-000007: Input/output error"));
+    assert_false(rocks_is_bad_block(cases[0].text));
+    assert_false(rocks_is_bad_block(NULL));
 }
 
 /* Broken: what any system call leaves in errno quarantines a replica, or an

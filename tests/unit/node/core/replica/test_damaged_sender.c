@@ -1,6 +1,8 @@
 /* test_damaged_sender.c - whose store is sent when the leader's is damaged. */
 #include "tests/unit/node/core/replica/left_behind.h"
 
+#include "node/core/jobs/leaders.h"
+
 static bool has_a_list(struct trial *x UNUSED, void *arg)
 {
     const struct replica *r = trial_replica(arg, 1);
@@ -70,6 +72,54 @@ static void leadership_stays_while_its_snapshot_is_fetched(void **state)
     trial_release(&t);
 }
 
+/* Broken: who replaces the sound nodes one by one is left with damage only. */
+static void a_leader_that_is_leaving_sends_its_snapshot_first(void **state)
+{
+    struct cluster_options o = flushing(2000000);
+    struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
+    struct sim_node *sound = third(lost, damaged);
+    struct shard *s = loop_of(sound, 1)->shard;
+    struct map_node *own;
+    struct effects fx = {0};
+
+    (void)state;
+    cluster_replica(damaged, 1)->rotten = true;
+    assert_ptr_equal(sender_to(lost, 5000), sound);
+    own = (struct map_node *)map_node_find(s->map, sound->id);
+    own->state = NODE_LEAVING;
+    leaders_turn(s, &fx);
+    assert_int_equal(group_can_submit(trial_replica(sound, 1)->raft, 1),
+                     STATUS_OK);
+    own->state = NODE_DRAINING; /* somebody waits for that */
+    leaders_turn(s, &fx);
+    assert_int_not_equal(group_can_submit(trial_replica(sound, 1)->raft, 1),
+                         STATUS_OK);
+    effects_release(&fx);
+    trial_release(&t);
+}
+
+/* Broken: a sector that only sending comes by keeps a replica from ever being
+ * made. */
+static void who_cannot_read_a_piece_hands_over(void **state)
+{
+    struct cluster_options o = flushing(2000000);
+    struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
+    struct event e = {.type = EVENT_CHECKPOINT};
+
+    (void)state;
+    assert_ptr_equal(sender_to(lost, 5000), damaged);
+    e.checkpoint.group = 1;
+    e.checkpoint.token = trial_replica(damaged, 1)->send.token;
+    e.checkpoint.status = STATUS_CORRUPT;
+    e.checkpoint.served = true;
+    loop_step(&t.c, loop_of(damaged, 1), &e);
+    trial_run(&t, 30000);
+    assert_int_equal(t.c.count.installs, 1);
+    assert_int_equal(trial_replica(third(lost, damaged), 1)->send.to,
+                     trial_replica(lost, 1)->id);
+    trial_release(&t);
+}
+
 static void must_catch_up(struct sim_node *lost)
 {
     trial_run(&t, 10000);
@@ -88,7 +138,10 @@ static void where_all_are_damaged_a_store_goes_as_it_is(void **state)
     (void)state;
     cluster_replica(damaged, 1)->rotten = true;
     cluster_replica(third(lost, damaged), 1)->rotten = true;
-    (void)sender_to(lost, 20000);
+    start_node(&t.c, lost);
+    trial_run(&t, 300000); /* nobody is in need */
+    assert_int_equal(t.c.count.installs, 0);
+    trial_wait(&t, 200000, has_a_list, lost, "a snapshot");
     must_catch_up(lost);
     trial_judge(&t);
     trial_release(&t);
@@ -114,6 +167,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_damaged_leader_leaves_the_snapshot_to_a_sound_one),
         cmocka_unit_test(leadership_stays_while_its_snapshot_is_fetched),
+        cmocka_unit_test(a_leader_that_is_leaving_sends_its_snapshot_first),
+        cmocka_unit_test(who_cannot_read_a_piece_hands_over),
         cmocka_unit_test(where_all_are_damaged_a_store_goes_as_it_is),
         cmocka_unit_test(where_the_sound_one_is_down_a_store_goes_as_it_is),
     };

@@ -79,15 +79,16 @@ static void a_leader_whose_store_has_halted_opens_it_anew(void **state)
     trial_release(&t);
 }
 
-/* Broken: a large store is read to its end for nobody, and its replica cannot
- * be dropped meanwhile. */
-static void a_checkpoint_is_wanted_until_its_snapshot_ends(void **state)
+/* Broken: where a store takes longer to read than its log is kept, each attempt
+ * begins to read anew, and nothing is ever sent. */
+static void a_reading_outlasts_its_attempt_and_serves_the_next(void **state)
 {
     struct cluster_options o = flushing(0);
     struct sim_node *lost = left_behind(&o), *leader;
     struct effects fx = {0};
     struct replica *r;
     struct shard *s;
+    uint64_t token;
 
     (void)state;
     start_node(&t.c, lost);
@@ -95,11 +96,17 @@ static void a_checkpoint_is_wanted_until_its_snapshot_ends(void **state)
     leader = trial_leader(&t, 1);
     s = loop_of(leader, 1)->shard;
     r = trial_replica(leader, 1);
-    assert_true(shard_wants_checkpoint(s, 1, r->send.token));
-    assert_false(shard_wants_checkpoint(s, 1, r->send.token + 1));
-    assert_false(shard_wants_checkpoint(s, 99, r->send.token));
+    token = r->send.token;
+    assert_false(r->send.unread);
     snapshots_end(s, r, r->send.to, &fx);
-    assert_false(shard_wants_checkpoint(s, 1, r->send.token));
+    group_snapshot_failed(r->raft, s->now, r->send.to, &s->raft_fx);
+    replica_carry(s, r, &fx);
+    assert_true(shard_wants_checkpoint(s, 1, token));
+    assert_false(shard_wants_checkpoint(s, 99, token));
+    trial_wait(&t, 5000, sends, &(int){SEND_SERVING}, "the next attempt");
+    assert_true(r->send.unread);
+    assert_false(shard_wants_checkpoint(s, 1, token));
+    effects_release(&fx);
     trial_release(&t);
 }
 
@@ -631,7 +638,7 @@ int main(void)
         cmocka_unit_test(
             a_piece_is_given_of_the_snapshot_that_is_asked_for_only),
         cmocka_unit_test(a_leader_whose_store_has_halted_opens_it_anew),
-        cmocka_unit_test(a_checkpoint_is_wanted_until_its_snapshot_ends),
+        cmocka_unit_test(a_reading_outlasts_its_attempt_and_serves_the_next),
         cmocka_unit_test(a_receiver_is_quiet_only_since_its_checkpoint),
         cmocka_unit_test(a_slow_sender_is_not_asked_for_the_same_again),
         cmocka_unit_test(a_piece_that_comes_again_is_passed_over),
