@@ -13,8 +13,8 @@ target_sources(coat_core PRIVATE evaluations.c evaluations_round.c
 target_sources(coat_core PRIVATE placement.c dropping.c)
 # One group here.
 target_sources(coat_core PRIVATE replica/replica.c replica/apply.c
-  replica/snapshots.c replica/proposals.c replica/reads.c replica/journal.c
-  replica/clock.c replica/expect.c)
+  replica/snapshots_send.c replica/snapshots_receive.c replica/proposals.c
+  replica/reads.c replica/journal.c replica/clock.c replica/expect.c)
 # Who hears of which change.
 target_sources(coat_core PRIVATE watch/recent.c watch/watch_index.c
   watch/watches.c watch/watches_view.c watch/remember.c watch/marks.c)

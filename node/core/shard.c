@@ -321,7 +321,8 @@ static void chores(struct shard *s, struct effects *fx)
     if (!s->chores_at || s->flush_more)
         s->flush_more = replica_flush_due(s, fx);
     for (unsigned i = s->chores_at; i < end; i++) {
-        snapshots_tick(s, s->replicas[i], fx);
+        snapshots_send_tick(s, s->replicas[i], fx);
+        snapshots_receive_tick(s, s->replicas[i], fx);
         replica_restart_if_due(s, s->replicas[i], fx);
         recover_turn(s, s->replicas[i], fx);
     }

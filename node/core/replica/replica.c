@@ -58,7 +58,8 @@ void replica_free(struct shard *s, struct replica *r)
     free(r->apply.settled);
     buf_release(&r->apply.results);
     proposals_release(&r->proposals);
-    snapshots_release(r);
+    snapshots_send_release(r);
+    snapshots_receive_release(r);
     free(r->switching_files);
     free(r);
 }
@@ -91,7 +92,8 @@ void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
         r->switching_files = r->receive.files;
         r->receive.files = NULL;
     }
-    snapshots_release(r);
+    snapshots_send_release(r);
+    snapshots_receive_release(r);
     s->dead = xrealloc(s->dead, (s->n_dead + 1) * sizeof(void *));
     s->dead[s->n_dead++] = r->raft;
     r->raft = NULL;

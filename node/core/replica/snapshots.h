@@ -134,7 +134,7 @@ static inline bool snapshot_file_same(const struct snapshot_file *a,
            memcmp(a->identity, b->identity, sizeof none) == 0;
 }
 
-/* ---- sending ---- */
+/* ---- sending (snapshots_send.c) ---- */
 
 /* The group's effects SNAPSHOT_WANTED and SNAPSHOT_END: replica `to` needs one
  * that reaches `index`, or no more. */
@@ -150,8 +150,12 @@ bool snapshots_under_way(const struct shard *s, const struct replica *r);
 /* A shard asks for a piece; false: malformed. */
 bool snapshots_on_ask(struct shard *s, struct peer *p, struct slice body,
                       struct effects *fx);
+/* Every now and then: a receiver that is silent is given up. */
+void snapshots_send_tick(struct shard *s, struct replica *r,
+                         struct effects *fx);
+void snapshots_send_release(struct replica *r);
 
-/* ---- receiving ---- */
+/* ---- receiving (snapshots_receive.c) ---- */
 
 /* The group's effect INSTALL. */
 void snapshots_install(struct shard *s, struct replica *r,
@@ -163,11 +167,9 @@ void snapshots_on_install(struct shard *s, const struct event *e,
                           struct effects *fx);
 /* The event of an APPLY that was under way when the install began. */
 void snapshots_apply_over(struct replica *r, struct effects *fx);
-
-/* ---- both ---- */
-
-/* Every now and then: who is silent is asked again, or given up. */
-void snapshots_tick(struct shard *s, struct replica *r, struct effects *fx);
-void snapshots_release(struct replica *r);
+/* Every now and then: a sender that is silent is asked again, or given up. */
+void snapshots_receive_tick(struct shard *s, struct replica *r,
+                            struct effects *fx);
+void snapshots_receive_release(struct replica *r);
 
 #endif

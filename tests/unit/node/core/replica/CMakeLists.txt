@@ -13,7 +13,8 @@ endforeach()
 # What is above replica/ is left out: a call to it does not link.
 set(core ${CMAKE_SOURCE_DIR}/node/core)
 coat_unit_test(unit_node_core_replica_alone SOURCES test_alone.c
-  ${core}/replica/replica.c ${core}/replica/apply.c ${core}/replica/snapshots.c
+  ${core}/replica/replica.c ${core}/replica/apply.c
+  ${core}/replica/snapshots_send.c ${core}/replica/snapshots_receive.c
   ${core}/replica/proposals.c ${core}/replica/reads.c ${core}/replica/clock.c
   ${core}/replica/expect.c ${core}/effects.c ${core}/peer_item.c ${core}/peers.c
   ${core}/rounds.c ${core}/state.c

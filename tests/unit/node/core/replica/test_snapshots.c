@@ -217,7 +217,7 @@ static void a_slow_sender_is_not_asked_for_the_same_again(void **state)
     asked = r->receive.ask;
     now = s->now;
     s->now = instant_add(now, MS(5000));
-    snapshots_tick(s, r, &fx);
+    snapshots_receive_tick(s, r, &fx);
     assert_int_equal(r->receive.ask, asked);
     s->now = now;
     effects_release(&fx);

@@ -1,0 +1,301 @@
+/* snapshots_send.c - see snapshots.h: the leader's side. */
+#include "node/core/shard_state.h"
+
+#include "proto/base/log.h"
+
+enum {
+    RECEIVER_GONE_MS = 60000, /* nothing was asked for: the log must go on */
+    RECEIVER_QUIET_MS = 3000, /* ... and another one waits for its turn */
+    RECEIVER_SLOW_MS = 15000, /* the same, but this one has begun */
+    TURNS = 16,            /* of other voters, until damage is sent; */
+    TURNS_EACH_IN_NEED = 2, /* ... where nothing is committed meanwhile */
+    TURN_MS = 3000,        /* each lasts so much longer than the one before */
+    SOUND_MS = 600000,
+};
+
+static bool is_quiet(const struct shard *s, const struct snapshot_send *send)
+{
+    uint64_t ms = send->listed ? RECEIVER_SLOW_MS : RECEIVER_QUIET_MS;
+
+    return instant_since(s->now, send->asked_at).ms > ms;
+}
+
+bool snapshots_under_way(const struct shard *s, const struct replica *r)
+{
+    return r->checkpointing ||
+           (r->send.state == SEND_SERVING && !is_quiet(s, &r->send));
+}
+
+static bool could_send(const struct shard *s, const struct replica *r,
+                       uint64_t replica)
+{
+    return group_caught_up(r->raft, s->now, replica, UINT64_MAX) &&
+           group_match(r->raft, replica) >= r->damage.wanted;
+}
+
+/* Its store is damaged: try to hand over to the next of the other voters.
+ * False when all have had their turns. */
+static bool pass_on(struct shard *s, struct replica *r)
+{
+    const struct members *m = group_members(r->raft);
+    struct snapshot_damage *d = &r->damage;
+    uint64_t others[MEMBERS_MAX], heir;
+    unsigned n = 0, there = 1;
+    bool need;
+
+    for (unsigned i = 0; i < m->n; i++) {
+        uint64_t id = m->v[i].replica;
+        if (m->v[i].role != MEMBER_VOTER || id == r->id || id == d->to)
+            continue;
+        others[n++] = id;
+        there += could_send(s, r, id);
+    }
+    need = there < members_quorum(m);
+    if (need && instant_since(s->now, r->led_since).ms < s->o.election.ms)
+        return true; /* not all have answered this leader yet */
+    if (!n || d->turns >= (need ? n * TURNS_EACH_IN_NEED : TURNS))
+        return false;
+    heir = others[d->turns++ % n];
+    d->next = instant_add(s->now, MS((uint64_t)d->turns * TURN_MS));
+    /* Nothing is written while it waits for one that cannot take over. */
+    if (could_send(s, r, heir) &&
+        group_transfer(r->raft, s->now, heir, &s->raft_fx) == STATUS_OK)
+        log_warn("snapshot_left_to", "group=%u node=%u", r->group,
+                 shard_node_of(s, r->group, heir));
+    return true;
+}
+
+/* Who needed a snapshot has got one, or has gone: turns begin anew. */
+static void forget_damage(struct replica *r)
+{
+    const struct snapshot_damage *d = &r->damage;
+
+    if (d->to && r->role == GROUP_LEADER &&
+        (!members_find(group_members(r->raft), d->to) ||
+         group_match(r->raft, d->to) >= d->wanted))
+        r->damage = (struct snapshot_damage){0};
+}
+
+void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
+                      uint64_t index, struct effects *fx)
+{
+    struct snapshot_send *send = &r->send;
+    struct effect *e;
+
+    /* A quarantined replica never asks: it must not hold up one that would. */
+    if (send->state == SEND_SERVING && send->to != to && is_quiet(s, send)) {
+        uint64_t quiet = send->to;
+        snapshots_end(s, r, quiet, fx);
+        group_snapshot_failed(r->raft, s->now, quiet, &s->raft_fx);
+    }
+    forget_damage(r);
+    /* One at a time, and none of a damaged store: it will ask again. */
+    if (send->state != SEND_NONE || r->checkpointing ||
+        (r->damage.to &&
+         (!instant_reached(s->now, r->damage.next) || pass_on(s, r)))) {
+        group_snapshot_failed(r->raft, s->now, to, &s->raft_fx);
+        return;
+    }
+    *send = (struct snapshot_send){
+        .state = SEND_CHECKPOINTING,
+        .to = to,
+        .token = ++s->next_token,
+        .asked_at = s->now,
+        .wanted = index,
+        .manifest = send->manifest,
+        .unread = r->damage.to || (r->sound.to == to &&
+                                   !instant_reached(s->now, r->sound.until)),
+    };
+    log_info("snapshot_wanted", "group=%u to_node=%u index=%lu", r->group,
+             shard_node_of(s, r->group, to), (unsigned long)index);
+    r->checkpointing++;
+    e = effects_add(fx, EFFECT_CHECKPOINT, r->group);
+    e->checkpoint.token = send->token;
+    e->checkpoint.as_it_is = send->unread;
+    if (r->damage.to)
+        log_error("snapshot_damaged", "group=%u to_node=%u why=\"no other "
+                  "replica has sent a sound one\"", r->group,
+                  shard_node_of(s, r->group, to));
+    r->damage = (struct snapshot_damage){0};
+}
+
+bool shard_wants_checkpoint(struct shard *s, uint32_t group, uint64_t token)
+{
+    const struct replica *r = shard_find(s, group);
+
+    return r && r->role == GROUP_LEADER && r->send.token == token;
+}
+
+void snapshots_end(struct shard *s, struct replica *r, uint64_t to,
+                   struct effects *fx)
+{
+    struct snapshot_send *send = &r->send;
+    struct effect *e;
+
+    if (send->state == SEND_NONE || send->to != to)
+        return;
+    if (send->state == SEND_SERVING) {
+        e = effects_add(fx, EFFECT_CHECKPOINT_DROP, r->group);
+        e->checkpoint.token = send->token;
+    }
+    send->state = SEND_NONE; /* a checkpoint still being made: dropped then */
+    log_info("snapshot_end", "group=%u to_node=%u", r->group,
+             shard_node_of(s, r->group, to));
+}
+
+static void drop_checkpoint(const struct event *e, struct effects *fx)
+{
+    struct effect *out;
+
+    if (e->checkpoint.status != STATUS_OK)
+        return;
+    out = effects_add(fx, EFFECT_CHECKPOINT_DROP, e->checkpoint.group);
+    out->checkpoint.token = e->checkpoint.token;
+}
+
+static void stop_serving(struct shard *s, struct replica *r, struct effects *fx)
+{
+    uint64_t to = r->send.to;
+
+    snapshots_end(s, r, to, fx);
+    group_snapshot_failed(r->raft, s->now, to, &s->raft_fx);
+    replica_carry(s, r, fx);
+}
+
+/* What the last checkpoint has shown of the store, even if it comes late. */
+static void learn(const struct shard *s, struct replica *r, enum status st)
+{
+    const struct snapshot_send *send = &r->send;
+
+    if (st == STATUS_OK && !send->unread)
+        r->sound = (struct snapshot_sound){
+            send->to, instant_add(s->now, MS(SOUND_MS))};
+    if (st != STATUS_CORRUPT || r->damage.to)
+        return;
+    log_error("store_damaged", "group=%u", r->group);
+    r->sound = (struct snapshot_sound){0};
+    r->damage = (struct snapshot_damage){.to = send->to,
+                                         .wanted = send->wanted};
+}
+
+void snapshots_on_checkpoint(struct shard *s, const struct event *e,
+                             struct effects *fx)
+{
+    struct replica *r = shard_find(s, e->checkpoint.group);
+    struct snapshot_send *send = r ? &r->send : NULL;
+    struct members members = {0};
+    enum status st = e->checkpoint.status;
+    bool last = r && r->raft && send->token == e->checkpoint.token;
+
+    if (last)
+        learn(s, r, st);
+    if (e->checkpoint.served) {
+        if (last && send->state == SEND_SERVING)
+            stop_serving(s, r, fx);
+        return;
+    }
+    if (r && r->checkpointing)
+        r->checkpointing--;
+    if (!last || send->state != SEND_CHECKPOINTING) {
+        drop_checkpoint(e, fx);
+        return;
+    }
+    if (st == STATUS_OK)
+        st = members_decode(e->checkpoint.members, &members);
+    send->asked_at = s->now; /* nobody could ask before */
+    send->state = SEND_SERVING; /* an END that comes inside drops it */
+    if (st == STATUS_OK) {
+        r->reopens = 0; /* a checkpoint is flushed */
+        send->index = e->checkpoint.index;
+        send->n_files = e->checkpoint.n_files;
+        buf_clear(&send->manifest);
+        manifest_encode(&send->manifest, e->checkpoint.index,
+                        e->checkpoint.term, e->checkpoint.members_index,
+                        e->checkpoint.members, e->checkpoint.files,
+                        e->checkpoint.n_files);
+        send->plain_bytes = send->manifest.size;
+        manifest_identities_encode(&send->manifest, e->checkpoint.files,
+                                   e->checkpoint.n_files);
+        st = group_snapshot_ready(r->raft, s->now, send->to, send->index,
+                                  e->checkpoint.term, &members,
+                                  e->checkpoint.members_index, &s->raft_fx);
+    }
+    if (st != STATUS_OK) {
+        log_warn("snapshot_failed", "group=%u status=%s", r->group,
+                 status_name(st));
+        send->state = SEND_NONE;
+        drop_checkpoint(e, fx);
+        if (st != STATUS_NOT_FOUND)
+            group_snapshot_failed(r->raft, s->now, send->to, &s->raft_fx);
+    }
+    replica_carry(s, r, fx);
+    /* A group that cannot commit without that replica uses no memory up. */
+    if (e->checkpoint.halted && r->raft)
+        replica_unwritable(s, r, fx);
+}
+
+bool snapshots_on_ask(struct shard *s, struct peer *p, struct slice body,
+                      struct effects *fx)
+{
+    struct snapshot_ask ask;
+    struct replica *r;
+    struct snapshot_chunk reply;
+    struct effect *e;
+
+    if (!snapshot_ask_decode(body, &ask))
+        return false;
+    r = shard_find(s, ask.group);
+    reply = (struct snapshot_chunk){
+        .group = ask.group,
+        .replica = ask.replica,
+        .index = ask.index,
+        .ask = ask.ask,
+        .file = ask.file,
+        .offset = ask.offset,
+    };
+    /* Who has another checkpoint's list, made at the same index, would put
+     * files of both together. */
+    if (!r || r->send.state != SEND_SERVING || r->send.to != ask.replica ||
+        r->send.index != ask.index ||
+        (ask.file != SNAPSHOT_MANIFEST && !r->send.listed) ||
+        shard_node_of(s, ask.group, ask.replica) != p->node) {
+        reply.status = STATUS_NOT_FOUND;
+        snapshot_chunk_encode(peers_out(p, CHANNEL_BULK), &reply);
+        return true;
+    }
+    r->send.asked_at = s->now;
+    if (ask.file == SNAPSHOT_MANIFEST) {
+        r->send.listed = true;
+        reply.bytes = slice_of(r->send.manifest.data,
+                               ask.offset == SNAPSHOT_WITH_IDENTITIES
+                                   ? r->send.manifest.size
+                                   : r->send.plain_bytes);
+        snapshot_chunk_encode(peers_out(p, CHANNEL_BULK), &reply);
+        return true;
+    }
+    e = effects_add(fx, EFFECT_SERVE_CHUNK, ask.group);
+    e->serve.token = r->send.token;
+    e->serve.node = p->node;
+    e->serve.shard = p->shard;
+    e->serve.ask = ask;
+    e->serve.ask.size_max = MIN_OF(ask.size_max, (uint32_t)SNAPSHOT_PIECE);
+    return true;
+}
+
+void snapshots_send_tick(struct shard *s, struct replica *r, struct effects *fx)
+{
+    forget_damage(r);
+    /* While a snapshot is being sent the log cannot be cut: not for ever. */
+    if (!r->raft || r->send.state != SEND_SERVING ||
+        instant_since(s->now, r->send.asked_at).ms <= RECEIVER_GONE_MS)
+        return;
+    log_warn("snapshot_receiver_gone", "group=%u to_node=%u", r->group,
+             shard_node_of(s, r->group, r->send.to));
+    stop_serving(s, r, fx);
+}
+
+void snapshots_send_release(struct replica *r)
+{
+    buf_release(&r->send.manifest);
+    r->send = (struct snapshot_send){0};
+}
