@@ -50,8 +50,10 @@ add_test(NAME lint_finds_each_mistake
   COMMAND ${CMAKE_SOURCE_DIR}/tests/lint_test.py)
 add_test(NAME last_lines_tell_each_failure
   COMMAND ${CMAKE_SOURCE_DIR}/tests/failed_test.py)
+add_test(NAME ci_leaves_no_system_test_out
+  COMMAND ${CMAKE_SOURCE_DIR}/tests/system/choice_test.py)
 set_tests_properties(tidy tidy_finds_each_mistake lint_finds_each_mistake
-  last_lines_tell_each_failure
+  last_lines_tell_each_failure ci_leaves_no_system_test_out
   PROPERTIES TIMEOUT 600
   LABELS tidy)
 

@@ -107,14 +107,17 @@ def in_a_line(e):
         f"{' > '.join(frames[:2] + frames[2:][-2:])}: {text[:400]}"
 
 
-def load(both_ways=None):
-    """Import every test_*.py of this folder, in order of names. True: keep only
-    the tests that run both ways; False: only the others."""
+def load():
+    """Import every test_*.py of this folder, in order of names."""
     here = os.path.dirname(os.path.abspath(__file__))
     for name in sorted(os.listdir(here)):
         if re.fullmatch(r"test_\w+\.py", name):
             importlib.import_module(name[:-3])
-    _tests[:] = [t for t in _tests if both_ways in (None, t.both_ways)]
+
+
+def keep(wanted):
+    """Forget all tests but those of which wanted(test) is true."""
+    _tests[:] = filter(wanted, _tests)
 
 
 def _processor_time():
