@@ -37,7 +37,8 @@ typedef void mailbox_on_letters(struct mailbox *m, struct letters *l,
                                 void *user);
 
 /* A mailbox read by `loop`; call on its thread. At most `count_max` letters
- * wait. An open mailbox keeps the loop alive. */
+ * wait. An open mailbox keeps the loop alive, and has a file descriptor.
+ * NULL: there is none to be had; errno says why. */
 struct mailbox *mailbox_new(uv_loop_t *loop, unsigned count_max,
                             mailbox_on_letters *on_letters, void *user);
 
@@ -65,9 +66,9 @@ void mailbox_take(struct mailbox *m, struct letters *l);
  * that are there. */
 void mailbox_close(struct mailbox *m);
 
-/* Receiver's thread, when no other uses it any more and nothing is left in it
- * (mailbox_take first): close and free. A loop's mailbox goes when the loop
- * runs on. NULL is legal. */
+/* Receiver's thread, when the last letter has come and nothing is left in it
+ * (mailbox_take first): close and free. Its sender need not have returned yet.
+ * A loop's mailbox goes when the loop runs on. NULL is legal. */
 void mailbox_free(struct mailbox *m);
 
 #endif

@@ -2,6 +2,7 @@
 #include "node/shell/loop.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -564,6 +565,8 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
         l->uv = uv_default_loop();
     }
     l->mailbox = mailbox_new(l->uv, LETTERS_MAX, on_letters, l);
+    if (!l->mailbox)
+        node_die("mailbox", strerror(errno));
     clients.pending_max = CLIENT_PENDING_MAX;
     clients.reading_ms = CLIENT_READING_MS;
     clients.partial_max = CLIENT_PARTIAL_MAX;

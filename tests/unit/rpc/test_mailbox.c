@@ -5,7 +5,9 @@
 #include <stdint.h>
 #include <cmocka.h>
 
+#include <errno.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "proto/base/bytes.h"
@@ -239,6 +241,70 @@ static void a_waiting_thread_gets_every_letter_too(void **state)
     alarm(0);
 }
 
+static void send_one(void *m)
+{
+    static struct note note;
+
+    assert_int_equal(mailbox_post(m, &note.letter), STATUS_OK);
+}
+
+static int lowest_free_descriptor(void)
+{
+    int fd = dup(STDERR_FILENO);
+
+    assert_true(fd >= 0);
+    close(fd);
+    return fd;
+}
+
+/* Its sender may still be waking the receiver: with memory that was freed, or
+ * a descriptor that is another file's by then. */
+static void a_mailbox_may_go_with_its_last_letter(void **state)
+{
+    uv_loop_t loop;
+    int lowest;
+
+    (void)state;
+    alarm(60);
+    assert_int_equal(uv_loop_init(&loop), 0);
+    lowest = lowest_free_descriptor();
+    for (unsigned i = 0; i < 200; i++) {
+        struct mailbox *m = i % 2 ? mailbox_new_waiting(1)
+                                  : mailbox_new(&loop, 1, on_letters, NULL);
+        struct letters l = {0};
+        uv_thread_t thread;
+        assert_int_equal(uv_thread_create(&thread, send_one, m), 0);
+        while (!l.count)
+            mailbox_take(m, &l);
+        mailbox_free(m);
+        uv_run(&loop, UV_RUN_DEFAULT);
+        uv_thread_join(&thread);
+    }
+    assert_int_equal(lowest_free_descriptor(), lowest);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    alarm(0);
+}
+
+static void without_a_descriptor_there_is_no_mailbox(void **state)
+{
+    struct rlimit had, none;
+    struct mailbox *m;
+    uv_loop_t loop;
+    int error;
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &had), 0);
+    none = (struct rlimit){0, had.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
+    m = mailbox_new(&loop, 1, on_letters, NULL);
+    error = errno;
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &had), 0);
+    assert_null(m);
+    assert_int_equal(error, EMFILE);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -249,6 +315,8 @@ int main(void)
         cmocka_unit_test(closing_lets_the_rest_be_read),
         cmocka_unit_test(a_loop_gets_every_letter_of_many_threads),
         cmocka_unit_test(a_waiting_thread_gets_every_letter_too),
+        cmocka_unit_test(a_mailbox_may_go_with_its_last_letter),
+        cmocka_unit_test(without_a_descriptor_there_is_no_mailbox),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
