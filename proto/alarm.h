@@ -55,7 +55,13 @@
       "bring all nodes to one release, then run `coatcheck upgrade`")          \
     X(CONNECTIONS_FULL, connections_full, warning,                             \
       "a listener has all the clients that it may have",                       \
-      "raise connections-max or the limit of open files, or find who leaks")
+      "raise connections-max or the limit of open files, or find who leaks")   \
+    X(STORE_DAMAGED, store_damaged, critical,                                  \
+      "a replica here serves, but its store is damaged or cannot be flushed",  \
+      "keep the other nodes up, check this disk, and see this node's log")     \
+    X(REPLICAS_DIFFER, replicas_differ, critical,                              \
+      "the replicas of a group led here differ, and no majority agrees",       \
+      "start the nodes that are down; take none away, and keep your backups")
 
 enum alarm {
 #define X(constant, name, severity, meaning, advice) ALARM_##constant,

@@ -98,9 +98,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a listener has all the clients that it may have"
           description: "raise connections-max or the limit of open files, or find who leaks"
+      - alert: CoatcheckStoreDamaged
+        expr: coatcheck_alarm{alarm="store_damaged"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a replica here serves, but its store is damaged or cannot be flushed"
+          description: "keep the other nodes up, check this disk, and see this node's log"
+      - alert: CoatcheckReplicasDiffer
+        expr: coatcheck_alarm{alarm="replicas_differ"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the replicas of a group led here differ, and no majority agrees"
+          description: "start the nodes that are down; take none away, and keep your backups"
       # Those of a later release than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -21,6 +21,8 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="insecure"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="mixed_versions"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="connections_full"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="store_damaged"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="replicas_differ"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="good", alarm="no_leader"}', values: '1 0+0x70'}
     promql_expr_test:
@@ -46,6 +48,8 @@ tests:
           - {labels: '{alertname="CoatcheckInsecure", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckMixedVersions", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckConnectionsFull", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckStoreDamaged", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckReplicasDiffer", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 67m

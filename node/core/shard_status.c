@@ -151,9 +151,13 @@ const char *shard_replica_reason(const struct shard *s, uint32_t group)
 {
     const struct replica *r = shard_find(s, group);
 
-    if (r && r->raft)
-        return r->trouble[0] ? r->trouble : verify_trouble(r);
-    return r ? r->reason : NULL;
+    if (!r || !r->raft)
+        return r ? r->reason : NULL;
+    if (r->trouble[0])
+        return r->trouble;
+    if (verify_trouble(r))
+        return verify_trouble(r);
+    return replica_has_bad_block(r) ? "its store has a damaged block" : NULL;
 }
 
 unsigned shard_peers_up(const struct shard *s, uint32_t *out, unsigned max)

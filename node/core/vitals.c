@@ -2,6 +2,7 @@
 #include "node/core/vitals.h"
 
 #include "node/core/jobs/recover.h"
+#include "node/core/jobs/verify.h"
 #include "node/core/shard_state.h"
 #include "raft/message.h"
 
@@ -119,6 +120,12 @@ static void add_replica(const struct replica *r, bool is_new,
         note(role == VITAL_LOST ? &sum->lost : &sum->quarantined, r->group);
         return;
     }
+    if (replica_has_bad_block(r))
+        note(&sum->bad_block, r->group);
+    if (r->flush_fails)
+        note(&sum->unflushed, r->group);
+    if (verify_is_disputed(r))
+        note(&sum->disputed, r->group);
     if (is_new)
         return;
     if (!r->leader || r->sealed)

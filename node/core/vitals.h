@@ -54,6 +54,10 @@ struct shard_vitals {
     struct troubled leaderless;
     struct troubled lagging; /* the one here, or a voter of a group led here */
     struct troubled quarantined, lost;
+    /* The replica here serves on, though its store has a bad block, or cannot
+     * be flushed. */
+    struct troubled bad_block, unflushed;
+    struct troubled disputed; /* led here; no majority of its replicas agrees */
     /* The map has a replica here, and that does not vote, knows no leader or is
      * behind it. */
     struct troubled unready;

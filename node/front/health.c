@@ -54,6 +54,14 @@ static void judge_replicas(const struct shard_vitals *s, struct health *h)
     say_groups(h->alarms[ALARM_QUARANTINED], s->quarantined,
                "is out of service here");
     say_groups(h->alarms[ALARM_LOST], s->lost, "has lost its data here");
+    if (s->unflushed.n)
+        say_groups(h->alarms[ALARM_STORE_DAMAGED], s->unflushed,
+                   "cannot flush its store here");
+    else
+        say_groups(h->alarms[ALARM_STORE_DAMAGED], s->bad_block,
+                   "has a damaged block here");
+    say_groups(h->alarms[ALARM_REPLICAS_DIFFER], s->disputed,
+               "has no majority that agrees");
 }
 
 static void judge_peers(const struct vitals *v, struct health *h)

@@ -6,6 +6,7 @@ import struct
 
 from cluster import Cluster, Hammer, expect, wait_until
 from harness import test
+from test_alarms import wait_on
 from wire import Connection, crc32c
 
 
@@ -239,6 +240,7 @@ def a_damaged_block_is_not_copied_to_a_new_replica():
         for store in glob.glob(os.path.join(new.data, "groups/1/store-*")):
             shutil.rmtree(store)
         new.start().wait_ready()
+        wait_on(c, damaged, "store_damaged", "group 1 has a damaged block")
 
         def rebuilt():
             r = replica()

@@ -55,9 +55,24 @@ static instant next_pass(const struct shard *s, const struct group_verify *g)
     return instant_add(g->began, s->o.verify_every);
 }
 
-/* The piece is over: when is the next one due? */
-static void rest(struct shard *s, struct group_verify *g)
+/* Has a checkpoint shown damage since the last pass began? Only a pass can have
+ * this replica made anew: it tells whether the others are sound. */
+static bool is_suspect(const struct replica *r)
 {
+    return r->bad_block.in_checkpoint.ms > r->jobs->verify.began.ms;
+}
+
+static void calm(struct group_verify *g)
+{
+    g->trouble[0] = 0;
+    g->disputed = false;
+}
+
+/* The piece is over: when is the next one due? */
+static void rest(struct shard *s, struct replica *r)
+{
+    struct group_verify *g = &r->jobs->verify;
+
     g->state = VERIFY_RESTS;
     if (!g->knows) {
         g->due = in(s, soon(s)); /* from the first record */
@@ -65,8 +80,9 @@ static void rest(struct shard *s, struct group_verify *g)
         g->due = s->now;
     } else {
         if (!g->differed)
-            g->trouble[0] = 0;
-        g->due = g->again || g->differed ? in(s, soon(s)) : next_pass(s, g);
+            calm(g);
+        g->due = g->again || g->differed || is_suspect(r) ? in(s, soon(s))
+                                                          : next_pass(s, g);
         g->again = g->differed = false;
     }
     look_by(s, g->due);
@@ -261,6 +277,7 @@ static void sort_out(struct shard *s, struct replica *r,
         look_by(s, s->now);
         return;
     }
+    g->disputed = false;
     snprintf(g->trouble, sizeof g->trouble,
              "node %u's data differed from the other replicas', and was set "
              "aside", node);
@@ -281,14 +298,14 @@ static void compare(struct shard *s, struct replica *r)
         if (good && !equal(a, good)) {
             sort_out(s, r, a);
         } else if (!good && !equal(a, first)) {
-            g->differed = true;
+            g->differed = g->disputed = true;
             log_error("replicas_differ", "group=%u index=%lu why=\"no "
                       "majority agrees\"", r->group, (unsigned long)g->index);
             snprintf(g->trouble, sizeof g->trouble,
                      "its replicas' data differs, and no majority agrees");
         }
     }
-    rest(s, g);
+    rest(s, r);
 }
 
 /* ---- the turn ---- */
@@ -329,7 +346,7 @@ static bool go_on(struct shard *s, struct replica *r)
     if (g->state == VERIFY_COMPARING && (late || complete(s, r)))
         compare(s, r);
     else if (g->state == VERIFY_ASKED && late)
-        rest(s, g); /* it was refused */
+        rest(s, r); /* it was refused */
     if (g->state != VERIFY_RESTS)
         look_by(s, in(s, LOOK_MS));
     return g->state == VERIFY_RESTS;
@@ -379,6 +396,10 @@ void verify_applied(struct shard *s, struct replica *r, struct effects *fx)
         return;
     if (!a->from.size)
         g->began = s->now;
+    g->gapless = !g->looking &&
+                 (!a->from.size || (g->gapless && g->knows &&
+                                    slice_equal(buf_slice(&a->from),
+                                                buf_slice(&g->next))));
     g->knows = false;
     if (r->role == GROUP_LEADER) {
         g->state = VERIFY_COMPARING;
@@ -417,10 +438,13 @@ static void on_digest(struct shard *s, struct replica *r,
     g->own.sum = e->digest.sum;
     if (e->digest.status != STATUS_OK) {
         set_unreadable(&g->own);
+        r->bad_block.in_digest = true;
     } else if (g->own.index == r->machine.verify.index) {
         g->knows = true;
         buf_clear(&g->next);
         buf_append(&g->next, e->digest.next.data, e->digest.next.size);
+        if (g->gapless && !g->next.size)
+            r->bad_block.in_digest = false;
     }
     if (r->role == GROUP_LEADER)
         take(s, r, &g->own);
@@ -483,15 +507,16 @@ void verify_role(struct shard *s, struct replica *r)
     g->state = VERIFY_RESTS;
     g->n_answers = 0;
     g->differed = g->again = false;
-    g->trouble[0] = 0;
+    calm(g);
     if (r->role != GROUP_LEADER) {
         if (g->leaves.ms)
             look_by(s, s->now);
         return;
     }
-    g->due = !g->knows      ? in(s, soon(s))
-             : g->next.size ? s->now
-                            : next_pass(s, g);
+    g->due = !g->knows       ? in(s, soon(s))
+             : g->next.size  ? s->now
+             : is_suspect(r) ? in(s, soon(s))
+                             : next_pass(s, g);
     verify_map(s);
 }
 
@@ -527,4 +552,9 @@ const char *verify_trouble(const struct replica *r)
     const char *why = r->jobs->verify.trouble;
 
     return why[0] ? why : NULL;
+}
+
+bool verify_is_disputed(const struct replica *r)
+{
+    return r->jobs->verify.disputed;
 }

@@ -14,8 +14,9 @@
  *
  * From a group's first record to its last it is a pass. One begins a day after
  * the last one, and soon after a node has come (back), whose disk may have
- * changed meanwhile. Every replica sees in the log how far the pass is, so that
- * the next leader goes on from there.
+ * changed meanwhile, or a leader's checkpoint has shown damage. Every replica
+ * sees in the log how far the pass is, so that the next leader goes on from
+ * there.
  *
  * Only in clusters of level 2: an earlier program does not know OP_VERIFY. */
 #ifndef NODE_CORE_JOBS_VERIFY_H
@@ -56,6 +57,7 @@ struct group_verify {
     /* what is looked at here */
     bool looking;          /* EVENT_DIGEST will come */
     struct buf from;
+    bool gapless;          /* all pieces of this pass before it were read */
     struct verify_answer own; /* what was told last */
     /* as leader */
     enum verify_state state;
@@ -67,6 +69,7 @@ struct group_verify {
     struct verify_answer answers[REPLICA_ROWS_MAX];
     unsigned n_answers;
     char trouble[96];      /* for the operator; empty: none */
+    bool disputed;         /* that is: no majority agrees */
     /* this replica differs, and leads until then at most; zero: no */
     instant leaves;
     bool setting_aside;    /* EVENT_SET_ASIDE will come */
@@ -95,5 +98,7 @@ void verify_node_up(struct shard *s, uint32_t node);
 bool verify_looks(const struct replica *r);
 /* What an operator should know of this group, or NULL. */
 const char *verify_trouble(const struct replica *r);
+/* Is it that replicas differ, and nobody can tell which is right? */
+bool verify_is_disputed(const struct replica *r);
 
 #endif

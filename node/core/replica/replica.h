@@ -81,6 +81,10 @@ struct replica {
     bool flushing;
     instant flush_again;       /* a flush was refused: not before this */
     bool flush_fails;          /* the last one did, by an error of the disk */
+    struct {
+        instant in_checkpoint; /* when; 0: none, or a later one was sound */
+        bool in_digest;        /* ... and no pass has read all of it since */
+    } bad_block;               /* that was found in this store */
 
     unsigned restarts;         /* after failures, without success between */
     instant restart_at;        /* INSTANT_NEVER: stays as it is, */
@@ -190,6 +194,11 @@ void replica_flush(struct shard *s, struct replica *r, struct effects *fx);
 /* ... of those that have applied much since, and of the one with most if all
  * together have. True: it came to that, and more may be due soon. */
 bool replica_flush_due(struct shard *s, struct effects *fx);
+/* It serves, but its store is known to have a bad block. */
+static inline bool replica_has_bad_block(const struct replica *r)
+{
+    return r->bad_block.in_checkpoint.ms || r->bad_block.in_digest;
+}
 /* The store is another one, or works again. */
 void replica_forget_failures(struct replica *r);
 void replica_on_flushed(struct shard *s, const struct event *e,

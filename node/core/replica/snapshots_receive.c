@@ -288,6 +288,7 @@ static void installed(struct shard *s, struct replica *r, struct effects *fx)
     replica_forget_failures(r);
     r->damage = (struct snapshot_damage){0};
     r->sound = (struct snapshot_sound){0};
+    memset(&r->bad_block, 0, sizeof r->bad_block);
     r->mode = REPLICA_SERVING;
     s->events->reset(r);
     log_info("snapshot_installed", "group=%u index=%lu", r->group,

@@ -167,12 +167,15 @@ static void learn(const struct shard *s, struct replica *r, enum status st)
 {
     const struct snapshot_send *send = &r->send;
 
-    if (st == STATUS_OK && !send->unread)
+    if (st == STATUS_OK && !send->unread) {
         r->sound = (struct snapshot_sound){
             send->to, instant_add(s->now, MS(SOUND_MS))};
+        r->bad_block.in_checkpoint = (instant){0};
+    }
     if (st != STATUS_CORRUPT || r->damage.to)
         return;
     log_error("store_damaged", "group=%u", r->group);
+    r->bad_block.in_checkpoint = s->now;
     r->sound = (struct snapshot_sound){0};
     r->damage = (struct snapshot_damage){.to = send->to,
                                          .wanted = send->wanted};

@@ -54,6 +54,12 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
     must_raise(ALARM_QUARANTINED, "group 4 is out of service here");
     v.shards.lost = (struct troubled){1, 4};
     must_raise(ALARM_LOST, "group 4 has lost its data here");
+    v.shards.bad_block = (struct troubled){1, 4};
+    must_raise(ALARM_STORE_DAMAGED, "group 4 has a damaged block here");
+    v.shards.unflushed = (struct troubled){1, 4};
+    must_raise(ALARM_STORE_DAMAGED, "group 4 cannot flush its store here");
+    v.shards.disputed = (struct troubled){1, 4};
+    must_raise(ALARM_REPLICAS_DIFFER, "group 4 has no majority that agrees");
     v.peers[1] = (struct peer_vitals){.node = 3};
     must_raise(ALARM_NODE_DOWN, "node 3 is not heard");
     v.peers[0].up = v.peers[1].up = false;

@@ -80,8 +80,10 @@ static void status_tells_of_it_until_it_has_passed(void **state)
     struct daemon *d = *state;
 
     wait_status(d, "cannot be flushed", true);
+    wait_status(d, "alarm store_damaged", true);
     assert_int_equal(rmdir(path_of(d->data, obstacle)), 0);
     wait_status(d, "cannot be flushed", false);
+    wait_status(d, "alarm store_damaged", false);
     assert_false(daemon_said(d, "replica_stopped"));
 }
 

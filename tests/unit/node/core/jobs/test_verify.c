@@ -4,6 +4,7 @@
 
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/verify.h"
+#include "node/core/vitals.h"
 #include "tests/sim/course.h"
 
 #define EVERY_MS UINT64_C(2000)
@@ -49,6 +50,14 @@ static bool is_calm(struct trial *x UNUSED, void *leader)
     return !shard_replica_reason(loop_of(leader, 1)->shard, 1);
 }
 
+static struct shard_vitals vitals_of(struct sim_node *n)
+{
+    struct shard_vitals v = {0};
+
+    vitals_add(loop_of(n, 1)->shard, &v);
+    return v;
+}
+
 static void must_go_on(const struct sim_node *without)
 {
     for (unsigned i = 0; i < t.c.o.nodes; i++)
@@ -75,6 +84,7 @@ static void a_follower_that_differs_is_set_aside(void **state)
         assert_non_null(strstr(
             shard_replica_reason(loop_of(leader, 1)->shard, 1),
             "data differed"));
+        assert_int_equal(vitals_of(leader).disputed.n, 0);
         must_go_on(n);
         /* It stays out, though its store looks whole to a start. */
         start_crash(&t.c, n);
@@ -170,19 +180,24 @@ static bool in_trouble(struct trial *x, void *arg)
 static void without_a_majority_nobody_stops(void **state)
 {
     static char words[] = "no majority agrees";
-    struct sim_node *leader, *down;
+    struct sim_node *leader, *down, *altered;
 
     (void)state;
     begin(1, 1);
     leader = trial_elect(&t, 1);
     down = trial_other(&t, leader);
     start_crash(&t.c, down);
-    alter(trial_other(&t, leader));
+    altered = trial_other(&t, leader);
+    alter(altered);
     trial_wait(&t, EVERY_MS * 4, in_trouble, words, "an alarm");
     for (unsigned i = 0; i < t.c.o.nodes; i++)
         if (t.c.nodes[i].up)
             assert_int_equal(trial_replica(&t.c.nodes[i], 1)->mode,
                              REPLICA_SERVING);
+    assert_int_equal(vitals_of(leader).disputed.n, 1);
+    start_node(&t.c, down);
+    trial_wait(&t, EVERY_MS * 4, is_out, altered, "a majority decides");
+    assert_int_equal(vitals_of(leader).disputed.n, 0);
     trial_release(&t);
 }
 
@@ -211,6 +226,55 @@ static void what_nobody_can_read_stops_nobody(void **state)
         }
         trial_release(&t);
     }
+}
+
+static bool has_bad_block(struct trial *x UNUSED, void *node)
+{
+    return vitals_of(node).bad_block.n;
+}
+
+static bool has_none(struct trial *x, void *node)
+{
+    return !has_bad_block(x, node);
+}
+
+static bool is_between_passes(struct trial *x UNUSED, void *node)
+{
+    const struct group_verify *g = &trial_replica(node, 1)->jobs->verify;
+
+    return g->knows && !g->next.size;
+}
+
+/* Broken: the last sound copies are lost, and only logs say so; or the alarm
+ * ends at the next piece that can be read, or never. */
+static void a_bad_block_is_told_until_a_whole_pass_is_read(void **state)
+{
+    struct sim_node *leader, *n;
+    const struct group_verify *g;
+    instant began;
+
+    (void)state;
+    begin(1, 1);
+    trial_run(&t, 5000); /* leadership is where it belongs */
+    leader = trial_elect(&t, 1);
+    start_crash(&t.c, trial_other(&t, leader));
+    n = trial_other(&t, leader);
+    g = &trial_replica(n, 1)->jobs->verify;
+    loop_of(leader, 1)->shard->o.verify_bytes = 1; /* a record a piece */
+    trial_wait(&t, EVERY_MS * 5, is_between_passes, n, "a pass ends");
+    cluster_replica(n, 1)->undigested = STATUS_IO_ERROR;
+    trial_wait(&t, EVERY_MS * 3, has_bad_block, n, "an alarm");
+    assert_non_null(strstr(shard_replica_reason(loop_of(n, 1)->shard, 1),
+                           "damaged block"));
+    assert_int_equal(vitals_of(leader).bad_block.n, 0);
+    began = g->began;
+    cluster_replica(n, 1)->undigested = STATUS_OK;
+    trial_wait(&t, EVERY_MS * 5, has_none, n, "its end");
+    assert_true(g->began.ms > began.ms);
+    assert_int_equal(g->next.size, 0);
+    trial_wait(&t, EVERY_MS * 5, is_calm, leader, "replicas agree");
+    assert_int_equal(vitals_of(leader).disputed.n, 0);
+    trial_release(&t);
 }
 
 /* Broken: a replica with a sector that its disk does not give is never made
@@ -307,6 +371,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_differs_hands_over_and_stops),
         cmocka_unit_test(without_a_majority_nobody_stops),
         cmocka_unit_test(what_nobody_can_read_stops_nobody),
+        cmocka_unit_test(a_bad_block_is_told_until_a_whole_pass_is_read),
         cmocka_unit_test(a_bad_sector_is_damage_and_a_shortage_is_none),
         cmocka_unit_test(who_comes_back_is_looked_at_soon),
         cmocka_unit_test(a_pass_takes_its_time),

@@ -8,12 +8,11 @@
 
 static struct trial t;
 
-/* `lost` is away until the log behind it is gone, and still down. */
-static inline void leave_behind(struct sim_node *leader, struct sim_node *lost)
+/* So much that the log of now is gone. */
+static inline void write_past(struct sim_node *leader)
 {
     uint64_t had = trial_replica(leader, 1)->applied;
 
-    start_crash(&t.c, lost);
     trial_run(&t, 500);
     for (unsigned i = 0; i < 100; i++) {
         enum op op = i % 5 == 4 ? OP_DELETE : OP_SET;
@@ -22,6 +21,13 @@ static inline void leave_behind(struct sim_node *leader, struct sim_node *lost)
     }
     trial_run(&t, 500);
     assert_true(group_first(trial_replica(leader, 1)->raft) > had + 50);
+}
+
+/* `lost` is away until the log behind it is gone, and still down. */
+static inline void leave_behind(struct sim_node *leader, struct sim_node *lost)
+{
+    start_crash(&t.c, lost);
+    write_past(leader);
 }
 
 /* The same in a new cluster; gives that node. */

@@ -2,6 +2,7 @@
 #include "tests/unit/node/core/replica/left_behind.h"
 
 #include "node/core/jobs/leaders.h"
+#include "node/core/vitals.h"
 
 static bool has_a_list(struct trial *x UNUSED, void *arg)
 {
@@ -49,6 +50,75 @@ static void a_damaged_leader_leaves_the_snapshot_to_a_sound_one(void **state)
         assert_ptr_equal(trial_leader(&t, 1), damaged); /* at home again */
         leave_behind(damaged, lost);
     }
+    trial_release(&t);
+}
+
+static unsigned bad_blocks(struct sim_node *n)
+{
+    struct shard_vitals v = {0};
+
+    vitals_add(loop_of(n, 1)->shard, &v);
+    return v.bad_block.n;
+}
+
+/* Broken: who has handed over looks well; or is told of when its store is
+ * another one, or was read through. */
+static void damage_is_told_as_long_as_it_is_there(void **state)
+{
+    (void)state;
+    for (unsigned replaced = 0; replaced < 2; replaced++) {
+        struct cluster_options o = flushing(0);
+        struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
+        struct sim_node *sound = third(lost, damaged);
+        cluster_replica(damaged, 1)->rotten = true;
+        assert_ptr_equal(sender_to(lost, 5000), sound);
+        trial_run(&t, 8000);
+        assert_int_equal(bad_blocks(damaged), 1);
+        assert_int_equal(bad_blocks(sound) + bad_blocks(lost), 0);
+        cluster_replica(damaged, 1)->rotten = false;
+        if (replaced) {
+            trial_isolate(&t, damaged, true);
+            trial_run(&t, 5000);
+            write_past(trial_elect(&t, 1));
+            trial_isolate(&t, damaged, false);
+        } else {
+            leave_behind(damaged, lost);
+            assert_ptr_equal(sender_to(lost, 5000), damaged);
+        }
+        trial_run(&t, 8000);
+        assert_int_equal(t.c.count.installs, 2);
+        assert_int_equal(bad_blocks(damaged), 0);
+        trial_release(&t);
+    }
+}
+
+static bool is_out(struct trial *x UNUSED, void *arg)
+{
+    return trial_replica(arg, 1)->mode == REPLICA_QUARANTINED;
+}
+
+/* Broken: a replica that is known to be damaged leads for another day. */
+static void who_has_found_damage_is_compared_soon(void **state)
+{
+    struct cluster_options o = flushing(0);
+    struct sim_node *lost, *damaged;
+
+    (void)state;
+    o.verify_ms = 24 * 3600 * 1000;
+    o.victims = 1;
+    o.level = 1; /* nobody rebuilds it */
+    trial_start(&t, &o);
+    trial_run(&t, 200000); /* the first pass is over */
+    damaged = trial_elect(&t, 1);
+    lost = trial_other(&t, damaged);
+    trial_isolate(&t, lost, true);
+    write_past(damaged);
+    damaged->damaged = true;
+    cluster_replica(damaged, 1)->rotten = true;
+    cluster_replica(damaged, 1)->undigested = STATUS_CORRUPT;
+    trial_isolate(&t, lost, false);
+    trial_wait(&t, 90000, is_out, damaged, "it is set aside");
+    assert_int_equal(t.c.count.installs, 1);
     trial_release(&t);
 }
 
@@ -166,6 +236,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_damaged_leader_leaves_the_snapshot_to_a_sound_one),
+        cmocka_unit_test(damage_is_told_as_long_as_it_is_there),
+        cmocka_unit_test(who_has_found_damage_is_compared_soon),
         cmocka_unit_test(leadership_stays_while_its_snapshot_is_fetched),
         cmocka_unit_test(a_leader_that_is_leaving_sends_its_snapshot_first),
         cmocka_unit_test(who_cannot_read_a_piece_hands_over),
