@@ -247,7 +247,7 @@ struct disk *disk_new(struct node *n)
     d->to_thread = mailbox_new_waiting(LETTERS_MAX);
     d->to_loop = mailbox_new(n->loops[0].uv, LETTERS_MAX, on_letters, n);
     if (!d->to_loop)
-        node_die("disk_mailbox", strerror(errno));
+        node_die("disk_mailbox", uv_strerror(uv_translate_sys_error(errno)));
     d->sync_us = n->dir.fsync_us > 0 ? n->dir.fsync_us : INLINE_US_MAX;
     if (uv_thread_create(&d->thread, disk_thread, d))
         node_die("disk_thread", "cannot start");

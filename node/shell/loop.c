@@ -566,7 +566,7 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
     }
     l->mailbox = mailbox_new(l->uv, LETTERS_MAX, on_letters, l);
     if (!l->mailbox)
-        node_die("mailbox", strerror(errno));
+        node_die("mailbox", uv_strerror(uv_translate_sys_error(errno)));
     clients.pending_max = CLIENT_PENDING_MAX;
     clients.reading_ms = CLIENT_READING_MS;
     clients.partial_max = CLIENT_PARTIAL_MAX;

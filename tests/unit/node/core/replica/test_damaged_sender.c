@@ -104,7 +104,7 @@ static void who_has_found_damage_is_compared_soon(void **state)
     struct sim_node *lost, *damaged;
 
     (void)state;
-    o.verify_ms = 24 * 3600 * 1000;
+    o.verify_ms = UINT64_C(24) * 3600 * 1000;
     o.victims = 1;
     o.level = 1; /* nobody rebuilds it */
     trial_start(&t, &o);
