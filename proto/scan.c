@@ -2,6 +2,7 @@
 #include "proto/scan.h"
 
 #include <assert.h>
+#include <strings.h>
 
 #include "proto/glob.h"
 
@@ -77,6 +78,14 @@ const char *scan_type_name(uint8_t type)
                                         "zset",   "list", "stream"};
 
     return type < ARRAY_LEN(names) ? names[type] : "unknown";
+}
+
+bool scan_type_is(uint8_t type, struct slice name)
+{
+    const char *own = scan_type_name(type);
+
+    return name.size == strlen(own) &&
+           !strncasecmp((const char *)name.data, own, name.size);
 }
 
 enum status scan_page_decode(struct slice bytes, struct scan_page *out)

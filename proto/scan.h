@@ -97,6 +97,8 @@ struct scan_record {
 
 /* As Redis' TYPE calls it: "string", "hash", ...; "unknown". */
 const char *scan_type_name(uint8_t type);
+/* Is that its name? Case does not count. */
+bool scan_type_is(uint8_t type, struct slice name);
 
 struct scan_page {
     unsigned flags;

@@ -11,7 +11,8 @@
 
 enum { POINTS_AT_WEIGHT_100 = 512 };
 
-uint16_t slot_of(struct slice key)
+/* Its hash tag, or all of it. */
+static struct slice hashed_part(struct slice key)
 {
     const uint8_t *end = key.data + key.size;
     const uint8_t *open = key.size ? memchr(key.data, '{', key.size) : NULL;
@@ -22,7 +23,19 @@ uint16_t slot_of(struct slice key)
         if (close && close > tag)
             key = slice_of(tag, (size_t)(close - tag));
     }
+    return key;
+}
+
+uint16_t slot_of(struct slice key)
+{
+    key = hashed_part(key);
     return crc16(key.data, key.size) % SLOT_COUNT;
+}
+
+bool slot_is_decided(uint32_t keyspace, struct slice prefix)
+{
+    return keyspace_is_together(keyspace) ||
+           (prefix.size && hashed_part(prefix).size < prefix.size);
 }
 
 uint16_t slot_in(uint32_t keyspace, struct slice key)

@@ -26,6 +26,8 @@ static inline bool keyspace_is_together(uint32_t keyspace)
 
 /* The slot of `key` in a keyspace, 0..SLOT_COUNT-1: what everybody goes by. */
 uint16_t slot_in(uint32_t keyspace, struct slice key);
+/* Have all keys that begin with `prefix` one slot, which is its own? */
+bool slot_is_decided(uint32_t keyspace, struct slice prefix);
 /* That of the key alone, as Redis Cluster has it: its slot in "default". */
 uint16_t slot_of(struct slice key);
 

@@ -16,7 +16,9 @@
  *
  * Only the checks of its EXEC make a script atomic: when one fails, it runs
  * again. From then on, for a second, rounds HOLD the group's open batch from
- * before their view until their own entry has gone ahead of it.
+ * before their view until their own entry has gone ahead of it. No check covers
+ * KEYS and SCAN: a script that has used them is proposed only as the very next
+ * entry behind its view, and else runs again in the same way.
  *
  * Sessions are not looked at here. A copy of a script that was executed runs
  * again, and its EXEC finds the first result in the log.

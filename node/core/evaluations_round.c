@@ -87,6 +87,7 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
             x->session.sequence && !(x->operation.argument & EVAL_FIRST);
     }
     round->state = RUNNING;
+    round->seen = r->applied;
     effects_add(fx, EFFECT_EVALUATE, r->group)->evaluate.rehearsal = h;
 }
 
@@ -114,6 +115,37 @@ static void dismiss_outdated(struct shard *s, struct replica *r,
             dismiss(s, round, i);
 }
 
+/* What it has read was changed: from now on rounds hold other writes back. */
+static void count_try(struct shard *s, struct evaluation *x)
+{
+    x->tries++;
+    x->stage->contended = instant_add(s->now, MS(CONTENDED_MS));
+}
+
+/* Who has listed keys runs again if any entry has come since; so do those
+ * behind it. False: none is left, and the round has ended. */
+static bool dismiss_overtaken(struct shard *s, const struct replica *r,
+                              struct round *round, struct effects *fx)
+{
+    struct evaluation *x;
+    unsigned i = 0;
+
+    if (group_last(r->raft) == round->seen)
+        return true;
+    while (i < round->n && !round->rehearsal.takes[i].lists)
+        i++;
+    if (i == round->n)
+        return true;
+    x = round->members[i];
+    count_try(s, x);
+    dismiss(s, round, i);
+    if (x->tries >= TRIES_MAX)
+        evaluation_refuse(s, x, STATUS_BUSY, fx);
+    if (!i)
+        round_end(s, round);
+    return i > 0;
+}
+
 void round_propose(struct shard *s, struct replica *r, struct round *round,
                    struct effects *fx)
 {
@@ -121,6 +153,8 @@ void round_propose(struct shard *s, struct replica *r, struct round *round,
     struct entry_writer entry = {0};
 
     dismiss_outdated(s, r, round);
+    if (!dismiss_overtaken(s, r, round, fx))
+        return;
     for (unsigned i = 0; i < round->n && !round->spoiled; i++) {
         const struct held_request *x = round->members[i]->held;
         const struct command c = {
@@ -241,10 +275,8 @@ static void decided(struct shard *s, struct round *round, unsigned i,
     bool unmet = r->status == STATUS_NOT_MET && r->argument; /* else a void's */
     bool again = unmet || (i && r->status == STATUS_BUSY);
 
-    if (unmet && !round->broken) {
-        x->tries++;
-        round->stage->contended = instant_add(s->now, MS(CONTENDED_MS));
-    }
+    if (unmet && !round->broken)
+        count_try(s, x);
     round->broken |= !executed;
     if (executed)
         publish(round, i, fx);

@@ -20,7 +20,7 @@ struct evaluation {
     struct held_request *held;
     struct round *round;   /* NULL: it waits */
     uint64_t after, index; /* this batch and this entry are applied before */
-    unsigned tries;        /* whose checks failed */
+    unsigned tries;        /* whose checks failed, or whose list was old */
     bool slow;
     bool answered;         /* it stays until its round ends */
     bool doomed;           /* it may not run again: one before it failed */
@@ -35,6 +35,7 @@ struct round {
     uint64_t number;
     enum round_state state;
     uint64_t after, index; /* the highest of its members' */
+    uint64_t seen;         /* the entry that was applied when it began to run */
     bool spoiled;          /* a member was refused: nothing of it counts */
     bool broken;           /* one of its EXECs was not executed */
     uint64_t version;      /* before its entry, */

@@ -24,7 +24,7 @@ target_sources(coat_machine PRIVATE calls/call.c calls/run.c calls/draft.c
 
 # ... scripts.
 target_sources(coat_machine PRIVATE calls/rehearsal.c calls/scene.c
-  calls/shelf.c)
+  calls/shelf.c calls/listing.c)
 
 # ... keys and strings.
 target_sources(coat_machine PRIVATE calls/number.c calls/words.c

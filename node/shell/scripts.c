@@ -12,6 +12,7 @@
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "node/shell/stores.h"
+#include "node/store/store_iter.h"
 #include "node/store/store_view.h"
 
 enum { SLOW_NICENESS = 10 };
@@ -79,6 +80,25 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return store_reader_read(&j->reader, key, want, record, size);
 }
 
+static enum status walk(void *arg, struct slice lower, struct slice upper,
+                        draft_record *visit, void *visit_arg)
+{
+    const struct job *j = arg;
+    const struct store_iter_options o = {.lower = lower, .upper = upper,
+                                         .tier = STORE_ANY,
+                                         .want = LAYOUT_VALUE_HEADER_BYTES};
+    struct store_iter *it = store_iter_new(j->view, &o);
+    enum status st;
+
+    store_iter_first(it);
+    while (store_iter_valid(it) &&
+           visit(visit_arg, store_iter_key(it), store_iter_value(it)))
+        store_iter_next(it);
+    st = store_iter_status(it);
+    store_iter_free(it);
+    return st;
+}
+
 static uint64_t spent_ms(void *arg)
 {
     const struct job *j = arg;
@@ -95,7 +115,7 @@ static bool killed(void *arg)
 
 static void work(struct job *j, struct interpreter *lua)
 {
-    struct scene_tools tools = {.read = read_record, .arg = j,
+    struct scene_tools tools = {.read = read_record, .walk = walk, .arg = j,
                                 .spent_ms = spent_ms, .killed = killed};
 
     interpreter_lend(lua, &tools);

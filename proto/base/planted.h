@@ -137,6 +137,7 @@
     X(ID_AGAIN, "a restart forgets which ids trees have had")                  \
     X(FOLLOWS_ANYWAY, "what was made on calls that failed is executed")        \
     X(READ_NOT_COMPARED, "a script's writes do not depend on what it read")    \
+    X(LIST_NOT_KEPT, "keys come and go between a script's KEYS and its entry") \
     /* slots that move */                                                      \
     X(MARK_MISSED_ON_EXPIRY, "what goes by its deadline leaves no mark")       \
     X(MARKS_DROPPED_EARLY, "marks go before the target has what they are of")  \

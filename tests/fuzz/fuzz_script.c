@@ -14,6 +14,8 @@ static const char *const scripts[] = {
     "return cmsgpack.pack(cmsgpack.unpack(ARGV[1] .. ARGV[2]))",
     "return struct.pack(ARGV[1], struct.unpack(ARGV[1], ARGV[2]))",
     "return cjson.encode(cjson.decode(ARGV[1] .. ARGV[2]))",
+    ("redis.call('set', '{a}' .. ARGV[2], 1) "
+     "return redis.call('scan', 0, 'match', '{a}' .. ARGV[1])"),
 };
 
 static void make(struct operation *o, struct buf *value, uint8_t what,

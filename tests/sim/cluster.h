@@ -227,6 +227,8 @@ struct cluster_options {
     uint64_t users_ms;       /* users change about so often; 0: never */
     bool reads_stall;        /* while writes of stores stall, so do reads */
     bool writes_fail;        /* ... some fail, until a store is opened anew */
+    bool lists;              /* scripts count by KEYS (row_evaluation.c);
+                                `level` has to be 0 */
 };
 
 /* Called by the world; any may be NULL. */

@@ -4,7 +4,8 @@
  *   r  read the counter      w  write one more than was read
  *   p  publish               s  take long: only a slow scene gets past it
  *   i  increment             x  if that gave 1: it expires in 5 ms
- *   d  take 10 ms
+ *   d  take 10 ms            k  count its marks, by KEYS
+ *   a  add a mark: a key that begins with the counter's and "{n}"
  * Its answer is the number that it has read or written last. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -28,6 +29,18 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     (void)want;
     return mem_table_value(p->table, key, record, size) ? STATUS_OK
                                                         : STATUS_NOT_FOUND;
+}
+
+static enum status walk(void *arg, struct slice lower, struct slice upper,
+                        draft_record *visit, void *visit_arg)
+{
+    const struct mem_table *t = ((const struct playing *)arg)->table;
+    unsigned i = mem_table_lower(t, lower), end = mem_table_lower(t, upper);
+
+    while (i < end &&
+           visit(visit_arg, mem_row_key(&t->v[i]), mem_row_value(&t->v[i])))
+        i++;
+    return STATUS_OK;
 }
 
 static uint64_t spent_ms(void *arg)
@@ -63,7 +76,8 @@ static int64_t step(struct scene *c, uint8_t letter, struct slice key,
     return n;
 }
 
-/* Gives the integer that it answers; `word` may be NULL. */
+/* Gives the integer that it answers, or the length of its array; `word` may be
+ * NULL. */
 static int64_t command(struct scene *c, const char *name, struct slice key,
                        const char *word)
 {
@@ -75,9 +89,25 @@ static int64_t command(struct scene *c, const char *name, struct slice key,
     scene_command(c, words, word ? 3 : 2, false, &answer);
     r = reader_of(buf_slice(&answer));
     if (answer_read(&r, &item) != STATUS_OK)
-        item.integer = 0;
+        item = (struct answer_item){0};
     buf_release(&answer);
-    return item.integer;
+    return item.kind == ANSWER_ARRAY ? item.n : item.integer;
+}
+
+/* The steps k and a. */
+static int64_t marks(struct scene *c, uint8_t letter, struct slice key,
+                     int64_t n)
+{
+    char name[128];
+
+    if (letter == 'k') {
+        snprintf(name, sizeof name, "%.*s{n}*", (int)key.size, key.data);
+        return command(c, "keys", slice_str(name), NULL);
+    }
+    snprintf(name, sizeof name, "%.*s{n}%" PRIx64, (int)key.size, key.data,
+             rng_next(&c->rng));
+    command(c, "set", slice_str(name), "");
+    return n + 1;
 }
 
 static void run(void *arg, struct scene *c, const struct eval *script,
@@ -99,6 +129,8 @@ static void run(void *arg, struct scene *c, const struct eval *script,
             n = command(c, "incr", key, NULL);
         else if (source.data[i] == 'x')
             (void)(n == 1 && command(c, "pexpire", key, "5"));
+        else if (source.data[i] == 'k' || source.data[i] == 'a')
+            n = marks(c, source.data[i], key, n);
         else
             n = step(c, source.data[i], key, n);
     answer_integer(answer, n);
@@ -118,8 +150,8 @@ static void evaluate(struct cluster *c, struct sim_loop *l,
     struct sim_replica *r = cluster_replica(l->node, e->group);
     struct playing p = {0};
     const struct scene_tools tools = {
-        .read = read_record, .arg = &p, .spent_ms = spent_ms, .killed = killed,
-        .interpreter = &p, .run = run};
+        .read = read_record, .walk = walk, .arg = &p, .spent_ms = spent_ms,
+        .killed = killed, .interpreter = &p, .run = run};
 
     if (!r)
         cluster_fail(c, "node %u has no group %u", l->node->id, e->group);

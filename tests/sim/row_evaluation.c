@@ -2,11 +2,13 @@
  *
  * They are those of cluster_scripts.c: a GET, then a SET of one more, which
  * adds one only if nothing comes between. Plain INCRs try to. Some scripts take
- * long, some do not declare their key, some only read. */
+ * long, some do not declare their key, some only read. With the option `lists`
+ * they count keys and add one, and no INCR comes between. */
 #include "tests/sim/rows.h"
 
 #include "proto/answer.h"
 #include "proto/eval.h"
+#include "tests/sim/homes.h"
 
 struct evaluations_row {
     struct tally counters[CLUSTER_GROUPS_MAX];
@@ -31,10 +33,12 @@ static bool all_know_scripts(const struct cluster *c)
 
 static void next(struct asker *x)
 {
-    static const char *const sources[] = {"rw", "rw", "rw", "rw", "rwp",
-                                          "rsw", "r", "r"};
+    static const char *const sources[2][8] = {
+        {"rw", "rw", "rw", "rw", "rwp", "rsw", "r", "r"},
+        {"ka", "ka", "ka", "kda", "kap", "ksa", "k", "k"}};
+    const bool lists = x->of->c->o.lists;
     struct evaluations_row *s = x->row;
-    const char *source = sources[asker_below(x, ARRAY_LEN(sources))];
+    const char *source = sources[lists][asker_below(x, ARRAY_LEN(*sources))];
     uint32_t group = rows_group(x);
     struct slice key = rows_key(x->of, group, "evaluated");
     const struct slice words[] = {
@@ -43,10 +47,10 @@ static void next(struct asker *x)
     struct operation o = {.op = OP_INCR, .key = key, .argument = 1};
 
     buf_clear(&s->value);
-    if (all_know_scripts(x->of->c) && asker_below(x, 4) &&
+    if ((lists || (all_know_scripts(x->of->c) && asker_below(x, 4))) &&
         eval_encode(words, ARRAY_LEN(words), false, &s->value, &o))
         rows_fail(x, "its script is refused");
-    s->of[x->number].adds = o.op == OP_INCR || strchr(source, 'w');
+    s->of[x->number].adds = o.op == OP_INCR || strpbrk(source, "wa");
     s->of[x->number].floor = s->counters[group].heard;
     s->counters[group].begun += s->of[x->number].adds;
     asker_ask(x, group, &o);
@@ -72,6 +76,22 @@ static void told(struct asker *x, const struct reply *r)
                                           (uint64_t)item.integer);
 }
 
+static uint64_t marks_of(struct rows *r, uint32_t group)
+{
+    struct slice begin = rows_key(r, group, "evaluated{n}");
+    const struct mem_table *t = homes_table(r->c, rows_owner(r, 0, begin));
+    struct buf lower = {0}, upper = {0};
+    uint64_t n;
+
+    layout_data_key_append(&lower, 0, begin);
+    layout_prefix_end(&upper, buf_slice(&lower));
+    n = mem_table_lower(t, buf_slice(&upper)) -
+        mem_table_lower(t, buf_slice(&lower));
+    buf_release(&lower);
+    buf_release(&upper);
+    return n;
+}
+
 static void quiet(struct rows *r, void *row)
 {
     struct evaluations_row *s = row;
@@ -80,7 +100,8 @@ static void quiet(struct rows *r, void *row)
     for (uint32_t g = 1; g <= r->c->o.groups; g++) {
         rows_stored(r, rows_key(r, g, "evaluated"), &v);
         tally_is(&s->counters[g], r, g, "additions by scripts",
-                 (uint64_t)rows_number(r, v.bytes));
+                 r->c->o.lists ? marks_of(r, g)
+                               : (uint64_t)rows_number(r, v.bytes));
     }
 }
 

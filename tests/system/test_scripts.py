@@ -197,6 +197,64 @@ def scripts_have_the_rights_of_their_sender():
             fails(r.ask("SCRIPT", "KILL"), "NOPERM")
 
 
+# It takes a seat, under a name of its own, if fewer than 40 are taken.
+SIT = ("if #redis.call('keys', 'seat:*') >= 40 then return 0 end "
+       "redis.call('set', 'seat:' .. ARGV[1], 1) return 1")
+DELETE_PAGE = ("local p = redis.call('scan', ARGV[1], 'match', 'old:*') "
+               "if #p[2] > 0 then redis.call('del', unpack(p[2])) end "
+               "return p[1]")
+
+
+@test
+def scripts_list_keys_atomically_beside_other_writes():
+    """Breaks if keys come between a script's KEYS and its writes, if writes to
+    other keys make it fail, or if its cursor is good only where it was made."""
+    with Cluster(groups=2) as c:
+        def connect(n):
+            r = Resp(c.nodes[n % 3 + 1].redis_port)
+            same(r.ask("SELECT", 1), "OK")
+            return r
+        r = connect(0)
+        same(r.ask("MSET", *(x for i in range(2500) for x in (f"old:{i}", i)),
+                   "stays", "x" * 100_000), "OK")
+        stopping, seated = threading.Event(), []
+
+        def disturb(r):
+            while not stopping.is_set():
+                r.pipeline([("INCR", "n")] * 8)
+
+        def sit(r, who):
+            seated.extend(r.ask("EVAL", SIT, 0, f"{who}.{i}")
+                          for i in range(15))
+        writer = threading.Thread(target=disturb, args=(connect(1),))
+        guests = [threading.Thread(target=sit, args=(connect(i), i))
+                  for i in range(6)]
+        for thread in (writer, *guests):
+            thread.start()
+        try:
+            cursors = [b"0"]
+            while len(cursors) == 1 or cursors[-1] != b"0":
+                cursors.append(connect(len(cursors)).ask(
+                    "EVAL", DELETE_PAGE, 0, cursors[-1]))
+                expect(isinstance(cursors[-1], bytes), f"{cursors[-1]!r}")
+            for thread in guests:
+                thread.join()
+        finally:
+            stopping.set()
+            writer.join()
+        same(len(cursors), 4)
+        same((seated.count(1), seated.count(0)), (40, 50))
+        same(sorted(r.ask("EVAL_RO", "return redis.call('keys', '*')", 0)),
+             sorted(r.ask("KEYS", "*")))
+        same(r.ask("DBSIZE"), 42)
+        # In database 0 a script finds the group of its pattern's tag.
+        r = Resp(c.nodes[1].redis_port)
+        for tag in "abcdef":
+            same(r.ask("SET", f"{{{tag}}}k", 1), "OK")
+            same(r.ask("EVAL", "return redis.call('keys', ARGV[1])", 0,
+                       f"{{{tag}}}*"), [f"{{{tag}}}k".encode()])
+
+
 # Each makes cases by math.random, which gives the same in Redis, and answers
 # with what the function made of them, errors too.
 CASES = """

@@ -6,7 +6,6 @@
  *
  * A cursor that this node does not remember is looked for first, see
  * cursor.h: in pages of keys, which are asked for as any others. */
-#include <strings.h>
 
 #include "node/front/redis/cursor.h"
 #include "node/front/redis/walk.h"
@@ -161,14 +160,6 @@ static struct slice end_of_page(const struct walk *w)
     return end;
 }
 
-static bool is_named(struct slice name, uint8_t type)
-{
-    const char *own = scan_type_name(type);
-
-    return name.size == strlen(own) &&
-           !strncasecmp((const char *)name.data, own, name.size);
-}
-
 /* The keys before that. */
 static void take_keys(struct redis_cmd *cmd, const struct walk_part *p,
                       struct slice end)
@@ -184,7 +175,7 @@ static void take_keys(struct redis_cmd *cmd, const struct walk_part *p,
             break;
         if (w->stage && !glob_match(redis_kept_arg(cmd, cmd->flags), k.key))
             continue;
-        if (w->type && !is_named(redis_kept_arg(cmd, w->type), k.type))
+        if (w->type && !scan_type_is(k.type, redis_kept_arg(cmd, w->type)))
             continue;
         cmd->sum++;
         resp_bulk(&cmd->gathered, k.key);

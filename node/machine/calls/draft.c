@@ -95,11 +95,16 @@ static void grow(struct draft *d)
     free(old);
 }
 
+static uint64_t hash_of(const struct draft *d, struct slice key)
+{
+    return XXH3_64bits_withSeed(key.data, key.size, d->setup.seed);
+}
+
 /* The row of d->key; NULL: there is no room for it. */
 static struct row *row_of(struct draft *d)
 {
     struct slice key = buf_slice(&d->key);
-    uint64_t hash = XXH3_64bits_withSeed(key.data, key.size, d->setup.seed);
+    uint64_t hash = hash_of(d, key);
     struct row **at = place_of(d, hash, key), *row = *at;
 
     if (row)
@@ -467,4 +472,67 @@ void draft_each_written(const struct draft *d, draft_written *visit, void *arg)
             visit(arg, row->key, row->now.present ? &record : NULL);
         }
     }
+}
+
+/* ---- lists of keys ---- */
+
+struct lister {
+    const struct draft *draft;
+    struct slice begin; /* of their store keys */
+    draft_key *visit;
+    void *arg;
+    enum status status;
+    bool over;
+};
+
+static bool list_record(struct lister *x, struct slice key, struct slice record)
+{
+    struct layout_value v;
+    uint32_t keyspace;
+
+    x->status = layout_data_key_parse(key, &keyspace, &key);
+    if (x->status == STATUS_OK)
+        x->status = layout_value_parse(record, &v);
+    x->over = x->status != STATUS_OK || !x->visit(x->arg, key, &v);
+    return !x->over;
+}
+
+static bool list_stored(void *arg, struct slice key, struct slice record)
+{
+    struct lister *x = arg;
+    const struct row *row = *place_of(x->draft, hash_of(x->draft, key), key);
+
+    return (row && row->now.written) || list_record(x, key, record);
+}
+
+static void list_written(void *arg, struct slice key,
+                         const struct slice *record)
+{
+    struct lister *x = arg;
+
+    if (record && !x->over && key.size >= x->begin.size &&
+        slice_equal(slice_of(key.data, x->begin.size), x->begin))
+        list_record(x, key, *record);
+}
+
+enum status draft_list(struct draft *d, struct slice prefix, draft_key *visit,
+                       void *arg)
+{
+    struct lister x = {.draft = d, .visit = visit, .arg = arg};
+    struct buf lower = {0}, upper = {0};
+    enum status st =
+        d->setup.owns ? d->setup.owns(d->setup.arg, prefix) : STATUS_OK;
+
+    if (st != STATUS_OK)
+        return st;
+    layout_data_key_append(&lower, d->setup.keyspace, prefix);
+    x.begin = buf_slice(&lower);
+    layout_prefix_end(&upper, x.begin);
+    st = d->setup.walk(d->setup.arg, x.begin, buf_slice(&upper), list_stored,
+                       &x);
+    if (st == STATUS_OK)
+        draft_each_written(d, list_written, &x);
+    buf_release(&lower);
+    buf_release(&upper);
+    return st == STATUS_OK ? x.status : st;
 }

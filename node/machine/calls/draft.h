@@ -13,6 +13,12 @@
  * only the first `want` bytes; `*size` is that of the whole. */
 typedef enum status draft_read(void *arg, struct slice key, uint32_t want,
                                struct slice *record, size_t *size);
+/* Visit the records from `lower` to before `upper`, each with its header at
+ * least, until a visit gives false. OK, or why the call stops. */
+typedef bool draft_record(void *arg, struct slice key, struct slice record);
+typedef enum status draft_walk(void *arg, struct slice lower,
+                               struct slice upper, draft_record *visit,
+                               void *visit_arg);
 /* Is this user's key the group's? OK, or why the call stops. */
 typedef enum status draft_owns(void *arg, struct slice key);
 /* A user's key is looked at for the first time, and the store has this of it
@@ -22,6 +28,7 @@ typedef void draft_seen(void *arg, struct slice key, uint64_t version,
 
 struct draft_setup {
     draft_read *read;
+    draft_walk *walk;  /* only for draft_list() */
     draft_owns *owns;  /* NULL: all are */
     draft_seen *seen;  /* may be NULL */
     void (*deed)(void *arg, struct slice key, enum deed deed); /* may be NULL */
@@ -60,6 +67,15 @@ size_t draft_bytes(const struct draft *d);
 typedef void draft_written(void *arg, struct slice key,
                            const struct slice *record);
 void draft_each_written(const struct draft *d, draft_written *visit, void *arg);
+
+/* Visit the users' keys that begin with `prefix`, in no order, as the calls so
+ * far have left them; expired ones too, and only their headers count. They have
+ * the slot of `prefix`, and are not `seen`. A visit that gives false is the
+ * last. OK, or why the call stops. */
+typedef bool draft_key(void *arg, struct slice key,
+                       const struct layout_value *v);
+MUST_CHECK enum status draft_list(struct draft *d, struct slice prefix,
+                                  draft_key *visit, void *arg);
 
 /* For all hosts. Does a keyspace's default time to live hold for this write?
  * For strings where it does for OP_SET; for collections that the call has

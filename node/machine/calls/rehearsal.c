@@ -37,6 +37,14 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return st;
 }
 
+static enum status walk(void *arg, struct slice lower, struct slice upper,
+                        draft_record *visit, void *visit_arg)
+{
+    const struct running *x = arg;
+
+    return x->tools->walk(x->tools->arg, lower, upper, visit, visit_arg);
+}
+
 static bool is_own(void *arg, struct slice key)
 {
     const struct running *x = arg;
@@ -189,6 +197,7 @@ static bool break_off(struct running *x, struct take *t)
     buf_clear(&c->calls);
     buf_clear(&t->messages);
     x->n_checks = c->n_calls = 0;
+    c->lists = false;
     return true;
 }
 
@@ -205,6 +214,8 @@ static bool conclude(struct running *x, struct take *t)
     exec_encode(&e, &t->exec);
     t->answer = x->answer.size;
     t->lasts = draft_relied(x->draft);
+    t->lists = c->lists && !PLANTED(LIST_NOT_KEPT);
+    x->ahead |= c->expired_ms > x->r->applied_clock_ms;
     x->bytes += COMMAND_BYTES + t->operation->key.size + t->exec.size;
     if (x->r->done && x->bytes > x->r->bytes_max)
         return false;
@@ -227,7 +238,7 @@ static bool run_take(struct running *x, struct take *t)
     buf_clear(&x->answer);
     buf_clear(&c->calls);
     x->n_checks = c->n_calls = 0;
-    c->adds = false;
+    c->adds = c->lists = false;
     c->eval = &e;
     c->messages = &t->messages;
     c->begun_ms = x->tools->spent_ms(x->tools->arg);
@@ -245,12 +256,13 @@ void rehearsal_run(struct rehearsal *r, const struct scene_tools *tools)
     struct running x = {.r = r, .tools = tools};
 
     x.draft = draft_new(&(struct draft_setup){
-        .read = read_record, .owns = owns, .seen = seen, .arg = &x,
+        .read = read_record, .walk = walk, .owns = owns, .seen = seen,
+        .arg = &x,
         .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
         .seed = r->seed, .pages_max = CALL_PAGES_MAX,
         .bytes_max = r->slow ? REHEARSAL_SLOW_BYTES : REHEARSAL_QUICK_BYTES});
     x.scene = (struct scene){.tools = tools, .draft = x.draft, .slow = r->slow,
-                             .clock_ms = r->clock_ms};
+                             .keyspace = r->keyspace, .clock_ms = r->clock_ms};
     rng_init(&x.scene.rng, r->seed);
     while (r->done < r->n && run_take(&x, &r->takes[r->done]))
         continue;

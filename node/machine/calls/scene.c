@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "node/machine/calls/listing.h"
+
 /* ---- limits ---- */
 
 void scene_stop(struct scene *c, enum status why, const char *error)
@@ -57,9 +59,9 @@ struct looking {
     const char *fault;
 };
 
-static const char no_right[] = "ERR The user executing the script can't access "
-                               "at least one of the keys mentioned in the "
-                               "command arguments";
+const char scene_no_right[] = "ERR The user executing the script can't access "
+                              "at least one of the keys mentioned in the "
+                              "command arguments";
 
 /* Libraries pass an empty name for a key that they have no use for. */
 static bool look_at_key(void *arg, uint32_t place, unsigned use)
@@ -72,7 +74,7 @@ static bool look_at_key(void *arg, uint32_t place, unsigned use)
     else if (!key.size && x->w->kind->traits & CALL_WRITES)
         x->fault = "ERR the key is empty";
     else if (key.size && !eval_may(x->eval, use, key))
-        x->fault = no_right;
+        x->fault = scene_no_right;
     return !x->fault;
 }
 
@@ -82,7 +84,7 @@ static const char *fault_of(const struct scene *c, const struct call_words *w)
 
     if (call_keys(w, look_at_key, &x) && call_reads_any(w) &&
         !eval_may(c->eval, USE_READ, slice_str("")))
-        return no_right;
+        return scene_no_right;
     return x.fault;
 }
 
@@ -201,12 +203,13 @@ static const struct other {
 } others[] = {
     {"PUBLISH", 3, publish}, {"SPUBLISH", 3, publish}, {"TIME", 1, tell_time},
     {"PING", 0, echo},       {"ECHO", 2, echo},
+    {"KEYS", 2, listing_keys}, {"SCAN", 0, listing_scan},
     {"ACL"}, {"AUTH"}, {"CLIENT"}, {"CLUSTER"}, {"COMMAND"}, {"CONFIG"},
     {"DBSIZE"}, {"DISCARD"}, {"EVAL"}, {"EVALSHA"}, {"EVALSHA_RO"},
     {"EVAL_RO"}, {"EXEC"}, {"FLUSHALL"}, {"FLUSHDB"}, {"HELLO"}, {"INFO"},
-    {"KEYS"}, {"MOVE"}, {"MULTI"}, {"PSUBSCRIBE"}, {"PUBSUB"},
+    {"MOVE"}, {"MULTI"}, {"PSUBSCRIBE"}, {"PUBSUB"},
     {"PUNSUBSCRIBE"}, {"QUIT"}, {"RANDOMKEY"}, {"READONLY"}, {"READWRITE"},
-    {"RESET"}, {"SCAN"}, {"SCRIPT"}, {"SELECT"}, {"SSUBSCRIBE"}, {"SUBSCRIBE"},
+    {"RESET"}, {"SCRIPT"}, {"SELECT"}, {"SSUBSCRIBE"}, {"SUBSCRIBE"},
     {"SUNSUBSCRIBE"}, {"SWAPDB"}, {"UNSUBSCRIBE"}, {"UNWATCH"}, {"WATCH"},
 };
 
@@ -255,11 +258,13 @@ enum scene_leave scene_allows(const struct scene *c, const struct slice *words,
     const struct other *other = w.kind ? NULL : other_named(words[0]);
     bool may;
 
-    if (other)
+    if (other && (other->run == listing_keys || other->run == listing_scan))
+        may = listing_is_allowed(c, words, n);
+    else if (other)
         may = other->run && (other->run != publish ||
                              (n > 1 && eval_may(c->eval, USE_WRITE, words[1])));
     else if (w.kind && call_arity_fits(w.kind, n))
-        may = fault_of(c, &w) != no_right;
+        may = fault_of(c, &w) != scene_no_right;
     else
         return SCENE_NO_COMMAND;
     return may ? SCENE_ALLOWED : SCENE_DENIED;

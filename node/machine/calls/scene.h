@@ -20,6 +20,7 @@ struct scene;
 
 struct scene_tools {
     draft_read *read; /* the group's records, of one moment */
+    draft_walk *walk; /* the same */
     void *arg;
     /* Since the rehearsal began. Asked very often. */
     uint64_t (*spent_ms)(void *arg);
@@ -39,6 +40,7 @@ struct scene {
     const struct scene_tools *tools;
     const struct eval *eval; /* whose grants count */
     struct draft *draft;
+    uint32_t keyspace;
     uint64_t clock_ms;
     struct rng rng;
     bool slow;
@@ -51,6 +53,8 @@ struct scene {
     struct buf calls;        /* those that wrote, as an EXEC has them */
     uint32_t n_calls;
     bool adds;               /* one of them may add data */
+    bool lists;              /* it has asked which keys there are, */
+    uint64_t expired_ms;     /* ... and left out one with this deadline; or 0 */
     struct buf *messages;    /* as struct take has them */
     struct buf value;        /* scratch */
 };
@@ -82,7 +86,10 @@ void scene_too_large(struct scene *c);
 
 /* ---- for rehearsals ---- */
 
-/* The first reason stays. */
+/* The error for keys that its sender may not use. */
+extern const char scene_no_right[];
+
+/* The first reason stays; OK is none. */
 void scene_stop(struct scene *c, enum status why, const char *error);
 /* As scene_command(), of a call whose arity fits. */
 bool scene_call(struct scene *c, const struct call_words *w, uint32_t chance,

@@ -60,6 +60,49 @@ static void plain_writes_come_before_or_behind(void **state UNUSED)
     assert_counted();
 }
 
+/* Broken: two scripts that each take a place if KEYS finds one free both get
+ * the last; or, as any entry is in its way, one never gets its turn. */
+static void no_key_comes_between_a_list_and_its_entry(void **state UNUSED)
+{
+    static bool seen[ASKED_MAX];
+    struct told *lists[201];
+    unsigned n = 0;
+
+    for (unsigned ms = 0; ms < 600; ms++) {
+        plain(leader, 0, OP_INCR);
+        if (ms % 3 == 1)
+            script(leader, 2 + ms % 7, "rw"); /* in the same rounds */
+        if (ms % 3 == 0)
+            lists[n++] = script(leader, 2 + ms % 7, "ka");
+        if (ms == 10)
+            lists[n++] = script(follower, 20, "ksa");
+        trial_run(&t, 1);
+    }
+    wait_for_all();
+    for (unsigned i = 0; i < n_asked; i++)
+        assert_int_equal(told[i].status, STATUS_OK);
+    for (unsigned i = 0; i < n; i++) {
+        assert_in_range(lists[i]->number, 1, n);
+        assert_false(seen[lists[i]->number]);
+        seen[lists[i]->number] = true;
+    }
+    assert_int_equal(number_of(script(leader, 0, "k")), n);
+}
+
+/* Broken: it holds the group's writes back again and again, without an end. */
+static void who_lists_too_slowly_is_refused(void **state UNUSED)
+{
+    struct told *slow = script(leader, 0, "kssssssa");
+
+    while (!slow->answered) {
+        plain(leader, 1, OP_INCR);
+        trial_run(&t, 10);
+    }
+    assert_int_equal(status_retry(slow->status), RETRY_SAFE);
+    trial_run(&t, 2000);
+    assert_int_equal(number_of(script(leader, 0, "k")), 0);
+}
+
 /* Broken: the second script of a round counts on a key that has expired for its
  * entry, and makes it anew without a deadline: a rate limit holds for ever. */
 static void no_script_builds_on_what_expires_before_its_entry(
@@ -210,8 +253,11 @@ static void who_waits_goes_on_when_a_hold_is_over(void **state UNUSED)
 
 static void no_storm_makes_a_script_count_twice(void **state UNUSED)
 {
-    for (uint64_t seed = 1; seed <= 4; seed++) {
+    for (uint64_t seed = 1; seed <= 7; seed++) {
         struct course x = course_wandering(seed, WANDER_SLOTS);
+        x.o.lists = seed > 4;
+        if (x.o.lists)
+            x.o.level = 0;
         memset(x.askers, 0, sizeof x.askers);
         x.askers[ROW_evaluations] = ASKERS_OF_ROW_MAX;
         x.rounds = 1;
@@ -226,6 +272,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SCRIPTING_TEST(scripts_on_one_key_share_an_entry),
         SCRIPTING_TEST(plain_writes_come_before_or_behind),
+        SCRIPTING_TEST(no_key_comes_between_a_list_and_its_entry),
+        SCRIPTING_TEST(who_lists_too_slowly_is_refused),
         SCRIPTING_TEST(no_script_builds_on_what_expires_before_its_entry),
         SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender),
         SCRIPTING_TEST(copies_get_the_first_result),

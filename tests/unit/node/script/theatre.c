@@ -36,6 +36,32 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return f.found ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
+struct walking {
+    struct slice lower, upper;
+    draft_record *visit;
+    void *arg;
+    bool over;
+};
+
+static void walk_by(void *arg, struct slice key, const struct slice *record)
+{
+    struct walking *w = arg;
+
+    if (record && !w->over && slice_compare(key, w->lower) >= 0 &&
+        slice_compare(key, w->upper) < 0)
+        w->over = !w->visit(w->arg, key, *record);
+}
+
+static enum status walk(void *arg, struct slice lower, struct slice upper,
+                        draft_record *visit, void *visit_arg)
+{
+    const struct theatre *t = arg;
+    struct walking w = {lower, upper, visit, visit_arg, false};
+
+    draft_each_written(t->records, walk_by, &w);
+    return t->walk_ends;
+}
+
 static uint64_t spent_ms(void *arg)
 {
     struct theatre *t = arg;
@@ -53,10 +79,18 @@ struct theatre *theatre_new(void)
     struct theatre *t = xcalloc(1, sizeof *t);
 
     t->lua = interpreter_new();
-    t->records = draft_new(&(struct draft_setup){
-        .read = read_record, .bytes_max = 1u << 30, .pages_max = 8192});
-    theatre_clear(t);
+    theatre_use(t, 0);
     return t;
+}
+
+void theatre_use(struct theatre *t, uint32_t keyspace)
+{
+    draft_free(t->records);
+    t->records = draft_new(&(struct draft_setup){
+        .read = read_record, .keyspace = keyspace, .bytes_max = 1u << 30,
+        .pages_max = 8192});
+    t->rehearsal.keyspace = keyspace;
+    theatre_clear(t);
 }
 
 void theatre_free(struct theatre *t)
@@ -74,6 +108,7 @@ void theatre_clear(struct theatre *t)
 {
     rehearsal_release(&t->rehearsal);
     t->rehearsal = (struct rehearsal){
+        .keyspace = t->rehearsal.keyspace,
         .clock_ms = THEATRE_CLOCK_MS, .applied_clock_ms = THEATRE_CLOCK_MS,
         .seed = t->rehearsal.seed + 1, .bytes_max = ENTRY_BYTES_MAX,
         .slow = true, .takes = t->takes};
@@ -132,7 +167,7 @@ static void commit(struct theatre *t, const struct take *take)
 
 const char *theatre_play(struct theatre *t)
 {
-    struct scene_tools tools = {.read = read_record, .arg = t,
+    struct scene_tools tools = {.read = read_record, .walk = walk, .arg = t,
                                 .spent_ms = spent_ms, .killed = killed};
     struct rehearsal *r = &t->rehearsal;
 

@@ -14,6 +14,7 @@ struct theatre {
     uint64_t looks;             /* at the clock */
     uint64_t looks_per_ms;      /* 0: time stands still */
     bool killed;
+    enum status walk_ends;      /* so, when it has visited all records */
     struct rehearsal rehearsal; /* the next one, then the last one */
     struct take takes[THEATRE_TAKES];
     struct operation operations[THEATRE_TAKES];
@@ -23,6 +24,8 @@ struct theatre {
 
 struct theatre *theatre_new(void);
 void theatre_free(struct theatre *t);
+/* Go on in this keyspace, without records. At first it is 0. */
+void theatre_use(struct theatre *t, uint32_t keyspace);
 
 /* Begin another rehearsal: slow, of all slots, without takes. */
 void theatre_clear(struct theatre *t);

@@ -1,6 +1,8 @@
 /* test_scene.c - the commands of a script, and its sender's rights. */
 #include "tests/unit/node/script/script_test.h"
 
+#include "proto/slot.h"
+
 static void commands_without_keys_are_few(void **state UNUSED)
 {
     SAYS("return {redis.call('ping'), redis.call('time'), "
@@ -46,6 +48,21 @@ static const char *limited(const char *source)
     return text;
 }
 
+/* Broken: the names of others' keys are told. */
+static void lists_need_the_right_to_their_beginning(void **state UNUSED)
+{
+    theatre_use(t, KEYSPACE_TOGETHER);
+    assert_string_equal(limited("return redis.call('keys', 'r*')"), "[]");
+    assert_has(limited("return redis.call('keys', 'w*')"), "can't access");
+    assert_has(limited("return redis.call('keys', '[r]*')"), "can't access");
+    assert_has(limited("return redis.call('scan', 0)"), "can't access");
+    assert_string_equal(
+        limited("local may = redis.acl_check_cmd return {"
+                "may('scan', 0, 'match', 'r*'), may('keys', 'b'), "
+                "not may('keys', '*'), not may('scan', 0)}"),
+        "[1 1 1 1]");
+}
+
 /* Broken: a key that is not declared is anybody's. */
 static void each_command_needs_its_rights(void **state UNUSED)
 {
@@ -64,6 +81,7 @@ static void each_command_needs_its_rights(void **state UNUSED)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        THEATRE_TEST(lists_need_the_right_to_their_beginning),
         THEATRE_TEST(commands_without_keys_are_few),
         THEATRE_TEST(messages_wait_for_the_log),
         THEATRE_TEST(keys_that_cannot_be_are_not_written),
