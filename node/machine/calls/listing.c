@@ -40,19 +40,18 @@ static const char *take_options(struct listing *x, const struct slice *words,
     x->from = (uint32_t)number;
     x->count = LISTING_PAGE_MIN;
     for (uint32_t i = 2; i + 1 < n; i += 2) {
-        if (call_word_is(words[i], "MATCH"))
+        bool counts = call_word_is(words[i], "COUNT");
+        if (counts && !call_word_integer(words[i + 1], &number))
+            return WORDS_NOT_AN_INTEGER;
+        if (counts && number > 0)
+            x->count = (size_t)MAX_OF(MIN_OF(number, (int64_t)VALUE_BYTES_MAX),
+                                      (int64_t)LISTING_PAGE_MIN);
+        else if (call_word_is(words[i], "MATCH"))
             x->pattern = words[i + 1];
         else if (call_word_is(words[i], "TYPE"))
             x->type = &words[i + 1];
-        else if (!call_word_is(words[i], "COUNT"))
-            return WORDS_SYNTAX;
-        else if (!call_word_integer(words[i + 1], &number))
-            return WORDS_NOT_AN_INTEGER;
-        else if (number < 1)
-            return WORDS_SYNTAX;
         else
-            x->count = (size_t)MAX_OF(MIN_OF(number, (int64_t)VALUE_BYTES_MAX),
-                                      (int64_t)LISTING_PAGE_MIN);
+            return WORDS_SYNTAX;
     }
     return n % 2 ? WORDS_SYNTAX : NULL;
 }
