@@ -10,9 +10,7 @@
 
 enum {
     EVALUATIONS_MAX = 32768, /* of a shard */
-    TRIES_FIRM = 2,          /* from then on a full batch is held, too */
     HOLD_MS = 100,
-    HOLD_FIRM_MS = 1000,
     SWEEP_MS = 50,
 };
 
@@ -239,7 +237,7 @@ static void hold(struct shard *s, struct stage *g, const struct replica *r)
     g->front->after = MAX_OF(g->front->after, g->hold.last);
 }
 
-/* A slow one whose checks have failed comes to the front, by itself. */
+/* A slow one that has to run again comes to the front, by itself. */
 static void choose(struct shard *s, struct stage *g, const struct replica *r)
 {
     struct evaluation *x;
@@ -321,7 +319,7 @@ static void advance(struct shard *s, struct stage *g, struct effects *fx)
     if (g->hold.until.ms && instant_reached(s->now, g->hold.until)) {
         let_go(s, g);
         if (g->front->members[0]->slow) {
-            g->front = NULL; /* its checks alone protect it */
+            g->front = NULL; /* it goes on beside the others */
             g->look = true;
         }
     }

@@ -14,11 +14,11 @@
  * One that takes long is broken off, and runs again in a round of its own,
  * beside that; only what its own sender sent later waits for it.
  *
- * Only the checks of its EXEC make a script atomic: when one fails, it runs
- * again. From then on, for a second, rounds HOLD the group's open batch from
- * before their view until their own entry has gone ahead of it. No check covers
- * KEYS and SCAN: a script that has used them is proposed only as the very next
- * entry behind its view, and else runs again in the same way.
+ * The checks of its EXEC make a script atomic; one that has listed keys has to
+ * be the very next entry behind its view, too. Else it runs again. From then
+ * on, for a second, rounds HOLD the group's open batch from before their view
+ * until their own entry has gone ahead of it. One that lists for longer than a
+ * hold lasts is refused instead.
  *
  * Sessions are not looked at here. A copy of a script that was executed runs
  * again, and its EXEC finds the first result in the log.

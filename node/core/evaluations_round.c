@@ -87,6 +87,7 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
             x->session.sequence && !(x->operation.argument & EVAL_FIRST);
     }
     round->state = RUNNING;
+    round->began = s->now;
     round->seen = r->applied;
     effects_add(fx, EFFECT_EVALUATE, r->group)->evaluate.rehearsal = h;
 }
@@ -122,6 +123,16 @@ static void count_try(struct shard *s, struct evaluation *x)
     x->stage->contended = instant_add(s->now, MS(CONTENDED_MS));
 }
 
+/* Would holding the group's writes for it be in vain? */
+static bool outlasts_holds(const struct shard *s, const struct round *round)
+{
+    const struct evaluation *x = round->members[0];
+
+    return x->slow &&
+           (instant_since(s->now, round->began).ms >= HOLD_FIRM_MS ||
+            (x->tries >= TRIES_FIRM && round != round->stage->front));
+}
+
 /* Who has listed keys runs again if any entry has come since; so do those
  * behind it. False: none is left, and the round has ended. */
 static bool dismiss_overtaken(struct shard *s, const struct replica *r,
@@ -129,6 +140,7 @@ static bool dismiss_overtaken(struct shard *s, const struct replica *r,
 {
     struct evaluation *x;
     unsigned i = 0;
+    bool in_vain;
 
     if (group_last(r->raft) == round->seen)
         return true;
@@ -137,9 +149,13 @@ static bool dismiss_overtaken(struct shard *s, const struct replica *r,
     if (i == round->n)
         return true;
     x = round->members[i];
-    count_try(s, x);
+    in_vain = outlasts_holds(s, round);
+    if (!in_vain)
+        count_try(s, x);
+    if (x->slow) /* a short hold will not do */
+        x->tries = MAX_OF(x->tries, (unsigned)TRIES_FIRM);
     dismiss(s, round, i);
-    if (x->tries >= TRIES_MAX)
+    if (in_vain || x->tries >= TRIES_MAX)
         evaluation_refuse(s, x, STATUS_BUSY, fx);
     if (!i)
         round_end(s, round);

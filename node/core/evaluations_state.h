@@ -12,6 +12,8 @@ enum {
     ROUND_MAX = 256,
     BUCKETS = 1024,
     AGAIN_MS = 5, /* for what tells nobody when it is over */
+    TRIES_FIRM = 2, /* from then on a full batch is held, too */
+    HOLD_FIRM_MS = 1000,
 };
 
 struct evaluation {
@@ -35,7 +37,8 @@ struct round {
     uint64_t number;
     enum round_state state;
     uint64_t after, index; /* the highest of its members' */
-    uint64_t seen;         /* the entry that was applied when it began to run */
+    instant began;         /* to run, */
+    uint64_t seen;         /* ... when this entry was applied */
     bool spoiled;          /* a member was refused: nothing of it counts */
     bool broken;           /* one of its EXECs was not executed */
     uint64_t version;      /* before its entry, */

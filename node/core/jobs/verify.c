@@ -62,12 +62,6 @@ static bool is_suspect(const struct replica *r)
     return r->bad_block.in_checkpoint.ms > r->jobs->verify.began.ms;
 }
 
-static void calm(struct group_verify *g)
-{
-    g->trouble[0] = 0;
-    g->disputed = false;
-}
-
 /* The piece is over: when is the next one due? */
 static void rest(struct shard *s, struct replica *r)
 {
@@ -80,10 +74,11 @@ static void rest(struct shard *s, struct replica *r)
         g->due = s->now;
     } else {
         if (!g->differed)
-            calm(g);
-        g->due = g->again || g->differed || is_suspect(r) ? in(s, soon(s))
-                                                          : next_pass(s, g);
-        g->again = g->differed = false;
+            g->trouble[0] = 0;
+        g->disputed &= g->undecided;
+        g->again |= g->differed || g->disputed || is_suspect(r);
+        g->due = g->again ? in(s, soon(s)) : next_pass(s, g);
+        g->again = g->differed = g->undecided = false;
     }
     look_by(s, g->due);
 }
@@ -277,7 +272,6 @@ static void sort_out(struct shard *s, struct replica *r,
         look_by(s, s->now);
         return;
     }
-    g->disputed = false;
     snprintf(g->trouble, sizeof g->trouble,
              "node %u's data differed from the other replicas', and was set "
              "aside", node);
@@ -301,10 +295,9 @@ static void compare(struct shard *s, struct replica *r)
             g->differed = g->disputed = true;
             log_error("replicas_differ", "group=%u index=%lu why=\"no "
                       "majority agrees\"", r->group, (unsigned long)g->index);
-            snprintf(g->trouble, sizeof g->trouble,
-                     "its replicas' data differs, and no majority agrees");
         }
     }
+    g->undecided |= !good;
     rest(s, r);
 }
 
@@ -506,8 +499,8 @@ void verify_role(struct shard *s, struct replica *r)
 
     g->state = VERIFY_RESTS;
     g->n_answers = 0;
-    g->differed = g->again = false;
-    calm(g);
+    g->differed = g->again = g->undecided = g->disputed = false;
+    g->trouble[0] = 0;
     if (r->role != GROUP_LEADER) {
         if (g->leaves.ms)
             look_by(s, s->now);
@@ -551,10 +544,12 @@ const char *verify_trouble(const struct replica *r)
 {
     const char *why = r->jobs->verify.trouble;
 
+    if (verify_is_disputed(r))
+        return "its replicas' data differs, and no majority agrees";
     return why[0] ? why : NULL;
 }
 
 bool verify_is_disputed(const struct replica *r)
 {
-    return r->jobs->verify.disputed;
+    return r->jobs->verify.disputed && group_members(r->raft)->n > 1;
 }

@@ -14,9 +14,9 @@
  *
  * From a group's first record to its last it is a pass. One begins a day after
  * the last one, and soon after a node has come (back), whose disk may have
- * changed meanwhile, or a leader's checkpoint has shown damage. Every replica
- * sees in the log how far the pass is, so that the next leader goes on from
- * there.
+ * changed meanwhile, or one leads again whose checkpoint has shown damage.
+ * Every replica sees in the log how far the pass is, so that the next leader
+ * goes on from there.
  *
  * Only in clusters of level 2: an earlier program does not know OP_VERIFY. */
 #ifndef NODE_CORE_JOBS_VERIFY_H
@@ -65,11 +65,13 @@ struct group_verify {
     instant due;           /* the next piece is not asked for before */
     bool again;            /* another pass, soon behind this one */
     bool differed;         /* in this pass */
+    bool undecided;        /* ... a piece had no majority */
+    bool disputed;         /* answers to such a one differed, and no pass has
+                              had a majority for all since */
     uint64_t index;        /* the piece that is compared is behind it */
     struct verify_answer answers[REPLICA_ROWS_MAX];
     unsigned n_answers;
     char trouble[96];      /* for the operator; empty: none */
-    bool disputed;         /* that is: no majority agrees */
     /* this replica differs, and leads until then at most; zero: no */
     instant leaves;
     bool setting_aside;    /* EVENT_SET_ASIDE will come */
@@ -96,7 +98,7 @@ void verify_node_up(struct shard *s, uint32_t node);
 
 /* Has the shell still to do with its store? */
 bool verify_looks(const struct replica *r);
-/* What an operator should know of this group, or NULL. */
+/* Of one that serves. What an operator should know of its group, or NULL. */
 const char *verify_trouble(const struct replica *r);
 /* Is it that replicas differ, and nobody can tell which is right? */
 bool verify_is_disputed(const struct replica *r);

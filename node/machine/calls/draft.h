@@ -2,7 +2,8 @@
  *
  * Reads run on one, on a store's memory or on a view of it; and scripts, whose
  * calls see what those before them wrote. That lies in the draft alone: nothing
- * reaches a store. Pure, but for what `read` does; one thread at a time. */
+ * reaches a store. Pure, but for what `read` and `walk` do; one thread at a
+ * time. */
 #ifndef NODE_MACHINE_CALLS_DRAFT_H
 #define NODE_MACHINE_CALLS_DRAFT_H
 

@@ -12,13 +12,15 @@
 #include "proto/slot.h"
 
 enum { STEPS = 1 << 14, STEPS_A_KEY = 64 }; /* between two looks at the time */
+enum { PAGE_BYTES_MAX = VALUE_BYTES_MAX / 2 };
+#define ALL SIZE_MAX
 
 struct listing {
     struct scene *scene;
     struct slice pattern;
     const struct slice *type; /* NULL: any */
     uint32_t from, to;        /* hashes that are wanted; both count */
-    size_t count;             /* of a page */
+    size_t count;             /* of a page; or ALL */
     int64_t steps;
     struct buf keys;          /* that were found: u32 size, bytes */
     size_t n, cut_at;
@@ -59,7 +61,7 @@ static const char *take_options(struct listing *x, const struct slice *words,
 static struct listing listing_of(struct scene *c)
 {
     return (struct listing){.scene = c, .pattern = slice_str("*"),
-                            .to = UINT32_MAX, .count = SIZE_MAX,
+                            .to = UINT32_MAX, .count = ALL,
                             .steps = STEPS};
 }
 
@@ -168,9 +170,12 @@ static bool visit(void *arg, struct slice key, const struct layout_value *v)
         return goes_on(x);
     }
     add(x, key);
-    if (x->n > x->count &&
-        (x->n >= x->cut_at || x->keys.size > VALUE_BYTES_MAX))
+    if (x->count != ALL && x->keys.size > PAGE_BYTES_MAX) {
+        x->count = MIN_OF(x->count, x->n / 2);
         cut(x);
+    } else if (x->n > x->count && x->n >= x->cut_at) {
+        cut(x);
+    }
     if (x->keys.size > VALUE_BYTES_MAX)
         scene_too_large(c);
     return goes_on(x);

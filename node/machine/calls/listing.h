@@ -17,7 +17,7 @@
 
 #include "node/machine/calls/scene.h"
 
-enum { LISTING_PAGE_MIN = 1000 }; /* keys; a smaller COUNT is raised */
+enum { LISTING_PAGE_MIN = 1000 }; /* keys, unless they are very long */
 
 /* Each appends its answer, which may be an error, unless the scene stops. */
 void listing_keys(struct scene *c, const struct slice *words, uint32_t n,

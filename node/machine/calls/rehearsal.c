@@ -14,6 +14,7 @@ struct running {
     const struct scene_tools *tools;
     struct draft *draft;
     size_t bytes; /* of the entry so far */
+    bool acts;    /* a take has written, or sent a message */
     /* Of the take at hand: */
     struct scene scene;
     struct buf checks, answer, key;
@@ -214,13 +215,15 @@ static bool conclude(struct running *x, struct take *t)
     exec_encode(&e, &t->exec);
     t->answer = x->answer.size;
     t->lasts = draft_relied(x->draft);
-    t->lists = c->lists && !PLANTED(LIST_NOT_KEPT);
     x->ahead |= c->expired_ms > x->r->applied_clock_ms;
+    x->acts |= c->n_calls || t->messages.size;
+    /* Else all that it says was true of the records, whatever comes later. */
+    t->lists = c->lists && (x->acts || x->ahead) && !PLANTED(LIST_NOT_KEPT);
     x->bytes += COMMAND_BYTES + t->operation->key.size + t->exec.size;
     if (x->r->done && x->bytes > x->r->bytes_max)
         return false;
     /* That a key has expired, and that a message was sent, must stay so. */
-    x->r->logged |= t->logged || c->n_calls || x->ahead || t->messages.size;
+    x->r->logged |= t->logged || x->acts || x->ahead;
     x->r->done++;
     return true;
 }

@@ -30,8 +30,8 @@ struct take {
     size_t answer;     /* ... which ends with an answer of so many bytes */
     uint64_t lasts;    /* its entry's time must be earlier: then a key expires
                           that one before it has written, and it has read */
-    bool lists;        /* it has asked which keys there are. No check covers
-                          that: its entry must come right behind the records */
+    bool lists;        /* its entry rests on which keys there are. No check
+                          covers that: it must come right behind the records */
     struct buf messages; /* to be published behind it: u8 sharded, then channel
                             and message as words of proto/eval.h */
 };

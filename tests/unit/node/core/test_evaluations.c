@@ -89,16 +89,17 @@ static void no_key_comes_between_a_list_and_its_entry(void **state UNUSED)
     assert_int_equal(number_of(script(leader, 0, "k")), n);
 }
 
-/* Broken: it holds the group's writes back again and again, without an end. */
+/* Broken: it holds the group's writes back, again and again, in vain. */
 static void who_lists_too_slowly_is_refused(void **state UNUSED)
 {
     struct told *slow = script(leader, 0, "kssssssa");
 
     while (!slow->answered) {
-        plain(leader, 1, OP_INCR);
-        trial_run(&t, 10);
+        struct told *write = plain(leader, 1, OP_INCR);
+        trial_run(&t, 50);
+        assert_true(write->answered);
     }
-    assert_int_equal(status_retry(slow->status), RETRY_SAFE);
+    assert_int_equal(slow->status, STATUS_BUSY);
     trial_run(&t, 2000);
     assert_int_equal(number_of(script(leader, 0, "k")), 0);
 }

@@ -195,8 +195,14 @@ static void without_a_majority_nobody_stops(void **state)
             assert_int_equal(trial_replica(&t.c.nodes[i], 1)->mode,
                              REPLICA_SERVING);
     assert_int_equal(vitals_of(leader).disputed.n, 1);
+    /* It is not over because one of the two gives no answer. */
+    cluster_replica(altered, 1)->undigested = STATUS_STALLED;
+    trial_run(&t, 200000);
+    assert_int_equal(vitals_of(leader).disputed.n, 1);
+    cluster_replica(altered, 1)->undigested = STATUS_OK;
     start_node(&t.c, down);
-    trial_wait(&t, EVERY_MS * 4, is_out, altered, "a majority decides");
+    trial_wait(&t, 70000, is_out, altered, "a majority decides");
+    trial_wait(&t, EVERY_MS * 10, is_calm, leader, "no alarm any more");
     assert_int_equal(vitals_of(leader).disputed.n, 0);
     trial_release(&t);
 }

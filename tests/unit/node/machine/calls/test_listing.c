@@ -31,6 +31,21 @@ static void keys_are_as_scripts_have_left_them(void **state UNUSED)
         assert_int_equal(t->takes[i].lists, i == 1);
 }
 
+/* Broken: it holds the group's writes for nothing; or it tells of writes before
+ * it, and not of those that came between. */
+static void who_only_reads_may_be_overtaken_before_a_write(void **state UNUSED)
+{
+    together();
+    theatre_clear(t);
+    theatre_script(t, KEYS "return keys('d')", "0");
+    t->takes[0].logged = true;
+    theatre_script(t, "return redis.call('incr', 'd')", "0");
+    theatre_script(t, KEYS "return keys('d')", "0");
+    assert_string_equal(theatre_play(t), "'' 1 'd'");
+    assert_false(t->takes[0].lists);
+    assert_true(t->takes[2].lists);
+}
+
 /* Broken: a GET finds the key that a script has not found any more. */
 static void who_is_first_to_miss_an_expired_key_is_logged(void **state UNUSED)
 {
@@ -43,6 +58,7 @@ static void who_is_first_to_miss_an_expired_key_is_logged(void **state UNUSED)
         theatre_script(t, KEYS "return keys('b*')", "0");
         assert_string_equal(theatre_play(t), later == 9 ? "'b1 b2'" : "'b2'");
         assert_int_equal(t->rehearsal.logged, later == 10);
+        assert_int_equal(t->takes[0].lists, later == 10);
     }
 }
 
@@ -125,12 +141,16 @@ static void time_and_memory_are_bounded(void **state UNUSED)
         SAYS("local n = redis.call('incr', 'c') for i = 1, 60 do "
              "redis.call('set', ('b'):rep(60000) .. n .. i, 1) end", "null");
     fails("redis.pcall('keys', 'b*')", "too much at once");
+    SAYS("local at, n = 0, 0 repeat "
+         "local page = redis.call('scan', at, 'match', 'b*') "
+         "at = page[1] n = n + #page[2] until at == '0' return n", "302");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         THEATRE_TEST(keys_are_as_scripts_have_left_them),
+        THEATRE_TEST(who_only_reads_may_be_overtaken_before_a_write),
         THEATRE_TEST(who_is_first_to_miss_an_expired_key_is_logged),
         THEATRE_TEST(where_keys_are_spread_a_pattern_needs_a_tag),
         THEATRE_TEST(scan_tells_each_key_once_while_they_go),
