@@ -6,7 +6,6 @@
  *
  * A cursor that this node does not remember is looked for first, see
  * cursor.h: in pages of keys, which are asked for as any others. */
-
 #include "node/front/redis/cursor.h"
 #include "node/front/redis/walk.h"
 #include "proto/glob.h"
