@@ -50,3 +50,12 @@ coat_call_tests(page pager tree packed paged collection extended type_hash
 # ... sorted sets and streams
 coat_call_tests(call draft run type_zset zset_range zset_combine type_stream
   stream_id)
+
+# For people: ninja calls_bench (see tests/bench/README.md).
+add_executable(calls_bench EXCLUDE_FROM_ALL
+  ${CMAKE_SOURCE_DIR}/tests/bench/calls_bench.c)
+target_link_libraries(calls_bench PRIVATE coat_machine coat_store)
+if(COAT_JEMALLOC) # as the daemon
+  pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  target_link_libraries(calls_bench PRIVATE PkgConfig::JEMALLOC)
+endif()
