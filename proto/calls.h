@@ -77,7 +77,7 @@ struct call_words {
 };
 
 bool call_arity_fits(const struct call_kind *kind, uint32_t n);
-/* Is `text` this word? `word` is in capitals, case does not count. */
+/* Is `text` this word? The case of ASCII letters does not count. */
 bool call_word_is(struct slice text, const char *word);
 /* An integer as Redis takes it: no plus, no blanks, no leading zeroes. */
 bool call_word_integer(struct slice text, int64_t *out);

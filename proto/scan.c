@@ -2,8 +2,8 @@
 #include "proto/scan.h"
 
 #include <assert.h>
-#include <strings.h>
 
+#include "proto/calls.h"
 #include "proto/glob.h"
 
 void scan_encode(const struct scan *s, struct buf *out)
@@ -82,10 +82,7 @@ const char *scan_type_name(uint8_t type)
 
 bool scan_type_is(uint8_t type, struct slice name)
 {
-    const char *own = scan_type_name(type);
-
-    return name.size == strlen(own) &&
-           !strncasecmp((const char *)name.data, own, name.size);
+    return call_word_is(name, scan_type_name(type));
 }
 
 enum status scan_page_decode(struct slice bytes, struct scan_page *out)

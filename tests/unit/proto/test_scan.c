@@ -186,6 +186,15 @@ static void ownership_tells_sets_of_slots_apart(void **state)
     assert_true(scan_ownership_of(1) != scan_ownership_of(2));
 }
 
+static void a_type_is_known_by_its_name_in_any_case(void **state UNUSED)
+{
+    assert_true(scan_type_is(0, slice_str("string")));
+    assert_true(scan_type_is(0, slice_str("STRing")));
+    assert_false(scan_type_is(0, slice_str("strin")));
+    assert_false(scan_type_is(0, slice_of("string", sizeof "string")));
+    assert_false(scan_type_is(0, slice_str("")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -195,6 +204,7 @@ int main(void)
         cmocka_unit_test(a_page_comes_back_as_it_was),
         cmocka_unit_test(a_cut_page_is_noticed),
         cmocka_unit_test(ownership_tells_sets_of_slots_apart),
+        cmocka_unit_test(a_type_is_known_by_its_name_in_any_case),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
