@@ -107,17 +107,36 @@ def write(folder, tree):
             f.write(text)
 
 
-def tidy(tree):
+def tidy(tree, *options):
     with tempfile.TemporaryDirectory() as folder:
         write(folder, tree)
         done = subprocess.run(
-            [sys.executable, os.path.join(HERE, "tidy")], text=True,
+            [sys.executable, os.path.join(HERE, "tidy"), *options], text=True,
             capture_output=True, env={**os.environ, "COAT_TIDY_ROOT": folder})
         return done.returncode, done.stdout + done.stderr
 
 
+def finds_an_impure_library():
+    """Also beside one with sanitizers, as tests/run builds them."""
+    with tempfile.TemporaryDirectory() as build:
+        write(build, {"compile_commands.json": "[]"})
+        for name, uses in (("coat_proto", "getpid"),
+                           ("coat_raft_asserted", "__asan_init")):
+            subprocess.run(
+                ["cc", "-xc", "-c", "-o", "x.o", "-"], cwd=build, check=True,
+                input=f"int {uses}(void); int f(void) {{ return {uses}(); }}",
+                text=True)
+            subprocess.run(["ar", "rc", f"lib{name}.a", "x.o"], cwd=build,
+                           check=True)
+        _, out = tidy(CLEAN, "--build", build)
+    found = "a pure library uses getpid" in out
+    if not found:
+        print(f"an impure library: not found:\n{out}")
+    return found
+
+
 def main():
-    wrong = 0
+    wrong = int(not finds_an_impure_library())
     code, out = tidy(CLEAN)
     if code != 0:
         print(f"the clean tree has findings:\n{out}")
@@ -132,7 +151,7 @@ def main():
         if code != 1 or finding not in out:
             print(f"{what}: planted in {name}, not found:\n{out}")
             wrong += 1
-    print(f"{len(PLANTED) + 1 - wrong} of {len(PLANTED) + 1} as expected")
+    print(f"{len(PLANTED) + 2 - wrong} of {len(PLANTED) + 2} as expected")
     return 1 if wrong else 0
 
 
