@@ -139,13 +139,14 @@ static void store_step(struct bench *b)
 /* What fails is cheap, and no figure. */
 static void need_success(const struct bench *b, const struct result *r)
 {
-    enum { TEXT_AT = 5 }; /* behind an answer's type and size */
-    struct slice answer = machine_bytes(&b->step, r->value);
+    struct reader answer = reader_of(machine_bytes(&b->step, r->value));
+    struct answer_item item;
 
     need(r->status, "the call");
-    if (answer.size >= TEXT_AT && answer.data[0] == ANSWER_ERROR) {
-        (void)fprintf(stderr, "the call: %.*s\n", (int)(answer.size - TEXT_AT),
-                      answer.data + TEXT_AT);
+    need(answer_read(&answer, &item), "its answer");
+    if (item.kind == ANSWER_ERROR) {
+        (void)fprintf(stderr, "the call: %.*s\n", (int)item.bytes.size,
+                      item.bytes.data);
         exit(1);
     }
 }
