@@ -196,11 +196,17 @@ def who_was_away_goes_on_with_nodes_that_it_never_met():
     nodes of three would be no majority."""
     with Cluster(nodes=3, groups=2) as c:
         c.set("a key", b"there")
+        # Else balance may give node 4 a replica of node 3, which counts as
+        # well for some seconds: then nobody is left to take node 2's.
+        expect(c.cli("pause").code == 0, "nothing is moved unasked")
         c.nodes[3].kill()
         c.nodes[4] = blank(c, "--join", first_three(c)).start().wait_ready()
         must_serve(c, c.nodes[4], 4)
-        done = c.cli("node", "replace", "2", "--with", "4", "--force",
-                     "--wait=3m", endpoint=1, seconds=200)
+        replace = ("node", "replace", "2", "--with", "4", "--force")
+        for words in (replace, ("resume",)):
+            done = c.cli(*words, endpoint=1)
+            expect(done.code == 0, f"{words}: {done.code} {done.err}")
+        done = c.cli(*replace, "--wait=3m", endpoint=1, seconds=200)
         expect(done.code == 0, f"replace: {done.code} {done.err}")
         expect(c.nodes.pop(2).process.wait(120) == 0, "it ends by itself")
         c.nodes[1].kill()
