@@ -22,11 +22,18 @@ static struct plan change(struct map_change c, enum plan_reason why)
                          .replica = c.replica};
 }
 
-/* Remember whom we wait for; go on with the others. */
+static bool is_silence(enum plan_reason why)
+{
+    return why == PLAN_SILENT || why == PLAN_TOO_MANY_SILENT;
+}
+
+/* Remember whom we wait for; go on with the others. The map says who is silent;
+ * that there is no room an operator learns only from here. */
 static struct plan wait_for(struct thought *t, struct plan w)
 {
     w.verdict = PLAN_WAIT;
-    if (t->waits.verdict == PLAN_DONE)
+    if (t->waits.verdict == PLAN_DONE ||
+        (w.why == PLAN_NO_ROOM && is_silence(t->waits.why)))
         t->waits = w;
     return (struct plan){0};
 }

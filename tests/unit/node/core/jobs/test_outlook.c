@@ -86,6 +86,22 @@ static void a_silent_node_is_counted_down(void **state)
     end();
 }
 
+/* Broken: whoever waits for a removal is told of another node's silence, and
+ * not of what keeps the removal from ending. */
+static void a_silent_node_does_not_hide_that_there_is_no_room(void **state)
+{
+    (void)state;
+    start(3, 2);
+    map->nodes[1].state = NODE_LEAVING;
+    nodes[2].heard_ms = map->nodes[2].silent_since = NOW - 40000;
+    look(NULL);
+    assert_non_null(strstr(got.lines[0].text, "node 3 has been silent"));
+    assert_line(1, PLAN_LINE_WAITING,
+                "the meta group: no node can take over its replica of node 2: "
+                "add a node, or space");
+    end();
+}
+
 /* Broken: a copy that takes minutes looks like a cluster that stands still. */
 static void what_is_under_way_says_how_far_it_is(void **state)
 {
@@ -217,6 +233,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cluster_that_is_well_has_nothing_to_say),
         cmocka_unit_test(a_silent_node_is_counted_down),
+        cmocka_unit_test(a_silent_node_does_not_hide_that_there_is_no_room),
         cmocka_unit_test(what_is_under_way_says_how_far_it_is),
         cmocka_unit_test(a_group_says_for_whom_it_waits),
         cmocka_unit_test(a_change_is_followed_to_its_end),
