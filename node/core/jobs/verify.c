@@ -55,11 +55,15 @@ static instant next_pass(const struct shard *s, const struct group_verify *g)
     return instant_add(g->began, s->o.verify_every);
 }
 
-/* Has a checkpoint shown damage since the last pass began? Only a pass can have
- * this replica made anew: it tells whether the others are sound. */
+/* Since the last pass began, has a checkpoint shown damage, or a leader found
+ * no majority? Only a pass can have a replica made anew: it tells whether the
+ * others are sound. */
 static bool is_suspect(const struct replica *r)
 {
-    return r->bad_block.in_checkpoint.ms > r->jobs->verify.began.ms;
+    const struct group_verify *g = &r->jobs->verify;
+
+    return r->bad_block.in_checkpoint.ms > g->began.ms ||
+           (g->heard_of_dispute.ms && g->heard_of_dispute.ms >= g->began.ms);
 }
 
 /* The piece is over: when is the next one due? */
@@ -278,6 +282,19 @@ static void sort_out(struct shard *s, struct replica *r,
     tell(s, r, node, ITEM_DIFFERS, a);
 }
 
+/* Whoever leads next shall not wait a day before it finds that, too. It is an
+ * ITEM_DIFFERS about no replica, which earlier programs pass over. */
+static void tell_of_dispute(struct shard *s, struct replica *r)
+{
+    const struct members *list = group_members(r->raft);
+
+    r->jobs->verify.heard_of_dispute = s->now;
+    for (unsigned i = 0; i < list->n; i++)
+        if (list->v[i].replica != r->id)
+            tell(s, r, shard_node_of(s, r->group, list->v[i].replica),
+                 ITEM_DIFFERS, &(struct verify_answer){0});
+}
+
 static void compare(struct shard *s, struct replica *r)
 {
     struct group_verify *g = &r->jobs->verify;
@@ -298,6 +315,8 @@ static void compare(struct shard *s, struct replica *r)
         }
     }
     g->undecided |= !good;
+    if (g->disputed && g->undecided)
+        tell_of_dispute(s, r);
     rest(s, r);
 }
 
@@ -486,6 +505,8 @@ bool verify_differs(struct shard *s, struct peer *p, struct slice body,
     if (!r || !r->raft || replica_leader_node(s, r) != p->node)
         return true;
     own = &r->jobs->verify.own;
+    if (!a.replica)
+        r->jobs->verify.heard_of_dispute = s->now;
     if (a.replica == r->id && a.index == own->index && equal(&a, own))
         leave(s, r, fx);
     return true;

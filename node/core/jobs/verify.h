@@ -14,7 +14,8 @@
  *
  * From a group's first record to its last it is a pass. One begins a day after
  * the last one, and soon after a node has come (back), whose disk may have
- * changed meanwhile, or one leads again whose checkpoint has shown damage.
+ * changed meanwhile, or one begins to lead whose checkpoint has shown damage or
+ * who was told that the last pass found no majority.
  * Every replica sees in the log how far the pass is, so that the next leader
  * goes on from there.
  *
@@ -54,6 +55,7 @@ struct group_verify {
     struct buf next;       /* the piece that comes next begins with this key;
                               empty: the pass is over */
     instant began;         /* the pass, here */
+    instant heard_of_dispute; /* last, from who led; zero: never */
     /* what is looked at here */
     bool looking;          /* EVENT_DIGEST will come */
     struct buf from;
@@ -86,7 +88,8 @@ void verify_applied(struct shard *s, struct replica *r, struct effects *fx);
 /* EVENT_DIGEST, EVENT_SET_ASIDE */
 void verify_on_event(struct shard *s, const struct event *e);
 /* A replica tells the leader what it has (ITEM_DIGEST); a leader tells one that
- * it differs (ITEM_DIFFERS). False: malformed. */
+ * it differs, or all, as of replica 0, that no majority agrees (ITEM_DIFFERS).
+ * False: malformed. */
 bool verify_told(struct shard *s, struct peer *p, struct slice body);
 bool verify_differs(struct shard *s, struct peer *p, struct slice body,
                     struct effects *fx);

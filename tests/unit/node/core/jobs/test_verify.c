@@ -234,6 +234,30 @@ static void what_nobody_can_read_stops_nobody(void **state)
     }
 }
 
+/* Broken: an election ends a critical alarm, and a day passes before it is
+ * raised again. */
+static void the_next_leader_finds_a_dispute_soon(void **state)
+{
+    static char words[] = "no majority agrees";
+    struct sim_node *leader;
+
+    (void)state;
+    begin(1, 1);
+    trial_run(&t, 5000); /* leadership is where it belongs */
+    leader = trial_elect(&t, 1);
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        for (unsigned times = 0; times < i; times++)
+            alter(&t.c.nodes[i]);
+    trial_wait(&t, EVERY_MS * 4, in_trouble, words, "an alarm");
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        loop_of(&t.c.nodes[i], 1)->shard->o.verify_every = MS(1000 * EVERY_MS);
+    trial_run(&t, 30000); /* the pass is over */
+    start_crash(&t.c, leader);
+    trial_elect(&t, 1);
+    trial_wait(&t, 90000, in_trouble, words, "the next leader's alarm");
+    trial_release(&t);
+}
+
 static bool has_bad_block(struct trial *x UNUSED, void *node)
 {
     return vitals_of(node).bad_block.n;
@@ -377,6 +401,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_differs_hands_over_and_stops),
         cmocka_unit_test(without_a_majority_nobody_stops),
         cmocka_unit_test(what_nobody_can_read_stops_nobody),
+        cmocka_unit_test(the_next_leader_finds_a_dispute_soon),
         cmocka_unit_test(a_bad_block_is_told_until_a_whole_pass_is_read),
         cmocka_unit_test(a_bad_sector_is_damage_and_a_shortage_is_none),
         cmocka_unit_test(who_comes_back_is_looked_at_soon),
