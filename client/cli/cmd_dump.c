@@ -466,20 +466,11 @@ static int spaces_list(struct dump *d)
               : EXIT_DONE;
 }
 
-/* That node may be cut off, and not know the last keyspace. Gives a map that
- * does, or NULL. */
-static struct cluster_map *confirmed(struct dump *d,
-                                     const struct cluster_map *known)
-{
-    return current_map(d->cli, known,
-                       current_map_is_due(known) ? d->cli->timeout
-                                                 : CURRENT_MAP_QUICK_MS);
-}
-
+/* That node may be cut off, and not know the last keyspace. */
 static int spaces_confirm(struct dump *d)
 {
     struct coat_client *c = session_client(d->keys.session);
-    struct cluster_map *map = confirmed(d, c->routes.map);
+    struct cluster_map *map = current_map_await(d->cli, c->routes.map);
 
     if (!map && !current_map_is_due(c->routes.map))
         return EXIT_DONE;
@@ -522,7 +513,7 @@ static int one_dump(struct dump *d)
         return code;
     d->n_spaces = 0; /* the file gets no settings */
     if (d->saved.id[0] && strcmp(d->saved.id, "0") != 0) {
-        struct cluster_map *map = confirmed(d, c->routes.map);
+        struct cluster_map *map = current_map_await(d->cli, c->routes.map);
         if (map)
             (void)map_fetch_offer(c, map);
     }

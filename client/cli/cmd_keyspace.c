@@ -4,8 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/current_map.h"
 #include "client/cli/keys.h"
 #include "client/cli/parse.h"
+#include "client/engine.h"
+#include "client/session.h"
 #include "proto/codec.h"
 
 enum { KEY_KEYS = 300, KEY_BYTES, KEY_TTL, KEY_TOGETHER };
@@ -180,6 +183,24 @@ static void list_one(const char *name, const struct coat_keyspace *k,
     json_array_append_new(l->json, j);
 }
 
+/* The node that is asked may be cut off. An old list is of more use than none
+ * to who has to repair something. */
+static enum coat_status renew_map(struct keys *k)
+{
+    struct coat_client *c = session_client(k->session);
+    enum coat_status rv = coat_keyspaces_wait(k->session, NULL, NULL);
+    struct cluster_map *map;
+
+    if (rv)
+        return rv;
+    map = current_map_await(k->cli, c->routes.map);
+    if (map)
+        map_fetch_offer(c, map);
+    else if (current_map_is_due(c->routes.map))
+        current_map_warn(k->cli, "keyspace list");
+    return COAT_OK;
+}
+
 static int list(struct keys *k)
 {
     static const struct report_column columns[] = {{"KEYSPACE", false},
@@ -192,7 +213,9 @@ static int list(struct keys *k)
     int code = EXIT_DONE;
 
     report_init(&l.report, columns, ARRAY_LEN(columns));
-    rv = coat_keyspaces_wait(k->session, list_one, &l);
+    rv = renew_map(k);
+    if (!rv)
+        rv = coat_keyspaces_wait(k->session, list_one, &l);
     if (rv)
         code = cli_fail(k->cli, "keyspace list", rv,
                         coat_session_detail(k->session));

@@ -123,6 +123,20 @@ bool current_map_is_due(const struct cluster_map *known)
     return !known->restoring && known->level >= CONFIRMS_LEVEL;
 }
 
+struct cluster_map *current_map_await(struct cli *cli,
+                                      const struct cluster_map *known)
+{
+    return current_map(cli, known,
+                       current_map_is_due(known) ? cli->timeout
+                                                 : CURRENT_MAP_QUICK_MS);
+}
+
+void current_map_warn(const struct cli *cli, const char *what)
+{
+    fprintf(cli->err, "coatcheck: %s: the meta group did not confirm the "
+            "cluster map: what is said of keyspaces may be old\n", what);
+}
+
 bool current_map_try(struct cli *cli, struct survey *s, uint64_t ms)
 {
     struct cluster_map *map =

@@ -23,6 +23,12 @@ MUST_CHECK struct cluster_map *current_map(struct cli *cli,
  * the first release. False: the cluster of `known` may be such a one. */
 bool current_map_is_due(const struct cluster_map *known);
 
+/* current_map() for --timeout; where none is due it only tries. */
+MUST_CHECK struct cluster_map *
+current_map_await(struct cli *cli, const struct cluster_map *known);
+/* For who lists without one: say on stderr that it may be old. */
+void current_map_warn(const struct cli *cli, const char *what);
+
 /* These two let `s`, which has a map, go by the current one: survey_adopt(). */
 
 enum { CURRENT_MAP_QUICK_MS = 1000 }; /* where there may well be none */

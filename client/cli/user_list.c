@@ -32,8 +32,7 @@ static void renew_names(struct cli *cli, struct listing *l, const char *what)
     if (s->map->restoring)
         current_map_try(cli, s, CURRENT_MAP_QUICK_MS);
     else if (!current_map_try(cli, s, cli->timeout))
-        fprintf(cli->err, "coatcheck: %s: the meta group did not confirm the "
-                "cluster map: what is said of keyspaces may be old\n", what);
+        current_map_warn(cli, what);
 }
 
 static void end_row(struct listing *l, json_t *j)

@@ -257,6 +257,21 @@ def roles_do_not_go_by_an_old_map():
 
 
 @test(plain="its proxies look into frames")
+def keyspaces_are_not_listed_by_an_old_map():
+    """Breaks if one that was made is missing, and nothing says that it may
+    be."""
+    with one_behind() as c:
+        done = c.cli("keyspace", "list", endpoint=3)
+        expect(done.code == 0 and "young" in done.text and not done.err,
+               f"{done.code} {done.text} {done.err}")
+        for number in (1, 2):
+            c.nodes[number].kill()
+        done = c.cli("--timeout", "3000", "keyspace", "list", endpoint=3)
+        expect(done.code == 0 and "default" in done.text and
+               "may be old" in done.err, f"{done.code} {done.text} {done.err}")
+
+
+@test(plain="its proxies look into frames")
 def moves_do_not_go_by_an_old_map():
     """Breaks if --wait ends as slots were there once, or never as the node that
     is asked does not hear of their move."""
