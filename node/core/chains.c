@@ -18,7 +18,8 @@ void chains_release(struct chains *c)
 /* Connections are numbered by us: nobody chooses what collides. */
 static unsigned home(const struct chains *c, uint64_t conn, uint32_t group)
 {
-    uint64_t h = (conn ^ (uint64_t)group << 40) * 0x9e3779b97f4a7c15u;
+    const uint64_t odd = 0x9e3779b97f4a7c15u;
+    uint64_t h = (conn * odd + group) * odd;
 
     return (unsigned)(h >> 32) & (c->size - 1);
 }

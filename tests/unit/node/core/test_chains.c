@@ -29,6 +29,23 @@ static void a_pair_is_known_until_all_are_answered(void **state)
     chains_release(&c);
 }
 
+/* Broken: all groups of a connection have one place in the table, and each
+ * write that is passed on looks through them all. */
+static void the_groups_of_a_connection_are_spread(void **state)
+{
+    struct chains c = {0};
+    unsigned row = 0;
+
+    (void)state;
+    for (uint32_t group = 1; group <= 64; group++)
+        chains_sent(&c, UINT64_C(1) << 32 | 5, group, 2);
+    for (unsigned i = 0; i < c.size; i++) {
+        row = c.v[i].outstanding ? row + 1 : 0;
+        assert_in_range(row, 0, 16);
+    }
+    chains_release(&c);
+}
+
 /* Broken: a pair is lost when another leaves the table, or the table grows. */
 static void the_table_is_a_map(void **state)
 {
@@ -64,6 +81,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pair_is_known_until_all_are_answered),
+        cmocka_unit_test(the_groups_of_a_connection_are_spread),
         cmocka_unit_test(the_table_is_a_map),
     };
 
