@@ -7,12 +7,13 @@
 #include "node/core/jobs/mover.h"
 #include "node/core/replies.h"
 #include "node/core/shard_state.h"
+#include "proto/base/planted.h"
 
 enum {
     WAITING_MAX = 16384,
     WAITING_BYTES_MAX = 4 << 20,
     WAITING_MS = 1000,  /* frozen slots are given up before: mover.c */
-    LANES = 1024,       /* connection and slot, hashed */
+    LANES = 1024,       /* connections, hashed */
     HOPS_MAX = 4,       /* from group to group here; there are one or two */
 };
 
@@ -45,17 +46,24 @@ void waiting_free(struct waiting *w)
     free(w);
 }
 
+/* Not by slot: a transaction is known by only one of its keys. */
 static unsigned lane_of(const struct routed *q)
 {
-    uint64_t h = (q->from.conn ^ (uint64_t)q->slot << 44) * 0x9e3779b97f4a7c15u;
+    uint64_t h = q->from.conn * 0x9e3779b97f4a7c15u;
 
     return (unsigned)(h >> 32) % LANES;
 }
 
 /* ---- who has to ---- */
 
-/* Is it about a key, and cannot be answered by whoever has heard of that? Large
- * writes look after themselves: their parts do not move. */
+/* The end of a large write: it waits for its turn, but never follows its slot,
+ * as its parts do not (large.c). */
+static bool is_join(const struct routed *q)
+{
+    return q->operation->op == OP_JOIN && !PLANTED(JOIN_PASSES_BY);
+}
+
+/* Is it about a key, and cannot be answered by whoever has heard of that? */
 static bool is_bound(const struct routed *q)
 {
     enum op op = q->operation->op;
@@ -64,8 +72,8 @@ static bool is_bound(const struct routed *q)
     bool write = operation_is_write(op) && operation_is(op, KIND_CLIENT) &&
                  op != OP_LEAVE;
 
-    return q->group && q->operation->key.size && !q->asked &&
-           q->from.conn != ORIGIN_SELF && (read || write);
+    return q->group && q->operation->key.size && q->from.conn != ORIGIN_SELF &&
+           (read || write);
 }
 
 /* Has a group that is led here just given the slot away? Who passed the request
@@ -120,13 +128,14 @@ bool waiting_takes(struct shard *s, struct routed *q, struct effects *fx)
 {
     struct waiting *w = s->waiting;
 
-    if (!is_bound(q) ||
-        (find_group(s, q) && !(w->n && w->in_lane[lane_of(q)])))
+    if (!is_join(q) && !is_bound(q))
+        return false;
+    if ((is_join(q) || find_group(s, q)) && !(w->n && w->in_lane[lane_of(q)]))
         return false;
     if (w->n < WAITING_MAX && w->bytes < WAITING_BYTES_MAX)
         add(s, q);
     else
-        replies_refuse(s, q->from, q->operation->op, q->group, STATUS_BUSY, fx);
+        replies_refuse(s, q->from, routed_op(q), q->group, STATUS_BUSY, fx);
     return true;
 }
 
@@ -143,7 +152,7 @@ static enum lane decide(struct shard *s, struct held_request *x)
 {
     enum lane before = s->waiting->lanes[lane_of(&x->q)];
 
-    if (before != LANE_FREE)
+    if (before != LANE_FREE || is_join(&x->q))
         return before;
     x->q.group = owners_group(s, x->q.slot);
     if (find_group(s, &x->q))
@@ -183,7 +192,7 @@ void waiting_turn(struct shard *s, struct effects *fx)
         if (lane == LANE_FREE)
             requests_go(s, &x->q, fx);
         else
-            replies_refuse(s, x->q.from, x->operation.op, x->q.group,
+            replies_refuse(s, x->q.from, routed_op(&x->q), x->q.group,
                            STATUS_BUSY, fx);
     }
     w->spent = done;

@@ -168,11 +168,87 @@ static void so_does_one_with_large_values(void **state)
     to_and_fro(true);
 }
 
+static bool is_frozen(struct trial *x, void *group)
+{
+    uint32_t id = *(uint32_t *)group;
+
+    return trial_replica(trial_leader(x, id), id)->machine.move.phase ==
+           MOVE_FROZEN;
+}
+
+static void send_set(struct slice name, size_t size)
+{
+    static const uint8_t value[3 * PART];
+    const struct request q = {
+        .from = {.conn = PIPE_CONN, .id = pipeline.sent++},
+        .operation = {.op = OP_SET, .key = name,
+                      .value = slice_of(value, size)},
+        .deadline = {t.c.now + 20000}};
+
+    loop_request(&t.c, &pipeline.door->loops[0], &q);
+}
+
+/* Another key of the group of `key`, in `text`. */
+static struct slice neighbour(char *text, size_t size)
+{
+    const uint32_t *owner = moves_map()->owner;
+
+    for (unsigned i = 0;; i++) {
+        uint16_t slot;
+        snprintf(text, size, "other %u", i);
+        slot = slot_of(slice_str(text));
+        if (slot != slot_of(key) && owner[slot] == owner[slot_of(key)])
+            return slice_str(text);
+    }
+}
+
+/* Would break: a small write waits behind one for a frozen slot, and the large
+ * one behind it, whose own slot stays, is executed first: so the key keeps the
+ * older value. */
+static void a_large_write_does_not_pass_what_waits(void **state)
+{
+    (void)state;
+    for (unsigned passed_on = 0; passed_on <= 1; passed_on++) {
+        struct sim_node *source, *target;
+        struct slice moving;
+        char text[32];
+        uint32_t from;
+        start(1, 1);
+        trial_run(&t, 5000); /* leadership is where it belongs */
+        moving = neighbour(text, sizeof text);
+        from = moves_map()->owner[slot_of(key)];
+        source = trial_elect(&t, from);
+        target = trial_elect(&t, 3 - from);
+        assert_ptr_not_equal(source, target);
+        pipeline.door = source;
+        for (unsigned i = 0; passed_on && i < t.c.o.nodes; i++)
+            if (&t.c.nodes[i] != source && &t.c.nodes[i] != target)
+                pipeline.door = &t.c.nodes[i];
+        pipeline.large = true;
+        moves_one(slot_of(moving), 3 - from);
+        trial_wait(&t, 10000, is_frozen, &from, "the slot is frozen");
+        trial_isolate(&t, target, true); /* so it stays that */
+        send_set(moving, 1);
+        send_set(key, 1);
+        send_set(key, (size_t)3 * PART);
+        trial_run(&t, 100);
+        assert_false(pipeline.got[0].answered);
+        trial_isolate(&t, target, false);
+        trial_wait(&t, 30000, all_answered, NULL, "all answers");
+        for (unsigned i = 0; i < pipeline.sent; i++)
+            assert_int_equal(pipeline.got[i].status, STATUS_OK);
+        assert_true(pipeline.got[2].number > pipeline.got[1].number);
+        moves_wait(1);
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pipeline_keeps_its_order_while_its_slot_moves),
         cmocka_unit_test(so_does_one_with_large_values),
+        cmocka_unit_test(a_large_write_does_not_pass_what_waits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
