@@ -1,6 +1,7 @@
 /* main.c - the coatcheckd program. */
 #include <cyaml/cyaml.h>
 #include <google/protobuf-c/protobuf-c.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -84,6 +85,10 @@ int main(int argc, char **argv)
     }
     if (service_lacks_directory(c.node.data, stderr))
         return 2;
+#ifdef __SANITIZE_THREAD__
+    /* That of gcc 12 loses a signal that comes as a thread first waits. */
+    poll(NULL, 0, 0);
+#endif
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN); /* until there is a loop to answer it */
     setvbuf(stderr, NULL, _IOLBF, 0);
