@@ -55,15 +55,17 @@ static instant next_pass(const struct shard *s, const struct group_verify *g)
     return instant_add(g->began, s->o.verify_every);
 }
 
-/* Since the last pass began, has a checkpoint shown damage, or a leader found
- * no majority? Only a pass can have a replica made anew: it tells whether the
- * others are sound. */
+/* Has a checkpoint shown damage since the last pass began? Only a pass can have
+ * this replica made anew: it tells whether the others are sound. Or was there a
+ * dispute, also in the pass before? The last one's leader may have fallen
+ * before it compared that piece. */
 static bool is_suspect(const struct replica *r)
 {
     const struct group_verify *g = &r->jobs->verify;
 
     return r->bad_block.in_checkpoint.ms > g->began.ms ||
-           (g->heard_of_dispute.ms && g->heard_of_dispute.ms >= g->began.ms);
+           (g->heard_of_dispute.ms &&
+            g->heard_of_dispute.ms >= g->began_before.ms);
 }
 
 /* The piece is over: when is the next one due? */
@@ -406,8 +408,10 @@ void verify_applied(struct shard *s, struct replica *r, struct effects *fx)
 
     if (!a->index || (a->index != r->applied && !PLANTED(VERIFY_LATE)))
         return;
-    if (!a->from.size)
+    if (!a->from.size) {
+        g->began_before = g->began;
         g->began = s->now;
+    }
     g->gapless = !g->looking &&
                  (!a->from.size || (g->gapless && g->knows &&
                                     slice_equal(buf_slice(&a->from),

@@ -15,7 +15,7 @@
  * From a group's first record to its last it is a pass. One begins a day after
  * the last one, and soon after a node has come (back), whose disk may have
  * changed meanwhile, or one begins to lead whose checkpoint has shown damage or
- * who was told that the last pass found no majority.
+ * who was told lately that a pass found no majority.
  * Every replica sees in the log how far the pass is, so that the next leader
  * goes on from there.
  *
@@ -54,7 +54,8 @@ struct group_verify {
     bool knows;            /* how far the pass is: */
     struct buf next;       /* the piece that comes next begins with this key;
                               empty: the pass is over */
-    instant began;         /* the pass, here */
+    instant began;         /* the pass, here; */
+    instant began_before;  /* ... the one before it */
     instant heard_of_dispute; /* last, from who led; zero: never */
     /* what is looked at here */
     bool looking;          /* EVENT_DIGEST will come */

@@ -234,28 +234,43 @@ static void what_nobody_can_read_stops_nobody(void **state)
     }
 }
 
+static bool is_comparing(struct trial *x UNUSED, void *leader)
+{
+    return trial_replica(leader, 1)->jobs->verify.state == VERIFY_COMPARING;
+}
+
 /* Broken: an election ends a critical alarm, and a day passes before it is
- * raised again. */
+ * raised again; also one that comes before the next pass is compared. */
 static void the_next_leader_finds_a_dispute_soon(void **state)
 {
     static char words[] = "no majority agrees";
-    struct sim_node *leader;
 
     (void)state;
-    begin(1, 1);
-    trial_run(&t, 5000); /* leadership is where it belongs */
-    leader = trial_elect(&t, 1);
-    for (unsigned i = 0; i < t.c.o.nodes; i++)
-        for (unsigned times = 0; times < i; times++)
-            alter(&t.c.nodes[i]);
-    trial_wait(&t, EVERY_MS * 4, in_trouble, words, "an alarm");
-    for (unsigned i = 0; i < t.c.o.nodes; i++)
-        loop_of(&t.c.nodes[i], 1)->shard->o.verify_every = MS(1000 * EVERY_MS);
-    trial_run(&t, 30000); /* the pass is over */
-    start_crash(&t.c, leader);
-    trial_elect(&t, 1);
-    trial_wait(&t, 90000, in_trouble, words, "the next leader's alarm");
-    trial_release(&t);
+    for (unsigned amid = 0; amid <= 1; amid++) {
+        struct sim_node *leader;
+        begin(1, 1);
+        trial_run(&t, 5000); /* leadership is where it belongs */
+        leader = trial_elect(&t, 1);
+        for (unsigned i = 0; i < t.c.o.nodes; i++)
+            for (unsigned times = 0; times < i; times++)
+                alter(&t.c.nodes[i]);
+        trial_wait(&t, EVERY_MS * 4, in_trouble, words, "an alarm");
+        for (unsigned i = 0; i < t.c.o.nodes; i++) {
+            struct shard *s = loop_of(&t.c.nodes[i], 1)->shard;
+            s->o.verify_every = MS(1000 * EVERY_MS);
+            s->o.verify_bytes = 4 << 20; /* one piece */
+        }
+        trial_run(&t, 30000); /* the pass is over */
+        if (amid) { /* it waits for its own answer */
+            cluster_replica(leader, 1)->undigested = STATUS_STALLED;
+            trial_wait(&t, 70000, is_comparing, leader, "the next pass");
+            trial_run(&t, 1000);
+        }
+        start_crash(&t.c, leader);
+        trial_elect(&t, 1);
+        trial_wait(&t, 90000, in_trouble, words, "the next leader's alarm");
+        trial_release(&t);
+    }
 }
 
 static bool has_bad_block(struct trial *x UNUSED, void *node)
