@@ -181,7 +181,9 @@ void waiting_turn(struct shard *s, struct effects *fx)
         if (lane == LANE_WAITS) {
             *w->tail = x;
             w->tail = &x->next;
-            shard_wake_by(&w->next, x->until);
+            /* One that is late goes with those before it. */
+            if (!instant_reached(s->now, x->until))
+                shard_wake_by(&w->next, x->until);
             continue;
         }
         w->n--;

@@ -8,10 +8,11 @@
  * The same is for what would overtake, on its way to the new group, something
  * that its connection has still out to the former one (owners.h).
  *
- * What waits keeps its order: no write and no read of a key passes by one of
- * its connection, whatever its slot, and if one is refused so are those behind
- * it. All that another shard passes on is one connection here. Bounded in
- * number, bytes and time: beyond that the answer is BUSY. */
+ * What waits keeps its order: no write and no linearizable read of a key passes
+ * by one of its connection, whatever its slot, and if one is refused so are
+ * those that wait behind it (large.c may begin its own anew). All that another
+ * shard passes on is one connection here. Bounded in number, bytes and time:
+ * beyond that the answer is BUSY. */
 #ifndef NODE_CORE_WAITING_H
 #define NODE_CORE_WAITING_H
 
