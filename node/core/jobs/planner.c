@@ -12,7 +12,7 @@ struct thought {
     const struct facts *facts;
     uint64_t clock_ms;
     struct places places;
-    struct plan waits; /* the first thing that is waited for */
+    struct plan waits; /* what is told of all that is waited for */
 };
 
 static struct plan change(struct map_change c, enum plan_reason why)
