@@ -35,6 +35,14 @@ add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes
   -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla
   -Wno-missing-field-initializers -Wno-format-truncation -fno-strict-aliasing
   -fno-omit-frame-pointer -fstack-protector-strong)
+# GCC clears a struct of some hundred bytes by `rep stos`, which takes longer to
+# begin than libc's memset takes in all. Not for Debug, whose commands the
+# linter reads: clang does not know the option.
+include(CheckCCompilerFlag)
+check_c_compiler_flag(-mstringop-strategy=libcall COAT_HAS_STRINGOP)
+if(COAT_HAS_STRINGOP)
+  add_compile_options($<$<NOT:$<CONFIG:Debug>>:-mstringop-strategy=libcall>)
+endif()
 add_compile_definitions(_GNU_SOURCE COAT_VERSION="${PROJECT_VERSION}")
 if(COAT_WERROR)
   add_compile_options(-Werror)
