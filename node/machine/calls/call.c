@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <float.h>
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -90,16 +91,37 @@ bool call_integer_in(struct call *c, uint32_t i, int64_t least, int64_t most,
     return false;
 }
 
+/* Up to 15 digits, maybe with a minus and a point. They and the power of ten
+ * are exact as doubles, so one division rounds as strtod() does. */
+static bool is_short_decimal(struct slice text, double *out)
+{
+    enum { EXACT_DIGITS = 15 };
+    bool minus = text.size && text.data[0] == '-', point = false;
+    int64_t whole = 0, power = 1;
+    unsigned digits = 0;
+
+    for (size_t i = minus; i < text.size; i++) {
+        unsigned digit = text.data[i] - (unsigned)'0';
+        if (digit < 10 && ++digits <= EXACT_DIGITS) {
+            whole = whole * 10 + digit;
+            power *= point ? 10 : 1;
+        } else if (text.data[i] == '.' && !point && FLT_EVAL_METHOD == 0) {
+            point = true;
+        } else {
+            return false;
+        }
+    }
+    *out = (double)whole / (double)(minus ? -power : power);
+    return digits;
+}
+
 bool call_text_double(struct slice text, double *out)
 {
-    enum { TEXT_MAX = 5 * 1024, EXACT_DIGITS = 15 };
+    enum { TEXT_MAX = 5 * 1024 };
     char copy[TEXT_MAX + 1], *end;
-    int64_t whole;
 
-    if (text.size <= EXACT_DIGITS && call_word_integer(text, &whole)) {
-        *out = (double)whole;
+    if (is_short_decimal(text, out))
         return true;
-    }
     if (!text.size || text.size > TEXT_MAX || isspace(text.data[0]))
         return false;
     memcpy(copy, text.data, text.size);

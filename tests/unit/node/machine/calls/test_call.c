@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include <math.h>
+#include <stdlib.h>
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* Broken: a score is taken that Redis refuses, or is another one than there. */
@@ -22,6 +23,24 @@ static void doubles_are_read_as_redis_does(void **state)
     assert_true(call_text_double(slice_str("-0"), &d) && signbit(d));
     assert_true(call_text_double(slice_str("+inf"), &d) && isinf(d));
     assert_says(c, "ZINCRBY z 9007199254740993 a", "9007199254740992d");
+}
+
+/* Broken: replicas of two releases keep scores that differ in the last bit. */
+static void short_decimals_are_those_of_strtod(void **state UNUSED)
+{
+    static const char letters[] = "000123456789912345678.-";
+    struct rng g = {5};
+
+    for (unsigned i = 0; i < 500000; i++) {
+        char text[24] = "", *end;
+        double ours = 0, theirs;
+        for (uint64_t n = 1 + rng_below(&g, 20); n--;)
+            text[n] = letters[rng_below(&g, sizeof letters - 1)];
+        theirs = strtod(text, &end);
+        assert_int_equal(call_text_double(slice_str(text), &ours), !*end);
+        if (!*end)
+            assert_int_equal(get_u64(&ours), get_u64(&theirs));
+    }
 }
 
 /* Broken: an error has parts of an answer around it, and the client reads on
@@ -42,6 +61,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CALLER_TEST(doubles_are_read_as_redis_does),
+        cmocka_unit_test(short_decimals_are_those_of_strtod),
         CALLER_TEST(an_error_is_the_whole_answer),
     };
 
