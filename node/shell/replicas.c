@@ -45,6 +45,7 @@ struct held {
 struct replicas {
     struct held *v; /* at most one for each group */
     unsigned n, cap;
+    bool awaits;    /* one may be COMING or FORGETTING */
     bool again;     /* something could not be done */
     /* Replicas with a lower id may have been in what the log has lost. */
     uint64_t lost_below;
@@ -205,6 +206,7 @@ static void forget(struct node *n, struct held *h)
     struct wal_group_info unused;
 
     h->step = STEP_FORGETTING;
+    n->replicas->awaits = true;
     h->ticket = wal_group(n->journal.wal, h->group, &unused)
                     ? wal_forget(n->journal.wal, h->group, node_now_us())
                     : 0;
@@ -333,6 +335,7 @@ static void come(struct node *n, const struct map_group *g,
         begin(n, h, "too few files may be open for one more replica", false);
     } else {
         h->step = STEP_COMING;
+        n->replicas->awaits = true;
         h->born = what == PLACEMENT_BORN;
         h->ticket = wal_reset(n->journal.wal, g->id, h->born, h->born, none,
                               node_now_us());
@@ -485,8 +488,12 @@ void replicas_durable(struct node *n)
 {
     struct replicas *r = n->replicas;
 
-    for (unsigned i = 0; r && i < r->n; i++) {
+    if (!r || !r->awaits) /* this comes behind every sync */
+        return;
+    r->awaits = false;
+    for (unsigned i = 0; i < r->n; i++) {
         struct held *h = &r->v[i];
+        r->awaits |= h->step == STEP_COMING || h->step == STEP_FORGETTING;
         if (h->ticket > wal_durable(n->journal.wal))
             continue;
         if (h->step == STEP_COMING && h->born)
