@@ -203,6 +203,17 @@ void group_expect_more(const struct group *g)
     }
 }
 
+void group_expect_read(const struct group *g)
+{
+    memory_prefetch_line(&g->role);
+    memory_prefetch_line(&g->term);
+    memory_prefetch_line(&g->barrier);
+    memory_prefetch_line(&g->commit_seen);
+    memory_prefetch_line(&g->forgot);
+    memory_prefetch_line(&g->r.current_term);
+    memory_prefetch_line(&g->members);
+}
+
 /* ---- questions ---- */
 
 bool group_read_index(const struct group *g, uint64_t *index)

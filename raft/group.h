@@ -281,6 +281,8 @@ void group_applied(struct group *g, uint64_t index);
  * asks for what it points to. */
 void group_expect(const struct group *g);
 void group_expect_more(const struct group *g);
+/* Only what a round of reads looks at, at either end. */
+void group_expect_read(const struct group *g);
 
 /* A flush made the store durable up to `index` (read back from it): the log up
  * to there, less `trailing`, is not needed any more. May be postponed inside

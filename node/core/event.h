@@ -425,6 +425,7 @@ struct effect {
                                    later, when there is room for it */
             bool look;        /* instead of a key: run shard_look() of the
                                  token on the state as of then */
+            uint32_t keyspace; /* of a look, whose operation is in `key` */
         } read;
         struct {
             uint64_t token;

@@ -2,11 +2,13 @@
 #include "node/core/readpath.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "node/core/blocked.h"
 #include "node/core/hold.h"
 #include "node/core/jobs/mover.h"
 #include "node/core/jobs/users.h"
+#include "node/core/replica/expect.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
 #include "node/core/shard_state.h"
@@ -106,6 +108,7 @@ static void read_store(struct shard *s, const struct replica *r,
     e->read.want =
         x->meta ? LAYOUT_VALUE_HEADER_BYTES + LAYOUT_TREE_HEAD_BYTES : 0;
     e->read.look = x->op == OP_LOOK;
+    e->read.keyspace = x->keyspace;
 }
 
 /* Than when `x` was to be read: it may lack what that was confirmed for, or the
@@ -259,19 +262,19 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
         return;
     }
     ask(s, r, needed);
+    if (!q->listed)
+        buf_u32(&s->asking, r->group);
+    q->listed = true;
     shard_wake_by(&s->next_hedge,
                   instant_add(s->now, MS(HEDGE_AFTER_MS)));
 }
 
-void readpath_hedge(struct shard *s, struct replica *r)
+static void hedge(struct shard *s, struct replica *r)
 {
     struct reads *q = &r->reads;
-    instant due;
+    instant due = instant_add(q->asked_at,
+                              MS(q->hedged ? ROUND_LOST_MS : HEDGE_AFTER_MS));
 
-    if (!r->raft || !q->asking.n)
-        return;
-    due = instant_add(q->asked_at,
-                      MS(q->hedged ? ROUND_LOST_MS : HEDGE_AFTER_MS));
     if (!instant_reached(s->now, due)) {
         shard_wake_by(&s->next_hedge, due);
         return;
@@ -280,6 +283,31 @@ void readpath_hedge(struct shard *s, struct replica *r)
     q->asked_at = s->now;
     ask(s, r, MEMBERS_MAX);
     shard_wake_by(&s->next_hedge, instant_add(s->now, MS(ROUND_LOST_MS)));
+}
+
+static int by_group(const void *a, const void *b)
+{
+    return (get_u32(a) > get_u32(b)) - (get_u32(a) < get_u32(b));
+}
+
+void readpath_hedge(struct shard *s)
+{
+    uint32_t *groups = (void *)s->asking.data;
+    size_t n = 0;
+
+    s->next_hedge = INSTANT_NEVER;
+    for (size_t i = 0; i < s->asking.size / sizeof *groups; i++) {
+        struct replica *r = shard_find(s, groups[i]);
+        if (r && r->raft && r->reads.asking.n)
+            groups[n++] = r->group;
+        else if (r)
+            r->reads.listed = false;
+    }
+    s->asking.size = n * sizeof *groups;
+    if (n > 1)
+        qsort(groups, n, sizeof *groups, by_group);
+    for (size_t i = 0; i < n; i++)
+        hedge(s, shard_find(s, groups[i]));
 }
 
 static void answer_users(struct shard *s, const struct replica *r,
@@ -449,6 +477,7 @@ bool readpath_answer_round(struct shard *s, struct peer *p, struct slice body)
 
     if (in.failed || (!named && reader_left(&in) != (size_t)n * 12))
         return false;
+    expect_round(s, in, named ? 20 : 12);
     begun = item_begin(out, ITEM_READ_ACK);
     buf_u64(out, round);
     buf_u32(out, n);

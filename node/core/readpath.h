@@ -28,8 +28,9 @@ void readpath_confirm(struct shard *s, struct replica *r,
                       const struct request *q, struct effects *fx);
 /* The turn ends: begin a round for what waits, unless one is under way. */
 void readpath_start(struct shard *s, struct replica *r, struct effects *fx);
-/* Ask more voters if those that were asked are slow. */
-void readpath_hedge(struct shard *s, struct replica *r);
+/* Ask more voters where those that were asked are slow. It comes every
+ * HEDGE_AFTER_MS while anybody reads, so it looks only at groups that ask. */
+void readpath_hedge(struct shard *s);
 /* Something was confirmed or applied: read what may be read. */
 void readpath_run(struct shard *s, struct replica *r, struct effects *fx);
 

@@ -205,6 +205,7 @@ void shard_free(struct shard *s)
     free(s->conns);
     group_effects_release(&s->raft_fx);
     read_pool_release(&s->read_pool);
+    buf_release(&s->asking);
     forwards_release(&s->forwards);
     jobs_free(s->jobs);
     parked_free(s->parked);
@@ -286,12 +287,12 @@ static void fire_timers(struct shard *s, struct effects *fx)
 
 static void hedge_and_retry(struct shard *s, struct effects *fx)
 {
-    s->next_hedge = s->next_stall = INSTANT_NEVER;
-    for (unsigned i = 0; i < s->n_replicas; i++) {
-        struct replica *r = s->replicas[i];
-        readpath_hedge(s, r);
-        apply_retry(s, r, fx);
-    }
+    readpath_hedge(s);
+    if (!instant_reached(s->now, s->next_stall))
+        return;
+    s->next_stall = INSTANT_NEVER;
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        apply_retry(s, s->replicas[i], fx);
 }
 
 static void hand_over(struct shard *s, struct effects *fx)

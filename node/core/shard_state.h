@@ -56,6 +56,7 @@ struct shard {
     struct sent_writes *conns; /* by the low half of the door's number */
     unsigned n_conns;
     struct read_pool read_pool;
+    struct buf asking;         /* uint32_t: groups that may wait for a round */
     unsigned scans;            /* of OP_SCAN among the reads that are out */
     unsigned scans_passed_on;
     unsigned awaits_passed_on;

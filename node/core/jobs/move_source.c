@@ -38,7 +38,7 @@ bool mover_freezes(const struct replica *r, uint16_t slot, bool write)
 {
     const struct move *m = &r->machine.move;
 
-    if (!move_has(m->slots, slot))
+    if (m->phase == MOVE_NONE || !move_has(m->slots, slot))
         return false;
     if (write)
         return m->phase == MOVE_FROZEN ||

@@ -29,7 +29,10 @@ static const struct replica *ask_for(const struct shard *s, uint32_t group)
 
 void expect_replica(const struct shard *s, uint32_t group)
 {
-    (void)ask_for(s, group);
+    const struct replica *r = ask_for(s, group);
+
+    if (r)
+        memory_prefetch_line(&r->machine.move);
 }
 
 static void ask_for_rafts(const struct replica *const *v, unsigned n)
@@ -68,6 +71,23 @@ void expect_messages(const struct shard *s, struct slice items)
     ask_for_rafts(v, n);
 }
 
+void expect_round(const struct shard *s, struct reader items, size_t each)
+{
+    const struct replica *v[4 * GROUPS_MAX]; /* little of each is looked at */
+    unsigned n = 0;
+
+    while (n < ARRAY_LEN(v) && reader_left(&items) >= each) {
+        v[n] = s->near[get_u32(reader_bytes(&items, each).data) % NEAR_GROUPS];
+        if (!v[n])
+            continue;
+        MEMORY_PREFETCH_MEMBERS(v[n], group, sealed);
+        n++;
+    }
+    for (unsigned i = 0; i < n; i++)
+        if (v[i]->raft)
+            group_expect_read(v[i]->raft);
+}
+
 void expect_proposal(const struct replica *r)
 {
     const struct proposals *p = &r->proposals;
@@ -86,6 +106,8 @@ void expect_submits(const struct shard *s)
     for (const struct replica *r = s->dirty; r; r = r->dirty_next)
         if (r->raft && !proposals_open_empty(&r->proposals))
             group_expect_more(r->raft);
+        else if (r->raft)
+            group_expect_read(r->raft);
 }
 
 void expect_step(const struct replica *r)

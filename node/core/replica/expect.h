@@ -22,10 +22,15 @@ void expect_raft(const struct shard *s, uint32_t group);
 /* The same for the messages among these items (peer_item.h), of any bytes. */
 void expect_messages(const struct shard *s, struct slice items);
 
+/* A round of reads asks about these groups: items of `each` bytes, which begin
+ * with their numbers. */
+void expect_round(const struct shard *s, struct reader items, size_t each);
+
 /* A write is about to join the open batch. */
 void expect_proposal(const struct replica *r);
 
-/* The open batches of s->dirty are about to be submitted. */
+/* The open batches of s->dirty are about to be submitted, and their reads to
+ * begin a round. */
 void expect_submits(const struct shard *s);
 
 /* A step of applying is about to begin. */

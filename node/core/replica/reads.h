@@ -78,6 +78,7 @@ struct reads {
     instant asked_at;
     uint32_t stamp;          /* the same for vitals.h */
     bool hedged;
+    bool listed;             /* in shard.asking */
 };
 
 void reads_init(struct reads *r);

@@ -65,6 +65,33 @@ static void a_silent_voter_costs_a_read_only_the_hedge(void **state)
     trial_release(&t);
 }
 
+/* Broken: a group stays among those that are looked at every few milliseconds,
+ * or is there once for each round; or it is forgotten while it waits. */
+static void only_groups_that_ask_are_hedged(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader;
+    const struct shard *s;
+
+    (void)state;
+    trial_start(&t, &o);
+    leader = trial_elect(&t, 1);
+    s = leader->loops[0].shard;
+    for (unsigned i = 0; i < 20; i++) {
+        trial_answer(&t, leader, OP_GET, 0);
+        assert_in_range(s->asking.size, 0, sizeof(uint32_t));
+    }
+    trial_isolate(&t, leader, true);
+    trial_ask(&t, leader, OP_GET, 0);
+    trial_run(&t, 150);
+    assert_int_equal(s->asking.size, sizeof(uint32_t));
+    cluster_heal(&t.c);
+    trial_run(&t, 3000);
+    assert_int_equal(s->asking.size, 0);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
 /* Does this shard say that `replica` of group 1 is in that term? */
 static bool confirms(struct shard *s, struct peer *p, uint64_t replica,
                      uint64_t term)
@@ -483,6 +510,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_isolated_leader_does_not_read_old_values),
         cmocka_unit_test(a_silent_voter_costs_a_read_only_the_hedge),
+        cmocka_unit_test(only_groups_that_ask_are_hedged),
         cmocka_unit_test(a_standby_confirms_no_read),
         cmocka_unit_test(a_read_sees_its_own_connections_writes),
         cmocka_unit_test(a_stale_read_needs_nobody),
