@@ -20,7 +20,7 @@ target_link_libraries(coat_machine PUBLIC coat_proto)
 
 # Calls: what they run on.
 target_sources(coat_machine PRIVATE calls/call.c calls/run.c calls/draft.c
-  calls/look.c desk.c host.c machine_call.c machine_tree.c)
+  calls/look.c desk.c host.c machine_call.c machine_tree.c scout.c)
 
 # ... scripts.
 target_sources(coat_machine PRIVATE calls/rehearsal.c calls/scene.c

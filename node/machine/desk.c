@@ -15,6 +15,7 @@ enum {
     SLOTS_LEAST = 64,
     SLOTS_KEPT = 32768,
     MISSING_MAX = 16384, /* of one round; each runs the call anew */
+    PATCHES_MAX = 64,    /* with all else to undo; then a copy is less */
     GROWTH_BYTES = 64,   /* a key's edit has room for so many more at first */
 };
 
@@ -23,7 +24,9 @@ struct undo {
     struct desk_row *row;
     struct desk_edit edit;
     uint64_t saved;
-    bool owns; /* its bytes; else only the deadline changed */
+    bool owns;    /* its bytes; else only the deadline changed, or */
+    bool patched; /* ... the four at `offset`, which were `word` */
+    uint32_t offset, word;
 };
 
 struct slot {
@@ -471,6 +474,8 @@ void desk_take_back(struct desk *d, size_t mark)
             drop_edit(d, &u->row->edit);
             u->row->edit = u->edit;
             u->row->saved = u->saved;
+        } else if (u->patched) {
+            put_u32(u->row->edit.data + u->offset, u->word);
         } else {
             u->row->edit.moved = u->edit.moved;
             u->row->edit.deadline = u->edit.deadline;
@@ -487,11 +492,12 @@ void desk_keep(struct desk *d, size_t mark)
 
     for (size_t at = mark; at < d->undo.size; at += sizeof(struct undo)) {
         const struct undo *u = undo_at(d, at);
-        if (u->owns && u->saved >= d->began) {
+        if ((u->owns || u->patched) && u->saved >= d->began) {
             drop_edit(d, &u->edit);
             continue;
         }
-        *undo_at(d, kept) = *u;
+        if (kept != at)
+            *undo_at(d, kept) = *u;
         kept += sizeof *u;
     }
     d->undo.size = kept;
@@ -552,6 +558,23 @@ uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
     e->size = (uint32_t)size;
     e->moved = false;
     e->at = d->stamp;
+    return e->data;
+}
+
+uint8_t *desk_patch(struct desk *d, struct desk_row *row, size_t size,
+                    size_t offset)
+{
+    struct desk_edit *e = &row->edit;
+    struct undo *u;
+
+    assert(offset + sizeof u->word <= size);
+    if (e->kind != DESK_WRITTEN || e->size != size || row->saved == d->stamp ||
+        d->undo.size >= PATCHES_MAX * sizeof *u)
+        return desk_write(d, row, size, size);
+    u = (void *)buf_grow(&d->undo, sizeof *u);
+    *u = (struct undo){.row = row, .saved = row->saved, .patched = true,
+                       .offset = (uint32_t)offset,
+                       .word = get_u32(e->data + offset)};
     return e->data;
 }
 

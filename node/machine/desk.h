@@ -106,6 +106,10 @@ MUST_CHECK enum status desk_read(struct desk *d, struct desk_row *row,
  * overwritten, but is not freed. */
 uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
                     size_t kept);
+/* As desk_write() of a page whose bytes are all kept; the caller changes only
+ * the four at `offset`. What earlier calls have written is not copied again. */
+uint8_t *desk_patch(struct desk *d, struct desk_row *row, size_t size,
+                    size_t offset);
 void desk_remove(struct desk *d, struct desk_row *row);
 /* Only the deadline of a user's key changes, which was read and is there. */
 void desk_move_deadline(struct desk *d, struct desk_row *row,

@@ -51,10 +51,12 @@ typedef void peek_found(void *with, const struct fetched *f,
                         struct blob *shared);
 typedef void peek_ask(void *arg, uint32_t group, struct slice key,
                       uint32_t want, peek_found *found, void *with);
-/* These keys, at most PEEK_KEYS, will be asked for soon. */
-enum { PEEK_KEYS = 8 };
+/* These keys, at most PEEK_KEYS, will be asked for soon: only pages, or only
+ * users' keys. `seen` gets their records as far as a cache has them, else
+ * nothing; borrowed until the next peek, and only good for hints (scout.h). */
+enum { PEEK_KEYS = 32 };
 typedef void peek_expect(void *arg, uint32_t group, const struct slice *keys,
-                         unsigned n);
+                         unsigned n, struct slice *seen);
 struct peek {
     peek_ask *ask; /* NULL: nothing is in memory */
     void *arg;

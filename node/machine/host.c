@@ -38,7 +38,8 @@ static enum status count_look(struct host *h)
 }
 
 /* So much of a record is read or written; a command holds it once. */
-static enum status charge(struct host *h, struct desk_row *row, size_t size)
+static inline enum status charge(struct host *h, struct desk_row *row,
+                                 size_t size)
 {
     struct host_charge *was;
 
@@ -435,8 +436,8 @@ static enum status plant(struct call *c, struct slice key, uint64_t *tree)
     return *tree ? STATUS_OK : STATUS_OVERFLOW;
 }
 
-static enum status page_row(struct call *c, uint64_t tree, uint32_t page,
-                            struct desk_row **out)
+static inline enum status page_row(struct call *c, uint64_t tree, uint32_t page,
+                                   struct desk_row **out)
 {
     struct host *h = c->on;
 
@@ -472,18 +473,39 @@ static enum status read_page(struct call *c, uint64_t tree, uint32_t page,
     return r.present ? charge(h, row, r.size) : STATUS_CORRUPT;
 }
 
+/* The row of a page that is about to get `size` bytes. */
+static inline enum status row_to_write(struct call *c, uint64_t tree,
+                                       uint32_t page, size_t size,
+                                       struct desk_row **out)
+{
+    enum status st =
+        c->stop != STATUS_OK ? c->stop : page_row(c, tree, page, out);
+
+    if (st != STATUS_OK)
+        return st;
+    return size > LAYOUT_VALUE_BYTES_MAX ? STATUS_VALUE_TOO_LARGE
+                                         : charge(c->on, *out, size);
+}
+
 static enum status write_page(struct call *c, uint64_t tree, uint32_t page,
                               size_t size, size_t kept, uint8_t **at)
 {
     struct host *h = c->on;
-    struct desk_row *row;
-    enum status st =
-        c->stop != STATUS_OK ? c->stop : page_row(c, tree, page, &row);
+    struct desk_row *row = NULL;
+    enum status st = row_to_write(c, tree, page, size, &row);
 
-    if (st == STATUS_OK)
-        st = size > LAYOUT_VALUE_BYTES_MAX ? STATUS_VALUE_TOO_LARGE
-                                           : charge(h, row, size);
     *at = st == STATUS_OK ? desk_write(h->desk, row, size, kept) : NULL;
+    return st == STATUS_OK && !*at ? STATUS_CORRUPT : st;
+}
+
+static enum status patch_page(struct call *c, uint64_t tree, uint32_t page,
+                              size_t size, size_t offset, uint8_t **at)
+{
+    struct host *h = c->on;
+    struct desk_row *row = NULL;
+    enum status st = row_to_write(c, tree, page, size, &row);
+
+    *at = st == STATUS_OK ? desk_patch(h->desk, row, size, offset) : NULL;
     return st == STATUS_OK && !*at ? STATUS_CORRUPT : st;
 }
 
@@ -546,7 +568,8 @@ enum status host_run(struct host *h, const struct call_words *w,
 {
     static const struct call_host host = {
         read_key, write_key, remove_key, expire_key,  rename_key,
-        plant,    read_page, write_page, remove_page, tell_deed};
+        plant,    read_page, write_page, remove_page, tell_deed,
+        patch_page};
     const struct host_mark mark = host_mark(h);
     struct owning all = {h, w, STATUS_OK};
     struct host_sum done;

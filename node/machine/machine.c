@@ -66,7 +66,7 @@ void machine_step_begin(struct machine_step *s, const struct machine *m,
     keep_little(&s->replies);
     gathered_free(s->joined);
     s->joined = NULL;
-    s->n_made = 0;
+    s->n_made = s->needs_calls = 0;
     if (s->cap_made * sizeof *s->made > VIEW_KEEP_BYTES) {
         free(s->made);
         free(s->changes);

@@ -137,6 +137,7 @@ struct machine_step {
     uint64_t needs_clock_ms;   /* ... and its clock */
     uint64_t needs_due;        /* the earliest deadline there can be then */
     uint64_t needs_remember;   /* machine.remember_until, then */
+    unsigned needs_calls;      /* CALLs and EXECs in all those entries */
     bool needs_previous;       /* this entry lists what was before */
     bool needs_all;            /* a keyspace became a counted one */
     bool needs_more;           /* its plain sets may meet what is due */

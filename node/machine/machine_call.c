@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "node/machine/host.h"
+#include "node/machine/scout.h"
 #include "proto/call_check.h"
 #include "proto/call_keys.h"
 #include "proto/exec.h"
@@ -16,7 +17,6 @@
 enum {
     TRIALS_MAX = 64,          /* before one round */
     TRIAL_BYTES_MAX = 4096,   /* of such a call's words */
-    EXPECTED_BYTES = 256,     /* of a key; longer ones cost more than a miss */
     STEP_WORK = 16384,        /* then a step ends with its entry */
 };
 
@@ -31,9 +31,7 @@ struct calling {
     bool open;               /* a command has begun, here: */
     struct host_mark began;
     struct exec exec;        /* `calls` are those still to come */
-    struct buf expected;     /* keys of the store that calls will begin with: */
-    unsigned n_expected;
-    size_t expected_ends[PEEK_KEYS];
+    struct scout scout;
 };
 
 void machine_calls_free(struct calling *x)
@@ -46,7 +44,7 @@ void machine_calls_free(struct calling *x)
     buf_release(&x->words);
     buf_release(&x->answer);
     buf_release(&x->unheard);
-    buf_release(&x->expected);
+    scout_release(&x->scout);
     free(x);
 }
 
@@ -68,6 +66,7 @@ static void keep_little(struct buf *b)
 void machine_calls_clear(struct calling *x)
 {
     desk_clear(x->host.desk);
+    scout_clear(&x->scout);
     x->step_work = 0;
     x->open = false;
 }
@@ -106,6 +105,7 @@ void machine_step_end(struct machine_step *s)
     if (s->unwritten)
         machine_calls_write(s, true);
     desk_lighten(x->host.desk);
+    scout_clear(&x->scout);
     keep_little(&x->host.charges);
     keep_little(&x->words);
     keep_little(&x->answer);
@@ -129,32 +129,15 @@ static bool note_written(void *arg, struct slice key)
     return true;
 }
 
-/* Records that nobody has read lately come sooner if several are asked for at
- * once. */
-static void expect(struct machine_step *s, uint32_t keyspace, struct slice key)
-{
-    struct calling *x = calling_in(s);
-    struct slice keys[PEEK_KEYS];
-
-    layout_data_key_append(&x->expected, keyspace, key);
-    x->expected_ends[x->n_expected++] = x->expected.size;
-    if (x->n_expected < PEEK_KEYS)
-        return;
-    for (size_t i = 0, from = 0; i < PEEK_KEYS; from = x->expected_ends[i++])
-        keys[i] = slice_of(x->expected.data + from, x->expected_ends[i] - from);
-    s->peek.expect(s->peek.arg, s->peek.group, keys, PEEK_KEYS);
-    buf_clear(&x->expected);
-    x->n_expected = 0;
-}
-
 /* Nothing is named. But later commands of the step are told what may happen. */
 enum status machine_call_need(struct machine *m, struct machine_step *s,
                               uint32_t keyspace, const struct operation *o)
 {
     if (s->needs_late)
         return STATUS_OK;
-    if (s->peek.expect && o->key.size && o->key.size <= EXPECTED_BYTES)
-        expect(s, keyspace, o->key);
+    s->needs_calls++;
+    if (s->peek.expect)
+        scout_note(&calling_in(s)->scout, keyspace, o);
     if (m->written.slots)
         operation_named_keys(o, note_written, &(struct noting){m, s, keyspace});
     /* A plain set may meet a deadline of it; a script's may have passed. */
@@ -280,6 +263,7 @@ static bool begin(struct calling *x, struct slice route, struct result *r)
         r->status = STATUS_BUSY;
         return false;
     }
+    scout_next(&x->scout, &h->doing->s->peek);
     desk_begin(h->desk, &h->doing->s->set);
     h->command++;
     h->route = route;

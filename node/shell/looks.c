@@ -184,6 +184,11 @@ static void look_on_worker(struct loop *l, struct looks *k,
 
 /* ---- on the loop ---- */
 
+static struct blob *share_page(void *arg, struct slice key)
+{
+    return store_page(((struct store_reader *)arg)->store, key);
+}
+
 /* A later question of a reader of pieces. */
 static void go_on(struct loop *l, struct looks *k, struct look *look,
                   const struct effect *e)
@@ -205,6 +210,27 @@ static void go_on(struct loop *l, struct looks *k, struct look *look,
     done.read.token = e->read.token;
     done.read.record = slice_str("");
     loop_step_replies(l, &done);
+}
+
+unsigned looks_expect(struct loop *l, struct looks *k, const struct effect *e,
+                      unsigned n)
+{
+    unsigned same = 1;
+    struct operation o;
+
+    while (same < MIN_OF(n, (unsigned)SCOUT_CALLS) &&
+           e[same].type == EFFECT_READ && e[same].read.look &&
+           e[same].group == e->group)
+        same++;
+    scout_clear(&k->scout);
+    for (unsigned i = 0; same > 1 && i < same; i++) {
+        struct reader r = reader_of(e[i].read.key);
+        if (operation_decode(&r, &o) == STATUS_OK)
+            scout_note(&k->scout, e[i].read.keyspace, &o);
+    }
+    scout_next(&k->scout, &(struct peek){.expect = stores_peek_expect, .arg = l,
+                                         .group = e->group});
+    return same;
 }
 
 void looks_run(struct loop *l, struct looks *k, struct near *near,
@@ -247,7 +273,8 @@ void looks_init(struct looks *k)
 {
     uint64_t seeds[2] = {uv_hrtime() ^ (uintptr_t)k, node_wall_ms()};
 
-    *k = (struct looks){.bookmarks.let_go = store_view_unref};
+    *k = (struct looks){.looker.share = share_page,
+                        .bookmarks.let_go = store_view_unref};
     if (getrandom(seeds, sizeof seeds, 0) != sizeof seeds)
         seeds[1] ^= seeds[0];
     k->looker.seed = seeds[0];
@@ -259,4 +286,5 @@ void looks_release(struct looks *k)
     for (unsigned i = 0; i < BOOKMARKS_MAX; i++)
         bookmarks_remove(&k->bookmarks, &k->bookmarks.v[i]);
     looker_release(&k->looker);
+    scout_release(&k->scout);
 }

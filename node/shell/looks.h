@@ -5,6 +5,7 @@
 #define NODE_SHELL_LOOKS_H
 
 #include "node/machine/calls/look.h"
+#include "node/machine/scout.h"
 #include "node/shell/bookmarks.h"
 #include "node/shell/near.h"
 #include "proto/base/rng.h"
@@ -33,12 +34,16 @@ void store_reader_release(struct store_reader *r);
 /* A loop's. */
 struct looks {
     struct looker looker;
+    struct scout scout;
     struct bookmarks bookmarks;
     struct rng rng;
 };
 
 void looks_init(struct looks *k);
 void looks_release(struct looks *k);
+/* As stores_expect() where the first READ is a look. */
+unsigned looks_expect(struct loop *l, struct looks *k, const struct effect *e,
+                      unsigned n);
 /* Carry out an EFFECT_READ that is a look; `store` may be NULL. */
 void looks_run(struct loop *l, struct looks *k, struct near *near,
                struct store *store, const struct effect *e);

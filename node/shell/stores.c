@@ -56,6 +56,10 @@ struct stores *stores_new(struct loop *l)
 
 static struct slot *slot_of_group(const struct stores *s, uint32_t group)
 {
+    unsigned guess = group / s->l->node->n_loops; /* right if it has them all */
+
+    if (guess < s->n_slots && s->v[guess].group == group)
+        return &s->v[guess];
     return SORTED_FIND(s->v, s->n_slots, group, group);
 }
 
@@ -349,16 +353,21 @@ void stores_read(struct loop *l, const struct effect *e)
 
 unsigned stores_expect(struct loop *l, const struct effect *e, unsigned n)
 {
-    struct store *store = stores_find(l, e->group);
+    struct store *stores[EXPECT_MAX];
     struct slice keys[EXPECT_MAX];
-    unsigned i = 0;
+    unsigned i = 0, gets = 0;
 
+    if (e->read.look)
+        return looks_expect(l, &l->stores->looks, e, n);
     n = MIN_OF(n, (unsigned)EXPECT_MAX);
-    for (; i < n && e[i].type == EFFECT_READ && e[i].group == e->group; i++)
-        keys[i] = e[i].read.key;
+    for (; i < n && e[i].type == EFFECT_READ && !e[i].read.look; i++) {
+        keys[gets] = e[i].read.key;
+        stores[gets] = stores_find(l, e[i].group);
+        gets += stores[gets] != NULL;
+    }
     assert(i > 0);
-    if (store && i > 1 && !e->read.look)
-        store_expect(store, keys, i);
+    if (gets > 1)
+        store_expect_each(stores, keys, gets);
     return i;
 }
 
@@ -437,11 +446,16 @@ void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
 {
     struct loop *l = arg;
     struct store *store = l->shard ? stores_find(l, group) : NULL;
-    struct store_value v = {0};
-    enum status st =
-        store ? near_get(&l->stores->near, store, key, want & ~FETCH_SMALL, &v)
-              : STATUS_INCOMPLETE;
+    struct blob *page = store ? store_page(store, key) : NULL;
+    struct store_value v;
+    enum status st;
 
+    if (page)
+        found(with, &(struct fetched){true, page->size, blob_slice(page)},
+              page);
+    if (page || !store)
+        return;
+    st = near_get(&l->stores->near, store, key, want & ~FETCH_SMALL, &v);
     if (st == STATUS_OK || st == STATUS_NOT_FOUND)
         found(with, &(struct fetched){st == STATUS_OK, v.size, v.bytes},
               v.page);
@@ -449,13 +463,15 @@ void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
 }
 
 void stores_peek_expect(void *arg, uint32_t group, const struct slice *keys,
-                        unsigned n)
+                        unsigned n, struct slice *seen)
 {
     struct loop *l = arg;
     struct store *store = l->shard ? stores_find(l, group) : NULL;
 
     if (store)
-        store_expect(store, keys, n);
+        store_glimpse(store, keys, n, seen);
+    else
+        memset(seen, 0, n * sizeof *seen);
 }
 
 void stores_ahead(struct loop *l, const struct effect *e)

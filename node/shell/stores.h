@@ -44,14 +44,14 @@ void stores_fetch(struct loop *l, const struct effect *e);
 void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
                  peek_found *found, void *with);
 void stores_peek_expect(void *arg, uint32_t group, const struct slice *keys,
-                        unsigned n);
+                        unsigned n, struct slice *seen);
 /* Beside an EFFECT_PERSIST_ENTRIES: see ahead.h. */
 void stores_ahead(struct loop *l, const struct effect *e);
 /* A turn of the loop has ended: see near.h. */
 void stores_turn(struct loop *l);
 void stores_apply(struct loop *l, const struct effect *e);
 void stores_read(struct loop *l, const struct effect *e);
-/* READs of one group that stand one behind the other come next, at most `n`:
+/* READs that stand one behind the other come next, at most `n`:
  * have their keys' memory fetched. Gives how many of them it has looked at,
  * at least 1. */
 unsigned stores_expect(struct loop *l, const struct effect *e, unsigned n);

@@ -70,12 +70,19 @@ static uint32_t weight(const struct blob *page)
 
 /* ---- runs ---- */
 
+static inline struct run **bucket_of(const struct page_cache *c, struct name n)
+{
+    uint64_t hash = layout_page_hash(c->seed, n.keyspace, n.tree,
+                                     n.number - n.number % RUN_PAGES);
+
+    return &c->buckets[hash & (c->n_buckets - 1)];
+}
+
 /* Where the run of that page is, or would be. */
-static struct run **place_of(const struct page_cache *c, struct name n)
+static inline struct run **place_of(const struct page_cache *c, struct name n)
 {
     uint32_t first = n.number - n.number % RUN_PAGES;
-    uint64_t hash = layout_page_hash(c->seed, n.keyspace, n.tree, first);
-    struct run **at = &c->buckets[hash & (c->n_buckets - 1)];
+    struct run **at = bucket_of(c, n);
 
     while (*at && ((*at)->first != first || (*at)->tree != n.tree ||
                    (*at)->keyspace != n.keyspace))
@@ -274,13 +281,55 @@ struct blob *page_cache_get(struct page_cache *c, struct slice key)
     return page;
 }
 
-void page_cache_expect(const struct page_cache *c, struct slice key)
+/* Bucket, run and page each wait for memory: all keys take each step together.
+ * The pages' first lines are on their way afterwards. */
+static void find_all(const struct page_cache *c, const struct slice *keys,
+                     unsigned n, const struct blob **pages)
 {
-    struct name n = name_of(key);
-    const struct run *r = *place_of(c, n);
+    struct run **buckets[PAGE_CACHE_EXPECT_MAX];
+    struct name names[PAGE_CACHE_EXPECT_MAX];
 
-    if (r)
-        memory_prefetch_line(r->pages[n.number % RUN_PAGES]);
+    assert(n <= PAGE_CACHE_EXPECT_MAX);
+    for (unsigned i = 0; i < n; i++) {
+        names[i] = name_of(keys[i]);
+        buckets[i] = bucket_of(c, names[i]);
+        memory_prefetch_line(buckets[i]);
+    }
+    for (unsigned i = 0; i < n; i++) {
+        const struct run *r = *buckets[i];
+        if (!r)
+            continue;
+        MEMORY_PREFETCH_MEMBERS(r, tree, to_it);
+        memory_prefetch_line(&r->pages[names[i].number % RUN_PAGES]);
+    }
+    for (unsigned i = 0; i < n; i++) {
+        const struct run *r = *place_of(c, names[i]);
+        pages[i] = r ? r->pages[names[i].number % RUN_PAGES] : NULL;
+        memory_prefetch_line(pages[i]);
+    }
+}
+
+void page_cache_expect(const struct page_cache *c, const struct slice *keys,
+                       unsigned n)
+{
+    const struct blob *pages[PAGE_CACHE_EXPECT_MAX];
+
+    find_all(c, keys, n, pages);
+}
+
+void page_cache_glimpse(const struct page_cache *c, const struct slice *keys,
+                        unsigned n, struct slice *seen)
+{
+    const struct blob *pages[PAGE_CACHE_EXPECT_MAX];
+
+    for (unsigned part; n; n -= part, keys += part, seen += part) {
+        part = MIN_OF(n, (unsigned)PAGE_CACHE_EXPECT_MAX);
+        find_all(c, keys, part, pages);
+        for (unsigned i = 0; i < part; i++) {
+            seen[i] = blob_slice(pages[i]);
+            memory_touch(seen[i].data, MIN_OF(seen[i].size, PREFETCH_BYTES));
+        }
+    }
 }
 
 struct blob *page_cache_keep(struct page_cache *c, struct slice key,

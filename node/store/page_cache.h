@@ -11,8 +11,8 @@
  *
  * Keys are those of pages (layout_is_page_key), but for the ends of ranges.
  *
- * Pure. All is called under the store's lock, but for page_cache_get(); and by
- * the store's owner, but for page_cache_drain(). */
+ * Pure. All is called under the store's lock, but for page_cache_get() and
+ * page_cache_glimpse(); and by its owner, but for page_cache_drain(). */
 #ifndef NODE_STORE_PAGE_CACHE_H
 #define NODE_STORE_PAGE_CACHE_H
 
@@ -20,7 +20,10 @@
 #include "node/store/row_cache.h"
 #include "proto/base/blob.h"
 
-enum { PAGE_CACHE_BYTES_MAX = 8 * 1024 }; /* of a page that is kept */
+enum {
+    PAGE_CACHE_BYTES_MAX = 8 * 1024, /* of a page that is kept */
+    PAGE_CACHE_EXPECT_MAX = 32,
+};
 
 struct page_cache;
 
@@ -31,8 +34,14 @@ void page_cache_free(struct page_cache *c);
 /* Borrowed until the next change; NULL: look elsewhere. */
 struct blob *page_cache_get(struct page_cache *c, struct slice key);
 
-/* It will be written soon: have the processor fetch what that needs. */
-void page_cache_expect(const struct page_cache *c, struct slice key);
+/* These will be written soon: have the processor fetch what that needs, for all
+ * at once (memory.h). At most PAGE_CACHE_EXPECT_MAX. */
+void page_cache_expect(const struct page_cache *c, const struct slice *keys,
+                       unsigned n);
+/* The same of any number that will be read. `seen` gets each, or nothing;
+ * borrowed until the next change. Counts as no read. */
+void page_cache_glimpse(const struct page_cache *c, const struct slice *keys,
+                        unsigned n, struct slice *seen);
 
 /* The page, which is not here, was read elsewhere: keep a copy if there is
  * room. Gives it, borrowed, or NULL. */

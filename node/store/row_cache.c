@@ -370,27 +370,49 @@ static uint64_t likely_slot(const struct row_cache *c, uint32_t hash)
     return c->slots[i];
 }
 
-unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
-                          unsigned n)
+unsigned row_cache_expect_each(const struct row_cache *const *caches,
+                               const struct slice *keys, unsigned n)
 {
-    uint32_t hashes[EXPECT_MAX];
+    uint32_t hashes[EXPECT_MAX] = {0};
     unsigned here = 0;
 
     assert(n <= EXPECT_MAX);
-    if (!c->count)
-        return 0;
     for (unsigned i = 0; i < n; i++) {
+        const struct row_cache *c = caches[i];
+        if (!c->count)
+            continue;
         hashes[i] = hash_of(c, keys[i]);
         memory_prefetch_line(&c->slots[hashes[i] & c->mask]);
+        memory_prefetch_line(c->segments);
     }
     for (unsigned i = 0; i < n; i++) {
-        uint64_t slot = likely_slot(c, hashes[i]);
+        const struct row_cache *c = caches[i];
+        uint64_t slot = c->count ? likely_slot(c, hashes[i]) : 0;
         if (!slot)
             continue;
         here |= 1u << i;
+        memory_prefetch_line(slot_segment(c, slot)); /* it will be pinned */
         memory_prefetch(slot_row(c, slot), EXPECT_BYTES);
     }
     return here;
+}
+
+unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
+                          unsigned n)
+{
+    const struct row_cache *caches[EXPECT_MAX];
+
+    for (unsigned i = 0; i < EXPECT_MAX; i++)
+        caches[i] = c;
+    return c->count ? row_cache_expect_each(caches, keys, n) : 0;
+}
+
+struct slice row_cache_glimpse(const struct row_cache *c, struct slice key)
+{
+    uint64_t slot = c->count ? c->slots[find(c, hash_of(c, key), key)] : 0;
+    const struct row *r = slot ? slot_row(c, slot) : NULL;
+
+    return r ? slice_of(r->bytes + r->key_size, r->value_size) : slice_str("");
 }
 
 void row_cache_expect_slot(const struct row_cache *c, struct slice key)

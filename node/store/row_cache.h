@@ -64,7 +64,12 @@ enum row_answer row_cache_get(struct row_cache *c, struct slice key,
  * bit for each key, in their order: it is probably here. */
 unsigned row_cache_expect(const struct row_cache *c, const struct slice *keys,
                           unsigned n);
-/* Only the first step, for any key; waits for nothing. */
+/* The same where each key has its cache. */
+unsigned row_cache_expect_each(const struct row_cache *const *caches,
+                               const struct slice *keys, unsigned n);
+/* A key's value, or nothing; borrowed until the next change. It is no read. */
+struct slice row_cache_glimpse(const struct row_cache *c, struct slice key);
+/* Only the first step of expecting, for any key; waits for nothing. */
 void row_cache_expect_slot(const struct row_cache *c, struct slice key);
 
 void row_segment_unref(struct row_segment *s);

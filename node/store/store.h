@@ -181,10 +181,21 @@ MUST_CHECK enum status store_multi_get_some(struct store *s,
                                             struct store_value *values,
                                             enum status *statuses);
 
+/* For the owner: the page of this key if its cache has it, else NULL; borrowed
+ * until his next call. Quicker than store_get(). */
+struct blob *store_page(struct store *s, struct slice key);
+
 /* The owner will store_get() these keys next, without a view: have what it
  * looks at in our own memory fetched from there, for all keys at once. Changes
  * nothing; n may be anything, what is too much is left out. */
 void store_expect(struct store *s, const struct slice *keys, unsigned n);
+/* The same where each key has its store, all of one owner. */
+void store_expect_each(struct store *const *stores, const struct slice *keys,
+                       unsigned n);
+/* As store_expect() of only pages, or only other keys. `seen` gets what
+ * the caches have of each, else nothing; borrowed until his next call. */
+void store_glimpse(struct store *s, const struct slice *keys, unsigned n,
+                   struct slice *seen);
 
 /* The owner will store_apply() soon: the same for what every one touches. */
 void store_expect_apply(const struct store *s);

@@ -315,21 +315,65 @@ enum status store_get(struct store *s, const struct store_view *view,
     return store_get_some(s, view, key, SIZE_MAX, tier, out);
 }
 
-void store_expect(struct store *s, const struct slice *keys, unsigned n)
+struct blob *store_page(struct store *s, struct slice key)
+{
+    return layout_is_page_key(key) ? page_cache_get(s->pages, key) : NULL;
+}
+
+/* Of the keys whose bits are not in `cached`. */
+static void expect_in_table(struct store *s, const struct slice *keys,
+                            unsigned n, unsigned cached)
 {
     struct slice absent[EXPECT_MAX];
-    unsigned here, n_absent = 0;
+    unsigned n_absent = 0;
 
-    n = MIN_OF(n, (unsigned)EXPECT_MAX);
-    here = row_cache_expect(s->rows, keys, n);
     for (unsigned i = 0; i < n; i++)
-        if (!(here & 1u << i))
+        if (!(cached & 1U << i))
             absent[n_absent++] = keys[i];
     if (!n_absent)
         return;
     pthread_mutex_lock(&s->lock);
     table_expect(s->active, absent, n_absent, false);
     pthread_mutex_unlock(&s->lock);
+}
+
+void store_expect(struct store *s, const struct slice *keys, unsigned n)
+{
+    n = MIN_OF(n, (unsigned)EXPECT_MAX);
+    expect_in_table(s, keys, n, row_cache_expect(s->rows, keys, n));
+}
+
+void store_expect_each(struct store *const *stores, const struct slice *keys,
+                       unsigned n)
+{
+    const struct row_cache *caches[EXPECT_MAX] = {NULL};
+    unsigned cached;
+
+    n = MIN_OF(n, (unsigned)EXPECT_MAX);
+    for (unsigned i = 0; i < n; i++) {
+        caches[i] = stores[i]->rows;
+        memory_prefetch_line(caches[i]);
+    }
+    cached = row_cache_expect_each(caches, keys, n);
+    for (unsigned from = 0, to = 0; from < n; from = to) {
+        while (to < n && stores[to] == stores[from])
+            to++;
+        if (to - from > 1)
+            expect_in_table(stores[from], keys + from, to - from,
+                            cached >> from);
+    }
+}
+
+void store_glimpse(struct store *s, const struct slice *keys, unsigned n,
+                   struct slice *seen)
+{
+    if (n && layout_is_page_key(keys[0])) {
+        page_cache_glimpse(s->pages, keys, n, seen);
+        return;
+    }
+    store_expect(s, keys, n);
+    for (unsigned i = 0; i < n; i++)
+        seen[i] = row_cache_glimpse(s->rows, keys[i]);
 }
 
 void store_warm(struct store *s, struct slice key)

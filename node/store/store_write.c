@@ -166,6 +166,28 @@ static void note(struct store *s, const struct write_record *r)
     }
 }
 
+static void expect_notes(struct store *s, const struct run *run)
+{
+    struct slice pages[ARRAY_LEN(run->v)];
+    unsigned n_pages = 0;
+
+    _Static_assert(ARRAY_LEN(pages) <= PAGE_CACHE_EXPECT_MAX, "all at once");
+    for (unsigned i = 0; i < run->n_keys; i++)
+        census_expect(&s->census, run->keys[i]);
+    for (unsigned i = 0; i < run->n; i++) {
+        if (layout_is_page_key(run->v[i].key)) {
+            pages[n_pages++] = run->v[i].key;
+            memory_prefetch_line(run->v[i].memory);
+        } else if (run->n_keys <= 1) {
+            row_cache_expect_slot(s->rows, run->v[i].key);
+        }
+    }
+    if (run->n_keys > 1)
+        (void)row_cache_expect(s->rows, run->keys, run->n_keys);
+    if (n_pages)
+        page_cache_expect(s->pages, pages, n_pages);
+}
+
 /* Gives the bytes of the pages that stay in their cache. */
 static size_t note_all(struct store *s, const struct write_set *w)
 {
@@ -175,15 +197,7 @@ static size_t note_all(struct store *s, const struct write_set *w)
     row_cache_share(s->rows);
     page_cache_tidy(s->pages);
     while (next_run(w, &at, &run)) {
-        for (unsigned i = 0; i < run.n_keys; i++)
-            census_expect(&s->census, run.keys[i]);
-        for (unsigned i = 0; run.n_keys <= 1 && i < run.n; i++)
-            row_cache_expect_slot(s->rows, run.v[i].key);
-        if (run.n_keys > 1)
-            (void)row_cache_expect(s->rows, run.keys, run.n_keys);
-        for (unsigned i = 0; w->far && i < run.n; i++)
-            if (puts_page(&run.v[i]))
-                page_cache_expect(s->pages, run.v[i].key);
+        expect_notes(s, &run);
         for (unsigned i = 0; i < run.n; i++) {
             const struct write_record *r = &run.v[i];
             if (puts_page(r)) {

@@ -30,6 +30,18 @@ static inline void memory_prefetch(const void *at, size_t size)
         memory_prefetch_line((const char *)at + i);
 }
 
+/* The same for kilobytes, which have to be there: processors drop what they are
+ * only asked for when too much is under way, so this reads a byte a line. */
+static inline void memory_touch(const void *at, size_t size)
+{
+    const volatile char *bytes = at;
+
+    for (size_t i = 0; i < size; i += MEMORY_LINE)
+        (void)bytes[i];
+    if (size)
+        (void)bytes[size - 1];
+}
+
 /* The same for the members `first` to `last` of the struct that `at` points to.
  * It does not compile if they stand the other way round. */
 #define MEMORY_PREFETCH_MEMBERS(at, first, last)                               \

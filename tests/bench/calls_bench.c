@@ -73,10 +73,10 @@ static void peek(void *arg, uint32_t group, struct slice key, uint32_t want,
 }
 
 static void peek_soon(void *arg, uint32_t group, const struct slice *keys,
-                      unsigned n)
+                      unsigned n, struct slice *seen)
 {
     (void)group;
-    store_expect(arg, keys, n);
+    store_glimpse(arg, keys, n, seen);
 }
 
 static struct slice word_of(struct bench *b, const char *typed, char *room)

@@ -16,6 +16,7 @@ enum {
     STEP_BYTES = 512 * 1024,
     STEP_ENTRIES = 256,
     STEP_KEYS = 512,
+    STEP_CALLS = 128, /* the pages of more leave the processor's cache */
     STEP_WISHES = 64, /* mostly whole old values, of up to 1 MiB each */
 };
 
@@ -237,6 +238,7 @@ static bool collect(struct shard *s, struct replica *r, struct effects *fx)
             (a->bytes >= STEP_BYTES ||
              i - r->applied > entries_max(a) ||
              step->view.n >= STEP_KEYS || step->view.n_wishes >= STEP_WISHES ||
+             step->needs_calls >= STEP_CALLS ||
              entry_joins(blob_slice(e->payload))))
             break;
         if (e->type == ENTRY_COMMAND)

@@ -77,6 +77,10 @@ struct call_host {
 
     /* This was done to the key, whose record is written already. May be NULL.*/
     void (*deed)(struct call *c, struct slice key, enum deed deed);
+    /* As page_write of a page that keeps its size and all its bytes, but for
+     * the four at `offset`. May be NULL. */
+    enum status (*page_patch)(struct call *c, uint64_t tree, uint32_t page,
+                              size_t size, size_t offset, uint8_t **at);
 };
 
 struct call {
@@ -90,8 +94,9 @@ struct call {
     struct buf *out;           /* its one answer is appended, ... */
     size_t begins;             /* ... here */
     enum status stop;          /* OK: it goes on */
-    bool failed;               /* its answer is an error */
     struct arena memory;
+    bool failed;               /* its answer is an error. Not beside `stop`: one
+                                  load of both would wait for a store to that */
     struct collection *opened; /* collection.c's list */
     struct call_piece *piece;  /* of its answer: piece.h; NULL: all of it */
 };

@@ -67,21 +67,39 @@ static struct collection *make(struct call *c, struct slice key,
     return k;
 }
 
+/* The parts of a record's body. False: it is damaged. */
+static inline bool take_apart(uint16_t flags, struct slice body,
+                              struct layout_collection *head,
+                              struct slice *note, struct slice *rest)
+{
+    struct reader r = reader_of(body);
+    uint8_t format;
+
+    if (layout_collection_parse(flags, body, head) != STATUS_OK)
+        return false;
+    reader_bytes(&r, head->tree ? LAYOUT_TREE_HEAD_BYTES
+                                : LAYOUT_PACKED_HEAD_BYTES);
+    format = reader_u8(&r);
+    *note = reader_bytes(&r, reader_u8(&r));
+    *rest = reader_bytes(&r, reader_left(&r));
+    return !r.failed && format == FORMAT && note->size <= COLLECTION_NOTE_MAX;
+}
+
+bool collection_roots(struct slice body, struct layout_collection *head,
+                      struct paged_roots *out)
+{
+    struct slice note, rest;
+
+    return take_apart(LAYOUT_TREE, body, head, &note, &rest) &&
+           paged_roots(rest, out);
+}
+
 static enum status load(struct collection *k, const struct held *h)
 {
     struct layout_collection head;
-    struct reader r = reader_of(h->body);
     struct slice note, rest;
-    uint8_t format;
 
-    if (layout_collection_parse(h->flags, h->body, &head) != STATUS_OK)
-        return STATUS_CORRUPT;
-    reader_bytes(&r, head.tree ? LAYOUT_TREE_HEAD_BYTES
-                               : LAYOUT_PACKED_HEAD_BYTES);
-    format = reader_u8(&r);
-    note = reader_bytes(&r, reader_u8(&r));
-    rest = reader_bytes(&r, reader_left(&r));
-    if (r.failed || format != FORMAT || note.size > COLLECTION_NOTE_MAX ||
+    if (!take_apart(h->flags, h->body, &head, &note, &rest) ||
         (!head.count && h->type != LAYOUT_TYPE_STREAM &&
          !PLANTED(EMPTY_KEY_STAYS)))
         return STATUS_CORRUPT;

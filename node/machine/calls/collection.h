@@ -44,6 +44,12 @@ void collection_touch(struct collection *k);
 /* The key `to` gets what the collection at `from` holds, and its deadline. */
 void collection_copy(struct call *c, struct slice from, struct slice to);
 
+/* Of the body of a large one's record, without a call. False: it is damaged. */
+struct paged_roots;
+MUST_CHECK bool collection_roots(struct slice body,
+                                 struct layout_collection *head,
+                                 struct paged_roots *out);
+
 uint64_t collection_count(const struct collection *k);
 /* Did its key hold it when it was opened, or was it written since? */
 bool collection_exists(const struct collection *k);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-/* A record; its bytes are the arena's. */
+/* A record; its bytes are the arena's, or those of a shared page. */
 struct known {
     bool present, written;
     uint8_t *data;
@@ -27,6 +27,7 @@ struct draft {
     struct row **table; /* open addressing */
     size_t n, slots;
     struct buf key;
+    struct buf shared; /* pointers to blobs */
     uint64_t call, pages, trees;
     uint64_t turn, relied;
     struct row *changed; /* by this call */
@@ -43,11 +44,22 @@ struct draft *draft_new(const struct draft_setup *setup)
     return d;
 }
 
+static void forget(struct draft *d)
+{
+    struct blob **pages = (void *)d->shared.data;
+
+    for (size_t i = 0; i < d->shared.size / sizeof(struct blob *); i++)
+        blob_unref(pages[i]);
+    buf_clear(&d->shared);
+    arena_release(&d->memory);
+}
+
 void draft_free(struct draft *d)
 {
     if (!d)
         return;
-    arena_release(&d->memory);
+    forget(d);
+    buf_release(&d->shared);
     buf_release(&d->key);
     free(d->table);
     free(d);
@@ -55,7 +67,7 @@ void draft_free(struct draft *d)
 
 void draft_reset(struct draft *d, const struct draft_setup *setup)
 {
-    arena_release(&d->memory);
+    forget(d);
     arena_init(&d->memory, d->first, sizeof d->first, setup->bytes_max);
     d->setup = *setup;
     if (d->slots == SLOTS_LEAST) {
@@ -100,11 +112,10 @@ static uint64_t hash_of(const struct draft *d, struct slice key)
     return XXH3_64bits_withSeed(key.data, key.size, d->setup.seed);
 }
 
-/* The row of d->key; NULL: there is no room for it. */
-static struct row *row_of(struct draft *d)
+/* NULL: there is no room for it. */
+static inline struct row *row_of(struct draft *d, uint64_t hash,
+                                 struct slice key)
 {
-    struct slice key = buf_slice(&d->key);
-    uint64_t hash = hash_of(d, key);
     struct row **at = place_of(d, hash, key), *row = *at;
 
     if (row)
@@ -217,7 +228,7 @@ static enum status key_row(struct call *c, struct slice key, uint32_t want,
 
     buf_clear(&d->key);
     layout_data_key_append(&d->key, d->setup.keyspace, key);
-    *out = row_of(d);
+    *out = row_of(d, hash_of(d, buf_slice(&d->key)), buf_slice(&d->key));
     if (!*out)
         return STATUS_TOO_LARGE;
     unread = is_unread(*out);
@@ -378,12 +389,12 @@ static enum status plant(struct call *c, struct slice key, uint64_t *tree)
 
 static struct row *page_row(struct draft *d, uint64_t tree, uint32_t page)
 {
-    struct row *row;
+    uint32_t keyspace = d->setup.keyspace;
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+    struct row *row =
+        row_of(d, layout_page_hash(d->setup.seed, keyspace, tree, page),
+               layout_page_key(key, keyspace, tree, page));
 
-    buf_clear(&d->key);
-    layout_page_key(buf_grow(&d->key, LAYOUT_PAGE_KEY_BYTES), d->setup.keyspace,
-                    tree, page);
-    row = row_of(d);
     if (row && row->touched != d->call) {
         row->touched = d->call;
         d->pages++;
@@ -391,11 +402,27 @@ static struct row *page_row(struct draft *d, uint64_t tree, uint32_t page)
     return d->pages > d->setup.pages_max ? NULL : row;
 }
 
+/* One that is shared counts as its copy would. */
+static enum status load_page(struct draft *d, struct row *row)
+{
+    struct blob *page = d->setup.share && is_unread(row)
+                            ? d->setup.share(d->setup.arg, row->key)
+                            : NULL;
+
+    if (!page || page->size > d->memory.bytes_max - d->memory.bytes)
+        return load(d, row, HELD_WHOLE);
+    d->memory.bytes += page->size;
+    buf_append(&d->shared, &page, sizeof(struct blob *));
+    row->now = (struct known){.present = true, .data = blob_ref(page)->data,
+                              .have = page->size, .size = page->size};
+    return STATUS_OK;
+}
+
 static enum status read_page(struct call *c, uint64_t tree, uint32_t page,
                              struct slice *out)
 {
     struct row *row = page_row(c->on, tree, page);
-    enum status st = row ? load(c->on, row, HELD_WHOLE) : STATUS_TOO_LARGE;
+    enum status st = row ? load_page(c->on, row) : STATUS_TOO_LARGE;
 
     if (st != STATUS_OK)
         return st;

@@ -2,18 +2,22 @@
  *
  * Reads run on one, on a store's memory or on a view of it; and scripts, whose
  * calls see what those before them wrote. That lies in the draft alone: nothing
- * reaches a store. Pure, but for what `read` and `walk` do; one thread at a
- * time. */
+ * reaches a store. Pure, but for what `read`, `share` and `walk` do; one thread
+ * at a time. */
 #ifndef NODE_MACHINE_CALLS_DRAFT_H
 #define NODE_MACHINE_CALLS_DRAFT_H
 
 #include "node/machine/calls/call.h"
+#include "proto/base/blob.h"
 
 /* The record of a store key, good until `read` is called again: the draft
  * copies it. OK, NOT_FOUND, or why the call stops. Of a user's key it may give
  * only the first `want` bytes; `*size` is that of the whole. */
 typedef enum status draft_read(void *arg, struct slice key, uint32_t want,
                                struct slice *record, size_t *size);
+/* A page that is at hand, borrowed: the draft takes a reference instead of a
+ * copy. NULL: it has to be read. */
+typedef struct blob *draft_share(void *arg, struct slice key);
 /* Visit the records from `lower` to before `upper`, each with its header at
  * least, until a visit gives false. OK, or why the call stops. */
 typedef bool draft_record(void *arg, struct slice key, struct slice record);
@@ -29,6 +33,7 @@ typedef void draft_seen(void *arg, struct slice key, uint64_t version,
 
 struct draft_setup {
     draft_read *read;
+    draft_share *share; /* may be NULL */
     draft_walk *walk;  /* only for draft_list() */
     draft_owns *owns;  /* NULL: all are */
     draft_seen *seen;  /* may be NULL */

@@ -18,6 +18,7 @@ struct looking {
     const struct look *l;
     const struct call_words *w;
     draft_read *read;
+    draft_share *share;
     void *arg;
     uint64_t deadline; /* of the last key */
     enum status owned;
@@ -73,6 +74,13 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return x->read(x->arg, key, want, record, size);
 }
 
+static struct blob *share_page(void *arg, struct slice key)
+{
+    const struct looking *x = arg;
+
+    return x->share ? x->share(x->arg, key) : NULL;
+}
+
 static void seen(void *arg, struct slice key, uint64_t version,
                  uint64_t deadline)
 {
@@ -103,10 +111,11 @@ enum status look_run(struct looker *k, const struct look *l,
     const struct operation *o = &l->operation;
     bool loop = where == LOOK_ON_LOOP;
     struct call_words w;
-    struct looking x = {.l = l, .w = &w, .read = read, .arg = arg};
+    struct looking x = {.l = l, .w = &w, .read = read, .share = k->share,
+                        .arg = arg};
     const struct draft_setup setup = {
-        .read = read_record, .owns = owns, .seen = seen, .arg = &x,
-        .keyspace = l->keyspace, .seed = k->seed, .piece = l->piece,
+        .read = read_record, .share = share_page, .owns = owns, .seen = seen,
+        .arg = &x, .keyspace = l->keyspace, .seed = k->seed, .piece = l->piece,
         .bytes_max = loop ? LOOP_BYTES : WORKER_BYTES,
         .pages_max = loop ? LOOP_PAGES : WORKER_PAGES};
     enum status st;

@@ -25,6 +25,7 @@ enum look_where {
 /* What one thread keeps from look to look. Zero-initialised is ready. */
 struct looker {
     uint64_t seed; /* as a draft's */
+    draft_share *share; /* is given the `arg` of look_run(); may be NULL */
     struct draft *draft;
     struct buf words;
     struct buf answer;

@@ -46,18 +46,31 @@ struct paged *paged_new(struct call *c, struct slice key, enum layout_type type,
     return p;
 }
 
+bool paged_roots(struct slice rest, struct paged_roots *out)
+{
+    if (rest.size < PAGED_BYTES)
+        return false;
+    out->seed = get_u64(rest.data);
+    for (size_t i = 0; i < 2; i++) {
+        out->root[i] = get_u32(rest.data + 8 + 5 * i);
+        out->height[i] = rest.data[12 + 5 * i];
+    }
+    return true;
+}
+
 struct paged *paged_load(struct call *c, enum layout_type type,
                          const struct layout_collection *head,
                          struct slice rest)
 {
-    bool good = rest.size >= PAGED_BYTES && head->count <= UINT32_MAX;
-    struct paged *p = good ? make(c, type, get_u64(rest.data)) : NULL;
+    struct paged_roots roots = {0};
+    bool good = paged_roots(rest, &roots) && head->count <= UINT32_MAX;
+    struct paged *p = good ? make(c, type, roots.seed) : NULL;
 
     good = p && pager_load(&p->pager, c, head, rest.data + 18);
     for (size_t i = 0; good && i < 2; i++) {
         struct tree *t = &p->trees[i];
-        t->root = get_u32(rest.data + 8 + 5 * i);
-        t->height = rest.data[12 + 5 * i];
+        t->root = roots.root[i];
+        t->height = roots.height[i];
         t->count = t <= p->ordered ? (uint32_t)head->count : 0;
         good = t->height <= TREE_HEIGHT_MAX && !t->height == !t->count;
     }

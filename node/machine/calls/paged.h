@@ -40,6 +40,16 @@ struct paged {
     struct tree_path path;
 };
 
+/* Where its trees begin. */
+struct paged_roots {
+    uint64_t seed;
+    uint32_t root[2];
+    uint8_t height[2];
+};
+
+/* From what a record has behind the note. False: that is too short. */
+MUST_CHECK bool paged_roots(struct slice rest, struct paged_roots *out);
+
 /* These are in the call's memory. NULL: it has stopped. */
 struct paged *paged_new(struct call *c, struct slice key, enum layout_type type,
                         uint64_t seed);

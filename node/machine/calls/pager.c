@@ -72,6 +72,18 @@ uint8_t *pager_write(struct pager *p, uint32_t number, size_t size, size_t kept)
     return NULL;
 }
 
+uint8_t *pager_patch(struct pager *p, uint32_t number, size_t size,
+                     size_t offset)
+{
+    struct call *c = p->call;
+    uint8_t *at = NULL;
+
+    if (pager_stopped(p) || !c->host->page_patch)
+        return pager_write(p, number, size, size);
+    call_stop(c, c->host->page_patch(c, p->id, number, size, offset, &at));
+    return c->stop == STATUS_OK ? at : NULL;
+}
+
 /* ---- spare numbers ---- */
 
 static size_t chain_used(uint32_t n)

@@ -55,6 +55,9 @@ MUST_CHECK bool pager_read(struct pager *p, uint32_t number, struct slice *out);
 /* As the host's page_write. NULL: the call has stopped. */
 uint8_t *pager_write(struct pager *p, uint32_t number, size_t size,
                      size_t kept);
+/* The same of its page_patch. */
+uint8_t *pager_patch(struct pager *p, uint32_t number, size_t size,
+                     size_t offset);
 /* A number for a page that is written next. PAGE_NONE: the call has stopped. */
 uint32_t pager_take(struct pager *p);
 /* The page goes, and its number is spare. */

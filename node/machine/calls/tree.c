@@ -16,12 +16,34 @@ bool tree_page(struct tree *t, uint32_t number, unsigned level, uint32_t count,
 
 /* ---- finding ---- */
 
-/* Sets `*order` below 0 if the cell or key is below what is wanted, to 0 if it
- * is that. False: it is damaged. */
-typedef bool comparison(const struct tree *t, struct slice bytes,
-                        const void *wanted, int *order);
+/* Sets `*passed` if the cell or key is below what is wanted, or is that and
+ * `inner`. False: it is damaged. */
+typedef bool comparison(unsigned has, struct slice bytes, bool inner,
+                        const void *wanted, bool *passed);
 
-/* Inlined for each comparison, so that none is called through a pointer. */
+/* As tree_search(). Inlined for each comparison, so that none is called through
+ * a pointer. No processor can guess which half it is: so there is no branch. */
+static inline __attribute__((always_inline)) bool
+search(struct page p, bool inner, unsigned has, comparison *compare,
+       const void *wanted, uint32_t *at)
+{
+    size_t skipped = inner ? TREE_CHILD_BYTES : 0;
+    uint32_t low = inner;
+
+    for (uint32_t n = p.n - low; n;) {
+        struct slice b = page_string(&p, low + n / 2);
+        bool passed;
+        if (b.size < skipped ||
+            !compare(has, slice_of(b.data + skipped, b.size - skipped), inner,
+                     wanted, &passed))
+            return false;
+        low += (n / 2 + 1) & -(uint32_t)passed;
+        n = (n - passed) / 2;
+    }
+    *at = low - inner;
+    return true;
+}
+
 static inline __attribute__((always_inline)) bool
 descend(struct tree *t, comparison *compare, const void *wanted,
         struct tree_path *out)
@@ -31,42 +53,28 @@ descend(struct tree *t, comparison *compare, const void *wanted,
     out->steps[0] = (struct tree_step){0};
     for (unsigned level = t->height; level--;) {
         struct tree_step *s = &out->steps[level];
-        size_t skipped = level ? TREE_CHILD_BYTES : 0;
-        uint32_t low = level > 0, high;
 
         s->number = child.number;
         if (!tree_page(t, child.number, level, child.count, &s->page))
             return false;
-        for (high = s->page.n; low < high;) {
-            uint32_t middle = (low + high) / 2;
-            struct slice b = page_string(&s->page, middle);
-            int order;
-            if (b.size < skipped ||
-                !compare(t, slice_of(b.data + skipped, b.size - skipped),
-                         wanted, &order))
-                return pager_damaged(t->pager);
-            if (order < 0 || (level && !order))
-                low = middle + 1;
-            else
-                high = middle;
-        }
-        s->at = low - (level > 0);
+        if (!search(s->page, level, t->has, compare, wanted, &s->at))
+            return pager_damaged(t->pager);
         if (level && !tree_child(t, &s->page, s->at, &child))
             return false;
     }
     return true;
 }
 
-static bool by_hash(const struct tree *t, struct slice bytes,
-                    const void *wanted, int *order)
+static inline bool by_hash(unsigned has, struct slice bytes, bool inner,
+                           const void *wanted, bool *passed)
 {
     uint64_t hash = *(const uint64_t *)wanted, its;
 
-    (void)t;
+    (void)has;
     if (bytes.size < sizeof its)
         return false;
     its = get_u64(bytes.data);
-    *order = its < hash ? -1 : its > hash;
+    *passed = inner ? its <= hash : its < hash;
     return true;
 }
 
@@ -75,21 +83,22 @@ bool tree_seek_hash(struct tree *t, uint64_t hash, struct tree_path *out)
     return descend(t, by_hash, &hash, out);
 }
 
-static inline bool by_key(const struct tree *t, struct slice bytes,
-                          const void *wanted, int *order)
+static inline __attribute__((always_inline)) bool
+by_key(unsigned has, struct slice bytes, bool inner, const void *wanted,
+       bool *passed)
 {
     const struct element *key = wanted;
     double score = key->score;
     struct cell c;
 
-    if (t->has & CELL_SCORE && bytes.size >= sizeof score)
+    if (has & CELL_SCORE && bytes.size >= sizeof score)
         memcpy(&score, bytes.data, sizeof score);
-    *order = (score > key->score) - (score < key->score);
-    if (*order) /* most are decided by now */
+    *passed = score < key->score;
+    if (__builtin_islessgreater(score, key->score)) /* most are */
         return true;
-    if (!cell_read(bytes, t->has, &c))
+    if (!cell_read(bytes, has, &c))
         return false;
-    *order = slice_compare(c.e.name, key->name);
+    *passed = slice_compare(c.e.name, key->name) < inner;
     return true;
 }
 
@@ -99,21 +108,29 @@ bool tree_seek_key(struct tree *t, const struct element *key,
     return descend(t, by_key, key, out);
 }
 
+bool tree_search(const struct page *p, unsigned level, bool by_score,
+                 const struct cell *wanted, uint32_t *at)
+{
+    return by_score ? search(*p, level, CELL_SCORE, by_key, &wanted->e, at)
+                    : search(*p, level, CELL_HASH, by_hash, &wanted->hash, at);
+}
+
 struct question {
     collection_before *before;
     const void *arg;
 };
 
-static bool by_question(const struct tree *t, struct slice bytes,
-                        const void *wanted, int *order)
+static bool by_question(unsigned has, struct slice bytes, bool inner,
+                        const void *wanted, bool *passed)
 {
     const struct question *q = wanted;
     struct cell c;
 
-    if (!cell_read(bytes, t->has, &c))
+    (void)inner;
+    if (!cell_read(bytes, has, &c))
         return false;
     c.e.value.size = 0;
-    *order = q->before(q->arg, &c.e) ? -1 : 1;
+    *passed = q->before(q->arg, &c.e);
     return true;
 }
 

@@ -69,6 +69,11 @@ MUST_CHECK bool tree_seek_key(struct tree *t, const struct element *key,
 MUST_CHECK bool tree_seek_before(struct tree *t, collection_before *before,
                                  const void *arg, struct tree_path *out);
 
+/* One step of tree_seek_hash(), or of tree_seek_key() among scores, in a page
+ * that is not empty: `*at` is the child, or the cell. False: it is damaged. */
+MUST_CHECK bool tree_search(const struct page *p, unsigned level, bool by_score,
+                            const struct cell *wanted, uint32_t *at);
+
 /* How many cells are before it. */
 uint32_t tree_place(struct tree *t, const struct tree_path *path);
 /* The cell that it leads to. False: its leaf has ended, or is damaged. */

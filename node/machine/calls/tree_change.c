@@ -79,16 +79,20 @@ static uint8_t *begin(struct tree *t, struct tree_step *s, unsigned level,
 /* The child of this step has `more` cells more, modulo 2^32. */
 static bool recount(struct tree *t, struct tree_step *s, uint32_t more)
 {
-    uint8_t *data = resize(t, s, s->page.used);
-    struct slice child;
+    struct slice child = page_string(&s->page, s->at);
+    size_t at = (size_t)(child.data - s->page.data) + 4;
+    bool sound = child.size >= TREE_CHILD_BYTES;
+    uint8_t *data =
+        sound && s->page.size == s->page.used && s->page.size <= PAGE_BYTES_MAX
+            ? pager_patch(t->pager, s->number, s->page.size, at)
+            : resize(t, s, s->page.used);
 
     if (!data)
         return false;
-    child = page_string(&s->page, s->at);
-    if (child.size < TREE_CHILD_BYTES)
+    if (!sound)
         return pager_damaged(t->pager);
-    data += child.data - data + 4;
-    put_u32(data, get_u32(data) + more);
+    s->page.data = data;
+    put_u32(data + at, get_u32(data + at) + more);
     return true;
 }
 

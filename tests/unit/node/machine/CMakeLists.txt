@@ -31,7 +31,7 @@ function(coat_call_tests)
   endforeach()
 endfunction()
 # ... applied by a machine, and looked at in its store
-foreach(what desk host machine_call)
+foreach(what desk host machine_call scout)
   coat_unit_test(unit_node_machine_${what} SOURCES test_${what}.c
     LIBS coat_caller coat_sim)
 endforeach()

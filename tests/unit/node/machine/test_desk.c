@@ -2,6 +2,7 @@
 #include "tests/unit/node/core/core_test.h"
 
 #include "node/machine/desk.h"
+#include "proto/base/rng.h"
 
 static struct desk *d;
 static struct write_set set;
@@ -57,6 +58,84 @@ static void a_call_is_taken_back_inside_of_its_command(void **state UNUSED)
     assert_null(desk_write(d, page, 9, 4)); /* it has three bytes to keep */
 }
 
+/* Of a page, as text. */
+struct model {
+    char text[40];
+};
+
+static void change_somehow(struct desk_row *page, struct model *m,
+                           struct rng *g)
+{
+    size_t size = strlen(m->text), at = rng_below(g, size - 3);
+    int letter = 'a' + (int)rng_below(g, 26);
+
+    if (rng_below(g, 8)) {
+        memset(desk_patch(d, page, size, at) + at, letter, 4);
+        memset(m->text + at, letter, 4);
+    } else {
+        *m = (struct model){0};
+        memset(m->text, letter, 4 + rng_below(g, sizeof m->text - 4));
+        put(page, m->text);
+    }
+}
+
+/* Broken: a call that fails or waits leaves a count behind, on one replica. */
+static void patches_are_taken_back_like_writes(void **state UNUSED)
+{
+    struct desk_row *page = desk_row(d, slice_str("t1"));
+    struct model m = {"stored"};
+    struct rng g = {1};
+
+    write_set_put(&set, page->key, slice_str(m.text));
+    for (unsigned i = 0; i < 5000; i++) {
+        const struct model before_command = m;
+        size_t command;
+        desk_begin(d, &set);
+        command = desk_mark(d);
+        for (uint64_t calls = rng_below(&g, 6); calls; calls--) {
+            const struct model before_call = m;
+            size_t call = desk_mark(d);
+            assert_has(page, m.text);
+            for (uint64_t n = rng_below(&g, 4); n; n--)
+                change_somehow(page, &m, &g);
+            if (rng_below(&g, 3)) {
+                desk_keep(d, call);
+            } else {
+                desk_take_back(d, call);
+                m = before_call;
+            }
+        }
+        if (!rng_below(&g, 3)) {
+            desk_take_back(d, command);
+            m = before_command;
+        }
+        assert_has(page, m.text);
+        desk_end(d);
+        if (!rng_below(&g, 10))
+            desk_write_out(d, &set, &view, true);
+    }
+}
+
+/* Broken: each call copies the root; or one with a million members remembers a
+ * million counts. */
+static void a_patch_makes_no_copy_unless_it_is_one_of_many(void **state UNUSED)
+{
+    struct desk_row *page = desk_row(d, slice_str("t1"));
+    const uint8_t *first;
+
+    desk_begin(d, &set);
+    put(page, "root");
+    first = page->edit.data;
+    desk_end(d);
+    desk_begin(d, &set);
+    assert_ptr_equal(desk_patch(d, page, 4, 0), first);
+    for (unsigned i = 0; i < 100000; i++)
+        put_u32(desk_patch(d, page, 4, 0), i);
+    assert_in_range(desk_mark(d), 1, 10000);
+    desk_take_back(d, 0);
+    assert_has(page, "root");
+}
+
 static void a_page_enters_the_set_once(void **state UNUSED)
 {
     struct desk_row *page = desk_row(d, slice_str("t1"));
@@ -100,6 +179,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_call_is_taken_back_inside_of_its_command),
+        TEST(patches_are_taken_back_like_writes),
+        TEST(a_patch_makes_no_copy_unless_it_is_one_of_many),
         TEST(a_page_enters_the_set_once),
         TEST(what_is_cut_off_is_missed_again),
     };

@@ -360,9 +360,29 @@ static void there_is_room_only_while_nothing_has_to_go(void **state)
     row_cache_free(other);
 }
 
+/* Reads of several groups: a cache without an index stands among the others. */
+static void each_key_is_expected_in_its_own_cache(void **state UNUSED)
+{
+    struct row_budget budget = {.bytes_max = 16 << 20};
+    struct row_cache *a = row_cache_new(&budget, 1);
+    struct row_cache *b = row_cache_new(&budget, 2);
+    struct row_cache *empty = row_cache_new(&budget, 3);
+    const struct slice x = slice_str("x"), y = slice_str("y");
+    const struct row_cache *caches[] = {a, empty, b, b, a};
+    const struct slice keys[] = {x, x, x, y, y};
+
+    row_cache_put(a, x, x);
+    row_cache_put(b, y, y);
+    assert_int_equal(row_cache_expect_each(caches, keys, 5), 1 | 8);
+    row_cache_free(a);
+    row_cache_free(b);
+    row_cache_free(empty);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_key_is_expected_in_its_own_cache),
         cmocka_unit_test(what_is_found_is_what_was_put_last),
         cmocka_unit_test(what_is_read_stays_longer),
         cmocka_unit_test(a_pinned_value_outlives_its_segment),

@@ -113,6 +113,39 @@ static void random_histories_agree_with_an_array(void **state)
     store_view_unref(view);
 }
 
+/* Broken: the scout is shown nothing, or another page; or it reads files. */
+static void a_glimpse_shows_what_the_caches_have(void **state)
+{
+    struct fixture *f = *state;
+    uint8_t room[PAGES][LAYOUT_PAGE_KEY_BYTES];
+    const struct slice rows[] = {slice_str("read"), slice_str("unread")};
+    struct slice keys[PAGES], seen[PAGES];
+    struct write_set w = {0};
+    struct store_value v;
+
+    for (uint32_t i = 0; i < PAGES; i++) {
+        keys[i] = layout_page_key(room[i], 0, 7, i * 5);
+        add_page(&w, i * 5, i, 4 + (size_t)i * 20, i % 50 < 20);
+    }
+    write_set_put(&w, rows[0], slice_str("value"));
+    write_set_put(&w, rows[1], slice_str("value"));
+    apply(f->store, &w);
+    store_glimpse(f->store, keys, PAGES, seen);
+    for (uint32_t i = 0; i < PAGES; i++) {
+        assert_int_equal(seen[i].size, i % 50 < 20 ? 4 + i * 20 : 0);
+        assert_true(!seen[i].size || get_u32(seen[i].data) == i);
+        assert_true(
+            slice_equal(blob_slice(store_page(f->store, keys[i])), seen[i]));
+    }
+    assert_int_equal(store_get(f->store, NULL, rows[0], STORE_OWN, &v),
+                     STATUS_OK);
+    store_value_release(&v);
+    store_glimpse(f->store, rows, 2, seen);
+    assert_true(slice_equal(seen[0], slice_str("value")));
+    assert_int_equal(seen[1].size, 0);
+    assert_null(store_page(f->store, rows[0]));
+}
+
 static void a_page_is_not_copied(void **state)
 {
     struct store *s = ((struct fixture *)*state)->store;
@@ -187,6 +220,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_STORE(random_histories_agree_with_an_array),
+        WITH_STORE(a_glimpse_shows_what_the_caches_have),
         WITH_STORE(a_page_is_not_copied),
         cmocka_unit_test(pages_count_for_the_node_alone),
         WITH_STORE(a_range_of_pages_leaves_other_rows),

@@ -44,6 +44,38 @@ static void many_pages_are_a_workers(void **state)
     assert_string_equal(sees(r, l, LOOK_ON_WORKER, "LPOS k x"), "null");
 }
 
+static struct blob *cached; /* a cache with room for one page */
+
+static struct blob *share_page(void *arg, struct slice key)
+{
+    blob_unref(cached);
+    cached = blob_copy(mem_row_value(mem_table_get(arg, key)));
+    return cached;
+}
+
+/* Broken: a page is freed under a look when the cache lets it go, or never. */
+static void shared_pages_are_held_and_counted(void **state)
+{
+    struct rig *r = *state;
+    struct looker k = {.share = share_page};
+    struct buf room = {0}, text = {0};
+    const struct look l = {.operation = typed_call("LPOS k 1999", &room),
+                           .slots = r->m.slots};
+
+    rig_many(r, "RPUSH k", 2000, 4);
+    assert_int_equal(look_run(&k, &l, LOOK_ON_LOOP, read_row, &r->store),
+                     STATUS_OK);
+    caller_text(buf_slice(&k.answer), &text);
+    assert_slice(buf_slice(&text), "1999");
+    assert_in_range(draft_bytes(k.draft), 2000 * 8, 2000 * 10);
+    assert_int_equal(atomic_load(&cached->refs), 2);
+    looker_release(&k);
+    assert_int_equal(atomic_load(&cached->refs), 1);
+    blob_unref(cached);
+    buf_release(&room);
+    buf_release(&text);
+}
+
 static void every_key_is_the_groups(void **state)
 {
     struct rig *r = *state;
@@ -75,6 +107,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         RIG_TEST(many_pages_are_a_workers),
+        RIG_TEST(shared_pages_are_held_and_counted),
         RIG_TEST(every_key_is_the_groups),
         RIG_TEST(time_left_is_told_as_of_now),
     };
