@@ -81,6 +81,8 @@ static void only_groups_that_ask_are_hedged(void **state)
         trial_answer(&t, leader, OP_GET, 0);
         assert_in_range(s->asking.size, 0, sizeof(uint32_t));
     }
+    trial_run(&t, 300);
+    assert_int_equal(s->asking.size, 0);
     trial_isolate(&t, leader, true);
     trial_ask(&t, leader, OP_GET, 0);
     trial_run(&t, 150);
