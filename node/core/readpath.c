@@ -217,30 +217,65 @@ void readpath_confirm(struct shard *s, struct replica *r,
     shard_mark(s, r);
 }
 
-/* Ask voters about the asking set: `count` of those whose channel is up,
- * beginning behind this node in the list so that nodes share the work. */
-static void ask(struct shard *s, struct replica *r, unsigned count)
+/* What it costs to ask `p`, only to compare. A frame costs far more than a
+ * group in it, and who is slow costs the wait for the hedge. */
+static uint64_t price_of(const struct shard *s, const struct peer *p)
+{
+    enum { JOINS_ROUND, JOINS_FRAME, OWN_FRAME, SLOW };
+    duration lag = rounds_lag(&p->rounds, s->now);
+
+    if (lag.ms >= HEDGE_AFTER_MS)
+        return SLOW + lag.ms;
+    if (p->rounds.n_next || p->rounds.in_flight)
+        return JOINS_ROUND;
+    return p->dirty ? JOINS_FRAME : OWN_FRAME;
+}
+
+struct voter {
+    struct peer *peer;
+    uint64_t replica, price;
+};
+
+/* The other voters whose channel is up, the cheapest first; of equal ones who
+ * comes next behind this node in the list, so that nodes share the work. */
+static unsigned voters_of(struct shard *s, const struct replica *r,
+                          struct voter out[MEMBERS_MAX])
 {
     const struct members *m = group_members(r->raft);
     const struct map_group *g = map_group_find(s->map, r->group);
-    unsigned self = 0;
+    unsigned self = 0, n = 0;
 
     for (unsigned i = 0; i < m->n; i++)
         if (m->v[i].replica == r->id)
             self = i;
-    for (unsigned k = 1; k < m->n && count; k++) {
+    for (unsigned k = 1; k < m->n; k++) {
         const struct member *v = &m->v[(self + k) % m->n];
         const struct map_replica *where =
             g ? map_replica_find(g, v->replica) : NULL;
         struct peer *p =
             where ? peers_with(s, where->node, r->group) : NULL;
+        uint64_t price;
+        unsigned at;
         if ((v->role != MEMBER_VOTER && !PLANTED(READ_STANDBY)) || !p ||
             !p->up[CHANNEL_CONTROL])
             continue;
-        rounds_ask(&p->rounds, r->group, v->replica, r->reads.asking_term,
-                   r->reads.asking_seq);
-        count--;
+        price = price_of(s, p);
+        for (at = n++; at && out[at - 1].price > price; at--)
+            out[at] = out[at - 1];
+        out[at] = (struct voter){p, v->replica, price};
     }
+    return n;
+}
+
+/* Ask `count` voters about the asking set. */
+static void ask(struct shard *s, struct replica *r, unsigned count)
+{
+    struct voter v[MEMBERS_MAX];
+    unsigned n = voters_of(s, r, v);
+
+    for (unsigned i = 0; i < n && i < count; i++)
+        rounds_ask(&v[i].peer->rounds, r->group, v[i].replica,
+                   r->reads.asking_term, r->reads.asking_seq);
 }
 
 void readpath_start(struct shard *s, struct replica *r, struct effects *fx)

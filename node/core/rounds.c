@@ -33,6 +33,7 @@ bool rounds_send(struct rounds *r, instant now, duration lost,
     if (r->in_flight &&
         instant_since(now, r->sent).ms < MAX_OF(lost.ms, r->patience.ms))
         return false;
+    r->took = rounds_lag(r, now);
     r->asked = r->next;
     r->n_asked = r->n_next;
     r->cap_asked = r->cap_next;
@@ -77,11 +78,21 @@ bool rounds_answer(struct rounds *r, instant now, struct slice body,
     if (n != r->n_asked)
         return PLANTED(READ_ANY_ROUND) && id != r->id;
     r->in_flight = false;
-    wait_twice(r, instant_since(now, r->sent).ms);
+    r->took = instant_since(now, r->sent);
+    wait_twice(r, r->took.ms);
     for (uint32_t i = 0; i < n; i++)
         if (yes.data[i])
             confirm(arg, &r->asked[i]);
     return true;
+}
+
+duration rounds_lag(const struct rounds *r, instant now)
+{
+    duration age = instant_since(now, r->sent);
+
+    if (r->in_flight)
+        return MS(MAX_OF(age.ms, r->took.ms));
+    return age.ms < ROUND_LAG_KEPT_MS ? r->took : MS(0);
 }
 
 void rounds_reset(struct rounds *r)

@@ -17,6 +17,7 @@
 enum {
     ROUND_LOST_MS = 100,      /* then it is asked anew; ... */
     ROUND_LOST_MS_MAX = 3200, /* ... later of a peer whose answers come late */
+    ROUND_LAG_KEPT_MS = 1000, /* then who was slow is tried again */
 };
 
 struct round_entry {
@@ -34,6 +35,7 @@ struct rounds {
     bool in_flight;
     instant sent;
     duration patience;    /* learnt from its answers */
+    duration took;        /* the last one, or until it was given up */
     struct round_entry *asked; /* the round in flight */
     unsigned n_asked, cap_asked;
     struct round_entry *next;  /* for the next one */
@@ -59,6 +61,10 @@ bool rounds_send(struct rounds *r, instant now, duration lost,
 typedef void rounds_confirm(void *arg, const struct round_entry *e);
 bool rounds_answer(struct rounds *r, instant now, struct slice body,
                    rounds_confirm *confirm, void *arg);
+
+/* How long an answer takes, by the last round and the one in flight; 0 when it
+ * has not been asked for ROUND_LAG_KEPT_MS. */
+duration rounds_lag(const struct rounds *r, instant now);
 
 /* The peer is gone: nothing is in flight or wanted any more. */
 void rounds_reset(struct rounds *r);

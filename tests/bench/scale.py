@@ -6,7 +6,8 @@ each, at the same rates. Server CPU is user+sys of a cluster's daemons, from
 /proc, divided by the operations; a ratio is the median over the rounds of the
 ratio within one round. Beside it is how many a second both take when nothing
 holds them back. Three groups are the least that all three nodes lead one of:
-fewer are cheaper, as their operations share more turns, frames and syncs.
+fewer are cheaper, as their operations share more turns, frames and syncs. With
+--one-leader node 1 leads all groups, which leaves only what groups cost.
 
 With --of connections it is one cluster, and as many clients as connections, a
 third of them to each node. They go as fast as they can, since a given rate
@@ -18,7 +19,7 @@ import sys
 
 import common
 import figures
-from cluster import PATIENT, Cluster, program, wait_until
+from cluster import PATIENT, Cluster, expect, program, wait_until
 from common import ratio
 
 #        name       op    pipeline
@@ -51,6 +52,15 @@ class Side:
         _, rate = self.run(kind, o.duration, 0)
         self.cpu.setdefault(kind, []).append(cpu)
         self.rates.setdefault(kind, []).append(rate)
+
+
+def gather_leaders(c):
+    """Node 1 is to lead all groups; paused, the cluster leaves it so."""
+    away = [group for group, node in c.homes().items() if node != 1]
+    for words in (["pause"],
+                  *(["leader", "transfer", str(g), "1"] for g in away)):
+        done = c.cli(*words)
+        expect(done.code == 0, f"{words}: {done.err}")
 
 
 def sockets(c):
@@ -123,10 +133,14 @@ def main():
     p.add_argument("--warm", type=common.positive(float), default=2,
                    help="seconds of gets before the first round: records come "
                    "into memory (10,000,000 need 60)")
+    p.add_argument("--one-leader", action="store_true",
+                   help="in both clusters one node leads all groups")
     p.add_argument("--rate", type=int, default=8000)
     p.add_argument("--keys", type=int, default=200_000)
     p.add_argument("--value-size", type=int, default=128)
     o = p.parse_args()
+    if o.one_leader and o.of == "connections":
+        p.error("--one-leader compares groups or keys")
     common.begin(o)
     if o.of == "connections":
         of_connections(o)
@@ -141,6 +155,9 @@ def main():
         common.settle(a)
         common.settle(b, 300)
         for side in sides:
+            if o.one_leader:
+                gather_leaders(side.cluster)
+            side.cluster.wait_homes()
             side.run(KINDS[3], o.warm, 0)
         for _ in range(o.rounds):
             for kind in KINDS:

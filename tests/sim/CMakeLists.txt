@@ -99,7 +99,7 @@ else()
   ProcessorCount(processors)
   # On seeds known to find them; tests/run --long tries fresh ones.
   add_test(NAME sim_planted_bugs COMMAND sim_table
-    ${CMAKE_CURRENT_SOURCE_DIR}/planted.txt --jobs ${processors})
+    ${CMAKE_CURRENT_SOURCE_DIR}/planted.txt --jobs ${processors} --quiet)
   # What has failed once. (Without a bug sim_planted is sim_run, optimised.)
   add_test(NAME sim_kept COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept
     $<TARGET_FILE:sim_planted> ${CMAKE_CURRENT_SOURCE_DIR}/kept.txt)

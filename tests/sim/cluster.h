@@ -479,9 +479,11 @@ bool read_stalls(struct cluster *c, const struct sim_replica *r);
 /* What its store says to a write: OK, STALLED or IO_ERROR. */
 enum status write_status(struct cluster *c, struct sim_replica *r);
 
-/* A peek_ask, whose `arg` is the loop. */
+/* A peek_ask and a peek_expect, whose `arg` is the loop. */
 void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
                peek_found *found, void *with);
+void look_expect(void *arg, uint32_t group, const struct slice *keys,
+                 unsigned n, struct slice *seen);
 void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
                 const struct effect *e);
 

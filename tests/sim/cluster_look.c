@@ -34,6 +34,24 @@ void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
     blob_unref(shared);
 }
 
+/* Every second node sees nothing: if a hint decided, replicas would differ. */
+void look_expect(void *arg, uint32_t group, const struct slice *keys,
+                 unsigned n, struct slice *seen)
+{
+    struct sim_loop *l = arg;
+    struct sim_replica *r = cluster_replica(l->node, group);
+    bool cached = r && r->open && l->node->id % 2;
+
+    if (!n || n > PEEK_KEYS)
+        cluster_fail(l->cluster, "node %u group %u: %u keys are expected",
+                     l->node->id, group, n);
+    for (unsigned i = 0; i < n; i++) {
+        const struct mem_row *row =
+            cached ? mem_table_get(&r->open->live, keys[i]) : NULL;
+        seen[i] = row ? mem_row_value(row) : (struct slice){0};
+    }
+}
+
 static enum status read_row(void *arg, struct slice key, uint32_t want,
                             struct slice *record, size_t *size)
 {

@@ -358,6 +358,7 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         .self = *map_node_find(n->map, n->id),
         .skipped = {c->o.skipped},
         .peek = look_peek,
+        .peek_expect = look_expect,
         .peek_arg = l,
     };
 

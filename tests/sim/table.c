@@ -10,8 +10,8 @@
  * regroup if groups do as well, NAME SEED types if it takes collections; or
  * NAME PROGRAM TEST if only a unit test can show it (unit_row.h); # begins a
  * comment. --only NAME takes one bug, --max N tries fewer seeds, --jobs N runs
- * so many at once. Ends with 1 if a bug was not found, or if a seed that finds
- * one fails without it too. */
+ * so many at once, --quiet is silent about what was found. Ends with 1 if a bug
+ * was not found, or if a seed that finds one fails without it too. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -48,7 +48,7 @@ struct flight {
 struct asked {
     const char *self, *file, *only;
     uint64_t fresh;
-    bool is_fresh;
+    bool is_fresh, quiet;
     unsigned max, jobs;
 };
 
@@ -78,6 +78,8 @@ static struct asked parse(int argc, char **argv)
             a.max = (unsigned)number(argv[++i]);
         } else if (!strcmp(argv[i], "--jobs") && i + 1 < argc) {
             a.jobs = (unsigned)number(argv[++i]);
+        } else if (!strcmp(argv[i], "--quiet")) {
+            a.quiet = true;
         } else if (!a.file) {
             a.file = argv[i];
         } else {
@@ -87,7 +89,7 @@ static struct asked parse(int argc, char **argv)
     }
     if (!a.file || a.jobs < 1 || a.jobs > ATTEMPTS_MAX) {
         fprintf(stderr, "usage: sim_table FILE [--fresh SEED] [--max N] "
-                        "[--only NAME] [--jobs N, at most 64]\n");
+                        "[--only NAME] [--jobs N, at most 64] [--quiet]\n");
         exit(2);
     }
     return a;
@@ -180,7 +182,7 @@ static void say(const struct row *r)
     fflush(stdout);
 }
 
-static void end(const struct flight *f)
+static void end(const struct flight *f, bool quiet)
 {
     struct row *r = f->row;
     struct attempt a = attempt_end(&f->a);
@@ -188,7 +190,8 @@ static void end(const struct flight *f)
     r->running--;
     if (r->state == CHECKING && r->running == 0) {
         r->state = a.failed ? WRONG : FOUND;
-        say(r);
+        if (a.failed || !quiet)
+            say(r);
         return;
     }
     r->ended++;
@@ -220,6 +223,8 @@ static void run_unit(const struct asked *a, struct row *r)
     enum unit_row end = unit_row_run(a->self, r->program, r->test, r->name);
 
     r->state = ends[end].state;
+    if (r->state == FOUND && a->quiet)
+        return;
     printf("%-24s %s %s: %s\n", r->name, ends[end].text, r->program, r->test);
 }
 
@@ -251,7 +256,7 @@ static void run(const struct asked *a, struct row *rows, unsigned n_rows)
         for (unsigned i = 0; i < n; i++)
             of[i] = &flight[i].a;
         unsigned first = attempt_first(of, n);
-        end(&flight[first]);
+        end(&flight[first], a->quiet);
         flight[first] = flight[--n];
     }
 }

@@ -507,6 +507,52 @@ static void what_has_expired_goes_where_nothing_is_heard(void **state)
     }
 }
 
+/* Begin a round for group 1: is `p` the one peer that is asked? */
+static bool asks_first(struct shard *s, const struct peer *p)
+{
+    const struct request q = {.deadline = INSTANT_NEVER};
+    struct replica *r = shard_find(s, 1);
+    struct effects fx = {0};
+    bool asked;
+
+    readpath_confirm(s, r, &q, &fx);
+    readpath_start(s, r, &fx);
+    assert_int_equal(s->peers[0].rounds.n_next + s->peers[1].rounds.n_next, 1);
+    asked = p->rounds.n_next == 1;
+    s->peers[0].rounds.n_next = s->peers[1].rounds.n_next = 0;
+    read_free(&s->read_pool, read_list_pop(&r->reads.asking));
+    effects_release(&fx);
+    return asked;
+}
+
+/* Broken: a round has a frame to itself while one leaves for another voter; or
+ * each read waits for the hedge as long as one voter is slow. */
+static void the_cheapest_voter_is_asked_first(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct shard *s;
+        struct peer *a, *b;
+        trial_start(&t, &o);
+        s = trial_elect(&t, 1)->loops[0].shard;
+        a = &s->peers[i];
+        b = &s->peers[!i];
+        a->rounds.sent = b->rounds.sent = s->now;
+        a->dirty = true;
+        b->dirty = false;
+        assert_true(asks_first(s, a));
+        b->rounds.in_flight = true;
+        assert_true(asks_first(s, b));
+        a->dirty = false;
+        b->rounds.sent.ms -= HEDGE_AFTER_MS;
+        assert_true(asks_first(s, a));
+        a->rounds.took = MS(30);
+        assert_true(asks_first(s, b));
+        trial_release(&t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -524,6 +570,7 @@ int main(void)
         cmocka_unit_test(a_store_that_cannot_be_read_is_quarantined),
         cmocka_unit_test(a_read_that_was_held_over_a_reopening_is_refused),
         cmocka_unit_test(a_held_read_is_not_of_a_snapshot_or_another_replica),
+        cmocka_unit_test(the_cheapest_voter_is_asked_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -255,6 +255,39 @@ static void the_lists_grow_and_change_places(void **state)
     rounds_release(&r);
 }
 
+static uint64_t send_at(struct rounds *r, uint64_t ms)
+{
+    struct buf b = {0};
+    uint64_t id;
+
+    rounds_ask(r, 1, 1, 1, 1);
+    assert_true(rounds_send(r, (instant){ms}, MS(ROUND_LOST_MS), &b));
+    id = round_in(&b, 1);
+    buf_release(&b);
+    return id;
+}
+
+/* Broken: who is silent looks quick each time it is asked anew, or who was slow
+ * once is never asked again. */
+static void the_lag_is_that_of_the_latest_rounds(void **state UNUSED)
+{
+    struct rounds r = {0};
+    struct confirmed c;
+    uint64_t id, later = 5200 + ROUND_LAG_KEPT_MS;
+
+    assert_int_equal(rounds_lag(&r, (instant){5000}).ms, 0);
+    send_at(&r, 5000);
+    assert_int_equal(rounds_lag(&r, (instant){5007}).ms, 7);
+    id = send_at(&r, 5200);
+    assert_int_equal(rounds_lag(&r, (instant){5200}).ms, 200);
+    assert_true(ack_at(&r, (instant){5230}, id, "y", &c));
+    assert_int_equal(rounds_lag(&r, (instant){later - 1}).ms, 30);
+    assert_int_equal(rounds_lag(&r, (instant){later}).ms, 0);
+    send_at(&r, later);
+    assert_int_equal(rounds_lag(&r, (instant){later}).ms, 0);
+    rounds_release(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +299,7 @@ int main(void)
         cmocka_unit_test(a_lost_connection_ends_the_round),
         cmocka_unit_test(malformed_answers_are_refused),
         cmocka_unit_test(the_lists_grow_and_change_places),
+        cmocka_unit_test(the_lag_is_that_of_the_latest_rounds),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
