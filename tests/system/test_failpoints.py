@@ -6,6 +6,7 @@ node is armed with another failpoint; who has died of it starts again without.
 At the end every acknowledged write is there, and what clients saw is
 linearizable. A failpoint that is reached by none of these tests fails the last
 one: the list here has to stay whole."""
+import pathlib
 import re
 import subprocess
 import time
@@ -267,6 +268,37 @@ def crashes_at_failpoints_of_a_checkpoint_lose_nothing():
             hammer.verify()
 
 
+def depose_with_a_write(c, value):
+    """Kill a leader that alone has `set alone VALUE` in its log, and let the
+    others go on; gives its number. None: it had stepped down before the write
+    came, or its disk was too slow; then all nodes run again."""
+    old = c.nodes[c.wait_home(1)]
+    others = [node for node in c.nodes.values() if node is not old]
+    # A new leader takes no write until followers have its first entry.
+    c.set("alone", b"acknowledged")
+    # Not paused: what waits in a sleeper's socket would reach it.
+    for node in others:
+        node.process.kill()
+    for node in others:
+        node.process.wait()
+    done = c.cli("--timeout", "2000", "set", "alone", value,
+                 endpoint=old.number)
+    expect(done.code in (3, 5), "a majority was dead, and yet "
+           f"something was acknowledged: {done.code}")
+    old.kill()
+    written = any(value.encode() in segment.read_bytes()
+                  for segment in pathlib.Path(old.data, "wal").iterdir())
+    for node in others:
+        node.start()
+    for node in others:
+        node.wait_ready()
+    c.set("later", b"term")  # else the old one could be elected, and keep it
+    if written:
+        return old.number
+    old.start().wait_ready()
+    return None
+
+
 @test
 def crashes_at_failpoints_of_a_truncation_lose_nothing():
     """Breaks if a deposed leader that dies while it drops what nobody else
@@ -276,25 +308,13 @@ def crashes_at_failpoints_of_a_truncation_lose_nothing():
         with Recorder(c, processes=1) as r:
             for name in TRUNCATING:
                 r.wait_more(lines=100)
-                old = c.wait_home(1)
-                others = [c.nodes[n] for n in c.nodes if n != old]
-                # Not paused: what waits in a sleeper's socket would reach it.
-                for node in others:
-                    node.process.kill()
-                for node in others:
-                    node.process.wait()
-                done = c.cli("--timeout", "2000", "set", "alone", name,
-                             endpoint=old)
-                expect(done.code in (3, 5), "a majority was dead, and yet "
-                       f"something was acknowledged: {done.code}")
-                c.nodes[old].kill()
-                for node in others:
-                    node.start()
-                for node in others:
-                    node.wait_ready()
-                r.wait_more(lines=100)
+                old = wait_until(lambda: depose_with_a_write(c, name), 30,
+                                 "a leader has a write that nobody else has")
                 let_die(c, {old: (name, 1)})
                 c.wait_healthy()
+                c.wait_home(1)  # so that its own store answers
+                got = c.get("alone")
+                expect(got == b"acknowledged", f"{name}: it has {got}")
 
 
 @test
