@@ -1,4 +1,4 @@
-/* codec.c - the checks of requests, and StatusReply through protobuf-c.
+/* codec.c - the checks of requests, and the status through protobuf-c.
  *
  * Status is rare and wide: generated code does it, with the caller's arena as
  * its allocator. See codec.h. */
@@ -36,6 +36,36 @@ enum status keyspace_check(struct slice name)
     for (size_t i = 0; i < name.size; i++)
         if (!is_name_byte(name.data[i]))
             return STATUS_INVALID;
+    return STATUS_OK;
+}
+
+/* ---- status, the question ---- */
+
+void status_request_encode(const struct status_request *m, struct buf *out)
+{
+    Coat__Wire__StatusRequest q = COAT__WIRE__STATUS_REQUEST__INIT;
+    size_t size;
+
+    q.has_claims = q.claims = m->claims;
+    q.inspect = (uint32_t *)(uintptr_t)m->inspect;
+    q.n_inspect = m->n_inspect;
+    size = coat__wire__status_request__get_packed_size(&q);
+    if (size)
+        coat__wire__status_request__pack(&q, buf_grow(out, size));
+}
+
+enum status status_request_decode(struct slice bytes, struct arena *arena,
+                                  struct status_request *m)
+{
+    ProtobufCAllocator allocator = codec_allocator(arena);
+    const Coat__Wire__StatusRequest *q =
+        coat__wire__status_request__unpack(&allocator, bytes.size, bytes.data);
+
+    if (!q)
+        return STATUS_BAD_MESSAGE;
+    if (q->n_inspect > GROUP_COUNT_MAX + 1)
+        return STATUS_INVALID;
+    *m = (struct status_request){q->claims, q->inspect, (unsigned)q->n_inspect};
     return STATUS_OK;
 }
 
@@ -89,6 +119,8 @@ static void replica_fill(struct arena *a, const struct replica_status *from,
     to->install_of = from->install_of;
     to->has_claim = from->claim.size > 0;
     to->claim = binary(from->claim);
+    to->has_inspection = from->inspection != INSPECTION_NONE;
+    to->inspection = from->inspection;
     to->has_last_term = to->has_clock = from->last_term != 0;
     to->last_term = from->last_term;
     to->clock = from->clock_ms;
@@ -242,6 +274,9 @@ static void replica_read(const Coat__Wire__ReplicaStatus *from,
         .last_term = from->last_term,
         .clock_ms = from->clock,
         .claim = of_binary(from->claim),
+        .inspection = from->inspection <= INSPECTION_FAILED
+                          ? (enum inspection)from->inspection
+                          : INSPECTION_NONE,
     };
     for (size_t i = 0; i < from->n_voters && i < REPLICA_ROWS_MAX; i++)
         to->voters[to->n_voters++] = from->voters[i];

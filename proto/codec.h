@@ -91,6 +91,14 @@ MUST_CHECK enum status init_request_decode(struct slice bytes,
 MUST_CHECK enum status init_reply_decode(struct slice bytes,
                                          struct init_reply *m);
 
+/* One that asks for nothing special is empty. INVALID: it names more groups
+ * than a cluster can have. */
+enum { ARENA_STATUS_REQUEST_MAX = 128 * 1024 };
+void status_request_encode(const struct status_request *m, struct buf *out);
+MUST_CHECK enum status status_request_decode(struct slice bytes,
+                                             struct arena *arena,
+                                             struct status_request *m);
+
 /* A decoded status lives in the arena; give it ARENA_STATUS_MAX. */
 enum { ARENA_STATUS_MAX = 4 * 1024 * 1024 };
 void status_reply_encode(const struct status_reply *m, struct buf *out);

@@ -115,6 +115,22 @@ struct map_reply {
     uint64_t clock_ms; /* the groups' clocks, about; 0: unknown */
 };
 
+/* client.proto, StatusRequest. */
+struct status_request {
+    bool claims;
+    const uint32_t *inspect; /* groups */
+    unsigned n_inspect;
+};
+
+/* What has come of reading a store through. These numbers are on the wire. */
+enum inspection {
+    INSPECTION_NONE, /* nobody has asked, or the replica does not run */
+    INSPECTION_PENDING,
+    INSPECTION_SOUND,
+    INSPECTION_DAMAGED,
+    INSPECTION_FAILED, /* for lack of space, files or rights: it says nothing */
+};
+
 /* What one replica reports of itself; see client.proto, ReplicaStatus. */
 struct replica_status {
     uint32_t group;
@@ -140,6 +156,7 @@ struct replica_status {
     uint64_t voters[REPLICA_ROWS_MAX]; /* by the latest list that it has */
     unsigned n_voters;
     struct slice claim; /* if it was asked for: claims.h */
+    enum inspection inspection;
 };
 
 /* Bytes of a node's memory, by what holds them; client.proto, NodeMemory. */

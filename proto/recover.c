@@ -196,32 +196,120 @@ static bool may_have_data(const struct recover_ask *q,
              : row->state == REPLICA_ACTIVE;
 }
 
-static const struct replica_status *
-furthest(const struct recover_ask *q, const struct map_group *g, uint32_t *node)
+static const struct replica_status *furthest(const struct recover_ask *q,
+                                             const struct map_group *g)
 {
     const struct replica_status *most = NULL;
 
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
-        if (r && has_data(r) && (!most || is_further(r, most))) {
+        if (r && has_data(r) && (!most || is_further(r, most)))
             most = r;
-            *node = g->replicas[i].node;
-        }
     }
     return most;
+}
+
+/* ---- who goes on ---- */
+
+static enum inspection found_in(const struct recover_ask *q, uint64_t replica,
+                                enum inspection otherwise)
+{
+    for (unsigned i = 0; i < q->n_stores; i++)
+        if (q->stores[i].replica == replica &&
+            q->stores[i].found != INSPECTION_NONE)
+            return q->stores[i].found;
+    return otherwise;
+}
+
+/* Its node may know of damage without having been asked to read. */
+static enum inspection store_of(const struct recover_ask *q,
+                                const struct replica_status *r)
+{
+    return r->inspection == INSPECTION_DAMAGED
+               ? INSPECTION_DAMAGED
+               : found_in(q, r->replica, INSPECTION_NONE);
+}
+
+/* How much speaks against a store. That nobody has tried to read it does not:
+ * an earlier release cannot. */
+static unsigned doubt_of(enum inspection store)
+{
+    return store == INSPECTION_DAMAGED ? 2 : store == INSPECTION_FAILED;
+}
+
+static bool ends_alike(const struct replica_status *a,
+                       const struct replica_status *b)
+{
+    return a->last_term == b->last_term && a->last_index == b->last_index;
+}
+
+static bool is_better(const struct recover_ask *q,
+                      const struct replica_status *a,
+                      const struct replica_status *b)
+{
+    enum inspection x = store_of(q, a), y = store_of(q, b);
+
+    if (doubt_of(x) != doubt_of(y) && (!q->prefer_latest || ends_alike(a, b)))
+        return doubt_of(x) < doubt_of(y);
+    if (x != y && ends_alike(a, b))
+        return x == INSPECTION_SOUND;
+    return is_further(a, b);
+}
+
+/* Of a group that is not gone. */
+static const struct replica_status *heir_of(const struct recover_ask *q,
+                                            const struct map_group *g)
+{
+    const struct replica_status *best = furthest(q, g);
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
+        if (r && has_data(r) && is_better(q, r, best))
+            best = r;
+    }
+    return best;
+}
+
+static void describe_heir(const struct recover_ask *q,
+                          const struct map_group *g,
+                          const struct replica_status *most,
+                          struct recover_group *out)
+{
+    const struct replica_status *heir = heir_of(q, g);
+
+    out->node = map_replica_find(g, heir->replica)->node;
+    out->replica = heir->replica;
+    out->last_term = heir->last_term;
+    out->last_index = heir->last_index;
+    out->store = store_of(q, heir);
+    if (!ends_alike(heir, most)) {
+        out->ahead.node = map_replica_find(g, most->replica)->node;
+        out->ahead.last_term = most->last_term;
+        out->ahead.last_index = most->last_index;
+        out->ahead.store = store_of(q, most);
+    }
+    /* Logs that end in the same term are the same as far as both go. */
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
+        if (r && has_data(r) && r->last_term == heir->last_term &&
+            r->applied_index <= heir->last_index &&
+            r->applied_index >= out->certain) {
+            out->certain = r->applied_index;
+            out->since_ms = r->clock_ms;
+        }
+    }
 }
 
 struct recover_group recover_group(const struct recover_ask *q,
                                    const struct map_group *g)
 {
     struct recover_group out = {.group = g->id, .state = RECOVER_GONE};
-    const struct replica_status *most = furthest(q, g, &out.node);
+    const struct replica_status *most = furthest(q, g);
 
     count(q, g, most, &out);
     if (most)
         out.state = out.left > out.voters / 2 ? RECOVER_FINE : RECOVER_LOST;
     if (out.state != RECOVER_LOST) {
-        out.node = 0;
         for (unsigned i = 0; !most && i < g->n_replicas; i++) {
             if (!may_have_data(q, g, &g->replicas[i]))
                 continue;
@@ -233,30 +321,52 @@ struct recover_group recover_group(const struct recover_ask *q,
     }
     if (most->leader && !g->sealed)
         out.not_yet = "it may still have a leader: try again in some seconds";
-    out.replica = most->replica;
-    out.last_term = most->last_term;
-    out.last_index = most->last_index;
-    /* Whose log ends in the same term has nothing that this one lacks. */
-    for (unsigned i = 0; i < g->n_replicas; i++) {
-        const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
-        if (r && has_data(r) && r->last_term == most->last_term &&
-            r->applied_index >= out.certain) {
-            out.certain = r->applied_index;
-            out.since_ms = r->clock_ms;
+    describe_heir(q, g, most, &out);
+    return out;
+}
+
+bool recover_is_worse(const struct recover_group *now,
+                      const struct recover_group *before)
+{
+    if (doubt_of(now->store) > doubt_of(before->store) ||
+        (now->ahead.node && !before->ahead.node))
+        return true;
+    return now->last_term != before->last_term
+               ? now->last_term < before->last_term
+               : now->last_index < before->last_index;
+}
+
+struct recover_store *recover_stores(const struct recover_ask *q, unsigned *n)
+{
+    struct recover_store *v =
+        xcalloc((size_t)q->map->n_groups * REPLICA_ROWS_MAX, sizeof *v);
+
+    *n = 0;
+    for (unsigned i = 0; i < q->map->n_groups; i++) {
+        const struct map_group *g = &q->map->groups[i];
+        if (recover_group(q, g).state != RECOVER_LOST)
+            continue;
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            const struct map_replica *row = &g->replicas[k];
+            const struct replica_status *r = replica_of(q, g, row);
+            if (r && has_data(r))
+                v[(*n)++] = (struct recover_store){
+                    row->node, g->id, row->id,
+                    found_in(q, row->id, INSPECTION_PENDING)};
         }
     }
-    return out;
+    return v;
 }
 
 /* ---- whose slots they would be ---- */
 
 static bool claim_of(const struct recover_ask *q, const struct map_group *g,
-                     struct claim *out)
+                     enum recover_state state, struct claim *out)
 {
-    uint32_t node;
-    const struct replica_status *most = furthest(q, g, &node);
+    const struct replica_status *r =
+        state == RECOVER_LOST ? heir_of(q, g) : furthest(q, g);
 
-    return !claim_decode(most->claim, out) && out->group == g->id;
+    return !claim_decode(r->claim, out) && out->group == g->id;
 }
 
 bool recover_foresee(const struct recover_ask *q, struct claims_said *said)
@@ -274,7 +384,7 @@ bool recover_foresee(const struct recover_ask *q, struct claims_said *said)
             map->n_moves = 0; /* as sealing it will */
         if (state == RECOVER_GONE)
             continue;
-        told = claim_of(q, g, &v[n]);
+        told = claim_of(q, g, state, &v[n]);
         v[n++].open &= state == RECOVER_LOST; /* else nothing goes back */
     }
     *said = (struct claims_said){0};

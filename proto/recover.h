@@ -8,7 +8,9 @@
  *
  * Who has most: whose last entry has the latest term, of these who has the
  * longest log (Ongaro's thesis, section 3.6.1: of two logs that end in one term
- * the longer one has all that is in the shorter). */
+ * the longer one has all that is in the shorter). Whose store is damaged, or
+ * could not be read, goes on only if there is no better one, or if it has more
+ * and the operator prefers that. */
 #ifndef PROTO_RECOVER_H
 #define PROTO_RECOVER_H
 
@@ -23,12 +25,22 @@ struct recover_told {
     struct node_status status; /* if it has; borrowed */
 };
 
+/* The store of a replica that could go on. */
+struct recover_store {
+    uint32_t node, group;
+    uint64_t replica;
+    enum inspection found;
+};
+
 struct recover_ask {
     const struct cluster_map *map; /* the youngest that was found */
     const struct recover_told *told;
     unsigned n_told;
     const uint32_t *lost; /* ids of nodes */
     unsigned n_lost;
+    const struct recover_store *stores; /* that were read through */
+    unsigned n_stores;
+    bool prefer_latest; /* to a sound store */
 };
 
 /* Are these nodes lost, and do all others answer? Else false, and a line for
@@ -37,7 +49,7 @@ MUST_CHECK bool recover_possible(const struct recover_ask *q, struct buf *why);
 
 enum recover_state {
     RECOVER_FINE, /* a majority is left: the cluster heals it by itself */
-    RECOVER_LOST, /* it is not: the replica below has most of what there was */
+    RECOVER_LOST, /* it is not: the replica below would go on */
     RECOVER_GONE, /* nobody who is left has its data */
 };
 
@@ -51,6 +63,12 @@ struct recover_group {
     uint32_t node;
     uint64_t replica;
     uint64_t last_term, last_index;
+    enum inspection store;
+    struct {
+        uint32_t node; /* 0: nobody */
+        uint64_t last_term, last_index;
+        enum inspection store; /* DAMAGED or FAILED */
+    } ahead; /* who has most, if that is more */
     /* Entries up to here are known to have been committed, and nothing is
      * missing before the last one of them; those behind it may have been
      * acknowledged or not, and so may others that nobody has any more. */
@@ -64,6 +82,14 @@ struct recover_group {
 /* The group's state, if recover_possible(). */
 struct recover_group recover_group(const struct recover_ask *q,
                                    const struct map_group *g);
+
+/* Would more be lost or risked `now` than was told `before`? */
+bool recover_is_worse(const struct recover_group *now,
+                      const struct recover_group *before);
+
+/* The `*n` stores of groups that are RECOVER_LOST; the caller's to free. Those
+ * of which q->stores knows nothing are INSPECTION_PENDING. */
+struct recover_store *recover_stores(const struct recover_ask *q, unsigned *n);
 
 /* What would become of the slots if all went on with what is left now; the
  * replicas were asked for their claims. False: not all have told. */

@@ -26,7 +26,7 @@ target_sources(coat_cli PRIVATE backup_dir.c backup_chain.c backup_take.c
 # Nodes and replicas come and go.
 target_sources(coat_cli PRIVATE change_map.c meta.c plan.c copies.c waiting.c wait_options.c
   cmd_plan.c cmd_pause.c cmd_upgrade.c cmd_replica.c
-  cmd_group.c cmd_move.c cmd_recover.c recover_force.c)
+  cmd_group.c cmd_move.c cmd_recover.c recover_force.c recover_read.c)
 target_sources(coat_cli PRIVATE cmd_node.c cmd_node_list.c cmd_node_add.c
   cmd_node_change.c cmd_node_wait.c)
 # Groups come and go.

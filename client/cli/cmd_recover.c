@@ -7,16 +7,18 @@
 #include <time.h>
 
 #include "client/cli/recover_force.h"
+#include "client/cli/recover_read.h"
 #include "client/cli/report.h"
 #include "client/cli/survey.h"
 #include "proto/recover.h"
 
-enum { KEY_LOST = 300, KEY_FORCE };
+enum { KEY_LOST = 300, KEY_FORCE, KEY_PREFER, KEY_NO_READ };
 
 struct args {
     uint32_t lost[NODE_COUNT_MAX];
     unsigned n_lost;
-    bool force;
+    bool force, no_read;
+    enum { PREFER_UNSAID, PREFER_SOUND, PREFER_LATEST } prefer;
 };
 
 /* "2,3"; NULL, or what is wrong. */
@@ -55,6 +57,16 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_FORCE:
         a->force = true;
         return 0;
+    case KEY_PREFER:
+        a->prefer = !strcmp(arg, "sound")    ? PREFER_SOUND
+                    : !strcmp(arg, "latest") ? PREFER_LATEST
+                                             : PREFER_UNSAID;
+        if (a->prefer == PREFER_UNSAID)
+            argp_error(state, "--prefer is sound or latest");
+        return 0;
+    case KEY_NO_READ:
+        a->no_read = true;
+        return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "'%s'? name the nodes with --lost", arg);
         return 0;
@@ -73,6 +85,12 @@ static const struct argp_option options[] = {
     {"force", KEY_FORCE, 0, 0,
      "Restart the affected groups from their surviving replicas; writes that "
      "those lack are lost", 0},
+    {"prefer", KEY_PREFER, "WHICH", 0,
+     "Where the replica with the latest writes has a damaged store and another "
+     "has not: go on with the 'sound' or with the 'latest' one", 0},
+    {"no-read", KEY_NO_READ, 0, 0,
+     "Do not read the surviving stores through first: faster, but a damaged "
+     "one may be chosen", 0},
     {0},
 };
 
@@ -109,6 +127,37 @@ static void name_group(uint32_t group, char *text, size_t size)
         snprintf(text, size, "the meta group");
 }
 
+static const char *flaw_of(enum inspection store)
+{
+    return store == INSPECTION_DAMAGED  ? "is damaged"
+           : store == INSPECTION_FAILED ? "could not be read through"
+                                        : "was not read through";
+}
+
+static void say_heir(const struct cli *cli, const struct recover_group *g)
+{
+    if (g->ahead.node)
+        fprintf(cli->out, "  node %" PRIu32 " has most of it, up to entry %"
+                PRIu64 " of term %" PRIu64 ", but its store %s\n",
+                g->ahead.node, g->ahead.last_index, g->ahead.last_term,
+                flaw_of(g->ahead.store));
+    fprintf(cli->out, "  node %" PRIu32 " %s, up to entry %" PRIu64 " of term %"
+            PRIu64 "\n", g->node,
+            g->ahead.node ? "goes on with --prefer sound" : "has most of it",
+            g->last_index, g->last_term);
+}
+
+static void say_store(const struct cli *cli, const struct recover_group *g)
+{
+    if (g->store == INSPECTION_SOUND)
+        return;
+    fprintf(cli->out, "  the store of node %" PRIu32 " %s: %s\n", g->node,
+            flaw_of(g->store),
+            g->store == INSPECTION_DAMAGED
+                ? "records of any age are missing, and the group may stop"
+                : "it may be damaged");
+}
+
 static void say_lost(const struct cli *cli, const struct recover_group *g,
                      const char *name, unsigned slots)
 {
@@ -122,14 +171,14 @@ static void say_lost(const struct cli *cli, const struct recover_group *g,
     fprintf(cli->out,
             "%s has lost its majority: %u of %u voters %s left\n", name,
             g->left, g->voters, g->left == 1 ? "is" : "are");
-    fprintf(cli->out, "  node %" PRIu32 " has most of it, up to entry %" PRIu64
-            " of term %" PRIu64 "\n", g->node, g->last_index, g->last_term);
+    say_heir(cli, g);
     fprintf(cli->out, "  %s acknowledged %s may be missing\n",
             g->group ? "writes" : "changes of the cluster map", since);
     if (open)
         fprintf(cli->out, "  of its last %" PRIu64 " %s nobody knows whether "
                 "%s acknowledged\n", open, open == 1 ? "entry" : "entries",
                 open == 1 ? "it was" : "they were");
+    say_store(cli, g);
     if (g->group)
         fprintf(cli->out, "  it has %u of %d slots\n", slots, SLOT_COUNT);
 }
@@ -216,6 +265,14 @@ static void say(const struct cli *cli, const struct cluster_map *map,
             forced ? "" : "; nothing was changed");
 }
 
+static const char *store_word(enum inspection store)
+{
+    return store == INSPECTION_SOUND     ? "sound"
+           : store == INSPECTION_DAMAGED ? "damaged"
+           : store == INSPECTION_FAILED  ? "unreadable"
+                                         : "unread";
+}
+
 static json_t *group_json(const struct cluster_map *map,
                           const struct recover_group *g)
 {
@@ -237,6 +294,14 @@ static json_t *group_json(const struct cluster_map *map,
     json_object_set_new(j, "last_index", json_u64(g->last_index));
     json_object_set_new(j, "certain_index", json_u64(g->certain));
     json_object_set_new(j, "missing_after_ms", json_u64(g->since_ms));
+    json_object_set_new(j, "store", json_string(store_word(g->store)));
+    if (g->ahead.node)
+        json_object_set_new(
+            j, "ahead",
+            json_pack("{sIsososs}", "node", (json_int_t)g->ahead.node,
+                      "last_term", json_u64(g->ahead.last_term), "last_index",
+                      json_u64(g->ahead.last_index), "store",
+                      store_word(g->ahead.store)));
     return j;
 }
 
@@ -283,7 +348,7 @@ static int refuse(struct cli *cli, const struct buf *why)
 
 /* Can all of them go on like that? 0, or the exit code. */
 static int check(struct cli *cli, const struct recover_ask *q,
-                 const struct recover_group *all)
+                 const struct recover_group *all, const struct args *a)
 {
     unsigned gone = 0, heirs = 0;
 
@@ -299,6 +364,12 @@ static int check(struct cli *cli, const struct recover_ask *q,
         if (all[i].not_yet)
             return cli_error(cli, EXIT_REFUSED, "recover: refused: %s cannot "
                              "go on yet: %s", name, all[i].not_yet);
+        if (all[i].ahead.node && a->prefer == PREFER_UNSAID)
+            return cli_error(cli, EXIT_REFUSED, "recover: refused: node %"
+                             PRIu32 " has the latest of %s, but its store %s: "
+                             "look without --force, then say --prefer "
+                             "sound or --prefer latest", all[i].ahead.node,
+                             name, flaw_of(all[i].ahead.store));
     }
     if (gone && !heirs)
         return cli_error(cli, EXIT_REFUSED, "recover: refused: no group that "
@@ -309,10 +380,10 @@ static int check(struct cli *cli, const struct recover_ask *q,
 
 static int force(struct cli *cli, const struct survey *s,
                  const struct recover_ask *q, const struct recover_group *all,
-                 const struct claims_said *foreseen)
+                 const struct claims_said *foreseen, const struct args *a)
 {
     struct claims_said said = {0};
-    int code = check(cli, q, all);
+    int code = check(cli, q, all, a);
 
     if (code)
         return code;
@@ -352,7 +423,7 @@ static bool is_begun(const struct cluster_map *map)
 }
 
 static int judge(struct cli *cli, const struct survey *s,
-                 const struct recover_ask *q, bool forced)
+                 const struct recover_ask *q, const struct args *a)
 {
     const struct cluster_map *map = q->map;
     struct recover_group *all = xcalloc(map->n_groups, sizeof *all);
@@ -378,8 +449,8 @@ static int judge(struct cli *cli, const struct survey *s,
                          "recover: refused: its groups may have only a part of "
                          "their backup: make the cluster anew, and restore "
                          "again");
-    else if (needed && forced)
-        code = force(cli, s, q, all, foreseen);
+    else if (needed && a->force)
+        code = force(cli, s, q, all, foreseen, a);
     else if (fine == map->n_groups)
         code = cli_error(cli, EXIT_REFUSED,
                          "recover: refused: there is nothing to do: every "
@@ -395,29 +466,74 @@ out:
     return code;
 }
 
+/* The cluster as it was seen last. */
+struct found {
+    struct survey s;
+    struct recover_told *told;
+    struct recover_store *stores;
+    struct recover_ask q;
+};
+
+static int look(struct cli *cli, struct found *f)
+{
+    int code;
+
+    survey_release(&f->s);
+    code = survey_map(cli, &f->s);
+    if (!code && !f->s.map)
+        code = cli_fail(cli, "recover", COAT_NOT_INITIALISED, "");
+    if (code)
+        return code;
+    f->s.claims = true;
+    survey_nodes(cli, &f->s);
+    free(f->told);
+    f->q.told = f->told = recover_answers(&f->s);
+    f->q.n_told = f->s.n_nodes;
+    f->q.map = f->s.map;
+    return 0;
+}
+
+/* Unless it is refused anyway. It may take long: then the cluster has to be
+ * looked at anew. */
+static int read_stores(struct cli *cli, struct found *f)
+{
+    struct buf why = {0};
+    bool refused = !recover_possible(&f->q, &why) || f->s.map->restoring;
+    struct recover_store *stores;
+    unsigned n;
+    int code;
+
+    buf_release(&why);
+    if (refused)
+        return 0;
+    stores = recover_stores(&f->q, &n);
+    free(f->stores);
+    f->q.stores = f->stores = stores;
+    f->q.n_stores = n;
+    if (!recover_unread(stores, n))
+        return 0;
+    code = recover_read(cli, &f->s, stores, n);
+    return code ? code : look(cli, f);
+}
+
 int cmd_recover(struct cli *cli, int argc, char **argv)
 {
     struct args a = {0};
-    struct recover_told *told;
-    struct survey s;
+    struct found f = {0};
     int code;
 
     if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;
-    code = survey_map(cli, &s);
-    if (!code && !s.map)
-        code = cli_fail(cli, "recover", COAT_NOT_INITIALISED, "");
-    if (code)
-        goto out;
-    s.claims = true;
-    survey_nodes(cli, &s);
-    told = recover_answers(&s);
-    code = judge(cli, &s,
-                 &(struct recover_ask){s.map, told, s.n_nodes, a.lost,
-                                       a.n_lost},
-                 a.force);
-    free(told);
-out:
-    survey_release(&s);
+    f.q = (struct recover_ask){.lost = a.lost, .n_lost = a.n_lost,
+                               .prefer_latest = a.prefer == PREFER_LATEST};
+    code = look(cli, &f);
+    /* Once more for replicas that did not run at first. */
+    for (unsigned i = 0; i < 2 && !code && !a.no_read; i++)
+        code = read_stores(cli, &f);
+    if (!code)
+        code = judge(cli, &f.s, &f.q, &a);
+    free(f.stores);
+    free(f.told);
+    survey_release(&f.s);
     return code;
 }

@@ -185,14 +185,6 @@ static int begin(struct forcing *f, const struct recover_ask *q)
     return code;
 }
 
-static bool has_less(const struct recover_group *now,
-                     const struct recover_group *before)
-{
-    return now->last_term != before->last_term
-               ? now->last_term < before->last_term
-               : now->last_index < before->last_index;
-}
-
 /* What they have does not change any more: who goes on? The others' data goes
  * then, so nobody may be missing who was there before. */
 static int choose(struct forcing *f, const struct recover_ask *before,
@@ -200,7 +192,7 @@ static int choose(struct forcing *f, const struct recover_ask *before,
 {
     const struct waiting_look look = {.s = s};
     struct recover_told *told;
-    struct recover_ask q;
+    struct recover_ask q = *before;
     unsigned silent;
     int code = survey_map(f->cli, s);
 
@@ -212,7 +204,9 @@ static int choose(struct forcing *f, const struct recover_ask *before,
                          "recover: not all nodes that are left answer any "
                          "more: run it again");
     told = recover_answers(s);
-    q = (struct recover_ask){s->map, told, s->n_nodes, f->lost, f->n_lost};
+    q.map = s->map;
+    q.told = told;
+    q.n_told = s->n_nodes;
     for (unsigned i = 0; i < s->map->n_groups && !code; i++) {
         const struct map_group *g = &s->map->groups[i];
         const struct map_group *old = map_group_find(before->map, g->id);
@@ -224,10 +218,10 @@ static int choose(struct forcing *f, const struct recover_ask *before,
         if (old && had.state == RECOVER_GONE && r.state == RECOVER_GONE &&
             !r.not_yet)
             continue; /* it stays sealed until it is dropped */
-        if (r.state != RECOVER_LOST || has_less(&r, &had)) {
+        if (r.state != RECOVER_LOST || recover_is_worse(&r, &had)) {
             code = cli_error(f->cli, EXIT_UNAVAILABLE,
-                             "recover: nobody tells what is left of group %u "
-                             "any more: look at the nodes, then run it again",
+                             "recover: what is left of group %u is not as was "
+                             "told: look at the nodes, then run it again",
                              g->id);
             break;
         }

@@ -212,15 +212,16 @@ static void read_node(struct survey *s, struct survey_node *n, struct ask *a)
 
 void survey_nodes(struct cli *cli, struct survey *s)
 {
-    static const uint8_t claims[] = {1 << 3, true}; /* StatusRequest */
     struct ask *asks = xcalloc(s->n_nodes, sizeof *asks);
+    struct buf question = {0};
 
+    status_request_encode(&(struct status_request){.claims = s->claims},
+                          &question);
     for (unsigned i = 0; i < s->n_nodes; i++) {
         asks[i].address = s->nodes[i].address;
         asks[i].type = MESSAGE_STATUS;
         asks[i].tls = cli->secure;
-        if (s->claims)
-            asks[i].payload = slice_of(claims, sizeof claims);
+        asks[i].payload = buf_slice(&question);
     }
     ask_all(asks, s->n_nodes, MS(cli->timeout));
     for (unsigned i = 0; i < s->n_nodes; i++)
@@ -232,6 +233,7 @@ void survey_nodes(struct cli *cli, struct survey *s)
                      asks[i].detail);
     }
     ask_release(asks, s->n_nodes);
+    buf_release(&question);
     free(asks);
 }
 

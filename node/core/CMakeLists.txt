@@ -32,7 +32,7 @@ target_sources(coat_core PRIVATE jobs/groups.c)
 # Slots move from group to group.
 target_sources(coat_core PRIVATE jobs/move_item.c jobs/move_mail.c
   jobs/move_pages.c jobs/move_source.c jobs/move_waste.c jobs/mover.c)
-target_sources(coat_core PRIVATE jobs/recover.c)
+target_sources(coat_core PRIVATE jobs/recover.c replica/inspect.c)
 # Users and roles come to every node.
 target_sources(coat_core PRIVATE jobs/users.c)
 # Backups: groups hold still for one, and get their slots from one.

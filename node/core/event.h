@@ -171,6 +171,7 @@ enum event_type {
     EVENT_STOP,          /* hand leaderships over, then flush */
     EVENT_REFUSED,       /* our data directory is an older copy (lineage.h):
                             no replica may take part any more */
+    EVENT_INSPECT,       /* an operator wants stores to be read through */
 };
 
 struct event {
@@ -260,6 +261,10 @@ struct event {
         struct {
             uint32_t group;
         } set_aside;
+        struct {
+            const uint32_t *groups; /* any, also those of other shards */
+            unsigned n;
+        } inspect;
         struct {
             uint32_t group;
             enum status status;    /* OK, CORRUPT, IO_ERROR */

@@ -571,6 +571,17 @@ static void on_job(struct shard *s, const struct event *e, struct effects *fx)
         verify_on_event(s, e);
 }
 
+static void on_whole_store(struct shard *s, const struct event *e,
+                           struct effects *fx)
+{
+    if (e->type == EVENT_INSTALL)
+        snapshots_on_install(s, e, fx);
+    else if (e->type == EVENT_INSPECT)
+        inspect_on_asked(s, e, fx);
+    else if (!inspect_on_checkpoint(s, e, fx))
+        snapshots_on_checkpoint(s, e, fx);
+}
+
 void shard_step(struct shard *s, const struct event *e, struct effects *fx)
 {
     if (e->now.ms > s->now.ms)
@@ -630,10 +641,9 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx)
         on_log_read(s, e, fx);
         break;
     case EVENT_CHECKPOINT:
-        snapshots_on_checkpoint(s, e, fx);
-        break;
+    case EVENT_INSPECT:
     case EVENT_INSTALL:
-        snapshots_on_install(s, e, fx);
+        on_whole_store(s, e, fx);
         break;
     case EVENT_MAP:
         on_map(s, e, fx);

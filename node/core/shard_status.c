@@ -113,6 +113,7 @@ unsigned shard_replicas(const struct shard *s, struct replica_status *out,
             .commit_index = r->committed,
             .applied_index = r->applied,
             .flushed_index = r->flushed,
+            .inspection = inspect_state(r),
         };
         if (!r->raft)
             continue;

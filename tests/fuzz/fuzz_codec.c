@@ -30,6 +30,7 @@ static void rare_messages(struct slice bytes)
     struct map_reply map_reply;
     struct init_request init_request;
     struct init_reply init_reply;
+    struct status_request status_request;
     struct status_reply status_reply;
     struct map_node node;
     struct arena arena;
@@ -41,6 +42,9 @@ static void rare_messages(struct slice bytes)
     if (!init_request_decode(bytes, &init_request))
         map_round_trip(init_request.map);
     (void)!init_reply_decode(bytes, &init_reply);
+    if (!status_request_decode(bytes, &arena, &status_request) &&
+        status_request.n_inspect > GROUP_COUNT_MAX + 1)
+        abort();
     if (!status_reply_decode(bytes, &arena, &status_reply)) {
         struct buf b = {0};
         status_reply_encode(&status_reply, &b);

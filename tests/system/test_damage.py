@@ -159,9 +159,9 @@ def a_log_that_has_lost_a_whole_batch_is_mended_by_the_cluster():
         hammer.verify(endpoint=victim.number)
 
 
-def flip_bytes_in_tables(node, most=None):
-    """In all of group 1, or in the largest ones."""
-    tables = glob.glob(os.path.join(node.data, "groups/1/store-*/*.sst"))
+def flip_bytes_in_tables(node, most=None, group=1):
+    """In all of a group, or in the largest ones."""
+    tables = glob.glob(os.path.join(node.data, f"groups/{group}/store-*/*.sst"))
     expect(tables, "its store has tables")
     for path in sorted(tables, key=os.path.getsize, reverse=True)[:most]:
         with open(path, "r+b") as f:

@@ -1,12 +1,15 @@
 """test_recover.py - two of three machines are lost for ever: the last one goes
 on, and others join it. Or a group is, with all its replicas."""
+import contextlib
+import glob
 import json
 import os
 import shutil
 
 import cluster
-from cluster import Cluster, Node, expect, wait_until
+from cluster import Cluster, Hammer, Node, expect, wait_until
 from harness import test
+from test_damage import flip_bytes_in_tables
 from test_moves import ask, copying, fill, over, slots_of
 
 
@@ -194,3 +197,127 @@ def a_seal_counts_when_it_is_on_every_disk():
         node.environment = {}
         node.start().wait_ready()
         wait_until(lambda: force("30000").code == 0, 120, "it goes on")
+
+
+def damage_store(node):
+    expect(node.stop() == 0, "it stops")
+    flip_bytes_in_tables(node, most=1)
+    node.start().wait_ready()
+
+
+def report_of(c, *args, group=1):
+    """What recover says of a group, as soon as it does."""
+    def told():
+        done = c.cli("-o", "json", "recover", *args, endpoint=1)
+        return done.code == 0 and json.loads(done.text)["groups"][group]
+    return wait_until(told, 60, "what is left is told")
+
+
+def wait_in_step(c):
+    def in_step(group):
+        rows = [r for (g, _), r in c.replicas_seen().items() if g == group]
+        return len(rows) == len(c.nodes) and len(
+            {r[index] for r in rows
+             for index in ("last_index", "applied_index")}) == 1
+    wait_until(lambda: in_step(0) and in_step(1), 60,
+               "all replicas have applied everything")
+
+
+@contextlib.contextmanager
+def missed_by_node_2(c):
+    """Afterwards only nodes 1 and 2 of five are left."""
+    wait_in_step(c)
+    expect(c.nodes[2].stop() == 0, "the sound one stops")
+    behind = c.nodes.pop(2)
+    yield
+    wait_in_step(c)
+    for number in (3, 4, 5):
+        c.nodes.pop(number).kill()
+    expect(c.nodes[1].stop() == 0, "no leader is left to tell it")
+    c.nodes[2] = behind
+    for node in c.nodes.values():
+        node.start().wait_ready()
+
+
+def go_on_preferring(c, *words):
+    def goes_on():
+        done = c.cli("recover", "--lost", "3,4,5", "--force", "--prefer",
+                     *words, seconds=150)
+        return done.code == 0
+    wait_until(goes_on, 120, "it goes on")
+
+
+@test
+def a_sound_store_is_not_given_up_for_a_damaged_one():
+    """Breaks if only the logs are compared: the last whole copy is deleted."""
+    lost = ("--lost", "3,4,5")
+    with Cluster(nodes=5, groups=1, replicas=5) as c:
+        hammer = Hammer(c, keys=3000)
+        hammer.wait()
+        with missed_by_node_2(c):
+            c.set("latest", b"1")
+        damage_store(c.nodes[1])
+
+        g = report_of(c, *lost)
+        expect((g["node"], g["store"], g["ahead"]["node"]) ==
+               (2, "sound", 1), f"the sound one would go on: {g}")
+        g = report_of(c, *lost, "--prefer", "latest")
+        expect((g["node"], g["store"]) == (1, "damaged"), f"or not: {g}")
+        text = ask(c, "recover", *lost)
+        expect("but its store is damaged\n  node 2 goes on with" in text, text)
+        wait_until(lambda: "then say --prefer" in c.cli(
+            "recover", *lost, "--force").err, 30, "the operator has to choose")
+        # Whoever is interrupted, and in a hurry then, gets the same.
+        c.cli("--timeout", "100", "recover", *lost, "--force", "--prefer",
+              "sound")
+        go_on_preferring(c, "sound", "--no-read")
+        hammer.verify()
+        expect(c.get("latest") is None, "what only the other had is missing")
+
+
+@test
+def the_latest_writes_are_kept_by_who_prefers_them():
+    """Breaks if the choice is forgotten once the groups are sealed."""
+    with Cluster(nodes=5, groups=1, replicas=5) as c:
+        Hammer(c, keys=3000).wait()
+        with missed_by_node_2(c):
+            c.set("latest", b"1")
+        damage_store(c.nodes[1])
+        go_on_preferring(c, "latest")
+        expect(c.get("latest") == b"1", "what only the damaged one had")
+
+
+@test
+def the_meta_group_goes_on_with_an_older_sound_store():
+    """Breaks if a node that knows a later map than the heir does not follow."""
+    with Cluster(nodes=5, groups=1, replicas=5) as c:
+        with missed_by_node_2(c):
+            ask(c, "keyspace", "create", "late")
+            ask(c, "--keyspace", "late", "set", "key", "1")
+        # While it runs: a start reads all of so small a store.
+        flip_bytes_in_tables(c.nodes[1], group=0)
+        g = report_of(c, "--lost", "3,4,5", group=0)
+        expect((g["node"], g["ahead"]["node"]) == (2, 1), f"the heir: {g}")
+        go_on_preferring(c, "sound")
+        ask(c, "keyspace", "create", "new")
+        expect(c.cli("--keyspace", "new", "get", "key").code == 1,
+               "no id is given twice")
+        expect(ask(c, "--keyspace", "late", "get", "key").strip() == "1",
+               "the latest map counts")
+
+
+@test
+def damage_of_the_last_store_is_told_before():
+    """Breaks if all old keys are promised, or if looking stops the replica."""
+    with Cluster(nodes=3, groups=1, options=["--threads", "2"]) as c:
+        Hammer(c, keys=3000).wait()
+        wait_in_step(c)
+        for number in (2, 3):
+            c.nodes.pop(number).kill()
+        expect(report_of(c, "--lost", "2,3")["store"] == "sound", "whole yet")
+        wait_until(lambda: not glob.glob(f"{c.nodes[1].data}/groups/*/send-*"),
+                   30, "the checkpoints are gone")
+        damage_store(c.nodes[1])
+        expect(report_of(c, "--lost", "2,3")["store"] == "damaged", "no more")
+        recover(c, "--force", words="the store of node 1 is damaged")
+        c.set("new", b"1")

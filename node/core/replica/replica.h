@@ -15,6 +15,7 @@
 #include "node/core/event.h"
 #include "node/core/replica/apply.h"
 #include "node/core/replica/clock.h"
+#include "node/core/replica/inspect.h"
 #include "node/core/replica/proposals.h"
 #include "node/core/replica/reads.h"
 #include "node/core/replica/snapshots.h"
@@ -118,6 +119,7 @@ struct replica {
     struct snapshot_damage damage;
     struct snapshot_sound sound;
     struct snapshot_receive receive;
+    struct inspect inspect;
     unsigned checkpointing;    /* asked for and not answered */
 
     bool dirty;                /* on the shard's list for this turn */

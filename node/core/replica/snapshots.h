@@ -172,4 +172,9 @@ void snapshots_receive_tick(struct shard *s, struct replica *r,
                             struct effects *fx);
 void snapshots_receive_release(struct replica *r);
 
+/* For whoever has asked for a checkpoint: the one that this event brings, if
+ * any, is not needed; one has shown that the store is damaged. */
+void snapshots_drop_checkpoint(const struct event *e, struct effects *fx);
+void snapshots_found_damage(const struct shard *s, struct replica *r);
+
 #endif

@@ -123,6 +123,8 @@ bool shard_wants_checkpoint(struct shard *s, uint32_t group, uint64_t token)
 {
     const struct replica *r = shard_find(s, group);
 
+    if (r && r->inspect.token == token)
+        return inspect_is_wanted(s, r);
     return r && r->role == GROUP_LEADER && r->send.token == token;
 }
 
@@ -143,7 +145,7 @@ void snapshots_end(struct shard *s, struct replica *r, uint64_t to,
              shard_node_of(s, r->group, to));
 }
 
-static void drop_checkpoint(const struct event *e, struct effects *fx)
+void snapshots_drop_checkpoint(const struct event *e, struct effects *fx)
 {
     struct effect *out;
 
@@ -162,6 +164,13 @@ static void stop_serving(struct shard *s, struct replica *r, struct effects *fx)
     replica_carry(s, r, fx);
 }
 
+void snapshots_found_damage(const struct shard *s, struct replica *r)
+{
+    log_error("store_damaged", "group=%u", r->group);
+    r->bad_block.in_checkpoint = s->now;
+    r->sound = (struct snapshot_sound){0};
+}
+
 /* What the last checkpoint has shown of the store, even if it comes late. */
 static void learn(const struct shard *s, struct replica *r, enum status st)
 {
@@ -174,9 +183,7 @@ static void learn(const struct shard *s, struct replica *r, enum status st)
     }
     if (st != STATUS_CORRUPT || r->damage.to)
         return;
-    log_error("store_damaged", "group=%u", r->group);
-    r->bad_block.in_checkpoint = s->now;
-    r->sound = (struct snapshot_sound){0};
+    snapshots_found_damage(s, r);
     r->damage = (struct snapshot_damage){.to = send->to,
                                          .wanted = send->wanted};
 }
@@ -200,7 +207,7 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
     if (r && r->checkpointing)
         r->checkpointing--;
     if (!last || send->state != SEND_CHECKPOINTING) {
-        drop_checkpoint(e, fx);
+        snapshots_drop_checkpoint(e, fx);
         return;
     }
     if (st == STATUS_OK)
@@ -227,7 +234,7 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
         log_warn("snapshot_failed", "group=%u status=%s", r->group,
                  status_name(st));
         send->state = SEND_NONE;
-        drop_checkpoint(e, fx);
+        snapshots_drop_checkpoint(e, fx);
         if (st != STATUS_NOT_FOUND)
             group_snapshot_failed(r->raft, s->now, send->to, &s->raft_fx);
     }

@@ -43,6 +43,8 @@ struct status_post {
     unsigned next;         /* the loop to ask */
     uint64_t conn, id;
     bool claims;           /* groups shall say which slots they have */
+    uint32_t *inspect;     /* groups whose stores are to be read through */
+    unsigned n_inspect;
     struct node_memory memory; /* each loop adds its own */
     struct vitals vitals;      /* ... of these, too */
     /* the node's, from the main loop */
@@ -253,7 +255,17 @@ static void finish(struct loop *l, struct status_post *x)
         free(p->claims);
         free(p->replicas);
     }
+    free(x->inspect);
     free(x);
+}
+
+static void inspect(struct loop *l, const struct status_post *x)
+{
+    struct event e = {.type = EVENT_INSPECT, .now = node_now()};
+
+    e.inspect.groups = x->inspect;
+    e.inspect.n = x->n_inspect;
+    loop_step(l, &e);
 }
 
 static void run_ask(struct loop *to, struct post *p)
@@ -266,6 +278,8 @@ static void run_ask(struct loop *to, struct post *p)
     }
     if (to->index == 0)
         add_node(to, x);
+    if (x->n_inspect)
+        inspect(to, x);
     vitals_of_loop(to, &x->vitals);
     if (to->shard) {
         add_replicas(to, &x->parts[to->index], x->refused);
@@ -280,26 +294,48 @@ static void run_ask(struct loop *to, struct post *p)
             p);
 }
 
-void status_ask(struct loop *l, uint64_t conn, uint64_t id,
-                struct slice payload)
+static void begin(struct loop *l, uint64_t conn, uint64_t id,
+                  const struct status_request *q)
 {
     struct status_post *x;
+    size_t list = q->n_inspect * sizeof *q->inspect;
     size_t size = sizeof *x + l->node->n_loops * sizeof x->parts[0];
     unsigned groups = l->shard ? shard_map(l->shard)->n_groups : 0;
 
     /* Of many groups the answers are much more than the question. */
     if (l->statuses >=
-        ASKED_BYTES_MAX / (size + groups * sizeof(struct replica_status))) {
+        ASKED_BYTES_MAX /
+            (size + list + groups * sizeof(struct replica_status))) {
         admin_error(l, conn, id, STATUS_BUSY, "too many ask for the status");
         return;
     }
     l->statuses++;
     x = xcalloc(1, size);
-    x->post.bytes = size;
+    x->post.bytes = size + list;
     x->post.run = run_ask;
     x->asked = l;
-    x->claims = payload.size > 0;
+    x->claims = q->claims;
+    x->n_inspect = q->n_inspect;
+    if (list)
+        x->inspect = memcpy(xmalloc(list), q->inspect, list);
     x->conn = conn;
     x->id = id;
     post_to(l, &l->node->loops[0], &x->post);
+}
+
+void status_ask(struct loop *l, uint64_t conn, uint64_t id,
+                struct slice payload)
+{
+    struct status_request q;
+    struct arena arena;
+    enum status st;
+
+    arena_init(&arena, NULL, 0, ARENA_STATUS_REQUEST_MAX);
+    st = status_request_decode(payload, &arena, &q);
+    if (st == STATUS_OK)
+        begin(l, conn, id, &q);
+    else
+        admin_error(l, conn, id, st,
+                    "it is no StatusRequest, or names too many groups");
+    arena_release(&arena);
 }

@@ -47,7 +47,7 @@ foreach(t cli main report ask survey histogram bench cmd_keys cmd_status cmd_map
     cmd_node part_file space_rows copies waiting wait_options)
   client_program_test(unit_client_cli_${t} cli/test_${t}.c)
 endforeach()
-foreach(t alarms cmd_health)
+foreach(t alarms cmd_health recover_read)
   client_program_test(unit_client_cli_${t} cli/test_${t}.c)
 endforeach()
 client_program_test(unit_client_example test_example.c)

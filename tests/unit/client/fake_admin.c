@@ -68,6 +68,8 @@ void fake_status(struct fake_node *n, struct conn *c,
             .lag_max = 2 + n->lag,
             .install_bytes = n->install_of / 10 * MIN_OF(n->looks, 10u),
             .install_of = n->install_of,
+            .inspection = n->looks < n->inspecting ? INSPECTION_PENDING
+                                                   : n->inspection,
             .last_term = 3, .clock_ms = FAKE_CLOCK};
         for (unsigned k = 0; k < g->n_replicas; k++)
             replicas[m.node.n_replicas - 1].voters[k] = g->replicas[k].id;

@@ -89,6 +89,8 @@ struct fake_node {
     uint64_t install_of; /* its replicas get stores of this size; each look
                             finds a tenth more of it */
     unsigned looks;
+    enum inspection inspection; /* of its stores, ... */
+    unsigned inspecting;        /* ... after so many looks */
     unsigned level;      /* that it tells; 0: none */
 };
 

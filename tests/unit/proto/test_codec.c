@@ -24,7 +24,7 @@ static void keyspace_names_are_letters_digits_and_three_signs(void **state)
 static const struct replica_status replicas[] = {
     {0, 1, {(const uint8_t *)"leader", 6}, 3, 1, 10, 9, 8, 10, 7, 1, 4096, 5,
      true, 2, 0, 0, 3, 1700000000000, {1, 2, 3}, 3,
-     {(const uint8_t *)"claim", 5}},
+     {(const uint8_t *)"claim", 5}, INSPECTION_DAMAGED},
     {7, 12, {(const uint8_t *)"follower", 8}, UINT64_MAX, 2, UINT64_MAX, 1, 1,
      1, 1, 1, 0, 0, false, 0, 5000000000, 9000000000, UINT64_MAX, 0, {0}, 0,
      {NULL, 0}},
@@ -73,6 +73,7 @@ static void assert_replica(const struct replica_status *a,
     assert_true(a->install_of == b->install_of);
     assert_true(a->last_term == b->last_term && a->clock_ms == b->clock_ms);
     assert_true(slice_equal(a->claim, b->claim));
+    assert_int_equal(a->inspection, b->inspection);
     assert_int_equal(a->n_voters, b->n_voters);
     assert_memory_equal(a->voters, b->voters, sizeof a->voters);
 }
@@ -185,6 +186,40 @@ static void cut_or_oversized_status_is_refused(void **state)
     buf_release(&b);
 }
 
+/* Broken: an earlier release is asked in other bytes than it knows, or the
+ * groups of the largest cluster do not fit. */
+static void a_status_request_reads_back(void **state UNUSED)
+{
+    static uint32_t groups[GROUP_COUNT_MAX + 2];
+    struct status_request m = {0}, out;
+    struct buf b = {0};
+    struct arena arena;
+
+    status_request_encode(&m, &b);
+    assert_int_equal(b.size, 0);
+    m.claims = true;
+    status_request_encode(&m, &b);
+    assert_true(slice_equal(buf_slice(&b), slice_str("\x08\x01")));
+    for (unsigned i = 0; i < ARRAY_LEN(groups); i++)
+        groups[i] = i * 100000;
+    m.inspect = groups;
+    for (unsigned over = 0; over < 2; over++) {
+        m.n_inspect = GROUP_COUNT_MAX + 1 + over;
+        buf_clear(&b);
+        status_request_encode(&m, &b);
+        arena_init(&arena, NULL, 0, ARENA_STATUS_REQUEST_MAX);
+        assert_int_equal(status_request_decode(buf_slice(&b), &arena, &out),
+                         over ? STATUS_INVALID : STATUS_OK);
+        if (!over) {
+            assert_true(out.claims && out.n_inspect == m.n_inspect);
+            assert_memory_equal(out.inspect, groups,
+                                m.n_inspect * sizeof *groups);
+        }
+        arena_release(&arena);
+    }
+    buf_release(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -192,6 +227,7 @@ int main(void)
         cmocka_unit_test(a_status_reads_back_whole),
         cmocka_unit_test(a_status_without_node_or_lists_reads_back),
         cmocka_unit_test(cut_or_oversized_status_is_refused),
+        cmocka_unit_test(a_status_request_reads_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

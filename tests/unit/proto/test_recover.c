@@ -57,7 +57,8 @@ static void begin(unsigned nodes, unsigned lost)
     }
     for (unsigned i = 0; i < lost; i++)
         c.lost[i] = nodes - i;
-    c.q = (struct recover_ask){c.map, c.told, nodes, c.lost, lost};
+    c.q = (struct recover_ask){.map = c.map, .told = c.told, .n_told = nodes,
+                               .lost = c.lost, .n_lost = lost};
 }
 
 static void end(void)
@@ -325,6 +326,121 @@ static void what_a_move_has_left_is_foreseen(void **state)
     end();
 }
 
+/* Broken: the last sound store goes, or what only the damaged one has is told
+ * to be there. */
+static void a_damaged_store_is_passed_over(void **state UNUSED)
+{
+    struct recover_store stores[2];
+
+    begin(5, 3);
+    c.q.stores = stores;
+    c.q.n_stores = 2;
+    for (uint32_t bad = 1, good = 2; good; bad++, good--) {
+        stores[0] = (struct recover_store){bad, 1, replica(bad, 1)->replica,
+                                           INSPECTION_DAMAGED};
+        stores[1] = (struct recover_store){good, 1, replica(good, 1)->replica,
+                                           INSPECTION_SOUND};
+        for (unsigned latest = 0; latest < 2; latest++) {
+            c.q.prefer_latest = latest; /* their logs are alike */
+            assert_int_equal(look(1).node, good);
+            assert_int_equal(look(1).ahead.node, 0);
+        }
+    }
+    replica(2, 1)->last_index = replica(2, 1)->applied_index = 120;
+    replica(2, 1)->clock_ms = 6000;
+    assert_true(look(1).node == 2 && look(1).store == INSPECTION_DAMAGED);
+    assert_true(look(1).since_ms == 6000 && !look(1).ahead.node);
+    c.q.prefer_latest = false;
+    assert_true(look(1).node == 1 && look(1).store == INSPECTION_SOUND);
+    assert_true(look(1).ahead.node == 2 && look(1).ahead.last_index == 120);
+    assert_true(look(1).certain == 100 && look(1).since_ms == 5000);
+    stores[1].found = INSPECTION_DAMAGED;
+    assert_true(look(1).node == 2 && !look(1).ahead.node);
+    assert_int_equal(look(2).store, INSPECTION_NONE);
+    end();
+}
+
+/* Broken: hours go by for stores that nothing depends on. */
+static void only_stores_that_could_go_on_are_read(void **state UNUSED)
+{
+    struct recover_store *v;
+    unsigned n;
+
+    begin(3, 1);
+    replica(1, 2)->role = slice_str("quarantined");
+    v = recover_stores(&c.q, &n);
+    assert_int_equal(n, 1);
+    assert_true(v->node == 2 && v->group == 2);
+    assert_int_equal(v->replica, replica(2, 2)->replica);
+    c.q.stores = v;
+    c.q.n_stores = 1;
+    for (unsigned ran = 0; ran < 2; ran++) {
+        struct recover_store *again;
+        v->found = ran ? INSPECTION_FAILED : INSPECTION_NONE;
+        again = recover_stores(&c.q, &n);
+        assert_int_equal(again->found, ran ? v->found : INSPECTION_PENDING);
+        free(again);
+    }
+    free(v);
+    end();
+}
+
+/* Broken: a disk that fails so badly that nothing can be read through counts as
+ * sound; or a node of an earlier release loses its last writes. */
+static void stores_have_an_order(void **state UNUSED)
+{
+    static const enum inspection order[] = {
+        INSPECTION_SOUND, INSPECTION_NONE, INSPECTION_FAILED,
+        INSPECTION_DAMAGED};
+
+    for (unsigned i = 0; i < 2 * (ARRAY_LEN(order) - 1); i++) {
+        uint32_t good = 1 + i % 2, bad = 3 - good;
+        struct recover_store stores[2] = {{.found = order[i / 2]},
+                                          {.found = order[i / 2 + 1]}};
+        begin(5, 3);
+        stores[0].replica = replica(good, 1)->replica;
+        stores[1].replica = replica(bad, 1)->replica;
+        c.q.stores = stores;
+        c.q.n_stores = 2;
+        replica(good, 1)->applied_index--;
+        assert_int_equal(look(1).node, good);
+        replica(bad, 1)->last_index++;
+        assert_int_equal(look(1).node,
+                         stores[1].found == INSPECTION_NONE ? bad : good);
+        end();
+    }
+}
+
+static bool is_worse_than(struct recover_group before)
+{
+    const struct recover_group now = look(1);
+
+    return recover_is_worse(&now, &before);
+}
+
+/* Broken: between the report and the seal something changes, and more is given
+ * up than the operator was told. Nothing was read: the nodes know. */
+static void what_has_got_worse_is_noticed(void **state UNUSED)
+{
+    struct recover_group told;
+
+    begin(5, 3);
+    replica(1, 1)->inspection = INSPECTION_DAMAGED;
+    told = look(1);
+    assert_int_equal(told.node, 2);
+    assert_false(is_worse_than(told));
+    replica(1, 1)->last_index++;
+    assert_true(is_worse_than(told));
+    replica(2, 1)->last_index++;
+    assert_false(is_worse_than(told));
+    replica(2, 1)->inspection = INSPECTION_DAMAGED;
+    assert_true(is_worse_than(told));
+    told = look(1);
+    replica(1, 1)->last_index = replica(2, 1)->last_index = 100;
+    assert_true(is_worse_than(told));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -337,6 +453,10 @@ int main(void)
         cmocka_unit_test(nonsense_is_borne),
         cmocka_unit_test(who_may_have_data_is_waited_for),
         cmocka_unit_test(what_a_move_has_left_is_foreseen),
+        cmocka_unit_test(a_damaged_store_is_passed_over),
+        cmocka_unit_test(only_stores_that_could_go_on_are_read),
+        cmocka_unit_test(stores_have_an_order),
+        cmocka_unit_test(what_has_got_worse_is_noticed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -152,6 +152,20 @@ static void askers_may_go_before_their_answer(void **state)
     daemon_stop(d);
 }
 
+/* Would break: what is no question is answered as if it were one. */
+static void a_cut_question_is_refused(void **state)
+{
+    struct daemon *d = *state;
+    struct buf cut = {0};
+    struct ask a;
+
+    ask_open(&a, d->port);
+    buf_u8(&cut, 2 << 3);
+    ask_one(&a, MESSAGE_STATUS, &cut, MESSAGE_ERROR);
+    assert_int_equal(ask_status(&a).n_replicas, 0);
+    ask_close(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +175,7 @@ int main(void)
         T(memory_of_all_loops_and_stores_is_told),
         T(many_askers_at_once_each_get_their_answers),
         T(askers_may_go_before_their_answer),
+        T(a_cut_question_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

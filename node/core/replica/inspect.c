@@ -1,0 +1,102 @@
+/* inspect.c - see inspect.h. */
+#include "node/core/replica/inspect.h"
+
+#include "node/core/shard_state.h"
+#include "proto/base/log.h"
+
+/* One that joins has none before its first snapshot. */
+static bool has_store(const struct replica *r)
+{
+    return r->raft && r->mode == REPLICA_SERVING && r->applied;
+}
+
+enum inspection inspect_state(const struct replica *r)
+{
+    if (!has_store(r) || r->inspect.era != r->era)
+        return INSPECTION_NONE;
+    if (r->inspect.state != INSPECTION_PENDING && replica_has_bad_block(r))
+        return INSPECTION_DAMAGED;
+    return r->inspect.state;
+}
+
+bool inspect_is_wanted(const struct shard *s, const struct replica *r)
+{
+    return inspect_state(r) == INSPECTION_PENDING && !s->stopping &&
+           !instant_reached(s->now, r->inspect.until);
+}
+
+static void begin_next(struct shard *s, struct effects *fx)
+{
+    struct replica *next = NULL;
+
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        if (s->replicas[i]->inspect.token)
+            return;
+        if (!next && inspect_is_wanted(s, s->replicas[i]))
+            next = s->replicas[i];
+    }
+    if (!next)
+        return;
+    next->checkpointing++;
+    next->inspect.token = ++s->next_token;
+    effects_add(fx, EFFECT_CHECKPOINT, next->group)->checkpoint.token =
+        next->inspect.token;
+}
+
+static void ask(const struct shard *s, struct replica *r)
+{
+    struct inspect *x = &r->inspect;
+
+    if (x->state == INSPECTION_PENDING || x->era != r->era ||
+        instant_reached(s->now, x->until)) {
+        x->state = INSPECTION_PENDING;
+        x->until = instant_add(s->now, MS(INSPECT_WANTED_MS));
+        if (!x->token) /* else the store before is still being read */
+            x->era = r->era;
+    } else if (x->state == INSPECTION_FAILED) {
+        x->until = s->now;
+    }
+}
+
+void inspect_on_asked(struct shard *s, const struct event *e,
+                      struct effects *fx)
+{
+    for (unsigned i = 0; i < e->inspect.n; i++) {
+        struct replica *r = shard_find(s, e->inspect.groups[i]);
+        if (r)
+            ask(s, r);
+    }
+    begin_next(s, fx);
+}
+
+static void learn(const struct shard *s, struct replica *r, enum status st)
+{
+    bool read = st == STATUS_OK || st == STATUS_CORRUPT;
+
+    log_info("store_inspected", "group=%u status=%s", r->group,
+             status_name(st));
+    r->inspect.state = read ? INSPECTION_SOUND : INSPECTION_FAILED;
+    r->inspect.until =
+        instant_add(s->now, MS(read ? INSPECT_KEPT_MS : INSPECT_WANTED_MS));
+    if (st == STATUS_OK)
+        memset(&r->bad_block, 0, sizeof r->bad_block);
+    if (st == STATUS_CORRUPT)
+        snapshots_found_damage(s, r);
+}
+
+bool inspect_on_checkpoint(struct shard *s, const struct event *e,
+                           struct effects *fx)
+{
+    struct replica *r = shard_find(s, e->checkpoint.group);
+
+    if (!r || !r->inspect.token || r->inspect.token != e->checkpoint.token)
+        return false;
+    r->inspect.token = 0;
+    r->checkpointing--;
+    snapshots_drop_checkpoint(e, fx);
+    if (e->checkpoint.status != STATUS_CANCELLED &&
+        inspect_state(r) == INSPECTION_PENDING)
+        learn(s, r, e->checkpoint.status);
+    begin_next(s, fx);
+    return true;
+}

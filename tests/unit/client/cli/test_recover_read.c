@@ -1,0 +1,70 @@
+/* test_recover_read.c - what recover says of the stores that are left. */
+#include "tests/unit/client/cli/run_cli.h"
+
+/* Node 1 of three is left, and finds that after a while. */
+static struct nodes *begin(enum inspection found)
+{
+    struct nodes *t = nodes_prepare(3);
+
+    t->f.nodes[0].level = 3;
+    t->f.nodes[0].inspection = found;
+    t->f.nodes[0].inspecting = 3;
+    fake_stop(&t->f.nodes[1]);
+    fake_stop(&t->f.nodes[2]);
+    fake_thread_start(&t->f);
+    return t;
+}
+
+/* Broken: it does not wait, or waits for ever for an earlier release, or takes
+ * what nobody has read for sound. */
+static void what_was_found_is_said(void **state UNUSED)
+{
+    static const struct {
+        enum inspection found;
+        const char *text, *json;
+    } rows[] = {
+        {INSPECTION_SOUND, "acknowledged\n  it has", "\"store\": \"sound\""},
+        {INSPECTION_DAMAGED, "node 1 is damaged: records of any age",
+         "\"store\": \"damaged\""},
+        {INSPECTION_FAILED, "node 1 could not be read through",
+         "\"store\": \"unreadable\""},
+        {INSPECTION_NONE, "node 1 was not read through",
+         "\"store\": \"unread\""},
+    };
+
+    for (unsigned i = 0; i < ARRAY_LEN(rows); i++) {
+        struct nodes *t = begin(rows[i].found);
+        struct run *r = RUN("-e", t->f.endpoints, "recover", "--lost=2,3");
+        assert_int_equal(r->code, 0);
+        assert_has(r->out, rows[i].text);
+        free(r);
+        r = RUN("-e", t->f.endpoints, "-o", "json", "recover", "--lost=2,3");
+        assert_has(r->out, rows[i].json);
+        free(r);
+        nodes_stop(t);
+    }
+}
+
+/* Broken: a disk that hangs keeps the operator from recovering. */
+static void it_can_be_done_without(void **state UNUSED)
+{
+    struct nodes *t = begin(INSPECTION_PENDING);
+    const char *e = t->f.endpoints;
+    struct run *r = RUN("-e", e, "recover", "--lost=2,3", "--no-read");
+
+    assert_int_equal(r->code, 0);
+    assert_has(r->out, "node 1 was not read through");
+    free(r);
+    RUN_CODE(4, "-e", e, "recover", "--lost=3"); /* refused: nothing is read */
+    RUN_CODE(2, "-e", e, "recover", "--lost=2,3", "--prefer=both");
+    nodes_stop(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_was_found_is_said),
+        cmocka_unit_test(it_can_be_done_without),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
