@@ -147,6 +147,23 @@ def redis_clients_of_other_nodes_see_no_kill_and_no_pause():
         check(c, counting)
 
 
+@test
+def an_mset_that_repeats_a_key_survives_a_leader_change():
+    """Breaks if such an MSET fails when one of its writes has to be retried, or
+    if the key does not end up with its last value."""
+    with Cluster(groups=1) as c:
+        leader = c.wait_home(1)
+        r = Resp(c.nodes[leader % 3 + 1].redis_port)
+        expect(r.ask("SET", "a", 0) == "OK", "SET")
+        c.nodes[leader].pause()  # it takes all six writes, and answers none
+        r.socket.sendall(b"MSET a 1 b 2 a 3 c 4 b 5 a 6\r\n")
+        reply = r.read()
+        expect(reply == "OK", f"MSET: {reply}")
+        values = r.ask("MGET", "a", "b", "c")
+        expect(values == [b"6", b"5", b"4"], f"MGET: {values}")
+        r.close()
+
+
 @test(long=True)
 def redis_clients_of_all_nodes_count_exactly():
     """The same through all nodes, all of which die or fall silent in turn:

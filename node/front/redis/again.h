@@ -10,8 +10,6 @@
 /* May each of the client's commands that are to be asked again be asked, with
  * what is behind it? The answers are in their `verdict`. */
 void redis_look_behind(struct redis_client *c);
-/* May this part be, with the later parts of its own command? */
-bool redis_part_may_retry(struct redis_cmd *cmd, uint32_t part);
 /* Is it a read whose answer may have missed a write before it? */
 bool redis_is_early(struct redis_cmd *cmd, uint32_t part);
 /* Does a void stand in for a part of it? */

@@ -15,14 +15,6 @@ static bool is_out(const struct redis_cmd *cmd)
     return cmd->issued - cmd->answered > cmd->n_again;
 }
 
-static struct slice key_of(struct redis_cmd *cmd, uint32_t part)
-{
-    struct operation o;
-
-    redis_part_operation(cmd, part, &o);
-    return o.key;
-}
-
 /* Of hashes of its keys: equal keys of two databases are two. */
 static uint64_t seed_of(const struct redis_cmd *cmd)
 {
@@ -232,23 +224,6 @@ void redis_look_behind(struct redis_client *c)
                        (is_lost_write(cmd) ? WRITE_LOST : 0));
     }
     redis_keys_release(&b.keys);
-}
-
-/* One of several parts: a later part with the same key may have been executed.
- * Only MSET's order matters. */
-bool redis_part_may_retry(struct redis_cmd *cmd, uint32_t part)
-{
-    struct operation one;
-
-    if (!cmd->part_of || cmd->is_read || part + 1 >= cmd->issued)
-        return true;
-    redis_part_operation(cmd, part, &one);
-    if (one.op != OP_SET)
-        return true;
-    for (uint32_t i = part + 1; i < cmd->issued; i++)
-        if (slice_equal(one.key, key_of(cmd, i)))
-            return false;
-    return true;
 }
 
 static bool is_unmarked(void *arg, struct slice key)

@@ -559,6 +559,13 @@ struct slice redis_kept_arg(const struct redis_cmd *cmd, uint32_t i)
     return slice_of(cmd->keep.data + place.at, place.size);
 }
 
+void redis_kept_move(struct redis_cmd *cmd, uint32_t to, uint32_t from)
+{
+    size_t size = sizeof(struct resp_arg);
+
+    memmove(cmd->keep.data + to * size, cmd->keep.data + from * size, size);
+}
+
 /* What could never be executed is refused before anything of it is. */
 static enum status check_parts(struct redis_cmd *cmd)
 {

@@ -592,6 +592,8 @@ void redis_go(struct redis_cmd *cmd, redis_answer *answer);
 /* Keep all arguments; redis_kept_arg() gives them. */
 void redis_keep(struct redis_cmd *cmd, const struct redis_args *a);
 struct slice redis_kept_arg(const struct redis_cmd *cmd, uint32_t i);
+/* Argument `to` becomes what argument `from` is. */
+void redis_kept_move(struct redis_cmd *cmd, uint32_t to, uint32_t from);
 /* Ask for n_parts parts. */
 void redis_go_parts(struct redis_cmd *cmd, uint32_t n_parts,
                     redis_part_of *part_of, redis_gather *gather,

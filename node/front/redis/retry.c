@@ -422,7 +422,7 @@ static bool may_retry(struct redis_cmd *cmd, uint32_t part)
         cmd->client->in_vain = node_now();
         return false;
     }
-    return !conn_closing(cmd->client->conn) && redis_part_may_retry(cmd, part);
+    return !conn_closing(cmd->client->conn);
 }
 
 /* Was its void executed in its place? Then it never will be under that session,

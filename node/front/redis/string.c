@@ -253,6 +253,31 @@ static void mset_joined(struct redis_cmd *cmd, struct buf *out)
     resp_simple(out, "OK");
 }
 
+/* Leave one pair per key, with the key's last value, and return their number.
+ * Parts are retried in any order, so no two may write the same key. */
+static uint32_t mset_merge_duplicates(struct redis_cmd *cmd)
+{
+    struct redis_keys kept = {0}; /* where each key stays */
+    uint32_t end = 1;
+
+    for (uint32_t i = 1; i < cmd->n_args; i += 2) {
+        struct slice key = redis_kept_arg(cmd, i);
+        uint64_t seed = cmd->client->door->seed;
+        uint32_t *at;
+        do
+            at = redis_keys_at(&kept, redis_key_hash(seed++, key));
+        while (*at && !slice_equal(key, redis_kept_arg(cmd, *at)));
+        if (!*at) {
+            *at = end;
+            end += 2;
+            redis_kept_move(cmd, *at, i);
+        }
+        redis_kept_move(cmd, *at + 1, i + 1);
+    }
+    redis_keys_release(&kept);
+    return end / 2;
+}
+
 void redis_mset(struct redis_cmd *cmd, const struct redis_args *a)
 {
     if (a->n % 2 == 0) {
@@ -260,7 +285,8 @@ void redis_mset(struct redis_cmd *cmd, const struct redis_args *a)
         return;
     }
     redis_keep(cmd, a);
-    redis_go_parts(cmd, a->n / 2, mset_part, mset_gather, mset_joined);
+    redis_go_parts(cmd, mset_merge_duplicates(cmd), mset_part, mset_gather,
+                   mset_joined);
 }
 
 /* ---- numbers ---- */
