@@ -29,7 +29,7 @@ struct file {
     char *unsafe_disk, *refused_data, *skip_entry;
     char *segment_mib, *memory_mib, *cache_mib, *connections_max, *election_ms;
     char *disk_reserve_mib, *disk_quota_mib, *snapshot_mib, *threads;
-    char *join, *zone, *weight;
+    char *segment_fill_mib, *join, *zone, *weight;
 };
 
 #define TEXT(key, member)                                                      \
@@ -62,6 +62,7 @@ static const cyaml_schema_field_t fields[] = {
     TEXT("refused-data", refused_data),
     TEXT("skip-entry", skip_entry),
     TEXT("segment-mib", segment_mib),
+    TEXT("segment-fill-mib", segment_fill_mib),
     TEXT("memory-mib", memory_mib),
     TEXT("cache-mib", cache_mib),
     TEXT("connections-max", connections_max),
@@ -106,6 +107,7 @@ enum {
     OPT_REFUSED_DATA,
     OPT_SKIP_ENTRY,
     OPT_SEGMENT_MIB,
+    OPT_SEGMENT_FILL_MIB,
     OPT_MEMORY_MIB,
     OPT_CACHE_MIB,
     OPT_CONNECTIONS_MAX,
@@ -175,6 +177,8 @@ static const struct argp_option options[] = {
      "skip log entries that no replica of their group can apply, as reported "
      "by status; give the same list to all nodes", 0},
     {"segment-mib", OPT_SEGMENT_MIB, "N", 0, "size of a log segment (64)", 0},
+    {"segment-fill-mib", OPT_SEGMENT_FILL_MIB, "N", 0,
+     "how much of a new segment is written with zeros in advance (all)", 0},
     {"memory-mib", OPT_MEMORY_MIB, "N", 0,
      "memory for caches and unflushed data (an eighth of the machine's)", 0},
     {"cache-mib", OPT_CACHE_MIB, "N", 0,
@@ -245,6 +249,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case OPT_SKIP_ENTRY: f->skip_entry = arg; break;
     case OPT_CHECK: r->check = true; break;
     case OPT_SEGMENT_MIB: f->segment_mib = arg; break;
+    case OPT_SEGMENT_FILL_MIB: f->segment_fill_mib = arg; break;
     case OPT_MEMORY_MIB: f->memory_mib = arg; break;
     case OPT_CACHE_MIB: f->cache_mib = arg; break;
     case OPT_CONNECTIONS_MAX: f->connections_max = arg; break;
@@ -332,6 +337,7 @@ static void take_over(const struct file *f, struct file *over)
     TAKE(refused_data);
     TAKE(skip_entry);
     TAKE(segment_mib);
+    TAKE(segment_fill_mib);
     TAKE(memory_mib);
     TAKE(cache_mib);
     TAKE(connections_max);
@@ -536,11 +542,12 @@ static bool quota_holds(const struct node_options *o)
 static bool take_numbers(const struct file *f, struct node_options *o)
 {
     enum { ANY = 1000000 };
-    uint32_t segment, memory, cache, reserve, snapshot, quota;
+    uint32_t segment, fill, memory, cache, reserve, snapshot, quota;
 
     /* The largest entry has to fit a segment several times. */
     if (!take_number("segment-mib", f->segment_mib, 32 / FAILPOINT_SCALE,
                      1024, &segment) ||
+        !take_number("segment-fill-mib", f->segment_fill_mib, 1, 1024, &fill) ||
         !take_number("memory-mib", f->memory_mib, MEMORY_MIB_MIN, ANY * 10,
                      &memory) ||
         !take_number("cache-mib", f->cache_mib, 1, ANY, &cache) ||
@@ -556,6 +563,7 @@ static bool take_numbers(const struct file *f, struct node_options *o)
         !take_number("threads", f->threads, 1, LOOPS_MAX, &o->threads))
         return false;
     o->segment_bytes = segment << 20;
+    o->segment_fill_bytes = fill << 20;
     o->memory_bytes = (uint64_t)memory << 20;
     o->cache_bytes = (uint64_t)cache << 20;
     o->disk_reserve_bytes = (uint64_t)(reserve ? reserve : 256) << 20;

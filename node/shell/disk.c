@@ -333,7 +333,7 @@ struct file_job {
     struct node *n;
     struct wal_effect effect;
     char dir[PATH_SIZE];
-    uint32_t bytes;
+    struct segment_size size;
     enum status status;
     char error[DATADIR_ERROR_SIZE];
 };
@@ -376,7 +376,7 @@ static void file_work(uv_work_t *w)
     if (j->effect.kind == WAL_CREATE)
         j->status =
             walfiles_create(j->dir, j->effect.segment, j->effect.recycle_from,
-                            j->bytes, file_pace, j, j->error);
+                            j->size, file_pace, j, j->error);
     else
         j->status = walfiles_remove(j->dir, j->effect.segment, j->error);
     if (patient)
@@ -437,7 +437,7 @@ static struct file_job *file_job_new(struct node *n,
     j->work.data = j;
     j->n = n;
     j->effect = *e;
-    j->bytes = segment_bytes(n);
+    j->size = (struct segment_size){segment_bytes(n), n->o.segment_fill_bytes};
     snprintf(j->dir, sizeof j->dir, "%s", n->disk->dir);
     return j;
 }

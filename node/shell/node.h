@@ -73,6 +73,7 @@ struct node_options {
     unsigned n_doors;
     unsigned threads;             /* loops; 0: 1 */
     uint32_t segment_bytes;       /* of the log; 0: 64 MiB */
+    uint32_t segment_fill_bytes;  /* walfiles.h; 0: all of a segment */
     uint64_t memory_bytes;        /* memory_share.h; 0: as usual */
     uint64_t cache_bytes;         /* block cache; 0: its share of it */
     unsigned conns_max;           /* of clients; 0: CLIENTS_MAX */

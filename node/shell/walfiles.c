@@ -95,19 +95,25 @@ static enum status sync_folder(const char *dir, char *error)
 /* In small synced pieces: one sync of the whole file would hold up the syncs of
  * the log itself, which share the file system's journal, for half a second; and
  * they feel each of 4 MiB. */
-static enum status fill_zeros(int fd, uint32_t bytes, const char *path,
-                              walfiles_pace *pace, void *arg, char *error)
+static enum status fill_zeros(int fd, struct segment_size size,
+                              const char *path, walfiles_pace *pace, void *arg,
+                              char *error)
 {
     /* Never written: the kernel has one page of zeros for all of it. */
     void *zeros =
         mmap(NULL, ZERO_BYTES, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    uint32_t bytes = size.bytes;
     enum status st = STATUS_OK;
 
     if (zeros == MAP_FAILED)
         return failed("fill", path, error);
     walfiles_direct(fd);
-    if (fallocate(fd, 0, 0, bytes) && errno == ENOSPC)
-        st = failed("allocate", path, error);
+    if (fallocate(fd, 0, 0, bytes)) { /* unsupported: only zeros allocate */
+        if (errno == ENOSPC)
+            st = failed("allocate", path, error);
+    } else if (size.fill) {
+        bytes = MIN_OF(bytes, size.fill);
+    }
     for (uint32_t done = 0; done < bytes && st == STATUS_OK;) {
         uint32_t most = pace ? pace(arg, bytes - done) : ZERO_BYTES;
         uint32_t part = MIN_OF(bytes - done, MIN_OF(most, ZERO_BYTES));
@@ -139,8 +145,9 @@ static int rename_fresh(const char *from, const char *to)
     return errno == ENOENT ? rename(from, to) : -1;
 }
 
-static enum status make_new(const char *dir, const char *path, uint32_t bytes,
-                            walfiles_pace *pace, void *arg, char *error)
+static enum status make_new(const char *dir, const char *path,
+                            struct segment_size size, walfiles_pace *pace,
+                            void *arg, char *error)
 {
     char temp[PATH_SIZE + 8];
     enum status st;
@@ -152,7 +159,7 @@ static enum status make_new(const char *dir, const char *path, uint32_t bytes,
     fd = open(temp, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return failed("create", temp, error);
-    st = fill_zeros(fd, bytes, temp, pace, arg, error);
+    st = fill_zeros(fd, size, temp, pace, arg, error);
     if (st == STATUS_OK && (FAILPOINT(SEGMENT_FILLED) || fsync(fd)))
         st = failed("fsync", temp, error);
     close(fd);
@@ -196,7 +203,7 @@ static enum status recycle(const char *dir, const char *from, const char *path,
 }
 
 enum status walfiles_create(const char *dir, uint64_t segment,
-                            uint64_t recycle_from, uint32_t bytes,
+                            uint64_t recycle_from, struct segment_size size,
                             walfiles_pace *pace, void *arg, char *error)
 {
     char path[PATH_SIZE], from[PATH_SIZE];
@@ -204,13 +211,13 @@ enum status walfiles_create(const char *dir, uint64_t segment,
 
     segment_path(dir, segment, path);
     if (!recycle_from)
-        return make_new(dir, path, bytes, pace, arg, error);
+        return make_new(dir, path, size, pace, arg, error);
     segment_path(dir, recycle_from, from);
-    if (!stat(from, &st) && st.st_size == (off_t)bytes)
+    if (!stat(from, &st) && st.st_size == (off_t)size.bytes)
         return recycle(dir, from, path, error);
     if (unlink(from) && errno != ENOENT)
         return failed("remove", from, error);
-    return make_new(dir, path, bytes, pace, arg, error);
+    return make_new(dir, path, size, pace, arg, error);
 }
 
 enum status walfiles_remove(const char *dir, uint64_t segment, char *error)

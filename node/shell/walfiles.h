@@ -20,13 +20,20 @@ typedef void walfiles_each(void *arg, const struct wal_recovered *found,
 MUST_CHECK enum status walfiles_open(struct node *n, walfiles_each *each,
                                      void *arg, bool *lost_unnamed,
                                      char *error);
+/* The size of a segment. The first `fill` bytes of a new one (0: all) are
+ * written with zeros, so that syncs there change no metadata; the rest is only
+ * allocated, and reads as zeros. */
+struct segment_size {
+    uint32_t bytes, fill;
+};
 /* Any thread. `pace` (or NULL) is called before each piece of a new file: it
  * may rest, and gives the piece's size; `left` bytes are to be filled. What
  * failed is said in error[DATADIR_ERROR_SIZE] (or NULL), not in the log: who
  * tries again and again knows what he has told. */
 typedef uint32_t walfiles_pace(void *arg, uint32_t left);
 MUST_CHECK enum status walfiles_create(const char *dir, uint64_t segment,
-                                       uint64_t recycle_from, uint32_t bytes,
+                                       uint64_t recycle_from,
+                                       struct segment_size size,
                                        walfiles_pace *pace, void *arg,
                                        char *error);
 MUST_CHECK enum status walfiles_remove(const char *dir, uint64_t segment,

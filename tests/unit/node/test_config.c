@@ -160,6 +160,7 @@ static void file_sets_everything_it_names(void **state)
                                    "log-level: warn\n"
                                    "unsafe-disk: true\n"
                                    "segment-mib: 128\n"
+                                   "segment-fill-mib: 3\n"
                                    "memory-mib: 20000\n"
                                    "cache-mib: 5000\n"
                                    "connections-max: 77\n"
@@ -178,6 +179,7 @@ static void file_sets_everything_it_names(void **state)
     assert_int_equal(c.log_level, LOG_LEVEL_WARN);
     assert_true(c.node.unsafe_disk);
     assert_int_equal(c.node.segment_bytes, 128u << 20);
+    assert_int_equal(c.node.segment_fill_bytes, 3u << 20);
     assert_int_equal(c.node.memory_bytes, (uint64_t)20000 << 20);
     assert_int_equal(c.node.cache_bytes, (uint64_t)5000 << 20);
     assert_int_equal(c.node.conns_max, 77);
@@ -270,6 +272,7 @@ static void numbers_out_of_range_are_named(void **state)
     } cases[] = {
         {"segment-mib", "31", "32..1024"},
         {"segment-mib", "1025", "32..1024"},
+        {"segment-fill-mib", "1025", "1..1024"},
         {"election-ms", "199", "200..60000"},
         {"election-ms", "60001", "200..60000"},
         {"threads", "65", "1..64"},

@@ -116,7 +116,7 @@ static void become(struct daemon *d, int err, pid_t parent)
     const char *argv[16 + DAEMON_ARGS_MAX] = {
         program, "--data", d->data, "--listen", listen_at,
         "--peer-listen", peer, "--redis-listen", redis,
-        "--segment-mib", "32", "--unsafe-disk",
+        "--segment-mib=32", "--segment-fill-mib=1", "--unsafe-disk",
     };
     unsigned n = 12;
     const struct rlimit files = {d->files_max, d->files_max};

@@ -46,7 +46,8 @@ static ino_t inode_of(const char *path)
 static enum status create(const char *dir, uint64_t segment,
                           uint64_t recycle_from, uint32_t bytes)
 {
-    return walfiles_create(dir, segment, recycle_from, bytes, NULL, NULL, NULL);
+    return walfiles_create(dir, segment, recycle_from,
+                           (struct segment_size){bytes}, NULL, NULL, NULL);
 }
 
 /* Would break: a segment that is not zeros to its end could hold old batches
@@ -86,15 +87,35 @@ static void a_segment_is_made_in_pieces_as_large_as_asked_for(void **state)
 {
     struct pacing small = {.piece = 512 * 1024, .left = BYTES};
     struct pacing large = {.piece = UINT32_MAX, .left = BYTES};
+    struct segment_size size = {BYTES};
 
-    assert_int_equal(walfiles_create(*state, 1, 0, BYTES, pace, &small, NULL),
+    assert_int_equal(walfiles_create(*state, 1, 0, size, pace, &small, NULL),
                      STATUS_OK);
     must_be_zeros(segment_of(*state, 1), BYTES);
     assert_int_equal(small.asked, 7);
-    assert_int_equal(walfiles_create(*state, 2, 0, BYTES, pace, &large, NULL),
+    assert_int_equal(walfiles_create(*state, 2, 0, size, pace, &large, NULL),
                      STATUS_OK);
     must_be_zeros(segment_of(*state, 2), BYTES);
     assert_int_equal(large.asked, 1);
+}
+
+/* Would break: the part that is not filled is missing, or has no space on the
+ * disk; or a fill above the segment's size makes the file longer. */
+static void a_partly_filled_segment_has_all_its_space(void **state)
+{
+    struct pacing one = {.piece = UINT32_MAX, .left = 1 << 20};
+    struct segment_size part = {BYTES, 1 << 20}, more = {BYTES, 2 * BYTES};
+    struct stat st;
+
+    assert_int_equal(walfiles_create(*state, 1, 0, part, pace, &one, NULL),
+                     STATUS_OK);
+    assert_int_equal(one.asked, 1);
+    must_be_zeros(segment_of(*state, 1), BYTES);
+    assert_int_equal(stat(segment_of(*state, 1), &st), 0);
+    assert_true((long)st.st_blocks * 512 >= BYTES);
+    assert_int_equal(walfiles_create(*state, 2, 0, more, NULL, NULL, NULL),
+                     STATUS_OK);
+    must_be_zeros(segment_of(*state, 2), BYTES);
 }
 
 /* Would break: on a full disk nothing could be made of what is there. */
@@ -323,6 +344,7 @@ int main(void)
     cmocka_unit_test_setup_teardown(name, scratch_setup, scratch_teardown)
         T(new_segments_are_zeros_to_their_end),
         T(a_segment_is_made_in_pieces_as_large_as_asked_for),
+        T(a_partly_filled_segment_has_all_its_space),
         T(recycled_segments_are_renamed_not_copied),
         T(segments_of_another_size_are_made_anew),
         T(failed_creation_leaves_nothing),
