@@ -55,8 +55,12 @@ static int teardown(void **state)
 /* Of one write round: different bytes for each key and round. */
 static const char *value_of(struct fixture *f, unsigned i, unsigned round)
 {
-    for (unsigned k = 0; k < VALUE; k++)
+    enum { PERIOD = 26 * 251 }; /* of the formula */
+
+    for (unsigned k = 0; k < PERIOD; k++)
         f->value[k] = (char)('a' + (k * 7 + k / 251 + i * 31 + round) % 26);
+    for (unsigned k = PERIOD; k < VALUE; k += PERIOD)
+        memcpy(f->value + k, f->value, MIN_OF((unsigned)PERIOD, VALUE - k));
     return f->value;
 }
 
@@ -109,6 +113,21 @@ static void leave_behind(struct fixture *f)
             (void)ask_receive_within(&a, 50); /* nothing comes: a pause */
         assert_true(replica_at(&a).first_index > last + 1);
         ask_close(&a);
+    }
+}
+
+/* The same for others that are restarted: a restart finds again all entries
+ * whose segment is still there. What the third lacks begins in the first. */
+static void leave_behind_for_good(struct fixture *f)
+{
+    const char *first = "wal/0000000000000001.seg";
+
+    daemon_kill(f->d[2]);
+    for (unsigned round = 0; file_exists(path_of(f->d[0]->data, first)) ||
+                             file_exists(path_of(f->d[1]->data, first));
+         round++) {
+        assert_true(round < 20);
+        write_much(f, round);
     }
 }
 
@@ -283,7 +302,7 @@ static void reading_a_checkpoint_ends_with_the_leadership(void **state)
     struct fixture *f = *state;
     unsigned leader;
 
-    leave_behind(f);
+    leave_behind_for_good(f);
     for (unsigned n = 0; n < 2; n++) {
         daemon_stop(f->d[n]);
         f->d[n]->args[0] = "--snapshot-mib=1"; /* it takes 9 s and more */
