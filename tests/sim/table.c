@@ -1,8 +1,12 @@
 /* table.c - are the planted bugs found? (proto/base/planted.h)
  *
- *   sim_table FILE                each bug on the seed that FILE names for it,
- *                                 and the next few
- *   sim_table FILE --fresh SEED   each on up to 500 seeds from SEED on
+ *   sim_table FILE                search for each bug from the seed that FILE
+ *                                 names for it
+ *   sim_table FILE --fresh SEED   search for each from SEED
+ *
+ * A search ends with the first seed that shows the bug, or after SEARCH_SEEDS.
+ * So the seeds in FILE only save time: a change of what nodes send changes what
+ * happens in every seed, and the search then takes longer.
  *
  * FILE has a line NAME SEED per bug; NAME SEED LOSS if it takes one kind of
  * losses in all seeds (faults.h); NAME SEED moves if nodes and replicas have to
@@ -10,8 +14,8 @@
  * regroup if groups do as well, NAME SEED types if it takes collections; or
  * NAME PROGRAM TEST if only a unit test can show it (unit_row.h); # begins a
  * comment. --only NAME takes one bug, --max N tries fewer seeds, --jobs N runs
- * so many at once, --quiet is silent about what was found. Ends with 1 if a bug
- * was not found, or if a seed that finds one fails without it too. */
+ * so many at once, --quiet is silent about what the first seed found. Ends with
+ * 1 if a bug was not found, or if a seed that finds one fails without it. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,8 +26,8 @@
 #include "tests/sim/planted.h"
 #include "tests/sim/unit_row.h"
 
-/* A change of the core moves what happens in a seed a little. */
-enum { KNOWN_TRIES = 25, ROWS_MAX = 256, ROW_NAME_MAX = 64 };
+/* The rarest bugs show in one of some hundred seeds. */
+enum { SEARCH_SEEDS = 5000, ROWS_MAX = 256, ROW_NAME_MAX = 64 };
 
 /* SEARCHING -> CHECKING (the seed that fails, without the bug) -> FOUND or
  * WRONG; or NOT_FOUND. */
@@ -66,7 +70,7 @@ static uint64_t number(const char *text)
 
 static struct asked parse(int argc, char **argv)
 {
-    struct asked a = {.self = argv[0], .max = 500, .jobs = 1};
+    struct asked a = {.self = argv[0], .max = SEARCH_SEEDS, .jobs = 1};
 
     for (int i = 1; i < argc; i++) {
         if (!strcmp(argv[i], "--fresh") && i + 1 < argc) {
@@ -140,7 +144,7 @@ static unsigned read_rows(const struct asked *a, struct row *rows)
             fprintf(stderr, "sim_table: %s: too many rows\n", a->file);
             exit(2);
         }
-        *r = (struct row){.max = a->is_fresh ? a->max : KNOWN_TRIES};
+        *r = (struct row){.max = a->max};
         if (!read_row(line, r) || (a->only && strcmp(a->only, r->name)))
             continue;
         if (a->is_fresh)
@@ -190,7 +194,7 @@ static void end(const struct flight *f, bool quiet)
     r->running--;
     if (r->state == CHECKING && r->running == 0) {
         r->state = a.failed ? WRONG : FOUND;
-        if (a.failed || !quiet)
+        if (a.failed || !quiet || r->found != r->first)
             say(r);
         return;
     }
@@ -228,14 +232,14 @@ static void run_unit(const struct asked *a, struct row *r)
     printf("%-24s %s %s: %s\n", r->name, ends[end].text, r->program, r->test);
 }
 
-/* May another attempt for it be started? On fresh seeds most are found after
- * a few; on known ones, with the first. */
+/* May another attempt for it be started? Most are found with the first seed, so
+ * that one is tried alone. */
 static bool wants_one(const struct row *r, const struct asked *a)
 {
     if (r->state == CHECKING)
         return r->running == 0;
     return r->state == SEARCHING && !r->text[0] && r->started < r->max &&
-           r->running < (a->is_fresh ? a->jobs : 1);
+           r->running < (r->ended ? a->jobs : 1);
 }
 
 static void run(const struct asked *a, struct row *rows, unsigned n_rows)

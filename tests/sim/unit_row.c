@@ -5,10 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { SECONDS = 60 };
+/* A bug may make a test spin or wait for ever. A busy machine must not look
+ * like either. */
+enum { CPU_SECONDS = 60, SECONDS = 600 };
 
 static _Noreturn void child(const char *path, const char *test,
                             const char *plant)
@@ -17,6 +20,7 @@ static _Noreturn void child(const char *path, const char *test,
 
     if (null < 0 || dup2(null, STDOUT_FILENO) < 0 ||
         dup2(null, STDERR_FILENO) < 0 ||
+        setrlimit(RLIMIT_CPU, &(struct rlimit){CPU_SECONDS, CPU_SECONDS}) ||
         setenv("COAT_PLANTED", plant, 1) ||
         setenv("COAT_PLANTED_TEST", test, 1))
         _exit(2);
