@@ -91,14 +91,14 @@ endif()
 install(TARGETS coatcheckd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR}
   COMPONENT daemon)
 
-# The same daemon with failpoints (shell/failpoint.h), for tests alone.
+# The same daemon with failpoints (shell/failpoint.h), for tests alone. Only the
+# shell has any: its objects take the place of those in coat_shell.
 if(COAT_TESTS)
   get_target_property(shell coat_shell SOURCES)
-  get_target_property(front coat_front SOURCES)
-  add_executable(coatcheckd_failpoints main.c config.c ${shell} ${front})
+  add_executable(coatcheckd_failpoints main.c config.c ${shell})
   target_compile_definitions(coatcheckd_failpoints PRIVATE COAT_FAILPOINTS
     $<TARGET_PROPERTY:coat_shell,COMPILE_DEFINITIONS>
     $<TARGET_PROPERTY:coatcheckd,COMPILE_DEFINITIONS>)
-  target_link_libraries(coatcheckd_failpoints PRIVATE
+  target_link_libraries(coatcheckd_failpoints PRIVATE coat_front
     $<TARGET_PROPERTY:coat_shell,LINK_LIBRARIES> PkgConfig::CYAML)
 endif()

@@ -1,10 +1,19 @@
 # tests: unit tests mirror the tree; each folder of tests/unit has its own list.
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
+# coat_test_program(NAME SOURCES...): there are some 650 of these, so in a
+# release build their own code is not optimized and they have no debug
+# information. The libraries under test are built as they are shipped.
+function(coat_test_program name)
+  add_executable(${name} ${ARGN})
+  target_compile_options(${name} PRIVATE "$<$<CONFIG:Release>:-O0;-g0>")
+  target_link_options(${name} PRIVATE $<$<CONFIG:Release>:LINKER:-S>)
+endfunction()
+
 # coat_unit_test(NAME SOURCES... LIBS...): one cmocka program = one ctest.
 function(coat_unit_test name)
   cmake_parse_arguments(A "" "" "SOURCES;LIBS" ${ARGN})
-  add_executable(${name} ${A_SOURCES})
+  coat_test_program(${name} ${A_SOURCES})
   target_link_libraries(${name} PRIVATE ${A_LIBS} PkgConfig::CMOCKA)
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS unit)
@@ -24,7 +33,8 @@ function(coat_fuzz name)
     add_executable(${name} ${A_SOURCES})
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   else()
-    add_executable(${name} ${A_SOURCES} ${CMAKE_SOURCE_DIR}/tests/fuzz/replay.c)
+    coat_test_program(${name} ${A_SOURCES}
+      ${CMAKE_SOURCE_DIR}/tests/fuzz/replay.c)
     add_test(NAME ${name}_corpus COMMAND ${name} ${A_CORPUS})
     set_tests_properties(${name}_corpus PROPERTIES TIMEOUT 600 LABELS fuzz)
   endif()
@@ -50,13 +60,11 @@ add_test(NAME lint_finds_each_mistake
   COMMAND ${CMAKE_SOURCE_DIR}/tests/lint_test.py)
 add_test(NAME last_lines_tell_each_failure
   COMMAND ${CMAKE_SOURCE_DIR}/tests/failed_test.py)
-add_test(NAME ci_leaves_no_system_test_out
+add_test(NAME full_run_leaves_no_system_test_out
   COMMAND ${CMAKE_SOURCE_DIR}/tests/system/choice_test.py)
 set_tests_properties(tidy tidy_finds_each_mistake lint_finds_each_mistake
-  last_lines_tell_each_failure ci_leaves_no_system_test_out
-  PROPERTIES TIMEOUT 600
-  LABELS tidy)
+  PROPERTIES TIMEOUT 600 LABELS lint)
+set_tests_properties(last_lines_tell_each_failure
+  full_run_leaves_no_system_test_out PROPERTIES TIMEOUT 600 LABELS runner)
 
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/system/CMakeLists.txt)
-  add_subdirectory(system)
-endif()
+add_subdirectory(system)

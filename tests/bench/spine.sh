@@ -23,7 +23,7 @@
 #   secure     what TLS, logins and a scrape cost
 #   versus     beside one redis-server and etcd, as Markdown; not part of all
 #
-# Builds a release into build-system and runs the Python script of that name
+# Builds a release into build-bench and runs the Python script of that name
 # next to this one; OPTIONs go there, --help shows them. With --build DIR it
 # measures the programs in DIR and builds nothing.
 set -euo pipefail
@@ -38,7 +38,7 @@ figures | operations | data | failover | members | restart | redis | \
     ;;
 -h | --help) sed -n '3,/^[^#]/{/^#/!d;s/^# \{0,1\}//;p}' "$0" && exit 0 ;;
 esac
-build=$root/build-system
+build=$root/build-bench
 
 make_release() {
     command -v python3 &&

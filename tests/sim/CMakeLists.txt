@@ -41,9 +41,9 @@ target_compile_definitions(coat_planted PUBLIC COAT_PLANT=1)
 target_compile_options(coat_planted PUBLIC -O2)
 target_link_libraries(coat_planted PUBLIC coat_checker coat_proto
   PkgConfig::RAFT)
-add_executable(sim_planted main.c attempt.c shrink.c)
+add_executable(sim_planted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
 target_link_libraries(sim_planted PRIVATE coat_planted)
-add_executable(sim_table table.c unit_row.c attempt.c)
+add_executable(sim_table EXCLUDE_FROM_ALL table.c unit_row.c attempt.c)
 target_link_libraries(sim_table PRIVATE coat_planted)
 # Unit tests that show what no simulated cluster can.
 function(planted_test folder test)
@@ -92,20 +92,33 @@ if(COAT_RAFT_ASSERTED)
 endif()
 
 # Under sanitizers these would take many minutes and show nothing more.
-if(COAT_SANITIZE)
-  set_target_properties(sim_table sim_planted PROPERTIES EXCLUDE_FROM_ALL ON)
-else()
+if(NOT COAT_SANITIZE)
+  # A fixed sample for every run: two seeds of each kind of trial.
+  function(sim_sample name)
+    add_test(NAME sim_sample_${name} COMMAND sim_run --seeds 2 ${ARGN})
+    set_tests_properties(sim_sample_${name} PROPERTIES TIMEOUT 600 LABELS sim
+      COST 20)
+  endfunction()
+  sim_sample(storms --seed 1)
+  sim_sample(moves --seed 3 --moves)
+  sim_sample(slots --seed 5 --slots)
+  sim_sample(groups --seed 7 --regroup)
+  sim_sample(types --seed 9 --types)
+  sim_sample(users --seed 11 --users 300)
+  sim_sample(failing_stores --seed 13 --reads-stall --writes-fail)
+
+  # For tests/run --full, which builds sim_table.
   include(ProcessorCount)
   ProcessorCount(processors)
-  # On seeds known to find them; tests/run --long tries fresh ones.
   add_test(NAME sim_planted_bugs COMMAND sim_table
     ${CMAKE_CURRENT_SOURCE_DIR}/planted.txt --jobs ${processors} --quiet)
-  # What has failed once. (Without a bug sim_planted is sim_run, optimised.)
+  # What has failed once.
   add_test(NAME sim_kept COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kept
-    $<TARGET_FILE:sim_planted> ${CMAKE_CURRENT_SOURCE_DIR}/kept.txt)
+    $<TARGET_FILE:sim_run> ${CMAKE_CURRENT_SOURCE_DIR}/kept.txt)
   # Two runs of one seed must do the same; with --long both compilers, too.
   add_test(NAME sim_hashes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hashes
-    $<TARGET_FILE:sim_planted>)
+    $<TARGET_FILE:sim_run>)
+  # No time limit: each trial has its own, and a search may take many trials.
   set_tests_properties(sim_planted_bugs sim_kept sim_hashes PROPERTIES
-    TIMEOUT 600 LABELS sim PROCESSORS ${processors} COST 100)
+    TIMEOUT 0 LABELS full)
 endif()

@@ -25,3 +25,13 @@ endif()
 # Many watches of one process: tests/bench/data.py.
 add_executable(watchers ${CMAKE_SOURCE_DIR}/tests/bench/watchers.c)
 target_link_libraries(watchers PRIVATE coat_client)
+
+# All that tests/system/run needs.
+add_custom_target(system_test_programs)
+add_dependencies(system_test_programs coatcheckd coatcheckd_failpoints coatcheck
+  coatcheck_shared coatcheck_static coatcheck_texts coatcheckd_manual hammer
+  recorder ledger candidate pipeline alter count_trees watchers coat_check
+  client_example_mirror)
+if(HIREDIS_FOUND)
+  add_dependencies(system_test_programs redis_hiredis)
+endif()

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""choice_test.py - do the two parts of .ci/run make up all system tests?
+"""choice_test.py - does tests/run --full choose every system test once?
 
-Would break: a test that neither part chooses fails, and nobody sees it."""
+Would break: a test that no part chooses fails, and nobody sees it."""
 import os
 import subprocess
 import sys
@@ -18,10 +18,9 @@ def names(*options):
     return chosen
 
 
-whole, parts = names(), names("--quick", "--one-way") + names("--rest")
-if sorted(whole) != sorted(parts):
+whole = names()
+for parts in (names("--quick") + names("--rest"),
+              names("--secure") + names("--one-way")):
     wrong = {n for n in whole + parts if parts.count(n) != whole.count(n)}
-    sys.exit(f"not once without TLS: {', '.join(sorted(wrong))}")
-left_out = set(names("--secure")) - set(names("--quick", "--secure"))
-if left_out:
-    sys.exit(f"never with TLS: {', '.join(sorted(left_out))}")
+    if wrong:
+        sys.exit(f"not chosen once: {', '.join(sorted(wrong))}")

@@ -24,7 +24,8 @@ import login
 used = []  # by the test that runs: its clusters, for who tells why it failed
 _programs = {}
 _root = None
-_options = ()  # of every daemon
+_options = ()  # of every daemon that was built from this tree
+_own_options = {}  # of other daemons, by name
 _authority = None  # of a run with TLS: each cluster gets a copy
 
 PATIENT = ("--timeout", "30000")  # before what a test itself says
@@ -93,9 +94,10 @@ def data_folder():
     return _root
 
 
-def add_program(name, path):
-    """One that setup() does not find."""
+def add_daemon(name, path, options):
+    """One that setup() does not find, with the options that it knows."""
     _programs[name] = path
+    _own_options[name] = options
 
 
 def program(name):
@@ -121,13 +123,15 @@ def wait_until(condition, seconds, what):
     """Wait until condition() gives something true, and return that; BUSY times
     as long, if need be."""
     seconds *= BUSY
-    end = time.monotonic() + seconds
+    start = time.monotonic()
     while True:
         got = condition()
         if got:
             return got
-        expect(time.monotonic() < end, f"not within {seconds} s: {what}")
-        time.sleep(0.02)
+        waited = time.monotonic() - start
+        expect(waited < seconds, f"not within {seconds} s: {what}")
+        # Most conditions start a process: ask less often as time goes by.
+        time.sleep(min(0.02 + waited / 10, 0.1))
 
 
 def _port_free(port):
@@ -206,7 +210,8 @@ class Node:
                 "--peer-listen", f"{self.host}:{self.peer_port}",
                 "--redis-listen", f"{self.host}:{self.redis_port}",
                 "--http-listen", f"{self.host}:{self.http_port}",
-                *self.tls_options(), *_options, *self.extra]
+                *self.tls_options(), *_own_options.get(self.daemon, _options),
+                *self.extra]
 
     def tls_options(self):
         """Its certificate is made when it is first needed."""

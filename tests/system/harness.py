@@ -2,10 +2,13 @@
 
 A test is a function with @test whose name is a sentence and whose docstring
 says what would break. It fails by raising; cluster.Failure is the usual way.
-@test(long=True) marks one that only runs with --long. Several run at a time;
-@test(alone="why") marks one that no other may run beside,
-@test(slow=True) one that --quick leaves out,
-@test(plain="why") one that --secure leaves out although its file is chosen."""
+Several run at a time. Options of @test:
+
+  full=True     runs in tests/run --full, not in the default run
+  long=True     runs only with --long
+  slow=True     takes minutes: as full, and it is started first
+  alone="why"   no other test may run beside it
+  plain="why"   --secure leaves it out although its file is chosen"""
 import collections
 import importlib
 import os
@@ -31,29 +34,31 @@ BOTH_WAYS = """alarms backup cli damage databases disk_full dump election
 
 
 def skip(why):
-    """End the test: it counts as passed, with a line that says why it was not
-    carried out."""
+    """End the test: it neither passes nor fails, and its line says why."""
     raise cluster.Skipped(why)
 
 
 class Test:
     """A registered one."""
 
-    def __init__(self, function, long, alone, plain, slow):
-        self.slow = slow
+    def __init__(self, function, long, alone, plain, slow, full):
+        self.slow, self.full = slow, full or slow or long
+        self.place = ""  # in the run: "3/120"
         self.function, self.long, self.alone = function, long, alone
         self.both_ways = not plain and \
             function.__module__.removeprefix("test_") in BOTH_WAYS
         self.name = function.__name__.replace("_", " ")
 
     def matches(self, pattern):
-        return re.search(pattern, self.name) or \
-            re.search(pattern, self.function.__name__)
+        return any(re.search(pattern, text) for text in (
+            self.name, self.function.__name__,
+            f"{self.function.__module__}.py"))
 
 
-def test(function=None, long=False, alone="", plain="", slow=False):
+def test(function=None, long=False, alone="", plain="", slow=False,
+         full=False):
     def register(f):
-        _tests.append(Test(f, long, alone, plain, slow))
+        _tests.append(Test(f, long, alone, plain, slow, full))
         return f
     return register(function) if function else register
 
@@ -127,13 +132,13 @@ def _processor_time():
 
 
 def _run_one(t):
-    """Why it failed, in a line; "" if it passed. Prints one line, and more if
-    it did not pass."""
+    """Why it failed, in a line; "" if it passed, None if it was skipped. Prints
+    one line, and more if it failed."""
     start, computed = time.monotonic(), _processor_time()
     cluster.used.clear()
 
     def tell(how, more=""):
-        print(f"{how:7} {time.monotonic() - start:6.1f} s "
+        print(f"{how:7} {t.place:>7} {time.monotonic() - start:6.1f} s "
               f"{_processor_time() - computed:6.1f} cpu  {t.name}{more}",
               flush=True)
     try:
@@ -144,7 +149,7 @@ def _run_one(t):
         raise
     except cluster.Skipped as e:
         tell("skipped", f": {e}")
-        return ""
+        return None
     except BaseException as e:
         tell("FAILED")
         if isinstance(e, cluster.Failure):
@@ -172,12 +177,13 @@ def _end():
     return ""
 
 
-def run(only, long, list_only, jobs, quick=False):
+def run(only, long, list_only, jobs):
     """Run what matches, up to `jobs` at a time; the exit code."""
-    chosen = [t for t in _tests
-              if t.matches(only) and (long or not t.long) and
-              not (quick and t.slow)]
-    chosen.sort(key=lambda t: not t.slow)  # nobody waits for them at the end
+    chosen = [t for t in _tests if t.matches(only) and (long or not t.long)]
+    # The slow ones first, so that nobody waits for them at the end.
+    chosen.sort(key=lambda t: (bool(t.alone), not t.slow))
+    for number, t in enumerate(chosen, 1):
+        t.place = f"{number}/{len(chosen)}"
     if list_only:
         for t in chosen:
             print(t.name)

@@ -1,6 +1,7 @@
 """namespaces.py - a cluster whose nodes are machines of their own on a network
 that can be cut: one network namespace per node, joined by a bridge in a further
-one, where the clients are. Needs root.
+one, where the clients are. They live in a mount namespace of their own, and
+without root in a user namespace too.
 
     with NetCluster() as c:
         c.cut(1, 2)       # packets from node 1 to node 2 are lost
@@ -10,15 +11,7 @@ Only packets between nodes are cut; clients reach every node."""
 import os
 import subprocess
 
-from cluster import Cluster, Skipped
-
-_made = [0]
-
-
-def _ip(*arguments):
-    done = subprocess.run(["ip", *arguments], capture_output=True, text=True)
-    if done.returncode:
-        raise OSError(f"ip {' '.join(arguments)}: {done.stderr.strip()}")
+from cluster import Cluster, Skipped, die_with_parent
 
 
 class NetCluster(Cluster):
@@ -26,15 +19,12 @@ class NetCluster(Cluster):
 
     def __init__(self, **how):
         super().__init__(start=False, **how)
-        _made[0] += 1
-        self.name = f"coat{os.getpid()}x{_made[0]}"
         self.cuts = set()
-        self.spaces = []
+        self.holder = None
         try:
+            self._enter()
             self._wire()
-        except (OSError, FileNotFoundError) as e:
-            self._unwire()
-            self.stop_all()
+        except OSError as e:
             self.__exit__(None)
             raise Skipped(f"no network namespaces here: {e}") from None
         try:
@@ -43,48 +33,60 @@ class NetCluster(Cluster):
             self.__exit__(Exception)
             raise
 
-    def _space(self, name):
-        _ip("netns", "add", name)
-        self.spaces.append(name)
-        _ip("-n", name, "link", "set", "lo", "up")
+    def _enter(self):
+        """Start the process that holds the namespaces; `inside` is the prefix
+        of a command that runs where the clients are."""
+        user = os.geteuid() != 0
+        self.holder = subprocess.Popen(
+            ["unshare", *(["--map-root-user"] if user else []), "--mount",
+             "--net", "sh", "-c", "mount -t tmpfs run /run && echo && cat"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+            stderr=subprocess.STDOUT, preexec_fn=die_with_parent)
+        said = self.holder.stdout.readline()
+        if said != "\n":
+            raise OSError(said.strip())
+        self.inside = ["nsenter", f"--target={self.holder.pid}", "--mount",
+                       "--net", "--wd",
+                       *(["--user", "--preserve-credentials"] if user else [])]
+        self.prefix = [*self.inside, *self.prefix]
+        self._run("ip link set lo up")
+
+    def _run(self, command):
+        """ip or tc, in the clients' namespace."""
+        done = subprocess.run(
+            [*self.inside, *command.split()], capture_output=True, text=True,
+            env={**os.environ, "PATH": os.environ["PATH"] + ":/usr/sbin"})
+        if done.returncode:
+            raise OSError(f"{command}: {done.stderr.strip()}")
 
     def _wire(self):
-        self._space(self.name)
-        self.prefix = ["ip", "netns", "exec", self.name, *self.prefix]
-        _ip("-n", self.name, "link", "add", "hub", "type", "bridge")
-        _ip("-n", self.name, "addr", "add", "10.201.0.254/24", "dev", "hub")
-        _ip("-n", self.name, "link", "set", "hub", "up")
+        self._run("ip link add hub type bridge")
+        self._run("ip addr add 10.201.0.254/24 dev hub")
+        self._run("ip link set hub up")
         for n, node in self.nodes.items():
-            space = f"{self.name}n{n}"
-            self._space(space)
-            _ip("-n", space, "link", "add", "wire", "type", "veth", "peer",
-                "name", f"wire{n}", "netns", self.name)
-            _ip("-n", space, "addr", "add", f"10.201.0.{n}/24", "dev", "wire")
-            _ip("-n", space, "link", "set", "wire", "up")
-            _ip("-n", self.name, "link", "set", f"wire{n}", "master", "hub",
-                "up")
+            self._run(f"ip netns add n{n}")
+            self._run(f"ip -n n{n} link set lo up")
+            self._run(f"ip link add wire{n} master hub up type veth "
+                      f"peer name wire netns n{n}")
+            self._run(f"ip -n n{n} addr add 10.201.0.{n}/24 dev wire")
+            self._run(f"ip -n n{n} link set wire up")
             node.host = f"10.201.0.{n}"
             node.public = True
-            node.prefix = ["ip", "netns", "exec", space]
+            node.prefix = [*self.inside, "nsenter", f"--net=/run/netns/n{n}"]
             node.move(node.port)
-
-    def _unwire(self):
-        for space in self.spaces:
-            subprocess.run(["ip", "netns", "del", space], capture_output=True)
-        self.spaces = []
 
     def __exit__(self, kind, *rest):
         try:
             super().__exit__(kind, *rest)
         finally:
-            self._unwire()
+            if self.holder:
+                self.holder.communicate()
 
     def cut(self, source, target):
         """Lose what source sends to target; the other way stays open."""
         if (source, target) not in self.cuts:
             self.cuts.add((source, target))
-            _ip("-n", f"{self.name}n{source}", "route", "add", "blackhole",
-                f"10.201.0.{target}/32")
+            self._run(f"ip -n n{source} route add blackhole 10.201.0.{target}")
 
     def isolate(self, n):
         """Cut the node from all others, both ways."""
@@ -96,26 +98,23 @@ class NetCluster(Cluster):
     def heal(self):
         """Nothing is cut any more."""
         for source, target in self.cuts:
-            _ip("-n", f"{self.name}n{source}", "route", "del", "blackhole",
-                f"10.201.0.{target}/32")
+            self._run(f"ip -n n{source} route del blackhole 10.201.0.{target}")
         self.cuts = set()
 
     def narrow(self, n, rate):
         """The line to node n carries only so much, such as "100mbit"; Skipped
         where the kernel has no tbf."""
-        done = subprocess.run(
-            ["tc", "-n", self.name, "qdisc", "replace", "dev", f"wire{n}",
-             "root", "tbf", "rate", rate, "burst", "128k", "latency", "20ms"],
-            capture_output=True, text=True)
-        if done.returncode:
-            raise Skipped(f"no tbf here: {done.stderr.strip()}")
+        try:
+            self._run(f"tc qdisc replace dev wire{n} root tbf rate {rate} "
+                      "burst 128k latency 20ms")
+        except OSError as e:
+            raise Skipped(f"no tbf here: {e}") from None
 
     def slow(self, n, *what):
         """netem on what node n sends, such as "delay", "50ms", "loss", "2%";
         Skipped where the kernel has no netem."""
-        space = f"{self.name}n{n}"
-        done = subprocess.run(
-            ["tc", "-n", space, "qdisc", "replace", "dev", "wire", "root",
-             "netem", *what], capture_output=True, text=True)
-        if done.returncode:
-            raise Skipped(f"no netem here: {done.stderr.strip()}")
+        try:
+            self._run(f"tc -n n{n} qdisc replace dev wire root netem "
+                      + " ".join(what))
+        except OSError as e:
+            raise Skipped(f"no netem here: {e}") from None

@@ -77,7 +77,7 @@ def alarms_tell_of_nodes_that_are_down_and_groups_without_leader():
             wait_off(node, "node_down", "no_leader", "lagging")
 
 
-@test
+@test(full=True)
 def alarms_tell_of_damaged_and_lost_replicas_until_they_are_made_anew():
     """Breaks if a node with a replica out of service looks well, so that the
     next one is restarted."""
@@ -114,7 +114,7 @@ def slow_syncs(node):
         strace.wait()
 
 
-@test
+@test(full=True)
 def alarms_tell_of_a_disk_that_is_slow_or_full():
     """Breaks if they raise nothing, or stay on when nobody writes any more."""
     with Cluster(nodes=1, groups=1,
@@ -148,7 +148,7 @@ def an_alarm_tells_of_a_clock_that_has_jumped():
         wait_off(c.nodes[1], "clock_jump")
 
 
-@test
+@test(full=True)
 def a_node_with_a_loop_that_hangs_is_not_alive():
     """Breaks if a node is never restarted although a part of its groups and
     clients has nobody to serve them: the main loop, which is asked, turns."""

@@ -92,7 +92,7 @@ def a_backup_of_three_nodes_comes_back_on_one():
     comes_back(1, 3)
 
 
-@test
+@test(full=True)
 def a_backup_of_three_groups_comes_back_in_24():
     """Breaks if a backup only fits a cluster of the same shape."""
     comes_back(5, 24)
@@ -178,7 +178,7 @@ def lose_leader(c, group):
     c.nodes[leader].start().wait_ready()
 
 
-@test
+@test(full=True)
 def backups_and_restores_outlive_leaders():
     """Breaks if a backup that lost a leader lacks what that one had, or needs
     the one node that it was told of, or has only part of a keyspace that was
@@ -230,7 +230,7 @@ def backups_and_restores_outlive_leaders():
         remove(path + ".journal")
 
 
-@test
+@test(full=True)
 def a_backup_of_what_is_younger_comes_back_as_it_was():
     """Breaks if what was deleted, moved or given another deadline since the
     base comes back as it was then; if a fence is forgotten; or if a keyspace
@@ -265,7 +265,7 @@ def a_backup_of_what_is_younger_comes_back_as_it_was():
         remove(path)
 
 
-@test(plain="its proxies look into frames")
+@test(full=True, plain="its proxies look into frames")
 def a_backup_does_not_go_by_an_old_map():
     """Breaks if the node that answers first decides which keyspaces there
     are."""
@@ -297,7 +297,7 @@ def a_backup_needs_no_leader_of_the_meta_group():
         expect("is whole" in ask(c, "backup", "verify", path), "whole")
 
 
-@test(plain="its proxies look into frames")
+@test(full=True, plain="its proxies look into frames")
 def an_old_map_is_noticed_without_the_meta_group():
     """Breaks if a backup that nobody could confirm lacks a keyspace's keys."""
     with one_behind(leaderless=True) as c:

@@ -165,7 +165,7 @@ def cluster_init_may_be_repeated():
         expect(c.get("kept") == b"1", "its data is there")
 
 
-@test
+@test(full=True)
 def cluster_init_has_time_for_many_groups():
     """Breaks if making many groups is given the time of one request: it would
     fail, and say that nothing was done, while the nodes go on."""
@@ -222,7 +222,7 @@ def bench_reports_throughput_and_latencies():
     expect(figures, "figures")
 
 
-@test
+@test(full=True)
 def sets_survive_the_whole_clusters_restart():
     """Breaks if what the command line said was done was not."""
     with Cluster(groups=2) as c:
@@ -234,7 +234,7 @@ def sets_survive_the_whole_clusters_restart():
             expect(c.get(f"survivor-{i}") == str(i).encode(), f"{i} lost")
 
 
-@test(plain="its proxies look into frames")
+@test(full=True, plain="its proxies look into frames")
 def roles_do_not_go_by_an_old_map():
     """Breaks if a right that was revoked stays, as the rule of an earlier
     keyspace of that name went in its place; or one is listed as dropped."""
@@ -256,7 +256,7 @@ def roles_do_not_go_by_an_old_map():
         expect("read young/" in listed and "write carts/" in listed, listed)
 
 
-@test(plain="its proxies look into frames")
+@test(full=True, plain="its proxies look into frames")
 def keyspaces_are_not_listed_by_an_old_map():
     """Breaks if one that was made is missing, and nothing says that it may
     be."""
@@ -271,7 +271,7 @@ def keyspaces_are_not_listed_by_an_old_map():
                "may be old" in done.err, f"{done.code} {done.text} {done.err}")
 
 
-@test(plain="its proxies look into frames")
+@test(full=True, plain="its proxies look into frames")
 def moves_do_not_go_by_an_old_map():
     """Breaks if --wait ends as slots were there once, or never as the node that
     is asked does not hear of their move."""

@@ -74,7 +74,7 @@ def build_and_run_project(top, lines):
         expect("100 of 100 coats kept" in out, f"{program}: {out}")
 
 
-@test
+@test(full=True)
 def the_client_builds_and_installs_without_the_daemons_libraries():
     """Breaks if library or command line come to need RocksDB, libraft or a
     file of the daemon."""
@@ -93,7 +93,7 @@ def the_client_builds_and_installs_without_the_daemons_libraries():
         run(*cli, "del", "alone")
 
 
-@test
+@test(full=True)
 def a_project_takes_the_library_in_by_add_subdirectory():
     """Breaks if our CMake files take themselves for the top, or build more
     than the library there."""
@@ -102,7 +102,7 @@ def a_project_takes_the_library_in_by_add_subdirectory():
             top, "add_subdirectory(coatcheck EXCLUDE_FROM_ALL)")
 
 
-@test
+@test(full=True)
 def a_project_takes_the_library_in_by_fetch_content():
     """Breaks as the one before, or if a clone lacks what building needs."""
     with machine_without(f"{OF_THE_DAEMON} {OF_THE_CLI}") as top:

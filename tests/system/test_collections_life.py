@@ -163,7 +163,7 @@ def size(path, ending=""):
     return total
 
 
-@test
+@test(full=True)
 def the_space_of_dead_collections_comes_back():
     """Breaks if the pages of what was deleted, has expired or was overwritten
     stay on the disk."""

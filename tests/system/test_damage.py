@@ -57,7 +57,7 @@ def follower_of_all(c):
     return min(leads, key=leads.get)
 
 
-@test
+@test(full=True)
 def damage_in_the_middle_of_a_followers_log_costs_no_data():
     """Breaks if recovery takes damage for a torn tail and cuts what was
     acknowledged, or replays the damaged bytes."""
@@ -85,7 +85,7 @@ def damage_in_the_middle_of_a_followers_log_costs_no_data():
         more.verify()
 
 
-@test
+@test(full=True)
 def the_majority_is_never_made_of_damaged_replicas():
     """Breaks if a quarantined replica votes or acknowledges: with one healthy
     node gone, its groups must wait instead of losing what it lacks."""
@@ -134,7 +134,7 @@ def a_damaged_log_is_mended_by_the_cluster():
             victim.data, "groups", "*.damaged")), 30, "the old data goes")
 
 
-@test
+@test(full=True)
 def a_log_that_has_lost_a_whole_batch_is_mended_by_the_cluster():
     """Breaks if the node takes each new replica for one that may have been in
     that batch: they are made and lost until somebody starts it again."""
@@ -171,7 +171,7 @@ def flip_bytes_in_tables(node, most=None, group=1):
             f.write(bytes(b ^ 0x40 for b in some))
 
 
-@test
+@test(full=True)
 def a_backup_does_not_end_well_at_a_damaged_block():
     """Breaks if a backup has the keys before it, and is called whole."""
     with Cluster(nodes=1, groups=1) as c:
@@ -218,7 +218,7 @@ def a_damaged_table_of_a_store_is_mended_by_the_cluster():
         hammer.verify(endpoint=victim.number)
 
 
-@test
+@test(full=True)
 def a_damaged_block_is_not_copied_to_a_new_replica():
     """Breaks if a leader sends files that it has not read: after two such
     snapshots no replica has those keys."""
@@ -282,7 +282,7 @@ def a_node_whose_data_was_deleted_never_becomes_an_empty_voter():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def a_node_of_another_cluster_is_refused_by_name():
     """Breaks if a peer is trusted for its address: its log and votes belong to
     other groups. Node 1 is the one that the others dial."""

@@ -65,7 +65,7 @@ def deployment():
         shutil.rmtree(d.run, ignore_errors=True)
 
 
-@test
+@test(alone="its nodes fill whole logs, which stalls the disk for others")
 def up_starts_a_cluster_and_shows_the_tour():
     """Breaks if a newcomer's first command does not end in a cluster that has
     survived a kill before his eyes."""
@@ -84,7 +84,7 @@ def up_starts_a_cluster_and_shows_the_tour():
                "the tour's key is there")
 
 
-@test
+@test(full=True)
 def up_secure_leaves_what_a_client_needs():
     """Breaks if a port stays plain, if a second call forgets TLS, or if run/env
     is not enough."""
@@ -105,7 +105,7 @@ def up_secure_leaves_what_a_client_needs():
         expect(not os.path.exists(d.run), "keys are left behind")
 
 
-@test(alone="others install what it takes out of the build folder")
+@test(full=True, alone="others install what it takes out of the build folder")
 def what_up_has_built_can_be_installed():
     """Breaks if up leaves out what no daemon needs: the manual page and the
     completions, without which nothing behind them is installed."""
@@ -123,7 +123,7 @@ def what_up_has_built_can_be_installed():
             expect(os.path.exists(os.path.join(prefix, part)), part)
 
 
-@test
+@test(full=True)
 def up_refuses_by_name_what_does_not_fit_the_data():
     """Breaks if a changed number is half applied to existing data."""
     with deployment() as d:
@@ -143,7 +143,7 @@ def up_refuses_by_name_what_does_not_fit_the_data():
             os.path.join(d.run, "cluster.conf")), "wiped")
 
 
-@test
+@test(full=True)
 def another_number_of_nodes_grows_and_shrinks_the_cluster():
     """Breaks if a cluster cannot outgrow its first day, or loses what it has
     on the way."""
@@ -170,7 +170,7 @@ def another_number_of_nodes_grows_and_shrinks_the_cluster():
         expect(code == 1 and "refused" in out, f"{code} {out[-500:]}")
 
 
-@test
+@test(full=True)
 def up_shows_why_a_daemon_died_at_start():
     """Breaks if one has to look for a log file to learn that a port is in
     use."""
@@ -187,7 +187,7 @@ def up_shows_why_a_daemon_died_at_start():
         d.good("up", "--no-tour")  # goes on where it stopped
 
 
-@test
+@test(full=True)
 def down_leaves_other_processes_alone():
     """Breaks if a stale pid file makes us kill a stranger."""
     with deployment() as d:

@@ -91,7 +91,7 @@ def set_again(c, what):
         "sets are taken again when there is room")
 
 
-@test
+@test(full=True)
 def a_full_disk_refuses_sets_and_heals_by_itself():
     """Breaks if a full disk loses what was acknowledged, stops reads and
     deletes, by which it could be emptied, or needs a restart afterwards."""
@@ -176,7 +176,7 @@ def a_disk_that_is_suddenly_full_heals_by_itself():
             check(c, acked, "after a restart")
 
 
-@test
+@test(full=True)
 def a_followers_full_disk_does_not_stop_the_others():
     """Breaks if one full disk of three costs more than that one replica, or
     keeps it out after there is room again."""
@@ -227,7 +227,7 @@ def a_start_on_a_full_disk_is_refused_and_harms_nothing():
             check(c, range(5), "when there is room")
 
 
-@test
+@test(full=True)
 def a_store_without_room_to_be_opened_is_not_damaged():
     """Breaks if a start that has room for its identity, and not for all its
     stores, quarantines whole replicas."""
@@ -264,7 +264,7 @@ def a_store_without_room_to_be_opened_is_not_damaged():
             check(c, range(5), "when there is room")
 
 
-@test
+@test(full=True)
 def a_start_without_room_removes_what_snapshots_have_left():
     """Breaks if a node that was killed while a snapshot filled its disk never
     starts again, or makes room with a store that it may still need."""
@@ -298,7 +298,7 @@ def a_start_without_room_removes_what_snapshots_have_left():
             expect(os.path.exists(named + "1/CURRENT"), "the only store stays")
 
 
-@test
+@test(full=True)
 def a_full_disk_refuses_to_begin_and_survives_many_starts():
     """Breaks if cluster init waits for space for ever, the daemon with it, or
     if each start on a full disk takes something that the next one lacks."""
@@ -322,7 +322,7 @@ def a_full_disk_refuses_to_begin_and_survives_many_starts():
                 expect(c.get("city") == b"Wien", f"read after start {i}")
 
 
-@test
+@test(full=True)
 def deleting_makes_room_under_a_quota():
     """Breaks if a node takes more of a shared disk than it may, or if what was
     deleted keeps its space until something else is written, which nothing can

@@ -132,7 +132,7 @@ def a_dump_of_one_keyspace_keeps_what_never_expires():
         expect(keys_of(c, "carts")["twice"] == ("5", True), "the later row")
 
 
-@test
+@test(full=True)
 def a_load_waits_for_a_pipe_that_stalls():
     """Breaks if rows wait for later ones, if their time runs out while nothing
     comes, or if a failure is told only when the pipe goes on."""
@@ -159,7 +159,7 @@ def a_load_waits_for_a_pipe_that_stalls():
             expect(child.returncode and "load: line 1" in said, said)
 
 
-@test
+@test(full=True)
 def a_dump_that_is_killed_leaves_the_one_before():
     """Breaks if a good backup is lost to one that was interrupted, or if that
     cannot go on."""
@@ -188,7 +188,7 @@ def a_dump_that_is_killed_leaves_the_one_before():
                "all keys, each once")
 
 
-@test(plain="its proxies look into frames")
+@test(full=True, plain="its proxies look into frames")
 def a_dump_of_all_does_not_go_by_an_old_map():
     """Breaks if a good file is replaced by one that lacks a keyspace."""
     with one_behind() as c:
@@ -197,7 +197,7 @@ def a_dump_of_all_does_not_go_by_an_old_map():
         expect('"keyspace":"young","key":"k"' in done.text, done.text)
 
 
-@test
+@test(full=True)
 def a_dump_of_all_needs_the_meta_group():
     """Breaks if a list that nobody vouches for is taken for all keyspaces."""
     with Cluster(3, 1, replicas=1) as c:
@@ -272,7 +272,7 @@ def goes_on_only_where_it_was(*words):
         refused(c, "another keyspace of that name")
 
 
-@test
+@test(full=True)
 def a_dump_of_all_goes_on_only_where_it_was():
     """Breaks if keyspaces are left out, or keys of two clusters are mixed."""
     goes_on_only_where_it_was("dump", "--all-keyspaces")

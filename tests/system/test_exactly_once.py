@@ -151,7 +151,7 @@ class Counting:
         return sum(self.done)
 
 
-@test
+@test(full=True)
 def lost_replies_and_killed_leaders_count_each_increment_once():
     """Breaks if a retry is executed twice, or a first result is lost with a
     leader, a restart or a pause."""

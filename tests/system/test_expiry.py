@@ -65,7 +65,7 @@ class Mortal:
         wait_until(lambda: not self.there(), BUSY, f"{self.key} is gone")
 
 
-@test(plain="certificates are not valid on such days")
+@test(full=True, plain="certificates are not valid on such days")
 def keys_expire_in_time_whatever_one_clock_says():
     """Breaks if one node's wall clock, a year ahead or late, as leader or
     not, moves the clock of a group."""
@@ -149,7 +149,7 @@ def set_with_deadlines(c, prefix, count, first, last):
     return deadlines
 
 
-@test(plain="certificates are not valid on such days")
+@test(full=True, plain="certificates are not valid on such days")
 def each_expiry_is_told_once_and_in_time_whatever_one_clock_says():
     """Breaks if a key goes before its deadline, stays for long behind it, or
     if its going is told twice or not at all: when one node's clock is a year
@@ -242,7 +242,7 @@ def segments(c, pattern):
     return found
 
 
-@test
+@test(full=True)
 def a_large_value_is_not_written_again_for_its_deadline():
     """Breaks if EXPIRE writes the value, on each replica, or loses it: from
     memory, from the files, and behind a crash."""

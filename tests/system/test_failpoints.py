@@ -133,7 +133,7 @@ def rounds(c, points):
         let_die(c, armed)
 
 
-@test
+@test(full=True)
 def crashes_at_failpoints_under_load_lose_nothing():
     """Breaks if anything is told to anybody before it lasts, or if a stop in
     the middle of a change leaves something that a start cannot read."""
@@ -161,7 +161,7 @@ def crashes_at_failpoints_of_a_start_lose_nothing():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def crashes_at_failpoints_of_cluster_init_are_continued():
     """Breaks if a node that died while its replicas were made cannot be made
     whole by the same command, or begins as an empty voter."""
@@ -210,7 +210,7 @@ def crash_while_installing(names):
             hammer.verify()
 
 
-@test
+@test(full=True)
 def crashes_at_failpoints_of_an_install_lose_nothing():
     """Breaks if a replica that dies while it gets a snapshot mixes the old
     store with the new log, or loses both. Here every third place; the rest
@@ -253,7 +253,7 @@ def dies_while_sending(c, name, hammers):
     return died
 
 
-@test
+@test(full=True)
 def crashes_at_failpoints_of_a_checkpoint_lose_nothing():
     """Breaks if a leader that dies while it makes a snapshot leaves its store
     unusable, or a half-made checkpoint is taken for one."""
@@ -299,7 +299,7 @@ def depose_with_a_write(c, value):
     return None
 
 
-@test
+@test(full=True)
 def crashes_at_failpoints_of_a_truncation_lose_nothing():
     """Breaks if a deposed leader that dies while it drops what nobody else
     has finds it again, or drops more."""
@@ -317,7 +317,7 @@ def crashes_at_failpoints_of_a_truncation_lose_nothing():
                 expect(got == b"acknowledged", f"{name}: it has {got}")
 
 
-@test
+@test(full=True)
 def crashes_at_failpoints_of_a_stop_lose_nothing():
     """Breaks if a graceful stop promises what only its end would keep."""
     with small_cluster(groups=2) as c:
@@ -381,7 +381,7 @@ def let_fail(c, armed, seconds=120):
             node.start().wait_ready()
 
 
-@test
+@test(full=True)
 def errors_at_failpoints_under_load_lose_nothing():
     """Breaks if a failed write is taken for a good one, if the daemon goes on
     after a failed sync of the log, or dies of an assertion."""

@@ -61,7 +61,7 @@ def keyspaces_hold(c):
            f"the limit holds: {done.code} {done.err} {left}")
 
 
-@test
+@test(full=True)
 def groups_come_and_go_under_load():
     """Breaks if a cluster is for ever as large as on its first day, or if a key
     is lost or doubled when it is not."""

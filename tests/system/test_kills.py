@@ -28,7 +28,7 @@ def every_acknowledged_key_survives_kill_9_of_leaders_in_turn():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def all_nodes_killed_at_once_in_the_middle_of_writes_lose_nothing():
     """Breaks if anything is acknowledged before it is on a majority's disks,
     or if recovery cuts more than an unacknowledged tail."""
@@ -44,7 +44,7 @@ def all_nodes_killed_at_once_in_the_middle_of_writes_lose_nothing():
             hammer.verify(endpoint=node)
 
 
-@test
+@test(full=True)
 def nodes_with_several_loops_keep_their_word():
     """Breaks if what one loop thread acknowledges depends on another one that
     has not done its part: groups and connections are spread over loops."""
@@ -81,7 +81,7 @@ def a_single_node_keeps_its_word_through_kill_9():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def five_nodes_serve_while_two_are_dead():
     """Breaks if a group of three that lost one of its nodes stops, or if
     routing insists on a dead node."""
@@ -115,7 +115,7 @@ def _two_nodes_that_share_no_group(c):
     return [1]
 
 
-@test
+@test(full=True)
 def the_same_keys_are_read_through_each_node():
     """Breaks if a node answers from its own state where another one leads, or
     cannot pass a request on. Asks by hand: the library would go to the
@@ -162,7 +162,7 @@ def a_leader_that_slept_does_not_answer_with_old_data():
             c.wait_healthy()
 
 
-@test
+@test(full=True)
 def nodes_restart_while_the_others_run():
     """Breaks if a node that was away cannot catch up under load."""
     with Cluster() as c:
@@ -177,7 +177,7 @@ def nodes_restart_while_the_others_run():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def the_whole_cluster_stops_and_starts_again():
     """Breaks if a graceful stop leaves something that a start cannot read, or
     if nodes cannot agree again without each other's help."""

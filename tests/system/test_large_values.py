@@ -12,7 +12,7 @@ def terms(cluster):
     return {key: r["term"] for key, r in cluster.replicas_seen().items()}
 
 
-@test
+@test(full=True)
 def a_stream_of_large_values_changes_no_leader():
     """Breaks if a large value is one entry, frame or write of the log again:
     heartbeats and everybody's writes wait behind it, and leaders are deposed. A
@@ -38,7 +38,7 @@ def a_stream_of_large_values_changes_no_leader():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def a_large_value_survives_who_carries_it():
     """Breaks if parts of a value are lost with a leader, or with a restart, or
     if replicas hold other values than the one that was set."""

@@ -34,7 +34,7 @@ def breaks_off(r, elements):
            "a true beginning, then the connection ends")
 
 
-@test
+@test(full=True)
 def a_long_reply_is_of_one_moment_or_its_connection_ends():
     """Breaks if a node that does not lead refuses a reply above 16 MiB, mixes
     two states of the collection in it, or goes on with another leader's."""
@@ -67,7 +67,7 @@ def a_long_reply_is_of_one_moment_or_its_connection_ends():
         breaks_off(reader, now)
 
 
-@test
+@test(full=True)
 def a_long_reply_lasts_as_long_as_the_right_to_its_key():
     """Breaks if later pieces need more rights than the first, go by those of a
     login behind them, or still come when the right or the user is gone."""

@@ -57,7 +57,7 @@ def a_failed_sync_of_the_log_ends_the_node_and_loses_nothing():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def a_failed_write_of_the_log_ends_the_node_and_loses_nothing():
     """Breaks if a short or refused write is taken for a whole one."""
     with Cluster(groups=2) as c, Recorder(c) as r:

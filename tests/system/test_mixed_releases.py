@@ -1,5 +1,5 @@
-"""test_mixed_releases.py - nodes are upgraded one after the other: a daemon of
-the first release, built from this repository's history, beside today's."""
+"""test_mixed_releases.py - nodes are upgraded one after the other: daemons of
+earlier releases, built from this repository's history, beside today's."""
 import os
 import subprocess
 
@@ -12,17 +12,18 @@ BUILD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases",
                      "build")
 NO_HISTORY = 3  # BUILD's exit code
 MANY = 10**9  # more than is ever written: it is interrupted
-FIRST = "coatcheckd of release 1"
+FIRST, SECOND = "coatcheckd of release 1", "coatcheckd of release 2"
 
 
-def build_release_1():
-    """Known as FIRST to nodes from then on."""
-    done = subprocess.run([BUILD, "1"], stdin=subprocess.DEVNULL, text=True,
-                          capture_output=True, timeout=1200)
+def build_release(number):
+    """Known as FIRST or SECOND to nodes from then on."""
+    done = subprocess.run([BUILD, str(number)], stdin=subprocess.DEVNULL,
+                          text=True, capture_output=True, timeout=1200)
     if done.returncode == NO_HISTORY:
         skip(done.stderr.strip())
     expect(done.returncode == 0, done.stderr[-1500:])
-    cluster.add_program(FIRST, done.stdout.strip())
+    cluster.add_daemon(f"coatcheckd of release {number}", done.stdout.strip(),
+                       ("--segment-mib", "32"))
 
 
 def through_each(c, key):
@@ -67,10 +68,10 @@ def upgrade_is_refused(c, number):
     cluster.wait_until(names_it, 60, f"node {number} is named as too old")
 
 
-@test
+@test(full=True)
 def all_of_the_first_release_is_dumped():
     """Breaks if the command line waits for what such a node never says."""
-    build_release_1()
+    build_release(1)
     with Cluster(nodes=1, groups=1, start=False) as c:
         c.nodes[1].daemon = FIRST
         c.start()
@@ -80,12 +81,12 @@ def all_of_the_first_release_is_dumped():
                f"{done.code} {done.text} {done.err}")
 
 
-@test
+@test(full=True)
 def an_older_daemon_beside_new_ones_is_upgraded_under_load():
     """Breaks if a cluster cannot be upgraded node by node: if an older program
     cannot read what a new one sends or has stored, if the level is raised while
     it is there, or if it comes back afterwards."""
-    build_release_1()
+    build_release(1)
     with Cluster(groups=3, start=False) as c:
         c.nodes[3].daemon = FIRST
         c.start()
@@ -121,3 +122,33 @@ def an_older_daemon_beside_new_ones_is_upgraded_under_load():
         c.nodes[3].daemon = "coatcheckd"
         c.nodes[3].start().wait_ready()
         c.wait_healthy()
+
+
+@test(slow=True)
+def a_cluster_of_the_second_release_is_upgraded_under_load():
+    """Breaks if that release and today's cannot serve strings and collections
+    together, or if a node cannot go back before `upgrade`."""
+    build_release(2)
+    with Cluster(groups=3, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = SECOND
+        c.start()
+        hammer = Hammer(c, keys=MANY, concurrency=8)
+        pushed = []
+        for number, daemon in ((3, "coatcheckd"), (2, "coatcheckd"),
+                               (3, SECOND), (1, "coatcheckd"),
+                               (3, "coatcheckd")):
+            change(c, number, daemon)
+            through_each(c, f"step{len(pushed)}")
+            for n in c.nodes:
+                pushed.append(f"e{len(pushed)}")
+                done = c.cli("run", "RPUSH", "list", pushed[-1], endpoint=n)
+                expect(done.code == 0, f"RPUSH through {n}: {done.err}")
+        done = c.cli("upgrade")
+        expect(done.code == 0, f"upgrade: {done.code} {done.err}")
+        hammer.interrupt()
+        hammer.verify()
+        r = Resp(c.nodes[1].redis_port)
+        got = r.ask("LRANGE", "list", 0, -1)
+        r.close()
+        expect(got == [e.encode() for e in pushed], f"the list: {got}")

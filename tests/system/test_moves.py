@@ -54,7 +54,7 @@ def slots_move_under_load_and_come_back():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def a_move_of_slots_survives_the_leaders_of_both_groups():
     """Breaks if what a move has reached is known to one process only."""
     with Cluster(groups=3) as c:
@@ -89,7 +89,7 @@ def copying(c):
     return wait_until(told, 60, "a move tells what it has copied")
 
 
-@test
+@test(full=True)
 def a_slow_move_tells_how_far_it_is_and_how_it_ended():
     """Breaks if the rate is not heeded, if a long move looks like one that
     stands, or if who waits for a move takes its cancelling for success."""
@@ -147,7 +147,7 @@ class RedisCounter:
                    f"GET {self.key} behind {self.count}: {seen!r}")
 
 
-@test
+@test(full=True)
 def pipelines_keep_their_order_while_their_slot_moves():
     """Breaks if a request overtakes one of the same connection because the slot
     of their key changes its group between the two."""

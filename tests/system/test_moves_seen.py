@@ -20,7 +20,7 @@ def over(c):
     return not json.loads(ask(c, "-o", "json", "move", "list"))
 
 
-@test
+@test(full=True)
 def a_watch_goes_along_with_slots():
     """Breaks if a change is lost, told twice or too early when its key goes to
     another group, also a new one, or when a leader of these dies meanwhile."""
@@ -81,7 +81,7 @@ def _redis_scan(r):
             return got
 
 
-@test
+@test(full=True)
 def scans_have_every_key_while_slots_move():
     """Breaks if a scan misses a key whose slot is on its way, or has it from
     both groups."""

@@ -130,7 +130,7 @@ def another_clusters_node_is_refused_and_a_wiped_one_replaced():
         must_serve(c, gone, 4)
 
 
-@test
+@test(full=True)
 def who_is_killed_while_it_joins_joins_once():
     """Each kill would cost an id, or leave a node that never takes part."""
     with Cluster(nodes=3, groups=2) as c:
@@ -190,7 +190,7 @@ def a_removed_node_ends_by_itself_and_says_why():
         expect(c.get("a key", endpoint=1) == b"there", "the others go on")
 
 
-@test
+@test(full=True)
 def who_was_away_goes_on_with_nodes_that_it_never_met():
     """Maps travel between nodes that know each other: with those gone, two live
     nodes of three would be no majority."""
@@ -216,7 +216,7 @@ def who_was_away_goes_on_with_nodes_that_it_never_met():
         expect(c.get("a key", endpoint=3) == b"there", "with what there was")
 
 
-@test
+@test(full=True)
 def a_drained_node_leads_nothing_until_it_starts_again():
     """A restart would cost an election for each group it leads."""
     with Cluster(nodes=3, groups=6) as c:
@@ -238,7 +238,7 @@ def a_drained_node_leads_nothing_until_it_starts_again():
                    "it serves again by itself")
 
 
-@test
+@test(full=True)
 def a_node_that_answers_nothing_holds_up_no_command():
     """A machine that is off would use up each command's time; or the next node
     of a rolling restart would be stopped beside it."""
@@ -261,7 +261,7 @@ def a_node_that_answers_nothing_holds_up_no_command():
                f"node add: {done.code} {done.err}")
 
 
-@test
+@test(full=True)
 def who_waits_for_a_leader_is_told_when_another_is_chosen():
     """--wait would never end, as leaders are spread again meanwhile."""
     with Cluster(nodes=3, groups=2) as c:
@@ -272,7 +272,7 @@ def who_waits_for_a_leader_is_told_when_another_is_chosen():
         expect(done.code == 4, f"leader transfer: {done.code} {done.err}")
 
 
-@test
+@test(full=True)
 def who_cannot_leave_yet_says_for_whom_it_waits():
     """Of a removal that stands still nobody could tell why."""
     with Cluster(nodes=5, groups=1, replicas=3) as c:
@@ -294,7 +294,7 @@ def who_cannot_leave_yet_says_for_whom_it_waits():
         expect(c.nodes[4].process.wait(240) == 0, "then it leaves")
 
 
-@test(plain="its stand-in for a node speaks no TLS")
+@test(full=True, plain="its stand-in for a node speaks no TLS")
 def a_node_that_is_not_ready_to_tell_is_asked_again():
     """Breaks if `node add`, repeated before the new node has got the users,
     fails; or advises to empty the data directory of a node that has joined."""
@@ -321,7 +321,7 @@ def a_node_that_is_not_ready_to_tell_is_asked_again():
     expect(len(asked) > 1, "it is asked again")
 
 
-@test
+@test(full=True)
 def a_cluster_of_one_is_no_worse_off_with_a_second_node():
     """Groups of two voters would stand still when either node is down."""
     with Cluster(nodes=1, start=False) as c:
@@ -353,7 +353,7 @@ def a_cluster_of_one_is_no_worse_off_with_a_second_node():
         expect(c.get("alone", endpoint=3) == b"as before", "any two go on")
 
 
-@test
+@test(full=True)
 def who_moves_a_replica_sees_how_much_has_come():
     """Whoever waits for an hour would not know whether it still moves."""
     with Cluster(nodes=4, groups=1, options=("--snapshot-mib", "1")) as c:

@@ -70,7 +70,7 @@ def an_older_copy_of_a_directory_is_refused_until_somebody_decides():
         hammer.verify(endpoint=2)
 
 
-@test
+@test(full=True)
 def a_replica_that_lost_entries_gets_them_again():
     """Breaks if a leader goes on with what it knew of a follower whose log has
     become shorter: that one would lag for ever, and count for commits."""
@@ -94,7 +94,7 @@ def a_replica_that_lost_entries_gets_them_again():
         hammer.verify(endpoint=3)
 
 
-@test
+@test(full=True)
 def a_copy_of_a_running_node_is_refused_after_it_has_ended():
     """Breaks if only starts are counted: a snapshot of a disk that is put back
     would be taken for the node's next start. Nodes with failpoints begin a new

@@ -110,7 +110,7 @@ def a_day(seed, groups, turns):
                ledger.said())
 
 
-@test
+@test(full=True)
 def an_operators_day_fails_no_call_and_loses_nothing():
     """A cluster that can only be changed while nobody works is not one that is
     changed without fear."""

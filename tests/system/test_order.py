@@ -74,7 +74,7 @@ def leads_nothing(c):
     return next(n for n in c.nodes if n not in leaders)
 
 
-@test
+@test(full=True)
 def pipelined_requests_keep_their_order_through_a_node_that_leads_nothing():
     """Breaks if a set overtakes an earlier one, or a read a set, because they
     are passed on, refused or asked for again; if what was refused happens."""
@@ -110,7 +110,7 @@ def pipelined_requests_keep_their_order_through_a_node_that_leads_nothing():
               f"{sum(k.unknown for k in keys)} unknown", flush=True)
 
 
-@test
+@test(full=True)
 def histories_of_clients_that_know_one_node_only_are_linearizable():
     """Breaks if passing a request on repeats it, or answers from the node's own
     state. What the first two nodes tell clients as their addresses leads to the

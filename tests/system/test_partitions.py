@@ -80,14 +80,15 @@ def histories_with_a_ring_of_cut_links_are_linearizable():
         r.wait_more()
 
 
-@test
+@test(full=True)
 def a_node_cut_from_one_other_only_does_no_harm():
     """Breaks if two nodes that cannot talk depose the leader that both can
-    talk to, again and again: pre-vote has to prevent it."""
+    talk to, again and again: pre-vote has to prevent it. A stall of the machine
+    deposes it too, so this test makes five attempts and belongs to --full."""
     with NetCluster(groups=1) as c, Recorder(c) as r:
         leader = c.wait_home(1)
         a, b = (n for n in c.nodes if n != leader)
-        for _ in range(5):  # on a busy machine it may lose its followers once
+        for _ in range(5):
             before = c.replicas_seen().get((1, leader))
             c.cut(a, b)
             c.cut(b, a)
@@ -101,7 +102,7 @@ def a_node_cut_from_one_other_only_does_no_harm():
         expect(False, f"node {leader} led, {before}, and then {after}")
 
 
-@test
+@test(full=True)
 def histories_over_slow_links_are_linearizable():
     """Breaks if late and lost packets make two nodes leaders, or a reply is
     taken for another's."""
@@ -118,7 +119,7 @@ def histories_over_slow_links_are_linearizable():
             c.wait_healthy()
 
 
-@test
+@test(full=True)
 def a_node_catches_up_over_a_narrow_line():
     """Breaks if what is on its way to a follower is sent again and again: 25 MB
     then become more than its connection holds, which is 64 MiB."""

@@ -30,7 +30,7 @@ def joins(c, number):
     return n
 
 
-@test
+@test(full=True)
 def the_last_of_three_goes_on():
     """Whoever has lost two of three machines would have lost all that is on the
     third, too."""
@@ -119,7 +119,7 @@ def the_last_of_three_goes_on_a_second_time():
         c.set("new", b"1", endpoint=1)
 
 
-@test
+@test(full=True)
 def slots_of_a_group_that_is_gone_are_served_again():
     """Breaks if its slots never serve, or a move from it never ends; or if the
     operator is not told before that old keys go. The meta group lives."""
@@ -167,7 +167,7 @@ def slots_of_a_group_that_is_gone_are_served_again():
         ask(c, "backup", later)
 
 
-@test
+@test(full=True)
 def a_seal_counts_when_it_is_on_every_disk():
     """Breaks if the recovery goes on while a node has the seal only in memory:
     started again, its replicas would take part as if nothing had been."""
@@ -287,7 +287,7 @@ def the_latest_writes_are_kept_by_who_prefers_them():
         expect(c.get("latest") == b"1", "what only the damaged one had")
 
 
-@test
+@test(full=True)
 def the_meta_group_goes_on_with_an_older_sound_store():
     """Breaks if a node that knows a later map than the heir does not follow."""
     with Cluster(nodes=5, groups=1, replicas=5) as c:

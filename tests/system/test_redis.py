@@ -336,7 +336,7 @@ def check_pipeline(replies, keys, may, n):
     return refused
 
 
-@test
+@test(full=True)
 def pipelines_keep_their_order_while_leaders_change():
     """Breaks if a write that is asked for again comes behind a later one of
     the same pipeline, or a read before a write."""
@@ -375,7 +375,7 @@ def count_on(port, key, told):
     r.close()
 
 
-@test
+@test(full=True)
 def a_node_that_stops_answers_what_it_has_executed():
     """Breaks if clients of a node that is restarted have to guess what became
     of their last command, or get errors in place of the connection's end."""
@@ -405,7 +405,7 @@ def a_node_that_stops_answers_what_it_has_executed():
             c.wait_healthy()
 
 
-@test
+@test(full=True)
 def a_pipeline_without_a_majority_waits_once():
     """Breaks if each command of a pipeline waits as long as the first one for a
     leader that is not there: 500 of them for 40 minutes."""
@@ -489,9 +489,10 @@ def redis_cli_works():
     expect("[OK] 0 keys in 3 masters." in out, out)
 
 
-@test
+@test(full=True)
 def redis_benchmark_works():
-    """Breaks if figures cannot be measured with Redis' own tool."""
+    """Breaks if figures cannot be measured with Redis' own tool. It exits at
+    the first error reply, so it assumes a disk that never stalls for long."""
     c = shared_cluster()
     for options in (["--cluster"], [], ["-P", "16"], ["--cluster", "-P", "16"],
                     ["-3"]):

@@ -97,7 +97,7 @@ class Stepping(threading.Thread):
         wait_until(lambda: self.steps >= goal, 60, "more writes")
 
 
-@test
+@test(full=True)
 def notifications_come_once_and_in_order_while_leaders_die_and_slots_move():
     """Breaks if a deed is lost or doubled between two leaders or two groups,
     or if the setting holds only at the node that was told."""

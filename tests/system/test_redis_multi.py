@@ -103,7 +103,7 @@ def check(node, clients):
     r.close()
 
 
-@test
+@test(full=True)
 def redis_transactions_of_all_nodes_are_atomic():
     """Breaks if somebody sees half of one, or if two that watch the same key
     both go through."""

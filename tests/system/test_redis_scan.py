@@ -44,7 +44,7 @@ def a_scan_goes_on_at_any_node():
         r.close()
 
 
-@test
+@test(full=True)
 def a_cursor_holds_whatever_others_scan():
     """Breaks if scans of other clients make a node forget a cursor."""
     nodes, keys = fill(shared_cluster(), 3000)

@@ -1,5 +1,6 @@
 """test_redis_suite.py - Redis 7.0's own tests against a cluster of three, unit
-by unit. What is left out, and why: redis_suite_skips.txt."""
+by unit. What is left out, and why: redis_suite_skips.txt. The suite assumes a
+fast disk, so it belongs to tests/run --full and gates no submission."""
 import re
 
 import redis_suite
@@ -46,7 +47,7 @@ def register(unit):
                 done = run(unit)
         expect(done.passed and not done.faults, "\n".join(done.faults))
     passes.__name__ = f"redis_own_tests_of_{unit.removeprefix('type/')}_pass"
-    test(passes, slow=unit in SLOW)
+    test(passes, full=True, slow=unit in SLOW)
 
 
 for each in UNITS:

@@ -1,6 +1,7 @@
 """test_refusals.py - what cannot be done is refused by its own status, with a
 line that names the thing, and nothing has changed."""
 import base64
+import functools
 import json
 import os
 import signal
@@ -64,7 +65,7 @@ class Refusals:
         expect(self.state() == before, f"{shown} has changed something")
 
 
-def refusals(f):
+def refusals(f, full=False):
     """A test that gets a Refusals."""
     def run():
         r = Refusals()
@@ -73,7 +74,7 @@ def refusals(f):
         finally:
             r.close()
     run.__name__, run.__doc__ = f.__name__, f.__doc__
-    return test(run)
+    return test(run, full=full)
 
 
 @refusals
@@ -155,7 +156,7 @@ def keyspaces_that_are_not_there_or_are_full_are_refused(r):
               names=["{t}9", "keyspace alter"])
 
 
-@refusals
+@functools.partial(refusals, full=True)
 def sizes_beyond_the_limits_are_refused(r):
     """Breaks if something is cut to fit."""
     r.refused(2, "KEY_EMPTY", "set", "", "v", names=["1 to 65535"])

@@ -10,7 +10,7 @@ import subprocess
 import tarfile
 import tempfile
 
-from cluster import expect, program, wait_until
+from cluster import Cluster, expect, program, wait_until
 from harness import test
 from namespaces import NetCluster
 
@@ -55,10 +55,8 @@ class Released(NetCluster):
         super().__init__(**how)
 
     def _wire(self):
-        self._space(self.name)
-        self.prefix = ["ip", "netns", "exec", self.name]
         for number, node in self.nodes.items():
-            node.prefix = self.prefix
+            node.prefix = self.inside
             node.move(BASE_PORT + 10 * number)
         self.prefix = [*self.prefix, "env", *self.login]
 
@@ -112,6 +110,43 @@ def data_of_release_1_opens_whole():
 
 
 @test
+def data_of_release_2_opens_whole():
+    """Breaks as for release 1, also for collections, scripts, settings, users
+    and a group that was added later."""
+    login = ("COATCHECK_USER=admin", "COATCHECK_PASSWORD=sample-password")
+    with Released("2", login, groups=7) as c:
+        c.check("at the first start")
+        done = c.cli("upgrade")
+        expect(done.code == 0, f"upgrade: {done.code} {done.err}")
+        c.kill_all_and_start()
+        c.wait_healthy()
+        c.check("after upgrade, when all were killed")
+
+
+def copy_of_release_2_is_whole(command, name, **how):
+    """A new cluster takes that backup or dump in with this command."""
+    release = os.path.join(HERE, "releases", "2")
+    with Cluster(nodes=1, groups=2, **how) as c:
+        with tarfile.open(os.path.join(release, "copies.tar.xz")) as archive:
+            archive.extractall(c.folder)
+        done = c.cli(command, os.path.join(c.folder, name))
+        expect(done.code == 0, f"{command}: {done.code} {done.err}")
+        run_script(c, release, "check.sh", "copy", when=f"after {command}")
+
+
+@test
+def a_backup_of_release_2_is_restored_whole():
+    """Breaks if backups that users keep can no longer be restored."""
+    copy_of_release_2_is_whole("restore", "backup", init=("--for-restore",))
+
+
+@test
+def a_dump_of_release_2_is_loaded_whole():
+    """Breaks if dumps that users keep can no longer be loaded."""
+    copy_of_release_2_is_whole("load", "dump.jsonl")
+
+
+@test(full=True)
 def collections_of_level_5_open_whole():
     """Breaks if pages, hashes of names or logged calls are read otherwise than
     they were written; if a log makes other pages than it did; or if the dead

@@ -49,7 +49,7 @@ def a_replica_moves_to_another_node_and_back_under_load():
         hammer.verify()
 
 
-@test
+@test(full=True)
 def a_move_goes_on_after_both_ends_were_killed():
     """Breaks if a half-made replica is lost, or votes with less than it has
     told others."""

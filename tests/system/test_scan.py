@@ -238,7 +238,7 @@ def judge(scan, stable, writers, reverse=False):
     expect(not found, f"keys that nobody wrote: {list(found)[:3]}")
 
 
-@test
+@test(full=True)
 def scans_stay_right_while_keys_change_and_leaders_die():
     """Breaks if a page of a new leader lacks what was acknowledged, if going
     on behind it skips or repeats a key, or shows what was overwritten before

@@ -112,7 +112,7 @@ def loaded_scripts_are_known_everywhere_until_they_are_flushed():
         same(doors[0].ask("DBSIZE"), 8)
 
 
-@test
+@test(full=True)
 def loaded_scripts_move_with_their_slots_and_stay_out_of_backups():
     """Breaks if a move takes the scripts' keyspace for one that was dropped,
     or if a restore stumbles over it."""
@@ -144,7 +144,7 @@ def loaded_scripts_move_with_their_slots_and_stay_out_of_backups():
         remove(path)
 
 
-@test
+@test(full=True)
 def endless_scripts_end_and_hold_up_nobody():
     """Breaks if a script keeps a thread, memory, other scripts or a node that
     is to stop; or if something of one that was ended is written."""

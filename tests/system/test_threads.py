@@ -18,7 +18,7 @@ def stop_cleanly(c):
     expect(codes == [0, 0, 0], f"nodes stopped with {codes}")
 
 
-@test
+@test(full=True)
 def threads_share_nothing_unseen_under_load_and_at_a_stop():
     """Breaks if loops, the disk thread, workers or RocksDB's own threads touch
     the same memory without order. Large values bring workers in (reads that

@@ -162,7 +162,7 @@ def the_http_port_shows_a_certificate_of_its_own():
         expect(0 < ends[0] < ends[1], f"{ends}")
 
 
-@test
+@test(full=True)
 def certificates_and_their_authority_change_under_load():
     """Breaks if a reload drops a request, misses a loop, takes bad files, or
     leaves in who is not trusted any more."""
@@ -309,7 +309,7 @@ def a_node_proves_the_name_that_the_map_knows():
         wait_until(lambda: names_in_map(c) == ["n1", "two"], 30, "renamed")
 
 
-@test
+@test(full=True)
 def a_running_cluster_changes_over_to_tls():
     """Breaks if nodes with and without TLS cannot talk meanwhile, if a write is
     lost or refused on the way, or if plain clients get in at the end."""
@@ -334,7 +334,7 @@ def a_running_cluster_changes_over_to_tls():
         says(c.cli("get", "k").err, "speaks TLS only")
 
 
-@test
+@test(full=True)
 def silent_clients_and_crowds_keep_nobody_out():
     """Breaks if those who never end their handshake keep their places, or if
     many who come at once are not all served."""

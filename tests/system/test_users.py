@@ -145,7 +145,7 @@ def a_change_holds_on_every_node_when_it_returns():
                "alone it goes by what it knew")
 
 
-@test
+@test(full=True)
 def scripts_of_who_may_only_read_outlive_their_leader():
     """Breaks if what settles a lost script needs the right to write."""
     with Cluster(groups=1) as c:
@@ -223,7 +223,7 @@ def blank(c, number, *extra):
     return n
 
 
-@test
+@test(full=True)
 def users_outlive_a_recovery_and_only_the_invited_join():
     """Breaks if losing most nodes opens a cluster, or locks its users out; if
     any node may join and be given the data; or if the new one is open."""

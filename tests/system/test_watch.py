@@ -123,7 +123,7 @@ def _begin(c, watch):
     wait_until(told, 60, "the watch has begun")
 
 
-@test
+@test(full=True)
 def a_watch_replays_to_the_final_state_while_leaders_are_killed():
     """Breaks if a change is lost, told twice or out of order when a watch
     goes on at another leader, or in another process by its cursor."""
@@ -231,7 +231,7 @@ def a_watch_goes_on_behind_the_version_that_a_get_told():
                "a version that is too old is compacted")
 
 
-@test
+@test(full=True)
 def a_watch_that_does_not_read_is_cut_off_and_told_so():
     """Breaks if a client that has missed changes is not told, or if a node
     keeps all changes for it."""

@@ -109,8 +109,8 @@ def _run(tests, jobs, busy, how):
 
 def run(tests, jobs, carry_out, end):
     """Run them in their order, up to `jobs` at a time: carry_out(test) tells
-    why it failed, "" if it passed, and so does end(), called when a worker has
-    no more to do. Gives one such text per test, and one for each bad end."""
+    why it failed, and so does end(), called when a worker has no more to do.
+    Gives what carry_out() gave for each test, and a text for each bad end."""
     busy = []
     _interruptible()
     try:

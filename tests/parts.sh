@@ -1,0 +1,171 @@
+# shellcheck shell=bash
+#
+# parts.sh - how tests/run builds, runs and counts a part, and its summary.
+# Sourced in the root of the checkout; `only` is the pattern of --only, or "".
+# shellcheck source=tests/failed.sh
+. tests/failed.sh
+
+only=${only-}
+jobs=$(nproc)
+passed=0 failed=0
+summary=()
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+touch "$scratch"/{failures,failed,skipped,times}
+
+# Count a part: its name, what passed, what failed, and when it began; and a
+# line about each failure.
+count() { # NAME PASSED FAILED START [LINES]
+    passed=$((passed + $2)) failed=$((failed + $3))
+    local line
+    [ "$3" = 0 ] || while read -r line; do
+        echo "failed: $1${line:+: $line}"
+    done <<<"${5-}" >>"$scratch/failed"
+    printf -v line '%-40s %5d passed %4d failed %5d s' "$1" "$2" "$3" \
+        $((SECONDS - $4))
+    summary+=("$line")
+    echo "==== $line"
+}
+
+# Keep standard input for the summary, so that the end of a long output is
+# enough to see what failed.
+keep_failure() { # NAME
+    { echo "---- $1"; head -n 400 | cut -c 1-500; } >>"$scratch/failures"
+}
+
+skipped() { # NAME WHY
+    echo "skipped: $1: $2" | tee -a "$scratch/skipped"
+}
+
+# Run a command as a part that is one test.
+one_test() { # NAME COMMAND...
+    local name=$1 start=$SECONDS out=$scratch/out code=0
+    shift
+    echo "==== $name"
+    "$@" 2>&1 | tee "$out" || code=1
+    echo "$((SECONDS - start)) $name" >>"$scratch/times"
+    count "$name" $((1 - code)) $code "$start" "$(failed_of "$out")"
+    [ $code = 0 ] || tail -n 60 "$out" | keep_failure "$name"
+    return $code
+}
+
+# Run a command that ends with "N passed, N failed" as a part.
+runner_part() { # NAME COMMAND...
+    local name=$1 start=$SECONDS out=$scratch/out good bad
+    shift
+    echo "==== $name"
+    "$@" 2>&1 | tee "$out"
+    read -r good _ bad _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed$' "$out" |
+        tail -n 1)
+    # Only a pattern may leave a part with nothing but skipped tests.
+    if [ -z "$good" ] || [[ $good$bad == 00 && -z $only ]]; then
+        good=0 bad=1
+    fi
+    count "$name" "$good" "$bad" "$start" "$(failed_of "$out")"
+    sed -nE 's/^skipped .* cpu  /skipped: /p' "$out" >>"$scratch/skipped"
+    sed -nE 's/^(ok|FAILED) .* ([0-9.]+) s .* cpu  /\2 /p' "$out" \
+        >>"$scratch/times"
+    [ "$bad" = 0 ] || {
+        awk '/^(ok|skipped) / { wanted = 0 } /^FAILED/ { wanted = 1; said = 0 }
+             wanted && said++ < 100' "$out" | grep . || tail -n 60 "$out"
+    } | keep_failure "$name"
+}
+
+# Of ninja's output a line for each tenth of the work.
+tenths_of_ninja() {
+    awk -F '[][/]' '/^\[[0-9]+\/[0-9]+\]/ && $3 >= 100 {
+        tenth = int(10 * $2 / $3)
+        if (tenth > told) { told = tenth; print $2 "/" $3; fflush() } }'
+}
+
+# The targets that the tests of --only need; without a pattern, all.
+targets_of() { # DIRECTORY
+    [ -n "$only" ] || { echo all; return; }
+    echo coat_status_header
+    [ -z "$(tests/system/run --list --long --only "$only")" ] ||
+        echo system_test_programs
+    # Most tests have the name of their program.
+    ctest --test-dir "$1" -N -R "$only" 2>/dev/null |
+        sed -nE 's/^ *Test +#[0-9]+: //; T
+            s/_corpus$//; s/^tidy$/coatcheckd/
+            s/^sim_planted_bugs$/sim_table/
+            /^sim_table$/!s/^sim_.*/sim_run/; p' |
+        grep -Fx -f <(ninja -C "$1" -t targets all | sed -n 's/: phony$//p')
+}
+
+# Configure and build; it counts as one test. TARGETS "": see targets_of.
+build() { # DIRECTORY TARGETS ARGUMENTS-OF-CMAKE...
+    local dir=$1 targets=$2 log=$1/test-run.log start=$SECONDS
+    shift 2
+    mkdir -p "$dir"
+    echo "==== build $dir $targets"
+    # shellcheck disable=SC2086 # a list of words
+    if cmake -S . -B "$dir" -G Ninja -DCOAT_TESTS=ON "$@" >"$log" 2>&1 &&
+        NINJA_STATUS='[%f/%t] ' ninja -j "$jobs" -C "$dir" \
+            ${targets:-$(targets_of "$dir")} 2>&1 |
+        tee -a "$log" | tenths_of_ninja; then
+        count "build $dir" 1 0 "$start"
+        return
+    fi
+    { grep -i -B 2 -A 12 -E 'FAILED|error:|CMake Error' "$log" | head -n 50
+      echo "(all of it: $log)"; } | tee >(keep_failure "build $dir")
+    count "build $dir" 0 1 "$start" "$(failed_of "$log")"
+    return 1
+}
+
+# Of ctest's output the names of what failed and, of each, the lines that say
+# why; ctest prints a test's output behind its line.
+complaints_of_ctest() {
+    awk '/^ *[0-9]+\/[0-9]+ Test +#/ { wanted = !/ Passed +[0-9.]+ sec/
+             said = 0 }
+         wanted && (/ Test +#/ || /\[ *(ERROR|LINE|FAILED) |Sanitizer|error:/ ||
+             said < 12 && NF &&
+             !/\[ *(RUN|OK|PASSED|=+) *\]|^ +Start +[0-9]/) {
+             said++; print }
+         /tests failed out of/ { wanted = 0 }'
+}
+
+# Run what ctest knows in a build directory; counts each program.
+ctest_part() { # NAME DIRECTORY ARGUMENTS...
+    local name=$1 dir=$2 start=$SECONDS out=$scratch/out total bad
+    shift 2
+    echo "==== $name"
+    # More than there are processors: tests with daemons mostly wait.
+    ctest --test-dir "$dir" -j $((3 * jobs)) --output-on-failure \
+        --no-tests=ignore ${only:+-R "$only"} "$@" 2>&1 | tee "$out" |
+        grep --line-buffered -vE '^(Internal|Test project| +Start )'
+    total=$(sed -n 's/.*tests failed out of \([0-9]*\)$/\1/p' "$out")
+    bad=$(sed -n 's/.*, \([0-9]*\) tests failed out of.*/\1/p' "$out")
+    total=${total:-0} bad=${bad:-0}
+    # Only a pattern may leave a part without tests.
+    if [ "$total" = 0 ] &&
+        { [ -z "$only" ] || ! grep -q 'No tests were found' "$out"; }; then
+        count "$name" 0 1 "$start" "$(failed_of "$out")" # ctest itself
+        tail -n 60 "$out" | keep_failure "$name"
+        return 1
+    fi
+    awk '/^ *[0-9]+\/[0-9]+ Test +#/ { print $(NF - 1), $4 }' "$out" \
+        >>"$scratch/times"
+    count "$name" $((total - bad)) "$bad" "$start" "$(failed_of_ctest "$out")"
+    [ "$bad" = 0 ] || complaints_of_ctest <"$out" | keep_failure "$name"
+}
+
+# The last lines of a run, with a note before the count; 1 if a test failed.
+summarize() { # NOTE
+    if [ -s "$scratch/times" ]; then
+        printf '\n==== the ten slowest tests\n'
+        LC_ALL=C sort -rn "$scratch/times" | awk 'NR <= 10 {
+            seconds = $1; $1 = ""; printf "%7.1f s %s\n", seconds, $0 }'
+    fi
+    if [ -s "$scratch/failures" ]; then
+        printf '\n==== what failed\n'
+        cat "$scratch/failures"
+    fi
+    printf '\n==== all parts, %d s\n' $SECONDS
+    printf '%s\n' "${summary[@]}"
+    cat "$scratch/skipped"
+    [ -z "$1" ] || printf '\n%s\n\n' "$1"
+    cat "$scratch/failed"
+    echo "$passed passed, $failed failed"
+    [ $failed = 0 ]
+}
