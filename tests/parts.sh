@@ -8,6 +8,7 @@
 only=${only-}
 jobs=$(nproc)
 passed=0 failed=0
+matched=0 # tests that a pattern can choose
 summary=()
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -51,16 +52,17 @@ one_test() { # NAME COMMAND...
 
 # Run a command that ends with "N passed, N failed" as a part.
 runner_part() { # NAME COMMAND...
-    local name=$1 start=$SECONDS out=$scratch/out good bad
+    local name=$1 start=$SECONDS out=$scratch/out good bad code=0
     shift
     echo "==== $name"
-    "$@" 2>&1 | tee "$out"
+    "$@" 2>&1 | tee "$out" || code=1
     read -r good _ bad _ < <(grep -E '^[0-9]+ passed, [0-9]+ failed$' "$out" |
         tail -n 1)
-    # Only a pattern may leave a part with nothing but skipped tests.
-    if [ -z "$good" ] || [[ $good$bad == 00 && -z $only ]]; then
-        good=0 bad=1
+    # It died, or ran nothing: its last count does not say so.
+    if [ -z "$good" ] || [[ $code == 1 && $bad == 0 ]]; then
+        good=${good:-0} bad=1
     fi
+    matched=$((matched + good + bad))
     count "$name" "$good" "$bad" "$start" "$(failed_of "$out")"
     sed -nE 's/^skipped .* cpu  /skipped: /p' "$out" >>"$scratch/skipped"
     sed -nE 's/^(ok|FAILED) .* ([0-9.]+) s .* cpu  /\2 /p' "$out" \
@@ -127,23 +129,24 @@ complaints_of_ctest() {
 
 # Run what ctest knows in a build directory; counts each program.
 ctest_part() { # NAME DIRECTORY ARGUMENTS...
-    local name=$1 dir=$2 start=$SECONDS out=$scratch/out total bad
+    local name=$1 dir=$2 start=$SECONDS out=$scratch/out total bad code
     shift 2
     echo "==== $name"
     # More than there are processors: tests with daemons mostly wait.
     ctest --test-dir "$dir" -j $((3 * jobs)) --output-on-failure \
         --no-tests=ignore ${only:+-R "$only"} "$@" 2>&1 | tee "$out" |
         grep --line-buffered -vE '^(Internal|Test project| +Start )'
+    code=${PIPESTATUS[0]}
     total=$(sed -n 's/.*tests failed out of \([0-9]*\)$/\1/p' "$out")
     bad=$(sed -n 's/.*, \([0-9]*\) tests failed out of.*/\1/p' "$out")
     total=${total:-0} bad=${bad:-0}
     # Only a pattern may leave a part without tests.
-    if [ "$total" = 0 ] &&
-        { [ -z "$only" ] || ! grep -q 'No tests were found' "$out"; }; then
+    if [[ $bad == 0 && $code != 0 || $total == 0 && -z $only ]]; then
         count "$name" 0 1 "$start" "$(failed_of "$out")" # ctest itself
         tail -n 60 "$out" | keep_failure "$name"
         return 1
     fi
+    matched=$((matched + total))
     awk '/^ *[0-9]+\/[0-9]+ Test +#/ { print $(NF - 1), $4 }' "$out" \
         >>"$scratch/times"
     count "$name" $((total - bad)) "$bad" "$start" "$(failed_of_ctest "$out")"
@@ -152,6 +155,8 @@ ctest_part() { # NAME DIRECTORY ARGUMENTS...
 
 # The last lines of a run, with a note before the count; 1 if a test failed.
 summarize() { # NOTE
+    [[ -z $only || $matched != 0 || $failed != 0 ]] ||
+        count "--only" 0 1 $SECONDS "no test matches '$only'"
     if [ -s "$scratch/times" ]; then
         printf '\n==== the ten slowest tests\n'
         LC_ALL=C sort -rn "$scratch/times" | awk 'NR <= 10 {

@@ -192,7 +192,7 @@ class Node:
         self.daemon = "coatcheckd"
         self.host = "127.0.0.1"
         self.public = False  # its host is: it says insecure, and has no users
-        self.prefix = []  # runs the daemon: ["ip", "netns", "exec", ...]
+        self.prefix = []  # runs the daemon: ["nsenter", ...]
         self.environment = {}
         self.move(base_port + 10 * number)
         os.makedirs(self.data)

@@ -46,7 +46,7 @@ class NetCluster(Cluster):
         if said != "\n":
             raise OSError(said.strip())
         self.inside = ["nsenter", f"--target={self.holder.pid}", "--mount",
-                       "--net", "--wd",
+                       "--net", "--root", "--wd",
                        *(["--user", "--preserve-credentials"] if user else [])]
         self.prefix = [*self.inside, *self.prefix]
         self._run("ip link set lo up")

@@ -277,10 +277,10 @@ def a_backup_does_not_go_by_an_old_map():
         expect(json.loads(done.text)["keyspaces"] == 2, done.text)
 
 
-@test(plain="users cannot be read without the meta group")
+@test(full=True, plain="users cannot be read without the meta group")
 def a_backup_needs_no_leader_of_the_meta_group():
     """Breaks if there is no backup when it is needed most, or nobody is told
-    what it may lack."""
+    what it may lack. It assumes a disk that does not stall for 3 s."""
     with Cluster(3, 1, replicas=1) as c:
         path = os.path.join(c.folder, "backup")
         ask(c, "keyspace", "create", "carts")

@@ -31,8 +31,9 @@ def every_acknowledged_key_survives_kill_9_of_leaders_in_turn():
 @test(full=True)
 def all_nodes_killed_at_once_in_the_middle_of_writes_lose_nothing():
     """Breaks if anything is acknowledged before it is on a majority's disks,
-    or if recovery cuts more than an unacknowledged tail."""
-    with Cluster() as c:
+    or if recovery cuts more than an unacknowledged tail. Segments are filled
+    whole, as they are by default."""
+    with Cluster(options=("--segment-fill-mib", "32")) as c:
         hammer = Hammer(c, keys=MANY)
         for turn in range(3):
             hammer.wait_acknowledged(20_000 * (turn + 1))

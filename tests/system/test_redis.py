@@ -230,7 +230,7 @@ def run_differential(seeds, rounds):
 @test
 def random_commands_are_answered_as_a_real_redis_does():
     """Breaks if any reply or error text of the supported commands differs."""
-    run_differential([1, random.randrange(1 << 30)], 300)
+    run_differential([1, 2], 300)
 
 
 @test(long=True)

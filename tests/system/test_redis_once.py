@@ -155,7 +155,7 @@ def an_mset_that_repeats_a_key_survives_a_leader_change():
         leader = c.wait_home(1)
         r = Resp(c.nodes[leader % 3 + 1].redis_port)
         expect(r.ask("SET", "a", 0) == "OK", "SET")
-        c.nodes[leader].pause()  # it takes all six writes, and answers none
+        c.nodes[leader].pause()  # it takes all the writes, and answers none
         r.socket.sendall(b"MSET a 1 b 2 a 3 c 4 b 5 a 6\r\n")
         reply = r.read()
         expect(reply == "OK", f"MSET: {reply}")

@@ -123,11 +123,14 @@ static void leave_behind_for_good(struct fixture *f)
     const char *first = "wal/0000000000000001.seg";
 
     daemon_kill(f->d[2]);
-    for (unsigned round = 0; file_exists(path_of(f->d[0]->data, first)) ||
-                             file_exists(path_of(f->d[1]->data, first));
-         round++) {
-        assert_true(round < 20);
+    /* So many segments that the meta group has to release the first, too. */
+    for (unsigned round = 0; round < 3; round++)
         write_much(f, round);
+    for (unsigned i = 0; file_exists(path_of(f->d[0]->data, first)) ||
+                         file_exists(path_of(f->d[1]->data, first));
+         i++) {
+        assert_true(i < 2400);
+        (void)usleep(50000); /* it goes behind a flush */
     }
 }
 
