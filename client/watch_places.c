@@ -8,6 +8,7 @@ enum {
     ANEW_MS = 20,       /* slots on their way are nobody's for a moment */
     WHOLE_MS = 1000,    /* ... or for long: then it has to do */
     GONE_FAILURES = 40, /* some 30 s in which no map has the group */
+    FOREIGN_FAILURES = 8,
 };
 
 /* One key, or those of a tag? */
@@ -109,7 +110,10 @@ bool strand_has_group(struct strand *x)
         return false;
     }
     map_fetch_want(c);
-    if (x->failures < GONE_FAILURES)
+    /* One that no map has given yet is of another cluster: a restored one. */
+    if (x->failures < (x->place.group >= c->routes.map->next_group
+                           ? FOREIGN_FAILURES
+                           : GONE_FAILURES))
         strand_later(x);
     else
         watch_fail(w, STATUS_COMPACTED, "a group that it watched is no more");

@@ -20,7 +20,8 @@
  *             The reply's version is that one
  *   DEEDS     `group` has applied something behind the version `after`; no
  *             key. The reply's version is the one up to which its value tells
- *             what was done. AWAIT_FROM_NOW is answered at once, without deeds
+ *             what was done. AWAIT_FROM_NOW, or a version that the leader has
+ *             not reached, is answered without deeds after a read round
  *   OVER      the wait of this id, for `key`, is not wanted any more. OK
  *
  * The value of a reply to DEEDS:
@@ -28,9 +29,9 @@
  *   u8 missing | 3 x 0 | u32 former | u64 until | deeds, in their order
  *   deed:  u32 keyspace | u8 deed (deed.h) | u8 0 | u16 key size | key
  *
- * `missing`: some behind `after` were not kept any more. `former`, unless 0: it
- * ends where the group has taken slots from that group, whose last change of
- * them has the version `until`.
+ * `missing`: some behind `after` are not kept any more, or the group's history
+ * has gone back. `former`, unless 0: it ends where the group has taken slots
+ * from that group, whose last change of them has the version `until`.
  *
  * Pure. The decoders check bounds; any thread. */
 #ifndef PROTO_AWAIT_H

@@ -28,6 +28,9 @@ enum status backup_ask_decode(struct slice bytes, struct backup_ask *out)
     if (r.failed)
         return STATUS_BAD_MESSAGE;
     out->what = (enum backup_what)what;
+    if (what >= BACKUP_MARK &&
+        (out->view >= SLOT_COUNT || out->at.size != BACKUP_MARK_BYTES))
+        return STATUS_INVALID;
     return !what || what > BACKUP_WHAT_LAST || !out->group ||
                    out->bytes > BACKUP_PAGE_BYTES || out->at.size > AT_MAX
                ? STATUS_INVALID

@@ -31,6 +31,7 @@ enum {
     BACKUP_ASK_BYTES = 28,       /* without `at` */
     BACKUP_VIEW_BYTES = 32 + SLOT_SET_BYTES,
     BACKUP_PAGE_HEAD_BYTES = 8,
+    BACKUP_MARK_BYTES = 24,      /* of its name */
 };
 
 enum backup_what {
@@ -45,8 +46,14 @@ enum backup_what {
     /* Go on. OK: it has executed nothing since the view whose version is
      * `known`. NOT_MET: it may have. */
     BACKUP_RELEASE,
-    BACKUP_WHAT_LAST = BACKUP_RELEASE,
+    /* Write a mark named `at` into the slot `view`. Earlier releases answer
+     * this and the next one with INVALID. */
+    BACKUP_MARK,
+    /* OK: that mark is there, and stays for another BACKUP_MARK_MS. */
+    BACKUP_FIND_MARK,
+    BACKUP_WHAT_LAST = BACKUP_FIND_MARK,
 };
+#define BACKUP_MARK_MS (UINT64_C(100) * 24 * 3600 * 1000)
 
 struct backup_ask {
     enum backup_what what;

@@ -82,9 +82,9 @@ enum status backup_chunk_check(struct slice head, struct slice items)
 
 /* ---- the manifest ---- */
 
-/* A flag. An earlier release refuses it, and so restores no keys without the
+/* Flags. An earlier release refuses them, and so restores no keys without the
  * users that guard them. */
-enum { HAS_ACCESS = 2 };
+enum { HAS_ACCESS = 2, HAS_NOTIFY = 4 };
 
 void backup_manifest_release(struct backup_manifest *m)
 {
@@ -145,7 +145,8 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
     buf_u64(out, m->version);
     buf_u64(out, m->clock);
     buf_u64(out, m->recovered);
-    buf_u32(out, m->flags | (m->access.size ? HAS_ACCESS : 0));
+    buf_u32(out, m->flags | (m->access.size ? HAS_ACCESS : 0) |
+                     (m->notify ? HAS_NOTIFY : 0));
     buf_u32(out, m->next_keyspace);
     buf_u32(out, m->next_together);
     buf_u32(out, m->n_keyspaces);
@@ -159,6 +160,8 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
         buf_u32(out, (uint32_t)m->access.size);
         buf_append(out, m->access.data, m->access.size);
     }
+    if (m->notify)
+        buf_u32(out, m->notify);
     crc = crc32c(0, out->data + begun, NAME_BYTES + 4);
     put_u32(out->data + body - 4,
             crc32c(crc, out->data + body, out->size - body));
@@ -269,9 +272,15 @@ static bool take_body(struct reader *r, struct backup_manifest *m)
         m->base = xcalloc(1, base.size + 1);
         memcpy(m->base, base.data, base.size);
     }
-    return !(m->flags & ~(unsigned)(BACKUP_CONSISTENT | HAS_ACCESS)) &&
-           take_rows(r, m) && (!(m->flags & HAS_ACCESS) || take_access(r, m)) &&
-           !reader_left(r);
+    if (m->flags & ~(unsigned)(BACKUP_CONSISTENT | HAS_ACCESS | HAS_NOTIFY) ||
+        !take_rows(r, m) || (m->flags & HAS_ACCESS && !take_access(r, m)))
+        return false;
+    if (m->flags & HAS_NOTIFY) {
+        m->notify = reader_u32(r);
+        r->failed |= !m->notify;
+        m->flags &= ~(unsigned)HAS_NOTIFY;
+    }
+    return !r->failed && !reader_left(r);
 }
 
 enum status backup_manifest_decode(struct slice bytes,

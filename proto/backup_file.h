@@ -11,7 +11,8 @@
  *             u64 clock | u64 recovered | u32 flags | u32 next keyspace |
  *             u32 next together | u32 keyspaces | u32 groups |
  *             u32 size, base | keyspaces | groups |
- *             with the flag 2: u32 size, users and roles (access.h)
+ *             with the flag 2: u32 size, users and roles (access.h) |
+ *             with the flag 4: u32 notify-keyspace-events
  *   keyspace  u32 id | u32 flags | u64 keys | u64 bytes | u64 ttl |
  *             u32 size, name
  *   group     u32 group | u32 chunks | u64 keys | u64 bytes | u64 version |
@@ -88,6 +89,7 @@ struct backup_manifest {
     uint64_t recovered;        /* as the cluster map said */
     unsigned flags;
     uint32_t next_keyspace, next_together;
+    uint32_t notify;           /* as the cluster map has it */
     struct map_keyspace *keyspaces; /* state and epochs are not kept; owned */
     unsigned n_keyspaces;
     struct backup_group *groups;    /* sorted by group; owned */

@@ -17,8 +17,9 @@ enum {
     ZONE_NAME_MAX = 32,
     ADDRESS_MAX = 255,       /* "host:port", bytes without the NUL */
 
-    /* One frame's payload: the largest value, its key and an envelope. */
-    FRAME_PAYLOAD_MAX = VALUE_BYTES_MAX + KEY_BYTES_MAX + 4096,
+    /* One frame's payload: the largest value, its key, the key at which a scan
+     * goes on, and an envelope. */
+    FRAME_PAYLOAD_MAX = VALUE_BYTES_MAX + 2 * KEY_BYTES_MAX + 4096,
 
     /* One Raft entry holds at most this much, or one larger command. */
     ENTRY_BYTES_MAX = 256 * 1024,
@@ -35,7 +36,8 @@ enum { PROTOCOL_VERSION = 1 };
  *   2  nodes, replicas and their settings change in a running cluster
  *   3  slots move from group to group
  *   4  nodes have names, which their certificates prove; users and roles
- *   5  values have types: calls (calls.h), scripts, messages */
-enum { FEATURE_LEVEL = 5 };
+ *   5  values have types: calls (calls.h), scripts, messages
+ *   6  restores bring scripts; a script's reply tells what it was denied */
+enum { FEATURE_LEVEL = 6 };
 
 #endif

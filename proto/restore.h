@@ -21,9 +21,15 @@
 #include "proto/base/status.h"
 
 enum { RESTORE_MOVE = 1 }; /* the number of the move that it is */
-/* Versions of the cluster are higher than those of the backup by this: also
- * than those that the other cluster gave when the backup had been made. */
-#define RESTORE_VERSIONS_ABOVE (UINT64_C(1) << 50)
+
+/* The version above which a cluster goes on that is restored at `now_ms`, from
+ * a backup with this highest version and clock.
+ *
+ * It has to exceed all that were given since: by the cluster of the backup, and
+ * by every cluster that was restored earlier, from whichever backup. Only time
+ * relates those, so versions begin on a line that rises by 2^20 a millisecond,
+ * which is a million log entries a second. */
+uint64_t restore_version(uint64_t version, uint64_t clock_ms, uint64_t now_ms);
 
 enum restore_what {
     RESTORE_STATE = 1, /* how far is it? The answer is a restore_state */

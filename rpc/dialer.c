@@ -30,6 +30,7 @@ struct dialer {
     struct lookup *lookup;
     struct lookup_found found; /* CONNECTING; from `next` on still to try */
     unsigned next;
+    instant begun;         /* of the latest try */
     instant give_up_at;    /* CONNECTING: the time for all of them is over */
     struct stream *stream; /* CONNECTING */
     bool plainly;          /* ... to one that has said that it speaks no TLS */
@@ -346,6 +347,7 @@ static void begin_try(struct dialer *d)
     if (d->options.line && !dial_line_enter(d->options.line, &d->ticket))
         return;
     move(d, DIALER_RESOLVING);
+    d->begun = (instant){uv_now(d->loop)};
     if (address_is_path(a)) {
         try_path(d);
         return;
@@ -491,4 +493,9 @@ void *dialer_user(const struct dialer *d)
 const struct address *dialer_address(const struct dialer *d)
 {
     return &d->options.address;
+}
+
+duration dialer_try_age(const struct dialer *d)
+{
+    return instant_since((instant){uv_now(d->loop)}, d->begun);
 }

@@ -22,7 +22,7 @@ target_sources(coat_cli PRIVATE password.c users.c user_list.c cmd_user.c
 target_link_libraries(coat_cli PUBLIC coat_secret)
 # Backups of whole clusters.
 target_sources(coat_cli PRIVATE backup_dir.c backup_chain.c backup_take.c
-  current_map.c backup_session.c backup_give.c cmd_backup.c cmd_restore.c)
+  current_map.c backup_session.c backup_proof.c backup_give.c cmd_backup.c cmd_restore.c)
 # Nodes and replicas come and go.
 target_sources(coat_cli PRIVATE change_map.c meta.c plan.c copies.c waiting.c wait_options.c
   cmd_plan.c cmd_pause.c cmd_upgrade.c cmd_replica.c

@@ -14,6 +14,7 @@
 #include "client/flow.h"
 #include "client/session.h"
 #include "proto/codec.h"
+#include "proto/eval.h"
 #include "proto/restore.h"
 
 enum {
@@ -387,7 +388,7 @@ static void give_all(struct giving *x)
         if (copy_item_owner(&item, &owner, &slot, &keyspace) != STATUS_OK)
             continue; /* checked before */
         if (owner == COPY_OF_SLOT) {
-            if (is_dropped(m, keyspace))
+            if (keyspace != EVAL_SHELF_KEYSPACE && is_dropped(m, keyspace))
                 continue;
             x->g->keys += copy_item_is_data(&item);
             give_item(&x->targets[x->owner[slot]], &item, place);
@@ -475,8 +476,9 @@ int backup_give_unlisted(struct cli *cli, const char *what,
 int backup_give(struct backup_give *g)
 {
     const struct backup_manifest *m = &g->chain->dirs[0].m;
-    struct giving x = {.g = g, .clock = m->clock,
-                       .version = m->version + RESTORE_VERSIONS_ABOVE};
+    struct giving x = {
+        .g = g, .clock = m->clock,
+        .version = restore_version(m->version, m->clock, g->clock_ms)};
 
     if (!reach(&x))
         return x.code;

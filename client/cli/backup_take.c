@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "client/cli/backup_proof.h"
 #include "client/cli/backup_session.h"
 #include "client/cli/progress.h"
 #include "client/flow.h"
@@ -44,6 +45,7 @@ struct source {
     uint64_t asked;     /* a question that is out; 0: none */
     enum backup_what what;
     bool stale;         /* ... of a try that was given up */
+    bool marked;        /* backup_proof.h; and `known` is set */
     instant told;       /* when it was asked last */
     uint64_t known;     /* versions that the base has */
     struct buf at;      /* how far it is read */
@@ -52,7 +54,7 @@ struct source {
 struct taking {
     struct flow flow;
     struct backup_take *t;
-    struct coat_session *session;
+    struct coat_session *session, *marks;
     struct coat_client *client;
     struct source *sources;
     unsigned n;
@@ -193,18 +195,6 @@ static void lost(struct source *s)
 
 /* ---- answers ---- */
 
-/* What the base has of these slots is no younger than this. */
-static uint64_t known_of(const struct backup_manifest *base,
-                         const struct slot_set *slots)
-{
-    uint64_t known = UINT64_MAX;
-
-    for (unsigned i = 0; base && i < base->n_groups; i++)
-        if (slot_set_meets(&base->groups[i].slots, slots))
-            known = MIN_OF(known, base->groups[i].version);
-    return known == UINT64_MAX ? 0 : known;
-}
-
 static void take_view(struct source *s, struct slice bytes)
 {
     struct taking *x = s->of;
@@ -223,7 +213,7 @@ static void take_view(struct source *s, struct slice bytes)
     s->view = v;
     s->state = PINNED;
     x->fresh = true;
-    s->known = known_of(x->t->base, &v.slots);
+    s->marked = false;
     s->file.row.version = v.version;
     s->file.row.clock = v.clock;
     s->file.row.slots = v.slots;
@@ -488,8 +478,52 @@ static bool reach(struct taking *x)
 {
     x->session = backup_session(x->t->cli, "backup", &x->code);
     if (x->session)
+        x->marks = backup_session(x->t->cli, "backup", &x->code);
+    if (x->marks)
         x->client = session_client(x->session);
-    return x->session;
+    else
+        coat_disconnect(x->session);
+    return x->marks;
+}
+
+enum proof { PROOF_UNASKED, PROOF_FOUND, PROOF_MISSING };
+
+/* What the base has of these slots is no younger than this; 0: nothing may be
+ * left to it. `proofs` has a place for each of its groups. */
+static uint64_t known_of(struct taking *x, const struct slot_set *slots,
+                         enum proof *proofs)
+{
+    const struct backup_manifest *base = x->t->base;
+    uint64_t known = UINT64_MAX;
+
+    for (unsigned i = 0; base && i < base->n_groups; i++) {
+        const struct backup_group *row = &base->groups[i];
+        if (!slot_set_meets(&row->slots, slots))
+            continue;
+        if (proofs[i] == PROOF_UNASKED)
+            proofs[i] = backup_proof_find(x->marks, base, row) ? PROOF_FOUND
+                                                               : PROOF_MISSING;
+        known = proofs[i] == PROOF_FOUND ? MIN_OF(known, row->version) : 0;
+        x->t->unproven |= proofs[i] == PROOF_MISSING;
+    }
+    return known == UINT64_MAX ? 0 : known;
+}
+
+/* By a session of its own: no callback changes the sources meanwhile. */
+static void mark_views(struct taking *x)
+{
+    const struct backup_manifest *base = x->t->base;
+    enum proof *proofs = xcalloc(base ? base->n_groups : 1, sizeof *proofs);
+
+    for (unsigned i = 0; i < x->n; i++) {
+        struct source *s = &x->sources[i];
+        if (s->marked || s->state == NO_VIEW)
+            continue;
+        backup_proof_leave(x->marks, &x->t->dir->m, &s->file.row);
+        s->known = known_of(x, &s->view.slots, proofs);
+        s->marked = true;
+    }
+    free(proofs);
 }
 
 /* Outside of callbacks: it may block. */
@@ -500,6 +534,8 @@ static void tell_views(struct taking *x)
     if (!x->all || !x->fresh || x->code)
         return;
     code = x->t->on_views ? x->t->on_views(x->t, x->heard) : 0;
+    if (!code)
+        mark_views(x);
     x->fresh = false;
     x->heard = true;
     if (code == BACKUP_TAKE_AGAIN)
@@ -561,6 +597,7 @@ int backup_take(struct backup_take *t)
     if (!x.code)
         keep_rows(&x);
     coat_disconnect(x.session);
+    coat_disconnect(x.marks);
     release_sources(&x);
     return x.code;
 }

@@ -31,6 +31,7 @@ struct backup_take {
     unsigned again;          /* times that a group, or all, began again */
     uint32_t last_keyspace, last_together; /* the highest id of either kind that
                                               records had, or 0 */
+    bool unproven; /* it has values that its base may have, too */
 };
 
 /* 0, or the exit code: it was said why. */

@@ -81,7 +81,8 @@ static const struct argp argp = {
     "what is damaged.\v"
     "A backup contains all keyspaces with their settings, all keys with "
     "deadlines and versions, fencing tokens, what clients need to repeat a "
-    "write safely, and the users with the hashes of their secrets. "
+    "write safely, loaded scripts, notify-keyspace-events, and the users with "
+    "the hashes of their secrets. "
     "Only the owner of DIR can read it. The backup is complete "
     "once the file `manifest` exists, which is written last.",
     cli_common, NULL, NULL};
@@ -225,6 +226,7 @@ static int keep_keyspaces(struct backup_take *t, bool partly)
     if (!code) {
         m->next_keyspace = k->map->next_keyspace;
         m->next_together = k->map->next_together;
+        m->notify = k->map->notify;
         m->keyspaces = xrealloc(m->keyspaces,
                                 k->map->n_keyspaces * sizeof *m->keyspaces);
         m->n_keyspaces = 0;
@@ -347,6 +349,11 @@ static int write_to(struct making *k, const struct backup_args *a,
         code = check_list(k);
     if (!code && !backup_dir_finish(&d))
         code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
+    if (!code && t->unproven)
+        fputs("coatcheck: backup: some groups could not prove that they "
+              "continue the base (a rollback, a base of an earlier release, or "
+              "one unused for 100 days): their values were copied in full\n",
+              cli->err);
     if (!code)
         tell_taken(cli, t);
     backup_dir_close(&d);

@@ -167,6 +167,14 @@ static int give_keyspaces(struct cli *cli, const struct backup_manifest *m)
     return code;
 }
 
+static int give_notify(struct cli *cli, const struct backup_manifest *m)
+{
+    struct change_map c = {.what = "restore",
+                           .change = {.kind = MAP_NOTIFY, .value = m->notify}};
+
+    return m->notify ? change_map(cli, &c) : 0;
+}
+
 /* An answer may have been lost. */
 static int unless_open(const struct cluster_map *map,
                        struct map_change *c UNUSED, void *user UNUSED)
@@ -238,6 +246,8 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
         code = announce(cli, &chain);
     if (!code)
         code = give_keyspaces(cli, &chain.dirs[0].m);
+    if (!code)
+        code = give_notify(cli, &chain.dirs[0].m);
     if (!code)
         code = backup_give(&g);
     if (!code)

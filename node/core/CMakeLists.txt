@@ -3,7 +3,7 @@ add_library(coat_core STATIC effects.c
   rounds.c forwards.c chains.c peer_item.c hello.c lineage.c shard.c
   shard_status.c requests.c propose.c replies.c sent.c state.c peers.c inbox.c
   readpath.c timekeeper.c large.c parked.c held.c
-  owners.c waiting.c rest.c)
+  owners.c waiting.c rest.c rejoin.c backlog.c)
 # How it is doing.
 target_sources(coat_core PRIVATE vitals.c)
 # Scripts.
@@ -28,7 +28,7 @@ target_sources(coat_core PRIVATE jobs/roster.c jobs/places.c jobs/planner.c
   jobs/members.c jobs/facts.c jobs/controller.c jobs/outlook.c jobs/asked.c
   jobs/verify.c jobs/objection.c)
 # Groups come and go.
-target_sources(coat_core PRIVATE jobs/groups.c)
+target_sources(coat_core PRIVATE jobs/groups.c jobs/space.c)
 # Slots move from group to group.
 target_sources(coat_core PRIVATE jobs/move_item.c jobs/move_mail.c
   jobs/move_pages.c jobs/move_source.c jobs/move_waste.c jobs/mover.c)
@@ -36,5 +36,5 @@ target_sources(coat_core PRIVATE jobs/recover.c replica/inspect.c)
 # Users and roles come to every node.
 target_sources(coat_core PRIVATE jobs/users.c)
 # Backups: groups hold still for one, and get their slots from one.
-target_sources(coat_core PRIVATE hold.c jobs/restore.c)
+target_sources(coat_core PRIVATE hold.c jobs/restore.c jobs/backup_marks.c)
 target_link_libraries(coat_core PUBLIC coat_machine coat_raft coat_wal coat_proto)

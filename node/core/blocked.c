@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 #include <xxhash.h>
 
+#include "node/core/readpath.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
 #include "node/core/shard_state.h"
@@ -263,7 +264,7 @@ static bool is_answered(const struct shard *s, const struct replica *r,
     else if (a->kind != AWAIT_OVER)
         now->status = absence(s, r, q->keyspace, q->slot);
     return now->status != STATUS_OK || a->kind == AWAIT_OVER ||
-           (a->kind == AWAIT_DEEDS && a->after == AWAIT_FROM_NOW);
+           (a->kind == AWAIT_DEEDS && a->after > now->version);
 }
 
 void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
@@ -290,6 +291,13 @@ void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
         replies_refuse(s, q->from, OP_AWAIT, r->group, now.status, fx);
         return;
     }
+    if (answered && a.kind == AWAIT_DEEDS && !PLANTED(EVENTS_FROM_OLD_STATE)) {
+        /* A new or a deposed leader has not applied all that is committed. */
+        const struct request read = {.from = q->from, .deadline = q->deadline,
+                                     .operation = *q->operation};
+        (void)readpath_take(s, r, &read, 0, 0, 0, fx);
+        return;
+    }
     if (answered) {
         replies_send(s, q->from, OP_AWAIT, &now, fx);
         return;
@@ -305,6 +313,28 @@ void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
     w->asked.key = slice_of(NULL, 0);
     ends_at(b, w, q->deadline);
     mark(b, w->queue);
+}
+
+void blocked_confirmed(struct shard *s, const struct replica *r,
+                       const struct read *x, struct effects *fx)
+{
+    static const uint8_t whole[DEEDS_HEADER_BYTES] = {0},
+                         missing[DEEDS_HEADER_BYTES] = {1};
+    const struct operation o = {.op = OP_AWAIT,
+                                .value = slice_of(x->key, x->key_size)};
+    struct reply reply = {.version = r->watched->recent.through};
+    struct await a;
+
+    if (await_decode(&o, &a) != STATUS_OK)
+        assert(!"it was decoded when it came");
+    if (a.after != AWAIT_FROM_NOW) {
+        /* Still beyond the end: the group's history has gone back. */
+        reply.has_value = true;
+        reply.value = slice_of(a.after > reply.version ? missing : whole,
+                               DEEDS_HEADER_BYTES);
+        reply.version = MIN_OF(reply.version, a.after);
+    }
+    replies_send(s, x->from, OP_AWAIT, &reply, fx);
 }
 
 /* ---- who is woken ---- */

@@ -43,6 +43,10 @@ unsigned blocked_count(const struct blocked *b);
  * MOVED, NO_KEYSPACE, BUSY are answered at once. */
 void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
                   struct effects *fx);
+/* `x` asks for changes from now, or from beyond what was applied when it came.
+ * A read round has confirmed that `r` is up to date: answer it. */
+void blocked_confirmed(struct shard *s, const struct replica *r,
+                       const struct read *x, struct effects *fx);
 
 /* What a step has changed is in the store. */
 void blocked_changed(struct shard *s, const struct replica *r,

@@ -146,6 +146,8 @@ enum event_type {
     EVENT_REQUEST,       /* a door decoded a request */
     EVENT_PEER_UP,       /* a channel to a node works */
     EVENT_PEER_DOWN,
+    EVENT_PEER_TRIED,    /* an attempt to connect to a node has failed, and it
+                            has not said that we were removed (rejoin.h) */
     EVENT_PEER_FULL,     /* much waits to be sent to a node, or no longer; told
                             again while no more waits than then */
     EVENT_PEER_FRAME,    /* a frame of items from a node */
@@ -169,7 +171,8 @@ enum event_type {
     EVENT_FLUSH_WANTED,  /* a store's memory or the log's length asks for it */
     EVENT_DISK,          /* how the disk is doing, at least every 100 ms */
     EVENT_STOP,          /* hand leaderships over, then flush */
-    EVENT_REFUSED,       /* our data directory is an older copy (lineage.h):
+    EVENT_REFUSED,       /* our data directory is an older copy (lineage.h),
+                            or the node was removed or declared lost:
                             no replica may take part any more */
     EVENT_INSPECT,       /* an operator wants stores to be read through */
 };
@@ -192,6 +195,7 @@ struct event {
             bool older;      /* of PEER_UP: it does not know all that clients
                                 can ask of keys */
             unsigned level;  /* of PEER_UP: hello_level() */
+            instant since;   /* of PEER_TRIED: when the attempt began */
         } peer;
         struct {
             uint32_t node;  /* this node's own id: a sibling shard */
@@ -262,6 +266,9 @@ struct event {
             uint32_t group;
         } set_aside;
         struct {
+            bool removed; /* or declared lost; else: an older copy */
+        } refused;
+        struct {
             const uint32_t *groups; /* any, also those of other shards */
             unsigned n;
         } inspect;
@@ -321,6 +328,7 @@ struct event {
         struct {
             duration write_age;  /* the oldest wal write not durable yet */
             bool nearly_full;    /* refuse what adds data */
+            bool short_of_space; /* soon it will: copy nothing more here */
             bool log_full;       /* refuse deletes, too: the log's last space
                                     is for votes */
             uint64_t free_bytes; /* that may still be filled; 0: unknown */

@@ -84,6 +84,9 @@ static const struct {
     [5] = {HELLO_KNOWS_CALLS,
            "the peer's program is too old for this cluster, whose values have "
            "types: upgrade it"},
+    [6] = {HELLO_KNOWS_LEVEL_6,
+           "the peer's program is too old for this cluster, which uses feature "
+           "level 6: upgrade it"},
 };
 static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
 

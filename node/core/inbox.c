@@ -28,11 +28,13 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
     p->heard = s->now;
     spread_node(s);
     timekeeper_told(s, p, wall_ms);
-    p->nearly_full = false;
+    p->nearly_full = p->short_of_space = false;
     for (uint32_t i = 0; i < n; i++) {
         uint32_t group = reader_u32(&in);
         uint64_t term = reader_u64(&in);
         p->nearly_full |= group == GOSSIP_DISK_FULL;
+        p->short_of_space |=
+            group == GOSSIP_DISK_FULL || group == GOSSIP_DISK_SHORT;
         p->pulses.understood |= group == GOSSIP_PULSES;
         shard_hint(s, group, p->node, term);
         rest_on_leads(s, p, group);
@@ -84,7 +86,7 @@ static bool on_raft(struct shard *s, struct peer *p, struct slice body,
     if (!message_peek(body, &h))
         return false;
     r = shard_find(s, h.group);
-    if (!r || !r->raft || r->id != h.to || r->sealed)
+    if (!r || r->id != h.to || !replica_takes_part(s, r))
         return true; /* not here, or not taking part */
     if (shard_node_of(s, h.group, h.from) != p->node) {
         log_warn("raft_sender_refused", "group=%u replica=%lu node=%u",

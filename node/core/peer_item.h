@@ -82,8 +82,13 @@ bool forward_reply_decode(struct slice body, uint64_t *id, uint32_t *refused,
 /* GOSSIP: u64 map epoch | u64 wall clock ms | u32 n | n x {u32 group, u64
  * term}: the groups that the sender leads. A row with group GOSSIP_DISK_FULL,
  * which earlier releases pass over, says that it refuses sets for want of
- * space; one with GOSSIP_PULSES that it understands ITEM_PULSE. */
-enum { GOSSIP_DISK_FULL = 0x7fffffff, GOSSIP_PULSES = 0x7ffffffe };
+ * space; one with GOSSIP_DISK_SHORT that it has too little for background
+ * copies; one with GOSSIP_PULSES that it understands ITEM_PULSE. */
+enum {
+    GOSSIP_DISK_FULL = 0x7fffffff,
+    GOSSIP_PULSES = 0x7ffffffe,
+    GOSSIP_DISK_SHORT = 0x7ffffffd,
+};
 
 /* SNAPSHOT_ASK: the receiver of a snapshot asks for one piece of it (event.h).
  * SNAPSHOT_CHUNK answers: bytes may be fewer than asked only at a file's end;

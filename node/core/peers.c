@@ -28,7 +28,7 @@ struct peer *peers_find(struct shard *s, uint32_t node, unsigned shard)
     return NULL;
 }
 
-struct peer *peers_with(struct shard *s, uint32_t node, uint32_t group)
+struct peer *peers_with(const struct shard *s, uint32_t node, uint32_t group)
 {
     for (unsigned i = 0; i < s->n_peers; i++) {
         struct peer *p = &s->peers[i];
@@ -224,6 +224,11 @@ void peers_gossip(struct shard *s)
     }
     if (s->nearly_full) {
         buf_u32(&body, GOSSIP_DISK_FULL);
+        buf_u64(&body, 0);
+        n++;
+    }
+    if (s->short_of_space) {
+        buf_u32(&body, GOSSIP_DISK_SHORT);
         buf_u64(&body, 0);
         n++;
     }

@@ -35,6 +35,7 @@ struct peer {
     size_t beyond;             /* ... and so many bytes of entries since
                                   that was told last */
     bool nearly_full;          /* its disk, as it told last */
+    bool short_of_space;       /* ... it takes no copies */
     bool knows_parts;          /* of large commands, as it said last */
     bool older;                /* it does not know all that clients can ask of
                                   keys */
@@ -66,7 +67,7 @@ struct peer {
 
 struct peer *peers_find(struct shard *s, uint32_t node, unsigned shard);
 /* The shard of `node` that has `group`; NULL while the node is not known. */
-struct peer *peers_with(struct shard *s, uint32_t node, uint32_t group);
+struct peer *peers_with(const struct shard *s, uint32_t node, uint32_t group);
 
 /* Who a request that `p` passed on comes from, as origin.conn. */
 static inline uint64_t peers_origin(const struct peer *p)

@@ -12,6 +12,7 @@
 #include "node/core/shard_state.h"
 #include "proto/base/planted.h"
 #include "proto/call_check.h"
+#include "proto/eval.h"
 
 enum { IN_FLIGHT_ENTRIES = 4 }; /* submitted and not committed, per group */
 
@@ -121,8 +122,9 @@ static enum status add_here(struct shard *s, struct replica *r,
     size_t before, bytes = command_bytes(c);
     uint64_t seq;
 
+    /* A batch without room for it is full, whatever its size. */
     if (!proposals_fits(&r->proposals, bytes))
-        propose_submit(s, r, fx);
+        submit(s, r, BATCHES_IN_FLIGHT_MAX, fx);
     if (!r->raft || r->role != GROUP_LEADER) /* by submitting */
         return STATUS_NOT_LEADER;
     before = proposals_open_bytes(&r->proposals);
@@ -150,10 +152,6 @@ bool propose_own(struct shard *s, struct replica *r,
 
     if (!r->raft || r->role != GROUP_LEADER || s->stopping || s->log_full)
         return false;
-    /* Where clients write without a break there is always something in the open
-     * batch: what needs one for itself would never find room. */
-    if (!proposals_fits(&r->proposals, command_bytes(&c)))
-        submit(s, r, BATCHES_IN_FLIGHT_MAX, fx);
     if (add_here(s, r, &c, &w, fx) != STATUS_OK)
         return false;
     if (o->op == OP_MOVE) /* clients may wait for it */
@@ -174,7 +172,7 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
         return;
     if (s->log_full || (s->nearly_full && operation_adds(q->operation)))
         st = STATUS_DISK_FULL;
-    if (st == STATUS_OK)
+    if (st == STATUS_OK && q->keyspace != EVAL_SHELF_KEYSPACE)
         st = r->group ? tenancy_admit(s, r, q->keyspace, fx)
                       : tenancy_change(s, q->operation);
     if (st == STATUS_OK && op == OP_ACCESS)

@@ -70,16 +70,32 @@ static bool follow(struct shard *s, const struct replica *r, struct read *x,
     return true;
 }
 
+/* Is every key expired, by the applied state, that was due when `x` came? */
+static bool is_swept_for(const struct replica *r, const struct read *x)
+{
+    return r->applied_clock_ms >= x->due_ms ||
+           r->machine.expiry.next_due > x->due_ms;
+}
+
+/* Deadlines up to this one have passed. A stale read may reach a replica that
+ * hears nothing, and a full log takes no sweep: time goes on there, too. */
+static uint64_t expired_up_to(struct shard *s, const struct replica *r,
+                              const struct read *x)
+{
+    return x->stale || (s->log_full && !is_swept_for(r, x))
+               ? timekeeper_reached(s, r)
+               : r->applied_clock_ms;
+}
+
 /* The group clock is that of a state which the store is not behind; and so is
- * whether the key's slot is the group's. Who asks for what may be stale may ask
- * a replica that hears nothing: there time goes on all the same. */
+ * whether the key's slot is the group's. */
 static void read_store(struct shard *s, const struct replica *r,
                        struct read *x, bool stale, struct effects *fx)
 {
     struct effect *e;
 
     x->clock_ms = r->applied_clock_ms;
-    x->gone_ms = stale ? timekeeper_reached(s, r) : x->clock_ms;
+    x->gone_ms = expired_up_to(s, r, x);
     if (!r->group) {
         const struct reply epoch = {.version = r->machine.map->epoch};
         replies_send(s, x->from, x->op, &epoch, fx);
@@ -135,7 +151,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct look *out)
     *out = (struct look){
         .operation = operation_of(x),
         .keyspace = x->keyspace,
-        .clock_ms = x->stale ? timekeeper_reached(s, r) : x->clock_ms,
+        .clock_ms = expired_up_to(s, r, x),
         .slots = r->slots,
         .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
     if (call_kind_of(&out->operation)->family == FAMILY_KEY)
@@ -180,7 +196,7 @@ bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
     x->deadline = q->deadline;
     x->after =
         after > r->done_seq && !PLANTED(READ_OWN_WRITES) ? after : 0;
-    x->index = 0;
+    x->index = x->due_ms = 0;
     if ((read_mode_of(o) == READ_STALE && o->op != OP_WATCH) ||
         (scan && PLANTED(SCAN_UNCONFIRMED))) {
         apply_for_reader(s, r, fx);
@@ -211,7 +227,7 @@ void readpath_confirm(struct shard *s, struct replica *r,
     x->from = q->from;
     x->group = r->group;
     x->deadline = q->deadline;
-    x->after = x->index = 0;
+    x->after = x->index = x->due_ms = 0;
     shard_wake_by(&s->earliest, q->deadline);
     read_list_add(&r->reads.next, x);
     shard_mark(s, r);
@@ -278,6 +294,28 @@ static void ask(struct shard *s, struct replica *r, unsigned count)
                    r->reads.asking_term, r->reads.asking_seq);
 }
 
+/* After an outage the applied clock is that of the last entry before it. Note
+ * for the reads of the next round how far sweeps have to get first. False: too
+ * few of the voters' clocks are known yet. */
+static bool note_due(struct shard *s, struct replica *r)
+{
+    enum { SWEEP_LAG_MS = 100 }; /* usual; nobody waits for less */
+    uint64_t now_ms;
+    int64_t offset;
+
+    if (!r->group || r->machine.expiry.next_due == UINT64_MAX ||
+        PLANTED(READ_BY_OLD_CLOCK))
+        return true;
+    if (!timekeeper_offset(s, r, &offset))
+        return false;
+    now_ms = clock_peek(&r->clock, s->now, offset);
+    for (struct read *x = r->reads.next.head; x; x = x->next)
+        if (x->op == OP_GET || x->op == OP_LOOK ||
+            (x->op == OP_SCAN && !x->backup))
+            x->due_ms = now_ms - MIN_OF(now_ms, (uint64_t)SWEEP_LAG_MS);
+    return true;
+}
+
 void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct reads *q = &r->reads;
@@ -285,7 +323,7 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
     unsigned needed;
 
     if (!r->raft || r->role != GROUP_LEADER || !q->next.n || q->asking.n ||
-        !group_read_index(r->raft, &index))
+        !group_read_index(r->raft, &index) || !note_due(s, r))
         return; /* marked again when that changes */
     needed = PLANTED(READ_UNCONFIRMED)
                  ? 0
@@ -353,11 +391,20 @@ static void answer_users(struct shard *s, const struct replica *r,
     replies_send(s, x->from, x->op, &reply, fx);
 }
 
+/* The first read that is ready waits only for a sweep that can come. */
+static bool waits_for_sweep(struct shard *s, struct replica *r)
+{
+    const struct read *x = r->reads.ready.head;
+
+    return x && !is_swept_for(r, x) && !s->log_full && !hold_stands(s, r);
+}
+
 void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct read *x;
 
-    while ((x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
+    while (!waits_for_sweep(s, r) &&
+           (x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
         if (x->op == OP_GET || x->op == OP_LOOK || x->op == OP_SCAN) {
             read_store(s, r, x, false, fx);
             continue;
@@ -365,6 +412,8 @@ void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
         if (x->op == OP_WATCH)
             watches_begin(s, r, x->from, x->keyspace,
                           slice_of(x->key, x->key_size), fx);
+        else if (x->op == OP_AWAIT)
+            blocked_confirmed(s, r, x, fx);
         else if (x->op == OP_ACCESS_READ)
             answer_users(s, r, x, fx);
         else
@@ -521,7 +570,7 @@ bool readpath_answer_round(struct shard *s, struct peer *p, struct slice body)
         uint64_t term = reader_u64(&in);
         const struct replica *r = shard_find(s, group);
         bool asked = !named || reader_u64(&in) == (r ? r->id : 0);
-        buf_u8(out, r && r->raft && !r->sealed && asked &&
+        buf_u8(out, r && replica_takes_part(s, r) && asked &&
                         group_confirms(r->raft, term));
     }
     item_end(out, begun);

@@ -63,6 +63,7 @@ void replies_send(struct shard *s, struct origin to, enum op op,
         tell_self(s, to, op, r);
         return;
     }
+    backlog_answered(s, to, r->status);
     if (to.conn & ORIGIN_PEER) {
         struct peer *p = peers_of_origin(s, to.conn);
         bool write = operation_is_write(op);

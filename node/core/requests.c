@@ -13,6 +13,7 @@
 #include "node/core/evaluation_order.h"
 #include "node/core/evaluations.h"
 #include "node/core/hold.h"
+#include "node/core/jobs/backup_marks.h"
 #include "node/core/jobs/controller.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/recover.h"
@@ -133,7 +134,10 @@ void requests_again(struct shard *s, const struct routed *q,
 {
     struct routed there = *q;
 
-    if (q->operation->op == OP_AWAIT)
+    if (s->rejoin.waits)
+        replies_refuse(s, q->from, routed_op(q), q->group, STATUS_UNAVAILABLE,
+                       fx);
+    else if (q->operation->op == OP_AWAIT)
         await_go(s, q, fx);
     else if (!waiting_takes(s, &there, fx))
         requests_go(s, &there, fx);
@@ -188,7 +192,8 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
         controller_answer(s, r, q, fx);
         return;
     }
-    if (op == OP_BACKUP && leads && hold_asked(s, r, q, fx))
+    if (op == OP_BACKUP && leads &&
+        (hold_asked(s, r, q, fx) || backup_marks_asked(s, r, q, fx)))
         return;
     if (op == OP_RESTORE && leads) {
         restore_asked(s, r, q, fx);
@@ -313,13 +318,18 @@ static void take(struct shard *s, const struct request *q, bool waited,
             eval_is_of_shelf(&q->operation) ? EVAL_SHELF_KEYSPACE : k->id;
         st = locate(s, &routed);
     }
-    if (st == STATUS_OK && q->operation.op != OP_AWAIT &&
-        (evaluation_order_takes(s, &routed, fx) || large_takes(s, &routed, fx)))
-        return;
-    if (st == STATUS_OK)
-        requests_route(s, &routed, fx);
-    else
+    if (st != STATUS_OK) {
         replies_refuse(s, q->from, q->operation.op, 0, st, fx);
+        return;
+    }
+    st = backlog_begin(s, &routed);
+    if (st != STATUS_OK)
+        replies_refuse(s, q->from, q->operation.op, routed.group, st, fx);
+    else if (q->operation.op == OP_AWAIT ||
+             (!evaluation_order_takes(s, &routed, fx) &&
+              !large_takes(s, &routed, fx)))
+        requests_route(s, &routed, fx);
+    backlog_end(s);
 }
 
 /* Replicas that do not know it would stop. (What came with earlier levels is
@@ -402,10 +412,16 @@ void requests_forwarded(struct shard *s, struct peer *p,
         st = STATUS_INVALID;
     if (st == STATUS_OK)
         st = locate(s, &q);
+    if (st != STATUS_OK) {
+        replies_refuse(s, q.from, op, 0, st, fx);
+        return;
+    }
+    st = backlog_begin(s, &q);
     if (st == STATUS_OK)
         requests_route(s, &q, fx);
     else
-        replies_refuse(s, q.from, op, 0, st, fx);
+        replies_refuse(s, q.from, routed_op(&q), q.group, st, fx);
+    backlog_end(s);
 }
 
 bool requests_forward_reply(struct shard *s, struct peer *p,

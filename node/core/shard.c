@@ -213,6 +213,7 @@ void shard_free(struct shard *s)
     evaluations_free(s->evaluations);
     evaluation_order_free(s->evaluation_order);
     chains_release(&s->chains);
+    backlog_expire(&s->backlog, INSTANT_NEVER);
     waiting_free(s->waiting);
     blocked_free(s->blocked);
     owners_release(&s->owners);
@@ -274,7 +275,7 @@ static void fire_timers(struct shard *s, struct effects *fx)
     s->next_deadline = INSTANT_NEVER;
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
-        if (!r->raft || r->sealed)
+        if (!replica_takes_part(s, r))
             continue;
         if (!instant_reached(s->now, r->deadline) || rest_timer(s, r)) {
             shard_wake_by(&s->next_deadline, r->deadline);
@@ -326,6 +327,7 @@ static void chores(struct shard *s, struct effects *fx)
         snapshots_receive_tick(s, s->replicas[i], fx);
         replica_restart_if_due(s, s->replicas[i], fx);
         recover_turn(s, s->replicas[i], fx);
+        readpath_run(s, s->replicas[i], fx);
     }
     s->chores_at = end < s->n_replicas ? end : 0;
 }
@@ -349,6 +351,7 @@ static void slow_ticks(struct shard *s, struct effects *fx)
         if (instant_reached(s->now, s->earliest))
             requests_sweep(s, fx);
         requests_follow(s, fx);
+        backlog_expire(&s->backlog, s->now);
         chores(s, fx);
         if (s->stopping && !s->stopped)
             hand_over(s, fx);
@@ -375,6 +378,7 @@ static void apply_on(struct shard *s, struct effects *fx)
 static void turn(struct shard *s, struct effects *fx)
 {
     replica_bury(s);
+    rejoin_review(s);
     rest_turn(s);
     if (instant_reached(s->now, s->next_deadline))
         fire_timers(s, fx);
@@ -426,6 +430,7 @@ instant shard_wake_at(const struct shard *s)
     t = instant_min(t, s->next_stall);
     t = instant_min(t, s->next_apply);
     t = instant_min(t, rest_wake_at(s));
+    t = instant_min(t, rejoin_wake_at(s));
     t = instant_min(t, s->next_release);
     t = instant_min(t, s->next_gossip);
     t = instant_min(t, jobs_wake_at(s));
@@ -477,12 +482,15 @@ static void on_log_read(struct shard *s, const struct event *e,
 static void on_disk(struct shard *s, const struct event *e, struct effects *fx)
 {
     bool hangs = e->disk.write_age.ms > s->o.election.ms;
+    bool short_of_space = e->disk.nearly_full || e->disk.short_of_space;
 
-    s->gossip_now |= s->nearly_full != e->disk.nearly_full;
+    s->gossip_now |= s->nearly_full != e->disk.nearly_full ||
+                     s->short_of_space != short_of_space;
+    s->short_of_space = short_of_space;
     s->nearly_full = e->disk.nearly_full;
     s->log_full = e->disk.log_full;
     s->free_bytes = e->disk.free_bytes ? e->disk.free_bytes : UINT64_MAX;
-    if (e->disk.nearly_full || e->disk.no_replicas)
+    if (short_of_space || e->disk.no_replicas)
         s->free_bytes = 0;
     if (hangs && !s->disk_hangs) {
         log_error("disk_hangs", "oldest_write_ms=%lu",
@@ -547,6 +555,24 @@ static void on_peer_down(struct shard *s, const struct event *e,
         rest_on_link(s, e->peer.node);
 }
 
+static void on_link(struct shard *s, const struct event *e, struct effects *fx)
+{
+    if (e->type == EVENT_PEER_UP)
+        on_peer_up(s, e);
+    else if (e->type == EVENT_PEER_DOWN)
+        on_peer_down(s, e, fx);
+    rejoin_review(s);
+}
+
+static void on_due(struct shard *s, const struct event *e, struct effects *fx)
+{
+    struct replica *r = shard_find(s, e->due.group);
+
+    reaper_on_due(s, e, fx);
+    if (r)
+        readpath_run(s, r, fx); /* perhaps nothing is due after all */
+}
+
 static void on_stop(struct shard *s)
 {
     if (s->stopping)
@@ -566,7 +592,7 @@ static void on_job(struct shard *s, const struct event *e, struct effects *fx)
     else if (e->type == EVENT_EVALUATED)
         evaluations_on_evaluated(s, e, fx);
     else if (e->type == EVENT_DUE)
-        reaper_on_due(s, e, fx);
+        on_due(s, e, fx);
     else
         verify_on_event(s, e);
 }
@@ -586,6 +612,7 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx)
 {
     if (e->now.ms > s->now.ms)
         s->now = e->now;
+    rejoin_before(s, e);
     switch (e->type) {
     case EVENT_TURN:
         timekeeper_turn(s, e->wall_ms);
@@ -595,10 +622,9 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx)
         requests_take(s, e->request, fx);
         break;
     case EVENT_PEER_UP:
-        on_peer_up(s, e);
-        break;
     case EVENT_PEER_DOWN:
-        on_peer_down(s, e, fx);
+    case EVENT_PEER_TRIED:
+        on_link(s, e, fx);
         break;
     case EVENT_PEER_FULL:
         peers_on_full(s, e);
@@ -658,7 +684,7 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx)
         on_stop(s);
         break;
     case EVENT_REFUSED:
-        replica_refuse_all(s, fx);
+        replica_refuse_all(s, e->refused.removed, fx);
         break;
     }
 }

@@ -2,10 +2,12 @@
 #ifndef NODE_CORE_SHARD_STATE_H
 #define NODE_CORE_SHARD_STATE_H
 
+#include "node/core/backlog.h"
 #include "node/core/chains.h"
 #include "node/core/forwards.h"
 #include "node/core/owners.h"
 #include "node/core/peers.h"
+#include "node/core/rejoin.h"
 #include "node/core/replica/replica.h"
 #include "node/core/shard.h"
 #include "node/core/state.h"
@@ -76,6 +78,7 @@ struct shard {
     instant earliest;          /* the earliest deadline of any request */
     bool gossip_now;
     bool disk_hangs, nearly_full, log_full;
+    bool short_of_space;       /* no data is copied here in the background */
     bool stopping, stopped;
     instant stop_at_most;
     uint64_t next_token;
@@ -94,6 +97,8 @@ struct shard {
     struct evaluations *evaluations; /* evaluations.h */
     struct evaluation_order *evaluation_order; /* evaluation_order.h */
     struct owners owners;      /* of slots */
+    struct backlog backlog;
+    struct rejoin rejoin;
 };
 
 #endif

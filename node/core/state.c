@@ -101,3 +101,8 @@ void shard_stir(struct shard *s)
     s->series++;
     s->stirred = s->now;
 }
+
+bool replica_takes_part(const struct shard *s, const struct replica *r)
+{
+    return r->raft && !r->sealed && !s->rejoin.waits;
+}

@@ -34,6 +34,9 @@ uint32_t shard_node_of(const struct shard *s, uint32_t group,
  * shard_leader_node(), for groups without a replica here as well. */
 uint32_t replica_leader_node(const struct shard *s, const struct replica *r);
 
+/* May it vote, acknowledge and confirm reads just now? */
+bool replica_takes_part(const struct shard *s, const struct replica *r);
+
 /* Look at this replica when the turn ends: a batch may leave, a round begin. */
 void shard_mark(struct shard *s, struct replica *r);
 /* What one of its replicas has told others may hold no more (rest.h). */

@@ -111,10 +111,11 @@ bool timekeeper_stamp(struct shard *s, const struct replica *r,
 void timekeeper_told(struct shard *s, struct peer *p, uint64_t wall_ms)
 {
     told_clock_add(&p->told, s->now, wall_ms);
-    /* Batches may have waited for a quorum of clocks. */
+    /* Batches and reads may have waited for a quorum of clocks. */
     for (unsigned i = 0; i < s->n_replicas; i++)
         if (s->replicas[i]->role == GROUP_LEADER &&
-            !proposals_open_empty(&s->replicas[i]->proposals))
+            (!proposals_open_empty(&s->replicas[i]->proposals) ||
+             s->replicas[i]->reads.next.n))
             shard_mark(s, s->replicas[i]);
 }
 

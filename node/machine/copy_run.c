@@ -6,6 +6,7 @@
 #include "node/machine/tree_owner.h"
 #include "node/store/layout.h"
 #include "proto/base/planted.h"
+#include "proto/eval.h"
 #include "proto/slot.h"
 
 enum {
@@ -104,6 +105,14 @@ static bool add(struct run *r, enum copy_kind kind, struct slice key,
     if (!r->items++)
         r->again = kind == COPY_CLIENT;
     return true;
+}
+
+/* Say how far the walk has come, beyond the page's usual size. Behind a record
+ * that leaves no room for this, the next page begins with that record's key. */
+static void add_here(struct run *r, struct slice key)
+{
+    r->bytes = PLANTED(PAGE_BEYOND_LIMIT) ? SIZE_MAX : COPY_PAGE_BYTES_MAX;
+    add(r, COPY_HERE, key, slice_of("", 0));
 }
 
 /* ---- first results ---- */
@@ -278,10 +287,8 @@ static bool walk_trees(struct run *r, struct slice at)
             return false;
         if (n == COPY_KEYS_MAX ||
             (r->in->enough && n % 64 == 0 && r->in->enough(r->in->of))) {
-            r->bytes = SIZE_MAX;
-            add(r, COPY_HERE,
-                layout_page_key(place, o->keyspace, o->tree, UINT32_MAX),
-                slice_of("", 0));
+            add_here(r,
+                     layout_page_key(place, o->keyspace, o->tree, UINT32_MAX));
             return false;
         }
         if (r->wanted)
@@ -331,8 +338,13 @@ static bool is_moving(struct run *r, struct slice key)
     uint8_t kind;
 
     r->status = layout_user_key_parse(key, &kind, &keyspace, &user_key);
-    return r->status == STATUS_OK &&
-           move_has(r->move.slots, slot_in(keyspace, user_key));
+    if (r->status != STATUS_OK)
+        return false;
+    /* A backup does not contain the marks of backups (proto/backup.h). */
+    if (r->ask->owned && keyspace == EVAL_SHELF_KEYSPACE &&
+        !slice_equal(user_key, slice_str(EVAL_SHELF_KEY)))
+        return false;
+    return move_has(r->move.slots, slot_in(keyspace, user_key));
 }
 
 /* The key behind which, or at which, the walk goes on; results of a record
@@ -452,10 +464,8 @@ static bool walk(struct run *r)
     }
     /* What was looked at in vain need not be again; but of a record that has
      * found room by half the last item says how far. */
-    if (!ended && r->status == STATUS_OK && seen.size && items == r->items) {
-        r->bytes = SIZE_MAX;
-        add(r, COPY_HERE, buf_slice(&seen), slice_of("", 0));
-    }
+    if (!ended && r->status == STATUS_OK && seen.size && items == r->items)
+        add_here(r, buf_slice(&seen));
     buf_release(&key);
     buf_release(&seen);
     return ended && r->status == STATUS_OK;
@@ -554,10 +564,8 @@ static bool look_up(struct run *r)
             break;
         }
         done = 0;
-        if (!n && !all) {
-            r->bytes = SIZE_MAX;
-            add(r, COPY_HERE, key, slice_of("", 0));
-        }
+        if (!n && !all)
+            add_here(r, key);
     }
     buf_release(&from);
     buf_release(&keys);

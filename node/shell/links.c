@@ -3,8 +3,10 @@
  * Between two nodes there is one connection per channel. Whose id is higher
  * dials. Whose id is lower dials too when the channel has been down for a
  * while, or when its own address in the map is out of date: the other may know
- * only an address that is not true any more. The first frames are HELLO and its
- * answer (node/core/hello.h); only then the shards hear of the channel. A newer
+ * only an address that is not true any more. It dials the control channel at
+ * once, because a node that has declared it lost never calls
+ * (node/core/rejoin.h). The first frames are HELLO and its answer
+ * (node/core/hello.h); only then the shards hear of the channel. A newer
  * connection replaces an older one that the same side dialed; of two that both
  * sides dialed the higher id's stays.
  *
@@ -83,6 +85,8 @@ void lane_event(struct lane *lane, enum event_type type)
     e.peer.knows_parts = lane->link->knows_parts;
     e.peer.older = ~lane->link->knows & HELLO_KNOWS_KEYS;
     e.peer.level = hello_level(lane->link->knows);
+    if (type == EVENT_PEER_TRIED)
+        e.peer.since.ms = e.now.ms - dialer_try_age(lane->dialer).ms;
     for (unsigned i = 0; i < n->n_loops; i++)
         loop_post_event(&n->loops[0], &n->loops[i], &e);
 }
@@ -123,6 +127,7 @@ static void lane_down(struct lane *lane, struct conn *c, enum status why,
         return;
     lane->conn = NULL;
     lane->since = node_now();
+    lane->link->links->redial = true;
     log_info("peer_down", "node=%u channel=%s why=%s detail=\"%s\"",
              lane->link->node, channel_name(lane->channel),
              status_name(why), detail);
@@ -139,8 +144,14 @@ void lane_refused(struct lane *lane, struct conn *c, const struct hello *h)
                  (const char *)h->detail.data);
     conn_close(c, h->status, NULL);
     if (h->status == STATUS_NOT_FOUND && h->to == n->id &&
-        !memcmp(h->cluster, n->dir.cluster, ID_BYTES))
+        !memcmp(h->cluster, n->dir.cluster, ID_BYTES)) {
+        /* It must not serve while it stops. */
+        const struct event e = {.type = EVENT_REFUSED, .now = node_now(),
+                                .refused.removed = true};
+        for (unsigned i = 0; i < n->n_loops; i++)
+            loop_post_event(&n->loops[0], &n->loops[i], &e);
         removed_end(n);
+    }
 }
 
 static void hear(struct lane *lane, const struct frame_header *h,
@@ -258,11 +269,18 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
         conn_close(c, STATUS_EXISTS, "the other side's connection stays");
 }
 
+static void tried(struct lane *lane)
+{
+    if (lane->channel == CHANNEL_CONTROL && lane->dialer && !lane->conn)
+        lane_event(lane, EVENT_PEER_TRIED);
+}
+
 static void on_dial_failed(struct dialer *d, enum status why,
                            const char *detail)
 {
     struct lane *lane = dialer_user(d);
 
+    tried(lane);
     if (tell(lane, why) && !lane->conn)
         log_warn("peer_unreachable", "node=%u channel=%s why=%s detail=\"%s\"",
                  lane->link->node, channel_name(lane->channel),
@@ -277,6 +295,8 @@ static void on_dialed_down(struct dialer *d, enum status why,
     lane->dialed_at = INSTANT_NEVER;
     if (why == STATUS_DENIED && !lane->conn) /* TLS, behind the handshake */
         on_dial_failed(d, why, detail);
+    else
+        tried(lane);
     if (lane->dialed)
         lane_down(lane, lane->conn, why, detail);
 }
@@ -464,7 +484,8 @@ static bool dial_wanted(const struct node *n, const struct cluster_map *map,
         return true;
     if (lane->conn)
         return lane->dialed;
-    return instant_since(node_now(), lane->since).ms > DIAL_TOO_MS;
+    return lane->channel == CHANNEL_CONTROL ||
+           instant_since(node_now(), lane->since).ms > DIAL_TOO_MS;
 }
 
 void links_follow_map(struct node *n)
@@ -542,8 +563,11 @@ void links_tick(struct node *n)
     instant now = node_now();
     struct links *l = n->links;
 
-    if (n->loops[0].ticks % 10 == 0) {
+    if (l->redial || n->loops[0].ticks % 10 == 0) {
+        l->redial = false;
         links_follow_map(n);
+    }
+    if (n->loops[0].ticks % 10 == 0) {
         drop_removed(l);
         greet_tick(l);
     }

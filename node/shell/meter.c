@@ -98,6 +98,7 @@ void meter_merge(struct meter *to, const struct meter *from)
     for (unsigned i = 0; i < METER_LOGINS; i++)
         to->logins[i] += from->logins[i];
     to->denied += from->denied;
+    to->notifications_missing += from->notifications_missing;
     for (unsigned i = 0; i < METER_KINDS; i++)
         durations_merge(&to->requests[i], &from->requests[i]);
     durations_merge(&to->apply, &from->apply);

@@ -29,6 +29,7 @@ struct meter {
     uint64_t errors[METER_STATUSES]; /* by status */
     uint64_t logins[METER_LOGINS];
     uint64_t denied; /* for lack of a login or of a right */
+    uint64_t notifications_missing; /* gaps in keyspace notifications */
     struct durations requests[METER_KINDS];
     struct durations apply; /* the writes of stores */
     struct durations sync;  /* the log's; on the main loop */

@@ -37,6 +37,7 @@ enum {
     TICK_MS = 100,
     DISK_NEAR_BYTES = 1 << 30, /* more than stores need, and is written in a
                                 * second */
+    COPY_MARGIN_BYTES = 32 << 20, /* a group's unflushed log */
 };
 
 /* ---- the map ---- */
@@ -139,6 +140,10 @@ static bool disk_low(struct node *n)
     /* Who is far from it need not ask what the stores would take. */
     n->disk_near = n->disk_free < least + DISK_NEAR_BYTES;
     n->disk_needs = n->disk_near ? store_env_needs(n->env) : 0;
+    /* What was copied last is still to be flushed, and may begin a segment. */
+    n->disk_short =
+        n->disk_free < least + n->disk_needs + n->disk_needs / 2 +
+                           COPY_MARGIN_BYTES + n->wal_options.segment_bytes;
     return n->disk_free < least + n->disk_needs;
 }
 
@@ -166,6 +171,7 @@ static void on_tick(uv_timer_t *t)
         e.disk.write_age =
             MS(wal_oldest_age(n->journal.wal, node_now_us()) / 1000);
     e.disk.nearly_full = n->disk_low || !wal_accepts_entries(n->journal.wal);
+    e.disk.short_of_space = n->disk_short;
     e.disk.free_bytes = n->disk_free + relics_bytes(n);
     e.disk.no_replicas = replicas_full(n);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);

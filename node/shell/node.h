@@ -118,6 +118,7 @@ struct node {
     uv_signal_t sigterm, sigint, sighup;
     unsigned stopped_loops;
     bool stopping, disk_low;
+    bool disk_short;         /* no room for background copies */
     bool disk_near;          /* to it: looked at with each tick */
     bool disk_by_quota;      /* which leaves less than the disk has */
     bool map_unsaved;        /* the map in memory is younger than the file */

@@ -96,6 +96,8 @@
     X(BEHIND_A_DOUBT, "a write follows one of which there may be a copy")      \
     X(BEFORE_A_DOUBT, "a write goes again though a later one may be executed") \
     X(EXPIRY_BY_OWN_CLOCK, "a read judges by its node's wall clock")           \
+    X(READ_BY_OLD_CLOCK, "after an outage a read goes by the last entry")      \
+    X(EVENTS_FROM_OLD_STATE, "a new leader's 'now' is what it has applied")    \
     X(EXPIRED_IS_THERE, "a command sees what is due and not swept")            \
     X(OWN_WRITES_UNSEEN, "a command does not see those before in its step")    \
     X(TRANSACTION_BY_HALF, "a failed transaction is not taken back")           \
@@ -142,6 +144,9 @@
     X(MARK_MISSED_ON_EXPIRY, "what goes by its deadline leaves no mark")       \
     X(MARKS_DROPPED_EARLY, "marks go before the target has what they are of")  \
     X(PAGE_BEFORE_PASS, "a page is made of a view before its pass")            \
+    X(PAGE_BEYOND_LIMIT, "a page has the largest record, and its key again")   \
+    X(COPY_FILLS_DISK, "a move copies until clients are refused")              \
+    X(BIRTH_WAITS_FOR_EVER, "a new group outlives only its first node's loss") \
     X(CURSOR_UNCHECKED, "a page is believed to follow the one before")         \
     X(TAKE_UNFROZEN, "a copy of what is still written counts as whole")        \
     X(TAKE_AFTER_SKIP, "slots are taken though the freeze was given up")       \
@@ -172,6 +177,7 @@
     /* groups that rest */                                                     \
     X(STOPPED_PULSES_ON, "pulses go on vouching for a replica that stopped")   \
     /* a majority that is lost for ever */                                     \
+    X(SERVES_BEFORE_CHECK, "a node that returns serves before it tries peers") \
     X(SEALED_VOTES, "a replica that was sealed goes on taking part")           \
     X(APART_ALL_THE_SAME, "a transaction looks for each key's own slot where " \
                           "keys live together")

@@ -60,7 +60,7 @@ foreach(test blocked hello hold placement replies readpath rest scan_moving
     waiting)
   planted_test(node/core ${test})
 endforeach()
-foreach(test spread members roster verify tenancy recover)
+foreach(test spread members roster verify tenancy recover group_life)
   planted_test(node/core/jobs ${test})
 endforeach()
 planted_test(node/core evaluations)

@@ -162,6 +162,7 @@ struct sim_node {
     uint64_t lost_until;      /* its doors have a wrong map until then */
     uint64_t stale_until;     /* it takes no newer map until then */
     bool nearly_full;
+    uint64_t capacity;        /* of its disk for records; 0: no limit */
     unsigned level;           /* that its program knows; 0: FEATURE_LEVEL */
     bool deaf;               /* what comes to it comes ever later */
     int64_t wall_skew_ms, wall_skew_max;
@@ -542,6 +543,8 @@ void network_hurry(struct cluster *c);
 void network_slow(struct cluster *c, unsigned from, unsigned to, unsigned ms);
 /* ... this much. */
 void network_lag(struct cluster *c, unsigned from, unsigned to, unsigned ms);
+/* Attempts to connect these two take so much longer. */
+void network_dial_lag(struct cluster *c, unsigned a, unsigned b, unsigned ms);
 
 /* The clock that a node's log is given. */
 static inline wal_instant cluster_us(const struct cluster *c,

@@ -313,6 +313,18 @@ void start_born(struct cluster *c, struct sim_loop *l, struct sim_replica *r)
     loop_step(c, l, &e);
 }
 
+static uint64_t stored_bytes(const struct sim_node *n)
+{
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; i < n->n_replicas; i++) {
+        const struct mem_store *store = n->replicas[i].open;
+        for (unsigned k = 0; store && k < store->live.n; k++)
+            bytes += store->live.v[k].bytes->size;
+    }
+    return bytes;
+}
+
 static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
                  bool dropped)
 {
@@ -329,6 +341,11 @@ static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
         n->nearly_full || !wal_accepts_entries(n->journal.wal);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);
     e.disk.free_bytes = FREE_BYTES;
+    if (n->capacity) {
+        uint64_t used = stored_bytes(n);
+        e.disk.nearly_full |= used >= n->capacity;
+        e.disk.short_of_space = used >= n->capacity / 8 * 7;
+    }
     for (unsigned i = 0; n->up && i < n->n_loops; i++)
         loop_post_event(c, l, &n->loops[i], &e);
     for (unsigned i = 0; n->up && i < n->n_replicas; i++)

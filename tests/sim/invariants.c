@@ -149,7 +149,8 @@ static void check_timer(struct invariants *v, const struct sim_node *n,
     enum { MANY = 1000 };
     unsigned *overdue = &v->replica[n->place][r->group].overdue;
 
-    if (!instant_reached(cluster_clock(v->c, n), group_deadline(r->raft)))
+    if (!instant_reached(cluster_clock(v->c, n), group_deadline(r->raft)) ||
+        n->loops[r->group % n->n_loops].shard->rejoin.waits)
         *overdue = 0;
     else if (++*overdue > MANY)
         cluster_fail(v->c, "node %u group %u: a timer that is always due",

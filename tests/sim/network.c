@@ -53,6 +53,7 @@ struct network {
     bool blocked[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX];
     unsigned slow[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX];
     unsigned lag[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX];
+    unsigned dial_lag[CLUSTER_NODES_MAX][CLUSTER_NODES_MAX];
 };
 
 /* A message to one end of a lane, as of one epoch. */
@@ -77,7 +78,8 @@ static uint32_t known_to(const struct sim_node *n)
            : n->level == 2 ? HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC
            : n->level == 3
                ? HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC | HELLO_KNOWS_MOVES
-           : n->level == 4 ? HELLO_KNOWS & ~(uint32_t)HELLO_KNOWS_CALLS
+           : n->level == 4 ? HELLO_KNOWS_CALLS - 1
+           : n->level == 5 ? HELLO_KNOWS_LEVEL_6 - 1
                            : HELLO_KNOWS;
 }
 
@@ -349,7 +351,26 @@ static void want_redial(struct cluster *c, struct lane *l)
     if (l->redialing)
         return;
     l->redialing = true;
-    cluster_later(c, NULL, 5 + cluster_draw(c, STREAM_NET, 60), redial, l);
+    cluster_later(c, NULL,
+                  5 + cluster_draw(c, STREAM_NET, 60) +
+                      c->network->dial_lag[l->end[0]][l->end[1]],
+                  redial, l);
+}
+
+/* An attempt to connect has failed: both ends hear of it. */
+static void tell_tried(struct cluster *c, const struct lane *l)
+{
+    for (unsigned side = 0; side < 2 && l->channel == CHANNEL_CONTROL; side++) {
+        struct sim_node *n = at(c, l, side);
+        struct event e = {.type = EVENT_PEER_TRIED};
+        e.peer.node = at(c, l, 1 - side)->id;
+        e.peer.since = cluster_clock(c, n);
+        if (!n->up || n->paused_until > c->now || l->told_up[side])
+            continue;
+        for (unsigned i = 0; i < n->n_loops; i++)
+            if (n->loops[i].shard && n->loops[i].shard->rejoin.open)
+                loop_post_event(c, &n->loops[0], &n->loops[i], &e);
+    }
 }
 
 bool network_greet(struct cluster *c, const struct sim_node *from,
@@ -390,6 +411,13 @@ bool network_greet(struct cluster *c, const struct sim_node *from,
     return ok;
 }
 
+static bool is_lost(const struct sim_node *n, const struct cluster_map *map)
+{
+    const struct map_node *row = map ? map_node_find(map, n->id) : NULL;
+
+    return row && row->lost;
+}
+
 /* What the node on this side says, and is it accepted? */
 static bool greeted(struct cluster *c, struct lane *l, unsigned side)
 {
@@ -398,6 +426,11 @@ static bool greeted(struct cluster *c, struct lane *l, unsigned side)
 
     if (network_greet(c, from, at(c, l, 1 - side), l->channel))
         return true;
+    if (is_lost(from, to->map))
+        for (unsigned i = 0; i < from->n_loops; i++)
+            loop_post_event(c, &from->loops[0], &from->loops[i],
+                            &(struct event){.type = EVENT_REFUSED,
+                                            .refused.removed = true});
     if (node_is_removed(from, to->map))
         node_removed(c, from);
     return false;
@@ -438,6 +471,7 @@ static void redial(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
         l->told_up[0] || l->told_up[1] ||
         /* Who is refused hears why: both, always. */
         greeted(c, l, 0) + greeted(c, l, 1) < 2) {
+        tell_tried(c, l);
         want_redial(c, l);
         return;
     }
@@ -553,6 +587,11 @@ void network_slow(struct cluster *c, unsigned from, unsigned to, unsigned ms)
 void network_lag(struct cluster *c, unsigned from, unsigned to, unsigned ms)
 {
     c->network->lag[from][to] = ms;
+}
+
+void network_dial_lag(struct cluster *c, unsigned a, unsigned b, unsigned ms)
+{
+    c->network->dial_lag[MIN_OF(a, b)][MAX_OF(a, b)] = ms;
 }
 
 void network_init(struct cluster *c)

@@ -129,7 +129,7 @@ static void give_page(struct restoring *x, uint32_t group, struct slice at)
     struct reader in = reader_of(all);
     struct restore_ask a = {
         .what = RESTORE_PAGE, .group = group, .at = at,
-        .version = x->backup->version + RESTORE_VERSIONS_ABOVE,
+        .version = restore_version(x->backup->version, 0, 0),
         .clock = x->backup->clock};
     uint8_t place[4];
     struct buf items = {0};
@@ -275,7 +275,7 @@ static void goes_on(struct restoring *x, uint32_t group)
     while (x->c.initial->owner[slot_of(set.key)] != group)
         put_u32(key, get_u32(key) + 1);
     if (ask(x, set) != STATUS_OK ||
-        x->reply.version <= x->backup->version + RESTORE_VERSIONS_ABOVE ||
+        x->reply.version <= restore_version(x->backup->version, 0, 0) ||
         x->reply.clock < x->backup->clock)
         cluster_fail(&x->c, "restored: group %u says %s, version %" PRIu64
                      ", clock %" PRIu64, group, status_name(x->reply.status),

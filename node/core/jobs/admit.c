@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "node/core/jobs/controller.h"
-#include "node/core/jobs/groups.h"
 #include "node/core/jobs/objection.h"
+#include "node/core/jobs/space.h"
 #include "node/core/jobs/planner.h"
 #include "node/core/replies.h"
 #include "node/core/requests.h"
@@ -155,22 +155,27 @@ static enum status admit_heir(struct shard *s, const struct cluster_map *map,
                                        : STATUS_OK;
 }
 
-static enum status admit_group_leaving(struct shard *s,
-                                       const struct cluster_map *map,
-                                       uint32_t group)
+static bool moves_slots(const struct map_change *c)
+{
+    return c->kind == MAP_GROUP_ADD || c->kind == MAP_GROUP_WEIGHT ||
+           c->kind == MAP_GROUP_LEAVE || c->kind == MAP_GROUP_KEEP ||
+           c->kind == MAP_MOVE_BEGIN;
+}
+
+static enum status admit_space(struct shard *s, const struct cluster_map *map,
+                               const struct map_change *c)
 {
     struct facts facts = controller_facts(s, 0);
-    uint64_t bytes;
-    uint32_t node;
-    enum status st = groups_can_spare(map, &facts, group, &node, &bytes);
+    struct space_shortage lack = space_for(c, map, &facts);
 
     controller_facts_free(&facts);
-    return st == STATUS_OK
-               ? st
-               : refuse(s, st, "node %u would get %lu MiB more, and has no "
-                               "space for them: twice as much has to be free. "
-                               "Add a node, or space", node,
-                        (unsigned long)(bytes >> 20) + 1);
+    return !lack.node
+               ? STATUS_OK
+               : refuse(s, STATUS_DENIED,
+                        "node %u would get %lu MiB more, and has no space for "
+                        "them: twice as much has to be free. Add a node, or "
+                        "space", lack.node,
+                        (unsigned long)(lack.bytes >> 20) + 1);
 }
 
 /* What the controller finds out by itself. */
@@ -230,8 +235,8 @@ static enum status admit(struct shard *s, const struct replica *r,
         st = admit_leaving(s, map, c.node);
     if (st == STATUS_OK && c.kind == MAP_NODE_ADD && rehearsed)
         st = admit_heir(s, map, &c);
-    if (st == STATUS_OK && c.kind == MAP_GROUP_LEAVE)
-        st = admit_group_leaving(s, map, c.group);
+    if (st == STATUS_OK && moves_slots(&c))
+        st = admit_space(s, map, &c);
     return st;
 }
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/planted.h"
 #include "proto/base/sorted.h"
 #include "proto/map_group.h"
 #include "proto/map_recover.h"
@@ -36,30 +37,44 @@ static uint32_t other_node(const struct places *p, uint32_t but)
     return 0;
 }
 
-/* Its first replica is being made, or was the only one that voted. */
-static struct plan birth(const struct places *p, const struct map_group *g)
+/* A node of `g` that is down, or whose replica is broken; 0: none. */
+static uint32_t failed_node(const struct places *p, const struct map_group *g)
 {
-    const struct map_replica *r = &g->replicas[0];
     const struct group_facts *f =
         SORTED_FIND(p->facts->groups, p->facts->n_groups, group, g->id);
-    unsigned at = SORTED_PLACE(p->map->nodes, p->map->n_nodes, id, r->node);
-    bool failed = !places_well(p, at) || (f && f->n && f->replicas[0].broken);
-    struct plan next = change(p, g, MAP_GROUP_ADD, PLAN_GROUP);
+    unsigned n = PLANTED(BIRTH_WAITS_FOR_EVER) ? 1 : g->n_replicas;
 
-    next.node = next.change.node = failed ? other_node(p, r->node) : 0;
-    return next.node ? next : wait_for(g, PLAN_COPYING);
+    for (unsigned i = 0; i < n; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        bool broken = false;
+        for (unsigned k = 0; f && k < f->n; k++)
+            broken |= f->replicas[k].replica == r->id && f->replicas[k].broken;
+        if (broken || !places_well(p, SORTED_PLACE(p->map->nodes,
+                                                   p->map->n_nodes, id,
+                                                   r->node)))
+            return r->node;
+    }
+    return 0;
 }
 
-/* Only its first replica votes, and nobody leads it. */
-static bool is_orphan(const struct places *p, const struct map_group *g)
+/* Has no leader of it been heard for so long? */
+static bool is_leaderless(const struct places *p, const struct map_group *g,
+                          uint64_t ms)
 {
     const struct group_facts *f =
         SORTED_FIND(p->facts->groups, p->facts->n_groups, group, g->id);
-    unsigned voted = 0;
 
-    for (unsigned i = 0; i < g->n_replicas; i++)
-        voted += g->replicas[i].state != REPLICA_CREATING;
-    return voted == 1 && (!f || f->told_ms + FACTS_OLD_MS < p->clock_ms);
+    return MAX_OF(f ? f->told_ms : 0, p->facts->since_ms) + ms < p->clock_ms;
+}
+
+/* Its first replica is being made, or it has no leader any more. */
+static struct plan birth(const struct places *p, const struct map_group *g)
+{
+    uint32_t failed = failed_node(p, g);
+    struct plan next = change(p, g, MAP_GROUP_ADD, PLAN_GROUP);
+
+    next.node = next.change.node = failed ? other_node(p, failed) : 0;
+    return next.node ? next : wait_for(g, PLAN_COPYING);
 }
 
 /* As many as it wants, or as there are nodes; of two, one (roster.h). */
@@ -148,7 +163,8 @@ static struct plan next_of(const struct places *p, const struct map_group *g)
 
     if (g->sealed) /* whoever recovers it says what becomes of it */
         return (struct plan){0};
-    if (g->state == GROUP_BORN && (!map_group_is_there(g) || is_orphan(p, g)))
+    if (g->state == GROUP_BORN &&
+        (!map_group_is_there(g) || is_leaderless(p, g, FACTS_OLD_MS)))
         return birth(p, g);
     if (g->state == GROUP_BORN)
         return has_all(p, g) ? change(p, g, MAP_GROUP_SERVES, PLAN_BEGUN)
@@ -157,7 +173,8 @@ static struct plan next_of(const struct places *p, const struct map_group *g)
         return place(p, g);
     if (g->state != GROUP_LEAVING)
         return (struct plan){0};
-    if (p->clock_ms >= g->empty_since + g->linger_ms)
+    if (p->clock_ms >= g->empty_since + g->linger_ms ||
+        (is_leaderless(p, g, FACTS_OLD_MS) && failed_node(p, g)))
         return change(p, g, MAP_GROUP_REMOVE, PLAN_LEAVING);
     w = wait_for(g, PLAN_LINGERS);
     w.at_ms = g->empty_since + g->linger_ms;
@@ -189,34 +206,4 @@ struct plan groups_next(const struct places *p)
             first = next;
     }
     return first;
-}
-
-/* ---- space ---- */
-
-enum status groups_can_spare(const struct cluster_map *map,
-                             const struct facts *facts, uint32_t group,
-                             uint32_t *node, uint64_t *bytes)
-{
-    const struct group_facts *f =
-        SORTED_FIND(facts->groups, facts->n_groups, group, group);
-    uint64_t weights = 0;
-
-    for (unsigned i = 1; i < map->n_groups; i++)
-        if (map->groups[i].state == GROUP_SERVING &&
-            map->groups[i].id != group)
-            weights += map->groups[i].weight;
-    for (unsigned i = 0; f && weights && i < facts->n_nodes; i++) {
-        double share = 0;
-        for (unsigned k = 1; k < map->n_groups; k++) {
-            const struct map_group *g = &map->groups[k];
-            if (g->state == GROUP_SERVING && g->id != group &&
-                map_replica_on(g, facts->nodes[i].node))
-                share += g->weight;
-        }
-        *node = facts->nodes[i].node;
-        *bytes = (uint64_t)((double)f->bytes * share / (double)weights);
-        if (*bytes && !places_suffices(facts->nodes[i].free_bytes, *bytes))
-            return STATUS_DENIED;
-    }
-    return STATUS_OK;
 }

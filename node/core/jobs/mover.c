@@ -10,6 +10,7 @@
 #include "node/machine/copy_page.h"
 #include "node/machine/move_next.h"
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 #include "proto/map_move.h"
 
 enum {
@@ -172,6 +173,22 @@ static struct move_whom whom_of(struct shard *s, uint32_t source)
     return w;
 }
 
+/* Copying stops well before clients would be refused, on any node of the group.
+ * Only the last pass, for which they wait, may use that margin. */
+static bool lacks_space(const struct shard *s, const struct replica *r)
+{
+    const struct map_group *g = map_group_find(s->map, r->group);
+    bool lacks = s->short_of_space;
+
+    if (r->jobs->mover.source.phase == MOVE_FROZEN || PLANTED(COPY_FILLS_DISK))
+        return s->nearly_full;
+    for (unsigned i = 0; g && i < g->n_replicas; i++) {
+        const struct peer *p = peers_with(s, g->replicas[i].node, r->group);
+        lacks |= p && p->up[CHANNEL_CONTROL] && p->short_of_space;
+    }
+    return lacks;
+}
+
 /* However long a page is waited for, the driver looks up as often as ever: for
  * another leader, a cancel, a freeze that has lasted too long. */
 static void ask_page(struct shard *s, struct replica *r,
@@ -187,7 +204,7 @@ static void ask_page(struct shard *s, struct replica *r,
     uint64_t again = g->source.phase == MOVE_FROZEN ? AGAIN_MS : PAGE_AGAIN_MS;
     struct buf value = {0};
 
-    if (s->nearly_full) {
+    if (lacks_space(s, r)) {
         rest(s, g, AGAIN_MS);
         return;
     }
@@ -368,7 +385,9 @@ static bool take_page(struct shard *s, struct replica *r,
         rest(s, g, BUSY_MS);
         return true;
     }
-    if (copy_check(m->body, &head) != STATUS_OK)
+    /* Earlier releases make pages that are too large for the log. */
+    if (m->body.size > COPY_PAGE_BYTES_MAX ||
+        copy_check(m->body, &head) != STATUS_OK)
         return false;
     fits = move_pages_fits(&g->pages, own, &head);
     if (!fits && !move_question_is_for(&g->question, &head))
@@ -518,7 +537,7 @@ void mover_facts(const struct shard *s, const struct replica *r,
         for (unsigned i = 0; i < own->n_held; i++)
             out->copied += own->held[i].bytes;
     }
-    if (out->pass && s->nearly_full)
+    if (out->pass && lacks_space(s, r))
         out->why = MOVE_FULL;
     else if (g->unheard && instant_since(s->now, g->asked_at).ms > UNHEARD_MS)
         out->why = MOVE_UNHEARD;

@@ -107,7 +107,9 @@ static struct objection without_majority(const struct view *v,
     struct voters n = voters_of(v, g, 0);
     char name[NAME_SIZE];
 
-    if (g->state == GROUP_BORN) /* it is begun anew elsewhere: groups.h */
+    /* Without slots it is created again, or removed: groups.h */
+    if (g->state == GROUP_BORN ||
+        (g->state == GROUP_LEAVING && !map_slots_of(v->map, g->id)))
         return (struct objection){0};
     if (n.ill && 2 * n.well <= n.all)
         return object(told + ELECTION_MS < v->clock_ms ? STATUS_DENIED
@@ -123,6 +125,16 @@ static struct objection without_majority(const struct view *v,
                       "its replicas are lost for good, `coatcheck recover`",
                       name_of(g, name));
     return (struct objection){0};
+}
+
+struct objection objection_leaderless(const struct map_group *g,
+                                      const struct cluster_map *map,
+                                      const struct facts *facts,
+                                      uint64_t clock_ms)
+{
+    const struct view v = {map, facts, clock_ms};
+
+    return without_majority(&v, g);
 }
 
 /* ---- who gets replicas ---- */

@@ -24,4 +24,10 @@ struct objection objection_to(const struct map_change *c,
                               const struct cluster_map *map,
                               const struct facts *facts, uint64_t clock_ms);
 
+/* Why `g` cannot change just now: it has no majority, or no leader. */
+struct objection objection_leaderless(const struct map_group *g,
+                                      const struct cluster_map *map,
+                                      const struct facts *facts,
+                                      uint64_t clock_ms);
+
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/jobs/asked.h"
+#include "node/core/jobs/objection.h"
 #include "node/core/jobs/places.h"
 #include "proto/base/sorted.h"
 #include "proto/map_move.h"
@@ -286,9 +287,83 @@ static void members_wait(const struct map_group *g,
                        "data", name, r->node);
 }
 
+static bool is_short_of_space(const struct facts *facts, uint32_t node)
+{
+    const struct node_facts *f =
+        SORTED_FIND(facts->nodes, facts->n_nodes, node, node);
+
+    return f && !f->free_bytes;
+}
+
+/* A node of `g` that takes no more copies; else `otherwise`. */
+static uint32_t full_node(const struct map_group *g, const struct facts *facts,
+                          uint32_t otherwise)
+{
+    for (unsigned i = 0; g && i < g->n_replicas; i++)
+        if (is_short_of_space(facts, g->replicas[i].node))
+            return g->replicas[i].node;
+    return otherwise;
+}
+
+/* The group wants another replica, and there are nodes enough, but none of them
+ * can take it. */
+static void lacks_node(const struct places *p, const struct map_group *g,
+                       struct plan_reply *out)
+{
+    const struct plan_line at = {.kind = PLAN_LINE_WAITING, .group = g->id};
+    unsigned has = places_staying(g), nodes = 0, fit = 0, wanted;
+    char name[SPAN_MAX];
+
+    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+        nodes += p->map->nodes[i].state != NODE_LEAVING;
+        fit += places_well(p, i) && places_fit(p, i, g) &&
+               !map_replica_on(g, p->map->nodes[i].id);
+    }
+    wanted = MIN_OF(places_wanted(p->map, g), nodes);
+    if (wanted < 3 || has >= wanted || fit >= (has == 1 ? 2 : 1))
+        return;
+    plan_reply_add(out, &at, "%s has %u of %u replicas: too few nodes are up, "
+                   "undrained and have space. Start, replace or add a node, "
+                   "or free space%s", group_name(name, g->id), has, wanted,
+                   g->state == GROUP_BORN ? "; or `coatcheck group remove` it"
+                                          : "");
+}
+
+/* What keeps a group from changing at all, or from getting its replicas. */
+static void group_waits(const struct places *p, const struct map_group *g,
+                        struct plan_reply *out)
+{
+    const struct group_facts *f = told_lately(p->facts, g->id, p->clock_ms);
+    struct plan_line at = {.kind = PLAN_LINE_WAITING, .group = g->id};
+    char name[SPAN_MAX];
+
+    if (!f) {
+        struct objection o =
+            objection_leaderless(g, p->map, p->facts, p->clock_ms);
+        if (o.status && p->facts->since_ms + FACTS_OLD_MS < p->clock_ms)
+            plan_reply_add(out, &at, "%s", o.text);
+        return;
+    }
+    members_wait(g, f, out);
+    lacks_node(p, g, out);
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        const struct replica_facts *x = told_of(f, r->id);
+        at.node = r->node;
+        at.replica = r->id;
+        if (r->state == REPLICA_CREATING && !(x && x->in_step) &&
+            is_short_of_space(p->facts, r->node))
+            plan_reply_add(out, &at, "%s: node %u is short of disk space or "
+                           "of open files for its new replica: give it more, "
+                           "or `coatcheck node remove %u`",
+                           group_name(name, g->id), r->node, r->node);
+    }
+}
+
 /* What keeps a move of slots that is under way from going on. */
-static void move_waits(const struct map_move *m, const struct facts *facts,
-                       uint64_t clock_ms, struct plan_reply *out)
+static void move_waits(const struct cluster_map *map, const struct map_move *m,
+                       const struct facts *facts, uint64_t clock_ms,
+                       struct plan_reply *out)
 {
     const struct group_facts *to = told_lately(facts, m->to, clock_ms);
     enum move_reason why =
@@ -303,9 +378,9 @@ static void move_waits(const struct map_move *m, const struct facts *facts,
                            "that is heard of", id, at.group);
     } else if (why == MOVE_FULL) {
         at.group = m->to;
-        at.node = to->leader;
+        at.node = full_node(map_group_find(map, m->to), facts, to->leader);
         plan_reply_add(out, &at, "move %lu waits: the disk of node %u, which "
-                       "leads group %u, is nearly full: make space, or "
+                       "has group %u, is nearly full: make space, or "
                        "`coatcheck move cancel %lu`", id, at.node, m->to, id);
     } else if (why == MOVE_UNHEARD) {
         plan_reply_add(out, &at, "move %lu waits: the leader of group %u does "
@@ -326,7 +401,7 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
     places_count(&places, map, facts, clock_ms);
     for (unsigned i = 0; i < map->n_moves; i++)
         if (map_move_of(map, map->moves[i].from) == &map->moves[i])
-            move_waits(&map->moves[i], facts, clock_ms, out);
+            move_waits(map, &map->moves[i], facts, clock_ms, out);
     moves(map, facts, PLAN_LINE_WAITING, out);
     if (map->level < 2)
         plan_reply_add(out, &all, "nodes of an earlier release may still take "
@@ -340,12 +415,8 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
             silence(map, &map->nodes[i], clock_ms, places_many_silent(&places),
                     out);
     hidden(map, facts, clock_ms, out);
-    for (unsigned i = 0; i < map->n_groups; i++) {
-        const struct group_facts *f =
-            told_lately(facts, map->groups[i].id, clock_ms);
-        if (f)
-            members_wait(&map->groups[i], f, out);
-    }
+    for (unsigned i = 0; i < map->n_groups; i++)
+        group_waits(&places, &map->groups[i], out);
     reason(&p, clock_ms, out);
 }
 

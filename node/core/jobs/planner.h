@@ -60,7 +60,7 @@ struct replica_facts {
 /* Why a move of slots does not go on, as its target's leader sees it. */
 enum move_reason {
     MOVE_NO_REASON,
-    MOVE_FULL,    /* its node's disk is nearly full */
+    MOVE_FULL,    /* a disk of its group is short of space */
     MOVE_UNHEARD, /* the source's leader does not answer */
     MOVE_EARLIER, /* one of the two has not done with an earlier move */
     MOVE_REASON_LAST = MOVE_EARLIER,

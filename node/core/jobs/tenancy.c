@@ -356,19 +356,31 @@ static bool is_told(const struct keyspaces *k, const struct map_keyspace *what)
     return g && g->changed >= what->changed;
 }
 
+/* Records of a backup may bring a default TTL that its manifest, and so the
+ * map, does not have. */
+static bool has_stray_ttl(const struct replica *r, const struct map_keyspace *k)
+{
+    const struct group_keyspace *g =
+        keyspaces_find(&r->machine.keyspaces, k->id);
+
+    return g && !g->changed && g->default_ttl_ms != k->default_ttl_ms;
+}
+
 /* The default time to live of a keyspace whose keys nobody counts; the limits
  * of one that is in one group: they are the group's. */
 static enum status tell_whole(struct shard *s, struct replica *r,
                               const struct map_keyspace *k, struct effects *fx)
 {
     struct keyspace_limits l = {
-        .keyspace = k->id, .changed = k->changed,
+        .keyspace = k->id,
+        .changed = MAX_OF(k->changed, UINT64_C(1)), /* the log takes no 0 */
         .flags = k->counted ? 0 : KEYSPACE_UNCOUNTED,
         .keys_max = k->keys_max, .bytes_max = k->bytes_max,
         .keys_most = k->keys_max, .bytes_most = k->bytes_max,
         .default_ttl_ms = k->default_ttl_ms};
 
-    if (is_told(&r->jobs->told, k) || is_told(&r->machine.keyspaces, k))
+    if (is_told(&r->jobs->told, k) ||
+        (is_told(&r->machine.keyspaces, k) && !has_stray_ttl(r, k)))
         return STATUS_OK;
     return propose(s, r, &l, fx) ? STATUS_OK : STATUS_BUSY;
 }
@@ -378,7 +390,7 @@ enum status tenancy_tell(struct shard *s, struct replica *r,
 {
     if (k->counted && !keyspace_is_together(k->id))
         return tell_limits(s, r, k, fx);
-    return k->counted || k->default_ttl_ms || k->altered
+    return k->counted || k->default_ttl_ms || k->altered || has_stray_ttl(r, k)
                ? tell_whole(s, r, k, fx)
                : STATUS_OK;
 }

@@ -23,7 +23,7 @@ struct read {
     struct read *next;
     struct read *out_next, **out_slot; /* the pool's list of all that are out */
     struct origin from;
-    enum op op;          /* GET, LOOK, SCAN, WATCH; others: a round */
+    enum op op;          /* GET, LOOK, SCAN, WATCH, AWAIT; else a round */
     bool backup;         /* OP_SCAN: it is an OP_BACKUP */
     instant deadline;
     uint32_t group;
@@ -37,6 +37,7 @@ struct read {
     bool stale;
     uint64_t clock_ms;   /* the group clock when the store was asked */
     uint64_t gone_ms;    /* what has a deadline up to here has expired */
+    uint64_t due_ms;     /* what is due by then must be expired first */
     uint64_t index;      /* applied must reach it */
     uint64_t after;      /* so must the connection's batch of this number */
     uint8_t *key;        /* the store key; the encoded LOOK; the request */

@@ -116,15 +116,18 @@ void replica_unwritable(struct shard *s, struct replica *r, struct effects *fx)
 static const char refused_why[] =
     "this node's data directory is an older copy, or has one beside it";
 
-void replica_refuse_all(struct shard *s, struct effects *fx)
+void replica_refuse_all(struct shard *s, bool removed, struct effects *fx)
 {
+    const char *why =
+        removed ? "this node was removed from its cluster" : refused_why;
+
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
         if (r->raft) {
-            replica_stop(s, r, REPLICA_REFUSED, refused_why, fx);
+            replica_stop(s, r, REPLICA_REFUSED, why, fx);
         } else if (r->mode == REPLICA_FAILED) {
             r->mode = REPLICA_REFUSED; /* it does not begin again */
-            snprintf(r->reason, sizeof r->reason, "%s", refused_why);
+            snprintf(r->reason, sizeof r->reason, "%s", why);
             r->restart_at = INSTANT_NEVER;
         }
     }

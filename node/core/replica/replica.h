@@ -184,7 +184,7 @@ void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
  * anew, a few times. */
 void replica_unwritable(struct shard *s, struct replica *r, struct effects *fx);
 /* EVENT_REFUSED: none may go on. */
-void replica_refuse_all(struct shard *s, struct effects *fx);
+void replica_refuse_all(struct shard *s, bool removed, struct effects *fx);
 /* Free what stopped in earlier turns: its effects have been carried out. */
 void replica_bury(struct shard *s);
 void replica_restart_if_due(struct shard *s, struct replica *r,

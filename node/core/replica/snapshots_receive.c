@@ -182,6 +182,15 @@ static void ask_more(struct shard *s, struct replica *r, struct effects *fx)
         switch_over(r, fx);
 }
 
+/* A new replica must not take the space that the node's clients need. One that
+ * has data and lags behind may: its group counts on it. */
+static bool lacks_space(const struct shard *s, const struct replica *r)
+{
+    return s->short_of_space && !r->applied;
+}
+
+static const char no_space[] = "the disk is short of space";
+
 static bool on_manifest(struct shard *s, struct replica *r,
                         struct slice bytes, struct effects *fx)
 {
@@ -190,6 +199,10 @@ static bool on_manifest(struct shard *s, struct replica *r,
     uint64_t index, term, members_index;
     struct effect *e;
 
+    if (lacks_space(s, r)) {
+        give_up(s, r, no_space, fx);
+        return false;
+    }
     in->files = xcalloc(SNAPSHOT_FILES_MAX, sizeof *in->files);
     if (!manifest_decode(bytes, &index, &term, &members_index, &members,
                          in->files, SNAPSHOT_FILES_MAX, &in->n_files) ||
@@ -410,6 +423,8 @@ void snapshots_receive_tick(struct shard *s, struct replica *r,
         return;
     if (instant_since(s->now, r->receive.heard_at).ms > patience(s, r))
         give_up(s, r, "the sender is silent", fx);
+    else if (lacks_space(s, r))
+        give_up(s, r, no_space, fx);
     else
         ask_again(s, r);
 }

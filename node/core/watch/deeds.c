@@ -27,7 +27,7 @@ static void append(struct buf *out, uint32_t keyspace, uint8_t deed,
 
 uint64_t deeds_tell(const struct recent *h, uint64_t after, struct buf *out)
 {
-    struct deeds d = {.missing = after < h->begin};
+    struct deeds d = {.missing = after < h->begin && (after || !h->whole)};
     const size_t begun = out->size;
     uint64_t told = 0, through = h->through;
     struct recent_place at;

@@ -6,12 +6,12 @@
 #include "node/core/shard_state.h"
 #include "proto/slot.h"
 
-static uint32_t slots_left(const struct machine *m)
+uint32_t marks_slots_owned(const uint8_t *slots)
 {
     uint32_t left = 0;
 
     for (unsigned i = 0; i < SLOT_TABLE_BYTES; i++)
-        left += (uint32_t)__builtin_popcount(m->slots[i]);
+        left += (uint32_t)__builtin_popcount(slots[i]);
     return left;
 }
 
@@ -24,7 +24,7 @@ struct change marks_change(const struct replica *r, uint64_t version,
         .last = step->moved_last,
         .first = step->moved_first,
         .other = move->other,
-        .left = slots_left(&r->machine),
+        .left = marks_slots_owned(r->machine.slots),
     };
 
     assert(move->phase == MOVE_GIVEN || move->phase == MOVE_TAKEN);

@@ -32,4 +32,7 @@ MUST_CHECK enum status marks_refuse(const struct replica *r, uint32_t keyspace,
 /* The slot of all keys of this watch, or WATCH_ANY_SLOT. */
 uint32_t marks_slot(uint32_t keyspace, const struct watch_request *m);
 
+/* How many slots this table has. */
+uint32_t marks_slots_owned(const uint8_t *slots);
+
 #endif

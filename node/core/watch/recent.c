@@ -19,6 +19,7 @@ static void drop_first(struct recent *h)
     struct recent_chunk *c = chunk_at(h, 0);
 
     h->begin = MAX_OF(h->begin, c->last);
+    h->whole = false;
     h->bytes -= c->cap;
     free(c->bytes);
     h->at = (h->at + 1) % h->cap;

@@ -35,6 +35,7 @@ struct recent {
     unsigned at, n, cap;
     uint64_t number;   /* of chunks[at]; grows by one with each dropped */
     uint64_t begin, through;
+    bool whole;        /* the group had no keys at `begin` */
     size_t bytes;      /* of all chunks' memory */
 };
 

@@ -234,8 +234,9 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     if (st == STATUS_OK && (s->watches->count >= WATCHES_MAX ||
                             s->watches->bytes >= WATCH_SHARD_BYTES))
         st = STATUS_TOO_MANY;
+    /* A place beyond the end is of a history that has gone back. */
     if (st == STATUS_OK && !(m.flags & WATCH_FROM_NOW) &&
-        m.after < d->recent.begin)
+        (m.after < d->recent.begin || m.after > d->recent.through))
         st = STATUS_COMPACTED;
     if (st != STATUS_OK) {
         replies_refuse(s, from, OP_WATCH, r->group, st, fx);
@@ -396,6 +397,7 @@ void watches_changed(struct shard *s, struct replica *r,
 void watches_reset(struct replica *r)
 {
     recent_reset(&r->watched->recent, machine_version(&r->machine, r->applied));
+    r->watched->recent.whole = !marks_slots_owned(r->slots);
     r->watched->listed_until = r->machine.remember_until;
     r->watched->owned = watch_owned(r->slots);
 }
@@ -405,10 +407,16 @@ void watches_moved(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct watched *d = r->watched;
     struct buf value = {0};
-    struct change c = marks_change(r, d->recent.through, &value);
-    const struct recent_place place =
-        recent_add(&d->recent, &c, recent_bytes_max(s));
+    struct recent_place place;
+    struct change c;
 
+    if (!r->machine.move.other) { /* from a backup, whose history is not kept */
+        watches_end_all(s, r, STATUS_COMPACTED, fx);
+        watches_reset(r);
+        return;
+    }
+    c = marks_change(r, d->recent.through, &value);
+    place = recent_add(&d->recent, &c, recent_bytes_max(s));
     for (struct watch *w = d->first, *next; w; w = next) {
         next = w->next;
         /* It may begin behind the mark. */

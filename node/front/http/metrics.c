@@ -141,6 +141,7 @@ SOURCE(logins)
 }
 
 NUMBER(denied, v->meter.denied)
+NUMBER(notifications_missing, v->meter.notifications_missing)
 
 /* ---- requests ---- */
 
@@ -352,6 +353,8 @@ static const struct metric metrics[] = {
     {"coatcheck_logins_total", "counter", logins, "Logins that were decided."},
     {"coatcheck_denied_total", "counter", denied,
      "Requests that lacked a login or a right."},
+    {"coatcheck_notifications_missing_total", "counter", notifications_missing,
+     "Gaps in the keyspace notifications of this node's subscribers."},
 
     {"coatcheck_requests_total", "counter", requests,
      "Operations that clients have asked this node for."},

@@ -23,6 +23,7 @@
 enum {
     BEGIN_MS = 5000,  /* then a group without a leader holds nobody up */
     LINGER_MS = 1000, /* from a client's resumption to its command */
+    OUT_OF_REACH = 20, /* refusals in a row, one in 100 ms */
     NO_DATABASE = REDIS_DATABASES,
 };
 
@@ -32,6 +33,7 @@ struct place_in_group {
     uint64_t after;   /* AWAIT_FROM_NOW: not known yet; 0: it is a new group */
     bool asked;       /* or its answer is being told */
     bool rests;       /* until the next tick: it was refused */
+    unsigned refusals; /* in a row */
     uint32_t former;  /* it waits for this group's place ... */
     uint64_t until;   /* ... to have come to this version */
 };
@@ -84,6 +86,12 @@ static struct place_in_group *place_of(const struct notifier *n, uint32_t group)
             high = middle;
     }
     return low < n->n && n->places[low].group == group ? &n->places[low] : NULL;
+}
+
+static void report_missing(struct redis *d, uint32_t group, const char *why)
+{
+    d->l->meter.notifications_missing++;
+    log_warn("notifications_missing", "group=%u why=\"%s\"", group, why);
 }
 
 /* ---- who subscribes ---- */
@@ -141,6 +149,11 @@ static void follow_map(struct redis *d, const struct cluster_map *map)
                                   .after = later ? 0 : AWAIT_FROM_NOW};
         n->unknown += places[count++].after == AWAIT_FROM_NOW;
     }
+    for (unsigned i = 0; i < n->n; i++)
+        if (n->places[i].refusals >= OUT_OF_REACH &&
+            !map_group_find(map, n->places[i].group))
+            report_missing(d, n->places[i].group,
+                           "the group was removed while it was unreachable");
     if (!n->runs)
         n->begun = node_now();
     free(n->places);
@@ -340,13 +353,15 @@ static bool take(struct redis *d, struct place_in_group *p,
     if (p->after == AWAIT_FROM_NOW) {
         p->after = r->version;
         d->notifier->unknown--;
+        if (instant_since(node_now(), d->notifier->begun).ms >= BEGIN_MS)
+            report_missing(d, p->group, "the group was unreachable when "
+                                        "clients subscribed");
         return true;
     }
     if (deeds_decode(r->value, &all) != STATUS_OK || !knows_all(map, all))
         return false;
-    if (all.missing && p->after)
-        log_warn("notifications_missing", "group=%u why=\"its leader does not "
-                 "keep its changes so far back\"", p->group);
+    if (all.missing)
+        report_missing(d, p->group, "its leader no longer has these changes");
     p->after = r->version;
     p->former = all.former;
     p->until = all.until;
@@ -367,6 +382,8 @@ void redis_notify_answered(struct redis *d, const struct effect *e)
         p->asked = false;
         p->rests = r->status != STATUS_OK || r->version == AWAIT_FROM_NOW ||
                    !take(d, p, r);
+        p->refusals =
+            p->rests && r->status != STATUS_TIMEOUT ? p->refusals + 1 : 0;
         n->due = true;
         redis_hurry(d);
         return;

@@ -23,7 +23,7 @@ foreach(what calls_cluster scan_cluster scan_moving)
   coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_sim)
 endforeach()
 
-foreach(what parked large owners waiting blocked rest)
+foreach(what parked large owners waiting blocked rest rejoin backlog)
   coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_sim)
 endforeach()
 

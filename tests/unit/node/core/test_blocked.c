@@ -3,6 +3,7 @@
 
 #include "node/core/blocked.h"
 #include "node/core/shard_state.h"
+#include "node/core/watch/watches.h"
 #include "proto/await.h"
 #include "proto/calls.h"
 #include "proto/slot.h"
@@ -20,6 +21,7 @@ static struct {
     uint64_t version;
     unsigned deeds;
 } waits[WAITS + 1];
+static unsigned gaps;
 
 static void replied(void *arg, struct sim_node *n, const struct effect *e)
 {
@@ -38,7 +40,7 @@ static void replied(void *arg, struct sim_node *n, const struct effect *e)
     if (!r->has_value || e->reply.op != OP_AWAIT)
         return;
     assert_int_equal(deeds_decode(r->value, &d), STATUS_OK);
-    assert_false(d.missing);
+    gaps += d.missing;
     while (deeds_next(&d, &row))
         waits[i].deeds++;
 }
@@ -64,6 +66,7 @@ static struct sim_node *begin(void)
 
 static void end(void)
 {
+    assert_int_equal(gaps, 0);
     asking_end();
     trial_release(&t);
 }
@@ -373,6 +376,45 @@ static void nobody_sleeps_beside_an_element_after_a_storm(void **state UNUSED)
     end();
 }
 
+/* Broken: a new subscriber hears what a new leader has yet to apply again. */
+static void now_is_behind_all_that_was_acknowledged(void **state UNUSED)
+{
+    struct await a = {.kind = AWAIT_DEEDS, .after = AWAIT_FROM_NOW};
+    uint64_t last;
+
+    (void)begin();
+    a.group = group();
+    for (unsigned i = 0; i < 5; i++)
+        call("set", "old");
+    last = trial_replica(trial_elect(&t, a.group), a.group)
+               ->watched->recent.through;
+    for (unsigned i = 0; i < 3; i++)
+        start_crash(&t.c, &t.c.nodes[i]);
+    for (unsigned i = 0; i < 3; i++)
+        start_node(&t.c, &t.c.nodes[i]);
+    while (!trial_leader(&t, a.group))
+        trial_run(&t, 1);
+    send_await(trial_leader(&t, a.group), a, AWAIT_MS);
+    they_are("w");
+    assert_true(waits[0].version >= last);
+    end();
+}
+
+/* Broken: after a rollback a subscriber silently hears nothing for a while. */
+static void a_place_beyond_the_history_is_a_gap(void **state UNUSED)
+{
+    struct sim_node *leader = begin();
+    const struct await a = {.kind = AWAIT_DEEDS, .group = group(),
+                            .after = UINT64_C(1) << 40};
+
+    send_await(trial_other(&t, leader), a, AWAIT_MS);
+    they_are("w");
+    assert_true(waits[0].version < a.after);
+    assert_int_equal(gaps, 1);
+    gaps = 0;
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -384,6 +426,8 @@ int main(void)
         cmocka_unit_test(a_change_wakes_who_has_not_seen_it),
         cmocka_unit_test(deeds_go_on_at_the_next_leader),
         cmocka_unit_test(nobody_sleeps_beside_an_element_after_a_storm),
+        cmocka_unit_test(now_is_behind_all_that_was_acknowledged),
+        cmocka_unit_test(a_place_beyond_the_history_is_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

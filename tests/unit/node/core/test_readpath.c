@@ -340,10 +340,13 @@ static void a_store_that_cannot_be_read_is_quarantined(void **state)
 /* Ask as a door that has no room for the answer; gives the READ's token. */
 static uint64_t held_read(struct sim_node *n, struct operation o)
 {
-    struct event e = {.type = EVENT_REQUEST, .now = cluster_clock(&t.c, n)};
+    struct event e = {.type = EVENT_REQUEST};
     struct effects fx = {0};
     uint64_t token;
 
+    while (loop_of(n, 1)->shard->rejoin.waits)
+        trial_run(&t, 1);
+    e.now = cluster_clock(&t.c, n);
     o.flags |= OPERATION_STALE; /* so that no round comes between */
     e.request = &(struct request){.from = {.conn = ASKING_CONN}, .operation = o,
                                   .deadline = INSTANT_NEVER};
@@ -553,6 +556,34 @@ static void the_cheapest_voter_is_asked_first(void **state UNUSED)
     }
 }
 
+/* Broken: the clock of the last entry before an outage decides what is due. */
+static void a_key_is_gone_after_an_outage(void **state UNUSED)
+{
+    const struct operation set = {.op = OP_SET, .flags = OPERATION_TTL,
+                                  .expire = 1000, .key = slice_str("token")};
+    const struct operation get = {.op = OP_GET, .key = slice_str("token")};
+
+    for (uint64_t seed = 1; seed <= 6; seed++) {
+        struct cluster_options o = trial_three();
+        o.seed = seed;
+        trial_start(&t, &o);
+        asking_begin(&t);
+        assert_int_equal(ask_op(trial_elect(&t, 1), "", set, NULL)->status,
+                         STATUS_OK);
+        for (unsigned i = 0; i < 3; i++)
+            start_crash(&t.c, &t.c.nodes[i]);
+        trial_run(&t, 5000);
+        for (unsigned i = 0; i < 3; i++)
+            start_node(&t.c, &t.c.nodes[i]);
+        while (!trial_leader(&t, 1))
+            trial_run(&t, 1);
+        assert_int_equal(ask_op(trial_leader(&t, 1), "", get, NULL)->status,
+                         STATUS_NOT_FOUND);
+        asking_end();
+        trial_release(&t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -571,6 +602,7 @@ int main(void)
         cmocka_unit_test(a_read_that_was_held_over_a_reopening_is_refused),
         cmocka_unit_test(a_held_read_is_not_of_a_snapshot_or_another_replica),
         cmocka_unit_test(the_cheapest_voter_is_asked_first),
+        cmocka_unit_test(a_key_is_gone_after_an_outage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

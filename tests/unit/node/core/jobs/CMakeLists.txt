@@ -1,6 +1,6 @@
 # What leaders do unasked: functions first, then with whole shards.
 foreach(what roster places planner planner_spare outlook asked move_item
-    move_pages objection)
+    move_pages objection space)
   coat_unit_test(unit_node_core_jobs_${what} SOURCES test_${what}.c
     LIBS coat_core)
 endforeach()

@@ -232,26 +232,6 @@ static void who_is_left_by_the_first_is_born_again(void **state)
     release(s);
 }
 
-/* Broken: a group is to go, and what it has fits nowhere. */
-static void who_cannot_be_held_by_the_others_stays(void **state)
-{
-    struct scene *s = begin(3, 3);
-    uint64_t bytes;
-    uint32_t on;
-
-    (void)state;
-    all_tell(s);
-    told[2].bytes = 1 << 30;
-    assert_int_equal(groups_can_spare(s->map, &s->facts, 2, &on, &bytes),
-                     STATUS_OK);
-    s->nodes[1].free_bytes = 1 << 30;
-    assert_int_equal(groups_can_spare(s->map, &s->facts, 2, &on, &bytes),
-                     STATUS_DENIED);
-    assert_int_equal(on, 2);
-    assert_int_equal(bytes, 1 << 30);
-    release(s);
-}
-
 /* J6. Broken: some order of wishes and steps never comes to an end. */
 static void whatever_is_wished_it_ends(void **state)
 {
@@ -293,7 +273,6 @@ int main(void)
         cmocka_unit_test(a_weight_is_a_share),
         cmocka_unit_test(who_cannot_be_born_here_is_born_there),
         cmocka_unit_test(who_is_left_by_the_first_is_born_again),
-        cmocka_unit_test(who_cannot_be_held_by_the_others_stays),
         cmocka_unit_test(whatever_is_wished_it_ends),
     };
 

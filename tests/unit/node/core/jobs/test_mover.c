@@ -176,7 +176,10 @@ static void fill_disks(bool full)
 {
     for (unsigned i = 0; i < t.c.o.nodes; i++) {
         struct sim_node *n = &t.c.nodes[i];
-        n->nearly_full = n->loops[0].shard->nearly_full = full;
+        struct shard *s = n->loops[0].shard;
+        n->nearly_full = s->nearly_full = s->short_of_space = full;
+        for (unsigned k = 0; k < s->n_peers; k++)
+            s->peers[k].short_of_space = full;
     }
 }
 

@@ -152,7 +152,9 @@ static void a_group_says_for_whom_it_waits(void **state)
     groups[3].why = ROSTER_SILENT;
     groups[3].told_ms = NOW - FACTS_OLD_MS - 1;
     look(NULL);
-    assert_int_equal(got.n, 0);
+    assert_line(0, PLAN_LINE_WAITING, "group 3 has no leader: see `coatcheck "
+                "status`; if most of its replicas are lost for good, "
+                "`coatcheck recover`");
     end();
 }
 
@@ -219,7 +221,7 @@ static void slots_that_move_are_told(void **state)
     assert_true(got.lines[0].move == 1 && got.lines[0].pass == 2 &&
                 got.lines[0].copied == 5000);
     assert_line(1, PLAN_LINE_WAITING,
-                "move 1 waits: the disk of node 3, which leads group 2, is "
+                "move 1 waits: the disk of node 3, which has group 2, is "
                 "nearly full: make space, or `coatcheck move cancel 1`");
     groups[1].told_ms -= FACTS_OLD_MS + 1;
     look(NULL);

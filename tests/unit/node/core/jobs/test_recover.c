@@ -656,6 +656,36 @@ static void what_it_holds_now_is_believed(void **state)
     end();
 }
 
+/* Broken: two lost nodes find each other before the third refuses them, and are
+ * a majority of the old group. */
+static void lost_nodes_that_return_serve_nobody(void **state UNUSED)
+{
+    const struct operation get = {.op = OP_GET, .key = slice_str("counter 1")};
+    uint64_t since[CLUSTER_GROUPS_MAX];
+    struct left x;
+
+    start(6, 3);
+    assert_true(add_one(&t.c.nodes[0], 1, NULL));
+    trial_run(&t, 500);
+    lose_most();
+    seal(&x);
+    go_on(&x, since);
+    settle();
+    trial_wait(&t, 20000, serves, NULL, "groups that serve");
+    for (unsigned i = 1; i <= 2; i++)
+        network_dial_lag(&t.c, 0, i, 2500);
+    trial_run(&t, 100);
+    for (unsigned i = 1; i <= 2; i++)
+        start_node(&t.c, &t.c.nodes[i]);
+    for (unsigned i = 0; i < 200 && t.c.nodes[1].up; i++) {
+        asking_send(&t.c.nodes[1], "", &get, NULL);
+        trial_run(&t, 50);
+        assert_false(asking.answered && asking.reply.status == STATUS_OK);
+    }
+    assert_false(t.c.nodes[1].up);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -668,6 +698,7 @@ int main(void)
         cmocka_unit_test(all_find_the_leader_of_an_earlier_term),
         cmocka_unit_test(what_it_holds_now_is_believed),
         cmocka_unit_test(who_went_back_gets_replicas_again),
+        cmocka_unit_test(lost_nodes_that_return_serve_nobody),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,8 @@
 #include "proto/restore.h"
 #include "proto/slot.h"
 
+#define ABOVE (UINT64_C(1) << 57)
+
 static struct trial t;
 
 static void start(bool restoring)
@@ -63,7 +65,7 @@ static enum status page(const char *key, uint8_t before, uint8_t n, bool last)
                                 slice_of(record, sizeof record)};
     const struct copy_item here = {.kind = COPY_HERE, .key = slice_of(&n, 1)};
     struct restore_ask a = {.what = RESTORE_PAGE, .group = 1,
-                            .version = RESTORE_VERSIONS_ABOVE + 1023,
+                            .version = ABOVE + 1023,
                             .clock = 1, .flags = last ? RESTORE_LAST : 0};
     struct buf items = {0};
     enum status st;
@@ -145,7 +147,7 @@ static void a_group_gets_each_page_once(void **state)
     assert_slice(asking.reply.value, "back");
     assert_int_equal(ask_op(trial_elect(&t, 1), "", set, NULL)->status,
                      STATUS_OK);
-    assert_true(asking.reply.version > RESTORE_VERSIONS_ABOVE);
+    assert_true(asking.reply.version > ABOVE);
     assert_int_equal(step(RESTORE_BEGIN), STATUS_DENIED);
     end();
 }

@@ -1,0 +1,101 @@
+/* test_backlog.c - a full batch is no reason for BUSY, and no write overtakes
+ * one to the same key that was refused. */
+#include "tests/unit/node/core/asking.h"
+
+static struct trial t;
+static uint8_t bytes[SEGMENT_BYTES];
+
+static struct sim_node *begin(void)
+{
+    struct cluster_options o = trial_three();
+
+    trial_start(&t, &o);
+    asking_begin(&t);
+    trial_run(&t, 5000);
+    return trial_elect(&t, 1);
+}
+
+static void end(void)
+{
+    asking_end();
+    trial_release(&t);
+}
+
+static void send_set(struct sim_node *n, const char *key, size_t size,
+                     uint64_t sequence, uint64_t acknowledged)
+{
+    const struct operation o = {.op = OP_SET, .key = slice_str(key),
+                                .value = slice_of(bytes, size)};
+    const struct session id = {.client = {1}, .sequence = sequence,
+                               .acknowledged = acknowledged,
+                               .not_after = cluster_wall(&t.c, n) + 60000};
+
+    asking_send(n, "", &o, &id);
+}
+
+static enum status set(struct sim_node *n, const char *key, size_t size,
+                       uint64_t sequence, uint64_t acknowledged)
+{
+    send_set(n, key, size, sequence, acknowledged);
+    return asking_wait()->status;
+}
+
+static void limit(struct sim_node *n, size_t pending_bytes)
+{
+    n->loops[0].shard->o.pending_bytes_max = pending_bytes;
+}
+
+static void writes_of_over_half_a_batch_are_not_refused(void **state UNUSED)
+{
+    struct sim_node *n = begin();
+    size_t size = n->loops[0].shard->o.entry_bytes_max * 2 / 3;
+
+    assert_true(size <= sizeof bytes);
+    for (uint64_t i = 1; i <= 12; i++) {
+        send_set(n, "k", size, i, 0);
+        assert_false(asking.answered);
+    }
+    assert_int_equal(asking_wait()->status, STATUS_OK);
+    end();
+}
+
+static void nothing_overtakes_a_refused_write(void **state UNUSED)
+{
+    for (unsigned forwarded = 0; forwarded < 2; forwarded++) {
+        struct sim_node *leader = begin();
+        struct sim_node *n = forwarded ? trial_other(&t, leader) : leader;
+        limit(leader, 1000);
+        assert_int_equal(set(n, "k", 2000, 1, 0), STATUS_BUSY);
+        assert_int_equal(set(n, "k", 1, 2, 0), STATUS_BUSY);
+        assert_int_equal(set(n, "other", 1, 3, 0), STATUS_OK);
+        limit(leader, 100000);
+        assert_int_equal(set(n, "k", 2000, 1, 0), STATUS_OK);
+        assert_int_equal(set(n, "k", 1, 2, 0), STATUS_OK);
+        end();
+    }
+}
+
+static void a_write_that_never_returns_is_forgotten(void **state UNUSED)
+{
+    struct sim_node *n = begin();
+
+    limit(n, 1000);
+    assert_int_equal(set(n, "k", 2000, 1, 0), STATUS_BUSY);
+    assert_int_equal(set(n, "k", 1, 2, 2), STATUS_OK); /* acknowledged */
+    assert_int_equal(set(n, "k", 2000, 3, 3), STATUS_BUSY);
+    trial_run(&t, BACKLOG_MS + 600);
+    assert_int_equal(n->loops[0].shard->backlog.by_key.count, 0);
+    assert_int_equal(set(n, "k", 1, 4, 3), STATUS_OK);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(writes_of_over_half_a_batch_are_not_refused),
+        cmocka_unit_test(nothing_overtakes_a_refused_write),
+        cmocka_unit_test(a_write_that_never_returns_is_forgotten),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
