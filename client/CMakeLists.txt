@@ -10,7 +10,7 @@ add_custom_command(
   DEPENDS ${status_list} status.cmake VERBATIM)
 add_custom_target(coat_status_header DEPENDS ${status_h})
 
-set(client_sources status.c options.c order.c retry.c routes.c request.c link.c
+set(client_sources status.c options.c order.c retry.c renewal.c detail.c routes.c request.c link.c
   engine.c settle.c leave.c reach.c
   map_fetch.c client.c session.c wait.c environment.c
   operate.c transact.c batch.c lock.c election.c keyspace.c)

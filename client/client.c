@@ -7,6 +7,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "client/detail.h"
 #include "client/flow.h"
 #include "client/operate.h"
 #include "proto/base/log.h"
@@ -91,6 +92,8 @@ static bool secure(struct coat_client *c, uv_loop_t *loop, char *error)
 
     if (!c->settings.tls)
         return true;
+    tls_renewal_init(&c->renewal, &c->settings.tls_files,
+                     (instant){uv_now(loop)});
     context = tls_context_client(&c->settings.tls_files, error);
     c->settings.tls_files = (struct tls_files){0}; /* they are the caller's */
     if (!context)
@@ -111,6 +114,7 @@ struct coat_client *coat_client_new(struct uv_loop_s *loop,
     if (settings_from(options, &c->settings, why) ||
         login_from(options, &c->login, why) || !secure(c, loop, why)) {
         snprintf(error, error_size, "%s", why);
+        tls_renewal_release(&c->renewal);
         free(c);
         return NULL;
     }
@@ -151,6 +155,7 @@ static void on_tick_closed(uv_handle_t *handle)
     routes_release(&c->routes);
     request_pool_release(&c->pool);
     free(c->node_peers);
+    tls_renewal_release(&c->renewal);
     explicit_bzero(&c->login, sizeof c->login);
     free(c);
     if (on_close)
@@ -176,15 +181,47 @@ static void on_links_closing(uv_timer_t *timer)
 
 static void end_call(void *context, uint64_t id UNUSED, void *user)
 {
+    const struct coat_client *c = context;
     struct request *r = user;
     bool may_be_executed = request_is_write(r) &&
                            (r->place == REQUEST_SENT || r->order.doubtful);
     struct outcome o = {
         .status = may_be_executed ? STATUS_UNKNOWN : STATUS_CANCELLED,
-        .detail = slice_str("the client was closed"),
+        .detail = slice_str(c->closing ? "the client was closed"
+                                       : "the session was cancelled"),
     };
 
     engine_finish(context, r, &o);
+}
+
+static bool is_callers(const void *user)
+{
+    const struct request *r = user;
+
+    return r->op != REQUEST_MAP && r->op != REQUEST_VOID &&
+           r->op != REQUEST_WATCH;
+}
+
+void client_cancel(struct coat_client *c)
+{
+    calls_fail_some(&c->calls, is_callers, end_call, c);
+}
+
+static void postpone(void *context, uint64_t id UNUSED, void *user)
+{
+    const duration *time = context;
+    struct request *r = user;
+
+    r->deadline = instant_add(r->deadline, *time);
+    r->since = instant_add(r->since, *time);
+    r->moved_at = instant_add(r->moved_at, *time);
+}
+
+void client_was_away(struct coat_client *c, duration time)
+{
+    c->away_ms += time.ms;
+    if (c->outstanding || c->map_fetch.pending)
+        calls_postpone(&c->calls, time, postpone, &time);
 }
 
 static void on_closing(uv_timer_t *timer)
@@ -227,6 +264,8 @@ static enum status admit(struct coat_client *c, const struct operation *o,
     c->why = NULL;
     if (c->closing || c->forks != forks)
         return STATUS_CLOSED;
+    if (c->cancelled)
+        return STATUS_CANCELLED;
     if ((rv = operation_check(o, &c->why)))
         return rv;
     if (how->timeout > COAT_TIMEOUT_MAX ||
@@ -302,8 +341,10 @@ enum coat_status operate_submit(struct coat_client *c,
 
     how = how ? how : &no_wishes;
     rv = admit(c, &o, how);
-    if (rv)
+    if (rv) {
+        c->why = detail_or_usual(rv, c->why);
         return (enum coat_status)rv;
+    }
     r = request_take(&c->pool);
     r->consistency = write || o.op == OP_LOOK ? CONSISTENCY_LINEARIZABLE
                                               : consistency_of(c, how);

@@ -61,8 +61,9 @@
  *
  * THREADS. Use a client only on the thread of its loop, and a session on one
  * thread at a time. Different clients and sessions can be used in different
- * threads at once. Functions that take neither are safe on any thread. The
- * library starts threads only to look up host names.
+ * threads at once (example_pool.c). coat_session_cancel(), and functions that
+ * take neither, are safe on any thread. The library starts threads only to look
+ * up host names.
  *
  * FORK. A child process cannot use its parent's clients and sessions: requests
  * give COAT_CLOSED, and closing does nothing. It can make its own, and it can

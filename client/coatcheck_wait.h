@@ -32,14 +32,27 @@ struct coat_session *coat_connect(const struct coat_options *options,
 /* End a session; NULL is legal. Close its scans and watches first. */
 void coat_disconnect(struct coat_session *session);
 
-/* Details of the last call's status, as one human-readable line; "" if there is
- * none. Valid until the next call on the session. */
+/* Details of the last call's status, as one human-readable line. Never empty
+ * after a failure; "" may follow COAT_OK and COAT_NOT_FOUND. Valid until the
+ * next call on the session. */
 const char *coat_session_detail(const struct coat_session *session);
+
+/* End the call that is waiting on this session, within about 10 ms, and all
+ * later ones at once, until coat_session_resume(). Safe on any thread and in a
+ * signal handler, as long as the session is not being disconnected.
+ *
+ * Calls end COAT_CANCELLED, and were not executed; a write that has been sent
+ * ends COAT_UNKNOWN. Open watches lose no event. An open scan may have ended:
+ * go on from its cursor. To release a lock, resume first. */
+void coat_session_cancel(struct coat_session *session);
+/* Let calls run again. On the thread that uses the session. */
+void coat_session_resume(struct coat_session *session);
 
 /* ---- get, set, delete ---- */
 
 /* A value that was read. Initialise it to zero. Each get into it reuses its
- * memory; free that with coat_value_release(). */
+ * memory; free that with coat_value_release(). A NUL follows the `size` bytes,
+ * so text can be used as a C string. */
 struct coat_value {
     void *data;
     size_t size;
@@ -221,7 +234,10 @@ enum coat_status coat_session_wait(struct coat_session *session,
  * Once the next holder has written a key, writes to it with an old token end
  * COAT_FENCED. If the lock and the data share a hash tag you can be safe even
  * before that: in a transaction with the condition that the lock's version is
- * the token. */
+ * the token.
+ *
+ * A key remembers its highest token for one day after that was last presented.
+ * A holder that is paused for longer is not fenced. */
 
 /* Take the lock `name`, a key. If somebody else has it, wait for at most
  * `patience` ms; 0: do not wait. `owner` becomes the key's value, so that

@@ -5,12 +5,15 @@
 
 #include "client/engine.h"
 #include "client/retry.h"
+#include "client/detail.h"
 #include "client/flow.h"
 
 enum { TICK = 10, CHECK_EVERY = 10, QUICK_MAX = 3, DELAY_UNSENT = 10 };
 
 void engine_wake(struct coat_client *c)
 {
+    if (!c->closing)
+        tls_renewal_look(&c->renewal, c->tls, engine_now(c));
     if (c->ticking || c->closing) /* then the timer carries out the end */
         return;
     c->ticking = true;
@@ -314,7 +317,8 @@ void engine_finish(struct coat_client *c, struct request *r,
         .status = (enum coat_status)status,
         .value = {o->value.data, o->value.size},
         .version = o->version,
-        .detail = text_of(o->detail, detail, sizeof detail),
+        .detail =
+            detail_or_usual(status, text_of(o->detail, detail, sizeof detail)),
         .attempts = r->attempts,
         .has_value = o->has_value,
         .number = number_of(r, o),
@@ -558,6 +562,7 @@ void engine_on_tick(uv_timer_t *timer)
     calls_expire(&c->calls, engine_now(c), on_deadline, c);
     if (c->closing)
         return;
+    tls_renewal_look(&c->renewal, c->tls, engine_now(c));
     wake_delayed(c);
     if (c->ticks % CHECK_EVERY == 0) {
         links_check(c);

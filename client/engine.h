@@ -13,12 +13,14 @@
 #ifndef CLIENT_ENGINE_H
 #define CLIENT_ENGINE_H
 
+#include <stdatomic.h>
 #include <uv.h>
 
 #include "proto/given_up.h"
 #include "proto/identity.h"
 #include "client/login.h"
 #include "client/options.h"
+#include "client/renewal.h"
 #include "client/request.h"
 #include "client/routes.h"
 #include "proto/base/rng.h"
@@ -90,7 +92,16 @@ struct map_round {
     uint64_t since;   /* ... first behind this failure of the client's */
 };
 
+/* Before the first map is used: do all endpoints belong to its cluster? */
+struct first_map {
+    bool seen;
+    instant seen_at;
+    uint8_t cluster[ID_BYTES];
+    char from[ADDRESS_MAX + 1];
+};
+
 struct map_fetch {
+    struct first_map first;
     struct map_round round;
     bool wanted;
     struct request *pending; /* asked, not answered */
@@ -112,6 +123,7 @@ struct coat_client {
     struct login login;
     struct conn_set *set;
     struct tls_hub *tls; /* NULL: plain */
+    struct tls_renewal renewal;
     struct rng rng;
     unsigned forks; /* when it was made */
 
@@ -148,6 +160,8 @@ struct coat_client {
     uv_timer_t tick;
     bool ticking;
     unsigned ticks;
+    uint64_t away_ms;      /* in all, that its loop did not run: session.c */
+    atomic_bool cancelled; /* coat_session_cancel() */
     bool closing;
     coat_on_close *on_close;
     void *on_close_user;
@@ -167,6 +181,12 @@ struct outcome {
 static inline instant engine_now(const struct coat_client *c)
 {
     return (instant){uv_now(c->loop)};
+}
+
+/* A clock that stands while a session's caller does something else. */
+static inline instant engine_active_now(const struct coat_client *c)
+{
+    return (instant){uv_now(c->loop) - c->away_ms};
 }
 
 /* Where it goes. Scans and watches know it themselves. */
@@ -263,6 +283,10 @@ void leave_groups(struct coat_client *c);
 
 /* How often this process has come out of a fork. */
 unsigned client_forks(void);
+/* The loop has not run for so long: that counts against no request. */
+void client_was_away(struct coat_client *c, duration time);
+/* End the caller's requests, but for watches. Not from a callback. */
+void client_cancel(struct coat_client *c);
 
 /* ---- link.c ---- */
 

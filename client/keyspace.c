@@ -86,23 +86,25 @@ static enum coat_status fetch_map(struct coat_session *s)
     uint64_t fetches, born, end;
 
     session_begin(s);
-    if (session_is_parents(s))
-        return COAT_CLOSED;
+    if (session_stopped(s))
+        return session_stopped(s);
     fetches = c->counters.map_fetches;
     born = c->failures;
     end = uv_now(c->loop) + c->settings.timeout.ms;
     map_fetch_want(c);
     while (c->counters.map_fetches == fetches &&
-           !map_fetch_is_denied(c, born) && uv_now(c->loop) < end)
+           !map_fetch_is_denied(c, born) && uv_now(c->loop) < end) {
         session_turn(s);
+        if (session_stopped(s))
+            return COAT_CANCELLED;
+    }
     if (c->counters.map_fetches != fetches && c->routes.map)
         return COAT_OK;
     if (map_fetch_is_denied(c, born)) {
         session_say(s, c->denial.text);
         return (enum coat_status)c->denial.status;
     }
-    session_say(s, c->trouble);
-    return COAT_TIMEOUT;
+    return session_end(s, COAT_TIMEOUT, c->trouble);
 }
 
 enum coat_status coat_keyspaces_wait(struct coat_session *session,

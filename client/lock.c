@@ -1,6 +1,5 @@
 /* lock.c - locks: keys with a deadline, their versions as fencing tokens. */
 #include <string.h>
-#include <time.h>
 
 #include "client/engine.h"
 #include "client/lease.h"
@@ -8,11 +7,13 @@
 
 enum { TTL_MIN = 10, ASK_AGAIN_MIN = 5, ASK_AGAIN_MAX = 200, KEEPS_MAX = 3 };
 
-static void rest(uint64_t ms)
+/* In turns of the loop, so that a cancel ends it. */
+static void rest(struct coat_session *s, uint64_t ms)
 {
-    struct timespec t = {(time_t)(ms / 1000), (long)(ms % 1000) * 1000000};
+    uint64_t end = lease_now() + ms;
 
-    nanosleep(&t, NULL);
+    while (lease_now() < end && !session_stopped(s))
+        session_turn(s);
 }
 
 static enum coat_status refuse(struct coat_session *s, const char *why)
@@ -123,12 +124,14 @@ enum coat_status coat_lock_wait(struct coat_session *s, struct coat_bytes name,
         if (token)
             *token = taken;
         waited = lease_now() - began;
-        if (rv != COAT_NOT_MET || waited >= patience)
+        if (rv != COAT_NOT_MET)
             return rv;
+        if (waited >= patience)
+            return session_end(s, rv, "another owner holds the lock");
         /* It ends at the latest when its time is over. */
         ask_again = MIN_OF(ask_again * 2, (uint64_t)ASK_AGAIN_MAX);
         pause = MIN_OF(ask_again, MAX_OF(left, (uint64_t)ASK_AGAIN_MIN));
-        rest(MIN_OF(pause, patience - waited));
+        rest(s, MIN_OF(pause, patience - waited));
     }
 }
 

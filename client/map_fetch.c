@@ -14,7 +14,10 @@
  * A client stays with the cluster that gave its first map. Another one takes
  * its place (a backup was restored) only if that answers where ours did, and a
  * round finds ours nowhere. So an endpoint that names another cluster by
- * mistake is never followed, even while ours is down. */
+ * mistake is never followed, even while ours is down.
+ *
+ * If the first map lacks some endpoints, those are asked before it is used.
+ * When they belong to another cluster nobody can know which one is meant. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +28,7 @@
 
 /* Times in ms. After a quiet time the pauses start small again. */
 enum { ANSWER_MAX = 1000, DIAL_INTERVAL = 100, QUIET = 2000, IN_A_ROW_MAX = 8 };
+enum { CROSS_CHECK = 500 };
 enum { LEADERS_BYTES_MAX = 64 * 1024 };
 
 void map_fetch_want(struct coat_client *c)
@@ -317,8 +321,8 @@ void map_fetch_denied(struct coat_client *c, const struct outcome *o)
 {
     struct request_list *list = &c->unrouted;
     struct denial *d = &c->denial;
-    struct slice why = o->status == STATUS_UNAUTHENTICATED ? o->detail
-                                                           : slice_of("", 0);
+    struct slice why = o->status == STATUS_NOT_INITIALISED ? slice_of("", 0)
+                                                           : o->detail;
 
     round_end(c);
     d->failure = ++c->failures;
@@ -391,12 +395,71 @@ static bool is_successor(struct coat_client *c, struct peer *p)
     return was_ours && round_is_over(c);
 }
 
+static bool lists(const struct cluster_map *map, const struct peer *p)
+{
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        if (!strcmp(map->nodes[i].client_address, p->text))
+            return true;
+    return false;
+}
+
+/* Is an endpoint still to be asked that should be in the map of `from`, and is
+ * not? Where nodes go by other names than in the map only their number tells.
+ */
+static bool lacks_endpoint(const struct coat_client *c, const struct peer *from,
+                           const struct cluster_map *map)
+{
+    unsigned endpoints = 0, unlisted = 0;
+
+    for (const struct peer *p = c->peers; p; p = p->next) {
+        endpoints += p->endpoint;
+        unlisted += p->endpoint && !p->ours && !p->failed && !p->in_vain &&
+                    !lists(map, p);
+    }
+    return unlisted && (lists(map, from) || endpoints > map->n_nodes);
+}
+
+/* May the client begin with this map? */
+static bool is_undisputed(struct coat_client *c, struct peer *from,
+                          const struct cluster_map *map)
+{
+    struct first_map *first = &c->map_fetch.first;
+    char why[200];
+
+    if (first->seen && memcmp(first->cluster, map->cluster, ID_BYTES) != 0) {
+        snprintf(why, sizeof why, "the endpoints %.64s and %.64s belong to "
+                 "different clusters", first->from, from->text);
+        first->seen = false;
+        for (struct peer *p = c->peers; p; p = p->next)
+            p->ours = false;
+        map_fetch_denied(c, &(struct outcome){.status = STATUS_WRONG_CLUSTER,
+                                              .detail = slice_str(why)});
+        return false;
+    }
+    if (!first->seen) {
+        *first = (struct first_map){.seen = true, .seen_at = engine_now(c)};
+        memcpy(first->cluster, map->cluster, ID_BYTES);
+        snprintf(first->from, sizeof first->from, "%s", from->text);
+    }
+    from->ours = true;
+    if (!lacks_endpoint(c, from, map) ||
+        instant_since(engine_now(c), first->seen_at).ms >=
+            MIN_OF(c->settings.timeout.ms / 4, (uint64_t)CROSS_CHECK))
+        return true;
+    c->map_fetch.next_at = engine_now(c);
+    return false;
+}
+
 /* Takes `map`. False: it is another cluster's, and we stay with ours. Else `l`
  * may be gone: a node that has left gives a map without itself. */
 static bool take_map(struct coat_client *c, struct link *l,
                      struct cluster_map *map)
 {
     memcpy(l->cluster, map->cluster, ID_BYTES);
+    if (!c->routes.map && !is_undisputed(c, l->peer, map)) {
+        map_free(map);
+        return false;
+    }
     if (c->routes.map && !is_ours(c, map->cluster)) {
         if (!is_successor(c, l->peer)) {
             snprintf(c->trouble, sizeof c->trouble,

@@ -364,7 +364,7 @@ static void begin_anew(struct coat_scan *s)
         return;
     s->stale_anew++;
     s->fetches = c->counters.map_fetches + 1;
-    s->deadline = instant_add(engine_now(c), MS(STALE_MAP_MS));
+    s->deadline = instant_add(engine_active_now(c), MS(STALE_MAP_MS));
 }
 
 /* A stale scan has few tries: each waits for the map, if that comes soon. */
@@ -374,7 +374,7 @@ static bool is_due(const struct coat_scan *s)
 
     return instant_reached(engine_now(c), s->anew_at) &&
            (c->counters.map_fetches >= s->fetches ||
-            instant_reached(engine_now(c), s->deadline));
+            instant_reached(engine_active_now(c), s->deadline));
 }
 
 static bool has_map(struct coat_scan *s)
@@ -387,7 +387,7 @@ static bool has_map(struct coat_scan *s)
         fail(s, c->denial.status, c->denial.text);
     else if (reach_is_hopeless(c, s->flow.born))
         fail(s, STATUS_CONNECTION, c->trouble);
-    else if (instant_reached(engine_now(c), s->deadline))
+    else if (instant_reached(engine_active_now(c), s->deadline))
         fail(s, STATUS_TIMEOUT, c->trouble);
     else
         map_fetch_want(c);
@@ -554,7 +554,7 @@ enum status scan_new(struct coat_client *c,
     s->flow.on_tick = on_tick;
     s->flow.on_other_cluster = on_other_cluster;
     s->flow.on_close = on_close;
-    s->deadline = instant_add(engine_now(c),
+    s->deadline = instant_add(engine_active_now(c),
                               s->timeout ? MS(s->timeout)
                                          : c->settings.timeout);
     if (c->routes.map)

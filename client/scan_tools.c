@@ -211,18 +211,16 @@ static void on_count(enum coat_status status, uint64_t count,
     w->done = true;
     w->status = status;
     w->count = count;
-    session_say(w->session, detail);
+    (void)session_end(w->session, status, detail);
 }
 
 static enum coat_status await(struct awaited *w, enum coat_status submitted,
                               uint64_t *count)
 {
     *count = 0;
-    if (submitted) {
-        session_say(w->session,
-                    coat_client_refusal(session_client(w->session)));
-        return submitted;
-    }
+    if (submitted)
+        return session_end(w->session, submitted,
+                           coat_client_refusal(session_client(w->session)));
     while (!w->done)
         session_turn(w->session);
     *count = w->count;
@@ -262,26 +260,28 @@ enum coat_status coat_scan_open(struct coat_session *session,
     session_begin(session);
     *scan = NULL;
     rv = scan_new(session_client(session), options, 0, scan);
-    if (rv == STATUS_OK)
-        (*scan)->session = session;
-    else
-        session_say(session, coat_client_refusal(session_client(session)));
-    return (enum coat_status)rv;
+    if (rv != STATUS_OK)
+        return session_end(session, (enum coat_status)rv,
+                           coat_client_refusal(session_client(session)));
+    (*scan)->session = session;
+    return COAT_OK;
 }
 
 enum coat_status coat_scan_next(struct coat_scan *scan,
                                 struct coat_entry *entry)
 {
-    enum pulled pulled;
+    enum pulled pulled = PULL_WAIT;
+    enum coat_status rv;
 
-    if (session_is_parents(scan->session))
-        return COAT_CLOSED;
-    while ((pulled = scan_pull(scan, entry)) == PULL_WAIT)
+    while (!(rv = session_stopped(scan->session)) &&
+           (pulled = scan_pull(scan, entry)) == PULL_WAIT)
         session_turn(scan->session);
-    if (pulled == PULL_ENTRY)
-        return COAT_OK;
-    session_say(scan->session, scan->detail);
-    return scan->failed ? (enum coat_status)scan->failed : COAT_NOT_FOUND;
+    if (rv || pulled == PULL_ENTRY)
+        return rv;
+    return session_end(scan->session,
+                       scan->failed ? (enum coat_status)scan->failed
+                                    : COAT_NOT_FOUND,
+                       scan->detail);
 }
 
 void coat_scan_close(struct coat_scan *scan)

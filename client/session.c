@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/detail.h"
 #include "client/engine.h"
 
 enum { PULSE_MS = 10 }; /* as exact as coatcheck.h says that times are */
@@ -98,10 +99,11 @@ static void value_keep(struct coat_value *v, const struct coat_reply *reply)
 {
     if (reply->status != COAT_OK)
         return;
-    if (reply->value.size > v->capacity) {
-        v->data = xrealloc(v->data, reply->value.size);
-        v->capacity = reply->value.size;
+    if (reply->value.size >= v->capacity) {
+        v->capacity = reply->value.size + 1;
+        v->data = xrealloc(v->data, v->capacity);
     }
+    ((char *)v->data)[reply->value.size] = 0;
     if (reply->value.size)
         memcpy(v->data, reply->value.data, reply->value.size);
     v->size = reply->value.size;
@@ -126,6 +128,17 @@ bool session_is_parents(const struct coat_session *s)
     return s->client->forks != client_forks();
 }
 
+/* Time that the caller has spent since the last turn counts against no request:
+ * a scan's next pages, say, are asked for ahead. */
+static void update_time(struct coat_session *s)
+{
+    uint64_t before = uv_now(&s->loop);
+
+    uv_update_time(&s->loop);
+    if (uv_now(&s->loop) - before >= PULSE_MS)
+        client_was_away(s->client, MS(uv_now(&s->loop) - before));
+}
+
 /* The loop has slept since the last call: let it see the time, and what has
  * become of its connections, before something is sent on them. */
 static void catch_up(struct coat_session *s)
@@ -134,7 +147,7 @@ static void catch_up(struct coat_session *s)
     s->version = 0;
     if (session_is_parents(s))
         return;
-    uv_update_time(&s->loop);
+    update_time(s);
     uv_run(&s->loop, UV_RUN_NOWAIT);
 }
 
@@ -150,7 +163,20 @@ void session_begin(struct coat_session *s)
 
 void session_turn(struct coat_session *s)
 {
+    update_time(s);
     uv_run(&s->loop, UV_RUN_ONCE);
+    if (s->client->cancelled)
+        client_cancel(s->client);
+}
+
+void coat_session_cancel(struct coat_session *s)
+{
+    s->client->cancelled = true; /* the pulse ends the poll */
+}
+
+void coat_session_resume(struct coat_session *s)
+{
+    s->client->cancelled = false;
 }
 
 void session_say(struct coat_session *s, const char *detail)
@@ -158,13 +184,25 @@ void session_say(struct coat_session *s, const char *detail)
     snprintf(s->detail, sizeof s->detail, "%s", detail);
 }
 
+enum coat_status session_end(struct coat_session *s, enum coat_status status,
+                             const char *detail)
+{
+    session_say(s, detail_or_usual((enum status)status, detail));
+    return status;
+}
+
+enum coat_status session_stopped(struct coat_session *s)
+{
+    if (session_is_parents(s))
+        return session_end(s, COAT_CLOSED, "");
+    return s->client->cancelled ? session_end(s, COAT_CANCELLED, "") : COAT_OK;
+}
+
 static enum coat_status wait_for(struct coat_session *s,
                                  enum coat_status submitted)
 {
-    if (submitted) {
-        session_say(s, coat_client_refusal(s->client));
-        return submitted;
-    }
+    if (submitted)
+        return session_end(s, submitted, coat_client_refusal(s->client));
     s->waiting = true;
     while (s->waiting)
         session_turn(s);
@@ -288,14 +326,12 @@ static enum coat_status many_wait(struct many *m, enum coat_status submitted,
     for (size_t i = from; i < n; i++)
         m->statuses[i] = submitted;
     if (session_is_parents(s)) /* nothing was submitted, and no loop is ours */
-        return submitted;
+        return session_end(s, submitted, "");
     s->waiting = true;
     while (s->waiting)
         session_turn(s);
-    if (!submitted)
-        return m->worst;
-    session_say(s, coat_client_refusal(s->client));
-    return submitted;
+    return submitted ? session_end(s, submitted, coat_client_refusal(s->client))
+                     : m->worst;
 }
 
 enum coat_status coat_mget_wait(struct coat_session *s,

@@ -23,5 +23,11 @@ struct coat_client *session_client(struct coat_session *session);
 void session_begin(struct coat_session *session);
 void session_turn(struct coat_session *session);
 void session_say(struct coat_session *session, const char *detail);
+/* The same; gives `status`, whose usual detail stands in for an empty one. */
+enum coat_status session_end(struct coat_session *session,
+                             enum coat_status status, const char *detail);
+/* Why no call may wait: COAT_CLOSED, COAT_CANCELLED, with its detail said. Else
+ * COAT_OK. */
+enum coat_status session_stopped(struct coat_session *session);
 
 #endif

@@ -110,14 +110,15 @@ static enum coat_status begun(struct coat_watch *w)
                    w->flow.client->settings.timeout.ms;
 
     while (!w->failed && !(w->whole && w->n_heard == w->n_strands)) {
-        if (engine_now(w->flow.client).ms >= end) {
-            session_say(w->session, w->flow.client->trouble);
-            return COAT_TIMEOUT;
-        }
+        enum coat_status rv = session_stopped(w->session);
+        if (rv)
+            return rv;
+        if (engine_now(w->flow.client).ms >= end)
+            return session_end(w->session, COAT_TIMEOUT,
+                               w->flow.client->trouble);
         session_turn(w->session);
     }
-    session_say(w->session, w->detail);
-    return (enum coat_status)w->failed;
+    return session_end(w->session, (enum coat_status)w->failed, w->detail);
 }
 
 enum coat_status coat_watch_open(struct coat_session *session,
@@ -130,10 +131,9 @@ enum coat_status coat_watch_open(struct coat_session *session,
     *watch = NULL;
     session_begin(session);
     rv = (enum coat_status)watch_new(session_client(session), options, &w);
-    if (rv) {
-        session_say(session, coat_client_refusal(session_client(session)));
-        return rv;
-    }
+    if (rv)
+        return session_end(session, rv,
+                           coat_client_refusal(session_client(session)));
     w->session = session;
     rv = begun(w);
     if (rv)
@@ -149,22 +149,23 @@ enum coat_status coat_watch_next(struct coat_watch *w, unsigned timeout,
     struct coat_client *c = session_client(w->session);
     uint64_t end;
 
-    if (session_is_parents(w->session))
-        return COAT_CLOSED;
     session_begin(w->session);
     end = engine_now(c).ms + timeout;
     for (;;) {
+        enum coat_status rv = session_stopped(w->session);
+        if (rv)
+            return rv;
         while (watch_pull(w, event))
             if (event->kind == COAT_EVENT_PROGRESS
                     ? w->tells_progress
                     : event->kind != COAT_EVENT_READY)
                 return COAT_OK;
-        if (w->failed) {
-            session_say(w->session, w->detail);
-            return (enum coat_status)w->failed;
-        }
+        if (w->failed)
+            return session_end(w->session, (enum coat_status)w->failed,
+                               w->detail);
         if (engine_now(c).ms >= end)
-            return COAT_TIMEOUT;
+            return session_end(w->session, COAT_TIMEOUT,
+                               "no event came within the timeout");
         session_turn(w->session);
     }
 }

@@ -5,14 +5,14 @@ RAFT_VERSION_MIN=0.22.1
 BUILD_PACKAGES=(
     gcc g++ make cmake ninja-build pkg-config ca-certificates
     libuv1-dev libprotobuf-c-dev protobuf-c-compiler librocksdb-dev
-    libcyaml-dev libyaml-dev libjansson-dev libsmartcols-dev libedit-dev
+    libyaml-dev libjansson-dev libsmartcols-dev libedit-dev
     libisal-dev libxxhash-dev zlib1g-dev libssl-dev libcrypt-dev
     uthash-dev libbsd-dev libjemalloc-dev libsystemd-dev
     liblua5.1-0-dev lua-cjson-dev lua-bitop-dev
 )
 # Those of them that the library and the command line do without.
 SERVER_PACKAGES=(
-    g++ librocksdb-dev libcyaml-dev libyaml-dev libjemalloc-dev libsystemd-dev
+    g++ librocksdb-dev libyaml-dev libjemalloc-dev libsystemd-dev
     liblua5.1-0-dev lua-cjson-dev lua-bitop-dev
 )
 TEST_PACKAGES=(

@@ -4,9 +4,9 @@ add_subdirectory(machine)
 add_subdirectory(core)
 add_subdirectory(script)
 
-pkg_check_modules(CYAML REQUIRED IMPORTED_TARGET libcyaml)
+pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 
-add_library(coat_shell STATIC shell/node.c shell/lines.c shell/loop.c
+add_library(coat_shell STATIC shell/node.c shell/lines.c shell/log_writer.c shell/loop.c
   shell/stop.c shell/turns.c shell/files.c shell/openfiles.c shell/datadir.c
   shell/walfiles.c shell/walopen.c shell/disk.c shell/logread.c
   shell/log_trim.c shell/stores.c shell/fetched.c shell/expiry_scan.c shell/verify.c
@@ -80,10 +80,10 @@ target_sources(coat_front PRIVATE front/redis/channels.c front/redis/question.c
 target_sources(coat_front PRIVATE front/redis/script.c)
 target_link_libraries(coat_front PUBLIC coat_shell)
 
-add_executable(coatcheckd main.c config.c)
+add_executable(coatcheckd main.c config.c config_file.c)
 target_compile_definitions(coatcheckd PRIVATE
   COAT_LIBRAFT="${RAFT_VERSION}" COAT_ROCKSDB="${ROCKSDB_VERSION}")
-target_link_libraries(coatcheckd PRIVATE coat_front PkgConfig::CYAML)
+target_link_libraries(coatcheckd PRIVATE coat_front PkgConfig::YAML)
 if(COAT_JEMALLOC)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_link_libraries(coatcheckd PRIVATE PkgConfig::JEMALLOC)
@@ -95,10 +95,10 @@ install(TARGETS coatcheckd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR}
 # shell has any: its objects take the place of those in coat_shell.
 if(COAT_TESTS)
   get_target_property(shell coat_shell SOURCES)
-  add_executable(coatcheckd_failpoints main.c config.c ${shell})
+  add_executable(coatcheckd_failpoints main.c config.c config_file.c ${shell})
   target_compile_definitions(coatcheckd_failpoints PRIVATE COAT_FAILPOINTS
     $<TARGET_PROPERTY:coat_shell,COMPILE_DEFINITIONS>
     $<TARGET_PROPERTY:coatcheckd,COMPILE_DEFINITIONS>)
   target_link_libraries(coatcheckd_failpoints PRIVATE coat_front
-    $<TARGET_PROPERTY:coat_shell,LINK_LIBRARIES> PkgConfig::CYAML)
+    $<TARGET_PROPERTY:coat_shell,LINK_LIBRARIES> PkgConfig::YAML)
 endif()

@@ -1,125 +1,72 @@
-/* config.c - see config.h. The file is YAML, read by libcyaml against a schema:
- * an unknown key is an error that names it. */
+/* config.c - see config.h. */
 #include "node/config.h"
 
 #include <argp.h>
 #include <ctype.h>
-#include <cyaml/cyaml.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "node/config_file.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/join.h"
 #include "node/shell/memory_share.h"
 
-/* As in the file, all of it as text: the library reads "1.5" as the number 1
- * and any word it does not know as true. NULL means "not given". */
+/* Every setting is an option and a key of the file.
+ *    option, member, name, whether the file may have a list for it */
+#define SETTINGS(X)                                                            \
+    X(DATA, data, "data", false)                                               \
+    X(LISTEN, listen, "listen", false)                                         \
+    X(PEER_LISTEN, peer_listen, "peer-listen", false)                          \
+    X(REDIS_LISTEN, redis_listen, "redis-listen", false)                       \
+    X(HTTP_LISTEN, http_listen, "http-listen", false)                          \
+    X(ADMIN_SOCKET, admin_socket, "admin-socket", false)                       \
+    X(HTTP_NAMES, http_names, "http-names", true)                              \
+    X(HTTP_CERT, http_cert, "http-cert", false)                                \
+    X(HTTP_KEY, http_key, "http-key", false)                                   \
+    X(METRICS_OPEN, metrics_open, "metrics-open", false)                       \
+    X(ADVERTISE_CLIENT, advertise_client, "advertise-client", false)           \
+    X(ADVERTISE_PEER, advertise_peer, "advertise-peer", false)                 \
+    X(ADVERTISE_REDIS, advertise_redis, "advertise-redis", false)              \
+    X(TLS_CERT, tls_cert, "tls-cert", false)                                   \
+    X(TLS_KEY, tls_key, "tls-key", false)                                      \
+    X(TLS_CA, tls_ca, "tls-ca", false)                                         \
+    X(TLS_PEER_CA, tls_peer_ca, "tls-peer-ca", false)                          \
+    X(TLS_MODE, tls_mode, "tls-mode", false)                                   \
+    X(NAME, name, "name", false)                                               \
+    X(INSECURE, insecure, "insecure", false)                                   \
+    X(LOG_LEVEL, log_level, "log-level", false)                                \
+    X(UNSAFE_DISK, unsafe_disk, "unsafe-disk", false)                          \
+    X(REFUSED_DATA, refused_data, "refused-data", false)                       \
+    X(SKIP_ENTRY, skip_entry, "skip-entry", true)                              \
+    X(SEGMENT_MIB, segment_mib, "segment-mib", false)                          \
+    X(SEGMENT_FILL_MIB, segment_fill_mib, "segment-fill-mib", false)           \
+    X(MEMORY_MIB, memory_mib, "memory-mib", false)                             \
+    X(CACHE_MIB, cache_mib, "cache-mib", false)                                \
+    X(CONNECTIONS_MAX, connections_max, "connections-max", false)              \
+    X(ELECTION_MS, election_ms, "election-ms", false)                          \
+    X(DISK_RESERVE_MIB, disk_reserve_mib, "disk-reserve-mib", false)           \
+    X(DISK_QUOTA_MIB, disk_quota_mib, "disk-quota-mib", false)                 \
+    X(SNAPSHOT_MIB, snapshot_mib, "snapshot-mib", false)                       \
+    X(THREADS, threads, "threads", false)                                      \
+    X(JOIN, join, "join", true)                                                \
+    X(ZONE, zone, "zone", false)                                               \
+    X(WEIGHT, weight, "weight", false)
+
+/* All as text; NULL means "not given". */
 struct file {
-    char *data;
-    char *listen, *peer_listen, *redis_listen, *http_listen;
-    char *advertise_client, *advertise_peer, *advertise_redis;
-    char *tls_cert, *tls_key, *tls_ca, *tls_peer_ca, *tls_mode;
-    char *name, *insecure;
-    char *admin_socket;
-    char *http_names, *http_cert, *http_key, *metrics_open;
-    char *log_level;
-    char *unsafe_disk, *refused_data, *skip_entry;
-    char *segment_mib, *memory_mib, *cache_mib, *connections_max, *election_ms;
-    char *disk_reserve_mib, *disk_quota_mib, *snapshot_mib, *threads;
-    char *segment_fill_mib, *join, *zone, *weight;
-};
-
-#define TEXT(key, member)                                                      \
-    CYAML_FIELD_STRING_PTR(key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL,      \
-                           struct file, member, 0, 4000)
-
-static const cyaml_schema_field_t fields[] = {
-    TEXT("data", data),
-    TEXT("listen", listen),
-    TEXT("peer-listen", peer_listen),
-    TEXT("redis-listen", redis_listen),
-    TEXT("http-listen", http_listen),
-    TEXT("admin-socket", admin_socket),
-    TEXT("http-names", http_names),
-    TEXT("http-cert", http_cert),
-    TEXT("http-key", http_key),
-    TEXT("metrics-open", metrics_open),
-    TEXT("advertise-client", advertise_client),
-    TEXT("advertise-peer", advertise_peer),
-    TEXT("advertise-redis", advertise_redis),
-    TEXT("tls-cert", tls_cert),
-    TEXT("tls-key", tls_key),
-    TEXT("tls-ca", tls_ca),
-    TEXT("tls-peer-ca", tls_peer_ca),
-    TEXT("tls-mode", tls_mode),
-    TEXT("name", name),
-    TEXT("insecure", insecure),
-    TEXT("log-level", log_level),
-    TEXT("unsafe-disk", unsafe_disk),
-    TEXT("refused-data", refused_data),
-    TEXT("skip-entry", skip_entry),
-    TEXT("segment-mib", segment_mib),
-    TEXT("segment-fill-mib", segment_fill_mib),
-    TEXT("memory-mib", memory_mib),
-    TEXT("cache-mib", cache_mib),
-    TEXT("connections-max", connections_max),
-    TEXT("election-ms", election_ms),
-    TEXT("disk-reserve-mib", disk_reserve_mib),
-    TEXT("disk-quota-mib", disk_quota_mib),
-    TEXT("snapshot-mib", snapshot_mib),
-    TEXT("threads", threads),
-    TEXT("join", join),
-    TEXT("zone", zone),
-    TEXT("weight", weight),
-    CYAML_FIELD_END,
-};
-
-static const cyaml_schema_value_t schema = {
-    CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct file, fields),
+#define X(option, member, name, list) char *member;
+    SETTINGS(X)
+#undef X
 };
 
 enum {
-    OPT_DATA = 256,
-    OPT_LISTEN,
-    OPT_PEER_LISTEN,
-    OPT_REDIS_LISTEN,
-    OPT_HTTP_LISTEN,
-    OPT_ADMIN_SOCKET,
-    OPT_HTTP_NAMES,
-    OPT_HTTP_CERT,
-    OPT_HTTP_KEY,
-    OPT_METRICS_OPEN,
-    OPT_ADVERTISE_CLIENT,
-    OPT_ADVERTISE_PEER,
-    OPT_ADVERTISE_REDIS,
-    OPT_TLS_CERT,
-    OPT_TLS_KEY,
-    OPT_TLS_CA,
-    OPT_TLS_PEER_CA,
-    OPT_TLS_MODE,
-    OPT_NAME,
-    OPT_INSECURE,
-    OPT_LOG_LEVEL,
-    OPT_UNSAFE_DISK,
-    OPT_REFUSED_DATA,
-    OPT_SKIP_ENTRY,
-    OPT_SEGMENT_MIB,
-    OPT_SEGMENT_FILL_MIB,
-    OPT_MEMORY_MIB,
-    OPT_CACHE_MIB,
-    OPT_CONNECTIONS_MAX,
-    OPT_ELECTION_MS,
-    OPT_DISK_RESERVE_MIB,
-    OPT_DISK_QUOTA_MIB,
-    OPT_SNAPSHOT_MIB,
-    OPT_THREADS,
-    OPT_JOIN,
-    OPT_ZONE,
-    OPT_WEIGHT,
-    OPT_CHECK,
+    OPT_CHECK = 256,
+#define X(option, member, name, list) OPT_##option,
+    SETTINGS(X)
+#undef X
 };
 
 static const struct argp_option options[] = {
@@ -223,44 +170,11 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case 'h':
         argp_state_help(state, state->out_stream, ARGP_HELP_STD_HELP);
         break;
-    case OPT_DATA: f->data = arg; break;
-    case OPT_LISTEN: f->listen = arg; break;
-    case OPT_PEER_LISTEN: f->peer_listen = arg; break;
-    case OPT_REDIS_LISTEN: f->redis_listen = arg; break;
-    case OPT_HTTP_LISTEN: f->http_listen = arg; break;
-    case OPT_ADMIN_SOCKET: f->admin_socket = arg; break;
-    case OPT_HTTP_NAMES: f->http_names = arg; break;
-    case OPT_HTTP_CERT: f->http_cert = arg; break;
-    case OPT_HTTP_KEY: f->http_key = arg; break;
-    case OPT_METRICS_OPEN: f->metrics_open = yes; break;
-    case OPT_ADVERTISE_CLIENT: f->advertise_client = arg; break;
-    case OPT_ADVERTISE_PEER: f->advertise_peer = arg; break;
-    case OPT_ADVERTISE_REDIS: f->advertise_redis = arg; break;
-    case OPT_TLS_CERT: f->tls_cert = arg; break;
-    case OPT_TLS_KEY: f->tls_key = arg; break;
-    case OPT_TLS_CA: f->tls_ca = arg; break;
-    case OPT_TLS_PEER_CA: f->tls_peer_ca = arg; break;
-    case OPT_TLS_MODE: f->tls_mode = arg; break;
-    case OPT_NAME: f->name = arg; break;
-    case OPT_INSECURE: f->insecure = yes; break;
-    case OPT_LOG_LEVEL: f->log_level = arg; break;
-    case OPT_UNSAFE_DISK: f->unsafe_disk = yes; break;
-    case OPT_REFUSED_DATA: f->refused_data = arg; break;
-    case OPT_SKIP_ENTRY: f->skip_entry = arg; break;
     case OPT_CHECK: r->check = true; break;
-    case OPT_SEGMENT_MIB: f->segment_mib = arg; break;
-    case OPT_SEGMENT_FILL_MIB: f->segment_fill_mib = arg; break;
-    case OPT_MEMORY_MIB: f->memory_mib = arg; break;
-    case OPT_CACHE_MIB: f->cache_mib = arg; break;
-    case OPT_CONNECTIONS_MAX: f->connections_max = arg; break;
-    case OPT_ELECTION_MS: f->election_ms = arg; break;
-    case OPT_DISK_RESERVE_MIB: f->disk_reserve_mib = arg; break;
-    case OPT_DISK_QUOTA_MIB: f->disk_quota_mib = arg; break;
-    case OPT_SNAPSHOT_MIB: f->snapshot_mib = arg; break;
-    case OPT_THREADS: f->threads = arg; break;
-    case OPT_JOIN: f->join = arg; break;
-    case OPT_ZONE: f->zone = arg; break;
-    case OPT_WEIGHT: f->weight = arg; break;
+#define X(option, member, name, list)                                          \
+    case OPT_##option: f->member = arg ? arg : yes; break;
+    SETTINGS(X)
+#undef X
     case ARGP_KEY_ARG:
         argp_failure(state, 2, 0, "unexpected argument '%s'", arg);
         break;
@@ -270,91 +184,61 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     return 0;
 }
 
-static void print_cyaml(cyaml_log_t level, void *ctx, const char *fmt,
-                        va_list ap)
-{
-    const char *path = ctx;
+/* The file that is being used: errors name its lines. */
+static struct {
+    const char *path;
+    struct config_key keys[sizeof(struct file) / sizeof(char *)];
+} source;
 
-    (void)level;
-    fprintf(stderr, "coatcheckd: %s: ", path);
-    vfprintf(stderr, fmt, ap);
-}
-
-static const cyaml_config_t *cyaml_config(const char *path)
+/* Fill in what the command line has not given. Borrows from `source`. */
+static bool read_file(const char *path, struct file *f)
 {
-    static cyaml_config_t how = {
-        .flags = CYAML_CFG_CASE_INSENSITIVE,
-        .log_level = CYAML_LOG_ERROR,
-        .log_fn = print_cyaml,
-        .mem_fn = cyaml_mem,
+    static const struct config_key keys[] = {
+#define X(option, member, name, list) {name, list},
+        SETTINGS(X)
+#undef X
     };
+    char **const members[] = {
+#define X(option, member, name, list) &f->member,
+        SETTINGS(X)
+#undef X
+    };
+    char error[CONFIG_ERROR_SIZE];
 
-    how.log_ctx = (void *)(uintptr_t)path;
-    return &how;
+    source.path = path;
+    memcpy(source.keys, keys, sizeof keys);
+    if (!config_file_read(path, source.keys, ARRAY_LEN(keys), error)) {
+        fprintf(stderr, "coatcheckd: %s: %s\n", path, error);
+        return false;
+    }
+    for (unsigned i = 0; i < ARRAY_LEN(keys); i++)
+        if (*members[i])
+            source.keys[i].line = 0;
+        else
+            *members[i] = source.keys[i].value;
+    return true;
 }
 
-/* `*f` is NULL when the file holds nothing (comments, say); else free it with
- * cyaml_free() when what was taken over from it is no longer used. */
-static bool read_file(const char *path, struct file **f)
+static void forget_file(void)
 {
-    cyaml_err_t err = cyaml_load_file(path, cyaml_config(path), &schema,
-                                      (cyaml_data_t **)f, NULL);
-
-    if (err != CYAML_OK)
-        fprintf(stderr, "coatcheckd: cannot use %s: %s\n", path,
-                cyaml_strerror(err));
-    return err == CYAML_OK;
+    for (unsigned i = 0; i < ARRAY_LEN(source.keys); i++)
+        free(source.keys[i].value);
+    memset(&source, 0, sizeof source);
 }
 
-/* The command line wins. Borrows the texts. */
-static void take_over(const struct file *f, struct file *over)
+/* Begin an error about a setting. */
+static void name_origin(const char *name)
 {
-#define TAKE(member)                                                           \
-    if (!over->member)                                                         \
-    over->member = f->member
-    TAKE(data);
-    TAKE(listen);
-    TAKE(peer_listen);
-    TAKE(redis_listen);
-    TAKE(http_listen);
-    TAKE(admin_socket);
-    TAKE(http_names);
-    TAKE(http_cert);
-    TAKE(http_key);
-    TAKE(metrics_open);
-    TAKE(advertise_client);
-    TAKE(advertise_peer);
-    TAKE(advertise_redis);
-    TAKE(tls_cert);
-    TAKE(tls_key);
-    TAKE(tls_ca);
-    TAKE(tls_peer_ca);
-    TAKE(tls_mode);
-    TAKE(name);
-    TAKE(insecure);
-    TAKE(log_level);
-    TAKE(unsafe_disk);
-    TAKE(refused_data);
-    TAKE(skip_entry);
-    TAKE(segment_mib);
-    TAKE(segment_fill_mib);
-    TAKE(memory_mib);
-    TAKE(cache_mib);
-    TAKE(connections_max);
-    TAKE(election_ms);
-    TAKE(disk_reserve_mib);
-    TAKE(disk_quota_mib);
-    TAKE(snapshot_mib);
-    TAKE(threads);
-    TAKE(join);
-    TAKE(zone);
-    TAKE(weight);
-#undef TAKE
+    fputs("coatcheckd: ", stderr);
+    for (unsigned i = 0; i < ARRAY_LEN(source.keys); i++)
+        if (source.keys[i].line && !strcmp(source.keys[i].name, name))
+            fprintf(stderr, "%s: line %u: ", source.path, source.keys[i].line);
 }
 
 static bool bad(const char *what, const char *why)
 {
-    fprintf(stderr, "coatcheckd: %s: %s\n", what, why);
+    name_origin(what);
+    fprintf(stderr, "%s: %s\n", what, why);
     return false;
 }
 
@@ -674,20 +558,14 @@ int config_read(int argc, char **argv, struct config *c)
         "The Coatcheck daemon: one node of a replicated key-value cluster.",
         NULL, NULL, NULL};
     struct reading r = {0};
-    struct file *f = NULL;
     bool good;
 
     *c = (struct config){0};
     argp_err_exit_status = 2;
     if (argp_parse(&argp, argc, argv, 0, NULL, &r))
         return 2;
-    if (r.config && !read_file(r.config, &f))
-        return 2;
-    if (f)
-        take_over(f, &r.file);
-    good = take(&r.file, c);
-    if (f)
-        cyaml_free(cyaml_config(r.config), &schema, f, 0);
+    good = (!r.config || read_file(r.config, &r.file)) && take(&r.file, c);
+    forget_file();
     c->check_only = r.check;
     return good ? 0 : 2;
 }

@@ -1,20 +1,16 @@
 /* main.c - the coatcheckd program. */
-#include <cyaml/cyaml.h>
 #include <google/protobuf-c/protobuf-c.h>
 #include <poll.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/time.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "node/config.h"
 #include "node/front/doors.h"
 #include "node/shell/exposure.h"
 #include "node/shell/failpoint.h"
-#include "node/shell/lines.h"
+#include "node/shell/log_writer.h"
 #include "node/shell/loop.h"
 #include "node/shell/service.h"
 
@@ -24,37 +20,6 @@
  * all other memory does. */
 extern const char *malloc_conf;
 const char *malloc_conf = "oversize_threshold:0";
-
-static bool has_room(const char *line, unsigned *left_out)
-{
-    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-    static struct lines lines;
-    bool pass;
-
-    pthread_mutex_lock(&lock);
-    pass = lines_pass(&lines, line, node_now(), left_out);
-    pthread_mutex_unlock(&lock);
-    return pass;
-}
-
-static void to_stderr(enum log_level level, const char *line)
-{
-    static const char *const names[] = {"debug", "info", "warn", "error"};
-    struct timeval tv;
-    struct tm tm;
-    char when[32], others[32] = "";
-    unsigned left_out;
-
-    if (!has_room(line, &left_out))
-        return;
-    if (left_out)
-        snprintf(others, sizeof others, " left_out=%u", left_out);
-    gettimeofday(&tv, NULL);
-    gmtime_r(&tv.tv_sec, &tm);
-    strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%S", &tm);
-    fprintf(stderr, "%s.%03dZ %-5s %s%s\n", when, (int)(tv.tv_usec / 1000),
-            names[level], line, others);
-}
 
 static void log_versions(void)
 {
@@ -75,7 +40,7 @@ int main(int argc, char **argv)
     if (rv)
         return rv;
     if (!exposure_check(&c.node, error) ||
-        !security_check(&c.node.security, error)) {
+        !security_check(&c.node.security, c.check_only, error)) {
         fprintf(stderr, "coatcheckd: %s\n", error);
         return 2;
     }
@@ -91,8 +56,8 @@ int main(int argc, char **argv)
 #endif
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN); /* until there is a loop to answer it */
-    setvbuf(stderr, NULL, _IOLBF, 0);
-    log_set(to_stderr, c.log_level);
+    log_writer_open(STDERR_FILENO);
+    log_set(log_writer_line, c.log_level);
     log_versions();
     service_starting(SERVICE_PATIENCE);
     node_clock_shift();

@@ -61,7 +61,28 @@
       "keep the other nodes up, check this disk, and see this node's log")     \
     X(REPLICAS_DIFFER, replicas_differ, critical,                              \
       "the replicas of a group led here differ, and no majority agrees",       \
-      "start the nodes that are down; take none away, and keep your backups")
+      "start the nodes that are down; take none away, and keep your backups") \
+    X(UNDER_REPLICATED, under_replicated, critical,                            \
+      "a group led here has fewer replicas than it should",                    \
+      "add nodes or space; `coatcheck plan` says what the group waits for")    \
+    X(CLOCK_SKEW, clock_skew, warning,                                         \
+      "this node's wall clock is more than 5 s from the others'",              \
+      "check NTP: once most clocks of a group are ahead, keys expire early")   \
+    X(GROUP_CLOCK_AHEAD, group_clock_ahead, critical,                          \
+      "the clock of a group led here is more than 5 s ahead of real time",     \
+      "correct the nodes' clocks; see ALARMS.md, A group clock that is ahead") \
+    X(CERTIFICATE_EXPIRED, certificate_expired, critical,                      \
+      "this node's certificate, or its authority's, has expired",              \
+      "`coatcheck cert renew` it now: new connections fail")                   \
+    X(CERTIFICATE_FLAWED, certificate_flawed, warning,                         \
+      "a TLS file has a part that is ignored, or that fails every handshake",  \
+      "correct it: `coatcheckd --check-config` names the fault")               \
+    X(NOT_A_MEMBER, not_a_member, critical,                                    \
+      "this node has no data, and a running cluster refuses or expects it",    \
+      "if it has lost its data: `coatcheck node replace` with its former id")  \
+    X(LOG_DROPPED, log_dropped, warning,                                       \
+      "log lines were dropped in the last minute, as nobody reads them",       \
+      "check the program that reads this node's standard error")
 
 enum alarm {
 #define X(constant, name, severity, meaning, advice) ALARM_##constant,

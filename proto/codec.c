@@ -204,6 +204,8 @@ static void node_fill(struct arena *a, const struct node_status *from,
     to->peer_address = text(a, from->peer_address);
     to->name = from->name.size ? text(a, from->name) : NULL;
     to->map_epoch = from->map_epoch;
+    to->redis_address =
+        from->redis_address.size ? text(a, from->redis_address) : NULL;
     to->has_map_unsaved = to->map_unsaved = from->map_unsaved;
     to->has_wal_bytes = to->has_wal_syncs = 1;
     to->wal_bytes = from->wal_bytes;
@@ -354,6 +356,7 @@ static enum status node_read(const Coat__Wire__NodeStatus *from,
         .peer_address = of_text(from->peer_address),
         .name = of_text(from->name),
         .map_epoch = from->map_epoch,
+        .redis_address = of_text(from->redis_address),
         .map_unsaved = from->map_unsaved,
         .wal_bytes = from->wal_bytes,
         .wal_syncs = from->wal_syncs,

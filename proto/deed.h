@@ -5,6 +5,8 @@
 #ifndef PROTO_DEED_H
 #define PROTO_DEED_H
 
+#include "proto/base/bytes.h"
+
 #define DEED_TABLE(X)                                                          \
     X(SET, 1, "set", STRING)                                                   \
     X(SETRANGE, 2, "setrange", STRING)                                         \
@@ -61,5 +63,15 @@ enum deed {
 #undef X
     DEED_NEXT, /* a new one's number */
 };
+
+/* Is it a channel of keyspace notifications? Only a user with rights to all
+ * keys may publish there. */
+static inline bool channel_is_notification(struct slice name)
+{
+    enum { SIZE = sizeof "__keyspace@" - 1 };
+
+    return name.size >= SIZE && (!memcmp(name.data, "__keyspace@", SIZE) ||
+                                 !memcmp(name.data, "__keyevent@", SIZE));
+}
 
 #endif

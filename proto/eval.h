@@ -14,7 +14,9 @@
  *   word      u32 size | bytes
  *   grant     u8 USE_READ or USE_WRITE | u8 size | a prefix of keys
  *
- * Who sends it and the grants are set by the node that it comes to first.
+ * Who sends it and the grants are set by the node that it comes to first. The
+ * `argument` of a reply that is OK has USE_READ or USE_WRITE if a command of
+ * the script was denied that right, for that node's audit log.
  *
  * Pure. The decoder checks bounds; any thread. */
 #ifndef PROTO_EVAL_H

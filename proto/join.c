@@ -217,6 +217,13 @@ enum status join_check(const struct cluster_map *map,
                                      "for this cluster: upgrade it");
         return STATUS_WRONG_VERSION;
     }
+    if (known && !join_known(map, q)) {
+        snprintf(why, JOIN_WHY_SIZE,
+                 "its data directory is a copy of that of node %u (%.100s), "
+                 "made before that joined: start it with an empty one",
+                 known->id, known->client_address);
+        return STATUS_EXISTS;
+    }
     for (unsigned i = 0; i < map->n_nodes; i++) {
         const struct map_node *n = &map->nodes[i];
         if (n == known || (q->place_of && n->id == q->place_of))

@@ -70,7 +70,7 @@ bool zone_name_fits(struct slice name);
  * WRONG_CLUSTER  it was told to join another one
  * WRONG_VERSION  the cluster's level is too low; or the node is `outgrown`: it
  *                does not know what the cluster's data needs
- * EXISTS         an address is another node's */
+ * EXISTS         an address, or the directory, is another node's */
 MUST_CHECK enum status join_check(const struct cluster_map *map,
                                   const struct join_request *q, bool outgrown,
                                   char *why);

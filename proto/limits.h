@@ -20,6 +20,7 @@ enum {
     /* One frame's payload: the largest value, its key, the key at which a scan
      * goes on, and an envelope. */
     FRAME_PAYLOAD_MAX = VALUE_BYTES_MAX + 2 * KEY_BYTES_MAX + 4096,
+    PEER_REDIAL_MS = 500, /* the longest pause between calls to a peer */
 
     /* One Raft entry holds at most this much, or one larger command. */
     ENTRY_BYTES_MAX = 256 * 1024,
@@ -37,7 +38,7 @@ enum { PROTOCOL_VERSION = 1 };
  *   3  slots move from group to group
  *   4  nodes have names, which their certificates prove; users and roles
  *   5  values have types: calls (calls.h), scripts, messages
- *   6  restores bring scripts; a script's reply tells what it was denied */
+ *   6  backups leave marks (backup.h); replies tell what a script was denied */
 enum { FEATURE_LEVEL = 6 };
 
 #endif

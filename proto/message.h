@@ -192,6 +192,7 @@ struct node_status {
     struct slice client_address;
     struct slice peer_address;
     struct slice name; /* that its certificate has; empty: no TLS */
+    struct slice redis_address; /* empty: none, or an earlier program */
     uint64_t map_epoch;
     bool map_unsaved; /* that map is not on its disk; earlier programs do not
                          tell it */

@@ -18,7 +18,7 @@ set_property(TARGET coat_rpc PROPERTY POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_rpc PUBLIC coat_rpc_pure coat_proto PkgConfig::LIBUV
   Threads::Threads)
 target_sources(coat_rpc PRIVATE tls.c tls_hub.c tls_shake.c tls_context.c
-  tls_judge.c tls_pem.c handshakes.c)
+  tls_judge.c tls_pem.c tls_flaws.c handshakes.c)
 target_link_libraries(coat_rpc PUBLIC PkgConfig::OPENSSL)
 target_sources(coat_rpc PRIVATE pipe.c)
 

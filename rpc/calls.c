@@ -242,3 +242,30 @@ unsigned calls_fail_all(struct calls *c, calls_on_end *on_end, void *context)
     }
     return n;
 }
+
+void calls_fail_some(struct calls *c, calls_choice *wanted,
+                     calls_on_end *on_end, void *context)
+{
+    uint64_t *ids = xmalloc((c->count + (size_t)1) * sizeof *ids);
+    uint32_t n = 0;
+
+    for (uint32_t at = c->first; at != NONE; at = c->slots[at].newer)
+        if (wanted(c->slots[at].user))
+            ids[n++] = id_of(c, at);
+    for (uint32_t i = 0; i < n; i++) {
+        void *user = calls_take(c, ids[i]); /* a callback may have taken it */
+        if (user)
+            on_end(context, ids[i], user);
+    }
+    free(ids);
+}
+
+void calls_postpone(struct calls *c, duration time, calls_on_end *each,
+                    void *context)
+{
+    for (uint32_t at = c->first; at != NONE; at = c->slots[at].newer) {
+        struct call_slot *s = &c->slots[at];
+        s->deadline = instant_add(s->deadline, time); /* the heap stays one */
+        each(context, id_of(c, at), s->user);
+    }
+}

@@ -59,6 +59,16 @@ instant calls_next(const struct calls *c);
 unsigned calls_expire(struct calls *c, instant now, calls_on_end *on_end,
                       void *context);
 
+/* Move every deadline by `time`, and show each call to `each`, which must not
+ * change the table. */
+void calls_postpone(struct calls *c, duration time, calls_on_end *each,
+                    void *context);
+
+/* End those that `wanted` chooses, oldest first; not those added meanwhile. */
+typedef bool calls_choice(const void *user);
+void calls_fail_some(struct calls *c, calls_choice *wanted,
+                     calls_on_end *on_end, void *context);
+
 /* End all, oldest first; not those added meanwhile. Gives how many. */
 unsigned calls_fail_all(struct calls *c, calls_on_end *on_end, void *context);
 

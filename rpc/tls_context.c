@@ -4,7 +4,10 @@
 #include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
+#include "proto/crc.h"
+#include "rpc/tls_flaws.h"
 #include "rpc/tls_pem.h"
 #include "rpc/tls_private.h"
 
@@ -113,7 +116,12 @@ static bool judge_node(struct tls_context *c, const struct tls_pem *pem,
     struct tls_verdict v;
 
     for (int server = 1; server >= 0; server--) {
-        const struct tls_demand d = {.node = true, .server = server};
+        struct tls_demand d = {.node = true, .server = server};
+        if (tls_judge(&c->trust, cert, pem->certs, &d, &v))
+            continue;
+        /* Earlier releases looked no further, and started. */
+        tls_pem_fail(c->flaw, path, "the certificate %s", v.why);
+        d.first_trusted = true;
         if (!tls_judge(&c->trust, cert, pem->certs, &d, &v))
             return tls_pem_fail(error, path, "the certificate %s", v.why);
     }
@@ -184,6 +192,10 @@ static bool own(struct tls_context *c, const struct tls_files *f,
              : as == AS_SERVER ? judge_server(c, cert, f->cert, error)
                                : judge_client(cert, f->cert, error))
         good = show(c, &pem, key) || fail_inside(error);
+    if (good && as != AS_CLIENT && !c->flaw[0]) {
+        const struct tls_files own_files = {.cert = f->cert, .key = f->key};
+        (void)tls_flaws_none(as == AS_NODE ? f : &own_files, c->ssl, c->flaw);
+    }
 out:
     EVP_PKEY_free(key);
     tls_pem_release(&pem);
@@ -191,6 +203,22 @@ out:
 }
 
 /* ---- contexts ---- */
+
+uint32_t tls_files_stamp(const struct tls_files *files, uint32_t so_far)
+{
+    const char *const paths[] = {files->cert, files->key, files->ca,
+                                 files->peer_ca};
+
+    for (unsigned i = 0; i < ARRAY_LEN(paths); i++) {
+        struct stat st = {0};
+        bool there = paths[i] && !stat(paths[i], &st);
+        const int64_t marks[] = {there, (int64_t)st.st_ino, st.st_size,
+                                 st.st_mtim.tv_sec, st.st_mtim.tv_nsec,
+                                 st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
+        so_far = crc32c(so_far, marks, sizeof marks);
+    }
+    return so_far;
+}
 
 struct tls_context *tls_context_client(const struct tls_files *files,
                                        char *error)
@@ -278,4 +306,9 @@ bool tls_context_is_for(const struct tls_context *c, const char *name)
 struct tls_expiry tls_context_expiry(const struct tls_context *c)
 {
     return c->expiry;
+}
+
+const char *tls_context_flaw(const struct tls_context *c)
+{
+    return c->flaw;
 }

@@ -27,6 +27,10 @@ struct tls_files {
                             With it no other authority can make a node */
 };
 
+/* A number that changes whenever one of the files does; links are followed.
+ * `so_far`: that of other files, or 0. */
+uint32_t tls_files_stamp(const struct tls_files *files, uint32_t so_far);
+
 /* For who only dials. Without `ca` the system's authorities count; `cert` and
  * `key` are both given or neither; `peer_ca` is not looked at. Waits for the
  * disk. Gives it, or NULL and a line in error[TLS_ERROR_SIZE] that names the
@@ -52,6 +56,10 @@ void tls_context_unref(struct tls_context *c);
 
 /* Is a node's own certificate for this host name or IP address? */
 bool tls_context_is_for(const struct tls_context *c, const char *name);
+
+/* Of a node or a server: a part of its files that is ignored, or with which no
+ * handshake can succeed; "": none. */
+const char *tls_context_flaw(const struct tls_context *c);
 
 /* When a node's certificates end, in seconds since 1970; of a server only
  * `own` is known. */

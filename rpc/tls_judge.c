@@ -149,17 +149,6 @@ static PRINTF(3, 4) bool refuse(struct tls_verdict *v, int code,
     return false;
 }
 
-/* An authority need not have a CRL, and one that nobody has renewed still says
- * who is revoked: it must not end a cluster. */
-static int forgive(int good, X509_STORE_CTX *check)
-{
-    int code = X509_STORE_CTX_get_error(check);
-
-    return good || code == X509_V_ERR_UNABLE_TO_GET_CRL ||
-           code == X509_V_ERR_CRL_HAS_EXPIRED ||
-           code == X509_V_ERR_CRL_NOT_YET_VALID;
-}
-
 static bool explain(X509_STORE_CTX *check, struct tls_verdict *v)
 {
     int code = X509_STORE_CTX_get_error(check);
@@ -213,8 +202,11 @@ static int64_t authority_ends(const X509_STORE_CTX *check)
     return first;
 }
 
-/* OpenSSL goes by one CRL of each authority, and prefers an older one to one
- * that is overdue. Here each counts. */
+/* Revocation is not left to OpenSSL. It goes by one CRL of each authority,
+ * demands one that is current and covers the certificate, and stops at the
+ * first authority that is trusted. Here every CRL counts that the issuer has
+ * signed, and none is needed: a CRL that nobody has renewed must not end a
+ * cluster. */
 static bool any_crl_names(X509_STORE_CTX *check, X509 *cert, X509 *authority)
 {
     STACK_OF(X509_CRL) *crls =
@@ -231,23 +223,59 @@ static bool any_crl_names(X509_STORE_CTX *check, X509 *cert, X509 *authority)
     return named;
 }
 
+/* A trusted authority that has signed `cert`, to be freed; NULL: none. */
+static X509 *issuer_of(X509_STORE_CTX *check, X509 *cert)
+{
+    STACK_OF(X509) *named =
+        X509_STORE_CTX_get1_certs(check, X509_get_issuer_name(cert));
+    X509 *found = NULL;
+
+    for (int i = 0; i < sk_X509_num(named) && !found; i++)
+        if (X509_verify(cert, X509_get0_pubkey(sk_X509_value(named, i))) == 1)
+            found = sk_X509_delete(named, i);
+    sk_X509_pop_free(named, X509_free);
+    return found;
+}
+
+/* Is the top of a partial chain revoked, or a trusted authority above it? */
+static bool is_revoked_above(X509_STORE_CTX *check, X509 *top)
+{
+    enum { LEVELS_MAX = 8 }; /* authorities may have signed each other */
+    X509 *cert = X509_up_ref(top) ? top : NULL;
+    bool revoked = false;
+
+    for (unsigned i = 0; cert && !revoked && i < LEVELS_MAX; i++) {
+        X509 *issuer =
+            X509_self_signed(cert, 0) == 1 ? NULL : issuer_of(check, cert);
+        revoked = issuer && any_crl_names(check, cert, issuer);
+        X509_free(cert);
+        cert = issuer;
+    }
+    X509_free(cert);
+    return revoked;
+}
+
 /* Of a chain that was verified. False: as if OpenSSL had found it. */
-static bool none_is_revoked(X509_STORE_CTX *check)
+static bool none_is_revoked(X509_STORE_CTX *check, const struct tls_demand *d)
 {
     STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
+    int n = sk_X509_num(chain);
 
-    for (int i = 0; i + 1 < sk_X509_num(chain); i++)
-        if (any_crl_names(check, sk_X509_value(chain, i),
-                          sk_X509_value(chain, i + 1))) {
+    for (int i = 0; i < n; i++) {
+        X509 *cert = sk_X509_value(chain, i);
+        if (i + 1 < n ? any_crl_names(check, cert, sk_X509_value(chain, i + 1))
+                      : !d->first_trusted && is_revoked_above(check, cert)) {
             X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
             X509_STORE_CTX_set_error_depth(check, i);
             return false;
         }
+    }
     return true;
 }
 
-static bool leads_to(X509_STORE *store, X509 *cert, STACK_OF(X509) *chain,
-                     const struct tls_demand *d, struct tls_verdict *v)
+static bool verify(X509_STORE *store, X509 *cert, STACK_OF(X509) *chain,
+                   const struct tls_demand *d, unsigned long flags,
+                   struct tls_verdict *v)
 {
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     bool good = false;
@@ -261,17 +289,36 @@ static bool leads_to(X509_STORE *store, X509 *cert, STACK_OF(X509) *chain,
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check),
                                      STRENGTH_LEVEL);
     X509_STORE_CTX_set_flags(
-        check, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_CRL_CHECK |
-                   X509_V_FLAG_CRL_CHECK_ALL |
-                   (d->anytime ? X509_V_FLAG_NO_CHECK_TIME : 0));
-    X509_STORE_CTX_set_verify_cb(check, forgive);
-    good = (X509_verify_cert(check) == 1 && none_is_revoked(check)) ||
+        check, flags | (d->anytime ? X509_V_FLAG_NO_CHECK_TIME : 0));
+    good = (X509_verify_cert(check) == 1 && none_is_revoked(check, d)) ||
            explain(check, v);
     if (good)
         v->authority_ends = authority_ends(check);
 out:
     X509_STORE_CTX_free(check);
     return good;
+}
+
+/* The chain has no root that is trusted, or none that is strong enough. */
+static bool lacks_root(int code)
+{
+    return code == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT ||
+           code == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+           code == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE ||
+           code == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+           code == X509_V_ERR_CA_MD_TOO_WEAK ||
+           code == X509_V_ERR_CA_KEY_TOO_SMALL;
+}
+
+/* Up to a root, whose dates and constraints count too. Without one any
+ * authority that is trusted will do. */
+static bool leads_to(X509_STORE *store, X509 *cert, STACK_OF(X509) *chain,
+                     const struct tls_demand *d, struct tls_verdict *v)
+{
+    if (!d->first_trusted && verify(store, cert, chain, d, 0, v))
+        return true;
+    return (d->first_trusted || lacks_root(v->code)) &&
+           verify(store, cert, chain, d, X509_V_FLAG_PARTIAL_CHAIN, v);
 }
 
 static bool judge(const struct tls_trust *trust, X509 *cert,

@@ -34,6 +34,7 @@ struct tls_demand {
     bool node;    /* it has to be a node's */
     bool anytime; /* it was good when it was shown: dates do not count */
     char name[STREAM_NAME_MAX + 1]; /* it has to be for; "": any */
+    bool first_trusted; /* look no further than the first trusted authority */
 };
 
 struct tls_verdict {

@@ -160,6 +160,45 @@ void tls_pem_release(struct tls_pem *pem)
     *pem = (struct tls_pem){0};
 }
 
+static bool ends_with(struct slice label, const char *end)
+{
+    size_t n = strlen(end);
+
+    return label.size >= n && !memcmp(label.data + label.size - n, end, n);
+}
+
+static void count_block(struct slice label, struct tls_blocks *out)
+{
+    if (ends_with(label, "CERTIFICATE"))
+        out->certs++;
+    else if (ends_with(label, "X509 CRL"))
+        out->crls++;
+    else if (ends_with(label, "PRIVATE KEY"))
+        out->keys++;
+    else if (!ends_with(label, "EC PARAMETERS")) /* a key has them, too */
+        out->others++;
+}
+
+bool tls_pem_count(const char *path, struct tls_blocks *out, char *error)
+{
+    static const char begin[] = "-----BEGIN ";
+    struct buf text = {0};
+    BIO *in = slurp(path, false, &text, error);
+    const bool read = in;
+    const uint8_t *at = text.data, *end = at ? at + text.size : NULL;
+
+    *out = (struct tls_blocks){0};
+    for (size_t i = 0; i < text.size; i++)
+        out->others |= text.data[i] < '\t';
+    while (at && (at = memmem(at, (size_t)(end - at), begin, strlen(begin)))) {
+        const uint8_t *label = at + strlen(begin);
+        at = memchr(label, '-', (size_t)(end - label));
+        count_block(slice_of(label, at ? (size_t)(at - label) : 0), out);
+    }
+    forget(in, &text);
+    return read;
+}
+
 static const char *why_no_key(const struct buf *text, bool asked)
 {
     if (asked)

@@ -29,4 +29,12 @@ MUST_CHECK EVP_PKEY *tls_pem_key(const char *path, bool secret, char *error);
 bool tls_pem_fail(char *error, const char *path, const char *format, ...)
     PRINTF(3, 4);
 
+/* The blocks that a file begins, whether or not they can be read. `others`: of
+ * another kind, or binary data. */
+struct tls_blocks {
+    int certs, crls, keys, others;
+};
+MUST_CHECK bool tls_pem_count(const char *path, struct tls_blocks *out,
+                              char *error);
+
 #endif

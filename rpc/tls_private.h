@@ -19,6 +19,7 @@ struct tls_context {
     SSL_CTX *ssl;
     struct tls_trust trust;
     struct tls_expiry expiry;
+    char flaw[TLS_ERROR_SIZE];
 };
 
 TAILQ_HEAD(tls_list, tls);

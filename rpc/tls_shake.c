@@ -7,6 +7,7 @@
 /* As ALPN writes them: a length, a name. */
 #define ALPN_OURS "\013coatcheck/1"
 #define ALPN_HTTP "\010http/1.1"
+#define ALPN_HTTP_10 "\010http/1.0"
 
 /* The first byte of a record: RFC 8446, section 5.1. */
 enum { RECORD_ALERT = 21, RECORD_HANDSHAKE = 22 };
@@ -30,25 +31,32 @@ static int on_certificate(X509_STORE_CTX *check, void *arg UNUSED)
     return good;
 }
 
+static bool offers(struct slice offered, struct slice name)
+{
+    for (size_t at = 0; at < offered.size; at += offered.data[at] + (size_t)1)
+        if (offered.size - at >= name.size &&
+            !memcmp(offered.data + at, name.data, name.size))
+            return true;
+    return false;
+}
+
 /* A client of another protocol may have been led here, a browser by a page. */
 static int on_protocols(SSL *ssl, const unsigned char **out,
                         unsigned char *out_size, const unsigned char *offered,
                         unsigned size, void *arg UNUSED)
 {
     const struct tls *t = SSL_get_app_data(ssl);
+    const struct slice theirs = slice_of(offered, size);
     struct slice ours =
         slice_str(t->port == TLS_PORT_HTTP ? ALPN_HTTP : ALPN_OURS);
 
-    for (size_t at = 0; t->port != TLS_PORT_REDIS && at < size;
-         at += offered[at] + (size_t)1) {
-        if (size - at < ours.size ||
-            memcmp(offered + at, ours.data, ours.size) != 0)
-            continue;
-        *out = ours.data + 1;
-        *out_size = ours.data[0];
-        return SSL_TLSEXT_ERR_OK;
-    }
-    return SSL_TLSEXT_ERR_ALERT_FATAL;
+    if (t->port == TLS_PORT_HTTP && !offers(theirs, ours))
+        ours = slice_str(ALPN_HTTP_10);
+    if (t->port == TLS_PORT_REDIS || !offers(theirs, ours))
+        return SSL_TLSEXT_ERR_ALERT_FATAL;
+    *out = ours.data + 1;
+    *out_size = ours.data[0];
+    return SSL_TLSEXT_ERR_OK;
 }
 
 void tls_shake_prepare(SSL_CTX *ssl)

@@ -13,7 +13,7 @@ add_library(coat_cli STATIC cli.c report.c ask.c survey.c histogram.c bench.c
   cmd_keyspace.c cmd_status.c cmd_map.c cmd_cluster.c cmd_bench.c shell.c cmd_help.c)
 target_sources(coat_cli PRIVATE alarms.c cmd_health.c)
 target_sources(coat_cli PRIVATE part_file.c space_rows.c collection_rows.c
-  cmd_load_args.c cmd_load_place.c cmd_load_until.c)
+  cmd_load_args.c cmd_load_partial.c cmd_load_place.c cmd_load_until.c)
 # Certificates.
 target_sources(coat_cli PRIVATE cert.c cert_file.c cmd_cert.c cmd_cert_show.c)
 # Users, and logging in.

@@ -12,6 +12,7 @@
 #include "client/cli/report.h"
 #include "client/cli/suggest.h"
 #include "client/cli/words.h"
+#include "client/detail.h"
 
 static const struct command commands[] = {
     {"set", "write a value", cmd_set},
@@ -136,7 +137,9 @@ static const char *advice(enum coat_status status)
         [COAT_KEY_EMPTY] = sizes,
         [COAT_KEY_TOO_LARGE] = sizes,
         [COAT_VALUE_TOO_LARGE] = sizes,
-        [COAT_NOT_INITIALISED] = "see `coatcheck cluster init --help`",
+        [COAT_NOT_INITIALISED] = "`coatcheck status` says whether it needs "
+                                 "`cluster init`, or has lost its data",
+        [COAT_WRONG_CLUSTER] = "check -e",
         [COAT_NO_KEYSPACE] = "check -k and `coatcheck keyspace list`",
         [COAT_UNAUTHENTICATED] = "check --user and --password-file, or --cert",
         [COAT_DISK_FULL] = "nothing was done: delete keys or add disk space",
@@ -169,14 +172,26 @@ static const char *advice(enum coat_status status)
 int cli_fail(struct cli *cli, const char *what, enum coat_status status,
              const char *detail)
 {
-    const char *hint = status == COAT_CONNECTION && strstr(detail, "TLS")
+    return cli_fail_advising(cli, what, status, detail, NULL);
+}
+
+int cli_fail_advising(struct cli *cli, const char *what,
+                      enum coat_status status, const char *detail,
+                      const char *own)
+{
+    const char *hint = own ? own
+                       : status == COAT_CONNECTION && strstr(detail, "TLS")
                            ? "check --ca, --cert and --key, or COATCHECK_CA "
                              "and the like (docs/SECURITY.md)"
                            : advice(status);
     const char *text = coat_status_text(status);
-    bool says_it = !strncmp(detail, text, strlen(text));
-    bool more = detail[0] && !says_it;
+    bool says_it, more;
 
+    /* The advice says the same in the words of the command line. */
+    if (!strcmp(detail, detail_or_usual((enum status)status, NULL)))
+        detail = "";
+    says_it = !strncmp(detail, text, strlen(text));
+    more = detail[0] && !says_it;
     if (cli->output == OUTPUT_JSON) {
         json_t *j = json_object();
         json_set_bytes(j, "error", slice_str(what));
@@ -191,9 +206,10 @@ int cli_fail(struct cli *cli, const char *what, enum coat_status status,
     } else {
         fputs("coatcheck: ", cli->err);
         text_escape(slice_str(what), cli->err); /* it may have a key in it */
-        fprintf(cli->err, ": %s%s%s%s%s%s\n", says_it ? detail : text,
-                more ? " (" : "", more ? detail : "", more ? ")" : "",
-                hint[0] ? "; " : "", hint);
+        fprintf(cli->err, ": %s%s", says_it ? "" : text, more ? " (" : "");
+        text_escape_controls(slice_str(detail), cli->err);
+        fprintf(cli->err, "%s%s%s\n", more ? ")" : "", hint[0] ? "; " : "",
+                hint);
     }
     return exit_code_of(status);
 }
@@ -238,10 +254,13 @@ int cli_error(struct cli *cli, enum exit_code code, const char *fmt, ...)
     va_end(ap);
     if (n < 0)
         abort();
-    if (cli->output == OUTPUT_JSON)
+    if (cli->output == OUTPUT_JSON) {
         error_json(cli, code, slice_of(text, (size_t)n));
-    else
-        fprintf(cli->err, "coatcheck: %s\n", text);
+    } else {
+        fputs("coatcheck: ", cli->err);
+        text_escape_controls(slice_of(text, (size_t)n), cli->err);
+        fputc('\n', cli->err);
+    }
     free(text);
     return (int)code;
 }

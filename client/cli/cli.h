@@ -144,6 +144,10 @@ struct coat_options cli_options(const struct cli *cli);
  * Detail may be "". */
 int cli_fail(struct cli *cli, const char *what, enum coat_status status,
              const char *detail);
+/* The same with `own` advice; NULL: that of the status. */
+int cli_fail_advising(struct cli *cli, const char *what,
+                      enum coat_status status, const char *detail,
+                      const char *own);
 /* The same for errors without a status: the text begins with what was being
  * done, "node remove 3: refused: ...". With -o json the status is what the exit
  * code says: NOT_FOUND, INVALID, UNAVAILABLE, DENIED or UNKNOWN. */

@@ -102,6 +102,7 @@ struct init {
     unsigned groups; /* as far as known: of the map, else as asked for */
     const char *doing; /* told on a terminal */
     uint64_t began;    /* ms */
+    uint64_t least_uptime_ms;
     uint64_t shown;    /* what was told last, so that it is told once */
 };
 
@@ -174,6 +175,8 @@ static int read_status(struct init *in, unsigned i, const struct ask *a)
         !m.has_node ||
         !copy_address(m.node.client_address, n->node.client_address) ||
         !copy_address(m.node.peer_address, n->node.peer_address) ||
+        (m.node.redis_address.size &&
+         !copy_address(m.node.redis_address, n->node.redis_address)) ||
         (m.node.name.size && !copy_address(m.node.name, n->node.name))) {
         code = cli_error(in->cli, EXIT_REFUSED,
                          "%s: its status cannot be read; is it another "
@@ -182,6 +185,7 @@ static int read_status(struct init *in, unsigned i, const struct ask *a)
         n->node.id = i + 1;
         memcpy(n->node.directory, m.node.directory.data, ID_BYTES);
         n->level = m.node.level;
+        in->least_uptime_ms = MIN_OF(in->least_uptime_ms, m.node.uptime_ms);
         n->has_cluster = m.node.cluster.size == ID_BYTES;
         if (n->has_cluster)
             memcpy(n->cluster, m.node.cluster.data, ID_BYTES);
@@ -210,13 +214,29 @@ static int ask_nodes(struct init *in)
     in->began = now_ms();
     ask_all_telling(asks, in->n, patience(in), tell_nodes, in);
     told(in);
+    in->least_uptime_ms = UINT64_MAX;
     for (unsigned i = 0; i < in->n && !code; i++)
         code = read_status(in, i, &asks[i]);
     ask_release(asks, in->n);
+    if (!code)
+        (void)survey_await_callers(in->least_uptime_ms);
     return code;
 }
 
 /* ---- the map ---- */
+
+static int refuse_twins(struct init *in, const struct init_node *a,
+                        const struct init_node *b)
+{
+    if (!strcmp(a->node.peer_address, b->node.peer_address))
+        return cli_error(in->cli, EXIT_USAGE,
+                         "%s and %s are the same node: name each once", a->text,
+                         b->text);
+    return cli_error(in->cli, EXIT_REFUSED,
+                     "the data directory of %s is a copy of that of %s: stop "
+                     "one of them, and start it with an empty directory",
+                     b->text, a->text);
+}
 
 /* Two endpoints of one node, or nodes of two clusters? */
 static int check_nodes(struct init *in)
@@ -229,9 +249,7 @@ static int check_nodes(struct init *in)
         for (unsigned k = 0; k < i; k++)
             if (!memcmp(a->node.directory, in->nodes[k].node.directory,
                         ID_BYTES))
-                return cli_error(in->cli, EXIT_USAGE,
-                                 "%s and %s are the same node: name each once",
-                                 in->nodes[k].text, a->text);
+                return refuse_twins(in, &in->nodes[k], a);
         if (!a->has_cluster)
             continue;
         first = first ? first : a;
@@ -444,7 +462,10 @@ static int run_step(struct init *in, enum init_step step, const char *verb,
         if (m.detail.size)
             snprintf(detail, sizeof detail, "%.*s", (int)m.detail.size,
                      (const char *)m.detail.data);
-        if (rv == STATUS_DENIED && detail[0])
+        if (rv == STATUS_EXISTS)
+            code = cli_error(in->cli, EXIT_REFUSED, "cluster init: refused by "
+                             "%s: %s", in->nodes[i].text, detail);
+        else if (rv == STATUS_DENIED && detail[0])
             code = cli_error(in->cli, EXIT_REFUSED, "%s: %s", what, detail);
         else if (is_open(step, rv))
             code = cli_error(in->cli, EXIT_UNAVAILABLE,
@@ -460,7 +481,8 @@ static int run_step(struct init *in, enum init_step step, const char *verb,
     return code;
 }
 
-/* Wait until every group has a leader, so that whoever comes next is served. */
+/* Wait until every node knows a leader of every group, so that whoever comes
+ * next is served. */
 static int wait_for_leaders(struct init *in, struct survey *s)
 {
     struct cli patient = *in->cli;
@@ -478,7 +500,7 @@ static int wait_for_leaders(struct init *in, struct survey *s)
             led += s->leaders[i] != 0;
         if (s->map)
             tell(in, led, s->map->n_groups, "groups");
-        if (s->map && led == s->map->n_groups) {
+        if (s->map && led == s->map->n_groups && !s->uninformed) {
             told(in);
             return 0;
         }

@@ -17,6 +17,7 @@
 #include "client/cli/beside.h"
 #include "client/cli/cli.h"
 #include "client/cli/cmd_load_args.h"
+#include "client/cli/cmd_load_partial.h"
 #include "client/cli/cmd_load_place.h"
 #include "client/cli/cmd_load_until.h"
 #include "client/cli/collection_rows.h"
@@ -53,6 +54,7 @@ struct load {
     uint64_t first_open;    /* rows before it are written */
     struct load_place whole; /* ... whole collections before this one */
     struct collection_load collection;
+    struct buf begun;       /* the key of one whose last row is still to come */
     bool passed;            /* ... whose deadline was over */
     uint64_t further;       /* rows that are not their collection's first */
     struct slot {
@@ -61,6 +63,7 @@ struct load {
         uint32_t sum;       /* of the rows up to it */
         bool done;
         struct buf stays;   /* this key of it never expires; else empty */
+        struct buf key;     /* of a collection; else empty */
         bool more;          /* its collection goes on in the next row */
         unsigned out;       /* ... commands that are not answered, or made */
     } *ring;                /* by row mod window */
@@ -68,6 +71,7 @@ struct load {
     uint64_t over;          /* rows whose deadline was over */
     uint64_t made;          /* rows that make keyspaces */
     uint64_t failed_row, failed_line;
+    struct load_partial partial;
     enum coat_status failed;
     char detail[COAT_ERROR_MAX];
     struct progress progress;
@@ -190,6 +194,7 @@ static int state_check_cluster(struct load *l)
 static void row_done(struct load *l, struct slot *s)
 {
     s->done = true;
+    buf_release(&s->key);
     while (l->first_open < l->count &&
            (s = &l->ring[l->first_open % l->args->window])->done) {
         l->first_open++;
@@ -203,6 +208,7 @@ static void row_done(struct load *l, struct slot *s)
 static void row_failed(struct load *l, const struct slot *s,
                        enum coat_status status, const char *detail)
 {
+    load_partial_add(&l->partial, buf_slice(&s->key));
     if (l->failed && s->row > l->failed_row)
         return;
     l->failed = status;
@@ -318,6 +324,10 @@ static void collection_write(struct load *l, struct slot *s)
     enum coat_status rv;
 
     s->out = 1;
+    buf_append(&s->key, l->record.key.data, l->record.key.size);
+    buf_clear(&l->begun);
+    if (s->more)
+        buf_append(&l->begun, s->key.data, s->key.size);
     l->count++;
     rv = collection_row_run(&l->collection, &l->record, run, run_until, s);
     if (rv)
@@ -499,12 +509,19 @@ static bool await_input(void *arg, int fd)
     struct load *l = arg;
     int wait = 0;
 
-    while (!l->failed && poll(&input, 1, wait) == 0) {
+    while (!l->failed && !load_interrupted() && poll(&input, 1, wait) <= 0) {
         uv_run(&l->loop, UV_RUN_NOWAIT);
-        wait = coat_outstanding(l->client) ? 1 : -1;
+        wait = coat_outstanding(l->client) ? 1 : 100;
     }
     uv_update_time(&l->loop);
-    return !l->failed;
+    return !l->failed && !load_interrupted();
+}
+
+static const char *partly_loaded(const struct load *l)
+{
+    return strcmp(l->args->path, "-") != 0
+               ? "some rows were written: go on with --resume"
+               : "some rows were written: load the input again";
 }
 
 static int rows_write(struct load *l)
@@ -514,7 +531,7 @@ static int rows_write(struct load *l)
 
     l->rows.in.await = await_input;
     l->rows.in.arg = l;
-    while (!code && !l->failed && rows_next(&l->rows)) {
+    while (!code && !l->failed && !load_interrupted() && rows_next(&l->rows)) {
         while (l->count - l->first_open >= l->args->window && !l->failed)
             uv_run(&l->loop, UV_RUN_ONCE);
         if (l->failed)
@@ -527,6 +544,9 @@ static int rows_write(struct load *l)
         if (l->first_open - l->saved >= SAVE_EVERY)
             state_save(l);
     }
+    if (!code && !l->failed && load_interrupted())
+        code = cli_error(l->cli, EXIT_UNKNOWN, "load: interrupted; %s",
+                         partly_loaded(l));
     if (!code && !l->failed && rows_failed(&l->rows, why, sizeof why))
         code = cli_error(l->cli, EXIT_USAGE, "load: %s: %s", l->args->path,
                          why);
@@ -597,8 +617,12 @@ static void load_close(struct load *l)
     columns_release(&l->columns);
     record_release(&l->record);
     collection_load_release(&l->collection);
-    for (uint64_t i = 0; l->ring && i < l->args->window; i++)
+    for (uint64_t i = 0; l->ring && i < l->args->window; i++) {
         buf_release(&l->ring[i].stays);
+        buf_release(&l->ring[i].key);
+    }
+    load_partial_release(&l->partial);
+    buf_release(&l->begun);
     free(l->ring);
 }
 
@@ -617,11 +641,14 @@ static int finish(struct load *l, int code)
         return EXIT_DONE;
     }
     state_save(l);
+    load_partial_add(&l->partial, buf_slice(&l->begun));
     if (l->failed) {
-        snprintf(what, sizeof what, "load: line %" PRIu64,
-                 l->failed_line);
-        code = cli_fail(l->cli, what, l->failed, l->detail);
+        snprintf(what, sizeof what, "load: line %" PRIu64, l->failed_line);
+        code = cli_fail_advising(l->cli, what, l->failed, l->detail,
+                                 l->first_open || l->partial.n
+                                     ? partly_loaded(l) : NULL);
     }
+    load_partial_report(&l->partial, l->cli, (enum exit_code)code);
     return code;
 }
 
@@ -642,8 +669,10 @@ int cmd_load(struct cli *cli, int argc, char **argv)
         code = client_open(&l);
     if (!code) {
         progress_begin(&l.progress, cli->err, cli->err_is_terminal, "keys");
+        load_catch_signals();
         code = finish(&l, rows_write(&l));
     }
     load_close(&l);
+    load_release_signals();
     return code;
 }

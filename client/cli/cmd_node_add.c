@@ -24,6 +24,7 @@ struct guest {
     char version[32];
     uint32_t node;     /* of the cluster already; 0: it is not */
     bool blank;
+    bool refused;      /* its directory is, as a copy */
     struct map_node row; /* as it would come into the map */
 };
 
@@ -80,6 +81,7 @@ static int read_status(struct cli *cli, const struct cluster_map *map,
         if (!g->blank &&
             slice_equal(m.node.cluster, slice_of(map->cluster, ID_BYTES)))
             known = map_node_of_directory(map, m.node.directory.data);
+        g->refused = slice_equal(m.node.state, slice_str("refused"));
         g->node = known ? known->id : 0;
         take_row(&m.node, &g->row);
     }
@@ -234,6 +236,25 @@ static void say_share(struct cli *cli, const struct guest *g)
     survey_release(&s);
 }
 
+/* It has the directory of a member. Does the original run where the map says?
+ * Else the node itself may have got another address. */
+static bool is_copy(struct cli *cli, struct survey *s, const struct guest *g)
+{
+    if (g->refused || !strcmp(map_node_find(s->map, g->node)->peer_address,
+                              g->row.peer_address))
+        return g->refused;
+    survey_nodes(cli, s);
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct node_status *other = &s->nodes[i].status;
+        if (s->nodes[i].answered &&
+            slice_equal(other->directory,
+                        slice_of(g->row.directory, ID_BYTES)) &&
+            !slice_equal(other->peer_address, slice_str(g->row.peer_address)))
+            return true;
+    }
+    return false;
+}
+
 static int add(struct cli *cli, const struct node_args *a, struct survey *s)
 {
     struct guest g = {0};
@@ -247,6 +268,10 @@ static int add(struct cli *cli, const struct node_args *a, struct survey *s)
     code = look_at(cli, s->map, &g);
     if (code)
         return code;
+    if (g.node && is_copy(cli, s, &g))
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: its data directory "
+                         "is a copy of that of node %u: stop it, and start it "
+                         "with an empty one", g.what, g.node);
     if (!g.node && a->how.dry_run)
         return rehearse(cli, a, &g);
     if (g.node) {

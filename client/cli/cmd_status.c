@@ -1,6 +1,7 @@
 /* cmd_status.c - the command status: nodes and groups as they are now. */
 #include <argp.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +9,8 @@
 #include "client/cli/cli.h"
 #include "client/cli/report.h"
 #include "client/cli/survey.h"
+#include "proto/alarm.h"
+#include "proto/map_recover.h"
 
 enum { KEY_MEMORY = 300 };
 
@@ -61,6 +64,25 @@ static uint64_t other_bytes(const struct node_status *s)
 
 /* ---- tables ---- */
 
+/* Does another node than the map's answer at its address? */
+static bool is_impostor(const struct survey_node *n)
+{
+    return n->answered && n->in_map &&
+           !slice_equal(n->status.directory,
+                        slice_of(n->in_map->directory, ID_BYTES));
+}
+
+/* What the node says of itself, unless the map knows better. */
+static struct slice state_of(const struct survey_node *n)
+{
+    if (!n->in_map || !slice_equal(n->status.state, slice_str("serving")))
+        return n->status.state;
+    return slice_str(is_impostor(n)                      ? "foreign"
+                     : n->in_map->state == NODE_DRAINING ? "drained"
+                     : n->in_map->state == NODE_LEAVING  ? "leaving"
+                                                         : "serving");
+}
+
 static void node_row(struct report *r, const struct survey_node *n)
 {
     const struct node_status *s = &n->status;
@@ -76,7 +98,7 @@ static void node_row(struct report *r, const struct survey_node *n)
         return;
     }
     snprintf(id, sizeof id, "%" PRIu32, s->node);
-    text_of(s->state, state, sizeof state);
+    text_of(state_of(n), state, sizeof state);
     text_of(s->version, version, sizeof version);
     time_format(s->uptime_ms, up);
     snprintf(boots, sizeof boots, "%" PRIu64, s->boot_count);
@@ -211,11 +233,69 @@ static void print_groups(struct cli *cli, const struct survey *s)
     report_release(&r);
 }
 
-/* A line per node that does not answer, and per note of one that does. */
+/* ---- what is not normal ---- */
+
+static PRINTF(2, 3) void note(json_t *notes, const char *format, ...)
+{
+    char text[600];
+    va_list ap;
+
+    va_start(ap, format);
+    vsnprintf(text, sizeof text, format, ap);
+    va_end(ap);
+    json_array_append_new(notes, json_string(text));
+}
+
+static void note_node(json_t *notes, const struct survey_node *n)
+{
+    const struct map_node *m = n->in_map;
+
+    if (is_impostor(n))
+        note(notes, "node %u: %s answers at its address: see `coatcheck node "
+             "replace --help`", m->id,
+             n->status.cluster.size ? "another node" : "a node without data");
+    if (m->lost)
+        note(notes, "node %u: it was declared lost", m->id);
+    else if (m->state == NODE_DRAINING)
+        note(notes, "node %u: it is drained, and leads no group until "
+             "`coatcheck node undrain %u` or its next start", m->id, m->id);
+    else if (m->state == NODE_LEAVING)
+        note(notes, "node %u: it is being removed: see `coatcheck plan`",
+             m->id);
+}
+
+/* States of the cluster, which no node reports as its own. */
+static json_t *cluster_notes(const struct survey *s)
+{
+    json_t *notes = json_array();
+
+    if (!s->map)
+        return notes;
+    if (s->map->restoring)
+        note(notes, "the cluster serves no clients: it waits for `coatcheck "
+                    "restore`");
+    if (map_is_recovering(s->map))
+        note(notes, "a recovery is not finished: run `coatcheck recover` "
+                    "again");
+    if (s->map->paused)
+        note(notes, "the cluster is paused: no replica is moved or replaced "
+                    "until `coatcheck resume`");
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        note_node(notes, &s->nodes[i]);
+    return notes;
+}
+
+/* A line per note of the cluster, per node that does not answer, and per note
+ * of one that does. */
 static void print_troubles(struct cli *cli, const struct survey *s)
 {
+    json_t *notes = cluster_notes(s);
     const char *gap = "\n";
 
+    for (size_t i = 0; i < json_array_size(notes); i++, gap = "")
+        fprintf(cli->out, "%s%s\n", gap,
+                json_string_value(json_array_get(notes, i)));
+    json_decref(notes);
     for (unsigned i = 0; i < s->n_nodes; i++) {
         const struct survey_node *n = &s->nodes[i];
         char name[sizeof n->text];
@@ -236,6 +316,18 @@ static void print_troubles(struct cli *cli, const struct survey *s)
     }
 }
 
+static bool has_alarm(const struct survey *s, enum alarm alarm)
+{
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct node_health *h = &s->nodes[i].status.health;
+        for (unsigned k = 0; s->nodes[i].answered && k < h->n_alarms; k++)
+            if (slice_equal(h->alarms[k].name,
+                            slice_str(alarm_kinds[alarm].name)))
+                return true;
+    }
+    return false;
+}
+
 static void print_tables(struct cli *cli, const struct survey *s, bool memory)
 {
     char cluster[33];
@@ -244,6 +336,9 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
         id_format(s->map->cluster, cluster);
         fprintf(cli->out, "cluster %s, map epoch %" PRIu64 "\n\n", cluster,
                 s->map->epoch);
+    } else if (has_alarm(s, ALARM_NOT_A_MEMBER)) {
+        fprintf(cli->out, "no endpoint is a member of the running cluster: "
+                          "name one of its nodes with -e\n\n");
     } else {
         fprintf(cli->out, "no cluster yet: run `coatcheck cluster init`\n\n");
     }
@@ -337,6 +432,8 @@ static json_t *node_json(const struct survey_node *n)
     id_format(s->directory.data, id);
     json_object_set_new(j, "directory", json_string(id));
     json_set_bytes(j, "state", s->state);
+    json_object_set_new(j, "drained", json_boolean(n->in_map &&
+                                      n->in_map->state == NODE_DRAINING));
     json_set_bytes(j, "version", s->version);
     json_set_bytes(j, "client_address", s->client_address);
     json_set_bytes(j, "peer_address", s->peer_address);
@@ -395,6 +492,7 @@ static void print_json(struct cli *cli, const struct survey *s, bool healthy)
     json_object_set_new(j, "healthy", json_boolean(healthy));
     for (unsigned i = 0; i < s->n_nodes; i++)
         json_array_append_new(nodes, node_json(&s->nodes[i]));
+    json_object_set_new(j, "notes", cluster_notes(s));
     json_object_set_new(j, "nodes", nodes);
     json_object_set_new(j, "groups", groups_json(s));
     json_print(j, cli->out);
@@ -426,7 +524,8 @@ static bool is_healthy(const struct survey *s)
     if (!s->map)
         return false;
     for (unsigned i = 0; i < s->n_nodes; i++)
-        if (!s->nodes[i].answered || s->nodes[i].status.health.unready.size)
+        if (!s->nodes[i].answered || s->nodes[i].status.health.unready.size ||
+            is_impostor(&s->nodes[i]))
             return false;
     for (unsigned i = 0; i < s->map->n_groups; i++) {
         const struct map_group *g = &s->map->groups[i];
@@ -452,6 +551,13 @@ int cmd_status(struct cli *cli, int argc, char **argv)
         return code;
     }
     survey_nodes(cli, &s);
+    for (unsigned i = 0; !s.map && i < s.n_nodes; i++)
+        if (s.nodes[i].answered && /* before it advises `cluster init` */
+            survey_await_callers(s.nodes[i].status.uptime_ms))
+            survey_nodes(cli, &s);
+    for (unsigned i = 0; i < s.n_nodes; i++)
+        if (is_impostor(&s.nodes[i])) /* its replicas are not the map's */
+            s.nodes[i].status.n_replicas = 0;
     healthy = is_healthy(&s);
     if (cli->output == OUTPUT_JSON)
         print_json(cli, &s, healthy);

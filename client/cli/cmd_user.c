@@ -149,6 +149,16 @@ static const char *add_secret(struct access_user *u, struct access_secret s)
     return NULL;
 }
 
+static void drop_expired(struct access_user *u, uint64_t clock_ms)
+{
+    unsigned had = u->n_secrets;
+
+    u->n_secrets = 0;
+    for (unsigned i = 0; i < had; i++)
+        if (!u->secrets[i].expires || u->secrets[i].expires > clock_ms)
+            u->secrets[u->n_secrets++] = u->secrets[i];
+}
+
 /* Passwords have the empty label. Gives how many there were. */
 static unsigned remove_secrets(struct access_user *u, const char *label)
 {
@@ -252,6 +262,8 @@ static int plan(struct cli *cli, const struct users *all,
         u = *before;
     if (a->ttl && !a->expires)
         a->expires = users_clock(&all->survey) + a->ttl;
+    if (a->verb == TOKEN_CREATE || a->verb == PASSWORD)
+        drop_expired(&u, users_clock(&all->survey));
     fault = edit(&u, a);
     if (fault)
         return cli_error(cli, takes_away ? EXIT_NOT_FOUND : EXIT_REFUSED,

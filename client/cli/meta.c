@@ -92,6 +92,15 @@ int meta_fail(struct cli *cli, const char *what, const struct meta_answer *a)
         snprintf(old, sizeof old, "node %u's program is too old for that, or "
                  "that of the meta group's leader: upgrade it", a->node);
         why = old;
+    } else if (a->status == STATUS_CONNECTION ||
+               a->status == STATUS_UNAVAILABLE ||
+               a->status == STATUS_NOT_LEADER) {
+        /* An endpoint has given the map: it is not the one to blame. */
+        return cli_error(cli, EXIT_UNAVAILABLE,
+                         "%s: the meta group has no leader that can be "
+                         "reached; nothing was done. It needs a majority of "
+                         "its nodes: see `coatcheck status`, and start those "
+                         "that are down", what);
     } else if (meta_is_open(a)) {
         return cli_fail(cli, what, (enum coat_status)a->status, a->why);
     }

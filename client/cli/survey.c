@@ -2,6 +2,7 @@
 #include "client/cli/survey.h"
 
 #include <stdlib.h>
+#include <uv.h>
 #include <string.h>
 
 #include "proto/codec.h"
@@ -14,15 +15,22 @@ enum {
 
 /* ---- the map ---- */
 
-static void take_map(struct survey *s, const struct map_reply *m)
+/* OK, WRONG_CLUSTER */
+static enum status take_map(struct survey *s, const struct map_reply *m)
 {
     struct cluster_map *map;
 
     if (map_decode(m->map, &map))
-        return;
+        return STATUS_OK;
+    for (unsigned i = 0; i < m->n_leaders; i++)
+        s->uninformed |= !m->leaders[i].node;
+    if (s->map && memcmp(s->map->cluster, map->cluster, ID_BYTES) != 0) {
+        map_free(map);
+        return STATUS_WRONG_CLUSTER;
+    }
     if (s->map && s->map->epoch >= map->epoch) {
         map_free(map);
-        return;
+        return STATUS_OK;
     }
     map_free(s->map);
     free(s->leaders);
@@ -34,6 +42,7 @@ static void take_map(struct survey *s, const struct map_reply *m)
         if (g)
             s->leaders[g - map->groups] = m->leaders[i].node;
     }
+    return STATUS_OK;
 }
 
 /* OK, NOT_INITIALISED, or what went wrong. */
@@ -50,7 +59,7 @@ static enum status read_map(struct survey *s, const struct ask *a)
     if (!rv)
         rv = m.status;
     if (!rv)
-        take_map(s, &m);
+        rv = take_map(s, &m);
     arena_release(&arena);
     return rv;
 }
@@ -94,12 +103,24 @@ static void add_node(struct survey *s, const char *text,
         s->n_nodes++;
 }
 
+static int refuse_mixed(struct cli *cli, const struct address *a,
+                        const struct address *b)
+{
+    char x[ADDRESS_MAX + 1], y[ADDRESS_MAX + 1];
+
+    address_format(a, x);
+    address_format(b, y);
+    return cli_error(cli, EXIT_REFUSED, "the endpoints %s and %s belong to "
+                     "different clusters: see `coatcheck -e ENDPOINT status` "
+                     "for each, and name the nodes of one", x, y);
+}
+
 int survey_map(struct cli *cli, struct survey *s)
 {
     struct address addresses[CLI_NODES_MAX];
     struct ask asks[CLI_NODES_MAX] = {0};
     enum status answered = STATUS_CONNECTION;
-    unsigned n;
+    unsigned n, first = 0;
     int code = 0;
 
     *s = (struct survey){.tls = cli->secure};
@@ -116,7 +137,11 @@ int survey_map(struct cli *cli, struct survey *s)
     ask_any(asks, n, MS(cli->timeout), has_map,
             MS(cli->timeout / GRACE_PARTS));
     for (unsigned i = 0; i < n; i++) {
-        enum status rv = read_map(s, &asks[i]);
+        enum status rv;
+        first = s->map ? first : i;
+        rv = read_map(s, &asks[i]);
+        if (rv == STATUS_WRONG_CLUSTER && !code)
+            code = refuse_mixed(cli, &addresses[first], &addresses[i]);
         if (rv == STATUS_OK || rv == STATUS_NOT_INITIALISED)
             answered = STATUS_OK;
     }
@@ -208,6 +233,15 @@ static void read_node(struct survey *s, struct survey_node *n, struct ask *a)
     }
     n->answered = true;
     n->status = m.node;
+}
+
+bool survey_await_callers(uint64_t uptime_ms)
+{
+    enum { CALLED_MS = PEER_REDIAL_MS + 200 };
+
+    if (uptime_ms < CALLED_MS)
+        uv_sleep((unsigned)(CALLED_MS - uptime_ms));
+    return uptime_ms < CALLED_MS;
 }
 
 void survey_nodes(struct cli *cli, struct survey *s)

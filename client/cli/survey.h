@@ -28,12 +28,14 @@ struct survey {
     struct survey_node *nodes;
     unsigned n_nodes;
     struct address socket;   /* the endpoint, if it is an admin socket */
+    bool uninformed;         /* some endpoint knows no leader of some group */
     bool claims;             /* survey_nodes() asks replicas for their groups'
                                 slots, too: proto/claims.h */
     struct arena arena; /* holds the statuses */
 };
 
 /* 0, or the exit code when no endpoint answered; the error has been printed.
+ * Endpoints of different clusters are an error, too.
  * survey_release() in either case. Once an endpoint has given a map the others
  * have a tenth of the timeout for a newer one. */
 MUST_CHECK int survey_map(struct cli *cli, struct survey *s);
@@ -46,6 +48,9 @@ MUST_CHECK int survey_endpoints(struct cli *cli, struct survey *s);
 /* After one of them: ask every node. If that is denied it is said, once, and
  * cli->denied is set. */
 void survey_nodes(struct cli *cli, struct survey *s);
+/* Wait until a cluster that expects a blank node, which has been up for so
+ * long, would have called it. False: there was no need. */
+bool survey_await_callers(uint64_t uptime_ms);
 void survey_release(struct survey *s);
 
 /* What a group looks like, from all answers. */

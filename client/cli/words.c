@@ -176,6 +176,19 @@ void text_escape(struct slice bytes, FILE *out)
     }
 }
 
+void text_escape_controls(struct slice bytes, FILE *out)
+{
+    const uint8_t *slash;
+
+    while ((slash = bytes.size ? memchr(bytes.data, '\\', bytes.size) : NULL)) {
+        size_t n = (size_t)(slash - bytes.data);
+        text_escape(slice_of(bytes.data, n), out);
+        fputc('\\', out);
+        bytes = slice_of(slash + 1, bytes.size - n - 1);
+    }
+    text_escape(bytes, out);
+}
+
 bool text_unescape(struct slice text, struct buf *out)
 {
     for (size_t i = 0; i < text.size; i++) {

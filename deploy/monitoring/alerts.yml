@@ -112,9 +112,57 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the replicas of a group led here differ, and no majority agrees"
           description: "start the nodes that are down; take none away, and keep your backups"
+      - alert: CoatcheckUnderReplicated
+        expr: coatcheck_alarm{alarm="under_replicated"} == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a group led here has fewer replicas than it should"
+          description: "add nodes or space; `coatcheck plan` says what the group waits for"
+      - alert: CoatcheckClockSkew
+        expr: coatcheck_alarm{alarm="clock_skew"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this node's wall clock is more than 5 s from the others'"
+          description: "check NTP: once most clocks of a group are ahead, keys expire early"
+      - alert: CoatcheckGroupClockAhead
+        expr: coatcheck_alarm{alarm="group_clock_ahead"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the clock of a group led here is more than 5 s ahead of real time"
+          description: "correct the nodes' clocks; see ALARMS.md, A group clock that is ahead"
+      - alert: CoatcheckCertificateExpired
+        expr: coatcheck_alarm{alarm="certificate_expired"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: this node's certificate, or its authority's, has expired"
+          description: "`coatcheck cert renew` it now: new connections fail"
+      - alert: CoatcheckCertificateFlawed
+        expr: coatcheck_alarm{alarm="certificate_flawed"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a TLS file has a part that is ignored, or that fails every handshake"
+          description: "correct it: `coatcheckd --check-config` names the fault"
+      - alert: CoatcheckNotAMember
+        expr: coatcheck_alarm{alarm="not_a_member"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: this node has no data, and a running cluster refuses or expects it"
+          description: "if it has lost its data: `coatcheck node replace` with its former id"
+      - alert: CoatcheckLogDropped
+        expr: coatcheck_alarm{alarm="log_dropped"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: log lines were dropped in the last minute, as nobody reads them"
+          description: "check the program that reads this node's standard error"
       # Those of a later release than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|log_dropped"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

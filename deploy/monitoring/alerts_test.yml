@@ -23,6 +23,13 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="connections_full"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="store_damaged"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="replicas_differ"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="under_replicated"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="clock_skew"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="group_clock_ahead"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="certificate_expired"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="certificate_flawed"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="not_a_member"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="log_dropped"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="good", alarm="no_leader"}', values: '1 0+0x70'}
     promql_expr_test:
@@ -31,6 +38,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="CoatcheckClockJump", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLogDamaged", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckLogDropped", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 61m
         exp_samples:
@@ -50,6 +58,13 @@ tests:
           - {labels: '{alertname="CoatcheckConnectionsFull", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckStoreDamaged", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckReplicasDiffer", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckUnderReplicated", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckClockSkew", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckGroupClockAhead", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckCertificateExpired", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckCertificateFlawed", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckNotAMember", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckLogDropped", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 67m

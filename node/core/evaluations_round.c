@@ -261,6 +261,7 @@ static void confirmed(struct shard *s, struct round *round, enum status st,
         struct evaluation *x = round->members[i];
         const struct reply r = {
             .has_value = true,
+            .argument = round->rehearsal.takes[i].denied,
             .value = take_answer(&round->rehearsal.takes[i])};
         if (st == STATUS_OK && !x->doomed)
             answer(s, x, &r, fx);
@@ -289,6 +290,7 @@ static void decided(struct shard *s, struct round *round, unsigned i,
     bool executed = r->status == STATUS_OK && r->version > round->version &&
                     r->clock >= round->stamp; /* no first result of earlier */
     bool unmet = r->status == STATUS_NOT_MET && r->argument; /* else a void's */
+    struct reply told = *r;
     bool again = unmet || (i && r->status == STATUS_BUSY);
 
     if (unmet && !round->broken)
@@ -305,7 +307,9 @@ static void decided(struct shard *s, struct round *round, unsigned i,
     }
     if (r->status == STATUS_EXPIRED || r->status == STATUS_INVALID)
         evaluation_dooms(s, x); /* its sender's clock may be wrong */
-    answer(s, x, r, fx);
+    if (r->status == STATUS_OK)
+        told.argument = executed ? round->rehearsal.takes[i].denied : 0;
+    answer(s, x, &told, fx);
 }
 
 void evaluations_told(struct shard *s, struct origin to, const struct reply *r,

@@ -141,6 +141,9 @@ enum log_keep {
     KEEP_NOTHING,   /* they cannot be read, or the log is about to stop */
 };
 
+/* How a damaged block of a store that still serves was found; bits. */
+enum damage_found { DAMAGE_IN_CHECKPOINT = 1, DAMAGE_IN_DIGEST = 2 };
+
 enum event_type {
     EVENT_TURN = 1,      /* the burst is over */
     EVENT_REQUEST,       /* a door decoded a request */
@@ -359,6 +362,8 @@ enum effect_type {
     EFFECT_PUBLISH,      /* the messages of a script that was executed */
     EFFECT_SET_ASIDE,    /* this replica's data differs from its group's: at a
                             later start it is `broken` */
+    EFFECT_NOTE_DAMAGE,  /* keep `damage` for a later start, as
+                            replica_restore.damage; no answer */
     EFFECT_WATCH,        /* a part for a watch; its REPLY comes when it ends */
     EFFECT_REPLY,
     EFFECT_FLUSH,
@@ -403,6 +408,10 @@ struct effect {
         struct {
             uint64_t index;
         } release;
+        struct {
+            uint64_t replica;
+            unsigned found; /* enum damage_found */
+        } damage;
         struct {
             bool reopen; /* close its store and open it anew first; it may lose
                             what was not flushed */

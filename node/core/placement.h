@@ -45,6 +45,7 @@ struct placed {
     uint64_t epoch;   /* of the map by which it was made */
     bool differs;     /* its data is not that of the group: it was set aside,
                          and takes no part any more */
+    unsigned damage;  /* enum damage_found: its store has a bad block */
     bool store;       /* there is one; or the replica is running */
     enum placed_log log;
 };

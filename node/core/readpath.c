@@ -296,15 +296,16 @@ static void ask(struct shard *s, struct replica *r, unsigned count)
 
 /* After an outage the applied clock is that of the last entry before it. Note
  * for the reads of the next round how far sweeps have to get first. False: too
- * few of the voters' clocks are known yet. */
-static bool note_due(struct shard *s, struct replica *r)
+ * few of the voters' clocks are known yet. Entries up to the read `index` that
+ * are not applied may have deadlines, too. */
+static bool note_due(struct shard *s, struct replica *r, uint64_t index)
 {
     enum { SWEEP_LAG_MS = 100 }; /* usual; nobody waits for less */
     uint64_t now_ms;
     int64_t offset;
 
-    if (!r->group || r->machine.expiry.next_due == UINT64_MAX ||
-        PLANTED(READ_BY_OLD_CLOCK))
+    if (!r->group || PLANTED(READ_BY_OLD_CLOCK) ||
+        (r->machine.expiry.next_due == UINT64_MAX && r->applied >= index))
         return true;
     if (!timekeeper_offset(s, r, &offset))
         return false;
@@ -323,7 +324,7 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
     unsigned needed;
 
     if (!r->raft || r->role != GROUP_LEADER || !q->next.n || q->asking.n ||
-        !group_read_index(r->raft, &index) || !note_due(s, r))
+        !group_read_index(r->raft, &index) || !note_due(s, r, index))
         return; /* marked again when that changes */
     needed = PLANTED(READ_UNCONFIRMED)
                  ? 0

@@ -245,6 +245,7 @@ void shard_replica_add(struct shard *s, instant now,
         s->replicas[at] = s->replicas[at - 1];
     }
     s->replicas[at] = s->near[r->group % NEAR_GROUPS] = r;
+    inspect_recall_damage(s, r, restore->damage);
     replica_start(s, r, restore, fx);
     s->next_deadline = (instant){0};
 }
@@ -328,6 +329,7 @@ static void chores(struct shard *s, struct effects *fx)
         replica_restart_if_due(s, s->replicas[i], fx);
         recover_turn(s, s->replicas[i], fx);
         readpath_run(s, s->replicas[i], fx);
+        inspect_note_damage(s->replicas[i], fx);
     }
     s->chores_at = end < s->n_replicas ? end : 0;
 }

@@ -76,6 +76,7 @@ struct replica_restore {
                                  data directory (lineage.h) */
     bool empty;               /* it joins its group, and has no store yet: of
                                  what follows only `raft` counts */
+    unsigned damage;          /* of the last EFFECT_NOTE_DAMAGE */
     struct group_record record; /* as read from the store */
     uint64_t flushed;         /* the persisted record's index */
     uint64_t store_bytes;     /* 0: unknown */

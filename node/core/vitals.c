@@ -135,6 +135,32 @@ static void add_replica(const struct replica *r, bool is_new,
         note(&sum->lagging, r->group);
 }
 
+/* A cluster of one or two nodes runs with one replica by design, unless it has
+ * lost the others. */
+static bool is_thin(const struct cluster_map *map, const struct map_group *g)
+{
+    unsigned wanted = g->id ? g->wanted : 3, has = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        has += g->replicas[i].state != REPLICA_CREATING;
+    return g->state == GROUP_SERVING && has < wanted &&
+           (map->n_nodes >= 3 || map->recovered);
+}
+
+static void add_leader(const struct shard *s, const struct map_group *g,
+                       const struct replica *r, struct shard_vitals *sum)
+{
+    uint64_t now_ms = shard_clock(s);
+    uint64_t clock_ms = clock_peek(&r->clock, s->now, INT64_MIN / 2);
+    uint64_t ahead_ms = clock_ms - MIN_OF(clock_ms, now_ms);
+
+    if (is_thin(s->map, g))
+        note(&sum->thin, g->id);
+    if (ahead_ms > VITALS_CLOCK_MS)
+        note(&sum->ahead, g->id);
+    sum->ahead_ms = MAX_OF(sum->ahead_ms, ahead_ms);
+}
+
 void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
     durations_merge(&sum->counts.commit, &s->counts.commit);
@@ -150,6 +176,8 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
         r = shard_find(s, g->id);
         if (r && r->mode != REPLICA_DROPPED)
             add_replica(r, row->state == REPLICA_CREATING, sum);
+        if (r && r->raft && r->role == GROUP_LEADER)
+            add_leader(s, g, r, sum);
         why = why_unready(s, r);
         if (why && note(&sum->unready, g->id))
             sum->unready_why = why;
@@ -176,6 +204,23 @@ unsigned vitals_peers(const struct shard *s, struct peer_vitals *out)
                                               MAX_OF(p->level, 1u)};
     }
     return n;
+}
+
+int64_t vitals_clock_skew(const struct shard *s)
+{
+    int64_t own = s->timekeeper.own.offset, others[NODE_COUNT_MAX], low, high;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < s->n_peers && n < NODE_COUNT_MAX; i++) {
+        const struct peer *p = &s->peers[i];
+        n += !p->shard && p->node != s->o.node && p->up[CHANNEL_CONTROL] &&
+             told_clock_offset(&p->told, &others[n]);
+    }
+    if (!n)
+        return 0;
+    low = clock_median(others, n);
+    high = others[n / 2];
+    return own > high ? own - high : own < low ? own - low : 0;
 }
 
 /* ---- keyspaces ---- */

@@ -58,11 +58,16 @@ struct shard_vitals {
      * be flushed. */
     struct troubled bad_block, unflushed;
     struct troubled disputed; /* led here; no majority of its replicas agrees */
+    struct troubled thin;     /* led here; it has fewer replicas than wanted */
+    struct troubled ahead;    /* led here; its clock is ahead, */
+    uint64_t ahead_ms;        /* ... the furthest by so much */
     /* The map has a replica here, and that does not vote, knows no leader or is
      * behind it. */
     struct troubled unready;
     const char *unready_why; /* of that group: "has no leader"; static */
 };
+
+enum { VITALS_CLOCK_MS = 5000 }; /* clocks that differ by less are in order */
 
 /* Add this shard's to `sum`. */
 void vitals_add(const struct shard *s, struct shard_vitals *sum);
@@ -78,6 +83,11 @@ struct peer_vitals {
 };
 /* All other nodes of the map, into out[NODE_COUNT_MAX]; gives how many. */
 unsigned vitals_peers(const struct shard *s, struct peer_vitals *out);
+
+/* How far this node's wall clock is ahead of the others', in ms; behind: less
+ * than 0. Of two others or more the nearer middle one counts, so that one wrong
+ * clock is blamed on its node alone. */
+int64_t vitals_clock_skew(const struct shard *s);
 
 struct keyspace_vitals {
     uint32_t id;

@@ -224,22 +224,28 @@ void guard_tick(struct loop *l)
 
 /* ---- questions ---- */
 
-enum status guard_deny(struct pass *p, enum lack lack, const char *what,
-                       const char **why)
+static void note_denial(const struct pass *p, enum lack lack, const char *what)
 {
-    const struct guard *g = p->guard;
     const struct refusal r = {
         .kind = !p->who ? REFUSAL_STRANGER
                 : lack <= LACK_RANGE ? REFUSAL_KEY : REFUSAL_COMMAND,
         .user = pass_name(p), .from = p->from, .what = what,
         .lacks = p->who ? lack_name(lack) : "login"};
 
+    p->guard->l->meter.denied++;
+    audit_refused(p->guard->audit, &r, node_now());
+}
+
+enum status guard_deny(struct pass *p, enum lack lack, const char *what,
+                       const char **why)
+{
+    const struct guard *g = p->guard;
+
     if (!p->who && g->l->rights_unknown) {
         *why = "this node does not know the cluster's users yet";
         return STATUS_UNAVAILABLE;
     }
-    g->l->meter.denied++;
-    audit_refused(g->audit, &r, node_now());
+    note_denial(p, lack, what);
     *why = p->who               ? lack_text(lack)
            : !guard_has_users(g) ? "a cluster without users serves only its "
                                    "own machines, and the certificate of admin"
@@ -367,6 +373,13 @@ enum status guard_request(struct pass *p, const struct request *q, instant now,
         audit_asked(pass_name(p), p->from, q->from.id, &q->operation);
     guard_own(p->guard->l, q, now);
     return STATUS_OK;
+}
+
+void guard_evaluated(struct pass *p, const struct operation_reply *r)
+{
+    if (r->status == STATUS_OK && r->argument && p->who)
+        note_denial(p, r->argument & USE_WRITE ? LACK_WRITE : LACK_READ,
+                    "script");
 }
 
 void guard_changed(const struct pass *p, const struct effect *e)

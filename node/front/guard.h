@@ -136,5 +136,7 @@ MUST_CHECK enum status guard_watch(struct pass *p, const struct request *q,
 void guard_own(struct loop *l, const struct request *q, instant now);
 /* The REPLY to a change of the cluster that `p` had asked for. */
 void guard_changed(const struct pass *p, const struct effect *e);
+/* The reply to an OP_EVAL: what the script was denied is audited. */
+void guard_evaluated(struct pass *p, const struct operation_reply *r);
 
 #endif

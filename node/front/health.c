@@ -62,6 +62,25 @@ static void judge_replicas(const struct shard_vitals *s, struct health *h)
                    "has a damaged block here");
     say_groups(h->alarms[ALARM_REPLICAS_DIFFER], s->disputed,
                "has no majority that agrees");
+    say_groups(h->alarms[ALARM_UNDER_REPLICATED], s->thin,
+               "has too few replicas");
+}
+
+static void judge_clocks(const struct vitals *v, struct health *h)
+{
+    int64_t skew_ms = v->clock_skew_ms < 0 ? -v->clock_skew_ms
+                                           : v->clock_skew_ms;
+    char what[64];
+
+    if (v->clock_note)
+        say(h->alarms[ALARM_CLOCK_JUMP], "%s", v->clock_note);
+    if (skew_ms > VITALS_CLOCK_MS)
+        say(h->alarms[ALARM_CLOCK_SKEW],
+            "its clock is %" PRId64 " s %s the other nodes'", skew_ms / 1000,
+            v->clock_skew_ms > 0 ? "ahead of" : "behind");
+    snprintf(what, sizeof what, "has a clock that is up to %" PRIu64 " s ahead",
+             v->shards.ahead_ms / 1000);
+    say_groups(h->alarms[ALARM_GROUP_CLOCK_AHEAD], v->shards.ahead, what);
 }
 
 static void judge_peers(const struct vitals *v, struct health *h)
@@ -77,6 +96,10 @@ static void judge_peers(const struct vitals *v, struct health *h)
         else if (p->level != FEATURE_LEVEL)
             other = p;
     }
+    if (v->expected_by[0])
+        say(h->alarms[ALARM_NOT_A_MEMBER],
+            "it is blank, and has heard from a running cluster (%s)",
+            v->expected_by);
     if (down && n_down == 1)
         say(h->alarms[ALARM_NODE_DOWN], "node %" PRIu32 " is not heard",
             down->node);
@@ -101,8 +124,10 @@ static void judge_machine(const struct vitals *v, struct health *h)
             "%" PRIu64 " MiB are left, the reserve is %" PRIu64 " MiB",
             v->disk_free >> 20, v->disk_reserve >> 20);
     say(h->alarms[ALARM_LOG_DAMAGED], "%s", v->log_damage);
-    if (v->clock_note)
-        say(h->alarms[ALARM_CLOCK_JUMP], "%s", v->clock_note);
+    if (v->log_drops.lately)
+        say(h->alarms[ALARM_LOG_DROPPED],
+            "%" PRIu64 " lines are lost, %" PRIu64 " of them audit lines",
+            v->log_drops.lines, v->log_drops.audit_lines);
     if (v->unsynced_ms >= UNSYNCED_MS)
         say(h->alarms[ALARM_SYNC_SLOW],
             "a write of the log has been waiting for %" PRIu64 " s",
@@ -128,13 +153,17 @@ static void judge_security(const struct vitals *v, struct health *h)
         (http ? s->http_expiry : first) - (int64_t)(v->wall_ms / 1000);
     const char *whose = http ? "HTTP port" : own ? "node" : "authority";
 
-    if (s->tls && left <= 0)
-        say(h->alarms[ALARM_CERTIFICATE_EXPIRING],
+    if (s->tls && left <= 0) { /* rules written for the warning still fire */
+        say(h->alarms[ALARM_CERTIFICATE_EXPIRED],
             "the %s's certificate has expired", whose);
-    else if (s->tls && left / DAY_SECONDS < SECURITY_WARN_DAYS)
+        say(h->alarms[ALARM_CERTIFICATE_EXPIRING], "%s",
+            h->alarms[ALARM_CERTIFICATE_EXPIRED]);
+    } else if (s->tls && left / DAY_SECONDS < SECURITY_WARN_DAYS) {
         say(h->alarms[ALARM_CERTIFICATE_EXPIRING],
             "the %s's certificate ends within %" PRId64 " days", whose,
             left / DAY_SECONDS + 1);
+    }
+    say(h->alarms[ALARM_CERTIFICATE_FLAWED], "%s", s->flaw);
     if (s->reload_failed)
         say(h->alarms[ALARM_CERTIFICATE_BAD], "%s", s->why);
     if (s->exposed)
@@ -150,6 +179,7 @@ void health_judge(const struct vitals *v, struct health *out)
     judge_ready(v, out);
     judge_replicas(&v->shards, out);
     judge_peers(v, out);
+    judge_clocks(v, out);
     judge_machine(v, out);
     judge_security(v, out);
 }

@@ -127,6 +127,14 @@ static bool may_change(enum status st)
     }
 }
 
+/* Can only a node that has a cluster give this answer? A blank one with TLS
+ * turns strangers away as well. */
+static bool is_a_members(enum status st)
+{
+    return st != STATUS_NOT_INITIALISED && st != STATUS_UNAUTHENTICATED &&
+           st != STATUS_BAD_MESSAGE;
+}
+
 static void in_trouble(struct node *n, enum status st, const char *detail)
 {
     struct joining *j = n->joining;
@@ -173,6 +181,8 @@ static void on_reply(void *arg, enum status st, const char *detail,
         m = (struct join_reply){.status = STATUS_BAD_MESSAGE};
     snprintf(text, sizeof text, "%.*s", (int)MIN_OF(m.detail.size, 500u),
              m.detail.size ? (const char *)m.detail.data : "");
+    if (j->lasting && h->type == MESSAGE_JOIN_REPLY && is_a_members(m.status))
+        address_format(&j->members[j->at], n->expected_by);
     if (m.status == STATUS_BAD_MESSAGE)
         snprintf(text, sizeof text, "the member's program is too old to let "
                                     "anybody join: upgrade the cluster");

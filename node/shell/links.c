@@ -322,6 +322,9 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
 
     if (st == STATUS_WRONG_VERSION)
         why = "the peer speaks another version";
+    if (st == STATUS_OK && l->n->dir.init == INIT_STATE_BLANK)
+        snprintf(l->n->expected_by, sizeof l->n->expected_by, "node %u",
+                 hello.node);
     if (st == STATUS_OK && heal_wants(l, &hello)) {
         l->n->id = hello.to;
         greet_say(l, a->conn, MESSAGE_HELLO_REPLY, h->id, hello.node,
@@ -470,7 +473,7 @@ static void dial(struct links *l, struct lane *lane, const char *text,
     }
     o = dialer_options_default(&address, (uint64_t)lane->link->node * 2 +
                                              lane->channel + node_wall_ms());
-    o.backoff_max = MS(500);
+    o.backoff_max = MS(PEER_REDIAL_MS);
     o.tls = security_dialling(l->n, "");
     lane->dialer =
         dialer_new(l->n->peer_conns, &o, &dialer_callbacks, lane);

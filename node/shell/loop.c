@@ -18,6 +18,7 @@
 #include "node/shell/expiry_scan.h"
 #include "node/shell/installs.h"
 #include "node/shell/links.h"
+#include "node/shell/log_writer.h"
 #include "node/shell/log_trim.h"
 #include "node/shell/logread.h"
 #include "node/shell/node.h"
@@ -86,7 +87,7 @@ uint64_t node_wall_ms(void)
 void node_die(const char *what, const char *detail)
 {
     log_error("node_dies", "what=%s detail=\"%s\"", what, detail);
-    fflush(stderr);
+    log_writer_flush(1000);
     _exit(1);
 }
 
@@ -312,16 +313,21 @@ static void tell_doors(struct loop *l, const struct effect *e)
         doors_publish(l, e);
 }
 
+static void persist(struct loop *l, const struct effect *e)
+{
+    if (e->type == EFFECT_PERSIST_ENTRIES)
+        stores_ahead(l, e);
+    disk_persist(l, e);
+}
+
 static void carry_out(struct loop *l, const struct effect *e)
 {
     switch (e->type) {
     case EFFECT_PERSIST_ENTRIES:
-        stores_ahead(l, e);
-        __attribute__((fallthrough));
     case EFFECT_PERSIST_VOTE:
     case EFFECT_PERSIST_TRUNCATE:
     case EFFECT_RELEASE:
-        disk_persist(l, e);
+        persist(l, e);
         break;
     case EFFECT_SEND:
         links_send(l, e->send.node, e->send.shard, e->send.channel,
@@ -347,8 +353,9 @@ static void carry_out(struct loop *l, const struct effect *e)
     case EFFECT_EVALUATE:
         walk(l, e);
         break;
+    case EFFECT_NOTE_DAMAGE:
     case EFFECT_SET_ASIDE:
-        verify_set_aside(l, e->group);
+        verify_carry_out(l, e);
         break;
     case EFFECT_REPLY:
     case EFFECT_WATCH:

@@ -17,6 +17,7 @@
 #include "node/shell/leftovers.h"
 #include "node/shell/links.h"
 #include "node/shell/log_trim.h"
+#include "node/shell/log_writer.h"
 #include "node/shell/memory_share.h"
 #include "node/shell/post.h"
 #include "node/shell/removed.h"
@@ -153,6 +154,7 @@ static void on_tick(uv_timer_t *t)
     struct loop *main = &n->loops[0];
     struct event e = {.type = EVENT_DISK, .now = node_now()};
 
+    log_writer_flush(0);
     links_tick(n);
     doubt_tick(n);
     security_tick(n);
@@ -351,7 +353,6 @@ int node_run(const struct node_options *o)
     bool inherited = exposure_is_inherited(o->data);
 
     n->o = *o;
-    n->started_ms = node_now().ms;
     if (open_directory(n, error) != STATUS_OK)
         goto refuse;
     n->exposed = exposure_start(o, inherited);
@@ -372,6 +373,7 @@ int node_run(const struct node_options *o)
         goto refuse;
     if (!listen_all(n))
         return 1;
+    n->started_ms = node_now().ms; /* uptime: since peers could call it */
     for (unsigned i = 1; i < n->n_loops; i++)
         if (uv_thread_create(&n->loops[i].thread, loop_thread, &n->loops[i]))
             node_die("thread", "cannot start");

@@ -130,6 +130,8 @@ struct node {
     struct recent_syncs recent_syncs;
     bool doubts_asked;       /* doubt.c: a question is on its way */
     struct joining *joining; /* join.c; NULL: it does not */
+    char expected_by[ADDRESS_MAX + 8]; /* it is blank, and has heard from this
+                                member of a running cluster; "": it has not */
     unsigned meetings;       /* meet.c: under way */
 
     struct pace sending, receiving; /* snapshots; any thread */

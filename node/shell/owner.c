@@ -2,6 +2,7 @@
 #include "node/shell/owner.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,6 +34,7 @@ enum status owner_read(const struct node *n, uint32_t group, struct placed *out)
         out->replica = get_u64(rest.data);
         out->epoch = get_u64(rest.data + 8);
         out->differs = rest.size >= 24 && get_u64(rest.data + 16);
+        out->damage = rest.size >= 28 ? get_u32(rest.data + 24) : 0;
     } else if (st == STATUS_BUSY || st == STATUS_DENIED) {
         buf_release(&b);
         return st;
@@ -44,8 +46,7 @@ enum status owner_read(const struct node *n, uint32_t group, struct placed *out)
     return STATUS_OK;
 }
 
-static enum status write_id(const struct node *n, uint32_t group,
-                            uint64_t replica, uint64_t epoch, bool differs)
+static enum status write_id(const struct node *n, const struct placed *p)
 {
     char dir[PATH_SIZE];
     struct buf b = {0};
@@ -53,14 +54,16 @@ static enum status write_id(const struct node *n, uint32_t group,
 
     snprintf(dir, sizeof dir, "%s/groups", n->dir.path);
     st = dir_make(dir);
-    stores_group_path(n, group, dir, sizeof dir);
+    stores_group_path(n, p->group, dir, sizeof dir);
     if (st == STATUS_OK)
         st = dir_make(dir);
     buf_grow(&b, FILE_HEADER_BYTES);
-    buf_u64(&b, replica);
-    buf_u64(&b, epoch);
-    if (differs)
-        buf_u64(&b, 1);
+    buf_u64(&b, p->replica);
+    buf_u64(&b, p->epoch);
+    if (p->differs || p->damage)
+        buf_u64(&b, p->differs);
+    if (p->damage)
+        buf_u32(&b, p->damage);
     file_seal(&b, magic, LEVEL);
     if (st == STATUS_OK)
         st = FAILPOINT(REPLICA_ID_BEFORE)
@@ -74,27 +77,58 @@ static enum status write_id(const struct node *n, uint32_t group,
 enum status owner_write(const struct node *n, uint32_t group,
                         uint64_t replica, uint64_t epoch)
 {
-    return write_id(n, group, replica, epoch, false);
+    return write_id(n, &(struct placed){.group = group, .replica = replica,
+                                        .epoch = epoch});
+}
+
+/* Workers change different fields of one file. */
+static pthread_mutex_t changing = PTHREAD_MUTEX_INITIALIZER;
+
+static enum status begin_change(const struct node *n, uint32_t group,
+                                struct placed *p)
+{
+    pthread_mutex_lock(&changing);
+    return owner_read(n, group, p);
+}
+
+static enum status end_change(const struct node *n, const struct placed *p,
+                              enum status st)
+{
+    if (st == STATUS_OK)
+        st = p->replica ? write_id(n, p) : STATUS_NOT_FOUND;
+    pthread_mutex_unlock(&changing);
+    return st;
 }
 
 enum status owner_rename(const struct node *n, uint32_t group,
                          uint64_t replica, uint64_t epoch)
 {
     struct placed p;
-    enum status st = owner_read(n, group, &p);
+    enum status st = begin_change(n, group, &p);
 
-    return st == STATUS_OK ? write_id(n, group, replica, epoch, p.differs) : st;
+    p.replica = replica;
+    p.epoch = epoch;
+    return end_change(n, &p, st);
 }
 
 enum status owner_set_aside(const struct node *n, uint32_t group)
 {
     struct placed p;
-    enum status st = owner_read(n, group, &p);
+    enum status st = begin_change(n, group, &p);
 
-    if (st != STATUS_OK)
-        return st;
-    return p.replica ? write_id(n, group, p.replica, p.epoch, true)
-                     : STATUS_NOT_FOUND;
+    p.differs = true;
+    return end_change(n, &p, st);
+}
+
+enum status owner_note_damage(const struct node *n, uint32_t group,
+                              uint64_t replica, unsigned found)
+{
+    struct placed p;
+    enum status st = begin_change(n, group, &p);
+
+    p.damage = found;
+    return end_change(n, &p, st || p.replica == replica ? st
+                                                        : STATUS_NOT_FOUND);
 }
 
 /* Directories in groups/ that are called by a group's number and `tail`. */

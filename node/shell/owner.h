@@ -21,8 +21,8 @@
 
 struct node;
 
-/* Fill group, replica, epoch and differs; but for the first they are 0 if the
- * file is not there or damaged, which is told in the log.
+/* Fill group, replica, epoch, differs and damage; but for the first they are 0
+ * if the file is not there or damaged, which is told in the log.
  * BUSY, DENIED  it may be whole, and cannot be read: nothing is known */
 MUST_CHECK enum status owner_read(const struct node *n, uint32_t group,
                                   struct placed *out);
@@ -37,6 +37,11 @@ MUST_CHECK enum status owner_rename(const struct node *n, uint32_t group,
 /* Write there that its data differs from the group's: so no later start lets it
  * take part. NOT_FOUND: nobody knows whose it is. */
 MUST_CHECK enum status owner_set_aside(const struct node *n, uint32_t group);
+
+/* Write there how a bad block of its store was found; 0: it has none.
+ * NOT_FOUND: the data is not this replica's. */
+MUST_CHECK enum status owner_note_damage(const struct node *n, uint32_t group,
+                                         uint64_t replica, unsigned found);
 
 /* Call `each` for every group that has a directory. IO_ERROR: they cannot be
  * listed. */

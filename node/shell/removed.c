@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "node/shell/log_writer.h"
 #include "node/shell/node.h"
 #include "proto/base/log.h"
 
@@ -16,14 +17,15 @@ static void tell(const struct node *n)
     const struct map_node *self =
         n->dir.map ? map_node_of_directory(n->dir.map, n->dir.directory)
                    : NULL;
-    char who[32] = "this node";
+    char who[32] = "this node", text[sizeof n->o.data + 256];
 
     if (self)
         snprintf(who, sizeof who, "node %u", self->id);
-    fprintf(stderr,
-            "coatcheckd: %s was removed from its cluster, which goes on "
-            "without the data in %s: delete it if nothing is missed, and use "
-            "an empty directory to join again\n", who, n->dir.path);
+    snprintf(text, sizeof text,
+             "coatcheckd: %s was removed from its cluster, which goes on "
+             "without the data in %s: delete it if nothing is missed, and use "
+             "an empty directory to join again\n", who, n->dir.path);
+    log_writer_text(text);
 }
 
 void removed_end(struct node *n)

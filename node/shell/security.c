@@ -4,13 +4,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "node/shell/renewal.h"
 #include "proto/base/log.h"
-#include "proto/crc.h"
 
 enum { DAY_SECONDS = 86400, WARN_EVERY_MS = 3600 * 1000 };
 
@@ -43,27 +41,18 @@ struct security {
     struct look look;
     bool looking, asked;
     char why[SECURITY_ERROR_SIZE]; /* the last failure that was told */
+    char flaw[TLS_ERROR_SIZE];
     instant warn_at;
 };
 
 /* ---- the files; any thread ---- */
 
-/* Changes whenever one of them does; links are followed. */
 static uint32_t stamp_of(const struct security_options *o)
 {
-    const char *const paths[] = {o->cert, o->key, o->ca, o->peer_ca,
-                                 o->http_cert, o->http_key};
-    uint32_t crc = 0;
+    const struct tls_files node = {o->cert, o->key, o->ca, o->peer_ca};
+    const struct tls_files http = {.cert = o->http_cert, .key = o->http_key};
 
-    for (unsigned i = 0; i < ARRAY_LEN(paths); i++) {
-        struct stat st = {0};
-        bool there = !stat(paths[i], &st);
-        const int64_t marks[] = {there, (int64_t)st.st_ino, st.st_size,
-                                 st.st_mtim.tv_sec, st.st_mtim.tv_nsec,
-                                 st.st_ctim.tv_sec, st.st_ctim.tv_nsec};
-        crc = crc32c(crc, marks, sizeof marks);
-    }
-    return crc;
+    return tls_files_stamp(&http, tls_files_stamp(&node, 0));
 }
 
 /* Gives it, or NULL. */
@@ -117,12 +106,23 @@ static struct contexts read_files(const struct security_options *o,
     return (struct contexts){0};
 }
 
-bool security_check(const struct security_options *o, char *error)
+static const char *flaw_of(struct contexts c)
+{
+    const char *flaw = tls_context_flaw(c.node);
+
+    return flaw[0] || !c.http ? flaw : tls_context_flaw(c.http);
+}
+
+bool security_check(const struct security_options *o, bool strict, char *error)
 {
     struct contexts c =
         o->cert[0] ? read_files(o, "", error) : (struct contexts){0};
     bool good = c.node || !o->cert[0];
 
+    if (strict && c.node && flaw_of(c)[0]) {
+        snprintf(error, SECURITY_ERROR_SIZE, "TLS: %s", flaw_of(c));
+        good = false;
+    }
     contexts_release(c);
     return good;
 }
@@ -164,6 +164,9 @@ static void note_in_use(struct node *n, struct contexts c)
     s->http_expiry = c.http ? tls_context_expiry(c.http).own : 0;
     s->warn_at = node_now();
     s->why[0] = 0;
+    snprintf(s->flaw, sizeof s->flaw, "%s", flaw_of(c));
+    if (s->flaw[0])
+        log_warn("certificate_flawed", "why=\"%s\"", s->flaw);
     warn_of_host(c.node, "advertise-client", n->o.client_advertise);
     warn_of_host(c.node, "advertise-redis", n->o.redis_advertise);
 }
@@ -360,6 +363,7 @@ void security_state(const struct node *n, struct security_state *out)
     *out = (struct security_state){.tls = s != NULL, .exposed = n->exposed};
     if (!s)
         return;
+    memcpy(out->flaw, s->flaw, sizeof out->flaw);
     out->expiry = s->expiry;
     out->http_expiry = s->http_expiry;
     out->reload_failed = s->renewal.bad;

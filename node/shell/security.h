@@ -36,8 +36,10 @@ static inline const char *security_name(const struct security_options *o)
     return o->cert[0] ? o->name : "";
 }
 
-/* Can the files be used? If not, a line in error[SECURITY_ERROR_SIZE]. */
-MUST_CHECK bool security_check(const struct security_options *o, char *error);
+/* Can the files be used? `strict`: and have they no flaw (rpc/tls_flaws.h)? If
+ * not, a line in error[SECURITY_ERROR_SIZE]. */
+MUST_CHECK bool security_check(const struct security_options *o, bool strict,
+                               char *error);
 
 /* Read them, when the data directory is open and the loops are made but do not
  * run yet. The certificate has to have the name that the map knows, too. */
@@ -64,6 +66,7 @@ struct security_state {
     int64_t http_expiry;      /* of http_cert; 0: there is none */
     bool reload_failed;       /* what is in the files is not in use, ... */
     char why[SECURITY_ERROR_SIZE];    /* ... for this reason */
+    char flaw[TLS_ERROR_SIZE];        /* of what is in use; "": none */
     uint64_t handshakes[TLS_RESULTS]; /* of all loops, since the start */
 };
 

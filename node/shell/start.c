@@ -206,6 +206,7 @@ static void add_replica(struct loop *l, struct found *f, bool again)
         .later = f->later,
         .broken = f->broken,
         .lost = f->lost,
+        .damage = f->placed.damage,
         .refused = l->refused,
         .record = f->record,
         .flushed = f->flushed,

@@ -26,6 +26,7 @@
 #include "node/shell/failpoint.h"
 #include "node/shell/links.h"
 #include "node/shell/log_trim.h"
+#include "node/shell/log_writer.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "node/shell/relics.h"
@@ -57,6 +58,7 @@ enum { LOOKS_FOR_LEAKS = 0 };
 
 static _Noreturn void end_process(void)
 {
+    log_writer_flush(1000);
     fflush(NULL);
     _exit(0);
 }

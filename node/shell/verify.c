@@ -127,7 +127,7 @@ static void aside_done(uv_work_t *w, int canceled)
     free(j);
 }
 
-void verify_set_aside(struct loop *l, uint32_t group)
+static void set_aside(struct loop *l, uint32_t group)
 {
     struct aside_job *j = xcalloc(1, sizeof *j);
 
@@ -136,4 +136,45 @@ void verify_set_aside(struct loop *l, uint32_t group)
     j->group = group;
     if (uv_queue_work(l->uv, &j->work, aside_work, aside_done))
         node_die("worker", "cannot queue");
+}
+
+/* ---- damage that is to be remembered ---- */
+
+struct damage_job {
+    uv_work_t work;
+    const struct node *n;
+    struct effect e;
+};
+
+static void damage_work(uv_work_t *w)
+{
+    const struct damage_job *j = w->data;
+    enum status st = owner_note_damage(j->n, j->e.group, j->e.damage.replica,
+                                       j->e.damage.found);
+
+    if (st != STATUS_OK)
+        log_warn("damage_not_noted", "group=%u status=%s", j->e.group,
+                 status_name(st));
+}
+
+static void damage_done(uv_work_t *w, int canceled UNUSED)
+{
+    free(w->data);
+}
+
+static void note_damage(struct loop *l, const struct effect *e)
+{
+    struct damage_job *j = xmalloc(sizeof *j);
+
+    *j = (struct damage_job){.work.data = j, .n = l->node, .e = *e};
+    if (uv_queue_work(l->uv, &j->work, damage_work, damage_done))
+        node_die("worker", "cannot queue");
+}
+
+void verify_carry_out(struct loop *l, const struct effect *e)
+{
+    if (e->type == EFFECT_NOTE_DAMAGE)
+        note_damage(l, e);
+    else
+        set_aside(l, e->group);
 }

@@ -14,8 +14,8 @@ struct store_view;
 /* EFFECT_DIGEST; answered by EVENT_DIGEST. */
 void verify_begin(struct loop *l, const struct effect *e);
 
-/* EFFECT_SET_ASIDE; answered by EVENT_SET_ASIDE. */
-void verify_set_aside(struct loop *l, uint32_t group);
+/* EFFECT_SET_ASIDE, answered by EVENT_SET_ASIDE; and EFFECT_NOTE_DAMAGE. */
+void verify_carry_out(struct loop *l, const struct effect *e);
 
 /* The work of DIGEST: digest the view's records from the key `from` on. MAY
  * WAIT for the disk. CORRUPT, IO_ERROR; STALLED in a shortage */

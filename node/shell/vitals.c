@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/shell/join.h"
 #include "node/shell/lanes.h"
 #include "node/shell/log_trim.h"
 #include "node/shell/stores.h"
@@ -60,9 +61,14 @@ static void add_node(const struct loop *main, struct vitals *v)
         v->map_level = MAX_OF(n->dir.map->level, 1u);
     }
     add_disk(n, v);
+    v->log_drops = log_writer_drops();
+    /* One that is joining hears from its cluster, too. */
+    if (n->dir.init == INIT_STATE_BLANK && (!n->joining || join_trouble(n)))
+        snprintf(v->expected_by, sizeof v->expected_by, "%s", n->expected_by);
     if (!main->shard)
         return;
     v->n_peers = vitals_peers(main->shard, v->peers);
+    v->clock_skew_ms = vitals_clock_skew(main->shard);
     v->clock_note = shard_clock_note(main->shard);
 }
 

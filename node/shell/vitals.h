@@ -6,6 +6,7 @@
 #define NODE_SHELL_VITALS_H
 
 #include "node/core/vitals.h"
+#include "node/shell/log_writer.h"
 #include "node/shell/meter.h"
 #include "node/shell/security.h"
 #include "proto/message.h"
@@ -52,6 +53,9 @@ struct vitals {
     uint64_t log_bytes;
     char log_damage[160];             /* "": none */
     const char *clock_note;           /* static; NULL: none */
+    int64_t clock_skew_ms;            /* vitals_clock_skew() */
+    char expected_by[80];             /* node.expected_by */
+    struct log_drops log_drops;
     unsigned syncs, slow_syncs;       /* meter_recent() */
     uint64_t unsynced_ms;             /* the log's oldest write that waits */
     struct security_state security;

@@ -23,10 +23,10 @@ coat_fuzz(fuzz_script SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_script.c
   LIBS coat_theatre CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/script)
 
 # The daemon's settings file, and the files of a data directory.
-pkg_check_modules(CYAML REQUIRED IMPORTED_TARGET libcyaml)
+pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 coat_fuzz(fuzz_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_config.c
-  ${CMAKE_SOURCE_DIR}/node/config.c
-  LIBS coat_shell PkgConfig::CYAML
+  ${CMAKE_SOURCE_DIR}/node/config.c ${CMAKE_SOURCE_DIR}/node/config_file.c
+  LIBS coat_shell PkgConfig::YAML
   CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/config)
 coat_fuzz(fuzz_datadir SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_datadir.c
   LIBS coat_shell CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/datadir)

@@ -25,7 +25,7 @@ def the_client_installs_without_the_daemons_libraries(w):
     m.sh(f"apt-get -q update; {INSTALL} ./coatcheck-client_*.deb "
          "./libcoatcheck0_*.deb ./libcoatcheck-dev_*.deb pkgconf", network=True)
     m.sh("coatcheck --version; pkg-config --cflags --libs --static coatcheck")
-    expect(not re.search("rocksdb|raft|cyaml", m.sh("dpkg-query -W")),
+    expect(not re.search("rocksdb|raft", m.sh("dpkg-query -W")),
            "libraries of the daemon were installed")
     # This machine has a compiler, and the same packages by deploy/install.
     run("sh", "-ec", f"cc {w.root}/client/example.c -o {m.root}/srv/example "

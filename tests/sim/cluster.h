@@ -112,6 +112,7 @@ struct sim_replica {
     /* disk: whose data it is, and the map's epoch when it was made */
     uint64_t id, epoch;
     bool aside;        /* ... and that its data differs from its group's */
+    unsigned damage;   /* ... or has a bad block: enum damage_found */
     /* ... what CURRENT names; of one that joins its record is at 0 */
     struct mem_store *current;
     uint8_t install_id[WAL_INSTALL_ID_BYTES];
@@ -503,7 +504,8 @@ void due_look(struct cluster *c, struct sim_loop *l, const struct effect *e);
 
 void digest_look(struct cluster *c, struct sim_loop *l,
                  const struct effect *e);
-void digest_set_aside(struct cluster *c, struct sim_loop *l, uint32_t group);
+void digest_set_aside(struct cluster *c, struct sim_loop *l,
+                      const struct effect *e);
 /* A byte of some record of a user becomes another one, in silence: no judge is
  * told. False: there is none. */
 bool digest_alter(struct cluster *c, struct sim_replica *r);
@@ -543,6 +545,8 @@ void network_hurry(struct cluster *c);
 void network_slow(struct cluster *c, unsigned from, unsigned to, unsigned ms);
 /* ... this much. */
 void network_lag(struct cluster *c, unsigned from, unsigned to, unsigned ms);
+/* The node fails to reach those of its map that no machine is any more. */
+void network_try_gone(struct cluster *c, struct sim_node *n);
 /* Attempts to connect these two take so much longer. */
 void network_dial_lag(struct cluster *c, unsigned a, unsigned b, unsigned ms);
 

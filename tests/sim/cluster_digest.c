@@ -60,11 +60,17 @@ static void aside_done(struct cluster *c, struct sim_loop *l, void *arg,
     free(group);
 }
 
-void digest_set_aside(struct cluster *c, struct sim_loop *l, uint32_t group)
+void digest_set_aside(struct cluster *c, struct sim_loop *l,
+                      const struct effect *e)
 {
-    uint32_t *arg = xmalloc(sizeof *arg);
+    uint32_t *arg;
 
-    *arg = group;
+    if (e->type == EFFECT_NOTE_DAMAGE) {
+        cluster_replica(l->node, e->group)->damage = e->damage.found;
+        return;
+    }
+    arg = xmalloc(sizeof *arg);
+    *arg = e->group;
     cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), aside_done,
                   arg);
 }

@@ -631,8 +631,7 @@ void effects_carry_out(struct cluster *c, struct sim_loop *l,
         break;
     case EFFECT_BREAK:
         if (e->cut.node == l->node->id)
-            cluster_fail(c, "node %u: shard %u sends nonsense to a sibling",
-                         l->node->id, l->index);
+            cluster_fail(c, "node %u sends nonsense to itself", l->node->id);
         loop_letter(c, l, &l->node->loops[0], cut_run, effect_copy(e));
         break;
     case EFFECT_FETCH:
@@ -664,8 +663,9 @@ void effects_carry_out(struct cluster *c, struct sim_loop *l,
     case EFFECT_PUBLISH:
         scripts_carry_out(c, l, e);
         break;
+    case EFFECT_NOTE_DAMAGE:
     case EFFECT_SET_ASIDE:
-        digest_set_aside(c, l, e->group);
+        digest_set_aside(c, l, e);
         break;
     case EFFECT_REPLY:
         reply(c, l, e);

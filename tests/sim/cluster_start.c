@@ -192,6 +192,7 @@ static void take_empty(struct cluster *c, struct sim_node *n,
     f->empty = true;
     f->unknown = !g;
     r->aside = false; /* there was nothing to be damaged */
+    r->damage = 0;
     if (g)
         f->log = *g;
     if (c->judge.recovered)
@@ -258,6 +259,7 @@ static struct replica_restore restore_of(const struct sim_node *n,
         .group = r->group,
         .replica = r->id,
         .broken = f->broken,
+        .damage = r->damage,
         .lost = f->lost,
         .record = record,
         .flushed = mem_table_record(&r->open->flushed).applied_index,
@@ -351,6 +353,7 @@ static void tick(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     for (unsigned i = 0; n->up && i < n->n_replicas; i++)
         if (n->replicas[i].restart_wanted)
             start_again(c, n, &n->replicas[i]);
+    network_try_gone(c, n);
     if (n->up)
         effects_relief(c, n);
     if (n->up)

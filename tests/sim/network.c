@@ -357,20 +357,30 @@ static void want_redial(struct cluster *c, struct lane *l)
                   redial, l);
 }
 
-/* An attempt to connect has failed: both ends hear of it. */
-static void tell_tried(struct cluster *c, const struct lane *l)
+static void tell_tried(struct cluster *c, struct sim_node *n, uint32_t other)
 {
-    for (unsigned side = 0; side < 2 && l->channel == CHANNEL_CONTROL; side++) {
-        struct sim_node *n = at(c, l, side);
-        struct event e = {.type = EVENT_PEER_TRIED};
-        e.peer.node = at(c, l, 1 - side)->id;
-        e.peer.since = cluster_clock(c, n);
-        if (!n->up || n->paused_until > c->now || l->told_up[side])
-            continue;
-        for (unsigned i = 0; i < n->n_loops; i++)
-            if (n->loops[i].shard && n->loops[i].shard->rejoin.open)
-                loop_post_event(c, &n->loops[0], &n->loops[i], &e);
-    }
+    struct event e = {.type = EVENT_PEER_TRIED};
+
+    e.peer.node = other;
+    e.peer.since = cluster_clock(c, n);
+    for (unsigned i = 0; n->up && i < n->n_loops; i++)
+        if (n->loops[i].shard && n->loops[i].shard->rejoin.open)
+            loop_post_event(c, &n->loops[0], &n->loops[i], &e);
+}
+
+/* An attempt to connect has failed: both ends hear of it. */
+static void lane_tried(struct cluster *c, const struct lane *l)
+{
+    for (unsigned side = 0; side < 2 && l->channel == CHANNEL_CONTROL; side++)
+        if (at(c, l, side)->paused_until <= c->now && !l->told_up[side])
+            tell_tried(c, at(c, l, side), at(c, l, 1 - side)->id);
+}
+
+void network_try_gone(struct cluster *c, struct sim_node *n)
+{
+    for (unsigned i = 0; n->up && i < n->map->n_nodes; i++)
+        if (!cluster_node(c, n->map->nodes[i].id))
+            tell_tried(c, n, n->map->nodes[i].id);
 }
 
 bool network_greet(struct cluster *c, const struct sim_node *from,
@@ -471,7 +481,7 @@ static void redial(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
         l->told_up[0] || l->told_up[1] ||
         /* Who is refused hears why: both, always. */
         greeted(c, l, 0) + greeted(c, l, 1) < 2) {
-        tell_tried(c, l);
+        lane_tried(c, l);
         want_redial(c, l);
         return;
     }

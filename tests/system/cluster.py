@@ -57,7 +57,8 @@ def setup(build, options=()):
         for name in ("coatcheckd", "coatcheckd_failpoints", "coatcheck",
                      "hammer", "recorder", "ledger", "candidate",
                      "pipeline", "coat_check", "alter", "redis_hiredis",
-                     "watchers", "client_example_mirror", "count_trees"):
+                     "watchers", "client_example_mirror", "count_trees",
+                     "client_example_pool"):
             path = os.path.join(base, name)
             if name in files and os.access(path, os.X_OK):
                 _programs[name] = path

@@ -200,3 +200,23 @@ def alarms_tell_of_certificates_that_end_or_are_bad():
         ca.run("renew", "--days", "365", cert)
         node.process.send_signal(signal.SIGHUP)
         wait_off(node, "certificate_expiring", "certificate_bad")
+
+
+@test(full=True)
+def alarms_tell_of_wrong_clocks():
+    """Breaks if a clock that was wrong from the start shows nowhere."""
+    with Cluster(groups=1, start=False) as c:
+        with_own_clocks(c)
+        set_clock(c.nodes[1], "+1h")
+        c.start()
+        wait_on(c, c.nodes[1], "clock_skew", "ahead of the other nodes'")
+        set_clock(c.nodes[2], "+1h")
+        wait_until(lambda: metric(c.nodes[3], "coatcheck_alarm",
+                                  alarm="clock_skew"), 30, "the odd one out")
+        for node in c.nodes.values():
+            set_clock(node, "+1h")
+        c.set("k", b"v")
+        for node in c.nodes.values():
+            set_clock(node, "+0")
+        wait_on(c, c.nodes[c.wait_home(1)], "group_clock_ahead", "s ahead")
+        wait_off(c.nodes[1], "clock_skew")

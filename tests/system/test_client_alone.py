@@ -11,7 +11,7 @@ from harness import shared_cluster, test
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(
     os.path.abspath(__file__))))
-OF_THE_DAEMON = "raft rocksdb libcyaml jemalloc libsystemd"
+OF_THE_DAEMON = "raft rocksdb yaml-0.1 jemalloc libsystemd"
 OF_THE_CLI = "smartcols libedit jansson"
 # Where the project takes us in, it must find its own settings as they were.
 PROJECT = """cmake_minimum_required(VERSION 3.25)

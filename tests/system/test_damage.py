@@ -254,6 +254,8 @@ def a_damaged_block_is_not_copied_to_a_new_replica():
         hammer.verify()
         expect("the store cannot be read" not in new.said(), "it has all keys")
         expect("store_damaged" in damaged.said(), "the damage is told")
+        damaged.start().wait_ready()
+        wait_on(c, damaged, "store_damaged", "group 1 has a damaged block")
 
 
 @test

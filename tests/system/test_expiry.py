@@ -270,3 +270,20 @@ def a_large_value_is_not_written_again_for_its_deadline():
             expect(128 < left / 3600_000 <= 129, f"turn {turn}: {left} ms")
         expect(c.cli("persist", "k").code == 0, "persist")
         expect(c.get("k") == value, "the value stays")
+
+
+@test(full=True)
+def a_key_that_expired_during_an_outage_is_never_served():
+    """Breaks if a new leader that is still replaying its log does not know of
+    the deadline, and reads by the clock from before the outage."""
+    with Cluster(3, 1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        for batch in range(20):
+            r.pipeline([("SET", f"{batch}:{i}", "v" * 900) for i in range(999)])
+        expect(r.ask("SET", "lease", "held", "PX", "1500") == "OK", "SET")
+        c.stop_all()
+        time.sleep(3)
+        for node in c.nodes.values():
+            node.start()
+        c.nodes[1].wait_ready()
+        expect(c.get("lease") is None, "it has expired")

@@ -5,7 +5,7 @@ import contextlib
 import re
 import subprocess
 
-from cluster import Cluster, die_with_parent, expect, program
+from cluster import Cluster, die_with_parent, expect, program, wait_until
 from harness import shared_cluster, test
 
 WATCHES = 10_000
@@ -82,3 +82,17 @@ def ten_thousand_watches_are_served_and_too_many_are_told():
             capture_output=True, text=True, timeout=120)
         expect(done.returncode == 1 and "TOO_MANY" in done.stderr,
                f"exit {done.returncode}: {done.stderr}")
+
+
+@test(full=True)
+def the_pool_example_counts_and_ends_at_a_signal():
+    """Breaks if sessions are not independent, or a cancel ends no call."""
+    with Cluster(1, 1) as c:
+        pool = [*c.prefix, program("client_example_pool"), c.endpoints]
+        subprocess.run([*pool, "50"], check=True, capture_output=True)
+        expect(c.get("pool:requests") == b"400", "each request counts once")
+        with subprocess.Popen([*pool, str(10**9)], stdout=subprocess.PIPE) as p:
+            wait_until(lambda: c.get("pool:requests") != b"400", 30, "it runs")
+            c.nodes[1].pause()
+            p.terminate()
+            expect(p.wait(60) == 0, "no call has run into its timeout")

@@ -6,6 +6,7 @@ import time
 
 from cluster import Cluster, expect, program, wait_until
 from harness import test
+from resp import Resp
 
 ELEMENTS = {"hash": [["f", "v"]], "set": ["m"], "zset": [["m", "1"]],
             "list": ["e"], "stream": [["1-1", "f", "v"]]}
@@ -75,3 +76,33 @@ def a_collection_that_goes_during_its_load_stays_mortal():
                 wait_until(lambda: number(c, "EXISTS", "hash"), 30, "a row")
             child.kill()
         expect(number(c, "PEXPIRETIME", "hash") == deadline, "it expires")
+
+
+@test(full=True)
+def large_collections_load_and_a_cut_one_is_named():
+    """Breaks if an idle cluster refuses them, or half a key stays unsaid."""
+    with Cluster(3, 1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        r.pipeline([("RPUSH", "queue", *(f"{i}-{k}" * 20 for k in range(500)))
+                    for i in range(60)])
+        dump = c.cli("dump", "-").out
+        expect(c.cli("load", "-", stdin=dump).code == 0, "the load")
+        expect(c.cli("dump", "-").out == dump, "all is as it was")
+        cut = b"".join(dump.splitlines(True)[:2]) + b"{nonsense\n"
+        ran = c.cli("load", "-", stdin=cut)
+        expect(ran.code and '"queue" may be incomplete' in ran.err, ran.err)
+
+
+@test(full=True)
+def a_dump_outlasts_a_reader_that_pauses():
+    """Breaks if the reader's time counts against the requests."""
+    with Cluster(1, 2) as c:
+        r = Resp(c.nodes[1].redis_port)
+        r.pipeline([("SET", f"k{i}", "v" * 2000) for i in range(5000)])
+        with subprocess.Popen(
+                [*c.prefix, program("coatcheck"), "-e", c.endpoints,
+                 "--timeout", "3000", "dump", "-"],
+                stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as p:
+            p.stdout.readline()
+            time.sleep(4)
+            expect(len(p.stdout.readlines()) == 4999 and p.wait() == 0, "whole")

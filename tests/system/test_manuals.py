@@ -26,7 +26,8 @@ def the_daemons_manual_explains_each_option_and_key():
     """Breaks if --help is read wrongly, or a key of the file has no option."""
     page = text_of(cluster.build_folder(), "deploy/man/coatcheckd.8")
     usage = output_of(cluster.program("coatcheckd"), "--usage")
-    keys = re.findall(r'TEXT\("([a-z-]+)"', text_of(ROOT, "node/config.c"))
+    keys = re.findall(r'X\(\w+, \w+, "([a-z-]+)"',
+                      text_of(ROOT, "node/config.c"))
     expect("data" in keys, "the keys were not found")
     for name in {*keys, *re.findall(r"\[--([a-z-]+)", usage)}:
         expect(re.search(rf"^\.TP\n\\fB(-., )?--{name}(=\S+)?\\fR\n[^.]", page,

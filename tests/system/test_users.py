@@ -295,3 +295,33 @@ def other_machines_need_tls_or_a_word():
              "root", "--role=admin", "--new-password-file=-", stdin=b"sesame")
         done(c, "--ca", ca.cert, "--user=root", "--password-file=-", "get", "k",
              stdin=b"sesame", words="v")
+
+
+@test(full=True, plain="it has users of its own")
+def a_denial_within_a_script_is_audited():
+    """Breaks if a script can try keys unseen, or forge a notification."""
+    with guarded(nodes=1) as c:
+        node = c.nodes[1]
+        done(c, "role", "add", "shop", "--read-write", "default")
+        done(c, "role", "add", "cart", "--read-write", "default/cart:")
+        add(c, "shop", "shop")
+        add(c, "cart", "cart")
+        redis_as(node, "cart").ask("EVAL", "redis.pcall('get', 'x')", "0")
+        wait_until(lambda: re.search("audit_denied user=cart .*what=script",
+                                     node.said()), 10, "the audit line")
+        r = redis_as(node, "shop")
+        forged = ("PUBLISH", "__keyevent@1__:del", "k")
+        expect(is_error(r.ask(*forged), "NOPERM"), "PUBLISH")
+        expect(isinstance(r.ask("EVAL", "return redis.call(unpack(ARGV))", "0",
+                                *forged), Error), "PUBLISH in a script")
+
+
+@test(full=True, plain="it has users of its own")
+def expired_tokens_make_room():
+    """Breaks if a user who rotates tokens runs out of places."""
+    with guarded(nodes=1) as c:
+        add(c, "web", "reader")
+        for label in "abc":
+            done(c, "token", "create", "web", label, "--ttl", "1s")
+        wait_until(lambda: c.cli("token", "create", "web", "d").code == 0, 30,
+                   "a fifth secret")

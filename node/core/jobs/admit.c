@@ -155,6 +155,20 @@ static enum status admit_heir(struct shard *s, const struct cluster_map *map,
                                        : STATUS_OK;
 }
 
+/* Two blank nodes with one directory id would become the same node. */
+static enum status admit_directory(struct shard *s,
+                                   const struct cluster_map *map,
+                                   const struct map_node *row)
+{
+    const struct map_node *n = map_node_of_directory(map, row->directory);
+
+    return n && strcmp(n->peer_address, row->peer_address) != 0
+               ? refuse(s, STATUS_DENIED,
+                        "its data directory is a copy of that of node %u (%s): "
+                        "start it with an empty one", n->id, n->client_address)
+               : STATUS_OK;
+}
+
 static bool moves_slots(const struct map_change *c)
 {
     return c->kind == MAP_GROUP_ADD || c->kind == MAP_GROUP_WEIGHT ||
@@ -223,7 +237,9 @@ static enum status admit(struct shard *s, const struct replica *r,
         return refuse(s, STATUS_DENIED,
                       "its groups may have only a part of their backup: make "
                       "the cluster anew, and restore again");
-    st = c.kind == MAP_LEVEL ? admit_level(s, map, &c) : STATUS_OK;
+    st = c.kind == MAP_LEVEL      ? admit_level(s, map, &c)
+         : c.kind == MAP_NODE_ADD ? admit_directory(s, map, &c.row)
+                                  : STATUS_OK;
     if (st == STATUS_OK)
         st = try_out(s, map, &c);
     if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value != NODE_LEAVING)

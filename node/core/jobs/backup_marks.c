@@ -4,7 +4,9 @@
 #include <stdio.h>
 
 #include "node/core/propose.h"
+#include "node/core/replies.h"
 #include "node/core/requests.h"
+#include "node/core/shard_state.h"
 #include "proto/backup.h"
 #include "proto/eval.h"
 #include "proto/slot.h"
@@ -33,6 +35,10 @@ bool backup_marks_asked(struct shard *s, struct replica *r,
     if (backup_ask_decode(q->operation->value, &ask) != STATUS_OK ||
         (ask.what != BACKUP_MARK && ask.what != BACKUP_FIND_MARK))
         return false;
+    if (s->map->level < LEVEL_OF_BACKUP_MARKS) {
+        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_INVALID, fx);
+        return true; /* as an earlier release, whose backups would have them */
+    }
     write.slot = (uint16_t)ask.view;
     make_key(write.slot, ask.at, &key);
     o.op = ask.what == BACKUP_MARK ? OP_SET : OP_EXPIRE;

@@ -100,3 +100,27 @@ bool inspect_on_checkpoint(struct shard *s, const struct event *e,
     begin_next(s, fx);
     return true;
 }
+
+void inspect_recall_damage(const struct shard *s, struct replica *r,
+                           unsigned found)
+{
+    if (found & DAMAGE_IN_CHECKPOINT)
+        r->bad_block.in_checkpoint.ms = MAX_OF(s->now.ms, UINT64_C(1));
+    r->bad_block.in_digest = found & DAMAGE_IN_DIGEST;
+    r->damage_noted = found;
+}
+
+void inspect_note_damage(struct replica *r, struct effects *fx)
+{
+    unsigned found =
+        (r->bad_block.in_checkpoint.ms ? DAMAGE_IN_CHECKPOINT : 0) |
+        (r->bad_block.in_digest ? DAMAGE_IN_DIGEST : 0);
+    struct effect *e;
+
+    if (found == r->damage_noted || !r->raft)
+        return;
+    r->damage_noted = found;
+    e = effects_add(fx, EFFECT_NOTE_DAMAGE, r->group);
+    e->damage.replica = r->id;
+    e->damage.found = found;
+}

@@ -43,4 +43,10 @@ bool inspect_is_wanted(const struct shard *s, const struct replica *r);
 /* For its status. */
 enum inspection inspect_state(const struct replica *r);
 
+/* A damaged block stays known through a restart: the replica begins with what
+ * was noted, and notes each change. */
+void inspect_recall_damage(const struct shard *s, struct replica *r,
+                           unsigned found);
+void inspect_note_damage(struct replica *r, struct effects *fx);
+
 #endif

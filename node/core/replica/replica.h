@@ -86,6 +86,7 @@ struct replica {
         instant in_checkpoint; /* when; 0: none, or a later one was sound */
         bool in_digest;        /* ... and no pass has read all of it since */
     } bad_block;               /* that was found in this store */
+    unsigned damage_noted;     /* what a later start knows of that */
 
     unsigned restarts;         /* after failures, without success between */
     instant restart_at;        /* INSTANT_NEVER: stays as it is, */

@@ -140,6 +140,8 @@ SOURCE(logins)
         expose(x, LABELS("result", names[i]), s->v->meter.logins[i]);
 }
 
+NUMBER(log_dropped, v->log_drops.lines)
+NUMBER(audit_dropped, v->log_drops.audit_lines)
 NUMBER(denied, v->meter.denied)
 NUMBER(notifications_missing, v->meter.notifications_missing)
 
@@ -353,6 +355,10 @@ static const struct metric metrics[] = {
     {"coatcheck_logins_total", "counter", logins, "Logins that were decided."},
     {"coatcheck_denied_total", "counter", denied,
      "Requests that lacked a login or a right."},
+    {"coatcheck_log_lines_dropped_total", "counter", log_dropped,
+     "Log lines that were dropped because nobody read them."},
+    {"coatcheck_audit_lines_dropped_total", "counter", audit_dropped,
+     "Audit lines among them."},
     {"coatcheck_notifications_missing_total", "counter", notifications_missing,
      "Gaps in the keyspace notifications of this node's subscribers."},
 

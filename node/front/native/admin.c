@@ -168,6 +168,13 @@ static enum status init_step(struct node *n, enum init_step step,
         return recover_map_of(n, map, error);
     if (n->dir.init == INIT_STATE_ACTIVE)
         return STATUS_OK; /* done earlier */
+    if (n->dir.init == INIT_STATE_BLANK && n->expected_by[0]) {
+        snprintf(error, DATADIR_ERROR_SIZE,
+                 "it has heard from a running cluster (%.64s). Put it back "
+                 "with `coatcheck node replace`; if that cluster is gone, "
+                 "restart this node without `join`", n->expected_by);
+        return STATUS_EXISTS;
+    }
     /* Before anything is kept: what cannot be held could not be started. */
     st = start_possible(n, map, error);
     if (st != STATUS_OK || step == INIT_CHECK)

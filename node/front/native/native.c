@@ -521,10 +521,14 @@ void native_reply(struct loop *l, const struct effect *e)
 /* From the shard: other than what the door has refused by itself. */
 static void reply(struct loop *l, const struct effect *e)
 {
-    const struct client *c;
+    struct client *c;
 
-    if (operation_is(e->reply.op, KIND_META) &&
-        operation_is_write(e->reply.op)) {
+    if (e->reply.op == OP_EVAL) {
+        c = native_client(native_of(l), e->reply.to.conn);
+        if (c)
+            guard_evaluated(&c->pass, &e->reply.reply.operation);
+    } else if (operation_is(e->reply.op, KIND_META) &&
+               operation_is_write(e->reply.op)) {
         c = native_client(native_of(l), e->reply.to.conn);
         if (c)
             guard_changed(&c->pass, e);

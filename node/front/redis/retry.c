@@ -453,6 +453,8 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     enum status why = early ? STATUS_UNAVAILABLE : r->status;
     struct operation_reply failed = {.status = why};
 
+    if (cmd->op.op == OP_EVAL)
+        guard_evaluated(&cmd->client->pass, r);
     if (cmd->op.op == OP_EVAL && redis_eval_goes_on(cmd, r))
         return;
     if (w && w->voided && is_decided(r)) {

@@ -2,6 +2,7 @@
 #include "node/front/redis/rights.h"
 
 #include "node/front/redis/call.h"
+#include "proto/deed.h"
 #include "proto/glob.h"
 
 enum need {
@@ -219,6 +220,12 @@ enum lack redis_lack(const struct holder *h, uint64_t keyspace,
     case NEED_EVERYWHERE:
         return for_key(h, RIGHTS_OF_KEYS, RIGHTS_NO_KEYSPACE, all);
     case NEED_PUBLISH:
+        /* Their listeners believe that the cluster has sent it. */
+        if (channel_is_notification(redis_arg(a, 1)) &&
+            for_key(h, RIGHTS_OF_KEYS, RIGHTS_NO_KEYSPACE, all)) {
+            *key = 1;
+            return LACK_WRITE;
+        }
         return for_channels(h, RIGHT_WRITE, keyspace, a, 1, 1, key);
     case NEED_LISTEN:
         return for_channels(h, RIGHT_READ, keyspace, a, 1, a->n - 1, key);

@@ -190,6 +190,7 @@ static const char *find(struct listing *x)
 
     glob_prefix(x->pattern, &prefix);
     if (!eval_may(c->eval, USE_READ, buf_slice(&prefix))) {
+        c->denied |= USE_READ;
         error = scene_no_right;
     } else if (!slot_is_decided(c->keyspace, buf_slice(&prefix))) {
         error = "ERR KEYS and SCAN in a script need one of the databases 1 to "

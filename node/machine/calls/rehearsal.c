@@ -214,6 +214,7 @@ static bool conclude(struct running *x, struct take *t)
 
     exec_encode(&e, &t->exec);
     t->answer = x->answer.size;
+    t->denied = c->denied;
     t->lasts = draft_relied(x->draft);
     x->ahead |= c->expired_ms > x->r->applied_clock_ms;
     x->acts |= c->n_calls || t->messages.size;
@@ -242,6 +243,7 @@ static bool run_take(struct running *x, struct take *t)
     buf_clear(&c->calls);
     x->n_checks = c->n_calls = 0;
     c->adds = c->lists = false;
+    c->denied = 0;
     c->eval = &e;
     c->messages = &t->messages;
     c->begun_ms = x->tools->spent_ms(x->tools->arg);

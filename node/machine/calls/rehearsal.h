@@ -26,6 +26,7 @@ struct take {
     const struct operation *operation; /* one that eval_decode() likes */
     bool logged;       /* only the log can tell its answer */
     /* What came of it: */
+    unsigned denied;   /* as struct scene */
     struct buf exec;   /* the value of its EXEC, */
     size_t answer;     /* ... which ends with an answer of so many bytes */
     uint64_t lasts;    /* its entry's time must be earlier: then a key expires

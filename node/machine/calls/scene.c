@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/machine/calls/listing.h"
+#include "proto/deed.h"
 
 /* ---- limits ---- */
 
@@ -111,6 +112,8 @@ bool scene_call(struct scene *c, const struct call_words *w, uint32_t chance,
     size_t bytes = 0;
     enum status st;
 
+    if (fault == scene_no_right)
+        c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
     if (fault)
         return fail(answer, fault);
     for (uint32_t i = 1; i < w->n; i++)
@@ -175,11 +178,19 @@ static void tell_time(struct scene *c, const struct slice *words, uint32_t n,
     answer_bytes(answer, slice_str(text));
 }
 
+static bool may_publish(const struct scene *c, struct slice channel)
+{
+    return channel_is_notification(channel)
+               ? !(c->eval->flags & EVAL_LIMITED)
+               : eval_may(c->eval, USE_WRITE, channel);
+}
+
 /* It is sent behind the commit: nobody knows yet who gets it. */
 static void publish(struct scene *c, const struct slice *words, uint32_t n,
                     struct buf *answer)
 {
-    if (!eval_may(c->eval, USE_WRITE, words[1])) {
+    if (!may_publish(c, words[1])) {
+        c->denied |= USE_WRITE;
         fail(answer, "ERR The user executing the script can't publish to the "
                      "channel mentioned in the command");
         return;
@@ -262,7 +273,7 @@ enum scene_leave scene_allows(const struct scene *c, const struct slice *words,
         may = listing_is_allowed(c, words, n);
     else if (other)
         may = other->run && (other->run != publish ||
-                             (n > 1 && eval_may(c->eval, USE_WRITE, words[1])));
+                             (n > 1 && may_publish(c, words[1])));
     else if (w.kind && call_arity_fits(w.kind, n))
         may = fault_of(c, &w) != scene_no_right;
     else

@@ -29,6 +29,10 @@ add_executable(client_example_mirror ${CMAKE_SOURCE_DIR}/client/example_mirror.c
 target_include_directories(client_example_mirror PRIVATE ${CMAKE_SOURCE_DIR}/client)
 target_link_libraries(client_example_mirror PRIVATE coatcheck_shared)
 
+add_executable(client_example_pool ${CMAKE_SOURCE_DIR}/client/example_pool.c)
+target_include_directories(client_example_pool PRIVATE ${CMAKE_SOURCE_DIR}/client)
+target_link_libraries(client_example_pool PRIVATE coatcheck_shared pthread)
+
 function(client_program_test name source)
   coat_unit_test(${name} SOURCES ${source} LIBS client_fake coat_cli)
   target_compile_definitions(${name} PRIVATE

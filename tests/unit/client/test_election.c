@@ -226,7 +226,7 @@ static void it_says_why_it_does_not_lead(void **state)
     n->refusal = STATUS_NO_KEYSPACE;
     n->refusals = UINT32_MAX;
     until_it_says(t, x, COAT_NO_KEYSPACE);
-    assert_string_equal(coat_election_detail(x), "");
+    assert_non_null(strstr(coat_election_detail(x), "never created"));
     fake_stop(n);
     while (!strstr(coat_election_detail(x), "127.0.0.1:"))
         uv_run(&t->loop, UV_RUN_ONCE);

@@ -1,4 +1,5 @@
 /* test_session.c - the blocking functions; the nodes run in a thread. */
+#include <pthread.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
@@ -8,6 +9,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include "client/detail.h"
 #include "client/session.h"
 #include "tests/unit/client/fake_cluster.h"
 #include "tests/unit/rpc/resolver.h"
@@ -63,7 +65,7 @@ static void calls_wait_for_their_answers(void **state)
     assert_int_equal(coat_get_wait(t->s, COAT_STR("k"), NULL, &value),
                      COAT_OK);
     assert_int_equal(value.size, 5);
-    assert_memory_equal(value.data, "value", 5);
+    assert_string_equal(value.data, "value");
     assert_int_equal(value.version, 1);
     memory = value.data;
     assert_int_equal(coat_set_wait(t->s, COAT_STR("k"), COAT_STR("v"), NULL,
@@ -191,6 +193,48 @@ static void a_call_that_a_timer_ends_returns(void **state)
     finish(t);
 }
 
+static void *cancel_soon(void *session)
+{
+    usleep(50000);
+    coat_session_cancel(session);
+    return NULL;
+}
+
+/* Broken: a service cannot shut down while the cluster does not answer. */
+static void another_thread_cancels_a_call(void **state UNUSED)
+{
+    const struct coat_call patient = {.timeout = COAT_TIMEOUT_MAX};
+    struct fixture *t = prepare();
+    struct coat_value value = {0};
+    pthread_t thread;
+
+    for (unsigned i = 0; i < 3; i++)
+        t->f.nodes[i].mode = FAKE_SILENT;
+    fake_thread_start(&t->f);
+    open_session(t);
+    assert_int_equal(pthread_create(&thread, NULL, cancel_soon, t->s), 0);
+    assert_int_equal(coat_get_wait(t->s, COAT_STR("k"), &patient, &value),
+                     COAT_CANCELLED);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(
+        coat_set_wait(t->s, COAT_STR("k"), COAT_STR("v"), &patient, NULL),
+        COAT_CANCELLED);
+    assert_non_null(strstr(coat_session_detail(t->s), "cancelled"));
+    coat_session_resume(t->s);
+    assert_int_equal(coat_get_wait(t->s, COAT_STR(""), NULL, &value),
+                     COAT_KEY_EMPTY);
+    finish(t);
+}
+
+/* Broken: a program logs a failure without a word about it. */
+static void every_failure_has_a_detail(void **state UNUSED)
+{
+    for (unsigned st = STATUS_OK; st <= STATUS_FENCED; st++)
+        assert_int_equal(!detail_or_usual((enum status)st, "")[0],
+                         st == STATUS_OK || st == STATUS_NOT_FOUND);
+    assert_string_equal(detail_or_usual(STATUS_BUSY, "its own"), "its own");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +243,8 @@ int main(void)
         cmocka_unit_test(connecting_says_why_it_fails),
         cmocka_unit_test(names_that_hang_hold_nobody),
         cmocka_unit_test(a_call_that_a_timer_ends_returns),
+        cmocka_unit_test(another_thread_cancels_a_call),
+        cmocka_unit_test(every_failure_has_a_detail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

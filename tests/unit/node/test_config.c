@@ -251,16 +251,20 @@ static void unknown_settings_are_named(void **state)
 /* Would break: half of a file, or none of it, would be used. */
 static void unreadable_files_are_named(void **state)
 {
-    read_bad("/no/such.yaml", "open", "-c", "/no/such.yaml", NULL);
-    read_bad("settings.yaml", "cannot use", "-c",
+    read_bad("/no/such.yaml", "cannot be read", "-c", "/no/such.yaml", NULL);
+    read_bad("settings.yaml", "line 1: data takes one value", "-c",
              file_with(*state, "data: [a, b]\n"), NULL);
-    read_bad("settings.yaml", "cannot use", "-c",
+    read_bad("settings.yaml", "line ", "-c",
              file_with(*state, "data: 'open end\n"), NULL);
-    read_bad("settings.yaml", "cannot use", "-c",
+    read_bad("settings.yaml", "line ", "-c",
              file_with(*state, "- a\n- list\n"), NULL);
-    read_bad("settings.yaml", "cannot use", "-c",
+    read_bad("settings.yaml", "line ", "-c",
              file_with(*state, "data: \x01\xff\n"), NULL);
-    read_bad("cannot use", "", "-c", *state, NULL); /* a folder */
+    read_bad("cannot be read", "", "-c", *state, NULL); /* a folder */
+    read_bad("line 2", "second", "-c",
+             file_with(*state, "data: /x\n---\nthreads: 2\n"), NULL);
+    read_bad("line 3", "thread", "-c",
+             file_with(*state, "data: /x\n\nthread: 2\n"), NULL);
 }
 
 /* Would break: a number that means something else than what was written: cut,

@@ -130,8 +130,8 @@ static void a_known_directory_is_the_node_that_it_was(void **state)
     (void)state;
     must_say(map, &q, false, STATUS_OK, "");
     assert_int_equal(join_known(map, &q)->id, 2);
-    q.row.client_address[0] = 'x'; /* it has moved: the map has to learn it */
-    must_say(map, &q, false, STATUS_OK, "");
+    q.row.client_address[0] = 'x'; /* a second daemon with that directory */
+    must_say(map, &q, false, STATUS_EXISTS, "is a copy of that of node 2");
     assert_null(join_known(map, &q));
     map_free(map);
 }

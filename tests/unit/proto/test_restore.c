@@ -60,11 +60,27 @@ static void states_arrive_as_they_were(void **state)
     buf_release(&b);
 }
 
+/* Broken: a later restore gives fencing tokens that an earlier one gave. */
+static void each_restore_begins_above_the_earlier_ones(void **state UNUSED)
+{
+    const uint64_t taken = UINT64_C(1800000000000), hour = 3600000;
+    const uint64_t in_an_hour = UINT64_C(1) << 40;
+    uint64_t first = restore_version(5000, taken, taken + hour);
+
+    assert_true(first > 5000 + in_an_hour);
+    assert_true(restore_version(5000, taken, taken + 2 * hour) >
+                first + in_an_hour);
+    assert_true(restore_version(7, taken - hour, taken + 2 * hour) >
+                first + in_an_hour); /* from an older backup */
+    assert_true(restore_version(first, taken + hour, 0) > first); /* no clock */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(steps_arrive_as_they_were),
         cmocka_unit_test(states_arrive_as_they_were),
+        cmocka_unit_test(each_restore_begins_above_the_earlier_ones),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

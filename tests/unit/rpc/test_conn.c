@@ -590,7 +590,7 @@ static void damaged_frames_end_the_connection_with_a_reason(void **state)
                  "protocol version 9, ours is 1", answer);
     expect_error_frame(slice_of(answer, n), STATUS_WRONG_VERSION);
     n = nonsense(slice_of("\xff\xff\xff\xff", 4), STATUS_BAD_FRAME,
-                 "a payload of 4294967295 bytes, at most 16846847", answer);
+                 "a payload of 4294967295 bytes, at most 16912382", answer);
     expect_error_frame(slice_of(answer, n), STATUS_BAD_FRAME);
     buf_release(&f);
 }

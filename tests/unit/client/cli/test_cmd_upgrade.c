@@ -16,7 +16,7 @@ static void it_may_be_repeated(void **state)
            "--dry-run");
     EXPECT(0, "the cluster uses all of this release\n", "upgrade");
     EXPECT(0, "the cluster uses all of this release already\n", "upgrade");
-    EXPECT(0, "{\n  \"level\": 5,\n  \"changed\": false\n}\n", "-o", "json",
+    EXPECT(0, "{\n  \"level\": 6,\n  \"changed\": false\n}\n", "-o", "json",
            "upgrade", "--force");
     nodes_stop(t);
 }

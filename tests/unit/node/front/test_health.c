@@ -127,8 +127,13 @@ static void alarms_of_security_come_in_time(void **state)
     must_raise(ALARM_CERTIFICATE_EXPIRING,
                "the node's certificate ends within 21 days");
     with_certificates(365, 0);
-    must_raise(ALARM_CERTIFICATE_EXPIRING,
-               "the authority's certificate has expired");
+    health_judge(&v, &h);
+    assert_string_equal(h.alarms[ALARM_CERTIFICATE_EXPIRED],
+                        "the authority's certificate has expired");
+    assert_string_not_equal(h.alarms[ALARM_CERTIFICATE_EXPIRING], "");
+    with_certificates(22, 22);
+    snprintf(v.security.flaw, sizeof v.security.flaw, "tls-ca: no issuer");
+    must_raise(ALARM_CERTIFICATE_FLAWED, "tls-ca: no issuer");
     with_certificates(22, 22);
     v.security.http_expiry = (int64_t)2 * 86400;
     must_raise(ALARM_CERTIFICATE_EXPIRING,
@@ -162,6 +167,28 @@ static void only_who_serves_and_follows_is_ready(void **state)
     assert_string_equal(h.unready, "group 7 is lost (and 1 more)");
 }
 
+/* Would break: a cluster one failure away from a loss, or one whose keys expire
+ * early, would look healthy. */
+static void dangerous_states_raise_alarms(void **state UNUSED)
+{
+    be_well();
+    v.shards.thin = (struct troubled){1, 4};
+    must_raise(ALARM_UNDER_REPLICATED, "group 4 has too few replicas");
+    v.clock_skew_ms = -6000;
+    must_raise(ALARM_CLOCK_SKEW, "its clock is 6 s behind the other nodes'");
+    v.shards.ahead = (struct troubled){1, 2};
+    v.shards.ahead_ms = 3600000;
+    must_raise(ALARM_GROUP_CLOCK_AHEAD,
+               "group 2 has a clock that is up to 3600 s ahead");
+    v.log_drops = (struct log_drops){9, 2, true};
+    must_raise(ALARM_LOG_DROPPED, "9 lines are lost, 2 of them audit lines");
+    v.clock_skew_ms = VITALS_CLOCK_MS;
+    v.log_drops.lines = 9;
+    health_judge(&v, &h);
+    assert_string_equal(h.alarms[ALARM_CLOCK_SKEW], "");
+    assert_string_equal(h.alarms[ALARM_LOG_DROPPED], "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +197,7 @@ int main(void)
         cmocka_unit_test(alarms_of_the_machine_leave_the_node_ready),
         cmocka_unit_test(alarms_of_security_come_in_time),
         cmocka_unit_test(only_who_serves_and_follows_is_ready),
+        cmocka_unit_test(dangerous_states_raise_alarms),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

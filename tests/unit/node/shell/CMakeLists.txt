@@ -1,6 +1,6 @@
 # Tests of node/shell; each gets a directory of its own from scratch.c.
 set(scratch ${CMAKE_CURRENT_SOURCE_DIR}/scratch.c)
-foreach(t files datadir turns openfiles lines background halves pace gather heed usage
+foreach(t files datadir turns openfiles lines log_writer background halves pace gather heed usage
         memory_share bookmarks crowding)
   coat_unit_test(unit_node_shell_${t} SOURCES test_${t}.c ${scratch}
     LIBS coat_shell)

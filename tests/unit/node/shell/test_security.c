@@ -78,7 +78,7 @@ static int teardown(void **state)
 static void without_a_certificate_all_is_plain(void **state UNUSED)
 {
     n.o.security.cert[0] = 0;
-    assert_true(security_check(&n.o.security, error));
+    assert_true(security_check(&n.o.security, true, error));
     assert_true(security_start(&n, error));
     assert_null(security_accepting(&loop, TLS_PORT_PEER).hub);
     assert_null(security_dialling(&n, "n2").hub);
@@ -93,10 +93,10 @@ static void the_certificate_has_the_node_s_names(void **state UNUSED)
     struct cluster_map *map = xcalloc(1, sizeof *map);
 
     install("DNS:n2,URI:coatcheck:node", 0);
-    assert_false(security_check(&n.o.security, error));
+    assert_false(security_check(&n.o.security, true, error));
     must_say(error, "is not for n1, this node's name");
     install("DNS:n1,URI:coatcheck:node", 0);
-    assert_true(security_check(&n.o.security, error));
+    assert_true(security_check(&n.o.security, true, error));
     map->nodes = &self;
     map->n_nodes = 1;
     n.dir.map = map;
@@ -149,14 +149,14 @@ static void the_http_port_may_have_its_own(void **state)
     snprintf(o->http_key, sizeof o->http_key, "%s", path_of(*state, "h.key"));
     install("DNS:n1,URI:coatcheck:node", 10);
     install_for_http((struct pki_wish){.uses = "clientAuth"});
-    assert_false(security_check(o, error));
+    assert_false(security_check(o, true, error));
     must_say(error, "a server needs serverAuth");
     install_for_http((struct pki_wish){.begins = 2});
-    assert_false(security_check(o, error));
+    assert_false(security_check(o, true, error));
     must_say(error, "is not valid before");
     install_for_http((struct pki_wish){.ends = 50});
     assert_int_equal(chmod(o->http_key, 0644), 0);
-    assert_false(security_check(o, error));
+    assert_false(security_check(o, true, error));
     must_say(error, "h.key");
     assert_int_equal(chmod(o->http_key, 0600), 0);
     assert_true(security_start(&n, error));

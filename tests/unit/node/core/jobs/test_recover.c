@@ -385,13 +385,12 @@ static void slots_that_moved_have_one_owner(void **state)
 }
 
 /* Broken: a write that is sent again runs twice. */
-static void a_retry_finds_its_first_result(void **state)
+static void a_retry_finds_its_first_result(void **state UNUSED)
 {
     uint64_t since[CLUSTER_GROUPS_MAX];
     struct session q = {.client = {7}, .sequence = 1, .acknowledged = 1};
     struct left x;
 
-    (void)state;
     start(5, 3);
     q.not_after = cluster_wall(&t.c, &t.c.nodes[0]) + 200000;
     assert_true(add_one(&t.c.nodes[0], 3, &q));
@@ -410,12 +409,11 @@ static void a_retry_finds_its_first_result(void **state)
 
 /* Broken: lost nodes come back, and two clusters serve the same keys; or what
  * is left takes up what they say. */
-static void who_comes_back_changes_nothing(void **state)
+static void who_comes_back_changes_nothing(void **state UNUSED)
 {
     uint64_t since[CLUSTER_GROUPS_MAX];
     struct left x;
 
-    (void)state;
     start(6, 3);
     assert_true(add_one(&t.c.nodes[0], 1, NULL));
     trial_run(&t, 500);
@@ -436,13 +434,12 @@ static void who_comes_back_changes_nothing(void **state)
 
 /* Broken: a group that went back to before it gave slots away is taken for
  * their later owner, as it has written entries of its own since. */
-static void who_writes_more_is_no_later_owner(void **state)
+static void who_writes_more_is_no_later_owner(void **state UNUSED)
 {
     static struct claim v[CLUSTER_GROUPS_MAX];
     uint64_t since[CLUSTER_GROUPS_MAX];
     struct left x;
 
-    (void)state;
     start(8, 3);
     assert_true(add_one(&t.c.nodes[0], 1, NULL));
     trial_run(&t, 500);
@@ -465,12 +462,11 @@ static bool leads(struct trial *x, void *arg UNUSED)
 
 /* Broken: while it is chosen who goes on, a lost node comes back and makes a
  * majority with one that was asked already. */
-static void who_is_sealed_takes_no_part(void **state)
+static void who_is_sealed_takes_no_part(void **state UNUSED)
 {
     struct left x;
     uint64_t last[2];
 
-    (void)state;
     start(7, 3);
     assert_true(add_one(&t.c.nodes[0], 1, NULL));
     lose_most();
@@ -597,13 +593,12 @@ static uint32_t go_back(void)
 }
 
 /* Broken: nodes without a replica pass requests on to a lost node for ever. */
-static void all_find_the_leader_of_an_earlier_term(void **state)
+static void all_find_the_leader_of_an_earlier_term(void **state UNUSED)
 {
     uint32_t group = go_back();
     char key[32];
     struct operation o = incr_in(group, key, sizeof key);
 
-    (void)state;
     for (unsigned i = 0; i < t.c.o.nodes; i++) {
         struct sim_node *n = &t.c.nodes[i];
         if (!n->up)
@@ -628,11 +623,10 @@ static bool has_three_voters(struct trial *x, void *arg)
 
 /* Broken: the controller takes its leader for a deposed one, and the group
  * stays with one replica. */
-static void who_went_back_gets_replicas_again(void **state)
+static void who_went_back_gets_replicas_again(void **state UNUSED)
 {
     uint32_t group = go_back();
 
-    (void)state;
     ask_change(&(struct map_change){.kind = MAP_PAUSE});
     trial_wait(&t, 60000, has_three_voters, &group, "three voters");
     end();
@@ -640,11 +634,10 @@ static void who_went_back_gets_replicas_again(void **state)
 
 /* Broken: others count what the group held before, so a limit is exceeded or
  * cannot be reached. */
-static void what_it_holds_now_is_believed(void **state)
+static void what_it_holds_now_is_believed(void **state UNUSED)
 {
     uint32_t group = go_back();
 
-    (void)state;
     for (unsigned i = 0; i < t.c.o.nodes; i++) {
         const struct shard *s = t.c.nodes[i].loops[0].shard;
         const struct quota_use *u;
@@ -700,6 +693,5 @@ int main(void)
         cmocka_unit_test(who_went_back_gets_replicas_again),
         cmocka_unit_test(lost_nodes_that_return_serve_nobody),
     };
-
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

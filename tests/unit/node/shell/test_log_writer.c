@@ -1,0 +1,80 @@
+/* test_log_writer.c - the log and a reader that stands still. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "node/shell/log_writer.h"
+#include "proto/base/bytes.h"
+
+enum { LINE = 1000 };
+
+/* Until nothing is queued. Ends with a NUL. */
+static void read_all(int fd, struct buf *text)
+{
+    char part[65536];
+    ssize_t n;
+
+    assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
+    while ((n = read(fd, part, sizeof part)) > 0) {
+        buf_append(text, part, (size_t)n);
+        log_writer_flush(0);
+    }
+    buf_append(text, "", 1);
+}
+
+static void stall_and_resume(const int ends[2])
+{
+    struct log_drops before = log_writer_drops(), after;
+    char line[LINE + 1] = {0};
+    struct buf text = {0};
+
+    memset(line, 'x', LINE - 1);
+    line[LINE - 1] = '\n';
+    log_writer_open(ends[1]);
+    for (unsigned i = 0; i < 2 * LOG_QUEUE_BYTES / LINE; i++)
+        log_writer_text(line);
+    log_writer_line(LOG_LEVEL_INFO, "audit_login user=anna");
+    after = log_writer_drops();
+    assert_true(after.lines > before.lines && after.lately);
+    assert_int_equal(after.audit_lines, 0);
+    read_all(ends[0], &text);
+    assert_non_null(strstr((char *)text.data, "audit_login user=anna\n"));
+    assert_non_null(strstr((char *)text.data, "log_dropped lines="));
+    assert_int_equal(strspn((char *)text.data, "x\n") / LINE + after.lines -
+                         before.lines, 2 * LOG_QUEUE_BYTES / LINE);
+    buf_release(&text);
+}
+
+/* Broken: the test hangs, as a node would; or lines vanish uncounted. */
+static void a_full_pipe_blocks_nobody(void **state UNUSED)
+{
+    int ends[2];
+
+    assert_int_equal(pipe(ends), 0);
+    stall_and_resume(ends);
+    assert_false(fcntl(ends[1], F_GETFL) & O_NONBLOCK); /* others share it */
+}
+
+/* As systemd's journal is. */
+static void a_full_socket_blocks_nobody(void **state UNUSED)
+{
+    int ends[2];
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    stall_and_resume(ends);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_full_pipe_blocks_nobody),
+        cmocka_unit_test(a_full_socket_blocks_nobody),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
