@@ -10,19 +10,17 @@ add_custom_command(
   DEPENDS ${status_list} status.cmake VERBATIM)
 add_custom_target(coat_status_header DEPENDS ${status_h})
 
-set(client_sources status.c options.c order.c retry.c renewal.c detail.c routes.c request.c link.c
-  engine.c settle.c leave.c reach.c
-  map_fetch.c client.c session.c wait.c environment.c
-  operate.c transact.c batch.c lock.c election.c keyspace.c)
-
-list(APPEND client_sources login.c run.c pieces.c answer.c)
-
-# Scans and watches.
-list(APPEND client_sources cursor.c merge.c flow.c scan.c scan_tools.c
-  watch.c watch_places.c watch_tools.c follow.c)
-
 # The library's own objects, for the tests, the CLI and both libraries.
-add_library(coat_client STATIC ${client_sources})
+add_library(coat_client STATIC
+  answer.c batch.c client.c election.c environment.c keyspace.c lock.c operate.c
+  options.c run.c session.c status.c transact.c wait.c
+  engine/cert_reload.c engine/detail.c engine/engine.c engine/fail_fast.c
+  engine/leave.c engine/link.c engine/login.c engine/map_fetch.c engine/order.c
+  engine/pieces.c engine/request.c engine/retry.c engine/routes.c
+  engine/settle.c
+  stream/cursor.c stream/flow.c stream/merge.c stream/scan.c stream/scan_tools.c
+  stream/watch.c stream/watch_moves.c stream/watch_positions.c
+  stream/watch_tools.c)
 add_dependencies(coat_client coat_status_header)
 set_target_properties(coat_client PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_client PUBLIC coat_rpc)
@@ -35,7 +33,7 @@ set_target_properties(coatcheck_shared PROPERTIES OUTPUT_NAME coatcheck
   LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/coatcheck.map)
 target_link_libraries(coatcheck_shared PRIVATE coat_rpc)
 # nodelete: after a dlclose() the thread of a look-up that hangs still returns to
-# its code (rpc/lookup.h).
+# its code (rpc/net/lookup.h).
 target_link_options(coatcheck_shared PRIVATE
   -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/coatcheck.map
   -Wl,--exclude-libs,ALL -Wl,-z,nodelete)

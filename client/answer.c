@@ -1,6 +1,6 @@
 /* answer.c - the bytes of an answer become a struct coat_answer: one block of
  * memory, with all items first and their texts behind them. */
-#include "proto/answer.h"
+#include "proto/call/answer.h"
 
 #include <stdlib.h>
 

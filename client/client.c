@@ -7,12 +7,12 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include "client/detail.h"
-#include "client/flow.h"
+#include "client/engine/detail.h"
 #include "client/operate.h"
+#include "client/stream/flow.h"
+#include "proto/base/crc.h"
 #include "proto/base/log.h"
-#include "proto/codec.h"
-#include "proto/crc.h"
+#include "proto/codec/codec.h"
 #include "proto/slot.h"
 
 /* ---- fork ---- */

@@ -1,8 +1,8 @@
 /* keyspace.c - keyspaces: made, changed, dropped and listed. */
-#include "client/engine.h"
+#include "client/engine/engine.h"
 #include "client/operate.h"
 #include "client/session.h"
-#include "proto/keyspace.h"
+#include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
 _Static_assert((int)COAT_KEYSPACE_KEYS == (int)KEYSPACE_SET_KEYS &&

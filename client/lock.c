@@ -1,7 +1,7 @@
 /* lock.c - locks: keys with a deadline, their versions as fencing tokens. */
 #include <string.h>
 
-#include "client/engine.h"
+#include "client/engine/engine.h"
 #include "client/lease.h"
 #include "client/session.h"
 

@@ -3,8 +3,8 @@
 #ifndef CLIENT_OPERATE_H
 #define CLIENT_OPERATE_H
 
-#include "client/engine.h"
-#include "proto/operation.h"
+#include "client/engine/engine.h"
+#include "proto/op/operation.h"
 
 /* The conditions and times of `with` (NULL: none) into `o`. INVALID: flags that
  * do not belong to that operation, or both a ttl and a deadline; `*why` becomes

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/codec.h"
+#include "proto/codec/codec.h"
 
 _Static_assert((int)COAT_ERROR_MAX >= (int)ADDRESS_ERROR_SIZE, "too short");
 _Static_assert((int)COAT_ERROR_MAX >= (int)TLS_ERROR_SIZE, "too short");

@@ -6,10 +6,10 @@
 
 #include "client/coatcheck.h"
 #include "proto/base/time.h"
+#include "proto/codec/message.h"
 #include "proto/limits.h"
-#include "proto/message.h"
-#include "rpc/address.h"
-#include "rpc/tls_context.h"
+#include "rpc/net/address.h"
+#include "rpc/tls/tls_context.h"
 
 enum { ENDPOINTS_MAX = 64, CONNECTIONS_MAX = 1024 };
 

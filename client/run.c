@@ -1,9 +1,9 @@
 /* run.c - coat_run(): a command's words become an operation. */
 #include <stdlib.h>
 
+#include "client/engine/pieces.h"
 #include "client/operate.h"
-#include "client/pieces.h"
-#include "proto/eval.h"
+#include "proto/call/eval.h"
 
 enum { RUN_ANSWER_MAX = 1 << 30 }; /* as coatcheck_run.h says */
 

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/detail.h"
-#include "client/engine.h"
+#include "client/engine/detail.h"
+#include "client/engine/engine.h"
 
 enum { PULSE_MS = 10 }; /* as exact as coatcheck.h says that times are */
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/operate.h"
-#include "proto/decimal.h"
+#include "proto/base/decimal.h"
 
 struct coat_transaction {
     struct buf compares, lists[2];

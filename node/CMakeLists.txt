@@ -6,39 +6,33 @@ add_subdirectory(script)
 
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 
-add_library(coat_shell STATIC shell/node.c shell/lines.c shell/log_writer.c shell/loop.c
-  shell/stop.c shell/turns.c shell/files.c shell/openfiles.c shell/datadir.c
-  shell/walfiles.c shell/walopen.c shell/disk.c shell/logread.c
-  shell/log_trim.c shell/stores.c shell/fetched.c shell/expiry_scan.c shell/verify.c
-  shell/usage.c shell/memory_share.c shell/scans.c shell/copies.c shell/checkpoints.c
-  shell/installs.c shell/halves.c shell/looks.c shell/bookmarks.c
-  shell/background.c shell/pace.c shell/heed.c shell/failpoint.c shell/links.c
-  shell/doubt.c shell/heal.c shell/greet.c shell/items.c shell/start.c
-  shell/start_init.c shell/owner.c shell/relics.c shell/replicas.c
-  shell/doors.c shell/gather.c shell/leftovers.c shell/reopen.c)
-# What is counted, and how the node is doing.
-target_sources(coat_shell PRIVATE shell/meter.c shell/vitals.c)
-# What systemd is told.
-target_sources(coat_shell PRIVATE shell/service.c)
-# Who reads the stores' files, and when.
-target_sources(coat_shell PRIVATE shell/near.c shell/ahead.c)
-# TLS, and where it is missing.
-target_sources(coat_shell PRIVATE shell/security.c shell/renewal.c
-  shell/exposure.c)
-# Threads that run scripts.
-target_sources(coat_shell PRIVATE shell/scripts.c)
-target_link_libraries(coat_shell PUBLIC coat_script)
-# Views that backups are made of.
-target_sources(coat_shell PRIVATE shell/backups.c)
-# Users, and their passwords.
-target_sources(coat_shell PRIVATE shell/users.c shell/secrets.c)
-target_link_libraries(coat_shell PUBLIC coat_secret)
-# Nodes and groups come and go.
-target_sources(coat_shell PRIVATE shell/birth.c)
-target_sources(coat_shell PRIVATE shell/join.c shell/meet.c
-  shell/removed.c)
-target_link_libraries(coat_shell PUBLIC coat_core coat_store coat_rpc
-  coat_proto)
+add_library(coat_shell STATIC
+  shell/background.c shell/doors.c shell/failpoint.c shell/log_limit.c
+  shell/log_writer.c shell/loop.c shell/node.c shell/scripts.c shell/start.c
+  shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
+  shell/datadir/damaged_data.c shell/datadir/datadir.c shell/datadir/doubt.c
+  shell/datadir/files.c shell/datadir/orphan_stores.c shell/datadir/removed.c
+  shell/datadir/replica_create.c shell/datadir/replica_id.c
+  shell/datadir/replicas.c
+  shell/peer/greet.c shell/peer/heal.c shell/peer/items.c shell/peer/join.c
+  shell/peer/join_probe.c shell/peer/links.c
+  shell/resources/memory_share.c shell/resources/meter.c
+  shell/resources/openfiles.c shell/resources/usage.c shell/resources/vitals.c
+  shell/security/cert_reload.c shell/security/certificates.c
+  shell/security/password_worker.c shell/security/plaintext_check.c
+  shell/security/users.c
+  shell/snapshot/adaptive_rate.c shell/snapshot/checkpoints.c
+  shell/snapshot/installs.c shell/snapshot/partial_snapshot.c
+  shell/snapshot/rate_limit.c
+  shell/store/backups.c shell/store/expiry_scan.c shell/store/fetched.c
+  shell/store/inline_reads.c shell/store/move_reader.c
+  shell/store/pinned_views.c shell/store/read_calls.c shell/store/readahead.c
+  shell/store/reopen.c shell/store/scans.c shell/store/stores.c
+  shell/store/verify.c
+  shell/wal/disk.c shell/wal/group_commit.c shell/wal/log_trim.c
+  shell/wal/logread.c shell/wal/walfiles.c shell/wal/walopen.c)
+target_link_libraries(coat_shell PUBLIC coat_script coat_secret coat_core
+  coat_store coat_rpc coat_proto resolv) # resolv: base64, for the frontends
 if(COAT_SYSTEMD)
   pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
   target_compile_definitions(coat_shell PRIVATE COAT_SYSTEMD)
@@ -46,38 +40,38 @@ if(COAT_SYSTEMD)
 endif()
 
 # How clients come in. The shell knows it by a table (shell/door.h).
-add_library(coat_front STATIC front/doors.c front/backpressure.c
-  front/native/native.c front/native/backpressure.c front/native/guests.c
-  front/native/translate.c front/native/admin.c front/native/status.c
-  front/native/watch.c front/native/join.c)
-# Who may do what.
-target_sources(coat_front PRIVATE front/guard.c front/logins.c front/throttle.c
-  front/audit.c front/native/auth.c front/redis/auth.c front/redis/rights.c
-  front/redis/acl.c front/redis/acl_rules.c front/redis/acl_change.c)
-target_sources(coat_front PRIVATE front/health.c front/http/http.c
-  front/http/pages.c front/http/access.c front/http/metrics.c
-  front/http/exposition.c front/http/process.c)
-target_link_libraries(coat_shell PUBLIC resolv) # base64; failpoints get it so
-target_sources(coat_front PRIVATE front/redis/redis.c front/redis/cmd.c
-  front/redis/retry.c front/redis/behind.c front/redis/keys.c
-  front/redis/dedup.c front/redis/void.c front/redis/backpressure.c front/redis/database.c
-  front/redis/table.c front/redis/meta.c front/redis/string.c
-  front/redis/key.c front/redis/move.c front/redis/bits.c
-  front/redis/object.c front/redis/scan.c front/redis/page.c
-  front/redis/walk.c
-  front/redis/cursor.c front/redis/tour.c front/redis/server.c
-  front/redis/info.c front/redis/cluster.c front/redis/stopping.c)
-target_sources(coat_front PRIVATE front/redis/answer.c front/redis/call.c
-  front/redis/multi.c front/redis/watch.c front/redis/redis_texts.c
-  front/redis/tuning.c front/redis/pieces.c)
-# Messages, and commands that block.
-target_sources(coat_front PRIVATE front/redis/channels.c front/redis/question.c
-  front/redis/everywhere.c front/redis/publish.c front/redis/pubsub.c
-  front/redis/push.c front/redis/letters.c front/redis/notify.c
-  front/redis/notify_set.c front/redis/block_words.c front/redis/block.c
-  front/redis/kill.c front/redis/deliveries.c front/redis/lateness.c)
-# EVAL and SCRIPT.
-target_sources(coat_front PRIVATE front/redis/script.c)
+add_library(coat_front STATIC
+  front/audit.c front/authorize.c front/backpressure.c front/doors.c
+  front/health.c front/logins.c front/throttle.c
+  front/http/access.c front/http/exposition.c front/http/http.c
+  front/http/metrics.c front/http/process.c front/http/routes.c
+  front/native/admin.c front/native/auth.c front/native/backpressure.c
+  front/native/join.c front/native/native.c front/native/reserved_connections.c
+  front/native/status.c front/native/translate.c front/native/watch.c
+  front/redis/answer.c front/redis/backpressure.c front/redis/call.c
+  front/redis/cmd.c front/redis/database.c front/redis/dedup.c
+  front/redis/errors.c front/redis/keys.c front/redis/pieces.c
+  front/redis/redis.c front/redis/retry.c front/redis/retry_order.c
+  front/redis/stopping.c front/redis/table.c front/redis/void.c
+  front/redis/admin/acl.c front/redis/admin/acl_change.c
+  front/redis/admin/acl_rules.c front/redis/admin/auth.c
+  front/redis/admin/client_list.c front/redis/admin/cluster.c
+  front/redis/admin/ignored_config.c front/redis/admin/info.c
+  front/redis/admin/kill.c front/redis/admin/meta.c front/redis/admin/rights.c
+  front/redis/admin/server.c
+  front/redis/commands/bits.c front/redis/commands/block.c
+  front/redis/commands/block_args.c front/redis/commands/cursor.c
+  front/redis/commands/key.c front/redis/commands/key_walk.c
+  front/redis/commands/multi.c front/redis/commands/object.c
+  front/redis/commands/rename.c front/redis/commands/scan.c
+  front/redis/commands/scan_page.c front/redis/commands/script.c
+  front/redis/commands/string.c front/redis/commands/watch.c
+  front/redis/pubsub/broadcast.c front/redis/pubsub/broadcast_message.c
+  front/redis/pubsub/channels.c front/redis/pubsub/deliveries.c
+  front/redis/pubsub/notify.c front/redis/pubsub/notify_flags.c
+  front/redis/pubsub/notify_set.c front/redis/pubsub/publish.c
+  front/redis/pubsub/pubsub.c front/redis/pubsub/push.c
+  front/redis/pubsub/slow_peers.c)
 target_link_libraries(coat_front PUBLIC coat_shell)
 
 add_executable(coatcheckd main.c config.c config_file.c)

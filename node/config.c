@@ -11,8 +11,8 @@
 
 #include "node/config_file.h"
 #include "node/shell/failpoint.h"
-#include "node/shell/join.h"
-#include "node/shell/memory_share.h"
+#include "node/shell/peer/join.h"
+#include "node/shell/resources/memory_share.h"
 
 /* Every setting is an option and a key of the file.
  *    option, member, name, whether the file may have a list for it */

@@ -8,11 +8,11 @@
 
 #include "node/config.h"
 #include "node/front/doors.h"
-#include "node/shell/exposure.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/log_writer.h"
 #include "node/shell/loop.h"
-#include "node/shell/service.h"
+#include "node/shell/security/plaintext_check.h"
+#include "node/shell/systemd.h"
 
 /* For jemalloc. Memory of 8 MiB and more would go back to the system at once;
  * large values and RocksDB's blocks take it again and again, and each time its

@@ -1,6 +1,7 @@
-# proto: what two processes must agree on. base/ includes libc only.
-add_library(coat_base STATIC base/status.c base/bytes.c base/blob.c
-  base/arena.c base/hashed.c base/log.c)
+# proto: what two processes must agree on. base/ includes nothing else of ours.
+add_library(coat_base STATIC
+  base/arena.c base/blob.c base/bytes.c base/hash_table.c base/log.c
+  base/status.c)
 set_property(TARGET coat_base PROPERTY POSITION_INDEPENDENT_CODE ON)
 
 find_program(PROTOC_C NAMES protoc-c REQUIRED)
@@ -21,26 +22,21 @@ set_property(TARGET coat_pb PROPERTY POSITION_INDEPENDENT_CODE ON)
 
 target_link_libraries(coat_pb PUBLIC PkgConfig::PROTOBUF_C)
 
-add_library(coat_proto STATIC crc.c slot.c codec.c codec_fast.c codec_map.c
-  codec_operate.c codec_stream.c decimal.c glob.c operation.c
-  operation_check.c scan.c scan_cover.c watch.c keyspace.c identity.c given_up.c map.c
-  join.c map_change.c map_codec.c map_initial.c map_move.c
-  slot_set.c place_slots.c codec_plan.c recover.c map_recover.c claims.c
+add_library(coat_proto STATIC
+  alarm.c given_up.c identity.c slot.c slot_set.c
+  auth/access.c auth/access_change.c auth/login.c auth/rights.c
+  auth/rights_required.c
+  backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
+  base/crc.c base/decimal.c base/glob.c
+  call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c
+  call/exec.c
+  codec/codec.c codec/codec_fast.c codec/codec_map.c codec/codec_operate.c
+  codec/codec_plan.c codec/codec_stream.c codec/join.c codec/map_codec.c
+  map/claims.c map/map.c map/map_change.c map/map_group.c map/map_initial.c
+  map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
+  op/await.c op/keyspace.c op/operation.c op/operation_check.c op/scan.c
+  op/scan_cover.c op/watch.c
   $<TARGET_OBJECTS:coat_pb>)
-target_sources(coat_proto PRIVATE alarm.c)
-target_sources(coat_proto PRIVATE map_group.c)
-# Users, and what they may do.
-target_sources(coat_proto PRIVATE access.c access_change.c rights.c login.c
-  rights_lack.c)
-# Redis' commands as operations.
-target_sources(coat_proto PRIVATE answer.c calls.c exec.c call_keys.c
-  call_check.c)
-# Waiting until there is something.
-target_sources(coat_proto PRIVATE await.c)
-# Scripts.
-target_sources(coat_proto PRIVATE eval.c)
-# Backups, and how they come back.
-target_sources(coat_proto PRIVATE copy_item.c backup.c backup_file.c restore.c)
 add_dependencies(coat_proto coat_pb)
 set_property(TARGET coat_proto PROPERTY POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_proto PUBLIC coat_base PkgConfig::ISAL

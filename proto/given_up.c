@@ -4,9 +4,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "proto/answer.h"
 #include "proto/base/planted.h"
-#include "proto/eval.h"
+#include "proto/call/answer.h"
+#include "proto/call/eval.h"
 #include "proto/slot.h"
 
 /* LEEWAY: our idea of the cluster's time may be wrong by so much. */

@@ -6,9 +6,9 @@
  * write to its slot waits until the group has decided it: it is sent a void, an
  * operation that changes nothing, under the same client and sequence. Whichever
  * of the two is executed first leaves its result, and the other one finds that
- * and does nothing (proto/operation.h, exactly once). An answered write costs
- * nothing, and neither does one that is given up if nothing is written there
- * any more.
+ * and does nothing (proto/op/operation.h, exactly once). An answered write
+ * costs nothing, and neither does one that is given up if nothing is written
+ * there any more.
  *
  * The answer to a void that says "replies below N have arrived" decides all
  * below N as well (proto/identity.h), so one void mostly settles its slot. But

@@ -19,14 +19,14 @@
  * is, so that the group remembers what was said for as long as the copy could
  * come.
  *
- * Pure. See proto/operation.h, struct session. */
+ * Pure. See proto/op/operation.h, struct session. */
 #ifndef PROTO_IDENTITY_H
 #define PROTO_IDENTITY_H
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "proto/base/time.h"
-#include "proto/operation.h"
+#include "proto/op/operation.h"
 
 /* A write's part in it; sequence 0: none. */
 struct request_id {

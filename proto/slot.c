@@ -7,7 +7,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 
 enum { POINTS_AT_WEIGHT_100 = 512 };
 

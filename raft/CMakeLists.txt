@@ -8,10 +8,10 @@ if(COAT_PACKAGES)
     ${RAFT_STATIC})
 endif()
 
-set(COAT_RAFT_SOURCES members.c heap.c tail.c message.c guard.c group.c
-  group_effects.c group_start.c group_step.c group_send.c group_receive.c
-  group_lead.c group_snapshot.c group_forgot.c
-  group_rest.c group_check.c)
+set(COAT_RAFT_SOURCES
+  group.c group_check.c group_effects.c group_forgot.c group_lead.c
+  group_quiesce.c group_receive.c group_send.c group_snapshot.c group_start.c
+  group_step.c guard.c heap.c members.c message.c tail.c)
 add_library(coat_raft STATIC ${COAT_RAFT_SOURCES})
 set_property(TARGET coat_raft PROPERTY POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(coat_raft PUBLIC coat_base PRIVATE PkgConfig::RAFT)

@@ -1,6 +1,6 @@
 /* group.c - options, life, and the questions that change nothing. */
-#include "raft/heap.h"
 #include "raft/group.h"
+#include "raft/heap.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -70,7 +70,7 @@ int guard_no_candidate(struct raft *r);
  * as sent? Until then it sends a whole window with every heartbeat. */
 bool guard_probes(const struct raft *r, uint64_t replica);
 
-/* libraft knows no groups that rest (group_rest.c). Does it lead, and know
+/* libraft knows no groups that rest (group_quiesce.c). Does it lead, and know
  * that all others have everything up to `last`? */
 bool guard_in_step(const struct raft *r, uint64_t last);
 /* Then: it has sent them a heartbeat now, and had their answers at `heard`. */

@@ -28,7 +28,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "rpc/frame.h"
-#include "rpc/stream.h"
+#include "rpc/net/stream.h"
 
 struct conn;
 struct conn_set;

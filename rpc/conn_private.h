@@ -149,7 +149,7 @@ void conn_set_add(struct conn_set *set, struct conn *c);
 /* Takes `c` out; the set may be gone on return. */
 void conn_set_remove(struct conn_set *set, struct conn *c);
 
-/* conn_line.c: whose turn it is to be read, with options.reading_ms */
+/* conn_fairness.c: whose turn it is to be read, with options.reading_ms */
 
 /* Is there time to read from `c` before the next flush? If not it has its turn
  * behind that one, before whoever reads now. */

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 
 #include "proto/base/rng.h"
-#include "rpc/lookup.h"
-#include "rpc/pipe.h"
-#include "rpc/tcp.h"
+#include "rpc/net/lookup.h"
+#include "rpc/net/pipe.h"
+#include "rpc/net/tcp.h"
 
 enum { DETAIL_SIZE = 400 };
 

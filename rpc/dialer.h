@@ -21,10 +21,10 @@
 #include <uv.h>
 
 #include "proto/base/time.h"
-#include "rpc/address.h"
 #include "rpc/conn.h"
-#include "rpc/dial_line.h"
-#include "rpc/tls.h"
+#include "rpc/dial_queue.h"
+#include "rpc/net/address.h"
+#include "rpc/tls/tls.h"
 
 struct dialer;
 

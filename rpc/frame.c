@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 
 /* Where the fields stand. */
 enum {

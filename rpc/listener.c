@@ -15,8 +15,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "rpc/handshakes.h"
-#include "rpc/tcp.h"
+#include "rpc/net/tcp.h"
+#include "rpc/tls/accept_queue.h"
 
 enum { BACKLOG = 1024, REFUSED_MAX = 32, SINK_SIZE = 1024 };
 enum { ACCEPTS_MAX = 256 }; /* in one callback of libuv */

@@ -8,9 +8,9 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
-#include "rpc/address.h"
-#include "rpc/stream.h"
-#include "rpc/tls.h"
+#include "rpc/net/address.h"
+#include "rpc/net/stream.h"
+#include "rpc/tls/tls.h"
 
 struct listener;
 
@@ -29,7 +29,7 @@ struct listener_options {
     /* What one connection too many is told before it is closed; borrowed until
      * the listener is gone. May be empty. */
     struct slice refusal;
-    /* With a hub, on_accept comes after the handshake (handshakes.h). A
+    /* With a hub, on_accept comes after the handshake (accept_queue.h). A
      * connection counts from its beginning. */
     struct tls_accepting tls;
 };

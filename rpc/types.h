@@ -23,36 +23,36 @@ enum frame_kind {
 
 /*    name             number  kind */
 #define MESSAGE_LIST(X)                                                        \
-    X(GET, 0x0001, REQUEST)        /* GetRequest */                            \
-    X(GET_REPLY, 0x0002, REPLY)    /* GetReply */                              \
-    X(SET, 0x0003, REQUEST)        /* SetRequest */                            \
-    X(DELETE, 0x0004, REQUEST)     /* DeleteRequest */                         \
-    X(WRITE_REPLY, 0x0005, REPLY)  /* WriteReply, for SET and DELETE */        \
-    X(OPERATE, 0x0006, REQUEST)    /* OperateRequest */                        \
+    X(GET, 0x0001, REQUEST) /* GetRequest */                                   \
+    X(GET_REPLY, 0x0002, REPLY) /* GetReply */                                 \
+    X(SET, 0x0003, REQUEST) /* SetRequest */                                   \
+    X(DELETE, 0x0004, REQUEST) /* DeleteRequest */                             \
+    X(WRITE_REPLY, 0x0005, REPLY) /* WriteReply, for SET and DELETE */         \
+    X(OPERATE, 0x0006, REQUEST) /* OperateRequest */                           \
     X(OPERATE_REPLY, 0x0007, REPLY) /* OperateReply */                         \
-    X(SCAN, 0x0008, REQUEST)       /* ScanRequest */                           \
-    X(SCAN_REPLY, 0x0009, REPLY)   /* ScanReply */                             \
-    X(WATCH, 0x000a, REQUEST)      /* WatchRequest; its reply is an ERROR */   \
-    X(WATCH_PART, 0x000b, PART)    /* proto/watch.h */                         \
+    X(SCAN, 0x0008, REQUEST) /* ScanRequest */                                 \
+    X(SCAN_REPLY, 0x0009, REPLY) /* ScanReply */                               \
+    X(WATCH, 0x000a, REQUEST) /* WatchRequest; its reply is an ERROR */        \
+    X(WATCH_PART, 0x000b, PART) /* proto/op/watch.h */                         \
     X(WATCH_CANCEL, 0x000c, ONEWAY) /* empty; the watch with this id ends */   \
-    X(MAP, 0x0010, REQUEST)        /* MapRequest */                            \
-    X(MAP_REPLY, 0x0011, REPLY)    /* MapReply */                              \
-    X(STATUS, 0x0012, REQUEST)     /* StatusRequest */                         \
+    X(MAP, 0x0010, REQUEST) /* MapRequest */                                   \
+    X(MAP_REPLY, 0x0011, REPLY) /* MapReply */                                 \
+    X(STATUS, 0x0012, REQUEST) /* StatusRequest */                             \
     X(STATUS_REPLY, 0x0013, REPLY) /* StatusReply */                           \
-    X(INIT, 0x0014, REQUEST)       /* InitRequest */                           \
-    X(INIT_REPLY, 0x0015, REPLY)   /* InitReply */                             \
-    X(JOIN, 0x0016, REQUEST)       /* JoinRequest */                           \
-    X(JOIN_REPLY, 0x0017, REPLY)   /* JoinReply */                             \
-    X(INVITE, 0x0018, REQUEST)     /* InviteRequest */                         \
+    X(INIT, 0x0014, REQUEST) /* InitRequest */                                 \
+    X(INIT_REPLY, 0x0015, REPLY) /* InitReply */                               \
+    X(JOIN, 0x0016, REQUEST) /* JoinRequest */                                 \
+    X(JOIN_REPLY, 0x0017, REPLY) /* JoinReply */                               \
+    X(INVITE, 0x0018, REQUEST) /* InviteRequest */                             \
     X(INVITE_REPLY, 0x0019, REPLY) /* JoinReply */                             \
-    X(AUTH, 0x0020, REQUEST)       /* AuthRequest */                           \
-    X(AUTH_REPLY, 0x0021, REPLY)   /* AuthReply */                             \
-    X(ERROR, 0x00ff, REPLY)        /* ErrorReply, for any request; with        \
-                                      id 0 it is about the connection */       \
-    X(HELLO, 0x0100, REQUEST)      /* who dials, first on a connection */      \
+    X(AUTH, 0x0020, REQUEST) /* AuthRequest */                                 \
+    X(AUTH_REPLY, 0x0021, REPLY) /* AuthReply */                               \
+    X(ERROR, 0x00ff, REPLY) /* ErrorReply, for any request; with        \
+                                      id 0 it is about the connection */      \
+    X(HELLO, 0x0100, REQUEST) /* who dials, first on a connection */           \
     X(HELLO_REPLY, 0x0101, REPLY)                                              \
-    X(ITEMS, 0x0110, ONEWAY)       /* all else (node/core/peer_item.h) */     \
-    X(MAIL, 0x0111, ONEWAY)        /* from a door to those of its kind, which  \
+    X(ITEMS, 0x0110, ONEWAY) /* all else (node/core/peer/peer_item.h) */       \
+    X(MAIL, 0x0111, ONEWAY) /* from a door to those of its kind, which  \
                                       the id names; feature level 5 */
 
 enum frame_type {

@@ -25,6 +25,19 @@ function(coat_unit_test name)
   endif()
 endfunction()
 
+# coat_unit_tests(DIR/NAME... WITH sources... LIBS...): a program for each
+# DIR/test_NAME.c. Its name is its path: unit_node_core_peer_hello.
+set(root ${CMAKE_SOURCE_DIR})
+function(coat_unit_tests)
+  cmake_parse_arguments(A "" "" "WITH;LIBS" ${ARGN})
+  foreach(test ${A_UNPARSED_ARGUMENTS})
+    file(RELATIVE_PATH name ${root}/tests ${CMAKE_CURRENT_SOURCE_DIR}/${test})
+    string(REPLACE / _ name ${name})
+    string(REGEX REPLACE "([^/]+)$" "test_\\1.c" source ${test})
+    coat_unit_test(${name} SOURCES ${source} ${A_WITH} LIBS ${A_LIBS})
+  endforeach()
+endfunction()
+
 # coat_fuzz(NAME SOURCES... LIBS... CORPUS dir): a libFuzzer target when
 # COAT_FUZZ is on; always a ctest that replays the committed corpus.
 function(coat_fuzz name)

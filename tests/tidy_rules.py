@@ -18,6 +18,7 @@ FILE_LINES_MAX = 700
 FILE_LINES_WARN = 600
 FUNCTION_LINES_MAX = 80
 COLUMNS_MAX = 80
+FOLDER_FILES_WARN = 30
 
 # ---- layers ----
 
@@ -25,10 +26,30 @@ COLUMNS_MAX = 80
 # randomness as arguments, so that the simulator can run them.
 PURE = [
     "proto/", "raft/", "node/machine/", "node/core/",
-    "rpc/frame.", "rpc/calls.", "rpc/address.", "rpc/types.", "rpc/resp",
-    "rpc/http.", "rpc/dial_line.",
-    "node/store/layout.", "node/store/write_set.", "node/store/table.",
-    "node/store/table_", "node/store/row_cache.",
+    "rpc/frame.", "rpc/calls.", "rpc/types.", "rpc/dial_queue.", "rpc/text/",
+    "rpc/net/address.",
+    "node/store/layout.", "node/store/write_set.", "node/store/memory/table",
+    "node/store/memory/row_cache.",
+]
+
+# The libraries. Their subfolders group files by subject, and are no layers. No
+# two libraries include each other. Each has a README that names its subfolders.
+LIBRARIES = [
+    "proto", "rpc", "raft", "raft/wal", "node", "node/store", "node/machine",
+    "node/script", "node/core", "node/shell", "node/front", "client",
+    "client/cli",
+]
+
+_JOBS = ["node/core/control/", "node/core/jobs/", "node/core/move/"]
+_FOR_PARTS = [
+    "proto/", "node/machine/", "node/core/event.h", "node/core/shard_state.h",
+    "node/core/request/propose.h", "node/core/request/replies.h",
+]
+_FOR_FRONTENDS = [
+    "proto/", "rpc/", "raft/", "node/core/", "node/machine/", "node/script/",
+    "node/shell/", "node/store/", "node/front/audit.h",
+    "node/front/authorize.h", "node/front/backpressure.h", "node/front/doors.h",
+    "node/front/health.h", "node/front/logins.h", "node/front/throttle.h",
 ]
 
 # Which of our headers a folder may include: longest matching key wins.
@@ -42,17 +63,17 @@ MAY_INCLUDE = {
                       "node/store/write_set.h"],
     "node/core/": [
         "proto/", "raft/", "node/machine/", "node/core/", "rpc/types.h",
-        "rpc/frame.h", "rpc/calls.h", "rpc/address.h",
+        "rpc/frame.h", "rpc/calls.h", "rpc/net/address.h",
         "node/store/layout.h", "node/store/write_set.h",
     ],
+    "node/machine/types/": ["proto/", "node/machine/calls/",
+                            "node/machine/collection/", "node/machine/types/"],
     # Parts of a shard that do not know each other: shard.c puts them together.
-    "node/core/watch/": ["proto/", "node/machine/", "node/core/event.h",
-                         "node/core/propose.h", "node/core/replies.h",
-                         "node/core/shard_state.h", "node/core/watch/"],
-    "node/core/jobs/": ["proto/", "raft/", "node/machine/",
-                        "node/core/event.h", "node/core/propose.h",
-                        "node/core/replies.h", "node/core/requests.h",
-                        "node/core/shard_state.h", "node/core/jobs/"],
+    "node/core/watch/": [*_FOR_PARTS, "node/core/watch/"],
+    **{part: [*_FOR_PARTS, "raft/", "node/core/request/requests.h", *_JOBS]
+       for part in _JOBS},
+    **{f"node/front/{name}/": [*_FOR_FRONTENDS, f"node/front/{name}/"]
+       for name in ("http", "native", "redis")},
     "node/store/": ["proto/", "node/store/"],
     "node/shell/": ["proto/", "rpc/", "raft/", "node/machine/", "node/core/",
                     "node/store/", "node/script/", "node/shell/"],
@@ -61,9 +82,10 @@ MAY_INCLUDE = {
     "client/": ["proto/", "rpc/", "client/"],
     "tests/sim/": ["proto/", "raft/", "node/machine/", "node/core/",
                    "rpc/types.h", "rpc/frame.h", "node/store/layout.h",
-                   "node/store/write_set.h", "client/routes.h",
-                   "client/retry.h", "client/order.h", "client/merge.h",
-                   "client/given_up.h", "client/follow.h", "tests/"],
+                   "node/store/write_set.h", "client/engine/routes.h",
+                   "client/engine/retry.h", "client/engine/order.h",
+                   "client/stream/merge.h", "client/stream/watch_moves.h",
+                   "tests/"],
     "tests/": ["proto/", "rpc/", "raft/", "node/", "client/", "tests/"],
 }
 
@@ -71,29 +93,24 @@ MAY_INCLUDE = {
 # call it. Replicas tell those above them by struct replica_events.
 MUST_NOT_SEE = {
     "node/core/replica/": [
-        "node/core/inbox.h", "node/core/jobs/", "node/core/large.h",
-        "node/core/parked.h", "node/core/propose.h", "node/core/readpath.h",
-        "node/core/replies.h", "node/core/requests.h", "node/core/watch/",
+        *_JOBS, "node/core/watch/", "node/core/peer/inbox.h",
+        "node/core/order/parked.h", "node/core/request/large_write.h",
+        "node/core/request/propose.h", "node/core/request/readpath.h",
+        "node/core/request/replies.h", "node/core/request/requests.h",
     ],
 }
-
-# No two folders include each other, tests aside. Folders inside one of these
-# are parts of it: they use its events and state, and its files use them. So
-# there the rule is for the parts among each other; that no headers go in a
-# circle is for all.
-SHARED_BY_PARTS = ["node/core/"]
 
 # A header of somebody else's: (pattern, where it may appear).
 FOREIGN = [
     (r"raft\.h", ["raft/", "tests/unit/raft/", "tests/fuzz/"]),
-    (r"openssl/.*", ["rpc/tls", "client/cli/cert", "client/cli/cmd_cert",
-                     "rpc/secret.c", "node/script/sha.c", "tests/unit/",
-                     "tests/fuzz/"]),
+    (r"openssl/.*", ["rpc/tls/tls", "rpc/tls/secret.c", "client/cli/auth/cert",
+                     "client/cli/auth/cmd_cert", "node/script/sha.c",
+                     "tests/unit/", "tests/fuzz/"]),
     (r"lua.*\.h|lauxlib\.h", ["node/script/"]),
     (r"rocksdb/.*", ["node/store/", "tests/unit/node/store/",
                      "tests/bench/"]),
-    (r".*\.pb-c\.h|protobuf-c/.*", ["proto/codec", "proto/map_codec.c",
-                                    "tests/unit/proto/", "tests/fuzz/"]),
+    (r".*\.pb-c\.h|protobuf-c/.*", ["proto/codec/", "tests/unit/proto/",
+                                    "tests/fuzz/"]),
 ]
 NEVER_IN_PURE = (r"uv\.h|rocksdb/.*|pthread\.h|sys/socket\.h|netinet/.*|"
                  r"fcntl\.h|sys/stat\.h|unistd\.h|threads\.h|sys/time\.h|"
@@ -122,7 +139,7 @@ BANNED_IN_PURE = {
 
 # Names that only one file of a folder has: (name, folder, file, instead).
 ONLY_IN = [
-    ("EVENT_REQUEST", "node/front/", "node/front/guard.c",
+    ("EVENT_REQUEST", "node/front/", "node/front/authorize.c",
      "guard_request(), which looks at who asks"),
 ]
 
@@ -136,7 +153,7 @@ PURE_SYMBOLS = (
     r"abort|__assert_fail|__assert|__stack_chk_fail|_GLOBAL_OFFSET_TABLE_|"
     r"v?snprintf|__v?snprintf_chk|__mem(cpy|move|set)_chk|qsort|bsearch|"
     r"strto(u?ll?|ull)|__isoc23_strtou?ll?|__ctype_b_loc|"
-    r"strtod|"  # no locale is ever set: node/machine/machine_number.c
+    r"strtod|"  # no locale is ever set: node/machine/ops/machine_number.c
     r"__errno_location|"  # for the range of what strtod has read
     r"XXH.*|crc32_iscsi|crc16_t10dif.*|protobuf_c_.*|raft_.*|"
     r"__udivti3|__umodti3|__popcountdi2|__tls_get_addr")
@@ -157,4 +174,9 @@ PLACES = [a + b for a, b in (
 
 # Libraries' sources without a unit test of their own, with the reason.
 UNTESTED = {
+    "node/core/move/move_cleanup.c": "part of mover.c: test_mover.c",
+    "node/core/move/move_source.c": "part of mover.c: test_mover.c",
+    "node/core/move/move_transport.c": "part of mover.c: test_mover.c",
+    "node/core/request/script_batch.c": "in test_script_queue.c",
+    "node/core/watch/watch_filter.c": "part of watches.c: test_watches.c",
 }

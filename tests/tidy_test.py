@@ -36,12 +36,11 @@ CLEAN = {
     "node/shell/README.md": "# shell\n",
     "node/shell/s.h": header("node/shell/s.h"),
     # A part takes what is shared from the folder around it, which uses it.
-    "node/core/README.md": "# core\n",
+    "node/core/README.md": "# core\n\n## part/\n",
     "node/core/event.h": header("node/core/event.h"),
     "node/core/shard.h": header("node/core/shard.h", "node/core/jobs/j.h"),
     "node/core/jobs/README.md": "# jobs\n",
     "node/core/jobs/j.h": header("node/core/jobs/j.h", "node/core/event.h"),
-    "node/core/part/README.md": "# part\n",
     "node/core/part/p.h": header("node/core/part/p.h", "node/core/jobs/j.h"),
     "tests/README.md": "# tests\n",
     "tests/unit/proto/test_x.c": (
@@ -57,11 +56,12 @@ def function(lines):
 # what it is, file, text (None deletes it), a part of the finding
 PLANTED = [
     ("a layer", "proto/x.h", '#include "rpc/conn.h"', "must not include"),
-    ("two folders", "node/shell/s.h",
+    ("two libraries", "node/shell/s.h",
      header("node/shell/s.h", "node/front/g.h"), "include each other"),
-    ("two parts of a folder", "node/core/jobs/k.h",
-     header("node/core/jobs/k.h", "node/core/part/x.h"),
-     "node/core/jobs and node/core/part include each other"),
+    ("two frontends", "node/front/http/k.h",
+     header("node/front/http/k.h", "node/front/redis/x.h"), "must not include"),
+    ("a subfolder that is not explained", "node/core/other/k.h",
+     header("node/core/other/k.h"), "does not explain node/core/other/"),
     ("headers in a circle", "node/core/event.h",
      header("node/core/event.h", "node/core/shard.h"), "in a circle"),
     ("what is hidden", "node/core/replica/r.h",

@@ -4,34 +4,34 @@ pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 
-add_library(coat_cli STATIC cli.c report.c ask.c survey.c histogram.c bench.c
-  operands.c suggest.c parse.c words.c keys.c near.c write_options.c
-  range_options.c jsonl.c text_in.c json_parts.c csv.c fields.c rows.c columns.c
-  progress.c beside.c cmd_keys.c cmd_many.c cmd_change.c
-  cmd_scan.c cmd_watch.c cmd_load.c cmd_dump.c cmd_txn.c cmd_run.c
-  cmd_lock.c cmd_lock_keeper.c
-  cmd_keyspace.c cmd_status.c cmd_map.c cmd_cluster.c cmd_bench.c shell.c cmd_help.c)
-target_sources(coat_cli PRIVATE alarms.c cmd_health.c)
-target_sources(coat_cli PRIVATE part_file.c space_rows.c collection_rows.c
-  cmd_load_args.c cmd_load_partial.c cmd_load_place.c cmd_load_until.c)
-# Certificates.
-target_sources(coat_cli PRIVATE cert.c cert_file.c cmd_cert.c cmd_cert_show.c)
-# Users, and logging in.
-target_sources(coat_cli PRIVATE password.c users.c user_list.c cmd_user.c
-  cmd_role.c backup_users.c)
+add_library(coat_cli STATIC
+  cli.c cmd_help.c operands.c parse.c password.c progress.c report.c shell.c
+  suggest.c words.c
+  admin/alarms.c admin/ask.c admin/change_map.c admin/copy_progress.c
+  admin/current_map.c admin/group_slots.c admin/meta_request.c admin/plan.c
+  admin/survey.c admin/wait_options.c admin/waiting.c
+  auth/cert.c auth/cert_file.c auth/cmd_cert.c auth/cmd_cert_show.c
+  auth/cmd_role.c auth/cmd_user.c auth/user_list.c auth/users.c
+  backup/backup_chain.c backup/backup_create.c backup/backup_dir.c
+  backup/backup_proof.c backup/backup_restore.c backup/backup_session.c
+  backup/backup_users.c backup/cmd_backup.c backup/cmd_restore.c
+  cluster/cmd_cluster.c cluster/cmd_group.c cluster/cmd_group_change.c
+  cluster/cmd_group_list.c cluster/cmd_group_replicas.c cluster/cmd_health.c
+  cluster/cmd_map.c cluster/cmd_move.c cluster/cmd_node.c cluster/cmd_node_add.c
+  cluster/cmd_node_change.c cluster/cmd_node_list.c cluster/cmd_node_wait.c
+  cluster/cmd_plan.c cluster/cmd_recover.c cluster/cmd_replica.c
+  cluster/cmd_settings.c cluster/cmd_status.c cluster/cmd_upgrade.c
+  cluster/recover_force.c cluster/recover_read.c
+  dump/beside.c dump/cmd_dump.c dump/cmd_load.c dump/cmd_load_args.c
+  dump/collection_rows.c dump/jsonl.c dump/keyspace_rows.c
+  dump/load_checkpoint.c dump/load_expiry.c dump/load_partial.c
+  file/atomic_file.c file/columns.c file/csv.c file/fields.c file/json_parts.c
+  file/rows.c file/text_in.c
+  kv/bench.c kv/cmd_bench.c kv/cmd_change.c kv/cmd_keys.c kv/cmd_keyspace.c
+  kv/cmd_lock.c kv/cmd_lock_keeper.c kv/cmd_many.c kv/cmd_run.c kv/cmd_scan.c
+  kv/cmd_txn.c kv/cmd_watch.c kv/histogram.c kv/key_hint.c kv/keys.c
+  kv/range_options.c kv/write_options.c)
 target_link_libraries(coat_cli PUBLIC coat_secret)
-# Backups of whole clusters.
-target_sources(coat_cli PRIVATE backup_dir.c backup_chain.c backup_take.c
-  current_map.c backup_session.c backup_proof.c backup_give.c cmd_backup.c cmd_restore.c)
-# Nodes and replicas come and go.
-target_sources(coat_cli PRIVATE change_map.c meta.c plan.c copies.c waiting.c wait_options.c
-  cmd_plan.c cmd_pause.c cmd_upgrade.c cmd_replica.c
-  cmd_group.c cmd_move.c cmd_recover.c recover_force.c recover_read.c)
-target_sources(coat_cli PRIVATE cmd_node.c cmd_node_list.c cmd_node_add.c
-  cmd_node_change.c cmd_node_wait.c)
-# Groups come and go.
-target_sources(coat_cli PRIVATE cmd_group_replicas.c cmd_group_change.c
-  cmd_group_list.c group_slots.c)
 target_link_libraries(coat_cli PUBLIC coat_client PkgConfig::SMARTCOLS
   PkgConfig::JANSSON PkgConfig::EDIT PkgConfig::ZLIB m)
 

@@ -12,7 +12,7 @@
 #include "client/cli/report.h"
 #include "client/cli/suggest.h"
 #include "client/cli/words.h"
-#include "client/detail.h"
+#include "client/engine/detail.h"
 
 static const struct command commands[] = {
     {"set", "write a value", cmd_set},

@@ -11,11 +11,11 @@
 #include <stdio.h>
 
 #include "client/coatcheck.h"
-#include "client/login.h"
+#include "client/engine/login.h"
 #include "proto/base/bytes.h"
 #include "proto/base/macros.h"
-#include "rpc/address.h"
-#include "rpc/tls_context.h"
+#include "rpc/net/address.h"
+#include "rpc/tls/tls_context.h"
 
 enum exit_code {
     EXIT_DONE = 0,

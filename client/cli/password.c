@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/cli/ask.h"
+#include "client/cli/admin/ask.h"
 
 static bool refuse(char *error, const char *text)
 {

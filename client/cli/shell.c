@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/text_in.h"
+#include "client/cli/file/text_in.h"
 #include "client/cli/words.h"
 
 enum { HISTORY_LINES = 1000 };

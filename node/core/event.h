@@ -51,8 +51,8 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "proto/base/time.h"
-#include "proto/map.h"
-#include "proto/operation.h"
+#include "proto/map/map.h"
+#include "proto/op/operation.h"
 #include "raft/group.h"
 
 /* Who asked: the door's connection, and its own number for the request.
@@ -61,7 +61,7 @@
  * connections of all doors of this shard (it indexes an array); the high half
  * tells those apart that had it one after the other (30 bits: the highest two
  * are the core's). `tag` is the door's own: it comes back in the reply. So does
- * `at`, which is the shell's (shell/meter.h). */
+ * `at`, which is the shell's (shell/resources/meter.h). */
 struct origin {
     uint64_t conn;
     uint64_t id;
@@ -77,9 +77,10 @@ enum read_mode { READ_LINEARIZABLE = 0, READ_STALE = 1 };
 struct request {
     struct origin from;
     struct slice keyspace;      /* name; empty is the default keyspace */
-    struct operation operation; /* proto/operation.h; of OP_SCAN `value` is the
-                                   whole request (proto/scan.h), whose key is
-                                   `key`; of OP_WATCH too (proto/watch.h) */
+    struct operation operation; /* proto/op/operation.h; of OP_SCAN `value` is
+                                   the whole request (proto/op/scan.h), whose
+                                   key is `key`; of OP_WATCH too
+                                   (proto/op/watch.h) */
     struct session session;     /* of a write; zero: none */
     instant deadline;           /* monotonic */
     struct blob *memory;        /* of a large operation: if all its slices lie
@@ -228,7 +229,8 @@ struct event {
             size_t size;         /* ... and that of the whole one; 0: it is */
             /* Of a look: `record` is its answer; `status` is as of shard_look()
              * and look_run(), IO_ERROR if the store could not be read. */
-            uint64_t asked, next; /* of a piece of it: cursors, proto/pieces.h*/
+            uint64_t asked, next; /* of a piece of it: cursors,
+                                     proto/call/pieces.h*/
         } read;
         struct {
             uint64_t token;
@@ -242,7 +244,7 @@ struct event {
             enum status status; /* OK, MOVED, or as of scan_run_begin();
                                    CORRUPT, WRONG_VERSION, IO_ERROR; of a backup
                                    also NOT_FOUND, BUSY */
-            struct slice page;  /* proto/scan.h, backup.h */
+            struct slice page;  /* proto/op/scan.h, backup.h */
         } scanned;
         struct {
             uint64_t token;
@@ -351,10 +353,11 @@ enum effect_type {
     EFFECT_APPLY,
     EFFECT_READ,
     EFFECT_SCAN,         /* make a page (scan_run.h) of the state as of now; or
-                            answer a question of a backup (proto/backup.h) */
+                            answer a question of a backup
+                            (proto/backup/backup.h) */
     EFFECT_COPY,         /* make a page of what a move copies (copy_run.h), or
-                            look for its waste (waste.h), in the state as of
-                            now */
+                            look for its waste (move_cleanup.h), in the state as
+                            of now */
     EFFECT_DUE,          /* look into the index of deadlines */
     EFFECT_DIGEST,       /* digest records of the store as of now: no APPLY
                             behind it may be in it */
@@ -452,7 +455,7 @@ struct effect {
         struct {
             uint64_t token;
             uint32_t keyspace;
-            struct slice request; /* proto/scan.h, or of a backup; until
+            struct slice request; /* proto/op/scan.h, or of a backup; until
                                      EVENT_SCANNED */
             bool backup;
             uint64_t gone_ms;     /* what has a deadline up to here has expired,
@@ -478,7 +481,7 @@ struct effect {
             size_t bytes_max;
         } digest;
         struct {
-            /* node/machine/calls/rehearsal.h; the shell's until its event */
+            /* node/machine/calls/script_run.h; the shell's until its event */
             struct rehearsal *rehearsal;
         } evaluate;
         struct {
@@ -488,7 +491,7 @@ struct effect {
         struct {
             uint64_t token;
             struct origin to;
-            struct slice part; /* proto/watch.h; until EVENT_WATCH_TAKEN */
+            struct slice part; /* proto/op/watch.h; until EVENT_WATCH_TAKEN */
         } watch;
         struct {
             struct origin to;

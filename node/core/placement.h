@@ -13,8 +13,8 @@
  *
  * Data of a replica that the map does not have any more goes, log first, the id
  * last; until then the group's next replica on this node does not begin. Never
- * where a replica goes on alone (proto/map_recover.h), until another has its
- * data: whatever its id says, this may be all that there is of the group.
+ * where a replica goes on alone (proto/map/map_recover.h), until another has
+ * its data: whatever its id says, this may be all that there is of the group.
  *
  * A new group begins with ONE replica, the only one that votes: log first, then
  * a store of a group that has no slots. Nothing can have been in it as long as
@@ -25,7 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/map.h"
+#include "proto/map/map.h"
 
 struct replica_restore;
 

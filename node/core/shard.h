@@ -8,7 +8,7 @@
 
 #include "node/core/event.h"
 #include "node/store/layout.h"
-#include "proto/message.h"
+#include "proto/codec/message.h"
 
 struct look;
 struct shard;
@@ -118,7 +118,7 @@ instant shard_wake_at(const struct shard *s);
 
 const struct cluster_map *shard_map(const struct shard *s);
 /* Of a node's first shard: the youngest document of users and roles that it has
- * (proto/access.h), until the next step; empty: none. */
+ * (proto/auth/access.h), until the next step; empty: none. */
 struct slice shard_access(const struct shard *s);
 /* Before its first event: the one that was kept. Copies. */
 void shard_access_restore(struct shard *s, struct slice document);
@@ -133,8 +133,8 @@ unsigned shard_replicas(const struct shard *s, struct replica_status *out,
                         unsigned max);
 /* Add to `sum` what it holds: entry_cache, watches and sessions. */
 void shard_add_memory(const struct shard *s, struct node_memory *sum);
-/* Append what this group says of its slots (proto/claims.h); nothing: it is not
- * led here. */
+/* Append what this group says of its slots (proto/map/claims.h); nothing: it is
+ * not led here. */
 void shard_claim(const struct shard *s, uint32_t group, struct buf *out);
 /* Why this group's replica takes no part, or what troubles one that does; NULL:
  * nothing, or it is not here. */

@@ -2,15 +2,15 @@
 #ifndef NODE_CORE_SHARD_STATE_H
 #define NODE_CORE_SHARD_STATE_H
 
-#include "node/core/backlog.h"
-#include "node/core/chains.h"
-#include "node/core/forwards.h"
-#include "node/core/owners.h"
-#include "node/core/peers.h"
-#include "node/core/rejoin.h"
+#include "node/core/order/backlog.h"
+#include "node/core/order/chains.h"
+#include "node/core/peer/peers.h"
+#include "node/core/peer/rejoin.h"
 #include "node/core/replica/replica.h"
+#include "node/core/request/forwards.h"
+#include "node/core/request/slot_hints.h"
 #include "node/core/shard.h"
-#include "node/core/state.h"
+#include "node/core/shard_lookup.h"
 #include "node/core/timekeeper.h"
 #include "node/core/vitals.h"
 #include "proto/base/rng.h"
@@ -71,7 +71,7 @@ struct shard {
     instant next_gossip, next_sweep, next_deadline, next_hedge, next_update;
     instant next_stall;
     instant next_apply;        /* of what followers have put off */
-    instant next_pulse;        /* rest.h; so are these: */
+    instant next_pulse;        /* quiesce.h; so are these: */
     uint64_t series;
     instant stirred;           /* when that began */
     instant next_release;      /* a group that holds goes on by then */
@@ -91,11 +91,11 @@ struct shard {
     struct watches *watches;   /* watch/watches.h */
     struct jobs *jobs;         /* jobs/jobs.h */
     struct parked *parked;     /* parked.h */
-    struct larges *larges;     /* large.h */
-    struct waiting *waiting;   /* waiting.h */
+    struct larges *larges;     /* large_write.h */
+    struct waiting *waiting;   /* wait_slot.h */
     struct blocked *blocked;   /* blocked.h */
-    struct evaluations *evaluations; /* evaluations.h */
-    struct evaluation_order *evaluation_order; /* evaluation_order.h */
+    struct evaluations *evaluations; /* script_queue.h */
+    struct evaluation_order *evaluation_order; /* wait_script.h */
     struct owners owners;      /* of slots */
     struct backlog backlog;
     struct rejoin rejoin;

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/base/durations.h"
+#include "proto/base/latency_buckets.h"
 #include "proto/limits.h"
 
 struct message;

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "proto/access_change.h"
-#include "proto/backup.h"
+#include "proto/auth/access_change.h"
+#include "proto/backup/backup.h"
 #include "proto/base/log.h"
-#include "proto/keyspace.h"
-#include "proto/map_change.h"
+#include "proto/map/map_change.h"
+#include "proto/op/keyspace.h"
 
 struct audit {
     uv_mutex_t lock;

@@ -14,9 +14,9 @@
 #ifndef NODE_FRONT_AUDIT_H
 #define NODE_FRONT_AUDIT_H
 
-#include "proto/access.h"
+#include "proto/auth/access.h"
 #include "proto/base/time.h"
-#include "proto/operation.h"
+#include "proto/op/operation.h"
 
 struct audit;
 

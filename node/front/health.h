@@ -4,7 +4,7 @@
 #ifndef NODE_FRONT_HEALTH_H
 #define NODE_FRONT_HEALTH_H
 
-#include "node/shell/vitals.h"
+#include "node/shell/resources/vitals.h"
 #include "proto/alarm.h"
 
 enum { HEALTH_TEXT_SIZE = 200 };

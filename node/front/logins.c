@@ -6,8 +6,8 @@
 
 #include "node/front/audit.h"
 #include "node/front/throttle.h"
-#include "node/shell/secrets.h"
-#include "rpc/secret.h"
+#include "node/shell/security/password_worker.h"
+#include "rpc/tls/secret.h"
 
 enum { WAYS = 4, MAC_BYTES = ACCESS_DIGEST_BYTES };
 

@@ -1,11 +1,11 @@
 /* logins.h - is this secret that user's?
  *
  * A token is known at once. A password is hashed off the loop
- * (node/shell/secrets.h), one of each loop at a time; connections that bring
- * the same one wait for the same hash. Right ones are remembered, as HMACs
- * under a key that only this process has, for as long as their user keeps
- * them. So clients that come back together cost one hash for each password. A
- * name that nobody has takes as long as a wrong password.
+ * (node/shell/security/password_worker.h), one of each loop at a time;
+ * connections that bring the same one wait for the same hash. Right ones are
+ * remembered, as HMACs under a key that only this process has, for as long as
+ * their user keeps them. So clients that come back together cost one hash for
+ * each password. A name that nobody has takes as long as a wrong password.
  *
  * Who guesses is slowed down (throttle.h): an address before each hash, and an
  * address with one name also before what is remembered, as an answer that does
@@ -15,7 +15,7 @@
 #ifndef NODE_FRONT_LOGINS_H
 #define NODE_FRONT_LOGINS_H
 
-#include "node/front/guard.h"
+#include "node/front/authorize.h"
 
 enum {
     LOGINS_REMEMBERED = 4096, /* by each loop, as are these: */

@@ -1,43 +1,28 @@
 # machine: entries to writes, deterministic. No clock, no I/O.
 add_library(coat_machine STATIC
-  command.c expiry.c keyspaces.c machine.c machine_condition.c
-  machine_copy.c machine_expire.c machine_keyspace.c machine_map.c
-  machine_access.c
-  machine_needs.c machine_foresee.c
-  machine_number.c machine_part.c machine_remember.c machine_session.c
-  machine_sweep.c machine_transact.c machine_verify.c digest.c machine_write.c operations.c parts.c
-  scan_run.c
-  sessions.c sessions_index.c view.c written.c
-  # slots that move
-  copy_page.c copy_run.c machine_import.c machine_recover.c machine_move.c move.c move_next.c
-  sessions_import.c waste.c
-  # what is left of dead trees
-  tree_owner.c reclaim.c machine_reclaim.c
-  # pure files of the store: key layout and write sets
-  ${CMAKE_SOURCE_DIR}/node/store/layout.c
-  ${CMAKE_SOURCE_DIR}/node/store/write_set.c)
-target_link_libraries(coat_machine PUBLIC coat_proto)
-
-# Calls: what they run on.
-target_sources(coat_machine PRIVATE calls/call.c calls/run.c calls/draft.c
-  calls/look.c desk.c host.c machine_call.c machine_tree.c scout.c)
-
-# ... scripts.
-target_sources(coat_machine PRIVATE calls/rehearsal.c calls/scene.c
-  calls/shelf.c calls/listing.c)
-
-# ... keys and strings.
-target_sources(coat_machine PRIVATE calls/number.c calls/words.c
-  calls/type_key.c calls/type_string.c calls/lcs.c calls/sort.c)
-
-# ... collections; hashes, sets and lists.
-target_sources(coat_machine PRIVATE calls/page.c calls/pager.c calls/tree.c
-  calls/tree_change.c calls/packed.c calls/paged.c calls/collection.c
-  calls/extended.c calls/type_hash.c calls/type_set.c calls/type_list.c
-  calls/type_members.c calls/piece.c)
-
-# ... sorted sets and streams.
-target_sources(coat_machine PRIVATE calls/type_zset.c calls/zset_range.c
-  calls/zset_combine.c calls/type_stream.c calls/stream_id.c)
-
-target_link_libraries(coat_machine PUBLIC m)
+  apply_host.c command.c digest.c machine.c machine_needs.c operations.c
+  overlay.c page_prefetch.c read_hint.c scan_run.c view.c
+  ../store/layout.c ../store/write_set.c
+  calls/args.c calls/call.c calls/dispatch.c calls/piece.c calls/read_call.c
+  calls/scratch_host.c calls/script_context.c calls/script_run.c
+  calls/script_scan.c calls/script_store.c
+  collection/collection.c collection/packed.c collection/page.c
+  collection/paged.c collection/pager.c collection/tree.c
+  collection/tree_change.c
+  move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c
+  move/move_next.c
+  ops/machine_access.c ops/machine_call.c ops/machine_condition.c
+  ops/machine_copy.c ops/machine_expire.c ops/machine_import.c
+  ops/machine_keyspace.c ops/machine_map.c ops/machine_move.c
+  ops/machine_number.c ops/machine_part.c ops/machine_reclaim.c
+  ops/machine_recover.c ops/machine_remember.c ops/machine_session.c
+  ops/machine_sweep.c ops/machine_transact.c ops/machine_tree.c
+  ops/machine_verify.c ops/machine_write.c
+  state/expiry.c state/keyspaces.c state/parts.c state/reclaim.c
+  state/sessions.c state/sessions_import.c state/sessions_index.c
+  state/tree_owner.c state/written.c
+  types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c
+  types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
+  types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c
+  types/zset_combine.c types/zset_range.c)
+target_link_libraries(coat_machine PUBLIC coat_proto m)

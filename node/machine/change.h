@@ -13,8 +13,8 @@
 #define NODE_MACHINE_CHANGE_H
 
 #include "proto/base/bytes.h"
-#include "proto/deed.h"
-#include "proto/watch.h"
+#include "proto/call/key_event.h"
+#include "proto/op/watch.h"
 
 struct change {
     enum change_kind kind;

@@ -11,7 +11,7 @@
  * The part in brackets stands in commands that have a session: those name a row
  * of the table of clients, which is there once however many commands of one
  * client the entry has. A row's `acknowledged` is the highest of its commands.
- * The operation's bytes are those of proto/operation.h.
+ * The operation's bytes are those of proto/op/operation.h.
  *
  * `joins` is 1 if a command is a JOIN (parts.h): what that means depends on the
  * entries before, which have to be applied first; else 0.
@@ -24,7 +24,7 @@
 
 #include <stdint.h>
 
-#include "proto/operation.h"
+#include "proto/op/operation.h"
 
 enum {
     COMMAND_LEVEL = 1,

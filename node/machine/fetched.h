@@ -20,7 +20,8 @@ struct fetched {
 };
 enum {
     FETCH_CUT_BYTES = 64,
-    FETCH_SMALL_BYTES = 8 * 1024, /* larger records may lie apart (apart.h) */
+    FETCH_SMALL_BYTES = 8 * 1024, /* larger records may lie apart
+                                     (large_values.h) */
 };
 
 /* Added to what FETCH wants of a record: all of it if that is no more than
@@ -53,7 +54,8 @@ typedef void peek_ask(void *arg, uint32_t group, struct slice key,
                       uint32_t want, peek_found *found, void *with);
 /* These keys, at most PEEK_KEYS, will be asked for soon: only pages, or only
  * users' keys. `seen` gets their records as far as a cache has them, else
- * nothing; borrowed until the next peek, and only good for hints (scout.h). */
+ * nothing; borrowed until the next peek, and only good for hints
+ * (page_prefetch.h). */
 enum { PEEK_KEYS = 32 };
 typedef void peek_expect(void *arg, uint32_t group, const struct slice *keys,
                          unsigned n, struct slice *seen);

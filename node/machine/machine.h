@@ -33,7 +33,8 @@
  *   machine_number.c     INCR, INCR_FLOAT
  *   machine_expire.c     deadlines: EXPIRE, keys that are due
  *   machine_transact.c   TRANSACT, and GET inside of it
- *   machine_call.c       CALL, EXEC: they read as they go (host.h, desk.h)
+ *   machine_call.c       CALL, EXEC: they read as they go (apply_host.h,
+ *                        overlay.h)
  *   machine_tree.c       ids of trees, whose they are, which are dead
  *   machine_reclaim.c    RECLAIM: the pages of dead trees go
  *   machine_part.c       PART, JOIN: large commands
@@ -50,18 +51,18 @@
 
 #include "node/machine/change.h"
 #include "node/machine/command.h"
-#include "node/machine/expiry.h"
-#include "node/machine/keyspaces.h"
-#include "node/machine/move.h"
-#include "node/machine/parts.h"
+#include "node/machine/move/move.h"
 #include "node/machine/result.h"
-#include "node/machine/sessions.h"
+#include "node/machine/state/expiry.h"
+#include "node/machine/state/keyspaces.h"
+#include "node/machine/state/parts.h"
+#include "node/machine/state/sessions.h"
+#include "node/machine/state/written.h"
 #include "node/machine/view.h"
-#include "node/machine/written.h"
 #include "node/store/layout.h"
 #include "node/store/write_set.h"
 #include "proto/base/planted.h"
-#include "proto/map.h"
+#include "proto/map/map.h"
 
 enum {
     SLOT_TABLE_BYTES = SLOT_COUNT / 8,
@@ -82,7 +83,7 @@ struct machine {
     uint64_t version_offset;          /* moves with slots; 0 at creation */
     uint8_t slots[SLOT_TABLE_BYTES];  /* bit per slot this group owns */
     struct cluster_map *map;          /* the meta group's state, else NULL */
-    struct buf access;                /* ... with this: proto/access.h */
+    struct buf access;                /* ... with this: proto/auth/access.h */
     struct sessions sessions;         /* first results */
     struct keyspaces keyspaces;       /* counted and purged ones */
     struct parts parts;               /* of large commands */

@@ -4,7 +4,7 @@
 
 #include "node/machine/machine.h"
 #include "node/machine/operations.h"
-#include "proto/decimal.h"
+#include "proto/base/decimal.h"
 
 /* A command being executed. */
 struct doing {

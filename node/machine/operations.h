@@ -1,5 +1,5 @@
 /* operations.h - what the machine has to know of each operation: the second
- * half of its row (the first is in proto/operation_table.h). For machine_*.c
+ * half of its row (the first is in proto/op/operation_table.h). For machine_*.c
  * only. */
 #ifndef NODE_MACHINE_OPERATIONS_H
 #define NODE_MACHINE_OPERATIONS_H

@@ -1,9 +1,9 @@
 /* scan_run.c - see scan_run.h. */
 #include "node/machine/scan_run.h"
 
-#include "proto/glob.h"
-#include "proto/slot.h"
+#include "proto/base/glob.h"
 #include "proto/base/planted.h"
+#include "proto/slot.h"
 
 /* Make `bound` (a user key) the lower bound if it is above the one there. */
 static void raise_lower(struct scan_run *r, struct slice bound)
@@ -24,7 +24,7 @@ static void put_upper(struct scan_run *r, struct slice bound)
 }
 
 /* What stands before a pattern's first wildcard narrows the range. Rights count
- * on that (proto/rights.c): where a page ends is a key, too. */
+ * on that (proto/auth/rights.c): where a page ends is a key, too. */
 static void narrow(struct scan_run *r)
 {
     struct buf prefix = {0}, end = {0};

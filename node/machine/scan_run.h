@@ -16,7 +16,7 @@
 #define NODE_MACHINE_SCAN_RUN_H
 
 #include "node/machine/machine.h"
-#include "proto/scan.h"
+#include "proto/op/scan.h"
 
 enum {
     /* A page ends after this much work, full or not; a key is 1, and more for

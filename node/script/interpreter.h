@@ -5,7 +5,7 @@
 #ifndef NODE_SCRIPT_INTERPRETER_H
 #define NODE_SCRIPT_INTERPRETER_H
 
-#include "node/machine/calls/scene.h"
+#include "node/machine/calls/script_context.h"
 
 /* Of the thread that runs it. */
 enum { INTERPRETER_STACK_BYTES = 16 << 20 };

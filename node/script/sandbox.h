@@ -12,7 +12,7 @@
 #include <lauxlib.h>
 #include <lua.h>
 
-#include "node/machine/calls/scene.h"
+#include "node/machine/calls/script_context.h"
 
 struct sandbox {
     lua_State *L;        /* NULL: closed */

@@ -2,7 +2,7 @@
 #ifndef NODE_SCRIPT_SHA_H
 #define NODE_SCRIPT_SHA_H
 
-#include "proto/eval.h"
+#include "proto/call/eval.h"
 
 /* In small letters; without a NUL. */
 void sha_of(struct slice text, char out[EVAL_SHA_BYTES]);

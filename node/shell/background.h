@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "node/shell/pace.h"
+#include "node/shell/snapshot/rate_limit.h"
 
 enum { BACKGROUND_AT_ONCE = 2, BACKGROUND_WAITING_MAX = 1024 };
 

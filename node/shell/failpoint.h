@@ -94,7 +94,7 @@
     X(CREATE_LOG_WRITTEN, true)                                                \
     X(START_LOG_OPENED, false)                                                 \
     X(START_LEFTOVERS, false)                                                  \
-    /* replicas come and go: replicas.c, owner.c */                            \
+    /* replicas come and go: replicas.c, replica_id.c */                       \
     X(REPLICA_ID_BEFORE, true)                                                 \
     X(REPLICA_ID_WRITTEN, false)                                               \
     X(REPLICA_LOG_BEGUN, false)                                                \

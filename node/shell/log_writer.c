@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "node/shell/lines.h"
+#include "node/shell/log_limit.h"
 #include "node/shell/loop.h"
 
 enum { LINE_BYTES = 4096 };

@@ -17,10 +17,10 @@
 
 #include "node/core/event.h"
 #include "node/shell/door.h"
-#include "node/shell/meter.h"
+#include "node/shell/resources/meter.h"
 #include "node/shell/turns.h"
 #include "raft/wal/wal.h"
-#include "rpc/mailbox.h"
+#include "rpc/net/mailbox.h"
 
 struct backups;
 struct checkpoints;
@@ -57,7 +57,7 @@ struct loop {
     void *doors[DOORS_MAX];       /* by number; see door.h */
     struct rights *rights;        /* what they go by, ... */
     bool rights_unknown;          /* ... if they can tell: users.h */
-    struct guard *guard;          /* front/guard.h */
+    struct guard *guard;          /* front/authorize.h */
     struct checkpoints *checkpoints;
     struct installs *installs;
     struct backups *backups;      /* views that are kept for them */

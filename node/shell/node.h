@@ -22,15 +22,15 @@
 
 #include "node/core/replica/journal.h"
 #include "node/core/shard.h"
-#include "node/shell/datadir.h"
-#include "node/shell/disk.h"
+#include "node/shell/datadir/datadir.h"
 #include "node/shell/loop.h"
-#include "node/shell/openfiles.h"
-#include "node/shell/pace.h"
-#include "node/shell/security.h"
-#include "node/shell/usage.h"
-#include "node/shell/walfiles.h"
-#include "rpc/address.h"
+#include "node/shell/resources/openfiles.h"
+#include "node/shell/resources/usage.h"
+#include "node/shell/security/certificates.h"
+#include "node/shell/snapshot/rate_limit.h"
+#include "node/shell/wal/disk.h"
+#include "node/shell/wal/walfiles.h"
+#include "rpc/net/address.h"
 
 struct conn_set;
 struct disk;
@@ -45,7 +45,7 @@ struct store_env;
 enum { CLIENTS_MAX = 10000 };
 
 /* What becomes of a data directory that other nodes have refused as an older
- * copy (node/core/lineage.h). */
+ * copy (node/core/peer/lineage.h). */
 enum refused_data {
     REFUSED_DATA_STAYS,      /* out, until somebody decides */
     REFUSED_DATA_CATCHES_UP, /* it takes no part in elections until a leader has
@@ -96,8 +96,8 @@ struct node {
 
     struct loop *loops;           /* the array does not move */
     unsigned n_loops;
-    struct redis_cursors *redis_cursors; /* front/redis/cursor.c */
-    atomic_uint redis_blocked;    /* clients; front/redis/block.c */
+    struct redis_cursors *redis_cursors; /* front/redis/commands/cursor.c */
+    atomic_uint redis_blocked;    /* clients; front/redis/commands/block.c */
     struct store_env *env;        /* of all stores; any thread */
     struct secrets *secrets;      /* hashes passwords; any thread */
     struct scripts *scripts;      /* runs them; any thread */
@@ -114,7 +114,7 @@ struct node {
     struct relics *relics;
     struct conn_set *peer_conns;
     struct security *security; /* NULL: no TLS. Made before any thread */
-    bool exposed;              /* exposure.h */
+    bool exposed;              /* plaintext_check.h */
     uv_signal_t sigterm, sigint, sighup;
     unsigned stopped_loops;
     bool stopping, disk_low;
@@ -132,7 +132,7 @@ struct node {
     struct joining *joining; /* join.c; NULL: it does not */
     char expected_by[ADDRESS_MAX + 8]; /* it is blank, and has heard from this
                                 member of a running cluster; "": it has not */
-    unsigned meetings;       /* meet.c: under way */
+    unsigned meetings;       /* join_probe.c: under way */
 
     struct pace sending, receiving; /* snapshots; any thread */
 

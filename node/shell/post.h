@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "rpc/mailbox.h"
+#include "rpc/net/mailbox.h"
 
 struct loop;
 struct node;

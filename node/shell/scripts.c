@@ -5,13 +5,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "node/machine/calls/rehearsal.h"
+#include "node/machine/calls/script_run.h"
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
-#include "node/shell/looks.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
-#include "node/shell/stores.h"
+#include "node/shell/store/read_calls.h"
+#include "node/shell/store/stores.h"
 #include "node/store/store_iter.h"
 #include "node/store/store_view.h"
 

@@ -14,23 +14,23 @@
 #include <sys/random.h>
 
 #include "node/core/placement.h"
-#include "node/shell/disk.h"
+#include "node/shell/datadir/orphan_stores.h"
+#include "node/shell/datadir/replica_id.h"
+#include "node/shell/datadir/replicas.h"
 #include "node/shell/failpoint.h"
-#include "node/shell/leftovers.h"
-#include "node/shell/links.h"
-#include "node/shell/logread.h"
 #include "node/shell/node.h"
-#include "node/shell/owner.h"
+#include "node/shell/peer/links.h"
 #include "node/shell/post.h"
-#include "node/shell/replicas.h"
-#include "node/shell/stores.h"
-#include "node/shell/walfiles.h"
-#include "node/shell/users.h"
+#include "node/shell/security/users.h"
+#include "node/shell/store/stores.h"
+#include "node/shell/wal/disk.h"
+#include "node/shell/wal/logread.h"
+#include "node/shell/wal/walfiles.h"
 #include "node/store/store.h"
 #include "node/store/store_files.h"
 #include "node/store/store_kept.h"
+#include "proto/auth/rights.h"
 #include "proto/base/log.h"
-#include "proto/rights.h"
 #include "raft/wal/recovery.h"
 
 static const char unopened[] = "its store cannot be opened";
@@ -41,7 +41,7 @@ struct found {
     uint64_t replica;     /* as the map has it; 0: it has none here */
     struct placed placed; /* as the disk has it */
     enum placement what;
-    bool alone;           /* it goes on alone: proto/map_recover.h */
+    bool alone;           /* it goes on alone: proto/map/map_recover.h */
     const char *broken;
     bool lost;
     bool later;           /* its store cannot be read just now */

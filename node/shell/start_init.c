@@ -6,11 +6,11 @@
 #include <stdlib.h>
 
 #include "node/machine/machine.h"
-#include "node/shell/disk.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
-#include "node/shell/stores.h"
-#include "node/shell/walfiles.h"
+#include "node/shell/store/stores.h"
+#include "node/shell/wal/disk.h"
+#include "node/shell/wal/walfiles.h"
 
 static void ignore_group(void *arg, const struct wal_recovered *log,
                          unsigned i)

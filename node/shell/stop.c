@@ -21,19 +21,19 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "node/shell/disk.h"
+#include "node/shell/datadir/damaged_data.h"
+#include "node/shell/datadir/replicas.h"
 #include "node/shell/doors.h"
 #include "node/shell/failpoint.h"
-#include "node/shell/links.h"
-#include "node/shell/log_trim.h"
 #include "node/shell/log_writer.h"
 #include "node/shell/node.h"
+#include "node/shell/peer/links.h"
 #include "node/shell/post.h"
-#include "node/shell/relics.h"
-#include "node/shell/replicas.h"
 #include "node/shell/scripts.h"
-#include "node/shell/secrets.h"
-#include "node/shell/stores.h"
+#include "node/shell/security/password_worker.h"
+#include "node/shell/store/stores.h"
+#include "node/shell/wal/disk.h"
+#include "node/shell/wal/log_trim.h"
 #include "proto/base/log.h"
 #include "rpc/conn.h"
 

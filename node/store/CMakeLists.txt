@@ -6,12 +6,16 @@ else()
   find_library(rocksdb NAMES rocksdb REQUIRED)
 endif()
 
-add_library(coat_store STATIC layout.c apart.c write_set.c table.c table_iter.c
-  table_read.c table_memory.c table_node.c table_ranges.c row_cache.c page_cache.c
-  rocks_error.c store_env.c
-  store.c store_write.c store_read.c store_pool.c store_flush.c store_compact.c store_ingest.c
-  flush_files.c piecewise.c store_reclaim.c store_census.c census.c store_preload.c
-  store_view.c store_kept.c store_iter.c store_files.c patient.c edges.c
-  rocks_walk.c store_scrub.c)
+add_library(coat_store STATIC
+  key_estimate.c layout.c store.c store_env.c store_files.c store_iter.c
+  store_kept.c store_key_estimate.c store_preload.c store_read.c store_scrub.c
+  store_view.c store_write.c write_set.c
+  memory/page_cache.c memory/row_cache.c memory/table.c memory/table_iter.c
+  memory/table_memory.c memory/table_node.c memory/table_ranges.c
+  memory/table_read.c
+  rocks/checked_iter.c rocks/large_values.c rocks/paced_file.c rocks/patient.c
+  rocks/rocks_error.c rocks/sst_bounds.c rocks/sst_writer.c
+  rocks/store_compact.c rocks/store_flush.c rocks/store_ingest.c
+  rocks/store_pool.c rocks/store_reclaim.c)
 target_link_libraries(coat_store PUBLIC coat_proto
   PRIVATE ${rocksdb} Threads::Threads)

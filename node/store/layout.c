@@ -3,7 +3,7 @@
 
 #include <assert.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 
 /* The group record: format:u8 zero:u8 members_size:u16 format_level:u32
  * applied_index:u64 applied_term:u64 change_index:u64 clock_ms:u64 members,

@@ -8,7 +8,7 @@
  *   's'                            the slot table (exactly one)
  *   'm'                            the cluster map (one, in the meta group)
  *   'a'                            users and roles (at most one, in the meta
- *                                  group; proto/access.h)
+ *                                  group; proto/auth/access.h)
  *   'c' pass:u32be storekey        that record changed while its slot moves
  *   'd' keyspace:u32be userkey     a user's record, in the user's key order
  *   'f' keyspace:u32be userkey     the highest fencing token presented
@@ -18,12 +18,14 @@
  *                                  before (at most one)
  *   'k' keyspace:u32be             a keyspace's limits and what it holds here
  *   'n'                            the number of the group's last tree
- *   'p' id:u64be [number:u32be]    parts of large values (node/machine/parts.h)
- *   'r' client index part          first results (node/machine/sessions.h)
+ *   'p' id:u64be [number:u32be]    parts of large values
+ *                                  (node/machine/state/parts.h)
+ *   'r' client index part          first results
+ *                                  (node/machine/state/sessions.h)
  *   't' keyspace:u32be tree:u64be page:u32be
  *                                  a page of a large collection
  *   'v'                            the group's half of a move of slots (at most
- *                                  one; node/machine/move.h)
+ *                                  one; node/machine/move/move.h)
  *   'w' keyspace:u32be tree:u64be  whose tree it is: u8 0, the user's key
  *   'x' deadline:u64be kind:u8 keyspace:u32be userkey
  *                                  a record of that kind may be due then; empty
@@ -36,7 +38,7 @@
  *
  * A data record's value: format:u8 type:u8 flags:u16 version:u64
  * expire_at_ms:u64, then the user's bytes. In files large ones are two records:
- * apart.h, which has the kind 1.
+ * large_values.h, which has the kind 1.
  *
  * Bytes read from disk are never trusted: every decode is bounds-checked and
  * answers STATUS_CORRUPT or STATUS_WRONG_VERSION. */
@@ -129,7 +131,7 @@ void layout_keyspace_end(struct buf *out, uint32_t keyspace);
 /* What the index of deadlines says: the record of `kind` (LAYOUT_DATA, ...)
  * may be due at `deadline`. The index may have more than is true, never less:
  * a record that was overwritten or deleted leaves its line behind; how it goes
- * is written in node/machine/expiry.h. */
+ * is written in node/machine/state/expiry.h. */
 struct layout_deadline {
     uint64_t deadline;
     uint8_t kind;
@@ -206,7 +208,7 @@ static inline struct slice layout_dead_key(uint8_t *at, uint64_t version,
 
 enum {
     LAYOUT_VALUE_FORMAT = 1,
-    LAYOUT_VALUE_APART = 2, /* in files only: apart.h */
+    LAYOUT_VALUE_APART = 2, /* in files only: large_values.h */
     LAYOUT_VALUE_TYPED = 3, /* of all other types: programs that do not know
                                them refuse it */
 };
@@ -254,7 +256,7 @@ MUST_CHECK enum status layout_value_parse(struct slice value,
 /* ---- collections ---- */
 
 /* How a collection's body begins. Who knows that much can count, delete and
- * expire it; the rest is node/machine/calls/collection.c's.
+ * expire it; the rest is node/machine/collection/collection.c's.
  *
  *   packed  u16 count | u16 bytes
  *   tree    u64 tree | u64 count | u64 bytes | u32 pages */

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "node/store/edges.h"
-#include "node/store/flush_files.h"
-#include "node/store/patient.h"
+#include "node/store/rocks/patient.h"
+#include "node/store/rocks/sst_bounds.h"
+#include "node/store/rocks/sst_writer.h"
 #include "node/store/store_private.h"
 #include "proto/base/log.h"
 

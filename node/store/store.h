@@ -153,9 +153,9 @@ MUST_CHECK enum status store_get(struct store *s, const struct store_view *view,
                                  struct store_value *out);
 
 /* The same for who wants only the value's first bytes: at least `want` of them
- * are there, or all, as of each value up to APART_BYTES (apart.h); out->size is
- * that of the whole. Of a large value that reads little, however much there
- * is. */
+ * are there, or all, as of each value up to APART_BYTES (large_values.h);
+ * out->size is that of the whole. Of a large value that reads little, however
+ * much there is. */
 MUST_CHECK enum status store_get_some(struct store *s,
                                       const struct store_view *view,
                                       struct slice key, size_t want,
@@ -288,9 +288,9 @@ struct store_stats {
     uint64_t unflushed_bytes;   /* applied since the last flush began */
     uint64_t table_bytes;       /* tables on disk that are live */
     uint64_t keys_estimate;     /* users' keys: exact up to 2,048, then right
-                                 * to about 3 in 100 (census.h); of a store of
-                                 * an earlier program a guess, until they have
-                                 * been counted once */
+                                 * to about 3 in 100 (key_estimate.h); of a
+                                 * store of an earlier program a guess, until
+                                 * they have been counted once */
     uint64_t pending_compaction_bytes;
     uint64_t background_errors; /* since open; failed flushes too */
     uint64_t snapshots;         /* views that exist */

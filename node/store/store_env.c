@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "node/store/patient.h"
+#include "node/store/rocks/patient.h"
 #include "node/store/store_private.h"
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"

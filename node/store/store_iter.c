@@ -10,8 +10,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/store/apart.h"
-#include "node/store/rocks_walk.h"
+#include "node/store/rocks/checked_iter.h"
+#include "node/store/rocks/large_values.h"
 #include "node/store/store_private.h"
 
 enum { ACTIVE, IMMUTABLE, ROCKS, SOURCES };

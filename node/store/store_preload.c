@@ -6,8 +6,8 @@
  * have gone there for one record in 200, all are walked through. A second time
  * only after a quarter as many as that were: whatever keeps missing, this costs
  * less than the misses. Nothing that is in the cache has to go for it. */
-#include "node/store/apart.h"
-#include "node/store/rocks_walk.h"
+#include "node/store/rocks/checked_iter.h"
+#include "node/store/rocks/large_values.h"
 #include "node/store/store_private.h"
 
 enum {

@@ -6,14 +6,14 @@
 #include <rocksdb/c.h>
 #include <stdatomic.h>
 
-#include "node/store/census.h"
-#include "node/store/page_cache.h"
-#include "node/store/rocks_error.h"
-#include "node/store/row_cache.h"
+#include "node/store/key_estimate.h"
+#include "node/store/memory/page_cache.h"
+#include "node/store/memory/row_cache.h"
+#include "node/store/memory/table.h"
+#include "node/store/rocks/rocks_error.h"
+#include "node/store/rocks/store_pool.h"
 #include "node/store/store.h"
-#include "node/store/store_pool.h"
 #include "node/store/store_view.h"
-#include "node/store/table.h"
 
 /* Tables in L0 that call for a compaction. */
 #define STORE_COMPACT_TABLES 4

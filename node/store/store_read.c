@@ -8,12 +8,12 @@
  *
  * What is found may be less than the value: its new beginning in a table, the
  * rest below (table.h); or a head in RocksDB's files, whose body lies elsewhere
- * (apart.h). Here they become one again. */
+ * (large_values.h). Here they become one again. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "node/store/apart.h"
+#include "node/store/rocks/large_values.h"
 #include "node/store/store_private.h"
 #include "proto/base/log.h"
 

@@ -65,7 +65,7 @@ static enum status verdict(const struct store_scrub *s, char *err)
     return st == STATUS_IO_ERROR ? STATUS_CORRUPT : st;
 }
 
-/* A walk that knows no deleted ranges drops no error: rocks_walk.h. */
+/* A walk that knows no deleted ranges drops no error: checked_iter.h. */
 static enum status begin(struct store_scrub *s)
 {
     rocksdb_options_t *o = options_of(s->env);

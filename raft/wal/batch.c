@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 
 enum { BATCH_CAP_MIN = 64 * 1024 };
 

@@ -3,8 +3,8 @@
 
 #include <assert.h>
 
+#include "proto/base/crc.h"
 #include "proto/base/planted.h"
-#include "proto/crc.h"
 
 /* Byte offsets in a header. The checksum, the level and the magic stay where
  * they are in every later format, so that any program can tell what it does

@@ -1,6 +1,6 @@
 /* groups.c - see groups.h. */
-#include "raft/wal/groups.h"
 #include "proto/base/planted.h"
+#include "raft/wal/groups.h"
 
 #include <assert.h>
 #include <stdlib.h>

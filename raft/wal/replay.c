@@ -1,6 +1,6 @@
 /* replay.c - see replay.h. */
-#include "raft/wal/replay.h"
 #include "proto/base/planted.h"
+#include "raft/wal/replay.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* scan.c - see scan.h. */
-#include "raft/wal/scan.h"
 #include "proto/base/planted.h"
+#include "raft/wal/scan.h"
 
 /* A header is believed only where it says it lies, in the log and the segment
  * it names: a file's earlier life, a misdirected write and a stored value that

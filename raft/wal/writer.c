@@ -6,8 +6,8 @@
  * 50 us of CPU, so one must serve many. Then the seal. See wal.h, README.md. */
 #include <assert.h>
 
-#include "raft/wal/log.h"
 #include "proto/base/planted.h"
+#include "raft/wal/log.h"
 
 static wal_instant after(wal_instant t, uint32_t us)
 {

@@ -22,9 +22,9 @@
 
 #include "node/machine/machine.h"
 #include "node/store/store.h"
-#include "proto/answer.h"
 #include "proto/base/rng.h"
-#include "proto/calls.h"
+#include "proto/call/answer.h"
+#include "proto/call/calls.h"
 #include "proto/slot.h"
 
 enum { WORDS_MAX = 16, WORD_BYTES = 256, STEP_MAX = 256 };

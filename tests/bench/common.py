@@ -70,7 +70,7 @@ def need_files(count):
 def room_for(connections):
     """Make room for so many connections to three nodes; gives the nodes'
     options for it. A node gives a quarter of its files to Redis clients
-    (node/shell/openfiles.c), and has a third of the connections."""
+    (node/shell/resources/openfiles.c), and has a third of the connections."""
     need_files(connections * 4 // 3 + 1000)
     return ["--connections-max", str(connections)] if connections > 10_000 \
         else []

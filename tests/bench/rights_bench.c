@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "proto/rights.h"
-#include "rpc/secret.h"
+#include "proto/auth/rights.h"
+#include "rpc/tls/secret.h"
 #include "tests/unit/proto/access_sample.h"
 
 enum { KEYS = 1024, CHECKS = 200000, MACS = 5000, TEXT = 40 };

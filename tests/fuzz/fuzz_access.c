@@ -4,9 +4,9 @@
  * document that has an admin if it has users, and a table can be made of it. */
 #include <stdlib.h>
 
-#include "proto/access_change.h"
-#include "proto/login.h"
-#include "proto/rights.h"
+#include "proto/auth/access_change.h"
+#include "proto/auth/login.h"
+#include "proto/auth/rights.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
  * again, is the same; what is refused has a printable reason. */
 #include <assert.h>
 
-#include "rpc/address.h"
+#include "rpc/net/address.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -2,7 +2,7 @@
  * bytes. */
 #include <stdlib.h>
 
-#include "proto/await.h"
+#include "proto/op/await.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,9 +4,9 @@
  * behind them is read. What is accepted has to come back as itself. */
 #include <stdlib.h>
 
-#include "proto/backup_file.h"
-#include "proto/copy_item.h"
-#include "proto/crc.h"
+#include "proto/backup/backup_file.h"
+#include "proto/backup/copy_item.h"
+#include "proto/base/crc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/machine/calls/collection.h"
 #include "node/machine/calls/functions.h"
+#include "node/machine/collection/collection.h"
 #include "tests/unit/node/machine/calls/shelf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,8 +1,9 @@
-/* fuzz_codec.c - every decoder of proto/codec.h and proto/map.h over any bytes.
+/* fuzz_codec.c - every decoder of proto/codec/codec.h and proto/map/map.h over
+ * any bytes.
  *
  * The hot messages are compared with protobuf-c; a map that is accepted has to
  * be valid and to read back as itself. */
-#include "proto/map.h"
+#include "proto/map/map.h"
 #include "tests/unit/proto/codec_differential.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

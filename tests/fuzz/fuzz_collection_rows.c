@@ -7,9 +7,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/cli/collection_rows.h"
-#include "client/cli/json_parts.h"
-#include "node/machine/calls/draft.h"
+#include "client/cli/dump/collection_rows.h"
+#include "client/cli/file/json_parts.h"
+#include "node/machine/calls/scratch_host.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

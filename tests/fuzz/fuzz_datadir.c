@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "node/shell/node.h"
-#include "node/shell/stores.h"
+#include "node/shell/store/stores.h"
 #include "node/store/store_env.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

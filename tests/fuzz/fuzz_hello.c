@@ -1,7 +1,7 @@
 /* fuzz_hello.c - the first frame of a connection between nodes, any bytes. */
 #include <stdlib.h>
 
-#include "node/core/hello.h"
+#include "node/core/peer/hello.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

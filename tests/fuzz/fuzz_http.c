@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "rpc/http.h"
+#include "rpc/text/http.h"
 
 static bool lies_in(struct slice part, struct slice all)
 {

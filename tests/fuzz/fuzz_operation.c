@@ -5,8 +5,8 @@
  * accepts keeps to the limits, inside of a transaction too. */
 #include <stdlib.h>
 
-#include "proto/call_keys.h"
-#include "proto/operation.h"
+#include "proto/call/call_keys.h"
+#include "proto/op/operation.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
  * and what is whole is what was sent. */
 #include <stdlib.h>
 
-#include "node/machine/parts.h"
+#include "node/machine/state/parts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

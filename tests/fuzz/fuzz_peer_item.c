@@ -4,9 +4,9 @@
  * same bytes again. Manifests' names have to be safe as file names. */
 #include <stdlib.h>
 
-#include "node/core/peer_item.h"
+#include "node/core/peer/peer_item.h"
 #include "node/core/jobs/quota.h"
-#include "node/core/rounds.h"
+#include "node/core/request/rounds.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

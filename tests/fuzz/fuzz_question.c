@@ -1,7 +1,7 @@
 /* fuzz_question.c - what the Redis doors of other nodes send, any bytes. */
 #include <stdlib.h>
 
-#include "node/front/redis/question.h"
+#include "node/front/redis/pubsub/broadcast_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
  * accepted says of a tree has a slot. */
 #include <stdlib.h>
 
-#include "node/machine/reclaim.h"
+#include "node/machine/state/reclaim.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "rpc/conn.h"
-#include "rpc/resp.h"
+#include "rpc/text/resp.h"
 #include "tests/fuzz/sham.h"
 
 /* A running sum over commands and their order. */

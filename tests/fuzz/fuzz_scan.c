@@ -4,9 +4,9 @@
  * itself; a pattern has to end in bounded time. */
 #include <stdlib.h>
 
-#include "proto/glob.h"
-#include "proto/scan.h"
-#include "proto/watch.h"
+#include "proto/base/glob.h"
+#include "proto/op/scan.h"
+#include "proto/op/watch.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
  * read whole has to encode to the same. */
 #include <stdlib.h>
 
-#include "node/machine/expiry.h"
-#include "node/machine/sessions.h"
+#include "node/machine/state/expiry.h"
+#include "node/machine/state/sessions.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

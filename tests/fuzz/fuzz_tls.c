@@ -8,8 +8,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "rpc/tls_judge.h"
-#include "rpc/tls_pem.h"
+#include "rpc/tls/tls_pem.h"
+#include "rpc/tls/tls_verify.h"
 #include "tests/unit/rpc/duplex.h"
 #include "tests/unit/rpc/pki.h"
 

@@ -10,7 +10,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 #include "raft/wal/format.h"
 #include "raft/wal/recovery.h"
 

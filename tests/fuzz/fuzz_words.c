@@ -4,8 +4,8 @@
  * The first byte chooses which; what is accepted has to read back as itself. */
 #include <stdlib.h>
 
-#include "client/cursor.h"
-#include "proto/keyspace.h"
+#include "client/stream/cursor.h"
+#include "proto/op/keyspace.h"
 #include "tests/check/text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

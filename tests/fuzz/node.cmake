@@ -12,8 +12,8 @@ coat_fuzz(fuzz_hello SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_hello.c
 coat_fuzz(fuzz_await SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_await.c
   LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/await)
 coat_fuzz(fuzz_question SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_question.c
-  ${CMAKE_SOURCE_DIR}/node/front/redis/question.c
-  ${CMAKE_SOURCE_DIR}/node/front/redis/channels.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/pubsub/broadcast_message.c
+  ${CMAKE_SOURCE_DIR}/node/front/redis/pubsub/channels.c
   LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/question)
 coat_fuzz(fuzz_pieces SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_pieces.c
   ${CMAKE_SOURCE_DIR}/node/front/redis/answer.c

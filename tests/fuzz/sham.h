@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "proto/base/bytes.h"
-#include "rpc/stream.h"
+#include "rpc/net/stream.h"
 
 struct sham {
     struct stream stream;

@@ -1,21 +1,21 @@
 # sim: a whole cluster in one process. coat_sim is the world, for unit tests too.
-set(COAT_SIM_SOURCES fail.c cluster.c cluster_loop.c cluster_effects.c cluster_start.c
-  cluster_replicas.c cluster_nodes.c cluster_snapshot.c cluster_stream.c cluster_copy.c
-  cluster_look.c
-  cluster_due.c cluster_digest.c network.c disk.c mem_store.c faults.c faults_node.c faults_network.c
-  faults_disk.c faults_forge.c faults_loss.c faults_move.c faults_slots.c beside.c backup.c disk_damage.c
-  workload.c clients.c callers.c writers.c history.c check.c invariants.c lists.c durable.c
-  promises.c planted.c trial.c course.c asker.c rows.c row_count.c row_condition.c row_bank.c
-  row_expiry.c row_lock.c row_scan.c row_watch.c row_tenant.c row_large.c truth.c steward.c
-  homes.c row_backup.c restored.c users.c model.c stored_calls.c row_collection.c row_queue.c
-  row_leftover.c sleeper.c)
-list(APPEND COAT_SIM_SOURCES cluster_scripts.c row_evaluation.c)
-# Pure parts of the client library.
-list(APPEND COAT_SIM_SOURCES ${CMAKE_SOURCE_DIR}/client/routes.c
-  ${CMAKE_SOURCE_DIR}/client/retry.c ${CMAKE_SOURCE_DIR}/client/order.c
-  ${CMAKE_SOURCE_DIR}/client/merge.c ${CMAKE_SOURCE_DIR}/proto/given_up.c
-  ${CMAKE_SOURCE_DIR}/client/follow.c ${CMAKE_SOURCE_DIR}/proto/scan_cover.c)
-add_library(coat_sim STATIC ${COAT_SIM_SOURCES})
+add_library(coat_sim STATIC
+  asker.c backup.c beside.c callers.c check.c clients.c cluster.c cluster_copy.c
+  cluster_digest.c cluster_due.c cluster_effects.c cluster_look.c cluster_loop.c
+  cluster_nodes.c cluster_replicas.c cluster_scripts.c cluster_snapshot.c
+  cluster_start.c cluster_stream.c course.c disk.c disk_damage.c durable.c
+  fail.c faults.c faults_disk.c faults_forge.c faults_loss.c faults_move.c
+  faults_network.c faults_node.c faults_slots.c history.c homes.c invariants.c
+  lists.c mem_store.c model.c network.c planted.c promises.c restored.c
+  row_backup.c row_bank.c row_collection.c row_condition.c row_count.c
+  row_evaluation.c row_expiry.c row_large.c row_leftover.c row_lock.c
+  row_queue.c row_scan.c row_tenant.c row_watch.c rows.c sleeper.c steward.c
+  stored_calls.c trial.c truth.c users.c workload.c writers.c
+  # Pure parts of the client library.
+  ${root}/client/engine/order.c ${root}/client/engine/retry.c
+  ${root}/client/engine/routes.c ${root}/client/stream/merge.c
+  ${root}/client/stream/watch_moves.c ${root}/proto/given_up.c
+  ${root}/proto/op/scan_cover.c)
 target_link_libraries(coat_sim PUBLIC coat_core coat_checker)
 
 add_executable(sim_run main.c attempt.c shrink.c)
@@ -46,35 +46,44 @@ target_link_libraries(sim_planted PRIVATE coat_planted)
 add_executable(sim_table EXCLUDE_FROM_ALL table.c unit_row.c attempt.c)
 target_link_libraries(sim_table PRIVATE coat_planted)
 # Unit tests that show what no simulated cluster can.
-function(planted_test folder test)
-  list(TRANSFORM ARGN PREPEND ${CMAKE_SOURCE_DIR}/)
-  add_executable(planted_${test} EXCLUDE_FROM_ALL unit_with_plant.c
-    ${CMAKE_SOURCE_DIR}/tests/unit/${folder}/test_${test}.c ${ARGN})
-  target_link_libraries(planted_${test} PRIVATE coat_planted PkgConfig::CMOCKA)
-  add_dependencies(sim_table planted_${test})
+function(planted_tests)
+  cmake_parse_arguments(A "" "" WITH ${ARGN})
+  list(TRANSFORM A_WITH PREPEND ${root}/)
+  foreach(test ${A_UNPARSED_ARGUMENTS})
+    cmake_path(GET test FILENAME name)
+    cmake_path(GET test PARENT_PATH folder)
+    add_executable(planted_${name} EXCLUDE_FROM_ALL unit_with_plant.c
+      ${root}/tests/unit/${folder}/test_${name}.c ${A_WITH})
+    target_link_libraries(planted_${name} PRIVATE coat_planted
+      PkgConfig::CMOCKA)
+    add_dependencies(sim_table planted_${name})
+  endforeach()
 endfunction()
-foreach(test group group_send group_receive group_forgot guard_states)
-  planted_test(raft ${test} tests/unit/raft/one.c tests/unit/raft/raw_raft.c)
-endforeach()
-foreach(test blocked hello hold placement replies readpath rest scan_moving
-    waiting)
-  planted_test(node/core ${test})
-endforeach()
-foreach(test spread members roster verify tenancy recover group_life)
-  planted_test(node/core/jobs ${test})
-endforeach()
-planted_test(node/core evaluations)
-planted_test(node/machine machine_call tests/unit/node/machine/calls/caller.c)
-planted_test(node/core/replica snapshots)
-planted_test(node/core/watch marks)
-foreach(test scan_run machine_map machine_sweep sessions view move_storm reclaim)
-  planted_test(node/machine ${test})
-endforeach()
-planted_test(raft/wal recovery_unread tests/unit/raft/wal/disk.c
-  tests/unit/raft/wal/story.c)
-planted_test(proto given_up)
-planted_test(client order)
-planted_test(node/shell turns node/shell/turns.c)
+planted_tests(
+  client/engine/order node/core/backup_barrier node/core/control/group_life
+  node/core/jobs/members node/core/jobs/members_next node/core/jobs/recover
+  node/core/jobs/spread node/core/jobs/tenancy node/core/jobs/verify
+  node/core/order/wait_slot node/core/peer/hello node/core/peer/quiesce
+  node/core/placement node/core/replica/snapshots node/core/request/blocked
+  node/core/request/readpath node/core/request/replies
+  node/core/request/script_queue node/core/scan_moving
+  node/core/watch/move_marks node/machine/move/move_storm
+  node/machine/ops/machine_map node/machine/ops/machine_sweep
+  node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
+  node/machine/view proto/given_up)
+planted_tests(
+  node/shell/turns
+  WITH node/shell/turns.c)
+planted_tests(
+  node/machine/ops/machine_call
+  WITH tests/unit/node/machine/calls/caller.c)
+planted_tests(
+  raft/group raft/group_forgot raft/group_receive raft/group_send
+  raft/guard_states
+  WITH tests/unit/raft/one.c tests/unit/raft/raw_raft.c)
+planted_tests(
+  raft/wal/recovery_unread
+  WITH tests/unit/raft/wal/disk.c tests/unit/raft/wal/story.c)
 target_link_libraries(planted_turns PRIVATE PkgConfig::LIBUV)
 
 # One with a libraft that has its assertions and sanitizers (raft/README.md).

@@ -2,9 +2,10 @@
  *
  * It is another process with the same name: it has the original's lineage of
  * one moment and a boot of its own, calls the other nodes and is answered as in
- * node/shell/greet.c. It has no replicas: the question is who is let in. While
- * the original is connected it begins a new boot, which the copy lacks; where
- * it is not, the copy gets in, and the original is refused there from then on.
+ * node/shell/peer/greet.c. It has no replicas: the question is who is let in.
+ * While the original is connected it begins a new boot, which the copy lacks;
+ * where it is not, the copy gets in, and the original is refused there from
+ * then on.
  *
  * A node whose disk is whole lets nobody in who lacks a boot that it has met:
  * of the copy that is judged here, of the original in network.c. */

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "client/retry.h"
+#include "client/engine/retry.h"
 #include "proto/slot.h"
 #include "tests/sim/clients.h"
 

@@ -7,8 +7,8 @@
 #ifndef TESTS_SIM_CALLERS_H
 #define TESTS_SIM_CALLERS_H
 
-#include "client/order.h"
-#include "client/routes.h"
+#include "client/engine/order.h"
+#include "client/engine/routes.h"
 #include "tests/sim/cluster.h"
 
 struct clients;

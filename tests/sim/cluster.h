@@ -31,7 +31,7 @@
 #ifndef TESTS_SIM_CLUSTER_H
 #define TESTS_SIM_CLUSTER_H
 
-#include "node/core/hello.h"
+#include "node/core/peer/hello.h"
 #include "node/core/placement.h"
 #include "node/core/replica/journal.h"
 #include "node/core/shard_state.h"

@@ -1,7 +1,7 @@
 /* cluster_copy.c - what a move of slots copies and leaves behind; what a backup
  * gets. See cluster.h. */
-#include "node/machine/waste.h"
-#include "proto/backup.h"
+#include "node/machine/move/move_cleanup.h"
+#include "proto/backup/backup.h"
 #include "tests/sim/cluster.h"
 
 struct copying {

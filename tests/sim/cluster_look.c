@@ -2,7 +2,7 @@
  * and looks. Chance decides what a store has in memory. */
 #include <stdlib.h>
 
-#include "node/machine/calls/look.h"
+#include "node/machine/calls/read_call.h"
 #include "tests/sim/cluster.h"
 
 void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,

@@ -165,7 +165,8 @@ void loop_request(struct cluster *c, struct sim_loop *l,
         loop_step(c, l, &e);
         return;
     }
-    if (!s->owners.former) /* no map changes an owner without that: large.c */
+    if (!s->owners.former) /* no map changes an owner without that:
+                              large_write.c */
         s->owners.former = xcalloc(SLOT_COUNT, sizeof *s->owners.former);
     s->map->owner[slot] = wrong;
     loop_step(c, l, &e);

@@ -1,9 +1,9 @@
 /* cluster_nodes.c - machines become nodes of the cluster, and are removed.
  *
- * As node/shell/join.c and removed.c: a machine without data asks to be let in
- * (steward.c does that for it), has an id when the map has its directory, and
- * begins without replicas. Who is told that the cluster has removed it ends,
- * and keeps what it has. */
+ * As node/shell/peer/join.c and removed.c: a machine without data asks to be
+ * let in (steward.c does that for it), has an id when the map has its
+ * directory, and begins without replicas. Who is told that the cluster has
+ * removed it ends, and keeps what it has. */
 #include <stdlib.h>
 #include <string.h>
 

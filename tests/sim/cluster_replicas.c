@@ -1,9 +1,10 @@
 /* cluster_replicas.c - replicas come and go in a running node.
  *
- * As node/shell/replicas.c: the id is written, the log begins at 0, durably,
- * then the replica begins. One that the map has no more: the shard lets go, the
- * log forgets it, durably, its store goes, then its id; only then its group may
- * have a new one here. A crash may come between any two of these. */
+ * As node/shell/datadir/replicas.c: the id is written, the log begins at 0,
+ * durably, then the replica begins. One that the map has no more: the shard
+ * lets go, the log forgets it, durably, its store goes, then its id; only then
+ * its group may have a new one here. A crash may come between any two of
+ * these. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/machine/calls/rehearsal.h"
+#include "node/machine/calls/script_run.h"
 #include "tests/sim/cluster.h"
 
 enum { SLOW_MS = 200, DELAY_MS = 10 };

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/core/peer_item.h"
+#include "node/core/peer/peer_item.h"
 #include "proto/base/planted.h"
 #include "tests/sim/cluster.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "node/core/jobs/verify.h"
-#include "node/core/rest.h"
+#include "node/core/peer/quiesce.h"
 #include "tests/sim/steward.h"
 #include "tests/sim/users.h"
 
@@ -487,7 +487,7 @@ static void storm(struct trial *t, unsigned ms)
     calm(t);
 }
 
-/* Under a storm's writes no data group rests (node/core/rest.h). */
+/* Under a storm's writes no data group rests (node/core/peer/quiesce.h). */
 static void lull(struct trial *t, unsigned ms)
 {
     unsigned resting = 0;

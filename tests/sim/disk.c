@@ -72,7 +72,7 @@ static void forget_segment(struct disk *d, uint64_t id)
             d->batch[i].segment = 0;
 }
 
-/* As walfiles_create() in node/shell/walfiles.c. */
+/* As walfiles_create() in node/shell/wal/walfiles.c. */
 static void make(struct disk *d, const struct wal_effect *e, uint32_t size)
 {
     struct disk_file *f = disk_find(d, e->recycle_from);
@@ -145,7 +145,8 @@ static void written(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     }
     d->writing = false;
     if (d->sync_fails) {
-        /* What is on disk is unknown: as node_die() in node/shell/disk.c. */
+        /* What is on disk is unknown: as node_die() in
+         * node/shell/wal/disk.c. */
         d->sync_fails = false;
         cluster_say(c, "node %u: a sync fails", n->id);
         wal_on_written(n->journal.wal, STATUS_IO_ERROR, cluster_us(c, n));

@@ -7,7 +7,7 @@
  * replica stops itself and begins again from its disk (L7). */
 #include "tests/sim/faults_impl.h"
 
-#include "node/core/peer_item.h"
+#include "node/core/peer/peer_item.h"
 
 struct forgery {
     struct happening *h;

@@ -2,7 +2,7 @@
  * come and go. See faults.h, steward.h. */
 #include "tests/sim/faults_impl.h"
 
-#include "proto/map_move.h"
+#include "proto/map/map_move.h"
 #include "tests/sim/steward.h"
 
 /* Some of the slots of `group`: all, or what lies in a range. */

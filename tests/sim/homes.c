@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/map_group.h"
+#include "proto/map/map_group.h"
 #include "proto/slot.h"
 #include "tests/sim/invariants.h"
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "node/core/jobs/verify.h"
-#include "node/core/large.h"
-#include "node/core/peer_item.h"
+#include "node/core/peer/peer_item.h"
+#include "node/core/request/large_write.h"
 #include "tests/sim/invariants.h"
 
 #define XXH_INLINE_ALL

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "node/core/jobs/controller.h"
+#include "node/core/control/controller.h"
 
 void lists_init(struct lists *l, struct cluster *c)
 {

@@ -47,7 +47,7 @@ void mem_table_kept(const struct mem_table *t, struct write_set *out);
 /* NULL: not there. */
 const struct mem_row *mem_table_get(const struct mem_table *t,
                                     struct slice key);
-/* The same as copy_source.get has it (node/machine/copy_run.h). */
+/* The same as copy_source.get has it (node/machine/move/copy_run.h). */
 static inline bool mem_table_value(const struct mem_table *t, struct slice key,
                                    struct slice *value, size_t *size)
 {

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "proto/answer.h"
+#include "proto/call/answer.h"
 
 enum { TEXT_MAX = 512, VALUES = 997 };
 

@@ -6,7 +6,7 @@
 #define TESTS_SIM_MODEL_H
 
 #include "node/store/layout.h"
-#include "proto/calls.h"
+#include "proto/call/calls.h"
 
 enum { MODEL_NAMES = 300, MODEL_LIST_MAX = 2000, MODEL_STEP_MAX = 60 };
 
@@ -52,7 +52,7 @@ struct call_words wording_end(struct wording *w);
 /* The step's call; borrows from `w`. */
 struct call_words model_words(const struct model_step *s, struct slice key,
                               struct wording *w);
-/* Do it, and append what the call has to answer (proto/answer.h). */
+/* Do it, and append what the call has to answer (proto/call/answer.h). */
 void model_do(struct model *m, const struct model_step *s, struct buf *answer);
 
 #endif

@@ -11,7 +11,7 @@
  * only those, may also arrive again, much later. */
 #include <stdlib.h>
 
-#include "node/core/peer_item.h"
+#include "node/core/peer/peer_item.h"
 #include "tests/sim/cluster.h"
 
 enum { GIVE_UP_MS = 1500, RESEND_MS = 200, AGAIN_MS = 2000 };

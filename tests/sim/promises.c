@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "node/core/peer_item.h"
+#include "node/core/peer/peer_item.h"
 #include "node/core/shard_state.h"
 
 void promises_init(struct promises *p, struct cluster *c, struct durable *d)

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "node/machine/machine.h"
-#include "node/machine/tree_owner.h"
-#include "proto/copy_item.h"
-#include "proto/map_change.h"
-#include "proto/restore.h"
+#include "node/machine/state/tree_owner.h"
+#include "proto/backup/copy_item.h"
+#include "proto/backup/restore.h"
+#include "proto/map/map_change.h"
 #include "proto/slot.h"
 #include "tests/sim/homes.h"
 

@@ -12,7 +12,7 @@
 
 /* The views of all groups. */
 struct taken {
-    struct buf items;        /* proto/copy_item.h */
+    struct buf items;        /* proto/backup/copy_item.h */
     uint64_t version, clock; /* the highest of any view */
 };
 

@@ -1,8 +1,8 @@
 /* row_backup.c - backups while everything else goes on. See rows.h.
  *
- * One asker takes backups as client/cli/backup_take.c does, but asks one group
- * after the other, and is sometimes too slow. The others run relays: step n
- * sets the key of the next group to n, when step n - 1 is acknowledged.
+ * One asker takes backups as client/cli/backup/backup_create.c does, but asks
+ * one group after the other, and is sometimes too slow. The others run relays:
+ * step n sets the key of the next group to n, when step n - 1 is acknowledged.
  *
  * A backup whose views own every slot once has all steps that were acknowledged
  * before it began, and its bank adds up. If all groups say that they held still
@@ -13,8 +13,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "proto/backup.h"
-#include "proto/copy_item.h"
+#include "proto/backup/backup.h"
+#include "proto/backup/copy_item.h"
 #include "tests/sim/restored.h"
 
 enum { RELAYS = ASKERS_OF_ROW_MAX - 1, BETWEEN_MS = 1500 };

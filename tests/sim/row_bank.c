@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "proto/keyspace.h"
+#include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
 enum what { TRANSFER, COMPARED, BROKEN, LOOK };

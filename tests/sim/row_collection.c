@@ -6,9 +6,9 @@
  * plain sets, renamed, and expire. One of which nobody knows is deleted. */
 #include "tests/sim/rows.h"
 
-#include "node/machine/calls/pager.h"
-#include "proto/exec.h"
-#include "proto/keyspace.h"
+#include "node/machine/collection/pager.h"
+#include "proto/call/exec.h"
+#include "proto/op/keyspace.h"
 #include "tests/sim/model.h"
 #include "tests/sim/stored_calls.h"
 

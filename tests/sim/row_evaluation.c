@@ -6,8 +6,8 @@
  * they count keys and add one, and no INCR comes between. */
 #include "tests/sim/rows.h"
 
-#include "proto/answer.h"
-#include "proto/eval.h"
+#include "proto/call/answer.h"
+#include "proto/call/eval.h"
 #include "tests/sim/homes.h"
 
 struct evaluations_row {

@@ -6,7 +6,7 @@
 
 #include <inttypes.h>
 
-#include "node/machine/tree_owner.h"
+#include "node/machine/state/tree_owner.h"
 
 enum { LOOK_EVERY_MS = 100 };
 

@@ -1,14 +1,15 @@
 /* row_scan.c - ordered scans while others write. See rows.h.
  *
- * One group, or all of them merged as client/scan.c does; forwards, backwards,
- * keys only, counted only. Some keys stand all along: each scan has every one
- * of them, once, in order. A page shows one moment: it has nothing that came
- * later and nothing that expired, all accounts of the bank in it add up, and it
- * is a linearizable read of each of the clients' keys that it passes.
+ * One group, or all of them merged as client/stream/scan.c does; forwards,
+ * backwards, keys only, counted only. Some keys stand all along: each scan has
+ * every one of them, once, in order. A page shows one moment: it has nothing
+ * that came later and nothing that expired, all accounts of the bank in it add
+ * up, and it is a linearizable read of each of the clients' keys that it
+ * passes.
  *
  * Slots may move meanwhile. Who scans all groups then goes on behind the last
- * key that came out, as client/scan.c does; a scan of one has what that had all
- * along. */
+ * key that came out, as client/stream/scan.c does; a scan of one has what that
+ * had all along. */
 #include "tests/sim/rows.h"
 
 #include <inttypes.h>
@@ -16,8 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/merge.h"
-#include "proto/scan.h"
+#include "client/stream/merge.h"
+#include "proto/op/scan.h"
 #include "proto/slot.h"
 
 enum { STANDING = 12, SOURCES_MAX = CLUSTER_GROUPS_MAX, ANEW_MAX = 50 };

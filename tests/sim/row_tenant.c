@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/machine/keyspaces.h"
-#include "proto/keyspace.h"
+#include "node/machine/state/keyspaces.h"
+#include "proto/op/keyspace.h"
 
 enum { KEYS = 4, DROPPED_MAX = 256, SETTLED_MS = 4000 };
 

@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "proto/watch.h"
+#include "proto/op/watch.h"
 #include "tests/sim/truth.h"
 
 enum {

@@ -1,4 +1,4 @@
-/* sleeper.h - the wait of a blocking pop (proto/await.h), as a door has it.
+/* sleeper.h - the wait of a blocking pop (proto/op/await.h), as a door has it.
  *
  *   AWAKE --> UNASKED <--> ASKED --> WOKEN --> AWAKE, or UNASKED in its place
  *
@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_SLEEPER_H
 #define TESTS_SIM_SLEEPER_H
 
-#include "proto/await.h"
+#include "proto/op/await.h"
 #include "tests/sim/rows.h"
 
 enum sleeper_state {

@@ -11,7 +11,7 @@
 #ifndef TESTS_SIM_STEWARD_H
 #define TESTS_SIM_STEWARD_H
 
-#include "proto/map_change.h"
+#include "proto/map/map_change.h"
 #include "tests/sim/cluster.h"
 
 /* Begins with the cluster. */

@@ -3,7 +3,7 @@
 #ifndef TESTS_SIM_STORED_CALLS_H
 #define TESTS_SIM_STORED_CALLS_H
 
-#include "node/machine/calls/draft.h"
+#include "node/machine/calls/scratch_host.h"
 #include "tests/sim/rows.h"
 
 /* Does every node that is up know that the cluster has types? */

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "proto/access_change.h"
+#include "proto/auth/access_change.h"
 
 enum { PATIENCE_MS = 2000, QUIET_MS = 4000, COUNT_MAX = 1 << 16 };
 

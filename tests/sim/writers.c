@@ -1,10 +1,11 @@
-/* writers.c - see writers.h; client/engine.c and settle.c do the same. */
+/* writers.c - see writers.h; client/engine/engine.c and settle.c do the
+ * same. */
 #include "tests/sim/writers.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/retry.h"
+#include "client/engine/retry.h"
 #include "proto/slot.h"
 #include "tests/sim/clients.h"
 

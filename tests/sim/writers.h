@@ -12,8 +12,8 @@
 #ifndef TESTS_SIM_WRITERS_H
 #define TESTS_SIM_WRITERS_H
 
-#include "client/order.h"
-#include "client/routes.h"
+#include "client/engine/order.h"
+#include "client/engine/routes.h"
 #include "proto/given_up.h"
 #include "tests/sim/cluster.h"
 

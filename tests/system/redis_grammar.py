@@ -1,4 +1,4 @@
-"""redis_grammar.py - random commands of every row of proto/call_table.h.
+"""redis_grammar.py - random commands of every row of proto/call/call_table.h.
 
 Few keys of all types, so that WRONGTYPE is usual; sizes around the bounds of
 packed collections and of pages. In a pattern, a word in small letters is made

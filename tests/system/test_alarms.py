@@ -1,6 +1,6 @@
 """test_alarms.py - alarms are raised by their real causes, and go with them.
 
-The others: tests/unit/node/shell/test_vitals.c and test_log_trim.c."""
+The others are in the unit tests test_vitals.c and test_log_trim.c."""
 import contextlib
 import os
 import re

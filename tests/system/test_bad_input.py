@@ -179,7 +179,7 @@ def a_client_on_the_peer_port_is_refused():
 
 def refused(got):
     """Closed, an error, or a hello's reply whose status is not OK (bytes 12 to
-    15, node/core/hello.h)."""
+    15, node/core/peer/hello.h)."""
     return got is None or got[1] == wire.ERROR or \
         got[1] == 0x0101 and got[3][12:16] != bytes(4)
 

@@ -26,7 +26,7 @@ add_executable(static example.c own.c)
 target_link_libraries(static PRIVATE Coatcheck::coatcheck_static)
 """
 # Names that the library has inside are free for a program.
-OWN = """#if __has_include(<engine.h>) || __has_include("proto/slot.h")
+OWN = """#if __has_include(<session.h>) || __has_include("proto/slot.h")
 #error a private header can be seen
 #endif
 int status_name, address_parse;

@@ -343,7 +343,7 @@ def data_of_a_newer_version_is_left_alone():
 def newer(identity):
     """The identity file as a much later version would have written it: behind
     six bytes of magic stand the format's level and the checksum of all else
-    (node/shell/datadir.h)."""
+    (node/shell/datadir/datadir.h)."""
     expect(identity[:6] == b"COATID", f"an identity file: {identity[:8]!r}")
     head = identity[:6] + b"\x63\0"
     rest = identity[12:]

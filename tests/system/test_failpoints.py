@@ -51,7 +51,7 @@ TRUNCATING = ["log_truncate_before", "log_truncate_after"]
 STOPPING = ["stop_log_settled"]
 # Not for dying: tests/unit/node/shell/test_stop.c.
 SLOW = ["scan_read"]
-# Those of replicas that come and go: tests/unit/node/shell/test_replicas.c.
+# Those of replicas that come and go are in the unit test test_replicas.c.
 MOVING = ["replica_log_begun", "replica_begins", "replica_forget_after",
           "replica_store_removed", "replica_id_removed", "replica_kept"]
 

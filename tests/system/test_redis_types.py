@@ -11,7 +11,7 @@ from resp import Resp
 from test_redis import RealRedis
 
 TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                     "../../proto/call_table.h")
+                     "../../proto/call/call_table.h")
 DATABASE = 11
 SCRIPT = "return redis.pcall(unpack(ARGV))"
 NO_ORDER = {"HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP"}

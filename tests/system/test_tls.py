@@ -216,7 +216,7 @@ def certificates_and_their_authority_change_under_load():
 
 
 def hello_of(node_id):
-    """The beginning of node/core/hello.h: all that a name is checked by."""
+    """The start of node/core/peer/hello.h: all that a name is checked by."""
     return struct.pack("<HBBIII32xQQHH", 1, 0, 0, node_id, 1, 0, 1, 1, 1, 0)
 
 

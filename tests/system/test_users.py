@@ -63,7 +63,7 @@ COMMANDS = """set k v; get k; del k; mget k; mset k v; incr k; append k v;
 HARMLESS = set("""ping echo hello auth select quit reset time command info
     client readonly readwrite cluster multi exec discard unwatch function
     unsubscribe punsubscribe sunsubscribe""".split())
-HARMLESS.add("psubscribe")  # each message is checked: front/redis/test_push.c
+HARMLESS.add("psubscribe")  # each message is checked: test_push.c
 # Words with which these name a key; for all others "1" is key and count.
 WORDS = {"object": "encoding k", "memory": "usage k", "xread": "streams k 0",
          "script": "load x", "pubsub": "channels"}

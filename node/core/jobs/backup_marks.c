@@ -3,12 +3,12 @@
 
 #include <stdio.h>
 
-#include "node/core/propose.h"
-#include "node/core/replies.h"
-#include "node/core/requests.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
-#include "proto/backup.h"
-#include "proto/eval.h"
+#include "proto/backup/backup.h"
+#include "proto/call/eval.h"
 #include "proto/slot.h"
 
 /* A hash tag of this slot, then the name. */

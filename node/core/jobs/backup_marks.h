@@ -1,4 +1,4 @@
-/* backup_marks.h - BACKUP_MARK and BACKUP_FIND_MARK (proto/backup.h).
+/* backup_marks.h - BACKUP_MARK and BACKUP_FIND_MARK (proto/backup/backup.h).
  *
  * A mark is an ordinary key with a deadline, in the keyspace that no map has.
  * So it is replicated, moves with its slot and expires like any other, and a

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/jobs/leaders.h"
+#include "node/core/jobs/leader_transfer.h"
 #include "node/core/shard_state.h"
 #include "proto/base/planted.h"
 

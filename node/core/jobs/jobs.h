@@ -6,17 +6,17 @@
 #ifndef NODE_CORE_JOBS_JOBS_H
 #define NODE_CORE_JOBS_JOBS_H
 
-#include "node/core/jobs/controller.h"
+#include "node/core/control/controller.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/members.h"
-#include "node/core/jobs/mover.h"
 #include "node/core/jobs/reaper.h"
 #include "node/core/jobs/reclaimer.h"
 #include "node/core/jobs/spread.h"
 #include "node/core/jobs/tenancy.h"
 #include "node/core/jobs/users.h"
 #include "node/core/jobs/verify.h"
-#include "node/machine/keyspaces.h"
+#include "node/core/move/mover.h"
+#include "node/machine/state/keyspaces.h"
 
 struct jobs {
     struct reaper reaper;

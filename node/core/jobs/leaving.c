@@ -10,7 +10,7 @@
  * It also has the table widened before it is full (sessions.h). */
 #include "node/core/jobs/jobs.h"
 
-#include "node/core/propose.h"
+#include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
 
 /* Of clients_max: with fewer nobody need leave. */

@@ -1,9 +1,9 @@
 /* members.c - see members.h. */
 #include "node/core/jobs/members.h"
 
-#include "node/core/jobs/controller.h"
+#include "node/core/control/controller.h"
 #include "node/core/jobs/jobs.h"
-#include "node/core/propose.h"
+#include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"

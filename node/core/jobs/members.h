@@ -1,9 +1,9 @@
 /* members.h - a group's leader makes its member list what the cluster map says.
  *
- * The map has a row for each replica that a group should have (roster.h). Its
- * leader takes the next step towards that as soon as the last one is committed,
- * hands over when it is itself to go, and goes on from whatever its predecessor
- * has left: nothing is remembered.
+ * The map has a row for each replica that a group should have (members_next.h).
+ * Its leader takes the next step towards that as soon as the last one is
+ * committed, hands over when it is itself to go, and goes on from whatever its
+ * predecessor has left: nothing is remembered.
  *
  * Two leaders in a row may have maps of different age. So before a group's
  * list follows rows that have changed, its log says so (OP_MEMBERS): who leads
@@ -13,9 +13,9 @@
 #ifndef NODE_CORE_JOBS_MEMBERS_H
 #define NODE_CORE_JOBS_MEMBERS_H
 
+#include "node/core/control/planner.h"
 #include "node/core/event.h"
-#include "node/core/jobs/planner.h"
-#include "node/core/jobs/roster.h"
+#include "node/core/jobs/members_next.h"
 
 struct replica;
 struct shard;

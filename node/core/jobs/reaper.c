@@ -13,11 +13,11 @@
 
 #include <assert.h>
 
-#include "node/core/propose.h"
-#include "node/core/requests.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
-#include "proto/keyspace.h"
+#include "proto/op/keyspace.h"
 
 enum {
     GRID_MS = 50,

@@ -3,9 +3,9 @@
 
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
-#include "node/core/propose.h"
+#include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
-#include "node/machine/reclaim.h"
+#include "node/machine/state/reclaim.h"
 #include "proto/base/log.h"
 
 enum {

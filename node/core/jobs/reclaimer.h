@@ -1,9 +1,9 @@
 /* reclaimer.h - leaders have the pages of dead trees removed.
  *
- * Both walks of node/machine/reclaim.h begin when the machine says that there
- * may be something to find, and when a replica begins to lead: it cannot know
- * how far others came. A group that never had a tree, or to which nothing is
- * written, costs nothing.
+ * Both walks of node/machine/state/reclaim.h begin when the machine says that
+ * there may be something to find, and when a replica begins to lead: it cannot
+ * know how far others came. A group that never had a tree, or to which nothing
+ * is written, costs nothing.
  *
  * Nobody waits for it, so it gives way: a shard has one look out at a time and
  * rests after each, a group one OP_RECLAIM. The audit reads about 1,000 keys a

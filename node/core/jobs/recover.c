@@ -2,10 +2,10 @@
 #include "node/core/jobs/recover.h"
 
 #include "node/core/jobs/jobs.h"
-#include "node/core/propose.h"
+#include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
-#include "proto/map_move.h"
-#include "proto/map_recover.h"
+#include "proto/map/map_move.h"
+#include "proto/map/map_recover.h"
 
 enum {
     AGAIN_MS = 1000,

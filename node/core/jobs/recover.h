@@ -1,5 +1,5 @@
 /* recover.h - groups that have lost their majority for ever, as the map has
- * them (proto/map_recover.h): what their replicas do.
+ * them (proto/map/map_recover.h): what their replicas do.
  *
  * Those of a SEALED group neither hear, nor say, nor time anything; what they
  * have stays as it is. The one that the map lets go on alone begins again, from
@@ -11,7 +11,7 @@
 #define NODE_CORE_JOBS_RECOVER_H
 
 #include "node/core/event.h"
-#include "proto/claims.h"
+#include "proto/map/claims.h"
 
 struct cluster_map;
 struct replica;

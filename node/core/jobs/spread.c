@@ -29,10 +29,10 @@
 
 #include <stdlib.h>
 
-#include "node/core/replies.h"
+#include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
-#include "proto/keyspace.h"
-#include "proto/map_group.h"
+#include "proto/map/map_group.h"
+#include "proto/op/keyspace.h"
 
 enum {
     ASK_MS = 50,     /* while answers wait */

@@ -5,10 +5,10 @@
  * (quota.h), before its first command and when they change. */
 #include "node/core/jobs/jobs.h"
 
-#include "node/core/propose.h"
+#include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
 #include "proto/base/sorted.h"
-#include "proto/keyspace.h"
+#include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
 enum { ASK_EVERY_MS = 20, ROOM_EVERY_MS = 100 };

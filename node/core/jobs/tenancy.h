@@ -3,7 +3,7 @@
 #define NODE_CORE_JOBS_TENANCY_H
 
 #include "node/core/jobs/quota.h"
-#include "proto/operation.h"
+#include "proto/op/operation.h"
 
 struct effects;
 struct map_keyspace;

@@ -5,11 +5,11 @@
 
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
-#include "node/core/propose.h"
+#include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
-#include "proto/access_change.h"
+#include "proto/auth/access_change.h"
 #include "proto/base/log.h"
-#include "proto/map_recover.h"
+#include "proto/map/map_recover.h"
 
 enum {
     ASK_AGAIN_MS = 200,

@@ -1,5 +1,5 @@
-/* users.h - the document of users and roles (proto/access.h) comes to every
- * node.
+/* users.h - the document of users and roles (proto/auth/access.h) comes to
+ * every node.
  *
  * The map says at which epoch it last changed. A node's first shard, whose own
  * is older, takes it from its replica of the meta group, or asks other nodes

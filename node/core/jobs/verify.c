@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "node/core/jobs/jobs.h"
-#include "node/core/propose.h"
+#include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"

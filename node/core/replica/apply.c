@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "node/core/replica/expect.h"
+#include "node/core/replica/prefetch.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 

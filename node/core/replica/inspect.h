@@ -13,7 +13,7 @@
 #define NODE_CORE_REPLICA_INSPECT_H
 
 #include "node/core/event.h"
-#include "proto/message.h"
+#include "proto/codec/message.h"
 
 enum {
     INSPECT_WANTED_MS = 30000, /* after the last question */

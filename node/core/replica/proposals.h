@@ -17,8 +17,8 @@
 #ifndef NODE_CORE_REPLICA_PROPOSALS_H
 #define NODE_CORE_REPLICA_PROPOSALS_H
 
-#include "node/machine/command.h"
 #include "node/core/event.h"
+#include "node/machine/command.h"
 #include "node/machine/result.h"
 #include "proto/base/blob.h"
 

@@ -30,7 +30,7 @@ enum replica_mode {
     REPLICA_LOST,        /* ACTIVE in the map, missing on disk */
     REPLICA_FAILED,      /* stopped itself: see the reason */
     REPLICA_REFUSED,     /* of an older copy of the node's data directory */
-    REPLICA_DROPPED,     /* the map has it no more: see dropping.c */
+    REPLICA_DROPPED,     /* the map has it no more: see replica_removal.c */
 };
 
 struct replica {
@@ -47,7 +47,7 @@ struct replica {
     uint64_t settle;           /* map_group.settle */
 
     instant deadline;          /* of its Raft group's timer */
-    struct {                   /* rest.h; from the last change of role on */
+    struct {                   /* quiesce.h; from the last change of role on */
         instant heartbeat;     /* the last real one, got or sent; 0: none */
         uint32_t node;         /* which it came from */
         instant named;         /* its gossip said last that it leads */
@@ -113,7 +113,7 @@ struct replica {
         uint64_t term;
         uint64_t last;         /* the batch behind which nothing is submitted */
         instant until;
-    } hold;                    /* hold.h */
+    } hold;                    /* backup_barrier.h */
     struct watched *watched;   /* see watch/watches.h */
     struct group_jobs *jobs;   /* see jobs/jobs.h */
     struct snapshot_send send;

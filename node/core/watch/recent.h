@@ -3,7 +3,7 @@
  * Every replica keeps them, so that a watch goes on where it was when the
  * leader changes. A ring of chunks in memory: bounded in bytes, allocated as
  * changes come, the oldest chunk dropped first. A chunk holds events as
- * proto/watch.h writes them, each behind its keyspace.
+ * proto/op/watch.h writes them, each behind its keyspace.
  *
  * What is known: every change with a version above `begin` and up to
  * `through`. Changes come whole steps at a time, so `through` never cuts a

@@ -7,7 +7,7 @@
  * and a watch that is resumed within REMEMBER_MS - RENEW_MS misses nothing. */
 #include "node/core/watch/remember.h"
 
-#include "node/core/propose.h"
+#include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/watches.h"
 

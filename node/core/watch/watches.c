@@ -4,13 +4,13 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/core/replies.h"
+#include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
-#include "node/core/watch/marks.h"
+#include "node/core/watch/move_marks.h"
 #include "node/core/watch/remember.h"
-#include "node/core/watch/watches_view.h"
+#include "node/core/watch/watch_filter.h"
 #include "proto/base/planted.h"
-#include "proto/scan.h"
+#include "proto/op/scan.h"
 #include "proto/slot.h"
 
 /* ---- life ---- */

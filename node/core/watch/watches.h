@@ -23,8 +23,8 @@
  * that was not listed so, it is COMPACTED; so is one that is BEHIND when it
  * comes to a value that was too large for the history.
  *
- * Where slots went away or came the history has a mark (marks.h). Watches that
- * follow are told and go on; others are COMPACTED there.
+ * Where slots went away or came the history has a mark (move_marks.h). Watches
+ * that follow are told and go on; others are COMPACTED there.
  *
  * Only the leader serves watches: losing leadership ends them with NOT_LEADER.
  * Watches begin by the way of reads (readpath.c): when one begins, this node

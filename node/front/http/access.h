@@ -2,8 +2,8 @@
 #ifndef NODE_FRONT_HTTP_ACCESS_H
 #define NODE_FRONT_HTTP_ACCESS_H
 
-#include "proto/access.h"
-#include "rpc/http.h"
+#include "proto/auth/access.h"
+#include "rpc/text/http.h"
 
 struct node_options;
 

@@ -6,7 +6,7 @@
 #define NODE_FRONT_HTTP_EXPOSITION_H
 
 #include "proto/base/bytes.h"
-#include "proto/base/durations.h"
+#include "proto/base/latency_buckets.h"
 
 #define EXPOSITION_TYPE "text/plain; version=0.0.4; charset=utf-8"
 

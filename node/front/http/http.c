@@ -17,11 +17,11 @@
 #include "node/front/http/access.h"
 #include "node/front/http/exposition.h"
 #include "node/front/http/metrics.h"
-#include "node/front/http/pages.h"
+#include "node/front/http/routes.h"
 #include "node/front/logins.h"
 #include "node/shell/node.h"
 #include "rpc/listener.h"
-#include "rpc/secret.h"
+#include "rpc/tls/secret.h"
 
 enum {
     /* In ticks of 100 ms, which do not count while the loop is held up. */

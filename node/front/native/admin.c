@@ -7,12 +7,12 @@
 #include <stdlib.h>
 
 #include "node/front/native/native.h"
-#include "node/shell/join.h"
+#include "node/shell/peer/join.h"
 #include "node/shell/post.h"
 #include "node/shell/start.h"
 #include "proto/base/log.h"
-#include "proto/codec.h"
-#include "proto/map_recover.h"
+#include "proto/codec/codec.h"
+#include "proto/map/map_recover.h"
 #include "rpc/types.h"
 
 void admin_error(struct loop *l, uint64_t conn, uint64_t id, enum status why,
@@ -136,7 +136,7 @@ static enum status activate(struct node *n, char *error)
 }
 
 /* The meta group has lost its majority for ever: the map is what an operator's
- * command has made of the youngest one (proto/map_recover.h). */
+ * command has made of the youngest one (proto/map/map_recover.h). */
 static enum status recover_map_of(struct node *n, const struct cluster_map *map,
                                   char *error)
 {

@@ -1,4 +1,4 @@
-/* join.c - a blank node asks to be let in, or is invited: proto/join.h.
+/* join.c - a blank node asks to be let in, or is invited: proto/codec/join.h.
  *
  * Any loop of a member looks into its map; the main loop meets the node at its
  * addresses; then the loop that was asked proposes the change of the map as it
@@ -7,13 +7,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/core/hello.h"
+#include "node/core/peer/hello.h"
 #include "node/front/audit.h"
 #include "node/front/native/native.h"
-#include "node/shell/join.h"
-#include "node/shell/meet.h"
+#include "node/shell/peer/join.h"
+#include "node/shell/peer/join_probe.h"
 #include "node/shell/post.h"
-#include "proto/map_change.h"
+#include "proto/map/map_change.h"
 #include "rpc/types.h"
 
 enum { PROPOSE_MS = 8000, INVITED_MS = 30000 };

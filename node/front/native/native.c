@@ -4,18 +4,18 @@
  * order. A connection that has CONN_REQUESTS_MAX under way is not read from
  * until some are answered, so a client cannot make the node hold more.
  * What waits for room: backpressure.c; when all places are taken:
- * guests.c. */
+ * reserved_connections.c. */
 #include "node/front/native/native.h"
 
 #include <stdlib.h>
 
-#include "node/shell/post.h"
 #include "node/front/audit.h"
 #include "node/front/native/translate.h"
+#include "node/shell/post.h"
 #include "proto/base/log.h"
-#include "proto/codec.h"
+#include "proto/codec/codec.h"
 #include "rpc/listener.h"
-#include "rpc/pipe.h"
+#include "rpc/net/pipe.h"
 #include "rpc/types.h"
 
 enum {

@@ -1,14 +1,14 @@
 /* native.h - the native door from inside: its clients.
  *
- * For node/front/native*.c only. */
+ * For node/front/native/ only. */
 #ifndef NODE_FRONT_NATIVE_NATIVE_H
 #define NODE_FRONT_NATIVE_NATIVE_H
 
 #include <sys/queue.h>
 
-#include "node/front/doors.h"
+#include "node/front/authorize.h"
 #include "node/front/backpressure.h"
-#include "node/front/guard.h"
+#include "node/front/doors.h"
 #include "node/shell/node.h"
 #include "rpc/conn.h"
 
@@ -106,7 +106,7 @@ bool native_wants_turn(const struct loop *l);
 /* Who asked has gone: the shard need not wait for these. */
 void native_forget_held(struct client *c);
 
-/* ---- guests.c: when all places are taken ---- */
+/* ---- reserved_connections.c: when all places are taken ---- */
 
 /* Are they? */
 bool native_is_full(const struct native *d);

@@ -10,13 +10,13 @@
 
 #include "node/front/health.h"
 #include "node/front/native/native.h"
-#include "node/shell/disk.h"
-#include "node/shell/join.h"
-#include "node/shell/log_trim.h"
+#include "node/shell/peer/join.h"
 #include "node/shell/post.h"
-#include "node/shell/stores.h"
+#include "node/shell/store/stores.h"
+#include "node/shell/wal/disk.h"
+#include "node/shell/wal/log_trim.h"
 #include "node/store/store.h"
-#include "proto/codec.h"
+#include "proto/codec/codec.h"
 #include "rpc/types.h"
 
 enum {

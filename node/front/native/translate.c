@@ -1,8 +1,8 @@
 /* translate.c - see translate.h. */
 #include "node/front/native/translate.h"
 
-#include "proto/codec.h"
-#include "proto/scan.h"
+#include "proto/codec/codec.h"
+#include "proto/op/scan.h"
 #include "rpc/types.h"
 
 static enum status take_get(struct slice payload, struct request *q)

@@ -6,7 +6,7 @@
 #define NODE_FRONT_NATIVE_TRANSLATE_H
 
 #include "node/core/event.h"
-#include "proto/message.h"
+#include "proto/codec/message.h"
 
 /* Fill in what the message says (keyspace, operation, session) and the tag;
  * slices borrow from `payload`. False: `type` is another kind of message. Else

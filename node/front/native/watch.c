@@ -13,8 +13,8 @@
 
 #include <stdlib.h>
 
-#include "proto/codec.h"
-#include "proto/watch.h"
+#include "proto/codec/codec.h"
+#include "proto/op/watch.h"
 #include "rpc/types.h"
 
 enum {

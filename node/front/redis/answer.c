@@ -1,7 +1,7 @@
 /* answer.c - see answer.h. */
 #include "node/front/redis/answer.h"
 
-#include "rpc/resp.h"
+#include "rpc/text/resp.h"
 
 enum { FORMAT_BYTES = 4 }; /* "txt:" */
 

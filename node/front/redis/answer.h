@@ -1,8 +1,8 @@
-/* answer.h - answers (proto/answer.h) as Redis clients get them. Pure. */
+/* answer.h - answers (proto/call/answer.h) as Redis clients get them. Pure. */
 #ifndef NODE_FRONT_REDIS_ANSWER_H
 #define NODE_FRONT_REDIS_ANSWER_H
 
-#include "proto/answer.h"
+#include "proto/call/answer.h"
 
 /* Append the next answer of `r` as ONE reply of RESP2 or RESP3, whatever the
  * bytes are: what is no answer becomes an error. */
@@ -17,8 +17,8 @@ static inline void redis_write_answer(struct buf *out, unsigned protocol,
     redis_write_next_answer(out, protocol, &r);
 }
 
-/* How far an answer that comes in pieces (proto/pieces.h) has been written.
- * Zero-initialised: not at all. */
+/* How far an answer that comes in pieces (proto/call/pieces.h) has been
+ * written. Zero-initialised: not at all. */
 struct redis_writing {
     unsigned depth;
     struct {

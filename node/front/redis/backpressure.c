@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "proto/calls.h"
+#include "proto/call/calls.h"
 
 enum {
     USUAL_FIRST = 128 << 10,

@@ -15,7 +15,7 @@
  * latest replies, and neither begin nor are asked again without room. Where
  * that guess is too low the groups set the bound: each refuses a session's
  * writes while it has 16 MiB of results that have not arrived here
- * (node/machine/sessions.h). */
+ * (node/machine/state/sessions.h). */
 #ifndef NODE_FRONT_REDIS_BACKPRESSURE_H
 #define NODE_FRONT_REDIS_BACKPRESSURE_H
 

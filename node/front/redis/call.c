@@ -3,9 +3,9 @@
 
 #include <assert.h>
 
-#include "node/machine/calls/draft.h"
-#include "node/machine/calls/words.h"
-#include "proto/exec.h"
+#include "node/machine/calls/args.h"
+#include "node/machine/calls/scratch_host.h"
+#include "proto/call/exec.h"
 
 static_assert((int)WORDS_DATABASES == REDIS_DATABASES, "COPY knows them");
 

@@ -1,4 +1,5 @@
-/* call.h - commands that go to their group as they are typed: proto/calls.h.
+/* call.h - commands that go to their group as they are typed:
+ * proto/call/calls.h.
  *
  * Each is one operation, so sessions, order and asking again are those of any
  * command (redis.h). */
@@ -7,7 +8,7 @@
 
 #include "node/front/redis/answer.h"
 #include "node/front/redis/redis.h"
-#include "proto/calls.h"
+#include "proto/call/calls.h"
 
 /* Of every row that has a `call`. */
 redis_start redis_call;

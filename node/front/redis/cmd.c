@@ -6,15 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/front/redis/again.h"
 #include "node/front/redis/backpressure.h"
-#include "node/front/redis/block.h"
 #include "node/front/redis/call.h"
-#include "node/front/redis/messages.h"
+#include "node/front/redis/commands/block.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/retry_private.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
-#include "proto/eval.h"
-#include "proto/scan.h"
+#include "proto/call/eval.h"
+#include "proto/op/scan.h"
 
 enum {
     CMDS_ALL_MAX = 1 << 18,   /* on one loop: about 256 MiB */

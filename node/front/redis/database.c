@@ -18,8 +18,8 @@
 
 #include "node/front/audit.h"
 #include "proto/base/log.h"
-#include "proto/keyspace.h"
-#include "proto/map_group.h"
+#include "proto/map/map_group.h"
+#include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
 enum {

@@ -6,7 +6,7 @@
  * results by the oldest write of a name that has not ended, and a group that is
  * stuck must not make the others remember more. When a slot has moved, a write
  * is sent again under the name that it had. */
-#include "node/front/redis/again.h"
+#include "node/front/redis/retry_private.h"
 
 #include <stdlib.h>
 #include <sys/random.h>

@@ -5,7 +5,7 @@
 
 #include "node/front/redis/answer.h"
 #include "proto/base/log.h"
-#include "proto/pieces.h"
+#include "proto/call/pieces.h"
 
 enum { AHEAD_BYTES = 2 * PIECE_BYTES }; /* wait for a client, and more is got */
 

@@ -1,4 +1,4 @@
-/* pieces.h - a long answer is passed on piece by piece (proto/pieces.h).
+/* pieces.h - a long answer is passed on piece by piece (proto/call/pieces.h).
  *
  * Pieces go straight into the connection's output, and the next one is asked
  * for when the client has taken most of that. So only the first command of a

@@ -6,15 +6,15 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "node/front/redis/again.h"
 #include "node/front/redis/backpressure.h"
-#include "node/front/redis/block.h"
 #include "node/front/redis/call.h"
-#include "node/front/redis/cursor.h"
-#include "node/front/redis/messages.h"
-#include "node/front/redis/multi.h"
+#include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/cursor.h"
+#include "node/front/redis/commands/multi.h"
+#include "node/front/redis/commands/script.h"
 #include "node/front/redis/pieces.h"
-#include "node/front/redis/script.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/retry_private.h"
 #include "proto/base/log.h"
 #include "proto/slot.h"
 #include "rpc/listener.h"

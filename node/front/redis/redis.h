@@ -16,7 +16,7 @@
  *   - what was certainly not executed (no leader, a limit) is asked again for
  *     some time, in the order of commands, but not if a later command with one
  *     of its keys was executed meanwhile; of one whose answer is lost that is
- *     found out first; retry.c, behind.c;
+ *     found out first; retry.c, retry_order.c;
  *   - what may have been executed is asked again too, and is executed once all
  *     the same: every write has a session; dedup.c.
  * A command that has to wait stays unparsed in the connection's input.
@@ -30,25 +30,25 @@
  * WAITING. A command that nobody can execute is asked again for 5 s. One behind
  * a command that was given up so has waited just as long: it is asked once.
  *
- * For node/front/redis*.c only. */
+ * For node/front/redis/ only. */
 #ifndef NODE_FRONT_REDIS_REDIS_H
 #define NODE_FRONT_REDIS_REDIS_H
 
 #include <sys/queue.h>
 
-#include "node/front/doors.h"
-#include "node/front/redis/channels.h"
-#include "node/front/redis/deliveries.h"
-#include "node/front/redis/keys.h"
+#include "node/front/authorize.h"
 #include "node/front/backpressure.h"
-#include "node/front/guard.h"
+#include "node/front/doors.h"
+#include "node/front/redis/keys.h"
+#include "node/front/redis/pubsub/channels.h"
+#include "node/front/redis/pubsub/deliveries.h"
 #include "node/shell/node.h"
 #include "proto/base/rng.h"
 #include "proto/given_up.h"
 #include "proto/identity.h"
-#include "proto/operation.h"
+#include "proto/op/operation.h"
 #include "rpc/conn.h"
-#include "rpc/resp.h"
+#include "rpc/text/resp.h"
 
 struct acl_job;
 struct call_kind;
@@ -173,7 +173,8 @@ enum {
     REDIS_KEEP_ALL = 256 << 20,    /* ... of all clients of a loop */
     REDIS_AHEAD_MAX = 128 << 20,   /* read of one that takes no replies */
     REDIS_WINDOW = 256,            /* parts of a command, asked at once */
-    REDIS_LARGE_BYTES = 240 << 10, /* goes in parts (node/core/large.c) */
+    REDIS_LARGE_BYTES = 240 << 10, /* goes in parts
+                                      (node/core/request/large_write.c) */
     REDIS_GIVE_UP_MS = 10000,      /* then its outcome is unknown */
 };
 
@@ -230,7 +231,7 @@ struct redis_client {
     bool alone;             /* one under way wants to be alone */
     struct redis_multi *multi; /* NULL: it has not used one; multi.h */
     struct redis_block *block; /* its command may block: block.h; or NULL */
-    struct subscriber subscriber; /* messages.h, as are these two: */
+    struct subscriber subscriber; /* pubsub_private.h, as are these two: */
     struct buf pushes;      /* that wait for the end of an EXEC */
     bool listens_soon;      /* paused until notifications are ready */
     bool muted;             /* CLIENT REPLY OFF; */
@@ -413,7 +414,7 @@ struct redis {
     struct redis_void voids[REDIS_VOIDS_MAX];
     struct redis_database databases[REDIS_DATABASES];
     LIST_HEAD(, acl_job) acl_jobs;
-    struct channels channels; /* messages.h, as are these five: */
+    struct channels channels; /* pubsub_private.h, as are these five: */
     struct deliveries deliveries;
     struct publishing *publishing;
     struct everywhere *everywhere;
@@ -607,7 +608,7 @@ extern const char redis_no_permission[]; /* for a key */
 void redis_pass_begin(struct redis_client *c);
 /* Its user's name; "default" if it needs none. */
 struct slice redis_user(const struct redis_client *c);
-/* Its database, as proto/rights.h wants it. */
+/* Its database, as proto/auth/rights.h wants it. */
 uint64_t redis_keyspace_id(const struct redis_client *c);
 /* The last word to a stranger whose next command is so large, or who takes no
  * replies; NULL: all is well. */
@@ -665,7 +666,7 @@ redis_now redis_ping, redis_echo, redis_time, redis_hello, redis_select,
 redis_now redis_cluster, redis_acl;
 redis_start redis_client_list, redis_acl_setuser, redis_acl_deluser;
 
-/* ---- tour.c: what all loops of the node have to say ---- */
+/* ---- client_list.c: what all loops of the node have to say ---- */
 
 /* Ask for an estimate of the keys there are; the answer is redis_info_keys(),
  * with those of the groups that the node leads if the client is one of Redis

@@ -7,15 +7,15 @@
  * get their first result if there is one. All of it in the order of commands,
  * and nothing of that client begins meanwhile. While the client has no room for
  * the reply a command is held, and its time does not run. */
-#include "node/front/redis/again.h"
+#include "node/front/redis/retry_private.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "node/front/redis/backpressure.h"
-#include "node/front/redis/block.h"
+#include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/script.h"
 #include "node/front/redis/pieces.h"
-#include "node/front/redis/script.h"
 
 enum {
     RETRY_MS = 5000,

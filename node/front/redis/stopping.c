@@ -5,7 +5,7 @@
  * after the other, or one pipeline, sees no error, only the end. One that never
  * pauses is refused after GRACE_MS: a stop cannot wait for it. Nor for one
  * that is blocked: its connection ends with nothing taken. */
-#include "node/front/redis/block.h"
+#include "node/front/redis/commands/block.h"
 
 enum { GRACE_MS = 1000 };
 

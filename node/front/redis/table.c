@@ -2,16 +2,16 @@
  *
  * Names, arities, flags and key positions are those of Redis 7.0, so that
  * clients which ask COMMAND route as they are used to. Here are those
- * that the door has a function for; every other row of proto/call_table.h is a
- * command, too (call.h). */
+ * that the door has a function for; every other row of proto/call/call_table.h
+ * is a command, too (call.h). */
 #include "node/front/redis/redis.h"
 
 #include <assert.h>
 
-#include "node/front/redis/block.h"
 #include "node/front/redis/call.h"
-#include "node/front/redis/messages.h"
-#include "node/front/redis/script.h"
+#include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/script.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
 
 enum {
     W = REDIS_WRITE,

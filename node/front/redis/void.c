@@ -9,7 +9,7 @@
  *
  * A client that has been told so too often is disconnected: who has gone has no
  * later write. */
-#include "node/front/redis/again.h"
+#include "node/front/redis/retry_private.h"
 
 enum {
     GIVEN_UP_MAX = 1 << 18,

@@ -18,11 +18,11 @@
 #define NODE_MACHINE_CALLS_CALL_H
 
 #include "node/store/layout.h"
-#include "proto/answer.h"
 #include "proto/base/arena.h"
 #include "proto/base/rng.h"
-#include "proto/calls.h"
-#include "proto/deed.h"
+#include "proto/call/answer.h"
+#include "proto/call/calls.h"
+#include "proto/call/key_event.h"
 
 struct call;
 struct call_piece;
@@ -103,7 +103,7 @@ struct call {
 
 typedef void call_function(struct call *c);
 
-/* ---- for hosts: run.c ---- */
+/* ---- for hosts: dispatch.c ---- */
 
 /* Execute a call; its answer is appended to `out`.
  *   OK       it stands, with what it wrote

@@ -1,5 +1,5 @@
-/* functions.h - the function of each row of proto/call_table.h. One function
- * may serve several rows: it looks at its call's `kind`. */
+/* functions.h - the function of each row of proto/call/call_table.h. One
+ * function may serve several rows: it looks at its call's `kind`. */
 #ifndef NODE_MACHINE_CALLS_FUNCTIONS_H
 #define NODE_MACHINE_CALLS_FUNCTIONS_H
 

@@ -1,4 +1,4 @@
-/* piece.h - one piece of a long answer (proto/pieces.h).
+/* piece.h - one piece of a long answer (proto/call/pieces.h).
  *
  * A call runs anew for each piece, on the same records. The elements that it
  * tells by piece_walk() are counted from 0; those of other pieces are passed
@@ -8,7 +8,7 @@
 #ifndef NODE_MACHINE_CALLS_PIECE_H
 #define NODE_MACHINE_CALLS_PIECE_H
 
-#include "node/machine/calls/collection.h"
+#include "node/machine/collection/collection.h"
 
 /* Zero but for what is wanted. */
 struct call_piece {

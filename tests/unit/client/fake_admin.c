@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "proto/claims.h"
-#include "proto/join.h"
+#include "proto/codec/join.h"
+#include "proto/map/claims.h"
 #include "tests/unit/client/fake_cluster.h"
 
 static struct slice claim_of(const struct cluster_map *map, uint32_t group,

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "proto/keyspace.h"
-#include "proto/login.h"
+#include "proto/auth/login.h"
+#include "proto/op/keyspace.h"
 #include "proto/slot.h"
 #include "tests/unit/client/fake_cluster.h"
 #include "tests/unit/rpc/own_port.h"
@@ -154,7 +154,7 @@ static void execute(struct fake_node *n, struct conn *c,
     answer(c, h, STATUS_OK, f->n_log, hint);
 }
 
-/* The question of client/cli/current_map.h? */
+/* The question of client/cli/admin/current_map.h? */
 static bool leaves_no_keyspace(const struct fake_cluster *f,
                                const struct frame_header *h,
                                struct slice payload)

@@ -10,10 +10,10 @@
 #include <uv.h>
 
 #include "client/coatcheck.h"
-#include "proto/codec.h"
-#include "proto/map.h"
-#include "proto/map_change.h"
-#include "proto/watch.h"
+#include "proto/codec/codec.h"
+#include "proto/map/map.h"
+#include "proto/map/map_change.h"
+#include "proto/op/watch.h"
 #include "rpc/conn.h"
 #include "rpc/listener.h"
 

@@ -1,5 +1,5 @@
 /* fake_operate.c - what a fake node does with OPERATE: enough of
- * proto/operation.h for the client's tests, exactly once. */
+ * proto/op/operation.h for the client's tests, exactly once. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "proto/decimal.h"
-#include "proto/keyspace.h"
-#include "proto/map_change.h"
-#include "proto/plan_reply.h"
+#include "proto/base/decimal.h"
+#include "proto/codec/plan_reply.h"
+#include "proto/map/map_change.h"
+#include "proto/op/keyspace.h"
 #include "tests/unit/client/fake_cluster.h"
 
 static uint64_t version_of(const struct fake_cluster *f,

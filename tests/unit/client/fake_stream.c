@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "proto/glob.h"
-#include "proto/scan.h"
+#include "proto/base/glob.h"
+#include "proto/op/scan.h"
 #include "proto/slot.h"
 #include "tests/unit/client/fake_cluster.h"
 

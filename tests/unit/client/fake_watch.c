@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#include "proto/op/watch.h"
 #include "proto/slot.h"
-#include "proto/watch.h"
 #include "tests/unit/client/fake_cluster.h"
 
 static void end_watch(struct fake_cluster *f, struct fake_watch *w,

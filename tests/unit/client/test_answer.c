@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "client/coatcheck.h"
-#include "proto/answer.h"
+#include "proto/call/answer.h"
 
 /* Broken: items end up in another list, or point into the reply. */
 static void lists_in_lists_keep_their_items(void **state UNUSED)

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "client/engine.h"
+#include "client/engine/engine.h"
 #include "tests/unit/client/fixture.h"
 
 /* Broken: the caller would learn of a mistake only over the network. */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "client/detail.h"
+#include "client/engine/detail.h"
 #include "client/session.h"
 #include "tests/unit/client/fake_cluster.h"
 #include "tests/unit/rpc/resolver.h"

@@ -1,25 +1,14 @@
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/store/CMakeLists.txt)
-  add_subdirectory(store)
-endif()
+add_subdirectory(store)
 add_subdirectory(machine)
 add_subdirectory(script)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/core/CMakeLists.txt)
-  add_subdirectory(core)
-endif()
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/shell/CMakeLists.txt)
-  add_subdirectory(shell)
-endif()
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/front/CMakeLists.txt)
-  add_subdirectory(front)
-endif()
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/test_config.c)
-  pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
-  coat_unit_test(unit_node_config SOURCES test_config.c shell/scratch.c
-    ${CMAKE_SOURCE_DIR}/node/config.c ${CMAKE_SOURCE_DIR}/node/config_file.c LIBS coat_shell PkgConfig::YAML)
-endif()
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/test_main.c)
-  coat_unit_test(unit_node_main SOURCES test_main.c LIBS coat_daemon_test)
-endif()
-# Both doors of a node at once.
-coat_unit_test(unit_node_doors SOURCES test_doors.c front/redis/talk.c
-  LIBS coat_daemon_test)
+add_subdirectory(core)
+add_subdirectory(shell)
+add_subdirectory(front)
+
+pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
+coat_unit_tests(main LIBS coat_daemon_test)
+coat_unit_tests(doors WITH front/redis/talk.c LIBS coat_daemon_test)
+coat_unit_tests(
+  config
+  WITH shell/scratch.c ${root}/node/config.c ${root}/node/config_file.c
+  LIBS coat_shell PkgConfig::YAML)

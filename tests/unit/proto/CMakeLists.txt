@@ -1,27 +1,22 @@
-# Tests of proto/ and proto/base/, one program per source file.
-foreach(t bytes arena blob sorted hashed status log durations)
-  coat_unit_test(unit_proto_base_${t} SOURCES base/test_${t}.c LIBS coat_base)
-endforeach()
-foreach(t crc slot codec codec_fast codec_operate codec_map codec_stream
-    decimal glob operation operation_check scan scan_cover watch map map_change join
-    map_initial map_codec map_move slot_set place_slots codec_plan keyspace
-    identity given_up recover map_recover claims)
-  coat_unit_test(unit_proto_${t} SOURCES test_${t}.c LIBS coat_proto)
-endforeach()
-coat_unit_test(unit_proto_map_group SOURCES test_map_group.c LIBS coat_proto)
-foreach(t answer call_check calls exec)
-  coat_unit_test(unit_proto_${t} SOURCES test_${t}.c LIBS coat_proto)
-endforeach()
-foreach(t access rights login call_keys)
-  coat_unit_test(unit_proto_${t} SOURCES test_${t}.c LIBS coat_proto)
-endforeach()
-coat_unit_test(unit_proto_eval SOURCES test_eval.c LIBS coat_proto)
-coat_unit_test(unit_proto_alarm SOURCES test_alarm.c LIBS coat_proto)
+# Tests of proto/.
+coat_unit_tests(
+  alarm given_up identity slot slot_set
+  auth/access auth/login auth/rights
+  backup/backup backup/backup_file backup/copy_item backup/restore
+  base/crc base/decimal base/glob
+  call/answer call/call_check call/call_keys call/calls call/eval call/exec
+  codec/codec codec/codec_fast codec/codec_map codec/codec_operate
+  codec/codec_plan codec/codec_stream codec/join codec/map_codec
+  map/claims map/map map/map_change map/map_group map/map_initial map/map_move
+  map/map_recover map/recover map/slot_balance
+  op/await op/keyspace op/operation op/operation_check op/scan op/scan_cover
+  op/watch
+  LIBS coat_proto)
+coat_unit_tests(
+  base/arena base/blob base/bytes base/hash_table base/latency_buckets base/log
+  base/sorted base/status
+  LIBS coat_base)
 target_compile_definitions(unit_proto_alarm PRIVATE ROOT="${CMAKE_SOURCE_DIR}")
-coat_unit_test(unit_proto_await SOURCES test_await.c LIBS coat_proto)
-foreach(t copy_item backup backup_file restore)
-  coat_unit_test(unit_proto_${t} SOURCES test_${t}.c LIBS coat_proto)
-endforeach()
 
 # For people: ninja rights_bench (see tests/bench/README.md).
 add_executable(rights_bench EXCLUDE_FROM_ALL

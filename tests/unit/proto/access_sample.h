@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_PROTO_ACCESS_SAMPLE_H
 #define TESTS_UNIT_PROTO_ACCESS_SAMPLE_H
 
-#include "proto/access_change.h"
+#include "proto/auth/access_change.h"
 
 /* With one role; NULL: none. */
 static inline struct access_user sample_user(const char *name, const char *role)

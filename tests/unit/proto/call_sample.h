@@ -2,8 +2,8 @@
 #ifndef TESTS_UNIT_PROTO_CALL_SAMPLE_H
 #define TESTS_UNIT_PROTO_CALL_SAMPLE_H
 
-#include "proto/calls.h"
-#include "proto/exec.h"
+#include "proto/call/calls.h"
+#include "proto/call/exec.h"
 
 /* Words with one blank between. Borrows from `line` and `room`. */
 static inline struct operation sample_call(const char *line, struct buf *room)

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "proto/client.pb-c.h"
-#include "proto/codec.h"
+#include "proto/codec/codec.h"
 
 /* A protobuf-c text ends at a NUL that was inside. */
 static inline void same_text(struct slice ours, const char *theirs)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/map.h"
+#include "proto/map/map.h"
 
 /* Node `id` of the samples. */
 static inline struct map_node sample_node(uint32_t id)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "proto/base/rng.h"
-#include "proto/operation.h"
+#include "proto/op/operation.h"
 
 static uint8_t sample_letters[4096];
 

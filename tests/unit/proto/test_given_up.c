@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "proto/eval.h"
+#include "proto/call/eval.h"
 #include "proto/given_up.h"
 
 enum { SLOT = 77, SECOND = 1000 };

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 #include "proto/slot.h"
 
 static uint16_t slot(const char *key)

@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 
-#include "proto/calls.h"
-#include "proto/exec.h"
+#include "proto/call/calls.h"
+#include "proto/call/exec.h"
 
 /* The words between blanks, up to a ';'; "" is the empty one. It borrows from
  * `line` and `room`. */

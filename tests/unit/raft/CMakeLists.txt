@@ -16,7 +16,7 @@ coat_raft_test(unit_raft_guard test_guard.c raw_raft.c)
 coat_raft_test(unit_raft_guard_states test_guard_states.c raw_raft.c)
 coat_raft_test(unit_raft_guard_late test_guard_late.c raw_raft.c)
 foreach(part group group_effects group_start group_step group_send
-    group_receive group_lead group_snapshot group_forgot group_rest
+    group_receive group_lead group_snapshot group_forgot group_quiesce
     group_check)
   coat_raft_test(unit_raft_${part} test_${part}.c one.c)
 endforeach()

@@ -1,10 +1,10 @@
 /* duplex.h - two ends of TLS over wires in memory, which a test turns by hand.
  *
- * Both the wires and the users assert the contract of rpc/stream.h. */
+ * Both the wires and the users assert the contract of rpc/net/stream.h. */
 #ifndef TESTS_UNIT_RPC_DUPLEX_H
 #define TESTS_UNIT_RPC_DUPLEX_H
 
-#include "rpc/tls.h"
+#include "rpc/tls/tls.h"
 
 enum { DUPLEX_SPACE = 64 * 1024 };
 

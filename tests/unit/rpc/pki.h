@@ -8,7 +8,7 @@
 #include <openssl/x509.h>
 
 #include "proto/base/bytes.h"
-#include "rpc/tls_context.h"
+#include "rpc/tls/tls_context.h"
 
 struct pki {
     X509 *x509;

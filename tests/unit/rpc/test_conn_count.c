@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "rpc/tcp.h"
+#include "rpc/net/tcp.h"
 
 enum { LARGE = 8 << 20 };
 

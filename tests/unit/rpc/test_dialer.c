@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "rpc/dialer.h"
-#include "rpc/tcp.h"
+#include "rpc/net/tcp.h"
 #include "tests/unit/rpc/own_port.h"
 #include "tests/unit/rpc/resolver.h"
 

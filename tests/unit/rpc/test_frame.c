@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 #include "rpc/frame.h"
 
 static const struct frame_header sample = {.id = 0x1122334455667788u,

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/backup_dir.h"
-#include "proto/copy_item.h"
+#include "client/cli/backup/backup_dir.h"
+#include "proto/backup/copy_item.h"
 #include "proto/slot.h"
 #include "tests/unit/node/shell/scratch.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/cli/rows.h"
+#include "client/cli/file/rows.h"
 
 static inline void rows_of_text(struct rows *r, const char *text, size_t size)
 {

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "client/cli/report.h"
-#include "proto/message.h"
+#include "proto/codec/message.h"
 
 /* Broken: columns would not stand under their names. */
 static void a_table_has_a_line_per_row(void **state)

@@ -1,41 +1,70 @@
-# Unit tests of node/core: one per concept, then whole clusters in one process.
-foreach(what rounds forwards chains peer_item hello lineage effects state
-    held)
-  coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_core)
-endforeach()
-
-add_subdirectory(replica)
-add_subdirectory(jobs)
-add_subdirectory(watch)
-
-# Whole clusters of real shards: tests/sim.
-foreach(what shard requests propose replies sent peers inbox readpath
-    shard_status shard_cluster timekeeper operations_cluster loss
-    stalled_reads)
-  coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c
-    LIBS coat_sim)
-endforeach()
+# Tests of node/core. Those with coat_sim run whole clusters in one process.
+# Those that list sources of the product leave out the rest of the core: a call
+# into it does not link.
+coat_unit_tests(
+  backup_barrier calls_cluster loss operations_cluster replica_removal
+  scan_cluster scan_moving shard shard_cluster shard_status timekeeper vitals
+  control/admit control/controller control/group_life control/reports
+  jobs/leader_transfer jobs/leaving jobs/members jobs/quota jobs/reaper
+  jobs/reclaimer jobs/recover jobs/spread jobs/tenancy jobs/users jobs/verify
+  move/mover move/restore
+  order/backlog order/parked order/proposed_writes order/wait_script
+  order/wait_slot
+  peer/inbox peer/peers peer/quiesce peer/rejoin
+  replica/apply replica/damaged_sender replica/inspect replica/replica
+  replica/snapshots replica/switch
+  request/blocked request/large_write request/propose request/readpath
+  request/replies request/requests request/script_queue request/slot_hints
+  request/stalled_reads
+  watch/move_marks watch/remember watch/watches
+  LIBS coat_sim)
+coat_unit_tests(
+  effects placement shard_lookup
+  control/balance control/dry_run control/plan_text control/planner
+  control/planner_capacity control/planner_groups control/safety_check
+  control/space
+  jobs/members_next
+  move/move_message move/move_pages
+  order/chains order/deferred
+  peer/hello peer/lineage peer/peer_item
+  replica/clock replica/proposals replica/reads
+  request/forwards request/rounds
+  watch/key_events watch/recent watch/watch_index
+  LIBS coat_core)
+coat_unit_tests(
+  replica/journal
+  WITH ${root}/tests/unit/raft/wal/disk.c
+  LIBS coat_core)
+coat_unit_tests(
+  replica/alone
+  WITH ${root}/node/core/replica/replica.c ${root}/node/core/replica/apply.c
+  ${root}/node/core/replica/inspect.c ${root}/node/core/replica/snapshots_send.c
+  ${root}/node/core/replica/snapshots_receive.c
+  ${root}/node/core/replica/proposals.c ${root}/node/core/replica/reads.c
+  ${root}/node/core/replica/clock.c ${root}/node/core/replica/prefetch.c
+  ${root}/node/core/effects.c ${root}/node/core/peer/peer_item.c
+  ${root}/node/core/peer/peers.c ${root}/node/core/request/rounds.c
+  ${root}/node/core/shard_lookup.c
+  LIBS coat_machine coat_raft coat_wal coat_proto)
+coat_unit_tests(
+  jobs/jobs
+  WITH ${root}/node/core/jobs/jobs.c ${root}/node/core/jobs/reaper.c
+  ${root}/node/core/jobs/leaving.c ${root}/node/core/jobs/quota.c
+  ${root}/node/core/jobs/tenancy.c ${root}/node/core/jobs/spread.c
+  ${root}/node/core/effects.c
+  LIBS coat_machine coat_proto)
+coat_unit_tests(
+  watch/alone
+  WITH ${root}/node/core/watch/watches.c ${root}/node/core/watch/remember.c
+  ${root}/node/core/watch/recent.c ${root}/node/core/watch/watch_index.c
+  ${root}/node/core/watch/move_marks.c ${root}/node/core/watch/watch_filter.c
+  ${root}/node/core/effects.c
+  LIBS coat_machine coat_proto)
 
 # The longest by far where it is sanitized: first, not last.
 set_tests_properties(unit_node_core_shard_cluster PROPERTIES COST 50)
 
-foreach(what calls_cluster scan_cluster scan_moving)
-  coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_sim)
-endforeach()
-
-foreach(what parked large owners waiting blocked rest rejoin backlog)
-  coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_sim)
-endforeach()
-
-# Scripts.
-foreach(what evaluations evaluation_order)
-  coat_unit_test(unit_node_core_${what} SOURCES test_${what}.c LIBS coat_sim)
-endforeach()
-
-coat_unit_test(unit_node_core_vitals SOURCES test_vitals.c LIBS coat_sim)
-
-# Replicas come and go.
-coat_unit_test(unit_node_core_placement SOURCES test_placement.c
-  LIBS coat_core)
-coat_unit_test(unit_node_core_dropping SOURCES test_dropping.c LIBS coat_sim)
-coat_unit_test(unit_node_core_hold SOURCES test_hold.c LIBS coat_sim)
+# For people: ninja planner_bench (see tests/bench/README.md).
+add_executable(planner_bench EXCLUDE_FROM_ALL
+  ${CMAKE_SOURCE_DIR}/tests/bench/planner_bench.c)
+target_link_libraries(planner_bench PRIVATE coat_core)

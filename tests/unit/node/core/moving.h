@@ -4,8 +4,8 @@
 
 #include "tests/unit/node/core/asking.h"
 
-#include "proto/map_change.h"
-#include "proto/map_move.h"
+#include "proto/map/map_change.h"
+#include "proto/map/map_move.h"
 
 /* Of all nodes' maps. */
 static inline const struct cluster_map *moving_map(const struct trial *t)

@@ -5,8 +5,8 @@
 
 #include "tests/unit/node/core/core_test.h"
 
-#include "proto/answer.h"
-#include "proto/eval.h"
+#include "proto/call/answer.h"
+#include "proto/call/eval.h"
 #include "tests/sim/trial.h"
 
 enum { ASKED_MAX = 4096, FIRST_PLACE = 64 };

@@ -6,8 +6,8 @@
 
 #include "tests/unit/node/core/asking.h"
 
-#include "proto/map_change.h"
-#include "proto/map_move.h"
+#include "proto/map/map_change.h"
+#include "proto/map/map_move.h"
 
 static inline const struct cluster_map *moves_map(void)
 {

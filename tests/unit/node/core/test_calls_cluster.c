@@ -1,7 +1,7 @@
 /* test_calls_cluster.c - calls and looks on their way through real shards. */
 #include "tests/unit/node/core/asking.h"
 
-#include "proto/answer.h"
+#include "proto/call/answer.h"
 #include "tests/unit/proto/typed_call.h"
 
 static struct trial t;

@@ -1,8 +1,8 @@
 /* test_scan_cluster.c - scans through clusters: routing, rounds, faults. */
 #include "tests/unit/node/core/core_test.h"
 
-#include "node/core/readpath.h"
-#include "proto/scan.h"
+#include "node/core/request/readpath.h"
+#include "proto/op/scan.h"
 #include "proto/slot.h"
 #include "tests/sim/trial.h"
 

@@ -1,12 +1,12 @@
 /* test_scan_moving.c - all keys are read once while slots go from group to
- * group: as the library, KEYS and DBSIZE do it (proto/scan_cover.h). */
+ * group: as the library, KEYS and DBSIZE do it (proto/op/scan_cover.h). */
 #include "tests/unit/node/core/moving.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/scan.h"
-#include "proto/scan_cover.h"
+#include "proto/op/scan.h"
+#include "proto/op/scan_cover.h"
 #include "proto/slot.h"
 
 enum { GROUPS = 3, KEYS = 120, PAGE_KEYS = 7, MOVES = 12 };

@@ -1,65 +1,53 @@
-# Tests of node/front, through a daemon of their own (../shell/daemon.h).
-foreach(t native backpressure guests admin status watch)
-  coat_unit_test(unit_node_front_native_${t} SOURCES native/test_${t}.c
-    LIBS coat_daemon_test)
-endforeach()
-coat_unit_test(unit_node_front_native_translate
-  SOURCES native/test_translate.c LIBS coat_front)
-coat_unit_test(unit_node_front_backpressure SOURCES test_backpressure.c
-  LIBS coat_front)
-# Who may do what.
-foreach(t guard logins)
-  coat_unit_test(unit_node_front_${t} SOURCES test_${t}.c LIBS coat_daemon_test)
-endforeach()
-foreach(t throttle audit)
-  coat_unit_test(unit_node_front_${t} SOURCES test_${t}.c LIBS coat_front)
-endforeach()
-# The HTTP door, and what it tells.
-coat_unit_test(unit_node_front_health SOURCES test_health.c LIBS coat_front)
-coat_unit_test(unit_node_front_http_http SOURCES http/test_http.c redis/talk.c
+# Tests of node/front. coat_daemon_test runs a daemon (../shell/daemon.h);
+# redis/talk.c speaks to it byte by byte; redis/staged.c puts a Redis frontend
+# into the test's own process.
+coat_unit_tests(
+  http/http
+  redis/call redis/pieces redis/redis redis/stopping
+  redis/admin/auth redis/admin/client_list redis/admin/ignored_config
+  redis/admin/kill redis/admin/server
+  redis/commands/bits redis/commands/block redis/commands/key
+  redis/commands/key_walk redis/commands/multi redis/commands/rename
+  redis/commands/scan redis/commands/scan_page redis/commands/script
+  redis/commands/string redis/commands/watch
+  redis/pubsub/notify redis/pubsub/pubsub redis/pubsub/push
+  WITH redis/talk.c
   LIBS coat_daemon_test)
-foreach(t pages metrics process)
-  coat_unit_test(unit_node_front_http_${t} SOURCES http/test_${t}.c
-    LIBS coat_front)
-endforeach()
-# The Redis door: spoken to byte by byte (redis/talk.h).
-foreach(t redis server string key scan page walk move bits tour database
-        stopping auth)
-  coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
-    redis/talk.c LIBS coat_daemon_test)
-endforeach()
-foreach(t call pieces multi watch tuning script backpressure)
-  coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
-    redis/talk.c LIBS coat_daemon_test)
-endforeach()
-foreach(t answer cursor keys dedup retry void acl_rules)
-  coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
-    LIBS coat_front)
-endforeach()
-# Messages, and commands that block.
-foreach(t pubsub push everywhere notify block kill)
-  coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
-    redis/talk.c LIBS coat_daemon_test)
-endforeach()
-target_sources(unit_node_front_redis_everywhere PRIVATE
-  ${CMAKE_SOURCE_DIR}/node/front/redis/question.c)
-foreach(t channels question letters block_words lateness)
-  coat_unit_test(unit_node_front_redis_${t} SOURCES redis/test_${t}.c
-    LIBS coat_front)
-endforeach()
-coat_unit_test(unit_node_front_redis_behind
-  SOURCES redis/test_behind.c LIBS coat_front)
-target_link_options(unit_node_front_redis_behind PRIVATE
+coat_unit_tests(
+  audit backpressure health throttle
+  http/metrics http/process http/routes
+  native/translate
+  redis/answer redis/dedup redis/keys redis/retry redis/retry_order redis/void
+  redis/admin/acl_rules
+  redis/commands/block_args redis/commands/cursor
+  redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags
+  redis/pubsub/slow_peers
+  LIBS coat_front)
+coat_unit_tests(
+  authorize logins
+  native/admin native/backpressure native/native native/reserved_connections
+  native/status native/watch
+  LIBS coat_daemon_test)
+coat_unit_tests(
+  redis/backpressure redis/database
+  WITH redis/talk.c redis/staged.c
+  LIBS coat_daemon_test coat_front)
+coat_unit_tests(
+  redis/admin/cluster
+  redis/pubsub/deliveries
+  WITH redis/staged.c
+  LIBS coat_front)
+coat_unit_tests(
+  redis/pubsub/broadcast
+  WITH redis/talk.c ${root}/node/front/redis/pubsub/broadcast_message.c
+  LIBS coat_daemon_test)
+
+target_link_options(unit_node_front_redis_retry_order PRIVATE
   -Wl,--wrap=redis_submit,--wrap=conn_closing
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
-# With a door in the test's own process (redis/staged.h).
-coat_unit_test(unit_node_front_redis_deliveries SOURCES redis/test_deliveries.c)
-coat_unit_test(unit_node_front_redis_cluster SOURCES redis/test_cluster.c)
-target_link_options(unit_node_front_redis_cluster PRIVATE
+target_link_options(unit_node_front_redis_admin_cluster PRIVATE
   -Wl,--wrap=shard_leader_node,--wrap=shard_peers_up)
-foreach(t backpressure deliveries database cluster)
-  target_sources(unit_node_front_redis_${t} PRIVATE redis/staged.c)
-  target_link_libraries(unit_node_front_redis_${t} PRIVATE coat_front)
+foreach(t backpressure pubsub_deliveries database admin_cluster)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
           shard_map guard_own links_mail)

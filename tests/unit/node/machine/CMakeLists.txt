@@ -1,55 +1,38 @@
-# Unit tests of node/machine.
-foreach(what command operations view written sessions_index scan_run digest
-    move move_next copy_page machine_foresee)
-  coat_unit_test(unit_node_machine_${what} SOURCES test_${what}.c
-    LIBS coat_machine)
-endforeach()
-
-# These step the machine against the simulator's store.
-foreach(what machine machine_copy machine_needs machine_condition
-    machine_write machine_number machine_expire machine_transact sessions
-    expiry keyspaces machine_session machine_sweep machine_keyspace
-    machine_remember machine_part parts machine_map machine_access machine_verify
-    machine_move machine_recover sessions_import copy_run waste move_storm machine_import)
-  coat_unit_test(unit_node_machine_${what} SOURCES test_${what}.c
-    LIBS coat_sim)
-endforeach()
-
-# The life of trees.
-foreach(what tree_owner reclaim machine_reclaim move_trees)
-  coat_unit_test(unit_node_machine_${what} SOURCES test_${what}.c
-    LIBS coat_sim)
-endforeach()
-
-# Calls, as they are typed.
-add_library(coat_caller STATIC calls/caller.c)
+# Tests of node/machine. Those with coat_sim step the machine against the
+# simulator's store; coat_caller runs Redis commands as they are typed.
+add_library(coat_caller STATIC calls/caller.c calls/shelf.c calls/shelf_check.c)
 target_link_libraries(coat_caller PUBLIC coat_machine)
-function(coat_call_tests)
-  foreach(what ${ARGN})
-    coat_unit_test(unit_node_machine_calls_${what} SOURCES calls/test_${what}.c
-      LIBS coat_caller)
-  endforeach()
-endfunction()
-# ... applied by a machine, and looked at in its store
-foreach(what desk host machine_call scout)
-  coat_unit_test(unit_node_machine_${what} SOURCES test_${what}.c
-    LIBS coat_caller coat_sim)
-endforeach()
-coat_unit_test(unit_node_machine_calls_look SOURCES calls/test_look.c
-  LIBS coat_caller coat_sim)
-coat_unit_test(unit_node_machine_calls_piece SOURCES calls/test_piece.c
-  LIBS coat_caller coat_sim)
-# ... keys and strings
-coat_call_tests(number words type_key type_string lcs sort)
 
-# ... collections; hashes, sets and lists
-target_sources(coat_caller PRIVATE calls/shelf.c calls/shelf_check.c)
-coat_call_tests(page pager tree packed paged collection extended type_hash
-  type_set type_list type_members)
-
-# ... sorted sets and streams
-coat_call_tests(call draft run type_zset zset_range zset_combine type_stream
-  stream_id)
+coat_unit_tests(
+  machine machine_needs
+  move/copy_run move/move_cleanup move/move_storm move/move_trees
+  ops/machine_access ops/machine_condition ops/machine_copy ops/machine_expire
+  ops/machine_import ops/machine_keyspace ops/machine_map ops/machine_move
+  ops/machine_number ops/machine_part ops/machine_reclaim ops/machine_recover
+  ops/machine_remember ops/machine_session ops/machine_sweep
+  ops/machine_transact ops/machine_verify ops/machine_write
+  state/expiry state/keyspaces state/parts state/reclaim state/sessions
+  state/sessions_import state/tree_owner
+  LIBS coat_sim)
+coat_unit_tests(
+  calls/args calls/call calls/dispatch calls/scratch_host
+  collection/collection collection/packed collection/page collection/paged
+  collection/pager collection/tree
+  types/float80 types/lcs types/number types/sort types/stream_id
+  types/type_hash types/type_key types/type_list types/type_members
+  types/type_set types/type_stream types/type_string types/type_zset
+  types/zset_combine types/zset_range
+  LIBS coat_caller)
+coat_unit_tests(
+  command digest operations read_hint scan_run view
+  move/copy_page move/move move/move_next
+  state/sessions_index state/written
+  LIBS coat_machine)
+coat_unit_tests(
+  apply_host overlay page_prefetch
+  calls/piece calls/read_call
+  ops/machine_call
+  LIBS coat_caller coat_sim)
 
 # For people: ninja calls_bench (see tests/bench/README.md).
 add_executable(calls_bench EXCLUDE_FROM_ALL

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "proto/exec.h"
+#include "proto/call/exec.h"
 #include "tests/unit/node/core/machine_rig.h"
 #include "tests/unit/node/machine/calls/caller.h"
 #include "tests/unit/proto/typed_call.h"

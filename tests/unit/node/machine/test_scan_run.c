@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "node/machine/scan_run.h"
+#include "proto/base/glob.h"
 #include "proto/base/rng.h"
-#include "proto/glob.h"
 #include "proto/slot.h"
 
 enum { ROWS = 200, CLOCK = 1000, KEYSPACE = 7, GROUP = 3 };

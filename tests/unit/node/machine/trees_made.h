@@ -5,7 +5,7 @@
 #include "tests/unit/node/machine/two_groups.h"
 
 #include "node/machine/machine_state.h"
-#include "node/machine/reclaim.h"
+#include "node/machine/state/reclaim.h"
 
 enum { MADE_NOW = 1000000 };
 

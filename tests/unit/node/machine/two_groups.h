@@ -8,9 +8,9 @@
 
 #include "tests/unit/node/core/machine_rig.h"
 
-#include "node/machine/copy_run.h"
-#include "node/machine/move_next.h"
-#include "node/machine/waste.h"
+#include "node/machine/move/copy_run.h"
+#include "node/machine/move/move_cleanup.h"
+#include "node/machine/move/move_next.h"
 
 enum { SIDE_PAST = 8 };
 

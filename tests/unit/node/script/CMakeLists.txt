@@ -6,7 +6,7 @@ foreach(what interpreter sandbox builtins patterns values redis_api json msgpack
   coat_unit_test(unit_node_script_${what} SOURCES test_${what}.c
     LIBS coat_theatre)
 endforeach()
-foreach(what scene shelf rehearsal listing)
+foreach(what script_context script_store script_run script_scan)
   coat_unit_test(unit_node_machine_calls_${what}
     SOURCES ../machine/calls/test_${what}.c LIBS coat_theatre)
 endforeach()

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_NODE_SCRIPT_THEATRE_H
 #define TESTS_UNIT_NODE_SCRIPT_THEATRE_H
 
-#include "node/machine/calls/rehearsal.h"
+#include "node/machine/calls/script_run.h"
 #include "node/script/interpreter.h"
 
 enum { THEATRE_TAKES = 8, THEATRE_CLOCK_MS = 1000000 };

@@ -1,23 +1,9 @@
-# Tests of node/shell; each gets a directory of its own from scratch.c.
-set(scratch ${CMAKE_CURRENT_SOURCE_DIR}/scratch.c)
-foreach(t files datadir turns openfiles lines log_writer background halves pace gather heed usage
-        memory_share bookmarks crowding)
-  coat_unit_test(unit_node_shell_${t} SOURCES test_${t}.c ${scratch}
-    LIBS coat_shell)
-endforeach()
-foreach(t renewal exposure security)
-  coat_unit_test(unit_node_shell_${t} SOURCES test_${t}.c ${scratch}
-    LIBS coat_shell coat_tls_test)
-endforeach()
-# With the inside of a daemon in the test's own process (bare.c).
-foreach(t walfiles walopen stores owner log_trim logread fetched
-        installs verify near ahead leftovers reopen)
-  coat_unit_test(unit_node_shell_${t} SOURCES test_${t}.c bare.c ${scratch}
-    LIBS coat_shell)
-endforeach()
+# Tests of node/shell. scratch.c gives a test a directory of its own; bare.c
+# puts the inside of a daemon into the test's process.
+
 # With a daemon of the test's own as a child process (daemon.c), spoken to by
 # frames (ask.c) and by the command line.
-add_library(coat_daemon_test STATIC daemon.c ask.c peer.c ${scratch})
+add_library(coat_daemon_test STATIC daemon.c ask.c peer.c scratch.c)
 target_link_libraries(coat_daemon_test PUBLIC coat_shell Threads::Threads
   PkgConfig::CMOCKA)
 target_compile_definitions(coat_daemon_test PRIVATE
@@ -25,32 +11,63 @@ target_compile_definitions(coat_daemon_test PRIVATE
   COATCHECKD_FAILPOINTS="$<TARGET_FILE:coatcheckd_failpoints>"
   COATCHECK="$<TARGET_FILE:coatcheck>")
 add_dependencies(coat_daemon_test coatcheckd coatcheckd_failpoints coatcheck)
-foreach(t node loop stop start start_init links greet heal doubt items
-        checkpoints looks scans copies backups expiry_scan replicas relics
-        join meet removed birth stores_failing)
-  coat_unit_test(unit_node_shell_${t} SOURCES test_${t}.c
-    LIBS coat_daemon_test)
-  # They make logs of 32 MiB segments and sync them, many times, and wait for
-  # elections: ctest begins with what costs most, so that nothing is left behind.
-  set_tests_properties(unit_node_shell_${t} PROPERTIES TIMEOUT 600 COST 10)
-endforeach()
-# What is counted, and how a node is doing.
-coat_unit_test(unit_node_shell_meter SOURCES test_meter.c LIBS coat_shell)
-coat_unit_test(unit_node_shell_vitals SOURCES test_vitals.c
+
+coat_unit_tests(
+  loop node start start_init stop
+  datadir/damaged_data datadir/doubt datadir/removed datadir/replica_create
+  datadir/replicas
+  peer/greet peer/heal peer/items peer/join peer/join_probe peer/links
+  resources/vitals
+  security/users
+  snapshot/checkpoints
+  store/backups store/expiry_scan store/move_reader store/read_calls store/scans
+  store/stores_failing
+  LIBS coat_daemon_test)
+coat_unit_tests(
+  background log_limit log_writer turns
+  datadir/datadir datadir/files
+  peer/send_limit
+  resources/memory_share resources/openfiles resources/usage
+  snapshot/adaptive_rate snapshot/partial_snapshot snapshot/rate_limit
+  store/pinned_views
+  wal/group_commit
+  WITH scratch.c
+  LIBS coat_shell)
+coat_unit_tests(
+  datadir/orphan_stores datadir/replica_id
+  snapshot/installs
+  store/fetched store/inline_reads store/readahead store/reopen store/stores
+  store/verify
+  wal/log_trim wal/logread wal/walfiles wal/walopen
+  WITH bare.c scratch.c
+  LIBS coat_shell)
+coat_unit_tests(
+  security/cert_reload security/certificates security/plaintext_check
+  WITH scratch.c
+  LIBS coat_shell coat_tls_test)
+coat_unit_tests(resources/meter security/password_worker LIBS coat_shell)
+coat_unit_tests(wal/disk WITH bare.c LIBS coat_daemon_test)
+coat_unit_tests(failpoint WITH ${root}/node/shell/failpoint.c LIBS coat_base)
+coat_unit_tests(
+  scripts
+  WITH ${root}/tests/unit/node/front/redis/talk.c
   LIBS coat_daemon_test)
 if(COAT_SYSTEMD)
-  coat_unit_test(unit_node_shell_service SOURCES test_service.c
-    LIBS coat_daemon_test)
+  coat_unit_tests(systemd LIBS coat_daemon_test)
 endif()
-# Both.
-coat_unit_test(unit_node_shell_disk SOURCES test_disk.c bare.c
-  LIBS coat_daemon_test)
-# Failpoints are only in builds for tests: compiled here.
-coat_unit_test(unit_node_shell_failpoint SOURCES test_failpoint.c
-  ${CMAKE_SOURCE_DIR}/node/shell/failpoint.c LIBS coat_base)
 target_compile_definitions(unit_node_shell_failpoint PRIVATE COAT_FAILPOINTS)
-# Users, and their passwords.
-coat_unit_test(unit_node_shell_users SOURCES test_users.c LIBS coat_daemon_test)
-coat_unit_test(unit_node_shell_secrets SOURCES test_secrets.c LIBS coat_shell)
-coat_unit_test(unit_node_shell_scripts SOURCES test_scripts.c
-  ../front/redis/talk.c LIBS coat_daemon_test)
+
+# These wait for disks and elections: ctest starts the costliest tests first.
+set_tests_properties(
+  unit_node_shell_datadir_damaged_data unit_node_shell_datadir_doubt
+  unit_node_shell_datadir_removed unit_node_shell_datadir_replica_create
+  unit_node_shell_datadir_replicas unit_node_shell_loop unit_node_shell_node
+  unit_node_shell_peer_greet unit_node_shell_peer_heal
+  unit_node_shell_peer_items unit_node_shell_peer_join
+  unit_node_shell_peer_join_probe unit_node_shell_peer_links
+  unit_node_shell_snapshot_checkpoints unit_node_shell_start
+  unit_node_shell_start_init unit_node_shell_stop unit_node_shell_store_backups
+  unit_node_shell_store_expiry_scan unit_node_shell_store_move_reader
+  unit_node_shell_store_read_calls unit_node_shell_store_scans
+  unit_node_shell_store_stores_failing
+  PROPERTIES COST 10)

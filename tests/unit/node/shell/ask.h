@@ -5,8 +5,8 @@
 #ifndef TESTS_UNIT_NODE_SHELL_ASK_H
 #define TESTS_UNIT_NODE_SHELL_ASK_H
 
-#include "proto/codec.h"
-#include "proto/map.h"
+#include "proto/codec/codec.h"
+#include "proto/map/map.h"
 #include "rpc/frame.h"
 #include "tests/unit/node/shell/scratch.h"
 

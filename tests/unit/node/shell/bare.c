@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/shell/logread.h"
+#include "node/shell/wal/logread.h"
 
 void bare_init(struct bare *b, const char *dir)
 {

@@ -7,8 +7,8 @@
 
 #include <unistd.h>
 
-#include "node/core/peer_item.h"
-#include "proto/map_change.h"
+#include "node/core/peer/peer_item.h"
+#include "proto/map/map_change.h"
 
 enum { GROUP = 1 };
 

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_NODE_SHELL_PEER_H
 #define TESTS_UNIT_NODE_SHELL_PEER_H
 
-#include "node/core/hello.h"
+#include "node/core/peer/hello.h"
 #include "tests/unit/node/shell/ask.h"
 #include "tests/unit/node/shell/daemon.h"
 

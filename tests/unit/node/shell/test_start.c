@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "node/shell/datadir.h"
-#include "proto/crc.h"
+#include "node/shell/datadir/datadir.h"
+#include "proto/base/crc.h"
 
 enum { GROUPS = 6 };
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
-#include "proto/scan.h"
+#include "proto/op/scan.h"
 
 static int setup(void **state)
 {

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/login.h"
+#include "proto/auth/login.h"
 #include "rpc/types.h"
 #include "tests/unit/node/shell/ask.h"
 #include "tests/unit/node/shell/daemon.h"

@@ -1,16 +1,15 @@
 # Tests of node/store; each gets the temporary store of fixture.c.
-foreach(name layout apart flush_files piecewise census store_census write_set table
-    table_iter table_memory table_node table_ranges row_cache
-    rocks_error store store_read
-    store_env store_view store_iter store_pool store_flush store_compact
-    store_reclaim
-    store_ingest store_files store_model store_crash store_kept patient
-    store_write store_preload store_owner table_read page_cache store_pages
-    edges rocks_walk store_scrub)
-  coat_unit_test(unit_node_store_${name}
-    SOURCES test_${name}.c fixture.c
-    LIBS coat_store Threads::Threads)
-endforeach()
+coat_unit_tests(
+  key_estimate layout store store_crash store_env store_files store_iter
+  store_kept store_key_estimate store_model store_owner store_pages
+  store_preload store_read store_scrub store_view store_write write_set
+  memory/page_cache memory/row_cache memory/table memory/table_iter
+  memory/table_memory memory/table_node memory/table_ranges memory/table_read
+  rocks/checked_iter rocks/large_values rocks/paced_file rocks/patient
+  rocks/rocks_error rocks/sst_bounds rocks/sst_writer rocks/store_compact
+  rocks/store_flush rocks/store_ingest rocks/store_pool rocks/store_reclaim
+  WITH fixture.c
+  LIBS coat_store Threads::Threads)
 
 # For people: ninja store_bench (see node/store/README.md).
 add_executable(store_bench EXCLUDE_FROM_ALL

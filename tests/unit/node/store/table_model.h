@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/store/table.h"
+#include "node/store/memory/table.h"
 #include "proto/base/rng.h"
 
 enum { MODEL_KEYS = 3000, MODEL_VALUE_MAX = 60 };

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/store/apart.h"
+#include "node/store/rocks/large_values.h"
 #include "node/store/store_iter.h"
 #include "proto/base/rng.h"
 

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/store/apart.h"
+#include "node/store/rocks/large_values.h"
 #include "node/store/store_iter.h"
 #include "proto/base/rng.h"
 

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-#include "node/store/apart.h"
+#include "node/store/rocks/large_values.h"
 #include "node/store/store_private.h"
 #include "proto/base/rng.h"
 

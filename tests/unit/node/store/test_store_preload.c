@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "node/store/row_cache.h"
+#include "node/store/memory/row_cache.h"
 
 enum { KEYS = 3000, MISSES = 1000, MIB = 1024 * 1024 };
 

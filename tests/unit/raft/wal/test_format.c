@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 #include "raft/wal/format.h"
 
 static const uint8_t log_id[WAL_LOG_ID_BYTES] = "formats of a log";

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "proto/crc.h"
+#include "proto/base/crc.h"
 #include "raft/wal/format.h"
 #include "tests/unit/raft/wal/story.h"
 

@@ -4,12 +4,12 @@
 #include "tests/unit/node/core/core_test.h"
 
 #include "node/core/jobs/jobs.h"
-#include "node/core/jobs/leaders.h"
-#include "node/core/propose.h"
-#include "node/core/replies.h"
-#include "node/core/requests.h"
+#include "node/core/jobs/leader_transfer.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
-#include "proto/keyspace.h"
+#include "proto/op/keyspace.h"
 #include "tests/unit/proto/map_sample.h"
 
 enum { KEYSPACE = 7 };
@@ -64,7 +64,7 @@ void replies_send(struct shard *x UNUSED, struct origin to UNUSED,
 }
 
 /* What follows the map is Raft's, and the cluster's: test_members.c,
- * test_leaders.c, test_controller.c, test_mover.c. */
+ * test_leader_transfer.c, test_controller.c, test_mover.c. */
 struct controller *controller_new(void)
 {
     return NULL;

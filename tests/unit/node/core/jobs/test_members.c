@@ -3,7 +3,7 @@
 #include "tests/unit/node/core/core_test.h"
 
 #include "node/core/jobs/members.h"
-#include "proto/map_change.h"
+#include "proto/map/map_change.h"
 #include "tests/sim/trial.h"
 
 static struct trial t;

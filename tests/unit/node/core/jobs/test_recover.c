@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "node/core/jobs/jobs.h"
-#include "proto/claims.h"
-#include "proto/keyspace.h"
-#include "proto/map_recover.h"
-#include "proto/recover.h"
+#include "proto/map/claims.h"
+#include "proto/map/map_recover.h"
+#include "proto/map/recover.h"
+#include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
 enum { KEYS = 12 };
@@ -62,7 +62,7 @@ static bool add_one(struct sim_node *n, unsigned k, const struct session *q)
     return true;
 }
 
-/* ---- what the command does (client/cli/recover_force.c) ---- */
+/* ---- what the command does (client/cli/cluster/recover_force.c) ---- */
 
 struct left {
     struct cluster_map *map;

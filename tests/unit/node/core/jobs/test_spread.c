@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "proto/keyspace.h"
-#include "proto/watch.h"
+#include "proto/op/keyspace.h"
+#include "proto/op/watch.h"
 
 static struct trial t;
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "proto/keyspace.h"
+#include "proto/op/keyspace.h"
 
 static struct trial t;
 

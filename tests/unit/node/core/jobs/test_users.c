@@ -3,7 +3,7 @@
 #include "tests/unit/node/core/asking.h"
 
 #include "node/core/jobs/jobs.h"
-#include "proto/map_recover.h"
+#include "proto/map/map_recover.h"
 #include "tests/sim/course.h"
 #include "tests/sim/users.h"
 #include "tests/unit/proto/access_sample.h"

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "proto/watch.h"
+#include "proto/op/watch.h"
 #include "tests/sim/trial.h"
 
 enum { NOBODY = 3000, LARGE_KEYS = 40 /* more than a step may read */ };

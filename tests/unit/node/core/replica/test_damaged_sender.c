@@ -1,7 +1,7 @@
 /* test_damaged_sender.c - whose store is sent when the leader's is damaged. */
 #include "tests/unit/node/core/replica/left_behind.h"
 
-#include "node/core/jobs/leaders.h"
+#include "node/core/jobs/leader_transfer.h"
 #include "node/core/vitals.h"
 
 static bool has_a_list(struct trial *x UNUSED, void *arg)

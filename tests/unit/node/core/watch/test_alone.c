@@ -3,8 +3,8 @@
  * Linked without the shard: what they ask of it comes to the test. */
 #include "tests/unit/node/core/core_test.h"
 
-#include "node/core/propose.h"
-#include "node/core/replies.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watches.h"

@@ -3,7 +3,7 @@
  * What watches are told of them: test_watches.c. */
 #include "tests/unit/node/core/core_test.h"
 
-#include "proto/watch.h"
+#include "proto/op/watch.h"
 #include "node/core/watch/watches.h"
 #include "tests/sim/trial.h"
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "node/core/watch/watches.h"
-#include "proto/watch.h"
+#include "proto/op/watch.h"
 #include "tests/sim/trial.h"
 
 enum { CONN = 2000, WATCHERS = 4, NOBODY = 3000, TRUTH_MAX = 40000,

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "node/front/native/translate.h"
-#include "proto/codec.h"
+#include "proto/codec/codec.h"
 #include "rpc/types.h"
 
 static struct buf b;

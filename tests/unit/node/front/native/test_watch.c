@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/op/watch.h"
 #include "proto/slot.h"
-#include "proto/watch.h"
 #include "rpc/types.h"
 
 enum { CONNS = 6, WATCH_ID = 7777 };

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "node/front/redis/backpressure.h"
-#include "node/front/redis/messages.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
 
 struct staged staged;
 

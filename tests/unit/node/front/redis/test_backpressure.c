@@ -1,5 +1,5 @@
 /* test_backpressure.c - writes with large replies, to a client that is slow to
- * take them. Round by round: test_behind.c. */
+ * take them. Round by round: test_retry_order.c. */
 #include "tests/unit/node/front/redis/talk.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "proto/calls.h"
+#include "proto/call/calls.h"
 
 #define WRONG                                                                  \
     "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "node/front/redis/again.h"
+#include "node/front/redis/retry_private.h"
 
 static struct session session_of(struct redis_senders *s,
                                  struct redis_write *w, uint32_t group,

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "rpc/resp.h"
+#include "rpc/text/resp.h"
 
 enum { ELEMENT = 200000, N = 40 }; /* five pieces */
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "node/front/redis/again.h"
-#include "node/front/redis/multi.h"
+#include "node/front/redis/commands/multi.h"
+#include "node/front/redis/retry_private.h"
 #include "tests/unit/proto/call_sample.h"
 
 static const enum status REFUSED = STATUS_NOT_LEADER, LOST = STATUS_UNKNOWN;

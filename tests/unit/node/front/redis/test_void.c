@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "node/core/shard_state.h"
-#include "node/front/redis/again.h"
+#include "node/front/redis/retry_private.h"
 #include "proto/slot.h"
 
 static struct redis door;

@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_NODE_MACHINE_CALLS_CALLER_H
 #define TESTS_UNIT_NODE_MACHINE_CALLS_CALLER_H
 
-#include "node/machine/calls/draft.h"
+#include "node/machine/calls/scratch_host.h"
 
 struct caller {
     struct draft *draft;

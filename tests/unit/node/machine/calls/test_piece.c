@@ -1,8 +1,8 @@
 /* test_piece.c - the pieces of an answer, put together, are that answer. */
 #include "tests/unit/node/machine/calling.h"
 
-#include "node/machine/calls/look.h"
 #include "node/machine/calls/piece.h"
+#include "node/machine/calls/read_call.h"
 
 static unsigned reads;
 

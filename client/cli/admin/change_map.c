@@ -1,0 +1,119 @@
+/* change_map.c - see change_map.h. */
+#include "client/cli/admin/change_map.h"
+
+#include <stdlib.h>
+
+#include "client/cli/admin/current_map.h"
+#include "client/cli/admin/meta_request.h"
+#include "client/cli/admin/plan.h"
+
+enum { TRY_MS = 2000, PAUSE_MS = 50 };
+
+/* What the plan says meanwhile is kept in `*said`, which is the caller's. */
+static int plan_quietly(struct cli *cli, struct change_map *m,
+                        const struct cluster_map *map, char **said)
+{
+    FILE *err = cli->err;
+    size_t size;
+    int code;
+
+    cli->err = open_memstream(said, &size);
+    if (!cli->err)
+        abort();
+    code = m->plan(map, &m->change, m->user);
+    fclose(cli->err);
+    cli->err = err;
+    return code;
+}
+
+/* The meta group refuses a change that was planned for an old map. If none is
+ * asked for nobody would notice that it is old. */
+static int plan(struct cli *cli, struct change_map *m, struct survey *s)
+{
+    uint64_t epoch = s->map->epoch;
+    char *said = NULL;
+    int code = plan_quietly(cli, m, s->map, &said), failed = 0;
+
+    if (code == CHANGED_ALREADY && m->undoable)
+        failed = current_map_need(cli, m->what, s);
+    else if (code > 0)
+        current_map_try(cli, s, CURRENT_MAP_QUICK_MS);
+    if (failed)
+        code = failed;
+    else if (s->map->epoch != epoch)
+        code = m->plan(s->map, &m->change, m->user);
+    else if (said)
+        fputs(said, cli->err);
+    free(said);
+    return code;
+}
+
+/* The newest map that can be found, and the change that it asks for. */
+static int prepare(struct cli *cli, struct change_map *m, struct survey *s)
+{
+    int code = survey_map(cli, s);
+
+    if (!code && !s->map)
+        code = cli_fail(cli, m->what, COAT_NOT_INITIALISED, "");
+    if (!code && m->plan)
+        code = plan(cli, m, s);
+    if (!code || code == CHANGED_ALREADY)
+        m->change.epoch = s->map->epoch;
+    return code;
+}
+
+/* A blank node may stand at the address of one of the map's: it knows nothing
+ * of the cluster, so `a` stays what was heard before. */
+static void ask_meta(const struct survey *s, unsigned turn, enum op op,
+                     struct slice value, uint64_t ms, struct meta_answer *a)
+{
+    struct meta_answer before = *a;
+
+    meta_ask(s, turn, op, value, ms, a);
+    if (a->status != STATUS_NOT_INITIALISED)
+        return;
+    before.value = a->value;
+    before.in_doubt = false;
+    *a = before;
+    if (!a->status)
+        a->status = STATUS_UNAVAILABLE;
+}
+
+int change_map(struct cli *cli, struct change_map *m)
+{
+    uint64_t end = meta_now() + cli->timeout;
+    enum op op = m->dry_run ? OP_PLAN : OP_MAP;
+    struct meta_answer a = {0};
+    struct buf value = {0};
+    int code = 0;
+
+    m->doubted = 0;
+    for (unsigned turn = 0;; turn++) {
+        struct survey s;
+        code = prepare(cli, m, &s);
+        if (!code) {
+            buf_clear(&value);
+            map_change_encode(&m->change, &value);
+            ask_meta(&s, turn, op, buf_slice(&value),
+                     MIN_OF(cli->timeout, (unsigned)TRY_MS), &a);
+            if (a.in_doubt && !m->dry_run)
+                m->doubted = MAX_OF(m->doubted, m->change.epoch);
+        }
+        survey_release(&s);
+        if (code || !meta_is_open(&a) || meta_now() >= end)
+            break;
+        meta_pause(PAUSE_MS);
+    }
+    if (m->doubted && (code > 0 || (!code && a.status)))
+        code = cli_fail(cli, m->what, COAT_UNKNOWN, a.why);
+    else if (!code && a.status)
+        code = meta_fail(cli, m->what, &a);
+    if (!code && m->dry_run && !m->untold)
+        code = plan_show(cli, m->what, buf_slice(&a.value));
+    m->id = a.argument;
+    m->epoch = code == CHANGED_ALREADY ? m->change.epoch : a.version;
+    m->same = m->epoch == m->change.epoch;
+    buf_release(&a.value);
+    buf_release(&value);
+    return code;
+}

@@ -1,0 +1,34 @@
+/* copy_progress.h - how far the replicas are that get their data from another
+ * node, and how fast that is.
+ *
+ *     struct copies c = {0};
+ *     copies_look(&c, &survey, now);     // again and again
+ *     copies_text(&c, text);             // "group 4: 61% of 1.8 GiB, ..."
+ *     copies_release(&c); */
+#ifndef CLIENT_CLI_ADMIN_COPY_PROGRESS_H
+#define CLIENT_CLI_ADMIN_COPY_PROGRESS_H
+
+#include "client/cli/admin/survey.h"
+
+enum { COPIES_TEXT_SIZE = 128 };
+
+struct copy_seen;
+
+/* Zero-initialised: nothing was looked at. */
+struct copies {
+    unsigned n;            /* replicas that get their data */
+    uint32_t group;        /* of the first one */
+    uint64_t come, of;     /* bytes of all of them */
+    double rate;           /* bytes a second, lately; 0: not known */
+    /* private */
+    struct copy_seen *seen;
+    uint64_t at;           /* ms */
+};
+
+/* `s` has survey_nodes(); `now` in ms of a clock that only grows. */
+void copies_look(struct copies *c, const struct survey *s, uint64_t now);
+/* "group 4: 61% of 1.8 GiB, 96 MiB/s, 8 s left"; "" if there is none. */
+void copies_text(const struct copies *c, char text[COPIES_TEXT_SIZE]);
+void copies_release(struct copies *c);
+
+#endif

@@ -1,0 +1,108 @@
+/* meta_request.c - see meta_request.h. */
+#include "client/cli/admin/meta_request.h"
+
+#include <time.h>
+
+#include "proto/codec/codec.h"
+#include "rpc/types.h"
+
+uint64_t meta_now(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+void meta_pause(unsigned ms)
+{
+    const struct timespec t = {ms / 1000, ms % 1000 * 1000000L};
+
+    nanosleep(&t, NULL);
+}
+
+static const struct survey_node *whom(const struct survey *s, unsigned turn)
+{
+    for (unsigned i = 0; !turn && i < s->n_nodes; i++)
+        if (s->nodes[i].in_map->id == s->leaders[0] && !s->nodes[i].mute)
+            return &s->nodes[i];
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        if (!s->nodes[(turn + i) % s->n_nodes].mute)
+            return &s->nodes[(turn + i) % s->n_nodes];
+    return &s->nodes[turn % s->n_nodes];
+}
+
+static void read_answer(const struct ask *a, struct meta_answer *out)
+{
+    struct operate_reply m = {0};
+    struct slice why = slice_str(a->detail);
+
+    buf_clear(&out->value);
+    out->status = a->status;
+    if (!a->status && operate_reply_decode(buf_slice(&a->reply), &m)) {
+        out->status = STATUS_BAD_MESSAGE;
+        m = (struct operate_reply){0};
+    } else if (!a->status) {
+        out->status = m.reply.status;
+        why = m.reply.value.size ? m.reply.value : m.detail;
+        buf_append(&out->value, m.reply.value.data, m.reply.value.size);
+    }
+    out->in_doubt = a->sent && (status_retry(out->status) == RETRY_UNSAFE ||
+                                out->status == STATUS_TIMEOUT ||
+                                out->status == STATUS_CONNECTION);
+    out->argument = m.reply.argument;
+    out->version = m.reply.version;
+    if (!out->status)
+        why = slice_of("", 0);
+    snprintf(out->why, sizeof out->why, "%.*s", (int)why.size,
+             why.size ? (const char *)why.data : "");
+}
+
+void meta_ask(const struct survey *s, unsigned turn, enum op op,
+              struct slice value, uint64_t ms, struct meta_answer *out)
+{
+    struct buf payload = {0};
+    struct operate_request q = {
+        .operation = {.op = op, .key = slice_str("-"), .value = value}};
+    const struct survey_node *n = whom(s, turn);
+    struct ask a = {.address = address_is_path(&s->socket) ? s->socket
+                                                           : n->address,
+                    .tls = s->tls,
+                    .type = MESSAGE_OPERATE};
+
+    operate_request_encode(&q, &payload);
+    a.payload = buf_slice(&payload);
+    ask_all(&a, 1, MS(ms));
+    read_answer(&a, out);
+    out->node = n->in_map->id;
+    ask_release(&a, 1);
+    buf_release(&payload);
+}
+
+int meta_fail(struct cli *cli, const char *what, const struct meta_answer *a)
+{
+    const char *why = a->why[0] ? a->why : status_text(a->status);
+    char old[128];
+
+    if (a->status == STATUS_NOT_FOUND)
+        return cli_error(cli, EXIT_NOT_FOUND, "%s: %s", what, why);
+    if (a->status == STATUS_BAD_MESSAGE ||
+        (a->status == STATUS_WRONG_VERSION && !a->why[0])) {
+        /* It may have been asked to pass it on: leaders change. */
+        snprintf(old, sizeof old, "node %u's program is too old for that, or "
+                 "that of the meta group's leader: upgrade it", a->node);
+        why = old;
+    } else if (a->status == STATUS_CONNECTION ||
+               a->status == STATUS_UNAVAILABLE ||
+               a->status == STATUS_NOT_LEADER) {
+        /* An endpoint has given the map: it is not the one to blame. */
+        return cli_error(cli, EXIT_UNAVAILABLE,
+                         "%s: the meta group has no leader that can be "
+                         "reached; nothing was done. It needs a majority of "
+                         "its nodes: see `coatcheck status`, and start those "
+                         "that are down", what);
+    } else if (meta_is_open(a)) {
+        return cli_fail(cli, what, (enum coat_status)a->status, a->why);
+    }
+    return cli_error(cli, EXIT_REFUSED, "%s: refused: %s", what, why);
+}

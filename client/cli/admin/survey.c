@@ -1,0 +1,329 @@
+/* survey.c - see survey.h. */
+#include "client/cli/admin/survey.h"
+
+#include <stdlib.h>
+#include <uv.h>
+#include <string.h>
+
+#include "proto/codec/codec.h"
+#include "rpc/types.h"
+
+enum {
+    LEADERS_BYTES_MAX = 64 * 1024,
+    GRACE_PARTS = 10, /* of the timeout: for newer maps, once there is one */
+};
+
+/* ---- the map ---- */
+
+/* OK, WRONG_CLUSTER */
+static enum status take_map(struct survey *s, const struct map_reply *m)
+{
+    struct cluster_map *map;
+
+    if (map_decode(m->map, &map))
+        return STATUS_OK;
+    for (unsigned i = 0; i < m->n_leaders; i++)
+        s->uninformed |= !m->leaders[i].node;
+    if (s->map && memcmp(s->map->cluster, map->cluster, ID_BYTES) != 0) {
+        map_free(map);
+        return STATUS_WRONG_CLUSTER;
+    }
+    if (s->map && s->map->epoch >= map->epoch) {
+        map_free(map);
+        return STATUS_OK;
+    }
+    map_free(s->map);
+    free(s->leaders);
+    s->map = map;
+    s->clock_ms = m->clock_ms;
+    s->leaders = xcalloc(map->n_groups, sizeof *s->leaders);
+    for (unsigned i = 0; i < m->n_leaders; i++) {
+        const struct map_group *g = map_group_find(map, m->leaders[i].group);
+        if (g)
+            s->leaders[g - map->groups] = m->leaders[i].node;
+    }
+    return STATUS_OK;
+}
+
+/* OK, NOT_INITIALISED, or what went wrong. */
+static enum status read_map(struct survey *s, const struct ask *a)
+{
+    struct map_reply m;
+    struct arena arena;
+    enum status rv = a->status;
+
+    if (rv)
+        return rv;
+    arena_init(&arena, NULL, 0, LEADERS_BYTES_MAX);
+    rv = map_reply_decode(buf_slice(&a->reply), &arena, &m);
+    if (!rv)
+        rv = m.status;
+    if (!rv)
+        rv = take_map(s, &m);
+    arena_release(&arena);
+    return rv;
+}
+
+static bool has_map(const struct ask *a)
+{
+    struct survey s = {0};
+    bool has = !read_map(&s, a) && s.map;
+
+    map_free(s.map);
+    free(s.leaders);
+    return has;
+}
+
+static bool is_denied(const struct ask *a)
+{
+    return a->status == STATUS_DENIED || a->status == STATUS_UNAUTHENTICATED;
+}
+
+static void note_mute(struct survey *s, const struct address *a)
+{
+    char asked[ADDRESS_MAX + 1];
+
+    address_format(a, asked);
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        s->nodes[i].mute |= !strcmp(s->nodes[i].text, asked);
+}
+
+static void add_node(struct survey *s, const char *text,
+                     const struct map_node *in_map)
+{
+    struct survey_node *n = &s->nodes[s->n_nodes];
+    char error[ADDRESS_ERROR_SIZE];
+
+    snprintf(n->text, sizeof n->text, "%s", text);
+    n->in_map = in_map;
+    if (!in_map && address_is_path(&s->socket))
+        n->address = s->socket;
+    if (address_is_path(&n->address) ||
+        !address_parse(slice_str(text), 7410, &n->address, error))
+        s->n_nodes++;
+}
+
+static int refuse_mixed(struct cli *cli, const struct address *a,
+                        const struct address *b)
+{
+    char x[ADDRESS_MAX + 1], y[ADDRESS_MAX + 1];
+
+    address_format(a, x);
+    address_format(b, y);
+    return cli_error(cli, EXIT_REFUSED, "the endpoints %s and %s belong to "
+                     "different clusters: see `coatcheck -e ENDPOINT status` "
+                     "for each, and name the nodes of one", x, y);
+}
+
+int survey_map(struct cli *cli, struct survey *s)
+{
+    struct address addresses[CLI_NODES_MAX];
+    struct ask asks[CLI_NODES_MAX] = {0};
+    enum status answered = STATUS_CONNECTION;
+    unsigned n, first = 0;
+    int code = 0;
+
+    *s = (struct survey){.tls = cli->secure};
+    arena_init(&s->arena, NULL, 0, SIZE_MAX);
+    if (!cli_endpoints(cli, addresses, &n))
+        return EXIT_USAGE;
+    if (address_is_path(addresses))
+        s->socket = addresses[0];
+    for (unsigned i = 0; i < n; i++) {
+        asks[i].address = addresses[i];
+        asks[i].type = MESSAGE_MAP;
+        asks[i].tls = cli->secure;
+    }
+    ask_any(asks, n, MS(cli->timeout), has_map,
+            MS(cli->timeout / GRACE_PARTS));
+    for (unsigned i = 0; i < n; i++) {
+        enum status rv;
+        first = s->map ? first : i;
+        rv = read_map(s, &asks[i]);
+        if (rv == STATUS_WRONG_CLUSTER && !code)
+            code = refuse_mixed(cli, &addresses[first], &addresses[i]);
+        if (rv == STATUS_OK || rv == STATUS_NOT_INITIALISED)
+            answered = STATUS_OK;
+    }
+    if (answered) {
+        char what[256];
+        const struct ask *a = asks;
+        for (unsigned i = 0; i < n; i++)
+            a = is_denied(&asks[i]) ? &asks[i] : a;
+        snprintf(what, sizeof what, "%s %s",
+                 is_denied(a) ? "refused at" : "nobody answers at",
+                 cli->endpoints);
+        code = cli_fail(cli, what, (enum coat_status)a->status, a->detail);
+    }
+    s->nodes = xcalloc(s->map ? s->map->n_nodes : n, sizeof *s->nodes);
+    for (unsigned i = 0; s->map && i < s->map->n_nodes; i++)
+        add_node(s, s->map->nodes[i].client_address, &s->map->nodes[i]);
+    for (unsigned i = 0; !s->map && i < n; i++) {
+        char text[ADDRESS_MAX + 1];
+        address_format(&addresses[i], text);
+        add_node(s, text, NULL);
+    }
+    for (unsigned i = 0; i < n; i++)
+        if (asks[i].status == STATUS_TIMEOUT)
+            note_mute(s, &asks[i].address);
+    ask_release(asks, n);
+    return code;
+}
+
+void survey_adopt(struct survey *s, struct cluster_map *map)
+{
+    const struct survey old = *s;
+
+    s->map = map;
+    s->leaders = xcalloc(map->n_groups, sizeof *s->leaders);
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = map_group_find(old.map, map->groups[i].id);
+        if (g)
+            s->leaders[i] = old.leaders[g - old.map->groups];
+    }
+    s->nodes = xcalloc(map->n_nodes, sizeof *s->nodes);
+    s->n_nodes = 0;
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        add_node(s, map->nodes[i].client_address, &map->nodes[i]);
+    for (unsigned i = 0; i < old.n_nodes; i++)
+        if (old.nodes[i].mute)
+            note_mute(s, &old.nodes[i].address);
+    map_free(old.map);
+    free(old.leaders);
+    free(old.nodes);
+}
+
+int survey_endpoints(struct cli *cli, struct survey *s)
+{
+    struct address addresses[CLI_NODES_MAX];
+    char text[ADDRESS_MAX + 1];
+    unsigned n;
+
+    *s = (struct survey){0};
+    arena_init(&s->arena, NULL, 0, SIZE_MAX);
+    if (!cli_endpoints(cli, addresses, &n))
+        return EXIT_USAGE;
+    s->nodes = xcalloc(n, sizeof *s->nodes);
+    for (unsigned i = 0; i < n; i++) {
+        address_format(&addresses[i], text);
+        add_node(s, text, NULL);
+    }
+    return 0;
+}
+
+/* ---- the nodes ---- */
+
+static void read_node(struct survey *s, struct survey_node *n, struct ask *a)
+{
+    struct status_reply m;
+    /* The arena keeps the texts; lists of the status live there, too. */
+    uint8_t *bytes = arena_alloc(&s->arena, a->reply.size);
+
+    if (!bytes)
+        abort();
+    snprintf(n->trouble, sizeof n->trouble, "%s",
+             a->detail[0] ? a->detail : status_text(a->status));
+    if (a->status)
+        return;
+    memcpy(bytes, a->reply.data, a->reply.size);
+    if (status_reply_decode(slice_of(bytes, a->reply.size), &s->arena, &m) ||
+        m.status || !m.has_node) {
+        snprintf(n->trouble, sizeof n->trouble, "unreadable status");
+        return;
+    }
+    n->answered = true;
+    n->status = m.node;
+}
+
+bool survey_await_callers(uint64_t uptime_ms)
+{
+    enum { CALLED_MS = PEER_REDIAL_MS + 200 };
+
+    if (uptime_ms < CALLED_MS)
+        uv_sleep((unsigned)(CALLED_MS - uptime_ms));
+    return uptime_ms < CALLED_MS;
+}
+
+void survey_nodes(struct cli *cli, struct survey *s)
+{
+    struct ask *asks = xcalloc(s->n_nodes, sizeof *asks);
+    struct buf question = {0};
+
+    status_request_encode(&(struct status_request){.claims = s->claims},
+                          &question);
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        asks[i].address = s->nodes[i].address;
+        asks[i].type = MESSAGE_STATUS;
+        asks[i].tls = cli->secure;
+        asks[i].payload = buf_slice(&question);
+    }
+    ask_all(asks, s->n_nodes, MS(cli->timeout));
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        read_node(s, &s->nodes[i], &asks[i]);
+    for (unsigned i = 0; i < s->n_nodes && !cli->denied; i++) {
+        cli->denied = is_denied(&asks[i]);
+        if (cli->denied)
+            cli_fail(cli, "the nodes' status", (enum coat_status)asks[i].status,
+                     asks[i].detail);
+    }
+    ask_release(asks, s->n_nodes);
+    buf_release(&question);
+    free(asks);
+}
+
+void survey_release(struct survey *s)
+{
+    map_free(s->map);
+    free(s->leaders);
+    free(s->nodes);
+    arena_release(&s->arena);
+    *s = (struct survey){0};
+}
+
+/* ---- groups ---- */
+
+const struct replica_status *survey_replica(const struct survey *s,
+                                            uint32_t node, uint32_t group)
+{
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct node_status *n = &s->nodes[i].status;
+        if (!s->nodes[i].answered || n->node != node)
+            continue;
+        for (unsigned k = 0; k < n->n_replicas; k++)
+            if (n->replicas[k].group == group)
+                return &n->replicas[k];
+    }
+    return NULL;
+}
+
+struct survey_group survey_group(const struct survey *s, unsigned index)
+{
+    const struct map_group *g = &s->map->groups[index];
+    struct survey_group out = {.applied_min = UINT64_MAX};
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        uint32_t node = g->replicas[i].node;
+        const struct replica_status *r = survey_replica(s, node, g->id);
+        bool leads;
+        if (!r)
+            continue;
+        leads = slice_equal(r->role, slice_str("leader"));
+        out.replicas_up += leads || slice_equal(r->role,
+                                                slice_str("follower"));
+        out.applied_min = MIN_OF(out.applied_min, r->applied_index);
+        out.bytes = MAX_OF(out.bytes, r->store_bytes);
+        out.keys = MAX_OF(out.keys, r->keys_estimate);
+        /* Of two that call themselves leader the later term is right. */
+        if (leads && r->term >= out.term) {
+            out.leader = node;
+            out.term = r->term;
+            out.commit = r->commit_index;
+            out.last = r->last_index;
+            out.lag = r->lag_max;
+            out.lag_known = r->lag_known;
+        }
+    }
+    if (out.applied_min == UINT64_MAX)
+        out.applied_min = 0;
+    return out;
+}

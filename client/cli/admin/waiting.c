@@ -1,0 +1,308 @@
+/* waiting.c - see waiting.h. */
+#include "client/cli/admin/waiting.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/admin/copy_progress.h"
+#include "client/cli/admin/meta_request.h"
+#include "client/cli/admin/plan.h"
+#include "client/cli/progress.h"
+
+enum {
+    LOOK_EVERY_MS = 200,
+    PLAN_EVERY_MS = 500,  /* it costs its node more */
+    ANSWER_MS = 1000,     /* who is slower is asked again */
+    SILENCE_MS = 60000,   /* of all nodes: nobody knows whether it goes on */
+    HELD_UP_LOOKS = 5,    /* map and plan may be of two moments */
+    LONG_MS = 1000,       /* a move that takes longer is asked about */
+    TEXT_SIZE = 512,
+    BUSY_SIZE = PLAN_TEXT_MAX + PLAN_PROGRESS_SIZE,
+};
+
+/* ---- Ctrl-C ---- */
+
+/* Written by the signal's handler, so that nobody waits for an answer first;
+ * then the signal ends the program, which is how shells learn that the rest of
+ * a script is not wanted either. */
+static struct {
+    char text[TEXT_SIZE];
+    size_t size;
+    int fd;
+} farewell;
+
+static void on_interrupt(int number)
+{
+    if (write(farewell.fd, farewell.text, farewell.size) < 0)
+        farewell.size = 0; /* nobody reads it */
+    raise(number);
+}
+
+static void farewell_begin(struct cli *cli, const struct waiting *w,
+                           struct sigaction *before)
+{
+    struct sigaction action = {.sa_handler = on_interrupt,
+                               .sa_flags = (int)(SA_RESETHAND | SA_NODEFER)};
+    struct cli to = *cli;
+
+    to.err = fmemopen(farewell.text, sizeof farewell.text, "w");
+    farewell.fd = fileno(cli->err);
+    if (to.err) {
+        if (cli->err_is_terminal)
+            fputc('\n', to.err);
+        (void)cli_error(&to, EXIT_UNAVAILABLE,
+                        "%s: the waiting has ended, the work goes on: see "
+                        "`coatcheck plan`",
+                        w->what);
+        fclose(to.err);
+    }
+    farewell.size = strnlen(farewell.text, sizeof farewell.text);
+    sigaction(SIGINT, NULL, before);
+    if (before->sa_handler != SIG_IGN)
+        sigaction(SIGINT, &action, NULL);
+}
+
+/* ---- how far it is ---- */
+
+/* Is the line about a replica that is being made? */
+static bool is_new(const struct survey *s, const struct plan_line *l)
+{
+    const struct map_group *g = map_group_find(s->map, l->group);
+    const struct map_replica *r = g ? map_replica_find(g, l->replica) : NULL;
+
+    return l->kind == PLAN_LINE_NOW && r && r->state == REPLICA_CREATING;
+}
+
+/* How much a line says to who waits; 0: nothing. */
+static unsigned worth_of(const struct waiting *w, const struct survey *s,
+                         const struct plan_line *l)
+{
+    bool waits = l->kind == PLAN_LINE_WAITING;
+
+    if (l->move)
+        return waits ? 3 : 2;
+    if (w->of_moves)
+        return 0;
+    return is_new(s, l)                             ? 6
+           : waits && l->replica                    ? 5
+           : l->kind == PLAN_LINE_NOW && l->replica ? 4
+                                                    : waits;
+}
+
+/* What the cluster is at; if it makes no replica, what is in the way of one, or
+ * of all. `text` has BUSY_SIZE bytes. */
+static const char *busy_with(const struct waiting *w,
+                             const struct waiting_look *look, char *text)
+{
+    const struct plan_reply *m = look->plan;
+    char progress[PLAN_PROGRESS_SIZE];
+    unsigned best = 0;
+
+    text[0] = 0;
+    for (unsigned i = 0; m && i < m->n; i++) {
+        unsigned worth = worth_of(w, look->s, &m->lines[i]);
+        if (worth <= best)
+            continue;
+        best = worth;
+        plan_progress(&m->lines[i], progress);
+        snprintf(text, BUSY_SIZE, "%s%s", m->lines[i].text, progress);
+    }
+    return text;
+}
+
+bool plan_is_quiet(const struct plan_reply *m)
+{
+    for (unsigned i = 0; i < m->n; i++)
+        if (m->lines[i].kind != PLAN_LINE_WAITING && m->lines[i].replica)
+            return false;
+    return true;
+}
+
+/* Paused, with nothing left of what had begun? */
+static bool is_held_up(const struct plan_reply *m)
+{
+    for (unsigned i = 0; i < m->n; i++)
+        if (m->lines[i].kind == PLAN_LINE_NOW &&
+            (m->lines[i].replica || m->lines[i].move))
+            return false;
+    return m->paused;
+}
+
+struct state {
+    struct copies copies;
+    struct progress progress;
+    unsigned left, most; /* of what is counted */
+    enum output output;
+    bool plans;          /* the plan is asked for */
+    unsigned turn;       /* whom to ask for the plan */
+    unsigned held_up;    /* looks that found it so */
+    struct buf others;   /* addresses of all nodes, as -e takes them */
+    char text[TEXT_SIZE];
+};
+
+/* "replicas 3/5, group 4: 61% of 1.8 GiB, ...", or what the plan says; on a
+ * terminal a bar stands in the place of the comma. */
+static void tell(struct state *st, const struct waiting *w,
+                 const struct waiting_look *look)
+{
+    char copying[COPIES_TEXT_SIZE], count[64] = "", bar[PROGRESS_BAR_SIZE],
+        line[TEXT_SIZE], busy[BUSY_SIZE];
+    const char *more = copying;
+
+    copies_text(&st->copies, copying);
+    if (w->why && w->why[0]) {
+        copying[0] = 0;
+        more = w->why;
+    } else if (!copying[0]) {
+        more = busy_with(w, look, busy);
+    }
+    if (st->most > 1)
+        snprintf(count, sizeof count, "%s %u/%u", w->unit, st->most - st->left,
+                 st->most);
+    snprintf(st->text, sizeof st->text, "%s%s%s", count,
+             count[0] && more[0] ? ", " : "", more);
+    if (!st->progress.shown) {
+        if (st->output != OUTPUT_JSON)
+            progress_text(&st->progress, w->what, st->text);
+        return;
+    }
+    if (copying[0]) {
+        progress_bar(&st->progress, bar, strlen(count) + strlen(copying) + 4,
+                     st->copies.come, st->copies.of);
+        snprintf(line, sizeof line, "%s%s%s%s%s", count, count[0] ? "  " : "",
+                 bar, bar[0] ? "  " : "", copying);
+    }
+    if (!copying[0] && w->bar && st->most) {
+        progress_bar(&st->progress, bar, strlen(count) + strlen(more) + 4,
+                     st->most - st->left, st->most);
+        snprintf(line, sizeof line, "%s%s%s%s%s", count, bar[0] ? "  " : "",
+                 bar, more[0] ? "  " : "", more);
+    }
+    progress_text(&st->progress, w->what,
+                  copying[0] || (w->bar && st->most) ? line : st->text);
+}
+
+/* ---- looking ---- */
+
+static void learn(struct state *st, const struct cluster_map *map)
+{
+    unsigned n = 0;
+
+    buf_clear(&st->others);
+    for (unsigned i = 0; i < map->n_nodes && n < CLI_NODES_MAX; i++) {
+        const char *at = map->nodes[i].client_address;
+        if (strchr(at, '/')) /* of one that has gone: map_change.c */
+            continue;
+        buf_append(&st->others, ",", n++ ? 1 : 0);
+        buf_append(&st->others, at, strlen(at));
+    }
+    buf_append(&st->others, "", 1);
+}
+
+/* Whom the user has named may be the very node that goes: or one that is cut
+ * off and has no map of `epoch`: then ask others. */
+static int find_map(struct cli *quiet, uint64_t epoch, struct state *st,
+                    struct survey *s)
+{
+    struct cli others = *quiet;
+    int code = survey_map(quiet, s);
+    bool behind = !code && s->map && s->map->epoch < epoch &&
+                  !address_is_path(&s->socket); /* no rights elsewhere */
+
+    if ((code || behind) && st->others.size) {
+        survey_release(s);
+        others.endpoints = (const char *)st->others.data;
+        code = survey_map(&others, s);
+    }
+    if (!code && s->map)
+        learn(st, s->map);
+    return code;
+}
+
+/* True: nothing more has to be looked at, and `*code` says how it ended. */
+static bool look(struct cli *cli, struct cli *quiet, const struct waiting *w,
+                 struct state *st, int *code)
+{
+    struct plan_reply plan = {0};
+    struct survey s;
+    struct waiting_look l = {.s = &s};
+    bool over = false;
+
+    *code = find_map(quiet, w->epoch, st, &s);
+    if (!*code && s.map) {
+        survey_nodes(quiet, &s);
+        if (st->plans && !plan_of(&s, st->turn, ANSWER_MS, &plan))
+            l.plan = &plan;
+        st->turn += st->plans && !l.plan; /* who knows it is asked again */
+        over = s.map->epoch >= w->epoch && w->done(&l, w->user, &st->left);
+        st->most = MAX_OF(st->most, st->left);
+        copies_look(&st->copies, &s, meta_now());
+        if (l.plan && w->by_plan)
+            st->held_up = is_held_up(l.plan) ? st->held_up + 1 : 0;
+        if (!over && st->held_up == HELD_UP_LOOKS) {
+            progress_clear(&st->progress);
+            *code = cli_error(cli, EXIT_UNAVAILABLE, "%s: the cluster is "
+                              "paused: %s after `coatcheck resume`", w->what,
+                              w->by_plan);
+            over = true;
+        }
+        if (!over)
+            tell(st, w, &l);
+    }
+    plan_reply_release(&plan);
+    survey_release(&s);
+    return over;
+}
+
+static int wait_on(struct cli *cli, struct cli *quiet, const struct waiting *w,
+                   struct state *st)
+{
+    uint64_t began = meta_now(), heard = began;
+    int code;
+
+    while (!look(cli, quiet, w, st, &code)) {
+        uint64_t now = meta_now();
+        if (!code)
+            heard = now;
+        if (w->ms && now - began >= w->ms) {
+            progress_clear(&st->progress);
+            return cli_error(cli, EXIT_UNAVAILABLE,
+                             "%s: still under way, and goes on%s%s", w->what,
+                             st->text[0] ? ": " : "", st->text);
+        }
+        if (now - heard > SILENCE_MS) {
+            progress_clear(&st->progress);
+            return cli_error(cli, EXIT_UNAVAILABLE,
+                             "%s: no node has answered for a minute: see "
+                             "`coatcheck status`", w->what);
+        }
+        st->plans |= w->of_moves && now - began >= LONG_MS;
+        meta_pause(st->plans ? PLAN_EVERY_MS : LOOK_EVERY_MS);
+    }
+    progress_clear(&st->progress);
+    return code;
+}
+
+int wait_until(struct cli *cli, const struct waiting *w)
+{
+    struct state st = {.output = cli->output, .plans = w->by_plan};
+    struct sigaction before;
+    struct cli quiet = *cli;
+    FILE *nowhere = fopen("/dev/null", "w");
+    int code;
+
+    /* One look that fails, as while a leader is elected, is no error. */
+    quiet.err = nowhere ? nowhere : cli->err;
+    quiet.timeout = MIN_OF(cli->timeout, (unsigned)ANSWER_MS);
+    progress_begin(&st.progress, cli->err, cli->err_is_terminal, w->unit);
+    farewell_begin(cli, w, &before);
+    code = wait_on(cli, &quiet, w, &st);
+    sigaction(SIGINT, &before, NULL);
+    copies_release(&st.copies);
+    buf_release(&st.others);
+    if (nowhere)
+        fclose(nowhere);
+    return code;
+}

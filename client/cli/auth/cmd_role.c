@@ -1,0 +1,253 @@
+/* cmd_role.c - the command role: add, grant, revoke, remove and list. */
+#include <argp.h>
+
+#include "client/cli/auth/user_list.h"
+#include "proto/codec/codec.h"
+
+/* The key of an option is KEY and its rights. */
+enum { KEY = 512 };
+
+enum verb { ADD, GRANT, REVOKE, REMOVE, LIST, VERBS };
+static const char *const verbs[VERBS] = {"add", "grant", "revoke", "remove",
+                                         "list"};
+
+struct given {
+    unsigned rights;
+    struct slice keyspace; /* "*": every one */
+    struct slice prefix;
+};
+
+struct role_args {
+    enum verb verb;
+    const char *name;
+    unsigned rights; /* of the cluster */
+    struct given rules[ACCESS_RULES_MAX];
+    unsigned n_rules;
+};
+
+/* The rules of a role that is being changed. */
+struct rules {
+    struct access_rule v[2 * ACCESS_RULES_MAX];
+    unsigned n;
+};
+
+static const struct argp_option options[] = {
+    {"read", KEY + RIGHT_READ, "KEYS", 0, "Get, scan and watch these keys", 0},
+    {"write", KEY + RIGHT_WRITE, "KEYS", 0, "Set and delete these keys", 0},
+    {"read-write", KEY + RIGHTS_OF_KEYS, "KEYS", 0,
+     "Both; counters, locks and conditions on values need both", 0},
+    {"operate", KEY + RIGHT_OPERATE, 0, 0,
+     "See status and plan; drain nodes, transfer leaders, pause", 0},
+    {"keyspaces", KEY + RIGHT_KEYSPACES, 0, 0,
+     "Create, alter and drop keyspaces, with all their keys", 0},
+    {0},
+};
+
+static void take_rule(struct role_args *a, struct argp_state *state,
+                      unsigned rights, const char *text)
+{
+    size_t n = strcspn(text, "/");
+    struct given g = {rights, slice_of(text, n),
+                      slice_str(text + n + (text[n] != 0))};
+
+    if (g.prefix.size && g.prefix.data[g.prefix.size - 1] == '*')
+        g.prefix.size--;
+    if (!slice_equal(g.keyspace, slice_str("*")) &&
+        (!n || keyspace_check(g.keyspace)))
+        argp_error(state, "keys are given as KEYSPACE/PREFIX, such as "
+                          "default/cart: or '*/cart:', not '%.100s'", text);
+    else if (g.prefix.size > ACCESS_PREFIX_MAX)
+        argp_error(state, "a prefix has at most 255 bytes");
+    else if (a->n_rules == ACCESS_RULES_MAX)
+        argp_error(state, "a role has at most 64 rules");
+    else
+        a->rules[a->n_rules++] = g;
+}
+
+static void take_word(struct role_args *a, struct argp_state *state,
+                      const char *text)
+{
+    if (!state->arg_num) {
+        while (a->verb < LIST && strcmp(verbs[a->verb], text) != 0)
+            a->verb++;
+        if (strcmp(verbs[a->verb], text) != 0)
+            argp_error(state, "add, grant, revoke, remove or list, not '%.50s'",
+                       text);
+    } else if (a->name || a->verb == LIST) {
+        argp_error(state, a->name ? "one role, please" : "list takes no name");
+    } else if (!access_name_fits(slice_str(text))) {
+        argp_error(state, "%s", access_name_rule);
+    } else {
+        a->name = text;
+    }
+}
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct role_args *a = state->input;
+    bool any = a->rights || a->n_rules;
+
+    if (key > KEY && key <= KEY + RIGHTS_OF_KEYS)
+        take_rule(a, state, (unsigned)(key - KEY), arg);
+    else if (key == KEY + RIGHT_OPERATE || key == KEY + RIGHT_KEYSPACES)
+        a->rights |= (unsigned)(key - KEY);
+    else if (key == ARGP_KEY_ARG)
+        take_word(a, state, arg);
+    else if (key == ARGP_KEY_NO_ARGS)
+        argp_error(state, "add, grant, revoke, remove or list?");
+    else if (key != ARGP_KEY_END)
+        return ARGP_ERR_UNKNOWN;
+    else if (!a->name && a->verb != LIST)
+        argp_error(state, "which role?");
+    else if (any && a->verb >= REMOVE)
+        argp_error(state, "%s takes no rights", verbs[a->verb]);
+    else if (!any && (a->verb == GRANT || a->verb == REVOKE))
+        argp_error(state, "%s what?", verbs[a->verb]);
+    return 0;
+}
+
+/* ---- the role as it shall be ---- */
+
+/* Those of keyspaces that were dropped allow nothing, and go. */
+static void rules_of(const struct access_role *role,
+                     const struct cluster_map *map, struct rules *out)
+{
+    struct reader r = reader_of(role->rules.bytes);
+    struct access_rule rule;
+
+    while (access_rule_next(&r, &rule))
+        if (rule.everywhere || map_keyspace_find(map, rule.keyspace) ||
+            !map_keyspace_given(map, rule.keyspace))
+            out->v[out->n++] = rule;
+}
+
+static struct access_rule *rule_like(struct rules *rules,
+                                     const struct access_rule *like)
+{
+    for (unsigned i = 0; i < rules->n; i++) {
+        struct access_rule *r = &rules->v[i];
+        if (r->everywhere == like->everywhere &&
+            r->keyspace == like->keyspace &&
+            slice_equal(r->prefix, like->prefix))
+            return r;
+    }
+    return NULL;
+}
+
+/* NULL, or what is not there. */
+static const char *change_rule(struct rules *rules, const struct given *g,
+                               const struct cluster_map *map, bool revokes)
+{
+    bool everywhere = slice_equal(g->keyspace, slice_str("*"));
+    const struct map_keyspace *k =
+        everywhere ? NULL : map_keyspace_named(map, g->keyspace);
+    const struct access_rule rule = {g->rights, everywhere, k ? k->id : 0,
+                                     g->prefix};
+    struct access_rule *had = rule_like(rules, &rule);
+
+    if (!everywhere && !k)
+        return "there is no such keyspace; keys are given as KEYSPACE/PREFIX";
+    if (revokes && (!had || !(had->rights & g->rights)))
+        return "the role has no such rule: see `coatcheck role list`";
+    if (revokes)
+        had->rights &= ~g->rights;
+    else if (had)
+        had->rights |= g->rights;
+    else
+        rules->v[rules->n++] = rule;
+    return NULL;
+}
+
+static void encode(struct access_role *role, const struct rules *rules,
+                   struct buf *body)
+{
+    struct buf bytes = {0};
+
+    role->rules.n = 0;
+    for (unsigned i = 0; i < rules->n; i++)
+        if (rules->v[i].rights) {
+            access_rule_encode(&rules->v[i], &bytes);
+            role->rules.n++;
+        }
+    role->rules.bytes = buf_slice(&bytes);
+    access_role_encode(role, body);
+    buf_release(&bytes);
+}
+
+static int plan_removal(struct cli *cli, const struct access *all,
+                        struct users_change *c, struct buf *body)
+{
+    struct slice name = slice_str(((const struct role_args *)c->user)->name);
+
+    for (unsigned i = 0; i < all->n_users; i++)
+        if (access_user_has_role(&all->users[i], name))
+            return cli_error(cli, EXIT_REFUSED, "%s: refused: the user %.*s "
+                             "has it: `coatcheck user revoke` first", c->what,
+                             (int)all->users[i].name.size,
+                             (const char *)all->users[i].name.data);
+    c->kind = ACCESS_ROLE_REMOVE;
+    buf_append(body, name.data, name.size);
+    return 0;
+}
+
+static int plan(struct cli *cli, const struct users *all,
+                struct users_change *c, struct buf *body)
+{
+    const struct role_args *a = c->user;
+    struct access_role role = {.name = slice_str(a->name)};
+    const struct access_role *before =
+        access_role_find(&all->access, role.name);
+    const char *missing = before || a->verb == ADD ? NULL
+                                                   : "there is no such role";
+    struct rules rules = {0};
+
+    if (a->verb == ADD && before)
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: there is such a role "
+                         "already", c->what);
+    if (a->verb == REMOVE)
+        return plan_removal(cli, &all->access, c, body);
+    if (before) {
+        role = *before;
+        rules_of(before, all->survey.map, &rules);
+    }
+    if (before && a->verb == REVOKE && a->rights & ~role.rights)
+        missing = "the role does not have that right";
+    role.rights = a->verb == REVOKE ? role.rights & ~a->rights
+                                    : role.rights | a->rights;
+    for (unsigned i = 0; i < a->n_rules && !missing; i++)
+        missing = change_rule(&rules, &a->rules[i], all->survey.map,
+                              a->verb == REVOKE);
+    if (missing)
+        return cli_error(cli, EXIT_NOT_FOUND, "%s: %s", c->what, missing);
+    encode(&role, &rules, body);
+    return 0;
+}
+
+int cmd_role(struct cli *cli, int argc, char **argv)
+{
+    static const struct argp argp = {
+        options, take, "add|grant|revoke NAME\nremove NAME\nlist",
+        "A role is a set of rights that users can be given. add makes one with "
+        "the rights of the options, grant and revoke change them. The roles "
+        "admin, operator, reader and writer are ready-made.\v"
+        "KEYS is KEYSPACE/PREFIX: `default/cart:` are the keys of that "
+        "keyspace that begin so, `carts` all its keys, `*/cart:` those in "
+        "every keyspace. A rule ends with its keyspace: it does not hold for a "
+        "later one of that name.",
+        cli_common, NULL, NULL};
+    struct role_args a = {0};
+    char what[ACCESS_NAME_MAX + 32];
+    struct users_change c = {.what = what, .plan = plan, .user = &a,
+                             .kind = ACCESS_ROLE_PUT};
+    int code;
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    if (a.verb == LIST)
+        return user_list_roles(cli);
+    snprintf(what, sizeof what, "role %s %s", verbs[a.verb], a.name);
+    for (unsigned i = 0; i < a.n_rules; i++)
+        c.names_keyspaces |= !slice_equal(a.rules[i].keyspace, slice_str("*"));
+    code = users_change(cli, &c);
+    return code ? code : users_done(cli, &c);
+}

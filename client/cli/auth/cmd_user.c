@@ -1,0 +1,428 @@
+/* cmd_user.c - the commands user and token. */
+#include <argp.h>
+
+#include "client/cli/auth/user_list.h"
+#include "client/cli/parse.h"
+#include "client/cli/password.h"
+#include "client/cli/report.h"
+#include "proto/auth/login.h"
+#include "rpc/tls/secret.h"
+#include "rpc/types.h"
+
+enum { KEY_ROLE = 300, KEY_NEW_FILE, KEY_NO_PASSWORD, KEY_KEEP, KEY_TTL };
+
+enum verb {
+    ADD, REMOVE, PASSWORD, ENABLE, DISABLE, GRANT, REVOKE, LIST, WHOAMI,
+    TOKEN_CREATE, TOKEN_REVOKE, TOKEN_LIST, VERBS,
+};
+
+static const struct {
+    const char *name;
+    unsigned least, most; /* words behind it */
+    const char *takes;
+} verbs[VERBS] = {
+    [ADD] = {"add", 1, 1, "NAME"},
+    [REMOVE] = {"remove", 1, 1, "NAME"},
+    [PASSWORD] = {"password", 1, 1, "NAME, and never the password itself"},
+    [ENABLE] = {"enable", 1, 1, "NAME"},
+    [DISABLE] = {"disable", 1, 1, "NAME"},
+    [GRANT] = {"grant", 2, 1 + ACCESS_USER_ROLES_MAX, "NAME ROLE..."},
+    [REVOKE] = {"revoke", 2, 1 + ACCESS_USER_ROLES_MAX, "NAME ROLE..."},
+    [LIST] = {"list", 0, 0, "nothing"},
+    [WHOAMI] = {"whoami", 0, 0, "nothing"},
+    [TOKEN_CREATE] = {"create", 2, 2, "USER LABEL"},
+    [TOKEN_REVOKE] = {"revoke", 2, 2, "USER LABEL"},
+    [TOKEN_LIST] = {"list", 0, 1, "at most a USER"},
+};
+
+struct user_args {
+    bool tokens; /* the command is `token` */
+    enum verb verb;
+    const char *name;
+    unsigned n_words;
+    const char *roles[ACCESS_USER_ROLES_MAX]; /* of a token: its label */
+    unsigned n_roles;
+    const char *new_file;
+    bool role_given, no_password, keep;
+    uint64_t ttl, expires;
+    char hash[ACCESS_HASH_MAX + 1]; /* of the new password; "": none */
+    uint8_t digest[ACCESS_DIGEST_BYTES]; /* of the new token */
+};
+
+static void take_name(struct argp_state *state, const char *text)
+{
+    if (!access_name_fits(slice_str(text)))
+        argp_error(state, "%s", access_name_rule);
+}
+
+static void take_role(struct user_args *a, struct argp_state *state,
+                      const char *text)
+{
+    take_name(state, text);
+    if (a->n_roles == ACCESS_USER_ROLES_MAX)
+        argp_error(state, "a user has at most 16 roles");
+    else
+        a->roles[a->n_roles++] = text;
+}
+
+static void take_word(struct user_args *a, struct argp_state *state,
+                      const char *text)
+{
+    unsigned verb = a->tokens ? TOKEN_CREATE : ADD;
+    unsigned end = a->tokens ? VERBS : TOKEN_CREATE;
+
+    if (!state->arg_num) {
+        while (verb + 1 < end && strcmp(verbs[verb].name, text) != 0)
+            verb++;
+        if (strcmp(verbs[verb].name, text) != 0)
+            argp_error(state, "'%.50s'? see --help for what it does", text);
+        a->verb = (enum verb)verb;
+    } else if (++a->n_words > verbs[a->verb].most) {
+        argp_error(state, "%s takes %s", verbs[a->verb].name,
+                   verbs[a->verb].takes);
+    } else if (a->n_words == 1) {
+        take_name(state, text);
+        a->name = text;
+    } else {
+        take_role(a, state, text);
+    }
+}
+
+static void check_args(const struct user_args *a, struct argp_state *state)
+{
+    bool sets = a->verb == ADD || a->verb == PASSWORD;
+
+    if (a->n_words < verbs[a->verb].least)
+        argp_error(state, "%s takes %s", verbs[a->verb].name,
+                   verbs[a->verb].takes);
+    if ((a->role_given && a->verb != ADD) || (a->keep && a->verb != PASSWORD) ||
+        ((a->new_file || a->no_password) && !sets) ||
+        (a->ttl && a->verb != TOKEN_CREATE))
+        argp_error(state, "an option does not go with %s", verbs[a->verb].name);
+    if (a->no_password && (a->new_file || a->keep))
+        argp_error(state, "--no-password goes with no other password");
+}
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct user_args *a = state->input;
+
+    switch (key) {
+    case KEY_ROLE:
+        a->role_given = true;
+        take_role(a, state, arg);
+        return 0;
+    case KEY_NEW_FILE:
+        a->new_file = arg;
+        return 0;
+    case KEY_NO_PASSWORD:
+        a->no_password = true;
+        return 0;
+    case KEY_KEEP:
+        a->keep = true;
+        return 0;
+    case KEY_TTL:
+        if (!parse_duration(arg, &a->ttl))
+            argp_error(state, "--ttl is a time such as 90d, not '%.50s'", arg);
+        return 0;
+    case ARGP_KEY_ARG:
+        take_word(a, state, arg);
+        return 0;
+    case ARGP_KEY_NO_ARGS:
+        argp_error(state, "what shall be done? see --help");
+        return 0;
+    case ARGP_KEY_END:
+        check_args(a, state);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+/* ---- the user as it shall be: NULL, or why not ---- */
+
+static const char *add_secret(struct access_user *u, struct access_secret s)
+{
+    if (u->n_secrets == ACCESS_SECRETS_MAX)
+        return "a user has at most 4 passwords and tokens";
+    u->secrets[u->n_secrets++] = s;
+    return NULL;
+}
+
+static void drop_expired(struct access_user *u, uint64_t clock_ms)
+{
+    unsigned had = u->n_secrets;
+
+    u->n_secrets = 0;
+    for (unsigned i = 0; i < had; i++)
+        if (!u->secrets[i].expires || u->secrets[i].expires > clock_ms)
+            u->secrets[u->n_secrets++] = u->secrets[i];
+}
+
+/* Passwords have the empty label. Gives how many there were. */
+static unsigned remove_secrets(struct access_user *u, const char *label)
+{
+    unsigned had = u->n_secrets;
+
+    u->n_secrets = 0;
+    for (unsigned i = 0; i < had; i++)
+        if (!slice_equal(u->secrets[i].label, slice_str(label)))
+            u->secrets[u->n_secrets++] = u->secrets[i];
+    return had - u->n_secrets;
+}
+
+static const char *set_password(struct access_user *u,
+                                const struct user_args *a)
+{
+    if (!a->keep)
+        remove_secrets(u, "");
+    return a->hash[0] ? add_secret(u, (struct access_secret){
+                                          .kind = SECRET_PASSWORD,
+                                          .hash = slice_str(a->hash)})
+                      : NULL;
+}
+
+static const char *grant(struct access_user *u, const struct user_args *a)
+{
+    for (unsigned i = 0; i < a->n_roles; i++) {
+        if (access_user_has_role(u, slice_str(a->roles[i])))
+            continue;
+        if (u->n_roles == ACCESS_USER_ROLES_MAX)
+            return "a user has at most 16 roles";
+        u->roles[u->n_roles++] = slice_str(a->roles[i]);
+    }
+    return NULL;
+}
+
+/* A mistyped role must not pass for a right that is gone. */
+static const char *revoke_roles(struct access_user *u,
+                                const struct user_args *a)
+{
+    for (unsigned i = 0; i < a->n_roles; i++) {
+        unsigned had = u->n_roles;
+        u->n_roles = 0;
+        for (unsigned k = 0; k < had; k++)
+            if (!slice_equal(u->roles[k], slice_str(a->roles[i])))
+                u->roles[u->n_roles++] = u->roles[k];
+        if (u->n_roles == had)
+            return "the user does not have that role";
+    }
+    return NULL;
+}
+
+static const char *edit(struct access_user *u, const struct user_args *a)
+{
+    const char *fault;
+
+    switch (a->verb) {
+    case ADD:
+    case PASSWORD:
+        fault = set_password(u, a);
+        return fault ? fault : grant(u, a);
+    case GRANT:
+        return grant(u, a);
+    case REVOKE:
+        return revoke_roles(u, a);
+    case TOKEN_CREATE:
+        return add_secret(u, (struct access_secret){
+                                 SECRET_TOKEN, a->expires,
+                                 slice_str(a->roles[0]),
+                                 slice_of(a->digest, sizeof a->digest)});
+    case TOKEN_REVOKE:
+        return remove_secrets(u, a->roles[0]) ? NULL
+                                              : "the user has no such token";
+    default:
+        u->disabled = a->verb == DISABLE;
+        return NULL;
+    }
+}
+
+static int plan(struct cli *cli, const struct users *all,
+                struct users_change *c, struct buf *body)
+{
+    struct user_args *a = c->user;
+    const struct access_user *before =
+        access_user_find(&all->access, slice_str(a->name));
+    struct access_user u = {.name = slice_str(a->name)};
+    bool takes_away = a->verb == REVOKE || a->verb == TOKEN_REVOKE;
+    const char *fault;
+
+    if (a->verb == ADD && before)
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: there is such a user "
+                         "already", c->what);
+    if (a->verb != ADD && !before)
+        return cli_error(cli, EXIT_NOT_FOUND, "%s: there is no such user",
+                         c->what);
+    if (a->verb == REMOVE) {
+        c->kind = ACCESS_USER_REMOVE;
+        buf_append(body, u.name.data, u.name.size);
+        return 0;
+    }
+    if (before)
+        u = *before;
+    if (a->ttl && !a->expires)
+        a->expires = users_clock(&all->survey) + a->ttl;
+    if (a->verb == TOKEN_CREATE || a->verb == PASSWORD)
+        drop_expired(&u, users_clock(&all->survey));
+    fault = edit(&u, a);
+    if (fault)
+        return cli_error(cli, takes_away ? EXIT_NOT_FOUND : EXIT_REFUSED,
+                         "%s: %s%s", c->what, takes_away ? "" : "refused: ",
+                         fault);
+    access_user_encode(&u, body);
+    return 0;
+}
+
+/* ---- doing it ---- */
+
+/* The password itself does not leave this process. */
+static int hash_password(struct cli *cli, const char *what, struct user_args *a)
+{
+    char password[ACCESS_PASSWORD_MAX + 1], error[COAT_ERROR_MAX];
+    int code = 0;
+
+    if (!password_new(cli, a->name, a->new_file, password, error))
+        code = cli_error(cli, EXIT_USAGE, "%s: %s", what, error);
+    else if (secret_hash(slice_str(password), a->hash) != STATUS_OK)
+        code = cli_fail(cli, what, COAT_NO_MEMORY, "");
+    explicit_bzero(password, sizeof password);
+    return code;
+}
+
+static int tell_token(struct cli *cli, const struct user_args *a,
+                      const char *token)
+{
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_pack("{ssssssso}", "user", a->name, "label",
+                             a->roles[0], "token", token, "expires_ms",
+                             json_u64(a->expires)), cli->out);
+    else
+        fprintf(cli->out, "%s\n", token);
+    return EXIT_DONE;
+}
+
+static int change(struct cli *cli, struct user_args *a)
+{
+    char what[ACCESS_NAME_MAX + 32], token[SECRET_TOKEN_SIZE];
+    struct users_change c = {.what = what, .plan = plan, .user = a,
+                             .kind = ACCESS_USER_PUT};
+    int code = 0;
+
+    snprintf(what, sizeof what, "%s %s %s", a->tokens ? "token" : "user",
+             verbs[a->verb].name, a->name);
+    if ((a->verb == ADD || a->verb == PASSWORD) && !a->no_password)
+        code = hash_password(cli, what, a);
+    if (a->verb == TOKEN_CREATE) {
+        secret_token(token);
+        secret_digest(slice_str(token), a->digest);
+    }
+    if (!code)
+        code = users_change(cli, &c);
+    if (code)
+        return code;
+    return a->verb == TOKEN_CREATE ? tell_token(cli, a, token)
+                                   : users_done(cli, &c);
+}
+
+static int tell_who(struct cli *cli, const struct ask *a)
+{
+    struct auth_reply m = {.status = a->status};
+    json_t *j;
+
+    if (!a->status && auth_reply_decode(buf_slice(&a->reply), &m))
+        m.status = STATUS_BAD_MESSAGE;
+    if (m.status)
+        return cli_fail(cli, "user whoami", (enum coat_status)m.status,
+                        a->detail);
+    if (cli->output == OUTPUT_JSON) {
+        j = json_pack("{sn}", "user");
+        if (m.user.size)
+            json_set_bytes(j, "user", m.user);
+        json_print(j, cli->out);
+    } else if (m.user.size) {
+        fprintf(cli->out, "%.*s\n", (int)m.user.size,
+                (const char *)m.user.data);
+    } else {
+        fprintf(cli->out, "nobody: no login is needed\n");
+    }
+    return EXIT_DONE;
+}
+
+static int whoami(struct cli *cli)
+{
+    struct address at[CLI_NODES_MAX];
+    struct ask a = {.status = STATUS_CONNECTION};
+    unsigned n;
+    int code;
+
+    if (!cli_endpoints(cli, at, &n))
+        return EXIT_USAGE;
+    for (unsigned i = 0; i < n && status_retry(a.status) != RETRY_NO; i++) {
+        a = (struct ask){.address = at[i], .tls = cli->secure,
+                         .type = MESSAGE_AUTH};
+        ask_all(&a, 1, MS(cli->timeout));
+    }
+    code = tell_who(cli, &a);
+    ask_release(&a, 1);
+    return code;
+}
+
+static const struct argp_option user_options[] = {
+    {"role", KEY_ROLE, "ROLE", 0, "With add: a role; may be repeated", 0},
+    {"new-password-file", KEY_NEW_FILE, "FILE", 0,
+     "With add and password: its first line is the new password; - is "
+     "standard input (default: ask at the terminal)", 0},
+    {"no-password", KEY_NO_PASSWORD, 0, 0,
+     "With add and password: none; the user logs in with tokens or a "
+     "certificate", 0},
+    {"keep", KEY_KEEP, 0, 0,
+     "With password: the old ones stay valid beside the new one", 0},
+    {0},
+};
+
+int cmd_user(struct cli *cli, int argc, char **argv)
+{
+    static const struct argp argp = {
+        user_options, take,
+        "add|remove|password|enable|disable NAME\ngrant|revoke NAME ROLE...\n"
+        "list|whoami",
+        "Manage the users of the cluster. From the first one on every client "
+        "has to log in, so the first one is an admin: coatcheck user add NAME "
+        "--role admin\v"
+        "A user may do what any of its roles allows; see `coatcheck role "
+        "--help`. A change returns when every node that answers goes by it. "
+        "Connections of a user who is removed or disabled are closed. The last "
+        "enabled admin stays.",
+        cli_common, NULL, NULL};
+    struct user_args a = {0};
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    if (a.verb == WHOAMI)
+        return whoami(cli);
+    return a.verb == LIST ? user_list(cli) : change(cli, &a);
+}
+
+static const struct argp_option token_options[] = {
+    {"ttl", KEY_TTL, "TIME", 0,
+     "With create: it expires after 12h, 90d ... (default: never)", 0},
+    {0},
+};
+
+int cmd_token(struct cli *cli, int argc, char **argv)
+{
+    static const struct argp argp = {
+        token_options, take, "create|revoke USER LABEL\nlist [USER]",
+        "A token is a random secret for a program, which logs in with it in "
+        "place of the user's password. create prints it, once: the cluster "
+        "keeps only its hash.\v"
+        "Connections that have logged in with a token are closed when it "
+        "expires or is revoked. A user has at most 4 passwords and tokens.",
+        cli_common, NULL, NULL};
+    struct user_args a = {.tokens = true};
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    return a.verb == TOKEN_LIST ? user_list_tokens(cli, a.name)
+                                : change(cli, &a);
+}

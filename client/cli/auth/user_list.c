@@ -1,0 +1,259 @@
+/* user_list.c - see user_list.h. */
+#include "client/cli/auth/user_list.h"
+
+#include <time.h>
+
+#include "client/cli/admin/current_map.h"
+#include "client/cli/report.h"
+
+enum { CELLS = 5, NAME_SIZE = ACCESS_NAME_MAX + 1 };
+
+struct listing {
+    struct users users;
+    struct report report;
+    json_t *json;
+    struct buf cells[CELLS]; /* of the row that is being made */
+};
+
+static int begin(struct cli *cli, struct listing *l, const char *what,
+                 const struct report_column *columns, unsigned n)
+{
+    *l = (struct listing){.json = json_array()};
+    report_init(&l->report, columns, n);
+    return users_read(cli, what, &l->users);
+}
+
+/* Rules have the ids of keyspaces, and the map their names. An old list is of
+ * more use than none to who has to repair something. */
+static void renew_names(struct cli *cli, struct listing *l, const char *what)
+{
+    struct survey *s = &l->users.survey;
+
+    if (s->map->restoring)
+        current_map_try(cli, s, CURRENT_MAP_QUICK_MS);
+    else if (!current_map_try(cli, s, cli->timeout))
+        current_map_warn(cli, what);
+}
+
+static void end_row(struct listing *l, json_t *j)
+{
+    const char *texts[CELLS];
+
+    for (unsigned i = 0; i < CELLS; i++) {
+        buf_u8(&l->cells[i], 0);
+        texts[i] = (const char *)l->cells[i].data;
+    }
+    report_row(&l->report, texts);
+    for (unsigned i = 0; i < CELLS; i++)
+        buf_release(&l->cells[i]);
+    json_array_append_new(l->json, j);
+}
+
+static int end(struct cli *cli, struct listing *l, int code)
+{
+    if (!code && cli->output == OUTPUT_JSON)
+        json_print(json_incref(l->json), cli->out);
+    else if (!code)
+        report_print(&l->report, cli->out);
+    json_decref(l->json);
+    report_release(&l->report);
+    users_release(&l->users);
+    return code;
+}
+
+/* One more in a list; gives it as JSON. */
+static json_t *item(struct buf *cell, struct slice text)
+{
+    buf_append(cell, ", ", cell->size ? 2 : 0);
+    buf_append(cell, text.data, text.size);
+    return json_stringn((const char *)text.data, text.size);
+}
+
+static void word(struct buf *cell, const char *text)
+{
+    json_decref(item(cell, slice_str(text)));
+}
+
+/* ---- rules ---- */
+
+/* The table escapes what cannot be printed; it cannot be given a NUL. */
+static void put_prefix(struct buf *cell, struct slice prefix)
+{
+    for (size_t i = 0; i < prefix.size; i++)
+        buf_u8(cell, prefix.data[i] ? prefix.data[i] : '?');
+    buf_u8(cell, '*');
+}
+
+static json_t *rule_item(struct buf *cell, const struct cluster_map *map,
+                         const struct access_rule *rule)
+{
+    static const char *const rights[] = {"", "read", "write", "read-write"};
+    const struct map_keyspace *k = map_keyspace_find(map, rule->keyspace);
+    const char *name = rule->everywhere                   ? "*"
+                       : k && k->state == KEYSPACE_ACTIVE ? k->name
+                                                          : "(dropped)";
+    json_t *j = json_pack("{ssss}", "right", rights[rule->rights], "keyspace",
+                          name);
+    char text[100];
+
+    json_set_bytes(j, "prefix", rule->prefix);
+    snprintf(text, sizeof text, "%s %s/", rights[rule->rights], name);
+    word(cell, text);
+    put_prefix(cell, rule->prefix);
+    return j;
+}
+
+/* Only what counts of them. */
+static json_t *rule_items(struct buf *cell, const struct cluster_map *map,
+                          const struct access_rules *rules, unsigned counting)
+{
+    struct reader r = reader_of(rules->bytes);
+    json_t *all = json_array();
+    struct access_rule rule;
+
+    while (access_rule_next(&r, &rule)) {
+        rule.rights &= counting & RIGHTS_OF_KEYS;
+        if (rule.rights)
+            json_array_append_new(all, rule_item(cell, map, &rule));
+    }
+    return all;
+}
+
+/* ---- users ---- */
+
+static void user_row(struct listing *l, const struct access_user *u)
+{
+    json_t *j = json_object(), *roles = json_array(), *tokens = json_array();
+    bool admin = access_user_rights(&l->users.access, u) & RIGHT_ADMIN;
+    unsigned passwords = 0;
+    char text[NAME_SIZE + 8];
+
+    json_object_set_new(j, "name", item(&l->cells[0], u->name));
+    word(&l->cells[1], u->disabled ? "disabled" : "enabled");
+    for (unsigned i = 0; i < u->n_roles; i++)
+        json_array_append_new(roles, item(&l->cells[2], u->roles[i]));
+    for (unsigned i = 0; i < u->n_secrets; i++) {
+        struct slice label = u->secrets[i].label;
+        snprintf(text, sizeof text, "token %.*s", (int)label.size,
+                 (const char *)label.data);
+        word(&l->cells[3], label.size ? text : "password");
+        passwords += !label.size;
+        if (label.size)
+            json_array_append_new(tokens, json_string(text + 6));
+    }
+    if (admin && u->own & RIGHT_ADMIN)
+        word(&l->cells[4], "admin");
+    json_object_set_new(j, "enabled", json_boolean(!u->disabled));
+    json_object_set_new(j, "admin", json_boolean(admin));
+    json_object_set_new(j, "roles", roles);
+    json_object_set_new(j, "passwords", json_integer(passwords));
+    json_object_set_new(j, "tokens", tokens);
+    json_object_set_new(j, "rules",
+                        rule_items(&l->cells[4], l->users.survey.map, &u->rules,
+                                   u->own));
+    end_row(l, j);
+}
+
+int user_list(struct cli *cli)
+{
+    static const struct report_column columns[] = {
+        {"USER", false},    {"STATE", false},      {"ROLES", false},
+        {"SECRETS", false}, {"OWN RIGHTS", false}};
+    struct listing l;
+    int code = begin(cli, &l, "user list", columns, ARRAY_LEN(columns));
+
+    if (!code)
+        renew_names(cli, &l, "user list");
+    for (unsigned i = 0; !code && i < l.users.access.n_users; i++)
+        user_row(&l, &l.users.access.users[i]);
+    return end(cli, &l, code);
+}
+
+/* ---- tokens ---- */
+
+static void token_row(struct listing *l, const struct access_user *u,
+                      const struct access_secret *s)
+{
+    bool over = s->expires && s->expires <= users_clock(&l->users.survey);
+    time_t seconds = (time_t)(s->expires / 1000);
+    json_t *j = json_object();
+    char text[40] = "never";
+    struct tm tm;
+
+    json_object_set_new(j, "user", item(&l->cells[0], u->name));
+    json_object_set_new(j, "label", item(&l->cells[1], s->label));
+    if (s->expires && gmtime_r(&seconds, &tm))
+        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &tm);
+    word(&l->cells[2], text);
+    if (over)
+        word(&l->cells[2], "expired");
+    json_object_set_new(j, "expires_ms", json_u64(s->expires));
+    json_object_set_new(j, "expired", json_boolean(over));
+    end_row(l, j);
+}
+
+int user_list_tokens(struct cli *cli, const char *user)
+{
+    static const struct report_column columns[] = {
+        {"USER", false}, {"LABEL", false}, {"EXPIRES", false}};
+    struct listing l;
+    int code = begin(cli, &l, "token list", columns, ARRAY_LEN(columns));
+    const struct access *a = &l.users.access;
+
+    if (!code && user && !access_user_find(a, slice_str(user)))
+        code = cli_error(cli, EXIT_NOT_FOUND, "token list %s: there is no such "
+                         "user", user);
+    for (unsigned i = 0; !code && i < a->n_users; i++) {
+        const struct access_user *u = &a->users[i];
+        if (user && !slice_equal(u->name, slice_str(user)))
+            continue;
+        for (unsigned k = 0; k < u->n_secrets; k++)
+            if (u->secrets[k].kind == SECRET_TOKEN)
+                token_row(&l, u, &u->secrets[k]);
+    }
+    return end(cli, &l, code);
+}
+
+/* ---- roles ---- */
+
+static void role_row(struct listing *l, const struct access_role *role,
+                     bool ready)
+{
+    static const char *const names[] = {"operate", "keyspaces", "admin"};
+    json_t *j = json_object(), *rights = json_array();
+    unsigned users = 0;
+    char text[16];
+
+    json_object_set_new(j, "name", item(&l->cells[0], role->name));
+    for (unsigned i = 0; i < l->users.access.n_users; i++)
+        users += access_user_has_role(&l->users.access.users[i], role->name);
+    snprintf(text, sizeof text, "%u", users);
+    word(&l->cells[1], text);
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++)
+        if (role->rights & (unsigned)RIGHT_OPERATE << i)
+            json_array_append_new(rights,
+                                  item(&l->cells[2], slice_str(names[i])));
+    json_object_set_new(j, "ready_made", json_boolean(ready));
+    json_object_set_new(j, "users", json_integer(users));
+    json_object_set_new(j, "rights", rights);
+    json_object_set_new(j, "rules",
+                        rule_items(&l->cells[2], l->users.survey.map,
+                                   &role->rules, RIGHTS_OF_KEYS));
+    end_row(l, j);
+}
+
+int user_list_roles(struct cli *cli)
+{
+    static const struct report_column columns[] = {
+        {"ROLE", false}, {"USERS", true}, {"RIGHTS", false}};
+    struct listing l;
+    int code = begin(cli, &l, "role list", columns, ARRAY_LEN(columns));
+
+    if (!code)
+        renew_names(cli, &l, "role list");
+    for (unsigned i = 0; !code && i < ACCESS_READY_ROLES; i++)
+        role_row(&l, &access_ready_roles[i], true);
+    for (unsigned i = 0; !code && i < l.users.access.n_roles; i++)
+        role_row(&l, &l.users.access.roles[i], false);
+    return end(cli, &l, code);
+}

@@ -1,0 +1,447 @@
+/* backup_chain.c - see backup_chain.h. */
+#include "client/cli/backup/backup_chain.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* Always false. */
+static PRINTF(2, 3) bool fail(struct backup_chain *c, const char *fmt, ...)
+{
+    va_list ap;
+
+    va_start(ap, fmt);
+    vsnprintf(c->why, sizeof c->why, fmt, ap);
+    va_end(ap);
+    return false;
+}
+
+/* ---- which ones ---- */
+
+static bool is_base(const struct backup_dir *d, const char *path)
+{
+    struct backup_dir other;
+    bool is = backup_dir_open(&other, path) &&
+              !memcmp(other.m.id, d->m.base_id, ID_BYTES);
+
+    backup_dir_close(&other);
+    return is;
+}
+
+/* Where the base is: in the folder in which `d` is, or where it was; there
+ * another one may have got its name since. A path such as "." does not say in
+ * which folder it is: the file system does. */
+static void find_base(const struct backup_dir *d, char at[PATH_MAX])
+{
+    char *own = xstrdup(d->path), *base = xstrdup(d->m.base);
+    const char *name = basename(base);
+    char above[PATH_MAX];
+
+    snprintf(at, PATH_MAX, "%s/%s", dirname(own), name);
+    snprintf(above, sizeof above, "%s/../%s", d->path, name);
+    if (!is_base(d, at)) {
+        if (is_base(d, above))
+            snprintf(at, PATH_MAX, "%s", above);
+        else if (!access(d->m.base, F_OK))
+            snprintf(at, PATH_MAX, "%s", d->m.base);
+    }
+    free(own);
+    free(base);
+}
+
+static bool open_one(struct backup_chain *c, const char *path)
+{
+    struct backup_dir *d = &c->dirs[c->n++];
+
+    return backup_dir_open(d, path) || fail(c, "%s", d->why);
+}
+
+bool backup_chain_open(struct backup_chain *c, const char *path)
+{
+    char at[PATH_MAX];
+
+    *c = (struct backup_chain){
+        .dirs = xcalloc(BACKUP_CHAIN_MAX, sizeof *c->dirs)};
+    if (!open_one(c, path))
+        return false;
+    while (backup_has_base(&c->dirs[c->n - 1].m)) {
+        const struct backup_dir *d = &c->dirs[c->n - 1];
+        if (!d->m.base)
+            return fail(c, "%s does not say where its base is", d->path);
+        if (c->n == BACKUP_CHAIN_MAX)
+            return fail(c, "%s has too many backups before it", path);
+        find_base(d, at);
+        if (access(at, F_OK))
+            return fail(c, "%s has only what is younger than %s, which is not "
+                        "there: put that one beside it", d->path, d->m.base);
+        if (!open_one(c, at))
+            return false;
+        if (memcmp(c->dirs[c->n - 1].m.id, d->m.base_id, ID_BYTES) != 0)
+            return fail(c, "%s is not the backup that %s was made from", at,
+                        d->path);
+    }
+    return true;
+}
+
+void backup_chain_close(struct backup_chain *c)
+{
+    for (unsigned i = 0; i < c->n; i++)
+        backup_dir_close(&c->dirs[i]);
+    free(c->dirs);
+    c->dirs = NULL;
+    c->n = 0;
+}
+
+/* ---- are they whole? ---- */
+
+uint64_t backup_chain_chunks(const struct backup_chain *c)
+{
+    uint64_t chunks = 0;
+
+    for (unsigned i = 0; i < c->n; i++)
+        for (unsigned k = 0; k < c->dirs[i].m.n_groups; k++)
+            chunks += c->dirs[i].m.groups[k].chunks;
+    return chunks;
+}
+
+static void count_unlisted(struct backup_chain *c, struct slice items)
+{
+    struct reader r = reader_of(items);
+    struct copy_item i;
+
+    while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK) {
+        if (!backup_is_unlisted(&c->dirs[0].m, backup_keyspace_of(&i)))
+            continue;
+        c->unlisted_records++;
+        c->unlisted_keys += copy_item_is_data(&i);
+    }
+}
+
+bool backup_chain_lists_all(struct backup_chain *c)
+{
+    return !c->unlisted_records ||
+           fail(c, "%s has %" PRIu64 " key%s of keyspaces that its manifest "
+                "does not list, which cannot be restored", c->dirs[0].path,
+                c->unlisted_keys, c->unlisted_keys == 1 ? "" : "s");
+}
+
+unsigned backup_chain_check(struct backup_chain *c, backup_tell *tell,
+                            void *user)
+{
+    uint64_t chunks = 0;
+    unsigned damaged = 0;
+
+    c->unlisted_records = c->unlisted_keys = 0;
+    for (unsigned i = 0; i < c->n; i++) {
+        struct backup_dir *d = &c->dirs[i];
+        for (unsigned k = 0; k < d->m.n_groups; k++) {
+            enum backup_read got = BACKUP_READ_CHUNK;
+            struct backup_reader r;
+            backup_reader_init(&r, d, &d->m.groups[k]);
+            while (got == BACKUP_READ_CHUNK || got == BACKUP_READ_DAMAGED) {
+                bool bad;
+                got = backup_reader_next(&r);
+                bad = got == BACKUP_READ_DAMAGED || got == BACKUP_READ_LOST;
+                damaged += bad;
+                if (!i && got == BACKUP_READ_CHUNK)
+                    count_unlisted(c, backup_reader_items(&r));
+                tell(chunks + r.next, bad ? d->why : NULL, user);
+            }
+            chunks += r.group->chunks;
+            backup_reader_rest(&r);
+        }
+    }
+    return damaged;
+}
+
+/* ---- all that is in it ---- */
+
+/* One file of an earlier backup, read for one of the newest. */
+struct cursor {
+    unsigned level, group;  /* of which backup; place in its manifest */
+    struct backup_reader r;
+    size_t at;              /* bytes of its chunk's items that were read */
+    struct copy_item item;  /* the last one read */
+    bool has;
+};
+
+struct file {
+    struct backup_reader r;
+    struct cursor *cursors;
+    unsigned n;
+};
+
+struct backup_walk {
+    struct backup_chain *c;
+    uint16_t (*owner)[SLOT_COUNT]; /* by level: the slot's group's place */
+    struct file *files;            /* of the newest one's groups */
+    struct backup_place place;     /* of the next item */
+    struct reader items;
+    bool reading;
+    struct buf value;              /* of what was put together */
+    struct cursor *tree;           /* stands in a tree that is being given, */
+    uint8_t tree_key[COPY_TREE_KEY_BYTES]; /* ... this one */
+};
+
+struct backup_walk *backup_walk_new(struct backup_chain *c)
+{
+    const struct backup_manifest *m = &c->dirs[0].m;
+    struct backup_walk *w = xcalloc(1, sizeof *w);
+
+    w->c = c;
+    w->files = xcalloc(m->n_groups, sizeof *w->files);
+    for (unsigned i = 0; i < m->n_groups; i++)
+        backup_reader_init(&w->files[i].r, &c->dirs[0], &m->groups[i]);
+    w->owner = xcalloc(c->n, sizeof *w->owner);
+    for (unsigned i = 0; i < c->n; i++)
+        for (unsigned k = 0; k < c->dirs[i].m.n_groups; k++)
+            for (unsigned s = 0; s < SLOT_COUNT; s++)
+                if (slot_set_has(&c->dirs[i].m.groups[k].slots, s))
+                    w->owner[i][s] = (uint16_t)k;
+    return w;
+}
+
+void backup_walk_free(struct backup_walk *w)
+{
+    for (unsigned i = 0; i < w->c->dirs[0].m.n_groups; i++) {
+        struct file *f = &w->files[i];
+        for (unsigned k = 0; k < f->n; k++)
+            backup_reader_rest(&f->cursors[k].r);
+        free(f->cursors);
+        backup_reader_rest(&f->r);
+    }
+    free(w->files);
+    free(w->owner);
+    buf_release(&w->value);
+    free(w);
+}
+
+static struct cursor *cursor_of(struct backup_walk *w, struct file *f,
+                                unsigned level, unsigned group)
+{
+    struct backup_dir *d = &w->c->dirs[level];
+    struct cursor *k;
+
+    for (unsigned i = 0; i < f->n; i++)
+        if (f->cursors[i].level == level && f->cursors[i].group == group)
+            return &f->cursors[i];
+    f->cursors = xrealloc(f->cursors, (f->n + 1) * sizeof *f->cursors);
+    k = &f->cursors[f->n++];
+    *k = (struct cursor){.level = level, .group = group};
+    backup_reader_init(&k->r, d, &d->m.groups[group]);
+    return k;
+}
+
+/* Its chunk is in memory, unless it has ended. False: w->c->why. */
+static bool load(struct backup_walk *w, struct backup_reader *r, bool *ended)
+{
+    switch (backup_reader_next(r)) {
+    case BACKUP_READ_CHUNK:
+        *ended = false;
+        return true;
+    case BACKUP_READ_END:
+        *ended = true;
+        return true;
+    default:
+        return fail(w->c, "%s", r->dir->why);
+    }
+}
+
+/* Read one item more; k->has is false behind the last one. */
+static bool cursor_next(struct backup_walk *w, struct cursor *k)
+{
+    struct slice items;
+    struct reader r;
+    bool ended = false;
+
+    k->has = false;
+    /* Not begun, or its memory was let go: then `at` says where it stood. */
+    if (!k->r.chunk.size && !load(w, &k->r, &ended))
+        return false;
+    while (!ended && k->at == backup_reader_items(&k->r).size) {
+        if (!load(w, &k->r, &ended))
+            return false;
+        if (!ended)
+            k->at = 0;
+    }
+    if (ended)
+        return true;
+    items = backup_reader_items(&k->r);
+    r = reader_of(slice_of(items.data + k->at, items.size - k->at));
+    if (copy_item_read(&r, &k->item) != STATUS_OK)
+        return fail(w->c, "%s", "an item that was not checked");
+    k->at = (size_t)(r.at - items.data);
+    k->has = true;
+    return true;
+}
+
+static uint64_t version_of(const struct copy_item *i)
+{
+    return get_u64(i->value.data + COPY_VALUE_VERSION_AT);
+}
+
+/* Who stands at what `same` stands for, in an earlier backup. A tree's version
+ * is its key's, which was compared. */
+static bool look_up(struct backup_walk *w, struct file *f, unsigned level,
+                    const struct copy_item *same, uint16_t slot,
+                    struct cursor **found)
+{
+    struct cursor *k;
+    int order = -1;
+
+    if (level == w->c->n)
+        return fail(w->c, "%s lacks a value that no earlier backup has",
+                    w->c->dirs[0].path);
+    k = cursor_of(w, f, level, w->owner[level][slot]);
+    if (k->has)
+        order = slice_compare(k->item.key, same->key);
+    while (order < 0) {
+        if (!cursor_next(w, k))
+            return false;
+        order = k->has ? slice_compare(k->item.key, same->key) : 1;
+    }
+    if (order || (copy_item_is_data(same) &&
+                  version_of(&k->item) != version_of(same)))
+        return fail(w->c, "%s does not have a value that %s needs",
+                    w->c->dirs[level].path, w->c->dirs[0].path);
+    if (k->item.kind == COPY_SAME)
+        return look_up(w, f, level + 1, same, slot, found);
+    *found = k;
+    return true;
+}
+
+/* What was stored is as the newest backup says, but for the value: a deadline
+ * may have changed since. */
+static bool complete(struct backup_walk *w, struct copy_item *i)
+{
+    struct file *f = &w->files[w->place.group];
+    enum copy_owner owner;
+    struct cursor *k = NULL;
+    uint32_t keyspace;
+    uint16_t slot;
+
+    if (copy_item_owner(i, &owner, &slot, &keyspace) != STATUS_OK ||
+        !(copy_item_is_data(i) || copy_item_is_tree(i)))
+        return fail(w->c, "%s", "an item that was not checked");
+    if (!look_up(w, f, 1, i, slot, &k) || !k)
+        return false;
+    if (copy_item_is_tree(i)) {
+        memcpy(w->tree_key, i->key.data, sizeof w->tree_key);
+        w->tree = k;
+        *i = k->item;
+        return true;
+    }
+    buf_clear(&w->value);
+    buf_append(&w->value, i->value.data, COPY_VALUE_HEADER_BYTES);
+    buf_append(&w->value, k->item.value.data + COPY_VALUE_HEADER_BYTES,
+               k->item.value.size - COPY_VALUE_HEADER_BYTES);
+    i->kind = COPY_RECORD;
+    i->value = buf_slice(&w->value);
+    return true;
+}
+
+/* The file has been read to the end of a chunk: what it needs of others stays
+ * where it is, without memory. */
+static void rest(struct file *f)
+{
+    for (unsigned i = 0; i < f->n; i++) {
+        struct cursor *k = &f->cursors[i];
+        if (k->r.chunk.size)
+            backup_reader_back(&k->r);
+        /* The item that it stands at is read again. */
+        if (k->has)
+            k->at -= COPY_ITEM_BYTES + k->item.key.size + k->item.value.size;
+        k->has = false;
+        backup_reader_rest(&k->r);
+    }
+    backup_reader_rest(&f->r);
+}
+
+/* To the next chunk, of whichever group. False: the end, or c->why. */
+static bool next_chunk(struct backup_walk *w)
+{
+    const struct backup_manifest *m = &w->c->dirs[0].m;
+    bool any = false, ended;
+
+    if (w->reading) {
+        rest(&w->files[w->place.group]);
+        w->place.group++;
+    }
+    w->reading = false;
+    for (;; w->place.group++) {
+        struct file *f;
+        if (w->place.group == m->n_groups) {
+            for (unsigned i = 0; i < m->n_groups; i++)
+                any |= m->groups[i].chunks > w->place.chunk + 1;
+            if (!any)
+                return false;
+            w->place.group = 0;
+            w->place.chunk++;
+            any = false;
+        }
+        if (m->groups[w->place.group].chunks <= w->place.chunk)
+            continue;
+        f = &w->files[w->place.group];
+        if (!load(w, &f->r, &ended))
+            return false;
+        w->place.item = 0;
+        w->items = reader_of(backup_reader_items(&f->r));
+        w->reading = true;
+        return true;
+    }
+}
+
+/* Go to the next page of the tree that is being given; w->tree NULL: there is
+ * none. False: c->why. */
+static bool next_page(struct backup_walk *w)
+{
+    struct cursor *k = w->tree;
+
+    if (!cursor_next(w, k))
+        return false;
+    if (!k->has || k->item.key.size != COPY_PAGE_KEY_BYTES ||
+        memcmp(k->item.key.data, w->tree_key, sizeof w->tree_key) != 0)
+        w->tree = NULL;
+    return true;
+}
+
+bool backup_walk_next(struct backup_walk *w, struct copy_item *item,
+                      struct backup_place *place)
+{
+    if (w->tree && !next_page(w))
+        return false;
+    if (w->tree) {
+        *item = w->tree->item;
+        *place = w->place;
+        w->place.item++;
+        return true;
+    }
+    while (!w->reading || !reader_left(&w->items))
+        if (!next_chunk(w))
+            return false;
+    if (copy_item_read(&w->items, item) != STATUS_OK)
+        return fail(w->c, "%s", "an item that was not checked");
+    *place = w->place;
+    w->place.item++;
+    return item->kind != COPY_SAME || complete(w, item);
+}
+
+bool backup_chain_fits(struct backup_chain *c)
+{
+    struct backup_walk *w;
+    struct backup_place place;
+    struct copy_item item;
+
+    if (c->n == 1)
+        return true;
+    w = backup_walk_new(c);
+    while (backup_walk_next(w, &item, &place))
+        ;
+    backup_walk_free(w);
+    return !c->why[0];
+}

@@ -1,0 +1,603 @@
+/* backup_create.c - see backup_create.h.
+ *
+ * Everything happens in callbacks of the library's client: an answer, or its
+ * tick every 10 ms, has step() look what comes next. */
+#include "client/cli/backup/backup_create.h"
+
+#include <stdlib.h>
+
+#include "client/cli/backup/backup_proof.h"
+#include "client/cli/backup/backup_session.h"
+#include "client/cli/progress.h"
+#include "client/session.h"
+#include "client/stream/flow.h"
+#include "proto/backup/backup.h"
+#include "proto/backup/copy_item.h"
+#include "proto/codec/codec.h"
+#include "proto/slot.h"
+
+enum {
+    ACTIVE_MAX = 4,       /* groups that are read at a time */
+    KEEP_MS = 15000,      /* a view that waits is asked for so often */
+    AGAIN_MS = 100,       /* before views are pinned again */
+    AGAIN_MAX = 200,
+    ASK_MS = 60000,       /* a leader may have to be elected first */
+    LET_GO_MS = 1000,
+    PAGE_BYTES_MIN = 4096,
+};
+
+enum state {
+    NO_VIEW,
+    PINNED,   /* `view` tells of it */
+    RELEASED, /* ... and the group had held still until all had theirs */
+    READING,
+    WRITTEN,
+};
+
+struct taking;
+
+struct source {
+    struct taking *of;
+    struct backup_writer file;
+    struct backup_view view;
+    enum state state;
+    uint16_t slot;      /* by which it is asked */
+    uint64_t asked;     /* a question that is out; 0: none */
+    enum backup_what what;
+    bool stale;         /* ... of a try that was given up */
+    bool marked;        /* backup_proof.h; and `known` is set */
+    instant told;       /* when it was asked last */
+    uint64_t known;     /* versions that the base has */
+    struct buf at;      /* how far it is read */
+};
+
+struct taking {
+    struct flow flow;
+    struct backup_take *t;
+    struct coat_session *session, *marks;
+    struct coat_client *client;
+    struct source *sources;
+    unsigned n;
+    uint64_t epoch;     /* of the map that they are of */
+    bool all;           /* every slot has its view: they are read */
+    bool fresh;         /* ... and on_views() has not heard of these */
+    bool heard;         /* it has of some, since all began */
+    uint64_t hold;      /* our number for holding still */
+    instant not_before; /* rate, pauses */
+    struct progress progress;
+    int code;           /* it failed */
+    bool over;
+};
+
+static void step(struct taking *x);
+
+/* ---- asking ---- */
+
+static void fail(struct taking *x, enum coat_status status, const char *detail,
+                 const struct source *s)
+{
+    char what[64] = "backup";
+
+    if (x->over)
+        return;
+    if (s)
+        snprintf(what, sizeof what, "backup: group %u", s->file.row.group);
+    if (status == COAT_BUSY && s && s->state == NO_VIEW)
+        detail = "other backups of it run, or died less than a minute ago";
+    x->code = cli_fail(x->t->cli, what, status, detail);
+    x->over = true;
+}
+
+static void fail_file(struct taking *x)
+{
+    if (!x->over)
+        x->code = cli_error(x->t->cli, EXIT_REFUSED, "backup: %s",
+                            x->t->dir->why);
+    x->over = true;
+}
+
+static void on_answer(const struct coat_reply *reply, void *user);
+
+/* With a rate about a second's worth, so that the view is asked for often. */
+static uint32_t page_bytes(const struct backup_take *t)
+{
+    uint64_t bytes = MAX_OF(t->rate, (uint64_t)PAGE_BYTES_MIN);
+
+    return t->rate ? (uint32_t)MIN_OF(bytes, (uint64_t)BACKUP_PAGE_BYTES) : 0;
+}
+
+static void ask(struct source *s, enum backup_what what)
+{
+    struct taking *x = s->of;
+    bool holds = what == BACKUP_HOLD || what == BACKUP_RELEASE;
+    const struct backup_ask a = {.what = what, .group = s->file.row.group,
+                                 .view = holds ? x->hold : s->view.id,
+                                 .known = holds ? s->view.version : s->known,
+                                 .at = buf_slice(&s->at),
+                                 .bytes = page_bytes(x->t)};
+    struct buf value = {0}, payload = {0};
+    struct operate_request m = {
+        .operation = {.op = OP_BACKUP, .key = slice_str("-")}};
+    enum status rv;
+
+    backup_ask_encode(&a, &value);
+    m.operation.value = buf_slice(&value);
+    operate_request_encode(&m, &payload);
+    s->what = what;
+    s->told = engine_now(x->client);
+    rv = flow_submit(x->client, REQUEST_OPERATE, s->file.row.group, s->slot,
+                     CONSISTENCY_LINEARIZABLE, buf_slice(&payload), ASK_MS, 0,
+                     on_answer, s, &s->asked);
+    if (rv != STATUS_OK && rv != STATUS_BUSY) /* busy: the next tick asks */
+        fail(x, (enum coat_status)rv, "", s);
+    buf_release(&value);
+    buf_release(&payload);
+}
+
+/* ---- beginning again ---- */
+
+/* Nobody waits for the answer. */
+static void drop_view(struct source *s)
+{
+    ask(s, BACKUP_DROP);
+    flow_forget(s->of->client, s->asked);
+    s->asked = 0;
+}
+
+/* A view that is on its way is waited for, to drop it: else it would be kept
+ * for a minute, and a group keeps only some. */
+static void forget(struct source *s)
+{
+    s->stale = s->asked && s->state == NO_VIEW;
+    if (s->state == WRITTEN || s->state == READING)
+        s->of->t->keys -= s->file.row.keys;
+    if (!s->stale) {
+        flow_forget(s->of->client, s->asked);
+        s->asked = 0;
+    }
+    if (s->state != NO_VIEW && s->state != WRITTEN)
+        drop_view(s);
+    s->state = NO_VIEW;
+    buf_clear(&s->at);
+}
+
+/* `s` NULL: all groups. */
+static void count_again(struct taking *x, const struct source *s,
+                        const char *why)
+{
+    if (++x->t->again > AGAIN_MAX)
+        fail(x, COAT_UNAVAILABLE, why, s);
+    x->not_before = instant_add(engine_now(x->client), MS(AGAIN_MS));
+}
+
+static void all_again(struct taking *x, const char *why)
+{
+    x->all = x->heard = false;
+    x->hold++;
+    map_fetch_want(x->client);
+    for (unsigned i = 0; i < x->n; i++)
+        forget(&x->sources[i]);
+    count_again(x, NULL, why);
+}
+
+/* The view has gone, with its leader or because nobody asked. */
+static void lost(struct source *s)
+{
+    struct taking *x = s->of;
+
+    if (x->t->consistent || !x->all) {
+        all_again(x, "leaders change all the time");
+        return;
+    }
+    forget(s);
+    count_again(x, s, "its leader changes all the time");
+}
+
+/* ---- answers ---- */
+
+static void take_view(struct source *s, struct slice bytes)
+{
+    struct taking *x = s->of;
+    struct backup_view v;
+
+    if (backup_view_decode(bytes, &v) != STATUS_OK) {
+        fail(x, COAT_BAD_MESSAGE, "an unreadable answer", s);
+        return;
+    }
+    if (x->all && memcmp(&v.slots, &s->file.row.slots, sizeof v.slots) != 0) {
+        s->view = v;
+        s->state = PINNED;
+        all_again(x, "slots move all the time");
+        return;
+    }
+    s->view = v;
+    s->state = PINNED;
+    x->fresh = true;
+    s->marked = false;
+    s->file.row.version = v.version;
+    s->file.row.clock = v.clock;
+    s->file.row.slots = v.slots;
+}
+
+static void note_keyspace(struct backup_take *t, const struct copy_item *i)
+{
+    uint32_t id = backup_keyspace_of(i);
+    uint32_t *last = keyspace_is_together(id) ? &t->last_together
+                                              : &t->last_keyspace;
+
+    *last = MAX_OF(*last, id);
+}
+
+/* Users' keys among the items, and where these end: a page may close with a
+ * place of the walk, which is none. `at` becomes the last item's place. */
+static bool look_through(struct backup_take *t, struct slice *items,
+                         unsigned *keys, struct buf *at)
+{
+    struct reader r = reader_of(*items);
+    const uint8_t *end = items->data;
+    struct copy_item i = {0};
+
+    *keys = 0;
+    while (reader_left(&r)) {
+        if (copy_item_read(&r, &i) != STATUS_OK)
+            return false;
+        *keys += copy_item_is_data(&i);
+        if (i.kind == COPY_HERE)
+            continue;
+        end = r.at;
+        note_keyspace(t, &i);
+    }
+    if (i.key.size)
+        copy_behind(&i, at);
+    items->size = (size_t)(end - items->data);
+    return true;
+}
+
+static void take_page(struct source *s, struct slice bytes)
+{
+    struct taking *x = s->of;
+    struct slice items;
+    unsigned flags, keys;
+
+    if (backup_page_decode(bytes, &flags, &items) != STATUS_OK ||
+        !look_through(x->t, &items, &keys, &s->at)) {
+        fail(x, COAT_BAD_MESSAGE, "an unreadable page", s);
+        return;
+    }
+    if (x->t->rate) {
+        if (instant_reached(engine_now(x->client), x->not_before))
+            x->not_before = engine_now(x->client);
+        x->not_before = instant_add(x->not_before,
+                                    MS(bytes.size * 1000 / x->t->rate));
+    }
+    x->t->keys += keys;
+    if (!backup_writer_add(&s->file, items, keys)) {
+        fail_file(x);
+        return;
+    }
+    if (!(flags & BACKUP_PAGE_END))
+        return;
+    if (!backup_writer_end(&s->file)) {
+        fail_file(x);
+        return;
+    }
+    drop_view(s);
+    s->state = WRITTEN;
+}
+
+static void on_answer(const struct coat_reply *reply, void *user)
+{
+    struct source *s = user;
+    struct taking *x = s->of;
+    struct slice value = slice_of(reply->value.data, reply->value.size);
+
+    s->asked = 0;
+    if (x->over)
+        return;
+    if (s->stale) {
+        s->stale = false;
+        if (!reply->status && backup_view_decode(value, &s->view) == STATUS_OK)
+            drop_view(s);
+        return;
+    }
+    if (reply->status == COAT_NOT_FOUND)
+        lost(s);
+    else if (reply->status == COAT_INVALID) /* it was removed */
+        all_again(x, "groups come and go all the time");
+    else if (reply->status == COAT_NOT_MET)
+        all_again(x, "the groups did not hold still at the same time");
+    else if (reply->status)
+        fail(x, reply->status, reply->detail, s);
+    else if (s->what == BACKUP_PIN || s->what == BACKUP_HOLD)
+        take_view(s, value);
+    else if (s->what == BACKUP_RELEASE)
+        s->state = RELEASED;
+    else if (s->what == BACKUP_PAGE)
+        take_page(s, value);
+    step(x);
+}
+
+/* ---- what comes next ---- */
+
+/* All have a view, and each slot is in one of them. */
+static bool is_covered(const struct taking *x)
+{
+    struct slot_set all = {0};
+
+    for (unsigned i = 0; i < x->n; i++) {
+        const struct slot_set *one = &x->sources[i].view.slots;
+        if (slot_set_meets(&all, one))
+            return false;
+        for (unsigned k = 0; k < SLOT_SET_BYTES; k++)
+            all.bits[k] |= one->bits[k];
+    }
+    return slot_set_count(&all) == SLOT_COUNT;
+}
+
+static unsigned count_in(const struct taking *x, enum state state)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < x->n; i++)
+        n += x->sources[i].state == state;
+    return n;
+}
+
+static void release_sources(struct taking *x)
+{
+    for (unsigned i = 0; i < x->n; i++) {
+        backup_writer_release(&x->sources[i].file);
+        buf_release(&x->sources[i].at);
+    }
+    free(x->sources);
+    x->sources = NULL;
+    x->n = 0;
+}
+
+/* Which groups there are, by the map as it is now. One without slots has
+ * nothing that is to be kept. False: an answer for one of them is still out. */
+static bool find_sources(struct taking *x)
+{
+    const struct cluster_map *map = x->client->routes.map;
+
+    if (x->epoch == map->epoch)
+        return true;
+    for (unsigned i = 0; i < x->n; i++)
+        if (x->sources[i].asked)
+            return false;
+    release_sources(x);
+    x->epoch = map->epoch;
+    x->sources = xcalloc(map->n_groups, sizeof *x->sources);
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        int slot = flow_slot_of(x->client, map->groups[i].id);
+        struct source *s = &x->sources[x->n];
+        if (slot < 0)
+            continue;
+        x->n++;
+        s->of = x;
+        s->slot = (uint16_t)slot;
+        s->file = (struct backup_writer){.dir = x->t->dir, .fd = -1,
+                                         .row.group = map->groups[i].id};
+    }
+    return true;
+}
+
+/* Until the views are as they have to be: RELEASEs go out when all groups hold
+ * still. */
+static void gather(struct taking *x)
+{
+    enum backup_what pin = x->t->consistent ? BACKUP_HOLD : BACKUP_PIN;
+    enum state last = x->t->consistent ? RELEASED : PINNED;
+    bool pinned;
+
+    if (!count_in(x, NO_VIEW) && count_in(x, last) == x->n) {
+        if (is_covered(x))
+            x->all = true;
+        else
+            all_again(x, "some slots are on their way for long");
+        return;
+    }
+    if (count_in(x, NO_VIEW) == x->n && !find_sources(x))
+        return;
+    pinned = !count_in(x, NO_VIEW);
+    for (unsigned i = 0; i < x->n && !x->over; i++) {
+        struct source *s = &x->sources[i];
+        if (s->asked)
+            continue;
+        if (s->state == NO_VIEW)
+            ask(s, pin);
+        else if (s->state == PINNED && pinned)
+            ask(s, BACKUP_RELEASE);
+    }
+}
+
+static void go_on(struct taking *x, struct source *s)
+{
+    if (s->state == NO_VIEW) {
+        ask(s, BACKUP_PIN);
+        return;
+    }
+    if (s->state != READING) {
+        s->state = READING;
+        if (!backup_writer_begin(&s->file)) {
+            fail_file(x);
+            return;
+        }
+    }
+    ask(s, BACKUP_PAGE);
+}
+
+static void read_on(struct taking *x)
+{
+    bool may = instant_reached(engine_now(x->client), x->not_before);
+    unsigned active = 0, written = 0;
+
+    for (unsigned i = 0; i < x->n && !x->over && x->all; i++) {
+        struct source *s = &x->sources[i];
+        if (s->state == WRITTEN)
+            written++;
+        else if (active++ < ACTIVE_MAX && may && !s->asked)
+            go_on(x, s);
+        else if (!s->asked && s->state != NO_VIEW &&
+                 instant_since(engine_now(x->client), s->told).ms > KEEP_MS)
+            ask(s, BACKUP_KEEP);
+    }
+    x->over |= written == x->n;
+}
+
+static void step(struct taking *x)
+{
+    if (!x->over && !x->all &&
+        instant_reached(engine_now(x->client), x->not_before))
+        gather(x);
+    if (!x->over && x->all && !x->fresh)
+        read_on(x);
+}
+
+static void on_tick(struct flow *f)
+{
+    struct taking *x = CONTAINER_OF(f, struct taking, flow);
+    uint64_t about = 0;
+
+    for (unsigned i = 0; i < x->n; i++)
+        about += x->sources[i].view.keys;
+    step(x);
+    if (x->all)
+        progress_at(&x->progress, x->t->keys, MIN_OF(x->t->keys, about),
+                    about);
+}
+
+static void on_close(struct flow *f)
+{
+    flow_close(f);
+}
+
+/* ---- all of it ---- */
+
+static bool reach(struct taking *x)
+{
+    x->session = backup_session(x->t->cli, "backup", &x->code);
+    if (x->session)
+        x->marks = backup_session(x->t->cli, "backup", &x->code);
+    if (x->marks)
+        x->client = session_client(x->session);
+    else
+        coat_disconnect(x->session);
+    return x->marks;
+}
+
+enum proof { PROOF_UNASKED, PROOF_FOUND, PROOF_MISSING };
+
+/* What the base has of these slots is no younger than this; 0: nothing may be
+ * left to it. `proofs` has a place for each of its groups. */
+static uint64_t known_of(struct taking *x, const struct slot_set *slots,
+                         enum proof *proofs)
+{
+    const struct backup_manifest *base = x->t->base;
+    uint64_t known = UINT64_MAX;
+
+    for (unsigned i = 0; base && i < base->n_groups; i++) {
+        const struct backup_group *row = &base->groups[i];
+        if (!slot_set_meets(&row->slots, slots))
+            continue;
+        if (proofs[i] == PROOF_UNASKED)
+            proofs[i] = backup_proof_find(x->marks, base, row) ? PROOF_FOUND
+                                                               : PROOF_MISSING;
+        known = proofs[i] == PROOF_FOUND ? MIN_OF(known, row->version) : 0;
+        x->t->unproven |= proofs[i] == PROOF_MISSING;
+    }
+    return known == UINT64_MAX ? 0 : known;
+}
+
+/* By a session of its own: no callback changes the sources meanwhile. */
+static void mark_views(struct taking *x)
+{
+    const struct backup_manifest *base = x->t->base;
+    enum proof *proofs = xcalloc(base ? base->n_groups : 1, sizeof *proofs);
+
+    for (unsigned i = 0; i < x->n; i++) {
+        struct source *s = &x->sources[i];
+        if (s->marked || s->state == NO_VIEW)
+            continue;
+        backup_proof_leave(x->marks, &x->t->dir->m, &s->file.row);
+        s->known = known_of(x, &s->view.slots, proofs);
+        s->marked = true;
+    }
+    free(proofs);
+}
+
+/* Outside of callbacks: it may block. */
+static void tell_views(struct taking *x)
+{
+    int code;
+
+    if (!x->all || !x->fresh || x->code)
+        return;
+    code = x->t->on_views ? x->t->on_views(x->t, x->heard) : 0;
+    if (!code)
+        mark_views(x);
+    x->fresh = false;
+    x->heard = true;
+    if (code == BACKUP_TAKE_AGAIN)
+        all_again(x, "keyspaces are dropped all the time");
+    else
+        x->code = code;
+    x->over |= x->code != 0;
+    step(x);
+}
+
+static void keep_rows(struct taking *x)
+{
+    struct backup_manifest *m = &x->t->dir->m;
+
+    m->groups = xcalloc(x->n, sizeof *m->groups);
+    m->n_groups = x->n;
+    for (unsigned i = 0; i < x->n; i++) {
+        m->groups[i] = x->sources[i].file.row;
+        m->version = MAX_OF(m->version, m->groups[i].version);
+        m->clock = MAX_OF(m->clock, m->groups[i].clock);
+        x->t->bytes += m->groups[i].bytes;
+    }
+}
+
+/* Views that are left, of a backup that failed, and answers that nobody waits
+ * for: the nodes shall have the questions before the connections end. */
+static void let_go(struct taking *x)
+{
+    instant end = instant_add(engine_now(x->client), MS(LET_GO_MS));
+
+    for (unsigned i = 0; i < x->n; i++)
+        if (x->sources[i].state != NO_VIEW && x->sources[i].state != WRITTEN)
+            drop_view(&x->sources[i]);
+    while (x->client->outstanding &&
+           !instant_reached(engine_now(x->client), end))
+        session_turn(x->session);
+}
+
+int backup_take(struct backup_take *t)
+{
+    struct taking x = {.t = t};
+
+    if (!reach(&x))
+        return x.code;
+    memcpy(&x.hold, t->dir->m.id, sizeof x.hold);
+    x.hold |= 1;
+    (void)find_sources(&x);
+    progress_begin(&x.progress, t->cli->err, t->cli->err_is_terminal, "keys");
+    x.flow.on_tick = on_tick;
+    x.flow.on_close = on_close;
+    if (flow_open(&x.flow, x.client) != STATUS_OK)
+        x.over = true;
+    while (!x.over) {
+        session_turn(x.session);
+        tell_views(&x);
+    }
+    progress_clear(&x.progress);
+    let_go(&x);
+    if (!x.code)
+        keep_rows(&x);
+    coat_disconnect(x.session);
+    coat_disconnect(x.marks);
+    release_sources(&x);
+    return x.code;
+}

@@ -1,0 +1,40 @@
+/* backup_create.h - all groups' records come into the folder of a backup.
+ *
+ * Each group's leader keeps a view of its state (proto/backup/backup.h). When
+ * these views together own every slot once they are read page by page, a few
+ * groups at a time, so that memory is bounded however much there is. A group
+ * whose leader is lost begins again; if the backup is to show one moment of all
+ * groups, or a slot has moved meanwhile, or on_views() asks for it, all do.
+ * Blocking. */
+#ifndef CLIENT_CLI_BACKUP_BACKUP_CREATE_H
+#define CLIENT_CLI_BACKUP_BACKUP_CREATE_H
+
+#include "client/cli/backup/backup_dir.h"
+#include "client/cli/cli.h"
+
+enum { BACKUP_TAKE_AGAIN = -1 };
+
+struct backup_take {
+    struct cli *cli;
+    struct backup_dir *dir;  /* made; the manifest's groups become what was
+                                taken; its id is set */
+    const struct backup_manifest *base; /* NULL: values of all keys */
+    bool consistent;
+    uint64_t rate;           /* bytes a second; 0: as fast as may be */
+    /* All groups have a view: called when that is so, and whenever one got
+     * another, before these are read. `partly`: others may have kept theirs
+     * since the last call. 0; BACKUP_TAKE_AGAIN: all groups begin again; or the
+     * exit code with which all ends. May be NULL. */
+    int (*on_views)(struct backup_take *t, bool partly);
+    /* what came of it */
+    uint64_t keys, bytes;    /* users' keys; of files */
+    unsigned again;          /* times that a group, or all, began again */
+    uint32_t last_keyspace, last_together; /* the highest id of either kind that
+                                              records had, or 0 */
+    bool unproven; /* it has values that its base may have, too */
+};
+
+/* 0, or the exit code: it was said why. */
+MUST_CHECK int backup_take(struct backup_take *t);
+
+#endif

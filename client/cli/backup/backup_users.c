@@ -1,0 +1,92 @@
+/* backup_users.c - see backup_users.h. */
+#include "client/cli/backup/backup_users.h"
+
+#include <stdlib.h>
+
+enum { SERVES_ALREADY = -1 };
+
+int backup_users_take(struct cli *cli, struct backup_manifest *m)
+{
+    struct users u;
+    int code = users_read(cli, "backup", &u);
+
+    buf_clear(&m->access);
+    u.access.n_tickets = 0;
+    if (!code)
+        access_encode(&u.access, &m->access);
+    users_release(&u);
+    return code;
+}
+
+/* Two sorted lists of rows that begin with their names, as one; of equal names
+ * that of `own`. Gives the rows. */
+static void *merged(const void *own, unsigned n_own, const void *others,
+                    unsigned n_others, size_t size, unsigned *n)
+{
+    const uint8_t *a = own, *b = others;
+    uint8_t *all = xcalloc(n_own + n_others + 1, size);
+
+    for (*n = 0; n_own || n_others; ++*n) {
+        struct slice x = {0}, y = {0};
+        int order = !n_own - !n_others;
+        if (!order) {
+            memcpy(&x, a, sizeof x);
+            memcpy(&y, b, sizeof y);
+            order = slice_compare(x, y);
+        }
+        memcpy(all + *n * size, order <= 0 ? a : b, size);
+        if (order <= 0) {
+            a += size;
+            n_own--;
+        }
+        if (order >= 0) {
+            b += size;
+            n_others--;
+        }
+    }
+    return all;
+}
+
+struct giving {
+    const struct backup_manifest *m;
+    struct access its;
+};
+
+static int plan(struct cli *cli UNUSED, const struct users *u,
+                struct users_change *c, struct buf *body)
+{
+    const struct giving *g = c->user;
+    const struct access *own = &u->access;
+    struct access all = {.guarded = own->guarded || g->its.guarded};
+
+    if (!u->survey.map->restoring) /* an answer was lost */
+        return SERVES_ALREADY;
+    all.users = merged(own->users, own->n_users, g->its.users, g->its.n_users,
+                       sizeof *all.users, &all.n_users);
+    all.roles = merged(own->roles, own->n_roles, g->its.roles, g->its.n_roles,
+                       sizeof *all.roles, &all.n_roles);
+    /* Epochs of another cluster could come again in this one. */
+    for (unsigned i = 0; i < all.n_users; i++)
+        if (!access_user_find(own, all.users[i].name))
+            all.users[i].created = u->survey.map->epoch;
+    buf_u32(body, g->m->next_keyspace);
+    buf_u32(body, g->m->next_together);
+    access_encode(&all, body);
+    access_release(&all);
+    return 0;
+}
+
+int backup_users_give(struct cli *cli, const struct backup_manifest *m)
+{
+    struct giving g = {.m = m};
+    struct users_change c = {.what = "restore", .plan = plan, .user = &g,
+                             .kind = ACCESS_RESTORED};
+    const char *why;
+    int code = access_decode(buf_slice(&m->access), &g.its, &why) == STATUS_OK
+                   ? users_change(cli, &c)
+                   : cli_error(cli, EXIT_REFUSED, "restore: its users cannot "
+                               "be read: %s", why);
+
+    access_release(&g.its);
+    return code == SERVES_ALREADY ? 0 : code;
+}

@@ -1,0 +1,479 @@
+/* cmd_backup.c - the command backup: all keys, settings and what makes writes
+ * safe to repeat, into a folder; and is such a folder whole? */
+#include <argp.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <time.h>
+
+#include "client/cli/admin/current_map.h"
+#include "client/cli/admin/survey.h"
+#include "client/cli/backup/backup_chain.h"
+#include "client/cli/backup/backup_create.h"
+#include "client/cli/backup/backup_restore.h"
+#include "client/cli/backup/backup_users.h"
+#include "client/cli/parse.h"
+#include "client/cli/progress.h"
+#include "client/cli/report.h"
+
+enum { KEY_BASE = 300, KEY_CONSISTENT, KEY_RATE };
+enum { CONFIRM_MS_MAX = 15000 }; /* nobody asks for the views meanwhile */
+
+struct backup_args {
+    const char *path, *base;
+    bool verify, consistent;
+    uint64_t rate;
+};
+
+static const struct argp_option options[] = {
+    {"base", KEY_BASE, "OLD", 0,
+     "Incremental: only values written since the backup in OLD; a restore "
+     "needs both", 0},
+    {"consistent", KEY_CONSISTENT, NULL, 0,
+     "Capture all groups at one point in time: if a write is in the backup, so "
+     "is every write acknowledged before it began. Writes pause for a few "
+     "milliseconds", 0},
+    {"rate", KEY_RATE, "SIZE", 0,
+     "Read at most SIZE bytes per second, such as 20M (default: no limit)", 0},
+    {0},
+};
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct backup_args *a = state->input;
+
+    switch (key) {
+    case KEY_BASE:
+        a->base = arg;
+        return 0;
+    case KEY_CONSISTENT:
+        a->consistent = true;
+        return 0;
+    case KEY_RATE:
+        if (!parse_size(arg, &a->rate) || a->rate < 1024)
+            argp_error(state, "--rate is at least 1K a second, as 20M, not "
+                              "'%.50s'", arg);
+        return 0;
+    case ARGP_KEY_ARG:
+        if (state->arg_num > 1 || (state->arg_num && strcmp(a->path, "verify")))
+            argp_error(state, "one folder, please");
+        a->verify = state->arg_num;
+        a->path = arg;
+        return 0;
+    case ARGP_KEY_END:
+        if (!a->path || (!a->verify && !strcmp(a->path, "verify")))
+            argp_error(state, "which folder?");
+        if (a->verify && (a->base || a->consistent || a->rate))
+            argp_error(state, "verify takes nothing but a folder");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp argp = {
+    options, take, "DIR\nverify DIR",
+    "Write a backup of the whole cluster into the new folder DIR, from which "
+    "restore makes a cluster of any size. `verify` reads a backup and names "
+    "what is damaged.\v"
+    "A backup contains all keyspaces with their settings, all keys with "
+    "deadlines and versions, fencing tokens, what clients need to repeat a "
+    "write safely, loaded scripts, notify-keyspace-events, and the users with "
+    "the hashes of their secrets. "
+    "Only the owner of DIR can read it. The backup is complete "
+    "once the file `manifest` exists, which is written last.",
+    cli_common, NULL, NULL};
+
+/* ---- a new one ---- */
+
+static uint64_t wall_ms(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_REALTIME, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+/* A backup that is being made. */
+struct making {
+    struct backup_take take;
+    struct buf nodes; /* all that were in the last map, as -e would name them:
+                         those that it does name may die meanwhile */
+    struct cluster_map *map; /* the last one asked for */
+    bool confirmed;          /* ... is known to have been current then */
+};
+
+/* False: they are the same as before. */
+static bool note_nodes(struct buf *nodes, const struct survey *s)
+{
+    struct buf text = {0};
+    bool other;
+
+    for (unsigned i = 0; i < MIN_OF(s->n_nodes, (unsigned)CLI_NODES_MAX); i++) {
+        const char *one = s->nodes[i].text;
+        if (i)
+            buf_u8(&text, ',');
+        buf_append(&text, one, strlen(one));
+    }
+    buf_u8(&text, 0);
+    other = !slice_equal(buf_slice(&text), buf_slice(nodes));
+    buf_release(nodes);
+    *nodes = text;
+    return other;
+}
+
+/* To ask all nodes with; borrows k->nodes. Who came through the admin socket
+ * has no rights elsewhere, and stays there. */
+static struct cli to_all(const struct making *k)
+{
+    struct cli all = *k->take.cli;
+
+    if (strncmp(all.endpoints, "unix:/", 6) != 0)
+        all.endpoints = (const char *)k->nodes.data;
+    return all;
+}
+
+static int ask_map(struct cli *cli, struct survey *s)
+{
+    int code = survey_map(cli, s);
+
+    return code || s->map ? code
+                          : cli_fail(cli, "backup", COAT_NOT_INITIALISED, "");
+}
+
+/* The youngest map that the nodes tell soon. */
+static int youngest_map(struct making *k, struct survey *s)
+{
+    struct cli all = to_all(k);
+    int code = ask_map(&all, s);
+
+    if (code || !note_nodes(&k->nodes, s))
+        return code;
+    survey_release(s);
+    all = to_all(k);
+    return ask_map(&all, s);
+}
+
+/* k->map becomes the current one: a node may not have heard of the last
+ * keyspace. While the meta group has no leader a backup is wanted more than
+ * ever: then the youngest one has to do, and the records tell whether it does
+ * (check_list()). */
+static int renew_map(struct making *k)
+{
+    struct cli *cli = k->take.cli;
+    struct survey s;
+    int code = youngest_map(k, &s);
+
+    if (!code) {
+        map_free(k->map);
+        k->map = current_map(cli, s.map,
+                             MIN_OF(cli->timeout, (unsigned)CONFIRM_MS_MAX));
+        k->confirmed = k->map;
+        if (!k->map)
+            k->map = map_copy(s.map);
+    }
+    survey_release(&s);
+    return code;
+}
+
+static int keep_users(struct making *k)
+{
+    struct cli all = to_all(k);
+
+    return backup_users_take(&all, &k->take.dir->m);
+}
+
+static bool has_all_listed(const struct cluster_map *map,
+                           const struct backup_manifest *m)
+{
+    for (unsigned i = 0; i < m->n_keyspaces; i++) {
+        const struct map_keyspace *k =
+            map_keyspace_find(map, m->keyspaces[i].id);
+        if (!k || k->state != KEYSPACE_ACTIVE)
+            return false;
+    }
+    return true;
+}
+
+/* Just after the views were taken: each keyspace that they have records of is
+ * known, and one that is not being dropped is whole in them. One list is for
+ * all groups: if a keyspace went between their views, neither it nor a new one
+ * of its name is in all of them. */
+static int keep_keyspaces(struct backup_take *t, bool partly)
+{
+    struct making *k = CONTAINER_OF(t, struct making, take);
+    struct backup_manifest *m = &t->dir->m;
+    struct cli *cli = t->cli;
+    int code = renew_map(k);
+
+    if (!code && k->map->access_epoch) {
+        /* Then the map again: a rule must not name an id that is given anew. */
+        code = keep_users(k);
+        if (!code)
+            code = renew_map(k);
+    }
+    if (!code && memcmp(m->cluster, k->map->cluster, ID_BYTES) != 0)
+        code = cli_error(cli, EXIT_REFUSED, "backup: another cluster answers "
+                         "at %s than before", to_all(k).endpoints);
+    if (!code && m->recovered != k->map->recovered)
+        code = cli_error(cli, EXIT_REFUSED, "backup: groups were recovered "
+                         "meanwhile: begin again");
+    if (!code && partly && !has_all_listed(k->map, m))
+        code = BACKUP_TAKE_AGAIN;
+    if (!code) {
+        m->next_keyspace = k->map->next_keyspace;
+        m->next_together = k->map->next_together;
+        m->notify = k->map->notify;
+        m->keyspaces = xrealloc(m->keyspaces,
+                                k->map->n_keyspaces * sizeof *m->keyspaces);
+        m->n_keyspaces = 0;
+        for (unsigned i = 0; i < k->map->n_keyspaces; i++)
+            if (k->map->keyspaces[i].state == KEYSPACE_ACTIVE)
+                m->keyspaces[m->n_keyspaces++] = k->map->keyspaces[i];
+    }
+    return code;
+}
+
+/* All is read. Has the list each keyspace that there were records of? A current
+ * map has, but for those that `recover` has lost. */
+static int check_list(const struct making *k)
+{
+    const struct backup_take *t = &k->take;
+    const struct backup_manifest *m = &t->dir->m;
+
+    if (!(k->confirmed && m->recovered) &&
+        (backup_is_unlisted(m, t->last_keyspace) ||
+         backup_is_unlisted(m, t->last_together)))
+        return cli_error(t->cli, EXIT_UNAVAILABLE, "backup: there are keys of "
+                         "a keyspace that the nodes which answered do not know "
+                         "yet: see `coatcheck status`, and begin again");
+    if (!k->confirmed)
+        fputs("coatcheck: backup: the meta group did not confirm the list of "
+              "keyspaces: all keys are in the backup, but the latest changes "
+              "of keyspaces may not be\n", t->cli->err);
+    return 0;
+}
+
+static int begin(struct making *k, struct backup_manifest *m)
+{
+    struct survey s;
+    int code = ask_map(k->take.cli, &s);
+
+    if (!code) {
+        (void)note_nodes(&k->nodes, &s);
+        memcpy(m->cluster, s.map->cluster, ID_BYTES);
+        m->recovered = s.map->recovered;
+        m->created_ms = wall_ms();
+        if (getrandom(m->id, ID_BYTES, 0) != ID_BYTES)
+            abort(); /* so few bytes come whole */
+    }
+    survey_release(&s);
+    return code;
+}
+
+/* Only manifests are read; but what could not be restored is not made. */
+static int open_base(struct cli *cli, const char *path,
+                     struct backup_chain *bases, struct backup_manifest *m)
+{
+    const struct backup_manifest *base;
+
+    if (!backup_chain_open(bases, path))
+        return cli_error(cli, EXIT_USAGE, "backup: %s", bases->why);
+    base = &bases->dirs[0].m;
+    if (memcmp(base->cluster, m->cluster, ID_BYTES) != 0)
+        return cli_error(cli, EXIT_REFUSED, "backup: %s is a backup of another "
+                         "cluster, or from before this one was restored: make "
+                         "one without --base", path);
+    if (base->recovered != m->recovered)
+        return cli_error(cli, EXIT_REFUSED, "backup: %s is from before groups "
+                         "were recovered: make one without --base", path);
+    if (bases->n == BACKUP_CHAIN_MAX)
+        return cli_error(cli, EXIT_REFUSED, "backup: at most %d backups build "
+                         "on each other: name an earlier one as --base, or "
+                         "none", BACKUP_CHAIN_MAX);
+    memcpy(m->base_id, base->id, ID_BYTES);
+    m->base = realpath(path, NULL);
+    if (!m->base)
+        return cli_error(cli, EXIT_USAGE, "backup: cannot find the full path "
+                         "of the base, by which a restore looks for it: %s: %s",
+                         strerror(errno), path);
+    return 0;
+}
+
+static void tell_taken(struct cli *cli, const struct backup_take *t)
+{
+    const struct backup_manifest *m = &t->dir->m;
+    char size[16], id[33];
+    json_t *j;
+
+    if (cli->output != OUTPUT_JSON) {
+        size_format(t->bytes, size);
+        fprintf(cli->out, "%s: %" PRIu64 " keys of %u group%s, %s\n",
+                t->dir->path, t->keys, m->n_groups, m->n_groups == 1 ? "" : "s",
+                size);
+        return;
+    }
+    j = json_object();
+    id_format(m->id, id);
+    json_set_bytes(j, "path", slice_str(t->dir->path));
+    json_object_set_new(j, "id", json_string(id));
+    json_object_set_new(j, "keys", json_u64(t->keys));
+    json_object_set_new(j, "bytes", json_u64(t->bytes));
+    json_object_set_new(j, "groups", json_integer(m->n_groups));
+    json_object_set_new(j, "keyspaces", json_integer(m->n_keyspaces));
+    json_object_set_new(j, "consistent", json_boolean(t->consistent));
+    json_print(j, cli->out);
+}
+
+/* `m` is the manifest as far as it is known. */
+static int write_to(struct making *k, const struct backup_args *a,
+                    const struct backup_manifest *m)
+{
+    struct backup_take *t = &k->take;
+    struct cli *cli = t->cli;
+    struct backup_dir d;
+    int code = backup_dir_make(&d, a->path)
+                   ? 0
+                   : cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
+
+    t->dir = &d;
+    d.m = *m;
+    if (a->consistent)
+        d.m.flags |= BACKUP_CONSISTENT;
+    if (!code)
+        code = backup_take(t);
+    if (!code)
+        code = check_list(k);
+    if (!code && !backup_dir_finish(&d))
+        code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
+    if (!code && t->unproven)
+        fputs("coatcheck: backup: some groups could not prove that they "
+              "continue the base (a rollback, a base of an earlier release, or "
+              "one unused for 100 days): their values were copied in full\n",
+              cli->err);
+    if (!code)
+        tell_taken(cli, t);
+    backup_dir_close(&d);
+    t->dir = NULL;
+    return code;
+}
+
+static int make(struct cli *cli, const struct backup_args *a)
+{
+    struct backup_manifest m = {0};
+    struct backup_chain bases = {0};
+    struct making k = {.take = {.cli = cli, .consistent = a->consistent,
+                                .rate = a->rate, .on_views = keep_keyspaces}};
+    int code = begin(&k, &m);
+
+    if (!code && a->base)
+        code = open_base(cli, a->base, &bases, &m);
+    if (!code && a->base)
+        k.take.base = &bases.dirs[0].m;
+    if (!code)
+        code = write_to(&k, a, &m);
+    else
+        backup_manifest_release(&m);
+    backup_chain_close(&bases);
+    buf_release(&k.nodes);
+    map_free(k.map);
+    return code;
+}
+
+/* ---- is it whole? ---- */
+
+struct verifying {
+    struct cli *cli;
+    struct progress progress;
+    uint64_t whole;
+};
+
+static void tell(uint64_t chunks, const char *damage, void *user)
+{
+    struct verifying *v = user;
+
+    if (damage)
+        (void)cli_error(v->cli, EXIT_REFUSED, "backup verify: %s", damage);
+    progress_at(&v->progress, chunks, chunks, v->whole);
+}
+
+static void tell_whole(struct cli *cli, const struct backup_chain *c)
+{
+    const struct backup_manifest *m = &c->dirs[0].m;
+    time_t created = (time_t)(m->created_ms / 1000);
+    char when[32] = "", size[16];
+    uint64_t keys = 0, bytes = 0;
+    struct tm utc;
+    json_t *j;
+
+    for (unsigned i = 0; i < m->n_groups; i++) {
+        keys += m->groups[i].keys;
+        bytes += m->groups[i].bytes;
+    }
+    if (gmtime_r(&created, &utc))
+        strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    size_format(bytes, size);
+    if (cli->output != OUTPUT_JSON) {
+        fprintf(cli->out, "%s is whole: %" PRIu64 " keys of %u group%s, %s, "
+                "made %s%s%s\n", c->dirs[0].path, keys, m->n_groups,
+                m->n_groups == 1 ? "" : "s", size, when,
+                m->flags & BACKUP_CONSISTENT ? ", of one moment" : "",
+                c->n > 1 ? "; so are those that it needs" : "");
+        return;
+    }
+    j = json_object();
+    json_set_bytes(j, "path", slice_str(c->dirs[0].path));
+    json_object_set_new(j, "whole", json_true());
+    json_object_set_new(j, "created", json_string(when));
+    json_object_set_new(j, "keys", json_u64(keys));
+    json_object_set_new(j, "bytes", json_u64(bytes));
+    json_object_set_new(j, "groups", json_integer(m->n_groups));
+    json_object_set_new(j, "keyspaces", json_integer(m->n_keyspaces));
+    json_object_set_new(j, "consistent",
+                        json_boolean(m->flags & BACKUP_CONSISTENT));
+    json_object_set_new(j, "backups", json_integer(c->n));
+    json_print(j, cli->out);
+}
+
+static int verify(struct cli *cli, const char *path)
+{
+    struct verifying v = {.cli = cli};
+    struct backup_chain c;
+    unsigned damaged;
+    int code = 0;
+
+    if (!backup_chain_open(&c, path)) {
+        code = cli_error(cli, EXIT_REFUSED, "backup verify: %s", c.why);
+        backup_chain_close(&c);
+        return code;
+    }
+    v.whole = backup_chain_chunks(&c);
+    progress_begin(&v.progress, cli->err, cli->err_is_terminal, "chunks");
+    damaged = backup_chain_check(&c, tell, &v);
+    progress_clear(&v.progress);
+    if (damaged)
+        code = EXIT_REFUSED; /* each was named */
+    else if (!backup_chain_fits(&c))
+        code = cli_error(cli, EXIT_REFUSED, "backup verify: %s", c.why);
+    else
+        code = backup_give_unlisted(cli, "backup verify", &c, false);
+    if (!code)
+        tell_whole(cli, &c);
+    backup_chain_close(&c);
+    return code;
+}
+
+int cmd_backup(struct cli *cli, int argc, char **argv)
+{
+    struct backup_args a = {0};
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    if (cli->keyspace)
+        return cli_error(cli, EXIT_USAGE, "backup: -k does not go with it: all "
+                         "keyspaces are in a backup; see dump for one");
+    return a.verify ? verify(cli, a.path) : make(cli, &a);
+}

@@ -1,0 +1,261 @@
+/* cmd_restore.c - the command restore: a cluster that was made for it gets what
+ * a backup has. */
+#include <argp.h>
+#include <inttypes.h>
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/admin/survey.h"
+#include "client/cli/backup/backup_restore.h"
+#include "client/cli/backup/backup_users.h"
+#include "client/cli/progress.h"
+#include "client/cli/report.h"
+
+enum { KEY_SKIP_UNLISTED = 300 };
+
+struct restore_args {
+    const char *path;
+    bool skip_unlisted;
+};
+
+static const struct argp_option options[] = {
+    {"skip-unlisted", KEY_SKIP_UNLISTED, NULL, 0,
+     "Restore a backup whose manifest lacks some keyspaces, without their keys",
+     0},
+    {0},
+};
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct restore_args *a = state->input;
+
+    switch (key) {
+    case KEY_SKIP_UNLISTED:
+        a->skip_unlisted = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (state->arg_num)
+            argp_error(state, "one folder, please");
+        a->path = arg;
+        return 0;
+    case ARGP_KEY_END:
+        if (!a->path)
+            argp_error(state, "which backup?");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp argp = {
+    options, take, "DIR",
+    "Restore the backup in the folder DIR into a new cluster, made with "
+    "`coatcheck cluster init --for-restore`, of any number of nodes and "
+    "groups. The cluster serves no clients until the restore is complete.\v"
+    "The backup and its base backups are verified first; any damage is "
+    "reported, and then nothing is restored. Run the command again to continue "
+    "an interrupted restore.",
+    cli_common, NULL, NULL};
+
+/* As the cluster map knows it. */
+static uint64_t number_of(const struct backup_chain *chain)
+{
+    return get_u64(chain->dirs[0].m.id) | 1;
+}
+
+/* Can the cluster never have all of this backup, by what an earlier release has
+ * let happen? 0, or the exit code. Ids of keyspaces are given once, and groups
+ * take no records of one that was dropped. */
+static int refuse_spoiled(struct cli *cli, const struct cluster_map *map,
+                          const struct backup_manifest *m)
+{
+    if (map->recovered)
+        return cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster "
+                         "was recovered before it had all of a backup: make "
+                         "the cluster anew");
+    for (unsigned i = 0; i < m->n_keyspaces; i++) {
+        const struct map_keyspace *k = &m->keyspaces[i];
+        const struct map_keyspace *has =
+            map_keyspace_named(map, slice_str(k->name));
+        if (has ? has->id != k->id : map_keyspace_given(map, k->id))
+            return cli_error(cli, EXIT_REFUSED, "restore: refused: this "
+                             "cluster has or had another keyspace in the place "
+                             "of the backup's '%s': make the cluster anew",
+                             k->name);
+    }
+    return 0;
+}
+
+/* Is it a cluster that waits for a backup? CHANGED_ALREADY: it has got this
+ * one. */
+static int look_at_cluster(struct cli *cli, struct backup_give *g)
+{
+    struct survey s;
+    int code = survey_map(cli, &s);
+
+    if (!code && !s.map)
+        code = cli_fail(cli, "restore", COAT_NOT_INITIALISED, "");
+    else if (!code && !s.map->restoring && s.map->backup == number_of(g->chain))
+        code = CHANGED_ALREADY;
+    else if (!code && !s.map->restoring)
+        code = cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster is "
+                         "in use; a backup goes into a new one, made with "
+                         "`coatcheck cluster init --for-restore`");
+    else if (!code)
+        code = refuse_spoiled(cli, s.map, &g->chain->dirs[0].m);
+    g->clock_ms = code ? 0 : s.clock_ms;
+    survey_release(&s);
+    return code;
+}
+
+/* ---- is the backup whole? ---- */
+
+struct checking {
+    struct cli *cli;
+    struct progress progress;
+    uint64_t whole;
+};
+
+static void tell(uint64_t chunks, const char *damage, void *user)
+{
+    struct checking *c = user;
+
+    if (damage)
+        (void)cli_error(c->cli, EXIT_REFUSED, "restore: %s", damage);
+    progress_at(&c->progress, chunks, chunks, c->whole);
+}
+
+static int check(struct cli *cli, struct backup_chain *chain)
+{
+    struct checking c = {.cli = cli, .whole = backup_chain_chunks(chain)};
+    unsigned damaged;
+
+    progress_begin(&c.progress, cli->err, cli->err_is_terminal, "chunks read");
+    damaged = backup_chain_check(chain, tell, &c);
+    progress_clear(&c.progress);
+    if (!damaged && !backup_chain_fits(chain))
+        return cli_error(cli, EXIT_REFUSED, "restore: nothing was brought in: "
+                         "%s", chain->why);
+    return damaged ? cli_error(cli, EXIT_REFUSED, "restore: nothing was "
+                               "brought in: %u chunk%s of the backup %s "
+                               "damaged", damaged, damaged == 1 ? "" : "s",
+                               damaged == 1 ? "is" : "are")
+                   : 0;
+}
+
+/* ---- the map ---- */
+
+/* From now on it takes no other one. */
+static int announce(struct cli *cli, const struct backup_chain *chain)
+{
+    struct change_map c = {.what = "restore",
+                           .change = {.kind = MAP_RESTORE_BEGIN,
+                                      .value = number_of(chain)}};
+
+    return change_map(cli, &c);
+}
+
+static int give_keyspaces(struct cli *cli, const struct backup_manifest *m)
+{
+    struct change_map c = {.what = "restore",
+                           .change = {.kind = MAP_RESTORE_KEYSPACE}};
+    int code = 0;
+
+    for (unsigned i = 0; i < m->n_keyspaces && !code; i++) {
+        c.change.keyspace = m->keyspaces[i];
+        code = change_map(cli, &c);
+    }
+    return code;
+}
+
+static int give_notify(struct cli *cli, const struct backup_manifest *m)
+{
+    struct change_map c = {.what = "restore",
+                           .change = {.kind = MAP_NOTIFY, .value = m->notify}};
+
+    return m->notify ? change_map(cli, &c) : 0;
+}
+
+/* An answer may have been lost. */
+static int unless_open(const struct cluster_map *map,
+                       struct map_change *c UNUSED, void *user UNUSED)
+{
+    return map->restoring ? 0 : CHANGED_ALREADY;
+}
+
+/* From now on clients are served. */
+static int open_doors(struct cli *cli, const struct backup_manifest *m)
+{
+    struct change_map c = {.what = "restore",
+                           .plan = unless_open,
+                           .change = {.kind = MAP_RESTORED,
+                                      .value = m->next_keyspace,
+                                      .replica = m->next_together}};
+    int code = m->access.size ? backup_users_give(cli, m) : change_map(cli, &c);
+
+    return code == CHANGED_ALREADY ? 0 : code;
+}
+
+static void tell_done(struct cli *cli, const struct backup_give *g)
+{
+    json_t *j;
+
+    if (cli->output != OUTPUT_JSON) {
+        fprintf(cli->out, "%" PRIu64 " keys are back in %u group%s; the "
+                "cluster serves\n", g->keys, g->groups,
+                g->groups == 1 ? "" : "s");
+        return;
+    }
+    j = json_object();
+    json_object_set_new(j, "keys", json_u64(g->keys));
+    json_object_set_new(j, "groups", json_integer(g->groups));
+    json_object_set_new(j, "keyspaces",
+                        json_integer(g->chain->dirs[0].m.n_keyspaces));
+    json_object_set_new(j, "resumed", json_boolean(g->resumed));
+    json_print(j, cli->out);
+}
+
+static void tell_already(struct cli *cli)
+{
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_pack("{sb}", "changed", false), cli->out);
+    else
+        fputs("the cluster has got this backup before; nothing was changed\n",
+              cli->out);
+}
+
+int cmd_restore(struct cli *cli, int argc, char **argv)
+{
+    struct backup_chain chain;
+    struct backup_give g = {.cli = cli, .chain = &chain};
+    struct restore_args a = {0};
+    int code;
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    if (cli->keyspace)
+        return cli_error(cli, EXIT_USAGE, "restore: -k does not go with it: a "
+                         "backup has all keyspaces; see load for one");
+    code = backup_chain_open(&chain, a.path)
+               ? look_at_cluster(cli, &g)
+               : cli_error(cli, EXIT_REFUSED, "restore: %s", chain.why);
+    if (!code)
+        code = check(cli, &chain);
+    if (!code)
+        code = backup_give_unlisted(cli, "restore", &chain, a.skip_unlisted);
+    if (!code)
+        code = announce(cli, &chain);
+    if (!code)
+        code = give_keyspaces(cli, &chain.dirs[0].m);
+    if (!code)
+        code = give_notify(cli, &chain.dirs[0].m);
+    if (!code)
+        code = backup_give(&g);
+    if (!code)
+        code = open_doors(cli, &chain.dirs[0].m);
+    if (!code)
+        tell_done(cli, &g);
+    if (code == CHANGED_ALREADY)
+        tell_already(cli);
+    backup_chain_close(&chain);
+    return code == CHANGED_ALREADY ? 0 : code;
+}

@@ -1,0 +1,22 @@
+/* cmd_group.h - what the parts of the command group share. */
+#ifndef CLIENT_CLI_CLUSTER_CMD_GROUP_H
+#define CLIENT_CLI_CLUSTER_CMD_GROUP_H
+
+#include "client/cli/admin/wait_options.h"
+#include "client/cli/cli.h"
+
+struct group_args {
+    const char *verb;
+    uint32_t group;
+    uint64_t value;    /* add: how many; weight, replicas: which */
+    uint32_t weight;   /* --weight; 0: usual */
+    uint64_t linger_ms; /* --linger */
+    struct wait_options how;
+};
+
+int group_list(struct cli *cli, const struct group_args *a);
+int group_replicas(struct cli *cli, const struct group_args *a);
+/* add, remove, keep, weight */
+int group_change(struct cli *cli, const struct group_args *a);
+
+#endif

@@ -1,0 +1,312 @@
+/* cmd_group_change.c - group add, remove, keep, weight: changes of the map that
+ * the cluster then follows by itself. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/admin/group_slots.h"
+#include "client/cli/admin/waiting.h"
+#include "client/cli/cluster/cmd_group.h"
+#include "client/cli/report.h"
+#include "proto/map/map_group.h"
+
+struct wish {
+    struct cli *cli;
+    const struct group_args *a;
+    char what[64];
+    enum map_change_kind kind;
+    struct group_choice groups; /* that it is about */
+    uint32_t *ids;              /* of new ones (0: it was removed), */
+    uint64_t n;                 /* ... at most as many as are wanted */
+    uint32_t next;              /* the one that is asked for gets no lower id */
+    uint32_t unseen;            /* no map so far had a group from this id on */
+    struct change_map *asking;
+};
+
+/* ---- what is asked for ---- */
+
+/* How many there are that came since we began to ask. */
+static unsigned come(const struct cluster_map *map, uint32_t first)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 1; i < map->n_groups; i++)
+        n += map->groups[i].id >= first;
+    return n;
+}
+
+/* The group that a try in doubt has made, by a newer map; 0: none. One of ours
+ * that was born anew has a new id too, but makes them no more. */
+static uint32_t unanswered(const struct cluster_map *map, const struct wish *w)
+{
+    if (come(map, w->groups.first) <= w->n)
+        return 0;
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (map->groups[i].id >= w->next)
+            return map->groups[i].id;
+    return 0;
+}
+
+static void note_group(struct wish *w, uint32_t group)
+{
+    w->ids[w->n++] = group;
+    w->next = group + 1;
+}
+
+static bool is_ours(const struct wish *w, uint32_t group)
+{
+    for (uint64_t i = 0; i < w->n; i++)
+        if (w->ids[i] == group)
+            return true;
+    return false;
+}
+
+/* One of ours that could not be born has another id by now. The map does not
+ * say which: it is taken to be the first that has come since the last look. */
+static void follow_births(struct wish *w, const struct cluster_map *map)
+{
+    for (uint64_t i = 0; i < w->n; i++) {
+        uint32_t was = w->ids[i];
+        if (was >= map->next_group || map_group_find(map, was))
+            continue;
+        w->ids[i] = 0;
+        for (unsigned k = 1; k < map->n_groups && !w->ids[i]; k++) {
+            uint32_t id = map->groups[k].id;
+            if (id > was && id >= w->unseen && !is_ours(w, id))
+                w->ids[i] = id;
+        }
+    }
+    w->unseen = MAX_OF(w->unseen, map->next_group);
+}
+
+/* One more group. Others may add some meanwhile, and a map may be old: only
+ * after a try in doubt is a group that the map shows taken for ours. */
+static int plan_add(const struct cluster_map *map, struct map_change *c,
+                    void *user)
+{
+    struct wish *w = user;
+    uint32_t group;
+
+    c->value = w->a->weight;
+    if (map->epoch <= w->asking->doubted)
+        return 0; /* of all tries for one epoch at most one is carried out */
+    group = w->asking->doubted ? unanswered(map, w) : 0;
+    if (group) {
+        note_group(w, group);
+        return CHANGED_ALREADY;
+    }
+    w->asking->doubted = 0;
+    follow_births(w, map);
+    w->next = MAX_OF(w->next, map->next_group);
+    if (!w->n)
+        w->groups.first = w->next;
+    return 0;
+}
+
+static int plan(const struct cluster_map *map, struct map_change *c,
+                void *user)
+{
+    struct wish *w = user;
+    const struct group_args *a = w->a;
+
+    c->group = a->group;
+    c->value = w->kind == MAP_GROUP_LEAVE ? a->linger_ms : a->value;
+    if (map_group_find(map, a->group))
+        return 0;
+    if (w->kind == MAP_GROUP_LEAVE && a->group < map->next_group)
+        return CHANGED_ALREADY;
+    return cli_error(w->cli, EXIT_NOT_FOUND, "%s: %s", w->what,
+                     a->group < map->next_group
+                         ? "that group was removed"
+                         : "there is no such group: see `coatcheck group "
+                           "list`");
+}
+
+/* ---- --dry-run ---- */
+
+static void print_flows(struct cli *cli, const struct group_flow *v, unsigned n)
+{
+    json_t *j = json_object(), *list = json_array();
+    unsigned slots = 0;
+    uint64_t bytes = 0;
+    char size[16];
+
+    for (unsigned i = 0; i < n; i++) {
+        json_t *row = json_object();
+        slots += v[i].slots;
+        bytes += v[i].bytes;
+        size_format(v[i].bytes, size);
+        if (cli->output != OUTPUT_JSON)
+            fprintf(cli->out, "group %u would give %u slot%s (about %s) to "
+                              "group %u\n", v[i].from, v[i].slots,
+                    v[i].slots == 1 ? "" : "s", size, v[i].to);
+        json_object_set_new(row, "from", json_integer(v[i].from));
+        json_object_set_new(row, "to", json_integer(v[i].to));
+        json_object_set_new(row, "slots", json_integer(v[i].slots));
+        json_object_set_new(row, "bytes", json_u64(v[i].bytes));
+        json_array_append_new(list, row);
+    }
+    json_object_set_new(j, "slots", json_integer(slots));
+    json_object_set_new(j, "bytes", json_u64(bytes));
+    json_object_set_new(j, "moves", list);
+    size_format(bytes, size);
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_incref(j), cli->out);
+    else
+        fprintf(cli->out, "%u slots, about %s; nothing was changed\n", slots,
+                size);
+    json_decref(j);
+}
+
+/* The cluster is asked whether it would refuse; what moves we know from the map
+ * as it would be. */
+static int show(struct cli *cli, struct wish *w, struct change_map *m)
+{
+    struct group_flow *v = NULL;
+    struct cluster_map *then = NULL;
+    const char *why = "";
+    struct survey s = {0};
+    int code = change_map(cli, m);
+
+    if (code)
+        return code == CHANGED_ALREADY ? EXIT_DONE : code;
+    code = survey_map(cli, &s);
+    if (!code && s.map) {
+        survey_nodes(cli, &s);
+        then = map_copy(s.map);
+    }
+    m->change.epoch = 0;
+    for (uint64_t i = 0; then && !code &&
+                         i < (w->kind == MAP_GROUP_ADD ? w->a->value : 1); i++)
+        if (map_change_apply(then, &m->change, NULL, &why))
+            code = cli_error(cli, EXIT_REFUSED, "%s: refused: %s", w->what,
+                             why);
+    if (then && !code) {
+        unsigned n = group_flows(then, &s, &w->groups, &v);
+        print_flows(cli, v, n);
+    }
+    free(v);
+    map_free(then);
+    survey_release(&s);
+    return code;
+}
+
+/* ---- --wait ---- */
+
+/* Does each of them have what it should, or nothing? */
+static bool are_placed(const struct waiting_look *l, void *user, unsigned *left)
+{
+    struct wish *w = user;
+    const struct cluster_map *map = l->s->map;
+    bool done = true;
+
+    for (unsigned i = 1; i < map->n_groups; i++)
+        done &= !group_is_chosen(&w->groups, map->groups[i].id) ||
+                (!map->groups[i].placing && map->groups[i].state != GROUP_BORN);
+    for (unsigned i = 0; i < map->n_moves; i++)
+        done &= !group_is_chosen(&w->groups, map->moves[i].from) &&
+                !group_is_chosen(&w->groups, map->moves[i].to);
+    *left = done ? 0 : group_slots_left(map, &w->groups);
+    if (w->groups.more)
+        follow_births(w, map);
+    return done;
+}
+
+static int wait_for(struct cli *cli, struct wish *w, uint64_t epoch)
+{
+    const struct waiting wait = {.what = w->what, .unit = "slots", .bar = true,
+                                 .ms = w->a->how.ms, .done = are_placed,
+                                 .by_plan = "replicas and slots move",
+                                 .epoch = epoch, .user = w};
+
+    return wait_until(cli, &wait);
+}
+
+/* ---- what is said ---- */
+
+static void say(struct cli *cli, const struct wish *w, uint32_t group,
+                bool waited)
+{
+    const char *text, *state;
+
+    if (w->groups.more && !group)
+        return; /* somebody has removed it */
+    switch (w->kind) {
+    case MAP_GROUP_ADD:
+        state = waited ? "serving" : "born";
+        text = waited ? "group %u has its share of the slots\n"
+                      : "group %u comes, and gets its share of the slots when "
+                        "its replicas are there\n";
+        break;
+    case MAP_GROUP_LEAVE:
+        state = "leaving";
+        text = waited ? "group %u has no slots any more, and goes\n"
+                      : "group %u goes when the others have its slots\n";
+        break;
+    case MAP_GROUP_KEEP:
+        state = "serving";
+        text = "group %u stays\n";
+        break;
+    default:
+        state = "serving";
+        text = waited ? "group %u has its share of the slots\n"
+                      : "group %u gets, or gives, what its share has changed "
+                        "by\n";
+        break;
+    }
+    if (cli->output == OUTPUT_JSON) {
+        json_t *j = json_object();
+        json_object_set_new(j, "group", json_integer(group));
+        json_object_set_new(j, "state", json_string(state));
+        json_print(j, cli->out);
+    } else {
+        fprintf(cli->out, text, group);
+    }
+    fflush(cli->out);
+}
+
+static enum map_change_kind kind_of(const char *verb)
+{
+    return !strcmp(verb, "add")      ? MAP_GROUP_ADD
+           : !strcmp(verb, "remove") ? MAP_GROUP_LEAVE
+           : !strcmp(verb, "keep")   ? MAP_GROUP_KEEP
+                                     : MAP_GROUP_WEIGHT;
+}
+
+int group_change(struct cli *cli, const struct group_args *a)
+{
+    struct wish w = {.cli = cli, .a = a, .kind = kind_of(a->verb),
+                     .groups = {.first = a->group}};
+    struct change_map m = {.what = w.what, .plan = plan, .user = &w,
+                           .dry_run = a->how.dry_run, .untold = true,
+                           .change = {.kind = w.kind}};
+    int code;
+
+    w.asking = &m;
+    w.groups.more = w.kind == MAP_GROUP_ADD;
+    if (w.kind == MAP_GROUP_ADD) {
+        m.plan = plan_add;
+        snprintf(w.what, sizeof w.what, "group add %" PRIu64, a->value);
+    } else {
+        snprintf(w.what, sizeof w.what, "group %s %u", a->verb, a->group);
+    }
+    if (a->how.dry_run)
+        return show(cli, &w, &m);
+    w.ids = xcalloc(a->value + 1, sizeof *w.ids);
+    do {
+        code = change_map(cli, &m);
+        if (!code)
+            note_group(&w, (uint32_t)m.id);
+        if (code == CHANGED_ALREADY)
+            code = EXIT_DONE;
+    } while (!code && w.kind == MAP_GROUP_ADD && w.n < a->value);
+    for (uint64_t i = 0; code && i < w.n; i++)
+        say(cli, &w, w.ids[i], false); /* these come all the same */
+    if (!code && a->how.wait)
+        code = wait_for(cli, &w, m.epoch);
+    for (uint64_t i = 0; !code && i < MAX_OF(w.n, UINT64_C(1)); i++)
+        say(cli, &w, w.groups.more ? w.ids[i] : w.groups.first, a->how.wait);
+    free(w.ids);
+    return code;
+}

@@ -1,0 +1,533 @@
+/* cmd_move.c - the commands move and rebalance: slots go from group to group.
+ * Each move is a change of the map, which the groups then carry out. */
+#include <argp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/admin/current_map.h"
+#include "client/cli/admin/plan.h"
+#include "client/cli/admin/survey.h"
+#include "client/cli/admin/wait_options.h"
+#include "client/cli/admin/waiting.h"
+#include "client/cli/parse.h"
+#include "client/cli/report.h"
+#include "proto/map/map_group.h"
+#include "proto/map/map_move.h"
+#include "proto/map/slot_balance.h"
+
+enum { KEY_TO = 300, PLAN_MS = 1000 };
+
+struct move_args {
+    struct cli *cli;
+    char what[64];
+    const char *verb, *operand;
+    bool all_of;           /* the operand is "group=N" */
+    uint32_t group, to;
+    struct slot_set slots;
+    uint64_t id;           /* of cancel */
+    struct wait_options how;
+    /* moves that bring what is wanted, whoever began them */
+    struct map_move *moves;
+    unsigned n_moves;
+    unsigned astray;       /* their slots that are not where they should be */
+};
+
+/* ---- what is wanted ---- */
+
+/* "0-99,500": false: that is none. */
+static bool read_slots(const char *text, struct slot_set *out)
+{
+    do {
+        char *end;
+        unsigned long first = strtoul(text, &end, 10), last = first;
+        if (end == text || *text == '-' || *text == '+')
+            return false;
+        if (*end == '-') {
+            text = end + 1;
+            last = strtoul(text, &end, 10);
+            if (end == text || *text == '-' || *text == '+')
+                return false;
+        }
+        if (last < first || last >= SLOT_COUNT || (*end && *end != ','))
+            return false;
+        for (; first <= last; first++)
+            slot_set_add(out, (unsigned)first);
+        text = end + (*end == ',');
+        if (!*end)
+            return true;
+    } while (*text);
+    return false;
+}
+
+static uint32_t group_number(const char *text, const char *what,
+                             struct argp_state *state)
+{
+    uint64_t n;
+
+    if (!parse_u64(text, &n) || !n || n > UINT32_MAX)
+        argp_error(state, "%s is the number of a group, not '%.50s'", what,
+                   text);
+    return (uint32_t)n;
+}
+
+static void check(struct move_args *a, struct argp_state *state)
+{
+    bool slots = a->verb && !strcmp(a->verb, "slots");
+
+    if (!a->verb || (!slots && strcmp(a->verb, "list") &&
+                     strcmp(a->verb, "cancel")))
+        argp_error(state, "slots, list or cancel%s%.50s%s",
+                   a->verb ? ", not '" : "?", a->verb ? a->verb : "",
+                   a->verb ? "'" : "");
+    if (!strcmp(a->verb, "list")) {
+        if (a->operand || a->to || a->how.wait || a->how.dry_run)
+            argp_error(state, "list takes nothing else");
+        return;
+    }
+    if (!a->operand)
+        argp_error(state, slots ? "which slots? As 0-99,500 or group=2"
+                                : "which move? See `coatcheck move list`");
+    if (!slots) {
+        if (!parse_u64(a->operand, &a->id) || !a->id)
+            argp_error(state, "a move is a number of `coatcheck move list`, "
+                              "not '%.50s'", a->operand);
+        if (a->to || a->how.dry_run)
+            argp_error(state, "--to and --dry-run belong to slots");
+        return;
+    }
+    if (!a->to)
+        argp_error(state, "where to? --to=GROUP");
+    a->all_of = !strncmp(a->operand, "group=", 6);
+    if (a->all_of)
+        a->group = group_number(a->operand + 6, "group=", state);
+    else if (!read_slots(a->operand, &a->slots))
+        argp_error(state, "slots are 0 to 16383, as 0-99,500, or group=2, not "
+                          "'%.50s'", a->operand);
+}
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct move_args *a = state->input;
+
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->how;
+        return 0;
+    case KEY_TO:
+        a->to = group_number(arg, "--to", state);
+        return 0;
+    case ARGP_KEY_ARG:
+        if (state->arg_num > 1)
+            return ARGP_ERR_UNKNOWN;
+        *(state->arg_num ? &a->operand : &a->verb) = arg;
+        return 0;
+    case ARGP_KEY_END:
+        check(a, state);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+/* ---- waiting ---- */
+
+static unsigned slots_elsewhere(const struct cluster_map *map,
+                                const struct slot_set *slots, uint32_t group)
+{
+    unsigned n = 0;
+
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        n += slot_set_has(slots, s) && map->owner[s] != group;
+    return n;
+}
+
+/* Has the map none of our moves any more? Each is judged when it is first
+ * missed: later its slots may be on their next way. */
+static bool are_over(const struct waiting_look *l, void *user, unsigned *left)
+{
+    const struct cluster_map *map = l->s->map;
+    struct move_args *a = user;
+
+    for (unsigned i = a->n_moves; i-- > 0;) {
+        struct map_move *m = &a->moves[i];
+        if (m->id >= map->next_move || map_move_find(map, m->id))
+            continue;
+        a->astray += slots_elsewhere(map, &m->slots, a->id ? m->from : m->to);
+        *m = a->moves[--a->n_moves];
+    }
+    *left = a->n_moves;
+    return !*left;
+}
+
+/* The exit code, when the moves are over. */
+static int judge(struct cli *cli, const struct move_args *a)
+{
+    if (!a->astray)
+        return EXIT_DONE;
+    if (a->id)
+        return cli_error(cli, EXIT_REFUSED, "%s: it was too late: the slots "
+                         "have been taken over", a->what);
+    return cli_error(cli, EXIT_REFUSED, "%s: %u slot%s not moved: a move was "
+                     "cancelled meanwhile", a->what, a->astray,
+                     a->astray == 1 ? " has" : "s have");
+}
+
+static int wait_for(struct cli *cli, struct move_args *a, uint64_t epoch)
+{
+    const struct waiting w = {.what = a->what, .unit = "moves",
+                              .ms = a->how.ms, .epoch = epoch, .of_moves = true,
+                              .done = are_over, .user = a};
+    int code = wait_until(cli, &w);
+
+    return code ? code : judge(cli, a);
+}
+
+/* ---- beginning ---- */
+
+/* The next move that leads from `owner` to `wanted`: all slots that one group
+ * has to give to another one. */
+static int next_move(const uint32_t *owner, const uint32_t *wanted,
+                     struct map_change *c)
+{
+    c->group = c->to = 0;
+    c->slots = (struct slot_set){0};
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        if (owner[s] == wanted[s])
+            continue;
+        if (!c->group) {
+            c->group = owner[s];
+            c->to = wanted[s];
+        }
+        if (owner[s] == c->group && wanted[s] == c->to)
+            slot_set_add(&c->slots, s);
+    }
+    return c->group ? 0 : CHANGED_ALREADY;
+}
+
+/* What --wait is for: also what an earlier call has begun. */
+static void note_moves(struct move_args *a, const struct cluster_map *map)
+{
+    a->moves = xrealloc(a->moves, (map->n_moves + 1) * sizeof *a->moves);
+    a->n_moves = 0;
+    for (unsigned i = 0; i < map->n_moves; i++) {
+        const struct map_move *m = &map->moves[i];
+        bool asked = !a->to /* rebalance */ ||
+                     (m->to == a->to &&
+                      (a->all_of ? m->from == a->group
+                                 : slot_set_meets(&m->slots, &a->slots)));
+        if (asked && !m->cancelled)
+            a->moves[a->n_moves++] = *m;
+    }
+}
+
+static int plan_slots(const struct cluster_map *map, struct map_change *c,
+                      void *user)
+{
+    struct move_args *a = user;
+    uint32_t owner[SLOT_COUNT], wanted[SLOT_COUNT];
+
+    if (!map_group_find(map, a->to))
+        return cli_error(a->cli, EXIT_NOT_FOUND, "%s: there is no group %u",
+                         a->what, a->to);
+    if (a->all_of && !map_group_find(map, a->group))
+        return cli_error(a->cli, EXIT_NOT_FOUND, "%s: there is no group %u",
+                         a->what, a->group);
+    note_moves(a, map);
+    map_owners_then(map, owner);
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        wanted[s] = (a->all_of ? owner[s] == a->group
+                               : slot_set_has(&a->slots, s))
+                        ? a->to
+                        : owner[s];
+    return next_move(owner, wanted, c);
+}
+
+static int plan_balance(const struct cluster_map *map, struct map_change *c,
+                        void *user)
+{
+    uint32_t owner[SLOT_COUNT], wanted[SLOT_COUNT];
+    struct ring_member *members = xcalloc(map->n_groups, sizeof *members);
+    unsigned n = map_groups_sharing(map, members);
+
+    note_moves(user, map);
+    map_owners_then(map, owner);
+    place_slots(owner, members, n, wanted);
+    free(members);
+    return next_move(owner, wanted, c);
+}
+
+static void say_begun(struct cli *cli, const struct map_change *c, uint64_t id)
+{
+    unsigned n = slot_set_count(&c->slots);
+
+    if (cli->output != OUTPUT_JSON)
+        fprintf(cli->out, "move %lu: %u slot%s of group %u go%s to group %u\n",
+                (unsigned long)id, n, n == 1 ? "" : "s", c->group,
+                n == 1 ? "es" : "", c->to);
+}
+
+static void say_all(struct cli *cli, json_t *list)
+{
+    json_t *j;
+
+    if (cli->output == OUTPUT_JSON) {
+        j = json_object();
+        json_object_set(j, "moves", list);
+        json_print(j, cli->out);
+    } else if (!json_array_size(list)) {
+        fprintf(cli->out, "the slots are, or go, where they belong\n");
+    }
+}
+
+static json_t *move_json(const struct map_change *c, uint64_t id)
+{
+    json_t *j = json_object();
+
+    json_object_set_new(j, "move", json_integer((json_int_t)id));
+    json_object_set_new(j, "from", json_integer(c->group));
+    json_object_set_new(j, "to", json_integer(c->to));
+    json_object_set_new(j, "slots", json_integer(slot_set_count(&c->slots)));
+    return j;
+}
+
+/* What would be begun, one after the other. */
+static int show_all(struct cli *cli, struct move_args *a,
+                    int (*plan)(const struct cluster_map *,
+                                struct map_change *, void *), json_t *list)
+{
+    struct map_change c = {.kind = MAP_MOVE_BEGIN};
+    const char *why = NULL;
+    struct survey s;
+    uint64_t id;
+    int code = survey_map(cli, &s);
+
+    if (!code && !s.map)
+        code = cli_fail(cli, a->what, COAT_NOT_INITIALISED, "");
+    if (!code)
+        current_map_try(cli, &s, CURRENT_MAP_QUICK_MS);
+    while (!code && !(code = plan(s.map, &c, a))) {
+        if (map_change_apply(s.map, &c, &id, &why)) {
+            code = cli_error(cli, EXIT_REFUSED, "%s: refused: %s", a->what,
+                             why);
+            break;
+        }
+        json_array_append_new(list, move_json(&c, id));
+        say_begun(cli, &c, id);
+    }
+    survey_release(&s);
+    return code;
+}
+
+/* One move after the other, until none is left to be begun. */
+static int begin_all(struct cli *cli, struct move_args *a,
+                     int (*plan)(const struct cluster_map *,
+                                 struct map_change *, void *))
+{
+    json_t *list = json_array();
+    int code = a->how.dry_run ? show_all(cli, a, plan, list) : EXIT_DONE;
+    uint64_t epoch = 0;
+
+    while (!code && !a->how.dry_run) {
+        struct change_map m = {.what = a->what, .plan = plan, .user = a,
+                               .undoable = true,
+                               .change = {.kind = MAP_MOVE_BEGIN}};
+        code = change_map(cli, &m);
+        epoch = m.epoch;
+        if (code)
+            break;
+        json_array_append_new(list, json_integer((json_int_t)m.id));
+        say_begun(cli, &m.change, m.id);
+    }
+    if (code == CHANGED_ALREADY)
+        code = EXIT_DONE;
+    if (!code)
+        say_all(cli, list);
+    json_decref(list);
+    if (!code && a->n_moves && a->how.wait && !a->how.dry_run)
+        code = wait_for(cli, a, epoch);
+    free(a->moves);
+    return code;
+}
+
+/* ---- list, cancel ---- */
+
+static const char *state_of(const struct cluster_map *map,
+                            const struct map_move *m)
+{
+    return m->taken                         ? "taken"
+           : m->cancelled                   ? "cancelled"
+           : map_move_of(map, m->from) == m ? "copying"
+                                            : "waiting";
+}
+
+/* What the plan says of it; an empty line if nothing. */
+static const struct plan_line *line_of(const struct plan_reply *plan,
+                                       uint64_t move, enum plan_line_kind kind)
+{
+    static const struct plan_line none;
+
+    for (unsigned i = 0; i < plan->n; i++)
+        if (plan->lines[i].move == move && plan->lines[i].kind == kind)
+            return &plan->lines[i];
+    return &none;
+}
+
+static void list_one(struct cli *cli, const struct cluster_map *map,
+                     const struct map_move *m, const struct plan_reply *plan,
+                     json_t *all)
+{
+    const struct plan_line *now = line_of(plan, m->id, PLAN_LINE_NOW);
+    const struct plan_line *waits = line_of(plan, m->id, PLAN_LINE_WAITING);
+    unsigned slots = slot_set_count(&m->slots);
+    char progress[PLAN_PROGRESS_SIZE];
+    json_t *j;
+
+    if (cli->output != OUTPUT_JSON) {
+        plan_progress(now, progress);
+        fprintf(cli->out, "move %lu: %u slot%s of group %u to group %u: %s%s\n",
+                (unsigned long)m->id, slots, slots == 1 ? "" : "s", m->from,
+                m->to, state_of(map, m), progress);
+        if (waits->move)
+            fprintf(cli->out, "  %s\n", waits->text);
+        return;
+    }
+    j = json_object();
+    json_object_set_new(j, "move", json_integer((json_int_t)m->id));
+    json_object_set_new(j, "from", json_integer(m->from));
+    json_object_set_new(j, "to", json_integer(m->to));
+    json_object_set_new(j, "slots", json_integer(slots));
+    json_object_set_new(j, "state", json_string(state_of(map, m)));
+    plan_progress_json(now, j);
+    if (waits->move)
+        json_object_set_new(j, "waits", json_string(waits->text));
+    json_array_append_new(all, j);
+}
+
+static int list(struct cli *cli)
+{
+    struct plan_reply plan = {0};
+    json_t *all = json_array();
+    struct survey s;
+    int code = survey_map(cli, &s);
+
+    if (!code && !s.map)
+        code = cli_fail(cli, "move list", COAT_NOT_INITIALISED, "");
+    /* Without a leader of the meta group the map has to do. */
+    if (!code && s.map->n_moves &&
+        plan_of(&s, 0, MIN_OF(cli->timeout, (unsigned)PLAN_MS), &plan))
+        plan_reply_release(&plan);
+    for (unsigned i = 0; !code && i < s.map->n_moves; i++)
+        list_one(cli, s.map, &s.map->moves[i], &plan, all);
+    if (!code && cli->output == OUTPUT_JSON)
+        json_print(json_incref(all), cli->out);
+    json_decref(all);
+    plan_reply_release(&plan);
+    survey_release(&s);
+    return code;
+}
+
+/* A move that was there, and is gone, has ended meanwhile: maybe by a try of
+ * ours whose answer was lost. Its slots tell how. */
+static int note_cancelled(const struct cluster_map *map, struct map_change *c,
+                          void *user)
+{
+    const struct map_move *m = map_move_find(map, c->value);
+    struct move_args *a = user;
+
+    if (m) {
+        a->moves[0] = *m;
+        a->n_moves = 1;
+    } else if (a->n_moves && c->value < map->next_move) {
+        a->astray = slots_elsewhere(map, &a->moves->slots, a->moves->from);
+        return CHANGED_ALREADY;
+    }
+    return 0;
+}
+
+static int cancel(struct cli *cli, struct move_args *a)
+{
+    struct change_map m = {.what = a->what, .plan = note_cancelled, .user = a,
+                           .change = {.kind = MAP_MOVE_CANCEL,
+                                      .value = a->id}};
+    json_t *j;
+    int code;
+
+    a->moves = xcalloc(1, sizeof *a->moves);
+    code = change_map(cli, &m);
+    if (code == CHANGED_ALREADY)
+        code = judge(cli, a);
+    else if (!code && a->how.wait)
+        code = wait_for(cli, a, m.epoch);
+    free(a->moves);
+    if (code)
+        return code;
+    if (cli->output == OUTPUT_JSON) {
+        j = json_object();
+        json_object_set_new(j, "move", json_integer((json_int_t)a->id));
+        json_object_set_new(j, "state", json_string("cancelled"));
+        json_print(j, cli->out);
+    } else {
+        fprintf(cli->out, "move %lu is cancelled\n", (unsigned long)a->id);
+    }
+    return EXIT_DONE;
+}
+
+/* ---- the commands ---- */
+
+static const struct argp_option move_options[] = {
+    {"to", KEY_TO, "GROUP", 0, "The group that gets the slots", 0},
+    {0},
+};
+
+static const struct argp move_argp = {
+    move_options, take, "slots SLOTS --to=GROUP\nlist\ncancel MOVE",
+    "Move slots, and the keys in them, from the groups that have them to "
+    "another one, while they are in use. SLOTS are numbers and ranges, such as "
+    "0-99,500, or group=2 for all slots of group 2.\v"
+    "Clients are served throughout. A group takes part in one move at a time, "
+    "the others wait for their turn. A move can be cancelled until the target "
+    "has taken over; the slots then stay where they are. All of these commands "
+    "are safe to repeat.",
+    wait_children, NULL, NULL};
+
+int cmd_move(struct cli *cli, int argc, char **argv)
+{
+    struct move_args a = {.cli = cli};
+
+    if (cli_parse(cli, &move_argp, argc, argv, &a))
+        return EXIT_USAGE;
+    snprintf(a.what, sizeof a.what, "move %s%s%.30s", a.verb,
+             a.operand ? " " : "", a.operand ? a.operand : "");
+    if (!strcmp(a.verb, "list"))
+        return list(cli);
+    return a.id ? cancel(cli, &a) : begin_all(cli, &a, plan_slots);
+}
+
+static error_t take_balance(int key, char *arg, struct argp_state *state)
+{
+    struct move_args *a = state->input;
+
+    (void)arg;
+    if (key != ARGP_KEY_INIT)
+        return ARGP_ERR_UNKNOWN;
+    state->child_inputs[0] = &a->how;
+    return 0;
+}
+
+static const struct argp balance_argp = {
+    NULL, take_balance, "",
+    "Give each group its share of the slots, by its weight. Moves as few slots "
+    "as possible; `coatcheck move list` shows the moves.\v"
+    "Shares that differ by up to a quarter stay as they are, unless a slot is "
+    "not in the group that the hash ring assigns it to.",
+    wait_children, NULL, NULL};
+
+int cmd_rebalance(struct cli *cli, int argc, char **argv)
+{
+    struct move_args a = {.cli = cli, .what = "rebalance"};
+
+    if (cli_parse(cli, &balance_argp, argc, argv, &a))
+        return EXIT_USAGE;
+    return begin_all(cli, &a, plan_balance);
+}

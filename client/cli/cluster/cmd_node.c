@@ -1,0 +1,169 @@
+/* cmd_node.c - the command node: nodes come, are drained, go. */
+#include <argp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "client/cli/cluster/cmd_node.h"
+#include "client/cli/parse.h"
+#include "client/cli/report.h"
+#include "proto/codec/join.h"
+
+enum { KEY_ZONE = 300, KEY_WEIGHT, KEY_WITH, KEY_FORCE };
+
+static const struct argp_option options[] = {
+    {"zone", KEY_ZONE, "NAME", 0,
+     "With add: its failure domain, such as a rack; replicas are spread over "
+     "zones", 0},
+    {"weight", KEY_WEIGHT, "N", 0,
+     "With add: its share of the replicas, 1 to 1000 (default: 100)", 0},
+    {"with", KEY_WITH, "NODE", 0,
+     "With replace: the node that gets its replicas (default: the nodes with "
+     "the fewest)", 0},
+    {"force", KEY_FORCE, 0, 0,
+     "With drain, remove, replace: even if a group has no majority, or would "
+     "have none while the node is stopped, or the node of --with is unfit", 0},
+    {0},
+};
+
+static const struct verb {
+    const char *name;
+    bool zone, with, force;
+    bool later; /* it takes steps, which one may look at, and wait for */
+    int (*run)(struct cli *cli, const struct node_args *a);
+} verbs[] = {
+    {"list", false, false, false, false, NULL},
+    {"add", true, false, false, true, node_add},
+    {"drain", false, false, true, true, node_change},
+    {"undrain", false, false, false, false, node_change},
+    {"remove", false, false, true, true, node_change},
+    {"replace", false, true, true, true, node_replace},
+};
+
+static const struct verb *verb_of(const char *name)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(verbs); i++)
+        if (!strcmp(verbs[i].name, name))
+            return &verbs[i];
+    return NULL;
+}
+
+static uint32_t number(const char *arg, uint64_t max, const char *what,
+                       struct argp_state *state)
+{
+    uint64_t n;
+
+    if (!parse_u64(arg, &n) || !n || n > max)
+        argp_error(state, "%s, not '%.100s'", what, arg);
+    return (uint32_t)n;
+}
+
+static void check(struct node_args *a, struct argp_state *state)
+{
+    const struct verb *v = a->verb ? verb_of(a->verb) : NULL;
+
+    if (!v)
+        argp_error(state, "list, add, drain, undrain, remove or replace%s%.50s"
+                          "%s", a->verb ? ", not '" : "?",
+                   a->verb ? a->verb : "", a->verb ? "'" : "");
+    if (!v->run && a->whom)
+        argp_error(state, "list takes no node");
+    if (v->run && !a->whom)
+        argp_error(state, v->run == node_add
+                              ? "which one? HOST:PORT, where clients reach it"
+                              : "which node? See `coatcheck node list`");
+    if ((a->zone || a->weight) && !v->zone)
+        argp_error(state, "--zone and --weight belong to add");
+    if (a->with && !v->with)
+        argp_error(state, "--with belongs to replace");
+    if (a->force && !v->force)
+        argp_error(state, "--force belongs to drain, remove and replace");
+    if (a->how.wait && !v->later)
+        argp_error(state, "list and undrain have nothing to wait for");
+    if (a->how.dry_run && !v->later)
+        argp_error(state, "list and undrain take no steps to show");
+    if (v->run && v->run != node_add)
+        a->node = number(a->whom, UINT32_MAX, "a node is a number of "
+                         "`coatcheck node list`", state);
+    if (a->with && a->with == a->node)
+        argp_error(state, "a node cannot replace itself");
+}
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct node_args *a = state->input;
+
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->how;
+        return 0;
+    case KEY_ZONE:
+        if (!*arg || !zone_name_fits(slice_str(arg)))
+            argp_error(state, "a zone is named by 1 to 32 of A-Z a-z 0-9 . _ "
+                              "-, not '%.100s'", arg);
+        a->zone = arg;
+        return 0;
+    case KEY_WEIGHT:
+        a->weight = number(arg, MAP_WEIGHT_MAX, "--weight is 1 to 1000", state);
+        return 0;
+    case KEY_WITH:
+        a->with = number(arg, UINT32_MAX, "--with is the number of a node",
+                         state);
+        return 0;
+    case KEY_FORCE:
+        a->force = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (state->arg_num > 1)
+            argp_error(state, "one node, please");
+        *(state->arg_num ? &a->whom : &a->verb) = arg;
+        return 0;
+    case ARGP_KEY_END:
+        check(a, state);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp argp = {
+    options, take, "list\nadd HOST:PORT\ndrain|undrain|remove|replace NODE",
+    "Manage the nodes of a running cluster. add admits a node that runs with "
+    "an empty data directory; drain moves all leaderships off a node, so that "
+    "it can be restarted without interruption, and lasts until that restart or "
+    "undrain; remove moves a node's replicas to others, then the node exits; "
+    "replace is the same, also for a node whose data is gone.\v"
+    "A node that does not answer can be removed and replaced, too. All of "
+    "these commands are safe to repeat. A change that cannot be completed "
+    "safely is refused before anything is changed: exit code 4.",
+    wait_children, NULL, NULL};
+
+void node_say(struct cli *cli, uint32_t node, const char *state,
+              const char *fmt, ...)
+{
+    va_list ap;
+
+    if (cli->output == OUTPUT_JSON) {
+        json_t *j = json_object();
+        json_object_set_new(j, "node", json_integer(node));
+        json_object_set_new(j, "state", json_string(state));
+        json_print(j, cli->out);
+        fflush(cli->out);
+        return;
+    }
+    va_start(ap, fmt);
+    vfprintf(cli->out, fmt, ap);
+    va_end(ap);
+    fputc('\n', cli->out);
+    fflush(cli->out); /* --wait may go on for long */
+}
+
+int cmd_node(struct cli *cli, int argc, char **argv)
+{
+    struct node_args a = {0};
+    const struct verb *v;
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    v = verb_of(a.verb);
+    return v->run ? v->run(cli, &a) : node_list(cli);
+}

@@ -1,0 +1,371 @@
+/* cmd_node_add.c - node add: a blank node is invited into the cluster. It does
+ * the joining itself (proto/codec/join.h), so who repeats this does no harm.
+ *
+ * node replace: if a blank one answers where the old one was, its disk has been
+ * exchanged, or it was wiped: that one comes in its place. */
+#include <string.h>
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/admin/meta_request.h"
+#include "client/cli/auth/users.h"
+#include "client/cli/cluster/cmd_node.h"
+#include "client/cli/report.h"
+#include "proto/codec/codec.h"
+#include "proto/codec/join.h"
+#include "rpc/types.h"
+
+enum { ADDRESSES_MAX = 64 }; /* told to it */
+enum { LOOK_AGAIN_MS = 50 };
+
+struct guest {
+    struct address address;
+    char text[ADDRESS_MAX + 1];
+    char what[ADDRESS_MAX + 16]; /* "node add db4:7410" */
+    char version[32];
+    uint32_t node;     /* of the cluster already; 0: it is not */
+    bool blank;
+    bool refused;      /* its directory is, as a copy */
+    struct map_node row; /* as it would come into the map */
+};
+
+static void take_row(const struct node_status *s, struct map_node *row)
+{
+    memcpy(row->directory, s->directory.data, ID_BYTES);
+    snprintf(row->client_address, sizeof row->client_address, "%.*s",
+             (int)s->client_address.size,
+             (const char *)s->client_address.data);
+    snprintf(row->peer_address, sizeof row->peer_address, "%.*s",
+             (int)s->peer_address.size, (const char *)s->peer_address.data);
+}
+
+/* As a node does that has just joined, until it has got the users. */
+static bool says_later(const struct ask *a)
+{
+    return a->status == STATUS_UNAVAILABLE || a->status == STATUS_BUSY;
+}
+
+static int read_status(struct cli *cli, const struct cluster_map *map,
+                       const struct ask *a, struct guest *g)
+{
+    struct status_reply m;
+    struct arena arena;
+    const struct map_node *known = NULL;
+    int code = 0;
+
+    if (a->status == STATUS_BAD_MESSAGE)
+        return cli_error(cli, EXIT_REFUSED,
+                         "node add %s: whoever answers there does not talk to "
+                         "clients: a node has another address for those",
+                         g->text);
+    if (says_later(a))
+        return cli_error(cli, EXIT_UNAVAILABLE,
+                         "node add %s: not done yet: %s; it may be repeated",
+                         g->text, a->detail[0] ? a->detail
+                                               : status_text(a->status));
+    if (a->status)
+        return cli_error(cli, EXIT_UNAVAILABLE,
+                         "node add %s: no node answers there: %s; start "
+                         "coatcheckd with an empty data directory first",
+                         g->text, a->detail[0] ? a->detail
+                                               : status_text(a->status));
+    arena_init(&arena, NULL, 0, ARENA_STATUS_MAX);
+    if (status_reply_decode(buf_slice(&a->reply), &arena, &m) || m.status ||
+        !m.has_node) {
+        code = cli_error(cli, EXIT_REFUSED, "node add %s: its status cannot be "
+                         "read: is it another version?", g->text);
+    } else {
+        snprintf(g->version, sizeof g->version, "%.*s",
+                 (int)m.node.version.size,
+                 (const char *)m.node.version.data);
+        g->blank = !m.node.cluster.size;
+        if (!g->blank &&
+            slice_equal(m.node.cluster, slice_of(map->cluster, ID_BYTES)))
+            known = map_node_of_directory(map, m.node.directory.data);
+        g->refused = slice_equal(m.node.state, slice_str("refused"));
+        g->node = known ? known->id : 0;
+        take_row(&m.node, &g->row);
+    }
+    arena_release(&arena);
+    return code;
+}
+
+static int look_at(struct cli *cli, const struct cluster_map *map,
+                   struct guest *g)
+{
+    uint64_t end = meta_now() + cli->timeout;
+    struct ask a;
+    int code;
+
+    for (;;) {
+        a = (struct ask){.address = g->address, .tls = cli->secure,
+                         .type = MESSAGE_STATUS};
+        ask_all(&a, 1, MS(cli->timeout));
+        if (!says_later(&a) || meta_now() >= end)
+            break;
+        ask_release(&a, 1);
+        meta_pause(LOOK_AGAIN_MS);
+    }
+    code = read_status(cli, map, &a, g);
+    ask_release(&a, 1);
+    return code;
+}
+
+/* Whom it may ask: those that are there come first, but all may answer. */
+static void list_members(const struct survey *s, struct buf *out)
+{
+    for (unsigned i = 0; i < MIN_OF(s->n_nodes, (unsigned)ADDRESSES_MAX); i++) {
+        struct slice at = slice_str(s->nodes[i].in_map->client_address);
+        buf_append(out, ",", out->size ? 1 : 0);
+        buf_append(out, at.data, at.size);
+    }
+}
+
+static int refused(struct cli *cli, const struct guest *g, enum status st,
+                   struct slice detail)
+{
+    if (st == STATUS_BAD_MESSAGE)
+        return cli_error(cli, EXIT_REFUSED,
+                         "%s: refused: its program (%s) is too old to join: "
+                         "upgrade it", g->what, g->version);
+    if (status_retry(st) != RETRY_NO)
+        return cli_error(cli, EXIT_UNAVAILABLE,
+                         "%s: not done yet: %.*s; it may be repeated",
+                         g->what, detail.size ? (int)detail.size : 100,
+                         detail.size ? (const char *)detail.data
+                                     : status_text(st));
+    return cli_error(cli, EXIT_REFUSED, "%s: refused: %.*s", g->what,
+                     detail.size ? (int)detail.size : 100,
+                     detail.size ? (const char *)detail.data
+                                 : status_text(st));
+}
+
+static int invite(struct cli *cli, const struct survey *s,
+                  const struct node_args *args, struct guest *g)
+{
+    struct ask a = {.address = g->address, .tls = cli->secure,
+                    .type = MESSAGE_INVITE};
+    struct invite i = {.weight = args->weight, .place_of = args->node};
+    struct buf members = {0}, payload = {0};
+    struct join_reply m = {0};
+    int code = users_ticket(cli, g->what, s, &i.ticket);
+
+    if (code)
+        return code;
+    memcpy(i.cluster, s->map->cluster, ID_BYTES);
+    snprintf(i.zone, sizeof i.zone, "%s", args->zone ? args->zone : "");
+    list_members(s, &members);
+    i.members = buf_slice(&members);
+    invite_encode(&i, &payload);
+    a.payload = buf_slice(&payload);
+    ask_all(&a, 1, MS(cli->timeout));
+    if (a.status)
+        code = refused(cli, g, a.status, slice_str(a.detail));
+    else if (join_reply_decode(buf_slice(&a.reply), &m))
+        code = refused(cli, g, STATUS_BAD_MESSAGE, (struct slice){0});
+    else if (m.status)
+        code = refused(cli, g, m.status, m.detail);
+    g->node = m.node;
+    ask_release(&a, 1);
+    buf_release(&members);
+    buf_release(&payload);
+    return code;
+}
+
+/* Would it be refused if it joined, for a->node if that is given? With
+ * --dry-run the steps that would follow are shown. */
+static int rehearse(struct cli *cli, const struct node_args *a,
+                    const struct guest *g)
+{
+    struct change_map m = {.what = g->what, .dry_run = true,
+                           .untold = !a->how.dry_run,
+                           .change = {.kind = MAP_NODE_ADD, .node = a->node,
+                                      .row = g->row, .forced = a->force}};
+
+    if (!g->blank)
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: that node belongs to "
+                         "another cluster", g->what);
+    m.change.row.weight = a->weight;
+    if (a->zone)
+        snprintf(m.change.row.zone, sizeof m.change.row.zone, "%s", a->zone);
+    return change_map(cli, &m);
+}
+
+/* Another zone or weight for one that is in the cluster already. */
+static int plan_place(const struct cluster_map *map, struct map_change *c,
+                      void *user)
+{
+    const struct node_args *a = user;
+    const struct map_node *n = map_node_find(map, c->node);
+
+    if (!n)
+        return EXIT_NOT_FOUND; /* removed this very moment */
+    c->row = *n;
+    if (a->zone)
+        snprintf(c->row.zone, sizeof c->row.zone, "%s", a->zone);
+    if (a->weight)
+        c->row.weight = a->weight;
+    return EXIT_DONE;
+}
+
+static int place(struct cli *cli, const struct node_args *a,
+                 const struct guest *g)
+{
+    struct node_args wish = *a;
+    struct change_map m = {.what = g->what, .plan = plan_place, .user = &wish,
+                           .dry_run = a->how.dry_run,
+                           .change = {.kind = MAP_NODE_PLACE,
+                                      .node = g->node}};
+
+    return a->zone || a->weight || m.dry_run ? change_map(cli, &m) : EXIT_DONE;
+}
+
+/* What it has got in the end. */
+static void say_share(struct cli *cli, const struct guest *g)
+{
+    struct survey s;
+    unsigned replicas, leads;
+
+    if (cli->output != OUTPUT_JSON && !survey_map(cli, &s) && s.map) {
+        survey_nodes(cli, &s);
+        replicas = node_replicas(&s, g->node);
+        leads = node_leads(&s, g->node);
+        fprintf(cli->out, "it has %u replica%s, and leads %u group%s\n",
+                replicas, replicas == 1 ? "" : "s", leads,
+                leads == 1 ? "" : "s");
+    }
+    survey_release(&s);
+}
+
+/* It has the directory of a member. Does the original run where the map says?
+ * Else the node itself may have got another address. */
+static bool is_copy(struct cli *cli, struct survey *s, const struct guest *g)
+{
+    if (g->refused || !strcmp(map_node_find(s->map, g->node)->peer_address,
+                              g->row.peer_address))
+        return g->refused;
+    survey_nodes(cli, s);
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct node_status *other = &s->nodes[i].status;
+        if (s->nodes[i].answered &&
+            slice_equal(other->directory,
+                        slice_of(g->row.directory, ID_BYTES)) &&
+            !slice_equal(other->peer_address, slice_str(g->row.peer_address)))
+            return true;
+    }
+    return false;
+}
+
+static int add(struct cli *cli, const struct node_args *a, struct survey *s)
+{
+    struct guest g = {0};
+    char error[ADDRESS_ERROR_SIZE];
+    int code;
+
+    if (address_parse(slice_str(a->whom), 7410, &g.address, error))
+        return cli_error(cli, EXIT_USAGE, "node add: %s", error);
+    address_format(&g.address, g.text);
+    snprintf(g.what, sizeof g.what, "node add %s", g.text);
+    code = look_at(cli, s->map, &g);
+    if (code)
+        return code;
+    if (g.node && is_copy(cli, s, &g))
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: its data directory "
+                         "is a copy of that of node %u: stop it, and start it "
+                         "with an empty one", g.what, g.node);
+    if (!g.node && a->how.dry_run)
+        return rehearse(cli, a, &g);
+    if (g.node) {
+        code = place(cli, a, &g);
+        if (!code && !a->how.dry_run)
+            node_say(cli, g.node, "member",
+                     "node %u (%s) is in the cluster already%s", g.node, g.text,
+                     a->zone || a->weight ? ", with that zone and weight" : "");
+    } else {
+        code = invite(cli, s, a, &g);
+        if (!code)
+            node_say(cli, g.node, "joined", "node %u joined (%s%s%s)", g.node,
+                     g.text, a->zone ? ", zone " : "", a->zone ? a->zone : "");
+    }
+    if (code || !a->how.wait || a->how.dry_run)
+        return code;
+    code = node_wait_filled(cli, a, g.node, g.what);
+    if (!code)
+        say_share(cli, &g);
+    return code;
+}
+
+/* A blank node where this one was? */
+static bool is_wiped(struct cli *cli, const struct cluster_map *map,
+                     const struct map_node *n, struct guest *g)
+{
+    struct cli quiet = *cli;
+    char error[ADDRESS_ERROR_SIZE];
+    FILE *nowhere;
+    int code;
+
+    if (address_parse(slice_str(n->client_address), 0, &g->address, error))
+        return false;
+    address_format(&g->address, g->text);
+    nowhere = fopen("/dev/null", "w");
+    quiet.err = nowhere ? nowhere : cli->err;
+    code = look_at(&quiet, map, g);
+    if (nowhere)
+        fclose(nowhere);
+    return !code && g->blank;
+}
+
+/* Has the map an heir for `old` that is still blank? Then its joining was
+ * interrupted before it got the map. */
+static bool is_half_in(struct cli *cli, const struct cluster_map *map,
+                       const struct map_node *old, struct guest *g)
+{
+    const struct map_node *heir = map_node_find(map, old->heir);
+
+    return heir && is_wiped(cli, map, heir, g) &&
+           !memcmp(g->row.directory, heir->directory, ID_BYTES);
+}
+
+int node_replace(struct cli *cli, const struct node_args *a)
+{
+    struct guest g = {0};
+    struct survey s;
+    int code = survey_map(cli, &s);
+    const struct map_node *old =
+        code || !s.map ? NULL : map_node_find(s.map, a->node);
+    bool wiped = old && !a->with && (is_half_in(cli, s.map, old, &g) ||
+                                     is_wiped(cli, s.map, old, &g));
+    uint64_t epoch = old ? s.map->epoch : 0;
+    struct node_args as = *a;
+
+    snprintf(g.what, sizeof g.what, "node replace %u", a->node);
+    if (wiped) {
+        as.zone = old->zone;
+        as.weight = old->weight;
+        code = rehearse(cli, &as, &g);
+        if (!code && !a->how.dry_run)
+            code = invite(cli, &s, &as, &g);
+    }
+    survey_release(&s);
+    if (code || (wiped && a->how.dry_run))
+        return code;
+    if (!wiped)
+        return node_change(cli, a);
+    code = node_wait_gone(cli, a, epoch, g.what);
+    if (!code)
+        node_say(cli, g.node, "joined", "node %u (%s) takes the place of node "
+                 "%u", g.node, g.text, a->node);
+    return code;
+}
+
+int node_add(struct cli *cli, const struct node_args *a)
+{
+    struct survey s;
+    int code = survey_map(cli, &s);
+
+    if (!code && !s.map)
+        code = cli_fail(cli, "node add", COAT_NOT_INITIALISED, "");
+    if (!code)
+        code = add(cli, a, &s);
+    survey_release(&s);
+    return code;
+}

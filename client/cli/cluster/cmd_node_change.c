@@ -1,0 +1,149 @@
+/* cmd_node_change.c - node drain, undrain, remove, replace: one change of the
+ * map each, which the cluster then follows by itself. */
+#include <string.h>
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/cluster/cmd_node.h"
+
+#define GONE_TEXT "node %u is no part of the cluster any more"
+
+struct wish {
+    struct cli *cli;
+    const struct node_args *a;
+    const char *what;
+    enum node_state before;
+};
+
+static bool can_lead(const struct cluster_map *map, const struct map_replica *r)
+{
+    const struct map_node *n = map_node_find(map, r->node);
+
+    return n && n->state == NODE_SERVING && !n->silent_since &&
+           r->state == REPLICA_ACTIVE;
+}
+
+/* A group that nobody else could lead; NULL: there is none. */
+static const struct map_group *depends(const struct cluster_map *map,
+                                       uint32_t node)
+{
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        unsigned others = 0;
+        for (unsigned k = 0; k < g->n_replicas; k++)
+            others += g->replicas[k].node != node &&
+                      can_lead(map, &g->replicas[k]);
+        if (map_replica_on(g, node) && !others)
+            return g;
+    }
+    return NULL;
+}
+
+static int plan_drain(const struct cluster_map *map, const struct wish *w,
+                      const struct map_node *n, struct map_change *c)
+{
+    const struct map_group *g = depends(map, n->id);
+
+    c->value = NODE_DRAINING;
+    if (n->state == NODE_LEAVING)
+        return cli_error(w->cli, EXIT_REFUSED,
+                         "%s: refused: it is being removed, which hands over "
+                         "all it leads", w->what);
+    if (n->silent_since)
+        return cli_error(w->cli, EXIT_REFUSED,
+                         "%s: refused: it does not answer, so it leads nothing",
+                         w->what);
+    if (n->state == NODE_SERVING && g)
+        return cli_error(w->cli, EXIT_REFUSED,
+                         "%s: refused: nobody else could lead group %u: its "
+                         "other nodes are silent, draining or leaving (see "
+                         "`coatcheck node list`)", w->what, g->id);
+    return 0;
+}
+
+static bool is_to_go(const struct node_args *a)
+{
+    return !strcmp(a->verb, "remove") || !strcmp(a->verb, "replace");
+}
+
+static int plan(const struct cluster_map *map, struct map_change *c,
+                void *user)
+{
+    struct wish *w = user;
+    const struct map_node *n = map_node_find(map, w->a->node);
+
+    /* Who asks again, or waits again, is not refused for being late. */
+    if (!n && w->a->node < map->next_node && is_to_go(w->a))
+        return CHANGED_ALREADY;
+    if (!n)
+        return cli_error(w->cli, EXIT_NOT_FOUND, "%s: %s", w->what,
+                         w->a->node < map->next_node
+                             ? "that node was removed"
+                             : "there is no such node: see `coatcheck node "
+                               "list`");
+    w->before = n->state;
+    c->node = n->id;
+    if (!strcmp(w->a->verb, "drain"))
+        return plan_drain(map, w, n, c);
+    if (is_to_go(w->a)) {
+        c->value = NODE_LEAVING;
+        c->heir = w->a->with ? w->a->with : n->heir;
+        if (n->state == NODE_LEAVING && c->heir < map->next_node &&
+            !map_node_find(map, c->heir))
+            c->heir = 0; /* it has gone since */
+    } else if (n->state == NODE_LEAVING) {
+        return cli_error(w->cli, EXIT_REFUSED,
+                         "%s: refused: it is being removed; that is not taken "
+                         "back", w->what);
+    } else {
+        c->value = NODE_SERVING;
+    }
+    return 0;
+}
+
+/* The rest of the command, once the map says what is to be. */
+static int finish(struct cli *cli, const struct node_args *a, uint64_t epoch,
+                  const char *what)
+{
+    bool waits = a->how.wait;
+    int code;
+
+    if (!strcmp(a->verb, "undrain")) {
+        node_say(cli, a->node, "serving", "node %u leads again", a->node);
+        return EXIT_DONE;
+    }
+    if (!strcmp(a->verb, "drain")) {
+        code = node_wait_drained(cli, a, epoch, what);
+        if (!code)
+            node_say(cli, a->node, "draining",
+                     waits ? "node %u leads nothing: after its next start it "
+                             "leads again"
+                           : "node %u hands over what it leads", a->node);
+        return code;
+    }
+    code = node_wait_gone(cli, a, epoch, what);
+    if (!code)
+        node_say(cli, a->node, waits ? "removed" : "leaving",
+                 waits ? GONE_TEXT
+                       : "node %u goes when others have its replicas",
+                 a->node);
+    return code;
+}
+
+int node_change(struct cli *cli, const struct node_args *a)
+{
+    char what[64];
+    struct wish w = {.cli = cli, .a = a, .what = what};
+    struct change_map m = {.what = what, .plan = plan, .user = &w,
+                           .dry_run = a->how.dry_run,
+                           .change = {.kind = MAP_NODE_STATE,
+                                      .forced = a->force}};
+    int code;
+
+    snprintf(what, sizeof what, "node %s %u", a->verb, a->node);
+    code = change_map(cli, &m);
+    if (code == CHANGED_ALREADY) {
+        node_say(cli, a->node, "removed", GONE_TEXT, a->node);
+        return EXIT_DONE;
+    }
+    return code || a->how.dry_run ? code : finish(cli, a, m.epoch, what);
+}

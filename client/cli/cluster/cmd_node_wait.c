@@ -1,0 +1,184 @@
+/* cmd_node_wait.c - node --wait: what has to be so until it ends. */
+#include "client/cli/admin/meta_request.h"
+#include "client/cli/admin/waiting.h"
+#include "client/cli/cluster/cmd_node.h"
+
+enum { FIRST_MS = 10000 }; /* so long a new node may wait for its first one */
+
+unsigned node_leads(const struct survey *s, uint32_t node)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < s->map->n_groups; i++)
+        n += survey_group(s, i).leader == node;
+    return n;
+}
+
+unsigned node_replicas(const struct survey *s, uint32_t node)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < s->map->n_groups; i++)
+        n += map_replica_on(&s->map->groups[i], node) != NULL;
+    return n;
+}
+
+struct draining {
+    uint32_t node;
+    bool force;
+    char why[160]; /* it must not be stopped yet; empty: nothing is known */
+};
+
+/* As the group's leader tells; else by the map. */
+static bool votes(const struct replica_status *leader,
+                  const struct map_replica *row)
+{
+    if (!leader || !leader->n_voters)
+        return row->state != REPLICA_CREATING;
+    for (unsigned i = 0; i < leader->n_voters; i++)
+        if (leader->voters[i] == row->id)
+            return true;
+    return false;
+}
+
+/* Why the node's replica cannot be counted on; NULL: it can. */
+static const char *illness(const struct survey *s, uint32_t node,
+                           uint32_t group)
+{
+    const struct replica_status *r = survey_replica(s, node, group);
+    const struct node_status *n = NULL;
+
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        if (s->nodes[i].answered && s->nodes[i].status.node == node)
+            n = &s->nodes[i].status;
+    if (!n)
+        return "does not answer";
+    if (slice_equal(n->state, slice_str("stopping")))
+        return "is stopping";
+    if (!r || (!slice_equal(r->role, slice_str("leader")) &&
+               !slice_equal(r->role, slice_str("follower")) &&
+               !slice_equal(r->role, slice_str("candidate"))))
+        return "has a replica that cannot vote";
+    return r->leader ? NULL : "follows no leader";
+}
+
+/* Would the group with this index stand still without the node? Then says why.
+ * The cluster has judged that, too, but by facts that may be seconds old. One
+ * of one or two voters stands still at each restart: no waiting helps. */
+static bool needs_it(const struct survey *s, unsigned index, struct draining *d)
+{
+    const struct map_group *g = &s->map->groups[index];
+    uint32_t leads = survey_group(s, index).leader, ill = 0;
+    const struct replica_status *leader =
+        leads ? survey_replica(s, leads, g->id) : NULL;
+    unsigned all = 0, well = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        uint32_t node = g->replicas[i].node;
+        if (!votes(leader, &g->replicas[i]))
+            continue;
+        all++;
+        if (node != d->node && illness(s, node, g->id))
+            ill = node;
+        else
+            well += node != d->node;
+    }
+    if (!map_replica_on(g, d->node) || all < 3 || 2 * well > all)
+        return false;
+    snprintf(d->why, sizeof d->why,
+             "group %u would have no majority while node %u is stopped, as "
+             "node %u %s", g->id, d->node, ill, illness(s, ill, g->id));
+    return true;
+}
+
+/* A group of its of which nobody says who leads it counts: it may be this node,
+ * or there is nobody to hand over to. */
+static bool is_drained(const struct waiting_look *l, void *user, unsigned *left)
+{
+    struct draining *d = user;
+
+    *left = 0;
+    for (unsigned i = 0; i < l->s->map->n_groups; i++) {
+        uint32_t leader = survey_group(l->s, i).leader;
+        *left += leader == d->node ||
+                 (!leader && map_replica_on(&l->s->map->groups[i], d->node));
+    }
+    d->why[0] = 0;
+    for (unsigned i = 0; !d->force && i < l->s->map->n_groups; i++)
+        if (needs_it(l->s, i, d))
+            return false;
+    return !*left;
+}
+
+int node_wait_drained(struct cli *cli, const struct node_args *a,
+                      uint64_t epoch, const char *what)
+{
+    struct draining d = {.node = a->node, .force = a->force};
+    const struct waiting w = {.what = what, .unit = "groups handed over",
+                              .ms = a->how.ms, .done = is_drained,
+                              .epoch = epoch, .user = &d, .why = d.why};
+
+    return a->how.wait ? wait_until(cli, &w) : EXIT_DONE;
+}
+
+static bool has_gone(const struct waiting_look *l, void *user, unsigned *left)
+{
+    const uint32_t *node = user;
+
+    *left = node_replicas(l->s, *node);
+    return !map_node_find(l->s->map, *node);
+}
+
+int node_wait_gone(struct cli *cli, const struct node_args *a,
+                   uint64_t epoch, const char *what)
+{
+    uint32_t node = a->node;
+    const struct waiting w = {.what = what, .unit = "replicas",
+                              .ms = a->how.ms, .by_plan = "its replicas move",
+                              .done = has_gone, .epoch = epoch, .user = &node};
+
+    return a->how.wait ? wait_until(cli, &w) : EXIT_DONE;
+}
+
+struct filling {
+    uint32_t node;
+    uint64_t began; /* ms */
+    bool begun;
+};
+
+/* The cluster gives it replicas when it has heard of it, which takes a moment;
+ * if it gives it any. */
+static bool is_filled(const struct waiting_look *l, void *user, unsigned *left)
+{
+    struct filling *f = user;
+    bool quiet;
+
+    if (!l->plan) /* as while another node begins to lead */
+        return false;
+    quiet = plan_is_quiet(l->plan);
+    *left = 0;
+    for (unsigned i = 0; i < l->s->map->n_groups; i++) {
+        const struct map_replica *r =
+            map_replica_on(&l->s->map->groups[i], f->node);
+        *left += r && r->state == REPLICA_CREATING;
+    }
+    for (unsigned i = 0; i < l->plan->n; i++) {
+        const struct plan_line *p = &l->plan->lines[i];
+        const struct map_group *g = map_group_find(l->s->map, p->group);
+        *left += p->kind == PLAN_LINE_NEXT && p->node == f->node &&
+                 p->replica && g && !map_replica_on(g, f->node);
+    }
+    f->begun |= !quiet || node_replicas(l->s, f->node);
+    return quiet && (f->begun || meta_now() - f->began > FIRST_MS);
+}
+
+int node_wait_filled(struct cli *cli, const struct node_args *a,
+                     uint32_t node, const char *what)
+{
+    struct filling f = {.node = node, .began = meta_now()};
+    const struct waiting w = {.what = what, .unit = "replicas",
+                              .ms = a->how.ms, .by_plan = "it gets replicas",
+                              .done = is_filled, .user = &f};
+
+    return wait_until(cli, &w);
+}

@@ -1,0 +1,539 @@
+/* cmd_recover.c - the command recover: what is left of a cluster that has lost
+ * most of its machines (proto/map/recover.h). */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/cli/admin/survey.h"
+#include "client/cli/cluster/recover_force.h"
+#include "client/cli/cluster/recover_read.h"
+#include "client/cli/report.h"
+#include "proto/map/recover.h"
+
+enum { KEY_LOST = 300, KEY_FORCE, KEY_PREFER, KEY_NO_READ };
+
+struct args {
+    uint32_t lost[NODE_COUNT_MAX];
+    unsigned n_lost;
+    bool force, no_read;
+    enum { PREFER_UNSAID, PREFER_SOUND, PREFER_LATEST } prefer;
+};
+
+/* "2,3"; NULL, or what is wrong. */
+static const char *take_lost(struct args *a, const char *text)
+{
+    for (;;) {
+        char *end;
+        unsigned long node;
+        errno = 0;
+        node = strtoul(text, &end, 10);
+        if (errno || end == text || *text < '0' || *text > '9' || !node ||
+            node > UINT32_MAX)
+            return "needs numbers of nodes, as 2,3";
+        if (a->n_lost == NODE_COUNT_MAX)
+            return "names more nodes than a cluster can have";
+        a->lost[a->n_lost++] = (uint32_t)node;
+        if (!*end)
+            return NULL;
+        if (*end != ',')
+            return "needs numbers of nodes, as 2,3";
+        text = end + 1;
+    }
+}
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    const char *wrong;
+
+    switch (key) {
+    case KEY_LOST:
+        wrong = take_lost(a, arg);
+        if (wrong)
+            argp_error(state, "--lost %s", wrong);
+        return 0;
+    case KEY_FORCE:
+        a->force = true;
+        return 0;
+    case KEY_PREFER:
+        a->prefer = !strcmp(arg, "sound")    ? PREFER_SOUND
+                    : !strcmp(arg, "latest") ? PREFER_LATEST
+                                             : PREFER_UNSAID;
+        if (a->prefer == PREFER_UNSAID)
+            argp_error(state, "--prefer is sound or latest");
+        return 0;
+    case KEY_NO_READ:
+        a->no_read = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        argp_error(state, "'%s'? name the nodes with --lost", arg);
+        return 0;
+    case ARGP_KEY_END:
+        if (!a->n_lost)
+            argp_error(state, "which nodes are lost? --lost 2,3");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"lost", KEY_LOST, "NODE,...", 0,
+     "The nodes that will never come back, by number", 0},
+    {"force", KEY_FORCE, 0, 0,
+     "Restart the affected groups from their surviving replicas; writes that "
+     "those lack are lost", 0},
+    {"prefer", KEY_PREFER, "WHICH", 0,
+     "Where the replica with the latest writes has a damaged store and another "
+     "has not: go on with the 'sound' or with the 'latest' one", 0},
+    {"no-read", KEY_NO_READ, 0, 0,
+     "Do not read the surviving stores through first: faster, but a damaged "
+     "one may be chosen", 0},
+    {0},
+};
+
+static const struct argp argp = {
+    options, take, "",
+    "After machines were lost permanently: show which groups have lost the "
+    "majority of their replicas, which replicas survive, and from what time on "
+    "acknowledged writes may be missing. Changes nothing without --force.\v"
+    "Refused while a node named in --lost answers or is in contact with "
+    "another node, and while any other node does not answer. After --force, "
+    "keep the lost nodes switched off. Safe to repeat: it continues where it "
+    "stopped.",
+    cli_common, NULL, NULL};
+
+/* ---- what is told ---- */
+
+/* "2026-12-24 21:03:11.123 UTC" */
+static void moment_format(uint64_t ms, char *text, size_t size)
+{
+    time_t s = (time_t)(ms / 1000);
+    char day[32] = "";
+    struct tm tm;
+
+    if (gmtime_r(&s, &tm))
+        strftime(day, sizeof day, "%Y-%m-%d %H:%M:%S", &tm);
+    snprintf(text, size, "%s.%03u UTC", day, (unsigned)(ms % 1000));
+}
+
+static void name_group(uint32_t group, char *text, size_t size)
+{
+    if (group)
+        snprintf(text, size, "group %" PRIu32, group);
+    else
+        snprintf(text, size, "the meta group");
+}
+
+static const char *flaw_of(enum inspection store)
+{
+    return store == INSPECTION_DAMAGED  ? "is damaged"
+           : store == INSPECTION_FAILED ? "could not be read through"
+                                        : "was not read through";
+}
+
+static void say_heir(const struct cli *cli, const struct recover_group *g)
+{
+    if (g->ahead.node)
+        fprintf(cli->out, "  node %" PRIu32 " has most of it, up to entry %"
+                PRIu64 " of term %" PRIu64 ", but its store %s\n",
+                g->ahead.node, g->ahead.last_index, g->ahead.last_term,
+                flaw_of(g->ahead.store));
+    fprintf(cli->out, "  node %" PRIu32 " %s, up to entry %" PRIu64 " of term %"
+            PRIu64 "\n", g->node,
+            g->ahead.node ? "goes on with --prefer sound" : "has most of it",
+            g->last_index, g->last_term);
+}
+
+static void say_store(const struct cli *cli, const struct recover_group *g)
+{
+    if (g->store == INSPECTION_SOUND)
+        return;
+    fprintf(cli->out, "  the store of node %" PRIu32 " %s: %s\n", g->node,
+            flaw_of(g->store),
+            g->store == INSPECTION_DAMAGED
+                ? "records of any age are missing, and the group may stop"
+                : "it may be damaged");
+}
+
+static void say_lost(const struct cli *cli, const struct recover_group *g,
+                     const char *name, unsigned slots)
+{
+    uint64_t open = g->last_index - MIN_OF(g->certain, g->last_index);
+    char since[64] = "at any time";
+
+    if (g->since_ms) {
+        memcpy(since, "after ", 7);
+        moment_format(g->since_ms, since + 6, sizeof since - 6);
+    }
+    fprintf(cli->out,
+            "%s has lost its majority: %u of %u voters %s left\n", name,
+            g->left, g->voters, g->left == 1 ? "is" : "are");
+    say_heir(cli, g);
+    fprintf(cli->out, "  %s acknowledged %s may be missing\n",
+            g->group ? "writes" : "changes of the cluster map", since);
+    if (open)
+        fprintf(cli->out, "  of its last %" PRIu64 " %s nobody knows whether "
+                "%s acknowledged\n", open, open == 1 ? "entry" : "entries",
+                open == 1 ? "it was" : "they were");
+    say_store(cli, g);
+    if (g->group)
+        fprintf(cli->out, "  it has %u of %d slots\n", slots, SLOT_COUNT);
+}
+
+static void say_gone(const struct cli *cli, const struct recover_group *g,
+                     const char *name, unsigned slots)
+{
+    fprintf(cli->out, "%s is gone: nobody who is left has its data (%u of %d "
+            "slots)\n", name, slots, SLOT_COUNT);
+    if (g->not_yet)
+        fprintf(cli->out, "  but look at node %" PRIu32 ": %s\n", g->awaited,
+                g->not_yet);
+    else if (g->group)
+        fprintf(cli->out, "  --force takes it out of the cluster, and gives "
+                "its slots to the others without their keys\n");
+}
+
+static void say_of_slots(const struct cli *cli, unsigned n, const char *text)
+{
+    if (n)
+        fprintf(cli->out, "%u slot%s: %s\n", n, n == 1 ? "" : "s", text);
+}
+
+/* What is missing beyond the last writes of each group. */
+static void say_slots(const struct cli *cli, const struct claims_said *said)
+{
+    say_of_slots(cli, said->disputed, "two groups claim them; they belong to "
+                 "the one that had them last");
+    say_of_slots(cli, said->sent, "only a move's copy is left; whatever was "
+                 "written since that move began may be missing");
+    say_of_slots(cli, said->partly, "only a part of a move's copy is left; any "
+                 "of their keys may be missing, however old");
+    say_of_slots(cli, said->empty, "no group that is left has them; their keys "
+                 "are gone, however old");
+    say_of_slots(cli, said->unsure, "they were moving, and entries that are "
+                 "not applied yet decide; any of their keys may be missing, "
+                 "however old");
+}
+
+/* Moves that --force ends: all, unless only the meta group needs it. */
+static unsigned moves_ended(const struct cluster_map *map,
+                            const struct recover_group *all)
+{
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (all[i].state != RECOVER_FINE)
+            return map->n_moves;
+    return 0;
+}
+
+/* `said`: NULL if nobody knows. */
+static void say(const struct cli *cli, const struct cluster_map *map,
+                const struct recover_group *all,
+                const struct claims_said *said, bool forced)
+{
+    unsigned fine = 0, lost = 0, moves = moves_ended(map, all);
+    char name[32];
+
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct recover_group *g = &all[i];
+        unsigned slots = map_slots_of(map, g->group);
+        name_group(g->group, name, sizeof name);
+        fine += g->state == RECOVER_FINE;
+        lost += g->state == RECOVER_LOST;
+        if (g->state == RECOVER_LOST)
+            say_lost(cli, g, name, slots);
+        else if (g->state == RECOVER_GONE)
+            say_gone(cli, g, name, slots);
+    }
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        name_group(all[i].group, name, sizeof name);
+        if (all[i].state == RECOVER_FINE)
+            fprintf(cli->out, "%s has its majority, and all its data\n", name);
+    }
+    if (moves)
+        fprintf(cli->out, "--force ends all moves of slots (%u)\n", moves);
+    if (said)
+        say_slots(cli, said);
+    else
+        fprintf(cli->out, "not all groups tell which slots they have: of slots "
+                "that have moved any key may be missing, however old\n");
+    fprintf(cli->out, "%u of %u groups have their majority, %u have lost it, "
+            "%u are gone%s\n", fine, map->n_groups, lost,
+            map->n_groups - fine - lost,
+            forced ? "" : "; nothing was changed");
+}
+
+static const char *store_word(enum inspection store)
+{
+    return store == INSPECTION_SOUND     ? "sound"
+           : store == INSPECTION_DAMAGED ? "damaged"
+           : store == INSPECTION_FAILED  ? "unreadable"
+                                         : "unread";
+}
+
+static json_t *group_json(const struct cluster_map *map,
+                          const struct recover_group *g)
+{
+    static const char *const states[] = {
+        [RECOVER_FINE] = "fine", [RECOVER_LOST] = "lost",
+        [RECOVER_GONE] = "gone"};
+    json_t *j = json_object();
+
+    json_object_set_new(j, "group", json_integer(g->group));
+    json_object_set_new(j, "state", json_string(states[g->state]));
+    json_object_set_new(j, "slots", json_integer(map_slots_of(map, g->group)));
+    json_object_set_new(j, "voters", json_integer(g->voters));
+    json_object_set_new(j, "voters_left", json_integer(g->left));
+    if (g->state != RECOVER_LOST)
+        return j;
+    json_object_set_new(j, "node", json_integer(g->node));
+    json_object_set_new(j, "replica", json_u64(g->replica));
+    json_object_set_new(j, "last_term", json_u64(g->last_term));
+    json_object_set_new(j, "last_index", json_u64(g->last_index));
+    json_object_set_new(j, "certain_index", json_u64(g->certain));
+    json_object_set_new(j, "missing_after_ms", json_u64(g->since_ms));
+    json_object_set_new(j, "store", json_string(store_word(g->store)));
+    if (g->ahead.node)
+        json_object_set_new(
+            j, "ahead",
+            json_pack("{sIsososs}", "node", (json_int_t)g->ahead.node,
+                      "last_term", json_u64(g->ahead.last_term), "last_index",
+                      json_u64(g->ahead.last_index), "store",
+                      store_word(g->ahead.store)));
+    return j;
+}
+
+static void say_json(const struct cli *cli, const struct cluster_map *map,
+                     const struct recover_group *all,
+                     const struct claims_said *said, bool changed)
+{
+    json_t *j = json_object(), *groups = json_array();
+
+    for (unsigned i = 0; i < map->n_groups; i++)
+        json_array_append_new(groups, group_json(map, &all[i]));
+    json_object_set_new(j, "groups", groups);
+    json_object_set_new(j, "changed", json_boolean(changed));
+    json_object_set_new(j, "moves_ended", json_integer(moves_ended(map, all)));
+    if (said) {
+        json_object_set_new(j, "slots_disputed", json_integer(said->disputed));
+        json_object_set_new(j, "slots_sent", json_integer(said->sent));
+        json_object_set_new(j, "slots_partly", json_integer(said->partly));
+        json_object_set_new(j, "slots_empty", json_integer(said->empty));
+        json_object_set_new(j, "slots_unsure", json_integer(said->unsure));
+    }
+    json_print(j, cli->out);
+}
+
+/* ---- the command ---- */
+
+/* One error for all that is in the way. */
+static int refuse(struct cli *cli, const struct buf *why)
+{
+    char *text = NULL;
+    size_t size;
+    FILE *f = open_memstream(&text, &size);
+    int code;
+
+    if (!f)
+        abort();
+    for (size_t i = 0; i + 1 < why->size; i++) /* but the last end */
+        fputs(why->data[i] == '\n' ? "; " : (char[]){(char)why->data[i], 0}, f);
+    fclose(f);
+    code = cli_error(cli, EXIT_REFUSED, "recover: refused: %s", text);
+    free(text);
+    return code;
+}
+
+/* Can all of them go on like that? 0, or the exit code. */
+static int check(struct cli *cli, const struct recover_ask *q,
+                 const struct recover_group *all, const struct args *a)
+{
+    unsigned gone = 0, heirs = 0;
+
+    for (unsigned i = 0; i < q->map->n_groups; i++) {
+        char name[32];
+        gone += all[i].state == RECOVER_GONE;
+        heirs += i && all[i].state != RECOVER_GONE &&
+                 q->map->groups[i].state == GROUP_SERVING;
+        name_group(all[i].group, name, sizeof name);
+        if (all[i].state == RECOVER_GONE && !all[i].group)
+            return cli_error(cli, EXIT_REFUSED, "recover: refused: nobody who "
+                             "is left has the meta group's data");
+        if (all[i].not_yet)
+            return cli_error(cli, EXIT_REFUSED, "recover: refused: %s cannot "
+                             "go on yet: %s", name, all[i].not_yet);
+        if (all[i].ahead.node && a->prefer == PREFER_UNSAID)
+            return cli_error(cli, EXIT_REFUSED, "recover: refused: node %"
+                             PRIu32 " has the latest of %s, but its store %s: "
+                             "look without --force, then say --prefer "
+                             "sound or --prefer latest", all[i].ahead.node,
+                             name, flaw_of(all[i].ahead.store));
+    }
+    if (gone && !heirs)
+        return cli_error(cli, EXIT_REFUSED, "recover: refused: no group that "
+                         "serves is left to take the slots: restore a backup "
+                         "into a new cluster");
+    return 0;
+}
+
+static int force(struct cli *cli, const struct survey *s,
+                 const struct recover_ask *q, const struct recover_group *all,
+                 const struct claims_said *foreseen, const struct args *a)
+{
+    struct claims_said said = {0};
+    int code = check(cli, q, all, a);
+
+    if (code)
+        return code;
+    if (cli->output != OUTPUT_JSON)
+        say(cli, q->map, all, foreseen, true);
+    fflush(cli->out);
+    code = recover_force(cli, s, q, &said);
+    if (code)
+        return code;
+    if (cli->output == OUTPUT_JSON) {
+        say_json(cli, q->map, all, &said, true);
+        return 0;
+    }
+    if (said.disputed || said.sent || said.partly || said.empty)
+        fprintf(cli->out, "This has come of the slots:\n");
+    say_slots(cli, &said);
+    fprintf(cli->out,
+            "All slots are served again. Groups that had lost their majority "
+            "have one replica each until there are nodes for others "
+            "(`coatcheck plan`).\n"
+            "Keep the lost nodes off. Each is refused when it comes back, and "
+            "its data is kept; but several of them together, cut off from the "
+            "others, would serve what there was.\n");
+    return 0;
+}
+
+/* Has it been begun with? Then there may be something left to wait for. */
+static bool is_begun(const struct cluster_map *map)
+{
+    bool begun = false;
+
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        begun |= map->nodes[i].lost;
+    for (unsigned i = 0; i < map->n_groups; i++)
+        begun |= map->groups[i].sealed || map->groups[i].replicas[0].was;
+    return begun;
+}
+
+static int judge(struct cli *cli, const struct survey *s,
+                 const struct recover_ask *q, const struct args *a)
+{
+    const struct cluster_map *map = q->map;
+    struct recover_group *all = xcalloc(map->n_groups, sizeof *all);
+    const struct claims_said *foreseen;
+    struct claims_said said;
+    struct buf why = {0};
+    unsigned fine = 0;
+    bool needed;
+    int code = 0;
+
+    if (!recover_possible(q, &why)) {
+        code = refuse(cli, &why);
+        goto out;
+    }
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        all[i] = recover_group(q, &map->groups[i]);
+        fine += all[i].state == RECOVER_FINE;
+    }
+    foreseen = recover_foresee(q, &said) ? &said : NULL;
+    needed = fine < map->n_groups || is_begun(map);
+    if (needed && map->restoring)
+        code = cli_error(cli, EXIT_REFUSED,
+                         "recover: refused: its groups may have only a part of "
+                         "their backup: make the cluster anew, and restore "
+                         "again");
+    else if (needed && a->force)
+        code = force(cli, s, q, all, foreseen, a);
+    else if (fine == map->n_groups)
+        code = cli_error(cli, EXIT_REFUSED,
+                         "recover: refused: there is nothing to do: every "
+                         "group has its majority; `coatcheck node replace` or "
+                         "`node remove` deals with nodes that are lost");
+    else if (cli->output == OUTPUT_JSON)
+        say_json(cli, map, all, foreseen, false);
+    else
+        say(cli, map, all, foreseen, false);
+out:
+    buf_release(&why);
+    free(all);
+    return code;
+}
+
+/* The cluster as it was seen last. */
+struct found {
+    struct survey s;
+    struct recover_told *told;
+    struct recover_store *stores;
+    struct recover_ask q;
+};
+
+static int look(struct cli *cli, struct found *f)
+{
+    int code;
+
+    survey_release(&f->s);
+    code = survey_map(cli, &f->s);
+    if (!code && !f->s.map)
+        code = cli_fail(cli, "recover", COAT_NOT_INITIALISED, "");
+    if (code)
+        return code;
+    f->s.claims = true;
+    survey_nodes(cli, &f->s);
+    free(f->told);
+    f->q.told = f->told = recover_answers(&f->s);
+    f->q.n_told = f->s.n_nodes;
+    f->q.map = f->s.map;
+    return 0;
+}
+
+/* Unless it is refused anyway. It may take long: then the cluster has to be
+ * looked at anew. */
+static int read_stores(struct cli *cli, struct found *f)
+{
+    struct buf why = {0};
+    bool refused = !recover_possible(&f->q, &why) || f->s.map->restoring;
+    struct recover_store *stores;
+    unsigned n;
+    int code;
+
+    buf_release(&why);
+    if (refused)
+        return 0;
+    stores = recover_stores(&f->q, &n);
+    free(f->stores);
+    f->q.stores = f->stores = stores;
+    f->q.n_stores = n;
+    if (!recover_unread(stores, n))
+        return 0;
+    code = recover_read(cli, &f->s, stores, n);
+    return code ? code : look(cli, f);
+}
+
+int cmd_recover(struct cli *cli, int argc, char **argv)
+{
+    struct args a = {0};
+    struct found f = {0};
+    int code;
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    f.q = (struct recover_ask){.lost = a.lost, .n_lost = a.n_lost,
+                               .prefer_latest = a.prefer == PREFER_LATEST};
+    code = look(cli, &f);
+    /* Once more for replicas that did not run at first. */
+    for (unsigned i = 0; i < 2 && !code && !a.no_read; i++)
+        code = read_stores(cli, &f);
+    if (!code)
+        code = judge(cli, &f.s, &f.q, &a);
+    free(f.stores);
+    free(f.told);
+    survey_release(&f.s);
+    return code;
+}

@@ -1,0 +1,259 @@
+/* cmd_settings.c - the commands pause, resume, replace-after, copies,
+ * move-rate: may the cluster move replicas by itself, when does it give up a
+ * silent node, how many are copied at once, and how fast are slots? */
+#include <argp.h>
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/admin/survey.h"
+#include "client/cli/parse.h"
+#include "client/cli/report.h"
+
+static const struct argp pause_argp = {
+    .args_doc = "",
+    .children = cli_common,
+    .doc =
+    "Pause automatic moves and replacements until `coatcheck resume`. Running "
+    "changes are finished; `coatcheck plan` still shows what would be done.",
+};
+
+static const struct argp resume_argp = {
+    .args_doc = "",
+    .children = cli_common,
+    .doc = "Resume automatic moves and replacements after `coatcheck pause`.",
+};
+
+static int set(struct cli *cli, bool paused)
+{
+    struct change_map m = {.what = paused ? "pause" : "resume",
+                           .change = {.kind = MAP_PAUSE, .value = paused}};
+    int code = change_map(cli, &m);
+    json_t *j;
+
+    if (code)
+        return code;
+    if (cli->output == OUTPUT_JSON) {
+        j = json_object();
+        json_object_set_new(j, "paused", json_boolean(paused));
+        json_object_set_new(j, "changed", json_boolean(!m.same));
+        json_print(j, cli->out);
+    } else {
+        fprintf(cli->out, "%s%s\n", m.same ? "already " : "",
+                paused ? "paused" : "resumed");
+    }
+    return 0;
+}
+
+int cmd_pause(struct cli *cli, int argc, char **argv)
+{
+    if (cli_parse(cli, &pause_argp, argc, argv, NULL))
+        return EXIT_USAGE;
+    return set(cli, true);
+}
+
+int cmd_resume(struct cli *cli, int argc, char **argv)
+{
+    if (cli_parse(cli, &resume_argp, argc, argv, NULL))
+        return EXIT_USAGE;
+    return set(cli, false);
+}
+
+/* ---- replace-after ---- */
+
+static error_t take_after(int key, char *arg, struct argp_state *state)
+{
+    struct map_change *c = state->input;
+
+    switch (key) {
+    case ARGP_KEY_ARG:
+        if (c->value)
+            argp_error(state, "one time, please");
+        if (!parse_duration(arg, &c->value) ||
+            c->value < REPLACE_AFTER_MIN_MS || c->value > REPLACE_AFTER_MAX_MS)
+            argp_error(state, "a time of 1s to 365d, as 30m, not '%.50s'", arg);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp after_argp = {
+    .parser = take_after,
+    .args_doc = "[TIME]",
+    .children = cli_common,
+    .doc =
+    "Replace the replicas of a node that has been silent for TIME, such as 30m "
+    "(default: 10m). Without TIME, print the current setting.\v"
+    "For repairs that take longer, `coatcheck pause` suspends all "
+    "replacements.",
+};
+
+/* One of the settings. */
+struct setting {
+    struct map_change change;
+    uint64_t (*read)(const struct cluster_map *map);
+    void (*print)(struct cli *cli, uint64_t value);
+};
+
+/* Sets what was given; without it tells what is set. */
+static int set_or_tell(struct cli *cli, const char *what,
+                       const struct setting *t)
+{
+    struct change_map m = {.what = what, .change = t->change};
+    struct survey s;
+    int code;
+
+    if (t->change.value) {
+        code = change_map(cli, &m);
+        if (!code)
+            t->print(cli, t->change.value);
+        return code;
+    }
+    code = survey_map(cli, &s);
+    if (!code && !s.map)
+        code = cli_fail(cli, what, COAT_NOT_INITIALISED, "");
+    if (!code)
+        t->print(cli, t->read(s.map));
+    survey_release(&s);
+    return code;
+}
+
+static void print_number(struct cli *cli, const char *name, uint64_t value)
+{
+    json_t *j = json_object();
+
+    json_object_set_new(j, name, json_integer((json_int_t)value));
+    json_print(j, cli->out);
+}
+
+static uint64_t read_after(const struct cluster_map *map)
+{
+    return map->replace_after_ms;
+}
+
+static void print_after(struct cli *cli, uint64_t ms)
+{
+    char text[32];
+
+    duration_format(ms, text);
+    if (cli->output == OUTPUT_JSON)
+        print_number(cli, "replace_after_ms", ms);
+    else
+        fprintf(cli->out, "silent nodes are replaced after %s\n", text);
+}
+
+int cmd_replace_after(struct cli *cli, int argc, char **argv)
+{
+    struct setting t = {.change = {.kind = MAP_REPLACE_AFTER},
+                        .read = read_after, .print = print_after};
+
+    if (cli_parse(cli, &after_argp, argc, argv, &t.change))
+        return EXIT_USAGE;
+    return set_or_tell(cli, "replace-after", &t);
+}
+
+/* ---- copies ---- */
+
+static error_t take_copies(int key, char *arg, struct argp_state *state)
+{
+    struct map_change *c = state->input;
+
+    switch (key) {
+    case ARGP_KEY_ARG:
+        if (c->value)
+            argp_error(state, "one number, please");
+        if (!parse_u64(arg, &c->value) || !c->value || c->value > COPIES_MAX)
+            argp_error(state, "a number of 1 to 64, not '%.50s'", arg);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp copies_argp = {
+    .parser = take_copies,
+    .args_doc = "[N]",
+    .children = cli_common,
+    .doc =
+    "Let the cluster copy N replicas at a time to other nodes, 1 to 64 "
+    "(default: 2). Without N, print the current setting.\v"
+    "A higher N finishes sooner, but loads disks and network more. A node "
+    "receives one replica at a time, so N beyond the number of nodes changes "
+    "nothing.",
+};
+
+static uint64_t read_copies(const struct cluster_map *map)
+{
+    return map->copies;
+}
+
+static void print_copies(struct cli *cli, uint64_t n)
+{
+    if (cli->output == OUTPUT_JSON)
+        print_number(cli, "copies", n);
+    else
+        fprintf(cli->out, "%u replica%s copied at a time\n", (unsigned)n,
+                n == 1 ? " is" : "s are");
+}
+
+int cmd_copies(struct cli *cli, int argc, char **argv)
+{
+    struct setting t = {.change = {.kind = MAP_COPIES}, .read = read_copies,
+                        .print = print_copies};
+
+    if (cli_parse(cli, &copies_argp, argc, argv, &t.change))
+        return EXIT_USAGE;
+    return set_or_tell(cli, "copies", &t);
+}
+
+/* ---- move-rate ---- */
+
+static error_t take_rate(int key, char *arg, struct argp_state *state)
+{
+    struct map_change *c = state->input;
+
+    if (key != ARGP_KEY_ARG)
+        return ARGP_ERR_UNKNOWN;
+    if (c->value)
+        argp_error(state, "one size, please");
+    if (!parse_size(arg, &c->value) || c->value < MOVE_RATE_MIN ||
+        c->value > MOVE_RATE_MAX)
+        argp_error(state, "a size of 64K to 16G, as 8M, not '%.50s'", arg);
+    return 0;
+}
+
+static const struct argp rate_argp = {
+    .parser = take_rate,
+    .args_doc = "[SIZE]",
+    .children = cli_common,
+    .doc =
+    "Limit each move of slots to SIZE bytes a second, 64K to 16G (default: "
+    "64M). Without SIZE, print the limit.\v"
+    "It also applies to moves that are under way. The last pass of a move, "
+    "during which its slots wait, is not limited.",
+};
+
+static uint64_t read_rate(const struct cluster_map *map)
+{
+    return map->move_rate;
+}
+
+static void print_rate(struct cli *cli, uint64_t bytes)
+{
+    char text[16];
+
+    size_format(bytes, text);
+    if (cli->output == OUTPUT_JSON)
+        print_number(cli, "move_rate", bytes);
+    else
+        fprintf(cli->out, "a move of slots copies at most %s a second\n", text);
+}
+
+int cmd_move_rate(struct cli *cli, int argc, char **argv)
+{
+    struct setting t = {.change = {.kind = MAP_MOVE_RATE}, .read = read_rate,
+                        .print = print_rate};
+
+    if (cli_parse(cli, &rate_argp, argc, argv, &t.change))
+        return EXIT_USAGE;
+    return set_or_tell(cli, "move-rate", &t);
+}

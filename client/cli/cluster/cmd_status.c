@@ -1,0 +1,568 @@
+/* cmd_status.c - the command status: nodes and groups as they are now. */
+#include <argp.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/admin/alarms.h"
+#include "client/cli/admin/survey.h"
+#include "client/cli/cli.h"
+#include "client/cli/report.h"
+#include "proto/alarm.h"
+#include "proto/map/map_recover.h"
+
+enum { KEY_MEMORY = 300 };
+
+static const struct argp_option status_options[] = {
+    {"memory", KEY_MEMORY, NULL, 0,
+     "Show what each node's memory is made of, instead of nodes and groups "
+     "(-o json always has it)", 0},
+    {0},
+};
+
+static error_t on_option(int key, char *arg UNUSED, struct argp_state *state)
+{
+    bool *memory = state->input;
+
+    if (key != KEY_MEMORY)
+        return ARGP_ERR_UNKNOWN;
+    *memory = true;
+    return 0;
+}
+
+static const struct argp status_argp = {
+    .options = status_options,
+    .parser = on_option,
+    .args_doc = "",
+    .children = cli_common,
+    .doc =
+    "Show the state of all nodes and groups, and the alarms that are on. "
+    "Exits with 3 if no node answers; "
+    "\"healthy\" of -o json is true if every node answers and is ready, and "
+    "every group has a leader and all of its replicas, none of them far "
+    "behind.",
+};
+
+static const char *text_of(struct slice s, char *to, size_t size)
+{
+    snprintf(to, size, "%.*s", (int)MIN_OF(s.size, size - 1),
+             s.size ? (const char *)s.data : "");
+    return to;
+}
+
+/* What is resident and not counted: the program, buffers, what the allocator
+ * keeps. Parts count what they have taken, which may not be resident yet. */
+static uint64_t other_bytes(const struct node_status *s)
+{
+    const struct node_memory *m = &s->memory;
+    uint64_t counted = m->unflushed + m->block_cache + m->row_caches +
+                       m->entry_cache + m->watches + m->sessions;
+
+    return s->resident_bytes - MIN_OF(counted, s->resident_bytes);
+}
+
+/* ---- tables ---- */
+
+/* Does another node than the map's answer at its address? */
+static bool is_impostor(const struct survey_node *n)
+{
+    return n->answered && n->in_map &&
+           !slice_equal(n->status.directory,
+                        slice_of(n->in_map->directory, ID_BYTES));
+}
+
+/* What the node says of itself, unless the map knows better. */
+static struct slice state_of(const struct survey_node *n)
+{
+    if (!n->in_map || !slice_equal(n->status.state, slice_str("serving")))
+        return n->status.state;
+    return slice_str(is_impostor(n)                      ? "foreign"
+                     : n->in_map->state == NODE_DRAINING ? "drained"
+                     : n->in_map->state == NODE_LEAVING  ? "leaving"
+                                                         : "serving");
+}
+
+static void node_row(struct report *r, const struct survey_node *n)
+{
+    const struct node_status *s = &n->status;
+    char id[16], state[32], version[32], up[32], boots[24], memory[16], wal[16],
+        syncs[24], requests[24], peers[16];
+    const char *cells[] = {id, n->text, state, version, up, boots, memory, wal,
+                           syncs, requests, peers};
+
+    if (!n->answered) {
+        const char *dead[ARRAY_LEN(cells)] = {id, n->text, "unreachable"};
+        snprintf(id, sizeof id, "%" PRIu32, n->in_map ? n->in_map->id : 0);
+        report_row(r, dead);
+        return;
+    }
+    snprintf(id, sizeof id, "%" PRIu32, s->node);
+    text_of(state_of(n), state, sizeof state);
+    text_of(s->version, version, sizeof version);
+    time_format(s->uptime_ms, up);
+    snprintf(boots, sizeof boots, "%" PRIu64, s->boot_count);
+    size_format(s->resident_bytes, memory);
+    size_format(s->wal_bytes, wal);
+    snprintf(syncs, sizeof syncs, "%" PRIu64, s->wal_syncs);
+    snprintf(requests, sizeof requests, "%" PRIu64, s->requests);
+    snprintf(peers, sizeof peers, "%u", s->n_peers_up);
+    report_row(r, cells);
+}
+
+static void print_nodes(struct cli *cli, const struct survey *s)
+{
+    static const struct report_column columns[] = {
+        {"NODE", true}, {"ADDRESS", false}, {"STATE", false},
+        {"VERSION", false}, {"UP", true}, {"BOOTS", true}, {"MEMORY", true},
+        {"WAL", true}, {"SYNCS", true}, {"REQUESTS", true}, {"PEERS", true}};
+    struct report r;
+
+    report_init(&r, columns, ARRAY_LEN(columns));
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        node_row(&r, &s->nodes[i]);
+    report_print(&r, cli->out);
+    report_release(&r);
+}
+
+static void memory_row(struct report *r, const struct survey_node *n)
+{
+    const struct node_status *s = &n->status;
+    const struct node_memory *m = &s->memory;
+    const uint64_t bytes[] = {s->resident_bytes, m->unflushed, m->block_cache,
+                              m->row_caches, m->entry_cache, m->watches,
+                              m->sessions, other_bytes(s)};
+    char id[16], sizes[ARRAY_LEN(bytes)][16];
+    const char *cells[1 + ARRAY_LEN(bytes)] = {id};
+    size_t known = !n->answered ? 0 : s->has_memory ? ARRAY_LEN(bytes) : 1;
+
+    snprintf(id, sizeof id, "%" PRIu32,
+             n->answered ? s->node : n->in_map ? n->in_map->id : 0);
+    for (size_t i = 0; i < ARRAY_LEN(bytes); i++) {
+        size_format(bytes[i], sizes[i]);
+        cells[1 + i] = i < known ? sizes[i] : "-";
+    }
+    report_row(r, cells);
+}
+
+static void print_memory(struct cli *cli, const struct survey *s)
+{
+    static const struct report_column columns[] = {
+        {"NODE", true}, {"MEMORY", true}, {"UNFLUSHED", true},
+        {"BLOCKS", true}, {"ROWS", true}, {"ENTRIES", true},
+        {"WATCHES", true}, {"SESSIONS", true}, {"OTHER", true}};
+    struct report r;
+
+    report_init(&r, columns, ARRAY_LEN(columns));
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        memory_row(&r, &s->nodes[i]);
+    report_print(&r, cli->out);
+    report_release(&r);
+}
+
+/* "lost", "installing 61%" */
+static void role_text(const struct replica_status *r, char *to, size_t size)
+{
+    text_of(r ? r->role : slice_str("unreachable"), to, size);
+    if (r && r->install_of)
+        snprintf(to + strlen(to), size - strlen(to), " %.0f%%",
+                 (double)r->install_bytes * 100 / (double)r->install_of);
+}
+
+/* "1 2* 3(lost)": the nodes of a group's replicas, the leader with a star. */
+static void replicas_text(const struct survey *s, const struct map_group *g,
+                          uint32_t leader, char *to, size_t size)
+{
+    size_t at = 0;
+
+    to[0] = 0;
+    for (unsigned i = 0; i < g->n_replicas && at < size; i++) {
+        uint32_t node = g->replicas[i].node;
+        const struct replica_status *r = survey_replica(s, node, g->id);
+        char role[32];
+        bool usual = r && (slice_equal(r->role, slice_str("leader")) ||
+                           slice_equal(r->role, slice_str("follower")));
+        role_text(r, role, sizeof role);
+        at += (size_t)snprintf(to + at, size - at, "%s%" PRIu32 "%s%s%s%s",
+                               i ? " " : "", node, node == leader ? "*" : "",
+                               usual ? "" : "(", usual ? "" : role,
+                               usual ? "" : ")");
+    }
+}
+
+static void group_row(struct report *r, const struct survey *s, unsigned i)
+{
+    const struct map_group *g = &s->map->groups[i];
+    struct survey_group v = survey_group(s, i);
+    char id[24], slots[16], leader[16], replicas[256], term[24], commit[24],
+        applied[24], lag[24], bytes[16], keys[24];
+    const char *cells[] = {id, slots, leader, replicas, term, commit, applied,
+                           lag, bytes, keys};
+
+    snprintf(id, sizeof id, g->id ? "%" PRIu32 : "meta", g->id);
+    snprintf(slots, sizeof slots, "%u", map_slots_of(s->map, g->id));
+    snprintf(leader, sizeof leader, "%" PRIu32, v.leader);
+    replicas_text(s, g, v.leader, replicas, sizeof replicas);
+    snprintf(term, sizeof term, "%" PRIu64, v.term);
+    snprintf(commit, sizeof commit, "%" PRIu64, v.commit);
+    snprintf(applied, sizeof applied, "%" PRIu64, v.applied_min);
+    snprintf(lag, sizeof lag, "%" PRIu64, v.lag);
+    size_format(v.bytes, bytes);
+    snprintf(keys, sizeof keys, "%" PRIu64, v.keys);
+    if (!v.lag_known)
+        cells[7] = "?";
+    if (!v.leader) {
+        cells[2] = "none";
+        cells[4] = cells[5] = cells[7] = "-"; /* what only a leader knows */
+    }
+    report_row(r, cells);
+}
+
+static void print_groups(struct cli *cli, const struct survey *s)
+{
+    static const struct report_column columns[] = {
+        {"GROUP", true}, {"SLOTS", true}, {"LEADER", true},
+        {"REPLICAS", false}, {"TERM", true}, {"COMMITTED", true},
+        {"APPLIED", true}, {"LAG", true}, {"SIZE", true}, {"~KEYS", true}};
+    struct report r;
+
+    report_init(&r, columns, ARRAY_LEN(columns));
+    for (unsigned i = 0; i < s->map->n_groups; i++)
+        group_row(&r, s, i);
+    report_print(&r, cli->out);
+    report_release(&r);
+}
+
+/* ---- what is not normal ---- */
+
+static PRINTF(2, 3) void note(json_t *notes, const char *format, ...)
+{
+    char text[600];
+    va_list ap;
+
+    va_start(ap, format);
+    vsnprintf(text, sizeof text, format, ap);
+    va_end(ap);
+    json_array_append_new(notes, json_string(text));
+}
+
+static void note_node(json_t *notes, const struct survey_node *n)
+{
+    const struct map_node *m = n->in_map;
+
+    if (is_impostor(n))
+        note(notes, "node %u: %s answers at its address: see `coatcheck node "
+             "replace --help`", m->id,
+             n->status.cluster.size ? "another node" : "a node without data");
+    if (m->lost)
+        note(notes, "node %u: it was declared lost", m->id);
+    else if (m->state == NODE_DRAINING)
+        note(notes, "node %u: it is drained, and leads no group until "
+             "`coatcheck node undrain %u` or its next start", m->id, m->id);
+    else if (m->state == NODE_LEAVING)
+        note(notes, "node %u: it is being removed: see `coatcheck plan`",
+             m->id);
+}
+
+/* States of the cluster, which no node reports as its own. */
+static json_t *cluster_notes(const struct survey *s)
+{
+    json_t *notes = json_array();
+
+    if (!s->map)
+        return notes;
+    if (s->map->restoring)
+        note(notes, "the cluster serves no clients: it waits for `coatcheck "
+                    "restore`");
+    if (map_is_recovering(s->map))
+        note(notes, "a recovery is not finished: run `coatcheck recover` "
+                    "again");
+    if (s->map->paused)
+        note(notes, "the cluster is paused: no replica is moved or replaced "
+                    "until `coatcheck resume`");
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        note_node(notes, &s->nodes[i]);
+    return notes;
+}
+
+/* A line per note of the cluster, per node that does not answer, and per note
+ * of one that does. */
+static void print_troubles(struct cli *cli, const struct survey *s)
+{
+    json_t *notes = cluster_notes(s);
+    const char *gap = "\n";
+
+    for (size_t i = 0; i < json_array_size(notes); i++, gap = "")
+        fprintf(cli->out, "%s%s\n", gap,
+                json_string_value(json_array_get(notes, i)));
+    json_decref(notes);
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct survey_node *n = &s->nodes[i];
+        char name[sizeof n->text];
+        if (n->in_map)
+            snprintf(name, sizeof name, "%" PRIu32, n->in_map->id);
+        else
+            snprintf(name, sizeof name, "%s", n->text);
+        if (!n->answered) {
+            fprintf(cli->out, "%snode %s: %s\n", gap, name, n->trouble);
+            gap = "";
+        }
+        for (unsigned k = 0; n->answered && k < n->status.n_notes; k++) {
+            fprintf(cli->out, "%snode %s: %.*s\n", gap, name,
+                    (int)n->status.notes[k].size,
+                    (const char *)n->status.notes[k].data);
+            gap = "";
+        }
+    }
+}
+
+static bool has_alarm(const struct survey *s, enum alarm alarm)
+{
+    for (unsigned i = 0; i < s->n_nodes; i++) {
+        const struct node_health *h = &s->nodes[i].status.health;
+        for (unsigned k = 0; s->nodes[i].answered && k < h->n_alarms; k++)
+            if (slice_equal(h->alarms[k].name,
+                            slice_str(alarm_kinds[alarm].name)))
+                return true;
+    }
+    return false;
+}
+
+static void print_tables(struct cli *cli, const struct survey *s, bool memory)
+{
+    char cluster[33];
+
+    if (s->map) {
+        id_format(s->map->cluster, cluster);
+        fprintf(cli->out, "cluster %s, map epoch %" PRIu64 "\n\n", cluster,
+                s->map->epoch);
+    } else if (has_alarm(s, ALARM_NOT_A_MEMBER)) {
+        fprintf(cli->out, "no endpoint is a member of the running cluster: "
+                          "name one of its nodes with -e\n\n");
+    } else {
+        fprintf(cli->out, "no cluster yet: run `coatcheck cluster init`\n\n");
+    }
+    if (memory)
+        print_memory(cli, s);
+    else
+        print_nodes(cli, s);
+    if (s->map && !memory) {
+        fputc('\n', cli->out);
+        print_groups(cli, s);
+    }
+    print_troubles(cli, s);
+    alarms_print(s, cli->out);
+}
+
+/* ---- JSON ---- */
+
+static json_t *replica_json(const struct replica_status *r)
+{
+    json_t *j = json_object();
+
+    json_object_set_new(j, "group", json_integer(r->group));
+    json_object_set_new(j, "replica", json_u64(r->replica));
+    json_set_bytes(j, "role", r->role);
+    json_object_set_new(j, "term", json_u64(r->term));
+    json_object_set_new(j, "leader", json_integer(r->leader));
+    json_object_set_new(j, "first_index", json_u64(r->first_index));
+    json_object_set_new(j, "last_index", json_u64(r->last_index));
+    json_object_set_new(j, "commit_index", json_u64(r->commit_index));
+    json_object_set_new(j, "applied_index", json_u64(r->applied_index));
+    json_object_set_new(j, "durable_index", json_u64(r->durable_index));
+    json_object_set_new(j, "flushed_index", json_u64(r->flushed_index));
+    json_object_set_new(j, "store_bytes", json_u64(r->store_bytes));
+    json_object_set_new(j, "keys_estimate", json_u64(r->keys_estimate));
+    json_object_set_new(j, "lag_max",
+                        r->lag_known ? json_u64(r->lag_max) : json_null());
+    if (r->install_of) {
+        json_object_set_new(j, "install_bytes", json_u64(r->install_bytes));
+        json_object_set_new(j, "install_of", json_u64(r->install_of));
+    }
+    return j;
+}
+
+static void node_lists(json_t *j, const struct node_status *s)
+{
+    json_t *replicas = json_array(), *peers = json_array(),
+           *notes = json_array();
+
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        json_array_append_new(replicas, replica_json(&s->replicas[i]));
+    for (unsigned i = 0; i < s->n_peers_up; i++)
+        json_array_append_new(peers, json_integer(s->peers_up[i]));
+    for (unsigned i = 0; i < s->n_notes; i++)
+        json_array_append_new(notes,
+                              json_stringn((const char *)s->notes[i].data,
+                                           s->notes[i].size));
+    json_object_set_new(j, "peers_up", peers);
+    json_object_set_new(j, "notes", notes);
+    json_object_set_new(j, "replicas", replicas);
+}
+
+static json_t *memory_json(const struct node_status *s)
+{
+    const struct node_memory *m = &s->memory;
+    json_t *j = json_object();
+
+    json_object_set_new(j, "unflushed_bytes", json_u64(m->unflushed));
+    json_object_set_new(j, "block_cache_bytes", json_u64(m->block_cache));
+    json_object_set_new(j, "row_caches_bytes", json_u64(m->row_caches));
+    json_object_set_new(j, "entry_cache_bytes", json_u64(m->entry_cache));
+    json_object_set_new(j, "watches_bytes", json_u64(m->watches));
+    json_object_set_new(j, "sessions_bytes", json_u64(m->sessions));
+    json_object_set_new(j, "other_bytes", json_u64(other_bytes(s)));
+    return j;
+}
+
+static json_t *node_json(const struct survey_node *n)
+{
+    const struct node_status *s = &n->status;
+    json_t *j = json_object();
+    char id[33];
+
+    json_object_set_new(j, "node", json_integer(n->answered ? s->node
+                                   : n->in_map ? n->in_map->id : 0));
+    json_object_set_new(j, "address", json_string(n->text));
+    json_object_set_new(j, "reachable", json_boolean(n->answered));
+    if (!n->answered) {
+        json_object_set_new(j, "error", json_string(n->trouble));
+        return j;
+    }
+    id_format(s->directory.data, id);
+    json_object_set_new(j, "directory", json_string(id));
+    json_set_bytes(j, "state", s->state);
+    json_object_set_new(j, "drained", json_boolean(n->in_map &&
+                                      n->in_map->state == NODE_DRAINING));
+    json_set_bytes(j, "version", s->version);
+    json_set_bytes(j, "client_address", s->client_address);
+    json_set_bytes(j, "peer_address", s->peer_address);
+    json_object_set_new(j, "uptime_ms", json_u64(s->uptime_ms));
+    json_object_set_new(j, "boot_count", json_u64(s->boot_count));
+    json_object_set_new(j, "map_epoch", json_u64(s->map_epoch));
+    json_object_set_new(j, "resident_bytes", json_u64(s->resident_bytes));
+    json_object_set_new(j, "memory",
+                        s->has_memory ? memory_json(s) : json_null());
+    json_object_set_new(j, "wal_bytes", json_u64(s->wal_bytes));
+    json_object_set_new(j, "wal_syncs", json_u64(s->wal_syncs));
+    json_object_set_new(j, "requests", json_u64(s->requests));
+    alarms_set_json(j, s);
+    node_lists(j, s);
+    return j;
+}
+
+static json_t *groups_json(const struct survey *s)
+{
+    json_t *list = json_array();
+
+    for (unsigned i = 0; s->map && i < s->map->n_groups; i++) {
+        struct survey_group v = survey_group(s, i);
+        const struct map_group *g = &s->map->groups[i];
+        json_t *j = json_object();
+        json_object_set_new(j, "group", json_integer(g->id));
+        json_object_set_new(j, "slots",
+                            json_integer(map_slots_of(s->map, g->id)));
+        json_object_set_new(j, "leader", json_integer(v.leader));
+        json_object_set_new(j, "replicas", json_integer(g->n_replicas));
+        json_object_set_new(j, "replicas_up", json_integer(v.replicas_up));
+        json_object_set_new(j, "term", json_u64(v.term));
+        json_object_set_new(j, "commit_index", json_u64(v.commit));
+        json_object_set_new(j, "applied_min", json_u64(v.applied_min));
+        json_object_set_new(j, "lag",
+                            v.lag_known ? json_u64(v.lag) : json_null());
+        json_object_set_new(j, "bytes", json_u64(v.bytes));
+        json_object_set_new(j, "keys_estimate", json_u64(v.keys));
+        json_array_append_new(list, j);
+    }
+    return list;
+}
+
+static void print_json(struct cli *cli, const struct survey *s, bool healthy)
+{
+    json_t *j = json_object(), *nodes = json_array();
+    char id[33];
+
+    if (s->map) {
+        id_format(s->map->cluster, id);
+        json_object_set_new(j, "cluster", json_string(id));
+        json_object_set_new(j, "epoch", json_u64(s->map->epoch));
+    } else {
+        json_object_set_new(j, "cluster", json_null());
+    }
+    json_object_set_new(j, "healthy", json_boolean(healthy));
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        json_array_append_new(nodes, node_json(&s->nodes[i]));
+    json_object_set_new(j, "notes", cluster_notes(s));
+    json_object_set_new(j, "nodes", nodes);
+    json_object_set_new(j, "groups", groups_json(s));
+    json_print(j, cli->out);
+}
+
+/* ---- the command ---- */
+
+/* Does no replica lack more than what is on its way while clients write? Each
+ * figure is of one node at one moment: nodes answer at different ones. A
+ * leader remembers how far a replica was before its node was restarted, so the
+ * replica has to know of a leader, too. */
+static bool is_in_step(const struct survey *s, const struct map_group *g,
+                       const struct survey_group *v)
+{
+    enum { IN_STEP_ENTRIES = 256 };
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r =
+            survey_replica(s, g->replicas[i].node, g->id);
+        if (!r || !r->leader ||
+            r->last_index > r->applied_index + IN_STEP_ENTRIES)
+            return false;
+    }
+    return v->lag_known && v->lag <= IN_STEP_ENTRIES;
+}
+
+static bool is_healthy(const struct survey *s)
+{
+    if (!s->map)
+        return false;
+    for (unsigned i = 0; i < s->n_nodes; i++)
+        if (!s->nodes[i].answered || s->nodes[i].status.health.unready.size ||
+            is_impostor(&s->nodes[i]))
+            return false;
+    for (unsigned i = 0; i < s->map->n_groups; i++) {
+        const struct map_group *g = &s->map->groups[i];
+        struct survey_group v = survey_group(s, i);
+        if (!v.leader || v.replicas_up < g->n_replicas ||
+            !is_in_step(s, g, &v))
+            return false;
+    }
+    return true;
+}
+
+int cmd_status(struct cli *cli, int argc, char **argv)
+{
+    struct survey s;
+    bool healthy, memory = false;
+    int code;
+
+    if (cli_parse(cli, &status_argp, argc, argv, &memory))
+        return EXIT_USAGE;
+    code = survey_map(cli, &s);
+    if (code) {
+        survey_release(&s);
+        return code;
+    }
+    survey_nodes(cli, &s);
+    for (unsigned i = 0; !s.map && i < s.n_nodes; i++)
+        if (s.nodes[i].answered && /* before it advises `cluster init` */
+            survey_await_callers(s.nodes[i].status.uptime_ms))
+            survey_nodes(cli, &s);
+    for (unsigned i = 0; i < s.n_nodes; i++)
+        if (is_impostor(&s.nodes[i])) /* its replicas are not the map's */
+            s.nodes[i].status.n_replicas = 0;
+    healthy = is_healthy(&s);
+    if (cli->output == OUTPUT_JSON)
+        print_json(cli, &s, healthy);
+    else
+        print_tables(cli, &s, memory);
+    survey_release(&s);
+    return EXIT_DONE;
+}

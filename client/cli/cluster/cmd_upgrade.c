@@ -1,0 +1,72 @@
+/* cmd_upgrade.c - the command upgrade: use what all nodes know by now. */
+#include <argp.h>
+#include <inttypes.h>
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/report.h"
+
+enum { KEY_FORCE = 300, KEY_DRY_RUN };
+
+static const struct argp_option options[] = {
+    {"force", KEY_FORCE, 0, 0,
+     "Proceed even if a node does not answer; it has to be upgraded before it "
+     "can take part again", 0},
+    {"dry-run", KEY_DRY_RUN, 0, 0,
+     "Change nothing; report whether any node prevents the upgrade", 0},
+    {0},
+};
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct change_map *m = state->input;
+
+    switch (key) {
+    case KEY_FORCE:
+        m->change.forced = true;
+        return 0;
+    case KEY_DRY_RUN:
+        m->dry_run = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        argp_error(state, "'%s'? upgrade is about the whole cluster", arg);
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp argp = {
+    options, take, "",
+    "Enable the features of a new release, once it runs on every node. Until "
+    "then any node may go back to the previous release; afterwards none can.\v"
+    "Refused while a node runs an older release; the error names that node.",
+    cli_common, NULL, NULL};
+
+int cmd_upgrade(struct cli *cli, int argc, char **argv)
+{
+    struct change_map m = {.what = "upgrade", .untold = true,
+                           .change = {.kind = MAP_LEVEL,
+                                      .value = FEATURE_LEVEL}};
+    json_t *j;
+    int code;
+
+    if (cli_parse(cli, &argp, argc, argv, &m))
+        return EXIT_USAGE;
+    code = change_map(cli, &m);
+    if (code)
+        return code;
+    if (cli->output == OUTPUT_JSON) {
+        j = json_object();
+        json_object_set_new(j, "level", json_integer(FEATURE_LEVEL));
+        json_object_set_new(j, "changed",
+                            json_boolean(!m.same && !m.dry_run));
+        json_print(j, cli->out);
+    } else if (m.dry_run) {
+        fprintf(cli->out, "no node is in the way; nothing was changed\n");
+    } else {
+        fprintf(cli->out, m.same ? "the cluster uses all of this release "
+                                   "already\n"
+                                 : "the cluster uses all of this release\n");
+    }
+    return 0;
+}

@@ -1,0 +1,569 @@
+/* cmd_dump.c - the command dump: keys as JSON lines, in key order.
+ *
+ * A dump takes its file's place when it is whole (atomic_file.h). For --resume
+ * a file beside it remembers how many bytes of it are good, a cursor, and which
+ * keyspace that is in; what was written behind them is cut off:
+ *
+ *   part SIZE KEYS CURSOR [KEYSPACE]
+ *   of CLUSTER [KEYSPACE-ID]
+ *
+ * Earlier releases neither write nor read the second line. */
+#include <argp.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/admin/current_map.h"
+#include "client/cli/dump/beside.h"
+#include "client/cli/dump/collection_rows.h"
+#include "client/cli/dump/jsonl.h"
+#include "client/cli/dump/keyspace_rows.h"
+#include "client/cli/file/atomic_file.h"
+#include "client/cli/kv/keys.h"
+#include "client/cli/kv/range_options.h"
+#include "client/cli/progress.h"
+#include "client/cli/report.h"
+#include "client/engine/engine.h"
+#include "client/session.h"
+
+enum { KEY_RESUME = 300, KEY_ALL, SAVE_EVERY = 50000 };
+
+struct dump_args {
+    struct range_options range;
+    const char *path;
+    bool resume, all;
+};
+
+static const struct argp_option options[] = {
+    {"resume", KEY_RESUME, NULL, 0,
+     "Continue an earlier dump of the same keys to this file (the position is "
+     "kept in FILE.dumped)", 0},
+    {"all-keyspaces", KEY_ALL, NULL, 0,
+     "Dump all keyspaces with their settings, so that load recreates them", 0},
+    {0},
+};
+
+static const struct argp_child children[] = {
+    {&range_argp, 0, "Which keys:", 5},
+    {&cli_common_argp, 0, CLI_COMMON_TITLE, 10},
+    {0},
+};
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct dump_args *a = state->input;
+
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->range;
+        return 0;
+    case KEY_RESUME:
+        a->resume = true;
+        return 0;
+    case KEY_ALL:
+        a->all = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (state->arg_num)
+            argp_error(state, "one file, please");
+        a->path = arg;
+        return 0;
+    case ARGP_KEY_END:
+        if (!a->path)
+            argp_error(state, "to which file? (- for standard output)");
+        if (a->resume && !strcmp(a->path, "-"))
+            argp_error(state, "standard output cannot be resumed");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp argp = {
+    options, take, "FILE|-",
+    "Write all keys, or some, as JSON lines that load reads: "
+    "{\"key\":\"k\",\"value\":\"v\"}, in key order; with deadline_ms if the "
+    "key expires. Hashes, lists and the other collections have a type and "
+    "elements in the place of the value. FILE is replaced when all is "
+    "written.\v"
+    "A dump is not a snapshot: each page of keys is linearizable, see "
+    "coatcheck scan --help.",
+    children, NULL, NULL};
+
+/* One to dump. */
+struct space {
+    char name[KEYSPACE_NAME_MAX + 1];
+    struct coat_keyspace settings;
+};
+
+/* Where keys come from. A name does not say that: it may be given again. */
+struct source {
+    char cluster[2 * ID_BYTES + 1]; /* empty: not known */
+    char id[16];                    /* of the keyspace; the same */
+};
+
+struct dump {
+    struct cli *cli;
+    const struct dump_args *args;
+    struct keys keys;
+    struct keys runs;     /* for collections, in the keyspace under way; made
+                             with the first one */
+    struct cli its;       /* ... whose this is */
+    int code;             /* one of them could not be written */
+    struct part_file file;
+    FILE *out;
+    struct space *spaces; /* of --all-keyspaces */
+    unsigned n_spaces;
+    const char *keyspace; /* the one under way; NULL: not said */
+    struct source source; /* ... as its scan began */
+    struct source saved;  /* ... as FILE.dumped has it */
+    char *state;          /* FILE.dumped, as --resume has read it */
+    char *cursor;         /* where it begins; NULL: at the first key */
+    char *begun;          /* ... of this one of all keyspaces; or NULL */
+    long long size;       /* of what was written before, */
+    bool in_place;        /* ... by an earlier release, which knew no part */
+    uint64_t count, began_at;
+    struct progress progress;
+};
+
+/* By the session's map. `space` NULL: the keyspace of -k. */
+static struct source source_of(const struct dump *d, const struct space *space)
+{
+    const struct coat_client *c = session_client(d->keys.session);
+    const struct map_keyspace *k;
+    struct source s = {0};
+
+    if (!c->routes.map)
+        return s;
+    id_format(c->routes.map->cluster, s.cluster);
+    k = map_keyspace_named(c->routes.map, slice_str(c->settings.keyspace));
+    if (space || k)
+        snprintf(s.id, sizeof s.id, "%u", space ? space->settings.id : k->id);
+    return s;
+}
+
+/* Is it what the dump that goes on has read? */
+static bool is_as_saved(const struct dump *d, const struct space *space)
+{
+    const struct source now = source_of(d, space), *was = &d->saved;
+
+    return (!was->cluster[0] || !strcmp(was->cluster, now.cluster)) &&
+           (!was->id[0] || !strcmp(was->id, now.id));
+}
+
+static void state_save(struct dump *d, const struct coat_scan *scan)
+{
+    char *cursor;
+
+    /* fflush() succeeds when there is nothing left to write, also after an
+     * error: what it did not take is lost. */
+    if (d->out == d->cli->out || ferror(d->out) || fflush(d->out) ||
+        part_file_is_given(d->args->path))
+        return;
+    cursor = coat_scan_cursor(scan);
+    beside_write(d->args->path, "dumped",
+                 "part %lld %" PRIu64 " %s%s%s\nof %s %s\n",
+                 (long long)ftello(d->out), d->began_at + d->count,
+                 cursor ? cursor : "", d->keyspace ? " " : "",
+                 d->keyspace ? d->keyspace : "", d->source.cluster,
+                 d->source.id);
+    free(cursor);
+}
+
+static int misfit(const struct dump *d)
+{
+    return cli_error(d->cli, EXIT_USAGE,
+                     "dump: %s.dumped does not fit %s, or was of other keys: "
+                     "delete it to begin anew", d->args->path, d->args->path);
+}
+
+static int unwritten(const struct dump *d, int code)
+{
+    if (errno == EEXIST)
+        return cli_error(d->cli, code, "dump: the .part file of %s is there "
+                         "and cannot be written: delete it, or choose another "
+                         "file", d->args->path);
+    return cli_error(d->cli, code, "dump: cannot write %s: %s", d->args->path,
+                     strerror(errno));
+}
+
+static int in_use(const struct dump *d)
+{
+    return cli_error(d->cli, EXIT_REFUSED, "dump: another dump is being "
+                     "written to %s: wait for it, or choose another file",
+                     d->args->path);
+}
+
+static int outdated(const struct dump *d)
+{
+    return cli_error(d->cli, EXIT_REFUSED, "dump: another dump has written to "
+                     "%s meanwhile: run it again, or choose another file",
+                     d->args->path);
+}
+
+/* Gives what FILE.dumped says; NULL with ENOENT: there is none. */
+static char *state_read(const struct dump *d)
+{
+    FILE *f = beside_open(d->args->path, "dumped");
+    char *line = NULL;
+    size_t size = 0;
+
+    if (!f)
+        return NULL;
+    if (getdelim(&line, &size, 0, f) < 0) {
+        free(line);
+        line = xstrdup("");
+    }
+    fclose(f);
+    return line;
+}
+
+/* Where an earlier dump ended. */
+static int state_load(struct dump *d)
+{
+    char *first, *second;
+    int n;
+
+    d->state = state_read(d);
+    if (!d->state) /* nothing yet: from the beginning */
+        return errno == ENOENT ? EXIT_DONE : misfit(d);
+    d->in_place = strncmp(d->state, "part", 4) != 0;
+    first = xstrdup(d->state);
+    second = strchr(first, '\n');
+    if (second) {
+        *second++ = 0;
+        (void)sscanf(second, "of %32s %15s", d->saved.cluster, d->saved.id);
+    }
+    n = sscanf(first + (d->in_place ? 0 : 4), "%lld %" SCNu64 " %ms %ms",
+               &d->size, &d->began_at, &d->cursor, &d->begun);
+    free(first);
+    return n == 3 + d->args->all ? EXIT_DONE : misfit(d);
+}
+
+/* The file is locked only when the cluster has answered: another dump may have
+ * been in it until then. */
+static bool state_holds(void *user)
+{
+    const struct dump *d = user;
+    char *now = state_read(d);
+    bool same = now && !strcmp(now, d->state);
+
+    free(now);
+    return same;
+}
+
+/* Nothing to write: a file that is there may be the only copy of what was. */
+static int nothing(struct dump *d)
+{
+    struct stat st;
+
+    if (d->cursor || !strcmp(d->args->path, "-") ||
+        stat(d->args->path, &st) || !st.st_size ||
+        part_file_is_given(d->args->path))
+        return EXIT_DONE;
+    return cli_error(d->cli, EXIT_NOT_FOUND,
+                     "dump: there are no keys; %s is left as it was",
+                     d->args->path);
+}
+
+static int file_open(struct dump *d)
+{
+    if (!strcmp(d->args->path, "-")) {
+        d->out = d->cli->out;
+    } else if (d->cursor) {
+        const struct part_place at = {d->size, d->in_place, state_holds, d};
+        if (!part_file_go_on(&d->file, d->args->path, at))
+            return errno == EWOULDBLOCK ? in_use(d)
+                   : errno == ESTALE    ? outdated(d)
+                                        : misfit(d);
+        d->out = d->file.f;
+    } else {
+        if (!part_file_new(&d->file, d->args->path))
+            return errno == EWOULDBLOCK ? in_use(d) : unwritten(d, EXIT_USAGE);
+        d->out = d->file.f;
+        /* Of another dump: --resume shall not go on there. */
+        beside_drop(d->args->path, "dumped");
+    }
+    progress_begin(&d->progress, d->cli->err, d->cli->err_is_terminal, "keys");
+    return EXIT_DONE;
+}
+
+static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
+                            struct coat_answer **answer)
+{
+    return coat_run_wait(((struct keys *)arg)->session, words, n, NULL, answer);
+}
+
+static enum coat_status look(void *arg, struct slice key, bool value,
+                             const struct coat_reply **out)
+{
+    struct keys *k = arg;
+    enum coat_status rv = (value ? coat_get : coat_look)(
+        session_client(k->session), COAT_BYTES(key.data, key.size), NULL,
+        coat_session_reply, k->session);
+
+    return keys_wait(k, rv, out);
+}
+
+static enum coat_status version_of(void *arg, struct slice key, uint64_t *out)
+{
+    const struct coat_reply *reply;
+    enum coat_status rv = look(arg, key, false, &reply);
+
+    *out = rv ? 0 : reply->version;
+    return rv == COAT_NOT_FOUND ? COAT_OK : rv;
+}
+
+/* Gives the exit code. */
+static int collection_write(struct dump *d, const char *keyspace,
+                            const char *type, const struct coat_entry *e,
+                            bool persist)
+{
+    const struct collection_dump c = {
+        keyspace, type, slice_of(e->key.data, e->key.size), e->deadline,
+        run, version_of, &d->runs, look, persist};
+    enum coat_status rv;
+
+    if (!d->runs.session) {
+        d->its = *d->cli;
+        if (d->keyspace)
+            d->its.keyspace = d->keyspace;
+        if (!keys_open_lasting(&d->runs, &d->its))
+            return EXIT_USAGE;
+    }
+    rv = collection_rows_write(&c, d->out);
+    if (rv == COAT_BUSY)
+        return keys_fail_with(&d->runs, "dump", c.key, rv,
+                              "a long list that changes all the time cannot be "
+                              "dumped: take a `coatcheck backup`");
+    if (rv == COAT_WRONG_TYPE)
+        return keys_fail_with(&d->runs, "dump", c.key, rv,
+                              "a key whose type changes all the time cannot be "
+                              "dumped: take a `coatcheck backup`");
+    return rv ? keys_fail(&d->runs, "dump", c.key, rv) : EXIT_DONE;
+}
+
+/* May keys that are loaded into the keyspace under way get a default ttl? */
+static bool fades(const struct dump *d)
+{
+    const struct cluster_map *map = session_client(d->keys.session)->routes.map;
+    const char *name = d->keyspace ? d->keyspace : d->cli->keyspace;
+    const struct map_keyspace *k =
+        map ? map_keyspace_named(map, slice_str(name ? name : "default"))
+            : NULL;
+
+    return !k || k->default_ttl_ms;
+}
+
+/* `rv` and `e`: what the scan gave first. */
+static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
+                                      enum coat_status rv, struct coat_entry e)
+{
+    bool named = d->keyspace && strcmp(d->keyspace, "default") != 0;
+    bool persist = fades(d);
+
+    for (; !rv && !ferror(d->out); rv = coat_scan_next(scan, &e)) {
+        const char *type = coat_scan_type(scan);
+        if (strcmp(type, "string") != 0)
+            d->code = collection_write(d, named ? d->keyspace : NULL, type, &e,
+                                       persist);
+        else
+            jsonl_write(d->out, named ? d->keyspace : NULL,
+                        slice_of(e.key.data, e.key.size),
+                        slice_of(e.value.data, e.value.size), e.deadline,
+                        persist);
+        if (d->code)
+            return COAT_OK; /* the cursor is behind what is not written */
+        d->count++;
+        if (d->count % SAVE_EVERY == 0)
+            state_save(d, scan);
+        progress_at(&d->progress, d->count, 0, 0);
+    }
+    if (rv != COAT_NOT_FOUND)
+        state_save(d, scan);
+    return rv;
+}
+
+/* Begin the file, with the keyspaces before `end`: nothing was in them. */
+static int spaces_begin(struct dump *d, const struct space *end)
+{
+    bool new = !d->cursor;
+    int code = file_open(d);
+
+    for (const struct space *s = d->spaces; !code && new && s < end; s++)
+        space_row_write(d->out, s->name, &s->settings);
+    return code;
+}
+
+/* The keys of one keyspace; `space` NULL: the one of -k, without its settings.
+ * Until the first one is there the file is as it was: another dump may be in
+ * it, and the cluster not there. */
+static int space_dump(struct dump *d, const struct space *space)
+{
+    struct coat_scan_options o = range_scan(&d->args->range);
+    struct coat_scan *scan = NULL;
+    struct coat_entry first;
+    enum coat_status rv;
+    bool goes_on = d->cursor != NULL;
+    int code = EXIT_DONE;
+
+    d->keyspace = space ? space->name : NULL;
+    o.keyspace = d->keyspace;
+    o.cursor = d->cursor;
+    rv = coat_scan_open(d->keys.session, &o, &scan);
+    if (!rv)
+        rv = coat_scan_next(scan, &first);
+    d->source = source_of(d, space);
+    if (!d->out && !space && rv == COAT_NOT_FOUND)
+        code = nothing(d);
+    if (!d->out && !code &&
+        (!rv || (rv == COAT_NOT_FOUND && (!space || goes_on))))
+        code = spaces_begin(d, space);
+    if (!code && d->out) {
+        if (space && !goes_on)
+            space_row_write(d->out, space->name, &space->settings);
+        rv = entries_write(d, scan, rv, first);
+        code = d->code;
+    }
+    coat_scan_close(scan);
+    if (d->runs.session)
+        keys_close(&d->runs);
+    d->runs.session = NULL;
+    if (!code && rv == COAT_BAD_CURSOR)
+        code = misfit(d);
+    else if (!code && rv && rv != COAT_NOT_FOUND)
+        code = cli_fail(d->cli, "dump", rv,
+                        coat_session_detail(d->keys.session));
+    free(d->cursor);
+    d->cursor = NULL;
+    return code;
+}
+
+static void space_add(const char *name, const struct coat_keyspace *k,
+                      void *user)
+{
+    struct dump *d = user;
+
+    if (k->dropping)
+        return;
+    d->spaces = xrealloc(d->spaces, (d->n_spaces + 1) * sizeof *d->spaces);
+    snprintf(d->spaces[d->n_spaces].name, sizeof d->spaces->name, "%s", name);
+    d->spaces[d->n_spaces++].settings = *k;
+}
+
+/* As the session's map has them, after one node has told its own. */
+static int spaces_list(struct dump *d)
+{
+    enum coat_status rv;
+
+    d->n_spaces = 0;
+    rv = coat_keyspaces_wait(d->keys.session, space_add, d);
+    return rv ? cli_fail(d->cli, "dump", rv,
+                         coat_session_detail(d->keys.session))
+              : EXIT_DONE;
+}
+
+/* That node may be cut off, and not know the last keyspace. */
+static int spaces_confirm(struct dump *d)
+{
+    struct coat_client *c = session_client(d->keys.session);
+    struct cluster_map *map = current_map_await(d->cli, c->routes.map);
+
+    if (!map && !current_map_is_due(c->routes.map))
+        return EXIT_DONE;
+    if (!map)
+        return cli_error(d->cli, EXIT_UNAVAILABLE, "dump: the meta group did "
+                         "not confirm which keyspaces there are: see "
+                         "`coatcheck status`; one can be dumped without it");
+    return map_fetch_offer(c, map) ? spaces_list(d) : EXIT_DONE;
+}
+
+static int spaces_dump(struct dump *d)
+{
+    unsigned i = 0;
+    int code = spaces_list(d);
+
+    if (!code)
+        code = spaces_confirm(d);
+    while (!code && d->begun && i < d->n_spaces &&
+           strcmp(d->spaces[i].name, d->begun) != 0)
+        i++;
+    if (!code && (i == d->n_spaces || !is_as_saved(d, &d->spaces[i])))
+        return misfit(d); /* the one that it was in has gone */
+    for (; !code && i < d->n_spaces && !(d->out && ferror(d->out)); i++)
+        code = space_dump(d, &d->spaces[i]);
+    if (!code && !d->out)
+        code = nothing(d);
+    if (!code && !d->out)
+        code = spaces_begin(d, d->spaces + d->n_spaces);
+    return code;
+}
+
+/* The keyspace of -k. It goes on also while the meta group has no leader: then
+ * by the map that there is. "default" is never dropped. */
+static int one_dump(struct dump *d)
+{
+    struct coat_client *c = session_client(d->keys.session);
+    int code = d->saved.cluster[0] ? spaces_list(d) : EXIT_DONE;
+
+    if (code)
+        return code;
+    d->n_spaces = 0; /* the file gets no settings */
+    if (d->saved.id[0] && strcmp(d->saved.id, "0") != 0) {
+        struct cluster_map *map = current_map_await(d->cli, c->routes.map);
+        if (map)
+            (void)map_fetch_offer(c, map);
+    }
+    return is_as_saved(d, NULL) ? space_dump(d, NULL) : misfit(d);
+}
+
+/* All is there, or it ends here. */
+static int file_end(struct dump *d, int code)
+{
+    bool keeps = d->file.part != NULL;
+
+    if (d->out)
+        progress_end(&d->progress, d->count);
+    /* What standard output lost is told at the end of the program. */
+    if (!d->file.f)
+        return code;
+    if (!code && !part_file_end(&d->file))
+        return unwritten(d, EXIT_REFUSED);
+    if (!code)
+        beside_drop(d->args->path, "dumped");
+    else if (keeps)
+        fprintf(d->cli->err, "coatcheck: dump: %s is as it was; --resume goes "
+                "on\n", d->args->path);
+    part_file_leave(&d->file);
+    return code;
+}
+
+int cmd_dump(struct cli *cli, int argc, char **argv)
+{
+    struct dump_args a = {0};
+    struct dump d = {.cli = cli, .args = &a};
+    int code;
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    if (a.all && cli->keyspace)
+        return cli_error(cli, EXIT_USAGE,
+                         "dump: --all-keyspaces or -k, not both");
+    code = a.resume ? state_load(&d) : EXIT_DONE;
+    if (!code && !keys_open_lasting(&d.keys, cli))
+        code = EXIT_USAGE;
+    if (!code) {
+        code = a.all ? spaces_dump(&d) : one_dump(&d);
+        code = file_end(&d, code);
+    }
+    if (d.keys.session)
+        keys_close(&d.keys);
+    free(d.state);
+    free(d.cursor);
+    free(d.begun);
+    free(d.spaces);
+    return code;
+}

@@ -1,0 +1,678 @@
+/* cmd_load.c - the command load: a file's rows into the cluster, many at once.
+ *
+ * Rows are written in any order, so what is remembered for --resume is the
+ * first row that is not known to be written. Loading one twice is harmless; of
+ * a collection that has several rows all are loaded again. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/dump/beside.h"
+#include "client/cli/dump/cmd_load_args.h"
+#include "client/cli/dump/collection_rows.h"
+#include "client/cli/dump/keyspace_rows.h"
+#include "client/cli/dump/load_checkpoint.h"
+#include "client/cli/dump/load_expiry.h"
+#include "client/cli/dump/load_partial.h"
+#include "client/cli/file/columns.h"
+#include "client/cli/file/rows.h"
+#include "client/cli/progress.h"
+#include "client/cli/words.h"
+#include "client/engine/engine.h"
+#include "client/operate.h"
+
+enum {
+    SAVE_EVERY = 20000,
+    PATIENCE_MS = 60000, /* a window of large values takes a slow disk long */
+};
+
+/* A deadline before 1973 is seconds, taken for milliseconds. */
+#define DEADLINE_IS_SECONDS UINT64_C(100000000000)
+
+struct load {
+    struct cli *cli;
+    const struct load_args *args;
+    uv_loop_t loop;
+    struct coat_client *client;
+    struct rows rows;
+    struct columns columns;
+    struct record record;   /* of the last row */
+    char keyspace[KEYSPACE_NAME_MAX + 1]; /* where rows go; "": the default */
+    bool fades;             /* ... and its keys expire if nobody says that they
+                               do not */
+    bool open;              /* the file */
+    bool spaces;            /* it begins with a row that makes a keyspace */
+    uint64_t count;         /* rows read so far */
+    uint64_t first_open;    /* rows before it are written */
+    struct load_place whole; /* ... whole collections before this one */
+    struct collection_load collection;
+    struct buf begun;       /* the key of one whose last row is still to come */
+    bool passed;            /* ... whose deadline was over */
+    uint64_t further;       /* rows that are not their collection's first */
+    struct slot {
+        struct load *load;
+        uint64_t row, line; /* its number from 0, and where it begins */
+        uint32_t sum;       /* of the rows up to it */
+        bool done;
+        struct buf stays;   /* this key of it never expires; else empty */
+        struct buf key;     /* of a collection; else empty */
+        bool more;          /* its collection goes on in the next row */
+        unsigned out;       /* ... commands that are not answered, or made */
+    } *ring;                /* by row mod window */
+    uint64_t saved;         /* first_open when it was remembered */
+    uint64_t over;          /* rows whose deadline was over */
+    uint64_t made;          /* rows that make keyspaces */
+    uint64_t failed_row, failed_line;
+    struct load_partial partial;
+    enum coat_status failed;
+    char detail[COAT_ERROR_MAX];
+    struct progress progress;
+};
+
+/* ---- keyspaces ---- */
+
+/* Where each row says itself what it is. */
+static bool is_space(const struct load *l)
+{
+    return !l->columns.key && !l->columns.value &&
+           space_row_is(&l->rows.fields);
+}
+
+/* All that is under way has ended. */
+static void keyspace_enter(struct load *l, const char *name)
+{
+    if (!strcmp(name, "default"))
+        name = "";
+    if (!strcmp(name, l->keyspace))
+        return;
+    snprintf(l->keyspace, sizeof l->keyspace, "%s", name);
+    l->fades = false;
+    if (l->client)
+        map_fetch_keyspace(l->client, l->keyspace);
+}
+
+/* ---- what is remembered ---- */
+
+static void state_save(struct load *l)
+{
+    if (l->whole.size)
+        load_place_write(l->args->path, &l->whole, l->rows.in.offset);
+    l->saved = l->first_open;
+}
+
+static void state_drop(const struct load *l)
+{
+    if (strcmp(l->args->path, "-") != 0)
+        beside_drop(l->args->path, "loaded");
+}
+
+/* The row makes a keyspace, and behind it stand its keys. */
+static const char *space_enter(struct load *l, struct coat_keyspace *k,
+                               char name[KEYSPACE_NAME_MAX + 1])
+{
+    const char *why = space_row_read(&l->rows.fields, name, k);
+
+    if (why)
+        return why;
+    keyspace_enter(l, name);
+    l->fades = k->default_ttl != 0;
+    return NULL;
+}
+
+/* Go over a row that was written before. */
+static bool row_pass(struct load *l)
+{
+    char name[KEYSPACE_NAME_MAX + 1];
+    struct coat_keyspace k;
+
+    if (l->count && !l->spaces)
+        return rows_skip(&l->rows);
+    if (!rows_next(&l->rows))
+        return false;
+    if (!is_space(l))
+        return true;
+    l->spaces = true;
+    return !space_enter(l, &k, name);
+}
+
+static int misfit(const struct load *l, const char *why)
+{
+    return cli_error(l->cli, EXIT_USAGE,
+                     "load: %s.loaded does not fit %s: %s; delete it to begin "
+                     "anew", l->args->path, l->args->path, why);
+}
+
+static int state_load(struct load *l)
+{
+    struct load_place was;
+    const char *why;
+
+    if (!load_place_read(l->args->path, &was))
+        return misfit(l, "it cannot be read");
+    while (l->count < was.rows && row_pass(l))
+        l->count++;
+    l->first_open = l->whole.rows = l->saved = l->count;
+    l->whole.sum = l->rows.sum;
+    if (was.rows)
+        memcpy(l->whole.cluster, was.cluster, sizeof was.cluster);
+    why = load_place_misfit(&was, &l->whole);
+    return why ? misfit(l, why) : EXIT_DONE;
+}
+
+/* Is this the cluster that has the rows which were passed over? Its map tells,
+ * and the client's timer runs until that is there. */
+static int state_check_cluster(struct load *l)
+{
+    struct coat_client *c = l->client;
+    instant end = instant_add(engine_now(c), c->settings.timeout);
+
+    while (!c->routes.map) {
+        if (map_fetch_is_denied(c, 0))
+            return cli_fail(l->cli, "load", (enum coat_status)c->denial.status,
+                            c->denial.text);
+        if (reach_is_hopeless(c, 0))
+            return cli_fail(l->cli, "load", COAT_CONNECTION, c->trouble);
+        if (instant_reached(engine_now(c), end))
+            return cli_fail(l->cli, "load", COAT_TIMEOUT, c->trouble);
+        uv_run(&l->loop, UV_RUN_ONCE);
+    }
+    return load_place_claim(&l->whole, c->routes.map->cluster)
+               ? EXIT_DONE
+               : misfit(l, "its rows went to another cluster");
+}
+
+/* ---- rows ---- */
+
+static void row_done(struct load *l, struct slot *s)
+{
+    s->done = true;
+    buf_release(&s->key);
+    while (l->first_open < l->count &&
+           (s = &l->ring[l->first_open % l->args->window])->done) {
+        l->first_open++;
+        if (s->more)
+            continue;
+        l->whole.rows = l->first_open;
+        l->whole.sum = s->sum;
+    }
+}
+
+static void row_failed(struct load *l, const struct slot *s,
+                       enum coat_status status, const char *detail)
+{
+    load_partial_add(&l->partial, buf_slice(&s->key));
+    if (l->failed && s->row > l->failed_row)
+        return;
+    l->failed = status;
+    l->failed_row = s->row;
+    l->failed_line = s->line;
+    snprintf(l->detail, sizeof l->detail, "%s", detail);
+}
+
+/* A request has ended. Timers end them too, and libuv runs those before it
+ * polls: with nothing left to wake it, that poll would never return. */
+static void answered(struct load *l, enum coat_status status)
+{
+    if (status != COAT_CONNECTION)
+        l->client->settings.fail_fast = false;
+    if (!status && !l->whole.cluster[0] && l->client->routes.map)
+        (void)load_place_claim(&l->whole, l->client->routes.map->cluster);
+    uv_stop(&l->loop);
+}
+
+static void on_written(const struct coat_reply *r, void *user)
+{
+    const struct coat_write never = {.flags = COAT_PERSIST | COAT_IF_VERSION,
+                                     .if_version = r->version};
+    struct slot *s = user; /* NOT_MET: a later write has its own deadline */
+    enum coat_status rv = r->status == COAT_NOT_MET ? COAT_OK : r->status;
+    struct buf key = s->stays;
+
+    answered(s->load, r->status);
+    s->stays = (struct buf){0};
+    if (!rv && key.size)
+        rv = coat_expire(s->load->client, COAT_BYTES(key.data, key.size),
+                         &never, NULL, on_written, s);
+    else if (!rv)
+        row_done(s->load, s);
+    if (rv)
+        row_failed(s->load, s, rv, r->detail);
+    buf_release(&key);
+}
+
+static uint64_t wall_ms(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_REALTIME, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+static int row_error(struct load *l, const char *why)
+{
+    return cli_error(l->cli, EXIT_USAGE, "load: line %" PRIu64 ": %s",
+                     l->rows.line, why);
+}
+
+static void drain(struct load *l)
+{
+    while (coat_outstanding(l->client))
+        uv_run(&l->loop, UV_RUN_ONCE);
+}
+
+static void on_run(const struct coat_reply *r, void *user)
+{
+    struct coat_answer *a = r->status ? NULL : coat_answer_of(r->value);
+    const char *error = a ? load_until_error(a) : NULL;
+    struct slot *s = user;
+
+    answered(s->load, r->status);
+    if (r->status)
+        row_failed(s->load, s, r->status, r->detail);
+    else if (error)
+        row_failed(s->load, s, COAT_INVALID, error);
+    else if (!--s->out)
+        row_done(s->load, s);
+    coat_answer_free(a);
+}
+
+/* The library keeps the order of one key's commands. */
+static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
+                            struct coat_answer **answer UNUSED)
+{
+    struct slot *s = arg;
+    struct load *l = s->load;
+    enum coat_status rv;
+
+    while ((rv = coat_run(l->client, words, n, NULL, on_run, s)) == COAT_BUSY &&
+           coat_outstanding(l->client))
+        uv_run(&l->loop, UV_RUN_ONCE);
+    s->out += !rv;
+    return rv;
+}
+
+/* The same, and at that moment the key gets the row's deadline. */
+static enum coat_status run_until(void *arg, const struct coat_bytes *words,
+                                  size_t n, struct coat_answer **answer UNUSED)
+{
+    struct slot *s = arg;
+    struct load *l = s->load;
+    struct buf value = {0};
+    struct operation o;
+    enum coat_status rv = COAT_VALUE_TOO_LARGE;
+    bool fits = load_until_encode(words, n, l->record.deadline, &value, &o);
+
+    while (fits &&
+           (rv = operate_submit(l->client, &o, NULL, on_run, s)) == COAT_BUSY &&
+           coat_outstanding(l->client))
+        uv_run(&l->loop, UV_RUN_ONCE);
+    buf_release(&value);
+    s->out += !rv;
+    return rv;
+}
+
+static void collection_write(struct load *l, struct slot *s)
+{
+    enum coat_status rv;
+
+    s->out = 1;
+    buf_append(&s->key, l->record.key.data, l->record.key.size);
+    buf_clear(&l->begun);
+    if (s->more)
+        buf_append(&l->begun, s->key.data, s->key.size);
+    l->count++;
+    rv = collection_row_run(&l->collection, &l->record, run, run_until, s);
+    if (rv)
+        row_failed(l, s, rv, "");
+    else if (!--s->out)
+        row_done(l, s);
+}
+
+static int row_write(struct load *l, bool collection)
+{
+    struct record *r = &l->record;
+    struct coat_write with = {.deadline = r->deadline, .ttl = r->ttl};
+    struct slot *s = &l->ring[l->count % l->args->window];
+    bool first = !collection || l->collection.first;
+    enum coat_status rv;
+
+    *s = (struct slot){.load = l, .row = l->count, .line = l->rows.line,
+                       .sum = l->rows.sum, .more = l->collection.more};
+    l->further += !first;
+    if (first)
+        l->passed = r->deadline && !l->args->past && r->deadline <= wall_ms();
+    if (l->passed) {
+        if (r->deadline < DEADLINE_IS_SECONDS)
+            return row_error(l, "deadline_ms is over since 1970: are these "
+                                "seconds? (--past takes it as it is)");
+        l->over += first;
+        l->count++;
+        row_done(l, s);
+        return EXIT_DONE;
+    }
+    if (collection) {
+        collection_write(l, s);
+        return EXIT_DONE;
+    }
+    if (r->persist || (l->fades && !r->deadline && !r->ttl))
+        buf_append(&s->stays, r->key.data, r->key.size);
+    while ((rv = coat_set_with(l->client, COAT_BYTES(r->key.data, r->key.size),
+                               COAT_BYTES(r->value.data, r->value.size),
+                               &with, NULL, on_written, s)) == COAT_BUSY &&
+           l->first_open < l->count)
+        uv_run(&l->loop, UV_RUN_ONCE); /* too many bytes under way */
+    if (rv)
+        row_failed(l, s, rv, "");
+    else
+        l->count++;
+    return EXIT_DONE;
+}
+
+struct made {
+    struct load *load;
+    enum coat_status status;
+    bool done;
+    char detail[COAT_ERROR_MAX];
+};
+
+static void on_made(const struct coat_reply *r, void *user)
+{
+    struct made *m = user;
+
+    answered(m->load, r->status);
+    m->status = r->status;
+    m->done = true;
+    snprintf(m->detail, sizeof m->detail, "%s", r->detail);
+}
+
+static enum coat_status space_do(struct load *l, bool alter, const char *name,
+                                 const struct coat_keyspace *k, struct made *m)
+{
+    *m = (struct made){.load = l};
+    m->status =
+        alter ? coat_keyspace_alter(l->client, name, k, NULL, on_made, m)
+              : coat_keyspace_create(l->client, name, k, NULL, on_made, m);
+    while (!m->status && !m->done)
+        uv_run(&l->loop, UV_RUN_ONCE);
+    return m->status;
+}
+
+/* "default" is there always, and its keys are not counted. It gets the file's
+ * default ttl if it has none, as in a new cluster; another one is an error, as
+ * of any keyspace: keys would expire that never did, or the other way. */
+static void space_make(struct load *l, const char *name,
+                       struct coat_keyspace *k, struct made *m)
+{
+    const struct coat_keyspace none = {0};
+    bool is_default = !strcmp(name, "default");
+
+    if (is_default)
+        k->set &= COAT_KEYSPACE_TTL;
+    if (space_do(l, false, name, k, m) == COAT_EXISTS &&
+        is_default && k->set &&
+        space_do(l, false, name, &none, m) == COAT_OK)
+        (void)space_do(l, true, name, k, m);
+}
+
+/* The row makes a keyspace. */
+static int space_write(struct load *l)
+{
+    char name[KEYSPACE_NAME_MAX + 1], what[160];
+    struct made m = {0};
+    struct coat_keyspace k;
+    const char *why;
+
+    drain(l);
+    if (l->failed)
+        return EXIT_DONE;
+    why = l->columns.one_keyspace
+              ? "this row makes a keyspace: leave out -k, the rows say where "
+                "they go"
+              : space_enter(l, &k, name);
+    if (why)
+        return row_error(l, why);
+    space_make(l, name, &k, &m);
+    if (!m.status) {
+        l->ring[l->count % l->args->window] =
+            (struct slot){.load = l, .row = l->count, .done = true};
+        l->first_open = l->whole.rows = ++l->count;
+        l->whole.sum = l->rows.sum;
+        l->made++;
+        return EXIT_DONE;
+    }
+    snprintf(what, sizeof what, "load: line %" PRIu64 ": keyspace %s",
+             l->rows.line, name);
+    return cli_fail(l->cli, what, m.status,
+                    m.status == COAT_EXISTS
+                        ? "it has other settings than in the file: change "
+                          "them, or drop it, first"
+                        : m.detail);
+}
+
+static void name_unused(struct load *l)
+{
+    const char *name;
+
+    while ((name = columns_unused(&l->columns, &l->rows.fields))) {
+        fprintf(l->cli->err, "coatcheck: load: no use is made of the field \"");
+        text_escape(slice_str(name), l->cli->err);
+        fprintf(l->cli->err, "\"\n");
+    }
+}
+
+static const char unfinished[] = "the last rows of a collection are missing";
+
+/* One row, whatever it is. */
+static int row_take(struct load *l)
+{
+    const struct fields *f = &l->rows.fields;
+    bool collection =
+        !l->columns.key && !l->columns.value && collection_row_is(f);
+    const char *why = NULL;
+    int code;
+
+    if (l->collection.more && !collection)
+        return row_error(l, unfinished);
+    if (is_space(l))
+        return space_write(l);
+    if (!(collection ? columns_read_key
+                     : columns_read)(&l->columns, f, &l->record))
+        why = l->columns.why;
+    else if (collection)
+        why = collection_row_read(&l->collection, f, buf_slice(&l->record.key));
+    if (why)
+        return row_error(l, why);
+    if (!l->columns.one_keyspace &&
+        strcmp(l->record.keyspace, l->keyspace) != 0) {
+        drain(l);
+        keyspace_enter(l, l->record.keyspace);
+    }
+    code = l->failed ? EXIT_DONE : row_write(l, collection);
+    if (!code && !collection)
+        name_unused(l);
+    return code;
+}
+
+/* A pipe's writer may take its time: what it has given is written meanwhile,
+ * and the time of the next rows counts from when they come. */
+static bool await_input(void *arg, int fd)
+{
+    struct pollfd input = {.fd = fd, .events = POLLIN};
+    struct load *l = arg;
+    int wait = 0;
+
+    while (!l->failed && !load_interrupted() && poll(&input, 1, wait) <= 0) {
+        uv_run(&l->loop, UV_RUN_NOWAIT);
+        wait = coat_outstanding(l->client) ? 1 : 100;
+    }
+    uv_update_time(&l->loop);
+    return !l->failed && !load_interrupted();
+}
+
+static const char *partly_loaded(const struct load *l)
+{
+    return strcmp(l->args->path, "-") != 0
+               ? "some rows were written: go on with --resume"
+               : "some rows were written: load the input again";
+}
+
+static int rows_write(struct load *l)
+{
+    char why[300];
+    int code = EXIT_DONE;
+
+    l->rows.in.await = await_input;
+    l->rows.in.arg = l;
+    while (!code && !l->failed && !load_interrupted() && rows_next(&l->rows)) {
+        while (l->count - l->first_open >= l->args->window && !l->failed)
+            uv_run(&l->loop, UV_RUN_ONCE);
+        if (l->failed)
+            break;
+        code = row_take(l);
+        if (l->count % 256 == 0) /* replies come while rows are read */
+            uv_run(&l->loop, UV_RUN_NOWAIT);
+        progress_at(&l->progress, l->first_open, l->rows.in.offset,
+                    l->whole.size);
+        if (l->first_open - l->saved >= SAVE_EVERY)
+            state_save(l);
+    }
+    if (!code && !l->failed && load_interrupted())
+        code = cli_error(l->cli, EXIT_UNKNOWN, "load: interrupted; %s",
+                         partly_loaded(l));
+    if (!code && !l->failed && rows_failed(&l->rows, why, sizeof why))
+        code = cli_error(l->cli, EXIT_USAGE, "load: %s: %s", l->args->path,
+                         why);
+    if (!code && !l->failed && l->collection.more)
+        code = row_error(l, unfinished);
+    drain(l);
+    return code;
+}
+
+/* ---- the whole ---- */
+
+static int file_open(struct load *l)
+{
+    const struct load_args *a = l->args;
+    bool is_input = !strcmp(l->args->path, "-");
+    int fd = is_input ? dup(STDIN_FILENO)
+                      : open(l->args->path, O_RDONLY | O_CLOEXEC);
+    struct stat st;
+
+    if (fd < 0 || fstat(fd, &st))
+        return cli_error(l->cli, EXIT_USAGE, "load: cannot open %s: %s",
+                         l->args->path, strerror(errno));
+    rows_open(&l->rows, fd, l->args->encoding);
+    l->open = true;
+    if (is_input)
+        return EXIT_DONE;
+    l->whole.size = (uint64_t)st.st_size;
+    snprintf(l->whole.keyspace, sizeof l->whole.keyspace, "%s",
+             l->cli->keyspace ? l->cli->keyspace : "");
+    /* Other fields of the same rows are other keys. */
+    rows_sum(&l->rows, slice_str(a->key ? a->key : "key"));
+    rows_sum(&l->rows, slice_str(a->value ? a->value : a->key ? "" : "value"));
+    if (l->args->resume)
+        return state_load(l);
+    state_drop(l); /* of another load: --resume shall not go on there */
+    return EXIT_DONE;
+}
+
+static int client_open(struct load *l)
+{
+    struct coat_options o = cli_options(l->cli);
+    char error[COAT_ERROR_MAX];
+
+    if (uv_loop_init(&l->loop))
+        abort(); /* libuv knows no failure here but want of memory */
+    o.requests_max = (unsigned)l->args->window;
+    if (!l->cli->timeout_given)
+        o.timeout = PATIENCE_MS;
+    o.fail_fast = 1; /* until somebody has answered */
+    l->client = coat_client_new(&l->loop, &o, error, sizeof error);
+    if (!l->client)
+        return cli_error(l->cli, EXIT_USAGE, "load: %s", error);
+    if (!l->columns.one_keyspace) /* where it goes on */
+        map_fetch_keyspace(l->client, l->keyspace);
+    return l->whole.cluster[0] ? state_check_cluster(l) : EXIT_DONE;
+}
+
+static void load_close(struct load *l)
+{
+    if (l->client) {
+        coat_client_close(l->client, NULL, NULL);
+        while (uv_run(&l->loop, UV_RUN_DEFAULT))
+            ;
+        (void)uv_loop_close(&l->loop);
+    }
+    if (l->open)
+        rows_close(&l->rows);
+    columns_release(&l->columns);
+    record_release(&l->record);
+    collection_load_release(&l->collection);
+    for (uint64_t i = 0; l->ring && i < l->args->window; i++) {
+        buf_release(&l->ring[i].stays);
+        buf_release(&l->ring[i].key);
+    }
+    load_partial_release(&l->partial);
+    buf_release(&l->begun);
+    free(l->ring);
+}
+
+static int finish(struct load *l, int code)
+{
+    char what[64];
+
+    progress_end(&l->progress,
+                 l->first_open - MIN_OF(l->first_open,
+                                        l->over + l->made + l->further));
+    if (l->over)
+        fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
+                "and were not written (--past removes them)\n", l->over);
+    if (!code && !l->failed) {
+        state_drop(l);
+        return EXIT_DONE;
+    }
+    state_save(l);
+    load_partial_add(&l->partial, buf_slice(&l->begun));
+    if (l->failed) {
+        snprintf(what, sizeof what, "load: line %" PRIu64, l->failed_line);
+        code = cli_fail_advising(l->cli, what, l->failed, l->detail,
+                                 l->first_open || l->partial.n
+                                     ? partly_loaded(l) : NULL);
+    }
+    load_partial_report(&l->partial, l->cli, (enum exit_code)code);
+    return code;
+}
+
+int cmd_load(struct cli *cli, int argc, char **argv)
+{
+    struct load_args a;
+    struct load l = {.cli = cli, .args = &a};
+    int code;
+
+    if (!load_args_parse(cli, argc, argv, &a))
+        return EXIT_USAGE;
+    l.columns.key = a.key;
+    l.columns.value = a.value;
+    l.columns.one_keyspace = cli->keyspace != NULL;
+    l.ring = xcalloc(a.window, sizeof *l.ring);
+    code = file_open(&l);
+    if (!code)
+        code = client_open(&l);
+    if (!code) {
+        progress_begin(&l.progress, cli->err, cli->err_is_terminal, "keys");
+        load_catch_signals();
+        code = finish(&l, rows_write(&l));
+    }
+    load_close(&l);
+    load_release_signals();
+    return code;
+}

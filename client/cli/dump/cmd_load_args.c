@@ -1,0 +1,99 @@
+/* cmd_load_args.c - see cmd_load_args.h. */
+#include "client/cli/dump/cmd_load_args.h"
+
+#include <argp.h>
+#include <string.h>
+
+#include "client/cli/parse.h"
+
+enum { WINDOW_DEFAULT = 2048, WINDOW_MAX = 65536 };
+enum {
+    KEY_WINDOW = 300,
+    KEY_RESUME,
+    KEY_KEY,
+    KEY_VALUE,
+    KEY_ENCODING,
+    KEY_PAST,
+};
+
+static const struct argp_option options[] = {
+    {"resume", KEY_RESUME, NULL, 0,
+     "Continue an earlier load of this file (the position is kept in "
+     "FILE.loaded)",
+     0},
+    {"window", KEY_WINDOW, "N", 0,
+     "Maximum of outstanding writes (default: 2048)",
+     0},
+    {"key", KEY_KEY, "FIELD", 0,
+     "The field that is the key (default: key)", 1},
+    {"value", KEY_VALUE, "FIELD", 0,
+     "The field that is the value (default: value; with --key the whole row "
+     "as a JSON object)", 1},
+    {"encoding", KEY_ENCODING, "NAME", 0,
+     "The file's encoding, if it is not Unicode: windows-1252, latin1, ...", 1},
+    {"past", KEY_PAST, NULL, 0,
+     "Accept rows whose deadline has passed; they delete their keys", 2},
+    {0},
+};
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct load_args *a = state->input;
+
+    switch (key) {
+    case KEY_RESUME:
+        a->resume = true;
+        return 0;
+    case KEY_WINDOW:
+        if (!parse_u64(arg, &a->window) || !a->window ||
+            a->window > WINDOW_MAX)
+            argp_error(state, "--window is 1 to %d, not '%s'", WINDOW_MAX,
+                       arg);
+        return 0;
+    case KEY_KEY:
+        a->key = arg;
+        return 0;
+    case KEY_VALUE:
+        a->value = arg;
+        return 0;
+    case KEY_ENCODING:
+        a->encoding = arg;
+        return 0;
+    case KEY_PAST:
+        a->past = true;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (state->arg_num)
+            argp_error(state, "one file, please");
+        a->path = arg;
+        return 0;
+    case ARGP_KEY_END:
+        if (!a->path)
+            argp_error(state, "which file?");
+        if (a->resume && !strcmp(a->path, "-"))
+            argp_error(state, "standard input cannot be resumed");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp argp = {
+    options, take, "FILE|-",
+    "Write the keys of a file: JSON lines as dump makes them, "
+    "{\"key\":\"k\",\"value\":\"v\"}, with key_base64 and value_base64 for "
+    "binary data, and deadline_ms or ttl_ms if the key expires; a JSON array "
+    "of such objects; or a table (CSV, TSV) whose first line has these names. "
+    "Use --key and --value for other field names. The file may be compressed "
+    "with gzip, and may be UTF-16. A row with a keyspace field goes to that "
+    "keyspace; the output of dump --all-keyspaces recreates its keyspaces.\v"
+    "Stops at the first row that cannot be written, and says which; all rows "
+    "before it were written. --resume continues from that row.",
+    cli_common, NULL, NULL};
+
+bool load_args_parse(struct cli *cli, int argc, char **argv,
+                     struct load_args *a)
+{
+    *a = (struct load_args){.window = WINDOW_DEFAULT};
+    return !cli_parse(cli, &argp, argc, argv, a);
+}

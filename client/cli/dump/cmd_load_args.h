@@ -1,0 +1,18 @@
+/* cmd_load_args.h - the options of load, and its help. */
+#ifndef CLIENT_CLI_DUMP_CMD_LOAD_ARGS_H
+#define CLIENT_CLI_DUMP_CMD_LOAD_ARGS_H
+
+#include "client/cli/cli.h"
+
+/* The texts are those of `argv`; NULL: not given. */
+struct load_args {
+    const char *path, *key, *value, *encoding;
+    bool resume, past;
+    uint64_t window;
+};
+
+/* False: they are wrong, and the user has been told. */
+MUST_CHECK bool load_args_parse(struct cli *cli, int argc, char **argv,
+                                struct load_args *a);
+
+#endif

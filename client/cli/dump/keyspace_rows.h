@@ -1,0 +1,28 @@
+/* keyspace_rows.h - in a dump of all keyspaces, the rows that are no keys: each
+ * says how a keyspace is made, in front of what is in it.
+ *
+ *   {"keyspace":"carts","keys_max":"1000","default_ttl_ms":"1800000"}
+ *
+ * What is missing is not set. The rows of its keys have the same "keyspace";
+ * those of "default" have none. Pure. */
+#ifndef CLIENT_CLI_DUMP_KEYSPACE_ROWS_H
+#define CLIENT_CLI_DUMP_KEYSPACE_ROWS_H
+
+#include <stdio.h>
+
+#include "client/cli/file/fields.h"
+#include "client/coatcheck.h"
+#include "proto/limits.h"
+
+/* Write one, with its end of line; `k` as coat_keyspaces_wait() tells it. */
+void space_row_write(FILE *f, const char *name, const struct coat_keyspace *k);
+
+/* Is this row one of them: a keyspace without a key? */
+bool space_row_is(const struct fields *f);
+/* Read it: `k` as coat_keyspace_create() takes it. NULL, or a static text: what
+ * is wrong with it. */
+const char *space_row_read(const struct fields *f,
+                           char name[KEYSPACE_NAME_MAX + 1],
+                           struct coat_keyspace *k);
+
+#endif

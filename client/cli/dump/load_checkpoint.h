@@ -1,0 +1,37 @@
+/* load_checkpoint.h - how far a load came, of what and to where: FILE.loaded.
+ *
+ *   ROWS OFFSET SIZE SUM CLUSTER KEYSPACE
+ *
+ * Earlier releases wrote, and read, the first three alone. */
+#ifndef CLIENT_CLI_DUMP_LOAD_CHECKPOINT_H
+#define CLIENT_CLI_DUMP_LOAD_CHECKPOINT_H
+
+#include "proto/base/bytes.h"
+#include "proto/base/macros.h"
+#include "proto/codec/message.h"
+#include "proto/limits.h"
+
+struct load_place {
+    uint64_t rows; /* so many at the file's beginning are written */
+    uint64_t size; /* of the file; 0: unknown */
+    bool summed;   /* false: of an earlier release, which tells no more */
+    uint32_t sum;  /* of these rows (rows.h) */
+    char cluster[2 * ID_BYTES + 1];       /* its id; "": none has taken a row */
+    char keyspace[KEYSPACE_NAME_MAX + 1]; /* of -k; "": the rows say it */
+};
+
+/* `offset`: how much of the file was read. A help, as beside_write() is. */
+void load_place_write(const char *file, const struct load_place *p,
+                      uint64_t offset);
+/* False: what is there is none. If nothing is, it is the file's beginning. */
+MUST_CHECK bool load_place_read(const char *file, struct load_place *p);
+
+/* Make this the cluster, unless it has one. False: that is another. */
+bool load_place_claim(struct load_place *p, const uint8_t cluster[ID_BYTES]);
+
+/* Why who has passed over the rows of `was`, and is at `now`, cannot go on
+ * there: a static text, or NULL. Clusters are not compared. */
+const char *load_place_misfit(const struct load_place *was,
+                              const struct load_place *now);
+
+#endif

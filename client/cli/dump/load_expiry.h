@@ -1,0 +1,24 @@
+/* load_expiry.h - a command and its key's deadline, as one operation.
+ *
+ * HSET and its kin take no deadline. A PEXPIREAT behind them may never be sent,
+ * and the key would stay for ever; so both go as one EXEC (proto/call/exec.h).
+ *
+ * Pure. */
+#ifndef CLIENT_CLI_DUMP_LOAD_EXPIRY_H
+#define CLIENT_CLI_DUMP_LOAD_EXPIRY_H
+
+#include "client/coatcheck.h"
+#include "proto/op/operation.h"
+
+/* Make `out` of a command that writes the key words[1], and `deadline` in ms
+ * since 1970. It borrows from that key, and from `value`, which is empty.
+ * False: the command alone is too large for an operation. */
+MUST_CHECK bool load_until_encode(const struct coat_bytes *words, size_t n,
+                                  uint64_t deadline, struct buf *value,
+                                  struct operation *out);
+
+/* The error that is the answer to a command, or the first in the answer to such
+ * an operation; NULL: none. Borrows from `a`. */
+const char *load_until_error(const struct coat_answer *a);
+
+#endif

@@ -1,0 +1,77 @@
+/* load_partial.c - see load_partial.h. */
+#include "client/cli/dump/load_partial.h"
+
+#include <signal.h>
+
+void load_partial_add(struct load_partial *p, struct slice key)
+{
+    struct reader r = reader_of(buf_slice(&p->keys));
+
+    if (!key.size)
+        return;
+    while (reader_left(&r))
+        if (slice_equal(reader_bytes(&r, reader_u32(&r)), key))
+            return;
+    buf_u32(&p->keys, (uint32_t)key.size);
+    buf_append(&p->keys, key.data, key.size);
+    p->n++;
+}
+
+void load_partial_report(const struct load_partial *p, struct cli *cli,
+                         enum exit_code code)
+{
+    struct reader r = reader_of(buf_slice(&p->keys));
+
+    while (reader_left(&r)) {
+        struct slice key = reader_bytes(&r, reader_u32(&r));
+        (void)cli_error(cli, code, "load: the key \"%.*s\" may be incomplete, "
+                        "and its old content gone: load it again",
+                        (int)key.size, (const char *)key.data);
+    }
+}
+
+void load_partial_release(struct load_partial *p)
+{
+    buf_release(&p->keys);
+    p->n = 0;
+}
+
+static const int signals[] = {SIGINT, SIGTERM};
+static struct sigaction before[ARRAY_LEN(signals)];
+static volatile sig_atomic_t caught;
+static bool catching;
+
+static void on_signal(int number)
+{
+    caught = number;
+}
+
+void load_catch_signals(void)
+{
+    const struct sigaction action = {.sa_handler = on_signal,
+                                     .sa_flags = SA_RESETHAND | SA_RESTART};
+
+    catching = true;
+    for (unsigned i = 0; i < ARRAY_LEN(signals); i++) {
+        (void)sigaction(signals[i], NULL, &before[i]);
+        if (before[i].sa_handler != SIG_IGN)
+            (void)sigaction(signals[i], &action, NULL);
+    }
+}
+
+void load_release_signals(void)
+{
+    int number = caught;
+
+    for (unsigned i = 0; catching && i < ARRAY_LEN(signals); i++)
+        (void)sigaction(signals[i], &before[i], NULL);
+    catching = false;
+    caught = 0;
+    if (number)
+        (void)raise(number);
+}
+
+bool load_interrupted(void)
+{
+    return caught;
+}

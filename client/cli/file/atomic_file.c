@@ -1,0 +1,321 @@
+/* atomic_file.c - see atomic_file.h. */
+#include "client/cli/file/atomic_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/base/bytes.h"
+
+enum { LINKS_MAX = 40 }; /* as the kernel's */
+
+/* Gives the name that `path` leads to, link by link; NULL: errno. Unlike
+ * realpath() it needs no right to the folders above the working one. */
+static char *links_followed(const char *path)
+{
+    char at[PATH_MAX], target[PATH_MAX];
+    size_t size = (size_t)snprintf(at, sizeof at, "%s", path);
+
+    for (unsigned i = 0; i <= LINKS_MAX && size < sizeof at; i++) {
+        ssize_t n = readlink(at, target, sizeof target - 1);
+        const char *slash = strrchr(at, '/');
+        if (n < 0)
+            return errno == EINVAL ? xstrdup(at) : NULL; /* it is no link */
+        target[n] = 0;
+        size = slash && target[0] != '/' ? (size_t)(slash + 1 - at) : 0;
+        size += (size_t)snprintf(at + size, sizeof at - size, "%s", target);
+    }
+    errno = size < sizeof at ? ELOOP : ENAMETOOLONG;
+    return NULL;
+}
+
+/* Gives 0, or why the file's own name is not known. ENOENT: no file has this
+ * name yet. Or one is there without a name of its own: /dev/stdout, as
+ * somebody's temporary file that is deleted already. */
+static int name_it(struct part_file *p, const char *path)
+{
+    size_t size;
+    int why;
+
+    p->path = realpath(path, NULL);
+    if (!p->path)
+        p->path = links_followed(path);
+    why = p->path ? 0 : errno;
+    if (!p->path)
+        p->path = xstrdup(path);
+    size = strlen(p->path) + sizeof ".part";
+    p->part = xcalloc(1, size);
+    snprintf(p->part, size, "%s.part", p->path);
+    return why;
+}
+
+static void release(struct part_file *p)
+{
+    int why = errno;
+
+    free(p->path);
+    free(p->part);
+    *p = (struct part_file){0};
+    errno = why;
+}
+
+static bool opened(struct part_file *p, FILE *f)
+{
+    p->f = f;
+    if (!f)
+        release(p);
+    return f != NULL;
+}
+
+/* Always -1; errno stays. */
+static int give_up(int fd)
+{
+    int why = errno;
+
+    close(fd);
+    errno = why;
+    return -1;
+}
+
+/* Open it as it is, to be its only writer; -1: errno. Where the file system has
+ * no locks it goes without. */
+static int open_locked(const char *path, int flags)
+{
+    int fd = open(path, O_WRONLY | O_CLOEXEC | flags, 0666);
+    struct stat own, named;
+
+    if (fd < 0)
+        return -1;
+    if ((flock(fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK) ||
+        fstat(fd, &own))
+        return give_up(fd);
+    /* Who had the lock until just now has made it the finished file. */
+    if (stat(path, &named) || named.st_dev != own.st_dev ||
+        named.st_ino != own.st_ino) {
+        errno = EWOULDBLOCK;
+        return give_up(fd);
+    }
+    return fd;
+}
+
+/* Write on behind `size` bytes; EINVAL: there are not as many. Takes `fd`,
+ * which may be -1. */
+static FILE *cut(int fd, off_t size)
+{
+    struct stat st;
+    FILE *f = NULL;
+
+    if (fd < 0)
+        return NULL;
+    errno = EINVAL;
+    if (!fstat(fd, &st) && size <= st.st_size &&
+        (!S_ISREG(st.st_mode) ||
+         (!ftruncate(fd, size) && lseek(fd, size, SEEK_SET) == size)))
+        f = fdopen(fd, "w");
+    if (!f)
+        (void)give_up(fd);
+    return f;
+}
+
+/* `plain`: a file with a name; pipes and devices are anybody's. */
+static FILE *open_there(struct part_file *p, bool plain)
+{
+    free(p->part);
+    p->part = NULL;
+    return plain ? cut(open_locked(p->path, 0), 0) : fopen(p->path, "w");
+}
+
+/* A link to a file that is still to come: make it there, not here. */
+static bool make_linked(const char *path)
+{
+    struct stat st;
+    FILE *f;
+
+    if (lstat(path, &st) || !S_ISLNK(st.st_mode) || !stat(path, &st))
+        return true;
+    f = fopen(path, "a");
+    return f && !fclose(f);
+}
+
+/* The descriptor of ours that `path` leads to, link by link; -1: none. */
+static int descriptor_named(const char *path)
+{
+    char ours[PATH_MAX], at[PATH_MAX], copy[PATH_MAX], folder[PATH_MAX];
+    char target[PATH_MAX];
+    int size = snprintf(at, sizeof at, "%s", path);
+
+    if (!realpath("/proc/self/fd", ours))
+        return -1;
+    for (unsigned i = 0; i < LINKS_MAX && size < PATH_MAX; i++) {
+        ssize_t n = readlink(at, target, sizeof target - 1);
+        memcpy(copy, at, (size_t)size + 1);
+        const char *above = dirname(copy);
+        if (n <= 0)
+            break;
+        if (!realpath(above, folder)) /* see links_followed() */
+            snprintf(folder, sizeof folder, "%s", above);
+        if (!strcmp(folder, ours))
+            return (int)strtol(basename(at), NULL, 10);
+        target[n] = 0;
+        size = snprintf(at, sizeof at, "%s/%s", target[0] == '/' ? "" : folder,
+                        target);
+    }
+    return -1;
+}
+
+bool part_file_is_given(const char *path)
+{
+    struct stat st;
+    int fd;
+
+    if (stat(path, &st) || !S_ISREG(st.st_mode))
+        return false;
+    fd = descriptor_named(path);
+    return fd == STDOUT_FILENO || fd == STDERR_FILENO ||
+           (fd >= 0 && fcntl(fd, F_GETFL) & O_APPEND);
+}
+
+/* Opening it by its name would begin at its first byte. */
+static FILE *open_given(const char *path)
+{
+    int fd = fcntl(descriptor_named(path), F_DUPFD_CLOEXEC, 0);
+    FILE *f = fd < 0 ? NULL : fdopen(fd, "w");
+
+    if (!f && fd >= 0)
+        (void)give_up(fd);
+    return f;
+}
+
+/* The part could not be opened, as errno says. Is that because its folder takes
+ * no other file? If a part is there that we may not write, errno is EEXIST. */
+static bool folder_is_closed(const char *part)
+{
+    struct stat st;
+    int why = errno;
+
+    if (why != EACCES && why != EROFS && why != EPERM)
+        return false;
+    errno = lstat(part, &st) || why == EROFS ? why : EEXIST;
+    return errno != EEXIST;
+}
+
+bool part_file_new(struct part_file *p, const char *path)
+{
+    struct stat st;
+    int unnamed;
+    bool there;
+    FILE *f;
+
+    *p = (struct part_file){0};
+    if (part_file_is_given(path))
+        return opened(p, open_given(path));
+    if (!make_linked(path))
+        return false;
+    unnamed = name_it(p, path);
+    there = !stat(p->path, &st);
+    /* Its name is hidden from us: it can have no part, and much to lose. */
+    if (there && unnamed && unnamed != ENOENT && S_ISREG(st.st_mode) &&
+        st.st_nlink && st.st_size) {
+        errno = unnamed;
+        return opened(p, NULL);
+    }
+    if (there && (unnamed || !S_ISREG(st.st_mode)))
+        return opened(p, open_there(p, false));
+    f = cut(open_locked(p->part, O_CREAT), 0);
+    if (!f && folder_is_closed(p->part) && there)
+        f = open_there(p, true);
+    else if (f && there)
+        (void)fchmod(fileno(f), st.st_mode & 07777);
+    return opened(p, f);
+}
+
+/* As open_locked(); ESTALE: another one has written since `at` was found. */
+static int open_at(const char *path, const struct part_place *at)
+{
+    int fd = open_locked(path, 0);
+
+    if (fd < 0 || !at->holds || at->holds(at->user))
+        return fd;
+    errno = ESTALE;
+    return give_up(fd);
+}
+
+/* The file becomes the part, locked. An empty part keeps others out meanwhile:
+ * the renaming would replace theirs. */
+static int make_part(const struct part_file *p, const struct part_place *at)
+{
+    int empty = open_locked(p->part, O_CREAT | O_EXCL), fd;
+
+    if (empty < 0) {
+        errno = errno == EEXIST ? EWOULDBLOCK : errno;
+        return -1;
+    }
+    fd = open_at(p->path, at);
+    if (fd >= 0 && rename(p->path, p->part))
+        fd = give_up(fd);
+    if (fd < 0) {
+        int why = errno;
+        (void)unlink(p->part);
+        errno = why;
+    }
+    (void)give_up(empty);
+    return fd;
+}
+
+bool part_file_go_on(struct part_file *p, const char *path,
+                     struct part_place at)
+{
+    struct stat st;
+    bool there;
+
+    *p = (struct part_file){0};
+    (void)name_it(p, path);
+    there = !stat(p->part, &st);
+    if ((!there && (!at.in_place || stat(p->path, &st))) ||
+        !S_ISREG(st.st_mode) || at.size < 0 ||
+        (!there && at.size > st.st_size)) {
+        errno = EINVAL;
+        return opened(p, NULL);
+    }
+    return opened(p, cut(there ? open_at(p->part, &at) : make_part(p, &at),
+                         (off_t)at.size));
+}
+
+/* The new name is lasting when its folder is. */
+static bool sync_folder(const char *path)
+{
+    char *copy = xstrdup(path);
+    int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool good = fd >= 0 && (!fsync(fd) || errno == EINVAL);
+
+    if (fd >= 0)
+        close(fd);
+    free(copy);
+    return good;
+}
+
+bool part_file_end(struct part_file *p)
+{
+    bool good = !fflush(p->f) && !ferror(p->f);
+
+    /* Closing ends the lock, so it comes last. */
+    if (good && p->part)
+        good = !fsync(fileno(p->f)) && !rename(p->part, p->path) &&
+               sync_folder(p->path);
+    good = !fclose(p->f) && good;
+    release(p);
+    return good;
+}
+
+void part_file_leave(struct part_file *p)
+{
+    if (p->f)
+        fclose(p->f);
+    release(p);
+}

@@ -1,0 +1,58 @@
+/* atomic_file.h - a file that is replaced by another one only when that is
+ * whole.
+ *
+ * What is written goes to FILE.part, which becomes FILE in the end. So a backup
+ * that fails, or is interrupted, leaves the one before as it was; it can go on
+ * later. What is no plain file (a pipe, a device) is written to at once; so is
+ * a file whose folder takes no other one, and one that we were given open.
+ *
+ * One writes at a time: the part is locked (flock) until it has the file's
+ * name, or is left. A second one gets EWOULDBLOCK and has changed nothing. */
+#ifndef CLIENT_CLI_FILE_ATOMIC_FILE_H
+#define CLIENT_CLI_FILE_ATOMIC_FILE_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "proto/base/macros.h"
+
+struct part_file {
+    FILE *f;
+    char *path; /* of the file itself, links followed */
+    char *part; /* where it is written; NULL: there */
+};
+
+/* Is this a name for a plain file that is our output, as /dev/stdout is after
+ * `> log`, or that we have open for appending? Whoever opened it has said where
+ * in it we write; it is never replaced or cut. */
+bool part_file_is_given(const char *path);
+
+/* Begin anew. False: errno says why; there is nothing to release. EEXIST: a
+ * part is there that we may not write, such as another user's. */
+MUST_CHECK bool part_file_new(struct part_file *p, const char *path);
+
+/* Where an earlier writer has ended. That was found out without the lock. */
+struct part_place {
+    long long size;
+    bool in_place;
+    /* Is it still so? Asked under the lock, before anything is changed. NULL:
+     * it is. */
+    bool (*holds)(void *user);
+    void *user;
+};
+
+/* Go on behind the first `size` bytes of what is there already, in FILE.part;
+ * if that is not there and `in_place`, in FILE: earlier releases wrote there.
+ * What is behind them is cut off. False with EINVAL: there are not as many;
+ * with ESTALE: `at` holds no more. */
+MUST_CHECK bool part_file_go_on(struct part_file *p, const char *path,
+                                struct part_place at);
+
+/* It is whole: make it lasting, under its own name. False: errno says why; the
+ * part stays. Releases `p`. */
+MUST_CHECK bool part_file_end(struct part_file *p);
+/* It is not: the part stays for later, the file is as it was. Releases `p`;
+ * harmless if that has been. */
+void part_file_leave(struct part_file *p);
+
+#endif

@@ -1,0 +1,279 @@
+/* columns.c - see columns.h. */
+#include "client/cli/file/columns.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/cli/parse.h"
+#include "proto/codec/codec.h"
+
+static const char *const ours[] = {"key", "key_base64", "value",
+                                   "value_base64", "deadline_ms", "ttl_ms"};
+
+void record_release(struct record *r)
+{
+    buf_release(&r->key);
+    buf_release(&r->value);
+}
+
+void columns_release(struct columns *c)
+{
+    for (unsigned i = 0; i < c->n_unused; i++)
+        free(c->unused[i]);
+    c->n_unused = 0;
+}
+
+static bool fail(struct columns *c, const char *fmt, const char *name)
+{
+    snprintf(c->why, sizeof c->why, fmt, name);
+    return false;
+}
+
+/* ---- base64 ---- */
+
+static int digit(char c)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                 "abcdefghijklmnopqrstuvwxyz0123456789+/";
+    const char *at = c ? strchr(digits, c) : NULL;
+
+    return at ? (int)(at - digits) : -1;
+}
+
+/* Four digits become three bytes; = fills the last four up. */
+bool columns_base64(struct slice s, struct buf *out)
+{
+    size_t fill = 0;
+
+    if (s.size % 4)
+        return false;
+    while (fill < 2 && fill < s.size && s.data[s.size - 1 - fill] == '=')
+        fill++;
+    for (size_t i = 0; i < s.size; i += 4) {
+        bool last = i + 4 == s.size;
+        uint32_t v = 0;
+        uint8_t bytes[3];
+        for (size_t k = 0; k < 4; k++) {
+            int d = last && k >= 4 - fill ? 0 : digit((char)s.data[i + k]);
+            if (d < 0)
+                return false;
+            v = v << 6 | (uint32_t)d;
+        }
+        bytes[0] = (uint8_t)(v >> 16);
+        bytes[1] = (uint8_t)(v >> 8);
+        bytes[2] = (uint8_t)v;
+        buf_append(out, bytes, last ? 3 - fill : 3);
+    }
+    return true;
+}
+
+/* ---- the parts ---- */
+
+/* As much as fits, nothing that moves a terminal. */
+static void name_print(struct slice name, char *text, size_t size)
+{
+    size_t n = MIN_OF(name.size, size - 1);
+
+    for (size_t i = 0; i < n; i++)
+        text[i] = iscntrl(name.data[i]) ? '?' : (char)name.data[i];
+    text[n] = 0;
+}
+
+/* With those that there are: a line above the header shows so. */
+static bool fail_missing(struct columns *c, const struct fields *f,
+                         const char *name)
+{
+    char one[40];
+    size_t n;
+
+    (void)fail(c, "there is no field \"%s\"; --key FIELD and --value FIELD "
+                  "name others", name);
+    for (unsigned i = 0; i < f->n; i++) {
+        name_print(field_name(f, i), one, sizeof one);
+        n = strlen(c->why);
+        snprintf(c->why + n, sizeof c->why - n, "%s\"%s\"", i ? ", " : ": ",
+                 one);
+    }
+    return false;
+}
+
+static bool bytes_read(struct columns *c, const struct fields *f,
+                       const char *name, const char *base64_name,
+                       struct buf *out)
+{
+    int i = fields_find(f, name);
+    int packed = base64_name ? fields_find(f, base64_name) : -1;
+
+    buf_clear(out);
+    if (i >= 0 && packed >= 0)
+        return fail(c, "\"%s\" is there as a text and in base64", name);
+    if (i < 0 && packed < 0)
+        return fail_missing(c, f, name);
+    if (packed >= 0)
+        return (f->v[packed].kind == FIELD_TEXT &&
+                columns_base64(field_value(f, (unsigned)packed), out)) ||
+               fail(c, "\"%s\" is no base64", base64_name);
+    if (f->v[i].kind == FIELD_NULL)
+        return fail(c, "\"%s\" is null", name);
+    buf_append(out, field_value(f, (unsigned)i).data, f->v[i].value_size);
+    return true;
+}
+
+/* Missing, empty and null are 0. A time is what load deletes by: only our own
+ * spelling counts. */
+static bool time_read(struct columns *c, const struct fields *f,
+                      const char *name, uint64_t *out)
+{
+    int i = fields_find(f, name);
+    char text[32] = "", *point;
+
+    *out = 0;
+    if (i < 0 || !slice_equal(field_name(f, (unsigned)i), slice_str(name)) ||
+        f->v[i].kind == FIELD_NULL || !f->v[i].value_size)
+        return true;
+    if (f->v[i].value_size < sizeof text)
+        memcpy(text, field_value(f, (unsigned)i).data, f->v[i].value_size);
+    /* A column with gaps becomes one of floats in many tools: 1500.0 */
+    point = strchr(text, '.');
+    if (point && !point[1 + strspn(point + 1, "0")])
+        *point = 0;
+    return parse_u64(text, out) ||
+           fail(c, "\"%s\" is a whole number of milliseconds", name);
+}
+
+/* "expires_at", "TTL", "deadline": it will not have meant nothing. */
+static bool is_time(struct slice name)
+{
+    static const char *const words[] = {"ttl", "expir", "deadline"};
+    char text[32] = "";
+
+    for (size_t i = 0; i < name.size && i + 1 < sizeof text; i++)
+        text[i] = (char)tolower(name.data[i]);
+    for (unsigned i = 0; i < ARRAY_LEN(words); i++)
+        if (strstr(text, words[i]))
+            return true;
+    return false;
+}
+
+/* Which one is asked for only where rows are as dump writes them. */
+static int keyspace_field(const struct columns *c, const struct fields *f)
+{
+    int i = c->one_keyspace || c->key || c->value ? -1
+                                                  : fields_find(f, "keyspace");
+
+    return i >= 0 && f->v[i].kind != FIELD_NULL && f->v[i].value_size ? i : -1;
+}
+
+static bool keyspace_read(struct columns *c, const struct fields *f,
+                          struct record *out)
+{
+    int i = keyspace_field(c, f);
+    struct slice name = i < 0 ? slice_str("") : field_value(f, (unsigned)i);
+
+    if (keyspace_check(name))
+        return fail(c, "\"%s\" is no keyspace's name", "keyspace");
+    if (slice_equal(name, slice_str("default")))
+        name.size = 0;
+    memcpy(out->keyspace, name.data, name.size);
+    out->keyspace[name.size] = 0;
+    return true;
+}
+
+/* Only there, too; with another value it is somebody else's field. */
+static int persist_field(const struct columns *c, const struct fields *f)
+{
+    int i = c->key || c->value ? -1 : fields_find(f, "persist");
+
+    return i >= 0 && slice_equal(field_value(f, (unsigned)i), slice_str("true"))
+               ? i
+               : -1;
+}
+
+static bool is_taken(const struct columns *c, const struct fields *f,
+                     unsigned i)
+{
+    const char *key = c->key ? c->key : "key";
+
+    for (unsigned k = 0; k < ARRAY_LEN(ours); k++)
+        if (slice_equal(field_name(f, i), slice_str(ours[k])))
+            return true;
+    return fields_find(f, key) == (int)i || keyspace_field(c, f) == (int)i ||
+           persist_field(c, f) == (int)i ||
+           fields_find(f, c->value ? c->value : "value") == (int)i ||
+           (!c->key && fields_find(f, "key_base64") == (int)i) ||
+           (!c->value && fields_find(f, "value_base64") == (int)i);
+}
+
+static bool times_read(struct columns *c, const struct fields *f,
+                       struct record *out)
+{
+    char name[40];
+
+    /* Who names the columns knows them. */
+    for (unsigned i = 0; !c->key && !c->value && i < f->n; i++) {
+        struct slice s = field_name(f, i);
+        if (is_taken(c, f, i) || !is_time(s))
+            continue;
+        name_print(s, name, sizeof name);
+        return fail(c, "what does \"%s\" mean? A key expires by ttl_ms, "
+                       "milliseconds from now, or deadline_ms, milliseconds "
+                       "since 1970", name);
+    }
+    if (!time_read(c, f, "deadline_ms", &out->deadline) ||
+        !time_read(c, f, "ttl_ms", &out->ttl))
+        return false;
+    out->persist = persist_field(c, f) >= 0;
+    if (out->persist && (out->deadline || out->ttl))
+        return fail(c, "\"%s\" says that it never expires, and a time that it "
+                       "does", "persist");
+    return !out->deadline || !out->ttl ||
+           fail(c, "deadline_ms or ttl_ms, not both%s", "");
+}
+
+bool columns_read(struct columns *c, const struct fields *f,
+                  struct record *out)
+{
+    out->deadline = out->ttl = 0;
+    out->persist = false;
+    if (!keyspace_read(c, f, out))
+        return false;
+    if (!bytes_read(c, f, c->key ? c->key : "key",
+                    c->key ? NULL : "key_base64", &out->key))
+        return false;
+    if (c->key && !c->value) {
+        buf_clear(&out->value);
+        fields_write(f, &out->value);
+        return true;
+    }
+    return bytes_read(c, f, c->value ? c->value : "value",
+                      c->value ? NULL : "value_base64", &out->value) &&
+           times_read(c, f, out);
+}
+
+bool columns_read_key(struct columns *c, const struct fields *f,
+                      struct record *out)
+{
+    buf_clear(&out->value);
+    return keyspace_read(c, f, out) &&
+           bytes_read(c, f, "key", "key_base64", &out->key) &&
+           times_read(c, f, out);
+}
+
+const char *columns_unused(struct columns *c, const struct fields *f)
+{
+    if (c->key && !c->value)
+        return NULL; /* they are all in the value */
+    for (unsigned i = 0; i < f->n; i++) {
+        struct slice s = field_name(f, i);
+        bool told = is_taken(c, f, i);
+        for (unsigned k = 0; !told && k < c->n_unused; k++)
+            told = slice_equal(slice_str(c->unused[k]), s);
+        if (told || c->n_unused == COLUMNS_UNUSED_MAX)
+            continue;
+        c->unused[c->n_unused] = xcalloc(1, s.size + 1);
+        memcpy(c->unused[c->n_unused], s.data, s.size);
+        return c->unused[c->n_unused++];
+    }
+    return NULL;
+}

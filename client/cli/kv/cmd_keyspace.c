@@ -1,0 +1,245 @@
+/* cmd_keyspace.c - the command keyspace: create, alter, drop and list. */
+#include <argp.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/admin/current_map.h"
+#include "client/cli/kv/keys.h"
+#include "client/cli/parse.h"
+#include "client/engine/engine.h"
+#include "client/session.h"
+#include "proto/codec/codec.h"
+
+enum { KEY_KEYS = 300, KEY_BYTES, KEY_TTL, KEY_TOGETHER };
+
+struct keyspace_args {
+    const char *verb, *name;
+    struct coat_keyspace settings;
+};
+
+static const struct argp_option options[] = {
+    {"keys-max", KEY_KEYS, "N", 0, "Maximum number of keys (0: no limit)", 0},
+    {"bytes-max", KEY_BYTES, "SIZE", 0,
+     "Maximum total size of keys and values, such as 1500000, 64K, 20M, 3G (0: "
+     "no limit)", 0},
+    {"default-ttl", KEY_TTL, "TIME", 0,
+     "Time to live of keys that are set without one: 1500, 90s, 30m, 12h, 7d "
+     "(0: none)", 0},
+    {"together", KEY_TOGETHER, 0, 0,
+     "With create: keep all keys in one group, so that a transaction may name "
+     "any of them", 0},
+    {0},
+};
+
+static error_t take(int key, char *arg, struct argp_state *state)
+{
+    struct keyspace_args *a = state->input;
+    struct coat_keyspace *k = &a->settings;
+    bool list;
+
+    switch (key) {
+    case KEY_KEYS:
+        k->set |= COAT_KEYSPACE_KEYS;
+        if (!parse_u64(arg, &k->keys_max))
+            argp_error(state, "--keys-max is a number, not '%s'", arg);
+        return 0;
+    case KEY_BYTES:
+        k->set |= COAT_KEYSPACE_BYTES;
+        if (!parse_size(arg, &k->bytes_max))
+            argp_error(state, "--bytes-max is a size such as 20M, not '%s'",
+                       arg);
+        return 0;
+    case KEY_TTL:
+        k->set |= COAT_KEYSPACE_TTL;
+        if (strcmp(arg, "0") != 0 && !parse_duration(arg, &k->default_ttl))
+            argp_error(state, "--default-ttl is a time such as 30m, not '%s'",
+                       arg);
+        return 0;
+    case KEY_TOGETHER:
+        k->set |= COAT_KEYSPACE_TOGETHER;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (state->arg_num > 1)
+            argp_error(state, "one keyspace, please");
+        *(state->arg_num ? &a->name : &a->verb) = arg;
+        return 0;
+    case ARGP_KEY_END:
+        if (!a->verb)
+            argp_error(state, "create, alter, drop or list?");
+        list = !strcmp(a->verb, "list");
+        if (!list && strcmp(a->verb, "create") != 0 &&
+            strcmp(a->verb, "alter") != 0 && strcmp(a->verb, "drop") != 0)
+            argp_error(state, "create, alter, drop or list, not '%s'",
+                       a->verb);
+        if (list == (a->name != NULL))
+            argp_error(state, list ? "list takes no name" : "which keyspace?");
+        if (a->name && keyspace_check(slice_str(a->name)))
+            argp_error(state, "a keyspace is named by 1 to 64 of A-Z a-z 0-9 "
+                              ". _ -, not '%.100s'", a->name);
+        if (k->set && (list || !strcmp(a->verb, "drop")))
+            argp_error(state, "%s takes no settings", a->verb);
+        if (!k->set && !strcmp(a->verb, "alter"))
+            argp_error(state, "alter what?");
+        if (k->set & COAT_KEYSPACE_TOGETHER && !strcmp(a->verb, "alter"))
+            argp_error(state, "whether keys live together is decided when a "
+                              "keyspace is created");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp argp = {
+    options, take, "create|alter|drop NAME\nlist",
+    "A keyspace is a separate namespace of keys; -k NAME selects one for any "
+    "command. create makes one, alter changes its limits and default ttl, drop "
+    "removes it with all its data, list shows all.\v"
+    "Only a keyspace that was created with --keys-max or --bytes-max (even 0) "
+    "can be limited later. Keys are spread over all groups; with --together "
+    "they always share one group, so a transaction can use any of them, but "
+    "throughput is limited to that of one group.",
+    cli_common, NULL, NULL};
+
+/* What the cluster means by its refusal. */
+static const char *meaning(const struct keys *k, const struct keyspace_args *a,
+                           enum coat_status rv)
+{
+    if (rv == COAT_WRONG_VERSION)
+        return "a node does not know --together yet: upgrade all of them";
+    if (rv != COAT_INVALID)
+        return coat_session_detail(k->session);
+    if (!strcmp(a->verb, "drop"))
+        return "this keyspace stays";
+    if (!strcmp(a->verb, "create"))
+        return "the cluster does not know --together: upgrade its nodes";
+    return "its keys were never counted: only a keyspace that was created "
+           "with --keys-max or --bytes-max (0 will do) can be limited";
+}
+
+static int change(struct keys *k, const struct keyspace_args *a)
+{
+    struct coat_client *c = coat_session_client(k->session);
+    enum coat_status rv;
+    char what[128];
+
+    if (!strcmp(a->verb, "create"))
+        rv = coat_keyspace_create(c, a->name, &a->settings, NULL,
+                                  coat_session_reply, k->session);
+    else if (!strcmp(a->verb, "alter"))
+        rv = coat_keyspace_alter(c, a->name, &a->settings, NULL,
+                                 coat_session_reply, k->session);
+    else
+        rv = coat_keyspace_drop(c, a->name, NULL, coat_session_reply,
+                                k->session);
+    rv = keys_wait(k, rv, NULL);
+    snprintf(what, sizeof what, "keyspace %s %.100s", a->verb, a->name);
+    if (rv)
+        return cli_fail(k->cli, what, rv, meaning(k, a, rv));
+    if (k->cli->output == OUTPUT_JSON) {
+        json_t *j = json_object();
+        json_object_set_new(j, "keyspace", json_string(a->name));
+        json_object_set_new(j, "status", json_string("OK"));
+        json_print(j, k->cli->out);
+    } else if (k->cli->output == OUTPUT_TABLE) {
+        fprintf(k->cli->out, "ok\n");
+    }
+    return EXIT_DONE;
+}
+
+/* ---- list ---- */
+
+struct listing {
+    struct report report;
+    json_t *json;
+};
+
+static void list_one(const char *name, const struct coat_keyspace *k,
+                     void *user)
+{
+    struct listing *l = user;
+    json_t *j = json_object();
+    char keys[24] = "", bytes[24] = "", ttl[32] = "";
+    bool together = k->set & COAT_KEYSPACE_TOGETHER;
+
+    if (k->keys_max)
+        snprintf(keys, sizeof keys, "%" PRIu64, k->keys_max);
+    if (k->bytes_max)
+        size_format(k->bytes_max, bytes);
+    if (k->default_ttl)
+        duration_format(k->default_ttl, ttl);
+    report_row(&l->report, (const char *const[]){
+                               name, keys, bytes, ttl,
+                               k->dropping ? "being removed"
+                               : together  ? "together"
+                                           : ""});
+    json_object_set_new(j, "name", json_string(name));
+    json_object_set_new(j, "id", json_integer(k->id));
+    json_object_set_new(j, "keys_max", json_u64(k->keys_max));
+    json_object_set_new(j, "bytes_max", json_u64(k->bytes_max));
+    json_object_set_new(j, "default_ttl_ms", json_u64(k->default_ttl));
+    json_object_set_new(j, "dropping", json_boolean(k->dropping));
+    json_object_set_new(j, "together", json_boolean(together));
+    json_array_append_new(l->json, j);
+}
+
+/* The node that is asked may be cut off. An old list is of more use than none
+ * to who has to repair something. */
+static enum coat_status renew_map(struct keys *k)
+{
+    struct coat_client *c = session_client(k->session);
+    enum coat_status rv = coat_keyspaces_wait(k->session, NULL, NULL);
+    struct cluster_map *map;
+
+    if (rv)
+        return rv;
+    map = current_map_await(k->cli, c->routes.map);
+    if (map)
+        map_fetch_offer(c, map);
+    else if (current_map_is_due(c->routes.map))
+        current_map_warn(k->cli, "keyspace list");
+    return COAT_OK;
+}
+
+static int list(struct keys *k)
+{
+    static const struct report_column columns[] = {{"KEYSPACE", false},
+                                                   {"KEYS MAX", true},
+                                                   {"BYTES MAX", true},
+                                                   {"DEFAULT TTL", true},
+                                                   {"", false}};
+    struct listing l = {.json = json_array()};
+    enum coat_status rv;
+    int code = EXIT_DONE;
+
+    report_init(&l.report, columns, ARRAY_LEN(columns));
+    rv = renew_map(k);
+    if (!rv)
+        rv = coat_keyspaces_wait(k->session, list_one, &l);
+    if (rv)
+        code = cli_fail(k->cli, "keyspace list", rv,
+                        coat_session_detail(k->session));
+    else if (k->cli->output == OUTPUT_JSON)
+        json_print(json_incref(l.json), k->cli->out);
+    else
+        report_print(&l.report, k->cli->out);
+    report_release(&l.report);
+    json_decref(l.json);
+    return code;
+}
+
+int cmd_keyspace(struct cli *cli, int argc, char **argv)
+{
+    struct keyspace_args a = {0};
+    struct keys k;
+    int code;
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    cli->keyspace = NULL; /* the one of -k need not exist */
+    if (!keys_open(&k, cli))
+        return EXIT_USAGE;
+    code = strcmp(a.verb, "list") ? change(&k, &a) : list(&k);
+    keys_close(&k);
+    return code;
+}

@@ -1,0 +1,170 @@
+/* cmd_run.c - the command run: one of Redis' commands about keys. */
+#include <argp.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "client/cli/kv/keys.h"
+#include "proto/call/answer.h"
+
+struct run_args {
+    char **words;
+    unsigned n;
+};
+
+/* Options end at the command's name: "-inf" behind it is a word. */
+static error_t take(int key, char *arg UNUSED, struct argp_state *state)
+{
+    struct run_args *a = state->input;
+
+    switch (key) {
+    case ARGP_KEY_ARG:
+        a->words = state->argv + state->next - 1;
+        a->n = (unsigned)(state->argc - state->next + 1);
+        state->next = state->argc;
+        return 0;
+    case ARGP_KEY_NO_ARGS:
+        argp_error(state, "which command? See --help");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp argp = {
+    NULL, take, "COMMAND [WORD...]",
+    "Run one of Redis' commands about hashes, sets, sorted sets, lists, "
+    "streams, strings or keys. It is atomic; its keys have to be in one group. "
+    "Options stand before COMMAND: all behind it are its words.\v"
+    "Prints an element a line, and pairs with a tab between them. Exits with 1 "
+    "if the answer is null, and with 4 if it is an error.\n"
+    "Examples:\n"
+    "  coatcheck run ZADD board 10 ann\n"
+    "  coatcheck run -o json ZRANGE board 0 9 REV WITHSCORES",
+    cli_common, NULL, NULL};
+
+static struct slice bytes_of(const struct coat_answer *a)
+{
+    return slice_of(a->bytes.data, a->bytes.size);
+}
+
+static bool has_items(const struct coat_answer *a)
+{
+    return a->kind == COAT_ANSWER_ARRAY || a->kind == COAT_ANSWER_MAP;
+}
+
+/* ---- as JSON ---- */
+
+/* Text, or {"base64": ...} for bytes that are none; {"error": ...}. */
+static json_t *json_text(const struct coat_answer *a)
+{
+    json_t *object = json_object(), *j;
+
+    json_set_bytes(object, "error", bytes_of(a));
+    if (a->kind == COAT_ANSWER_ERROR)
+        return object;
+    j = json_incref(json_object_get(object, "error"));
+    if (!j)
+        j = json_pack("{sO}", "base64",
+                      json_object_get(object, "error_base64"));
+    json_decref(object);
+    return j;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): ANSWER_DEPTH_MAX deep at most */
+static json_t *json_of(const struct coat_answer *a)
+{
+    json_t *list, *pair = NULL;
+
+    if (a->kind == COAT_ANSWER_NULL)
+        return json_null();
+    if (a->kind == COAT_ANSWER_INTEGER)
+        return json_integer(a->integer);
+    if (a->kind == COAT_ANSWER_DOUBLE)
+        return isfinite(a->number) ? json_real(a->number)
+               : a->number > 0     ? json_string("inf")
+               : a->number < 0     ? json_string("-inf")
+                                   : json_string("nan");
+    if (!has_items(a))
+        return json_text(a);
+    list = json_array();
+    for (size_t i = 0; i < a->n; i++) {
+        if (a->kind == COAT_ANSWER_MAP && i % 2 == 0) {
+            pair = json_array();
+            json_array_append_new(list, pair);
+        }
+        json_array_append_new(pair ? pair : list, json_of(&a->items[i]));
+    }
+    return list;
+}
+
+/* ---- as lines ---- */
+
+/* Whatever is inside of it stands side by side. */
+/* NOLINTNEXTLINE(misc-no-recursion): the same */
+static void print_flat(struct cli *cli, const struct coat_answer *a)
+{
+    char text[ANSWER_DOUBLE_SIZE];
+
+    if (a->kind == COAT_ANSWER_NULL && cli->output != OUTPUT_RAW)
+        fputs("(null)", cli->out);
+    if (a->kind == COAT_ANSWER_INTEGER)
+        fprintf(cli->out, "%" PRId64, a->integer);
+    if (a->kind == COAT_ANSWER_DOUBLE)
+        fwrite(text, 1, answer_double_text(a->number, text), cli->out);
+    text_print(cli, bytes_of(a));
+    for (size_t i = 0; i < a->n; i++) {
+        if (i)
+            fputc('\t', cli->out);
+        print_flat(cli, &a->items[i]);
+    }
+}
+
+static void print_lines(struct cli *cli, const struct coat_answer *a)
+{
+    if (!has_items(a)) {
+        print_flat(cli, a);
+        if (cli->output != OUTPUT_RAW)
+            fputc('\n', cli->out);
+    }
+    for (size_t i = 0; i < a->n; i++) {
+        print_flat(cli, &a->items[i]);
+        fputc(a->kind == COAT_ANSWER_MAP && i % 2 == 0 ? '\t' : '\n', cli->out);
+    }
+}
+
+static int print(struct cli *cli, const char *name, const struct coat_answer *a)
+{
+    if (a->kind == COAT_ANSWER_ERROR)
+        return cli_error(cli, EXIT_REFUSED, "run %s: %s", name,
+                         (const char *)a->bytes.data);
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_pack("{so}", "answer", json_of(a)), cli->out);
+    else
+        print_lines(cli, a);
+    return a->kind == COAT_ANSWER_NULL ? EXIT_NOT_FOUND : EXIT_DONE;
+}
+
+int cmd_run(struct cli *cli, int argc, char **argv)
+{
+    struct run_args a = {0};
+    struct coat_answer *answer;
+    struct coat_bytes *words;
+    enum coat_status rv;
+    struct keys k;
+    int code;
+
+    if (cli_parse_in(&argp, argc, argv, ARGP_IN_ORDER, &a) ||
+        !keys_open(&k, cli))
+        return EXIT_USAGE;
+    words = xcalloc(a.n, sizeof *words);
+    for (unsigned i = 0; i < a.n; i++)
+        words[i] = COAT_STR(a.words[i]);
+    rv = coat_run_wait(k.session, words, a.n, NULL, &answer);
+    code = rv ? keys_fail(&k, "run", slice_str(a.words[0]), rv)
+              : print(cli, a.words[0], answer);
+    coat_answer_free(answer);
+    free(words);
+    keys_close(&k);
+    return code;
+}

@@ -1,0 +1,21 @@
+/* key_hint.h - what a key's name would have found, had it been meant as more.
+ *
+ * `del 'session:*'` and `watch s:` are about one key. When there is none, and
+ * others are near, that is what the message says. Asks the cluster, and looks
+ * at a bounded number of keys. */
+#ifndef CLIENT_CLI_KV_KEY_HINT_H
+#define CLIENT_CLI_KV_KEY_HINT_H
+
+#include "client/cli/kv/keys.h"
+
+enum { NEAR_LOOKED_AT = 1000, NEAR_TEXT = 200 };
+
+/* Into `text` "this is one key's name; as a pattern 12 keys match it: ADVICE";
+ * empty if the key has none of * ? [ in it, or matches nothing. */
+void near_pattern(struct keys *k, struct slice key, const char *advice,
+                  char *text, size_t size);
+
+/* How many keys begin so (of NEAR_LOOKED_AT); with `itself` also that one. */
+unsigned near_prefix(struct keys *k, struct slice key, bool *itself);
+
+#endif

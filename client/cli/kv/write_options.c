@@ -1,0 +1,170 @@
+/* write_options.c - see write_options.h. */
+#include "client/cli/kv/write_options.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/parse.h"
+
+enum {
+    KEY_ABSENT = 500,
+    KEY_PRESENT,
+    KEY_VERSION,
+    KEY_VALUE,
+    KEY_FENCE,
+    KEY_PREVIOUS,
+    KEY_TTL,
+    KEY_DEADLINE,
+    KEY_PAST,
+};
+
+static const struct argp_option condition_options[] = {
+    {"if-absent", KEY_ABSENT, NULL, 0, "Only if the key does not exist", 0},
+    {"if-present", KEY_PRESENT, NULL, 0, "Only if the key exists", 0},
+    {"if-version", KEY_VERSION, "VERSION", 0,
+     "Only if the key has this version; 0: only if it does not exist", 0},
+    {"if-value", KEY_VALUE, "VALUE", 0, "Only if the key has this value", 0},
+    {"if-fence", KEY_FENCE, "TOKEN", 0,
+     "Only if no higher fencing token was presented for the key before (see "
+     "coatcheck lock)", 0},
+    {0},
+};
+
+static error_t take_condition(int key, char *arg, struct argp_state *state)
+{
+    struct coat_write *w = state->input;
+    bool absent, present;
+
+    switch (key) {
+    case KEY_ABSENT:
+        w->flags |= COAT_IF_ABSENT;
+        return 0;
+    case KEY_PRESENT:
+        w->flags |= COAT_IF_PRESENT;
+        return 0;
+    case KEY_VERSION:
+        w->flags |= COAT_IF_VERSION;
+        if (!parse_u64(arg, &w->if_version))
+            argp_error(state, "--if-version is a number, not '%s'", arg);
+        return 0;
+    case KEY_VALUE:
+        w->flags |= COAT_IF_VALUE;
+        w->if_value = COAT_STR(arg);
+        return 0;
+    case KEY_FENCE:
+        w->flags |= COAT_IF_FENCE;
+        if (!parse_u64(arg, &w->fence) || !w->fence)
+            argp_error(state, "--if-fence is a lock's token, not '%s'", arg);
+        return 0;
+    case ARGP_KEY_END:
+        absent = w->flags & COAT_IF_ABSENT ||
+                 (w->flags & COAT_IF_VERSION && !w->if_version);
+        present = w->flags & (COAT_IF_PRESENT | COAT_IF_VALUE) ||
+                  (w->flags & COAT_IF_VERSION && w->if_version);
+        if (absent && present)
+            argp_error(state, "these conditions can never hold together");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option previous_options[] = {
+    {"previous", KEY_PREVIOUS, NULL, 0, "Print the previous value", 0},
+    {0},
+};
+
+static error_t take_previous(int key, char *arg UNUSED,
+                             struct argp_state *state)
+{
+    struct coat_write *w = state->input;
+
+    if (key != KEY_PREVIOUS)
+        return ARGP_ERR_UNKNOWN;
+    w->flags |= COAT_PREVIOUS;
+    return 0;
+}
+
+static const struct argp_option deadline_options[] = {
+    {"ttl", KEY_TTL, "TIME", 0,
+     "The key expires after this time: 1500 or 1500ms, 90s, 30m, 12h, 7d", 0},
+    {"deadline", KEY_DEADLINE, "MOMENT", 0,
+     "The key expires at this time: milliseconds since 1970, or "
+     "2030-01-31T12:00:00Z", 0},
+    {"past", KEY_PAST, NULL, 0,
+     "Accept a --deadline in the past; it deletes the key", 0},
+    {0},
+};
+
+static uint64_t wall_ms(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_REALTIME, &t);
+    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
+}
+
+void duration_note(FILE *err, const char *text, uint64_t ms)
+{
+    if (ms < 1000 && text[strspn(text, "0123456789")] == 0 &&
+        isatty(fileno(err)))
+        fprintf(err, "coatcheck: note: %s is %" PRIu64 " milliseconds; %ss "
+                     "would be seconds\n", text, ms, text);
+}
+
+static error_t take_deadline(int key, char *arg, struct argp_state *state)
+{
+    struct coat_write *w = state->input;
+
+    switch (key) {
+    case KEY_TTL:
+        if (!parse_duration(arg, &w->ttl))
+            argp_error(state, "--ttl is a time such as 1500 or 90s, not '%s'",
+                       arg);
+        duration_note(state->err_stream, arg, w->ttl);
+        return 0;
+    case KEY_PAST:
+        state->hook = w; /* anything but NULL */
+        return 0;
+    case KEY_DEADLINE:
+        if (!parse_moment(arg, &w->deadline))
+            argp_error(state, "--deadline is milliseconds since 1970 or "
+                              "2030-01-31T12:00:00Z, not '%s'", arg);
+        return 0;
+    case ARGP_KEY_END:
+        if (w->ttl && w->deadline)
+            argp_error(state, "--ttl or --deadline, not both");
+        if (w->deadline && !state->hook && w->deadline <= wall_ms())
+            argp_error(state, "this --deadline is over%s; it would remove the "
+                              "key, which --past allows",
+                       w->deadline < UINT64_C(100000000000)
+                           ? " since 1970: it is in milliseconds, not seconds"
+                           : "");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+const struct argp write_conditions = {.options = condition_options,
+                                      .parser = take_condition};
+const struct argp write_deadlines = {.options = deadline_options,
+                                     .parser = take_deadline};
+const struct argp write_previous = {.options = previous_options,
+                                    .parser = take_previous};
+
+const struct argp_child write_children[] = {
+    {&write_conditions, 0, "Conditions:", 5},
+    {&cli_common_argp, 0, CLI_COMMON_TITLE, 10},
+    {0},
+};
+
+const struct argp_child set_children[] = {
+    {&write_conditions, 0, "Conditions:", 5},
+    {&write_deadlines, 0, "Expiry:", 6},
+    {&cli_common_argp, 0, CLI_COMMON_TITLE, 10},
+    {0},
+};

@@ -1,0 +1,25 @@
+/* cert_reload.h - a client reads its TLS files again when they have changed. */
+#ifndef CLIENT_ENGINE_CERT_RELOAD_H
+#define CLIENT_ENGINE_CERT_RELOAD_H
+
+#include "proto/base/time.h"
+#include "rpc/tls/tls.h"
+#include "rpc/tls/tls_context.h"
+
+enum { TLS_RENEWAL_LOOK_MS = 1000 };
+
+struct tls_renewal {
+    char *cert, *key, *ca; /* NULL: not given */
+    uint32_t stamp;        /* of what is in use */
+    instant look_at;
+};
+
+/* Call before the files are first read. Copies the paths. */
+void tls_renewal_init(struct tls_renewal *r, const struct tls_files *files,
+                      instant now);
+void tls_renewal_release(struct tls_renewal *r);
+/* Have `hub` use the files if they have changed. While they do not fit together
+ * it keeps what it has. Looks once in TLS_RENEWAL_LOOK_MS. */
+void tls_renewal_look(struct tls_renewal *r, struct tls_hub *hub, instant now);
+
+#endif

@@ -1,0 +1,582 @@
+/* engine.c - where a request goes next, and how it ends. */
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/engine/detail.h"
+#include "client/engine/engine.h"
+#include "client/engine/retry.h"
+#include "client/stream/flow.h"
+
+enum { TICK = 10, CHECK_EVERY = 10, QUICK_MAX = 3, DELAY_UNSENT = 10 };
+
+void engine_wake(struct coat_client *c)
+{
+    if (!c->closing)
+        tls_renewal_look(&c->renewal, c->tls, engine_now(c));
+    if (c->ticking || c->closing) /* then the timer carries out the end */
+        return;
+    c->ticking = true;
+    /* At once: the first request shall not wait for its connection to begin. */
+    uv_timer_start(&c->tick, engine_on_tick, 0, TICK);
+}
+
+static struct request *request_of(struct order_write *w)
+{
+    return w ? CONTAINER_OF(w, struct request, order) : NULL;
+}
+
+/* A write of this hash went out, came back or ended: the oldest that is not on
+ * its way may have waited for that, and so may the doubtful one before it. That
+ * needs no pause of its own: the youngest void finds the way for all. */
+static void wake(struct coat_client *c, uint32_t hash,
+                 struct order_write *doubt)
+{
+    struct request *r, *next;
+
+    for (r = c->readers.first; r; r = next) {
+        next = r->next;
+        if (r->order.hash == hash)
+            request_move(r, REQUEST_READY, &c->ready);
+    }
+    r = request_of(doubt);
+    if (r && (r->place == REQUEST_PARKED || r->place == REQUEST_DELAYED))
+        request_move(r, REQUEST_READY, &c->ready);
+    r = request_of(order_first_unsent(&c->order, hash));
+    if (r && r->place == REQUEST_PARKED)
+        request_move(r, REQUEST_READY, &c->ready);
+}
+
+void engine_wake_key(struct coat_client *c, const struct request *r)
+{
+    wake(c, r->order.hash, order_next_doubt(&c->order, &r->order));
+}
+
+/* `r` is not on its way any more, and was not executed. */
+static void come_back(struct coat_client *c, struct request *r)
+{
+    r->link = NULL;
+    if (!request_is_write(r) || !r->order.sent_on)
+        return;
+    order_refused(&c->order, &r->order);
+    engine_wake_key(c, r);
+}
+
+void engine_ready(struct coat_client *c, struct request *r)
+{
+    come_back(c, r);
+    request_move(r, REQUEST_READY, &c->ready);
+}
+
+static void delay(struct coat_client *c, struct request *r, duration d)
+{
+    come_back(c, r);
+    r->wake_at = instant_add(engine_now(c), d);
+    request_move(r, REQUEST_DELAYED, &c->delayed);
+}
+
+void engine_delay(struct coat_client *c, struct request *r)
+{
+    delay(c, r, MS(DELAY_UNSENT + rng_below(&c->rng, DELAY_UNSENT)));
+}
+
+/* ---- routing ---- */
+
+/* The index of the group in the map to which it goes. */
+static unsigned group_of(const struct coat_client *c, const struct request *r)
+{
+    const struct map_group *g =
+        r->group ? map_group_find(c->routes.map, r->group) : NULL;
+
+    return g ? (unsigned)(g - c->routes.map->groups)
+             : c->routes.group_at[engine_slot(c, r)];
+}
+
+/* A leader that is cut off from the others may go on naming itself, and others
+ * on its side may name it: who has been sent on in vain asks all in turn. */
+static bool doubts_leader(const struct request *r)
+{
+    enum { PAUSES = 3 };
+
+    return r->pauses >= PAUSES && (r->refusal == STATUS_UNAVAILABLE ||
+                                   r->refusal == STATUS_NOT_LEADER);
+}
+
+/* Is it another cluster's? Only a map can say that this has changed. */
+static bool shuns(struct coat_client *c, const struct peer *p)
+{
+    if (p->foreign)
+        map_fetch_want(c);
+    return p->foreign;
+}
+
+/* The best node that is not suspect; the best one if all are. */
+static struct peer *choose_peer(struct coat_client *c, const struct request *r)
+{
+    uint16_t nodes[REPLICA_COUNT_MAX];
+    bool leader_first = r->consistency == CONSISTENCY_LINEARIZABLE;
+    /* Stale reads spread over the replicas; so do tries without a leader. */
+    unsigned turn = leader_first ? r->attempts : (unsigned)c->rng.state >> 7;
+    bool doubts = leader_first && doubts_leader(r);
+    unsigned n = routes_of_group(&c->routes, group_of(c, r),
+                                 leader_first && !doubts,
+                                 (doubts ? 0 : turn) + r->pauses, nodes);
+
+    if (!leader_first)
+        (void)rng_next(&c->rng);
+    for (unsigned i = 0; i < n; i++)
+        if (!shuns(c, c->node_peers[nodes[i]]) &&
+            !peer_is_suspect(c, c->node_peers[nodes[i]]))
+            return c->node_peers[nodes[i]];
+    return c->node_peers[nodes[0]];
+}
+
+/* It was not executed, and sent again it would undo a later write. */
+static bool is_overtaken(const struct request *r)
+{
+    return r->order.overtaken && !r->order.doubtful;
+}
+
+/* Its refusal alone would have been no reason to give up: name the cause. */
+static void finish_overtaken(struct coat_client *c, struct request *r,
+                             struct outcome o)
+{
+    if (!o.status)
+        o.status = STATUS_TIMEOUT; /* its refusal was lost */
+    o.detail = slice_str("not executed: a later write to its key was, or may "
+                         "have been");
+    engine_finish(c, r, &o);
+}
+
+/* The node answers reads behind the writes that came before them by the same
+ * connection. There is mostly none of its key. */
+static bool may_read(struct coat_client *c, const struct request *r,
+                     const struct link *l)
+{
+    struct request *w = request_of(order_youngest(&c->order, r->order.hash));
+
+    while (w && w->number > r->number)
+        w = request_of(order_older(&w->order));
+    return !w || (w->link == l && !order_wants_void(&w->order) &&
+                  (w->place == REQUEST_SENT || w->place == REQUEST_QUEUED));
+}
+
+/* It was answered, but a write before it was refused, and was sent behind it
+ * (and may have ended) or has yet to be. */
+static bool is_early(struct coat_client *c, const struct request *r)
+{
+    struct request *w;
+
+    if (!request_is_ordered_read(r))
+        return false;
+    if (r->turn < c->repeated[r->order.hash % CLIENT_REPEATED])
+        return true;
+    w = request_of(order_youngest(&c->order, r->order.hash));
+    while (w && (w->number > r->number ||
+                 (w->place == REQUEST_SENT && !w->order.voided)))
+        w = request_of(order_older(&w->order));
+    return w;
+}
+
+bool engine_may_send(struct coat_client *c, struct request *r,
+                     const struct link *l)
+{
+    if (r->op != REQUEST_MAP && shuns(c, l->peer)) {
+        engine_delay(c, r);
+        return false;
+    }
+    if (!request_is_write(r)) {
+        if (!request_is_ordered_read(r) || may_read(c, r, l))
+            return true;
+        request_move(r, REQUEST_PARKED, &c->readers);
+        return false;
+    }
+    if (c->given_ups.count && !order_wants_void(&r->order) &&
+        settle_first(c, r))
+        return false;
+    if (order_may_send(&c->order, &r->order, l))
+        return true;
+    request_move(r, REQUEST_PARKED, &c->parked);
+    return false;
+}
+
+void engine_dispatch(struct coat_client *c, struct request *r)
+{
+    struct link *l;
+    unsigned lane, group;
+
+    assert(r->place == REQUEST_READY);
+    if (is_overtaken(r)) {
+        finish_overtaken(c, r, (struct outcome){.status = r->refusal});
+        return;
+    }
+    if (!c->routes.map) {
+        request_move(r, REQUEST_UNROUTED, &c->unrouted);
+        map_fetch_want(c);
+        return;
+    }
+    group = group_of(c, r);
+    if (!c->routes.leader[group])
+        map_fetch_want(c);
+    lane = r->lane ? r->lane : group;
+    lane %= c->settings.connections_per_node;
+    l = r->op == REQUEST_WATCH ? peer_watch_link(c, choose_peer(c, r), lane)
+                               : peer_link(c, choose_peer(c, r), lane);
+    if (engine_may_send(c, r, l))
+        link_submit(l, r);
+}
+
+void engine_run(struct coat_client *c)
+{
+    while (c->ready.first && !c->closing)
+        engine_dispatch(c, c->ready.first);
+}
+
+/* ---- endings ---- */
+
+static const char *text_of(struct slice s, char *text, size_t size)
+{
+    size_t n = MIN_OF(s.size, size - 1);
+
+    if (n)
+        memcpy(text, s.data, n);
+    text[n] = 0;
+    return text;
+}
+
+/* Take the write out of the order; the next one of its key may go. */
+static void leave_order(struct coat_client *c, struct request *r,
+                        enum status status)
+{
+    struct order_write *doubt = order_next_doubt(&c->order, &r->order);
+
+    if (status_retry(status) != RETRY_SAFE)
+        order_executed(&r->order);
+    order_remove(&c->order, &r->order);
+    wake(c, r->order.hash, doubt);
+}
+
+/* Only the group's log looks for a first result. Whatever refuses a doubtful
+ * write before that is true of the last try only. But what was written to a
+ * keyspace that is gone is gone, too; and success needs no clock, unless it may
+ * be a void's. */
+static enum status status_for_caller(const struct request *r,
+                                     const struct outcome *o)
+{
+    if (!r->order.doubtful || identity_is_decided(o->status, o->clock) ||
+        o->status == STATUS_NO_KEYSPACE)
+        return o->status;
+    if (r->order.voided && !o->clock)
+        return STATUS_UNKNOWN;
+    return o->status == STATUS_OK || status_retry(o->status) == RETRY_UNSAFE
+               ? o->status
+               : STATUS_UNKNOWN;
+}
+
+/* What it knows of its identity: was it decided, or is it given up? */
+static void leave_identity(struct coat_client *c, struct request *r,
+                           enum status status, const struct outcome *o)
+{
+    if (!r->by)
+        return;
+    if (r->order.doubtful)
+        identity_has_copies(r->by, &r->session);
+    if (identity_is_decided(o->status, o->clock))
+        identity_answered(r->by, &r->session, o->status);
+    else if (status_retry(status) == RETRY_UNSAFE)
+        settle_gave_up(c, r);
+    identity_forget(r->by, &r->session);
+}
+
+/* Our idea of the cluster's time was wrong (a node whose clock jumped had told
+ * it): the reply tells it anew. No copy of the request is on its way, as each
+ * try was refused, so it may go out again with another time. */
+static bool mistimed(const struct request *r, const struct outcome *o)
+{
+    return r->by && !r->order.doubtful &&
+           identity_mistimed(&r->session, o->status, o->clock);
+}
+
+/* The new number of an incr comes as text; the others' are numbers. */
+static int64_t number_of(const struct request *r, const struct outcome *o)
+{
+    char text[32];
+
+    if (r->op != REQUEST_OPERATE || r->operation != OP_INCR)
+        return (int64_t)o->argument;
+    return o->status ? 0 : strtoll(text_of(o->value, text, sizeof text), NULL,
+                                   10);
+}
+
+void engine_finish(struct coat_client *c, struct request *r,
+                   const struct outcome *o)
+{
+    char detail[COAT_ERROR_MAX];
+    enum status status = status_for_caller(r, o);
+    struct coat_reply reply = {
+        .status = (enum coat_status)status,
+        .value = {o->value.data, o->value.size},
+        .version = o->version,
+        .detail =
+            detail_or_usual(status, text_of(o->detail, detail, sizeof detail)),
+        .attempts = r->attempts,
+        .has_value = o->has_value,
+        .number = number_of(r, o),
+        .deadline = o->expire_at,
+        .clock = o->clock,
+    };
+    coat_on_reply *on_reply = r->on_reply;
+    void *user = r->user;
+
+    (void)calls_take(&c->calls, r->id); /* NULL when its time is over */
+    if (o->status == STATUS_UNAUTHENTICATED && r->link)
+        r->link->peer->shut_out = ++c->failures;
+    if (r->op == REQUEST_MAP) {
+        c->map_fetch.pending = NULL;
+        request_give(&c->pool, r);
+        return;
+    }
+    if (r->op == REQUEST_VOID) {
+        settle_ended(c, r, o);
+        return;
+    }
+    if (request_is_write(r))
+        leave_order(c, r, status);
+    leave_identity(c, r, status, o);
+    if (r->op == REQUEST_WATCH) {
+        c->watches--;
+    } else {
+        assert(c->outstanding > 0 && c->bytes >= r->payload.size);
+        c->outstanding--;
+        c->bytes -= r->payload.size;
+    }
+    c->counters.replies++;
+    request_give(&c->pool, r);
+    if (on_reply)
+        on_reply(&reply, user);
+}
+
+/* ---- refusals ---- */
+
+static void note_refusal(struct request *r, const struct outcome *o)
+{
+    r->refusal = o->status;
+    text_of(o->detail, r->refusal_detail, sizeof r->refusal_detail);
+}
+
+void engine_put_off(struct coat_client *c, struct request *r,
+                    const struct outcome *o)
+{
+    assert(r->place == REQUEST_QUEUED);
+    if (r->op == REQUEST_WATCH) { /* asked anew from another place */
+        engine_finish(c, r, o);
+        return;
+    }
+    note_refusal(r, o);
+    delay(c, r, retry_pause(++r->pauses, &c->rng));
+}
+
+/* `elsewhere`: the refusal named another node. */
+static void refused(struct coat_client *c, struct request *r,
+                    const struct outcome *o, bool elsewhere)
+{
+    bool is_write = request_is_write(r);
+    bool repeatable = request_is_repeatable(r);
+    enum verdict verdict = retry_verdict(o->status, repeatable);
+
+    if (r->op == REQUEST_WATCH) { /* asked anew from another place */
+        engine_finish(c, r, o);
+        return;
+    }
+    /* There is a cluster, for we have its map: that one node was made blank. */
+    if (o->status == STATUS_NOT_INITIALISED && c->routes.map) {
+        verdict = VERDICT_ROUTE;
+        map_fetch_want(c);
+    }
+    if (is_write && status_retry(o->status) == RETRY_UNSAFE)
+        order_doubt(&c->order, &r->order);
+    if (verdict == VERDICT_DONE || r->attempts >= c->settings.attempts_max) {
+        engine_finish(c, r, o);
+        return;
+    }
+    note_refusal(r, o);
+    if (is_overtaken(r)) {
+        finish_overtaken(c, r, *o);
+        return;
+    }
+    if (verdict == VERDICT_ROUTE && elsewhere && r->quick < QUICK_MAX) {
+        r->quick++;
+        engine_ready(c, r);
+        return;
+    }
+    delay(c, r, retry_pause(++r->pauses, &c->rng));
+}
+
+/* Learn who leads. True: somebody else than the node that answered. */
+static bool take_hint(struct coat_client *c, const struct link *l,
+                      const struct outcome *o)
+{
+    const struct hint *h = &o->hint;
+    const struct map_node *node;
+    bool other = false;
+
+    if (!c->routes.map)
+        return false;
+    if (h->epoch > c->routes.map->epoch || o->status == STATUS_MOVED)
+        map_fetch_want(c);
+    if (h->node) {
+        node = map_node_find(c->routes.map, h->node);
+        other = node && strcmp(node->client_address, l->peer->text) != 0;
+    }
+    if ((h->node || h->group) && !routes_set_leader(&c->routes, h->group,
+                                                    h->node))
+        map_fetch_want(c);
+    if (o->status == STATUS_NOT_LEADER && !h->node)
+        map_fetch_want(c);
+    return other;
+}
+
+/* A slot that moves has its new group before the map says so. */
+static void take_owner(struct coat_client *c, const struct request *r,
+                       const struct hint *h)
+{
+    if (c->routes.map && h->group && h->epoch >= c->routes.map->epoch &&
+        (request_is_write(r) || request_is_ordered_read(r)))
+        routes_set_owner(&c->routes, engine_slot(c, r), h->group);
+}
+
+void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
+                  const struct outcome *o)
+{
+    struct request *r = calls_find(&c->calls, id);
+    bool other = take_hint(c, l, o);
+
+    if (r)
+        take_owner(c, r, &o->hint);
+    if (!r || r->place != REQUEST_SENT || r->link != l)
+        return; /* too late, or of an earlier try */
+    if (r->op == REQUEST_MAP) {
+        map_fetch_failed(c, o);
+        return;
+    }
+    if (o->clock && r->by) {
+        identity_told(r->by, engine_now(c), o->clock);
+        identity_told(&c->identities.time, engine_now(c), o->clock);
+    }
+    if (r->order.voided && settle_void_won(r, o)) {
+        engine_ready(c, r);
+        settle_renew(c, r);
+        return;
+    }
+    if (r->order.voided && settle_void_denied(r, o)) {
+        engine_ready(c, r);
+        return;
+    }
+    if (o->status == STATUS_OK || o->status == STATUS_NOT_FOUND) {
+        if (is_early(c, r))
+            engine_ready(c, r);
+        else
+            engine_finish(c, r, o);
+        return;
+    }
+    if (mistimed(r, o) && r->attempts < c->settings.attempts_max) {
+        r->session.not_after = 0; /* stamped anew when it is sent */
+        delay(c, r, retry_pause(++r->pauses, &c->rng));
+        return;
+    }
+    c->counters.redirects +=
+        o->status == STATUS_NOT_LEADER || o->status == STATUS_MOVED;
+    refused(c, r, o, other);
+}
+
+void engine_lost(struct coat_client *c, struct request *r, struct slice why)
+{
+    struct outcome o = {.status = STATUS_CONNECTION, .detail = why};
+
+    assert(r->place == REQUEST_SENT);
+    if (r->op == REQUEST_MAP) {
+        map_fetch_failed(c, &o);
+        return;
+    }
+    if (r->link->refused)
+        o.status = r->link->refused;
+    else if (request_is_write(r))
+        o.status = STATUS_UNKNOWN;
+    refused(c, r, &o, false);
+}
+
+/* ---- time ---- */
+
+/* `r` was sent to a node that says nothing: a stopped one, or none of ours. */
+static void note_silence(struct coat_client *c, const struct request *r)
+{
+    snprintf(c->trouble, sizeof c->trouble, "%.200s does not answer",
+             r->link->peer->text);
+}
+
+/* What a request that has run out of time ends with. */
+static void on_deadline(void *context, uint64_t id UNUSED, void *user)
+{
+    struct coat_client *c = context;
+    struct request *r = user, *map = c->map_fetch.pending;
+    struct outcome o = {.status = STATUS_TIMEOUT};
+
+    if (r->place == REQUEST_SENT)
+        note_silence(c, r);
+    else if (!c->trouble[0] && map && map->place == REQUEST_SENT)
+        note_silence(c, map);
+    o.detail = slice_str(c->trouble);
+    if (r->place == REQUEST_SENT) {
+        peer_suspect(c, r->link->peer, 1000);
+        if (r->op == REQUEST_MAP) {
+            map_fetch_failed(c, &o);
+            return;
+        }
+        map_fetch_want(c);
+        if (request_is_write(r))
+            o.status = STATUS_UNKNOWN;
+    } else if (r->refusal) {
+        o.status = r->refusal;
+        o.detail = slice_str(r->refusal_detail);
+    }
+    engine_finish(c, r, &o);
+}
+
+static void wake_delayed(struct coat_client *c)
+{
+    instant now = engine_now(c);
+    struct request *r = c->delayed.first, *next;
+
+    for (; r; r = next) {
+        next = r->next;
+        if (instant_reached(now, r->wake_at))
+            engine_ready(c, r);
+    }
+}
+
+void engine_on_tick(uv_timer_t *timer)
+{
+    struct coat_client *c = timer->data;
+
+    c->ticks++;
+    calls_expire(&c->calls, engine_now(c), on_deadline, c);
+    if (c->closing)
+        return;
+    tls_renewal_look(&c->renewal, c->tls, engine_now(c));
+    wake_delayed(c);
+    if (c->ticks % CHECK_EVERY == 0) {
+        links_check(c);
+        settle_tick(c);
+    }
+    if (c->peers_leaving)
+        peers_let_go(c);
+    map_fetch_tick(c);
+    flows_tick(c);
+    engine_run(c);
+    if (!flows_alive(c) && !c->outstanding && !c->watches &&
+        !c->map_fetch.wanted &&
+        !c->map_fetch.pending && !c->peers_leaving && !c->closing) {
+        c->ticking = false;
+        uv_timer_stop(&c->tick);
+    }
+}

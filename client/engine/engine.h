@@ -1,0 +1,353 @@
+/* engine.h - the inside of a client: what its files share.
+ *
+ * link.c       connections to nodes: sending, receiving, up and down
+ * map_fetch.c  asks for the cluster map, keeps the nodes' peers up to date
+ * engine.c     where a request goes next, and how it ends
+ * settle.c     what was given up is decided before a later write goes out
+ * fail_fast.c      ends what nobody is left to answer
+ * leave.c      groups need not remember a client that has ended
+ * client.c     the public functions
+ *
+ * Callbacks of the caller run only from loop callbacks, at points where no list
+ * is being walked. */
+#ifndef CLIENT_ENGINE_ENGINE_H
+#define CLIENT_ENGINE_ENGINE_H
+
+#include <stdatomic.h>
+#include <uv.h>
+
+#include "client/engine/cert_reload.h"
+#include "client/engine/login.h"
+#include "client/engine/request.h"
+#include "client/engine/routes.h"
+#include "client/options.h"
+#include "proto/base/rng.h"
+#include "proto/given_up.h"
+#include "proto/identity.h"
+#include "rpc/calls.h"
+#include "rpc/dialer.h"
+
+/* Of one group each: what a program watches is not a request that it waits for,
+ * and has a limit of its own. */
+enum { CLIENT_WATCHES_MAX = 1 << 20 };
+enum { CLIENT_REPEATED = 256 };
+
+/* What has moved on a connection since it came up, as links_check() saw it. */
+struct link_progress {
+    uint64_t delivered, received; /* bytes, at the last look */
+    instant drained_at; /* a backlog of ours had become smaller */
+    instant large_at;   /* a large frame was arriving */
+    instant answered;   /* when the youngest request was sent that has a reply,
+                           or the beginning of one */
+};
+
+/* One connection to a node, number `index` of those to it. */
+struct link {
+    struct coat_client *client;
+    struct peer *peer;
+    struct dialer *dialer;
+    bool up;             /* ... and logged in */
+    bool shut_out;       /* its last login was wrong */
+    bool heard;          /* a frame since it came up */
+    instant hurried_at;  /* when its pause was cut short */
+    enum status refused; /* the node refused the whole connection */
+    uint8_t cluster[ID_BYTES]; /* whose map it gave since it came up, or 0 */
+    struct link_progress progress;
+    struct request_list queue; /* wait for it to be up, or to drain */
+    struct request_list sent;  /* by time of sending */
+};
+
+/* A node, by its client address. */
+struct peer {
+    struct peer *next;
+    char text[ADDRESS_MAX + 1]; /* "host:port" */
+    struct address address;
+    bool endpoint;         /* the caller named it */
+    bool in_map;
+    instant suspect_until; /* others are tried first until then */
+    uint64_t failed; /* which failure of the client's was its last one, since
+                        it was heard of; 0: none */
+    bool stranger;   /* ... because it is no node of Coatcheck */
+    uint64_t shut_out; /* which failure was its last refusal of the login */
+    bool in_vain;    /* asked for the map in this round */
+    bool mapless;    /* ... and it has a cluster, but no map to give */
+    bool ours;       /* it has given a map of our cluster */
+    bool left;       /* it was in the map, and is no more */
+    bool foreign;    /* its last map was another cluster's */
+    /* NULL: not opened. Behind the options' connections_per_node are those that
+     * only carry watches. */
+    struct link **links;
+    unsigned n_links;
+    struct dial_line line; /* of their handshakes */
+};
+
+/* The questions for the map since one was given or denied, or one of our nodes
+ * first gave another cluster's. */
+struct map_round {
+    bool blank;       /* a node has said that it has no cluster ... */
+    instant blank_at; /* ... first at this time */
+    bool closed;      /* ... or may have none, and does not serve us ... */
+    char why[128];    /* ... for this reason */
+    bool other;       /* one of ours has given another cluster's map ... */
+    uint64_t since;   /* ... first behind this failure of the client's */
+};
+
+/* Before the first map is used: do all endpoints belong to its cluster? */
+struct first_map {
+    bool seen;
+    instant seen_at;
+    uint8_t cluster[ID_BYTES];
+    char from[ADDRESS_MAX + 1];
+};
+
+struct map_fetch {
+    struct first_map first;
+    struct map_round round;
+    bool wanted;
+    struct request *pending; /* asked, not answered */
+    instant next_at;         /* not before */
+    unsigned in_a_row;       /* fetches without a pause */
+    struct peer *turn;       /* asked last */
+};
+
+/* Why nobody would give us a map, the last time that it was so. */
+struct denial {
+    uint64_t failure; /* its number among the client's; 0: never */
+    enum status status;
+    char text[COAT_ERROR_MAX];
+};
+
+struct coat_client {
+    uv_loop_t *loop;
+    struct settings settings;
+    struct login login;
+    struct conn_set *set;
+    struct tls_hub *tls; /* NULL: plain */
+    struct tls_renewal renewal;
+    struct rng rng;
+    unsigned forks; /* when it was made */
+
+    struct routes routes;
+    unsigned home; /* all keys of our keyspace are in this slot + 1; 0: each has
+                      its own */
+    struct map_fetch map_fetch;
+    struct peer *peers;
+    bool peers_leaving; /* some are not in the map, but not idle yet */
+    struct peer **node_peers; /* by node index of the map */
+    uint64_t failures;        /* tries to reach a node that came to nothing */
+
+    struct calls calls; /* all requests, by id and deadline */
+    struct order order;
+    struct request_pool pool;
+    struct identities identities;
+    struct given_ups given_ups;
+    struct buf void_payload; /* of settle_void_of() */
+    struct request_list ready, unrouted, parked, delayed;
+    struct request_list readers; /* PARKED, too: reads behind a write */
+    uint64_t turns;       /* requests sent */
+    uint64_t repeated[CLIENT_REPEATED]; /* by hash of the key: the last turn in
+                             which a write was sent that had been refused */
+    unsigned outstanding; /* the caller's, but for watches */
+    size_t bytes;         /* their payloads */
+    unsigned watches;     /* of one group each */
+    struct coat_counters counters;
+    char trouble[COAT_ERROR_MAX]; /* the last failure to reach a node */
+    struct denial denial;
+    const char *why;              /* ... the last submission was refused */
+
+    struct flow *flows, *flows_at; /* scans and watches; flow.h */
+
+    uv_timer_t tick;
+    bool ticking;
+    unsigned ticks;
+    uint64_t away_ms;      /* in all, that its loop did not run: session.c */
+    atomic_bool cancelled; /* coat_session_cancel() */
+    bool closing;
+    coat_on_close *on_close;
+    void *on_close_user;
+};
+
+/* How a request ended or was refused; borrows. */
+struct outcome {
+    enum status status;
+    struct slice value;
+    uint64_t version;
+    struct hint hint;
+    struct slice detail;
+    bool has_value;
+    uint64_t argument, expire_at, clock;
+};
+
+static inline instant engine_now(const struct coat_client *c)
+{
+    return (instant){uv_now(c->loop)};
+}
+
+/* A clock that stands while a session's caller does something else. */
+static inline instant engine_active_now(const struct coat_client *c)
+{
+    return (instant){uv_now(c->loop) - c->away_ms};
+}
+
+/* Where it goes. Scans and watches know it themselves. */
+static inline uint16_t engine_slot(const struct coat_client *c,
+                                   const struct request *r)
+{
+    bool by_key = r->op != REQUEST_SCAN && r->op != REQUEST_WATCH;
+
+    return c->home && by_key ? (uint16_t)(c->home - 1) : r->slot;
+}
+
+/* ---- engine.c ---- */
+
+/* Find the way for a request that is READY or nowhere yet. May complete it only
+ * if it was sent before. */
+void engine_dispatch(struct coat_client *c, struct request *r);
+/* Dispatch all that are ready. Only from loop callbacks. */
+void engine_run(struct coat_client *c);
+/* A reply of a node to the request `id`; unknown ids are ignored. */
+void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
+                  const struct outcome *o);
+/* The connection that `r` was sent on is gone. */
+void engine_lost(struct coat_client *c, struct request *r, struct slice why);
+/* Complete `r`: out of every table, then the callback. */
+void engine_finish(struct coat_client *c, struct request *r,
+                   const struct outcome *o);
+/* A request that was not sent goes its way again a little later. */
+void engine_delay(struct coat_client *c, struct request *r);
+/* The same, with growing pauses, as its node does not serve us: `o` is what it
+ * ends with if no other one does. Only from loop callbacks. */
+void engine_put_off(struct coat_client *c, struct request *r,
+                    const struct outcome *o);
+void engine_ready(struct coat_client *c, struct request *r);
+/* Others of its key may have waited for what just happened to the write `r`. */
+void engine_wake_key(struct coat_client *c, const struct request *r);
+/* Have the tick run while there is something to do. */
+void engine_wake(struct coat_client *c);
+void engine_on_tick(uv_timer_t *timer);
+
+/* May this request, which is not on its way, go out on `l` now, for what was
+ * submitted before it, and for whose node that is? False: it waits somewhere
+ * else and comes back by itself. */
+bool engine_may_send(struct coat_client *c, struct request *r,
+                     const struct link *l);
+
+/* ---- settle.c ---- */
+
+/* The write `r` ends without anybody knowing what became of it. */
+void settle_gave_up(struct coat_client *c, const struct request *r);
+/* Is there something to settle before the write `r` may go? Then it is asked
+ * for, and `r` waits for that. */
+bool settle_first(struct coat_client *c, struct request *r);
+/* A REQUEST_VOID ended. */
+void settle_ended(struct coat_client *c, struct request *r,
+                  const struct outcome *o);
+/* What is sent in the place of the write `r`, which has been stamped, when its
+ * order wants a void. Borrowed until the next call. */
+struct slice settle_void_of(struct coat_client *c, const struct request *r);
+/* Does this answer to the write `r` say that its void was executed instead? */
+bool settle_void_won(const struct request *r, const struct outcome *o);
+/* Then `r`, which has come back, is as if it had been refused, and has no id.
+ */
+void settle_renew(struct coat_client *c, struct request *r);
+/* Does this answer to `r` deny its void, and is there a modest one? Then that
+ * is sent from now on. */
+bool settle_void_denied(struct request *r, const struct outcome *o);
+/* So much is unsettled that no more writes are taken. */
+bool settle_is_full(const struct coat_client *c);
+/* Now and then: forget what is settled, make room. */
+void settle_tick(struct coat_client *c);
+
+/* ---- fail_fast.c ---- */
+
+/* A try to reach `p` came to nothing. Ends the requests that nobody is left to
+ * answer. Only from loop callbacks. */
+void reach_failed(struct coat_client *c, struct peer *p, bool stranger);
+/* Has every node that is known failed since failure number `since`, and is that
+ * reason enough not to wait any longer? */
+bool reach_is_hopeless(const struct coat_client *c, uint64_t since);
+/* Is there another server, or a certificate that is refused, at every node, as
+ * found since failure number `since`? */
+bool reach_is_refused(const struct coat_client *c, uint64_t since);
+/* Have two nodes refused the login since failure number `since`, or the only
+ * one? */
+bool reach_is_shut_out(const struct coat_client *c, uint64_t since);
+
+/* ---- leave.c ---- */
+
+/* The client ends: tell the groups that know it, as far as they can be reached
+ * at once. Nobody waits for that. */
+void leave_groups(struct coat_client *c);
+
+/* ---- client.c ---- */
+
+/* How often this process has come out of a fork. */
+unsigned client_forks(void);
+/* The loop has not run for so long: that counts against no request. */
+void client_was_away(struct coat_client *c, duration time);
+/* End the caller's requests, but for watches. Not from a callback. */
+void client_cancel(struct coat_client *c);
+
+/* ---- link.c ---- */
+
+/* The peer at this address, made if need be; NULL for an unreadable one. */
+struct peer *peer_at(struct coat_client *c, const char *text);
+void peer_suspect(struct coat_client *c, struct peer *p, uint64_t ms);
+bool peer_is_suspect(const struct coat_client *c, const struct peer *p);
+/* A connection of it that is up, or NULL. */
+struct link *peer_up_link(const struct peer *p);
+/* Connection number `index`, opened if need be; n_links makes one more. */
+struct link *peer_link(struct coat_client *c, struct peer *p, unsigned index);
+/* The one for another watch: number `index`, or if that has as many as a node
+ * serves on one connection, one that is there for watches. */
+struct link *peer_watch_link(struct coat_client *c, struct peer *p,
+                             unsigned index);
+/* Begin to connect unless it does already. */
+void link_start(struct link *l);
+/* Send `r` now or when the connection is up and has room. */
+void link_submit(struct link *l, struct request *r);
+/* Tell the node that no more is wanted of this watch. */
+void link_cancel(struct link *l, uint64_t id);
+/* Stop connections to a peer without work. */
+void peer_rest(struct peer *p);
+/* What may be repeated, and has met with silence for too long, goes elsewhere.
+ */
+void links_check(struct coat_client *c);
+/* The last time that bytes moved behind which may stand what the node owed the
+ * sent request `r` by the time `due`. */
+instant link_moved_at(const struct request *r, instant due);
+/* Free the peer and its connections; no request is on them any more. */
+void peer_free(struct peer *p);
+
+/* ---- map_fetch.c ---- */
+
+void map_fetch_want(struct coat_client *c);
+/* The same; the node that would answer is gone: ask the next one at once. */
+void map_fetch_hurry(struct coat_client *c);
+void map_fetch_tick(struct coat_client *c);
+/* This connection came up. */
+void map_fetch_up(struct coat_client *c, struct link *l);
+/* The answer to a map request; `l` is whose. */
+void map_fetch_reply(struct coat_client *c, struct link *l, uint64_t id,
+                     struct slice payload);
+/* Free the peers that are not in the map any more, if they are idle. */
+void peers_let_go(struct coat_client *c);
+/* There will be no answer. */
+void map_fetch_failed(struct coat_client *c, const struct outcome *o);
+/* `p` does not serve us (UNAUTHENTICATED), maybe only because it is blank. That
+ * is believed when no other node gives a map. */
+void map_fetch_turned_away(struct coat_client *c, struct peer *p,
+                           const struct outcome *o);
+/* Nobody will give us one, for this reason: who waits for it is told. */
+void map_fetch_denied(struct coat_client *c, const struct outcome *o);
+/* Was that so since failure number `since`? Then c->denial says why. What was
+ * before may have been mended. */
+bool map_fetch_is_denied(const struct coat_client *c, uint64_t since);
+/* From now on all goes to the keyspace of this name ("": the default one).
+ * Nothing may be outstanding. */
+void map_fetch_keyspace(struct coat_client *c, const char *name);
+/* Takes a map that was got elsewhere. True: it is a younger one of our cluster,
+ * and the client goes by it. Not from a callback. */
+bool map_fetch_offer(struct coat_client *c, struct cluster_map *map);
+
+#endif

@@ -1,0 +1,96 @@
+/* fail_fast.c - ends what nobody is left to answer.
+ *
+ * A node that cannot be reached may come back, so a request waits for that
+ * until its time is over. Two things are known better: no node of Coatcheck
+ * answers at any endpoint (an HTTP server does, or a Redis port), or the caller
+ * wants to be told at once (fail_fast). Then a request ends when every node
+ * that is known has failed since it was submitted.
+ *
+ * Failures are counted, not timed: each has its number, a peer keeps that of
+ * its last one, a request the number that was the last one before it. */
+#include "client/engine/engine.h"
+
+/* One connection may fail while another one stands. */
+static bool answers(const struct peer *p)
+{
+    for (unsigned i = 0; i < p->n_links; i++)
+        if (p->links[i] && p->links[i]->up && p->links[i]->heard)
+            return true;
+    return false;
+}
+
+/* The oldest of the nodes' last failures. 0: one of them works or was not tried
+ * yet, or it may be worth while to wait for them: for closed ports it is,
+ * unless `fail_fast`. */
+static uint64_t all_failed_since(const struct coat_client *c, bool fail_fast)
+{
+    uint64_t oldest = UINT64_MAX;
+
+    for (const struct peer *p = c->peers; p; p = p->next) {
+        if (!p->endpoint && !p->in_map)
+            continue;
+        if (!(fail_fast || p->stranger) || answers(p))
+            return 0;
+        oldest = MIN_OF(oldest, p->failed);
+    }
+    return oldest;
+}
+
+bool reach_is_hopeless(const struct coat_client *c, uint64_t since)
+{
+    return all_failed_since(c, c->settings.fail_fast) > since;
+}
+
+bool reach_is_refused(const struct coat_client *c, uint64_t since)
+{
+    return all_failed_since(c, false) > since;
+}
+
+bool reach_is_shut_out(const struct coat_client *c, uint64_t since)
+{
+    unsigned nodes = 0, refused = 0;
+
+    for (const struct peer *p = c->peers; p; p = p->next) {
+        nodes += p->in_map;
+        refused += p->in_map && p->shut_out > since;
+    }
+    return refused >= MIN_OF(nodes, 2u);
+}
+
+static struct request *first_before(const struct request_list *list,
+                                    uint64_t failure)
+{
+    struct request *r = list->first;
+
+    while (r && (r->born >= failure || r->op == REQUEST_MAP))
+        r = r->next;
+    return r;
+}
+
+/* Callbacks may submit more, which are born later, and close the client. */
+static void end_before(struct coat_client *c, const struct request_list *list,
+                       uint64_t failure)
+{
+    struct request *r;
+
+    while (!c->closing && (r = first_before(list, failure))) {
+        struct outcome o = {.status = STATUS_CONNECTION,
+                            .detail = slice_str(c->trouble)};
+        engine_finish(c, r, &o);
+    }
+}
+
+void reach_failed(struct coat_client *c, struct peer *p, bool stranger)
+{
+    uint64_t failure;
+
+    p->failed = ++c->failures;
+    p->stranger = stranger;
+    failure = all_failed_since(c, c->settings.fail_fast);
+    if (!failure) /* each of a thousand links would walk past all requests */
+        return;
+    end_before(c, &c->unrouted, failure);
+    end_before(c, &c->delayed, failure);
+    end_before(c, &c->parked, failure);
+    end_before(c, &c->readers, failure);
+}

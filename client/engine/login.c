@@ -1,0 +1,132 @@
+/* login.c - see login.h. */
+#include "client/engine/login.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "proto/auth/login.h"
+#include "proto/codec/codec.h"
+#include "rpc/types.h"
+
+static enum status refuse(char *error, const char *path, const char *why)
+{
+    snprintf(error, COAT_ERROR_MAX, "%.120s%s%s", path, *path ? ": " : "", why);
+    return STATUS_INVALID;
+}
+
+/* Byte by byte: it may be a pipe, of which the rest is another's. Gives how
+ * many there are, or -1. */
+static ssize_t read_line(int fd, char *line, size_t most)
+{
+    size_t size = 0;
+
+    while (size < most) {
+        ssize_t n = read(fd, line + size, 1);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0)
+            return -1;
+        if (!n || line[size] == '\n')
+            break;
+        size++;
+    }
+    return (ssize_t)size - (size && line[size - 1] == '\r');
+}
+
+static enum status take_secret(struct slice text, const char *path,
+                               char *secret, char *error)
+{
+    const char *fault = access_password_fault(text);
+
+    if (fault)
+        return refuse(error, path, fault);
+    memcpy(secret, text.data, text.size);
+    secret[text.size] = 0;
+    return STATUS_OK;
+}
+
+enum status login_read_file(const char *path,
+                            char secret[ACCESS_PASSWORD_MAX + 1], char *error)
+{
+    char line[ACCESS_PASSWORD_MAX + 2], text[100];
+    int fd = strcmp(path, "-") != 0 ? open(path, O_RDONLY | O_CLOEXEC)
+                                    : fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+    ssize_t n = fd < 0 ? -1 : read_line(fd, line, sizeof line);
+    enum status st =
+        n < 0 ? refuse(error, path, strerror_r(errno, text, sizeof text))
+              : take_secret(slice_of(line, (size_t)n), path, secret, error);
+
+    if (fd >= 0)
+        close(fd);
+    explicit_bzero(line, sizeof line);
+    return st;
+}
+
+enum status login_from(const struct coat_options *options, struct login *out,
+                       char *error)
+{
+    struct coat_options o = {0};
+
+    *out = (struct login){0};
+    if (options)
+        memcpy(&o, options, MIN_OF(options->size, sizeof o));
+    if (!o.user && !o.password && !o.password_file)
+        return STATUS_OK;
+    if (!o.user)
+        return refuse(error, "", "there is a password, and no user");
+    if (!access_name_fits(slice_str(o.user)))
+        return refuse(error, "user", access_name_rule);
+    if (!o.password == !o.password_file)
+        return refuse(error, "", "a user needs a password or a password file, "
+                                 "one of them");
+    snprintf(out->user, sizeof out->user, "%s", o.user);
+    return o.password
+               ? take_secret(slice_str(o.password), "", out->secret, error)
+               : login_read_file(o.password_file, out->secret, error);
+}
+
+void login_send(const struct login *l, struct conn *c)
+{
+    const struct auth_request m = {slice_str(l->user), slice_str(l->secret)};
+    const struct frame_header h = {.id = LOGIN_ID, .type = MESSAGE_AUTH,
+                                   .kind = FRAME_REQUEST};
+    struct buf payload = {0};
+    struct slice part;
+
+    auth_request_encode(&m, &payload);
+    part = buf_slice(&payload);
+    if (conn_send(c, &h, &part, 1, CONN_CONTROL) != STATUS_OK)
+        conn_close(c, STATUS_BUSY, "no room for a login");
+    explicit_bzero(payload.data, payload.size);
+    buf_release(&payload);
+}
+
+enum status login_answer(const struct frame_header *h, struct slice payload,
+                         struct slice *detail)
+{
+    struct error_reply error;
+    struct auth_reply m;
+
+    *detail = slice_str("unreadable reply");
+    if (h->type == MESSAGE_AUTH_REPLY &&
+        auth_reply_decode(payload, &m) == STATUS_OK) {
+        *detail = m.detail;
+        return m.status;
+    }
+    if (h->type != MESSAGE_ERROR ||
+        error_reply_decode(payload, &error) != STATUS_OK)
+        return STATUS_BAD_MESSAGE;
+    *detail = error.detail;
+    /* An earlier release: while one takes part the cluster has no users. */
+    return error.status == STATUS_BAD_MESSAGE ? STATUS_OK : error.status;
+}
+
+bool login_met_no_users(const struct frame_header *h, struct slice payload)
+{
+    struct auth_reply m;
+
+    return h->type == MESSAGE_AUTH_REPLY &&
+           auth_reply_decode(payload, &m) == STATUS_OK && !m.epoch;
+}

@@ -1,0 +1,120 @@
+/* pieces.c - see pieces.h. */
+#include "client/engine/pieces.h"
+
+#include <stdlib.h>
+
+#include "proto/call/pieces.h"
+
+enum { BEGINNINGS_MAX = 3 };
+
+struct pieces {
+    struct coat_client *client;
+    struct coat_call how;
+    coat_on_reply *on_reply;
+    void *user;
+    struct buf answer;
+    size_t bytes_max;
+    unsigned beginnings;
+    struct operation o;
+    uint8_t bytes[]; /* its key and value */
+};
+
+static coat_on_reply on_piece;
+
+static void finish(struct pieces *p, const struct coat_reply *reply)
+{
+    if (p->on_reply)
+        p->on_reply(reply, p->user);
+    buf_release(&p->answer);
+    free(p);
+}
+
+static void fail(struct pieces *p, const struct coat_reply *last,
+                 enum coat_status why, const char *detail)
+{
+    finish(p, &(struct coat_reply){.status = why, .detail = detail,
+                                   .attempts = last->attempts});
+}
+
+static void ask(struct pieces *p, const struct coat_reply *last)
+{
+    enum coat_status rv =
+        operate_submit(p->client, &p->o, &p->how, on_piece, p);
+
+    if (rv)
+        fail(p, last, rv == COAT_CLOSED ? COAT_CANCELLED : rv, "");
+}
+
+static void begin_anew(struct pieces *p, const struct coat_reply *last)
+{
+    if (++p->beginnings == BEGINNINGS_MAX) {
+        fail(p, last, COAT_UNAVAILABLE,
+             "a long answer was broken off three times: its leader changed, "
+             "or it was taken too slowly");
+        return;
+    }
+    buf_clear(&p->answer);
+    pieces_ask_anew(&p->o, (uint32_t)rng_next(&p->client->rng));
+    ask(p, last);
+}
+
+/* Nobody waits for the answer to this; if it gets lost the view goes later. */
+static void let_go(struct pieces *p)
+{
+    pieces_ask(&p->o, 0);
+    (void)operate_submit(p->client, &p->o, &p->how, NULL, NULL);
+}
+
+static void on_piece(const struct coat_reply *reply, void *user)
+{
+    struct pieces *p = user;
+    struct coat_reply whole = *reply;
+    bool later = pieces_goes_on(&p->o);
+
+    if (later && reply->status == COAT_NOT_FOUND) {
+        begin_anew(p, reply);
+        return;
+    }
+    if (reply->status || (!later && !reply->version)) {
+        finish(p, reply);
+        return;
+    }
+    if (reply->value.size > p->bytes_max - p->answer.size) {
+        let_go(p);
+        fail(p, reply, COAT_TOO_LARGE,
+             "an answer has at most 1 GiB: ask for ranges, or scan");
+        return;
+    }
+    buf_append(&p->answer, reply->value.data, reply->value.size);
+    if (reply->version) {
+        pieces_ask(&p->o, reply->version);
+        ask(p, reply);
+        return;
+    }
+    whole.value = COAT_BYTES(p->answer.data, p->answer.size);
+    whole.number = 0;
+    finish(p, &whole);
+}
+
+enum coat_status pieces_submit(struct coat_client *c, const struct operation *o,
+                               const struct coat_call *how, size_t bytes_max,
+                               coat_on_reply *on_reply, void *user)
+{
+    struct pieces *p = xmalloc(sizeof *p + o->key.size + o->value.size);
+    enum coat_status rv;
+
+    *p = (struct pieces){.client = c, .on_reply = on_reply, .user = user,
+                         .bytes_max = bytes_max, .o = *o};
+    if (how)
+        p->how = *how;
+    p->o.flags |= OPERATION_PIECES;
+    if (o->key.size)
+        p->o.key.data = memcpy(p->bytes, o->key.data, o->key.size);
+    if (o->value.size)
+        p->o.value.data =
+            memcpy(p->bytes + o->key.size, o->value.data, o->value.size);
+    rv = operate_submit(c, &p->o, how, on_piece, p);
+    if (rv)
+        free(p);
+    return rv;
+}

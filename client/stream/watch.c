@@ -1,0 +1,611 @@
+/* watch.c - see watch.h. */
+#include "client/stream/watch.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/engine/retry.h"
+#include "client/stream/cursor.h"
+#include "proto/codec/codec.h"
+
+enum {
+    QUEUE_BYTES_MAX = 16 << 20, /* then strands wait until it is empty */
+    TICK_MS = 10,
+    QUIET_TICKS = 1000 / TICK_MS, /* besides three progress marks */
+    REFUSED_MS = 30000, /* of a watch that has stood before */
+    LOGINS_MAX = 3,     /* a node that lags may not know the user yet */
+    LOGIN_PAUSE_MS = 500,
+    LONE_LOGINS_MAX = 12, /* if one node alone refuses: some 30 s */
+    LONE_PAUSE_MS = 3000,
+};
+
+/* ---- options ---- */
+
+static struct slice slice_from(struct coat_bytes b)
+{
+    return slice_of(b.data, b.size);
+}
+
+enum { FLAGS = COAT_WATCH_PREVIOUS | COAT_WATCH_PROGRESS };
+
+/* What is wrong with them, or NULL. */
+static const char *check(const struct coat_watch_options *o)
+{
+    unsigned kinds = !!o->key.size + !!o->prefix.size +
+                     (o->begin.size || o->end.size);
+
+    if (kinds > 1)
+        return "a watch is for one of a key, a prefix and a range";
+    if (o->flags & ~(unsigned)FLAGS)
+        return "a flag that is none of a watch";
+    if (o->progress && (o->progress < WATCH_PROGRESS_MIN_MS ||
+                        o->progress > WATCH_PROGRESS_MAX_MS))
+        return "progress is told every 100 to 60000 ms";
+    if (o->tag.size > KEY_BYTES_MAX)
+        return "a tag is longer than a key";
+    if (o->after && (o->cursor || !(o->key.size || o->tag.size)))
+        return "a version to begin after goes with a key or tag, and without "
+               "a cursor";
+    if (o->keyspace && keyspace_check(slice_str(o->keyspace)))
+        return "a keyspace is named by at most 64 of A-Z a-z 0-9 . _ -";
+    return NULL;
+}
+
+static bool is_too_large(const struct coat_watch_options *o)
+{
+    return o->key.size > KEY_BYTES_MAX || o->prefix.size > KEY_BYTES_MAX ||
+           o->begin.size > KEY_BYTES_MAX + 1u ||
+           o->end.size > KEY_BYTES_MAX + 1u;
+}
+
+static void set_identity(struct coat_watch *w)
+{
+    uint8_t kind = (uint8_t)w->kind;
+    uint32_t id = cursor_identity(2, slice_str(w->keyspace));
+
+    id = cursor_identity(id, buf_slice(&w->begin));
+    id = cursor_identity(id, buf_slice(&w->end));
+    id = cursor_identity(id, buf_slice(&w->tag));
+    w->identity = cursor_identity(id, slice_of(&kind, 1));
+}
+
+static enum status set_options(struct coat_watch *w, struct coat_client *c,
+                               const struct coat_watch_options *o)
+{
+    struct slice begin = slice_from(o->prefix);
+    enum status rv;
+
+    c->why = check(o);
+    if (c->why)
+        return STATUS_INVALID;
+    if (is_too_large(o))
+        return STATUS_KEY_TOO_LARGE;
+    snprintf(w->keyspace, sizeof w->keyspace, "%s",
+             o->keyspace ? o->keyspace : c->settings.keyspace);
+    w->kind = WATCH_PREFIX; /* an empty one is everything */
+    if (o->key.size) {
+        w->kind = WATCH_KEY;
+        begin = slice_from(o->key);
+    } else if (o->begin.size || o->end.size) {
+        w->kind = WATCH_RANGE;
+        begin = slice_from(o->begin);
+    }
+    w->flags = o->flags & COAT_WATCH_PREVIOUS ? WATCH_PREVIOUS : 0;
+    w->tells_progress = o->flags & COAT_WATCH_PROGRESS;
+    w->progress = o->progress ? o->progress : WATCH_PROGRESS_DEFAULT_MS;
+    buf_append(&w->begin, begin.data, begin.size);
+    buf_append(&w->end, o->end.data, o->end.size);
+    buf_append(&w->tag, o->tag.data, o->tag.size);
+    w->after = o->after;
+    set_identity(w);
+    if (!o->cursor)
+        return STATUS_OK;
+    rv = cursor_parse(o->cursor, CURSOR_WATCH, w->identity, &w->cursor);
+    if (rv == STATUS_OK && w->cursor.size % WATCH_CURSOR_ROW)
+        rv = STATUS_BAD_CURSOR;
+    return rv;
+}
+
+/* ---- asking ---- */
+
+void watch_fail(struct coat_watch *w, enum status why, const char *detail)
+{
+    if (w->failed)
+        return;
+    w->failed = why;
+    snprintf(w->detail, sizeof w->detail, "%s", detail);
+}
+
+/* Can asking again help? */
+static bool passes(enum status status)
+{
+    switch (status) {
+    case STATUS_COMPACTED:
+    case STATUS_NO_KEYSPACE:
+    case STATUS_INVALID:
+    case STATUS_KEY_EMPTY:
+    case STATUS_KEY_TOO_LARGE:
+    case STATUS_DENIED:
+    case STATUS_UNAUTHENTICATED:
+    case STATUS_BAD_MESSAGE:
+    case STATUS_WRONG_VERSION:
+    case STATUS_WRONG_CLUSTER:
+        return false;
+    default:
+        return true;
+    }
+}
+
+/* Does it end because nobody leads the group, or can be reached? That passes by
+ * itself; what else a node refuses for may be a limit. */
+static bool is_absence(enum status status)
+{
+    switch (status) {
+    case STATUS_NOT_LEADER:
+    case STATUS_MOVED:
+    case STATUS_UNAVAILABLE:
+    case STATUS_QUARANTINED:
+    case STATUS_CONNECTION:
+    case STATUS_CLOSED:
+    case STATUS_CANCELLED:
+    case STATUS_TIMEOUT:
+    case STATUS_UNKNOWN:
+    case STATUS_NOT_INITIALISED:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Has the node refused for so long that it is full, not only busy? Somebody who
+ * waits for a watch to begin would wait for ever, and not know why. */
+static bool is_full(struct strand *x, enum status status)
+{
+    const struct coat_client *c = x->watch->flow.client;
+    uint64_t patience = x->heard ? REFUSED_MS : c->settings.timeout.ms / 2;
+    instant now = engine_now(c);
+
+    if (is_absence(status)) {
+        x->refused_since.ms = 0;
+        return false;
+    }
+    if (!x->refused_since.ms)
+        x->refused_since = now;
+    return instant_since(now, x->refused_since).ms > patience;
+}
+
+void strand_later(struct strand *x)
+{
+    struct coat_client *c = x->watch->flow.client;
+
+    x->failures++;
+    x->ask_at = instant_add(engine_now(c), retry_pause(x->failures, &c->rng));
+}
+
+/* A group says so whose the key is not, in a keyspace whose keys live together:
+ * our map is older than that. Or a node does whose map has no such group. */
+static bool is_misplaced(const struct strand *x, enum status status)
+{
+    enum { TRIES = 8 };
+
+    return (status == STATUS_WRONG_VERSION ? x->watch->one
+                                           : status == STATUS_INVALID) &&
+           x->failures < TRIES;
+}
+
+/* A node has refused the login. It may be blank, or lag with its users, so the
+ * next one is asked. False: it is believed. */
+static bool logs_in_again(struct strand *x)
+{
+    struct coat_client *c = x->watch->flow.client;
+
+    if (!x->logins++)
+        x->logins_since = c->failures - 1;
+    if (x->logins >= (reach_is_shut_out(c, x->logins_since) ? LOGINS_MAX
+                                                            : LONE_LOGINS_MAX))
+        return false;
+    x->failures++;
+    x->ask_at = instant_add(engine_now(c), x->logins < LOGINS_MAX
+                                               ? MS(LOGIN_PAUSE_MS)
+                                               : MS(LONE_PAUSE_MS));
+    (void)routes_set_leader(&c->routes, x->place.group, 0);
+    map_fetch_want(c);
+    return true;
+}
+
+static void on_end(const struct coat_reply *reply, void *user)
+{
+    struct strand *x = user;
+    struct coat_watch *w = x->watch;
+    enum status status = (enum status)reply->status;
+    bool misplaced = is_misplaced(x, status);
+
+    x->asked = 0;
+    if (misplaced)
+        map_fetch_want(w->flow.client);
+    if (status == STATUS_UNAUTHENTICATED && logs_in_again(x))
+        return;
+    if (!passes(status) && !misplaced)
+        watch_fail(w, status, reply->detail);
+    else if (is_full(x, status))
+        watch_fail(w, status,
+                   reply->detail[0] ? reply->detail
+                                    : "its node serves no more watches");
+    else if (!w->flow.client->closing)
+        strand_later(x);
+    watch_pump(w);
+}
+
+uint64_t strand_rest(const struct strand *x, uint32_t *count)
+{
+    bool passing = x->skip_version > x->place.version; /* what came before */
+
+    if (x->in_progress > (passing ? x->skip_version : 0) ||
+        (x->in_progress && x->in_progress == x->skip_version &&
+         x->count > x->skip)) {
+        *count = x->count;
+        return x->in_progress;
+    }
+    *count = passing ? x->skip : 0;
+    return passing ? x->skip_version : 0;
+}
+
+static void ask(struct strand *x)
+{
+    struct coat_watch *w = x->watch;
+    struct watch_request m = {
+        .flags = w->flags | (x->place.known ? 0 : WATCH_FROM_NOW),
+        .kind = w->kind,
+        .begin = buf_slice(&w->begin),
+        .end = buf_slice(&w->end),
+        .after = x->place.version,
+        .progress_ms = w->progress,
+        .slot = WATCH_ANY_SLOT,
+    };
+    struct buf body = {0}, payload = {0};
+    struct stream_request r = {.keyspace = slice_str(w->keyspace)};
+    enum status rv;
+
+    if (w->one && !x->placed) {
+        x->slot = watch_slot(w);
+        x->place.group = routes_group(&w->flow.client->routes, x->slot);
+    }
+    m.group = x->place.group;
+    x->follows = watch_follows(w);
+    if (x->follows) {
+        m.flags |= WATCH_FOLLOWS;
+        if (w->one) {
+            m.flags |= x->placed ? 0 : WATCH_OWNER;
+            m.slot = x->slot;
+        }
+    }
+    watch_encode(&m, &body);
+    r.body = buf_slice(&body);
+    stream_request_encode(&r, &payload);
+    x->skip_version = strand_rest(x, &x->skip);
+    x->in_progress = 0;
+    x->count = 0;
+    x->quiet = 0;
+    rv = flow_submit(w->flow.client, REQUEST_WATCH, m.group, x->slot,
+                     CONSISTENCY_LINEARIZABLE, buf_slice(&payload), 0,
+                     x->failures, on_end, x, &x->asked);
+    if (rv == STATUS_BUSY)
+        watch_fail(w, STATUS_TOO_MANY,
+                   "a client has 1048576 watches of a group");
+    else if (rv)
+        watch_fail(w, rv, status_text(rv));
+    buf_release(&body);
+    buf_release(&payload);
+}
+
+/* ---- parts ---- */
+
+void watch_on_part(void *strand, struct slice payload)
+{
+    struct strand *x = strand;
+    struct coat_watch *w = x->watch;
+    struct queued *q;
+
+    x->quiet = 0;
+    x->failures = x->logins = 0;
+    x->refused_since.ms = 0;
+    w->n_heard += !x->heard;
+    x->heard = x->placed = true;
+    if (w->failed)
+        return;
+    if (w->queued_bytes > QUEUE_BYTES_MAX) {
+        /* Nobody takes them: ask again when the queue is empty. */
+        flow_end(w->flow.client, x->asked);
+        x->asked = 0;
+        return;
+    }
+    q = xmalloc(sizeof *q + payload.size);
+    *q = (struct queued){.strand = x, .size = payload.size};
+    memcpy(q->bytes, payload.data, payload.size);
+    if (watch_part_decode(slice_of(q->bytes, q->size), &q->part)) {
+        free(q);
+        watch_fail(w, STATUS_BAD_MESSAGE, "an unreadable part");
+        watch_pump(w);
+        return;
+    }
+    q->empty = !q->part.events;
+    if (q->empty && !x->place.known && !x->queued) { /* it begins here */
+        x->place.known = true;
+        x->place.version = x->place.began = x->place.last = q->part.through;
+        x->owned = q->part.owned;
+        x->place.empty = x->follows && !w->one && !x->owned;
+    }
+    *w->last = q;
+    w->last = &q->next;
+    w->queued_bytes += q->size;
+    x->queued++;
+    watch_look_whole(w);
+    watch_pump(w);
+}
+
+/* `at` points to it. */
+static void drop(struct coat_watch *w, struct queued **at)
+{
+    struct queued *q = *at;
+
+    *at = q->next;
+    if (!*at)
+        w->last = at;
+    w->queued_bytes -= q->size;
+    q->strand->queued--;
+    free(q);
+}
+
+void strand_stop(struct strand *x)
+{
+    struct coat_watch *w = x->watch;
+    struct queued **at = &w->first;
+
+    while (*at && x->queued)
+        if ((*at)->strand == x)
+            drop(w, at);
+        else
+            at = &(*at)->next;
+    flow_end(w->flow.client, x->asked);
+    x->asked = x->in_progress = x->skip_version = 0;
+    x->count = x->skip = x->failures = 0;
+    x->ask_at = engine_now(w->flow.client);
+}
+
+/* ---- events ---- */
+
+static void show(const struct strand *x, const struct watch_event *e,
+                 struct coat_event *out)
+{
+    *out = (struct coat_event){
+        .kind = (enum coat_event_kind)e->kind,
+        .group = x->place.group,
+        .version = e->version,
+        .key = {e->key.data, e->key.size},
+        .value = {e->value.data, e->value.size},
+        .type = e->type,
+        .previous = {e->previous.data, e->previous.size},
+        .before = e->flags & WATCH_HAD_PREVIOUS  ? COAT_BEFORE_VALUE
+                  : e->flags & WATCH_HAD_NOTHING ? COAT_BEFORE_NOTHING
+                  : e->flags & WATCH_HAD_LARGE   ? COAT_BEFORE_LARGE
+                                                 : COAT_BEFORE_UNKNOWN,
+    };
+}
+
+/* Count it; false: it was handed out before its request was repeated. */
+static bool is_new(struct strand *x, uint64_t version)
+{
+    if (version != x->in_progress) {
+        if (x->in_progress) /* a later one: that is complete */
+            x->place.version = MAX_OF(x->place.version, x->in_progress);
+        x->in_progress = version;
+        x->count = 0;
+    }
+    x->count++;
+    x->place.last = MAX_OF(x->place.last, version);
+    return version != x->skip_version || x->count > x->skip;
+}
+
+/* The part is over: everything up to `through` was handed out. */
+static bool finish_part(struct coat_watch *w, struct queued *q,
+                        struct coat_event *out)
+{
+    struct strand *x = q->strand;
+    bool empty = q->empty;
+
+    if (x->in_progress <= q->part.through)
+        x->in_progress = x->count = 0;
+    x->place.version = MAX_OF(x->place.version, q->part.through);
+    w->n_ready += !x->ready;
+    x->ready = true;
+    drop(w, &w->first);
+    *out = (struct coat_event){.kind = COAT_EVENT_PROGRESS,
+                               .group = x->place.group,
+                               .version = x->place.version};
+    return empty;
+}
+
+bool watch_pull(struct coat_watch *w, struct coat_event *out)
+{
+    struct watch_event e;
+
+    for (;;) {
+        struct queued *q = w->first;
+        if (!w->told_ready && w->whole && w->n_ready == w->n_strands) {
+            w->told_ready = true;
+            *out = (struct coat_event){.kind = COAT_EVENT_READY};
+            return true;
+        }
+        if (!q)
+            return false;
+        if (watch_part_event(&q->part, &e)) {
+            if (watch_is_mark(e.kind)) {
+                strand_on_mark(q->strand, &e);
+                continue;
+            }
+            if (!is_new(q->strand, e.version))
+                continue;
+            show(q->strand, &e, out);
+            return true;
+        }
+        if (q->part.rows.failed) {
+            watch_fail(w, STATUS_BAD_MESSAGE, "an unreadable part");
+            while (w->first)
+                drop(w, &w->first);
+            return false;
+        }
+        if (finish_part(w, q, out))
+            return true;
+    }
+}
+
+void watch_pump(struct coat_watch *w)
+{
+    struct coat_event e;
+
+    if (!w->on_end || w->pumping)
+        return;
+    w->pumping = true;
+    while (!w->gone && watch_pull(w, &e))
+        w->on_event(&e, w->user);
+    if (!w->gone && w->failed) {
+        w->on_end((enum coat_status)w->failed, w->detail, w->user);
+        w->gone = true;
+    }
+    w->pumping = false;
+    if (w->gone)
+        watch_free(w);
+}
+
+/* ---- strands ---- */
+
+/* A part takes its time on a narrow line, and so does what stands before it. */
+static bool is_silent(const struct strand *x)
+{
+    uint64_t patience = QUIET_TICKS + 3 * x->watch->progress / TICK_MS;
+
+    return x->quiet > patience &&
+           !flow_is_held_up(x->watch->flow.client, x->asked,
+                            MS(patience * TICK_MS),
+                            MS((x->quiet - patience) * TICK_MS));
+}
+
+static void strand_tick(struct strand *x)
+{
+    struct coat_watch *w = x->watch;
+    struct coat_client *c = w->flow.client;
+
+    if (x->asked && x->heard && !x->follows && watch_follows(w)) {
+        flow_end(c, x->asked); /* the cluster was upgraded */
+        x->asked = 0;
+    }
+    x->quiet += x->asked != 0;
+    if (x->asked && is_silent(x)) {
+        flow_silent(c, x->asked);
+        flow_end(c, x->asked);
+        x->asked = 0;
+        strand_later(x);
+    }
+    if (!x->asked && !x->queued && !w->failed &&
+        instant_reached(engine_now(c), x->ask_at) &&
+        follow_goes_on(w->places, w->n_strands, &x->place) &&
+        strand_has_group(x))
+        ask(x);
+}
+
+/* Nodes that are away come back; those that all refuse us, or are other servers
+ * now, need somebody to be told. A certificate may be renewed meanwhile, and
+ * the loop may have stood still: each node is tried again at the end. */
+static void look_refused(struct coat_watch *w)
+{
+    const struct coat_client *c = w->flow.client;
+    uint64_t patience = w->n_heard ? REFUSED_MS : c->settings.timeout.ms / 2;
+    instant now = engine_now(c);
+
+    if (!reach_is_refused(c, 0))
+        w->refused_since.ms = w->last_chance = 0;
+    else if (!w->refused_since.ms)
+        w->refused_since = now;
+    else if (w->last_chance && reach_is_refused(c, w->last_chance))
+        watch_fail(w, STATUS_CONNECTION, c->trouble);
+    else if (!w->last_chance &&
+             instant_since(now, w->refused_since).ms > patience)
+        w->last_chance = c->failures;
+}
+
+static void on_tick(struct flow *flow)
+{
+    struct coat_watch *w = CONTAINER_OF(flow, struct coat_watch, flow);
+
+    if (!w->strands && !w->failed &&
+        instant_reached(engine_now(flow->client), w->open_at) &&
+        watch_has_map(w))
+        watch_open_strands(w);
+    if (w->strands)
+        look_refused(w);
+    for (unsigned i = 0; i < w->n_strands; i++)
+        strand_tick(w->strands[i]);
+    watch_pump(w);
+}
+
+/* One that has heard nothing yet begins there, or is told so by the nodes. */
+static void on_other_cluster(struct flow *flow)
+{
+    struct coat_watch *w = CONTAINER_OF(flow, struct coat_watch, flow);
+
+    if (w->n_heard)
+        watch_fail(w, STATUS_COMPACTED, "another cluster has taken over");
+}
+
+static void on_close(struct flow *flow)
+{
+    struct coat_watch *w = CONTAINER_OF(flow, struct coat_watch, flow);
+
+    watch_fail(w, STATUS_CANCELLED, "the client was closed");
+    if (w->on_end)
+        watch_pump(w);
+    else
+        flow_detach(flow); /* a session's; its owner frees it */
+}
+
+enum status watch_new(struct coat_client *c,
+                      const struct coat_watch_options *options,
+                      struct coat_watch **out)
+{
+    struct coat_watch_options o = {0};
+    struct coat_watch *w = xcalloc(1, sizeof *w);
+    enum status rv;
+
+    w->last = &w->first;
+    if (options)
+        memcpy(&o, options, MIN_OF(options->size, sizeof o));
+    rv = set_options(w, c, &o);
+    if (rv == STATUS_OK)
+        rv = flow_open(&w->flow, c);
+    if (rv != STATUS_OK) {
+        w->flow.client = NULL;
+        watch_free(w);
+        return rv;
+    }
+    w->flow.on_tick = on_tick;
+    w->flow.on_other_cluster = on_other_cluster;
+    w->flow.on_close = on_close;
+    w->deadline = instant_add(engine_now(c), c->settings.timeout);
+    *out = w;
+    return STATUS_OK;
+}
+
+void watch_free(struct coat_watch *w)
+{
+    while (w->first)
+        drop(w, &w->first);
+    watch_close_strands(w);
+    if (w->flow.client)
+        flow_close(&w->flow);
+    buf_release(&w->begin);
+    buf_release(&w->end);
+    buf_release(&w->tag);
+    buf_release(&w->cursor);
+    free(w);
+}

@@ -1,0 +1,145 @@
+/* watch.h - the inside of a watch; its public face is coatcheck_stream.h.
+ *
+ * Each group is a STRAND: one request at a time to whoever leads it, answered
+ * by parts. Parts wait in one queue in the order in which they came, and are
+ * taken apart event by event; where a strand stands moves with the events that
+ * were handed out, so that a cursor is always exact. A strand asks again, from
+ * there, when its parts have been handed out.
+ *
+ * Slots that move take a watch along: watch_moves.h. Nodes tell of them since
+ * feature level 3; before, watches end COMPACTED then.
+ *
+ * A watch that begins from now on does so in each group at another moment, and
+ * a slot may have moved between two of these. So each group says what it has
+ * where the watch begins; unless that is every slot once it begins anew.
+ *
+ *   watch.c         requests, parts, events
+ *   watch_positions.c  strands, where they begin, and where they go
+ *   watch_tools.c   the public functions; cursors; waiting */
+#ifndef CLIENT_STREAM_WATCH_H
+#define CLIENT_STREAM_WATCH_H
+
+#include "client/stream/flow.h"
+#include "client/stream/watch_moves.h"
+
+struct strand {
+    struct coat_watch *watch;
+    struct place place;
+    uint16_t slot;        /* all its keys', if it is the only strand */
+    bool placed;          /* its group was not chosen by the map alone */
+    uint64_t asked;       /* request under way; 0: none */
+    instant ask_at;       /* not before */
+    unsigned failures;    /* in a row */
+    unsigned logins;      /* refused since it was heard of ... */
+    uint64_t logins_since; /* ... behind this failure of the client's */
+    instant refused_since; /* by its leader, all the time; 0: not */
+    uint64_t fetches;     /* its group is missed: so many maps have to have come
+                             before it counts as gone; 0: it is not */
+    unsigned quiet;       /* ticks since it was heard of */
+    unsigned queued;      /* parts that wait to be handed out */
+    bool heard;           /* a part has come */
+    bool follows;         /* it asked to be told of slots that move */
+    bool ready;           /* counted among n_ready */
+    uint32_t owned;       /* watch_owned() where it began from now on */
+    uint64_t in_progress; /* of this version (0: none) ... */
+    uint32_t count;       /* ... so many events */
+    uint64_t skip_version; /* of this one so many came before it was asked */
+    uint32_t skip;
+};
+
+/* A part that waits. */
+struct queued {
+    struct queued *next;
+    struct strand *strand;
+    struct watch_part part; /* its rows move on */
+    bool empty;             /* had no events */
+    size_t size;
+    uint8_t bytes[];
+};
+
+struct coat_watch {
+    struct flow flow;
+    struct coat_session *session; /* of a blocking one */
+    coat_on_event *on_event;
+    coat_on_end *on_end;
+    void *user;
+
+    char keyspace[KEYSPACE_NAME_MAX + 1];
+    enum watch_kind kind;
+    unsigned flags;         /* watch_flag */
+    bool tells_progress;    /* to who waits for the next event */
+    unsigned progress;
+    struct buf begin, end, tag;
+    uint32_t identity;
+    uint64_t after;         /* the version it begins behind; 0: none */
+    struct buf cursor;      /* the body it began from; empty: none */
+    instant deadline;       /* for the map to come */
+    uint64_t fetches;       /* maps there were when another one was asked for,
+                               + 1: ours does not do; 0: it does */
+
+    struct strand **strands; /* NULL: no map yet */
+    struct place **places;   /* theirs */
+    unsigned n_strands, cap_strands, n_heard, n_ready;
+    bool one;               /* what it asks for is all in one slot */
+    bool whole;             /* all strands together are one moment */
+    instant whole_by;       /* ... or it has to do; 0: not all were heard */
+    instant open_at;        /* strands, not before this */
+    instant refused_since;  /* by all nodes, all the time; 0: not */
+    uint64_t last_chance;   /* the client's last failure when that had lasted
+                               too long; 0: it has not */
+    bool told_ready;
+    struct queued *first, **last;
+    size_t queued_bytes;
+
+    bool pumping, gone;
+    enum status failed;
+    char detail[COAT_ERROR_MAX];
+};
+
+MUST_CHECK enum status watch_new(struct coat_client *c,
+                                 const struct coat_watch_options *options,
+                                 struct coat_watch **out);
+/* Not from inside its own callbacks: coat_watch_stop() is for these. */
+void watch_free(struct coat_watch *w);
+/* The next event; false: none is here. Borrowed until the next pull. */
+bool watch_pull(struct coat_watch *w, struct coat_event *e);
+/* Hand out what there is, and the end. May free the watch. */
+void watch_pump(struct coat_watch *w);
+
+/* The version of which only a part was handed out, 0: none, and how many. */
+uint64_t strand_rest(const struct strand *x, uint32_t *count);
+
+/* ---- between the files ---- */
+
+enum {
+    WATCH_CURSOR_ROW = 24,          /* watch_tools.c */
+    WATCH_ROW_EMPTY = 1u << 31,     /* in its count: place.empty */
+    WATCH_ROW_MADE = 1u << 30,      /* as its count: place.made and .last */
+    WATCH_LEVEL = 3,                /* since which nodes tell of slots */
+};
+
+void watch_fail(struct coat_watch *w, enum status why, const char *detail);
+/* What has come for this strand is dropped, and its request ended. */
+void strand_stop(struct strand *x);
+/* Ask again, but not at once. */
+void strand_later(struct strand *x);
+
+/* Of a watch that needs one group, by the newest map. */
+uint16_t watch_slot(const struct coat_watch *w);
+bool watch_follows(const struct coat_watch *w);
+/* By the map that is here; false: there is none, or it is too old. */
+bool watch_has_map(struct coat_watch *w);
+void watch_open_strands(struct coat_watch *w);
+void watch_close_strands(struct coat_watch *w);
+/* Is the strand's group still there? False: do not ask it now; all strands may
+ * have been freed. */
+bool strand_has_group(struct strand *x);
+/* All strands have been heard: is it one moment? */
+void watch_look_whole(struct coat_watch *w);
+/* The strand has come to a mark. */
+void strand_on_mark(struct strand *x, const struct watch_event *e);
+
+/* For link.c: a part has come for the request whose user this is. */
+void watch_on_part(void *strand, struct slice payload);
+
+#endif

@@ -1,0 +1,111 @@
+/* watch_moves.c - see watch_moves.h. */
+#include "client/stream/watch_moves.h"
+
+#include "proto/base/planted.h"
+
+static struct place *find(struct place *const *places, unsigned n,
+                          uint32_t group)
+{
+    for (unsigned i = 0; i < n; i++)
+        if (places[i]->group == group)
+            return places[i];
+    return NULL;
+}
+
+/* Is this place behind all that its group did up to `version`? */
+static bool has_come(const struct place *p, uint64_t version)
+{
+    return !p || p->over || !p->known || p->version >= version;
+}
+
+/* Its watch goes along. Who began behind a version that the former group has
+ * given may meet the slot where it came: the changes before are still to be
+ * told, unless it is to be told of none before it began. */
+static void follow_one(struct place *at, const struct watch_mark *m)
+{
+    if (m->kind == CHANGE_GIVEN)
+        *at = place_at(m->other, m->first);
+    else if (at->last < m->last && !at->began)
+        *at = place_at(m->other, at->last);
+}
+
+static struct place made_by(const struct watch_mark *m)
+{
+    struct place p = place_at(m->other, m->first);
+
+    p.made = m->first;
+    return p;
+}
+
+static enum status given(struct place *const *places, unsigned n,
+                         struct place *at, const struct watch_mark *m,
+                         struct place *opened)
+{
+    struct place *to = find(places, n, m->other);
+    bool late = to && to->made > m->first; /* by a later move's mark */
+
+    if (!to)
+        *opened = made_by(m);
+    else if (!to->known || (late && to->last == to->made))
+        *to = made_by(m);
+    else if (late || (to->began > m->first && at->began < m->last))
+        return STATUS_COMPACTED;
+    return STATUS_OK;
+}
+
+static void taken(struct place *const *places, unsigned n, struct place *at,
+                  const struct watch_mark *m)
+{
+    if (has_come(find(places, n, m->other), m->last) ||
+        PLANTED(WATCH_PASSES_MARK))
+        return;
+    at->version = m->at - 1;
+    at->anew = true;
+    at->empty = false;
+    at->behind = m->other;
+    at->until = m->last;
+}
+
+/* The mark's other group has had these slots. If its place stands before that
+ * it is needed, though the group had none there. False: it was let go. */
+static bool keep_other(struct place *const *places, unsigned n,
+                       const struct watch_mark *m)
+{
+    struct place *p = find(places, n, m->other);
+
+    if (!p || !p->empty ||
+        (m->kind == CHANGE_GIVEN ? p->version > m->first
+                                 : p->version >= m->last))
+        return true;
+    p->empty = false;
+    return !p->over;
+}
+
+enum status follow_mark(struct place *const *places, unsigned n, bool one,
+                        struct place *at, const struct watch_mark *m,
+                        struct place *opened)
+{
+    enum status st = STATUS_OK;
+
+    opened->group = 0;
+    if (!one && !keep_other(places, n, m))
+        return STATUS_COMPACTED;
+    if (one)
+        follow_one(at, m);
+    else if (m->kind == CHANGE_GIVEN)
+        st = given(places, n, at, m, opened);
+    else
+        taken(places, n, at, m);
+    if (at->anew)
+        return st;
+    at->version = MAX_OF(at->version, m->at);
+    at->empty = !m->left;
+    return st;
+}
+
+bool follow_goes_on(struct place *const *places, unsigned n, struct place *at)
+{
+    if (at->behind && has_come(find(places, n, at->behind), at->until))
+        at->behind = 0;
+    return !at->behind && !at->over;
+}

@@ -1,0 +1,269 @@
+/* watch_positions.c - strands: where they begin, and where they go
+ * (watch.h). */
+#include <stdlib.h>
+
+#include "client/stream/watch.h"
+#include "proto/slot.h"
+
+enum {
+    ANEW_MS = 20,       /* slots on their way are nobody's for a moment */
+    WHOLE_MS = 1000,    /* ... or for long: then it has to do */
+    GONE_FAILURES = 40, /* some 30 s in which no map has the group */
+    FOREIGN_FAILURES = 8,
+};
+
+/* One key, or those of a tag? */
+static bool is_tagged(const struct coat_watch *w)
+{
+    return w->kind == WATCH_KEY || w->tag.size;
+}
+
+uint16_t watch_slot(const struct coat_watch *w)
+{
+    return routes_slot(&w->flow.client->routes, slice_str(w->keyspace),
+                       buf_slice(w->kind == WATCH_KEY ? &w->begin : &w->tag));
+}
+
+bool watch_follows(const struct coat_watch *w)
+{
+    return w->flow.client->routes.map->level >= WATCH_LEVEL;
+}
+
+/* ---- the map ---- */
+
+/* Our map does not have its keyspace, which may be younger; or has all its keys
+ * in one group, which is another one if it was dropped and made anew. (Who has
+ * not the key that is watched says so.) Once a node has told us the map anew it
+ * is as good as any. */
+static bool needs_newer(struct coat_watch *w)
+{
+    const struct coat_client *c = w->flow.client;
+    const struct map_keyspace *k =
+        map_keyspace_named(c->routes.map, slice_str(w->keyspace));
+
+    if (!is_tagged(w) ||
+        (k && !(w->tag.size && keyspace_is_together(k->id))))
+        return false;
+    if (!w->fetches)
+        w->fetches = c->counters.map_fetches + 1;
+    return c->counters.map_fetches < w->fetches;
+}
+
+bool watch_has_map(struct coat_watch *w)
+{
+    struct coat_client *c = w->flow.client;
+
+    if (c->routes.map && !needs_newer(w))
+        return true;
+    if (map_fetch_is_denied(c, w->flow.born))
+        watch_fail(w, c->denial.status, c->denial.text);
+    else if (reach_is_hopeless(c, w->flow.born))
+        watch_fail(w, STATUS_CONNECTION, c->trouble);
+    else if (instant_reached(engine_now(c), w->deadline))
+        watch_fail(w, STATUS_TIMEOUT, c->trouble);
+    else
+        map_fetch_want(c);
+    return false;
+}
+
+/* Nothing will come of it: who waits for all to begin need not wait for it. */
+static void strand_over(struct strand *x)
+{
+    struct coat_watch *w = x->watch;
+
+    x->place.over = true;
+    w->n_heard += !x->heard;
+    w->n_ready += !x->ready;
+    x->heard = x->ready = true;
+}
+
+/* Nothing was promised yet: all strands begin again, by a newer map. */
+static void begin_anew(struct coat_watch *w)
+{
+    watch_close_strands(w);
+    w->open_at = instant_add(engine_now(w->flow.client), MS(ANEW_MS));
+    map_fetch_want(w->flow.client); /* there may be more groups */
+}
+
+bool strand_has_group(struct strand *x)
+{
+    struct coat_watch *w = x->watch;
+    struct coat_client *c = w->flow.client;
+
+    if (w->one && !x->placed)
+        return true; /* the map will say */
+    if (map_group_find(c->routes.map, x->place.group)) {
+        x->fetches = 0;
+        return true;
+    }
+    /* It was taken out of the cluster, or is younger than our map. */
+    if (!w->whole) {
+        begin_anew(w);
+        return false;
+    }
+    if (x->place.empty) {
+        if (!x->fetches) /* an answer that is on its way may be older */
+            x->fetches = c->counters.map_fetches + 1 + !!c->map_fetch.pending;
+        if (c->counters.map_fetches >= x->fetches)
+            strand_over(x);
+        else
+            map_fetch_want(c);
+        return false;
+    }
+    map_fetch_want(c);
+    /* One that no map has given yet is of another cluster: a restored one. */
+    if (x->failures < (x->place.group >= c->routes.map->next_group
+                           ? FOREIGN_FAILURES
+                           : GONE_FAILURES))
+        strand_later(x);
+    else
+        watch_fail(w, STATUS_COMPACTED, "a group that it watched is no more");
+    return false;
+}
+
+/* ---- where they begin ---- */
+
+static struct strand *strand_add(struct coat_watch *w, struct place at)
+{
+    struct strand *x = xcalloc(1, sizeof *x);
+
+    if (w->n_strands == w->cap_strands) {
+        w->cap_strands = w->cap_strands ? w->cap_strands * 2 : 8;
+        w->strands = xrealloc(w->strands,
+                              w->cap_strands * sizeof(struct strand *));
+        w->places = xrealloc(w->places,
+                             w->cap_strands * sizeof(struct place *));
+    }
+    x->watch = w;
+    x->place = at;
+    x->place.anew = false;
+    w->strands[w->n_strands] = x;
+    w->places[w->n_strands++] = &x->place;
+    return x;
+}
+
+void watch_close_strands(struct coat_watch *w)
+{
+    for (unsigned i = 0; i < w->n_strands; i++) {
+        if (w->flow.client) /* else all requests have ended */
+            strand_stop(w->strands[i]);
+        free(w->strands[i]);
+    }
+    free(w->strands);
+    free(w->places);
+    w->strands = NULL;
+    w->places = NULL;
+    w->n_strands = w->cap_strands = w->n_heard = w->n_ready = 0;
+}
+
+static struct strand *strand_in(const struct coat_watch *w, uint32_t group)
+{
+    for (unsigned i = 0; i < w->n_strands; i++)
+        if (w->strands[i]->place.group == group)
+            return w->strands[i];
+    return NULL;
+}
+
+/* Where the cursor stands. True: it has a place in each group that had slots
+ * then, so there is nothing to begin from now on. */
+static bool open_from_cursor(struct coat_watch *w)
+{
+    bool whole = false;
+
+    for (size_t i = 0; i < w->cursor.size; i += WATCH_CURSOR_ROW) {
+        const uint8_t *row = w->cursor.data + i;
+        uint32_t group = get_u32(row), count = get_u32(row + 4);
+        struct strand *x;
+        if (!group) {
+            whole = true;
+            continue;
+        }
+        if (count == WATCH_ROW_MADE) {
+            x = strand_in(w, group);
+            if (!x)
+                continue;
+            x->place.made = get_u64(row + 8);
+            x->place.last = get_u64(row + 16);
+            continue;
+        }
+        x = strand_add(w, place_at(group, get_u64(row + 8)));
+        x->in_progress = get_u64(row + 16);
+        x->place.empty = count & WATCH_ROW_EMPTY;
+        x->count = count & ~(uint32_t)WATCH_ROW_EMPTY;
+        x->placed = true;
+    }
+    return whole;
+}
+
+void watch_open_strands(struct coat_watch *w)
+{
+    const struct coat_client *c = w->flow.client;
+    const struct cluster_map *map = c->routes.map;
+    bool all = open_from_cursor(w);
+
+    w->one = is_tagged(w);
+    w->whole = w->one || w->n_strands || !watch_follows(w);
+    if (w->one && !w->n_strands) {
+        struct place at = {.group = routes_group(&c->routes, watch_slot(w))};
+        if (w->after)
+            at = place_at(at.group, w->after);
+        strand_add(w, at);
+    }
+    if (w->one) {
+        w->strands[0]->slot = watch_slot(w);
+        return;
+    }
+    for (unsigned i = 0; i < map->n_groups && !all; i++) {
+        uint32_t group = map->groups[i].id;
+        /* Not whole at first: one without slots by our map may have some. */
+        bool asked = flow_slot_of(c, group) >= 0 || (group && w->whole_by.ms);
+        if (asked && !strand_in(w, group))
+            strand_add(w, (struct place){.group = group});
+    }
+}
+
+void watch_look_whole(struct coat_watch *w)
+{
+    instant now = engine_now(w->flow.client);
+    uint32_t sum = 0;
+
+    if (w->whole || w->n_heard < w->n_strands)
+        return;
+    if (!w->whole_by.ms)
+        w->whole_by = instant_add(now, MS(WHOLE_MS));
+    for (unsigned i = 0; i < w->n_strands; i++)
+        sum ^= w->strands[i]->owned;
+    w->whole = sum == watch_owned_all() || instant_reached(now, w->whole_by);
+    if (!w->whole)
+        begin_anew(w);
+}
+
+/* ---- where they go ---- */
+
+void strand_on_mark(struct strand *x, const struct watch_event *e)
+{
+    struct coat_watch *w = x->watch;
+    struct place opened;
+    struct watch_mark m;
+    enum status st = watch_mark_decode(e, &m);
+
+    x->in_progress = x->count = 0; /* all before it is complete */
+    if (st == STATUS_OK)
+        st = follow_mark(w->places, w->n_strands, w->one, &x->place, &m,
+                         &opened);
+    if (st != STATUS_OK) {
+        watch_fail(w, st, "slots moved, and some of their changes were missed");
+        strand_stop(x);
+        return;
+    }
+    if (opened.group)
+        strand_add(w, opened)->placed = true;
+    for (unsigned i = 0; i < w->n_strands; i++) {
+        struct strand *other = w->strands[i];
+        if (!other->place.anew)
+            continue;
+        other->place.anew = false;
+        other->placed = true;
+        strand_stop(other);
+    }
+}

@@ -1,0 +1,107 @@
+/* backup_barrier.c - see backup_barrier.h. */
+#include "node/core/backup_barrier.h"
+
+#include "node/core/request/readpath.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "proto/backup/backup.h"
+#include "proto/base/planted.h"
+
+static bool lasts(const struct shard *s, const struct replica *r)
+{
+    return r->hold.id && r->hold.term == r->term &&
+           !instant_reached(s->now, r->hold.until);
+}
+
+bool hold_stands(struct shard *s, struct replica *r)
+{
+    if (!r->hold.id || r->proposals.open.seq <= r->hold.last)
+        return false;
+    if (!lasts(s, r)) {
+        r->hold.id = 0;
+        return false;
+    }
+    shard_wake_by(&s->next_release, r->hold.until);
+    return true;
+}
+
+void hold_turn(struct shard *s)
+{
+    if (!instant_reached(s->now, s->next_release))
+        return;
+    s->next_release = INSTANT_NEVER;
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        if (s->replicas[i]->hold.id)
+            shard_mark(s, s->replicas[i]); /* propose_submit() looks anew */
+}
+
+/* Is nothing committed behind the entry with this version, as far as this
+ * leader knows? */
+static bool stands_at(const struct replica *r, uint64_t version)
+{
+    uint64_t index;
+
+    return group_read_index(r->raft, &index) && index == r->applied &&
+           machine_version(&r->machine, index) == version;
+}
+
+static void end(struct shard *s, struct replica *r, uint64_t id)
+{
+    if (r->hold.id != id)
+        return;
+    r->hold.id = 0;
+    shard_mark(s, r);
+}
+
+void hold_read_failed(struct shard *s, const struct read *x)
+{
+    struct backup_ask ask;
+    struct replica *r;
+
+    if (x->op != OP_SCAN || !x->backup ||
+        backup_ask_decode(slice_of(x->key, x->key_size), &ask) != STATUS_OK ||
+        ask.what != BACKUP_HOLD)
+        return;
+    r = shard_find(s, x->group);
+    if (r)
+        end(s, r, ask.view);
+}
+
+static void release(struct shard *s, struct replica *r, const struct request *q,
+                    const struct backup_ask *ask, struct effects *fx)
+{
+    end(s, r, ask->view);
+    if (!stands_at(r, ask->known) && !PLANTED(HOLD_EXPIRED_UNSEEN))
+        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_NOT_MET, fx);
+    else if (PLANTED(HOLD_UNCONFIRMED))
+        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_OK, fx);
+    else
+        readpath_confirm(s, r, q, fx);
+}
+
+bool hold_asked(struct shard *s, struct replica *r, const struct routed *q,
+                struct effects *fx)
+{
+    const struct request read = {.from = q->from, .operation = *q->operation,
+                                 .deadline = q->deadline};
+    struct backup_ask ask;
+
+    if (backup_ask_decode(q->operation->value, &ask) != STATUS_OK ||
+        (ask.what != BACKUP_HOLD && ask.what != BACKUP_RELEASE))
+        return false;
+    if (ask.what == BACKUP_RELEASE) {
+        release(s, r, &read, &ask, fx);
+        return true;
+    }
+    r->hold.id = ask.view;
+    r->hold.term = r->term;
+    /* The open batch still goes: reads may wait for it, and ours waits for
+     * them. */
+    r->hold.last =
+        r->proposals.open.seq - proposals_open_empty(&r->proposals);
+    r->hold.until = instant_add(s->now, MS(BACKUP_HOLD_MS));
+    if (!readpath_take(s, r, &read, q->keyspace, 0, r->hold.last, fx))
+        end(s, r, ask.view);
+    return true;
+}

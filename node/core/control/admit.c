@@ -1,0 +1,271 @@
+/* admit.c - see admit.h. */
+#include "node/core/control/admit.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "node/core/control/controller.h"
+#include "node/core/control/planner.h"
+#include "node/core/control/safety_check.h"
+#include "node/core/control/space.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "proto/map/map_change.h"
+
+static PRINTF(3, 4) enum status refuse(struct shard *s, enum status why,
+                                       const char *fmt, ...)
+{
+    enum { REASON_MAX = 1024 };
+    struct buf *text = controller_text(s);
+    char *at = (char *)buf_reserve(text, REASON_MAX);
+    int n;
+    va_list ap;
+
+    va_start(ap, fmt);
+    n = vsnprintf(at, REASON_MAX, fmt, ap);
+    va_end(ap);
+    text->size = n < 0 ? 0 : MIN_OF((size_t)n, (size_t)REASON_MAX - 1);
+    return why;
+}
+
+/* ---- levels ---- */
+
+/* The first node of the map that is not known to know the level which `c` asks
+ * for; NULL: all do. */
+static const struct map_node *unready(struct shard *s,
+                                      const struct cluster_map *map,
+                                      const struct map_change *c, bool *answers)
+{
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *n = &map->nodes[i];
+        const struct peer *p = peers_with(s, n->id, 0);
+        *answers = p && p->up[CHANNEL_CONTROL];
+        if (n->id != s->o.node && (*answers ? p->level < c->value : !c->forced))
+            return n;
+    }
+    return NULL;
+}
+
+static enum status admit_level(struct shard *s, const struct cluster_map *map,
+                               const struct map_change *c)
+{
+    const struct map_node *n;
+    bool answers;
+
+    if (c->value > FEATURE_LEVEL)
+        return refuse(s, STATUS_WRONG_VERSION,
+                      "node %u's program knows levels up to %d only: upgrade "
+                      "it", s->o.node, (int)FEATURE_LEVEL);
+    n = unready(s, map, c, &answers);
+    if (!n)
+        return STATUS_OK;
+    return answers
+               ? refuse(s, STATUS_DENIED,
+                        "node %u (%s) runs a program that is too old: start "
+                        "it again with this one", n->id, n->client_address)
+               : refuse(s, STATUS_DENIED,
+                        "node %u (%s) does not answer, so its program may be "
+                        "too old: start it, or use --force and it has to be "
+                        "upgraded before it can take part again", n->id,
+                        n->client_address);
+}
+
+/* ---- nodes and replicas ---- */
+
+static enum status refuse_for_space(struct shard *s,
+                                    const struct plan_shortage *why)
+{
+    unsigned long mib = (unsigned long)(why->bytes >> 20) + 1;
+    bool large = mib >= 10240;
+
+    return refuse(s, STATUS_DENIED,
+                  "group %u has %lu %s, and no other node has space for %s: "
+                  "twice as much has to be free. Add a node, or space",
+                  why->group, large ? mib >> 10 : mib, large ? "GiB" : "MiB",
+                  why->groups == 1 ? "it" : "all that would move");
+}
+
+static enum status admit_leaving(struct shard *s, const struct cluster_map *map,
+                                 uint32_t node)
+{
+    struct facts facts = controller_facts(s, 0);
+    struct plan_shortage why;
+    enum status st = planner_can_spare(map, &facts, node, &why);
+
+    controller_facts_free(&facts);
+    if (st == STATUS_OK)
+        return STATUS_OK;
+    if (why.bytes)
+        return refuse_for_space(s, &why);
+    if (why.wanted <= why.nodes)
+        return refuse(s, STATUS_DENIED,
+                      "group %u was made with one replica, which cannot move: "
+                      "`coatcheck group replicas %u 3` first",
+                      why.group, why.group);
+    return refuse(s, STATUS_DENIED,
+                  "%u group%s want%s %u replicas, %u node%s would stay%s; add "
+                  "a node first", why.groups, why.groups == 1 ? "" : "s",
+                  why.groups == 1 ? "s" : "", why.wanted, why.nodes,
+                  why.nodes == 1 ? "" : "s",
+                  why.silent ? " beside those that do not answer" : "");
+}
+
+/* A removal is not taken back. map_change_apply() allows that, as logs of
+ * earlier releases may have it. One that is proposed is not in the map yet: a
+ * change that names its epoch fails behind it, any other has to wait. */
+static enum status admit_staying(struct shard *s, const struct replica *r,
+                                 const struct map_change *c)
+{
+    if (map_node_find(r->machine.map, c->node)->state == NODE_LEAVING)
+        return refuse(s, STATUS_DENIED,
+                      "node %u is being removed; that is not taken back",
+                      c->node);
+    if (!c->epoch &&
+        (r->applied < r->lead_floor || proposals_in_flight(&r->proposals) ||
+         !proposals_open_empty(&r->proposals)))
+        return refuse(s, STATUS_BUSY, "another change is under way");
+    return STATUS_OK;
+}
+
+static enum status admit_by_facts(struct shard *s,
+                                  const struct cluster_map *map,
+                                  const struct map_change *c)
+{
+    uint64_t clock_ms;
+    struct facts facts = controller_facts_now(s, &clock_ms);
+    struct objection o = objection_to(c, map, &facts, clock_ms);
+
+    controller_facts_free(&facts);
+    if (o.status && !clock_ms)
+        return refuse(s, STATUS_BUSY, "the meta group has just got a leader");
+    return o.status ? refuse(s, o.status, "%s", o.text) : STATUS_OK;
+}
+
+/* A node that comes for another has that one removed. This is only told to who
+ * rehearses it: the joining itself cannot say that it is forced. */
+static enum status admit_heir(struct shard *s, const struct cluster_map *map,
+                              const struct map_change *c)
+{
+    const struct map_change removal = {.kind = MAP_NODE_STATE, .node = c->node,
+                                       .value = NODE_LEAVING,
+                                       .forced = c->forced};
+
+    return map_node_find(map, c->node) ? admit_by_facts(s, map, &removal)
+                                       : STATUS_OK;
+}
+
+/* Two blank nodes with one directory id would become the same node. */
+static enum status admit_directory(struct shard *s,
+                                   const struct cluster_map *map,
+                                   const struct map_node *row)
+{
+    const struct map_node *n = map_node_of_directory(map, row->directory);
+
+    return n && strcmp(n->peer_address, row->peer_address) != 0
+               ? refuse(s, STATUS_DENIED,
+                        "its data directory is a copy of that of node %u (%s): "
+                        "start it with an empty one", n->id, n->client_address)
+               : STATUS_OK;
+}
+
+static bool moves_slots(const struct map_change *c)
+{
+    return c->kind == MAP_GROUP_ADD || c->kind == MAP_GROUP_WEIGHT ||
+           c->kind == MAP_GROUP_LEAVE || c->kind == MAP_GROUP_KEEP ||
+           c->kind == MAP_MOVE_BEGIN;
+}
+
+static enum status admit_space(struct shard *s, const struct cluster_map *map,
+                               const struct map_change *c)
+{
+    struct facts facts = controller_facts(s, 0);
+    struct space_shortage lack = space_for(c, map, &facts);
+
+    controller_facts_free(&facts);
+    return !lack.node
+               ? STATUS_OK
+               : refuse(s, STATUS_DENIED,
+                        "node %u would get %lu MiB more, and has no space for "
+                        "them: twice as much has to be free. Add a node, or "
+                        "space", lack.node,
+                        (unsigned long)(lack.bytes >> 20) + 1);
+}
+
+/* What the controller finds out by itself. */
+static bool is_finding(const struct map_change *c)
+{
+    return c->kind == MAP_NODE_SILENT || c->kind == MAP_NODE_REMOVE ||
+           c->kind == MAP_REPLICA_ACTIVE || c->kind == MAP_REPLICA_REMOVE ||
+           c->kind == MAP_MOVE_TAKEN || c->kind == MAP_MOVE_END ||
+           c->kind == MAP_GROUP_SERVES || c->kind == MAP_GROUP_PLACED ||
+           c->kind == MAP_GROUP_REMOVE ||
+           (c->kind == MAP_REPLICA_LEAVE && c->value);
+}
+
+/* Would it be refused as it is? Then it need not be proposed, and the reason
+ * can be told. */
+static enum status try_out(struct shard *s, const struct cluster_map *map,
+                           const struct map_change *c)
+{
+    struct cluster_map *copy = map_copy(map);
+    const char *why = NULL;
+    enum status st = map_change_apply(copy, c, NULL, &why);
+
+    map_free(copy);
+    return st ? refuse(s, st, "%s", why ? why : status_text(st)) : STATUS_OK;
+}
+
+static enum status admit(struct shard *s, const struct replica *r,
+                         struct slice value, bool rehearsed)
+{
+    const struct cluster_map *map = r->machine.map;
+    struct map_change c;
+    enum status st;
+
+    if (map_change_decode(value, &c) != STATUS_OK)
+        return refuse(s, STATUS_INVALID, "node %u's program does not know "
+                                         "that change: upgrade it", s->o.node);
+    if (map->level < map_change_level(c.kind))
+        return refuse(s, STATUS_DENIED,
+                      "nodes of an earlier release may still take part: run "
+                      "`coatcheck upgrade` when all have been upgraded");
+    if (is_finding(&c))
+        return refuse(s, STATUS_DENIED,
+                      "only the cluster itself finds that out");
+    if (map->restoring && (unsigned)c.kind >= MAP_NODE_LOST)
+        return refuse(s, STATUS_DENIED,
+                      "its groups may have only a part of their backup: make "
+                      "the cluster anew, and restore again");
+    st = c.kind == MAP_LEVEL      ? admit_level(s, map, &c)
+         : c.kind == MAP_NODE_ADD ? admit_directory(s, map, &c.row)
+                                  : STATUS_OK;
+    if (st == STATUS_OK)
+        st = try_out(s, map, &c);
+    if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value != NODE_LEAVING)
+        st = admit_staying(s, r, &c);
+    if (st == STATUS_OK &&
+        (c.kind == MAP_NODE_STATE || c.kind == MAP_REPLICA_LEAVE))
+        st = admit_by_facts(s, map, &c);
+    if (st == STATUS_OK && c.kind == MAP_NODE_STATE && c.value == NODE_LEAVING)
+        st = admit_leaving(s, map, c.node);
+    if (st == STATUS_OK && c.kind == MAP_NODE_ADD && rehearsed)
+        st = admit_heir(s, map, &c);
+    if (st == STATUS_OK && moves_slots(&c))
+        st = admit_space(s, map, &c);
+    return st;
+}
+
+bool admit_refuses(struct shard *s, const struct replica *r,
+                   const struct routed *q, struct effects *fx)
+{
+    struct reply reply = {.status = admit(s, r, q->operation->value,
+                                          routed_op(q) == OP_PLAN)};
+
+    if (reply.status == STATUS_OK)
+        return false;
+    reply.has_value = true;
+    reply.value = controller_said(s);
+    replies_send(s, q->from, routed_op(q), &reply, fx);
+    return true;
+}

@@ -1,0 +1,381 @@
+/* balance.c - see balance.h. */
+#include "node/core/control/balance.h"
+
+#include <string.h>
+
+#include "proto/base/sorted.h"
+
+/* Stores that are smaller are not moved to even out disks. */
+#define BYTES_MATTER (UINT64_C(1) << 30)
+
+enum { STANDS_STILL_MS = 2 * FACTS_OLD_MS };
+
+static unsigned place_of(const struct places *p, uint32_t node)
+{
+    return SORTED_PLACE(p->map->nodes, p->map->n_nodes, id, node);
+}
+
+const struct map_replica *places_preferred(const struct map_group *g)
+{
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        if (g->replicas[i].state != REPLICA_LEAVING)
+            return &g->replicas[i];
+    return NULL;
+}
+
+static const struct group_facts *facts_of(const struct places *p,
+                                          uint32_t group)
+{
+    return SORTED_FIND(p->facts->groups, p->facts->n_groups, group, group);
+}
+
+unsigned places_wanted(const struct cluster_map *map, const struct map_group *g)
+{
+    unsigned nodes = 0;
+
+    if (g->id)
+        return g->wanted;
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        nodes += map->nodes[i].state != NODE_LEAVING;
+    return nodes >= 5 ? 5 : 3;
+}
+
+unsigned places_staying(const struct map_group *g)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        n += g->replicas[i].state != REPLICA_LEAVING;
+    return n;
+}
+
+bool places_suffices(uint64_t free_bytes, uint64_t bytes)
+{
+    return free_bytes && bytes <= free_bytes / 2;
+}
+
+/* ---- counting ---- */
+
+static void count_zones(struct places *p)
+{
+    const struct cluster_map *m = p->map;
+
+    for (unsigned i = 0; i < m->n_nodes; i++) {
+        unsigned j = 0;
+        while (strcmp(m->nodes[j].zone, m->nodes[i].zone))
+            j++;
+        p->zone[i] = (uint16_t)j; /* named by its first node */
+    }
+    for (unsigned z = 0; z < m->n_nodes; z++) {
+        bool serves = false;
+        for (unsigned i = z; i < m->n_nodes && !serves; i++)
+            serves = p->zone[i] == z && m->nodes[i].state != NODE_LEAVING;
+        p->zones += serves;
+    }
+}
+
+/* a's load with one replica more is below b's with one more. */
+static bool has_less(const struct places *p, unsigned a, unsigned b)
+{
+    uint64_t x = (2 * (uint64_t)p->replicas[a] + 1) * p->map->nodes[b].weight;
+    uint64_t y = (2 * (uint64_t)p->replicas[b] + 1) * p->map->nodes[a].weight;
+
+    return x < y;
+}
+
+static void sort_by_load(struct places *p)
+{
+    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+        unsigned at = i;
+        while (at && has_less(p, i, p->order[at - 1])) {
+            p->order[at] = p->order[at - 1];
+            at--;
+        }
+        p->order[at] = (uint16_t)i;
+    }
+}
+
+/* Nobody has led it for longer than an election takes: no data is sent. The
+ * first replica of a new group needs none. */
+static bool stands_still(const struct places *p, const struct map_group *g)
+{
+    const struct group_facts *f = facts_of(p, g->id);
+    uint64_t told = MAX_OF(f ? f->told_ms : 0, p->facts->since_ms);
+
+    return g->n_replicas > 1 && told + STANDS_STILL_MS < p->clock_ms;
+}
+
+void places_count(struct places *p, const struct cluster_map *map,
+                  const struct facts *facts, uint64_t clock_ms)
+{
+    *p = (struct places){.map = map, .facts = facts, .clock_ms = clock_ms};
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        const struct map_replica *first = places_preferred(g);
+        const struct group_facts *f = facts_of(p, g->id);
+        bool goes_on = !stands_still(p, g);
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            const struct map_replica *r = &g->replicas[k];
+            unsigned at = place_of(p, r->node);
+            if (f && r->state != REPLICA_LEAVING)
+                p->bytes[at] += f->bytes;
+            p->replicas[at] += r->state != REPLICA_LEAVING;
+            p->creating[at] += goes_on && r->state == REPLICA_CREATING;
+            p->copies += goes_on && r->state == REPLICA_CREATING;
+            p->leads[at] += r == first;
+        }
+    }
+    count_zones(p);
+    sort_by_load(p);
+}
+
+bool places_many_silent(const struct places *p)
+{
+    unsigned nodes = 0, silent = 0;
+
+    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+        bool is_silent = p->map->nodes[i].silent_since;
+        nodes += !is_silent || p->replicas[i];
+        silent += is_silent && p->replicas[i];
+    }
+    return silent > MAX_OF(1u, nodes / 4);
+}
+
+bool places_well(const struct places *p, unsigned place)
+{
+    const struct map_node *n = &p->map->nodes[place];
+    const struct node_facts *f =
+        SORTED_FIND(p->facts->nodes, p->facts->n_nodes, node, n->id);
+
+    return n->state == NODE_SERVING && !n->silent_since && f &&
+           f->heard_ms + FACTS_OLD_MS >= p->clock_ms;
+}
+
+bool places_fit(const struct places *p, unsigned place,
+                const struct map_group *g)
+{
+    const struct node_facts *n = SORTED_FIND(
+        p->facts->nodes, p->facts->n_nodes, node, p->map->nodes[place].id);
+    const struct group_facts *f = facts_of(p, g->id);
+
+    return n && !n->hidden &&
+           places_suffices(n->free_bytes, f ? f->bytes : 0);
+}
+
+/* ---- zones ---- */
+
+/* Replicas of the group in this zone, without `out`. */
+static unsigned in_zone(const struct places *p, const struct map_group *g,
+                        unsigned zone, const struct map_replica *out)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        n += g->replicas[i].state != REPLICA_LEAVING &&
+             &g->replicas[i] != out &&
+             p->zone[place_of(p, g->replicas[i].node)] == zone;
+    return n;
+}
+
+static unsigned zone_share(const struct places *p, const struct map_group *g)
+{
+    return (places_wanted(p->map, g) + p->zones - 1) / MAX_OF(p->zones, 1u);
+}
+
+/* ---- choices ---- */
+
+static bool can_take(const struct places *p, unsigned place,
+                     const struct map_group *g)
+{
+    return places_well(p, place) && !p->creating[place] &&
+           !map_replica_on(g, p->map->nodes[place].id) &&
+           places_fit(p, place, g);
+}
+
+uint32_t places_heir(const struct places *p, const struct map_group *g,
+                     const struct map_replica *out)
+{
+    unsigned least = UINT32_MAX;
+    uint32_t best = 0;
+
+    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+        unsigned at = p->order[i];
+        unsigned there;
+        if (!can_take(p, at, g))
+            continue;
+        there = in_zone(p, g, p->zone[at], out);
+        if (there < zone_share(p, g))
+            return p->map->nodes[at].id;
+        if (there < least) {
+            least = there;
+            best = p->map->nodes[at].id;
+        }
+    }
+    return best;
+}
+
+unsigned places_others(const struct places *p, const struct map_group *g,
+                       unsigned *now)
+{
+    unsigned n = 0;
+
+    *now = 0;
+    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+        n += places_well(p, i) && !map_replica_on(g, p->map->nodes[i].id);
+        *now += can_take(p, i, g);
+    }
+    return n;
+}
+
+/* What the sum of replicas^2 / weight loses when one goes, gains when one
+ * comes. */
+static double less(const struct places *p, unsigned place)
+{
+    return (2.0 * p->replicas[place] - 1) / p->map->nodes[place].weight;
+}
+
+static double more(const struct places *p, unsigned place)
+{
+    return (2.0 * p->replicas[place] + 1) / p->map->nodes[place].weight;
+}
+
+/* Would row `r` of `g` on the node `at` leave the zones as they should be, or
+ * no worse than they are? */
+static bool suits_zones(const struct places *p, const struct map_group *g,
+                        const struct map_replica *r, unsigned at)
+{
+    unsigned from = place_of(p, r->node);
+
+    return in_zone(p, g, p->zone[at], r) <
+           MAX_OF(zone_share(p, g), in_zone(p, g, p->zone[from], NULL));
+}
+
+double places_better(const struct places *p, const struct map_group *g,
+                     const struct map_replica **out, uint32_t *heir)
+{
+    double best = 0;
+
+    for (unsigned k = 0; k < g->n_replicas; k++) {
+        const struct map_replica *r = &g->replicas[k];
+        unsigned from = place_of(p, r->node);
+        for (unsigned i = 0; i < p->map->n_nodes; i++) {
+            unsigned at = p->order[i];
+            double gain = less(p, from) - more(p, at);
+            if (gain <= best + 1e-9 || !places_well(p, from))
+                break; /* those behind it have more */
+            if (!can_take(p, at, g) || !suits_zones(p, g, r, at))
+                continue;
+            best = gain;
+            *out = r;
+            *heir = p->map->nodes[at].id;
+            break;
+        }
+    }
+    return best;
+}
+
+bool places_better_zone(const struct places *p, const struct map_group *g,
+                        const struct map_replica **out, uint32_t *heir)
+{
+    for (unsigned k = 0; k < g->n_replicas; k++) {
+        const struct map_replica *r = &g->replicas[k];
+        unsigned zone = p->zone[place_of(p, r->node)];
+        if (in_zone(p, g, zone, NULL) <= zone_share(p, g) ||
+            !places_well(p, place_of(p, r->node)))
+            continue;
+        for (unsigned i = 0; i < p->map->n_nodes; i++) {
+            unsigned at = p->order[i];
+            if (p->zone[at] == zone || !can_take(p, at, g) ||
+                in_zone(p, g, p->zone[at], NULL) >= zone_share(p, g))
+                continue;
+            *out = r;
+            *heir = p->map->nodes[at].id;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* What the sum of bytes^2 / weight loses when so many go from one node to
+ * another; 0: not enough to be worth the copying. Any less strict, and after a
+ * node was lost more is copied for this than for its replicas. */
+static double fewer(const struct places *p, unsigned from, unsigned to,
+                    double bytes)
+{
+    double out = (2.0 * (double)p->bytes[from] - bytes) /
+                 p->map->nodes[from].weight;
+    double in = (2.0 * (double)p->bytes[to] + bytes) /
+                p->map->nodes[to].weight;
+
+    return out > 1.5 * in ? bytes * (out - in) : 0;
+}
+
+bool places_better_bytes(const struct places *p, const struct map_group *g,
+                         const struct map_replica **out, uint32_t *heir)
+{
+    const struct group_facts *f = facts_of(p, g->id);
+    double best = 0;
+
+    if (!f || f->bytes < BYTES_MATTER)
+        return false;
+    for (unsigned k = 0; k < g->n_replicas; k++) {
+        const struct map_replica *r = &g->replicas[k];
+        unsigned from = place_of(p, r->node);
+        for (unsigned at = 0; at < p->map->n_nodes; at++) {
+            double gain = at == from ? 0 : fewer(p, from, at, (double)f->bytes);
+            if (gain <= best || less(p, from) < more(p, at) - 1e-9 ||
+                !places_well(p, from) || !can_take(p, at, g) ||
+                !suits_zones(p, g, r, at))
+                continue;
+            best = gain;
+            *out = r;
+            *heir = p->map->nodes[at].id;
+        }
+    }
+    return best > 0;
+}
+
+const struct map_replica *places_leader(const struct places *p,
+                                        const struct map_group *g)
+{
+    const struct map_replica *first = places_preferred(g);
+    unsigned from = place_of(p, first->node);
+    uint64_t weight = p->map->nodes[from].weight;
+
+    for (unsigned k = 0; k < g->n_replicas; k++) {
+        const struct map_replica *r = &g->replicas[k];
+        unsigned at = place_of(p, r->node);
+        uint64_t less =
+            (2 * (uint64_t)p->leads[from] - 1) * p->map->nodes[at].weight;
+        if (r != first && r->state == REPLICA_ACTIVE && places_well(p, at) &&
+            less > (2 * (uint64_t)p->leads[at] + 1) * weight)
+            return r;
+    }
+    return NULL;
+}
+
+/* Is replica `a` missed less than `b`? */
+static bool missed_less(const struct places *p, const struct map_group *g,
+                        const struct map_replica *a,
+                        const struct map_replica *b)
+{
+    unsigned at = place_of(p, a->node), bt = place_of(p, b->node);
+    unsigned near_a = in_zone(p, g, p->zone[at], NULL);
+    unsigned near_b = in_zone(p, g, p->zone[bt], NULL);
+
+    if (places_well(p, at) != places_well(p, bt))
+        return places_well(p, bt);
+    return near_a != near_b ? near_a > near_b : has_less(p, bt, at);
+}
+
+const struct map_replica *places_spare(const struct places *p,
+                                       const struct map_group *g)
+{
+    const struct map_replica *spare = NULL;
+
+    for (unsigned k = 0; k < g->n_replicas; k++)
+        if (g->replicas[k].state != REPLICA_LEAVING &&
+            (!spare || missed_less(p, g, &g->replicas[k], spare)))
+            spare = &g->replicas[k];
+    return spare;
+}

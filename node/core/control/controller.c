@@ -1,0 +1,479 @@
+/* controller.c - see controller.h. */
+#include "node/core/control/controller.h"
+
+#include <stdlib.h>
+
+#include "node/core/control/admit.h"
+#include "node/core/control/plan_text.h"
+#include "node/core/control/reports.h"
+#include "node/core/jobs/jobs.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "proto/base/log.h"
+#include "proto/base/sorted.h"
+#include "proto/map/map_group.h"
+
+enum {
+    DECIDED_MS = 5000, /* then a proposal is taken for lost */
+    LISTEN_MS = 2000,  /* so long a new leader only hears how all are */
+};
+
+/* What was said, and when by our own clock: so that a group clock which jumps
+ * makes nobody silent. */
+struct heard_node {
+    uint32_t node;
+    instant at;
+    uint64_t before_ms; /* not heard then, but so long before */
+    uint64_t free_bytes;
+    uint32_t *hears; /* nodes, as it told itself, */
+    unsigned n_hears;
+    instant told;    /* ... then */
+};
+struct heard_group {
+    uint32_t group;
+    instant at;
+    struct group_facts facts;
+};
+struct heard_broken {
+    uint32_t node;
+    unsigned shard;
+    instant at;
+    struct broken_replica what;
+};
+
+struct controller {
+    struct heard_node *nodes;    /* sorted by node */
+    struct heard_group *groups;  /* sorted by group */
+    struct heard_broken *broken;
+    unsigned n_nodes, n_groups, n_broken;
+    bool leads;
+    instant since;               /* it leads */
+    bool proposed;               /* a change is out */
+    instant proposed_at;
+    struct buf text;
+};
+
+struct controller *controller_new(void)
+{
+    return xcalloc(1, sizeof(struct controller));
+}
+
+/* All that are not in the map; NULL: all. */
+static void forget_nodes(struct controller *c, const struct cluster_map *map)
+{
+    unsigned left = 0;
+
+    for (unsigned i = 0; i < c->n_nodes; i++)
+        if (map && map_node_find(map, c->nodes[i].node))
+            c->nodes[left++] = c->nodes[i];
+        else
+            free(c->nodes[i].hears);
+    c->n_nodes = left;
+}
+
+void controller_free(struct controller *c)
+{
+    forget_nodes(c, NULL);
+    free(c->nodes);
+    free(c->groups);
+    free(c->broken);
+    buf_release(&c->text);
+    free(c);
+}
+
+struct buf *controller_text(struct shard *s)
+{
+    buf_clear(&s->jobs->controller->text);
+    return &s->jobs->controller->text;
+}
+
+struct slice controller_said(const struct shard *s)
+{
+    return buf_slice(&s->jobs->controller->text);
+}
+
+/* ---- what was heard ---- */
+
+static bool is_young(const struct shard *s, instant at)
+{
+    return instant_since(s->now, at).ms < FACTS_OLD_MS;
+}
+
+bool controller_is_broken(const struct shard *s, uint64_t replica)
+{
+    const struct controller *c = s->jobs->controller;
+
+    for (unsigned i = 0; i < c->n_broken; i++)
+        if (c->broken[i].what.replica == replica &&
+            is_young(s, c->broken[i].at))
+            return true;
+    return false;
+}
+
+static struct heard_node *heard_node(struct shard *s, uint32_t node,
+                                     uint64_t free_bytes)
+{
+    struct controller *c = s->jobs->controller;
+    unsigned at = SORTED_PLACE(c->nodes, c->n_nodes, node, node);
+
+    if (at == c->n_nodes || c->nodes[at].node != node) {
+        c->nodes = xrealloc(c->nodes, (c->n_nodes + 1) * sizeof *c->nodes);
+        memmove(&c->nodes[at + 1], &c->nodes[at],
+                (c->n_nodes++ - at) * sizeof *c->nodes);
+        c->nodes[at] = (struct heard_node){.node = node,
+                                           .free_bytes = UINT64_MAX};
+    }
+    c->nodes[at].at = s->now;
+    c->nodes[at].before_ms = 0;
+    if (free_bytes != UINT64_MAX)
+        c->nodes[at].free_bytes = free_bytes;
+    return &c->nodes[at];
+}
+
+/* The first shard of a node tells whom it hears. */
+static void heard_whom(struct shard *s, uint32_t node,
+                       const struct told_facts *t)
+{
+    struct heard_node *n = heard_node(s, node, t->free_bytes);
+
+    n->hears = xrealloc(n->hears, (t->n_hears + 1) * sizeof *n->hears);
+    memcpy(n->hears, t->hears, t->n_hears * sizeof *n->hears);
+    n->n_hears = t->n_hears;
+    n->told = s->now;
+}
+
+static void heard_group(struct shard *s, uint32_t node,
+                        const struct group_facts *f)
+{
+    struct controller *c = s->jobs->controller;
+    unsigned at = SORTED_PLACE(c->groups, c->n_groups, group, f->group);
+
+    if (at == c->n_groups || c->groups[at].group != f->group) {
+        c->groups = xrealloc(c->groups, (c->n_groups + 1) * sizeof *c->groups);
+        memmove(&c->groups[at + 1], &c->groups[at],
+                (c->n_groups++ - at) * sizeof *c->groups);
+        c->groups[at] = (struct heard_group){.group = f->group};
+    }
+    if (f->term < c->groups[at].facts.term)
+        return; /* one that does not know yet that it was deposed */
+    c->groups[at].at = s->now;
+    c->groups[at].facts = *f;
+    c->groups[at].facts.leader = node;
+}
+
+void controller_forget_group(struct shard *s, uint32_t group)
+{
+    struct controller *c = s->jobs->controller;
+    unsigned at = SORTED_PLACE(c->groups, c->n_groups, group, group);
+
+    if (at == c->n_groups || c->groups[at].group != group)
+        return;
+    memmove(&c->groups[at], &c->groups[at + 1],
+            (--c->n_groups - at) * sizeof *c->groups);
+}
+
+/* Instead of all that this shard said before. */
+static void heard_broken(struct shard *s, uint32_t node, unsigned shard,
+                         const struct told_facts *t)
+{
+    struct controller *c = s->jobs->controller;
+    unsigned left = 0;
+
+    for (unsigned i = 0; i < c->n_broken; i++)
+        if ((c->broken[i].node != node || c->broken[i].shard != shard) &&
+            is_young(s, c->broken[i].at))
+            c->broken[left++] = c->broken[i];
+    c->n_broken = left + t->n_broken;
+    c->broken = xrealloc(c->broken, (c->n_broken + 1) * sizeof *c->broken);
+    for (unsigned i = 0; i < t->n_broken; i++)
+        c->broken[left + i] =
+            (struct heard_broken){node, shard, s->now, t->broken[i]};
+}
+
+static void heard(struct shard *s, uint32_t node, unsigned shard,
+                  const struct told_facts *t)
+{
+    heard_broken(s, node, shard, t);
+    if (!s->jobs->controller->leads)
+        return;
+    if (shard)
+        heard_node(s, node, t->free_bytes);
+    else
+        heard_whom(s, node, t);
+    for (unsigned i = 0; i < t->n_hears; i++)
+        if (map_node_find(s->map, t->hears[i]))
+            heard_node(s, t->hears[i], UINT64_MAX);
+    for (unsigned i = 0; i < t->n_groups; i++)
+        if (map_group_find(s->map, t->groups[i].group))
+            heard_group(s, node, &t->groups[i]);
+}
+
+bool controller_on_facts(struct shard *s, const struct peer *p,
+                         struct slice body)
+{
+    struct told_facts t;
+
+    if (!told_facts_decode(body, &t))
+        return false;
+    heard(s, p->node, p->shard, &t);
+    told_facts_release(&t);
+    return true;
+}
+
+/* ---- telling ---- */
+
+static void tell_to(struct shard *s, uint32_t node, uint32_t group,
+                    struct slice body)
+{
+    struct peer *p = node ? peers_with(s, node, group) : NULL;
+
+    if (p && p->level >= 2)
+        peers_tell(p, ITEM_FACTS, body);
+}
+
+static void tell(struct shard *s)
+{
+    struct buf body = {0};
+    struct told_facts t;
+
+    told_facts_collect(s, &t);
+    heard(s, s->o.node, s->o.shard, &t);
+    told_facts_encode(&t, &body);
+    tell_to(s, shard_leader_node(s, 0), 0, buf_slice(&body));
+    for (unsigned i = 0; i < t.n_broken; i++)
+        tell_to(s, shard_leader_node(s, t.broken[i].group), t.broken[i].group,
+                buf_slice(&body));
+    buf_release(&body);
+    told_facts_release(&t);
+}
+
+/* ---- planning ---- */
+
+/* A moment of our own clock by that of the group, which shows `clock_ms`. */
+static uint64_t by_clock(const struct shard *s, uint64_t clock_ms, instant at)
+{
+    return clock_ms - MIN_OF(clock_ms, instant_since(s->now, at).ms);
+}
+
+/* Whom do less than half of those hear that have told? */
+static void find_hidden(const struct shard *s, struct node_facts *nodes)
+{
+    const struct controller *c = s->jobs->controller;
+    unsigned *hear = xcalloc(c->n_nodes + 1, sizeof *hear), tell = 0;
+
+    for (unsigned i = 0; i < c->n_nodes; i++) {
+        const struct heard_node *n = &c->nodes[i];
+        if (!n->told.ms || !is_young(s, n->told))
+            continue;
+        tell++;
+        hear[i]++; /* itself */
+        for (unsigned k = 0; k < n->n_hears; k++) {
+            unsigned at =
+                SORTED_PLACE(c->nodes, c->n_nodes, node, n->hears[k]);
+            hear[at] += at < c->n_nodes && c->nodes[at].node == n->hears[k];
+        }
+    }
+    for (unsigned i = 0; i < c->n_nodes; i++) {
+        bool tells = c->nodes[i].told.ms && is_young(s, c->nodes[i].told);
+        nodes[i].hidden = 2 * hear[i] < tell;
+        nodes[i].alone = hear[i] <= tells;
+    }
+    free(hear);
+}
+
+/* Nobody leads a group whose first replica could not be made: its node says
+ * so. */
+static unsigned add_stillborn(const struct shard *s, uint64_t clock_ms,
+                              struct group_facts *groups, unsigned n)
+{
+    const struct controller *c = s->jobs->controller;
+
+    for (unsigned i = 0; i < c->n_broken; i++) {
+        uint32_t id = c->broken[i].what.group;
+        const struct map_group *g = map_group_find(s->map, id);
+        unsigned at = SORTED_PLACE(groups, n, group, id);
+        if (!g || map_group_is_there(g) || !is_young(s, c->broken[i].at) ||
+            (at < n && groups[at].group == id))
+            continue;
+        memmove(&groups[at + 1], &groups[at], (n++ - at) * sizeof *groups);
+        groups[at] = (struct group_facts){
+            .group = id, .told_ms = by_clock(s, clock_ms, c->broken[i].at),
+            .n = 1,
+            .replicas = {{.replica = c->broken[i].what.replica,
+                          .broken = true}}};
+    }
+    return n;
+}
+
+struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
+{
+    const struct controller *c = s->jobs->controller;
+    struct node_facts *nodes = xcalloc(c->n_nodes + 1, sizeof *nodes);
+    struct group_facts *groups =
+        xcalloc(c->n_groups + c->n_broken + 1, sizeof *groups);
+
+    for (unsigned i = 0; i < c->n_nodes; i++)
+        nodes[i] = (struct node_facts){
+            .node = c->nodes[i].node,
+            .heard_ms = by_clock(s, clock_ms - MIN_OF(clock_ms,
+                                                      c->nodes[i].before_ms),
+                                 c->nodes[i].at),
+            .free_bytes = c->nodes[i].free_bytes};
+    find_hidden(s, nodes);
+    for (unsigned i = 0; i < c->n_groups; i++) {
+        groups[i] = c->groups[i].facts;
+        groups[i].told_ms = by_clock(s, clock_ms, c->groups[i].at);
+    }
+    return (struct facts){.nodes = nodes, .groups = groups,
+                          .n_nodes = c->n_nodes,
+                          .n_groups = add_stillborn(s, clock_ms, groups,
+                                                    c->n_groups),
+                          .since_ms = by_clock(s, clock_ms, c->since)};
+}
+
+void controller_facts_free(struct facts *f)
+{
+    free((void *)(uintptr_t)f->nodes);
+    free((void *)(uintptr_t)f->groups);
+}
+
+static void propose(struct shard *s, struct replica *r, const struct plan *p,
+                    struct effects *fx)
+{
+    struct controller *c = s->jobs->controller;
+    struct buf value = {0};
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+
+    map_change_encode(&p->change, &value);
+    o.value = buf_slice(&value);
+    c->proposed = propose_own(s, r, &o, fx);
+    c->proposed_at = s->now;
+    buf_release(&value);
+    if (c->proposed)
+        log_info("map_change", "kind=%d why=%d node=%u group=%u replica=%lu",
+                 (int)p->change.kind, (int)p->why, p->node, p->group,
+                 (unsigned long)p->replica);
+}
+
+/* Does the meta group's leader run here, with all applied? Then what its clock
+ * shows. */
+static bool leads(struct shard *s, struct replica *r, uint64_t *clock_ms)
+{
+    struct controller *c = s->jobs->controller;
+    bool now = r && r->raft && r->machine.map &&
+               timekeeper_stamp(s, r, clock_ms);
+
+    if (now && !c->leads) {
+        c->since = s->now;
+        forget_nodes(c, NULL);
+        c->n_groups = 0;
+        c->proposed = false;
+    }
+    c->leads = now;
+    return now;
+}
+
+/* Silences that earlier leaders wrote down are put on our own clock, too; they
+ * are no longer than since we heard the node ourselves. */
+static void take_over_silences(struct shard *s, const struct cluster_map *map,
+                               uint64_t clock_ms)
+{
+    const struct controller *c = s->jobs->controller;
+
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *n = &map->nodes[i];
+        const struct peer *p;
+        uint64_t ms = clock_ms - MIN_OF(clock_ms, n->silent_since);
+        if (!n->silent_since || SORTED_FIND(c->nodes, c->n_nodes, node, n->id))
+            continue;
+        p = peers_with(s, n->id, 0);
+        if (p && p->heard.ms)
+            ms = MIN_OF(ms, instant_since(s->now, p->heard).ms);
+        heard_node(s, n->id, UINT64_MAX)->before_ms = ms;
+    }
+}
+
+struct facts controller_facts_now(struct shard *s, uint64_t *clock_ms)
+{
+    struct told_facts t;
+
+    if (!leads(s, shard_find(s, 0), clock_ms)) {
+        *clock_ms = 0;
+        return (struct facts){0};
+    }
+    told_facts_collect(s, &t);
+    heard(s, s->o.node, s->o.shard, &t);
+    told_facts_release(&t);
+    return controller_facts(s, *clock_ms);
+}
+
+static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
+                 struct effects *fx)
+{
+    struct controller *c = s->jobs->controller;
+    struct facts facts;
+    struct plan p;
+
+    if (instant_since(s->now, c->since).ms < LISTEN_MS ||
+        (c->proposed && instant_since(s->now, c->proposed_at).ms < DECIDED_MS))
+        return;
+    forget_nodes(c, r->machine.map);
+    take_over_silences(s, r->machine.map, clock_ms);
+    facts = controller_facts(s, clock_ms);
+    p = planner_next(r->machine.map, &facts, clock_ms);
+    controller_facts_free(&facts);
+    if (p.verdict == PLAN_CHANGE)
+        propose(s, r, &p, fx);
+}
+
+void controller_turn(struct shard *s, struct effects *fx)
+{
+    struct replica *r = shard_find(s, 0);
+    uint64_t clock_ms;
+    bool now = leads(s, r, &clock_ms);
+
+    if (s->map->level < 2)
+        return;
+    tell(s);
+    if (now && r->machine.map->level >= 2 && !s->stopping)
+        plan(s, r, clock_ms, fx);
+}
+
+void controller_decided(struct shard *s, const struct reply *r)
+{
+    s->jobs->controller->proposed = false;
+    if (r->status && status_retry(r->status) == RETRY_NO)
+        log_warn("map_change_refused", "status=%s", status_name(r->status));
+}
+
+/* ---- questions ---- */
+
+void controller_answer(struct shard *s, struct replica *r,
+                       const struct routed *q, struct effects *fx)
+{
+    struct reply reply = {.status = STATUS_OK, .has_value = true};
+    struct plan_reply m = {0};
+    struct map_change change;
+    struct facts facts;
+    uint64_t clock_ms;
+    bool asks = q->operation->value.size;
+
+    if (!leads(s, r, &clock_ms)) {
+        replies_refuse(s, q->from, OP_PLAN, 0, STATUS_UNAVAILABLE, fx);
+        return;
+    }
+    if (asks && admit_refuses(s, r, q, fx))
+        return;
+    if (asks && map_change_decode(q->operation->value, &change))
+        abort(); /* it was admitted */
+    facts = controller_facts(s, clock_ms);
+    outlook(r->machine.map, &facts, clock_ms, asks ? &change : NULL, &m);
+    controller_facts_free(&facts);
+    plan_reply_encode(&m, controller_text(s));
+    plan_reply_release(&m);
+    reply.value = buf_slice(&s->jobs->controller->text);
+    reply.version = r->machine.map->epoch;
+    replies_send(s, q->from, OP_PLAN, &reply, fx);
+}

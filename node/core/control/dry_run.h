@@ -1,0 +1,23 @@
+/* dry_run.h - the steps that an operator's change of the map is itself, for
+ * --dry-run. What the cluster does by itself afterwards: plan_text.h. Pure. */
+#ifndef NODE_CORE_CONTROL_DRY_RUN_H
+#define NODE_CORE_CONTROL_DRY_RUN_H
+
+#include "node/core/control/planner.h"
+#include "proto/codec/plan_reply.h"
+
+/* Append to `out` what `change` does to replicas and leaders of `map`, which
+ * does not have it yet. */
+void asked_steps(const struct cluster_map *map, const struct facts *facts,
+                 const struct map_change *change, struct plan_reply *out);
+
+/* What is known once `change` has been carried out, which gave `id`: a new node
+ * answers, and has room. Copies into `nodes`, of facts->n_nodes + 1. */
+struct facts asked_facts(const struct facts *facts,
+                         const struct map_change *change, uint64_t id,
+                         uint64_t clock_ms, struct node_facts *nodes);
+
+/* How much the group's data is; 0: nobody has told. */
+uint64_t asked_bytes(const struct facts *facts, uint32_t group);
+
+#endif

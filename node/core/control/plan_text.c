@@ -1,0 +1,549 @@
+/* plan_text.c - see plan_text.h. */
+#include "node/core/control/plan_text.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/core/control/balance.h"
+#include "node/core/control/dry_run.h"
+#include "node/core/control/safety_check.h"
+#include "proto/base/sorted.h"
+#include "proto/map/map_move.h"
+
+/* Looking ahead costs as much as the map is large. */
+enum { STEPS_MAX = 1000, WORK_MAX = 20000 };
+
+enum { SPAN_MAX = 32 };
+
+/* "40 s", "2 min 50 s", "3 h 5 min", "2 days" */
+static const char *span(char *to, uint64_t ms)
+{
+    unsigned long s = (unsigned long)(ms / 1000);
+
+    if (s < 60)
+        snprintf(to, SPAN_MAX, "%lu s", s);
+    else if (s < 3600 && s % 60)
+        snprintf(to, SPAN_MAX, "%lu min %lu s", s / 60, s % 60);
+    else if (s < 3600)
+        snprintf(to, SPAN_MAX, "%lu min", s / 60);
+    else if (s < UINT64_C(48) * 3600)
+        snprintf(to, SPAN_MAX, "%lu h %lu min", s / 3600, s / 60 % 60);
+    else
+        snprintf(to, SPAN_MAX, "%lu days", s / 86400);
+    return to;
+}
+
+static const char *group_name(char *to, uint32_t group)
+{
+    if (group)
+        snprintf(to, SPAN_MAX, "group %u", group);
+    else
+        snprintf(to, SPAN_MAX, "the meta group");
+    return to;
+}
+
+/* ---- under way ---- */
+
+static const struct replica_facts *told_of(const struct group_facts *f,
+                                           uint64_t replica)
+{
+    for (unsigned i = 0; f && i < f->n; i++)
+        if (f->replicas[i].replica == replica)
+            return &f->replicas[i];
+    return NULL;
+}
+
+static void row_under_way(const struct map_group *g,
+                          const struct map_replica *r,
+                          const struct group_facts *f, struct plan_reply *out)
+{
+    const struct replica_facts *x = told_of(f, r->id);
+    const struct plan_line at = {.kind = PLAN_LINE_NOW, .node = r->node,
+                                 .group = g->id, .replica = r->id};
+    char name[SPAN_MAX];
+
+    group_name(name, g->id);
+    if (r->state == REPLICA_LEAVING)
+        plan_reply_add(out, &at, "%s: its replica on node %u goes", name,
+                       r->node);
+    else if (r->state == REPLICA_CREATING && (!x || !x->listed))
+        plan_reply_add(out, &at, "%s: its new replica on node %u begins", name,
+                       r->node);
+    else if (r->state == REPLICA_CREATING)
+        plan_reply_add(out, &at, "%s: its new replica on node %u %s", name,
+                       r->node,
+                       x->voter     ? "votes"
+                       : x->in_step ? "is about to vote"
+                                    : "gets the data");
+}
+
+/* NULL: no leader of it has told anything lately. */
+static const struct group_facts *told_lately(const struct facts *facts,
+                                             uint32_t group, uint64_t clock_ms)
+{
+    const struct group_facts *f =
+        SORTED_FIND(facts->groups, facts->n_groups, group, group);
+
+    return f && f->told_ms + FACTS_OLD_MS >= clock_ms ? f : NULL;
+}
+
+/* Moves of slots that are under way, or those that wait for their turn. */
+static void moves(const struct cluster_map *map, const struct facts *facts,
+                  enum plan_line_kind kind, struct plan_reply *out)
+{
+    for (unsigned i = 0; i < map->n_moves; i++) {
+        const struct map_move *m = &map->moves[i];
+        const struct group_facts *f =
+            SORTED_FIND(facts->groups, facts->n_groups, group, m->to);
+        bool now = map_move_of(map, m->from) == m;
+        unsigned slots = slot_set_count(&m->slots);
+        struct plan_line at = {.kind = kind, .group = m->from,
+                               .move = now ? m->id : 0};
+        if (now != (kind == PLAN_LINE_NOW))
+            continue;
+        if (f && f->move.id == m->id && !m->taken && !m->cancelled) {
+            at.pass = f->move.pass;
+            at.copied = f->move.copied;
+        }
+        plan_reply_add(out, &at, "move %lu: %u slot%s of group %u to group "
+                       "%u%s", (unsigned long)m->id, slots,
+                       slots == 1 ? "" : "s", m->from, m->to,
+                       m->taken       ? ": there, the rest is cleared up"
+                       : m->cancelled ? ": cancelled"
+                       : now          ? ""
+                                      : " when another move is over");
+    }
+}
+
+static void under_way(const struct cluster_map *map, const struct facts *facts,
+                      struct plan_reply *out)
+{
+    moves(map, facts, PLAN_LINE_NOW, out);
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        const struct group_facts *f =
+            SORTED_FIND(facts->groups, facts->n_groups, group, g->id);
+        for (unsigned k = 0; k < g->n_replicas; k++)
+            row_under_way(g, &g->replicas[k], f, out);
+    }
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *n = &map->nodes[i];
+        const struct plan_line at = {.kind = PLAN_LINE_NOW, .node = n->id};
+        if (n->state == NODE_DRAINING)
+            plan_reply_add(out, &at, "node %u is drained: it leads nothing "
+                           "until `coatcheck node undrain %u`, or until it is "
+                           "started again", n->id, n->id);
+    }
+}
+
+/* ---- what waits ---- */
+
+static unsigned replicas_on(const struct cluster_map *map, uint32_t node)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < map->n_groups; i++)
+        n += map_replica_on(&map->groups[i], node) != NULL;
+    return n;
+}
+
+/* Could another node take over the group's replica, or the group go on without
+ * it (planner.c)? */
+static bool has_heir(const struct cluster_map *map, const struct map_group *g)
+{
+    if (places_staying(g) > 3)
+        return true;
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        if (map->nodes[i].state == NODE_SERVING &&
+            !map->nodes[i].silent_since &&
+            !map_replica_on(g, map->nodes[i].id))
+            return true;
+    return false;
+}
+
+/* Replicas of a node that nobody could take over. */
+static unsigned homeless(const struct cluster_map *map, uint32_t node)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < map->n_groups; i++)
+        n += map_replica_on(&map->groups[i], node) &&
+             !has_heir(map, &map->groups[i]);
+    return n;
+}
+
+/* Of a silent node; `many`: too many are for one fault. */
+static void silence(const struct cluster_map *map, const struct map_node *n,
+                    uint64_t clock_ms, bool many, struct plan_reply *out)
+{
+    uint64_t at = n->silent_since + map->replace_after_ms;
+    unsigned has = replicas_on(map, n->id);
+    struct plan_line line = {.kind = PLAN_LINE_WAITING, .node = n->id,
+                             .in_ms = at > clock_ms && !many ? at - clock_ms
+                                                             : 0};
+    char since[SPAN_MAX], in[SPAN_MAX];
+
+    span(since, clock_ms - MIN_OF(clock_ms, n->silent_since));
+    if (!has)
+        plan_reply_add(out, &line, "node %u has been silent for %s; it has no "
+                       "replicas: if it is gone for good, `coatcheck node "
+                       "remove %u`", n->id, since, n->id);
+    else if (many)
+        plan_reply_add(out, &line, "node %u has been silent for %s; so many "
+                       "are at once that it looks like a network's fault, and "
+                       "nothing is replaced", n->id, since);
+    else if (homeless(map, n->id))
+        plan_reply_add(out, &line, "node %u has been silent for %s; no other "
+                       "node can take over %u of its %u replicas: start it, or "
+                       "add a node", n->id, since, homeless(map, n->id), has);
+    else if (line.in_ms)
+        plan_reply_add(out, &line, "node %u has been silent for %s: its %u "
+                       "replica%s replaced in %s", n->id, since, has,
+                       has == 1 ? " is" : "s are", span(in, line.in_ms));
+    else
+        plan_reply_add(out, &line, "node %u has been silent for %s: its %u "
+                       "replica%s replaced", n->id, since, has,
+                       has == 1 ? " is" : "s are");
+}
+
+/* What the planner says of itself, where no other line does. */
+static void reason(const struct plan *p, uint64_t clock_ms,
+                   struct plan_reply *out)
+{
+    const struct plan_line at = {.kind = PLAN_LINE_WAITING, .node = p->node,
+                                 .group = p->group, .replica = p->replica,
+                                 .in_ms = p->why == PLAN_LINGERS
+                                              ? p->at_ms - clock_ms : 0};
+    char name[SPAN_MAX], in[SPAN_MAX];
+
+    if (p->verdict != PLAN_WAIT)
+        return;
+    group_name(name, p->group);
+    if (p->why == PLAN_FACTS && !p->replica)
+        plan_reply_add(out, &at, "node %u has not told how it is", p->node);
+    else if (p->why == PLAN_FACTS)
+        plan_reply_add(out, &at, "%s: its leader has not told how it is", name);
+    if (p->why == PLAN_THIRD_NODE)
+        plan_reply_add(out, &at, "%s waits for a third node, and has one "
+                       "replica until then: two would bear fewer failures",
+                       name);
+    if (p->why == PLAN_LINGERS)
+        plan_reply_add(out, &at, "%s has no slots any more, and goes in %s",
+                       name, span(in, at.in_ms));
+    if (p->why == PLAN_NO_ROOM)
+        plan_reply_add(out, &at, "%s: no node can take over its replica of "
+                       "node %u: add a node, or space", name, p->node);
+}
+
+static void hidden(const struct cluster_map *map, const struct facts *facts,
+                   uint64_t clock_ms, struct plan_reply *out)
+{
+    for (unsigned i = 0; i < facts->n_nodes; i++) {
+        const struct node_facts *f = &facts->nodes[i];
+        const struct map_node *n = map_node_find(map, f->node);
+        const struct plan_line at = {.kind = PLAN_LINE_WAITING,
+                                     .node = f->node};
+        char since[SPAN_MAX];
+        if (!f->hidden || !n || n->silent_since)
+            continue;
+        span(since, clock_ms - MIN_OF(clock_ms, f->heard_ms));
+        if (f->alone)
+            plan_reply_add(out, &at, "node %u has not been heard for %s: it "
+                           "counts as silent after %u s", n->id, since,
+                           SILENT_AFTER_MS / 1000);
+        else
+            plan_reply_add(out, &at, "node %u gets no replicas, as most nodes "
+                           "do not reach it: look after the network between "
+                           "them and %s", n->id, n->peer_address);
+    }
+}
+
+/* What keeps a group's members from being what the map wants. Who gets the data
+ * is told as what is under way. */
+static void members_wait(const struct map_group *g,
+                         const struct group_facts *f, struct plan_reply *out)
+{
+    const struct map_replica *r = map_replica_find(g, f->awaited);
+    struct plan_line at = {.kind = PLAN_LINE_WAITING, .group = g->id,
+                           .replica = f->awaited};
+    char name[SPAN_MAX];
+
+    if (!r)
+        return;
+    at.node = r->node;
+    group_name(name, g->id);
+    if (f->why == ROSTER_SILENT)
+        plan_reply_add(out, &at, "%s: waits for node %u, without which it "
+                       "would bear fewer failures", name, r->node);
+    else if (f->why == ROSTER_ABSENT)
+        plan_reply_add(out, &at, "%s: waits for node %u, which is to vote and "
+                       "does not answer", name, r->node);
+    else if (f->why == ROSTER_LAST_VOTERS)
+        plan_reply_add(out, &at, "%s: node %u's replica stays until there is "
+                       "a third one: two voters never become one", name,
+                       r->node);
+    else if (f->why == ROSTER_NO_HEIR)
+        plan_reply_add(out, &at, "%s: node %u leads until another one has all "
+                       "data", name, r->node);
+}
+
+static bool is_short_of_space(const struct facts *facts, uint32_t node)
+{
+    const struct node_facts *f =
+        SORTED_FIND(facts->nodes, facts->n_nodes, node, node);
+
+    return f && !f->free_bytes;
+}
+
+/* A node of `g` that takes no more copies; else `otherwise`. */
+static uint32_t full_node(const struct map_group *g, const struct facts *facts,
+                          uint32_t otherwise)
+{
+    for (unsigned i = 0; g && i < g->n_replicas; i++)
+        if (is_short_of_space(facts, g->replicas[i].node))
+            return g->replicas[i].node;
+    return otherwise;
+}
+
+/* The group wants another replica, and there are nodes enough, but none of them
+ * can take it. */
+static void lacks_node(const struct places *p, const struct map_group *g,
+                       struct plan_reply *out)
+{
+    const struct plan_line at = {.kind = PLAN_LINE_WAITING, .group = g->id};
+    unsigned has = places_staying(g), nodes = 0, fit = 0, wanted;
+    char name[SPAN_MAX];
+
+    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+        nodes += p->map->nodes[i].state != NODE_LEAVING;
+        fit += places_well(p, i) && places_fit(p, i, g) &&
+               !map_replica_on(g, p->map->nodes[i].id);
+    }
+    wanted = MIN_OF(places_wanted(p->map, g), nodes);
+    if (wanted < 3 || has >= wanted || fit >= (has == 1 ? 2 : 1))
+        return;
+    plan_reply_add(out, &at, "%s has %u of %u replicas: too few nodes are up, "
+                   "undrained and have space. Start, replace or add a node, "
+                   "or free space%s", group_name(name, g->id), has, wanted,
+                   g->state == GROUP_BORN ? "; or `coatcheck group remove` it"
+                                          : "");
+}
+
+/* What keeps a group from changing at all, or from getting its replicas. */
+static void group_waits(const struct places *p, const struct map_group *g,
+                        struct plan_reply *out)
+{
+    const struct group_facts *f = told_lately(p->facts, g->id, p->clock_ms);
+    struct plan_line at = {.kind = PLAN_LINE_WAITING, .group = g->id};
+    char name[SPAN_MAX];
+
+    if (!f) {
+        struct objection o =
+            objection_leaderless(g, p->map, p->facts, p->clock_ms);
+        if (o.status && p->facts->since_ms + FACTS_OLD_MS < p->clock_ms)
+            plan_reply_add(out, &at, "%s", o.text);
+        return;
+    }
+    members_wait(g, f, out);
+    lacks_node(p, g, out);
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        const struct replica_facts *x = told_of(f, r->id);
+        at.node = r->node;
+        at.replica = r->id;
+        if (r->state == REPLICA_CREATING && !(x && x->in_step) &&
+            is_short_of_space(p->facts, r->node))
+            plan_reply_add(out, &at, "%s: node %u is short of disk space or "
+                           "of open files for its new replica: give it more, "
+                           "or `coatcheck node remove %u`",
+                           group_name(name, g->id), r->node, r->node);
+    }
+}
+
+/* What keeps a move of slots that is under way from going on. */
+static void move_waits(const struct cluster_map *map, const struct map_move *m,
+                       const struct facts *facts, uint64_t clock_ms,
+                       struct plan_reply *out)
+{
+    const struct group_facts *to = told_lately(facts, m->to, clock_ms);
+    enum move_reason why =
+        to && to->move.id == m->id ? to->move.why : MOVE_NO_REASON;
+    struct plan_line at = {.kind = PLAN_LINE_WAITING, .move = m->id,
+                           .group = to ? m->from : m->to};
+    unsigned long id = (unsigned long)m->id;
+
+    if (!to || !told_lately(facts, m->from, clock_ms)) {
+        if (facts->since_ms + FACTS_OLD_MS < clock_ms) /* else: not heard yet */
+            plan_reply_add(out, &at, "move %lu waits: group %u has no leader "
+                           "that is heard of", id, at.group);
+    } else if (why == MOVE_FULL) {
+        at.group = m->to;
+        at.node = full_node(map_group_find(map, m->to), facts, to->leader);
+        plan_reply_add(out, &at, "move %lu waits: the disk of node %u, which "
+                       "has group %u, is nearly full: make space, or "
+                       "`coatcheck move cancel %lu`", id, at.node, m->to, id);
+    } else if (why == MOVE_UNHEARD) {
+        plan_reply_add(out, &at, "move %lu waits: the leader of group %u does "
+                       "not answer node %u", id, m->from, to->leader);
+    } else if (why == MOVE_EARLIER) {
+        plan_reply_add(out, &at, "move %lu waits: what an earlier one has left "
+                       "is deleted first", id);
+    }
+}
+
+static void waiting(const struct cluster_map *map, const struct facts *facts,
+                    uint64_t clock_ms, struct plan_reply *out)
+{
+    const struct plan_line all = {.kind = PLAN_LINE_WAITING};
+    const struct plan p = planner_next(map, facts, clock_ms);
+    struct places places;
+
+    places_count(&places, map, facts, clock_ms);
+    for (unsigned i = 0; i < map->n_moves; i++)
+        if (map_move_of(map, map->moves[i].from) == &map->moves[i])
+            move_waits(map, &map->moves[i], facts, clock_ms, out);
+    moves(map, facts, PLAN_LINE_WAITING, out);
+    if (map->level < 2)
+        plan_reply_add(out, &all, "nodes of an earlier release may still take "
+                       "part, so nothing is moved or replaced: run `coatcheck "
+                       "upgrade` when all have been upgraded");
+    if (map->paused)
+        plan_reply_add(out, &all, "paused: nothing is moved or replaced until "
+                       "`coatcheck resume`");
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        if (map->nodes[i].silent_since)
+            silence(map, &map->nodes[i], clock_ms, places_many_silent(&places),
+                    out);
+    hidden(map, facts, clock_ms, out);
+    for (unsigned i = 0; i < map->n_groups; i++)
+        group_waits(&places, &map->groups[i], out);
+    reason(&p, clock_ms, out);
+}
+
+/* ---- what comes next ---- */
+
+static const char *cause(enum plan_reason why)
+{
+    switch (why) {
+    case PLAN_BROKEN:
+        return "its data is damaged or lost";
+    case PLAN_DEAD:
+        return "the node is silent";
+    case PLAN_LEAVING:
+        return "the node is to go";
+    case PLAN_TOO_FEW:
+        return "it wants more";
+    case PLAN_TOO_MANY:
+        return "it has more than it wants";
+    case PLAN_ZONE:
+        return "too many are in one zone";
+    default:
+        return "nodes have unequal loads";
+    }
+}
+
+static uint32_t node_of(const struct cluster_map *map, uint32_t group,
+                        uint64_t replica)
+{
+    const struct map_group *g = map_group_find(map, group);
+    const struct map_replica *r = g ? map_replica_find(g, replica) : NULL;
+
+    return r ? r->node : 0;
+}
+
+/* The first move of a group stands for all. */
+static void slots(const struct plan *p, struct plan_reply *out)
+{
+    const struct plan_line at = {.kind = PLAN_LINE_NEXT, .group = p->group};
+
+    if (p->change.to == p->group)
+        plan_reply_add(out, &at, "group %u gets its share of the slots",
+                       p->group);
+    else
+        plan_reply_add(out, &at, "group %u gives slots to the others",
+                       p->group);
+}
+
+/* `from`: the node whose replica a step is about, as long as it has one. */
+static void step(const struct plan *p, const struct facts *facts,
+                 uint32_t from, struct plan_reply *out)
+{
+    const struct map_change *c = &p->change;
+    bool copies = c->kind == MAP_REPLICA_ADD ||
+                  (c->kind == MAP_REPLICA_LEAVE && c->node);
+    const struct plan_line at = {.kind = PLAN_LINE_NEXT,
+                                 .node = c->node ? c->node : from,
+                                 .group = c->group, .replica = c->replica,
+                                 .bytes = copies ? asked_bytes(facts, c->group)
+                                                 : 0};
+    char name[SPAN_MAX];
+
+    group_name(name, c->group);
+    if (c->kind == MAP_REPLICA_LEAVE && c->node)
+        plan_reply_add(out, &at, "%s: new replica on node %u, then node %u's "
+                       "goes (%s)", name, c->node, from, cause(p->why));
+    else if (c->kind == MAP_REPLICA_LEAVE)
+        plan_reply_add(out, &at, "%s: node %u's replica goes (%s)", name, from,
+                       cause(p->why));
+    else if (c->kind == MAP_REPLICA_ADD)
+        plan_reply_add(out, &at, "%s: new replica on node %u (%s)", name,
+                       c->node, cause(p->why));
+    else if (c->kind == MAP_REPLICA_FIRST)
+        plan_reply_add(out, &at, "%s: node %u leads (%s)", name, from,
+                       cause(p->why));
+    else if (c->kind == MAP_MOVE_BEGIN)
+        slots(p, out);
+    else if (c->kind == MAP_NODE_REMOVE)
+        plan_reply_add(out, &at, "node %u leaves the cluster", c->node);
+}
+
+static void ahead(const struct cluster_map *map, const struct facts *facts,
+                  uint64_t clock_ms, struct plan_reply *out)
+{
+    unsigned size = map->n_groups + map->n_nodes;
+    unsigned max = MIN_OF(WORK_MAX / size + 1, (unsigned)STEPS_MAX);
+    struct plan *steps = xcalloc(max, sizeof *steps);
+    unsigned n = planner_run(map, facts, clock_ms, steps, max, NULL);
+    /* Which node a replica is on changes on the way. */
+    struct cluster_map *now = map_copy(map);
+
+    for (unsigned i = 0; i < n; i++) {
+        const struct map_change *c = &steps[i].change;
+        step(&steps[i], facts, node_of(now, c->group, c->replica), out);
+        if (map_change_apply(now, c, NULL, NULL))
+            break;
+    }
+    out->cut |= n == max;
+    map_free(now);
+    free(steps);
+}
+
+void outlook(const struct cluster_map *map, const struct facts *facts,
+             uint64_t clock_ms, const struct map_change *change,
+             struct plan_reply *out)
+{
+    struct cluster_map *then;
+    struct node_facts *nodes;
+    struct facts known;
+    uint64_t id;
+
+    out->epoch = map->epoch;
+    out->paused = map->paused;
+    if (!change) {
+        under_way(map, facts, out);
+        waiting(map, facts, clock_ms, out);
+        if (map->level >= 2)
+            ahead(map, facts, clock_ms, out);
+        return;
+    }
+    then = map_copy(map);
+    nodes = xcalloc(facts->n_nodes + 1, sizeof *nodes);
+    if (map_change_apply(then, change, &id, NULL) == STATUS_OK) {
+        if (then->epoch != map->epoch) /* else it is so already */
+            asked_steps(map, facts, change, out);
+        known = asked_facts(facts, change, id, clock_ms, nodes);
+        ahead(then, &known, clock_ms, out);
+    }
+    free(nodes);
+    map_free(then);
+}

@@ -1,0 +1,605 @@
+/* planner.c - see planner.h. Each concern is a function that gives a plan: DONE
+ * when it wants nothing, and the next one is asked. */
+#include "node/core/control/planner.h"
+
+#include "node/core/control/balance.h"
+#include "node/core/control/planner_groups.h"
+#include "proto/base/planted.h"
+#include "proto/base/sorted.h"
+
+struct thought {
+    const struct cluster_map *map;
+    const struct facts *facts;
+    uint64_t clock_ms;
+    struct places places;
+    struct plan waits; /* what is told of all that is waited for */
+};
+
+static struct plan change(struct map_change c, enum plan_reason why)
+{
+    return (struct plan){.verdict = PLAN_CHANGE, .change = c, .why = why,
+                         .node = c.node, .group = c.group,
+                         .replica = c.replica};
+}
+
+static bool is_silence(enum plan_reason why)
+{
+    return why == PLAN_SILENT || why == PLAN_TOO_MANY_SILENT;
+}
+
+/* Remember whom we wait for; go on with the others. The map says who is silent;
+ * that there is no room an operator learns only from here. */
+static struct plan wait_for(struct thought *t, struct plan w)
+{
+    w.verdict = PLAN_WAIT;
+    if (t->waits.verdict == PLAN_DONE ||
+        (w.why == PLAN_NO_ROOM && is_silence(t->waits.why)))
+        t->waits = w;
+    return (struct plan){0};
+}
+
+/* What the group's leader tells, if that is young enough. */
+static const struct group_facts *told(const struct thought *t,
+                                      const struct map_group *g)
+{
+    const struct group_facts *f = SORTED_FIND(
+        t->facts->groups, t->facts->n_groups, group, g->id);
+
+    return f && f->told_ms + FACTS_OLD_MS >= t->clock_ms ? f : NULL;
+}
+
+static const struct replica_facts *told_of(const struct group_facts *f,
+                                           uint64_t replica)
+{
+    for (unsigned i = 0; f && i < f->n; i++)
+        if (f->replicas[i].replica == replica)
+            return &f->replicas[i];
+    return NULL;
+}
+
+/* By the map, and by ourselves: it may have come back while nobody led, or with
+ * all others after a pause. */
+static bool silent_too_long(const struct thought *t, const struct map_node *n)
+{
+    return n->silent_since &&
+           t->clock_ms >= n->silent_since + t->map->replace_after_ms &&
+           t->clock_ms >= t->facts->since_ms + SILENT_AFTER_MS;
+}
+
+/* ---- nodes ---- */
+
+static uint64_t heard_at(const struct thought *t, uint32_t node)
+{
+    const struct node_facts *f =
+        SORTED_FIND(t->facts->nodes, t->facts->n_nodes, node, node);
+
+    return f ? MAX_OF(f->heard_ms, t->facts->since_ms) : t->facts->since_ms;
+}
+
+/* Has the group's clock jumped since its silence was written down? Then the map
+ * makes that longer than it is. */
+static bool is_misdated(const struct thought *t, const struct map_node *n,
+                        uint64_t *heard)
+{
+    const struct node_facts *f =
+        SORTED_FIND(t->facts->nodes, t->facts->n_nodes, node, n->id);
+
+    if (!n->silent_since || !f || f->heard_ms <= n->silent_since + FACTS_OLD_MS)
+        return false;
+    *heard = f->heard_ms;
+    return true;
+}
+
+static bool has_replicas(const struct thought *t, uint32_t node)
+{
+    for (unsigned i = 0; i < t->map->n_groups; i++)
+        if (map_replica_on(&t->map->groups[i], node))
+            return true;
+    return false;
+}
+
+/* Who is silent is written down, so that the next planner does not begin to
+ * count anew; who has left goes. */
+static struct plan nodes(struct thought *t)
+{
+    for (unsigned i = 0; i < t->map->n_nodes; i++) {
+        const struct map_node *n = &t->map->nodes[i];
+        uint64_t heard = heard_at(t, n->id);
+        struct map_change c = {.node = n->id, .epoch = t->map->epoch};
+        if (!n->silent_since && heard + SILENT_AFTER_MS < t->clock_ms) {
+            c.kind = MAP_NODE_SILENT;
+            c.value = heard;
+            return change(c, PLAN_DEAD);
+        }
+        if (n->silent_since && heard > n->silent_since &&
+            heard > t->facts->since_ms && heard + FACTS_OLD_MS >= t->clock_ms) {
+            c.kind = MAP_NODE_SILENT;
+            return change(c, PLAN_BEGUN);
+        }
+        if (is_misdated(t, n, &c.value)) {
+            c.kind = MAP_NODE_SILENT;
+            return change(c, PLAN_DEAD);
+        }
+        if (n->state == NODE_LEAVING && !has_replicas(t, n->id)) {
+            c.kind = MAP_NODE_REMOVE;
+            return change(c, PLAN_LEAVING);
+        }
+    }
+    return (struct plan){0};
+}
+
+/* ---- what was begun ---- */
+
+static struct plan finish_row(struct thought *t, const struct map_group *g,
+                              const struct group_facts *f,
+                              const struct map_replica *r)
+{
+    const struct replica_facts *x = told_of(f, r->id);
+    struct map_change c = {.node = r->node, .group = g->id, .replica = r->id,
+                           .epoch = t->map->epoch};
+    struct plan w = {.node = r->node, .group = g->id, .replica = r->id};
+
+    if (!f) {
+        w.why = PLAN_FACTS;
+        return wait_for(t, w);
+    }
+    if (r->state == REPLICA_CREATING) {
+        c.kind = MAP_REPLICA_ACTIVE;
+        w.why = PLAN_COPYING;
+        return x && x->listed && x->voter ? change(c, PLAN_BEGUN)
+                                          : wait_for(t, w);
+    }
+    c.kind = MAP_REPLICA_REMOVE;
+    w.why = PLAN_GOING;
+    return (!f->changing && f->epoch >= g->changed && (!x || !x->listed)) ||
+                   PLANTED(ROW_DROPPED_EARLY)
+               ? change(c, PLAN_BEGUN)
+               : wait_for(t, w);
+}
+
+static struct plan finish_rows(struct thought *t, enum replica_state state)
+{
+    for (unsigned i = 0; i < t->map->n_groups; i++) {
+        const struct map_group *g = &t->map->groups[i];
+        const struct group_facts *f = told(t, g);
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            struct plan p = {0};
+            if (g->replicas[k].state == state)
+                p = finish_row(t, g, f, &g->replicas[k]);
+            if (p.verdict)
+                return p;
+        }
+    }
+    return (struct plan){0};
+}
+
+/* Who is there is written down first: so nobody's data goes, or is kept aside,
+ * while the map does not know of its heir. */
+static struct plan finish(struct thought *t)
+{
+    struct plan p = finish_rows(t, REPLICA_CREATING);
+
+    return p.verdict ? p : finish_rows(t, REPLICA_LEAVING);
+}
+
+/* ---- replicas that have to be replaced ---- */
+
+/* Nobody comes or goes: the next one may. */
+static bool is_settled(const struct map_group *g)
+{
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        if (g->replicas[i].state != REPLICA_ACTIVE)
+            return false;
+    return true;
+}
+
+/* Is this the replica that keeps others from coming or going? Then it may be
+ * replaced although the group is not settled: else nobody went on. */
+static bool holds_up(const struct thought *t, const struct map_group *g,
+                     const struct map_replica *r)
+{
+    const struct group_facts *f = told(t, g);
+
+    return f && f->why == ROSTER_SILENT && f->awaited == r->id &&
+           r->state == REPLICA_ACTIVE && g->n_replicas < REPLICA_ROWS_MAX;
+}
+
+/* Why this row cannot stay, or PLAN_NO_REASON. */
+static enum plan_reason must_go(struct thought *t, const struct map_group *g,
+                                const struct map_replica *r)
+{
+    const struct map_node *n = map_node_find(t->map, r->node);
+    const struct replica_facts *x = told_of(told(t, g), r->id);
+    struct plan w = {.node = n->id, .group = g->id, .replica = r->id};
+
+    if (x && x->broken)
+        return PLAN_BROKEN;
+    if (n->state == NODE_LEAVING)
+        return PLAN_LEAVING;
+    if (!n->silent_since)
+        return PLAN_NO_REASON;
+    if (silent_too_long(t, n) && !places_many_silent(&t->places))
+        return PLAN_DEAD;
+    w.why = places_many_silent(&t->places) ? PLAN_TOO_MANY_SILENT
+                                           : PLAN_SILENT;
+    w.at_ms = n->silent_since + t->map->replace_after_ms;
+    wait_for(t, w);
+    return PLAN_NO_REASON;
+}
+
+/* The heir that an operator has named, if it can be, else the best one. */
+static uint32_t heir_of(const struct thought *t, const struct map_group *g,
+                        const struct map_replica *r)
+{
+    uint32_t named = map_node_find(t->map, r->node)->heir;
+    unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, named);
+
+    if (named && at < t->map->n_nodes && t->map->nodes[at].id == named &&
+        places_well(&t->places, at) && places_fit(&t->places, at, g) &&
+        !map_replica_on(g, named))
+        return t->places.creating[at] ? 0 : named;
+    return places_heir(&t->places, g, r);
+}
+
+/* Is there a node that could take one as soon as it has made another? */
+static bool heir_is_busy(const struct thought *t, const struct map_group *g)
+{
+    for (unsigned i = 0; i < t->map->n_nodes; i++)
+        if (t->places.creating[i] && places_well(&t->places, i) &&
+            !map_replica_on(g, t->map->nodes[i].id))
+            return true;
+    return false;
+}
+
+/* One votes, and the others come together, or not at all: without this one the
+ * next would vote at once, and two bear fewer failures. */
+static bool votes_alone(const struct map_group *g)
+{
+    unsigned voted = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        voted += g->replicas[i].state != REPLICA_CREATING;
+    return voted == 1;
+}
+
+/* A replica that is to go, and still votes; rather one whose node is well. 0:
+ * there is none. */
+static uint64_t could_stay(const struct thought *t, const struct map_group *g)
+{
+    uint64_t found = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        const struct replica_facts *x = told_of(told(t, g), r->id);
+        unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, r->node);
+        if (r->state == REPLICA_LEAVING && x && x->voter && !x->broken &&
+            (!found || places_well(&t->places, at)))
+            found = r->id;
+    }
+    return found;
+}
+
+/* It was never finished. Whom it was to replace goes as soon as nobody is
+ * awaited any more: so another one comes for it at once, or, if there is no
+ * place, that one stays (docs/decisions/0040). */
+static struct plan replace_heir(struct thought *t, const struct map_group *g,
+                                const struct map_replica *r,
+                                enum plan_reason why)
+{
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = g->id,
+                           .replica = r->id, .epoch = t->map->epoch};
+    struct plan p, w = {.node = r->node, .group = g->id, .replica = r->id,
+                        .why = PLAN_COPYING};
+
+    if (places_staying(g) <= places_wanted(t->map, g) &&
+        g->n_replicas < REPLICA_ROWS_MAX) {
+        c.node = heir_of(t, g, r);
+        if (!c.node && (heir_is_busy(t, g) ||
+                        (why == PLAN_DEAD && votes_alone(g))))
+            return wait_for(t, w);
+    }
+    if (!c.node && places_staying(g) <= places_wanted(t->map, g))
+        c.value = could_stay(t, g);
+    p = change(c, why);
+    p.node = r->node;
+    return p;
+}
+
+/* There is no other place for it. */
+static bool goes_without_heir(const struct thought *t,
+                              const struct map_group *g, enum plan_reason why)
+{
+    /* Damaged, it is made anew where it was. */
+    if (why == PLAN_BROKEN)
+        return places_staying(g) >= 3;
+    /* Of more than three, the others bear as many failures without a dead one:
+     * and the next one to die can be replaced, which it could not be while this
+     * one counted. */
+    return why == PLAN_DEAD && places_staying(g) > 3 && !heir_is_busy(t, g);
+}
+
+/* Its heir would make three voters, and its going two again, of which either
+ * stops the group by failing. */
+static bool grows_first(const struct thought *t, const struct map_group *g,
+                        enum plan_reason why)
+{
+    unsigned now, heirs = 0;
+
+    if (why != PLAN_LEAVING || !is_settled(g) || g->n_replicas != 2 ||
+        places_wanted(t->map, g) <= 2)
+        return false;
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        heirs +=
+            map_node_find(t->map, g->replicas[i].node)->state == NODE_LEAVING;
+    (void)places_others(&t->places, g, &now);
+    return now > heirs;
+}
+
+static struct plan replace(struct thought *t, const struct map_group *g,
+                           const struct map_replica *r, enum plan_reason why)
+{
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = g->id,
+                           .replica = r->id, .epoch = t->map->epoch};
+    struct plan p, w = {.node = r->node, .group = g->id, .replica = r->id,
+                        .why = PLAN_NO_ROOM};
+    bool is_heir = r->state == REPLICA_CREATING && places_staying(g) > 1;
+
+    if (!is_heir && !is_settled(g) && !holds_up(t, g, r))
+        return (struct plan){0};
+    if (!told(t, g)) { /* without a leader no heir would ever be finished */
+        w.why = PLAN_FACTS;
+        return wait_for(t, w);
+    }
+    if (is_heir)
+        return replace_heir(t, g, r, why);
+    if (t->places.copies >= t->map->copies) {
+        w.why = PLAN_COPYING;
+        return wait_for(t, w);
+    }
+    if (grows_first(t, g, why))
+        return (struct plan){0}; /* how_many() */
+    if (places_staying(g) <= places_wanted(t->map, g)) {
+        /* Alone, it gets others first: how_many(). */
+        c.node = places_staying(g) > 1 ? heir_of(t, g, r) : 0;
+        if (!c.node && !goes_without_heir(t, g, why))
+            return wait_for(t, w);
+    }
+    p = change(c, why);
+    p.node = r->node;
+    return p;
+}
+
+/* First those that get an heir: there the group becomes whole again. */
+static struct plan replacements(struct thought *t, enum plan_reason of)
+{
+    struct plan without = {0};
+
+    for (unsigned i = 0; i < t->map->n_groups; i++) {
+        const struct map_group *g = &t->map->groups[i];
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            const struct map_replica *r = &g->replicas[k];
+            struct plan p;
+            if (r->state == REPLICA_LEAVING || must_go(t, g, r) != of)
+                continue;
+            p = replace(t, g, r, of);
+            if (p.verdict && (of != PLAN_DEAD || p.change.node))
+                return p;
+            if (!without.verdict)
+                without = p;
+        }
+    }
+    return without;
+}
+
+/* ---- how many, and where ---- */
+
+/* It had one replica, and the first of its others is being made. */
+static bool grows_from_one(const struct thought *t, const struct map_group *g)
+{
+    unsigned active = g->replicas[0].state != REPLICA_ACTIVE;
+
+    return g->n_replicas == 2 &&
+           g->replicas[active].state == REPLICA_ACTIVE &&
+           g->replicas[!active].state == REPLICA_CREATING &&
+           map_node_find(t->map, g->replicas[active].node)->state !=
+               NODE_LEAVING;
+}
+
+/* Two voters bear fewer failures than one: so who is alone gets two others
+ * together, or waits. */
+static bool may_begin_to_grow(struct thought *t, const struct map_group *g)
+{
+    const struct plan w = {.why = PLAN_THIRD_NODE, .group = g->id};
+    unsigned now, others = places_others(&t->places, g, &now);
+
+    if (others == 1)
+        wait_for(t, w);
+    return now >= 2;
+}
+
+static struct plan add_or_take(struct thought *t, const struct map_group *g)
+{
+    struct map_change c = {.group = g->id, .epoch = t->map->epoch};
+
+    if (places_staying(g) > places_wanted(t->map, g)) {
+        c.kind = MAP_REPLICA_LEAVE;
+        c.replica = places_spare(&t->places, g)->id;
+        return change(c, PLAN_TOO_MANY);
+    }
+    if (places_staying(g) == places_wanted(t->map, g) ||
+        (t->places.copies >= t->map->copies && !grows_from_one(t, g)) ||
+        (g->n_replicas == 1 && !may_begin_to_grow(t, g)))
+        return (struct plan){0};
+    c.kind = MAP_REPLICA_ADD;
+    c.node = places_heir(&t->places, g, NULL);
+    return c.node ? change(c, PLAN_TOO_FEW) : (struct plan){0};
+}
+
+static struct plan move(const struct thought *t, const struct map_group *g,
+                        const struct map_replica *r, uint32_t heir,
+                        enum plan_reason why)
+{
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = g->id,
+                           .replica = r->id, .node = heir,
+                           .epoch = t->map->epoch};
+
+    return change(c, why);
+}
+
+/* Two voters never become one. So who would be the only one left gets another
+ * beside it although somebody is still to go, who can then do so. */
+static bool may_grow(const struct thought *t, const struct map_group *g)
+{
+    return is_settled(g) || grows_from_one(t, g) ||
+           (places_staying(g) == 1 &&
+            places_preferred(g)->state == REPLICA_ACTIVE);
+}
+
+static bool may_move(const struct thought *t, const struct map_group *g)
+{
+    return g->n_replicas > 1 && is_settled(g) && told(t, g) &&
+           g->state != GROUP_LEAVING;
+}
+
+static struct plan how_many(struct thought *t)
+{
+    for (unsigned i = 0; i < t->map->n_groups; i++) {
+        const struct map_group *g = &t->map->groups[i];
+        struct plan p = {0};
+        if (may_grow(t, g) && told(t, g))
+            p = add_or_take(t, g);
+        if (p.verdict)
+            return p;
+    }
+    return (struct plan){0};
+}
+
+static struct plan zones(struct thought *t)
+{
+    const struct map_replica *r;
+    uint32_t heir;
+
+    for (unsigned i = 0; i < t->map->n_groups; i++) {
+        const struct map_group *g = &t->map->groups[i];
+        if (may_move(t, g) && places_better_zone(&t->places, g, &r, &heir))
+            return move(t, g, r, heir, PLAN_ZONE);
+    }
+    return (struct plan){0};
+}
+
+static struct plan groups(struct thought *t)
+{
+    struct plan p = groups_next(&t->places);
+
+    return p.verdict == PLAN_WAIT ? wait_for(t, p) : p;
+}
+
+/* The move that helps most: so there are few of them. */
+static struct plan balance(struct thought *t)
+{
+    struct plan best = {0};
+    double most = 0;
+
+    for (unsigned i = 0; i < t->map->n_groups; i++) {
+        const struct map_group *g = &t->map->groups[i];
+        const struct map_replica *r;
+        uint32_t heir;
+        double gain =
+            may_move(t, g) ? places_better(&t->places, g, &r, &heir) : 0;
+        if (gain > most) {
+            most = gain;
+            best = move(t, g, r, heir, PLAN_BALANCE);
+        }
+    }
+    return best;
+}
+
+static struct plan leaders(struct thought *t)
+{
+    for (unsigned i = 0; i < t->map->n_groups; i++) {
+        const struct map_group *g = &t->map->groups[i];
+        const struct map_replica *r =
+            is_settled(g) ? places_leader(&t->places, g) : NULL;
+        struct map_change c = {.kind = MAP_REPLICA_FIRST, .group = g->id,
+                               .epoch = t->map->epoch};
+        if (!r)
+            continue;
+        c.replica = r->id;
+        return change(c, PLAN_LEADERS);
+    }
+    return (struct plan){0};
+}
+
+static struct plan bytes(struct thought *t)
+{
+    const struct map_replica *r;
+    uint32_t heir;
+
+    for (unsigned i = 0; i < t->map->n_groups; i++) {
+        const struct map_group *g = &t->map->groups[i];
+        if (may_move(t, g) && places_better_bytes(&t->places, g, &r, &heir))
+            return move(t, g, r, heir, PLAN_BALANCE);
+    }
+    return (struct plan){0};
+}
+
+/* Whoever has just begun to plan does not know all nodes and groups yet:
+ * nothing to do so far does not mean that all is done. */
+static struct plan strangers(const struct thought *t)
+{
+    for (unsigned i = 0; i < t->map->n_nodes; i++) {
+        const struct map_node *n = &t->map->nodes[i];
+        if (n->state == NODE_SERVING && !n->silent_since &&
+            !SORTED_FIND(t->facts->nodes, t->facts->n_nodes, node, n->id))
+            return (struct plan){.verdict = PLAN_WAIT, .why = PLAN_FACTS,
+                                 .node = n->id};
+    }
+    if (t->clock_ms >= t->facts->since_ms + FACTS_OLD_MS)
+        return (struct plan){0};
+    for (unsigned i = 0; i < t->map->n_groups; i++) {
+        const struct map_group *g = &t->map->groups[i];
+        if (!told(t, g))
+            return (struct plan){.verdict = PLAN_WAIT, .why = PLAN_FACTS,
+                                 .group = g->id,
+                                 .replica = g->replicas[0].id};
+    }
+    return (struct plan){0};
+}
+
+struct plan planner_next(const struct cluster_map *map,
+                         const struct facts *facts, uint64_t clock_ms)
+{
+    struct thought t = {.map = map, .facts = facts, .clock_ms = clock_ms};
+    struct plan p = nodes(&t);
+
+    if (!p.verdict)
+        p = finish(&t);
+    if (!p.verdict && map->paused) {
+        if (!t.waits.verdict)
+            t.waits = (struct plan){.verdict = PLAN_WAIT, .why = PLAN_PAUSED};
+        return t.waits;
+    }
+    if (!p.verdict)
+        places_count(&t.places, map, facts, clock_ms);
+    if (!p.verdict)
+        p = replacements(&t, PLAN_BROKEN);
+    if (!p.verdict)
+        p = replacements(&t, PLAN_DEAD);
+    if (!p.verdict)
+        p = replacements(&t, PLAN_LEAVING);
+    if (!p.verdict)
+        p = how_many(&t);
+    if (!p.verdict && t.places.copies < map->copies)
+        p = zones(&t);
+    if (!p.verdict)
+        p = groups(&t);
+    if (!p.verdict && t.places.copies < map->copies)
+        p = balance(&t);
+    if (!p.verdict)
+        p = leaders(&t);
+    if (!p.verdict && t.places.copies < map->copies)
+        p = bytes(&t);
+    if (!p.verdict)
+        p = t.waits;
+    return p.verdict ? p : strangers(&t);
+}

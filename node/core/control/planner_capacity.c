@@ -1,0 +1,142 @@
+/* planner_capacity.c - could the other nodes hold what one has? */
+#include "node/core/control/balance.h"
+#include "node/core/control/planner.h"
+#include "proto/base/sorted.h"
+
+/* The cluster without the node, and what is left of each one's space while
+ * replicas are dealt out. */
+struct others {
+    const struct cluster_map *map;
+    const struct facts *facts;
+    uint64_t free_bytes[NODE_COUNT_MAX]; /* UINT64_MAX: unknown */
+};
+
+static void look_at_space(struct others *o)
+{
+    for (unsigned i = 0; i < o->map->n_nodes; i++) {
+        const struct node_facts *f =
+            SORTED_FIND(o->facts->nodes, o->facts->n_nodes, node,
+                        o->map->nodes[i].id);
+        o->free_bytes[i] = f ? f->free_bytes : UINT64_MAX;
+    }
+}
+
+/* Of the nodes that answer and could take a replica of the group, the one that
+ * has most space; NULL: there is none. */
+static uint64_t *roomiest(struct others *o, const struct map_group *g)
+{
+    uint64_t *best = NULL;
+
+    for (unsigned i = 0; i < o->map->n_nodes; i++) {
+        const struct map_node *n = &o->map->nodes[i];
+        const struct map_replica *r = map_replica_on(g, n->id);
+        if (n->state != NODE_LEAVING && !n->silent_since &&
+            (!r || r->state == REPLICA_LEAVING) &&
+            (!best || o->free_bytes[i] > *best))
+            best = &o->free_bytes[i];
+    }
+    return best;
+}
+
+/* 0: its leader has not told. */
+static uint64_t bytes_of(const struct others *o, const struct map_group *g)
+{
+    const struct group_facts *f =
+        SORTED_FIND(o->facts->groups, o->facts->n_groups, group, g->id);
+
+    return f ? f->bytes : 0;
+}
+
+enum fit { FITS, NOBODY, NO_SPACE };
+
+/* Somebody takes over one of the group's replicas, unless it has one too
+ * many. */
+static enum fit hand_over(struct others *o, const struct map_group *g)
+{
+    uint64_t bytes = bytes_of(o, g);
+    uint64_t *room;
+
+    if (places_staying(g) > places_wanted(o->map, g))
+        return FITS;
+    room = roomiest(o, g);
+    if (!room)
+        return NOBODY;
+    if (!places_suffices(*room, bytes))
+        return NO_SPACE;
+    if (*room != UINT64_MAX)
+        *room -= bytes;
+    return FITS;
+}
+
+/* Those that are to go already have to find a place, too. */
+static void hand_over_others(struct others *o, uint32_t node)
+{
+    for (unsigned i = 0; i < o->map->n_groups; i++) {
+        const struct map_group *g = &o->map->groups[i];
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            const struct map_replica *r = &g->replicas[k];
+            if (r->node != node && r->state != REPLICA_LEAVING &&
+                map_node_find(o->map, r->node)->state == NODE_LEAVING)
+                hand_over(o, g);
+        }
+    }
+}
+
+/* Has the node a replica that nobody is taking over yet? */
+static bool has_to_give(const struct map_group *g, uint32_t node)
+{
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        if (g->replicas[i].node == node &&
+            g->replicas[i].state != REPLICA_LEAVING)
+            return true;
+    return false;
+}
+
+static void find_shortage(struct others *o, uint32_t node,
+                          struct plan_shortage *out)
+{
+    for (unsigned i = 0; i < o->map->n_groups; i++) {
+        const struct map_group *g = &o->map->groups[i];
+        unsigned wanted = places_wanted(o->map, g);
+        unsigned need = MAX_OF(MIN_OF(wanted, places_staying(g)), 2u);
+        enum fit fit = FITS;
+        if (!has_to_give(g, node))
+            continue;
+        if (wanted < 2 || out->nodes + out->silent < need)
+            fit = NOBODY;
+        else
+            fit = hand_over(o, g);
+        if (fit == FITS || out->groups++)
+            continue;
+        out->group = g->id;
+        out->wanted = need;
+        if (fit == NO_SPACE)
+            out->bytes = MAX_OF(bytes_of(o, g), 1u); /* full takes none */
+    }
+}
+
+enum status planner_can_spare(const struct cluster_map *map,
+                              const struct facts *facts, uint32_t node,
+                              struct plan_shortage *out)
+{
+    const struct map_node *self = map_node_find(map, node);
+    struct cluster_map *after;
+    struct others o = {.facts = facts};
+
+    *out = (struct plan_shortage){0};
+    if (self && self->state == NODE_LEAVING)
+        return STATUS_OK; /* who asks again is told the same */
+    o.map = after = map_copy(map);
+    for (unsigned i = 0; i < after->n_nodes; i++) {
+        struct map_node *n = &after->nodes[i];
+        if (n->id == node)
+            n->state = NODE_LEAVING;
+        out->nodes += n->state != NODE_LEAVING && !n->silent_since;
+        out->silent += n->state != NODE_LEAVING && n->silent_since;
+    }
+    look_at_space(&o);
+    hand_over_others(&o, node);
+    find_shortage(&o, node, out);
+    map_free(after);
+    return out->groups ? STATUS_DENIED : STATUS_OK;
+}

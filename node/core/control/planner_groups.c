@@ -1,0 +1,209 @@
+/* planner_groups.c - see planner_groups.h. */
+#include "node/core/control/planner_groups.h"
+
+#include <stdlib.h>
+
+#include "proto/base/planted.h"
+#include "proto/base/sorted.h"
+#include "proto/map/map_group.h"
+#include "proto/map/map_recover.h"
+
+/* Of one group, and so many are enough to keep it busy. */
+enum { MOVES_AHEAD = 3 };
+
+static struct plan wait_for(const struct map_group *g, enum plan_reason why)
+{
+    return (struct plan){.verdict = PLAN_WAIT, .group = g->id, .why = why};
+}
+
+static struct plan change(const struct places *p, const struct map_group *g,
+                          enum map_change_kind kind, enum plan_reason why)
+{
+    return (struct plan){.verdict = PLAN_CHANGE, .group = g->id, .why = why,
+                         .change = {.kind = kind, .epoch = p->map->epoch,
+                                    .group = g->id}};
+}
+
+/* ---- birth ---- */
+
+/* Who has least of those that answer and are not `but`; 0: nobody. */
+static uint32_t other_node(const struct places *p, uint32_t but)
+{
+    for (unsigned i = 0; i < p->map->n_nodes; i++) {
+        unsigned at = p->order[i];
+        if (p->map->nodes[at].id != but && places_well(p, at))
+            return p->map->nodes[at].id;
+    }
+    return 0;
+}
+
+/* A node of `g` that is down, or whose replica is broken; 0: none. */
+static uint32_t failed_node(const struct places *p, const struct map_group *g)
+{
+    const struct group_facts *f =
+        SORTED_FIND(p->facts->groups, p->facts->n_groups, group, g->id);
+    unsigned n = PLANTED(BIRTH_WAITS_FOR_EVER) ? 1 : g->n_replicas;
+
+    for (unsigned i = 0; i < n; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        bool broken = false;
+        for (unsigned k = 0; f && k < f->n; k++)
+            broken |= f->replicas[k].replica == r->id && f->replicas[k].broken;
+        if (broken || !places_well(p, SORTED_PLACE(p->map->nodes,
+                                                   p->map->n_nodes, id,
+                                                   r->node)))
+            return r->node;
+    }
+    return 0;
+}
+
+/* Has no leader of it been heard for so long? */
+static bool is_leaderless(const struct places *p, const struct map_group *g,
+                          uint64_t ms)
+{
+    const struct group_facts *f =
+        SORTED_FIND(p->facts->groups, p->facts->n_groups, group, g->id);
+
+    return MAX_OF(f ? f->told_ms : 0, p->facts->since_ms) + ms < p->clock_ms;
+}
+
+/* Its first replica is being made, or it has no leader any more. */
+static struct plan birth(const struct places *p, const struct map_group *g)
+{
+    uint32_t failed = failed_node(p, g);
+    struct plan next = change(p, g, MAP_GROUP_ADD, PLAN_GROUP);
+
+    next.node = next.change.node = failed ? other_node(p, failed) : 0;
+    return next.node ? next : wait_for(g, PLAN_COPYING);
+}
+
+/* As many as it wants, or as there are nodes; of two, one (members_next.h). */
+static bool has_all(const struct places *p, const struct map_group *g)
+{
+    unsigned nodes = 0, voters = 0;
+
+    for (unsigned i = 0; i < p->map->n_nodes; i++)
+        nodes += p->map->nodes[i].state != NODE_LEAVING;
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        voters += g->replicas[i].state == REPLICA_ACTIVE;
+    return voters >= (nodes < 3 ? 1 : MIN_OF(nodes, g->wanted));
+}
+
+/* ---- slots ---- */
+
+struct placing {
+    uint32_t owner[SLOT_COUNT], wanted[SLOT_COUNT];
+    struct slot_set moving;
+};
+
+static unsigned moves_of(const struct cluster_map *map, uint32_t group)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < map->n_moves; i++)
+        n += map->moves[i].from == group || map->moves[i].to == group;
+    return n;
+}
+
+/* All that one other group has to give to, or to get from, `g`. False: there is
+ * nothing left; what is moving already may have to move again. */
+static bool next_move(const struct placing *p, uint32_t group,
+                      struct map_change *c, bool *later)
+{
+    *later = false;
+    c->group = c->to = 0;
+    for (unsigned s = 0; s < SLOT_COUNT; s++) {
+        uint32_t from = p->owner[s], to = p->wanted[s];
+        if (from == to || (from != group && to != group))
+            continue;
+        if (slot_set_has(&p->moving, s)) {
+            *later = true;
+            continue;
+        }
+        if (!c->group) {
+            c->group = from;
+            c->to = to;
+        }
+        if (c->group == from && c->to == to)
+            slot_set_add(&c->slots, s);
+    }
+    return c->group;
+}
+
+static struct plan place(const struct places *p, const struct map_group *g)
+{
+    struct plan next = change(p, g, MAP_MOVE_BEGIN, PLAN_SLOTS);
+    struct placing *x;
+    bool later, more;
+
+    if (moves_of(p->map, g->id) >= MOVES_AHEAD ||
+        p->map->n_moves == MOVE_COUNT_MAX || map_is_recovering(p->map))
+        return wait_for(g, PLAN_SLOTS);
+    x = xcalloc(1, sizeof *x);
+    map_place_groups(p->map, x->owner, x->wanted);
+    for (unsigned i = 0; i < p->map->n_moves; i++)
+        for (unsigned b = 0; b < SLOT_SET_BYTES; b++)
+            x->moving.bits[b] |= p->map->moves[i].slots.bits[b];
+    more = next_move(x, g->id, &next.change, &later);
+    free(x);
+    if (more)
+        return next;
+    if (later || (g->state == GROUP_LEAVING && moves_of(p->map, g->id)))
+        return wait_for(g, PLAN_SLOTS);
+    next = change(p, g, MAP_GROUP_PLACED, PLAN_BEGUN);
+    next.change.value = p->clock_ms;
+    return next;
+}
+
+/* ---- all ---- */
+
+static struct plan next_of(const struct places *p, const struct map_group *g)
+{
+    struct plan w;
+
+    if (g->sealed) /* whoever recovers it says what becomes of it */
+        return (struct plan){0};
+    if (g->state == GROUP_BORN &&
+        (!map_group_is_there(g) || is_leaderless(p, g, FACTS_OLD_MS)))
+        return birth(p, g);
+    if (g->state == GROUP_BORN)
+        return has_all(p, g) ? change(p, g, MAP_GROUP_SERVES, PLAN_BEGUN)
+                             : wait_for(g, PLAN_COPYING);
+    if (g->placing)
+        return place(p, g);
+    if (g->state != GROUP_LEAVING)
+        return (struct plan){0};
+    if (p->clock_ms >= g->empty_since + g->linger_ms ||
+        (is_leaderless(p, g, FACTS_OLD_MS) && failed_node(p, g)))
+        return change(p, g, MAP_GROUP_REMOVE, PLAN_LEAVING);
+    w = wait_for(g, PLAN_LINGERS);
+    w.at_ms = g->empty_since + g->linger_ms;
+    return w;
+}
+
+static bool any_is_born(const struct cluster_map *map)
+{
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (map->groups[i].state == GROUP_BORN)
+            return true;
+    return false;
+}
+
+struct plan groups_next(const struct places *p)
+{
+    bool more_come = any_is_born(p->map);
+    struct plan first = {0};
+
+    for (unsigned i = 1; i < p->map->n_groups; i++) {
+        const struct map_group *g = &p->map->groups[i];
+        struct plan next;
+        if (more_come && g->state == GROUP_SERVING)
+            continue; /* what it got now it would have to pass on */
+        next = next_of(p, g);
+        if (next.verdict == PLAN_CHANGE)
+            return next;
+        if (!first.verdict)
+            first = next;
+    }
+    return first;
+}

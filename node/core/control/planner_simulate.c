@@ -1,0 +1,71 @@
+/* planner_simulate.c - all steps that the planner would take if each went
+ * well. */
+#include <stdlib.h>
+
+#include "node/core/control/planner.h"
+#include "proto/base/sorted.h"
+
+/* What groups would tell if all that was begun had ended: who came votes, who
+ * was to go is out. */
+static void ideal(struct group_facts *out, const struct cluster_map *map,
+                  const struct facts *facts, uint64_t clock_ms)
+{
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        const struct group_facts *f =
+            SORTED_FIND(facts->groups, facts->n_groups, group, g->id);
+        out[i] = (struct group_facts){.group = g->id, .told_ms = clock_ms,
+                                      .epoch = map->epoch,
+                                      .bytes = f ? f->bytes : 0};
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            const struct map_replica *r = &g->replicas[k];
+            bool stays = r->state != REPLICA_LEAVING;
+            struct replica_facts *x = &out[i].replicas[out[i].n++];
+            *x = (struct replica_facts){r->id, stays, stays, stays, false};
+            for (unsigned j = 0; f && j < f->n; j++)
+                if (f->replicas[j].replica == r->id)
+                    x->broken = f->replicas[j].broken;
+        }
+    }
+}
+
+/* Which slots move is not looked at to the end: that takes as long as there are
+ * groups, and whoever asks for a group can tell (client/cli). */
+static void slots_moved(struct cluster_map *m, uint32_t group)
+{
+    const struct map_group *found = map_group_find(m, group);
+    struct map_group *g = &m->groups[found - m->groups];
+
+    g->placing = false;
+    g->linger_ms = UINT64_MAX / 2;
+}
+
+unsigned planner_run(const struct cluster_map *map, const struct facts *facts,
+                     uint64_t clock_ms, struct plan *out, unsigned max,
+                     struct cluster_map **end)
+{
+    struct cluster_map *m = map_copy(map);
+    struct group_facts *groups = xcalloc(m->n_groups, sizeof *groups);
+    struct facts now = *facts;
+    unsigned n = 0;
+
+    now.groups = groups;
+    while (n < max) {
+        struct plan p;
+        now.n_groups = m->n_groups;
+        ideal(groups, m, facts, clock_ms);
+        p = planner_next(m, &now, clock_ms);
+        if (p.verdict != PLAN_CHANGE ||
+            map_change_apply(m, &p.change, NULL, NULL))
+            break;
+        if (p.change.kind == MAP_MOVE_BEGIN)
+            slots_moved(m, p.group);
+        out[n++] = p;
+    }
+    free(groups);
+    if (end)
+        *end = m;
+    else
+        map_free(m);
+    return n;
+}

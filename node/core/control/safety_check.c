@@ -1,0 +1,263 @@
+/* safety_check.c - see safety_check.h. */
+#include "node/core/control/safety_check.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "node/core/control/balance.h"
+#include "proto/base/sorted.h"
+
+enum {
+    ELECTION_MS = 2000, /* so long a group that is well may tell nothing */
+    NAME_SIZE = 32,
+};
+
+struct view {
+    const struct cluster_map *map;
+    const struct facts *facts;
+    uint64_t clock_ms;
+};
+
+static PRINTF(2, 3) struct objection object(enum status status,
+                                            const char *fmt, ...)
+{
+    struct objection o = {.status = status};
+    va_list ap;
+
+    va_start(ap, fmt);
+    vsnprintf(o.text, sizeof o.text, fmt, ap);
+    va_end(ap);
+    return o;
+}
+
+static const char *name_of(const struct map_group *g, char to[NAME_SIZE])
+{
+    if (!g->id)
+        return "the meta group";
+    snprintf(to, NAME_SIZE, "group %u", g->id);
+    return to;
+}
+
+static const struct node_facts *of_node(const struct view *v, uint32_t node)
+{
+    return SORTED_FIND(v->facts->nodes, v->facts->n_nodes, node, node);
+}
+
+static const struct group_facts *of_group(const struct view *v,
+                                          const struct map_group *g)
+{
+    return SORTED_FIND(v->facts->groups, v->facts->n_groups, group, g->id);
+}
+
+/* ---- majorities ---- */
+
+/* Long before the map calls it silent: operators are quick. */
+static bool answers(const struct view *v, uint32_t node)
+{
+    const struct node_facts *f = of_node(v, node);
+
+    return f && (f->heard_ms >= v->clock_ms ||
+                 (!f->alone && !f->hidden &&
+                  f->heard_ms + FACTS_OLD_MS >= v->clock_ms));
+}
+
+struct voters {
+    unsigned all, well;
+    uint32_t ill;  /* the node of one that is not well; 0: all are */
+    bool broken;   /* ... as its data is damaged or lost */
+};
+
+/* As the group's leader told last, else by the map. The one on the node `but`
+ * is neither well nor ill. */
+static struct voters voters_of(const struct view *v, const struct map_group *g,
+                               uint32_t but)
+{
+    const struct group_facts *f = of_group(v, g);
+    struct voters n = {0};
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_replica *r = &g->replicas[i];
+        struct replica_facts x = {.voter = !f && r->state != REPLICA_CREATING};
+        for (unsigned k = 0; f && k < f->n; k++)
+            if (f->replicas[k].replica == r->id)
+                x = f->replicas[k];
+        n.all += x.voter;
+        if (!x.voter || r->node == but)
+            continue;
+        if (answers(v, r->node) && !x.broken) {
+            n.well++;
+        } else {
+            n.ill = r->node;
+            n.broken = x.broken;
+        }
+    }
+    return n;
+}
+
+static const char *illness(const struct voters *n)
+{
+    return n->broken ? "has a damaged or lost replica" : "does not answer";
+}
+
+static struct objection without_majority(const struct view *v,
+                                         const struct map_group *g)
+{
+    const struct group_facts *f = of_group(v, g);
+    uint64_t told = MAX_OF(f ? f->told_ms : 0, v->facts->since_ms);
+    struct voters n = voters_of(v, g, 0);
+    char name[NAME_SIZE];
+
+    /* Without slots it is created again, or removed: planner_groups.h */
+    if (g->state == GROUP_BORN ||
+        (g->state == GROUP_LEAVING && !map_slots_of(v->map, g->id)))
+        return (struct objection){0};
+    if (n.ill && 2 * n.well <= n.all)
+        return object(told + ELECTION_MS < v->clock_ms ? STATUS_DENIED
+                                                       : STATUS_BUSY,
+                      "%s has no majority: %u of its %u voters %s well, node "
+                      "%u %s. Start the nodes that are down; if their data is "
+                      "lost for good, see `coatcheck recover`",
+                      name_of(g, name), n.well, n.all,
+                      n.well == 1 ? "is" : "are", n.ill, illness(&n));
+    if (told + FACTS_OLD_MS < v->clock_ms)
+        return object(STATUS_BUSY,
+                      "%s has no leader: see `coatcheck status`; if most of "
+                      "its replicas are lost for good, `coatcheck recover`",
+                      name_of(g, name));
+    return (struct objection){0};
+}
+
+struct objection objection_leaderless(const struct map_group *g,
+                                      const struct cluster_map *map,
+                                      const struct facts *facts,
+                                      uint64_t clock_ms)
+{
+    const struct view v = {map, facts, clock_ms};
+
+    return without_majority(&v, g);
+}
+
+/* ---- who gets replicas ---- */
+
+static struct objection unfit(const struct view *v, uint32_t node,
+                              uint64_t bytes)
+{
+    const struct map_node *n = map_node_find(v->map, node);
+    const struct node_facts *f = of_node(v, node);
+
+    if (n->state == NODE_LEAVING)
+        return object(STATUS_DENIED, "node %u is being removed: name another "
+                                     "one", node);
+    if (n->state == NODE_DRAINING)
+        return object(STATUS_DENIED, "node %u is drained: `coatcheck node "
+                      "undrain %u` first, or name another one", node, node);
+    /* Of one that has just joined little is known yet. */
+    if (!answers(v, node))
+        return object(n->silent_since || (f && f->alone) ? STATUS_DENIED
+                                                         : STATUS_BUSY,
+                      "node %u does not answer: start it, or name another one",
+                      node);
+    if (f->hidden)
+        return object(STATUS_BUSY, "most nodes do not reach node %u: look "
+                      "after the network, or name another one", node);
+    if (!places_suffices(f->free_bytes, bytes))
+        return object(STATUS_DENIED,
+                      "node %u would get %lu MiB, and has no space for them: "
+                      "twice as much has to be free. Add space, or name "
+                      "another one", node, (unsigned long)(bytes >> 20) + 1);
+    return (struct objection){0};
+}
+
+static uint64_t bytes_of(const struct view *v, const struct map_group *g)
+{
+    const struct group_facts *f = of_group(v, g);
+
+    return f ? f->bytes : 0;
+}
+
+/* ---- the changes ---- */
+
+static struct objection to_removal(const struct view *v,
+                                   const struct map_change *c)
+{
+    const struct map_node *n = map_node_find(v->map, c->node);
+    bool begun = n->state == NODE_LEAVING;
+    struct objection o = {0};
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; i < v->map->n_groups && !o.status; i++) {
+        const struct map_group *g = &v->map->groups[i];
+        if (!map_replica_on(g, n->id))
+            continue;
+        if (!map_replica_on(g, c->heir))
+            bytes += bytes_of(v, g);
+        if (!begun)
+            o = without_majority(v, g);
+    }
+    if (!o.status && c->heir && !(begun && c->heir == n->heir))
+        o = unfit(v, c->heir, bytes);
+    return o;
+}
+
+/* A group of one or two voters stands still at each restart: nothing would help
+ * there. */
+static struct objection to_drain(const struct view *v, uint32_t node)
+{
+    char name[NAME_SIZE];
+
+    for (unsigned i = 0; i < v->map->n_groups; i++) {
+        const struct map_group *g = &v->map->groups[i];
+        struct voters n = voters_of(v, g, node);
+        if (map_replica_on(g, node) && n.ill && 2 * n.well <= n.all)
+            return object(STATUS_DENIED,
+                          "%s would have no majority while node %u is stopped, "
+                          "as node %u %s: wait until `coatcheck status` shows "
+                          "it well again, or use --force",
+                          name_of(g, name), node, n.ill, illness(&n));
+    }
+    return (struct objection){0};
+}
+
+static struct objection to_move(const struct view *v,
+                                const struct map_change *c)
+{
+    const struct map_group *g = map_group_find(v->map, c->group);
+    struct objection o = {0};
+    char name[NAME_SIZE];
+
+    if (map_replica_find(g, c->replica)->state == REPLICA_LEAVING)
+        return o;
+    if (g->n_replicas == 1)
+        return object(STATUS_DENIED,
+                      "%s has one replica, which cannot move: it needs three "
+                      "first (`coatcheck group replicas`, and three nodes)",
+                      name_of(g, name));
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        if (g->replicas[i].state != REPLICA_ACTIVE)
+            return object(STATUS_DENIED,
+                          "%s changes one replica at a time, and that on node "
+                          "%u is %s: wait until `coatcheck plan` shows it no "
+                          "more", name_of(g, name), g->replicas[i].node,
+                          g->replicas[i].state == REPLICA_LEAVING ? "going"
+                                                                  : "coming");
+    if (c->node)
+        o = unfit(v, c->node, bytes_of(v, g));
+    return o.status ? o : without_majority(v, g);
+}
+
+struct objection objection_to(const struct map_change *c,
+                              const struct cluster_map *map,
+                              const struct facts *facts, uint64_t clock_ms)
+{
+    const struct view v = {map, facts, clock_ms};
+
+    if (c->forced)
+        return (struct objection){0};
+    if (c->kind == MAP_REPLICA_LEAVE)
+        return to_move(&v, c);
+    if (c->kind == MAP_NODE_STATE && c->value == NODE_LEAVING)
+        return to_removal(&v, c);
+    if (c->kind == MAP_NODE_STATE && c->value == NODE_DRAINING)
+        return to_drain(&v, c->node);
+    return (struct objection){0};
+}

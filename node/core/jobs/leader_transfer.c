@@ -1,0 +1,98 @@
+/* leader_transfer.c - see leader_transfer.h. */
+#include "node/core/jobs/leader_transfer.h"
+
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "proto/base/log.h"
+#include "proto/map/map_change.h"
+
+enum { BALANCE_AFTER_MS = 2000 }; /* of leading, or of a try that failed */
+
+/* By the map: is it to lead at all? */
+static bool is_meant_to_lead(const struct shard *s, const struct map_replica *m)
+{
+    const struct map_node *n = map_node_find(s->map, m->node);
+
+    return m->state != REPLICA_LEAVING && n && n->state == NODE_SERVING;
+}
+
+/* May replica `m` of another node take over now? */
+static bool could_lead(struct shard *s, const struct replica *r,
+                       const struct map_replica *m)
+{
+    const struct peer *p = peers_with(s, m->node, r->group);
+
+    return p && p->up[CHANNEL_CONTROL] && p->up[CHANNEL_BULK] &&
+           !p->nearly_full && group_caught_up(r->raft, s->now, m->id, 64);
+}
+
+/* Who shall lead instead of `r`; NULL: it may stay. */
+static const struct map_replica *better_leader(struct shard *s,
+                                               const struct replica *r,
+                                               const struct map_group *g)
+{
+    const struct map_replica *self = map_replica_find(g, r->id);
+    bool away = s->nearly_full || (self && !is_meant_to_lead(s, self));
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_replica *m = &g->replicas[i];
+        if (!is_meant_to_lead(s, m))
+            continue;
+        if (m->id != r->id && could_lead(s, r, m))
+            return m;
+        if (!away)
+            return NULL; /* only the first is better than this one */
+    }
+    return NULL;
+}
+
+static void balance(struct shard *s, struct replica *r, struct effects *fx)
+{
+    const struct map_group *g = map_group_find(s->map, r->group);
+    const struct map_node *node = map_node_find(s->map, s->o.node);
+    bool waits = !node || node->state == NODE_SERVING;
+    bool hurries = s->nearly_full || (node && node->state == NODE_DRAINING);
+    const struct map_replica *to;
+
+    if (!g || r->role != GROUP_LEADER ||
+        (!hurries && snapshots_under_way(s, r)) ||
+        (waits && instant_since(s->now, r->led_since).ms < BALANCE_AFTER_MS))
+        return;
+    to = better_leader(s, r, g);
+    if (!to)
+        return;
+    r->led_since = s->now; /* not again at once if it fails */
+    if (group_transfer(r->raft, s->now, to->id, &s->raft_fx) == STATUS_OK)
+        log_info("group_balance", "group=%u to_node=%u", r->group, to->node);
+    replica_carry(s, r, fx);
+}
+
+void leaders_turn(struct shard *s, struct effects *fx)
+{
+    for (unsigned i = 0; i < s->n_replicas && !s->stopping; i++)
+        if (s->replicas[i]->raft)
+            balance(s, s->replicas[i], fx);
+}
+
+void leaders_map(struct shard *s)
+{
+    const struct map_node *known = map_node_find(s->map, s->o.node);
+
+    if (!known || known->state != NODE_DRAINING)
+        s->o.self.state = NODE_SERVING;
+}
+
+void leaders_return(struct shard *s, struct effects *fx)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .epoch = s->map->epoch,
+                           .node = s->o.node, .value = NODE_SERVING};
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct buf value = {0};
+
+    if (s->o.self.state != NODE_DRAINING || s->stopping || s->o.shard)
+        return;
+    map_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    requests_meta(s, &o, fx);
+    buf_release(&value);
+}

@@ -1,0 +1,206 @@
+/* members_next.c - see members_next.h. */
+#include "node/core/jobs/members_next.h"
+
+#include <assert.h>
+
+#include "proto/base/macros.h"
+#include "proto/base/planted.h"
+
+struct view {
+    const struct members *list;
+    const struct roster_row *rows;
+    unsigned n;
+};
+
+static const struct roster_row *row_of(const struct view *v, uint64_t replica)
+{
+    for (unsigned i = 0; i < v->n; i++)
+        if (v->rows[i].replica == replica)
+            return &v->rows[i];
+    return NULL;
+}
+
+static bool goes(const struct roster_row *r)
+{
+    return !r || r->leaving;
+}
+
+static bool is_dead(const struct roster_row *r)
+{
+    return r && (r->broken || (r->dead && !r->heard));
+}
+
+/* How many voters may fail before the group stands still: below 0, it does. */
+static int slack(const struct view *v, const struct members *list)
+{
+    int heard = 0;
+
+    for (unsigned i = 0; i < list->n; i++) {
+        const struct roster_row *r = row_of(v, list->v[i].replica);
+        heard += list->v[i].role == MEMBER_VOTER && r && r->heard &&
+                 !r->broken;
+    }
+    return heard - (int)members_quorum(list);
+}
+
+/* What those who stay could bear if all of them voted and were well. */
+static int slack_at_best(const struct view *v)
+{
+    int stay = 0;
+
+    for (unsigned i = 0; i < v->n; i++)
+        stay += !v->rows[i].leaving;
+    return stay ? (stay - 1) / 2 : 0;
+}
+
+static bool bears_enough(const struct view *v, const struct members *to)
+{
+    int after = slack(v, to);
+    int least = MIN_OF(MIN_OF(slack(v, v->list), 1), slack_at_best(v));
+
+    return (after >= 0 && after >= least) || PLANTED(SLACK_UNCHECKED);
+}
+
+static struct roster_step wait_for(uint64_t replica, enum roster_reason why)
+{
+    return (struct roster_step){
+        .verdict = ROSTER_WAIT, .replica = replica, .why = why};
+}
+
+static struct roster_step change(const struct members *to, uint64_t replica)
+{
+    return (struct roster_step){
+        .verdict = ROSTER_CHANGE, .list = *to, .replica = replica};
+}
+
+/* Who keeps the list `to` from bearing enough: a voter that does not answer,
+ * one that stays before others. */
+static uint64_t silent_voter(const struct view *v, const struct members *to)
+{
+    uint64_t found = 0;
+
+    for (unsigned i = 0; i < to->n; i++) {
+        const struct roster_row *r = row_of(v, to->v[i].replica);
+        if (to->v[i].role != MEMBER_VOTER || (r && r->heard && !r->broken))
+            continue;
+        found = to->v[i].replica;
+        if (!goes(r))
+            break;
+    }
+    return found;
+}
+
+/* `replica` votes and shall go. */
+static struct roster_step take_out(const struct view *v, uint64_t replica,
+                                   uint64_t self)
+{
+    struct members to = *v->list;
+
+    if (replica == self && !PLANTED(LEADER_REMOVES_ITSELF)) {
+        for (unsigned i = 0; i < v->list->n; i++) {
+            const struct roster_row *r = row_of(v, v->list->v[i].replica);
+            if (v->list->v[i].role == MEMBER_VOTER && !goes(r) && r->heard &&
+                r->ready && !r->broken)
+                return (struct roster_step){.verdict = ROSTER_HAND_OVER,
+                                            .replica = r->replica};
+        }
+        return wait_for(self, ROSTER_NO_HEIR);
+    }
+    if (members_voters(&to) == 2)
+        return wait_for(replica, ROSTER_LAST_VOTERS);
+    members_remove(&to, replica);
+    if (!bears_enough(v, &to) && !PLANTED(EMPTY_ONE_KEPT))
+        return wait_for(silent_voter(v, &to), ROSTER_SILENT);
+    return change(&to, replica);
+}
+
+/* 1 and 2: who does not vote comes and goes freely. */
+static bool standbys(const struct view *v, struct roster_step *out)
+{
+    struct members to = *v->list;
+
+    for (unsigned i = 0; i < v->list->n; i++) {
+        const struct member *m = &v->list->v[i];
+        if (m->role != MEMBER_VOTER && goes(row_of(v, m->replica))) {
+            members_remove(&to, m->replica);
+            *out = change(&to, m->replica);
+            return true;
+        }
+    }
+    for (unsigned i = 0; i < v->n; i++) {
+        const struct roster_row *r = &v->rows[i];
+        if (!r->leaving && !members_find(v->list, r->replica) &&
+            members_add(&to, r->replica, MEMBER_STANDBY)) {
+            *out = change(&to, r->replica);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* 4, of one standby. */
+static struct roster_step promote(const struct view *v, unsigned place)
+{
+    struct members to = *v->list;
+
+    to.v[place].role = MEMBER_VOTER;
+    if (!bears_enough(v, &to))
+        return wait_for(silent_voter(v, &to), ROSTER_SILENT);
+    return change(&to, to.v[place].replica);
+}
+
+struct roster_step roster_next(const struct members *list,
+                               const struct roster_row *rows, unsigned n,
+                               uint64_t self)
+{
+    const struct view v = {list, rows, n};
+    struct roster_step step = {0}, first_wait = {0};
+    const struct roster_row *heir = NULL, *late = NULL;
+    unsigned heir_at = 0;
+
+    assert(n <= MEMBERS_MAX);
+    if (standbys(&v, &step))
+        return step;
+    for (unsigned i = 0; i < list->n; i++) {
+        const struct roster_row *r = row_of(&v, list->v[i].replica);
+        if (list->v[i].role == MEMBER_VOTER)
+            continue;
+        if (r->ready && r->heard && !heir) {
+            heir = r;
+            heir_at = i;
+        } else if (!r->ready || !r->heard) {
+            late = r;
+        }
+    }
+    for (unsigned i = 0; i < list->n; i++) {
+        const struct roster_row *r = row_of(&v, list->v[i].replica);
+        if (list->v[i].role != MEMBER_VOTER || !goes(r) || !is_dead(r) ||
+            (late && !heir))
+            continue;
+        step = take_out(&v, list->v[i].replica, self);
+        if (step.verdict != ROSTER_WAIT)
+            return step;
+        first_wait = step;
+    }
+    if (heir && !(late && members_voters(list) == 1)) {
+        step = promote(&v, heir_at);
+        if (step.verdict != ROSTER_WAIT)
+            return step;
+        first_wait = step;
+    }
+    if (late && !PLANTED(EMPTY_ONE_KEPT))
+        return wait_for(late->replica,
+                        late->heard ? ROSTER_CATCHING_UP : ROSTER_ABSENT);
+    if (heir)
+        return first_wait;
+    for (unsigned i = 0; i < list->n; i++) {
+        if (!goes(row_of(&v, list->v[i].replica)))
+            continue;
+        step = take_out(&v, list->v[i].replica, self);
+        if (step.verdict != ROSTER_WAIT)
+            return step;
+        if (first_wait.verdict == ROSTER_DONE)
+            first_wait = step;
+    }
+    return first_wait;
+}

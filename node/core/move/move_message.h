@@ -1,0 +1,37 @@
+/* move_message.h - what the leaders of a move's two groups say to each other.
+ *
+ * The target asks, the source answers; and the target tells the meta group what
+ * has come true. Nobody relies on an answer: who misses one asks again.
+ *
+ * Item MOVE: u32 to group | u32 from group | u8 about | u8 answers | u16 0 |
+ * u32 status | body. Only between nodes that know feature level 3. Pure. */
+#ifndef NODE_CORE_MOVE_MOVE_MESSAGE_H
+#define NODE_CORE_MOVE_MOVE_MESSAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/bytes.h"
+#include "proto/base/status.h"
+
+enum move_about {
+    MOVE_ABOUT_HALF = 1, /* how far is the source? Its half: move_encode() */
+    MOVE_ABOUT_STEP, /* move_step_encode(), for the source's log. Its half */
+    MOVE_ABOUT_PAGE, /* copy_ask_encode(). The page */
+    MOVE_ABOUT_MAP,  /* map_change_encode(), for the meta group. No answer */
+    MOVE_ABOUT_LAST = MOVE_ABOUT_MAP,
+};
+
+struct move_item {
+    enum move_about about;
+    bool answers;
+    uint32_t to, from;   /* groups */
+    enum status status;  /* of an answer */
+    struct slice body;   /* borrowed */
+};
+
+void move_item_encode(const struct move_item *m, struct buf *out);
+/* False: malformed. */
+MUST_CHECK bool move_item_decode(struct slice bytes, struct move_item *out);
+
+#endif

@@ -1,0 +1,116 @@
+/* move_source.c - the group that gives slots away answers who takes them. See
+ * mover.h. */
+#include <stdlib.h>
+
+#include "node/core/jobs/jobs.h"
+#include "node/core/move/move_message.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "node/machine/move/copy_page.h"
+
+static void tell_half(struct shard *s, const struct replica *r,
+                      struct move_way to, uint32_t asker, enum status status)
+{
+    struct buf half = {0};
+
+    move_encode(&r->machine.move, &half);
+    mover_send(s, to,
+               &(struct move_item){.about = MOVE_ABOUT_HALF, .answers = true,
+                                   .to = asker, .from = r->group,
+                                   .status = status,
+                                   .body = buf_slice(&half)});
+    buf_release(&half);
+}
+
+uint32_t mover_heir(const struct replica *r, uint16_t slot)
+{
+    const struct move *m = &r->machine.move;
+    bool given = m->phase == MOVE_GIVEN ||
+                 (m->phase == MOVE_FROZEN && r->jobs->mover.given == m->id);
+
+    return given && move_has(m->slots, slot) ? m->other : 0;
+}
+
+/* A write in the log behind the FREEZE would be refused when it is applied.
+ * What a read finds is what is applied. */
+bool mover_freezes(const struct replica *r, uint16_t slot, bool write)
+{
+    const struct move *m = &r->machine.move;
+
+    if (m->phase == MOVE_NONE || !move_has(m->slots, slot))
+        return false;
+    if (write)
+        return m->phase == MOVE_FROZEN ||
+               (m->phase == MOVE_OUT && r->jobs->mover.freezing == m->id);
+    return (m->phase == MOVE_OUT || m->phase == MOVE_FROZEN ||
+            m->phase == MOVE_TAKEN) &&
+           !slots_own(r->slots, slot);
+}
+
+static bool take_step(struct shard *s, struct replica *r, struct move_way from,
+                      const struct move_item *m, struct effects *fx)
+{
+    const struct operation o = {.op = OP_MOVE, .value = m->body};
+    struct group_mover *g = &r->jobs->mover;
+    struct move_held *held;
+    struct move_step step;
+
+    if (move_step_decode(m->body, &step, &held) != STATUS_OK)
+        return false;
+    free(held);
+    /* Not before nothing is left; who asks will ask again. */
+    if (step.kind == MOVE_STEP_CLEAN && r->machine.move.phase != MOVE_NONE &&
+        !g->clean)
+        return true;
+    g->asker = m->from;
+    g->way = from;
+    /* Its target has taken: that is true before our log says so, too. */
+    if (step.kind == MOVE_STEP_GIVEN) {
+        g->given = step.id;
+        requests_look(s);
+    }
+    if (propose_own(s, r, &o, fx) && step.kind == MOVE_STEP_FREEZE)
+        g->freezing = step.id;
+    return true;
+}
+
+static bool take_page(struct shard *s, struct replica *r, struct move_way from,
+                      const struct move_item *m, struct effects *fx)
+{
+    const struct move_copy what = {.group = r->group, .asker = m->from,
+                                   .way = from};
+    struct copy_ask ask;
+
+    if (copy_ask_decode(m->body, &ask) != STATUS_OK)
+        return false;
+    if (!mover_copy(s, &what, ask.move, ask.pass, ask.at, fx))
+        mover_send(s, from,
+                   &(struct move_item){.about = MOVE_ABOUT_PAGE,
+                                       .answers = true, .to = m->from,
+                                       .from = r->group,
+                                       .status = STATUS_BUSY});
+    return true;
+}
+
+bool move_source_asked(struct shard *s, struct replica *r, struct move_way from,
+                       const struct move_item *m, struct effects *fx)
+{
+    if (m->about == MOVE_ABOUT_STEP)
+        return take_step(s, r, from, m, fx);
+    if (m->about == MOVE_ABOUT_PAGE)
+        return take_page(s, r, from, m, fx);
+    tell_half(s, r, from, m->from, STATUS_OK);
+    return true;
+}
+
+void move_source_decided(struct shard *s, struct replica *r,
+                         enum status status)
+{
+    struct group_mover *g = &r->jobs->mover;
+
+    g->freezing = 0; /* the machine knows */
+    requests_look(s);
+    if (g->asker)
+        tell_half(s, r, g->way, g->asker, status);
+}

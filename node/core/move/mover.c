@@ -1,0 +1,593 @@
+/* mover.c - the group that gets slots drives their move. See mover.h. */
+#include "node/core/move/mover.h"
+
+#include "node/core/control/planner.h"
+#include "node/core/jobs/jobs.h"
+#include "node/core/jobs/recover.h"
+#include "node/core/move/move_message.h"
+#include "node/core/request/propose.h"
+#include "node/core/shard_state.h"
+#include "node/machine/move/copy_page.h"
+#include "node/machine/move/move_next.h"
+#include "proto/base/log.h"
+#include "proto/base/planted.h"
+#include "proto/map/map_move.h"
+
+enum {
+    AGAIN_MS = 200,       /* without an answer; what waits is looked at */
+    PAGE_AGAIN_MS = 1000, /* without a page, at least (move_pages.h); while
+                             slots are frozen as above */
+    UNHEARD_MS = 3000,    /* without any: operators are told */
+    BUSY_MS = 20,
+    CREDIT_MS = 50,
+    BARRIER_MS = 20,      /* a new leader has not applied all yet */
+    /* The slots are frozen for the last pass when this little has changed
+     * during the one before, and for so long at most. Where more is written
+     * than can be copied each pass beyond LATE_PASS doubles all three, up to
+     * LATE_MAX times: so a move ends. */
+    LAST_KEYS = 2000,
+    LAST_BYTES = 1 << 20,
+    FROZEN_MS = 300,
+    LATE_PASS = 6,
+    LATE_MAX = 5,
+};
+
+void group_mover_release(struct group_mover *g)
+{
+    move_release(&g->source);
+    move_pages_release(&g->pages);
+    buf_release(&g->from);
+    *g = (struct group_mover){0};
+}
+
+bool mover_leads(const struct replica *r)
+{
+    return r->raft && r->role == GROUP_LEADER && r->applied >= r->lead_floor;
+}
+
+static void rest(struct shard *s, struct group_mover *g, uint64_t ms)
+{
+    g->until = instant_add(s->now, MS(ms));
+    mover_look(s, g->until);
+}
+
+/* ---- what comes next ---- */
+
+static unsigned lateness(const struct move *own)
+{
+    return own->pass > LATE_PASS
+               ? MIN_OF(own->pass - LATE_PASS, (uint32_t)LATE_MAX)
+               : 0;
+}
+
+/* Shall the next pass be the last one? */
+static bool is_last(const struct group_mover *g, const struct move *own)
+{
+    unsigned late = lateness(own);
+    uint32_t keys = (uint32_t)LAST_KEYS << late;
+    uint32_t bytes = (uint32_t)LAST_BYTES << late;
+
+    return g->ended && g->ended + 1 == own->pass &&
+           (late == LATE_MAX ||
+            (g->marked_keys <= keys && g->marked_bytes <= bytes));
+}
+
+static bool gives_up(const struct shard *s, const struct group_mover *g,
+                     const struct move *own)
+{
+    return g->source.phase == MOVE_FROZEN &&
+           instant_since(s->now, g->frozen_at).ms >
+               (uint64_t)FROZEN_MS << lateness(own);
+}
+
+/* ---- having it done ---- */
+
+static void ask(struct shard *s, struct replica *r, uint32_t source,
+                enum move_about about, struct slice body)
+{
+    struct group_mover *g = &r->jobs->mover;
+    struct move_way way;
+
+    if (mover_way(s, source, &way))
+        mover_send(s, way, &(struct move_item){.about = about, .to = source,
+                                               .from = r->group,
+                                               .body = body});
+    if (!g->unheard)
+        g->asked_at = s->now;
+    g->unheard = true;
+    if (about == MOVE_ABOUT_PAGE)
+        return; /* ask_page() knows how long */
+    g->out = MOVE_OUT_QUESTION;
+    rest(s, g, AGAIN_MS);
+}
+
+static void propose_step(struct shard *s, struct replica *r, struct slice step,
+                         struct effects *fx)
+{
+    const struct operation o = {.op = OP_MOVE, .value = step};
+    struct group_mover *g = &r->jobs->mover;
+
+    g->proposed = propose_own(s, r, &o, fx);
+    if (!g->proposed)
+        rest(s, g, BUSY_MS);
+}
+
+/* False: the log has no room for it yet. */
+static bool propose_page(struct shard *s, struct replica *r, struct slice page,
+                         struct effects *fx)
+{
+    const struct operation o = {.op = OP_IMPORT, .value = page};
+    struct group_mover *g = &r->jobs->mover;
+    struct copy_head head = copy_reader_of(page).head;
+
+    if (!propose_own(s, r, &o, fx)) {
+        rest(s, g, BUSY_MS);
+        return false;
+    }
+    move_pages_proposed(&g->pages, &r->machine.move, page);
+    if (head.flags & COPY_END) {
+        g->ended = head.pass;
+        g->marked_keys = head.marked_keys;
+        g->marked_bytes = head.marked_bytes;
+    }
+    return true;
+}
+
+static void take_step(struct shard *s, struct replica *r,
+                      const struct map_move *m, const struct move_next *next,
+                      struct effects *fx)
+{
+    struct group_mover *g = &r->jobs->mover;
+    struct buf value = {0};
+
+    if (next->kind == MOVE_NEXT_DISCARD && next->group == r->group &&
+        !g->clean) {
+        rest(s, g, AGAIN_MS);
+        return;
+    }
+    if (next->kind == MOVE_NEXT_STEP)
+        log_info("move_step", "move=%lu group=%u step=%s pass=%u",
+                 (unsigned long)m->id, next->group,
+                 move_step_name(next->step.kind), next->step.pass);
+    move_step_encode(&next->step, &value);
+    if (next->group == r->group)
+        propose_step(s, r, buf_slice(&value), fx);
+    else
+        ask(s, r, m->from, MOVE_ABOUT_STEP, buf_slice(&value));
+    buf_release(&value);
+}
+
+static struct move_whom whom_of(struct shard *s, uint32_t source)
+{
+    struct move_whom w = {.node = shard_leader_node(s, source)};
+    const struct peer *p =
+        w.node && w.node != s->o.node ? peers_with(s, w.node, source) : NULL;
+    int place = shard_place_of(s, source);
+
+    if (w.node != s->o.node &&
+        !(p && p->up[CHANNEL_CONTROL] && p->up[CHANNEL_BULK]))
+        return (struct move_whom){0};
+    if (p)
+        memcpy(w.connections, p->number, sizeof w.connections);
+    w.term = place == NO_PLACE ? 0 : s->hints[place].term;
+    return w;
+}
+
+/* Copying stops well before clients would be refused, on any node of the group.
+ * Only the last pass, for which they wait, may use that margin. */
+static bool lacks_space(const struct shard *s, const struct replica *r)
+{
+    const struct map_group *g = map_group_find(s->map, r->group);
+    bool lacks = s->short_of_space;
+
+    if (r->jobs->mover.source.phase == MOVE_FROZEN || PLANTED(COPY_FILLS_DISK))
+        return s->nearly_full;
+    for (unsigned i = 0; g && i < g->n_replicas; i++) {
+        const struct peer *p = peers_with(s, g->replicas[i].node, r->group);
+        lacks |= p && p->up[CHANNEL_CONTROL] && p->short_of_space;
+    }
+    return lacks;
+}
+
+/* However long a page is waited for, the driver looks up as often as ever: for
+ * another leader, a cancel, a freeze that has lasted too long. */
+static void ask_page(struct shard *s, struct replica *r,
+                     const struct map_move *m)
+{
+    const struct move *own = &r->machine.move;
+    const struct copy_ask a = {.move = m->id, .pass = own->pass,
+                               .bytes = MOVE_PAGE_BYTES,
+                               .at = move_pages_at(&r->jobs->mover.pages,
+                                                   own)};
+    const struct move_whom whom = whom_of(s, m->from);
+    struct group_mover *g = &r->jobs->mover;
+    uint64_t again = g->source.phase == MOVE_FROZEN ? AGAIN_MS : PAGE_AGAIN_MS;
+    struct buf value = {0};
+
+    if (lacks_space(s, r)) {
+        rest(s, g, AGAIN_MS);
+        return;
+    }
+    if (g->source.phase != MOVE_FROZEN &&
+        !instant_reached(s->now, g->page_at)) {
+        g->until = g->page_at;
+        mover_look(s, g->until);
+        return;
+    }
+    g->out = MOVE_OUT_PAGE;
+    rest(s, g, again);
+    if (!move_question_put(&g->question, &whom, &a, MS(again), s->now))
+        return;
+    copy_ask_encode(&a, &value);
+    ask(s, r, m->from, MOVE_ABOUT_PAGE, buf_slice(&value));
+    buf_release(&value);
+}
+
+/* It has come true; said until the map says so. */
+static void tell_map(struct shard *s, const struct replica *r,
+                     const struct map_move *m, enum map_change_kind kind)
+{
+    const struct map_change c = {.kind = kind, .value = m->id};
+    struct buf value = {0};
+    struct move_way way;
+
+    map_change_encode(&c, &value);
+    if (mover_way(s, 0, &way))
+        mover_send(s, way, &(struct move_item){.about = MOVE_ABOUT_MAP,
+                                               .from = r->group,
+                                               .body = buf_slice(&value)});
+    buf_release(&value);
+}
+
+static void carry_out(struct shard *s, struct replica *r,
+                      const struct map_move *m, struct effects *fx)
+{
+    struct group_mover *g = &r->jobs->mover;
+    const struct move *own = &r->machine.move;
+    const struct move_wish w = {m->id, m->from, m->to, m->slots.bits,
+                                m->cancelled, m->taken};
+    const struct move_next next =
+        move_next(&w, &g->source, own, is_last(g, own), gives_up(s, g, own));
+
+    if (g->pages.out && next.kind != MOVE_NEXT_PAGE)
+        return; /* once they are decided */
+    if (r->apply.state != APPLY_IDLE && applying_step(&r->apply)->moved) {
+        rest(s, g, BUSY_MS); /* the store does not have them yet */
+        return;
+    }
+    /* Clients look at the map: it need not wait for the source to know. */
+    if (own->id == m->id && own->phase == MOVE_TAKEN && !m->taken)
+        tell_map(s, r, m, MAP_MOVE_TAKEN);
+    switch (next.kind) {
+    case MOVE_NEXT_STEP:
+    case MOVE_NEXT_DISCARD:
+        take_step(s, r, m, &next, fx);
+        break;
+    case MOVE_NEXT_PAGE:
+        ask_page(s, r, m);
+        break;
+    case MOVE_NEXT_TELL:
+        rest(s, g, AGAIN_MS);
+        break;
+    case MOVE_NEXT_OVER:
+        tell_map(s, r, m, MAP_MOVE_END);
+        rest(s, g, AGAIN_MS);
+        break;
+    case MOVE_NEXT_WAIT:
+        g->knows = false;
+        rest(s, g, AGAIN_MS);
+        break;
+    }
+}
+
+/* The page that the log had no room for; false: it has none yet. */
+static bool put_kept(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct move_pages *p = &r->jobs->mover.pages;
+    struct slice page = buf_slice(&p->kept);
+    struct copy_head head;
+
+    if (!page.size)
+        return true;
+    head = copy_reader_of(page).head;
+    if (move_pages_fits(p, &r->machine.move, &head) &&
+        !propose_page(s, r, page, fx))
+        return false;
+    buf_clear(&p->kept);
+    return true;
+}
+
+static void drive(struct shard *s, struct replica *r, struct effects *fx)
+{
+    const struct map_move *m = map_move_of(s->map, r->group);
+    struct group_mover *g = &r->jobs->mover;
+
+    if (!m || m->to != r->group || g->proposed)
+        return;
+    if (g->id != m->id) {
+        g->id = m->id;
+        g->knows = g->unheard = false;
+        move_release(&g->source);
+        g->out = MOVE_OUT_NOTHING;
+        g->question = (struct move_question){0};
+        g->until = s->now;
+        g->ended = g->frozen_pass = 0;
+        buf_clear(&g->pages.kept);
+    }
+    if (!instant_reached(s->now, g->until)) {
+        mover_look(s, g->until);
+        return;
+    }
+    g->out = MOVE_OUT_NOTHING;
+    if (!put_kept(s, r, fx) || move_pages_wait(&g->pages))
+        return;
+    if (g->knows)
+        carry_out(s, r, m, fx);
+    else
+        ask(s, r, m->from, MOVE_ABOUT_HALF, slice_of(NULL, 0));
+}
+
+/* ---- answers ---- */
+
+static bool take_half(struct shard *s, struct replica *r,
+                      const struct move_item *m)
+{
+    struct group_mover *g = &r->jobs->mover;
+
+    if (move_decode(m->body, &g->source) != STATUS_OK)
+        return false;
+    g->knows = true;
+    if (g->source.phase == MOVE_FROZEN && g->source.pass != g->frozen_pass) {
+        g->frozen_pass = g->source.pass;
+        g->frozen_at = s->now;
+    }
+    if (g->out == MOVE_OUT_PAGE)
+        return true;
+    if (m->status == STATUS_OK)
+        g->until = s->now;
+    else
+        rest(s, g, AGAIN_MS);
+    mover_look(s, s->now);
+    return true;
+}
+
+/* The time that a page was on its way counts for the rate, up to CREDIT_MS. */
+static void pace(const struct shard *s, struct group_mover *g, size_t bytes)
+{
+    uint64_t rate = MAX_OF(s->map->move_rate, MOVE_RATE_MIN);
+
+    if (instant_since(s->now, g->page_at).ms > CREDIT_MS)
+        g->page_at.ms = s->now.ms - CREDIT_MS;
+    g->unpaced += bytes * 1000;
+    g->page_at = instant_add(g->page_at, MS(g->unpaced / rate));
+    g->unpaced %= rate;
+}
+
+static bool take_page(struct shard *s, struct replica *r,
+                      const struct move_item *m, struct effects *fx)
+{
+    struct group_mover *g = &r->jobs->mover;
+    const struct move *own = &r->machine.move;
+    struct copy_head head;
+    bool fits;
+
+    if (g->out != MOVE_OUT_PAGE || g->pages.kept.size) {
+        g->question.open = false;
+        return true; /* late */
+    }
+    if (m->status != STATUS_OK) {
+        g->question.open = false;
+        /* BUSY may be for a copy of the page, which itself still comes. */
+        if (m->status != STATUS_BUSY) {
+            g->out = MOVE_OUT_NOTHING;
+            g->knows = false; /* how is it? */
+        }
+        rest(s, g, BUSY_MS);
+        return true;
+    }
+    /* Earlier releases make pages that are too large for the log. */
+    if (m->body.size > COPY_PAGE_BYTES_MAX ||
+        copy_check(m->body, &head) != STATUS_OK)
+        return false;
+    fits = move_pages_fits(&g->pages, own, &head);
+    if (!fits && !move_question_is_for(&g->question, &head))
+        return true; /* of another one who asked, or of an earlier question */
+    move_question_answered(&g->question, s->now);
+    g->out = MOVE_OUT_NOTHING;
+    g->until = s->now;
+    mover_look(s, s->now);
+    if (!fits)
+        return true; /* the one before it was refused meanwhile */
+    pace(s, g, m->body.size);
+    if (!propose_page(s, r, m->body, fx))
+        buf_append(&g->pages.kept, m->body.data, m->body.size);
+    return true;
+}
+
+/* The meta group is told what has come true in another one. */
+static bool take_news(struct shard *s, struct replica *r, struct slice value,
+                      struct effects *fx)
+{
+    const struct operation o = {.op = OP_MAP, .key = slice_str("-"),
+                                .value = value};
+    const struct map_move *m;
+    struct map_change c;
+
+    if (map_change_decode(value, &c) != STATUS_OK ||
+        (c.kind != MAP_MOVE_TAKEN && c.kind != MAP_MOVE_END))
+        return false;
+    m = r->machine.map ? map_move_find(r->machine.map, c.value) : NULL;
+    if (m && (c.kind == MAP_MOVE_END || !m->taken))
+        propose_own(s, r, &o, fx);
+    return true;
+}
+
+static bool take(struct shard *s, struct move_way from, struct slice body,
+                 struct effects *fx)
+{
+    struct move_item m;
+    struct replica *r;
+
+    if (!move_item_decode(body, &m))
+        return false;
+    r = shard_find(s, m.to);
+    if (!r || !mover_leads(r) || s->stopping || recover_waits(s, r))
+        return true; /* who asks will ask again, maybe elsewhere */
+    if (m.about == MOVE_ABOUT_MAP)
+        return r->group || take_news(s, r, m.body, fx);
+    if (!m.answers)
+        return move_source_asked(s, r, from, &m, fx);
+    if (r->jobs->mover.id == 0 || !map_move_of(s->map, r->group) ||
+        map_move_of(s->map, r->group)->from != m.from)
+        return true;
+    r->jobs->mover.unheard = false;
+    return m.about == MOVE_ABOUT_PAGE ? take_page(s, r, &m, fx)
+                                      : take_half(s, r, &m);
+}
+
+bool mover_on_item(struct shard *s, const struct peer *p, struct slice body,
+                   struct effects *fx)
+{
+    return take(s, (struct move_way){p->node, p->shard}, body, fx);
+}
+
+/* ---- the turn ---- */
+
+/* What groups of this shard have said to each other. What they say meanwhile
+ * comes next time. */
+static void deliver(struct shard *s, struct effects *fx)
+{
+    struct buf mail = s->jobs->mover.mail;
+    struct reader in = reader_of(buf_slice(&mail));
+
+    s->jobs->mover.mail = (struct buf){0};
+    while (reader_left(&in))
+        take(s, (struct move_way){s->o.node, s->o.shard},
+             reader_bytes(&in, reader_u32(&in)), fx);
+    buf_release(&mail);
+}
+
+/* Only as a planted bug: the target may have taken them. */
+static void thaw_by_timeout(struct shard *s, struct replica *r,
+                            struct effects *fx)
+{
+    const struct move *own = &r->machine.move;
+    const struct move_step step = {.kind = MOVE_STEP_THAW, .id = own->id,
+                                   .pass = own->pass};
+    struct buf value = {0};
+    struct operation o = {.op = OP_MOVE};
+
+    if (own->phase != MOVE_FROZEN)
+        return;
+    mover_look(s, instant_add(s->now, MS(FROZEN_MS)));
+    if (shard_clock(s) < own->clock + FROZEN_MS)
+        return;
+    move_step_encode(&step, &value);
+    o.value = buf_slice(&value);
+    propose_own(s, r, &o, fx);
+    buf_release(&value);
+}
+
+void mover_turn(struct shard *s, struct effects *fx)
+{
+    struct mover *j = &s->jobs->mover;
+
+    if (!instant_reached(s->now, j->next))
+        return;
+    j->next = INSTANT_NEVER;
+    deliver(s, fx);
+    mover_copy_next(s, fx);
+    for (unsigned i = 0; i < s->n_replicas && !s->stopping; i++) {
+        struct replica *r = s->replicas[i];
+        if (!r->group || !r->raft || r->role != GROUP_LEADER)
+            continue;
+        /* Before it is settled whose its slots are none moves, and nothing is
+         * waste: a later move's number would be taken for that. */
+        if (!mover_leads(r) || recover_waits(s, r)) {
+            mover_look(s, instant_add(s->now, MS(BARRIER_MS)));
+            continue;
+        }
+        drive(s, r, fx);
+        move_waste_turn(s, r, fx);
+        if (PLANTED(THAW_BY_TIMEOUT))
+            thaw_by_timeout(s, r, fx);
+    }
+}
+
+/* ---- what operators are told ---- */
+
+static bool is_in_another(const struct move *half, uint64_t id)
+{
+    return half->phase != MOVE_NONE && half->id < id;
+}
+
+void mover_facts(const struct shard *s, const struct replica *r,
+                 struct move_facts *out)
+{
+    const struct map_move *m = map_move_of(s->map, r->group);
+    const struct group_mover *g = &r->jobs->mover;
+    const struct move *own = &r->machine.move;
+
+    *out = (struct move_facts){0};
+    if (!m || m->to != r->group || g->id != m->id)
+        return;
+    out->id = m->id;
+    if (own->id == m->id && own->phase == MOVE_IN) {
+        out->pass = own->pass;
+        for (unsigned i = 0; i < own->n_held; i++)
+            out->copied += own->held[i].bytes;
+    }
+    if (out->pass && lacks_space(s, r))
+        out->why = MOVE_FULL;
+    else if (g->unheard && instant_since(s->now, g->asked_at).ms > UNHEARD_MS)
+        out->why = MOVE_UNHEARD;
+    else if (is_in_another(own, m->id) || is_in_another(&g->source, m->id))
+        out->why = MOVE_EARLIER;
+}
+
+/* ---- what it has to hear of ---- */
+
+void mover_map(struct shard *s)
+{
+    if (!s->map->n_moves)
+        return;
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        if (s->replicas[i]->jobs->mover.out == MOVE_OUT_NOTHING)
+            s->replicas[i]->jobs->mover.until = s->now;
+    mover_look(s, s->now);
+}
+
+void mover_role(struct shard *s, struct replica *r)
+{
+    group_mover_release(&r->jobs->mover);
+    if (s->map->n_moves)
+        mover_look(s, s->now);
+}
+
+static void page_decided(const struct shard *s, struct group_mover *g,
+                         bool taken)
+{
+    move_pages_decided(&g->pages, taken);
+    if (g->pages.kept.size)
+        g->until = s->now; /* there may be room */
+}
+
+void mover_decided(struct shard *s, uint32_t group, enum op op,
+                   const struct reply *reply)
+{
+    struct replica *r = shard_find(s, group);
+
+    if (!r)
+        return;
+    if (op == OP_DISCARD && reply->status != STATUS_OK)
+        buf_clear(&r->jobs->mover.from); /* it has passed by what is there */
+    if (op == OP_DISCARD)
+        r->jobs->mover.discarding = false;
+    else if (op == OP_IMPORT)
+        page_decided(s, &r->jobs->mover, reply->status == STATUS_OK);
+    else
+        r->jobs->mover.proposed = false;
+    if (op == OP_MOVE)
+        move_source_decided(s, r, reply->status);
+    mover_look(s, s->now);
+}

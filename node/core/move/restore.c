@@ -1,0 +1,164 @@
+/* restore.c - see restore.h. */
+#include "node/core/move/restore.h"
+
+#include "node/core/jobs/jobs.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "node/machine/move/copy_page.h"
+#include "proto/backup/restore.h"
+
+static void answer(struct shard *s, const struct routed *q, enum status status,
+                   const char *detail, struct effects *fx)
+{
+    const struct reply r = {.status = status, .detail = detail};
+
+    replies_send(s, q->from, OP_RESTORE, &r, fx);
+}
+
+/* Have the group do this; whoever asked hears of it when it is applied. */
+static void propose(struct shard *s, struct replica *r, const struct routed *q,
+                    enum op op, struct slice value, struct effects *fx)
+{
+    const struct operation o = {.op = op, .value = value};
+    struct routed own = *q;
+
+    own.operation = &o;
+    own.asked = OP_RESTORE;
+    propose_write(s, r, &own, fx);
+}
+
+/* ---- where the group stands ---- */
+
+static enum restore_phase phase_of(const struct move *m)
+{
+    if (m->phase == MOVE_NONE)
+        return m->last < RESTORE_MOVE ? RESTORE_NOTHING : RESTORE_DONE;
+    if (m->id != RESTORE_MOVE)
+        return RESTORE_DONE;
+    /* Of a half that has taken the slots an end is still to be made. */
+    return m->whole || m->phase == MOVE_TAKEN ? RESTORE_WHOLE
+                                              : RESTORE_COPYING;
+}
+
+static void tell_state(struct shard *s, struct replica *r,
+                       const struct routed *q, struct effects *fx)
+{
+    const struct move *m = &r->machine.move;
+    const struct restore_state state = {phase_of(m), buf_slice(&m->at)};
+    struct buf *text = &r->jobs->restore; /* lasts until it is sent */
+    struct reply reply = {.status = STATUS_OK, .has_value = true};
+
+    buf_clear(text);
+    restore_state_encode(&state, text);
+    reply.value = buf_slice(text);
+    replies_send(s, q->from, OP_RESTORE, &reply, fx);
+}
+
+/* ---- steps ---- */
+
+static void step(struct shard *s, struct replica *r, const struct routed *q,
+                 enum move_step_kind kind, struct effects *fx)
+{
+    struct move_step next = {.kind = kind, .id = RESTORE_MOVE, .pass = 1};
+    struct slot_set slots = {0};
+    struct buf value = {0};
+
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
+        if (s->map->owner[i] == r->group)
+            slot_set_add(&slots, i);
+    if (kind == MOVE_STEP_IN)
+        next.slots = slots.bits;
+    move_step_encode(&next, &value);
+    propose(s, r, q, OP_MOVE, buf_slice(&value), fx);
+    buf_release(&value);
+}
+
+static void page(struct shard *s, struct replica *r, const struct routed *q,
+                 const struct restore_ask *ask, struct effects *fx)
+{
+    const struct copy_head head = {
+        .flags = COPY_FROZEN | (ask->flags & RESTORE_LAST ? COPY_END : 0),
+        .pass = 1,
+        .move = RESTORE_MOVE,
+        .after = copy_place(ask->at),
+        .clock = ask->clock,
+        .version = ask->version,
+    };
+    struct copy_head read;
+    struct buf value = {0};
+
+    copy_head_write(&head, buf_grow(&value, COPY_HEAD_BYTES));
+    buf_append(&value, ask->items.data, ask->items.size);
+    if (copy_check(buf_slice(&value), &read) != STATUS_OK)
+        answer(s, q, STATUS_CORRUPT, "no records of a backup", fx);
+    else if (s->map->level < SINCE_5 && copy_has_types(buf_slice(&value)))
+        answer(s, q, STATUS_WRONG_VERSION,
+               "the backup has Redis' data types: upgrade all nodes first", fx);
+    else
+        propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
+    buf_release(&value);
+}
+
+/* Why it can never have all of the backup, by what an earlier release has let
+ * happen; NULL: it can. */
+static const char *spoiled(const struct shard *s, const struct replica *r)
+{
+    /* Who has settled owns its slots, with whatever had come of them. */
+    if (s->map->recovered || r->machine.move.last > RESTORE_MOVE)
+        return "it was recovered before it had all of the backup: make the "
+               "cluster anew";
+    for (unsigned i = 0; i < s->map->n_keyspaces; i++)
+        if (s->map->keyspaces[i].state == KEYSPACE_ACTIVE &&
+            keyspaces_is_purged(&r->machine.keyspaces, s->map->keyspaces[i].id))
+            return "a keyspace was dropped that had an id of the backup's: "
+                   "make the cluster anew";
+    return NULL;
+}
+
+void restore_asked(struct shard *s, struct replica *r, const struct routed *q,
+                   struct effects *fx)
+{
+    enum move_phase phase = r->machine.move.phase;
+    const char *why = spoiled(s, r);
+    struct restore_ask ask;
+
+    if (restore_ask_decode(q->operation->value, &ask) != STATUS_OK)
+        answer(s, q, STATUS_INVALID, NULL, fx);
+    else if (!s->map->restoring)
+        answer(s, q, STATUS_DENIED, "the cluster was not made with `cluster "
+                                    "init --for-restore`, or has been restored",
+               fx);
+    else if (!mover_leads(r)) /* what earlier leaders did is not known yet */
+        replies_refuse(s, q->from, OP_RESTORE, r->group, STATUS_UNAVAILABLE,
+                       fx);
+    else if (why)
+        answer(s, q, STATUS_DENIED, why, fx);
+    else if (ask.what == RESTORE_STATE)
+        tell_state(s, r, q, fx);
+    else if (ask.what == RESTORE_BEGIN)
+        step(s, r, q, MOVE_STEP_IN, fx);
+    else if (ask.what == RESTORE_PAGE)
+        page(s, r, q, &ask, fx);
+    else
+        step(s, r, q, phase == MOVE_TAKEN ? MOVE_STEP_CLEAN : MOVE_STEP_TAKE,
+             fx);
+}
+
+bool restore_refuses(struct shard *s, const struct request *q,
+                     struct effects *fx)
+{
+    enum op op = q->operation.op;
+    const struct reply r = {
+        .status = STATUS_UNAVAILABLE,
+        .detail = "this new cluster waits for `coatcheck restore`"};
+
+    /* The ids of keyspaces are the backup's to give, and one that was dropped
+     * takes no records any more. */
+    if (!s->map->restoring || op == OP_RESTORE ||
+        (operation_is(op, KIND_META) && op != OP_KEYSPACE))
+        return false;
+    replies_send(s, q->from, op, &r, fx);
+    return true;
+}

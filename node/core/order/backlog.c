@@ -1,0 +1,87 @@
+/* backlog.c - see backlog.h. */
+#include "node/core/order/backlog.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+
+struct refusal {
+    struct hashed_item by_key; /* of client and key */
+    TAILQ_ENTRY(refusal) by_age;
+    uint64_t sequence;
+    instant until;
+    enum status why;
+};
+
+static uint64_t hash_of(const struct shard *s, const struct routed *q)
+{
+    struct slice key = q->operation->key;
+    uint64_t client = XXH3_64bits_withSeed(
+        q->session->client, sizeof q->session->client, s->o.seed + q->keyspace);
+
+    return XXH3_64bits_withSeed(key.data, key.size, client);
+}
+
+static void forget(struct backlog *b, struct refusal *r)
+{
+    hashed_remove(&b->by_key, &r->by_key);
+    TAILQ_REMOVE(&b->by_age, r, by_age);
+    free(r);
+}
+
+void backlog_expire(struct backlog *b, instant now)
+{
+    for (struct refusal *r = TAILQ_FIRST(&b->by_age), *next;
+         r && instant_reached(now, r->until); r = next) {
+        next = TAILQ_NEXT(r, by_age);
+        forget(b, r);
+    }
+}
+
+enum status backlog_begin(struct shard *s, const struct routed *q)
+{
+    struct backlog *b = &s->backlog;
+    const struct session *id = q->session;
+    struct hashed_item *found;
+
+    if (!id->sequence)
+        return STATUS_OK;
+    found = b->by_key.count ? hashed_first(&b->by_key, hash_of(s, q)) : NULL;
+    if (found) {
+        struct refusal *r = CONTAINER_OF(found, struct refusal, by_key);
+        if (id->sequence > r->sequence && id->acknowledged <= r->sequence &&
+            !instant_reached(s->now, r->until))
+            return r->why;
+        forget(b, r);
+    }
+    b->routing = q;
+    return STATUS_OK;
+}
+
+void backlog_end(struct shard *s)
+{
+    s->backlog.routing = NULL;
+}
+
+void backlog_answered(struct shard *s, struct origin to, enum status status)
+{
+    struct backlog *b = &s->backlog;
+    const struct routed *q = b->routing;
+    struct refusal *r;
+
+    if (!q || (status != STATUS_BUSY && status != STATUS_UNAVAILABLE) ||
+        q->from.conn != to.conn || q->from.id != to.id ||
+        b->by_key.count >= BACKLOG_MAX)
+        return;
+    if (!b->by_key.count)
+        TAILQ_INIT(&b->by_age);
+    r = xmalloc(sizeof *r);
+    r->sequence = q->session->sequence;
+    r->why = status;
+    r->until = instant_add(s->now, MS(BACKLOG_MS));
+    hashed_add(&b->by_key, &r->by_key, hash_of(s, q));
+    TAILQ_INSERT_TAIL(&b->by_age, r, by_age);
+    b->routing = NULL;
+}

@@ -1,0 +1,38 @@
+/* deferred.c - see deferred.h. */
+#include "node/core/order/deferred.h"
+
+#include <stdlib.h>
+
+struct held_request *held_new(const struct routed *q)
+{
+    struct held_request *x = xcalloc(1, sizeof *x);
+    struct reader in;
+
+    x->q = *q;
+    x->session = *q->session;
+    x->operation = *q->operation;
+    x->bytes = operation_bytes(q->operation);
+    if (operation_lies_in(q->operation, q->memory)) {
+        x->memory = blob_ref(q->memory);
+    } else {
+        x->memory = blob_new(x->bytes);
+        operation_write(q->operation, x->memory->data);
+        in = reader_of(blob_slice(x->memory));
+        if (operation_decode(&in, &x->operation) != STATUS_OK)
+            abort(); /* it was encoded just now */
+    }
+    x->q.operation = &x->operation;
+    x->q.session = &x->session;
+    x->q.memory = NULL; /* x->memory has it */
+    return x;
+}
+
+void held_free(struct held_request *x)
+{
+    while (x) {
+        struct held_request *next = x->next;
+        blob_unref(x->memory);
+        free(x);
+        x = next;
+    }
+}

@@ -1,0 +1,144 @@
+/* proposed_writes.c - see proposed_writes.h. */
+#include "node/core/shard_state.h"
+
+#include <string.h>
+
+static struct sent_writes *sent_of(struct shard *s, uint64_t conn)
+{
+    uint32_t at = (uint32_t)conn;
+    struct sent_writes *w;
+
+    if (conn & ORIGIN_SELF)
+        return NULL;
+    if (conn & ORIGIN_PEER) {
+        struct peer *p = peers_of_origin(s, conn);
+        return p ? &p->sent : NULL;
+    }
+    if (at >= s->n_conns) {
+        unsigned n = s->n_conns ? s->n_conns : 64;
+        while (n <= at)
+            n *= 2;
+        s->conns = xrealloc(s->conns, n * sizeof *s->conns);
+        memset(s->conns + s->n_conns, 0,
+               (n - s->n_conns) * sizeof *s->conns);
+        s->n_conns = n;
+    }
+    w = &s->conns[at];
+    if (w->conn != conn) { /* a new connection in this place */
+        w->conn = conn;
+        if (w->seq)
+            memset(w->seq, 0, w->n * sizeof *w->seq);
+    }
+    return w;
+}
+
+uint64_t sent_last(struct shard *s, uint64_t conn, const struct replica *r)
+{
+    struct sent_writes *w = sent_of(s, conn);
+
+    return w && r->number < w->n ? w->seq[r->number] : 0;
+}
+
+void sent_note(struct shard *s, uint64_t conn, const struct replica *r,
+               uint64_t seq)
+{
+    struct sent_writes *w = sent_of(s, conn);
+
+    if (!w)
+        return;
+    if (r->number >= w->n) {
+        unsigned n = s->n_replicas > r->number ? s->n_replicas : r->number + 1;
+        w->seq = xrealloc(w->seq, n * sizeof *w->seq);
+        memset(w->seq + w->n, 0, (n - w->n) * sizeof *w->seq);
+        w->n = n;
+    }
+    w->seq[r->number] = seq;
+}
+
+/* Has this connection a write here whose fate depends on others now? It was
+ * proposed in an earlier leadership and may yet have to be sent again. */
+static bool is_undecided(struct shard *s, uint64_t conn,
+                         const struct replica *r)
+{
+    uint64_t last = sent_last(s, conn, r);
+
+    return last > r->done_seq &&
+           (r->role != GROUP_LEADER || last < r->lead_seq);
+}
+
+bool sent_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
+                    const struct replica *r)
+{
+    const struct peer *p =
+        conn & ORIGIN_PEER ? peers_of_origin(s, conn) : NULL;
+
+    if (p && r->number < p->n_refused_at &&
+        (int32_t)(seen - p->refused_at[r->number]) < 0)
+        return true;
+    return is_undecided(s, conn, r);
+}
+
+bool sent_is_gone(const struct shard *s, uint64_t conn)
+{
+    uint32_t at = (uint32_t)conn;
+    uint64_t latest;
+
+    if (conn & (ORIGIN_PEER | ORIGIN_SELF) || at >= s->n_conns)
+        return false;
+    latest = s->conns[at].conn;
+    /* They are counted in 30 bits, around the end. */
+    return latest && (int32_t)((uint32_t)((conn - latest) >> 32) << 2) < 0;
+}
+
+void sent_refused(struct shard *s, struct origin to, enum op op,
+                  uint32_t group, enum status why)
+{
+    const struct replica *r = shard_find(s, group);
+    struct peer *p =
+        to.conn & ORIGIN_PEER ? peers_of_origin(s, to.conn) : NULL;
+
+    if (!p || !r || to.conn != peers_origin(p) || !operation_is_write(op) ||
+        status_retry(why) != RETRY_SAFE || op == OP_PART)
+        return;
+    if (r->number >= p->n_refused_at) {
+        unsigned n = s->n_replicas > r->number ? s->n_replicas : r->number + 1;
+        p->refused_at = xrealloc(p->refused_at, n * sizeof *p->refused_at);
+        memset(p->refused_at + p->n_refused_at, 0,
+               (n - p->n_refused_at) * sizeof *p->refused_at);
+        p->n_refused_at = n;
+    }
+    p->refused_at[r->number] = ++p->refused;
+}
+
+static bool is_taken(const struct shard *s, unsigned number)
+{
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        if (s->replicas[i]->number == number)
+            return true;
+    return false;
+}
+
+static void forget(struct sent_writes *w, unsigned number)
+{
+    if (number < w->n)
+        w->seq[number] = 0;
+}
+
+unsigned sent_number(struct shard *s)
+{
+    unsigned number = 0;
+
+    while (is_taken(s, number))
+        number++;
+    for (unsigned i = 0; i < s->n_conns; i++)
+        forget(&s->conns[i], number);
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct peer *p = &s->peers[i];
+        forget(&p->sent, number);
+        /* While the group had no replica here nobody counted what was refused:
+         * as if one had been just now. */
+        if (number < p->n_refused_at)
+            p->refused_at[number] = ++p->refused;
+    }
+    return number;
+}

@@ -1,0 +1,224 @@
+/* wait_script.c - see wait_script.h. */
+#include "node/core/order/wait_script.h"
+
+#include <stdlib.h>
+
+#include "node/core/order/deferred.h"
+#include "node/core/request/large_write.h"
+#include "node/core/request/replies.h"
+#include "node/core/shard_state.h"
+
+enum { BUCKETS = 1024 };
+
+/* A connection that has scripts out, or something that waits. */
+struct lane {
+    struct lane *next, *next_ready;
+    uint64_t conn;
+    struct buf out;         /* the ids of those scripts, 8 bytes each */
+    uint32_t group, node;   /* where they went, */
+    uint32_t changes;       /* ... by owners as of then */
+    struct held_request *head, **tail;
+    unsigned n, refused;    /* that wait; the first so many are to be refused */
+    bool ready;             /* it is looked at when the turn ends */
+};
+
+struct evaluation_order {
+    struct lane *buckets[BUCKETS];
+    unsigned n;
+    struct lane *ready;
+    struct held_request *spent; /* of this turn; replies may borrow */
+    size_t bytes;
+};
+
+struct evaluation_order *evaluation_order_new(void)
+{
+    return xcalloc(1, sizeof(struct evaluation_order));
+}
+
+static void lane_free(struct lane *l)
+{
+    held_free(l->head);
+    buf_release(&l->out);
+    free(l);
+}
+
+void evaluation_order_free(struct evaluation_order *o)
+{
+    for (unsigned i = 0; i < BUCKETS; i++)
+        while (o->buckets[i]) {
+            struct lane *l = o->buckets[i];
+            o->buckets[i] = l->next;
+            lane_free(l);
+        }
+    held_free(o->spent);
+    free(o);
+}
+
+static struct lane **place_of(struct evaluation_order *o, uint64_t conn)
+{
+    uint64_t hash = conn * 0x9e3779b97f4a7c15u >> 32;
+    struct lane **at = &o->buckets[hash % BUCKETS];
+
+    while (*at && (*at)->conn != conn)
+        at = &(*at)->next;
+    return at;
+}
+
+static bool waits_for_nobody(const struct routed *q)
+{
+    enum op op = q->operation->op;
+
+    return !q->group || op == OP_WATCH || op == OP_LEAVE || op == OP_BACKUP ||
+           op == OP_RESTORE || read_mode_of(q->operation) == READ_STALE;
+}
+
+/* Then a script may be refused where the one behind it is passed on. */
+static bool gives_slots(const struct shard *s, uint32_t group)
+{
+    for (unsigned i = 0; i < s->map->n_moves; i++)
+        if (s->map->moves[i].from == group)
+            return true;
+    return false;
+}
+
+/* Could it come before a script that is out? */
+static bool would_overtake(const struct shard *s, const struct lane *l,
+                           const struct routed *q)
+{
+    if (!l->out.size)
+        return false;
+    if (l->changes != s->owners.changes)
+        return true;
+    if (q->operation->op != OP_EVAL)
+        return q->group == l->group;
+    return q->group != l->group || gives_slots(s, q->group) ||
+           shard_leader_node(s, q->group) != l->node;
+}
+
+static void send_on(struct shard *s, struct lane *l, const struct routed *q,
+                    struct effects *fx)
+{
+    struct operation o = *q->operation;
+    struct routed named = *q;
+
+    if (o.op == OP_EVAL) {
+        uint32_t sender = (uint32_t)l->conn ^ (uint32_t)(l->conn >> 32) << 20;
+        o.argument = (uint32_t)o.argument | (uint64_t)sender << 32;
+        named.operation = &o;
+        l->group = q->group;
+        l->node = shard_leader_node(s, q->group);
+        l->changes = s->owners.changes;
+        buf_u64(&l->out, q->from.id);
+    }
+    if (!large_takes(s, &named, fx))
+        requests_route(s, &named, fx);
+}
+
+bool evaluation_order_takes(struct shard *s, const struct routed *q,
+                            struct effects *fx)
+{
+    struct evaluation_order *o = s->evaluation_order;
+    bool script = q->operation->op == OP_EVAL;
+    struct lane **at, *l;
+
+    if ((!script && !o->n) || waits_for_nobody(q))
+        return false;
+    at = place_of(o, q->from.conn);
+    if (!*at && !script)
+        return false;
+    if (!*at) {
+        *at = xcalloc(1, sizeof **at);
+        (*at)->conn = q->from.conn;
+        (*at)->tail = &(*at)->head;
+        o->n++;
+    }
+    l = *at;
+    if (!l->n && !would_overtake(s, l, q)) {
+        send_on(s, l, q, fx);
+    } else if (o->bytes > s->o.pending_bytes_max) {
+        replies_refuse(s, q->from, q->operation->op, q->group, STATUS_BUSY, fx);
+    } else {
+        *l->tail = held_new(q);
+        o->bytes += sizeof **l->tail + (*l->tail)->bytes;
+        l->tail = &(*l->tail)->next;
+        l->n++;
+    }
+    return true;
+}
+
+void evaluation_order_answered(struct shard *s, struct origin to,
+                               enum status st)
+{
+    struct evaluation_order *o = s->evaluation_order;
+    struct lane *l = *place_of(o, to.conn);
+    size_t at = 0;
+
+    while (l && at < l->out.size && get_u64(l->out.data + at) != to.id)
+        at += 8;
+    if (!l || at == l->out.size)
+        return; /* it was refused before it went out */
+    l->out.size -= 8;
+    memmove(l->out.data + at, l->out.data + at + 8, l->out.size - at);
+    if (status_retry(st) != RETRY_NO)
+        l->refused = l->n;
+    if (l->ready || (l->out.size && !l->refused))
+        return;
+    l->ready = true;
+    l->next_ready = o->ready;
+    o->ready = l;
+}
+
+static void go_on(struct shard *s, struct lane *l, struct effects *fx)
+{
+    struct evaluation_order *o = s->evaluation_order;
+    struct held_request *x;
+
+    while ((x = l->head)) {
+        bool refused = l->refused;
+        if (x->operation.op != OP_SCAN) /* which may name its group */
+            x->q.group = owners_group(s, x->q.slot);
+        if (!refused && would_overtake(s, l, &x->q))
+            break;
+        l->head = x->next;
+        l->n--;
+        l->refused -= refused;
+        o->bytes -= sizeof *x + x->bytes;
+        x->next = o->spent;
+        o->spent = x;
+        x->q.memory = x->memory;
+        if (!refused && !instant_reached(s->now, x->q.deadline)) {
+            send_on(s, l, &x->q, fx);
+            continue;
+        }
+        replies_refuse(s, x->q.from, x->operation.op, x->q.group,
+                       refused ? STATUS_NOT_LEADER : STATUS_TIMEOUT, fx);
+        if (!refused)
+            l->refused = l->n;
+    }
+    if (!l->head)
+        l->tail = &l->head;
+}
+
+void evaluation_order_turn(struct shard *s, struct effects *fx)
+{
+    struct evaluation_order *o = s->evaluation_order;
+    struct lane *l;
+
+    held_free(o->spent); /* of earlier turns */
+    o->spent = NULL;
+    while ((l = o->ready)) {
+        o->ready = l->next_ready;
+        go_on(s, l, fx);
+        l->ready = false;
+        if (l->out.size)
+            continue;
+        *place_of(o, l->conn) = l->next;
+        o->n--;
+        lane_free(l);
+    }
+}
+
+instant evaluation_order_wake_at(const struct shard *s)
+{
+    return s->evaluation_order->ready ? s->now : INSTANT_NEVER;
+}

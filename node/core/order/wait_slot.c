@@ -1,0 +1,206 @@
+/* wait_slot.c - see wait_slot.h. */
+#include "node/core/order/wait_slot.h"
+
+#include <stdlib.h>
+
+#include "node/core/move/mover.h"
+#include "node/core/order/deferred.h"
+#include "node/core/request/replies.h"
+#include "node/core/shard_state.h"
+#include "proto/base/planted.h"
+
+enum {
+    WAITING_MAX = 16384,
+    WAITING_BYTES_MAX = 4 << 20,
+    WAITING_MS = 1000,  /* frozen slots are given up before: mover.c */
+    LANES = 1024,       /* connections, hashed */
+    HOPS_MAX = 4,       /* from group to group here; there are one or two */
+};
+
+/* What becomes of those behind one of the same lane, in one look. */
+enum lane { LANE_FREE, LANE_WAITS, LANE_REFUSED };
+
+struct waiting {
+    struct held_request *head, **tail;
+    struct held_request *spent; /* of this turn; replies may borrow */
+    unsigned n;
+    size_t bytes;
+    uint16_t in_lane[LANES];
+    uint8_t lanes[LANES]; /* enum lane, while looking */
+    instant next;
+};
+
+struct waiting *waiting_new(void)
+{
+    struct waiting *w = xcalloc(1, sizeof *w);
+
+    w->tail = &w->head;
+    w->next = INSTANT_NEVER;
+    return w;
+}
+
+void waiting_free(struct waiting *w)
+{
+    held_free(w->head);
+    held_free(w->spent);
+    free(w);
+}
+
+/* Not by slot: a transaction is known by only one of its keys. */
+static unsigned lane_of(const struct routed *q)
+{
+    uint64_t h = q->from.conn * 0x9e3779b97f4a7c15u;
+
+    return (unsigned)(h >> 32) % LANES;
+}
+
+/* ---- who has to ---- */
+
+/* The end of a large write: it waits for its turn, but never follows its slot,
+ * as its parts do not (large_write.c). */
+static bool is_join(const struct routed *q)
+{
+    return q->operation->op == OP_JOIN && !PLANTED(JOIN_PASSES_BY);
+}
+
+/* Is it about a key, and cannot be answered by whoever has heard of that? */
+static bool is_bound(const struct routed *q)
+{
+    enum op op = q->operation->op;
+    bool read = (op == OP_GET || op == OP_LOOK) &&
+                read_mode_of(q->operation) != READ_STALE;
+    bool write = operation_is_write(op) && operation_is(op, KIND_CLIENT) &&
+                 op != OP_LEAVE;
+
+    return q->group && q->operation->key.size && q->from.conn != ORIGIN_SELF &&
+           (read || write);
+}
+
+/* Has a group that is led here just given the slot away? Who passed the request
+ * on could not know. */
+static bool was_ours(const struct shard *s, const struct routed *q)
+{
+    const struct replica *r;
+
+    for (unsigned i = 0; i < s->map->n_moves; i++) {
+        const struct map_move *m = &s->map->moves[i];
+        r = slot_set_has(&m->slots, q->slot) ? shard_find(s, m->from) : NULL;
+        if (r && r->role == GROUP_LEADER && mover_heir(r, q->slot))
+            return true;
+    }
+    return false;
+}
+
+/* Whose is the slot, as things are? False: nobody's, or its connection has
+ * something out to who had it. */
+static bool find_group(struct shard *s, struct routed *q)
+{
+    const struct replica *r = shard_find(s, q->group);
+    uint32_t heir;
+
+    for (unsigned i = 0; i < HOPS_MAX && r && r->role == GROUP_LEADER &&
+                         (heir = mover_heir(r, q->slot));
+         i++) {
+        q->group = heir;
+        r = shard_find(s, heir);
+    }
+    q->goes_on = q->from.conn & ORIGIN_PEER && was_ours(s, q);
+    return !(r && r->role == GROUP_LEADER &&
+             mover_freezes(r, q->slot, operation_is_write(q->operation->op))) &&
+           !owners_overtakes(s, q);
+}
+
+static void add(struct shard *s, const struct routed *q)
+{
+    struct waiting *w = s->waiting;
+    struct held_request *x = held_new(q);
+
+    x->until = instant_min(q->deadline, instant_add(s->now, MS(WAITING_MS)));
+    *w->tail = x;
+    w->tail = &x->next;
+    w->n++;
+    w->bytes += x->bytes;
+    w->in_lane[lane_of(q)]++;
+    shard_wake_by(&w->next, x->until);
+}
+
+bool waiting_takes(struct shard *s, struct routed *q, struct effects *fx)
+{
+    struct waiting *w = s->waiting;
+
+    if (!is_join(q) && !is_bound(q))
+        return false;
+    if ((is_join(q) || find_group(s, q)) && !(w->n && w->in_lane[lane_of(q)]))
+        return false;
+    if (w->n < WAITING_MAX && w->bytes < WAITING_BYTES_MAX)
+        add(s, q);
+    else
+        replies_refuse(s, q->from, routed_op(q), q->group, STATUS_BUSY, fx);
+    return true;
+}
+
+/* ---- who need not any more ---- */
+
+void waiting_look(struct shard *s)
+{
+    if (s->waiting->n)
+        shard_wake_by(&s->waiting->next, s->now);
+}
+
+/* What becomes of it now? */
+static enum lane decide(struct shard *s, struct held_request *x)
+{
+    enum lane before = s->waiting->lanes[lane_of(&x->q)];
+
+    if (before != LANE_FREE || is_join(&x->q))
+        return before;
+    x->q.group = owners_group(s, x->q.slot);
+    if (find_group(s, &x->q))
+        return LANE_FREE;
+    return instant_reached(s->now, x->until) ? LANE_REFUSED : LANE_WAITS;
+}
+
+void waiting_turn(struct shard *s, struct effects *fx)
+{
+    struct waiting *w = s->waiting;
+    struct held_request *x, *all = w->head, *done = NULL, **end = &done;
+
+    held_free(w->spent); /* of earlier turns */
+    w->spent = NULL;
+    if (!instant_reached(s->now, w->next))
+        return;
+    w->next = INSTANT_NEVER;
+    memset(w->lanes, LANE_FREE, sizeof w->lanes);
+    w->head = NULL;
+    w->tail = &w->head;
+    while ((x = all)) {
+        enum lane lane = decide(s, x);
+        all = x->next;
+        x->next = NULL;
+        w->lanes[lane_of(&x->q)] = (uint8_t)lane;
+        if (lane == LANE_WAITS) {
+            *w->tail = x;
+            w->tail = &x->next;
+            /* One that is late goes with those before it. */
+            if (!instant_reached(s->now, x->until))
+                shard_wake_by(&w->next, x->until);
+            continue;
+        }
+        w->n--;
+        w->bytes -= x->bytes;
+        w->in_lane[lane_of(&x->q)]--;
+        *end = x;
+        end = &x->next;
+        if (lane == LANE_FREE)
+            requests_go(s, &x->q, fx);
+        else
+            replies_refuse(s, x->q.from, routed_op(&x->q), x->q.group,
+                           STATUS_BUSY, fx);
+    }
+    w->spent = done;
+}
+
+instant waiting_wake_at(const struct shard *s)
+{
+    return s->waiting->next;
+}

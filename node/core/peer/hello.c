@@ -1,0 +1,164 @@
+/* hello.c - see hello.h. */
+#include "node/core/peer/hello.h"
+
+#include <assert.h>
+
+#include "proto/base/planted.h"
+
+void hello_encode(const struct hello *h, struct buf *out)
+{
+    buf_u16(out, h->level);
+    buf_u8(out, (uint8_t)h->channel);
+    buf_u8(out, 0);
+    buf_u32(out, h->node);
+    buf_u32(out, h->to);
+    buf_u32(out, (uint32_t)h->status);
+    buf_append(out, h->cluster, ID_BYTES);
+    buf_append(out, h->directory, ID_BYTES);
+    buf_u64(out, h->lineage.count);
+    buf_u64(out, h->map_epoch);
+    buf_u16(out, h->shards);
+    buf_u16(out, (uint16_t)h->detail.size);
+    buf_append(out, h->detail.data, h->detail.size);
+    lineage_encode(&h->lineage, out);
+    boot_encode(&h->known, out);
+    buf_u32(out, h->knows);
+}
+
+enum status hello_decode(struct slice bytes, struct hello *out)
+{
+    struct reader r = reader_of(bytes);
+    struct slice cluster, directory;
+    uint8_t channel;
+    uint32_t status;
+    uint64_t boot_count;
+
+    *out = (struct hello){.level = reader_u16(&r)};
+    channel = reader_u8(&r);
+    reader_u8(&r);
+    out->node = reader_u32(&r);
+    out->to = reader_u32(&r);
+    status = reader_u32(&r);
+    cluster = reader_bytes(&r, ID_BYTES);
+    directory = reader_bytes(&r, ID_BYTES);
+    boot_count = reader_u64(&r);
+    out->map_epoch = reader_u64(&r);
+    out->shards = reader_u16(&r);
+    out->detail = reader_bytes(&r, reader_u16(&r));
+    if (r.failed || channel > CHANNEL_BULK || !out->shards ||
+        out->shards > HELLO_SHARDS_MAX)
+        return STATUS_BAD_MESSAGE;
+    if (out->level != HELLO_LEVEL)
+        return STATUS_WRONG_VERSION;
+    if (!reader_left(&r))
+        out->lineage.count = boot_count; /* an earlier release */
+    else if (!lineage_decode(&r, &out->lineage))
+        return STATUS_BAD_MESSAGE;
+    else
+        out->known = boot_decode(&r);
+    if (!r.failed && reader_left(&r))
+        out->knows = reader_u32(&r);
+    if (r.failed || out->lineage.count != boot_count)
+        return STATUS_BAD_MESSAGE;
+    memcpy(out->cluster, cluster.data, ID_BYTES);
+    memcpy(out->directory, directory.data, ID_BYTES);
+    out->channel = (enum channel)channel;
+    out->status = status_known(status) ? (enum status)status : STATUS_INTERNAL;
+    return STATUS_OK;
+}
+
+/* What came with each feature level, and why who does not know it stays out. */
+static const struct {
+    uint32_t knows;
+    const char *outgrown;
+} levels[] = {
+    [2] = {HELLO_KNOWS_ELASTIC,
+           "the peer's program is too old for this cluster, whose nodes come "
+           "and go: upgrade it"},
+    [3] = {HELLO_KNOWS_MOVES,
+           "the peer's program is too old for this cluster, whose slots move: "
+           "upgrade it"},
+    [4] = {HELLO_KNOWS_NAMES,
+           "the peer's program is too old for this cluster, whose nodes may "
+           "have names: upgrade it"},
+    [5] = {HELLO_KNOWS_CALLS,
+           "the peer's program is too old for this cluster, whose values have "
+           "types: upgrade it"},
+    [6] = {HELLO_KNOWS_LEVEL_6,
+           "the peer's program is too old for this cluster, which uses feature "
+           "level 6: upgrade it"},
+};
+static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
+
+unsigned hello_level(uint32_t knows)
+{
+    unsigned level = 1;
+
+    while (level < FEATURE_LEVEL && knows & levels[level + 1].knows)
+        level++;
+    return level;
+}
+
+const char *hello_is_outgrown(uint32_t knows, const struct cluster_map *map)
+{
+    unsigned level = hello_level(knows);
+
+    if (map->next_together && !(knows & HELLO_KNOWS_TOGETHER))
+        return "the peer's program is too old for this cluster, which has "
+               "keyspaces whose keys live together: upgrade it";
+    return level < MIN_OF(map->level, (unsigned)FEATURE_LEVEL)
+               ? levels[level + 1].outgrown
+               : NULL;
+}
+
+enum status hello_check(const struct hello *h, const struct cluster_map *map,
+                        uint32_t self, struct lineage *own,
+                        struct boots *boots, const char **why)
+{
+    const struct map_node *node;
+
+    *why = "";
+    if (!map) {
+        *why = "this node belongs to no cluster yet";
+        return STATUS_NOT_INITIALISED;
+    }
+    if (memcmp(h->cluster, map->cluster, ID_BYTES)) {
+        *why = "the peer belongs to another cluster";
+        return STATUS_WRONG_CLUSTER;
+    }
+    node = map_node_find(map, h->node);
+    if (!node && h->node && h->node < map->next_node) {
+        *why = "the peer was removed from this cluster";
+        return STATUS_NOT_FOUND;
+    }
+    if (node && node->lost) {
+        *why = "the peer was given up as lost, and the others went on without "
+               "it: what it has is kept, but is the cluster's no more";
+        return STATUS_NOT_FOUND;
+    }
+    if (h->to != self) {
+        *why = "this is not the node that the peer wants: check addresses";
+        return STATUS_WRONG_NODE;
+    }
+    if (!node || h->node == self) {
+        *why = "the peer's node id is not in the cluster map";
+        return STATUS_WRONG_NODE;
+    }
+    if (memcmp(node->directory, h->directory, ID_BYTES) &&
+        !PLANTED(EMPTY_VOTER)) {
+        *why = "the peer's data directory is not the one in the cluster map "
+               "(was it wiped?)";
+        return STATUS_WRONG_NODE;
+    }
+    *why = hello_is_outgrown(h->knows, map);
+    if (*why)
+        return STATUS_WRONG_VERSION;
+    *why = "";
+    if (lineage_outdated(own, &h->known) || own->refused) {
+        *why = "our own data directory is refused: it is an older copy, or a "
+               "copy runs beside it";
+        return STATUS_WRONG_NODE;
+    }
+    return boots_meet(boots, h->node, &h->lineage, why) ? STATUS_OK
+                                                        : STATUS_WRONG_NODE;
+}

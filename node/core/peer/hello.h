@@ -1,0 +1,89 @@
+/* hello.h - how two nodes make sure of each other before they talk.
+ *
+ * Who dials sends HELLO as the first frame of a connection, the other answers
+ * HELLO_REPLY; only then items flow, both ways. Who refuses that answer says so
+ * in another HELLO. Both check: same cluster, the node is in the map with
+ * exactly this data directory, and that is no older copy of the one that was
+ * there last (lineage.h). A node whose directory was wiped has a new directory
+ * id, so nobody takes it for the voter that it was (SAFETY, Identity). Pure.
+ *
+ * Wire: u16 level | u8 channel | u8 0 | u32 node | u32 to node | u32 status |
+ * cluster[16] | directory[16] | u64 boot count | u64 map epoch |
+ * u16 shards | u16 detail size | detail | lineage | boot known | u32 knows.
+ * What stands behind the detail is missing in earlier releases' from some point
+ * on, and they do not look behind what they know. Who does not know what the
+ * cluster's data needs is not let in: it would apply entries otherwise than the
+ * others. */
+#ifndef NODE_CORE_PEER_HELLO_H
+#define NODE_CORE_PEER_HELLO_H
+
+#include "node/core/event.h"
+#include "node/core/peer/lineage.h"
+#include "proto/codec/message.h"
+
+enum { HELLO_LEVEL = 1, HELLO_SHARDS_MAX = 64 };
+
+/* What a release knows that not all do: bits of `knows`. */
+enum {
+    HELLO_KNOWS_PARTS = 1 << 0, /* large commands in parts (parts.h) */
+    HELLO_KNOWS_TOGETHER = 1 << 1, /* keyspaces whose keys live together
+                                      (proto/slot.h) */
+    HELLO_KNOWS_ELASTIC = 1 << 2, /* nodes and replicas come and go: feature
+                                     level 2 (proto/limits.h) */
+    HELLO_KNOWS_MOVES = 1 << 3, /* slots move between groups: level 3 */
+    HELLO_KNOWS_NAMES = 1 << 4, /* level 4 */
+    HELLO_KNOWS_CALLS = 1 << 5, /* level 5 */
+    HELLO_KNOWS_LEVEL_6 = 1 << 6,
+    HELLO_KNOWS_KEYS = HELLO_KNOWS_PARTS | HELLO_KNOWS_TOGETHER, /* all that
+                                     clients can ask of keys today */
+    HELLO_KNOWS = HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC |
+                  HELLO_KNOWS_MOVES | HELLO_KNOWS_NAMES |
+                  HELLO_KNOWS_CALLS | HELLO_KNOWS_LEVEL_6, /* this one */
+};
+
+/* The feature level (proto/limits.h) of a program that knows this; 1... */
+unsigned hello_level(uint32_t knows);
+
+struct hello {
+    uint16_t level;
+    enum channel channel;
+    uint32_t node;            /* who speaks */
+    uint32_t to;              /* whom it believes to speak to */
+    enum status status;       /* of a reply; of a HELLO to who is connected,
+                                 EXISTS asks: do you live? (greet.c), and any
+                                 other but OK refuses its reply */
+    uint8_t cluster[ID_BYTES];
+    uint8_t directory[ID_BYTES];
+    uint64_t map_epoch;
+    uint16_t shards;          /* how many the speaker's node has, above 0 */
+    struct slice detail;      /* of a refusal */
+    struct lineage lineage;   /* of the speaker's directory */
+    struct boot known;        /* what it remembers of who hears it */
+    uint32_t knows;
+};
+
+void hello_encode(const struct hello *h, struct buf *out);
+/* BAD_MESSAGE, WRONG_VERSION */
+MUST_CHECK enum status hello_decode(struct slice bytes, struct hello *out);
+
+/* May `h`'s sender talk to node `self`? Remembers its boot if so; save `boots`
+ * before it is let in. `own` is our directory's lineage: it becomes refused
+ * when the sender has met a boot that it does not know (save it, and take part
+ * no more), and who is refused talks to nobody. `*why` is static text.
+ *
+ * NOT_INITIALISED  we belong to no cluster
+ * WRONG_CLUSTER    it belongs to another one
+ * NOT_FOUND        it was removed: its id was given, and is not in the map;
+ *                  or it was given up as lost
+ * WRONG_VERSION    it does not know what the cluster's data needs
+ * WRONG_NODE       wrong address, unknown node, another data directory, or a
+ *                  older copy of it; or `own` is refused */
+MUST_CHECK enum status hello_check(const struct hello *h,
+                                   const struct cluster_map *map,
+                                   uint32_t self, struct lineage *own,
+                                   struct boots *boots, const char **why);
+/* Does the cluster's data need something that is not in `knows`? NULL, or what;
+ * static text. */
+const char *hello_is_outgrown(uint32_t knows, const struct cluster_map *map);
+
+#endif

@@ -1,0 +1,192 @@
+/* inbox.c - see inbox.h. */
+#include "node/core/peer/inbox.h"
+
+#include "node/core/control/controller.h"
+#include "node/core/jobs/spread.h"
+#include "node/core/jobs/tenancy.h"
+#include "node/core/jobs/users.h"
+#include "node/core/jobs/verify.h"
+#include "node/core/move/mover.h"
+#include "node/core/peer/quiesce.h"
+#include "node/core/replica/prefetch.h"
+#include "node/core/request/readpath.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "proto/base/log.h"
+
+static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
+{
+    struct reader in = reader_of(body);
+    uint64_t wall_ms;
+    uint32_t n;
+
+    p->map_epoch = reader_u64(&in);
+    wall_ms = reader_u64(&in);
+    n = reader_u32(&in);
+    if (in.failed || reader_left(&in) != (size_t)n * 12)
+        return false;
+    p->heard = s->now;
+    spread_node(s);
+    timekeeper_told(s, p, wall_ms);
+    p->nearly_full = p->short_of_space = false;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t group = reader_u32(&in);
+        uint64_t term = reader_u64(&in);
+        p->nearly_full |= group == GOSSIP_DISK_FULL;
+        p->short_of_space |=
+            group == GOSSIP_DISK_FULL || group == GOSSIP_DISK_SHORT;
+        p->pulses.understood |= group == GOSSIP_PULSES;
+        shard_hint(s, group, p->node, term);
+        rest_on_leads(s, p, group);
+    }
+    if (p->map_epoch > s->map->epoch && !p->map_asked) {
+        struct buf *out = peers_out(p, CHANNEL_CONTROL);
+        item_end(out, item_begin(out, ITEM_MAP_ASK));
+        p->map_asked = true;
+    }
+    return true;
+}
+
+static void on_map_ask(struct shard *s, struct peer *p)
+{
+    struct buf *out = peers_out(p, CHANNEL_BULK);
+    size_t begun = item_begin(out, ITEM_MAP_DATA);
+
+    map_encode(s->map, out);
+    item_end(out, begun);
+}
+
+static bool on_map_data(struct shard *s, struct peer *p, struct slice body,
+                        struct effects *fx)
+{
+    struct cluster_map *map;
+    struct effect *e;
+
+    p->map_asked = false;
+    if (map_decode(body, &map) != STATUS_OK)
+        return false;
+    if (map->epoch > s->map->epoch &&
+        !memcmp(map->cluster, s->map->cluster, ID_BYTES)) {
+        e = effects_add(fx, EFFECT_MAP_SAVE, 0);
+        e->map_save.map = map;
+        e->map_save.give = true;
+        return true;
+    }
+    map_free(map);
+    return true;
+}
+
+static bool on_raft(struct shard *s, struct peer *p, struct slice body,
+                    struct effects *fx)
+{
+    struct message_header h;
+    struct replica *r;
+    struct message *m;
+
+    if (!message_peek(body, &h))
+        return false;
+    r = shard_find(s, h.group);
+    if (!r || r->id != h.to || !replica_takes_part(s, r))
+        return true; /* not here, or not taking part */
+    if (shard_node_of(s, h.group, h.from) != p->node) {
+        log_warn("raft_sender_refused", "group=%u replica=%lu node=%u",
+                 h.group, (unsigned long)h.from, p->node);
+        return true;
+    }
+    if (message_decode(body, &m) != STATUS_OK)
+        return false;
+    rest_vouch(s, r);
+    if (group_receive(r->raft, s->now, m, &s->raft_fx) == STATUS_BAD_MESSAGE)
+        log_warn("raft_message_refused", "group=%u node=%u type=%d", h.group,
+                 p->node, (int)h.type);
+    replica_carry(s, r, fx);
+    rest_received(s, r, p, m);
+    vitals_received(r, m);
+    message_free(m);
+    return true;
+}
+
+static bool on_item(struct shard *s, struct peer *p, enum item_type type,
+                    struct slice body, struct effects *fx)
+{
+    struct forward f;
+
+    switch (type) {
+    case ITEM_RAFT:
+        return on_raft(s, p, body, fx);
+    case ITEM_READ_ROUND:
+        return readpath_answer_round(s, p, body);
+    case ITEM_READ_ACK:
+        return readpath_on_ack(s, p, body, fx);
+    case ITEM_FORWARD:
+        if (!forward_decode(body, &f))
+            return false;
+        requests_forwarded(s, p, &f, fx);
+        return true;
+    case ITEM_FORWARD_REPLY:
+        return requests_forward_reply(s, p, body, fx);
+    case ITEM_GOSSIP:
+        return on_gossip(s, p, body);
+    case ITEM_MAP_ASK:
+        on_map_ask(s, p);
+        return true;
+    case ITEM_MAP_DATA:
+        return on_map_data(s, p, body, fx);
+    case ITEM_SNAPSHOT_ASK:
+        return snapshots_on_ask(s, p, body, fx);
+    case ITEM_SNAPSHOT_CHUNK:
+        return snapshots_on_chunk(s, p, body, fx);
+    case ITEM_USE:
+        return tenancy_on_use(s, body);
+    case ITEM_FACTS:
+        return controller_on_facts(s, p, body);
+    case ITEM_DIGEST:
+        return verify_told(s, p, body);
+    case ITEM_DIFFERS:
+        return verify_differs(s, p, body, fx);
+    case ITEM_MOVE:
+        return mover_on_item(s, p, body, fx);
+    case ITEM_PULSE:
+        return rest_on_pulse(s, p, body);
+    case ITEM_ACCESS_ASK:
+        return users_on_ask(s, p, body);
+    case ITEM_ACCESS_DATA:
+        return users_on_data(s, body, fx);
+    }
+    return false;
+}
+
+/* It is not what we take it for: begin anew with it, from the hello. */
+static void break_with(const struct peer *p, struct effects *fx)
+{
+    struct effect *e = effects_add(fx, EFFECT_BREAK, 0);
+
+    e->cut.node = p->node;
+    e->cut.number[CHANNEL_CONTROL] = p->number[CHANNEL_CONTROL];
+    e->cut.number[CHANNEL_BULK] = p->number[CHANNEL_BULK];
+}
+
+void inbox_on_frame(struct shard *s, const struct event *e,
+                    struct effects *fx)
+{
+    struct peer *p = peers_find(s, e->frame.node, e->frame.shard);
+    struct reader in = reader_of(e->frame.items);
+    enum item_type type;
+    struct slice body;
+
+    if (!p)
+        return;
+    expect_messages(s, e->frame.items);
+    while (item_next(&in, &type, &body)) {
+        if (on_item(s, p, type, body, fx))
+            continue;
+        log_warn("item_refused", "node=%u type=%d size=%zu", p->node,
+                 (int)type, body.size);
+        break_with(p, fx);
+        return;
+    }
+    if (!in.failed)
+        return;
+    log_warn("items_cut", "node=%u size=%zu", p->node, e->frame.items.size);
+    break_with(p, fx);
+}

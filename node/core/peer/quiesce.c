@@ -1,0 +1,210 @@
+/* quiesce.c - see quiesce.h. */
+#include "node/core/peer/quiesce.h"
+
+#include "node/core/shard_state.h"
+
+/* ---- pulses that go out ---- */
+
+static bool wants_pulse(const struct shard *s, const struct peer *p)
+{
+    return p->pulses.understood && p->pulses.shares.ms &&
+           instant_since(s->now, p->pulses.shares).ms < REST_TRUST_MS;
+}
+
+void rest_turn(struct shard *s)
+{
+    uint64_t every = s->o.heartbeat.ms;
+    uint8_t body[8];
+
+    if (!instant_reached(s->now, s->next_pulse))
+        return;
+    s->next_pulse.ms = (s->now.ms / every + 1) * every; /* with the timers */
+    if (s->disk_hangs) { /* its leaders send no heartbeats either */
+        shard_stir(s);
+        return;
+    }
+    put_u64(body, s->series);
+    for (unsigned i = 0; i < s->n_peers; i++)
+        if (wants_pulse(s, &s->peers[i]))
+            peers_tell(&s->peers[i], ITEM_PULSE, slice_of(body, sizeof body));
+}
+
+instant rest_wake_at(const struct shard *s)
+{
+    for (unsigned i = 0; i < s->n_peers; i++)
+        if (wants_pulse(s, &s->peers[i]))
+            return s->next_pulse;
+    return INSTANT_NEVER;
+}
+
+/* ---- followers ---- */
+
+void rest_vouch(struct shard *s, struct replica *r)
+{
+    const struct peer *p;
+
+    if (!r->rest.heartbeat.ms || r->role != GROUP_FOLLOWER ||
+        instant_since(s->now, r->rest.heartbeat).ms >= REST_TRUST_MS)
+        return;
+    p = peers_with(s, r->rest.node, r->group);
+    if (!p || !p->pulses.since.ms || r->rest.heartbeat.ms <= p->pulses.since.ms)
+        return;
+    /* Raft's messages may be of any age: gossip since then has to agree. */
+    if (MAX_OF(r->rest.heartbeat.ms, r->rest.named.ms) >= p->heard.ms)
+        group_vouch(r->raft, s->now, p->pulses.last);
+}
+
+void rest_on_leads(struct shard *s, const struct peer *p, uint32_t group)
+{
+    struct replica *r = shard_find(s, group);
+
+    if (r && r->rest.node == p->node)
+        r->rest.named = s->now;
+}
+
+/* Up to its last pulse it was true. */
+static void series_ends(struct shard *s, struct peer *p)
+{
+    for (unsigned i = 0; p->pulses.since.ms && i < s->n_replicas; i++)
+        if (s->replicas[i]->raft && s->replicas[i]->rest.node == p->node)
+            rest_vouch(s, s->replicas[i]);
+    p->pulses.since = (instant){0};
+}
+
+bool rest_on_pulse(struct shard *s, struct peer *p, struct slice body)
+{
+    if (body.size != 8)
+        return false;
+    if (!p->pulses.since.ms || p->pulses.series != get_u64(body.data)) {
+        series_ends(s, p);
+        p->pulses.series = get_u64(body.data);
+        p->pulses.since = s->now;
+    }
+    p->pulses.last = s->now;
+    return true;
+}
+
+void rest_on_link(struct shard *s, uint32_t node)
+{
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct peer *p = &s->peers[i];
+        if (p->node != node)
+            continue;
+        series_ends(s, p);
+        p->pulses.understood = false;
+    }
+}
+
+void rest_received(struct shard *s, struct replica *r, struct peer *p,
+                   const struct message *m)
+{
+    p->pulses.shares = s->now;
+    if (m->type != MESSAGE_APPEND_RESULT)
+        r->rest.quiet_since = s->now; /* somebody may have missed us */
+    /* One with entries may come by another channel than the pulses. */
+    if (m->type != MESSAGE_APPEND || m->n_entries || m->term != r->term ||
+        m->from != r->leader)
+        return;
+    r->rest.heartbeat = s->now;
+    r->rest.node = p->node;
+}
+
+/* ---- leaders ---- */
+
+static bool is_settled(const struct shard *s, instant since)
+{
+    return instant_since(s->now, since).ms >= REST_AFTER_MS;
+}
+
+/* Until when pulses vouch for all other members; 0: not for all. */
+static instant vouched_until(struct shard *s, const struct replica *r)
+{
+    const struct members *m = group_members(r->raft);
+    instant until = s->now;
+
+    for (unsigned i = 0; i < m->n; i++) {
+        uint64_t replica = m->v[i].replica;
+        const struct peer *p;
+        if (replica == r->id)
+            continue;
+        p = peers_with(s, shard_node_of(s, r->group, replica), r->group);
+        if (!p || !p->pulses.since.ms || !wants_pulse(s, p) ||
+            !is_settled(s, p->pulses.since) ||
+            group_heard(r->raft, replica).ms <= p->pulses.since.ms)
+            return (instant){0};
+        until = instant_min(until, p->pulses.last);
+    }
+    return until;
+}
+
+/* One may be late, and so may the timer be. */
+static bool is_overdue(const struct shard *s, instant pulse)
+{
+    return instant_since(s->now, pulse).ms > 2 * s->o.heartbeat.ms;
+}
+
+/* A leader that hears no majority goes on with heartbeats that hold up an
+ * election: it must not begin to wait for answers only now. */
+static void leader_wakes(struct shard *s, struct replica *r)
+{
+    const struct members *m = group_members(r->raft);
+    unsigned voters = 0, silent = 0;
+    instant last = {0};
+
+    for (unsigned i = 0; i < m->n; i++) {
+        uint64_t replica = m->v[i].replica;
+        const struct peer *p;
+        if (!group_is_voter(r->raft, replica))
+            continue;
+        voters++;
+        p = peers_with(s, shard_node_of(s, r->group, replica), r->group);
+        if (replica == r->id || !p || !is_overdue(s, p->pulses.last))
+            continue;
+        silent++;
+        last.ms = MAX_OF(last.ms, p->pulses.last.ms);
+    }
+    if (2 * silent >= voters)
+        group_wake(r->raft, s->now, instant_add(last, s->o.heartbeat));
+}
+
+static bool leader_rests(struct shard *s, struct replica *r)
+{
+    uint64_t last = group_last(r->raft);
+    instant until;
+
+    if (last != r->rest.last || !group_quiet(r->raft))
+        r->rest.quiet_since = s->now;
+    r->rest.last = last;
+    if (!is_settled(s, r->rest.quiet_since) || !is_settled(s, s->stirred) ||
+        instant_since(s->now, r->rest.heartbeat).ms >= REST_HEARTBEAT_MS)
+        return false;
+    until = vouched_until(s, r);
+    if (!until.ms || is_overdue(s, until))
+        return false;
+    group_rest(r->raft, s->now, until);
+    return true;
+}
+
+bool rest_timer(struct shard *s, struct replica *r)
+{
+    duration heartbeat = s->o.heartbeat;
+    bool rested = r->rest.rests;
+
+    if (r->role != GROUP_LEADER) {
+        rest_vouch(s, r);
+        r->deadline = group_deadline(r->raft);
+        return !instant_reached(s->now, r->deadline);
+    }
+    r->rest.rests = leader_rests(s, r);
+    if (!r->rest.rests) {
+        if (rested)
+            leader_wakes(s, r);
+        r->rest.heartbeat = s->now;
+        return false;
+    }
+    r->deadline = group_deadline(r->raft);
+    /* Every other time is enough, if followers have patience for that. */
+    if (s->o.election.ms >= 5 * heartbeat.ms)
+        r->deadline = instant_add(r->deadline, heartbeat);
+    return true;
+}

@@ -1,0 +1,84 @@
+/* rejoin.c - see rejoin.h. */
+#include "node/core/peer/rejoin.h"
+
+#include "node/core/shard_state.h"
+#include "proto/base/planted.h"
+
+static bool was_tried(const struct rejoin *x, uint32_t node)
+{
+    for (unsigned i = 0; i < x->n_tried; i++)
+        if (x->tried[i] == node)
+            return true;
+    return false;
+}
+
+static void note_tried(struct rejoin *x, uint32_t node)
+{
+    if (x->open && !was_tried(x, node) && x->n_tried < NODE_COUNT_MAX)
+        x->tried[x->n_tried++] = node;
+}
+
+static bool has_untried_peer(struct shard *s)
+{
+    for (unsigned i = 0; i < s->map->n_nodes; i++) {
+        const struct map_node *n = &s->map->nodes[i];
+        const struct peer *p = peers_find(s, n->id, 0);
+        if (n->id != s->o.node && !n->lost && !was_tried(&s->rejoin, n->id) &&
+            !(p && p->up[CHANNEL_CONTROL]))
+            return true;
+    }
+    return false;
+}
+
+static instant end_of(const struct rejoin *x)
+{
+    return instant_add(x->begun, MS(REJOIN_AT_MOST_MS));
+}
+
+void rejoin_review(struct shard *s)
+{
+    struct rejoin *x = &s->rejoin;
+    bool waited = x->waits;
+
+    if (!x->open)
+        return;
+    x->open = !instant_reached(s->now, end_of(x));
+    x->waits = x->open && has_untried_peer(s);
+    if (waited && !x->waits) {
+        shard_stir(s);
+        s->next_deadline = (instant){0};
+    }
+}
+
+static bool is_long_ago(const struct shard *s, instant then)
+{
+    return instant_since(s->now, then).ms >= REJOIN_AFTER_MS;
+}
+
+void rejoin_before(struct shard *s, const struct event *e)
+{
+    struct rejoin *x = &s->rejoin;
+    bool contact = e->type == EVENT_PEER_UP ||
+                   (e->type == EVENT_PEER_FRAME && e->frame.node != s->o.node);
+
+    if (PLANTED(SERVES_BEFORE_CHECK))
+        return;
+    if (!x->started || is_long_ago(s, x->stepped) ||
+        (contact && is_long_ago(s, x->heard))) {
+        x->started = x->open = true;
+        x->begun = x->heard = s->now;
+        x->n_tried = 0;
+        rejoin_review(s);
+    }
+    x->stepped = s->now;
+    if (contact)
+        x->heard = s->now;
+    if (e->type == EVENT_PEER_UP ||
+        (e->type == EVENT_PEER_TRIED && e->peer.since.ms >= x->begun.ms))
+        note_tried(x, e->peer.node);
+}
+
+instant rejoin_wake_at(const struct shard *s)
+{
+    return s->rejoin.waits ? end_of(&s->rejoin) : INSTANT_NEVER;
+}

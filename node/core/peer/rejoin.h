@@ -1,0 +1,44 @@
+/* rejoin.h - a node that was out of contact tries every peer before it serves.
+ *
+ * While a node is away the others may declare it lost and go on without it. It
+ * learns that only from a peer that refuses its HELLO. Two such nodes accept
+ * each other, and may be a majority of the old group.
+ *
+ * So a check begins when a shard starts, when it has been suspended, and when
+ * it hears another node after a time in which it heard none. Until each peer
+ * has accepted a connection, or an attempt to reach it has failed, the shard
+ * serves no request, and its replicas neither vote nor acknowledge. A
+ * connection from before the check counts only while it stays open: its end
+ * may still be unread. The check ends after REJOIN_AT_MOST_MS in any case.
+ *
+ * This cannot protect lost nodes that reach each other and none of the rest. */
+#ifndef NODE_CORE_PEER_REJOIN_H
+#define NODE_CORE_PEER_REJOIN_H
+
+#include "node/core/event.h"
+
+enum {
+    REJOIN_AFTER_MS = 2000,   /* without contact: four gossips are missing */
+    REJOIN_AT_MOST_MS = 3000, /* longer than a connection attempt takes */
+};
+
+struct shard;
+
+struct rejoin {
+    bool waits;             /* some peer has not been tried yet */
+    bool open;              /* a check is under way */
+    instant begun;          /* ... since then */
+    instant stepped, heard; /* the last event; the last one of another node */
+    bool started;
+    unsigned n_tried;
+    uint32_t tried[NODE_COUNT_MAX];
+};
+
+/* Call before the shard handles `e`. */
+void rejoin_before(struct shard *s, const struct event *e);
+/* Call when a link, the map or the time has changed. */
+void rejoin_review(struct shard *s);
+/* When EVENT_TURN is needed. */
+instant rejoin_wake_at(const struct shard *s);
+
+#endif

@@ -1,0 +1,136 @@
+/* prefetch.c - see prefetch.h. */
+#include "node/core/replica/prefetch.h"
+
+#include "node/core/peer/peer_item.h"
+#include "node/core/shard_state.h"
+#include "proto/base/memory.h"
+
+enum {
+    TWO_LINES = 2 * MEMORY_LINE,
+    GROUPS_MAX = 16, /* of a frame: more would leave the caches again */
+};
+
+/* Not by shard_find(), which waits for the replica. It may be another one. */
+static const struct replica *ask_for(const struct shard *s, uint32_t group)
+{
+    const struct replica *r = s->near[group % NEAR_GROUPS];
+
+    if (!r)
+        return NULL;
+    memory_prefetch_line(&r->group);
+    memory_prefetch_line(&r->raft);
+    MEMORY_PREFETCH_MEMBERS(r, sealed, applied_clock_ms);
+    MEMORY_PREFETCH_MEMBERS(r, given, apply.state);
+    MEMORY_PREFETCH_MEMBERS(r, apply.step, proposals.flight[0]);
+    MEMORY_PREFETCH_MEMBERS(r, proposals.head, jobs);
+    memory_prefetch_line(&r->dirty_next);
+    return r;
+}
+
+void expect_replica(const struct shard *s, uint32_t group)
+{
+    const struct replica *r = ask_for(s, group);
+
+    if (r)
+        memory_prefetch_line(&r->machine.move);
+}
+
+static void ask_for_rafts(const struct replica *const *v, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        if (v[i] && v[i]->raft)
+            group_expect(v[i]->raft);
+    for (unsigned i = 0; i < n; i++)
+        if (v[i] && v[i]->raft)
+            group_expect_more(v[i]->raft);
+}
+
+void expect_raft(const struct shard *s, uint32_t group)
+{
+    const struct replica *r = ask_for(s, group);
+
+    ask_for_rafts(&r, 1);
+}
+
+void expect_messages(const struct shard *s, struct slice items)
+{
+    const struct replica *v[GROUPS_MAX];
+    struct reader in = reader_of(items);
+    struct message_header h;
+    enum item_type type;
+    struct slice body;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < GROUPS_MAX && item_next(&in, &type, &body); i++) {
+        if (type != ITEM_RAFT || !message_peek(body, &h))
+            continue;
+        v[n++] = ask_for(s, h.group);
+        if (h.group < s->map->n_groups) /* who may send it */
+            MEMORY_PREFETCH_MEMBERS(&s->map->groups[h.group], id, replicas[2]);
+    }
+    ask_for_rafts(v, n);
+}
+
+void expect_round(const struct shard *s, struct reader items, size_t each)
+{
+    const struct replica *v[4 * GROUPS_MAX]; /* little of each is looked at */
+    unsigned n = 0;
+
+    while (n < ARRAY_LEN(v) && reader_left(&items) >= each) {
+        v[n] = s->near[get_u32(reader_bytes(&items, each).data) % NEAR_GROUPS];
+        if (!v[n])
+            continue;
+        MEMORY_PREFETCH_MEMBERS(v[n], group, sealed);
+        n++;
+    }
+    for (unsigned i = 0; i < n; i++)
+        if (v[i]->raft)
+            group_expect_read(v[i]->raft);
+}
+
+void expect_proposal(const struct replica *r)
+{
+    const struct proposals *p = &r->proposals;
+
+    if (p->open.n)
+        return; /* it was done for the first one */
+    group_expect(r->raft);
+    memory_prefetch(p->entry.bytes.data, EXPECT_BYTES);
+    memory_prefetch(p->entry.clients.data, 1);
+    memory_prefetch(p->open.waiters, 1);
+    MEMORY_PREFETCH_MEMBERS(&r->machine, keyspaces, move.other);
+}
+
+void expect_submits(const struct shard *s)
+{
+    for (const struct replica *r = s->dirty; r; r = r->dirty_next)
+        if (r->raft && !proposals_open_empty(&r->proposals))
+            group_expect_more(r->raft);
+        else if (r->raft)
+            group_expect_read(r->raft);
+}
+
+void expect_step(const struct replica *r)
+{
+    const struct machine *m = &r->machine;
+    const struct machine_step *step = &r->apply.steps[r->apply.step];
+    uint64_t last = MIN_OF(r->committed, r->applied + EXPECT_MAX);
+
+    memory_prefetch(step, sizeof *step);
+    memory_prefetch_line(&m->version_offset);
+    MEMORY_PREFETCH_MEMBERS(m, map, move.other);
+    MEMORY_PREFETCH_MEMBERS(m, members_epoch, blind);
+    for (uint64_t i = r->applied + 1; i <= last; i++)
+        memory_prefetch(group_entry_at(r->raft, i)->payload, EXPECT_BYTES);
+    memory_prefetch(r->watched, TWO_LINES);
+    memory_prefetch(r->members.data, 1);
+    if (r->proposals.count) {
+        memory_prefetch(r->proposals.flight[r->proposals.head].waiters, 1);
+        memory_prefetch(r->apply.settled, TWO_LINES);
+    }
+    memory_prefetch(step->set.records.data, 2ul * EXPECT_BYTES);
+    memory_prefetch(step->made, TWO_LINES);
+    memory_prefetch(step->changes, TWO_LINES);
+    memory_prefetch(step->key.data, 1);
+    sessions_expect(&m->sessions);
+}

@@ -1,0 +1,537 @@
+/* large_write.c - large writes of clients are sent in parts (parts.h).
+ *
+ * The shard whose door took such a write keeps it and sends its value to the
+ * group, wherever that is led: each part is a write of its own, of which nobody
+ * sees anything. They can be repeated, so neither a lost answer nor another
+ * leader ends it. When the group has all, a JOIN goes there as the client's own
+ * request, with its session; from then on all is as with a small write.
+ *
+ *   taken -> parts: WINDOW under way -> all there: JOIN -> the group answers
+ *                  \-> deadline, or a refusal that lasts (a full disk):
+ *                      refused, certainly not executed
+ *
+ * Parts do not move with their slot: the write begins anew at its new group.
+ * So that it can do that after a JOIN too, which may meet the handover, it is
+ * kept until the JOIN is answered while its slot is to move.
+ *
+ * Parts in a row keep logs and disks of three nodes busy, and each write of
+ * others waits for some of them. So while there are others, large writes rest:
+ * all together they take half of the time. Not one that would be late then.
+ *
+ * What the same connection asks of the same group meanwhile must not overtake
+ * it: it waits here and goes its way behind the JOIN, or is refused when the
+ * large one was. Others do not wait.
+ *
+ * Who is not known to understand parts gets none: while a replica of the group
+ * is of an earlier release, or has not been met since this process began, its
+ * large writes are sent whole.
+ *
+ * Bounded: bytes by pending_bytes_max; ACTIVE writes at a time send parts. */
+#include "node/core/request/large_write.h"
+
+#include <stdlib.h>
+
+#include "node/core/order/deferred.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "proto/map/map_move.h"
+
+enum {
+    WINDOW = 2,        /* parts of one write that have no answer yet */
+    ACTIVE = 4,        /* writes that send parts, the oldest ones */
+    AGAIN_MS = 5,      /* after a refusal, */
+    ROOM_MS = 250,     /* ... by the group, which has too many: each try is an
+                          entry of its log */
+    FROZEN_MS = 20,    /* ... as its slot is being handed over */
+    PART_MS = 2000,    /* then a part without an answer is sent again; each
+                          time twice as long, as the line may be slow, */
+    PART_MAX_MS = 8000, /* ... but within PARTS_IDLE_MS */
+    OTHERS_MS = 100,   /* others are there for so long after a write */
+    REST_MS = 200,     /* at most, between parts */
+    /* No part for so long: none comes, or it is too slow to keep others out. */
+    LEFT_MS = PART_MS + REST_MS + ROOM_MS,
+};
+
+enum large_stage {
+    SENDING,
+    JOINING,  /* its JOIN has no answer yet */
+    JOINED,   /* its client has that answer: it is done with, */
+    REPEATED, /* ... or may send it again */
+};
+
+struct large_write {
+    struct large_write *next;
+    struct held_request *write;
+    struct held_request *behind, **behind_end; /* of the same connection */
+    enum large_stage stage;
+    uint32_t first_group; /* where it began */
+    uint64_t id;
+    size_t have;       /* bytes that the group has, as it said last */
+    size_t sent;
+    unsigned under_way;
+    instant begun;
+    instant sent_at;   /* the first part of those under way */
+    instant told_at;   /* ... or the last answer, or when `wait` grew */
+    duration wait;     /* for a part's answer */
+    instant rested;    /* not before */
+    instant again;     /* after a refusal: not before */
+    enum status why;   /* the last refusal, */
+    bool refused;      /* ... which lasts */
+};
+
+struct larges {
+    struct large_write *head;   /* the oldest first */
+    struct held_request *spent; /* of this turn; replies may borrow */
+    unsigned n;
+    size_t bytes;               /* of them and what waits behind them */
+    struct buf part;            /* scratch */
+    instant next;
+};
+
+struct larges *large_new(void)
+{
+    struct larges *l = xcalloc(1, sizeof *l);
+
+    l->next = INSTANT_NEVER;
+    return l;
+}
+
+/* A reply may borrow from it until it has been carried out. */
+static void spend(struct shard *s, struct held_request *x)
+{
+    s->larges->bytes -= x->bytes;
+    x->next = s->larges->spent;
+    s->larges->spent = x;
+}
+
+/* ---- what is taken ---- */
+
+static bool may_go_in_parts(const struct shard *s, const struct routed *q)
+{
+    const struct operation *o = q->operation;
+
+    return operation_is(o->op, KIND_PARTS) && q->group &&
+           o->value.size > 2 * s->o.part_bytes &&
+           o->if_value.size <= s->o.part_bytes;
+}
+
+static bool all_know_parts(struct shard *s, uint32_t group)
+{
+    const struct map_group *g = map_group_find(s->map, group);
+
+    for (unsigned i = 0; g && i < g->n_replicas; i++) {
+        uint32_t node = g->replicas[i].node;
+        const struct peer *p =
+            node == s->o.node ? NULL : peers_with(s, node, group);
+        if (node != s->o.node && (!p || !p->knows_parts))
+            return false;
+    }
+    return g != NULL;
+}
+
+/* Where nobody can be asked it is refused at once, as a small write is: held
+ * here it would take the room of others, whose groups go on. */
+static bool has_leader(struct shard *s, uint32_t group)
+{
+    uint32_t node = shard_leader_node(s, group);
+    const struct peer *p =
+        node && node != s->o.node ? peers_with(s, node, group) : NULL;
+
+    return node && (node == s->o.node || (p && p->up[CHANNEL_BULK]));
+}
+
+/* Does something of this slot wait here, from before it got another group? */
+static bool has_slot(const struct shard *s, const struct large_write *x,
+                     const struct routed *q)
+{
+    const struct held_request *b = x->behind;
+
+    if (!s->owners.former || !q->group)
+        return false; /* none has moved; or it has none */
+    while (b && b->q.slot != q->slot)
+        b = b->next;
+    return b || x->write->q.slot == q->slot;
+}
+
+/* Its slot counts more than its group: the group's may end first. */
+static struct large_write *before(const struct shard *s,
+                                  const struct routed *q)
+{
+    struct large_write *of_group = NULL;
+
+    for (struct large_write *x = s->larges->head; x; x = x->next) {
+        if (x->write->q.from.conn != q->from.conn)
+            continue;
+        if (has_slot(s, x, q))
+            return x;
+        if (!of_group &&
+            (x->write->q.group == q->group || x->first_group == q->group))
+            of_group = x;
+    }
+    return of_group;
+}
+
+static bool waits_for_nobody(const struct operation *o)
+{
+    return o->op == OP_WATCH || o->op == OP_LEAVE ||
+           (!operation_is_write(o->op) && read_mode_of(o) == READ_STALE);
+}
+
+/* `behind`: what comes behind it already, or NULL. */
+static void begin(struct shard *s, struct held_request *write,
+                  struct held_request *behind)
+{
+    struct large_write *x = xcalloc(1, sizeof *x);
+    struct large_write **end = &s->larges->head;
+
+    x->write = write;
+    x->behind = behind;
+    x->behind_end = &x->behind;
+    while (*x->behind_end)
+        x->behind_end = &(*x->behind_end)->next;
+    x->first_group = write->q.group;
+    x->begun = s->now;
+    x->wait = MS(PART_MS);
+    x->id = rng_next(&s->rng);
+    x->why = STATUS_UNAVAILABLE;
+    while (*end)
+        end = &(*end)->next;
+    *end = x;
+    s->larges->n++;
+    shard_wake_by(&s->larges->next, s->now);
+}
+
+bool large_takes(struct shard *s, const struct routed *q, struct effects *fx)
+{
+    struct larges *l = s->larges;
+    const struct operation *o = q->operation;
+    struct large_write *x = l->n ? before(s, q) : NULL;
+    size_t bytes;
+
+    if (x ? waits_for_nobody(o)
+          : !may_go_in_parts(s, q) || !all_know_parts(s, q->group) ||
+                !has_leader(s, q->group))
+        return false;
+    bytes = operation_bytes(o);
+    if (l->bytes + bytes > s->o.pending_bytes_max && l->n) {
+        replies_refuse(s, q->from, o->op, q->group, STATUS_BUSY, fx);
+        return true;
+    }
+    l->bytes += bytes;
+    if (x) {
+        *x->behind_end = held_new(q);
+        x->behind_end = &(*x->behind_end)->next;
+    } else {
+        begin(s, held_new(q), NULL);
+    }
+    return true;
+}
+
+/* ---- parts ---- */
+
+static struct slice value_of(const struct large_write *x)
+{
+    return x->write->operation.value;
+}
+
+/* Is it the same the next time? Then who asked is told at once, as with a small
+ * write. */
+static bool lasts(enum status why)
+{
+    return why == STATUS_DISK_FULL || status_retry(why) == RETRY_NO;
+}
+
+/* Only what was applied has a clock. */
+static bool group_is_busy(const struct reply *r)
+{
+    return r->status == STATUS_BUSY && r->clock;
+}
+
+static void pause_after(const struct shard *s, struct large_write *x,
+                        const struct reply *r)
+{
+    x->why = r->status;
+    x->again = instant_add(s->now, MS(group_is_busy(r)            ? ROOM_MS
+                                      : r->status == STATUS_MOVED ? FROZEN_MS
+                                                                  : AGAIN_MS));
+}
+
+static bool others_write(const struct shard *s)
+{
+    return instant_since(s->now, s->asked_at).ms < OTHERS_MS;
+}
+
+/* Its parts were answered. */
+static void rest(const struct shard *s, struct large_write *x)
+{
+    unsigned together = MIN_OF(s->larges->n, (unsigned)ACTIVE);
+    uint64_t took = instant_since(s->now, x->sent_at).ms;
+    uint64_t gone = instant_since(s->now, x->begun).ms;
+    uint64_t all = instant_since(x->write->q.deadline, x->begun).ms;
+
+    if (others_write(s) && gone * value_of(x).size < all / 2 * x->have)
+        x->rested = instant_add(s->now, MS(MIN_OF(took * (2 * together - 1),
+                                                  (uint64_t)REST_MS)));
+}
+
+/* A part has failed. Parts that are late together count once. */
+static void wait_longer_if_late(const struct shard *s, struct large_write *x)
+{
+    if (instant_since(s->now, x->told_at).ms < x->wait.ms)
+        return;
+    x->wait = MS(MIN_OF(2 * x->wait.ms, (uint64_t)PART_MAX_MS));
+    x->told_at = s->now;
+}
+
+void large_told(struct shard *s, uint64_t id, const struct reply *r)
+{
+    struct large_write *x = s->larges->head;
+
+    while (x && x->id != id)
+        x = x->next;
+    if (!x || x->stage != SENDING)
+        return;
+    x->under_way--;
+    if (r->status == STATUS_OK) {
+        x->have = MIN_OF((size_t)r->argument, value_of(x).size);
+        x->told_at = s->now;
+        if (!x->under_way)
+            rest(s, x);
+    } else {
+        wait_longer_if_late(s, x);
+        x->refused |= lasts(r->status);
+        pause_after(s, x, r);
+    }
+    shard_wake_by(&s->larges->next, s->now);
+}
+
+static bool has_moved(const struct shard *s, const struct large_write *x)
+{
+    return owners_group(s, x->write->q.slot) != x->write->q.group;
+}
+
+/* Under another number: answers to earlier parts are nobody's. */
+static void begin_anew(struct shard *s, struct large_write *x)
+{
+    x->write->q.group = owners_group(s, x->write->q.slot);
+    x->stage = SENDING;
+    x->id = rng_next(&s->rng);
+    x->have = x->under_way = 0;
+}
+
+static void send_part(struct shard *s, struct large_write *x,
+                      struct effects *fx)
+{
+    static const struct session none;
+    struct slice all = value_of(x);
+    size_t size = MIN_OF(s->o.part_bytes, all.size - x->sent);
+    struct buf *value = &s->larges->part;
+    struct operation part = {.op = OP_PART, .argument = x->id,
+                             .key = x->write->operation.key};
+    struct routed q = x->write->q;
+
+    buf_clear(value);
+    part_header(buf_grow(value, PART_HEADER_BYTES), (uint32_t)all.size,
+                (uint32_t)x->sent);
+    buf_append(value, all.data + x->sent, size);
+    part.value = buf_slice(value);
+    q.from = (struct origin){.conn = ORIGIN_SELF, .id = x->id};
+    q.operation = &part;
+    q.session = &none;
+    q.deadline = instant_min(q.deadline, instant_add(s->now, x->wait));
+    x->sent += size;
+    x->under_way++;
+    requests_route(s, &q, fx); /* which may have the answer at once */
+}
+
+static void send_parts(struct shard *s, struct large_write *x,
+                       struct effects *fx)
+{
+    instant from = x->again.ms > x->rested.ms ? x->again : x->rested;
+
+    if (!instant_reached(s->now, from)) {
+        shard_wake_by(&s->larges->next, from);
+        return;
+    }
+    if (x->under_way && others_write(s))
+        return; /* a rest comes first */
+    if (!x->under_way) {
+        x->sent = x->have; /* what got lost is sent again */
+        x->sent_at = x->told_at = s->now;
+    }
+    while (x->under_way < WINDOW && x->sent < value_of(x).size &&
+           instant_reached(s->now, x->again))
+        send_part(s, x, fx);
+    if (!instant_reached(s->now, x->again))
+        shard_wake_by(&s->larges->next, x->again);
+}
+
+void large_make_room(struct shard *s, struct replica *r,
+                     const struct operation *part, struct effects *fx)
+{
+    uint64_t left[PARTS_VALUES_MAX];
+    unsigned n = 0;
+    struct part x;
+
+    if (!part_decode(part, &x) || x.at ||
+        parts_have_room(&r->machine.parts, x.total))
+        return;
+    for (const struct gathered *g = r->machine.parts.head; g; g = g->next)
+        if (g->id != x.id && g->clock_ms + LEFT_MS < r->applied_clock_ms)
+            left[n++] = g->id;
+    for (unsigned i = 0; i < n; i++) {
+        const struct operation drop = {.op = OP_JOIN, .argument = left[i]};
+        if (!propose_own(s, r, &drop, fx))
+            return;
+    }
+}
+
+/* ---- the end ---- */
+
+static bool is_to_move(const struct shard *s, uint16_t slot)
+{
+    for (unsigned i = 0; i < s->map->n_moves; i++)
+        if (slot_set_has(&s->map->moves[i].slots, slot))
+            return true;
+    return false;
+}
+
+static void join(struct shard *s, struct large_write *x, struct effects *fx)
+{
+    struct operation rest = x->write->operation;
+    struct operation o = {.op = OP_JOIN, .argument = x->id, .key = rest.key};
+    struct routed q = x->write->q;
+
+    rest.value = slice_of(NULL, 0);
+    buf_clear(&s->larges->part);
+    operation_encode(&rest, &s->larges->part);
+    o.value = buf_slice(&s->larges->part);
+    q.operation = &o;
+    q.asked = x->write->operation.op;
+    x->refused = false; /* a part that was there already */
+    x->stage = is_to_move(s, q.slot) ? JOINING : JOINED;
+    requests_route(s, &q, fx);
+}
+
+static void refuse(struct shard *s, const struct large_write *x,
+                   struct effects *fx)
+{
+    const struct routed *q = &x->write->q;
+    enum status why = status_retry(x->why) == RETRY_UNSAFE
+                          ? STATUS_UNAVAILABLE
+                          : x->why;
+
+    if (why == STATUS_NO_KEYSPACE)
+        why = replies_no_keyspace(s, q->from.conn, q->keyspace);
+    replies_refuse(s, q->from, q->operation->op, q->group, why, fx);
+}
+
+bool large_keeps(struct shard *s, struct origin to, const struct reply *r)
+{
+    struct large_write *x = s->larges->head;
+
+    while (x && !(x->stage == JOINING &&
+                  !memcmp(&x->write->q.from, &to, sizeof to)))
+        x = x->next;
+    if (!x)
+        return false;
+    shard_wake_by(&s->larges->next, s->now);
+    if (r->status == STATUS_MOVED || group_is_busy(r) ||
+        (status_retry(r->status) == RETRY_SAFE && has_moved(s, x))) {
+        begin_anew(s, x);
+        pause_after(s, x, r);
+        return true;
+    }
+    x->stage = status_retry(r->status) == RETRY_NO ? JOINED : REPEATED;
+    return false;
+}
+
+/* Take it out; what waits behind it goes on, or is refused with it. */
+static void end(struct shard *s, struct large_write **at, struct effects *fx)
+{
+    struct large_write *x = *at;
+    bool whole = x->stage == JOINED;
+    struct held_request *next;
+
+    *at = x->next;
+    s->larges->n--;
+    if (x->stage == SENDING)
+        refuse(s, x, fx);
+    for (struct held_request *b = x->behind; b; b = next) {
+        next = b->next;
+        if (b->operation.op != OP_SCAN) /* which may name its group */
+            b->q.group = owners_group(s, b->q.slot);
+        if (whole && may_go_in_parts(s, &b->q) &&
+            all_know_parts(s, b->q.group)) {
+            b->next = NULL;
+            begin(s, b, next); /* the rest waits for that one */
+            break;
+        }
+        if (whole)
+            requests_route(s, &b->q, fx);
+        else
+            replies_refuse(s, b->q.from, b->operation.op, b->q.group,
+                           STATUS_NOT_LEADER, fx);
+        spend(s, b);
+    }
+    spend(s, x->write);
+    free(x);
+}
+
+void large_turn(struct shard *s, struct effects *fx)
+{
+    struct larges *l = s->larges;
+    struct large_write **at = &l->head, *x;
+    unsigned active = 0;
+
+    held_free(l->spent); /* of earlier turns */
+    l->spent = NULL;
+    if (!instant_reached(s->now, l->next))
+        return;
+    l->next = INSTANT_NEVER;
+    while ((x = *at)) {
+        if (x->stage == SENDING && has_moved(s, x))
+            begin_anew(s, x);
+        if (x->stage == SENDING && x->have == value_of(x).size)
+            join(s, x, fx);
+        if (x->stage >= JOINED || x->refused ||
+            instant_reached(s->now, x->write->q.deadline)) {
+            end(s, at, fx);
+            continue;
+        }
+        shard_wake_by(&l->next, x->write->q.deadline);
+        if (x->stage == SENDING && active < ACTIVE) {
+            send_parts(s, x, fx);
+            /* Who is being refused holds nobody up. */
+            active += instant_reached(s->now, x->again);
+        }
+        at = &x->next;
+    }
+}
+
+instant large_wake_at(const struct shard *s)
+{
+    return s->larges->next;
+}
+
+unsigned large_count(const struct shard *s)
+{
+    return s->larges->n;
+}
+
+void large_free(struct larges *l)
+{
+    struct large_write *x;
+
+    while ((x = l->head)) {
+        l->head = x->next;
+        held_free(x->write);
+        held_free(x->behind);
+        free(x);
+    }
+    held_free(l->spent);
+    buf_release(&l->part);
+    free(l);
+}

@@ -1,0 +1,203 @@
+/* propose.c - see propose.h. */
+#include "node/core/request/propose.h"
+
+#include "node/core/backup_barrier.h"
+#include "node/core/control/admit.h"
+#include "node/core/jobs/tenancy.h"
+#include "node/core/jobs/users.h"
+#include "node/core/request/large_write.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
+#include "node/core/request/script_queue.h"
+#include "node/core/shard_state.h"
+#include "proto/base/planted.h"
+#include "proto/call/call_check.h"
+#include "proto/call/eval.h"
+
+enum { IN_FLIGHT_ENTRIES = 4 }; /* submitted and not committed, per group */
+
+static bool batch_full(const struct proposals *p)
+{
+    return p->open.n >= ENTRY_COMMANDS_MAX ||
+           proposals_open_bytes(p) >= p->bytes_max;
+}
+
+/* May an entry of so many bytes leave? `*offset`: of the clock to stamp it. */
+static bool may_submit(struct shard *s, struct replica *r, unsigned limit,
+                       size_t bytes, int64_t *offset)
+{
+    uint64_t unused;
+
+    if (!r->raft || r->role != GROUP_LEADER || hold_stands(s, r))
+        return false;
+    if (proposals_in_flight(&r->proposals) >= limit)
+        return false; /* marked again when one is decided */
+    if (!timekeeper_offset(s, r, offset))
+        return false; /* marked again when more clocks are known */
+    /* Before the own barrier is applied earlier stamps may be unknown. */
+    if (!group_read_index(r->raft, &unused) || r->applied < r->lead_floor)
+        return false;
+    return group_can_submit(r->raft, bytes) == STATUS_OK;
+}
+
+/* ... unless `limit` entries are in flight. */
+static void submit(struct shard *s, struct replica *r, unsigned limit,
+                   struct effects *fx)
+{
+    struct proposals *p = &r->proposals;
+    bool urgent = limit == BATCHES_IN_FLIGHT_MAX ||
+                  proposals_open_bytes(p) > p->bytes_max / 2;
+    uint64_t index, term;
+    struct blob *payload;
+    int64_t offset;
+    enum status st;
+
+    if (proposals_open_empty(p) || evaluations_hold(s, r, urgent) ||
+        !may_submit(s, r, limit, proposals_open_bytes(p), &offset))
+        return;
+    payload = proposals_payload(p, clock_stamp(&r->clock, s->now, offset));
+    s->pending_bytes -= proposals_open_bytes(p);
+    st = group_submit(r->raft, s->now, &payload, 1, &index, &term,
+                      &s->raft_fx);
+    blob_unref(payload);
+    if (st == STATUS_OK) {
+        p->open.stamp = s->stamp;
+        proposals_submitted(p, index, term);
+    } else {
+        struct answering a = {s, r, fx};
+        proposals_refuse_open(p, st, replies_on_result, &a);
+        tenancy_tell_again(r);
+    }
+    replica_carry(s, r, fx);
+}
+
+void propose_submit(struct shard *s, struct replica *r, struct effects *fx)
+{
+    submit(s, r,
+           batch_full(&r->proposals) ? BATCHES_IN_FLIGHT_MAX
+                                     : IN_FLIGHT_ENTRIES,
+           fx);
+}
+
+bool propose_ahead(struct shard *s, struct replica *r,
+                   struct entry_writer *entry, const struct waiter *waiters,
+                   uint64_t *stamp, struct effects *fx)
+{
+    uint64_t index, term;
+    struct blob *payload;
+    int64_t offset;
+    enum status st;
+
+    if (!may_submit(s, r, BATCHES_IN_FLIGHT_MAX, entry_writer_size(entry),
+                    &offset))
+        return false;
+    *stamp = clock_stamp(&r->clock, s->now, offset);
+    payload = blob_new(entry_writer_size(entry));
+    entry_writer_write(entry, *stamp, payload->data);
+    st = group_submit(r->raft, s->now, &payload, 1, &index, &term,
+                      &s->raft_fx);
+    blob_unref(payload);
+    if (st == STATUS_OK)
+        proposals_ahead(&r->proposals, waiters, entry->count, index, term)
+            ->stamp = s->stamp;
+    replica_carry(s, r, fx);
+    return st == STATUS_OK;
+}
+
+static void note_begin(struct batch *open, const struct waiter *last,
+                       instant now)
+{
+    if (open->n == 1)
+        open->begun = (instant){0};
+    if (last->from.conn != ORIGIN_SELF && last->op != OP_PART &&
+        !open->begun.ms)
+        open->begun = now;
+}
+
+/* Add a command to the open batch. OK, NOT_LEADER, BUSY, STALE_REQUEST. */
+static enum status add_here(struct shard *s, struct replica *r,
+                            const struct command *c, const struct waiter *w,
+                            struct effects *fx)
+{
+    size_t before, bytes = command_bytes(c);
+    uint64_t seq;
+
+    /* A batch without room for it is full, whatever its size. */
+    if (!proposals_fits(&r->proposals, bytes))
+        submit(s, r, BATCHES_IN_FLIGHT_MAX, fx);
+    if (!r->raft || r->role != GROUP_LEADER) /* by submitting */
+        return STATUS_NOT_LEADER;
+    before = proposals_open_bytes(&r->proposals);
+    if (s->pending_bytes + bytes > s->o.pending_bytes_max ||
+        !proposals_fits(&r->proposals, bytes))
+        return STATUS_BUSY;
+    seq = proposals_add(&r->proposals, c, w);
+    if (!seq)
+        return STATUS_STALE_REQUEST;
+    s->pending_bytes += proposals_open_bytes(&r->proposals) - before;
+    note_begin(&r->proposals.open, w, s->now);
+    if (w->op != OP_PART) /* which by itself does nothing */
+        sent_note(s, w->from.conn, r, seq);
+    shard_wake_by(&s->earliest, w->deadline);
+    shard_mark(s, r);
+    return STATUS_OK;
+}
+
+bool propose_own(struct shard *s, struct replica *r,
+                 const struct operation *o, struct effects *fx)
+{
+    struct command c = {.operation = *o};
+    struct waiter w = {.from = {.conn = ORIGIN_SELF, .id = r->group},
+                       .op = o->op, .deadline = INSTANT_NEVER};
+
+    if (!r->raft || r->role != GROUP_LEADER || s->stopping || s->log_full)
+        return false;
+    if (add_here(s, r, &c, &w, fx) != STATUS_OK)
+        return false;
+    if (o->op == OP_MOVE) /* clients may wait for it */
+        submit(s, r, BATCHES_IN_FLIGHT_MAX, fx);
+    return true;
+}
+
+void propose_write(struct shard *s, struct replica *r, const struct routed *q,
+                   struct effects *fx)
+{
+    enum op op = routed_op(q);
+    struct command c = {q->slot, q->keyspace, *q->operation, *q->session};
+    struct waiter w = {.from = q->from, .op = op, .deadline = q->deadline,
+                       .keyspace = q->keyspace};
+    enum status st = STATUS_OK;
+
+    if (op == OP_MAP && admit_refuses(s, r, q, fx))
+        return;
+    if (s->log_full || (s->nearly_full && operation_adds(q->operation)))
+        st = STATUS_DISK_FULL;
+    if (st == STATUS_OK && q->keyspace != EVAL_SHELF_KEYSPACE)
+        st = r->group ? tenancy_admit(s, r, q->keyspace, fx)
+                      : tenancy_change(s, q->operation);
+    if (st == STATUS_OK && op == OP_ACCESS)
+        st = users_admit(r, q->operation->value);
+    if (st == STATUS_OK && operation_is_new(q->operation) && peers_older(s))
+        st = STATUS_WRONG_VERSION; /* its replicas would stop */
+    if (st == STATUS_NO_KEYSPACE)
+        st = replies_no_keyspace(s, q->from.conn, q->keyspace);
+    if (st == STATUS_OK && op == OP_PART)
+        large_make_room(s, r, q->operation, fx);
+    if (st == STATUS_OK)
+        st = add_here(s, r, &c, &w, fx);
+    if (st != STATUS_OK)
+        replies_refuse(s, q->from, op, q->group, st, fx);
+}
+
+void propose_deposed(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct answering a = {s, r, fx};
+
+    if (!proposals_open_empty(&r->proposals)) {
+        s->pending_bytes -= proposals_open_bytes(&r->proposals);
+        proposals_refuse_open(&r->proposals, STATUS_NOT_LEADER,
+                              replies_on_result, &a);
+    }
+    if (PLANTED(REFUSED_IN_FLIGHT))
+        proposals_jumped(&r->proposals, UINT64_MAX, replies_on_result, &a);
+}

@@ -1,0 +1,616 @@
+/* readpath.c - reads from the door through a round to the store. */
+#include "node/core/request/readpath.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/core/backup_barrier.h"
+#include "node/core/jobs/users.h"
+#include "node/core/move/mover.h"
+#include "node/core/replica/prefetch.h"
+#include "node/core/request/blocked.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "node/core/watch/watches.h"
+#include "node/machine/calls/read_call.h"
+#include "proto/base/planted.h"
+
+static void scan_store(struct read *x, struct effects *fx)
+{
+    struct effect *e = effects_add(fx, EFFECT_SCAN, x->group);
+
+    e->scan.token = (uint64_t)(uintptr_t)x;
+    e->scan.keyspace = x->keyspace;
+    e->scan.request = slice_of(x->key, x->key_size);
+    e->scan.gone_ms = x->gone_ms;
+    e->scan.backup = x->backup;
+}
+
+static void refuse(struct shard *s, struct read *x, enum status why,
+                   struct effects *fx)
+{
+    replies_refuse(s, x->from, x->op, x->group, why, fx);
+    hold_read_failed(s, x);
+    s->scans -= x->op == OP_SCAN;
+    read_free(&s->read_pool, x);
+}
+
+/* What a GET or a LOOK was asked as. */
+static struct operation operation_of(const struct read *x)
+{
+    struct reader in = reader_of(slice_of(x->key, x->key_size));
+    struct operation o = {.op = OP_GET, .flags = x->meta ? OPERATION_META : 0};
+
+    if (x->op == OP_GET)
+        o.key = slice_of(x->key + LAYOUT_DATA_PREFIX_BYTES,
+                         x->key_size - LAYOUT_DATA_PREFIX_BYTES);
+    else if (operation_decode(&in, &o) != STATUS_OK)
+        assert(!"it was encoded here");
+    return o;
+}
+
+/* Its slot has gone since it came: where that is, or will be, it is read.
+ * False: nobody here knows. */
+static bool follow(struct shard *s, const struct replica *r, struct read *x,
+                   struct effects *fx)
+{
+    static const struct session none;
+    const struct operation o = operation_of(x);
+    const struct routed q = {.from = x->from, .keyspace = x->keyspace,
+                             .operation = &o, .session = &none,
+                             .deadline = x->deadline, .slot = x->slot,
+                             .group = x->group};
+
+    if (r->role != GROUP_LEADER ||
+        !(mover_heir(r, x->slot) || mover_freezes(r, x->slot, false)))
+        return false;
+    requests_again(s, &q, fx);
+    read_free(&s->read_pool, x);
+    return true;
+}
+
+/* Is every key expired, by the applied state, that was due when `x` came? */
+static bool is_swept_for(const struct replica *r, const struct read *x)
+{
+    return r->applied_clock_ms >= x->due_ms ||
+           r->machine.expiry.next_due > x->due_ms;
+}
+
+/* Deadlines up to this one have passed. A stale read may reach a replica that
+ * hears nothing, and a full log takes no sweep: time goes on there, too. */
+static uint64_t expired_up_to(struct shard *s, const struct replica *r,
+                              const struct read *x)
+{
+    return x->stale || (s->log_full && !is_swept_for(r, x))
+               ? timekeeper_reached(s, r)
+               : r->applied_clock_ms;
+}
+
+/* The group clock is that of a state which the store is not behind; and so is
+ * whether the key's slot is the group's. */
+static void read_store(struct shard *s, const struct replica *r,
+                       struct read *x, bool stale, struct effects *fx)
+{
+    struct effect *e;
+
+    x->clock_ms = r->applied_clock_ms;
+    x->gone_ms = expired_up_to(s, r, x);
+    if (!r->group) {
+        const struct reply epoch = {.version = r->machine.map->epoch};
+        replies_send(s, x->from, x->op, &epoch, fx);
+        read_free(&s->read_pool, x);
+        return;
+    }
+    if (keyspaces_is_purged(&r->machine.keyspaces, x->keyspace)) {
+        refuse(s, x, replies_no_keyspace(s, x->from.conn, x->keyspace), fx);
+        return;
+    }
+    if (x->op == OP_SCAN) {
+        scan_store(x, fx);
+        return;
+    }
+    if (!slots_own(r->slots, x->slot) && !PLANTED(READ_NOT_OWNED)) {
+        if (stale || !follow(s, r, x, fx))
+            refuse(s, x, STATUS_MOVED, fx);
+        return;
+    }
+    x->given = r->given;
+    x->era = r->era;
+    e = effects_add(fx, EFFECT_READ, x->group);
+    e->read.token = (uint64_t)(uintptr_t)x;
+    e->read.key = slice_of(x->key, x->key_size);
+    e->read.from = x->from;
+    e->read.want =
+        x->meta ? LAYOUT_VALUE_HEADER_BYTES + LAYOUT_TREE_HEAD_BYTES : 0;
+    e->read.look = x->op == OP_LOOK;
+    e->read.keyspace = x->keyspace;
+}
+
+/* Than when `x` was to be read: it may lack what that was confirmed for, or the
+ * key's slot. */
+static bool has_other_store(const struct replica *r, const struct read *x)
+{
+    return r->id != x->replica || r->era != x->era;
+}
+
+/* A door may have held it back: clock and slots are those of the state that is
+ * read, so that all its keys are of one moment. */
+enum status shard_look(struct shard *s, uint64_t token, struct look *out)
+{
+    struct read *x = (struct read *)(uintptr_t)token;
+    const struct replica *r = shard_find(s, x->group);
+    const struct move *move;
+
+    if (!r || has_other_store(r, x) || r->mode != REPLICA_SERVING)
+        return STATUS_UNAVAILABLE;
+    if (keyspaces_is_purged(&r->machine.keyspaces, x->keyspace))
+        return STATUS_NO_KEYSPACE;
+    move = &r->machine.move;
+    x->clock_ms = r->applied_clock_ms;
+    *out = (struct look){
+        .operation = operation_of(x),
+        .keyspace = x->keyspace,
+        .clock_ms = expired_up_to(s, r, x),
+        .slots = r->slots,
+        .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
+    if (call_kind_of(&out->operation)->family == FAMILY_KEY)
+        out->now_ms = shard_clock(s);
+    return STATUS_OK;
+}
+
+bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
+                   uint32_t keyspace, uint16_t slot, uint64_t after,
+                   struct effects *fx)
+{
+    const struct operation *o = &q->operation;
+    bool backup = o->op == OP_BACKUP;
+    bool scan = o->op == OP_SCAN || backup, key = o->op == OP_GET;
+    struct read *x = NULL;
+
+    if (!scan || s->scans < SCANS_MAX)
+        x = read_new(&s->read_pool,
+                     key                ? LAYOUT_DATA_PREFIX_BYTES + o->key.size
+                     : o->op == OP_LOOK ? operation_bytes(o)
+                                        : o->value.size);
+    if (!x) {
+        replies_refuse(s, q->from, o->op, r->group, STATUS_BUSY, fx);
+        return false;
+    }
+    s->scans += scan;
+    if (key)
+        layout_data_key(x->key, keyspace, o->key);
+    else if (o->op == OP_LOOK)
+        operation_write(o, x->key);
+    else if (o->value.size)
+        memcpy(x->key, o->value.data, o->value.size);
+    x->op = scan ? OP_SCAN : o->op;
+    x->backup = backup;
+    x->keyspace = keyspace;
+    x->from = q->from;
+    x->group = r->group;
+    x->replica = r->id;
+    x->slot = slot;
+    x->meta = o->flags & OPERATION_META;
+    x->stale = read_mode_of(o) == READ_STALE;
+    x->deadline = q->deadline;
+    x->after =
+        after > r->done_seq && !PLANTED(READ_OWN_WRITES) ? after : 0;
+    x->index = x->due_ms = 0;
+    if ((read_mode_of(o) == READ_STALE && o->op != OP_WATCH) ||
+        (scan && PLANTED(SCAN_UNCONFIRMED))) {
+        apply_for_reader(s, r, fx);
+        read_store(s, r, x, true, fx);
+        return true;
+    }
+    shard_wake_by(&s->earliest, q->deadline);
+    if (PLANTED(READ_JOINS_ROUND) && r->reads.asking.n) {
+        x->index = r->committed;
+        read_list_add(&r->reads.asking, x);
+        return true;
+    }
+    read_list_add(&r->reads.next, x);
+    shard_mark(s, r);
+    return true;
+}
+
+void readpath_confirm(struct shard *s, struct replica *r,
+                      const struct request *q, struct effects *fx)
+{
+    struct read *x = read_new(&s->read_pool, 0);
+
+    if (!x) {
+        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_BUSY, fx);
+        return;
+    }
+    x->op = OP_BACKUP;
+    x->from = q->from;
+    x->group = r->group;
+    x->deadline = q->deadline;
+    x->after = x->index = x->due_ms = 0;
+    shard_wake_by(&s->earliest, q->deadline);
+    read_list_add(&r->reads.next, x);
+    shard_mark(s, r);
+}
+
+/* What it costs to ask `p`, only to compare. A frame costs far more than a
+ * group in it, and who is slow costs the wait for the hedge. */
+static uint64_t price_of(const struct shard *s, const struct peer *p)
+{
+    enum { JOINS_ROUND, JOINS_FRAME, OWN_FRAME, SLOW };
+    duration lag = rounds_lag(&p->rounds, s->now);
+
+    if (lag.ms >= HEDGE_AFTER_MS)
+        return SLOW + lag.ms;
+    if (p->rounds.n_next || p->rounds.in_flight)
+        return JOINS_ROUND;
+    return p->dirty ? JOINS_FRAME : OWN_FRAME;
+}
+
+struct voter {
+    struct peer *peer;
+    uint64_t replica, price;
+};
+
+/* The other voters whose channel is up, the cheapest first; of equal ones who
+ * comes next behind this node in the list, so that nodes share the work. */
+static unsigned voters_of(struct shard *s, const struct replica *r,
+                          struct voter out[MEMBERS_MAX])
+{
+    const struct members *m = group_members(r->raft);
+    const struct map_group *g = map_group_find(s->map, r->group);
+    unsigned self = 0, n = 0;
+
+    for (unsigned i = 0; i < m->n; i++)
+        if (m->v[i].replica == r->id)
+            self = i;
+    for (unsigned k = 1; k < m->n; k++) {
+        const struct member *v = &m->v[(self + k) % m->n];
+        const struct map_replica *where =
+            g ? map_replica_find(g, v->replica) : NULL;
+        struct peer *p =
+            where ? peers_with(s, where->node, r->group) : NULL;
+        uint64_t price;
+        unsigned at;
+        if ((v->role != MEMBER_VOTER && !PLANTED(READ_STANDBY)) || !p ||
+            !p->up[CHANNEL_CONTROL])
+            continue;
+        price = price_of(s, p);
+        for (at = n++; at && out[at - 1].price > price; at--)
+            out[at] = out[at - 1];
+        out[at] = (struct voter){p, v->replica, price};
+    }
+    return n;
+}
+
+/* Ask `count` voters about the asking set. */
+static void ask(struct shard *s, struct replica *r, unsigned count)
+{
+    struct voter v[MEMBERS_MAX];
+    unsigned n = voters_of(s, r, v);
+
+    for (unsigned i = 0; i < n && i < count; i++)
+        rounds_ask(&v[i].peer->rounds, r->group, v[i].replica,
+                   r->reads.asking_term, r->reads.asking_seq);
+}
+
+/* After an outage the applied clock is that of the last entry before it. Note
+ * for the reads of the next round how far sweeps have to get first. False: too
+ * few of the voters' clocks are known yet. Entries up to the read `index` that
+ * are not applied may have deadlines, too. */
+static bool note_due(struct shard *s, struct replica *r, uint64_t index)
+{
+    enum { SWEEP_LAG_MS = 100 }; /* usual; nobody waits for less */
+    uint64_t now_ms;
+    int64_t offset;
+
+    if (!r->group || PLANTED(READ_BY_OLD_CLOCK) ||
+        (r->machine.expiry.next_due == UINT64_MAX && r->applied >= index))
+        return true;
+    if (!timekeeper_offset(s, r, &offset))
+        return false;
+    now_ms = clock_peek(&r->clock, s->now, offset);
+    for (struct read *x = r->reads.next.head; x; x = x->next)
+        if (x->op == OP_GET || x->op == OP_LOOK ||
+            (x->op == OP_SCAN && !x->backup))
+            x->due_ms = now_ms - MIN_OF(now_ms, (uint64_t)SWEEP_LAG_MS);
+    return true;
+}
+
+void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct reads *q = &r->reads;
+    uint64_t index;
+    unsigned needed;
+
+    if (!r->raft || r->role != GROUP_LEADER || !q->next.n || q->asking.n ||
+        !group_read_index(r->raft, &index) || !note_due(s, r, index))
+        return; /* marked again when that changes */
+    needed = PLANTED(READ_UNCONFIRMED)
+                 ? 0
+                 : members_quorum(group_members(r->raft)) - 1;
+    reads_start(q, s->now, index, group_term(r->raft), needed);
+    q->stamp = s->stamp;
+    if (!needed) {
+        readpath_run(s, r, fx);
+        return;
+    }
+    ask(s, r, needed);
+    if (!q->listed)
+        buf_u32(&s->asking, r->group);
+    q->listed = true;
+    shard_wake_by(&s->next_hedge,
+                  instant_add(s->now, MS(HEDGE_AFTER_MS)));
+}
+
+static void hedge(struct shard *s, struct replica *r)
+{
+    struct reads *q = &r->reads;
+    instant due = instant_add(q->asked_at,
+                              MS(q->hedged ? ROUND_LOST_MS : HEDGE_AFTER_MS));
+
+    if (!instant_reached(s->now, due)) {
+        shard_wake_by(&s->next_hedge, due);
+        return;
+    }
+    q->hedged = true;
+    q->asked_at = s->now;
+    ask(s, r, MEMBERS_MAX);
+    shard_wake_by(&s->next_hedge, instant_add(s->now, MS(ROUND_LOST_MS)));
+}
+
+static int by_group(const void *a, const void *b)
+{
+    return (get_u32(a) > get_u32(b)) - (get_u32(a) < get_u32(b));
+}
+
+void readpath_hedge(struct shard *s)
+{
+    uint32_t *groups = (void *)s->asking.data;
+    size_t n = 0;
+
+    s->next_hedge = INSTANT_NEVER;
+    for (size_t i = 0; i < s->asking.size / sizeof *groups; i++) {
+        struct replica *r = shard_find(s, groups[i]);
+        if (r && r->raft && r->reads.asking.n)
+            groups[n++] = r->group;
+        else if (r)
+            r->reads.listed = false;
+    }
+    s->asking.size = n * sizeof *groups;
+    if (n > 1)
+        qsort(groups, n, sizeof *groups, by_group);
+    for (size_t i = 0; i < n; i++)
+        hedge(s, shard_find(s, groups[i]));
+}
+
+static void answer_users(struct shard *s, const struct replica *r,
+                         const struct read *x, struct effects *fx)
+{
+    const struct reply reply = users_read(s, r);
+
+    replies_send(s, x->from, x->op, &reply, fx);
+}
+
+/* The first read that is ready waits only for a sweep that can come. */
+static bool waits_for_sweep(struct shard *s, struct replica *r)
+{
+    const struct read *x = r->reads.ready.head;
+
+    return x && !is_swept_for(r, x) && !s->log_full && !hold_stands(s, r);
+}
+
+void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct read *x;
+
+    while (!waits_for_sweep(s, r) &&
+           (x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
+        if (x->op == OP_GET || x->op == OP_LOOK || x->op == OP_SCAN) {
+            read_store(s, r, x, false, fx);
+            continue;
+        }
+        if (x->op == OP_WATCH)
+            watches_begin(s, r, x->from, x->keyspace,
+                          slice_of(x->key, x->key_size), fx);
+        else if (x->op == OP_AWAIT)
+            blocked_confirmed(s, r, x, fx);
+        else if (x->op == OP_ACCESS_READ)
+            answer_users(s, r, x, fx);
+        else
+            replies_send(s, x->from, x->op, &(struct reply){0}, fx);
+        read_free(&s->read_pool, x);
+    }
+}
+
+static void store_failed(struct shard *s, const struct read *x, enum status st,
+                         struct effects *fx)
+{
+    struct replica *r = shard_find(s, x->group);
+
+    replies_refuse(s, x->from, x->op, x->group, STATUS_UNAVAILABLE, fx);
+    if (!r || !r->raft || r->id != x->replica)
+        return;
+    if (st == STATUS_STALLED)
+        apply_read_stalled(s, r, fx);
+    else
+        replica_stop(s, r, REPLICA_QUARANTINED, "the store cannot be read", fx);
+}
+
+static void on_looked(struct shard *s, struct read *x, const struct event *e,
+                      struct effects *fx)
+{
+    const struct reply reply = {.has_value = true, .value = e->read.record,
+                                .clock = x->clock_ms, .version = e->read.next,
+                                .argument = e->read.asked};
+    enum status st = e->read.status;
+
+    if (st == STATUS_NO_KEYSPACE)
+        st = replies_no_keyspace(s, x->from.conn, x->keyspace);
+    if (st == STATUS_OK)
+        replies_send(s, x->from, OP_LOOK, &reply, fx);
+    else if (st == STATUS_IO_ERROR || st == STATUS_STALLED)
+        store_failed(s, x, st, fx);
+    else if (st != STATUS_CANCELLED)
+        replies_refuse(s, x->from, OP_LOOK, x->group, st, fx);
+    read_free(&s->read_pool, x);
+}
+
+/* The record of a GET is there, and has not expired. */
+static void give_value(const struct read *x, const struct event *e,
+                       const struct layout_value *v, struct reply *reply)
+{
+    if (v->type && !x->meta) {
+        reply->status = STATUS_WRONG_TYPE;
+        return;
+    }
+    reply->has_value = !x->meta || v->type;
+    reply->version = v->version;
+    reply->expire_at = v->expire_at_ms;
+    if (x->meta)
+        reply->argument = layout_weight(
+            e->read.record, MAX_OF(e->read.size, e->read.record.size));
+    if (reply->has_value)
+        reply->value = v->type ? layout_type_byte(v->type) : v->bytes;
+}
+
+void readpath_on_read(struct shard *s, const struct event *e,
+                      struct effects *fx)
+{
+    struct read *x = (struct read *)(uintptr_t)e->read.token;
+    const struct replica *r = shard_find(s, x->group);
+    struct reply reply = {.status = e->read.status, .clock = x->clock_ms};
+    struct layout_value v;
+    uint64_t clock_ms =
+        PLANTED(EXPIRY_BY_OWN_CLOCK) ? s->timekeeper.wall_ms : x->gone_ms;
+
+    if (x->op == OP_AWAIT) {
+        blocked_on_read(s, x, e, fx);
+        return;
+    }
+    if (x->op == OP_LOOK) {
+        on_looked(s, x, e, fx);
+        return;
+    }
+    /* A door may have held it back until its client had room. */
+    if (reply.status != STATUS_CANCELLED && r && has_other_store(r, x)) {
+        refuse(s, x, STATUS_UNAVAILABLE, fx);
+        return;
+    }
+    /* What slots that have gone meanwhile have left behind is discarded. */
+    if (reply.status == STATUS_NOT_FOUND && r && r->given != x->given) {
+        refuse(s, x, STATUS_MOVED, fx);
+        return;
+    }
+    if (reply.status == STATUS_OK)
+        reply.status = layout_value_parse(e->read.record, &v);
+    if (reply.status == STATUS_OK &&
+        !machine_live(v.expire_at_ms, clock_ms))
+        reply.status = STATUS_NOT_FOUND; /* not swept yet */
+    if (reply.status == STATUS_OK)
+        give_value(x, e, &v, &reply);
+    if (reply.status == STATUS_CANCELLED) {
+        read_free(&s->read_pool, x);
+        return;
+    }
+    if (reply.status == STATUS_OK || reply.status == STATUS_NOT_FOUND ||
+        reply.status == STATUS_WRONG_TYPE)
+        replies_send(s, x->from, OP_GET, &reply, fx);
+    else
+        store_failed(s, x, reply.status, fx);
+    read_free(&s->read_pool, x);
+}
+
+void readpath_on_scanned(struct shard *s, const struct event *e,
+                         struct effects *fx)
+{
+    struct read *x = (struct read *)(uintptr_t)e->scanned.token;
+    struct reply reply = {.status = e->scanned.status,
+                          .has_value = e->scanned.status == STATUS_OK,
+                          .value = e->scanned.page};
+
+    if (reply.status != STATUS_OK)
+        hold_read_failed(s, x);
+    switch (reply.status) {
+    case STATUS_OK:
+        replies_send(s, x->from, OP_SCAN, &reply, fx);
+        break;
+    case STATUS_CORRUPT:
+    case STATUS_WRONG_VERSION:
+    case STATUS_IO_ERROR:
+    case STATUS_STALLED:
+        store_failed(s, x, reply.status, fx);
+        break;
+    default: /* what was asked for cannot be, or not here */
+        replies_refuse(s, x->from, OP_SCAN, x->group, reply.status, fx);
+        break;
+    }
+    s->scans--;
+    read_free(&s->read_pool, x);
+}
+
+/* ---- rounds ---- */
+
+bool readpath_answer_round(struct shard *s, struct peer *p, struct slice body)
+{
+    struct reader in = reader_of(body);
+    uint64_t round = reader_u64(&in);
+    uint32_t n = reader_u32(&in);
+    struct buf *out = peers_out(p, CHANNEL_CONTROL);
+    bool named = reader_left(&in) == (size_t)n * 20;
+    size_t begun;
+
+    if (in.failed || (!named && reader_left(&in) != (size_t)n * 12))
+        return false;
+    expect_round(s, in, named ? 20 : 12);
+    begun = item_begin(out, ITEM_READ_ACK);
+    buf_u64(out, round);
+    buf_u32(out, n);
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t group = reader_u32(&in);
+        uint64_t term = reader_u64(&in);
+        const struct replica *r = shard_find(s, group);
+        bool asked = !named || reader_u64(&in) == (r ? r->id : 0);
+        buf_u8(out, r && replica_takes_part(s, r) && asked &&
+                        group_confirms(r->raft, term));
+    }
+    item_end(out, begun);
+    return true;
+}
+
+struct confirming {
+    struct shard *shard;
+    struct effects *fx;
+};
+
+static void confirm(void *arg, const struct round_entry *e)
+{
+    struct confirming *c = arg;
+    struct shard *s = c->shard;
+    struct replica *r = shard_find(s, e->group);
+    const struct members *m;
+
+    if (!r || !r->raft || r->role != GROUP_LEADER ||
+        group_term(r->raft) != e->term)
+        return;
+    m = group_members(r->raft);
+    for (unsigned i = 0; i < m->n; i++) {
+        if (m->v[i].replica != e->replica || e->replica == r->id ||
+            (m->v[i].role != MEMBER_VOTER && !PLANTED(READ_STANDBY)))
+            continue;
+        if (!reads_confirm(&r->reads, e->seq, i))
+            continue;
+        vitals_confirmed(s, r);
+        readpath_run(s, r, c->fx);
+        if (r->reads.next.n)
+            shard_mark(s, r);
+    }
+}
+
+bool readpath_on_ack(struct shard *s, struct peer *p, struct slice body,
+                     struct effects *fx)
+{
+    struct confirming c = {s, fx};
+
+    return rounds_answer(&p->rounds, s->now, body, confirm, &c);
+}

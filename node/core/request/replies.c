@@ -1,0 +1,151 @@
+/* replies.c - see replies.h. */
+#include "node/core/request/replies.h"
+
+#include "node/core/backup_barrier.h"
+#include "node/core/control/controller.h"
+#include "node/core/jobs/reaper.h"
+#include "node/core/jobs/reclaimer.h"
+#include "node/core/jobs/spread.h"
+#include "node/core/move/mover.h"
+#include "node/core/order/parked.h"
+#include "node/core/order/wait_script.h"
+#include "node/core/request/large_write.h"
+#include "node/core/request/script_queue.h"
+#include "node/core/shard_state.h"
+#include "node/core/watch/remember.h"
+#include "proto/base/log.h"
+#include "proto/call/call_keys.h"
+
+enum { VALUE_SMALL = 64 }; /* a value that is no burden to a peer */
+
+/* The limits of calls/read_call.c and apply_host.h. */
+static const char look_too_large[] =
+    "a reply that does not come in pieces has at most 16 MiB, made of at most "
+    "256 MiB: ask for ranges, or scan";
+static const char call_too_large[] =
+    "a write touches at most 65536 pages of 1 KiB, a transaction 131072 and "
+    "128 MiB, and a reply has at most 16 MiB: do it in pieces";
+
+/* A command of the shard's own is decided. */
+static void tell_self(struct shard *s, struct origin to, enum op op,
+                      const struct reply *r)
+{
+    if (op == OP_SWEEP)
+        reaper_swept(s, (uint32_t)to.id, r->status == STATUS_OK);
+    else if (op == OP_RECLAIM)
+        reclaimer_decided(s, (uint32_t)to.id, r->status == STATUS_OK);
+    else if (op == OP_PURGE || op == OP_KEYSPACE)
+        spread_again(s);
+    else if (op == OP_GET)
+        parked_told(s, r);
+    else if (op == OP_REMEMBER)
+        remember_decided(s, (uint32_t)to.id);
+    else if (op == OP_PART)
+        large_told(s, to.id, r);
+    else if (op == OP_MAP)
+        controller_decided(s, r);
+    else if (op == OP_MOVE || op == OP_IMPORT || op == OP_DISCARD)
+        mover_decided(s, (uint32_t)to.id, op, r);
+    if (r->status == STATUS_INVALID || r->status == STATUS_WRONG_NODE)
+        log_warn("address_refused", "status=%s", status_name(r->status));
+}
+
+void replies_send(struct shard *s, struct origin to, enum op op,
+                  const struct reply *r, struct effects *fx)
+{
+    struct effect *e;
+
+    if (to.conn & ORIGIN_SELF && to.tag == EVALUATIONS_TAG) {
+        evaluations_told(s, to, r, fx);
+        return;
+    }
+    if (to.conn & ORIGIN_SELF) {
+        tell_self(s, to, op, r);
+        return;
+    }
+    backlog_answered(s, to, r->status);
+    if (to.conn & ORIGIN_PEER) {
+        struct peer *p = peers_of_origin(s, to.conn);
+        bool write = operation_is_write(op);
+        struct reply instead = {
+            /* A read can be repeated; a write has happened. */
+            .status = write ? STATUS_UNKNOWN : STATUS_BUSY};
+        if (!p || !p->up[CHANNEL_BULK] || to.conn != peers_origin(p))
+            return;
+        if (r->value.size > (write ? VALUE_SMALL : 0) && peers_crowded(p))
+            r = &instead;
+        forward_reply_encode(peers_out(p, CHANNEL_BULK), to.id, p->refused, r);
+        return;
+    }
+    if (operation_is(op, KIND_PARTS) && large_keeps(s, to, r))
+        return;
+    if (op == OP_EVAL)
+        evaluation_order_answered(s, to, r->status);
+    e = effects_add(fx, EFFECT_REPLY, r->hint_group);
+    e->reply.to = to;
+    e->reply.op = op;
+    e->reply.reply = *r;
+    if (r->status == STATUS_TOO_LARGE && !r->detail && operation_has_calls(op))
+        e->reply.reply.detail = op == OP_LOOK ? look_too_large : call_too_large;
+}
+
+/* Who should have been asked, where that is the trouble. */
+static void add_hint(const struct shard *s, uint32_t group, struct reply *r)
+{
+    if (r->status != STATUS_NOT_LEADER && r->status != STATUS_UNAVAILABLE &&
+        r->status != STATUS_MOVED)
+        return;
+    r->hint_group = group;
+    r->hint_node = shard_leader_node(s, group);
+}
+
+void replies_refuse(struct shard *s, struct origin to, enum op op,
+                    uint32_t group, enum status why, struct effects *fx)
+{
+    struct reply r = {.status = why};
+
+    add_hint(s, group, &r);
+    sent_refused(s, to, op, group, why);
+    replies_send(s, to, op, &r, fx);
+}
+
+void replies_on_result(void *arg, const struct waiter *w,
+                       struct result result)
+{
+    struct answering *a = arg;
+    struct reply r = {
+        .operation = machine_reply(applying_step(&a->replica->apply),
+                                   &result)};
+
+    if (r.status == STATUS_NO_KEYSPACE && a->replica->group)
+        r.status = replies_no_keyspace(a->shard, w->from.conn, w->keyspace);
+    if (spread_holds(a->shard, a->replica, w, &r))
+        return;
+    add_hint(a->shard, a->replica->group, &r);
+    if (status_retry(r.status) == RETRY_SAFE && !(w->from.conn & ORIGIN_SELF))
+        evaluations_write_refused(a->shard, a->replica->group, w->from.conn);
+    sent_refused(a->shard, w->from, w->op, a->replica->group, r.status);
+    replies_send(a->shard, w->from, w->op, &r, a->fx);
+}
+
+enum status replies_no_keyspace(struct shard *s, uint64_t conn,
+                                uint32_t keyspace)
+{
+    const struct map_keyspace *k = map_keyspace_find(s->map, keyspace);
+
+    if (conn & (ORIGIN_PEER | ORIGIN_SELF) || !k ||
+        k->state != KEYSPACE_ACTIVE)
+        return STATUS_NO_KEYSPACE;
+    peers_ask_map(s);
+    return STATUS_UNAVAILABLE;
+}
+
+void replies_on_read_ended(void *arg, struct read *x, enum status why)
+{
+    struct answering *a = arg;
+
+    replies_refuse(a->shard, x->from, x->op, x->group, why, a->fx);
+    hold_read_failed(a->shard, x);
+    a->shard->scans -= x->op == OP_SCAN;
+    read_free(&a->shard->read_pool, x);
+}

@@ -1,0 +1,564 @@
+/* requests.c - from a request to its group: here, elsewhere, refused.
+ *
+ * A request whose group is led here joins that group's open batch or its next
+ * ReadIndex round. One for another node's group is passed on once, to the
+ * leader as far as it is known. One that was passed on already gets NOT_LEADER
+ * with a hint; it is passed on again only if its slot has just moved. */
+#include "node/core/request/requests.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/core/backup_barrier.h"
+#include "node/core/control/controller.h"
+#include "node/core/jobs/backup_marks.h"
+#include "node/core/jobs/leaving.h"
+#include "node/core/jobs/recover.h"
+#include "node/core/move/restore.h"
+#include "node/core/order/parked.h"
+#include "node/core/order/wait_script.h"
+#include "node/core/order/wait_slot.h"
+#include "node/core/replica/prefetch.h"
+#include "node/core/request/blocked.h"
+#include "node/core/request/large_write.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/readpath.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/script_queue.h"
+#include "node/core/shard_state.h"
+#include "node/core/watch/watches.h"
+#include "proto/backup/backup.h"
+#include "proto/backup/restore.h"
+#include "proto/base/log.h"
+#include "proto/base/planted.h"
+#include "proto/call/eval.h"
+#include "proto/op/await.h"
+#include "proto/op/keyspace.h"
+#include "proto/op/scan.h"
+#include "proto/op/watch.h"
+#include "proto/slot.h"
+
+enum { FOLLOW_EVERY_MS = 200 };
+
+/* ---- to its group ---- */
+
+/* They stay for long: room is left for what does not. */
+static bool awaits_crowd(const struct shard *s)
+{
+    return s->awaits_passed_on >= s->forwards.max / 2 ||
+           s->forwards.bytes >= s->forwards.bytes_max / 2;
+}
+
+static void pass_on(struct shard *s, const struct routed *q,
+                    struct effects *fx)
+{
+    uint32_t node = shard_leader_node(s, q->group);
+    struct peer *p = node ? peers_with(s, node, q->group) : NULL;
+    enum op op = routed_op(q);
+    struct forwarded w = {.from = q->from, .op = op, .node = node,
+                          .group = q->group, .keyspace = q->keyspace,
+                          .slot = q->slot, .changes = s->owners.changes,
+                          .deadline = q->deadline,
+                          .bytes = (uint32_t)operation_bytes(q->operation)};
+    struct forward f = {.keyspace = q->keyspace, .operation = *q->operation,
+                        .session = *q->session};
+    bool write = operation_is_write(op);
+
+    if (PLANTED(SESSION_LEFT_BEHIND))
+        f.session = (struct session){0};
+    if (!p || !p->up[CHANNEL_BULK]) {
+        replies_refuse(s, q->from, op, q->group, STATUS_UNAVAILABLE, fx);
+        return;
+    }
+    if (operation_kind(op)->since > MAX_OF(p->level, 1u)) {
+        replies_refuse(s, q->from, op, q->group, STATUS_WRONG_VERSION, fx);
+        return; /* it would not understand us */
+    }
+    if (peers_crowded(p) ||
+        (op == OP_SCAN && s->scans_passed_on >= SCANS_MAX) ||
+        (op == OP_AWAIT && awaits_crowd(s))) {
+        replies_refuse(s, q->from, op, q->group, STATUS_BUSY, fx);
+        return;
+    }
+    f.id = forwards_add(&s->forwards, &w);
+    if (!f.id) {
+        replies_refuse(s, q->from, op, q->group, STATUS_BUSY, fx);
+        return;
+    }
+    if (write)
+        chains_sent(&s->chains, q->from.conn, q->group, node);
+    s->owners.writes_out += write;
+    s->scans_passed_on += op == OP_SCAN;
+    s->awaits_passed_on += op == OP_AWAIT;
+    f.seen = p->seen;
+    f.remaining_ms =
+        (uint32_t)MIN_OF(instant_since(q->deadline, s->now).ms, 3600000u);
+    shard_wake_by(&s->earliest, q->deadline);
+    forward_encode(peers_out(p, CHANNEL_BULK), &f);
+}
+
+/* A write that was passed on is answered, or nobody waits for it any more. */
+static void write_answered(struct shard *s, const struct forwarded *w)
+{
+    chains_answered(&s->chains, w->from.conn, w->group);
+    owners_answered(s, w);
+}
+
+void requests_route(struct shard *s, const struct routed *q,
+                    struct effects *fx)
+{
+    expect_replica(s, q->group);
+    /* Counted where it came; a shard's own are nobody's. */
+    s->requests += !(q->from.conn & (ORIGIN_PEER | ORIGIN_SELF));
+    if (q->group && !(q->from.conn & ORIGIN_SELF))
+        s->used_at = s->now;
+    requests_again(s, q, fx);
+}
+
+/* It has no order with other requests, and outlasts its connection's. */
+static void await_go(struct shard *s, const struct routed *q,
+                     struct effects *fx)
+{
+    struct replica *r = shard_find(s, q->group);
+
+    if (r && r->raft && r->role == GROUP_LEADER)
+        blocked_take(s, r, q, fx);
+    else if (q->from.conn & ORIGIN_PEER)
+        replies_refuse(s, q->from, OP_AWAIT, q->group, STATUS_NOT_LEADER, fx);
+    else
+        pass_on(s, q, fx);
+}
+
+void requests_again(struct shard *s, const struct routed *q,
+                    struct effects *fx)
+{
+    struct routed there = *q;
+
+    if (s->rejoin.waits)
+        replies_refuse(s, q->from, routed_op(q), q->group, STATUS_UNAVAILABLE,
+                       fx);
+    else if (q->operation->op == OP_AWAIT)
+        await_go(s, q, fx);
+    else if (!waiting_takes(s, &there, fx))
+        requests_go(s, &there, fx);
+}
+
+void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
+{
+    struct replica *r = shard_find(s, q->group);
+    enum op op = routed_op(q);
+    struct request as_read = {.from = q->from, .operation = *q->operation,
+                              .deadline = q->deadline};
+
+    bool stale = read_mode_of(q->operation) == READ_STALE && op != OP_WATCH;
+    bool write = operation_is_write(op);
+    bool leads = r && r->raft && r->role == GROUP_LEADER;
+    uint32_t away = op == OP_WATCH
+                        ? 0
+                        : chains_node(&s->chains, q->from.conn, q->group);
+
+    if (write && leads)
+        expect_proposal(r);
+    if (op != OP_WATCH && sent_is_gone(s, q->from.conn)) {
+        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
+        return;
+    }
+    if (op == OP_LEAVE &&
+        (leads || shard_leader_node(s, q->group) != s->o.node)) {
+        if (leads)
+            leaving_take(s, r, q->operation->value);
+        replies_refuse(s, q->from, op, q->group,
+                       leads ? STATUS_OK : STATUS_NOT_LEADER, fx);
+        return; /* other nodes are not bothered with it */
+    }
+    if (!stale && r && (r->sealed || (leads && recover_waits(s, r)))) {
+        replies_refuse(s, q->from, op, q->group, STATUS_UNAVAILABLE, fx);
+        return;
+    }
+    if (!stale && op != OP_WATCH && owners_overtakes(s, q)) {
+        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
+        return;
+    }
+    if (!stale && away && (leads || away != shard_leader_node(s, q->group))) {
+        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
+        return;
+    }
+    if (write && op != OP_PART && r && r->raft &&
+        sent_overtakes(s, q->from.conn, q->seen, r)) {
+        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
+        return;
+    }
+    if (op == OP_PLAN && leads) {
+        controller_answer(s, r, q, fx);
+        return;
+    }
+    if (op == OP_BACKUP && leads &&
+        (hold_asked(s, r, q, fx) || backup_marks_asked(s, r, q, fx)))
+        return;
+    if (op == OP_RESTORE && leads) {
+        restore_asked(s, r, q, fx);
+        return;
+    }
+    /* Who has only joined knows nothing, not even what is stale. */
+    if (r && r->raft && !write && (leads || (stale && r->applied))) {
+        /* A watch's connection may be another shard's: its number means
+         * nothing here. */
+        readpath_take(s, r, &as_read, q->keyspace, q->slot,
+                      op == OP_WATCH ? 0 : sent_last(s, q->from.conn, r), fx);
+        return;
+    }
+    if (write && leads && !s->stopping) {
+        (op == OP_EVAL ? evaluations_take : propose_write)(s, r, q, fx);
+        return;
+    }
+    if ((q->from.conn & ORIGIN_PEER && !q->goes_on) || op == OP_WATCH) {
+        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
+        return;
+    }
+    pass_on(s, q, fx);
+}
+
+void requests_look(struct shard *s)
+{
+    waiting_look(s);
+}
+
+/* ---- which group ---- */
+
+/* A shard's own: which epoch has the meta group's map? See parked.c. */
+static bool asks_epoch(const struct operation *o)
+{
+    return o->op == OP_GET && !o->key.size;
+}
+
+/* Doors and other nodes have looked at keys; a scan may name its group. */
+static enum status locate(struct shard *s, struct routed *q)
+{
+    const struct operation *o = q->operation;
+    struct slice key = o->key;
+    struct watch_request watch;
+    struct restore_ask restore;
+    struct backup_ask backup;
+    struct await await;
+    struct scan scan;
+    enum status st;
+
+    if (operation_is(o->op, KIND_META) ||
+        (q->from.conn & ORIGIN_PEER && asks_epoch(o))) {
+        q->group = 0;
+        return STATUS_OK;
+    }
+    if (o->op == OP_WATCH) {
+        st = watch_decode(o->value, &watch);
+        q->group = watch.group;
+        return st != STATUS_OK || map_group_find(s->map, q->group)
+                   ? st
+                   : STATUS_INVALID;
+    }
+    if (o->op == OP_RESTORE) {
+        st = restore_ask_decode(o->value, &restore);
+        q->group = restore.group;
+        return st != STATUS_OK || map_group_find(s->map, q->group)
+                   ? st
+                   : STATUS_INVALID;
+    }
+    if (o->op == OP_BACKUP) {
+        st = backup_ask_decode(o->value, &backup);
+        q->group = backup.group;
+        return st != STATUS_OK || map_group_find(s->map, q->group)
+                   ? st
+                   : STATUS_INVALID;
+    }
+    if (o->op == OP_AWAIT) {
+        st = await_decode(o, &await);
+        if (st != STATUS_OK)
+            return st;
+        q->group = await.group;
+        if (q->group)
+            return map_group_find(s->map, q->group) ? STATUS_OK
+                                                    : STATUS_INVALID;
+    }
+    if (o->op == OP_SCAN) {
+        st = scan_decode(o->value, &scan);
+        if (st != STATUS_OK)
+            return st;
+        q->group = scan.group;
+        if (q->group)
+            return map_group_find(s->map, q->group) ? STATUS_OK
+                                                    : STATUS_INVALID;
+        key = scan.key;
+    }
+    if (!key.size)
+        return STATUS_KEY_EMPTY;
+    q->slot = slot_in(q->keyspace, key);
+    q->group = owners_group(s, q->slot);
+    return STATUS_OK;
+}
+
+/* `waited`: the map has its keyspace, or there is none. */
+static void take(struct shard *s, const struct request *q, bool waited,
+                 struct effects *fx)
+{
+    /* A keyspace is not made, changed or dropped in one. */
+    struct slice name = q->operation.op == OP_KEYSPACE ? slice_of(NULL, 0)
+                                                       : q->keyspace;
+    const struct map_keyspace *k = map_keyspace_named(s->map, name);
+    struct routed routed = {.from = q->from, .operation = &q->operation,
+                            .session = &q->session,
+                            .deadline = q->deadline,
+                            .memory = q->memory};
+    enum status st = k        ? STATUS_OK
+                     : waited ? STATUS_NO_KEYSPACE
+                              : parked_take(s, q);
+
+    if (!k && st == STATUS_OK)
+        return;
+    if (k) {
+        routed.keyspace =
+            eval_is_of_shelf(&q->operation) ? EVAL_SHELF_KEYSPACE : k->id;
+        st = locate(s, &routed);
+    }
+    if (st != STATUS_OK) {
+        replies_refuse(s, q->from, q->operation.op, 0, st, fx);
+        return;
+    }
+    st = backlog_begin(s, &routed);
+    if (st != STATUS_OK)
+        replies_refuse(s, q->from, q->operation.op, routed.group, st, fx);
+    else if (q->operation.op == OP_AWAIT ||
+             (!evaluation_order_takes(s, &routed, fx) &&
+              !large_takes(s, &routed, fx)))
+        requests_route(s, &routed, fx);
+    backlog_end(s);
+}
+
+/* Replicas that do not know it would stop. (What came with earlier levels is
+ * refused by its leader.) */
+static bool level_refuses(struct shard *s, const struct request *q,
+                          struct effects *fx)
+{
+    const struct reply reply = {
+        .status = STATUS_WRONG_VERSION,
+        .detail = "this needs feature level 5: upgrade all nodes, then run "
+                  "`coatcheck upgrade`"};
+    unsigned since = operation_kind(q->operation.op)->since;
+
+    if (since < SINCE_5 || since <= s->map->level)
+        return false;
+    replies_send(s, q->from, q->operation.op, &reply, fx);
+    return true;
+}
+
+void requests_take(struct shard *s, const struct request *q,
+                   struct effects *fx)
+{
+    if (!level_refuses(s, q, fx) && !restore_refuses(s, q, fx))
+        take(s, q, false, fx);
+}
+
+void requests_resume(struct shard *s, struct effects *fx)
+{
+    const struct request *q;
+    enum status why;
+
+    while ((q = parked_next(s, &why))) {
+        if (why == STATUS_OK)
+            take(s, q, true, fx);
+        else
+            replies_refuse(s, q->from, q->operation.op, 0, why, fx);
+    }
+}
+
+void requests_turn(struct shard *s, struct effects *fx)
+{
+    const struct operation epoch = {.op = OP_GET}; /* asks_epoch() */
+
+    if (!parked_turn(s))
+        return;
+    requests_resume(s, fx);
+    if (parked_asks(s))
+        requests_meta(s, &epoch, fx);
+}
+
+/* ---- from and to other shards ---- */
+
+void requests_forwarded(struct shard *s, struct peer *p,
+                        const struct forward *f, struct effects *fx)
+{
+    struct routed q = {
+        .from = {.conn = peers_origin(p), .id = f->id},
+        .keyspace = f->keyspace,
+        .operation = &f->operation,
+        .session = &f->session,
+        .seen = f->seen,
+        .deadline = instant_add(s->now, MS(f->remaining_ms)),
+    };
+    enum op op = f->operation.op;
+    /* What is in the log has to be applied by everybody: the other node's
+     * doors have looked, but not this node. */
+    struct keyspace_change change;
+    struct part part;
+    enum status st =
+        op == OP_NODE_UPDATE || op == OP_SCAN || asks_epoch(&f->operation)
+            ? STATUS_OK
+        : op == OP_KEYSPACE
+            ? keyspace_change_decode(f->operation.value, false, &change)
+        : op == OP_JOIN || op == OP_AWAIT ? STATUS_OK
+        : op == OP_PART
+            ? part_decode(&f->operation, &part) ? STATUS_OK : STATUS_INVALID
+            : operation_check(&f->operation, NULL);
+
+    if (op == OP_WATCH) /* its parts have no way back */
+        st = STATUS_INVALID;
+    if (st == STATUS_OK)
+        st = locate(s, &q);
+    if (st != STATUS_OK) {
+        replies_refuse(s, q.from, op, 0, st, fx);
+        return;
+    }
+    st = backlog_begin(s, &q);
+    if (st == STATUS_OK)
+        requests_route(s, &q, fx);
+    else
+        replies_refuse(s, q.from, routed_op(&q), q.group, st, fx);
+    backlog_end(s);
+}
+
+bool requests_forward_reply(struct shard *s, struct peer *p,
+                            struct slice body, struct effects *fx)
+{
+    struct forwarded w;
+    struct reply r;
+    uint64_t id;
+    int place;
+
+    if (!forward_reply_decode(body, &id, &p->seen, &r))
+        return false;
+    if (!forwards_take(&s->forwards, id, &w))
+        return true; /* late */
+    place = shard_place_of(s, w.group);
+    s->scans_passed_on -= w.op == OP_SCAN;
+    s->awaits_passed_on -= w.op == OP_AWAIT;
+    if (operation_is_write(w.op))
+        write_answered(s, &w);
+    if (w.node != p->node)
+        r = (struct reply){.status = STATUS_UNKNOWN}; /* not whom we asked */
+    if (r.status == STATUS_NO_KEYSPACE && w.group)
+        r.status = replies_no_keyspace(s, w.from.conn, w.keyspace);
+    if (r.status == STATUS_NOT_LEADER && place != NO_PLACE &&
+        r.hint_group == w.group)
+        s->hints[place].node = r.hint_node;
+    if (w.group)
+        owners_heard(s, &w, r.status == STATUS_MOVED && r.hint_group == w.group
+                                ? s->map->owner[w.slot]
+                                : r.hint_group);
+    if (!r.hint_node && r.status != STATUS_NOT_LEADER) {
+        r.hint_group = w.group; /* so that the client goes there next time */
+        r.hint_node = w.node;
+    }
+    replies_send(s, w.from, w.op, &r, fx);
+    return true;
+}
+
+static void answer_forwarded(void *arg, const struct forwarded *w,
+                             enum status why)
+{
+    struct answering *a = arg;
+
+    a->shard->scans_passed_on -= w->op == OP_SCAN;
+    a->shard->awaits_passed_on -= w->op == OP_AWAIT;
+    if (operation_is_write(w->op))
+        write_answered(a->shard, w);
+    replies_refuse(a->shard, w->from, w->op, w->group, why, a->fx);
+}
+
+void requests_node_down(struct shard *s, uint32_t node, struct effects *fx)
+{
+    struct answering a = {s, NULL, fx};
+
+    forwards_expire(&s->forwards, s->now, node, answer_forwarded, &a);
+}
+
+/* ---- time ---- */
+
+void requests_sweep(struct shard *s, struct effects *fx)
+{
+    struct answering a = {s, NULL, fx};
+    instant next =
+        forwards_expire(&s->forwards, s->now, 0, answer_forwarded, &a);
+
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        struct replica *r = s->replicas[i];
+        a.replica = r;
+        next = instant_min(next,
+                           proposals_expire(&r->proposals, s->now,
+                                            replies_on_result, &a));
+        next = instant_min(next, apply_expire(s, r, fx));
+        next = instant_min(next, reads_expire(&r->reads, s->now,
+                                              replies_on_read_ended, &a));
+    }
+    s->earliest = next;
+}
+
+static bool follows(const struct shard *s, const struct forwarded *w)
+{
+    uint32_t leader;
+
+    if (!w->used ||
+        (w->op != OP_AWAIT &&
+         (w->op != OP_PART || w->from.conn != ORIGIN_SELF)))
+        return false;
+    leader = shard_leader_node(s, w->group);
+    return leader != w->node && (leader || w->op == OP_AWAIT);
+}
+
+void requests_follow(struct shard *s, struct effects *fx)
+{
+    struct answering a = {s, NULL, fx};
+
+    if ((!s->awaits_passed_on && !large_count(s)) ||
+        !instant_reached(s->now, s->next_follow))
+        return;
+    s->next_follow = instant_add(s->now, MS(FOLLOW_EVERY_MS));
+    for (uint32_t at = 0; at < s->forwards.n; at++) {
+        struct forwarded w = s->forwards.v[at];
+        if (follows(s, &w) &&
+            forwards_take(&s->forwards, (uint64_t)w.generation << 32 | at, &w))
+            answer_forwarded(&a, &w, STATUS_NOT_LEADER);
+    }
+}
+
+/* ---- the shard's own ---- */
+
+void requests_meta(struct shard *s, const struct operation *o,
+                   struct effects *fx)
+{
+    static const struct session none;
+    struct routed q = {
+        .from = {.conn = ORIGIN_SELF},
+        .operation = o,
+        .session = &none,
+        .deadline = instant_add(s->now, MS(UPDATE_EVERY_MS)),
+    };
+
+    requests_route(s, &q, fx);
+}
+
+void requests_publish_self(struct shard *s, struct effects *fx)
+{
+    const struct map_node *known = map_node_find(s->map, s->o.node);
+    const struct map_node *self = &s->o.self;
+    struct buf value = {0};
+    struct operation update = {.op = OP_NODE_UPDATE};
+
+    if (!known || !self->id || s->stopping || s->o.shard ||
+        (!map_node_is_renamed(s->map, known, self) &&
+         !strcmp(known->client_address, self->client_address) &&
+         !strcmp(known->peer_address, self->peer_address) &&
+         !strcmp(known->redis_address, self->redis_address)))
+        return;
+    map_node_encode(self, &value);
+    update.value = buf_slice(&value);
+    requests_meta(s, &update, fx);
+    buf_release(&value);
+}

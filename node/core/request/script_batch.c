@@ -1,0 +1,333 @@
+/* script_batch.c - a round runs, is proposed or confirmed, and ends. See
+ * script_queue.h. */
+#include "node/core/request/script_queue.h"
+
+#include "node/core/request/propose.h"
+#include "node/core/request/readpath.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/script_private.h"
+
+enum { TRIES_MAX = 8, CONTENDED_MS = 1000 };
+
+/* Its members from `from` on wait again, unless they are answered. */
+static void dismiss(struct shard *s, struct round *round, unsigned from)
+{
+    for (unsigned i = from; i < round->n; i++) {
+        struct evaluation *x = round->members[i];
+        x->round = NULL;
+        if (x->answered)
+            evaluation_forget(s, x);
+        else if (x->doomed || !leader_of(s, round->stage))
+            shard_wake_by(&s->evaluations->next_sweep, s->now);
+    }
+    round->n = from;
+}
+
+void round_end(struct shard *s, struct round *round)
+{
+    struct stage *g = round->stage;
+    struct round **at = &g->rounds;
+
+    dismiss(s, round, 0);
+    while (*at != round)
+        at = &(*at)->next;
+    *at = round->next;
+    round->next = s->evaluations->spent;
+    s->evaluations->spent = round;
+    if (g->front == round) {
+        g->front = NULL;
+        let_go(s, g);
+    }
+    g->look = true;
+    wake(s, 0);
+}
+
+/* ---- running ---- */
+
+static void answer(struct shard *s, struct evaluation *x, const struct reply *r,
+                   struct effects *fx)
+{
+    if (!x->answered)
+        replies_send(s, x->held->q.from, OP_EVAL, r, fx);
+    x->answered = true;
+}
+
+void round_run(struct shard *s, struct replica *r, struct round *round,
+               struct effects *fx)
+{
+    const struct evaluation *first = round->members[0];
+    const struct group_keyspace *k =
+        keyspaces_find(&r->machine.keyspaces, first->held->q.keyspace);
+    struct rehearsal *h = &round->rehearsal;
+    uint64_t unused;
+    int64_t offset;
+
+    if (r->done_seq < round->after ||
+        r->applied < MAX_OF(round->index, r->lead_floor))
+        return;
+    if (!group_read_index(r->raft, &unused) ||
+        !timekeeper_offset(s, r, &offset)) {
+        wake(s, AGAIN_MS);
+        return;
+    }
+    *h = (struct rehearsal){
+        .keyspace = first->held->q.keyspace,
+        .default_ttl_ms = k ? k->default_ttl_ms : 0,
+        .clock_ms = clock_stamp(&r->clock, s->now, offset),
+        .applied_clock_ms = r->applied_clock_ms, .seed = rng_next(&s->rng),
+        .bytes_max = s->o.entry_bytes_max,
+        .disk_full = s->nearly_full, .slow = first->slow,
+        .deadline = first->held->q.deadline, .n = round->n,
+        .takes = xcalloc(round->n, sizeof(struct take))};
+    memcpy(h->slots, r->slots, sizeof h->slots);
+    for (unsigned i = 0; i < round->n; i++) {
+        const struct held_request *x = round->members[i]->held;
+        h->takes[i].operation = &x->operation;
+        h->takes[i].logged =
+            x->session.sequence && !(x->operation.argument & EVAL_FIRST);
+    }
+    round->state = RUNNING;
+    round->began = s->now;
+    round->seen = r->applied;
+    effects_add(fx, EFFECT_EVALUATE, r->group)->evaluate.rehearsal = h;
+}
+
+static struct origin origin_of(const struct round *round, unsigned member)
+{
+    return (struct origin){.conn = ORIGIN_SELF, .tag = EVALUATIONS_TAG,
+                           .id = round->number * ROUND_MAX + member};
+}
+
+/* A script goes by its own time only for what it has written itself. So one
+ * that has read another's write runs again if that has expired meanwhile. */
+static void dismiss_outdated(struct shard *s, struct replica *r,
+                             struct round *round)
+{
+    int64_t offset;
+    uint64_t stamp;
+
+    if (!timekeeper_offset(s, r, &offset))
+        return; /* nothing is proposed now */
+    /* Slots that are being taken bring their source's clock along. */
+    stamp = MAX_OF(clock_peek(&r->clock, s->now, offset),
+                   r->machine.move.clock);
+    for (unsigned i = 1; i < round->n; i++)
+        if (round->rehearsal.takes[i].lasts <= stamp)
+            dismiss(s, round, i);
+}
+
+/* What it has read was changed: from now on rounds hold other writes back. */
+static void count_try(struct shard *s, struct evaluation *x)
+{
+    x->tries++;
+    x->stage->contended = instant_add(s->now, MS(CONTENDED_MS));
+}
+
+/* Would holding the group's writes for it be in vain? */
+static bool outlasts_holds(const struct shard *s, const struct round *round)
+{
+    const struct evaluation *x = round->members[0];
+
+    return x->slow &&
+           (instant_since(s->now, round->began).ms >= HOLD_FIRM_MS ||
+            (x->tries >= TRIES_FIRM && round != round->stage->front));
+}
+
+/* Who has listed keys runs again if any entry has come since; so do those
+ * behind it. False: none is left, and the round has ended. */
+static bool dismiss_overtaken(struct shard *s, const struct replica *r,
+                              struct round *round, struct effects *fx)
+{
+    struct evaluation *x;
+    unsigned i = 0;
+    bool in_vain;
+
+    if (group_last(r->raft) == round->seen)
+        return true;
+    while (i < round->n && !round->rehearsal.takes[i].lists)
+        i++;
+    if (i == round->n)
+        return true;
+    x = round->members[i];
+    in_vain = outlasts_holds(s, round);
+    if (!in_vain)
+        count_try(s, x);
+    if (x->slow) /* a short hold will not do */
+        x->tries = MAX_OF(x->tries, (unsigned)TRIES_FIRM);
+    dismiss(s, round, i);
+    if (in_vain || x->tries >= TRIES_MAX)
+        evaluation_refuse(s, x, STATUS_BUSY, fx);
+    if (!i)
+        round_end(s, round);
+    return i > 0;
+}
+
+void round_propose(struct shard *s, struct replica *r, struct round *round,
+                   struct effects *fx)
+{
+    struct waiter waiters[ROUND_MAX];
+    struct entry_writer entry = {0};
+
+    dismiss_outdated(s, r, round);
+    if (!dismiss_overtaken(s, r, round, fx))
+        return;
+    for (unsigned i = 0; i < round->n && !round->spoiled; i++) {
+        const struct held_request *x = round->members[i]->held;
+        const struct command c = {
+            x->q.slot, x->q.keyspace,
+            {.op = OP_EXEC, .key = x->operation.key,
+             .value = buf_slice(&round->rehearsal.takes[i].exec)},
+            x->session};
+        waiters[i] = (struct waiter){.from = origin_of(round, i), .op = OP_EXEC,
+                                     .deadline = INSTANT_NEVER};
+        if (s->log_full || !entry_writer_add(&entry, &c))
+            evaluation_refuse(
+                s, round->members[i],
+                s->log_full ? STATUS_DISK_FULL : STATUS_STALE_REQUEST, fx);
+    }
+    if (round->spoiled) {
+        round_end(s, round);
+    } else {
+        round->version =
+            machine_version(&r->machine, group_last(r->raft));
+        round->state = PROPOSED;
+        if (!propose_ahead(s, r, &entry, waiters, &round->stamp, fx)) {
+            round->state = READY;
+            wake(s, AGAIN_MS);
+        } else if (round == round->stage->front) {
+            let_go(s, round->stage);
+        }
+    }
+    entry_writer_release(&entry);
+}
+
+/* The one behind those that are done. */
+static void settle_next(struct shard *s, struct evaluation *x,
+                        const struct rehearsal *h, struct effects *fx)
+{
+    const struct reply elsewhere = {.status = h->next, .has_value = true,
+                                    .value = buf_slice(&h->elsewhere)};
+
+    if (h->next == STATUS_INCOMPLETE) {
+        x->slow = true;
+    } else if (h->elsewhere.size) {
+        answer(s, x, &elsewhere, fx);
+        evaluation_forget(s, x);
+    } else if (h->next != STATUS_OK) {
+        evaluation_refuse(s, x, h->next, fx);
+    }
+}
+
+bool round_is_spoiled(struct round *round)
+{
+    for (unsigned i = 0; i < round->n; i++)
+        round->spoiled |= round->members[i]->doomed;
+    return round->spoiled;
+}
+
+void evaluations_on_evaluated(struct shard *s, const struct event *e,
+                              struct effects *fx)
+{
+    struct round *round =
+        CONTAINER_OF(e->evaluated.rehearsal, struct round, rehearsal);
+    const struct rehearsal *h = &round->rehearsal;
+    struct replica *r = leader_of(s, round->stage);
+    const struct request confirm = {.from = origin_of(round, 0),
+                                    .deadline = INSTANT_NEVER};
+
+    round->state = READY;
+    wake(s, 0);
+    if (r && !round_is_spoiled(round) && h->done < round->n) {
+        struct evaluation *next = round->members[h->done];
+        dismiss(s, round, h->done);
+        settle_next(s, next, h, fx);
+    }
+    if (!r || round->spoiled || !round->n) {
+        round_end(s, round);
+    } else if (!h->logged) {
+        round->state = CONFIRMING;
+        if (round == round->stage->front)
+            let_go(s, round->stage);
+        readpath_confirm(s, r, &confirm, fx);
+    }
+}
+
+/* ---- what came of it ---- */
+
+static void confirmed(struct shard *s, struct round *round, enum status st,
+                      struct effects *fx)
+{
+    for (unsigned i = 0; i < round->n; i++) {
+        struct evaluation *x = round->members[i];
+        const struct reply r = {
+            .has_value = true,
+            .argument = round->rehearsal.takes[i].denied,
+            .value = take_answer(&round->rehearsal.takes[i])};
+        if (st == STATUS_OK && !x->doomed)
+            answer(s, x, &r, fx);
+        else if (st != STATUS_OK && !x->answered)
+            evaluation_refuse(s, x, st, fx);
+    }
+    round_end(s, round);
+}
+
+static void publish(const struct round *round, unsigned i, struct effects *fx)
+{
+    const struct take *t = &round->rehearsal.takes[i];
+    struct effect *e;
+
+    if (!t->messages.size)
+        return;
+    e = effects_add(fx, EFFECT_PUBLISH, round->stage->group);
+    e->publish.keyspace = round->rehearsal.keyspace;
+    e->publish.messages = buf_slice(&t->messages);
+}
+
+static void decided(struct shard *s, struct round *round, unsigned i,
+                    const struct reply *r, struct effects *fx)
+{
+    struct evaluation *x = round->members[i];
+    bool executed = r->status == STATUS_OK && r->version > round->version &&
+                    r->clock >= round->stamp; /* no first result of earlier */
+    bool unmet = r->status == STATUS_NOT_MET && r->argument; /* else a void's */
+    struct reply told = *r;
+    bool again = unmet || (i && r->status == STATUS_BUSY);
+
+    if (unmet && !round->broken)
+        count_try(s, x);
+    round->broken |= !executed;
+    if (executed)
+        publish(round, i, fx);
+    if (x->answered || (again && x->tries < TRIES_MAX))
+        return;
+    if (again || r->status == STATUS_NO_KEYSPACE ||
+        status_retry(r->status) == RETRY_SAFE || !r->clock) {
+        evaluation_refuse(s, x, again ? STATUS_BUSY : r->status, fx);
+        return;
+    }
+    if (r->status == STATUS_EXPIRED || r->status == STATUS_INVALID)
+        evaluation_dooms(s, x); /* its sender's clock may be wrong */
+    if (r->status == STATUS_OK)
+        told.argument = executed ? round->rehearsal.takes[i].denied : 0;
+    answer(s, x, &told, fx);
+}
+
+void evaluations_told(struct shard *s, struct origin to, const struct reply *r,
+                      struct effects *fx)
+{
+    unsigned i = to.id % ROUND_MAX;
+    struct round *round = NULL;
+
+    for (struct stage *g = s->evaluations->stages; g && !round; g = g->next) {
+        round = g->rounds;
+        while (round && round->number != to.id / ROUND_MAX)
+            round = round->next;
+    }
+    if (round && round->state == CONFIRMING) {
+        confirmed(s, round, r->status, fx);
+    } else if (round) {
+        decided(s, round, i, r, fx);
+        if (i + 1 == round->n)
+            round_end(s, round);
+    }
+}

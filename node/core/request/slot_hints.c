@@ -1,0 +1,198 @@
+/* slot_hints.c - see slot_hints.h. */
+#include "node/core/request/slot_hints.h"
+
+#include <stdlib.h>
+
+#include "node/core/order/wait_slot.h"
+#include "node/core/request/requests.h"
+#include "node/core/shard_state.h"
+#include "proto/map/map_move.h"
+
+enum { FORMER_ANY = UINT32_MAX };
+
+void owners_release(struct owners *o)
+{
+    free(o->now);
+    free(o->former);
+}
+
+uint32_t owners_group(const struct shard *s, uint16_t slot)
+{
+    return s->owners.now ? s->owners.now[slot] : s->map->owner[slot];
+}
+
+/* ---- changes ---- */
+
+/* Is something out that was sent before the last change? */
+static bool is_settling(const struct shard *s)
+{
+    bool settling = s->owners.former_out;
+
+    for (unsigned i = 0; i < s->n_replicas && !settling; i++)
+        settling = s->replicas[i]->done_seq < s->replicas[i]->moved_seq;
+    return settling;
+}
+
+static void note_former(struct owners *o, unsigned slot, uint32_t group,
+                        bool settling)
+{
+    if (!o->former)
+        o->former = xcalloc(SLOT_COUNT, sizeof *o->former);
+    o->former[slot] = settling && o->former[slot] && o->former[slot] != group
+                          ? FORMER_ANY
+                          : group;
+}
+
+/* What the former groups get from now on is not for the slots that they had. */
+static void changed(struct shard *s)
+{
+    s->owners.changes++;
+    s->owners.former_out = s->owners.writes_out;
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        struct replica *r = s->replicas[i];
+        r->moved_seq =
+            r->proposals.open.seq - proposals_open_empty(&r->proposals);
+    }
+}
+
+static void begin_table(struct shard *s)
+{
+    if (s->owners.now)
+        return;
+    s->owners.now = xmalloc(sizeof s->map->owner);
+    memcpy(s->owners.now, s->map->owner, sizeof s->map->owner);
+}
+
+void owners_told(struct shard *s, uint16_t slot, uint32_t group)
+{
+    struct owners *o = &s->owners;
+    uint32_t from = owners_group(s, slot);
+    const struct map_move *m = NULL;
+    bool settling;
+
+    if (from == group || !map_group_find(s->map, group))
+        return;
+    settling = is_settling(s);
+    begin_table(s);
+    for (unsigned i = 0; i < s->map->n_moves && !m; i++)
+        if (s->map->moves[i].to == group &&
+            slot_set_has(&s->map->moves[i].slots, slot))
+            m = &s->map->moves[i];
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        if (i != slot &&
+            !(m && o->now[i] == from && slot_set_has(&m->slots, i)))
+            continue;
+        note_former(o, i, from, settling);
+        o->now[i] = group;
+    }
+    changed(s);
+}
+
+/* The move that this replica has seen the end of, and the map has not; NULL:
+ * none. One that has fallen behind applies moves that the map has forgotten. */
+static const struct map_move *ended(const struct shard *s,
+                                    const struct replica *r)
+{
+    const struct move *own = &r->machine.move;
+    const struct map_move *m =
+        own->phase == MOVE_TAKEN || own->phase == MOVE_GIVEN
+            ? map_move_find(s->map, own->id)
+            : NULL;
+
+    return m && !m->taken ? m : NULL;
+}
+
+void owners_moved(struct shard *s, const struct replica *r)
+{
+    const struct map_move *m = ended(s, r);
+    uint16_t slot = 0;
+
+    if (!m)
+        return;
+    while (!slot_set_has(&m->slots, slot))
+        slot++;
+    owners_told(s, slot, m->to);
+}
+
+/* Hints are forgotten, but not what replicas here have applied: a map may be
+ * younger than a handover and not know of it. */
+static void begin_anew(struct shard *s)
+{
+    s->owners.now = NULL;
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        const struct map_move *m = ended(s, s->replicas[i]);
+        if (!m)
+            continue;
+        begin_table(s);
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+            if (slot_set_has(&m->slots, slot))
+                s->owners.now[slot] = m->to;
+    }
+}
+
+void owners_map(struct shard *s, const struct cluster_map *before)
+{
+    uint32_t *hints = s->owners.now;
+    const uint32_t *had = hints ? hints : before->owner;
+    bool any = false, settling = is_settling(s);
+
+    begin_anew(s);
+    for (unsigned i = 0; i < SLOT_COUNT; i++) {
+        if (had[i] == owners_group(s, (uint16_t)i))
+            continue;
+        note_former(&s->owners, i, had[i], settling);
+        any = true;
+    }
+    free(hints);
+    if (any)
+        changed(s);
+}
+
+/* ---- who would overtake ---- */
+
+static bool has_out(struct shard *s, uint64_t conn, uint32_t group)
+{
+    const struct replica *r = shard_find(s, group);
+
+    return (s->owners.former_out && chains_node(&s->chains, conn, group)) ||
+           (r && r->done_seq < r->moved_seq &&
+            sent_last(s, conn, r) > r->done_seq);
+}
+
+/* What it goes on to write to a former group is of other slots: who waited for
+ * that, too, would wait for as long as the connection is busy. */
+bool owners_overtakes(struct shard *s, const struct routed *q)
+{
+    const struct owners *o = &s->owners;
+    uint32_t former = o->former && q->group ? o->former[q->slot] : 0;
+    bool out = false;
+
+    if (!former || former == q->group ||
+        q->from.conn & (ORIGIN_PEER | ORIGIN_SELF) ||
+        sent_is_gone(s, q->from.conn)) /* whose place is another one's */
+        return false;
+    if (former != FORMER_ANY)
+        return has_out(s, q->from.conn, former);
+    if (!is_settling(s)) { /* all groups are not looked at for ever */
+        o->former[q->slot] = 0;
+        return false;
+    }
+    for (unsigned i = 0; i < s->map->n_groups && !out; i++)
+        out = s->map->groups[i].id != q->group &&
+              has_out(s, q->from.conn, s->map->groups[i].id);
+    return out;
+}
+
+void owners_heard(struct shard *s, const struct forwarded *w, uint32_t group)
+{
+    if (group && group != w->group && w->changes == s->owners.changes)
+        owners_told(s, w->slot, group);
+}
+
+void owners_answered(struct shard *s, const struct forwarded *w)
+{
+    s->owners.writes_out--;
+    if (w->changes != s->owners.changes)
+        s->owners.former_out--;
+    waiting_look(s);
+}

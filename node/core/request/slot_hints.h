@@ -1,0 +1,54 @@
+/* slot_hints.h - which group has a slot now, as far as this shard has heard.
+ *
+ * The cluster map says it; but when a slot moves its groups know before the map
+ * does. What they say counts until a younger map comes. So nobody's request has
+ * to wait for the meta group.
+ *
+ * Whose slot has changed its group is not overtaken by what the same connection
+ * sends to the new one: while it has something out to a former one, sent before
+ * the change, later requests wait (wait_slot.h). */
+#ifndef NODE_CORE_REQUEST_SLOT_HINTS_H
+#define NODE_CORE_REQUEST_SLOT_HINTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct cluster_map;
+struct forwarded;
+struct replica;
+struct routed;
+struct shard;
+
+struct owners {
+    uint32_t *now;       /* by slot; NULL: as the map has it */
+    uint32_t *former;    /* by slot: the group that had it before; 0: none;
+                            UINT32_MAX: several, one after the other. NULL: no
+                            slot has moved */
+    uint32_t changes;    /* how often some slot's group has changed */
+    unsigned writes_out; /* writes passed on and not answered; */
+    unsigned former_out; /* ... of them, since before the last change */
+};
+
+void owners_release(struct owners *o);
+
+uint32_t owners_group(const struct shard *s, uint16_t slot);
+
+/* `group` has this slot, as one says that had it; so it has whatever else moves
+ * there with it. */
+void owners_told(struct shard *s, uint16_t slot, uint32_t group);
+/* A replica here has applied that slots came for good, or went; or it begins,
+ * and may have. */
+void owners_moved(struct shard *s, const struct replica *r);
+/* s->map is a younger one than `before`. What others have told is forgotten. */
+void owners_map(struct shard *s, const struct cluster_map *before);
+
+/* Has the connection something out to a group that had the slot before? It may
+ * still be executed there, or come again. */
+bool owners_overtakes(struct shard *s, const struct routed *q);
+
+/* What was passed on was answered, with a hint who has its slot; 0: none. */
+void owners_heard(struct shard *s, const struct forwarded *w, uint32_t group);
+/* It was a write, or nobody waits for one any more. */
+void owners_answered(struct shard *s, const struct forwarded *w);
+
+#endif

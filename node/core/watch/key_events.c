@@ -1,0 +1,60 @@
+/* key_events.c - see key_events.h. */
+#include "node/core/watch/key_events.h"
+
+#include <assert.h>
+
+#include "proto/op/await.h"
+
+/* Have slots come with this mark? Then `d` says from whom. */
+static bool has_taken(struct watch_event e, struct deeds *d)
+{
+    struct watch_mark m;
+
+    e.value.size = MIN_OF(e.value.size, (size_t)WATCH_MARK_BYTES);
+    if (e.kind != CHANGE_TAKEN || watch_mark_decode(&e, &m) != STATUS_OK)
+        return false;
+    d->former = m.other;
+    d->until = m.last;
+    return true;
+}
+
+static void append(struct buf *out, uint32_t keyspace, uint8_t deed,
+                   struct slice key)
+{
+    if (deed != DEED_NONE)
+        deeds_append(out, &(struct deed_row){keyspace, (enum deed)deed, key});
+}
+
+uint64_t deeds_tell(const struct recent *h, uint64_t after, struct buf *out)
+{
+    struct deeds d = {.missing = after < h->begin && (after || !h->whole)};
+    const size_t begun = out->size;
+    uint64_t told = 0, through = h->through;
+    struct recent_place at;
+    struct watch_event e;
+    uint32_t keyspace;
+
+    assert(after < h->through);
+    if (!recent_find(h, MAX_OF(after, h->begin), &at))
+        assert(!"the beginning is kept");
+    buf_grow(out, DEEDS_HEADER_BYTES);
+    while (recent_next(h, &at, &keyspace, &e) <= RECENT_LARGE) {
+        if (out->size - begun >= DEEDS_BYTES && e.version > told) {
+            through = told;
+            break;
+        }
+        if (has_taken(e, &d)) {
+            through = e.version;
+            break;
+        }
+        told = e.version;
+        if (out->size - begun >= DEEDS_BYTES_MAX) {
+            d.missing = true;
+            continue;
+        }
+        append(out, keyspace, e.deed, e.key);
+        append(out, keyspace, e.then, e.key);
+    }
+    deeds_header(out->data + begun, &d);
+    return through;
+}

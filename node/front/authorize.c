@@ -1,0 +1,436 @@
+/* authorize.c - see authorize.h. */
+#include "node/front/authorize.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/audit.h"
+#include "node/front/logins.h"
+#include "node/shell/doors.h"
+#include "node/shell/post.h"
+#include "proto/base/log.h"
+#include "proto/call/calls.h"
+#include "proto/call/eval.h"
+#include "rpc/conn.h"
+#include "rpc/tls/secret.h"
+
+enum { STRANGER_GRACE_TICKS = 20 }; /* many may come at once, and log in */
+
+struct guard *guard_new(struct loop *l)
+{
+    struct guard *g = xcalloc(1, sizeof *g);
+
+    g->l = l;
+    g->audit = l->index ? l->node->loops[0].guard->audit : audit_new();
+    TAILQ_INIT(&g->all);
+    TAILQ_INIT(&g->strangers);
+    return g;
+}
+
+/* ---- who a pass is ---- */
+
+static bool has_token(struct guard *g, const struct access_user *u,
+                      const uint8_t *digest)
+{
+    for (unsigned i = 0; i < u->n_secrets; i++) {
+        const struct access_secret *s = &u->secrets[i];
+        if (s->kind != SECRET_TOKEN || !secret_same(s->hash.data, digest))
+            continue;
+        if (s->expires && s->expires <= node_wall_ms())
+            return false;
+        if (s->expires && (!g->expires || s->expires < g->expires))
+            g->expires = s->expires;
+        return true;
+    }
+    return false;
+}
+
+static const struct holder *enabled(const struct loop *l, const char *name)
+{
+    const struct holder *h = rights_holder(l->rights, slice_str(name));
+
+    return h && !h->user->disabled ? h : NULL;
+}
+
+static const struct holder *holder_of(const struct pass *p)
+{
+    const struct loop *l = p->guard->l;
+    const struct holder *h;
+
+    if (p->user[0]) {
+        h = enabled(l, p->user);
+        return h && h->user->created == p->created &&
+                       (!p->by_token || has_token(p->guard, h->user, p->token))
+                   ? h
+                   : NULL;
+    }
+    switch (login_entry(&p->arrival,
+                        guard_has_users(p->guard) || l->rights_unknown)) {
+    case ENTRY_ALL:
+        return &rights_of_all;
+    case ENTRY_CERTIFIED:
+        return enabled(l, p->certified);
+    case ENTRY_STRANGER:
+        break;
+    }
+    return NULL;
+}
+
+static void set_stranger(struct pass *p, bool stranger)
+{
+    struct guard *g = p->guard;
+
+    if (stranger == p->stranger)
+        return;
+    p->stranger = stranger;
+    p->since = g->l->ticks;
+    if (stranger) {
+        TAILQ_INSERT_TAIL(&g->strangers, p, in_strangers);
+        g->n_strangers++;
+    } else {
+        TAILQ_REMOVE(&g->strangers, p, in_strangers);
+        g->n_strangers--;
+    }
+}
+
+void pass_become(struct pass *p, const struct access_user *u,
+                 const struct access_secret *token)
+{
+    memset(p->user, 0, sizeof p->user);
+    if (u) {
+        memcpy(p->user, u->name.data, u->name.size);
+        p->created = u->created;
+    }
+    p->by_token = token;
+    if (token)
+        memcpy(p->token, token->hash.data, sizeof p->token);
+    p->unchecked = false;
+    p->who = holder_of(p);
+    set_stranger(p, !p->who);
+}
+
+static void take_identity(struct pass *p, struct stream *s)
+{
+    const struct stream_identity *who =
+        s->ops->identity ? s->ops->identity(s) : NULL;
+
+    p->arrival.encrypted = who;
+    if (who && who->party == STREAM_NODE)
+        p->arrival.certified = CERTIFIED_NODE;
+    if (!who || who->party != STREAM_USER ||
+        !access_name_fits(slice_str(who->name)))
+        return;
+    snprintf(p->certified, sizeof p->certified, "%s", who->name);
+    p->arrival.certified =
+        strcmp(who->name, "admin") != 0 ? CERTIFIED_USER : CERTIFIED_ADMIN;
+}
+
+void pass_begin(struct pass *p, struct loop *l, const struct conn *c,
+                enum pass_way way, const struct pass_events *events)
+{
+    char peer[ADDRESS_MAX + 1] = "admin-socket";
+
+    if (way == PASS_BY_NETWORK)
+        conn_peer(c, peer);
+    *p = (struct pass){
+        .guard = l->guard,
+        .events = events,
+        .arrival = {.owner = way == PASS_BY_SOCKET_AS_OWNER,
+                    .loopback = way != PASS_BY_NETWORK ||
+                                address_is_loopback(peer),
+                    .insecure = l->node->o.security.insecure},
+    };
+    take_identity(p, conn_stream(c));
+    snprintf(p->from, sizeof p->from, "%s", peer[0] ? peer : "-");
+    TAILQ_INSERT_TAIL(&l->guard->all, p, in_all);
+    pass_become(p, NULL, NULL);
+    if (!p->who || !p->who->user)
+        return;
+    l->meter.logins[METER_LET_IN]++;
+    audit_login(pass_name(p), p->from, "certificate");
+}
+
+void pass_end(struct pass *p)
+{
+    logins_leave(p);
+    set_stranger(p, false);
+    TAILQ_REMOVE(&p->guard->all, p, in_all);
+    p->who = NULL;
+}
+
+struct slice pass_name(const struct pass *p)
+{
+    return p->who && p->who->user ? p->who->user->name : slice_str(p->user);
+}
+
+/* Doors may close connections in their callbacks; those go later. */
+void guard_rights_changed(struct loop *l)
+{
+    struct guard *g = l->guard;
+    struct pass *p;
+
+    g->expires = 0;
+    TAILQ_FOREACH(p, &g->all, in_all) {
+        const struct holder *before = p->who;
+        enum pass_news news = PASS_CHANGED;
+        p->who = holder_of(p);
+        /* Who was let in is not hampered for the moment that nobody knows. */
+        if (p->who || !l->rights_unknown)
+            set_stranger(p, !p->who);
+        if (before && before != p->who &&
+            (!p->who || !rights_read_on(before, p->who)))
+            news = PASS_READS_LESS;
+        if ((before && before->user && !p->who) ||
+            (p->unchecked && guard_has_users(g))) {
+            news = PASS_ENDED;
+            p->unchecked = false;
+            p->created = 0; /* for good, also if the user is enabled again */
+        }
+        p->events->news(p, news);
+    }
+}
+
+static void thin_out(struct guard *g)
+{
+    const struct node *n = g->l->node;
+    unsigned most = MIN_OF((unsigned)STRANGERS_MAX, n->files.native / 2);
+    struct pass *p, *next;
+
+    most = MAX_OF(most / n->n_loops, 1u);
+    for (p = TAILQ_FIRST(&g->strangers); p && g->n_strangers > most; p = next) {
+        next = TAILQ_NEXT(p, in_strangers);
+        if (g->l->ticks - p->since < STRANGER_GRACE_TICKS)
+            return;
+        if (p->attempt)
+            continue; /* that ends soon */
+        set_stranger(p, false); /* not counted any more */
+        p->events->news(p, PASS_CROWDED);
+    }
+}
+
+void guard_tick(struct loop *l)
+{
+    struct guard *g = l->guard;
+
+    if (g->expires && g->expires <= node_wall_ms())
+        guard_rights_changed(l);
+    logins_tick(g);
+    if (g->n_strangers)
+        thin_out(g);
+    if (!l->index)
+        audit_tick(g->audit, node_now());
+}
+
+/* ---- questions ---- */
+
+static void note_denial(const struct pass *p, enum lack lack, const char *what)
+{
+    const struct refusal r = {
+        .kind = !p->who ? REFUSAL_STRANGER
+                : lack <= LACK_RANGE ? REFUSAL_KEY : REFUSAL_COMMAND,
+        .user = pass_name(p), .from = p->from, .what = what,
+        .lacks = p->who ? lack_name(lack) : "login"};
+
+    p->guard->l->meter.denied++;
+    audit_refused(p->guard->audit, &r, node_now());
+}
+
+enum status guard_deny(struct pass *p, enum lack lack, const char *what,
+                       const char **why)
+{
+    const struct guard *g = p->guard;
+
+    if (!p->who && g->l->rights_unknown) {
+        *why = "this node does not know the cluster's users yet";
+        return STATUS_UNAVAILABLE;
+    }
+    note_denial(p, lack, what);
+    *why = p->who               ? lack_text(lack)
+           : !guard_has_users(g) ? "a cluster without users serves only its "
+                                   "own machines, and the certificate of admin"
+           : p->user[0]          ? "the user or its token is gone"
+           : p->certified[0]     ? "the certificate's user is not there, or "
+                                   "is disabled"
+                                 : "this cluster has users";
+    return p->who ? STATUS_DENIED : STATUS_UNAUTHENTICATED;
+}
+
+enum status guard_allows(struct pass *p, unsigned right, const char *what,
+                         const char **why)
+{
+    enum lack lack =
+        p->who && right ? rights_lack(p->who, (enum right)right) : LACK_NOTHING;
+
+    return p->who && !lack ? STATUS_OK : guard_deny(p, lack, what, why);
+}
+
+enum status guard_allows_join(struct pass *p, const struct join_ticket *ticket,
+                              const char **why)
+{
+    const struct access *a = rights_access(p->guard->l->rights);
+    uint8_t digest[ACCESS_DIGEST_BYTES];
+    enum status st;
+
+    if (ticket->given)
+        secret_digest(slice_of(ticket->bytes, sizeof ticket->bytes), digest);
+    for (unsigned i = 0; ticket->given && i < a->n_tickets; i++)
+        if (secret_same(a->tickets[i].hash.data, digest) &&
+            a->tickets[i].expires > node_wall_ms())
+            return STATUS_OK;
+    st = guard_allows(p, RIGHT_ADMIN, "JOIN", why);
+    if (st != STATUS_UNAUTHENTICATED)
+        return st;
+    /* It may be on its way here; the node asks again while it is invited. */
+    *why = ticket->given ? "the invitation is not known, or is too old"
+                         : "this cluster has users: a node joins by `coatcheck "
+                           "node add`, or with a certificate";
+    return ticket->given ? STATUS_UNAVAILABLE : st;
+}
+
+uint64_t guard_keyspace(const struct loop *l, struct slice name)
+{
+    const struct map_keyspace *k =
+        l->shard ? map_keyspace_named(shard_map(l->shard), name) : NULL;
+
+    return k ? k->id : RIGHTS_NO_KEYSPACE;
+}
+
+/* ---- requests ---- */
+
+/* Does it depend on the keyspace what `h` may do? */
+static bool is_particular(const struct holder *h)
+{
+    return (h->rights & RIGHTS_OF_KEYS) != RIGHTS_OF_KEYS;
+}
+
+/* For the audit log; static. */
+static const char *name_of(const struct operation *o)
+{
+    const struct call_kind *call =
+        o->op == OP_CALL || o->op == OP_LOOK ? call_kind_of(o) : NULL;
+
+    return call ? call->name : operation_kind(o->op)->name;
+}
+
+static enum status check(struct pass *p, const struct request *q,
+                         const char **why)
+{
+    const struct holder *h = p->who;
+    enum lack lack = LACK_ADMIN;
+
+    if (h && h->rights & RIGHT_ADMIN)
+        return STATUS_OK;
+    if (h)
+        lack = rights_lack_for(h, is_particular(h)
+                                      ? guard_keyspace(p->guard->l, q->keyspace)
+                                      : RIGHTS_NO_KEYSPACE, &q->operation);
+    return lack ? guard_deny(p, lack, name_of(&q->operation), why) : STATUS_OK;
+}
+
+void guard_own(struct loop *l, const struct request *q, instant now)
+{
+    const struct event e = {.type = EVENT_REQUEST, .now = now, .request = q};
+
+    loop_step(l, &e);
+}
+
+/* A script takes along what its sender may do: nobody knows its keys yet. */
+static enum status send_limited(struct pass *p, const struct request *q,
+                                instant now, const char **why)
+{
+    struct buf grants = {0}, value = {0};
+    struct request limited = *q;
+    enum status st;
+
+    rights_grants(p->who, guard_keyspace(p->guard->l, q->keyspace), &grants);
+    eval_encode_limited(&q->operation, buf_slice(&grants), &value,
+                        &limited.operation);
+    st = operation_check(&limited.operation, why);
+    if (st == STATUS_OK)
+        guard_own(p->guard->l, &limited, now);
+    buf_release(&grants);
+    buf_release(&value);
+    return st;
+}
+
+enum status guard_request(struct pass *p, const struct request *q, instant now,
+                          const char **why)
+{
+    enum status st = check(p, q, why);
+
+    if (st != STATUS_OK)
+        return st;
+    if (q->operation.op == OP_EVAL && !eval_is_of_shelf(&q->operation) &&
+        is_particular(p->who))
+        return send_limited(p, q, now, why);
+    if (q->operation.op == OP_ACCESS && !guard_has_users(p->guard) &&
+        !login_takes_secret(&p->arrival)) { /* it would lock itself out */
+        *why = logins_need_tls;
+        return STATUS_DENIED;
+    }
+    if (operation_is(q->operation.op, KIND_ALONE))
+        audit_asked(pass_name(p), p->from, q->from.id, &q->operation);
+    guard_own(p->guard->l, q, now);
+    return STATUS_OK;
+}
+
+void guard_evaluated(struct pass *p, const struct operation_reply *r)
+{
+    if (r->status == STATUS_OK && r->argument && p->who)
+        note_denial(p, r->argument & USE_WRITE ? LACK_WRITE : LACK_READ,
+                    "script");
+}
+
+void guard_changed(const struct pass *p, const struct effect *e)
+{
+    audit_answered(pass_name(p), p->from, e->reply.to.id, e->reply.op,
+                   &e->reply.reply.operation);
+}
+
+struct watch_post {
+    struct post post;
+    struct request request;
+    bool particular;   /* it was allowed for ... */
+    uint64_t keyspace; /* ... this one only */
+    uint8_t bytes[];   /* the keyspace's name, then the operation's value */
+};
+
+static void run_watch(struct loop *to, struct post *p)
+{
+    struct watch_post *x = CONTAINER_OF(p, struct watch_post, post);
+    const struct effect again = {
+        .type = EFFECT_REPLY,
+        .reply = {.to = x->request.from, .op = OP_WATCH,
+                  .reply = {.status = STATUS_UNAVAILABLE}}};
+
+    /* Loops get a map one after the other. */
+    if (x->particular && guard_keyspace(to, x->request.keyspace) != x->keyspace)
+        doors_reply(to, &again);
+    else
+        guard_own(to, &x->request, node_now());
+    free(x);
+}
+
+enum status guard_watch(struct pass *p, const struct request *q,
+                        struct loop *to, const char **why)
+{
+    struct slice name = q->keyspace, value = q->operation.value;
+    enum status st = check(p, q, why);
+    struct watch_post *x;
+
+    if (st != STATUS_OK)
+        return st;
+    x = xcalloc(1, sizeof *x + name.size + value.size);
+    x->post = (struct post){.run = run_watch, .bytes = name.size + value.size};
+    x->request = *q;
+    x->keyspace = guard_keyspace(p->guard->l, name);
+    x->particular = !(p->who->rights & RIGHT_READ);
+    if (name.size)
+        memcpy(x->bytes, name.data, name.size);
+    memcpy(x->bytes + name.size, value.data, value.size);
+    x->request.keyspace = slice_of(x->bytes, name.size);
+    x->request.operation.value = slice_of(x->bytes + name.size, value.size);
+    post_to(p->guard->l, to, &x->post);
+    return STATUS_OK;
+}

@@ -1,0 +1,142 @@
+/* authorize.h - the one way from a door to the shard: who asks, and may he?
+ *
+ * Each connection has a PASS. A request becomes an event only here, with the
+ * pass of who sent it (tests/tidy holds the doors to that). Rights are looked
+ * at where a request comes in, by what this node knows then; other nodes and
+ * the log trust that, so replicas never differ about them.
+ *
+ * A connection that may do nothing yet is a STRANGER. Doors bound what it
+ * sends and is sent by STRANGER_BYTES_MAX; of too many the oldest go.
+ *
+ * One for each loop, shared by its doors; everything on that loop. */
+#ifndef NODE_FRONT_AUTHORIZE_H
+#define NODE_FRONT_AUTHORIZE_H
+
+#include <sys/queue.h>
+
+#include "node/shell/node.h"
+#include "proto/auth/login.h"
+#include "proto/auth/rights.h"
+#include "proto/codec/join.h"
+
+struct attempt;
+struct audit;
+struct conn;
+struct logins;
+struct pass;
+
+enum {
+    STRANGER_BYTES_MAX = 16 << 10,
+    STRANGERS_MAX = 1024,  /* of a node; at most half of its places */
+    PASS_FROM_SIZE = 56,   /* "[v6]:port" */
+};
+
+enum pass_news {
+    PASS_CHANGED,    /* it may be a stranger now, or none any more */
+    PASS_READS_LESS, /* ... and may not read all that it could */
+    PASS_ENDED,      /* its user or token is gone, or its login was never
+                        looked at and has to be now: end the connection */
+    PASS_CROWDED,    /* a stranger too many: end the connection */
+};
+
+struct pass_events {
+    void (*news)(struct pass *p, enum pass_news news);
+    /* Of a login that had to wait (logins.h); `why` is static. */
+    void (*decided)(struct pass *p, enum status st, const char *why);
+};
+
+struct pass {
+    const struct holder *who; /* NULL: nothing is allowed */
+    bool stranger;
+    struct guard *guard;
+    const struct pass_events *events;
+    struct arrival arrival;
+    char from[PASS_FROM_SIZE];
+    char certified[ACCESS_NAME_MAX + 1]; /* its certificate's user */
+
+    /* The login. */
+    char user[ACCESS_NAME_MAX + 1]; /* "": none */
+    uint64_t created;               /* which one of that name */
+    bool by_token;
+    uint8_t token[ACCESS_DIGEST_BYTES];
+    bool unchecked;                 /* one came while there were no users */
+    struct attempt *attempt;        /* one is being decided */
+
+    unsigned since; /* loop.ticks when it became a stranger */
+    TAILQ_ENTRY(pass) in_all, in_strangers, in_attempt;
+};
+
+TAILQ_HEAD(passes, pass);
+
+struct guard {
+    struct loop *l;
+    struct audit *audit;   /* of all loops */
+    struct logins *logins; /* NULL: nobody has tried yet */
+    struct passes all, strangers; /* oldest first */
+    unsigned n_strangers;
+    uint64_t expires;      /* no token in use does so earlier; 0: none does */
+};
+
+/* For loop.guard; the main loop's first. */
+struct guard *guard_new(struct loop *l);
+/* As struct door has them; one door passes them on. */
+void guard_rights_changed(struct loop *l);
+void guard_tick(struct loop *l);
+
+/* Has the cluster users? */
+static inline bool guard_has_users(const struct guard *g)
+{
+    return rights_access(g->l->rights)->guarded;
+}
+
+/* ---- passes ---- */
+
+enum pass_way { PASS_BY_NETWORK, PASS_BY_SOCKET, PASS_BY_SOCKET_AS_OWNER };
+
+/* `c` has just come. `p` does not move until pass_end(). */
+void pass_begin(struct pass *p, struct loop *l, const struct conn *c,
+                enum pass_way way, const struct pass_events *events);
+void pass_end(struct pass *p);
+/* From now on it is `u`, a user of loop.rights, by a password or this token of
+ * his. NULL: it is what it came as. No news is told. */
+void pass_become(struct pass *p, const struct access_user *u,
+                 const struct access_secret *token);
+/* Its user's name; empty: it has none. */
+struct slice pass_name(const struct pass *p);
+
+/* ---- questions ----
+ *
+ * What is refused is in the audit log, as `what`; `*why` is static text.
+ *   UNAUTHENTICATED  it is a stranger
+ *   DENIED
+ *   UNAVAILABLE      this node does not know the users yet */
+
+/* Is it no stranger; has it this right of the cluster, if that is not 0? */
+MUST_CHECK enum status guard_allows(struct pass *p, unsigned right,
+                                    const char *what, const char **why);
+/* Refuse it for this lack; or as a stranger, if it is one. */
+MUST_CHECK enum status guard_deny(struct pass *p, enum lack lack,
+                                  const char *what, const char **why);
+/* May the node that this is, or that it has a ticket for, join? */
+MUST_CHECK enum status guard_allows_join(struct pass *p,
+                                         const struct join_ticket *ticket,
+                                         const char **why);
+/* A keyspace as rights.h wants it. */
+uint64_t guard_keyspace(const struct loop *l, struct slice name);
+
+/* ---- requests: there is a shard ---- */
+
+/* If it is allowed, step it: the answer may have come on return. */
+MUST_CHECK enum status guard_request(struct pass *p, const struct request *q,
+                                     instant now, const char **why);
+/* The same for a watch, whose group is on the loop `to`. Copies. */
+MUST_CHECK enum status guard_watch(struct pass *p, const struct request *q,
+                                   struct loop *to, const char **why);
+/* What the node asks by itself, as part of something that was allowed. */
+void guard_own(struct loop *l, const struct request *q, instant now);
+/* The REPLY to a change of the cluster that `p` had asked for. */
+void guard_changed(const struct pass *p, const struct effect *e);
+/* The reply to an OP_EVAL: what the script was denied is audited. */
+void guard_evaluated(struct pass *p, const struct operation_reply *r);
+
+#endif

@@ -1,0 +1,102 @@
+/* reserved_connections.c - when all places for clients are taken an operator
+ * still gets in.
+ *
+ * Some more connections are let in as GUESTS: they may ask for the node's
+ * status and the map; a request about data is refused with the name of the
+ * limit. There is always a place for a new guest: the oldest one goes. */
+#include "node/front/native/native.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "proto/base/log.h"
+#include "proto/codec/codec.h"
+#include "rpc/types.h"
+
+enum {
+    GUESTS_MAX = 16,
+    GUESTS_LEAVING = 16, /* are not gone yet */
+    TELL_TICKS = 600,    /* of 100 ms */
+};
+
+static unsigned clients_max(const struct loop *l)
+{
+    const struct node *n = l->node;
+
+    return (n->files.native + n->n_loops - 1) / n->n_loops;
+}
+
+bool native_is_full(const struct native *d)
+{
+    return d->open - d->n_guests >= clients_max(d->l);
+}
+
+void native_guest_leaves(struct client *c)
+{
+    if (!c->guest)
+        return;
+    c->guest = false;
+    TAILQ_REMOVE(&c->native->guests, c, in_guests);
+    c->native->n_guests--;
+}
+
+void native_make_guest(struct client *c)
+{
+    struct native *d = c->native;
+    struct client *oldest = TAILQ_FIRST(&d->guests);
+
+    c->guest = true;
+    TAILQ_INSERT_TAIL(&d->guests, c, in_guests);
+    if (d->n_guests++ < GUESTS_MAX)
+        return;
+    while (oldest->asked && TAILQ_NEXT(oldest, in_guests))
+        oldest = TAILQ_NEXT(oldest, in_guests);
+    conn_close(oldest->conn, STATUS_BUSY, d->full);
+    native_guest_leaves(oldest);
+}
+
+bool native_may_ask(struct client *c)
+{
+    if (c->guest && !c->refused && !native_is_full(c->native))
+        native_guest_leaves(c); /* a place has become free */
+    if (!c->guest)
+        return true;
+    c->native->turned_away += !c->refused;
+    c->refused = true; /* and is closed soon: it shall go elsewhere */
+    return false;
+}
+
+unsigned native_places(const struct loop *l)
+{
+    return clients_max(l) + GUESTS_MAX + GUESTS_LEAVING;
+}
+
+void native_name_limit(struct native *d)
+{
+    static const char text[] = "the node has all the clients that it may have "
+                               "(connections-max)";
+    struct error_reply m = {.status = STATUS_BUSY, .detail = slice_str(text)};
+    struct frame_header h = {.kind = FRAME_REPLY, .type = MESSAGE_ERROR};
+    struct buf payload = {0};
+    struct slice part;
+
+    snprintf(d->full, sizeof d->full, "the node has its %u clients "
+             "(connections-max, or its limit of open files)",
+             d->l->node->files.native);
+    if (d->refusal.size)
+        return; /* the listener has borrowed it */
+    error_reply_encode(&m, &payload);
+    part = buf_slice(&payload);
+    frame_encode(buf_grow(&d->refusal, FRAME_HEADER_SIZE), &h, &part, 1);
+    buf_append(&d->refusal, payload.data, payload.size);
+    buf_release(&payload);
+}
+
+void native_tell_turned_away(struct native *d)
+{
+    if (d->turned_away == d->told_turned_away || d->l->ticks % TELL_TICKS)
+        return;
+    log_warn("clients_turned_away", "count=%" PRIu64 " why=\"%s\"",
+             d->turned_away - d->told_turned_away, d->full);
+    d->told_turned_away = d->turned_away;
+}

@@ -1,0 +1,327 @@
+/* acl_change.c - ACL SETUSER and DELUSER.
+ *
+ * A change is made of the users that this node knows, word by word, and sent to
+ * the meta group with their epoch (proto/auth/access_change.h). If that was not
+ * the newest, or the answer is lost, it is made anew a moment later. The client
+ * is answered when this node goes by it. */
+#include "node/front/redis/redis.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/redis/admin/acl_rules.h"
+#include "node/shell/security/password_worker.h"
+#include "proto/auth/access_change.h"
+
+enum { ATTEMPT_MS = 2000, PASSWORDS_MAX = 2 * ACCESS_SECRETS_MAX };
+
+struct acl_job {
+    LIST_ENTRY(acl_job) next;
+    struct redis_cmd *cmd;
+    bool removes;
+    struct rights *base;   /* what it is made of */
+    struct acl_edit edit;
+    uint32_t at;           /* the next argument */
+    char made[PASSWORDS_MAX][ACCESS_HASH_MAX + 1];
+    unsigned n_made;
+    bool waits;            /* ... until this node has the users of ... */
+    uint64_t epoch;        /* ... this one; 0: for the next tick */
+    bool lost;             /* an attempt had no answer */
+};
+
+struct acl_hashing {
+    struct hashing hashing;
+    uint64_t cmd;
+};
+
+static void begin(struct acl_job *j);
+static void edit_on(struct acl_job *j);
+
+static void release(struct redis_cmd *cmd)
+{
+    struct acl_job *j = cmd->state;
+
+    LIST_REMOVE(j, next);
+    acl_edit_release(&j->edit);
+    rights_free(j->base);
+    explicit_bzero(cmd->keep.data, cmd->keep.size); /* it has passwords */
+}
+
+static void fail_word(struct acl_job *j, const char *why)
+{
+    struct slice word = redis_kept_arg(j->cmd, j->at);
+    bool secret = acl_is_password(word);
+    char text[300];
+
+    snprintf(text, sizeof text, "ERR Error in ACL SETUSER modifier '%.*s%s': "
+             "%s", secret ? 1 : (int)MIN_OF(word.size, (size_t)64),
+             (const char *)word.data, secret ? "..." : "", why);
+    redis_fail(j->cmd, text);
+}
+
+static void fail(struct acl_job *j, enum status st, const char *why)
+{
+    char text[200];
+
+    if (why && !j->lost) {
+        snprintf(text, sizeof text, "ERR %s", why);
+        redis_fail(j->cmd, text);
+        return;
+    }
+    redis_status_error(redis_begin(j->cmd), j->lost ? STATUS_UNKNOWN : st);
+    redis_end(j->cmd);
+}
+
+static void succeed(struct acl_job *j)
+{
+    struct buf *out = redis_begin(j->cmd);
+
+    if (j->removes)
+        resp_integer(out, j->cmd->sum);
+    else
+        resp_simple(out, "OK");
+    redis_end(j->cmd);
+}
+
+static bool is_late(const struct acl_job *j)
+{
+    return instant_since(node_now(), j->cmd->begun).ms >= REDIS_GIVE_UP_MS;
+}
+
+static void refused(struct acl_job *j, enum status st)
+{
+    j->lost |= status_retry(st) == RETRY_UNSAFE;
+    j->waits = true;
+    j->epoch = 0;
+    if (status_retry(st) == RETRY_NO || is_late(j))
+        fail(j, st, NULL);
+}
+
+/* ---- to the meta group ---- */
+
+static void propose(struct acl_job *j, enum access_change_kind kind,
+                    struct slice body)
+{
+    struct redis_client *c = j->cmd->client;
+    const struct access_change change = {kind, rights_access(j->base)->epoch,
+                                         body};
+    instant now = node_now();
+    struct request q = {
+        .from = {origin_conn(c->generation, c->place, DOOR_REDIS),
+                 redis_cmd_id(j->cmd), REDIS_TAG_ACL},
+        .operation = {.op = OP_ACCESS, .key = slice_str("-")},
+        .deadline = instant_add(now, MS(ATTEMPT_MS))};
+    struct buf value = {0};
+    const char *why = NULL;
+    enum status st = access_change_apply(rights_bytes(j->base), &change,
+                                         change.epoch + 1, &value, &why);
+
+    /* Whether there is such a user only the newest document tells. */
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND) {
+        fail(j, st, why);
+    } else if (!c->door->l->shard) {
+        fail(j, STATUS_NOT_INITIALISED, NULL);
+    } else {
+        buf_clear(&value);
+        access_change_encode(&change, &value);
+        q.operation.value = buf_slice(&value);
+        st = guard_request(&c->pass, &q, now, &why);
+        if (st == STATUS_DENIED)
+            fail(j, st, why);
+        else if (st != STATUS_OK)
+            refused(j, st);
+    }
+    buf_release(&value);
+}
+
+static bool is_here(const struct acl_job *j)
+{
+    return rights_access(j->cmd->client->door->l->rights)->epoch >= j->epoch;
+}
+
+static void go_on(struct acl_job *j)
+{
+    j->waits = false;
+    if (j->epoch && j->removes)
+        j->at++;
+    if (j->epoch && (!j->removes || j->at == j->cmd->n_args))
+        succeed(j);
+    else
+        begin(j);
+}
+
+void redis_acl_answered(struct redis *d, const struct effect *e)
+{
+    struct redis_cmd *cmd = redis_cmd_of(d, e->reply.to.id);
+    const struct reply *r = &e->reply.reply;
+    struct acl_job *j = cmd ? cmd->state : NULL;
+
+    if (!j)
+        return;
+    guard_changed(&cmd->client->pass, e);
+    if (r->status != STATUS_OK &&
+        !(j->removes && r->status == STATUS_NOT_FOUND)) {
+        refused(j, r->status);
+        return;
+    }
+    cmd->sum += r->status == STATUS_OK || j->lost;
+    j->lost = false;
+    j->waits = true;
+    j->epoch = MAX_OF(r->version, UINT64_C(1));
+    if (is_here(j) || !r->version)
+        go_on(j);
+}
+
+void redis_acl_tick(struct loop *l)
+{
+    struct acl_job *next;
+
+    for (struct acl_job *j = LIST_FIRST(&redis_of(l)->acl_jobs); j; j = next) {
+        next = LIST_NEXT(j, next);
+        if (j->waits && (is_here(j) || is_late(j)))
+            go_on(j);
+    }
+}
+
+/* ---- word by word ---- */
+
+static void remove_password(struct access_user *u, int which)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < u->n_secrets; i++)
+        if (u->secrets[i].kind != SECRET_PASSWORD || which-- != 0)
+            u->secrets[n++] = u->secrets[i];
+    u->n_secrets = n;
+}
+
+/* NULL, or what is wrong. */
+static const char *take_hashed(struct acl_job *j, const struct hashing *h)
+{
+    struct access_user *u = &j->edit.user;
+
+    if (h->status != STATUS_OK)
+        return status_text(h->status);
+    if (!h->make && h->match == HASHING_NO_MATCH)
+        return "The password you are trying to remove from the user does not "
+               "exist";
+    if (!h->make)
+        remove_password(u, h->match);
+    if (h->match != HASHING_NO_MATCH)
+        return NULL;
+    if (u->n_secrets == ACCESS_SECRETS_MAX || j->n_made == PASSWORDS_MAX)
+        return "A user has at most 4 passwords and tokens";
+    memcpy(j->made[j->n_made], h->made, sizeof h->made);
+    u->secrets[u->n_secrets++] = (struct access_secret){
+        .kind = SECRET_PASSWORD, .hash = slice_str(j->made[j->n_made++])};
+    return NULL;
+}
+
+static void run_hashed(struct loop *l, struct post *p)
+{
+    struct acl_hashing *x = CONTAINER_OF(p, struct acl_hashing, hashing.post);
+    struct redis_cmd *cmd = redis_cmd_of(redis_of(l), x->cmd);
+    struct acl_job *j = cmd ? cmd->state : NULL;
+    const char *fault = j ? take_hashed(j, &x->hashing) : NULL;
+
+    free(x);
+    if (fault && j->lost) {
+        fail(j, STATUS_UNKNOWN, NULL);
+    } else if (fault) {
+        fail_word(j, fault);
+    } else if (j) {
+        j->at++;
+        edit_on(j);
+    }
+}
+
+static void hash(struct acl_job *j, struct slice word)
+{
+    struct acl_hashing *x = xmalloc(sizeof *x);
+
+    hashing_init(&x->hashing, slice_of(word.data + 1, word.size - 1),
+                 &j->edit.user);
+    x->hashing.make = word.data[0] == '>';
+    x->hashing.post.run = run_hashed;
+    x->cmd = redis_cmd_id(j->cmd);
+    if (secrets_ask(j->cmd->client->door->l, &x->hashing) == STATUS_OK)
+        return;
+    explicit_bzero(x, sizeof *x);
+    free(x);
+    refused(j, STATUS_BUSY);
+}
+
+static void edit_on(struct acl_job *j)
+{
+    struct buf row = {0};
+
+    for (; j->at < j->cmd->n_args; j->at++) {
+        struct slice word = redis_kept_arg(j->cmd, j->at);
+        const char *fault = acl_edit_word(&j->edit, word);
+        if (fault) {
+            fail_word(j, fault);
+            return;
+        }
+        if (acl_is_password(word)) {
+            hash(j, word);
+            return;
+        }
+    }
+    if (!rights_access(j->base)->n_users && !j->edit.user.n_secrets) {
+        fail(j, STATUS_INVALID, "the first user has to be an enabled admin "
+                                "with a password: on >password ~* +@all");
+        return;
+    }
+    access_user_encode(&j->edit.user, &row);
+    propose(j, ACCESS_USER_PUT, buf_slice(&row));
+    buf_release(&row);
+}
+
+static void begin(struct acl_job *j)
+{
+    struct slice name = redis_kept_arg(j->cmd, j->removes ? j->at : 2);
+
+    acl_edit_release(&j->edit);
+    rights_free(j->base);
+    j->base = rights_ref(j->cmd->client->door->l->rights);
+    if (j->removes) {
+        propose(j, ACCESS_USER_REMOVE, name);
+        return;
+    }
+    acl_edit_init(&j->edit, name,
+                  access_user_find(rights_access(j->base), name));
+    j->at = 3;
+    j->n_made = 0;
+    edit_on(j);
+}
+
+static void start(struct redis_cmd *cmd, const struct redis_args *a,
+                  bool removes)
+{
+    char text[100];
+    struct acl_job *j;
+
+    for (uint32_t i = 2; i < (removes ? a->n : 3); i++)
+        if (!access_name_fits(redis_arg(a, i))) {
+            snprintf(text, sizeof text, "ERR %s", access_name_rule);
+            redis_fail(cmd, text);
+            return;
+        }
+    j = xcalloc(1, sizeof *j);
+    *j = (struct acl_job){.cmd = cmd, .removes = removes, .at = 2};
+    LIST_INSERT_HEAD(&cmd->client->door->acl_jobs, j, next);
+    redis_keep(cmd, a);
+    cmd->state = j;
+    cmd->release = release;
+    begin(j);
+}
+
+void redis_acl_setuser(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    start(cmd, a, false);
+}
+
+void redis_acl_deluser(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    start(cmd, a, true);
+}

@@ -1,0 +1,212 @@
+/* auth.c - AUTH, HELLO AUTH, RESET: whose a connection is, and what it is told
+ * when it may not.
+ *
+ * A login waits for the commands before it. While it is being decided its
+ * command stays in the input, and nothing behind it is read; then the command
+ * runs, and tells what came of it. */
+#include "node/front/redis/redis.h"
+
+#include <stdio.h>
+
+#include "node/front/logins.h"
+#include "node/front/redis/admin/rights.h"
+
+enum { STRANGER_WORDS_MAX = 10 };
+
+static struct redis_client *client_of(struct pass *p)
+{
+    return CONTAINER_OF(p, struct redis_client, pass);
+}
+
+static void on_decided(struct pass *p, enum status st, const char *why)
+{
+    struct redis_client *c = client_of(p);
+
+    c->login = (struct redis_login){true, st, why};
+    conn_resume(c->conn);
+}
+
+static void on_news(struct pass *p, enum pass_news news)
+{
+    struct redis_client *c = client_of(p);
+
+    if (news == PASS_CROWDED)
+        conn_close(c->conn, STATUS_BUSY, "too many have not logged in");
+    /* Who only listens would never be told that he hears nothing any more. */
+    else if (news == PASS_ENDED || (!p->who && c->subscriber.all))
+        redis_farewell(c, NULL);
+}
+
+void redis_pass_begin(struct redis_client *c)
+{
+    static const struct pass_events events = {.news = on_news,
+                                              .decided = on_decided};
+
+    c->login = (struct redis_login){0};
+    pass_begin(&c->pass, c->door->l, c->conn, PASS_BY_NETWORK, &events);
+}
+
+struct slice redis_user(const struct redis_client *c)
+{
+    struct slice name = pass_name(&c->pass);
+
+    return name.size ? name : slice_str("default");
+}
+
+uint64_t redis_keyspace_id(const struct redis_client *c)
+{
+    char name[REDIS_KEYSPACE_SIZE];
+
+    return guard_keyspace(c->door->l, redis_keyspace(c->database, name));
+}
+
+/* ---- before a command ---- */
+
+const char *redis_stranger_fault(const struct redis_client *c, size_t bytes,
+                                 uint32_t words)
+{
+    if (words > STRANGER_WORDS_MAX)
+        return "ERR Protocol error: unauthenticated multibulk length";
+    if (bytes > STRANGER_BYTES_MAX)
+        return "ERR Protocol error: unauthenticated bulk length";
+    return conn_pending(c->conn) > STRANGER_BYTES_MAX
+               ? "NOAUTH Authentication required."
+               : NULL;
+}
+
+static bool is_for_strangers(const struct redis_command *what)
+{
+    return what->now == redis_auth || what->now == redis_hello ||
+           what->now == redis_ping || what->now == redis_quit ||
+           what->now == redis_reset;
+}
+
+static bool has_keys(const struct redis_command *what)
+{
+    return (what->first && !(what->flags & REDIS_PUBSUB)) || what->call;
+}
+
+static const char *stranger_refusal(struct redis_client *c,
+                                    const struct redis_command *what,
+                                    char *text, size_t size)
+{
+    const char *why;
+
+    /* What has keys is asked for again, until this node knows. */
+    if (is_for_strangers(what) ||
+        (c->door->l->rights_unknown && !c->pass.stranger && has_keys(what)))
+        return NULL;
+    if (guard_deny(&c->pass, LACK_ADMIN, what->name, &why) ==
+        STATUS_UNAVAILABLE)
+        snprintf(text, size, "LOADING %s", why);
+    else if (guard_has_users(c->pass.guard))
+        return "NOAUTH Authentication required.";
+    else
+        snprintf(text, size, "NOAUTH %s", why);
+    return text;
+}
+
+const char *redis_refusal(struct redis_client *c,
+                          const struct redis_command *what,
+                          const struct redis_args *a, char *text, size_t size)
+{
+    const struct holder *h = c->pass.who;
+    const char *why;
+    enum lack lack;
+    uint32_t key;
+
+    if (!h)
+        return stranger_refusal(c, what, text, size);
+    if (has_keys(what) && (h->rights & RIGHTS_OF_KEYS) == RIGHTS_OF_KEYS)
+        return NULL;
+    lack = redis_lack(h, redis_keyspace_id(c), what, a, &key);
+    if (!lack || guard_deny(&c->pass, lack, what->name, &why) == STATUS_OK)
+        return NULL;
+    if (key && !has_keys(what) && !(what->flags & REDIS_SCRIPT))
+        return "NOPERM this user has no permissions to access one of the "
+               "channels used as arguments";
+    if (key)
+        return redis_no_permission;
+    snprintf(text, size, "NOPERM this user has no permissions to run the '%s' "
+             "command%s%s", what->name, lack == LACK_RANGE ? ": " : "",
+             lack == LACK_RANGE ? why : "");
+    return text;
+}
+
+/* Which argument is the secret, behind its user's name; 0: there is none. */
+static uint32_t secret_at(const struct redis_command *what,
+                          const struct redis_args *a)
+{
+    if (what->now == redis_auth)
+        return a->n <= 3 ? a->n - 1 : 0;
+    if (what->now != redis_hello || a->n < 2 ||
+        (!redis_arg_is(a, 1, "2") && !redis_arg_is(a, 1, "3")))
+        return 0;
+    for (uint32_t i = 2; i + 2 < a->n; i += 2) {
+        if (redis_arg_is(a, i, "AUTH"))
+            return i + 2;
+        if (!redis_arg_is(a, i, "SETNAME"))
+            break;
+    }
+    return 0;
+}
+
+bool redis_login_first(struct redis_client *c, const struct redis_command *what,
+                       const struct redis_args *a)
+{
+    uint32_t at = secret_at(what, a);
+    struct redis_login *l = &c->login;
+
+    if (!at && what->now != redis_reset && what->now != redis_acl)
+        return true;
+    /* Those before it may be asked again, as who sent them; or change users. */
+    if (c->count) {
+        c->stalled = REDIS_STALL_EMPTY;
+        conn_pause(c->conn);
+        return false;
+    }
+    if (!at || l->decided || (c->pass.who && !guard_has_users(c->pass.guard)))
+        return true;
+    l->status = logins_try(&c->pass,
+                           at > 1 ? redis_arg(a, at - 1) : slice_str("default"),
+                           redis_arg(a, at), &l->why);
+    l->decided = l->status != STATUS_INCOMPLETE;
+    if (!l->decided)
+        conn_pause(c->conn);
+    return l->decided;
+}
+
+/* ---- the commands ---- */
+
+bool redis_logged_in(struct redis_client *c, const char *without_users,
+                     struct buf *out)
+{
+    const struct redis_login *l = &c->login;
+    char text[200];
+
+    if (l->decided && l->status == STATUS_OK)
+        return true;
+    if (!l->decided)
+        snprintf(text, sizeof text, "%s", without_users);
+    else if (l->status != STATUS_UNAUTHENTICATED)
+        snprintf(text, sizeof text, "%s %s",
+                 l->status == STATUS_BUSY ? "TRYAGAIN" : "LOADING", l->why);
+    else
+        snprintf(text, sizeof text, "WRONGPASS %s",
+                 l->why == logins_wrong
+                     ? "invalid username-password pair or user is disabled."
+                     : l->why);
+    redis_error(out, text);
+    return false;
+}
+
+void redis_auth(struct redis_client *c, const struct redis_args *a,
+                struct buf *out)
+{
+    if (a->n > 3)
+        redis_error(out, "ERR syntax error");
+    else if (redis_logged_in(c, "ERR AUTH <password> called without any "
+                                "password configured for the default user. Are "
+                                "you sure your configuration is correct?", out))
+        resp_simple(out, "OK");
+}

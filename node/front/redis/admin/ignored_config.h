@@ -1,0 +1,19 @@
+/* ignored_config.h - settings that only say how Redis lays out its memory.
+ *
+ * Programs set them when they begin, and must not fail. They have no effect
+ * here; a node tells what it was told last, until it stops. Any thread. */
+#ifndef NODE_FRONT_REDIS_ADMIN_IGNORED_CONFIG_H
+#define NODE_FRONT_REDIS_ADMIN_IGNORED_CONFIG_H
+
+#include "proto/base/bytes.h"
+
+/* They are numbered from 0; some have two names. NULL: there are no more. */
+const char *redis_tuning_name(unsigned i);
+/* Its case does not count. False: it is none of them. */
+bool redis_tuning_find(struct slice name, unsigned *i);
+int64_t redis_tuning_get(unsigned i);
+void redis_tuning_set(unsigned i, int64_t value);
+/* An integer, maybe with one of Redis' units of bytes behind it. */
+bool redis_tuning_parse(struct slice text, int64_t *out);
+
+#endif

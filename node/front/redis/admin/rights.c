@@ -1,0 +1,244 @@
+/* rights.c - see rights.h. */
+#include "node/front/redis/admin/rights.h"
+
+#include "node/front/redis/call.h"
+#include "proto/base/glob.h"
+#include "proto/call/key_event.h"
+
+enum need {
+    NEED_ADMIN,
+    NEED_LOGIN,
+    NEED_OPERATE,
+    NEED_MATCHES,  /* to read all that its pattern may match */
+    NEED_READ_ALL, /* of the database */
+    NEED_ALL,      /* to read and to write them */
+    NEED_EVERYWHERE,
+    NEED_ACL,
+    NEED_PUBLISH,  /* to write the key of the channel's name */
+    NEED_LISTEN,   /* to read those of the channels' names */
+    NEED_PUBSUB,
+    NEED_SCRIPTS,  /* some right, and those for the keys that it declares */
+};
+
+/* Commands that name no keys. */
+static const struct {
+    const char *name;
+    enum need need;
+} keyless[] = {
+    {"ping", NEED_LOGIN},        {"scan", NEED_MATCHES},
+    {"keys", NEED_MATCHES},      {"dbsize", NEED_READ_ALL},
+    {"randomkey", NEED_READ_ALL}, {"flushdb", NEED_ALL},
+    {"flushall", NEED_EVERYWHERE},
+    {"config", NEED_OPERATE},    {"client|list", NEED_OPERATE},
+    {"acl", NEED_ACL},           {"acl|setuser", NEED_ADMIN},
+    {"acl|deluser", NEED_ADMIN},
+    {"client|kill", NEED_OPERATE}, {"client|unblock", NEED_OPERATE},
+    {"config|set", NEED_OPERATE},
+    /* What a pattern lets one hear is looked at for each message: push.c. */
+    {"publish", NEED_PUBLISH},   {"spublish", NEED_PUBLISH},
+    {"subscribe", NEED_LISTEN},  {"ssubscribe", NEED_LISTEN},
+    {"psubscribe", NEED_LOGIN},  {"unsubscribe", NEED_LOGIN},
+    {"punsubscribe", NEED_LOGIN}, {"sunsubscribe", NEED_LOGIN},
+    {"pubsub", NEED_PUBSUB},
+    {"eval", NEED_SCRIPTS},      {"eval_ro", NEED_SCRIPTS},
+    {"evalsha", NEED_SCRIPTS},   {"evalsha_ro", NEED_SCRIPTS},
+    {"script", NEED_LOGIN},      {"script|load", NEED_SCRIPTS},
+    {"script|exists", NEED_SCRIPTS},
+    {"script|flush", NEED_OPERATE}, {"script|kill", NEED_OPERATE},
+    /* About the connection; and what libraries ask before they begin. */
+    {"echo", NEED_LOGIN},        {"hello", NEED_LOGIN},
+    {"auth", NEED_LOGIN},        {"select", NEED_LOGIN},
+    {"quit", NEED_LOGIN},        {"reset", NEED_LOGIN},
+    {"time", NEED_LOGIN},        {"command", NEED_LOGIN},
+    {"info", NEED_LOGIN},        {"client", NEED_LOGIN},
+    {"readonly", NEED_LOGIN},    {"readwrite", NEED_LOGIN},
+    {"cluster", NEED_LOGIN},     {"function", NEED_LOGIN},
+    {"multi", NEED_LOGIN},       {"exec", NEED_LOGIN},
+    {"discard", NEED_LOGIN},     {"unwatch", NEED_LOGIN},
+    /* Only ever refused. */
+    {"move", NEED_LOGIN},        {"swapdb", NEED_LOGIN},
+};
+
+static const enum need *need_of(const struct redis_command *what)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(keyless); i++)
+        if (!strcmp(keyless[i].name, what->name))
+            return &keyless[i].need;
+    return NULL;
+}
+
+static bool names_keys(const struct redis_command *what)
+{
+    return what->call || what->start == redis_watch ||
+           (what->first && what->flags & (REDIS_READONLY | REDIS_WRITE));
+}
+
+bool redis_has_rule(const struct redis_command *what)
+{
+    return names_keys(what) || need_of(what);
+}
+
+/* ---- keys ---- */
+
+static enum lack for_key(const struct holder *h, unsigned rights,
+                         uint64_t keyspace, struct slice key)
+{
+    if (rights & RIGHT_WRITE && !rights_cover(h, RIGHT_WRITE, keyspace, key))
+        return LACK_WRITE;
+    return rights & RIGHT_READ && !rights_cover(h, RIGHT_READ, keyspace, key)
+               ? LACK_READ
+               : LACK_NOTHING;
+}
+
+/* A command that has a call needs what that needs. */
+static enum lack for_call(const struct holder *h, uint64_t keyspace,
+                          const struct redis_command *what,
+                          const struct redis_args *a, uint32_t *key)
+{
+    struct buf room = {0};
+    struct call_words w = redis_call_words(what->call, a, &room);
+    enum lack lack = rights_lack_for_call(h, keyspace, &w, key);
+
+    buf_release(&room);
+    return lack;
+}
+
+static enum lack for_keys(const struct holder *h, uint64_t keyspace,
+                          const struct redis_command *what,
+                          const struct redis_args *a, uint32_t *key)
+{
+    unsigned right = what->flags & REDIS_WRITE ? RIGHT_WRITE : RIGHT_READ;
+    int last = what->last < 0 ? (int)a->n + what->last : what->last;
+
+    if (what->call)
+        return for_call(h, keyspace, what, a, key);
+    for (int i = what->first; i <= last; i += what->step) {
+        enum lack lack = for_key(h, right, keyspace, redis_arg(a, (uint32_t)i));
+        *key = lack ? (uint32_t)i : 0;
+        if (lack)
+            return lack;
+    }
+    return LACK_NOTHING;
+}
+
+/* ---- all others ---- */
+
+static enum lack for_matches(const struct holder *h, uint64_t keyspace,
+                             const struct redis_command *what,
+                             const struct redis_args *a)
+{
+    uint32_t pattern = what->start == redis_keys;
+    struct buf prefix = {0};
+    bool may;
+
+    for (uint32_t i = 2; i + 1 < a->n; i += 2)
+        if (redis_arg_is(a, i, "MATCH"))
+            pattern = i + 1;
+    if (pattern)
+        glob_prefix(redis_arg(a, pattern), &prefix);
+    may = rights_cover(h, RIGHT_READ, keyspace, buf_slice(&prefix));
+    buf_release(&prefix);
+    return may ? LACK_NOTHING : LACK_RANGE;
+}
+
+/* Arguments `first` to `last` are channels. Those of notifications are known by
+ * the keys that they tell of, later. */
+static enum lack for_channels(const struct holder *h, unsigned right,
+                              uint64_t keyspace, const struct redis_args *a,
+                              uint32_t first, uint32_t last, uint32_t *key)
+{
+    for (uint32_t i = first; i <= last; i++) {
+        enum lack lack = for_key(h, right, keyspace, redis_arg(a, i));
+        if (!lack || (first == 1 && right == RIGHT_READ &&
+                      channels_are_of_keys(SPACE_CHANNELS, redis_arg(a, i))))
+            continue;
+        *key = i;
+        return lack;
+    }
+    return LACK_NOTHING;
+}
+
+/* The names of channels are of all databases. */
+static enum lack for_pubsub(const struct holder *h, uint64_t keyspace,
+                            const struct redis_args *a, uint32_t *key)
+{
+    if (redis_arg_is(a, 1, "CHANNELS") || redis_arg_is(a, 1, "SHARDCHANNELS"))
+        return for_key(h, RIGHT_READ, RIGHTS_NO_KEYSPACE, slice_of("", 0));
+    return for_channels(h, RIGHT_READ, keyspace, a, 2, a->n - 1, key);
+}
+
+/* What it does with these and other keys is looked at when it runs. It makes
+ * its database's keyspace; SCRIPT does not. */
+static enum lack for_script(const struct holder *h, uint64_t keyspace,
+                            const struct redis_command *what,
+                            const struct redis_args *a, uint32_t *key)
+{
+    unsigned rights = strchr(what->name, '_') ? RIGHT_READ : RIGHTS_OF_KEYS;
+    bool makes = what->flags & REDIS_SCRIPT && keyspace == RIGHTS_NO_KEYSPACE;
+    enum lack lack =
+        makes ? rights_lack_for_first_script(h) : rights_lack_for_scripts(h);
+    int64_t n = 0;
+
+    if (what->flags & REDIS_SCRIPT && !resp_to_integer(redis_arg(a, 2), &n))
+        n = 0;
+    for (uint32_t i = 3; !lack && i < a->n && i - 3 < n; i++) {
+        if (redis_arg(a, i).size)
+            lack = for_key(h, rights, keyspace, redis_arg(a, i));
+        *key = lack ? i : 0;
+    }
+    return lack;
+}
+
+static bool is_anybodys(struct slice sub)
+{
+    return redis_is(sub, "WHOAMI") || redis_is(sub, "CAT") ||
+           redis_is(sub, "GENPASS") || redis_is(sub, "HELP");
+}
+
+enum lack redis_lack(const struct holder *h, uint64_t keyspace,
+                     const struct redis_command *what,
+                     const struct redis_args *a, uint32_t *key)
+{
+    const struct slice all = slice_of("", 0);
+    const enum need *need;
+
+    *key = 0;
+    if (names_keys(what))
+        return for_keys(h, keyspace, what, a, key);
+    need = need_of(what);
+    switch (need ? *need : NEED_ADMIN) {
+    case NEED_LOGIN:
+        return LACK_NOTHING;
+    case NEED_OPERATE:
+        return rights_lack(h, RIGHT_OPERATE);
+    case NEED_MATCHES:
+        return for_matches(h, keyspace, what, a);
+    case NEED_READ_ALL:
+        return for_key(h, RIGHT_READ, keyspace, all);
+    case NEED_ALL:
+        return for_key(h, RIGHTS_OF_KEYS, keyspace, all);
+    case NEED_EVERYWHERE:
+        return for_key(h, RIGHTS_OF_KEYS, RIGHTS_NO_KEYSPACE, all);
+    case NEED_PUBLISH:
+        /* Their listeners believe that the cluster has sent it. */
+        if (channel_is_notification(redis_arg(a, 1)) &&
+            for_key(h, RIGHTS_OF_KEYS, RIGHTS_NO_KEYSPACE, all)) {
+            *key = 1;
+            return LACK_WRITE;
+        }
+        return for_channels(h, RIGHT_WRITE, keyspace, a, 1, 1, key);
+    case NEED_LISTEN:
+        return for_channels(h, RIGHT_READ, keyspace, a, 1, a->n - 1, key);
+    case NEED_PUBSUB:
+        return for_pubsub(h, keyspace, a, key);
+    case NEED_SCRIPTS:
+        return for_script(h, keyspace, what, a, key);
+    case NEED_ACL:
+        if (is_anybodys(redis_arg(a, 1)))
+            return LACK_NOTHING;
+        break;
+    case NEED_ADMIN:
+        break;
+    }
+    return rights_lack(h, RIGHT_ADMIN);
+}

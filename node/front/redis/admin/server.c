@@ -1,0 +1,557 @@
+/* server.c - what a node says of itself to Redis clients, and what they
+ * say of themselves: PING, HELLO, SELECT, CONFIG, CLIENT ... */
+#include "node/front/redis/redis.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/redis/admin/ignored_config.h"
+#include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/multi.h"
+#include "node/front/redis/pubsub/notify_flags.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "proto/call/calls.h"
+
+/* In capitals. */
+static void shout(const char *word, char *text, size_t size)
+{
+    size_t n = 0;
+
+    for (; word[n] && n + 1 < size; n++)
+        text[n] = (char)(word[n] - ('a' - 'A'));
+    text[n] = 0;
+}
+
+static void sub_help(const struct redis_sub *table, unsigned n,
+                     const char *command, struct buf *out)
+{
+    char text[80], name[20];
+
+    shout(command, name, sizeof name);
+    snprintf(text, sizeof text, "%s <subcommand> [...]. Subcommands are:",
+             name);
+    resp_array(out, n + 2);
+    resp_simple(out, text);
+    for (unsigned i = 0; i < n; i++)
+        resp_simple(out, table[i].name);
+    resp_simple(out, "HELP");
+}
+
+void redis_sub(const struct redis_sub *table, unsigned n, const char *command,
+               struct redis_client *c, const struct redis_args *a,
+               struct buf *out)
+{
+    struct slice name = redis_arg(a, 1);
+    char text[160], loud[20];
+
+    if (redis_is(name, "HELP") && a->n == 2) {
+        sub_help(table, n, command, out);
+        return;
+    }
+    for (unsigned i = 0; i < n; i++) {
+        const struct redis_sub *s = &table[i];
+        if (!redis_is(name, s->name))
+            continue;
+        if (s->arity < 0 ? a->n < (uint32_t)-s->arity
+                         : a->n != (uint32_t)s->arity) {
+            snprintf(text, sizeof text,
+                     "ERR wrong number of arguments for '%s|%s' command",
+                     command, s->small);
+            redis_error(out, text);
+        } else {
+            s->run(c, a, out);
+        }
+        return;
+    }
+    shout(command, loud, sizeof loud);
+    snprintf(text, sizeof text, "ERR unknown subcommand '%.*s'. Try %s HELP.",
+             (int)MIN_OF(name.size, (size_t)64), (const char *)name.data,
+             loud);
+    redis_error(out, text);
+}
+
+/* ---- the connection ---- */
+
+void redis_ping(struct redis_client *c, const struct redis_args *a,
+                struct buf *out)
+{
+    if (a->n > 2) {
+        redis_arity_error(out, "ping");
+    } else if (c->subscriber.all && c->protocol == 2) { /* as a message is */
+        resp_array(out, 2);
+        resp_bulk_text(out, "pong");
+        resp_bulk(out, a->n == 2 ? redis_arg(a, 1) : slice_str(""));
+    } else if (a->n == 2) {
+        resp_bulk(out, redis_arg(a, 1));
+    } else {
+        resp_simple(out, "PONG");
+    }
+}
+
+void redis_echo(struct redis_client *c, const struct redis_args *a,
+                struct buf *out)
+{
+    (void)c;
+    resp_bulk(out, redis_arg(a, 1));
+}
+
+/* By which deadlines are decided; in milliseconds. */
+void redis_time(struct redis_client *c, const struct redis_args *a,
+                struct buf *out)
+{
+    char seconds[RESP_INTEGER_SIZE], micros[RESP_INTEGER_SIZE];
+    uint64_t now;
+
+    (void)a;
+    if (!c->door->l->shard) {
+        redis_status_error(out, STATUS_NOT_INITIALISED);
+        return;
+    }
+    now = shard_clock(c->door->l->shard);
+    resp_array(out, 2);
+    resp_bulk(out, slice_of(seconds, resp_from_integer(
+                                         seconds, (int64_t)(now / 1000))));
+    resp_bulk(out, slice_of(micros, resp_from_integer(
+                                        micros, (int64_t)(now % 1000 * 1000))));
+}
+
+void redis_quit(struct redis_client *c, const struct redis_args *a,
+                struct buf *out)
+{
+    (void)a;
+    c->ending = true;
+    resp_simple(out, "OK");
+}
+
+static void rename_client(char **place, struct slice name)
+{
+    free(*place);
+    *place = NULL;
+    if (name.size) {
+        *place = xmalloc(name.size + 1);
+        memcpy(*place, name.data, name.size);
+        (*place)[name.size] = 0;
+    }
+}
+
+void redis_reset(struct redis_client *c, const struct redis_args *a,
+                 struct buf *out)
+{
+    (void)a;
+    c->protocol = 2;
+    c->database = 0;
+    c->clustered = c->muted = false;
+    c->skips = 0;
+    redis_multi_end(c);
+    redis_pubsub_forget(c);
+    pass_become(&c->pass, NULL, NULL);
+    rename_client(&c->name, slice_of("", 0));
+    resp_simple(out, "RESET");
+}
+
+void redis_readonly(struct redis_client *c, const struct redis_args *a,
+                    struct buf *out)
+{
+    (void)a;
+    c->clustered = true;
+    resp_simple(out, "OK");
+}
+
+static bool name_fits(struct slice name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if (name.data[i] < '!' || name.data[i] > '~')
+            return false;
+    return name.size <= REDIS_NAME_MAX;
+}
+
+static void hello_reply(const struct redis_client *c, struct buf *out)
+{
+    resp_map(out, c->protocol, 7);
+    resp_bulk_text(out, "server");
+    resp_bulk_text(out, "redis");
+    resp_bulk_text(out, "version");
+    resp_bulk_text(out, REDIS_VERSION);
+    resp_bulk_text(out, "proto");
+    resp_integer(out, c->protocol);
+    resp_bulk_text(out, "id");
+    resp_integer(out, (int64_t)c->id);
+    resp_bulk_text(out, "mode");
+    resp_bulk_text(out, "cluster");
+    resp_bulk_text(out, "role");
+    resp_bulk_text(out, "master");
+    resp_bulk_text(out, "modules");
+    resp_array(out, 0);
+}
+
+void redis_hello(struct redis_client *c, const struct redis_args *a,
+                 struct buf *out)
+{
+    struct slice name = {0};
+    char text[160];
+    int64_t version = c->protocol;
+
+    if (a->n > 1 && !resp_to_integer(redis_arg(a, 1), &version)) {
+        redis_error(out,
+                    "ERR Protocol version is not an integer or out of range");
+        return;
+    }
+    if (version != 2 && version != 3) {
+        redis_error(out, "NOPROTO unsupported protocol version");
+        return;
+    }
+    for (uint32_t i = 2; i < a->n; i++) {
+        struct slice word = redis_arg(a, i);
+        if (redis_is(word, "AUTH") && i + 2 < a->n) {
+            if (!redis_logged_in(c, "ERR HELLO AUTH is refused: this cluster "
+                                    "has no users and passwords; connect "
+                                    "without", out))
+                return;
+            i += 2;
+            continue;
+        }
+        if (redis_is(word, "SETNAME") && i + 1 < a->n) {
+            name = redis_arg(a, ++i);
+            if (name_fits(name))
+                continue;
+            redis_error(out, "ERR Client names cannot contain spaces, "
+                             "newlines or special characters.");
+            return;
+        }
+        snprintf(text, sizeof text, "ERR Syntax error in HELLO option '%.*s'",
+                 (int)MIN_OF(word.size, (size_t)64), (const char *)word.data);
+        redis_error(out, text);
+        return;
+    }
+    if (!c->pass.who) {
+        redis_error(out, "NOAUTH HELLO must be called with the client already "
+                         "authenticated, otherwise the HELLO AUTH <user> "
+                         "<pass> option can be used to authenticate the client "
+                         "and select the RESP protocol version at the same "
+                         "time");
+        return;
+    }
+    if (name.data)
+        rename_client(&c->name, name);
+    c->protocol = (unsigned)version;
+    hello_reply(c, out);
+}
+
+/* ---- CLIENT ---- */
+
+static void client_id(struct redis_client *c, const struct redis_args *a,
+                      struct buf *out)
+{
+    (void)a;
+    resp_integer(out, (int64_t)c->id);
+}
+
+static void client_setname(struct redis_client *c, const struct redis_args *a,
+                           struct buf *out)
+{
+    if (!name_fits(redis_arg(a, 2))) {
+        redis_error(out, "ERR Client names cannot contain spaces, newlines "
+                         "or special characters.");
+        return;
+    }
+    rename_client(&c->name, redis_arg(a, 2));
+    resp_simple(out, "OK");
+}
+
+static void client_getname(struct redis_client *c, const struct redis_args *a,
+                           struct buf *out)
+{
+    (void)a;
+    if (c->name)
+        resp_bulk_text(out, c->name);
+    else
+        resp_null(out, c->protocol);
+}
+
+static void client_setinfo(struct redis_client *c, const struct redis_args *a,
+                           struct buf *out)
+{
+    struct slice what = redis_arg(a, 2), value = redis_arg(a, 3);
+    bool lib = redis_is(what, "LIB-NAME");
+    char text[160];
+
+    if (!lib && !redis_is(what, "LIB-VER")) {
+        snprintf(text, sizeof text, "ERR Unrecognized option '%.*s'",
+                 (int)MIN_OF(what.size, (size_t)64), (const char *)what.data);
+        redis_error(out, text);
+    } else if (!name_fits(value)) {
+        snprintf(text, sizeof text, "ERR %s cannot contain spaces, newlines "
+                                    "or special characters.",
+                 lib ? "lib-name" : "lib-ver");
+        redis_error(out, text);
+    } else {
+        rename_client(lib ? &c->lib_name : &c->lib_version, value);
+        resp_simple(out, "OK");
+    }
+}
+
+static const char *flags_of(const struct redis_client *c)
+{
+    if (c->subscriber.all)
+        return redis_is_blocked(c) ? "Pb" : "P";
+    return redis_is_blocked(c) ? "b" : "N";
+}
+
+void redis_client_line(const struct redis_client *c, struct buf *out)
+{
+    char peer[ADDRESS_MAX + 1], text[4 * REDIS_NAME_MAX + ADDRESS_MAX + 400];
+    size_t out_bytes = conn_pending(c->conn) + c->early;
+    unsigned idle = (c->door->l->ticks - c->heard) / REDIS_TICKS; /* s */
+    struct slice user = redis_user(c);
+    int n;
+
+    conn_peer(c->conn, peer);
+    n = snprintf(text, sizeof text,
+                 "id=%" PRIu64 " addr=%s name=%s age=%" PRIu64
+                 " idle=%u flags=%s db=%u sub=%u psub=%u ssub=%u multi=-1"
+                 " qbuf=0 qbuf-free=0 argv-mem=%zu obl=0 oll=0 omem=%zu"
+                 " tot-mem=%zu events=r cmd=%s user=%.*s redir=-1"
+                 " resp=%u lib-name=%s lib-ver=%s\n",
+                 c->id, peer, c->name ? c->name : "",
+                 (node_now().ms - c->since_ms) / 1000, idle, flags_of(c),
+                 c->database, c->subscriber.count[SPACE_CHANNELS],
+                 c->subscriber.count[SPACE_PATTERNS],
+                 c->subscriber.count[SPACE_SHARDS],
+                 c->kept, out_bytes, c->kept + out_bytes,
+                 c->last ? c->last->name : "NULL", (int)user.size,
+                 (const char *)user.data, c->protocol,
+                 c->lib_name ? c->lib_name : "",
+                 c->lib_version ? c->lib_version : "");
+    buf_append(out, text, (size_t)n);
+}
+
+static void client_info(struct redis_client *c, const struct redis_args *a,
+                        struct buf *out)
+{
+    static const struct redis_command this = {.name = "client|info"};
+    struct buf line = {0};
+
+    (void)a;
+    c->last = &this;
+    redis_client_line(c, &line);
+    resp_verbatim(out, c->protocol, buf_slice(&line));
+    buf_release(&line);
+}
+
+/* NO-EVICT, NO-TOUCH: nothing is ever evicted here. */
+static void client_on_off(struct redis_client *c, const struct redis_args *a,
+                          struct buf *out)
+{
+    (void)c;
+    if (redis_arg_is(a, 2, "ON") || redis_arg_is(a, 2, "OFF"))
+        resp_simple(out, "OK");
+    else
+        redis_error(out, "ERR syntax error");
+}
+
+static void client_reply(struct redis_client *c, const struct redis_args *a,
+                         struct buf *out)
+{
+    if (redis_arg_is(a, 2, "SKIP")) {
+        c->skips = 2;
+    } else if (redis_arg_is(a, 2, "ON") || redis_arg_is(a, 2, "OFF")) {
+        c->muted = redis_arg_is(a, 2, "OFF");
+        c->skips = 0;
+        resp_simple(out, "OK");
+    } else {
+        redis_error(out, "ERR syntax error");
+    }
+}
+
+void redis_client_command(struct redis_client *c, const struct redis_args *a,
+                          struct buf *out)
+{
+    static const struct redis_sub subs[] = {
+        {"ID", "id", 2, client_id},
+        {"SETNAME", "setname", 3, client_setname},
+        {"GETNAME", "getname", 2, client_getname},
+        {"SETINFO", "setinfo", 4, client_setinfo},
+        {"INFO", "info", 2, client_info},
+        {"LIST", "list", -2, NULL}, /* a command of its own for us */
+        {"KILL", "kill", -3, NULL}, /* so are these two */
+        {"UNBLOCK", "unblock", -3, NULL},
+        {"REPLY", "reply", 3, client_reply},
+        {"NO-EVICT", "no-evict", 3, client_on_off},
+        {"NO-TOUCH", "no-touch", 3, client_on_off},
+    };
+
+    redis_sub(subs, ARRAY_LEN(subs), "client", c, a, out);
+}
+
+/* ---- CONFIG ---- */
+
+typedef void setting_visit(void *arg, const char *name, const char *value);
+
+/* What clients and tools ask for; nothing is changed through this door. */
+static void settings(const struct redis_client *c, setting_visit *visit,
+                     void *arg)
+{
+    const struct node_options *o = &c->door->l->node->o;
+    char port[8], clients[16], bulk[16], databases[8], notify[LETTERS_SIZE];
+    const char *const pairs[][2] = {
+        {"save", ""},
+        {"appendonly", "yes"},
+        {"appendfsync", "always"},
+        {"maxmemory", "0"},
+        {"maxmemory-policy", "noeviction"},
+        {"databases", databases},
+        {"timeout", "0"},
+        {"cluster-enabled", "yes"},
+        {"port", port},
+        {"bind", o->redis_listen.host},
+        {"maxclients", clients},
+        {"proto-max-bulk-len", bulk},
+        {"notify-keyspace-events", notify},
+    };
+    char number[RESP_INTEGER_SIZE + 1];
+
+    snprintf(port, sizeof port, "%u", o->redis_listen.port);
+    snprintf(clients, sizeof clients, "%u",
+             c->door->clients_max);
+    snprintf(bulk, sizeof bulk, "%d", VALUE_BYTES_MAX);
+    snprintf(databases, sizeof databases, "%d", REDIS_DATABASES);
+    letters_write(redis_notify_setting(c->door->l), notify);
+    for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)
+        visit(arg, pairs[i][0], pairs[i][1]);
+    for (unsigned i = 0; redis_tuning_name(i); i++) {
+        number[resp_from_integer(number, redis_tuning_get(i))] = 0;
+        visit(arg, redis_tuning_name(i), number);
+    }
+}
+
+struct getting {
+    const struct redis_args *a;
+    struct buf pairs;
+    size_t n;
+};
+
+static void get_if_asked(void *arg, const char *name, const char *value)
+{
+    struct getting *x = arg;
+
+    for (uint32_t i = 2; i < x->a->n; i++)
+        if (redis_glob(redis_arg(x->a, i), name)) {
+            resp_bulk_text(&x->pairs, name);
+            resp_bulk_text(&x->pairs, value);
+            x->n++;
+            return;
+        }
+}
+
+static void config_get(struct redis_client *c, const struct redis_args *a,
+                       struct buf *out)
+{
+    struct getting x = {.a = a};
+
+    settings(c, get_if_asked, &x);
+    resp_map(out, c->protocol, x.n);
+    buf_append(out, x.pairs.data, x.pairs.size);
+    buf_release(&x.pairs);
+}
+
+struct wish {
+    struct slice name, value;
+    bool is_so;
+};
+
+static void compare_wish(void *arg, const char *name, const char *value)
+{
+    struct wish *w = arg;
+
+    w->is_so |= call_word_is(w->name, name) && call_word_is(w->value, value);
+}
+
+/* Why the pair at `i` is refused; NULL: it is not. What is so already may be
+ * asked for. */
+static const char *refusal_of(const struct redis_client *c,
+                              const struct redis_args *a, uint32_t i)
+{
+    struct wish w = {redis_arg(a, i), redis_arg(a, i + 1), false};
+    unsigned tuning;
+    int64_t value;
+
+    if (redis_tuning_find(w.name, &tuning))
+        return redis_tuning_parse(w.value, &value)
+                   ? NULL
+                   : "argument couldn't be parsed into an integer";
+    settings(c, compare_wish, &w);
+    return w.is_so ? NULL : "settings are in the configuration of coatcheckd";
+}
+
+static void config_set(struct redis_client *c, const struct redis_args *a,
+                       struct buf *out)
+{
+    unsigned tuning;
+    int64_t value;
+    char text[200];
+
+    if (a->n % 2) {
+        redis_error(out, "ERR syntax error");
+        return;
+    }
+    for (uint32_t i = 2; i < a->n; i += 2) {
+        struct slice name = redis_arg(a, i);
+        const char *why = refusal_of(c, a, i);
+        if (!why)
+            continue;
+        snprintf(text, sizeof text, "ERR CONFIG SET failed (possibly related "
+                 "to argument '%.*s') - %s", (int)MIN_OF(name.size, (size_t)64),
+                 (const char *)name.data, why);
+        redis_error(out, text);
+        return;
+    }
+    for (uint32_t i = 2; i < a->n; i += 2)
+        if (redis_tuning_find(redis_arg(a, i), &tuning) &&
+            redis_tuning_parse(redis_arg(a, i + 1), &value))
+            redis_tuning_set(tuning, value);
+    resp_simple(out, "OK");
+}
+
+void redis_config(struct redis_client *c, const struct redis_args *a,
+                  struct buf *out)
+{
+    static const struct redis_sub subs[] = {
+        {"GET", "get", -3, config_get},
+        {"SET", "set", -4, config_set},
+    };
+
+    redis_sub(subs, ARRAY_LEN(subs), "config", c, a, out);
+}
+
+/* ---- FUNCTION: there are none, and none can be loaded ---- */
+
+static void function_flush(struct redis_client *c, const struct redis_args *a,
+                           struct buf *out)
+{
+    (void)c;
+    if (a->n == 2 || (a->n == 3 && (redis_arg_is(a, 2, "SYNC") ||
+                                    redis_arg_is(a, 2, "ASYNC"))))
+        resp_simple(out, "OK");
+    else
+        redis_error(out, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+}
+
+static void function_list(struct redis_client *c, const struct redis_args *a,
+                          struct buf *out)
+{
+    (void)c;
+    (void)a;
+    resp_array(out, 0);
+}
+
+void redis_function(struct redis_client *c, const struct redis_args *a,
+                    struct buf *out)
+{
+    static const struct redis_sub subs[] = {
+        {"FLUSH", "flush", -2, function_flush},
+        {"LIST", "list", -2, function_list},
+    };
+
+    redis_sub(subs, ARRAY_LEN(subs), "function", c, a, out);
+}

@@ -1,0 +1,87 @@
+/* bits.c - GETBIT, SETBIT, BITCOUNT. The first bit is the highest of the
+ * first byte. */
+#include "node/front/redis/redis.h"
+
+#include "node/front/redis/call.h"
+#include "node/machine/calls/args.h"
+
+static bool answer_argument(struct redis_cmd *cmd,
+                            const struct operation_reply *r, struct buf *out)
+{
+    (void)cmd;
+    if (r->status != STATUS_OK)
+        return false;
+    resp_integer(out, (int64_t)r->argument);
+    return true;
+}
+
+void redis_setbit(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    int64_t at;
+    bool bit;
+
+    if (redis_fails(cmd, words_bit(&w, &at, &bit)))
+        return;
+    cmd->op = (struct operation){.op = OP_SET_BIT, .key = redis_arg(a, 1),
+                                 .argument = (uint64_t)(2 * at + bit)};
+    redis_go(cmd, answer_argument);
+}
+
+static void ask_value(struct redis_cmd *cmd, const struct redis_args *a,
+                      redis_answer *answer)
+{
+    cmd->op = (struct operation){.op = OP_GET, .key = redis_arg(a, 1)};
+    redis_go(cmd, answer);
+}
+
+static bool answer_bit(struct redis_cmd *cmd, const struct operation_reply *r,
+                       struct buf *out)
+{
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    resp_integer(out, words_bit_of(r->value, cmd->sum));
+    return true;
+}
+
+void redis_getbit(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    bool unused;
+
+    if (!redis_fails(cmd, words_bit(&w, &cmd->sum, &unused)))
+        ask_value(cmd, a, answer_bit);
+}
+
+/* ---- BITCOUNT ---- */
+
+struct counting {
+    const char *error; /* told only if the key is there, as Redis does */
+    struct words_range range;
+};
+
+static bool answer_bits(struct redis_cmd *cmd,
+                        const struct operation_reply *r, struct buf *out)
+{
+    const struct counting *x = cmd->state;
+
+    if (r->status == STATUS_NOT_FOUND)
+        resp_integer(out, 0);
+    else if (r->status != STATUS_OK)
+        return false;
+    else if (x->error)
+        redis_error(out, x->error);
+    else
+        resp_integer(out, words_bits_in(&x->range, r->value));
+    return true;
+}
+
+void redis_bitcount(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    struct counting *x = xmalloc(sizeof *x);
+
+    x->error = words_range(&w, &x->range);
+    cmd->state = x;
+    ask_value(cmd, a, answer_bits);
+}

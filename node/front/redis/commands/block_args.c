@@ -1,0 +1,107 @@
+/* block_args.c - see block_args.h. */
+#include "node/front/redis/commands/block_args.h"
+
+#include "node/machine/calls/call.h"
+
+/* Seconds, rounded up: the least that is not 0 does not wait for ever. */
+static bool seconds(struct slice word, uint64_t *ms)
+{
+    double s;
+
+    if (!call_text_double(word, &s) || s < 0 || s * 1000 >= (double)INT64_MAX)
+        return false;
+    *ms = (uint64_t)(s * 1000);
+    *ms += (double)*ms < s * 1000;
+    return true;
+}
+
+/* timeout numkeys key... END [COUNT n] */
+static bool parse_many(const struct call_words *w, struct block_words *out)
+{
+    int64_t n, count = 1;
+    uint32_t options;
+
+    if (!call_word_integer(w->words[2], &n) || n < 1 || n > w->n - 4)
+        return false;
+    out->first = 3;
+    out->n = (uint32_t)n;
+    options = out->first + out->n + 1;
+    if (options < w->n) {
+        out->count = options + 1;
+        if (w->n != options + 2 || !call_word_is(w->words[options], "COUNT") ||
+            !call_word_integer(w->words[out->count], &count) || count < 1)
+            return false;
+    }
+    out->takes = (uint32_t)MIN_OF(count, (int64_t)UINT32_MAX);
+    return seconds(w->words[1], &out->timeout_ms);
+}
+
+/* [COUNT n] [BLOCK ms] STREAMS key... id... */
+static bool parse_read(const struct call_words *w, struct block_words *out)
+{
+    int64_t ms = -1;
+    uint32_t i = 1;
+
+    for (; i + 1 < w->n && !call_word_is(w->words[i], "STREAMS"); i += 2) {
+        if (call_word_is(w->words[i], "COUNT"))
+            out->count = i + 1;
+        else if (!call_word_is(w->words[i], "BLOCK") ||
+                 !call_word_integer(w->words[i + 1], &ms) || ms < 0)
+            return false;
+    }
+    if (ms < 0 || i + 1 >= w->n || (w->n - i - 1) % 2)
+        return false;
+    out->first = i + 1;
+    out->n = (w->n - out->first) / 2;
+    out->timeout_ms = (uint64_t)ms;
+    return true;
+}
+
+bool block_words_parse(const struct call_words *w, struct block_words *out)
+{
+    unsigned number = w->kind->number;
+
+    *out = (struct block_words){
+        .type = w->kind->family == FAMILY_LIST   ? LAYOUT_TYPE_LIST
+                : w->kind->family == FAMILY_ZSET ? LAYOUT_TYPE_ZSET
+                                                 : LAYOUT_TYPE_STREAM,
+        .moves = number == CALL_BLMOVE || number == CALL_BRPOPLPUSH};
+    if (number == CALL_XREAD)
+        return parse_read(w, out);
+    if (w->kind->counted)
+        return parse_many(w, out);
+    out->first = out->takes = 1;
+    out->n = out->moves ? 1 : w->n - 2;
+    return seconds(w->words[w->n - 1], &out->timeout_ms);
+}
+
+struct call_words block_words_one(const struct call_words *w,
+                                  const struct block_words *b, uint32_t i,
+                                  struct slice room[BLOCK_ONE_WORDS_MAX])
+{
+    const struct slice key = w->words[b->first + i];
+    uint32_t n = 1;
+
+    if (b->n == 1)
+        return *w;
+    room[0] = w->words[0];
+    if (w->kind->counted) {
+        room[n++] = w->words[1];
+        room[n++] = slice_str("1");
+        room[n++] = key;
+        room[n++] = w->words[b->first + b->n];
+    } else if (b->takes) {
+        room[n++] = key;
+        room[n++] = w->words[w->n - 1];
+    }
+    if (b->count) {
+        room[n++] = slice_str("COUNT");
+        room[n++] = w->words[b->count];
+    }
+    if (!b->takes) {
+        room[n++] = slice_str("STREAMS");
+        room[n++] = key;
+        room[n++] = w->words[b->first + b->n + i];
+    }
+    return (struct call_words){w->kind, room, n};
+}

@@ -1,0 +1,29 @@
+/* block_args.h - the words of a call that blocks: for which keys it waits and
+ * how long, and the same call of only one of them. Pure. */
+#ifndef NODE_FRONT_REDIS_COMMANDS_BLOCK_ARGS_H
+#define NODE_FRONT_REDIS_COMMANDS_BLOCK_ARGS_H
+
+#include "proto/call/calls.h"
+
+enum { BLOCK_ONE_WORDS_MAX = 7 };
+
+struct block_words {
+    uint8_t type;        /* enum layout_type: what it waits for */
+    uint32_t first, n;   /* its keys that are waited for; of streams as many
+                            ids follow */
+    uint32_t count;      /* the place of the number behind COUNT; 0: none */
+    uint32_t takes;      /* elements, at most; 0: it only reads */
+    bool moves;          /* what it takes, to another key */
+    uint64_t timeout_ms; /* 0: for ever */
+};
+
+/* Of a call with CALL_BLOCKS whose arity fits. False: it does not block, or its
+ * words make no sense, which the call itself will say. */
+bool block_words_parse(const struct call_words *w, struct block_words *out);
+
+/* The call for its key `i` alone; borrows from `w` and `room`. */
+struct call_words block_words_one(const struct call_words *w,
+                                  const struct block_words *b, uint32_t i,
+                                  struct slice room[BLOCK_ONE_WORDS_MAX]);
+
+#endif

@@ -1,0 +1,243 @@
+/* cursor.c - see cursor.h. */
+#include "node/front/redis/commands/cursor.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/queue.h>
+
+#include "node/front/redis/keys.h"
+#include "proto/limits.h"
+
+enum {
+    GROUP_SHIFT = 43,
+    ALL_SHIFT = 42,
+    TRY_SHIFT = 40,
+    TRIES = 1 << (ALL_SHIFT - TRY_SHIFT),
+    BEGINNING = 1,      /* the hash of a group's beginning */
+    NEAR_LOOKS = 1000,  /* at places of other groups */
+};
+#define HASH_MASK ((UINT64_C(1) << TRY_SHIFT) - 1)
+/* The same on all nodes of all releases. */
+#define HASH_SEED UINT64_C(0x636f6174636865)
+
+_Static_assert(GROUP_COUNT_MAX <= 1 << (53 - GROUP_SHIFT),
+               "a cursor fits a double");
+
+struct position {
+    TAILQ_ENTRY(position) in_list;
+    struct position *next_same; /* in its bucket */
+    uint64_t number;
+    unsigned database;
+    bool used;          /* its scan has gone on */
+    uint32_t size;
+    uint8_t key[];
+};
+
+TAILQ_HEAD(positions, position);
+
+struct redis_cursors {
+    pthread_mutex_t lock;
+    unsigned count;
+    size_t bytes;
+    struct positions waiting, used; /* latest first */
+    struct position *buckets[CURSORS_MAX];
+};
+
+struct redis_cursors *redis_cursors_new(void)
+{
+    struct redis_cursors *t = xcalloc(1, sizeof *t);
+
+    pthread_mutex_init(&t->lock, NULL);
+    TAILQ_INIT(&t->waiting);
+    TAILQ_INIT(&t->used);
+    return t;
+}
+
+/* ---- numbers ---- */
+
+/* Of a place behind a key, which is written with a zero byte at its end, it is
+ * the key's: so a search finds it by the key. */
+static uint64_t hash_of(unsigned database, struct slice key)
+{
+    uint64_t hash;
+
+    if (!key.size)
+        return BEGINNING;
+    if (key.size > 1 && !key.data[key.size - 1])
+        key.size--;
+    hash = redis_key_hash(HASH_SEED + database, key) & HASH_MASK;
+    return hash > BEGINNING ? hash : BEGINNING + 1;
+}
+
+/* Of a group, or of all. */
+static uint64_t scope_of(uint64_t cursor)
+{
+    return cursor >> ALL_SHIFT;
+}
+
+bool redis_cursor_of_all(uint64_t cursor)
+{
+    return scope_of(cursor) == 1 && cursor & HASH_MASK;
+}
+
+uint32_t redis_cursor_group(uint64_t cursor)
+{
+    uint64_t group = (cursor >> GROUP_SHIFT) + 1;
+
+    return cursor & HASH_MASK && !(scope_of(cursor) & 1) &&
+                   group <= GROUP_COUNT_MAX
+               ? (uint32_t)group
+               : 0;
+}
+
+bool redis_cursor_is(uint64_t cursor, unsigned database, struct slice key)
+{
+    return (cursor & HASH_MASK) == hash_of(database, key);
+}
+
+/* ---- the table ---- */
+
+static struct position **bucket_of(struct redis_cursors *t, uint64_t number)
+{
+    return &t->buckets[(number ^ number >> GROUP_SHIFT) % CURSORS_MAX];
+}
+
+static struct position *find(struct redis_cursors *t, uint64_t number)
+{
+    struct position *p = *bucket_of(t, number);
+
+    while (p && p->number != number)
+        p = p->next_same;
+    return p;
+}
+
+static size_t bytes_of(const struct position *p)
+{
+    return sizeof *p + p->size;
+}
+
+static void forget(struct redis_cursors *t, struct position *p)
+{
+    struct position **at = bucket_of(t, p->number);
+
+    while (*at != p)
+        at = &(*at)->next_same;
+    *at = p->next_same;
+    TAILQ_REMOVE(p->used ? &t->used : &t->waiting, p, in_list);
+    t->count--;
+    t->bytes -= bytes_of(p);
+    free(p);
+}
+
+void redis_cursors_free(struct redis_cursors *t)
+{
+    struct position *p;
+
+    if (!t)
+        return;
+    while ((p = TAILQ_FIRST(&t->waiting)) || (p = TAILQ_FIRST(&t->used)))
+        forget(t, p);
+    pthread_mutex_destroy(&t->lock);
+    free(t);
+}
+
+/* The latest of its list. */
+static void touch(struct redis_cursors *t, struct position *p, bool used)
+{
+    TAILQ_REMOVE(p->used ? &t->used : &t->waiting, p, in_list);
+    p->used = used;
+    TAILQ_INSERT_HEAD(used ? &t->used : &t->waiting, p, in_list);
+}
+
+static void add(struct redis_cursors *t, uint64_t number, unsigned database,
+                struct slice key)
+{
+    struct position *p = xmalloc(sizeof *p + key.size);
+    struct position *old;
+
+    *p = (struct position){.number = number, .database = database,
+                           .size = (uint32_t)key.size};
+    memcpy(p->key, key.data, key.size);
+    while (t->count >= CURSORS_MAX ||
+           (t->count && t->bytes + bytes_of(p) > CURSORS_BYTES_MAX)) {
+        old = TAILQ_LAST(&t->used, positions);
+        forget(t, old ? old : TAILQ_LAST(&t->waiting, positions));
+    }
+    p->next_same = *bucket_of(t, number);
+    *bucket_of(t, number) = p;
+    TAILQ_INSERT_HEAD(&t->waiting, p, in_list);
+    t->count++;
+    t->bytes += bytes_of(p);
+}
+
+static bool is(const struct position *p, unsigned database, struct slice key)
+{
+    return p->database == database &&
+           slice_equal(slice_of(p->key, p->size), key);
+}
+
+uint64_t redis_cursors_put(struct redis_cursors *t, uint32_t group,
+                           unsigned database, struct slice next)
+{
+    uint64_t number = (group ? (uint64_t)((group - 1) % GROUP_COUNT_MAX)
+                                   << GROUP_SHIFT
+                             : UINT64_C(1) << ALL_SHIFT) |
+                      hash_of(database, next);
+    struct position *p;
+
+    if (!next.size)
+        return number; /* says all there is to know */
+    pthread_mutex_lock(&t->lock);
+    for (unsigned i = 1; (p = find(t, number)) && !is(p, database, next); i++)
+        if (i < TRIES)
+            number += UINT64_C(1) << TRY_SHIFT;
+        else /* nobody will ever see this */
+            forget(t, p);
+    if (p)
+        touch(t, p, false);
+    else
+        add(t, number, database, next);
+    pthread_mutex_unlock(&t->lock);
+    return number;
+}
+
+bool redis_cursors_find(struct redis_cursors *t, uint64_t cursor,
+                        unsigned database, struct buf *next)
+{
+    struct position *p;
+    bool found;
+
+    if ((cursor & HASH_MASK) == BEGINNING)
+        return true;
+    pthread_mutex_lock(&t->lock);
+    p = find(t, cursor);
+    found = p && p->database == database;
+    if (found) {
+        buf_append(next, p->key, p->size);
+        touch(t, p, true);
+    }
+    pthread_mutex_unlock(&t->lock);
+    return found;
+}
+
+bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
+                        unsigned database, unsigned i, struct buf *next)
+{
+    struct position *p;
+    unsigned left = NEAR_LOOKS;
+
+    pthread_mutex_lock(&t->lock);
+    TAILQ_FOREACH(p, &t->waiting, in_list) {
+        if (!left--) {
+            p = NULL;
+            break;
+        }
+        if (p->database == database &&
+            scope_of(p->number) == scope_of(cursor) && !i--)
+            break;
+    }
+    if (p)
+        buf_append(next, p->key, p->size);
+    pthread_mutex_unlock(&t->lock);
+    return p != NULL;
+}

@@ -1,0 +1,79 @@
+/* cursor.h - where SCANs go on: each place has a number.
+ *
+ * A Redis cursor is a number, a place is a key of up to 64 KiB. Clients hand
+ * cursors back when they like, through any connection, and never say that they
+ * need one no more. So nothing may depend on what a node remembers: a cursor's
+ * number follows from its place alone,
+ *
+ *     1 << 42 | try << 40 | 40 bits of a hash of database and key
+ *
+ * and is the same on every node and after a restart. All numbers are below
+ * 2^53: some clients keep them as doubles (node-redis 4), others in 63 bits.
+ *
+ * Until all nodes know of slots that move (feature level 3) groups are scanned
+ * one after the other, and a place is in one of them, (group - 1) << 43 instead
+ * of the first part. Such cursors go on in this way.
+ *
+ * From a number back to its key. A node remembers the places it gave numbers
+ * for, up to CURSORS_MAX and CURSORS_BYTES_MAX; those whose scan has gone on
+ * make room first, so that a running scan holds one place however many pages it
+ * has. A number that is not remembered (another node's, or from before a
+ * restart, or pushed out) is looked for by scan_page.c: in the groups' keys,
+ * first a little behind places that are remembered, as a scan that changes
+ * nodes with each page is nearby, then from the first key on, as DBSIZE walks.
+ *
+ * WHY NO KEY IS MISSED, as Redis promises of keys that are there all the time:
+ * keys are walked in byte order, whichever group they are in, so behind a
+ * cursor there is all that was not returned yet. A search finds a key with the
+ * number's hash. That is the place itself or, if two keys share a hash, the
+ * first of them: then keys come twice, which Redis allows. If the place's key
+ * was deleted and nothing remembers it, the scan begins anew; the same holds.
+ * (A search that begins at a remembered place looks at some thousand keys; that
+ * one of them, behind the place, shares the hash is as likely as 1 to 10^8.)
+ *
+ * WHY IT ENDS: numbers that a node remembers are unique there (`try` counts
+ * up), and behind a search a page has another length than usual, so that no two
+ * places can send a scan in circles.
+ *
+ * One table per node, for the connections of all loops; any thread. */
+#ifndef NODE_FRONT_REDIS_COMMANDS_CURSOR_H
+#define NODE_FRONT_REDIS_COMMANDS_CURSOR_H
+
+#include <stdint.h>
+
+#include "proto/base/bytes.h"
+
+enum {
+    CURSORS_MAX = 1 << 16,
+    CURSORS_BYTES_MAX = 16 << 20,
+    CURSORS_ALL = 0, /* as a group: all of them */
+};
+
+struct redis_cursors;
+
+struct redis_cursors *redis_cursors_new(void);
+/* NULL is legal. */
+void redis_cursors_free(struct redis_cursors *t);
+
+/* The number of a place: the key to go on with in all groups, or in one (1 to
+ * 1,024), where empty is its beginning. Remembers it (copies). Never 0. */
+uint64_t redis_cursors_put(struct redis_cursors *t, uint32_t group,
+                           unsigned database, struct slice next);
+/* The place of a number: as often as one likes. The key is appended to `next`.
+ * False: not remembered. */
+bool redis_cursors_find(struct redis_cursors *t, uint64_t cursor,
+                        unsigned database, struct buf *next);
+
+/* Is it a place in all groups? */
+bool redis_cursor_of_all(uint64_t cursor);
+/* Else in this one; 0: no cursor of ours has this number. */
+uint32_t redis_cursor_group(uint64_t cursor);
+/* Is `key` where this cursor goes on? */
+bool redis_cursor_is(uint64_t cursor, unsigned database, struct slice key);
+/* The `i`-th place that is remembered of the cursor's group, or of all, the
+ * latest being 0; appended to `next`. False: there are no more, or it would
+ * take long. */
+bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
+                        unsigned database, unsigned i, struct buf *next);
+
+#endif

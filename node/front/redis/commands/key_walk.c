@@ -1,0 +1,222 @@
+/* key_walk.c - see key_walk.h. */
+#include "node/front/redis/commands/key_walk.h"
+
+#include <stdlib.h>
+
+#include "proto/base/glob.h"
+
+enum { IN_VAIN_MAX = 200 }; /* times 50 ms */
+
+static void parts_free(struct walk *w)
+{
+    for (uint32_t i = 0; i < w->n; i++) {
+        struct walk_part *p = &w->v[i];
+        buf_release(&p->next);
+        buf_release(&p->begun);
+        buf_release(&p->ask);
+        buf_release(&p->first);
+        buf_release(&p->page);
+    }
+    free(w->v);
+    w->v = NULL;
+    w->n = 0;
+}
+
+static void walk_release(struct redis_cmd *cmd)
+{
+    struct walk *w = cmd->state;
+
+    parts_free(w);
+    buf_release(&w->pattern);
+    buf_release(&w->within);
+    buf_release(&w->beyond);
+    buf_release(&w->low);
+    buf_release(&w->high);
+}
+
+const struct cluster_map *redis_walk_map(struct redis_cmd *cmd)
+{
+    const struct loop *l = cmd->client->door->l;
+
+    if (l->shard)
+        return shard_map(l->shard);
+    redis_status_error(redis_begin(cmd), STATUS_NOT_INITIALISED);
+    redis_end(cmd);
+    return NULL;
+}
+
+struct walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n)
+{
+    struct walk *w = xcalloc(1, sizeof *w);
+
+    w->v = xcalloc(n + 1, sizeof *w->v); /* there may be none */
+    w->n = n;
+    cmd->state = w;
+    cmd->release = walk_release;
+    return w;
+}
+
+/* All that a walk of these databases has to ask. */
+static void add_parts(const struct redis_cmd *cmd, struct walk *w,
+                      const struct cluster_map *map)
+{
+    const struct redis_client *c = cmd->client;
+
+    w->v = xcalloc((size_t)map->n_groups * w->databases, sizeof *w->v);
+    w->n = 0;
+    for (unsigned d = 0; d < w->databases; d++) {
+        unsigned database = w->databases > 1 ? d : cmd->database;
+        if (redis_home(c->door->l, database)) {
+            w->v[w->n++].database = database;
+            continue;
+        }
+        for (unsigned i = 0; i < map->n_groups; i++) {
+            if (!redis_has(c, database, &map->groups[i], w->told))
+                continue;
+            w->v[w->n].group = map->groups[i].id;
+            w->v[w->n++].database = database;
+        }
+    }
+}
+
+struct walk *redis_walk_all(struct redis_cmd *cmd,
+                            const struct cluster_map *map, unsigned databases,
+                            bool told)
+{
+    struct walk *w = redis_walk_new(cmd, 0);
+
+    w->databases = databases;
+    w->told = told;
+    free(w->v);
+    add_parts(cmd, w, map);
+    return w;
+}
+
+void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    struct walk *w = cmd->state;
+    struct walk_part *p = &w->v[i];
+    struct scan s = {
+        .group = p->group,
+        .key = slice_str(p->group ? "" : "-"),
+        .flags = w->flags,
+        .keys_max = w->keys_max,
+        .begin = buf_slice(&p->next),
+        .pattern = buf_slice(&w->pattern),
+    };
+
+    cmd->database = p->database;
+    if (p->deleting) {
+        o->op = OP_TRANSACT;
+        o->key = buf_slice(&p->first);
+    } else {
+        o->op = OP_SCAN;
+        if (w->flags & SCAN_REVERSE)
+            s.begin = slice_of("", 0);
+        redis_walk_bound(w, &s);
+        buf_clear(&p->ask);
+        scan_encode(&s, &p->ask);
+    }
+    o->value = buf_slice(&p->ask);
+}
+
+bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
+                     const struct operation_reply *r, struct scan_page *page)
+{
+    struct walk *w = cmd->state;
+    struct walk_part *p = &w->v[part];
+
+    if (r->status == STATUS_INVALID && p->group) {
+        *page = (struct scan_page){0};
+        w->unknown = true;
+        return true;
+    }
+    if (r->status != STATUS_OK ||
+        scan_page_decode(r->value, page) != STATUS_OK)
+        return false;
+    if (!p->group || !page->index) /* 0: the database does not exist */
+        return true;
+    w->there |= 1u << p->database;
+    scan_cover_page(&w->covers[p->database], &p->owner, page->ownership);
+    return true;
+}
+
+void redis_walk_on(struct redis_cmd *cmd, uint32_t part,
+                   const struct scan_page *page)
+{
+    struct walk_part *p = &((struct walk *)cmd->state)->v[part];
+
+    p->more = page->flags & SCAN_PAGE_MORE;
+    buf_clear(&p->next);
+    buf_append(&p->next, page->next.data, page->next.size);
+    cmd->repeat = p->more;
+}
+
+/* Of all databases that exist. */
+static bool is_whole(const struct walk *w)
+{
+    for (unsigned i = 0; i < REDIS_DATABASES; i++)
+        if (w->there >> i & 1 && !scan_cover_whole(&w->covers[i]))
+            return false;
+    return !w->unknown;
+}
+
+bool redis_walk_is_in_vain(struct redis_cmd *cmd)
+{
+    struct walk *w = cmd->state;
+
+    if (is_whole(w) || (w->told && redis_is_clustered(cmd->client)))
+        return false;
+    if (++w->in_vain > IN_VAIN_MAX) {
+        cmd->failed = STATUS_BUSY;
+        return false;
+    }
+    memset(w->covers, 0, sizeof w->covers);
+    w->there = 0;
+    w->unknown = false;
+    return true;
+}
+
+void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    struct walk *w = cmd->state;
+
+    if (!redis_walk_is_in_vain(cmd))
+        return;
+    parts_free(w);
+    add_parts(cmd, w, shard_map(cmd->client->door->l->shard));
+    cmd->n_parts = w->n;
+    buf_clear(&cmd->gathered);
+    cmd->sum = 0;
+    *more = REDIS_LATER;
+}
+
+void redis_walk_bound(const struct walk *w, struct scan *s)
+{
+    struct slice within = buf_slice(&w->within);
+
+    if (!within.size)
+        return;
+    s->end = buf_slice(&w->beyond);
+    if (s->end.size && slice_compare(s->begin, s->end) >= 0)
+        s->begin = s->end = within; /* another's cursor: nothing is left */
+    else if (slice_compare(s->begin, within) < 0)
+        s->begin = within;
+}
+
+void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
+{
+    const struct holder *h = cmd->client->pass.who;
+    struct walk *w = cmd->state;
+
+    if (h && !rights_cover(h, RIGHT_READ, redis_keyspace_id(cmd->client),
+                           slice_of("", 0))) {
+        glob_prefix(pattern, &w->within);
+        w->within.size = MIN_OF(w->within.size, (size_t)ACCESS_PREFIX_MAX);
+        scan_prefix_end(buf_slice(&w->within), &w->beyond);
+    }
+    if (pattern.size > SCAN_PATTERN_BYTES_MAX || glob_check(pattern))
+        w->stage = 1;
+    else if (!slice_equal(pattern, slice_str("*")))
+        buf_append(&w->pattern, pattern.data, pattern.size);
+}

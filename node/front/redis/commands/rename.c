@@ -1,0 +1,144 @@
+/* rename.c - RENAME, RENAMENX, COPY, MSETNX: several keys in one step.
+ *
+ * One group decides them, so their keys have to be in one; which is certain if
+ * they share a hash tag. Else the answer is CROSSSLOT, as clients know it.
+ *
+ * These are for a cluster that has no calls yet, and so only strings. */
+#include "node/front/redis/redis.h"
+
+#include "node/front/redis/call.h"
+#include "node/machine/calls/args.h"
+
+static void move(struct redis_cmd *cmd, const struct redis_args *a, enum op op,
+                 uint32_t flags, redis_answer *answer)
+{
+    cmd->op = (struct operation){.op = op, .flags = flags,
+                                 .key = redis_arg(a, 1),
+                                 .value = redis_arg(a, 2)};
+    redis_go(cmd, answer);
+}
+
+static bool answer_renamed(struct redis_cmd *cmd,
+                           const struct operation_reply *r, struct buf *out)
+{
+    (void)cmd;
+    if (r->status == STATUS_NOT_FOUND)
+        redis_error(out, WORDS_NO_SUCH_KEY);
+    else if (r->status == STATUS_OK)
+        resp_simple(out, "OK");
+    else
+        return false;
+    return true;
+}
+
+void redis_rename(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    move(cmd, a, OP_RENAME, 0, answer_renamed);
+}
+
+/* 1 or 0: was it done? */
+static bool answer_done(struct redis_cmd *cmd, const struct operation_reply *r,
+                        struct buf *out)
+{
+    (void)cmd;
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_MET)
+        return false;
+    resp_integer(out, r->status == STATUS_OK);
+    return true;
+}
+
+static bool answer_renamed_nx(struct redis_cmd *cmd,
+                              const struct operation_reply *r, struct buf *out)
+{
+    if (r->status != STATUS_NOT_FOUND)
+        return answer_done(cmd, r, out);
+    redis_error(out, WORDS_NO_SUCH_KEY);
+    return true;
+}
+
+void redis_renamenx(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    move(cmd, a, OP_RENAME, OPERATION_IF_ABSENT, answer_renamed_nx);
+}
+
+static bool answer_copied(struct redis_cmd *cmd,
+                          const struct operation_reply *r, struct buf *out)
+{
+    if (r->status != STATUS_NOT_FOUND)
+        return answer_done(cmd, r, out);
+    resp_integer(out, 0);
+    return true;
+}
+
+void redis_copy(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    int64_t database = cmd->database;
+    bool replace;
+
+    if (redis_fails(cmd, words_copy(&w, &replace, &database)))
+        return;
+    if (database != cmd->database)
+        redis_fail(cmd, WORDS_OTHER_DATABASE);
+    else if (slice_equal(w.words[1], w.words[2]))
+        redis_fail(cmd, WORDS_SAME_KEYS);
+    else
+        move(cmd, a, OP_COPY, replace ? 0 : OPERATION_IF_ABSENT, answer_copied);
+}
+
+/* ---- MSETNX ---- */
+
+static bool answer_all_set(struct redis_cmd *cmd,
+                           const struct operation_reply *r, struct buf *out)
+{
+    if (r->status == STATUS_TOO_LARGE)
+        cmd->complaint = "MSETNX takes at most 128 keys and 4 MiB";
+    return answer_done(cmd, r, out);
+}
+
+/* Is the key of argument `i` one of those before? */
+static bool is_repeated(const struct redis_args *a, uint32_t i)
+{
+    for (uint32_t k = 1; k < i; k += 2)
+        if (slice_equal(redis_arg(a, k), redis_arg(a, i)))
+            return true;
+    return false;
+}
+
+/* All of them are set, or none. Of a key that is named twice the first decides
+ * whether it was there, and the last is what it holds. */
+void redis_msetnx(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    struct buf list = {0};
+    uint32_t n = a->n / 2;
+
+    if (a->n % 2 == 0) {
+        redis_fail(cmd, "ERR wrong number of arguments for 'msetnx' command");
+        return;
+    }
+    if (n > TRANSACT_OPERATIONS_MAX) {
+        redis_fail(cmd, "ERR MSETNX takes at most 128 keys and 4 MiB");
+        return;
+    }
+    transaction_begin(&list, 0, n, 0);
+    for (uint32_t i = 1; i < a->n; i += 2) {
+        struct slice key = redis_arg(a, i);
+        struct operation o = {
+            .op = OP_SET,
+            .flags = is_repeated(a, i) ? 0 : OPERATION_IF_ABSENT,
+            .key = key,
+            .value = redis_arg(a, i + 1),
+        };
+        if (key.size > KEY_BYTES_MAX || o.value.size > TRANSACT_BYTES_MAX) {
+            buf_release(&list);
+            redis_fail(cmd, "ERR MSETNX takes keys of at most 65535 bytes, and "
+                            "4 MiB in all");
+            return;
+        }
+        operation_encode(&o, &list);
+    }
+    cmd->op = (struct operation){.op = OP_TRANSACT, .key = redis_arg(a, 1),
+                                 .value = buf_slice(&list)};
+    redis_go(cmd, answer_all_set);
+    buf_release(&list);
+}

@@ -1,0 +1,355 @@
+/* scan_page.c - SCAN: one page, and the cursor of the next.
+ *
+ * All groups are asked for some keys from one place on. What goes out is what
+ * comes before the first place up to which some group has told its keys: so a
+ * cursor is one place in the order of all keys, whichever group has them then.
+ *
+ * A cursor that this node does not remember is looked for first, see
+ * cursor.h: in pages of keys, which are asked for as any others. */
+#include "node/front/redis/commands/cursor.h"
+#include "node/front/redis/commands/key_walk.h"
+#include "proto/base/glob.h"
+
+enum {
+    SCAN_COUNT = 10,      /* without COUNT */
+    SCAN_COUNT_MAX = 10000,
+    SCAN_LEVEL = 3,       /* since which cursors are places in all groups */
+    GUESSES = 8,          /* places near which a cursor is looked for */
+    GUESS_KEYS = 1000,    /* ... in at least so many keys */
+    GUESS_PAGES = 10,     /* ... and so many pages of the scan */
+};
+
+static struct redis_cursors *cursors_of(const struct redis_cmd *cmd)
+{
+    return cmd->client->door->l->node->redis_cursors;
+}
+
+/* All parts go on there. */
+static void stand_at(struct walk *w, struct slice place)
+{
+    buf_clear(&w->low);
+    buf_append(&w->low, place.data, place.size);
+    for (uint32_t i = 0; i < w->n; i++) {
+        buf_clear(&w->v[i].next);
+        buf_append(&w->v[i].next, place.data, place.size);
+    }
+}
+
+/* ---- looking for a cursor's place ---- */
+
+/* The next stretch to search: behind a remembered place, or all there is.
+ * Places that are near are those where this scan, or another, was lately. */
+static void search_on(struct redis_cmd *cmd, struct walk *w)
+{
+    struct buf near = {0};
+
+    w->guessing = w->guess < GUESSES &&
+                  redis_cursors_near(cursors_of(cmd), w->sought, cmd->database,
+                                     w->guess, &near);
+    w->guess = w->guessing ? w->guess + 1 : GUESSES;
+    stand_at(w, buf_slice(&near));
+    buf_release(&near);
+}
+
+/* It goes on at `place`; the page has another length than usual. */
+static void search_ends(struct redis_cmd *cmd, struct walk *w,
+                        struct slice place)
+{
+    struct rng *rng = &cmd->client->door->rng;
+
+    stand_at(w, place);
+    w->sought = 0;
+    w->keys_max += (uint32_t)rng_below(rng, w->keys_max + 1);
+}
+
+/* Is it before what was found? */
+static bool comes_first(const struct walk *w, struct slice key)
+{
+    return !w->high.size || slice_compare(key, buf_slice(&w->high)) < 0;
+}
+
+/* The first key with that number is looked for in all groups. */
+static void search_page(struct redis_cmd *cmd, uint32_t part,
+                        struct scan_page *page)
+{
+    struct walk *w = cmd->state;
+    struct scan_record k;
+
+    while (scan_page_record(page, &k) && comes_first(w, k.key))
+        if (redis_cursor_is(w->sought, cmd->database, k.key)) {
+            buf_clear(&w->high);
+            buf_append(&w->high, k.key.data, k.key.size);
+        }
+    if (!w->guessing && comes_first(w, page->next))
+        redis_walk_on(cmd, part, page);
+}
+
+/* All have looked. */
+static void search_over(struct redis_cmd *cmd, struct walk *w)
+{
+    if (w->high.size || !w->guessing) /* or it is not there any more */
+        search_ends(cmd, w, buf_slice(&w->high));
+    else
+        search_on(cmd, w);
+}
+
+/* ---- SCAN ---- */
+
+/* How many keys to ask each group for: the page ends where the first of them
+ * has told so many, and the others not as many. */
+static uint32_t keys_of_each(const struct walk *w)
+{
+    return w->n > 1 ? w->keys_max / w->n + 3 : w->keys_max;
+}
+
+static void page_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    struct walk *w = cmd->state;
+    struct walk_part *p = &w->v[i];
+    struct scan s = {
+        .group = p->group,
+        .key = slice_str(p->group ? "" : "-"),
+        .flags = SCAN_KEYS_ONLY,
+        .keys_max = keys_of_each(w),
+        .begin = buf_slice(&p->next),
+        .pattern = buf_slice(&w->pattern),
+    };
+
+    if (w->sought) {
+        s.keys_max = w->guessing ? GUESS_KEYS + GUESS_PAGES * w->keys_max : 0;
+        s.bytes_max = SCAN_PAGE_BYTES_MAX;
+        s.pattern.size = 0;
+    }
+    o->op = OP_SCAN;
+    redis_walk_bound(w, &s);
+    buf_clear(&p->ask);
+    scan_encode(&s, &p->ask);
+    o->value = buf_slice(&p->ask);
+}
+
+static bool page_gather(struct redis_cmd *cmd, uint32_t part,
+                        const struct operation_reply *r)
+{
+    struct walk *w = cmd->state;
+    struct scan_page page;
+
+    if (!redis_walk_page(cmd, part, r, &page))
+        return false;
+    if (w->sought) {
+        search_page(cmd, part, &page);
+        return true;
+    }
+    buf_clear(&w->v[part].page);
+    buf_append(&w->v[part].page, r->value.data, r->value.size);
+    return true;
+}
+
+/* The first place up to which some group has told its keys; empty: all have
+ * told all. */
+static struct slice end_of_page(const struct walk *w)
+{
+    struct slice end = slice_of("", 0);
+    struct scan_page page;
+
+    for (uint32_t i = 0; i < w->n; i++)
+        if (scan_page_decode(buf_slice(&w->v[i].page), &page) == STATUS_OK &&
+            page.flags & SCAN_PAGE_MORE &&
+            (!end.size || slice_compare(page.next, end) < 0))
+            end = page.next;
+    return end;
+}
+
+/* The keys before that. */
+static void take_keys(struct redis_cmd *cmd, const struct walk_part *p,
+                      struct slice end)
+{
+    const struct walk *w = cmd->state;
+    struct scan_page page;
+    struct scan_record k;
+
+    if (scan_page_decode(buf_slice(&p->page), &page) != STATUS_OK)
+        return;
+    while (scan_page_record(&page, &k)) {
+        if (end.size && slice_compare(k.key, end) >= 0)
+            break;
+        if (w->stage && !glob_match(redis_kept_arg(cmd, cmd->flags), k.key))
+            continue;
+        if (w->type && !scan_type_is(k.type, redis_kept_arg(cmd, w->type)))
+            continue;
+        cmd->sum++;
+        resp_bulk(&cmd->gathered, k.key);
+    }
+}
+
+/* The next group behind `place` that this client is told of; 0: none. */
+static uint32_t next_group(const struct redis_cmd *cmd,
+                           const struct cluster_map *map, uint32_t place)
+{
+    while (place < map->n_groups &&
+           !redis_has(cmd->client, cmd->database, &map->groups[place], true))
+        place++;
+    return place < map->n_groups ? map->groups[place].id : 0;
+}
+
+static uint64_t next_cursor(struct redis_cmd *cmd, const struct walk *w,
+                            struct slice end)
+{
+    const struct cluster_map *map = shard_map(cmd->client->door->l->shard);
+    const struct map_group *g = map_group_find(map, w->only);
+    uint32_t group = w->only;
+
+    if (w->only && !end.size)
+        group = g ? next_group(cmd, map, (uint32_t)(g - map->groups) + 1) : 0;
+    return end.size || group ? redis_cursors_put(cursors_of(cmd), group,
+                                                 cmd->database, end)
+                             : 0;
+}
+
+static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    struct walk *w = cmd->state;
+    struct slice end;
+    struct buf place = {0};
+
+    if (w->sought) {
+        search_over(cmd, w);
+        *more = REDIS_MORE;
+        return;
+    }
+    if (!w->only)
+        redis_walk_whole(cmd, more);
+    if (*more != REDIS_DONE) {
+        buf_append(&place, w->low.data, w->low.size);
+        stand_at(w, buf_slice(&place));
+        buf_release(&place);
+        return;
+    }
+    end = end_of_page(w);
+    for (uint32_t i = 0; i < w->n; i++)
+        take_keys(cmd, &w->v[i], end);
+    w->cursor = next_cursor(cmd, w, end);
+}
+
+static void page_joined(struct redis_cmd *cmd, struct buf *out)
+{
+    struct walk *w = cmd->state;
+    char text[RESP_INTEGER_SIZE];
+
+    resp_array(out, 2);
+    resp_bulk(out, slice_of(text, resp_from_integer(text,
+                                                    (int64_t)w->cursor)));
+    redis_keys_joined(cmd, out);
+}
+
+/* Whose is the cursor? Ids of groups grow for ever, what cursors have of them
+ * does not (proto/map/map_group.h). */
+static const struct map_group *group_of(const struct cluster_map *map,
+                                        uint64_t cursor)
+{
+    uint32_t number = redis_cursor_group(cursor);
+
+    for (unsigned i = 1; number && i < map->n_groups; i++)
+        if ((map->groups[i].id - 1) % GROUP_COUNT_MAX + 1 == number)
+            return &map->groups[i];
+    return NULL;
+}
+
+/* Which groups this page is of. NULL: no SCAN gave such a cursor. */
+static struct walk *begin(struct redis_cmd *cmd, const struct cluster_map *map,
+                          uint64_t cursor)
+{
+    const struct map_group *g = NULL;
+    struct walk *w;
+
+    if (cursor && !redis_cursor_of_all(cursor)) {
+        g = group_of(map, cursor);
+        if (!g)
+            return NULL;
+    }
+    if (redis_cursor_of_all(cursor) || (!cursor && map->level >= SCAN_LEVEL))
+        return redis_walk_all(cmd, map, 1, true);
+    w = redis_walk_new(cmd, 1);
+    w->only = g ? g->id : next_group(cmd, map, 0);
+    w->v[0].group = w->only;
+    w->v[0].database = cmd->database;
+    w->n = w->only != 0;
+    return w;
+}
+
+/* MATCH, COUNT, TYPE. `cmd->flags`: which argument is the pattern. Gives an
+ * error text or NULL. */
+static const char *scan_options(struct redis_cmd *cmd, struct walk *w,
+                                const struct redis_args *a, bool *nothing)
+{
+    int64_t n;
+
+    w->keys_max = SCAN_COUNT;
+    for (uint32_t i = 2; i + 1 < a->n; i += 2) {
+        if (redis_arg_is(a, i, "COUNT")) {
+            if (!resp_to_integer(redis_arg(a, i + 1), &n))
+                return "ERR value is not an integer or out of range";
+            if (n < 1)
+                return "ERR syntax error";
+            w->keys_max = (uint32_t)MIN_OF(n, SCAN_COUNT_MAX);
+        } else if (redis_arg_is(a, i, "MATCH")) {
+            cmd->flags = i + 1;
+        } else if (redis_arg_is(a, i, "TYPE")) {
+            w->type = i + 1;
+        } else {
+            return "ERR syntax error";
+        }
+    }
+    /* Only the empty key would match, which is none. */
+    *nothing |= cmd->flags && !redis_arg(a, cmd->flags).size;
+    return a->n % 2 ? "ERR syntax error" : NULL;
+}
+
+/* The place of a cursor, or what to do to find it. */
+static void find_place(struct redis_cmd *cmd, struct walk *w, uint64_t cursor)
+{
+    struct buf next = {0};
+
+    if (!cursor || redis_cursors_find(cursors_of(cmd), cursor, cmd->database,
+                                      &next)) {
+        stand_at(w, buf_slice(&next));
+    } else {
+        w->sought = cursor;
+        search_on(cmd, w);
+    }
+    buf_release(&next);
+}
+
+void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct cluster_map *map = redis_walk_map(cmd);
+    const char *error;
+    bool nothing = false;
+    int64_t cursor;
+    struct walk *w;
+
+    if (!map)
+        return;
+    if (!resp_to_integer(redis_arg(a, 1), &cursor)) {
+        redis_fail(cmd, "ERR invalid cursor");
+        return;
+    }
+    w = begin(cmd, map, (uint64_t)cursor);
+    error = w ? scan_options(cmd, w, a, &nothing)
+              : "ERR invalid cursor: no SCAN of this cluster gave it";
+    if (error) {
+        redis_fail(cmd, error);
+        return;
+    }
+    /* No key can match, or this node leads nothing. */
+    if (nothing || !w->n) {
+        page_joined(cmd, redis_begin(cmd));
+        redis_end(cmd);
+        return;
+    }
+    find_place(cmd, w, (uint64_t)cursor);
+    if (cmd->flags)
+        redis_walk_pattern(cmd, redis_arg(a, cmd->flags));
+    redis_keep(cmd, a);
+    cmd->whole = page_whole;
+    redis_go_parts(cmd, w->n, page_ask, page_gather, page_joined);
+}

@@ -1,0 +1,396 @@
+/* script.c - see script.h. */
+#include "node/front/redis/commands/script.h"
+
+#include "node/front/redis/call.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/retry_private.h"
+#include "node/script/sources.h"
+#include "node/shell/scripts.h"
+
+static struct sources *sources_of(const struct redis *d)
+{
+    return scripts_sources(d->l->node->scripts);
+}
+
+/* The words of an operation of ours. */
+static struct reader words_of(const struct redis_cmd *cmd)
+{
+    struct eval e;
+
+    return reader_of(eval_decode(&cmd->op, &e) == STATUS_OK ? e.words
+                                                            : slice_str(""));
+}
+
+/* The first item of a reply's answer; NULL if there is none. */
+static struct answer_item item_of(const struct operation_reply *r)
+{
+    struct reader in = reader_of(r->value);
+    struct answer_item item;
+
+    return r->status == STATUS_OK && answer_read(&in, &item) == STATUS_OK
+               ? item
+               : (struct answer_item){0};
+}
+
+static void go(struct redis_cmd *cmd, redis_answer *answer)
+{
+    struct redis *d = cmd->client->door;
+    const char *error = redis_call_too_large(&cmd->op);
+
+    if (error)
+        redis_fail(cmd, error);
+    else
+        redis_go(cmd, answer);
+    redis_call_made(d);
+}
+
+static void go_to_shelf(struct redis_cmd *cmd, enum eval_kind kind,
+                        const struct slice *words, uint32_t n,
+                        redis_answer *answer)
+{
+    struct buf *value = &cmd->client->door->value;
+
+    buf_clear(value);
+    eval_encode_shelf(kind, words, n, value, &cmd->op);
+    cmd->database = 0;
+    go(cmd, answer);
+}
+
+/* ---- EVALSHA: the source is found first ---- */
+
+static bool is_by_sha(const struct redis_command *what)
+{
+    return !strncmp(what->name, "evalsha", strlen("evalsha"));
+}
+
+/* The client is told nothing of it. */
+static bool fetched(struct redis_cmd *cmd, const struct operation_reply *r,
+                    struct buf *out)
+{
+    struct answer_item source = item_of(r);
+    char sha[EVAL_SHA_BYTES];
+
+    (void)out;
+    if (source.kind == ANSWER_BYTES)
+        sources_add(sources_of(cmd->client->door), source.bytes, sha);
+    cmd->client->script.found = status_retry(r->status) == RETRY_UNSAFE
+                                    ? STATUS_UNAVAILABLE
+                                    : r->status;
+    return true;
+}
+
+bool redis_eval_first(struct redis_client *c, const struct redis_command *what,
+                      const struct redis_args *a)
+{
+    static const struct redis_command fetching = {.name = "evalsha",
+                                                  .flags = REDIS_WRITE};
+    char sha[EVAL_SHA_BYTES] = "";
+    const struct slice word = slice_of(sha, sizeof sha);
+    struct redis_cmd *cmd;
+
+    if (c->script.looked != c->ends) {
+        c->script.found = STATUS_OK;
+        if (!is_by_sha(what) || !sha_typed(redis_arg(a, 1), sha) ||
+            sources_find(sources_of(c->door), sha, NULL))
+            return true;
+        if (!c->count) {
+            c->script.looked = c->ends;
+            c->script.found = STATUS_BUSY;
+            cmd = redis_cmd_new(c, &fetching);
+            if (cmd)
+                go_to_shelf(cmd, EVAL_SOURCE, &word, 1, fetched);
+        }
+    }
+    if (!c->count)
+        return true;
+    redis_stall(c, REDIS_STALL_EMPTY);
+    return false;
+}
+
+/* ---- EVAL ---- */
+
+/* NULL, or an error. Without a source `o` has EVAL_UNKNOWN. */
+static const char *operation_of(struct redis *d,
+                                const struct redis_command *what,
+                                const struct redis_args *a, struct operation *o)
+{
+    struct buf source = {0};
+    char sha[EVAL_SHA_BYTES];
+    struct slice *words;
+    const char *error;
+    bool known = true;
+
+    (void)redis_call_words(NULL, a, &d->words);
+    words = (void *)d->words.data;
+    if (is_by_sha(what)) {
+        known = sha_typed(words[1], sha) &&
+                sources_find(sources_of(d), sha, &source);
+        words[1] = buf_slice(&source);
+    } else {
+        sources_add(sources_of(d), words[1], sha);
+    }
+    buf_clear(&d->value);
+    error = eval_encode(words + 1, a->n - 1, strchr(what->name, '_'), &d->value,
+                        o);
+    if (!known)
+        o->argument |= EVAL_UNKNOWN;
+    buf_release(&source);
+    return error;
+}
+
+/* The source was kept when the command began, for an EVALSHA behind it. */
+static bool answer_script(struct redis_cmd *cmd,
+                          const struct operation_reply *r, struct buf *out)
+{
+    static const char no_script[] = "ERR Error compiling";
+    struct answer_item item = item_of(r);
+    char sha[EVAL_SHA_BYTES];
+
+    if (item.kind == ANSWER_ERROR &&
+        (eval_is_of_shelf(&cmd->op) ||
+         (item.bytes.size > strlen(no_script) &&
+          !memcmp(item.bytes.data, no_script, strlen(no_script))))) {
+        struct reader words = words_of(cmd);
+        sha_of(eval_word(&words), sha);
+        sources_remove(sources_of(cmd->client->door), sha);
+    }
+    return redis_answer_call(cmd, r, out);
+}
+
+void redis_eval(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    struct redis *d = cmd->client->door;
+    enum status found = cmd->client->script.found;
+    const char *error = operation_of(d, cmd->what, a, &cmd->op);
+    struct buf *out;
+
+    if (!error && !(cmd->op.argument & EVAL_UNKNOWN)) {
+        go(cmd, answer_script);
+        return;
+    }
+    redis_call_made(d);
+    out = redis_begin(cmd);
+    if (error || found == STATUS_OK)
+        redis_error(out, error ? error : eval_no_script);
+    else
+        redis_status_error(out, found);
+    redis_end(cmd);
+}
+
+bool redis_eval_step(struct redis_client *c, const struct redis_command *what,
+                     const struct redis_args *a, struct operation *o,
+                     struct buf *out)
+{
+    const char *error;
+
+    *o = (struct operation){0};
+    error = operation_of(c->door, what, a, o);
+    if (!error)
+        error = redis_call_too_large(o);
+    if (error)
+        redis_error(out, error);
+    else if (o->key.size > KEY_BYTES_MAX)
+        redis_status_error(out, STATUS_KEY_TOO_LARGE);
+    else if (o->argument & EVAL_UNKNOWN && c->script.found != STATUS_OK)
+        redis_status_error(out, c->script.found);
+    else
+        return true;
+    return false;
+}
+
+static bool is_empty(void *arg, uint32_t place, unsigned use)
+{
+    (void)use;
+    return !redis_arg(arg, place).size;
+}
+
+/* Without a key it may be sent on to another group. */
+bool redis_eval_is_alone(const struct redis_client *c,
+                         const struct redis_args *a)
+{
+    static const struct redis_command any = {.flags = REDIS_SCRIPT};
+    struct redis_args words = *a;
+
+    return redis_each_key(&any, a, NULL, is_empty, &words) &&
+           !redis_home(c->door->l, c->database);
+}
+
+void redis_eval_publish(struct loop *l, const struct effect *e)
+{
+    const struct map_keyspace *k =
+        map_keyspace_find(shard_map(l->shard), e->publish.keyspace);
+    struct reader r = reader_of(e->publish.messages);
+    char name[REDIS_KEYSPACE_SIZE];
+    unsigned database = 0;
+
+    while (database < REDIS_DATABASES &&
+           map_keyspace_named(shard_map(l->shard),
+                              redis_keyspace(database, name)) != k)
+        database++;
+    /* Whoever may listen is told by the database: other keyspaces have none. */
+    while (k && database < REDIS_DATABASES && reader_left(&r)) {
+        bool sharded = reader_u8(&r);
+        struct slice channel = eval_word(&r);
+        redis_publish(redis_of(l), database, sharded, channel, eval_word(&r));
+    }
+}
+
+/* ---- what all nodes are asked ---- */
+
+uint32_t redis_script_asked(struct redis *d, enum question_kind kind)
+{
+    if (d->l->index)
+        return 0; /* once for the node */
+    if (kind == QUESTION_KILL)
+        return scripts_kill(d->l->node->scripts);
+    sources_clear(sources_of(d));
+    return 0;
+}
+
+static void heard(struct redis *d, const struct question *asked,
+                  const struct question *answer, struct slice ids)
+{
+    struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
+
+    if (!cmd)
+        return;
+    if (asked->kind == QUESTION_KILL && !question_count(answer, 0)) {
+        redis_fail(cmd, "NOTBUSY No scripts in execution right now.");
+        return;
+    }
+    resp_simple(redis_begin(cmd), "OK");
+    redis_end(cmd);
+}
+
+static void ask_all(struct redis_cmd *cmd, enum question_kind kind)
+{
+    struct buf question = {0}, ids = {0};
+
+    question_begin(&question, kind);
+    question_add(&question, &(struct question_row){0});
+    buf_u64(&ids, redis_cmd_id(cmd));
+    redis_ask_everywhere(cmd->client->door, &question, &ids, false, heard);
+}
+
+bool redis_eval_goes_on(struct redis_cmd *cmd, const struct operation_reply *r)
+{
+    if ((uint8_t)cmd->op.argument == EVAL_FLUSH && r->status == STATUS_OK) {
+        redis_write_end(&cmd->write);
+        ask_all(cmd, QUESTION_FORGET);
+        return true;
+    }
+    if (r->status != STATUS_CROSS_GROUP || cmd->write.lost ||
+        !(cmd->op.argument & EVAL_ANYWHERE))
+        return false;
+    if (r->value.size) {
+        buf_append(&cmd->gathered, r->value.data, r->value.size);
+        cmd->op.key = buf_slice(&cmd->gathered);
+        cmd->op.argument &= ~(uint64_t)EVAL_ANYWHERE;
+    } else if (identity_is_decided(r->status, r->clock) && !cmd->rerun) {
+        /* A key has left while it ran. Nothing was written, and that is its
+         * session's result for good. The next run says where to go. */
+        cmd->rerun = true;
+    } else {
+        return false;
+    }
+    redis_write_end(&cmd->write);
+    redis_submit(cmd, 0, &cmd->op);
+    return true;
+}
+
+/* ---- SCRIPT ---- */
+
+static void load(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct slice source = redis_arg(a, 2);
+    char sha[EVAL_SHA_BYTES];
+
+    sources_add(sources_of(cmd->client->door), source, sha);
+    go_to_shelf(cmd, EVAL_LOAD, &source, 1, answer_script);
+}
+
+/* On the shelf, or here. */
+static bool answer_exists(struct redis_cmd *cmd,
+                          const struct operation_reply *r, struct buf *out)
+{
+    struct reader words = words_of(cmd), in = reader_of(r->value);
+    struct answer_item item;
+
+    if (r->status != STATUS_OK || answer_read(&in, &item) != STATUS_OK ||
+        item.kind != ANSWER_ARRAY)
+        return redis_answer_call(cmd, r, out);
+    resp_array(out, item.n);
+    for (uint32_t n = item.n; n; n--) {
+        char sha[EVAL_SHA_BYTES];
+        bool here = sha_typed(eval_word(&words), sha) &&
+                    sources_find(sources_of(cmd->client->door), sha, NULL);
+        resp_integer(out, (answer_read(&in, &item) == STATUS_OK &&
+                           item.integer) || here);
+    }
+    return true;
+}
+
+static void exists(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    struct buf *room = &cmd->client->door->words;
+    uint32_t n = a->n - 2;
+    struct slice *words;
+    char *sha;
+
+    buf_clear(room);
+    words = (void *)buf_grow(room, n * (sizeof *words + EVAL_SHA_BYTES));
+    sha = (char *)(words + n);
+    for (uint32_t i = 0; i < n; i++, sha += EVAL_SHA_BYTES)
+        words[i] = slice_of(sha, sha_typed(redis_arg(a, i + 2), sha)
+                                     ? EVAL_SHA_BYTES
+                                     : 0);
+    go_to_shelf(cmd, EVAL_EXISTS, words, n, answer_exists);
+}
+
+static void flush(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    if (a->n > 3 || (a->n == 3 && !redis_arg_is(a, 2, "SYNC") &&
+                     !redis_arg_is(a, 2, "ASYNC")))
+        redis_fail(cmd, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+    else
+        go_to_shelf(cmd, EVAL_FLUSH, NULL, 0, redis_answer_call);
+}
+
+static void kill_all(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    (void)a;
+    if (!redis_fail_without_messages(cmd))
+        ask_all(cmd, QUESTION_KILL);
+}
+
+const struct redis_command *redis_script_row(const struct redis_command *what,
+                                             const struct redis_args *a)
+{
+    enum { ASKS = REDIS_HIDDEN | REDIS_WRITE };
+    static const struct redis_command rows[] = {
+        {.name = "script|load", .arity = 3, .flags = ASKS, .start = load},
+        {.name = "script|exists", .arity = -3, .flags = ASKS, .start = exists},
+        {.name = "script|flush", .arity = -2, .flags = ASKS | REDIS_ALONE,
+         .start = flush},
+        {.name = "script|kill", .arity = 2, .flags = REDIS_HIDDEN,
+         .start = kill_all},
+    };
+
+    for (size_t i = 0; a->n > 1 && i < ARRAY_LEN(rows); i++)
+        if (call_word_is(redis_arg(a, 1), strchr(rows[i].name, '|') + 1))
+            return &rows[i];
+    return what;
+}
+
+/* HELP, and what is not known. */
+void redis_script(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    static const struct redis_sub subs[] = {
+        {"EXISTS", "exists", -3, NULL}, {"FLUSH", "flush", -2, NULL},
+        {"KILL", "kill", 2, NULL},      {"LOAD", "load", 3, NULL},
+    };
+
+    redis_sub(subs, ARRAY_LEN(subs), "script", cmd->client, a,
+              redis_begin(cmd));
+    redis_end(cmd);
+}

@@ -1,0 +1,449 @@
+/* string.c - GET, SET and the other commands about a key's bytes. */
+#include "node/front/redis/redis.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "node/front/redis/call.h"
+#include "node/machine/calls/args.h"
+#include "node/store/layout.h"
+
+enum { FLOAT_TEXT_MAX = 5 * 1024 }; /* as in Redis, with the NUL */
+
+/* ---- answers that several commands have ---- */
+
+/* The value, or null. */
+static bool answer_value(struct redis_cmd *cmd, const struct operation_reply *r,
+                         struct buf *out)
+{
+    if (r->status == STATUS_OK || r->status == STATUS_NOT_FOUND ||
+        r->status == STATUS_NOT_MET) {
+        if (r->has_value)
+            resp_bulk(out, r->value);
+        else
+            resp_null(out, cmd->protocol);
+        return true;
+    }
+    return false;
+}
+
+static bool answer_set(struct redis_cmd *cmd, const struct operation_reply *r,
+                       struct buf *out)
+{
+    if (r->status == STATUS_OK)
+        resp_simple(out, "OK");
+    else if (r->status == STATUS_NOT_MET)
+        resp_null(out, cmd->protocol);
+    else
+        return false;
+    return true;
+}
+
+static bool answer_length(struct redis_cmd *cmd,
+                          const struct operation_reply *r, struct buf *out)
+{
+    (void)cmd;
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    resp_integer(out, r->status == STATUS_OK ? (int64_t)r->argument : 0);
+    return true;
+}
+
+/* Of a GET without the value. */
+static bool answer_size(struct redis_cmd *cmd, const struct operation_reply *r,
+                        struct buf *out)
+{
+    if (operation_reply_type(r) == LAYOUT_TYPE_BYTES)
+        return answer_length(cmd, r, out);
+    redis_status_error(out, STATUS_WRONG_TYPE);
+    return true;
+}
+
+/* ---- GET and SET ---- */
+
+void redis_get(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    cmd->op = (struct operation){.op = OP_GET, .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_value);
+}
+
+/* ---- a GET right behind a SET ----
+ *
+ * To read what the SET before it has written a GET waits until a majority has
+ * that on disk; and the next SET of the key, with all that is behind it, waits
+ * for the GET. A pipeline that has both in turn would take a sync of the disks
+ * for each pair.
+ *
+ * But a plain SET tells what is to be found. If the GET had arrived here before
+ * the SET was sent to its group, and the SET ends with OK, then the key held
+ * that value at a moment after the GET was asked for and before it is answered:
+ * the one in which the SET was executed. So that is a linearizable answer,
+ * whatever others write, and however often the SET was asked for. (Had the GET
+ * come later others might have written meanwhile, and been answered.)
+ *
+ * If the SET ends otherwise the GET is asked for as one that was refused: it is
+ * told so if a later write of its key was executed meanwhile (retry.c). */
+
+enum { FOLLOW_BYTES_MAX = 64 * 1024 }; /* they are copied once more */
+
+bool redis_may_follow(const struct redis_cmd *cmd)
+{
+    const struct redis_cmd *set = TAILQ_PREV(cmd, redis_cmds, next);
+
+    return cmd->what->start == redis_get && set && !set->done &&
+           set->op.op == OP_SET && !set->op.flags &&
+           set->op.value.size <= FOLLOW_BYTES_MAX &&
+           set->database == cmd->database &&
+           cmd->client->ends <= set->seen &&
+           slice_equal(set->op.key, cmd->op.key);
+}
+
+void redis_tell_follower(struct redis_cmd *cmd, enum status st)
+{
+    struct redis_cmd *get = TAILQ_NEXT(cmd, next);
+    struct operation_reply found = {.has_value = true, .value = cmd->op.value};
+    const struct operation_reply refused = {.status = STATUS_UNAVAILABLE};
+
+    if (!get || !get->follows)
+        return;
+    get->follows = false;
+    if (st != STATUS_OK) {
+        redis_count_read(get);
+        redis_result(get, 0, &refused);
+        return;
+    }
+    (void)get->answer(get, &found, redis_begin(get));
+    redis_end(get);
+}
+
+static bool answer_done(struct redis_cmd *cmd, const struct operation_reply *r,
+                        struct buf *out)
+{
+    (void)cmd;
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_MET)
+        return false;
+    resp_integer(out, r->status == STATUS_OK);
+    return true;
+}
+
+/* SETEX, PSETEX, SETNX and GETSET, too. */
+void redis_set(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    struct words_error room;
+
+    if (!redis_fails(cmd, words_set(&w, &cmd->op, &room)))
+        redis_go(cmd, cmd->op.flags & OPERATION_PREVIOUS ? answer_value
+                      : w.kind->number == CALL_SETNX     ? answer_done
+                                                         : answer_set);
+}
+
+void redis_getdel(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    cmd->op = (struct operation){.op = OP_DELETE,
+                                 .flags = OPERATION_PREVIOUS,
+                                 .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_value);
+}
+
+/* Its `state` is an error, which Redis tells only if the key holds no other
+ * type; with `flags` only if the key is there. */
+static bool answer_wrong_words(struct redis_cmd *cmd,
+                               const struct operation_reply *r, struct buf *out)
+{
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    if (operation_reply_type(r) != LAYOUT_TYPE_BYTES)
+        redis_status_error(out, STATUS_WRONG_TYPE);
+    else if (r->status == STATUS_NOT_FOUND && cmd->flags)
+        resp_null(out, cmd->protocol);
+    else
+        redis_error(out, cmd->state);
+    return true;
+}
+
+static void fail_if_string(struct redis_cmd *cmd, const struct redis_args *a,
+                           const char *error)
+{
+    cmd->state = xstrdup(error);
+    cmd->op = (struct operation){.op = OP_GET, .flags = OPERATION_META,
+                                 .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_wrong_words);
+}
+
+void redis_getex(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    struct words_error room;
+    const char *error = words_getex(&w, &cmd->op, &room);
+
+    cmd->flags = true;
+    if (error == room.text)
+        fail_if_string(cmd, a, error);
+    else if (!redis_fails(cmd, error))
+        redis_go(cmd, answer_value);
+}
+
+/* ---- several keys ---- */
+
+static void mget_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    o->op = OP_GET;
+    o->key = redis_kept_arg(cmd, i + 1);
+}
+
+static bool mget_gather(struct redis_cmd *cmd, uint32_t part,
+                        const struct operation_reply *r)
+{
+    struct redis_part *p = &cmd->parts[part];
+
+    /* As Redis: what is not a string is null. */
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND &&
+        r->status != STATUS_WRONG_TYPE)
+        return false;
+    if (cmd->gathered.size > RESP_COMMAND_MAX) {
+        cmd->failed = STATUS_TOO_LARGE;
+        cmd->complaint = "the values are more than 32 MiB together: ask for "
+                         "fewer keys at once";
+        return true;
+    }
+    p->at = (uint32_t)cmd->gathered.size;
+    if (r->status == STATUS_OK)
+        resp_bulk(&cmd->gathered, r->value);
+    else
+        resp_null(&cmd->gathered, cmd->protocol);
+    p->size = (uint32_t)cmd->gathered.size - p->at;
+    return true;
+}
+
+static void mget_joined(struct redis_cmd *cmd, struct buf *out)
+{
+    resp_array(out, cmd->n_parts);
+    for (uint32_t i = 0; i < cmd->n_parts; i++)
+        buf_append(out, cmd->gathered.data + cmd->parts[i].at,
+                   cmd->parts[i].size);
+}
+
+void redis_mget(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    redis_keep(cmd, a);
+    cmd->parts = xcalloc(a->n - 1, sizeof *cmd->parts);
+    redis_go_parts(cmd, a->n - 1, mget_part, mget_gather, mget_joined);
+}
+
+static void mset_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    o->op = OP_SET;
+    o->key = redis_kept_arg(cmd, 2 * i + 1);
+    o->value = redis_kept_arg(cmd, 2 * i + 2);
+}
+
+static bool mset_gather(struct redis_cmd *cmd, uint32_t part,
+                        const struct operation_reply *r)
+{
+    (void)cmd;
+    (void)part;
+    return r->status == STATUS_OK;
+}
+
+static void mset_joined(struct redis_cmd *cmd, struct buf *out)
+{
+    (void)cmd;
+    resp_simple(out, "OK");
+}
+
+/* Leave one pair per key, with the key's last value, and return their number.
+ * Parts are retried in any order, so no two may write the same key. */
+static uint32_t mset_merge_duplicates(struct redis_cmd *cmd)
+{
+    struct redis_keys kept = {0}; /* where each key stays */
+    uint32_t end = 1;
+
+    for (uint32_t i = 1; i < cmd->n_args; i += 2) {
+        struct slice key = redis_kept_arg(cmd, i);
+        uint64_t seed = cmd->client->door->seed;
+        uint32_t *at;
+        do
+            at = redis_keys_at(&kept, redis_key_hash(seed++, key));
+        while (*at && !slice_equal(key, redis_kept_arg(cmd, *at)));
+        if (!*at) {
+            *at = end;
+            end += 2;
+            redis_kept_move(cmd, *at, i);
+        }
+        redis_kept_move(cmd, *at + 1, i + 1);
+    }
+    redis_keys_release(&kept);
+    return end / 2;
+}
+
+void redis_mset(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    if (a->n % 2 == 0) {
+        redis_fail(cmd, "ERR wrong number of arguments for 'mset' command");
+        return;
+    }
+    redis_keep(cmd, a);
+    redis_go_parts(cmd, mset_merge_duplicates(cmd), mset_part, mset_gather,
+                   mset_joined);
+}
+
+/* ---- numbers ---- */
+
+static bool answer_number(struct redis_cmd *cmd,
+                          const struct operation_reply *r, struct buf *out)
+{
+    (void)cmd;
+    if (r->status != STATUS_OK)
+        return false;
+    buf_u8(out, ':');
+    buf_append(out, r->value.data, r->value.size);
+    buf_append(out, "\r\n", 2);
+    return true;
+}
+
+/* DECR, INCRBY and DECRBY, too. */
+void redis_incr(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    int64_t by;
+
+    if (redis_fails(cmd, words_increment(&w, &by)))
+        return;
+    cmd->op = (struct operation){.op = OP_INCR, .key = redis_arg(a, 1),
+                                 .argument = (uint64_t)by};
+    redis_go(cmd, answer_number);
+}
+
+static bool answer_float(struct redis_cmd *cmd,
+                         const struct operation_reply *r, struct buf *out)
+{
+    (void)cmd;
+    if (r->status == STATUS_NOT_A_NUMBER) {
+        redis_error(out, WORDS_NOT_A_FLOAT);
+        return true;
+    }
+    if (r->status == STATUS_OVERFLOW) {
+        redis_error(out, WORDS_NOT_FINITE);
+        return true;
+    }
+    if (r->status != STATUS_OK)
+        return false;
+    resp_bulk(out, r->value);
+    return true;
+}
+
+/* Infinity may be written as a word; what is too large or too small for a long
+ * double is no number to Redis, and what only a double cannot hold is infinite
+ * to us. */
+static bool to_float(struct slice s, double *v)
+{
+    char text[FLOAT_TEXT_MAX], *end;
+    long double number;
+
+    if (!s.size || s.size >= sizeof text || s.data[0] <= ' ')
+        return false;
+    memcpy(text, s.data, s.size);
+    text[s.size] = 0;
+    errno = 0;
+    number = strtold(text, &end);
+    *v = (double)number;
+    return end == text + s.size && !isnan(number) &&
+           !(errno == ERANGE && (isinf(number) || number == 0));
+}
+
+/* Infinity is to be added: refused, but first a value that is no number. */
+static bool answer_infinite(struct redis_cmd *cmd,
+                            const struct operation_reply *r, struct buf *out)
+{
+    double v;
+
+    (void)cmd;
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    if (r->status == STATUS_OK && !to_float(r->value, &v))
+        redis_error(out, WORDS_NOT_A_FLOAT);
+    else
+        redis_error(out, WORDS_NOT_FINITE);
+    return true;
+}
+
+void redis_incrbyfloat(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    double by;
+    uint64_t bits;
+
+    if (!to_float(redis_arg(a, 2), &by)) {
+        fail_if_string(cmd, a, WORDS_NOT_A_FLOAT);
+        return;
+    }
+    if (by && by * 0.5 == by) {
+        cmd->op = (struct operation){.op = OP_GET, .key = redis_arg(a, 1)};
+        redis_go(cmd, answer_infinite);
+        return;
+    }
+    memcpy(&bits, &by, sizeof bits);
+    cmd->op = (struct operation){.op = OP_INCR_FLOAT, .key = redis_arg(a, 1),
+                                 .argument = bits};
+    redis_go(cmd, answer_float);
+}
+
+/* ---- parts of a value ---- */
+
+void redis_append(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    cmd->op = (struct operation){.op = OP_APPEND, .key = redis_arg(a, 1),
+                                 .value = redis_arg(a, 2)};
+    redis_go(cmd, answer_length);
+}
+
+void redis_strlen(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    cmd->op = (struct operation){.op = OP_GET, .flags = OPERATION_META,
+                                 .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_size);
+}
+
+static bool answer_range(struct redis_cmd *cmd,
+                         const struct operation_reply *r, struct buf *out)
+{
+    const struct words_range range = {cmd->sum, (int64_t)cmd->number, false};
+
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    resp_bulk(out, words_range_of(&range, r->value, r->value.size));
+    return true;
+}
+
+void redis_getrange(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    struct words_range range;
+
+    if (redis_fails(cmd, words_range(&w, &range)))
+        return;
+    cmd->sum = range.from;
+    cmd->number = (uint64_t)range.to;
+    cmd->op = (struct operation){.op = OP_GET, .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_range);
+}
+
+void redis_setrange(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    const struct call_words w = redis_words(cmd, a);
+    struct slice value = redis_arg(a, 3);
+    int64_t at;
+
+    if (redis_fails(cmd, words_offset(&w, &at)))
+        return;
+    if (!value.size) { /* changes nothing, makes nothing */
+        redis_strlen(cmd, a);
+    } else if (at > VALUE_BYTES_MAX - (int64_t)value.size) {
+        fail_if_string(cmd, a, WORDS_TOO_LONG);
+    } else {
+        cmd->op = (struct operation){.op = OP_SET_RANGE, .key = redis_arg(a, 1),
+                                     .value = value, .argument = (uint64_t)at};
+        redis_go(cmd, answer_length);
+    }
+}

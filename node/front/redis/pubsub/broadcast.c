@@ -1,0 +1,392 @@
+/* broadcast.c - a question goes to all loops of all nodes, and the sum of
+ * their answers comes back.
+ *
+ *   who asks -> main loop -+-> loop 0 -> 1 -> ... -> main loop -+-> who asks
+ *                          +-> each other node: the same tour --+
+ *
+ * Every question of a loop takes the same way, so none overtakes another. While
+ * an errand is on its tour the main loop touches only what is marked as its
+ * own.
+ *
+ * Only so much is under way that the links have room for it: who publishes
+ * faster than the slowest node takes it has to wait, and nothing is lost. Only
+ * for a node that is late nobody waits: what it cannot keep is lost. */
+#include "node/front/redis/pubsub/pubsub_private.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/front/redis/commands/script.h"
+#include "node/front/redis/pubsub/slow_peers.h"
+#include "node/shell/peer/links.h"
+#include "node/shell/post.h"
+#include "proto/base/log.h"
+
+enum {
+    OUT_BYTES = 8 << 20,   /* of questions under way; or one larger one */
+    LINK_BYTES = 44 << 20, /* wait for a node, with all else: it gets no more */
+    LINK_LATE_BYTES = 16 << 20,
+    KEPT_BYTES = 256 << 20, /* of other nodes' questions on their tour; of a
+                               loop's own that are not answered */
+};
+
+struct errand {
+    struct post post;
+    struct buf bytes;
+    struct question question; /* they say */
+    struct buf tally;         /* of this node's loops */
+    unsigned next;            /* the loop to ask */
+    struct delivery delivery; /* there, and how far it is: */
+    struct reader rows;
+    uint32_t row;
+    uint32_t from;            /* the node that asks; 0: this one, and then: */
+    struct loop *asker;
+    struct buf ids;
+    bool near;
+    redis_heard *heard;
+
+    /* The main loop's own. */
+    TAILQ_ENTRY(errand) in_open; /* or among the waiting */
+    struct buf others;        /* the tally of other nodes */
+    bool toured;
+    instant asked;
+    unsigned n_owing;
+    uint32_t *owing;          /* nodes */
+};
+
+struct everywhere {
+    size_t asked_bytes; /* by this loop; the rest is the main loop's */
+    TAILQ_HEAD(, errand) waiting, open; /* oldest first */
+    size_t out_bytes;                   /* of the open ones */
+    size_t kept_bytes;                  /* of those of other nodes */
+    bool starting;
+    uint64_t last_id;
+    struct lateness lateness;
+};
+
+struct everywhere *redis_everywhere_new(uint64_t seed)
+{
+    struct everywhere *e = xcalloc(1, sizeof *e);
+
+    TAILQ_INIT(&e->open);
+    TAILQ_INIT(&e->waiting);
+    e->last_id = seed; /* answers to an earlier process are not ours */
+    return e;
+}
+
+static void errand_free(struct errand *x)
+{
+    buf_release(&x->bytes);
+    buf_release(&x->tally);
+    buf_release(&x->ids);
+    buf_release(&x->others);
+    free(x->owing);
+    free(x);
+}
+
+/* What one holds for a question of this size; its tally is smaller. */
+static size_t cost_of(size_t size)
+{
+    return sizeof(struct errand) + size;
+}
+
+static void take_out(uint32_t *nodes, unsigned *n, uint32_t node)
+{
+    for (unsigned i = 0; i < *n; i++)
+        if (nodes[i] == node) {
+            nodes[i] = nodes[--*n];
+            return;
+        }
+}
+
+/* ---- what one loop says ---- */
+
+/* False: there may be more. */
+static bool list_channels(struct redis *d, struct errand *x,
+                          const struct question_row *row)
+{
+    const struct topic *ch;
+
+    if (!x->delivery.walks)
+        channels_walk_names(&d->channels, row->space);
+    while ((ch = channels_next_name(&d->channels, row->name,
+                                    &d->deliveries.steps)))
+        tally_name(&x->tally, channel_name(ch));
+    x->delivery.walks = !channels_walk_is_over(&d->channels);
+    return !x->delivery.walks;
+}
+
+static uint32_t count_of(struct redis *d, enum question_kind kind,
+                         const struct question_row *row)
+{
+    const struct topic *ch;
+
+    if (kind == QUESTION_KILL || kind == QUESTION_FORGET)
+        return redis_script_asked(d, kind);
+    if (kind == QUESTION_SETTLED)
+        return redis_notify_setting(d->l) != get_u32(row->text.data) ||
+               (d->channels.of_keys && !redis_notify_is_ready(d));
+    ch = channels_find(&d->channels, row->space, row->name);
+    return ch ? ch->count : 0;
+}
+
+/* False: not all of it yet. */
+static bool answer_row(struct redis *d, struct errand *x,
+                       const struct question_row *row)
+{
+    uint32_t count = 0;
+    bool whole = true;
+
+    if (x->question.kind == QUESTION_CHANNELS)
+        return list_channels(d, x, row);
+    if (x->question.kind == QUESTION_PUBLISH)
+        whole = redis_push(d, &x->delivery, row, row->name, &count);
+    else
+        count = count_of(d, x->question.kind, row);
+    tally_count(&x->tally, x->row, count);
+    return whole;
+}
+
+static bool answer_here(struct redis *d, struct delivery *delivery)
+{
+    struct errand *x = CONTAINER_OF(delivery, struct errand, delivery);
+    struct reader r = x->rows;
+    struct question_row row;
+
+    for (; question_next(&r, &row); x->row++) {
+        if (!answer_row(d, x, &row))
+            return false;
+        x->rows = r;
+    }
+    return true;
+}
+
+/* ---- the way back ---- */
+
+static void run_heard(struct loop *to, struct post *p)
+{
+    struct errand *x = CONTAINER_OF(p, struct errand, post);
+    const struct question answer = tally_of(&x->tally);
+
+    redis_of(to)->everywhere->asked_bytes -= cost_of(x->bytes.size);
+    x->heard(redis_of(to), &x->question, &answer, buf_slice(&x->ids));
+    errand_free(x);
+}
+
+static void start_waiting(struct redis *d);
+
+static void finish_if_whole(struct redis *d, struct errand *x)
+{
+    struct question others;
+
+    if (!x->toured || x->n_owing)
+        return;
+    TAILQ_REMOVE(&d->everywhere->open, x, in_open);
+    d->everywhere->out_bytes -= x->bytes.size;
+    others = tally_of(&x->others);
+    if (!tally_merge(&x->tally, &others))
+        assert(!"both answer its question");
+    x->post.run = run_heard;
+    post_to(d->l, x->asker, &x->post);
+    start_waiting(d);
+}
+
+static void run_toured(struct loop *to, struct post *p)
+{
+    struct errand *x = CONTAINER_OF(p, struct errand, post);
+
+    if (x->from) {
+        (void)links_mail(to->node, x->from, DOOR_REDIS, buf_slice(&x->tally),
+                         LINK_BYTES);
+        redis_of(to)->everywhere->kept_bytes -= cost_of(x->bytes.size);
+        errand_free(x);
+        return;
+    }
+    x->toured = true;
+    finish_if_whole(redis_of(to), x);
+}
+
+/* ---- the way there ---- */
+
+static void travel_on(struct redis *d, struct delivery *delivery)
+{
+    struct errand *x = CONTAINER_OF(delivery, struct errand, delivery);
+    struct node *n = d->l->node;
+
+    if (++x->next == n->n_loops)
+        x->post.run = run_toured;
+    post_to(d->l, &n->loops[x->next % n->n_loops], &x->post);
+}
+
+static void run_tour(struct loop *to, struct post *p)
+{
+    struct errand *x = CONTAINER_OF(p, struct errand, post);
+
+    x->delivery = (struct delivery){.go_on = answer_here, .done = travel_on};
+    x->rows = reader_of(x->question.body);
+    x->row = 0;
+    if (x->question.kind != QUESTION_KILL &&
+        x->question.kind != QUESTION_FORGET) {
+        redis_deliver(redis_of(to), &x->delivery);
+        return;
+    }
+    /* Behind messages they could meet scripts of later. */
+    (void)answer_here(redis_of(to), &x->delivery);
+    travel_on(redis_of(to), &x->delivery);
+}
+
+/* On the main loop. */
+static void begin_tour(struct loop *l, struct errand *x)
+{
+    tally_begin(&x->tally, &x->question);
+    x->post.run = run_tour;
+    run_tour(l, &x->post);
+}
+
+static void send_to_others(struct redis *d, struct errand *x)
+{
+    const struct cluster_map *map = shard_map(d->l->shard);
+    struct node *n = d->l->node;
+
+    x->owing = xcalloc(map->n_nodes, sizeof *x->owing);
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        uint32_t node = map->nodes[i].id;
+        bool late = lateness_is_late(&d->everywhere->lateness, node);
+        if (links_mail(n, node, DOOR_REDIS, buf_slice(&x->bytes),
+                       late ? LINK_LATE_BYTES : LINK_BYTES) && !late)
+            x->owing[x->n_owing++] = node;
+    }
+    redis_hurry(d);
+}
+
+static void start(struct redis *d, struct errand *x)
+{
+    question_set_id(&x->bytes, ++d->everywhere->last_id);
+    if (question_decode(buf_slice(&x->bytes), &x->question) != STATUS_OK)
+        assert(!"a question of our own");
+    tally_begin(&x->others, &x->question);
+    x->asked = node_now();
+    TAILQ_INSERT_TAIL(&d->everywhere->open, x, in_open);
+    d->everywhere->out_bytes += x->bytes.size;
+    if (!x->near && d->l->shard)
+        send_to_others(d, x);
+    begin_tour(d->l, x);
+}
+
+static void start_waiting(struct redis *d)
+{
+    struct everywhere *e = d->everywhere;
+    struct errand *x;
+
+    if (e->starting)
+        return; /* one has ended at once */
+    e->starting = true;
+    while ((x = TAILQ_FIRST(&e->waiting)) &&
+           (!e->out_bytes || e->out_bytes + x->bytes.size <= OUT_BYTES)) {
+        TAILQ_REMOVE(&e->waiting, x, in_open);
+        start(d, x);
+    }
+    e->starting = false;
+}
+
+static void run_asked(struct loop *to, struct post *p)
+{
+    struct errand *x = CONTAINER_OF(p, struct errand, post);
+
+    TAILQ_INSERT_TAIL(&redis_of(to)->everywhere->waiting, x, in_open);
+    start_waiting(redis_of(to));
+}
+
+void redis_ask_everywhere(struct redis *d, struct buf *question,
+                          struct buf *ids, bool near, redis_heard *heard)
+{
+    struct errand *x = xmalloc(sizeof *x);
+
+    *x = (struct errand){.post = {.run = run_asked, .bytes = question->size},
+                         .bytes = *question, .asker = d->l, .ids = *ids,
+                         .near = near, .heard = heard};
+    d->everywhere->asked_bytes += cost_of(question->size);
+    *question = *ids = (struct buf){0};
+    post_to(d->l, &d->l->node->loops[0], &x->post);
+}
+
+bool redis_everywhere_is_full(const struct redis *d)
+{
+    return d->everywhere->asked_bytes > KEPT_BYTES;
+}
+
+/* ---- other nodes ---- */
+
+static bool take_answer(struct redis *d, uint32_t node,
+                        const struct question *answer)
+{
+    struct everywhere *e = d->everywhere;
+    struct errand *x;
+
+    if (lateness_answered(&e->lateness, node, answer->id, node_now()))
+        log_info("messages_answered", "node=%u", node);
+    TAILQ_FOREACH(x, &e->open, in_open)
+        if (x->question.id == answer->id)
+            break;
+    if (!x)
+        return true;
+    if (!tally_merge(&x->others, answer))
+        return false;
+    take_out(x->owing, &x->n_owing, node);
+    finish_if_whole(d, x);
+    return true;
+}
+
+bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
+{
+    struct everywhere *e = redis_of(l)->everywhere;
+    struct question q;
+    struct errand *x;
+
+    if (question_decode(bytes, &q) != STATUS_OK)
+        return false;
+    if (question_is_answer(q.kind))
+        return take_answer(redis_of(l), node, &q);
+    if (post_behind(l->node) ||
+        e->kept_bytes + cost_of(bytes.size) > KEPT_BYTES) {
+        log_warn("messages_lost", "node=%u why=\"a loop of this node does not "
+                 "keep up\"", node);
+        return true;
+    }
+    e->kept_bytes += cost_of(bytes.size);
+    x = xcalloc(1, sizeof *x);
+    x->post.bytes = bytes.size;
+    x->from = node;
+    buf_append(&x->bytes, bytes.data, bytes.size);
+    x->question = q;
+    x->question.body.data = x->bytes.data + QUESTION_HEADER_BYTES;
+    begin_tour(l, x);
+    return true;
+}
+
+void redis_everywhere_tick(struct redis *d)
+{
+    struct everywhere *e = d->everywhere;
+    struct lateness *l = &e->lateness;
+    const struct node *n = d->l->node;
+    instant now;
+
+    if (!l->n && TAILQ_EMPTY(&e->open))
+        return;
+    now = node_now();
+    for (unsigned i = l->n; i-- > 0;)
+        if (!links_can_mail(n, l->v[i].node))
+            lateness_forget(l, l->v[i].node);
+    for (struct errand *x = TAILQ_FIRST(&e->open), *next; x; x = next) {
+        next = TAILQ_NEXT(x, in_open);
+        for (unsigned i = x->n_owing; i-- > 0;) {
+            uint32_t node = x->owing[i];
+            bool there = links_can_mail(n, node);
+            if (there && lateness_owes(l, node, x->question.id, x->asked, now))
+                log_warn("messages_not_answered", "node=%u", node);
+            if (!there || lateness_is_late(l, node))
+                x->owing[i] = x->owing[--x->n_owing];
+        }
+        finish_if_whole(d, x);
+    }
+}

@@ -1,0 +1,52 @@
+/* deliveries.c - see deliveries.h. */
+#include "node/front/redis/pubsub/deliveries.h"
+
+#include "node/front/redis/pubsub/pubsub_private.h"
+
+enum { TURN_STEPS = 2 << 20 }; /* some milliseconds */
+
+void redis_deliveries_init(struct deliveries *all)
+{
+    *all = (struct deliveries){.steps = TURN_STEPS};
+    STAILQ_INIT(&all->line);
+}
+
+static void work(struct redis *d, bool in_turn)
+{
+    struct deliveries *all = &d->deliveries;
+    struct delivery *x;
+
+    if (all->working)
+        return; /* one that is done has added another */
+    all->working = true;
+    while ((x = STAILQ_FIRST(&all->line)) && x->go_on(d, x)) {
+        STAILQ_REMOVE_HEAD(&all->line, next);
+        x->done(d, x);
+        if (in_turn)
+            redis_hurry(d); /* its answer leaves with the next one */
+    }
+    all->working = false;
+}
+
+void redis_deliver(struct redis *d, struct delivery *x)
+{
+    bool first = STAILQ_EMPTY(&d->deliveries.line);
+
+    STAILQ_INSERT_TAIL(&d->deliveries.line, x, next);
+    if (first) /* else the one before it waits for a turn */
+        work(d, false);
+}
+
+void redis_deliveries_turn(struct redis *d)
+{
+    d->deliveries.steps = TURN_STEPS;
+    work(d, true);
+}
+
+/* The end of a wait for room is seen by the turn behind a tick. */
+bool redis_deliveries_want_turn(const struct redis *d)
+{
+    const struct delivery *x = STAILQ_FIRST(&d->deliveries.line);
+
+    return x && (!x->lacks || redis_push_has_room(d, x->lacks));
+}

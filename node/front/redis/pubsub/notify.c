@@ -1,0 +1,391 @@
+/* notify.c - keyspace notifications: what groups have done becomes messages for
+ * those of this loop who listen.
+ *
+ * While somebody does, and the setting is on, the loop has a PLACE in the
+ * history of each group, and asks its leader for what is behind it
+ * (AWAIT_DEEDS). The place moves only with an answer that is given out, so
+ * whoever leads next goes on exactly there. Where a group has taken slots its
+ * place waits until that of their former group has come to their end: a key's
+ * deeds are told in their order. A group is asked for more when all of its last
+ * answer has been told.
+ *
+ * Who subscribes is answered when all places are known. */
+#include "node/front/redis/pubsub/pubsub_private.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/redis/pubsub/notify_flags.h"
+#include "proto/base/log.h"
+#include "proto/op/await.h"
+#include "proto/slot.h"
+
+enum {
+    BEGIN_MS = 5000,  /* then a group without a leader holds nobody up */
+    LINGER_MS = 1000, /* from a client's resumption to its command */
+    OUT_OF_REACH = 20, /* refusals in a row, one in 100 ms */
+    NO_DATABASE = REDIS_DATABASES,
+};
+
+struct place_in_group {
+    uint32_t group;
+    uint64_t id;      /* by which answers come */
+    uint64_t after;   /* AWAIT_FROM_NOW: not known yet; 0: it is a new group */
+    bool asked;       /* or its answer is being told */
+    bool rests;       /* until the next tick: it was refused */
+    unsigned refusals; /* in a row */
+    uint32_t former;  /* it waits for this group's place ... */
+    uint64_t until;   /* ... to have come to this version */
+};
+
+struct notifier {
+    uint64_t id;      /* and the group's number: of its waits */
+    bool runs;
+    bool due;         /* some place may have to ask */
+    bool holds;       /* clients wait to subscribe */
+    instant begun, lingers;
+    uint64_t epoch;   /* of the map whose groups these are */
+    struct place_in_group *places; /* sorted */
+    unsigned n, unknown;
+    unsigned stops;
+    struct buf channel;
+};
+
+/* An answer of a group, until all of it is told. */
+struct telling {
+    struct delivery delivery;
+    uint32_t group;
+    unsigned stops;    /* the notifier's: after one more nobody wants it */
+    struct buf value;
+    struct deeds rest; /* of that */
+    bool event;        /* the first has been told to its key's channel */
+};
+
+struct notifier *redis_notifier_new(uint64_t seed)
+{
+    struct notifier *n = xcalloc(1, sizeof *n);
+
+    n->id = seed;
+    return n;
+}
+
+uint32_t redis_notify_setting(const struct loop *l)
+{
+    return l->shard ? shard_map(l->shard)->notify : 0;
+}
+
+static struct place_in_group *place_of(const struct notifier *n, uint32_t group)
+{
+    unsigned low = 0, high = n->n;
+
+    while (low < high) {
+        unsigned middle = low + (high - low) / 2;
+        if (n->places[middle].group < group)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < n->n && n->places[low].group == group ? &n->places[low] : NULL;
+}
+
+static void report_missing(struct redis *d, uint32_t group, const char *why)
+{
+    d->l->meter.notifications_missing++;
+    log_warn("notifications_missing", "group=%u why=\"%s\"", group, why);
+}
+
+/* ---- who subscribes ---- */
+
+bool redis_notify_is_ready(const struct redis *d)
+{
+    const struct notifier *n = d->notifier;
+
+    return !letters_are_on(redis_notify_setting(d->l)) ||
+           (n->runs && (!n->unknown ||
+                        instant_since(node_now(), n->begun).ms >= BEGIN_MS));
+}
+
+bool redis_notify_first(struct redis_client *c)
+{
+    if (redis_notify_is_ready(c->door))
+        return true;
+    c->door->notifier->holds = c->listens_soon = true;
+    conn_pause(c->conn);
+    redis_hurry(c->door);
+    return false;
+}
+
+static void let_in(struct redis *d)
+{
+    d->notifier->holds = false;
+    d->notifier->lingers = instant_add(node_now(), MS(LINGER_MS));
+    for (uint32_t i = 0; i < d->n_clients; i++) {
+        struct redis_client *c = d->clients[i];
+        if (c->conn && c->listens_soon)
+            conn_resume(c->conn);
+        c->listens_soon = false;
+    }
+}
+
+/* ---- asking ---- */
+
+/* A group that comes later is heard from its beginning. */
+static void follow_map(struct redis *d, const struct cluster_map *map)
+{
+    struct notifier *n = d->notifier;
+    struct place_in_group *places = xcalloc(map->n_groups, sizeof *places);
+    unsigned count = 0;
+
+    n->unknown = 0;
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        const struct place_in_group *old = place_of(n, g->id);
+        bool later = n->runs || g->state == GROUP_BORN;
+        if (!g->id)
+            continue;
+        places[count] = old ? *old
+                            : (struct place_in_group){
+                                  .group = g->id, .id = rng_next(&d->rng),
+                                  .after = later ? 0 : AWAIT_FROM_NOW};
+        n->unknown += places[count++].after == AWAIT_FROM_NOW;
+    }
+    for (unsigned i = 0; i < n->n; i++)
+        if (n->places[i].refusals >= OUT_OF_REACH &&
+            !map_group_find(map, n->places[i].group))
+            report_missing(d, n->places[i].group,
+                           "the group was removed while it was unreachable");
+    if (!n->runs)
+        n->begun = node_now();
+    free(n->places);
+    n->places = places;
+    n->n = count;
+    n->epoch = map->epoch;
+    n->runs = n->due = true;
+}
+
+static void stop(struct notifier *n)
+{
+    free(n->places);
+    buf_release(&n->channel);
+    *n = (struct notifier){.id = n->id, .holds = n->holds,
+                           .stops = n->stops + 1};
+}
+
+static bool waits_for_former(const struct notifier *n,
+                             const struct place_in_group *p)
+{
+    const struct place_in_group *former = place_of(n, p->former);
+
+    return former && former->after < p->until;
+}
+
+static void ask(struct redis *d, struct place_in_group *p)
+{
+    /* It takes the place of one from before the last stop(). */
+    const struct await a = {.kind = AWAIT_DEEDS, .group = p->group,
+                            .id = d->notifier->id + p->group,
+                            .after = p->after};
+    uint8_t room[AWAIT_BYTES];
+    instant now = node_now();
+    const struct request q = {
+        .from = {origin_conn(0, 0, DOOR_REDIS), p->id, REDIS_TAG_DEEDS},
+        .operation = await_encode(&a, room),
+        .deadline = instant_add(now, MS(AWAIT_MS))};
+
+    p->asked = true;
+    redis_hurry(d);
+    guard_own(d->l, &q, now);
+}
+
+void redis_notify_turn(struct redis *d)
+{
+    struct notifier *n = d->notifier;
+
+    if (!n->runs && !n->holds && !d->channels.of_keys)
+        return;
+    if (!letters_are_on(redis_notify_setting(d->l)) ||
+        (!n->holds && !d->channels.of_keys &&
+         instant_reached(node_now(), n->lingers)))
+        stop(n);
+    else if (n->epoch != shard_map(d->l->shard)->epoch)
+        follow_map(d, shard_map(d->l->shard));
+    if (n->due) {
+        n->due = false;
+        for (unsigned i = 0; i < n->n; i++) {
+            struct place_in_group *p = &n->places[i];
+            if (!p->asked && !p->rests && !waits_for_former(n, p))
+                ask(d, p);
+        }
+    }
+    if (n->holds && redis_notify_is_ready(d))
+        let_in(d);
+}
+
+void redis_notify_tick(struct redis *d)
+{
+    struct notifier *n = d->notifier;
+
+    for (unsigned i = 0; i < n->n; i++) {
+        n->due |= n->places[i].rests;
+        n->places[i].rests = false;
+    }
+    if (n->due || n->holds)
+        redis_hurry(d);
+}
+
+/* ---- telling ---- */
+
+static unsigned database_of(const struct cluster_map *map, uint32_t keyspace)
+{
+    const struct map_keyspace *k = map_keyspace_find(map, keyspace);
+    int64_t number;
+
+    if (!keyspace)
+        return 0;
+    if (!k || strncmp(k->name, "db", 2) != 0 ||
+        !resp_to_integer(slice_str(k->name + 2), &number) || number < 1 ||
+        number >= REDIS_DATABASES || k->state != KEYSPACE_ACTIVE)
+        return NO_DATABASE;
+    return (unsigned)number;
+}
+
+/* The first write to a database may be heard of before the map that has it.
+ * Databases that are made by hand have the next ids; the highest ones of that
+ * kind are the node's own, and never in a map. */
+static bool knows_all(const struct cluster_map *map, struct deeds all)
+{
+    struct deed_row row;
+
+    while (deeds_next(&all, &row))
+        if (!map_keyspace_given(map, row.keyspace) &&
+            (keyspace_is_together(row.keyspace) ||
+             row.keyspace - map->next_keyspace < KEYSPACE_COUNT_MAX))
+            return false;
+    return true;
+}
+
+/* To one of its two channels. False: not to all who listen yet. */
+static bool tell(struct redis *d, struct telling *t, const struct deed_row *row)
+{
+    const struct cluster_map *map = shard_map(d->l->shard);
+    const char *deed = letters_tell(map->notify, row->deed);
+    struct buf *channel = &d->notifier->channel;
+    struct question_row m = {.space = SPACE_CHANNELS};
+    uint32_t count = 0;
+    struct slice name;
+    char prefix[24];
+    int n;
+
+    if (!deed ||
+        !(map->notify & (t->event ? LETTER_KEYEVENT : LETTER_KEYSPACE)))
+        return true;
+    m.database = database_of(map, row->keyspace);
+    if (m.database == NO_DATABASE)
+        return true;
+    n = snprintf(prefix, sizeof prefix, "__key%s@%u__:",
+                 t->event ? "event" : "space", m.database);
+    name = t->event ? slice_str(deed) : row->key;
+    buf_clear(channel);
+    buf_append(channel, prefix, (size_t)n);
+    buf_append(channel, name.data, name.size);
+    m.name = buf_slice(channel);
+    m.text = t->event ? row->key : slice_str(deed);
+    return redis_push(d, &t->delivery, &m, row->key, &count);
+}
+
+static bool tell_all(struct redis *d, struct delivery *x)
+{
+    struct telling *t = CONTAINER_OF(x, struct telling, delivery);
+    struct deeds behind = t->rest;
+    struct deed_row row;
+
+    if (!d->l->shard)
+        return true; /* the node stops */
+    while (t->stops == d->notifier->stops && deeds_next(&behind, &row)) {
+        do {
+            if (!tell(d, t, &row))
+                return false;
+            x->walks = false; /* also if the setting has changed meanwhile */
+            t->event = !t->event;
+        } while (t->event);
+        t->rest = behind;
+    }
+    return true;
+}
+
+static void told(struct redis *d, struct delivery *x)
+{
+    struct telling *t = CONTAINER_OF(x, struct telling, delivery);
+    struct notifier *n = d->notifier;
+    struct place_in_group *p = place_of(n, t->group);
+
+    if (p && t->stops == n->stops) {
+        p->asked = false;
+        n->due = true;
+        redis_hurry(d);
+    }
+    buf_release(&t->value);
+    free(t);
+}
+
+/* `all` is what `value` says; copies. */
+static void begin_telling(struct redis *d, struct place_in_group *p,
+                          struct slice value, const struct deeds *all)
+{
+    struct telling *t = xmalloc(sizeof *t);
+    size_t size = reader_left(&all->rows);
+
+    *t = (struct telling){.delivery = {.go_on = tell_all, .done = told},
+                          .group = p->group, .stops = d->notifier->stops};
+    buf_append(&t->value, value.data + value.size - size, size);
+    t->rest.rows = reader_of(buf_slice(&t->value));
+    p->asked = true;
+    redis_deliver(d, &t->delivery);
+}
+
+/* False: it has to be asked for again. */
+static bool take(struct redis *d, struct place_in_group *p,
+                 const struct reply *r)
+{
+    const struct cluster_map *map = shard_map(d->l->shard);
+    struct deeds all;
+
+    if (p->after == AWAIT_FROM_NOW) {
+        p->after = r->version;
+        d->notifier->unknown--;
+        if (instant_since(node_now(), d->notifier->begun).ms >= BEGIN_MS)
+            report_missing(d, p->group, "the group was unreachable when "
+                                        "clients subscribed");
+        return true;
+    }
+    if (deeds_decode(r->value, &all) != STATUS_OK || !knows_all(map, all))
+        return false;
+    if (all.missing)
+        report_missing(d, p->group, "its leader no longer has these changes");
+    p->after = r->version;
+    p->former = all.former;
+    p->until = all.until;
+    if (reader_left(&all.rows))
+        begin_telling(d, p, r->value, &all);
+    return true;
+}
+
+void redis_notify_answered(struct redis *d, const struct effect *e)
+{
+    const struct reply *r = &e->reply.reply;
+    struct notifier *n = d->notifier;
+
+    for (unsigned i = 0; i < n->n; i++) {
+        struct place_in_group *p = &n->places[i];
+        if (p->id != e->reply.to.id)
+            continue;
+        p->asked = false;
+        p->rests = r->status != STATUS_OK || r->version == AWAIT_FROM_NOW ||
+                   !take(d, p, r);
+        p->refusals =
+            p->rests && r->status != STATUS_TIMEOUT ? p->refusals + 1 : 0;
+        n->due = true;
+        redis_hurry(d);
+        return;
+    }
+}

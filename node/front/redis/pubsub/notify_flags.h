@@ -1,0 +1,42 @@
+/* notify_flags.h - the setting notify-keyspace-events: Redis' letters, and the
+ * bits that the cluster map keeps of them. Pure. */
+#ifndef NODE_FRONT_REDIS_PUBSUB_NOTIFY_FLAGS_H
+#define NODE_FRONT_REDIS_PUBSUB_NOTIFY_FLAGS_H
+
+#include "proto/base/bytes.h"
+#include "proto/call/key_event.h"
+
+/* In the cluster map: never changed. */
+enum letter_bit {
+    LETTER_GENERIC = 1 << 0,  /* g */
+    LETTER_STRING = 1 << 1,   /* $ */
+    LETTER_LIST = 1 << 2,     /* l */
+    LETTER_SET = 1 << 3,      /* s */
+    LETTER_HASH = 1 << 4,     /* h */
+    LETTER_ZSET = 1 << 5,     /* z */
+    LETTER_EXPIRED = 1 << 6,  /* x */
+    LETTER_EVICTED = 1 << 7,  /* e: nothing ever is */
+    LETTER_STREAM = 1 << 8,   /* t */
+    LETTER_MODULE = 1 << 9,   /* d: there are none */
+    LETTER_ALL = (1 << 10) - 1, /* A */
+    LETTER_KEYSPACE = 1 << 10, /* K */
+    LETTER_KEYEVENT = 1 << 11, /* E */
+};
+
+enum { LETTERS_SIZE = 16 };
+
+/* NULL, or what is wrong with them: static text. */
+const char *letters_parse(struct slice text, uint32_t *bits);
+/* As CONFIG GET tells them; ends with a NUL. */
+void letters_write(uint32_t bits, char text[LETTERS_SIZE]);
+
+/* Is anything told with this setting? */
+static inline bool letters_are_on(uint32_t bits)
+{
+    return bits & (LETTER_KEYSPACE | LETTER_KEYEVENT) && bits & LETTER_ALL;
+}
+
+/* What the deed is called; NULL: it is not told with this setting. */
+const char *letters_tell(uint32_t bits, enum deed deed);
+
+#endif

@@ -1,0 +1,141 @@
+/* publish.c - PUBLISH, SPUBLISH: what a loop's clients publish in one turn is a
+ * batch, and leaves as one question. */
+#include "node/front/redis/pubsub/pubsub_private.h"
+
+#include <stdlib.h>
+
+#include "node/front/redis/backpressure.h"
+#include "proto/base/log.h"
+
+enum {
+    BATCH_BYTES = 256 << 10, /* or one larger message */
+    BATCH_ROWS = 1024,
+    UNANSWERED_BYTES_MAX = 128 << 20,
+};
+#define NOBODY UINT64_MAX
+
+struct batch_of_messages {
+    STAILQ_ENTRY(batch_of_messages) next;
+    struct buf question;
+    struct buf ids; /* of each row's command: u64 */
+};
+
+struct publishing {
+    STAILQ_HEAD(, batch_of_messages) waiting;
+    struct batch_of_messages *open; /* the last of them; NULL: none */
+    size_t bytes;                   /* of all that are not answered */
+};
+
+struct publishing *redis_publishing_new(void)
+{
+    struct publishing *p = xcalloc(1, sizeof *p);
+
+    STAILQ_INIT(&p->waiting);
+    return p;
+}
+
+static size_t bytes_of(const struct question_row *row)
+{
+    return QUESTION_ROW_BYTES + row->name.size + row->text.size;
+}
+
+static void add(struct redis *d, const struct question_row *row, uint64_t id)
+{
+    struct publishing *p = d->publishing;
+    struct batch_of_messages *b = p->open;
+
+    if (!b || b->question.size + bytes_of(row) > BATCH_BYTES ||
+        b->ids.size == BATCH_ROWS * sizeof id) {
+        b = p->open = xcalloc(1, sizeof *b);
+        question_begin(&b->question, QUESTION_PUBLISH);
+        STAILQ_INSERT_TAIL(&p->waiting, b, next);
+    }
+    question_add(&b->question, row);
+    buf_u64(&b->ids, id);
+    p->bytes += bytes_of(row);
+    redis_hurry(d);
+}
+
+/* NULL, or why it is not taken. */
+static const char *fault_of(const struct redis *d,
+                            const struct question_row *row)
+{
+    if (row->name.size > CHANNEL_BYTES_MAX ||
+        row->text.size > VALUE_BYTES_MAX)
+        return "ERR not executed: a channel's name has at most 65551 bytes, a "
+               "message 16 MiB";
+    return d->publishing->bytes > UNANSWERED_BYTES_MAX
+               ? "TRYAGAIN not executed: too many messages wait to be sent"
+               : NULL;
+}
+
+void redis_publish(struct redis *d, unsigned database, bool sharded,
+                   struct slice channel, struct slice message)
+{
+    const struct question_row row = {sharded ? SPACE_SHARDS : SPACE_CHANNELS,
+                                     database, channel, message};
+    const char *fault = fault_of(d, &row);
+
+    if (fault)
+        log_warn("messages_lost", "node=%u why=\"%s\"", d->l->node->id, fault);
+    else
+        add(d, &row, NOBODY);
+}
+
+static void start(struct redis_cmd *cmd, const struct redis_args *a,
+                  enum space space)
+{
+    const struct question_row row = {space, cmd->database, redis_arg(a, 1),
+                                     redis_arg(a, 2)};
+    struct redis *d = cmd->client->door;
+    const char *fault = fault_of(d, &row);
+
+    if (redis_fail_without_messages(cmd))
+        return;
+    if (fault) {
+        redis_fail(cmd, fault);
+        return;
+    }
+    redis_count_kept(cmd, bytes_of(&row));
+    add(d, &row, redis_cmd_id(cmd));
+}
+
+void redis_publish_command(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    start(cmd, a, SPACE_CHANNELS);
+}
+
+void redis_spublish_command(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    start(cmd, a, SPACE_SHARDS);
+}
+
+static void on_heard(struct redis *d, const struct question *asked,
+                     const struct question *answer, struct slice ids)
+{
+    struct reader r = reader_of(ids);
+
+    d->publishing->bytes -= asked->body.size;
+    for (uint32_t i = 0; i < answer->n; i++) {
+        uint64_t id = reader_u64(&r);
+        struct redis_cmd *cmd = id == NOBODY ? NULL : redis_cmd_of(d, id);
+        if (!cmd)
+            continue;
+        redis_takes(cmd, 0); /* small replies: more may be under way */
+        resp_integer(redis_begin(cmd), question_count(answer, i));
+        redis_end(cmd);
+    }
+}
+
+void redis_publish_turn(struct redis *d)
+{
+    struct publishing *p = d->publishing;
+    struct batch_of_messages *b;
+
+    while ((b = STAILQ_FIRST(&p->waiting))) {
+        STAILQ_REMOVE_HEAD(&p->waiting, next);
+        p->open = NULL;
+        redis_ask_everywhere(d, &b->question, &b->ids, false, on_heard);
+        free(b);
+    }
+}

@@ -1,0 +1,367 @@
+/* pubsub.c - SUBSCRIBE and its kin; PUBSUB. */
+#include "node/front/redis/pubsub/pubsub_private.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/redis/call.h"
+
+enum { NAMES_BYTES_MAX = 8 << 20 }; /* that PUBSUB NUMSUB asks about */
+
+static const char too_long[] = "ERR not executed: a channel's name has at most "
+                               "65551 bytes, a pattern 1024";
+
+static enum status lacks_messages(const struct loop *l)
+{
+    return !l->shard            ? STATUS_NOT_INITIALISED
+           : redis_has_calls(l) ? STATUS_OK
+                                : STATUS_WRONG_VERSION;
+}
+
+bool redis_fail_without_messages(struct redis_cmd *cmd)
+{
+    enum status st = lacks_messages(cmd->client->door->l);
+
+    if (st == STATUS_OK)
+        return false;
+    redis_status_error(redis_begin(cmd), st);
+    redis_end(cmd);
+    return true;
+}
+
+/* ---- before a command ---- */
+
+const char *redis_listener_refusal(const struct redis_command *what, char *text,
+                                   size_t size)
+{
+    if ((what->flags & REDIS_PUBSUB && what->now) || what->now == redis_ping ||
+        what->now == redis_quit || what->now == redis_reset)
+        return NULL;
+    snprintf(text, size, "ERR Can't execute '%s': only (P|S)SUBSCRIBE / "
+             "(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
+             "context", what->name);
+    return text;
+}
+
+static bool publishes(const struct redis_command *what)
+{
+    return what->start == redis_publish_command ||
+           what->start == redis_spublish_command;
+}
+
+static bool wants_keys(const struct redis_command *what,
+                       const struct redis_args *a)
+{
+    bool patterns = what->now == redis_psubscribe;
+
+    if (!patterns && what->now != redis_subscribe)
+        return false;
+    for (uint32_t i = 1; i < a->n; i++)
+        if (channels_are_of_keys(patterns ? SPACE_PATTERNS : SPACE_CHANNELS,
+                                 redis_arg(a, i)))
+            return true;
+    return false;
+}
+
+/* Each waits for the commands before it: who gets a message finds what was
+ * written before it was published. Only messages go side by side. */
+bool redis_pubsub_first(struct redis_client *c,
+                        const struct redis_command *what,
+                        const struct redis_args *a)
+{
+    const struct redis_cmd *last = TAILQ_LAST(&c->cmds, redis_cmds);
+
+    if (last && !(publishes(what) && publishes(last->what))) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+        return false;
+    }
+    return !wants_keys(what, a) || redis_notify_first(c);
+}
+
+/* ---- subscriptions ---- */
+
+static void confirm_begin(const struct redis_client *c, const char *what,
+                          struct buf *out)
+{
+    redis_push_begin(out, c->protocol, 3);
+    resp_bulk_text(out, what);
+}
+
+/* Shard channels are counted apart. */
+static void confirm_end(const struct redis_client *c, enum space space,
+                        struct buf *out)
+{
+    uint32_t shards = c->subscriber.count[SPACE_SHARDS];
+
+    resp_integer(out, space == SPACE_SHARDS ? shards
+                                            : c->subscriber.all - shards);
+}
+
+/* NULL, or why it gets none of them. */
+static const char *fault_of(const struct channels *t, enum space space,
+                            const struct redis_args *a)
+{
+    size_t bytes = 0;
+
+    for (uint32_t i = 1; i < a->n; i++) {
+        size_t size = redis_arg(a, i).size;
+        if (size > (space == SPACE_PATTERNS ? PATTERN_BYTES_MAX
+                                            : CHANNEL_BYTES_MAX))
+            return too_long;
+        bytes += size;
+    }
+    return channels_have_room(t, space, a->n - 1, bytes)
+               ? NULL
+               : "ERR not executed: this node has as many subscriptions as it "
+                 "keeps";
+}
+
+static void join(struct redis_client *c, const struct redis_args *a,
+                 enum space space, const char *what, struct buf *out)
+{
+    struct channels *t = &c->door->channels;
+    enum status st = lacks_messages(c->door->l);
+    const char *fault = fault_of(t, space, a);
+
+    if (st != STATUS_OK) {
+        redis_status_error(out, st);
+        return;
+    }
+    if (fault) {
+        redis_error(out, fault);
+        return;
+    }
+    for (uint32_t i = 1; i < a->n; i++) {
+        channels_join(t, &c->subscriber, space, redis_arg(a, i));
+        confirm_begin(c, what, out);
+        resp_bulk(out, redis_arg(a, i));
+        confirm_end(c, space, out);
+    }
+}
+
+static void leave_one(struct redis_client *c, struct slice name,
+                      enum space space, const char *what, struct buf *out)
+{
+    confirm_begin(c, what, out);
+    resp_bulk(out, name);
+    channels_leave(&c->door->channels, &c->subscriber, space, name);
+    confirm_end(c, space, out);
+}
+
+static void leave(struct redis_client *c, const struct redis_args *a,
+                  enum space space, const char *what, struct buf *out)
+{
+    const struct subscription *s;
+
+    for (uint32_t i = 1; i < a->n; i++)
+        leave_one(c, redis_arg(a, i), space, what, out);
+    if (a->n > 1)
+        return;
+    if (!c->subscriber.count[space]) {
+        confirm_begin(c, what, out);
+        resp_null(out, c->protocol);
+        confirm_end(c, space, out);
+    }
+    while ((s = LIST_FIRST(&c->subscriber.to[space])))
+        leave_one(c, channel_name(s->channel), space, what, out);
+}
+
+void redis_subscribe(struct redis_client *c, const struct redis_args *a,
+                     struct buf *out)
+{
+    join(c, a, SPACE_CHANNELS, "subscribe", out);
+}
+
+void redis_psubscribe(struct redis_client *c, const struct redis_args *a,
+                      struct buf *out)
+{
+    join(c, a, SPACE_PATTERNS, "psubscribe", out);
+}
+
+void redis_ssubscribe(struct redis_client *c, const struct redis_args *a,
+                      struct buf *out)
+{
+    join(c, a, SPACE_SHARDS, "ssubscribe", out);
+}
+
+void redis_unsubscribe(struct redis_client *c, const struct redis_args *a,
+                       struct buf *out)
+{
+    leave(c, a, SPACE_CHANNELS, "unsubscribe", out);
+}
+
+void redis_punsubscribe(struct redis_client *c, const struct redis_args *a,
+                        struct buf *out)
+{
+    leave(c, a, SPACE_PATTERNS, "punsubscribe", out);
+}
+
+void redis_sunsubscribe(struct redis_client *c, const struct redis_args *a,
+                        struct buf *out)
+{
+    leave(c, a, SPACE_SHARDS, "sunsubscribe", out);
+}
+
+void redis_pubsub_forget(struct redis_client *c)
+{
+    channels_leave_all(&c->door->channels, &c->subscriber);
+}
+
+/* ---- PUBSUB ---- */
+
+static int by_name(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* Sorted, each once: several loops may have told it. Gives how many. */
+static uint32_t distinct(const struct question *answer, struct slice *names)
+{
+    struct reader r = reader_of(answer->body);
+    struct question_row row;
+    uint32_t n = 0, kept = 0;
+
+    while (question_next(&r, &row))
+        names[n++] = row.name;
+    qsort(names, n, sizeof *names, by_name);
+    for (uint32_t i = 0; i < n; i++)
+        if (!kept || !slice_equal(names[kept - 1], names[i]))
+            names[kept++] = names[i];
+    return kept;
+}
+
+static void write_names(const struct question *answer, bool only_count,
+                        struct buf *out)
+{
+    struct slice *names = xcalloc(answer->n + 1, sizeof *names);
+    uint32_t n = distinct(answer, names);
+
+    if (answer->cut) {
+        redis_error(out, "ERR the names are more than 8 MiB together");
+    } else if (only_count) {
+        resp_integer(out, n);
+    } else {
+        resp_array(out, n);
+        for (uint32_t i = 0; i < n; i++)
+            resp_bulk(out, names[i]);
+    }
+    free(names);
+}
+
+static void on_heard(struct redis *d, const struct question *asked,
+                     const struct question *answer, struct slice ids)
+{
+    struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
+    struct reader r = reader_of(asked->body);
+    struct question_row row;
+    struct buf *out;
+
+    if (!cmd)
+        return;
+    out = redis_begin(cmd);
+    if (asked->kind == QUESTION_LISTENERS)
+        resp_array(out, 2 * (size_t)asked->n);
+    for (uint32_t i = 0; question_next(&r, &row); i++) {
+        if (asked->kind == QUESTION_CHANNELS) {
+            write_names(answer, row.space == SPACE_PATTERNS, out);
+            continue;
+        }
+        resp_bulk(out, row.name);
+        resp_integer(out, question_count(answer, i));
+    }
+    redis_end(cmd);
+}
+
+/* Clients of Redis Cluster ask each node, and add up. */
+static void ask(struct redis_cmd *cmd, struct buf *question)
+{
+    struct buf id = {0};
+
+    buf_u64(&id, redis_cmd_id(cmd));
+    redis_count_kept(cmd, question->size);
+    redis_ask_everywhere(cmd->client->door, question, &id,
+                         redis_is_clustered(cmd->client), on_heard);
+}
+
+static void ask_names(struct redis_cmd *cmd, const struct redis_args *a,
+                      enum space space)
+{
+    const struct question_row row = {
+        .space = space, .name = a->n > 2 ? redis_arg(a, 2) : slice_str("*")};
+    struct buf question = {0};
+
+    if (row.name.size > PATTERN_BYTES_MAX) {
+        redis_fail(cmd, too_long);
+        return;
+    }
+    question_begin(&question, QUESTION_CHANNELS);
+    question_add(&question, &row);
+    ask(cmd, &question);
+}
+
+static void ask_listeners(struct redis_cmd *cmd, const struct redis_args *a,
+                          enum space space)
+{
+    struct buf question = {0};
+
+    question_begin(&question, QUESTION_LISTENERS);
+    for (uint32_t i = 2; i < a->n; i++) {
+        const struct question_row row = {.space = space,
+                                         .name = redis_arg(a, i)};
+        bool many = question.size > NAMES_BYTES_MAX;
+        if (many || row.name.size > CHANNEL_BYTES_MAX) {
+            buf_release(&question);
+            redis_fail(cmd, many ? "ERR the names are more than 8 MiB together"
+                                 : too_long);
+            return;
+        }
+        question_add(&question, &row);
+    }
+    ask(cmd, &question);
+}
+
+/* Of a subcommand whose arity is right, but not its number of patterns. */
+static void too_many_words(struct redis_client *c, const struct redis_args *a,
+                           struct buf *out)
+{
+    struct slice name = redis_arg(a, 1);
+    char text[160];
+
+    (void)c;
+    snprintf(text, sizeof text, "ERR unknown subcommand or wrong number of "
+             "arguments for '%.*s'. Try PUBSUB HELP.", (int)name.size,
+             (const char *)name.data);
+    redis_error(out, text);
+}
+
+void redis_pubsub(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    /* For HELP, and for what is wrong. */
+    static const struct redis_sub subs[] = {
+        {"CHANNELS", "channels", -2, too_many_words},
+        {"NUMPAT", "numpat", 2, NULL},
+        {"NUMSUB", "numsub", -2, NULL},
+        {"SHARDCHANNELS", "shardchannels", -2, too_many_words},
+        {"SHARDNUMSUB", "shardnumsub", -2, NULL},
+    };
+
+    if (redis_fail_without_messages(cmd))
+        return;
+    if (redis_everywhere_is_full(cmd->client->door)) {
+        redis_fail(cmd, "TRYAGAIN not executed: too many questions wait");
+    } else if (redis_arg_is(a, 1, "CHANNELS") && a->n <= 3) {
+        ask_names(cmd, a, SPACE_CHANNELS);
+    } else if (redis_arg_is(a, 1, "SHARDCHANNELS") && a->n <= 3) {
+        ask_names(cmd, a, SPACE_SHARDS);
+    } else if (redis_arg_is(a, 1, "NUMPAT") && a->n == 2) {
+        ask_names(cmd, a, SPACE_PATTERNS);
+    } else if (redis_arg_is(a, 1, "NUMSUB")) {
+        ask_listeners(cmd, a, SPACE_CHANNELS);
+    } else if (redis_arg_is(a, 1, "SHARDNUMSUB")) {
+        ask_listeners(cmd, a, SPACE_SHARDS);
+    } else {
+        redis_sub(subs, ARRAY_LEN(subs), "pubsub", cmd->client, a,
+                  redis_begin(cmd));
+        redis_end(cmd);
+    }
+}

@@ -1,0 +1,110 @@
+/* pubsub_private.h - PUBLISH and SUBSCRIBE, keyspace notifications: what their
+ * files share.
+ *
+ *   pubsub.c      who subscribes; PUBSUB
+ *   publish.c     what is published in one turn leaves as one question
+ *   broadcast.c  a question (broadcast_message.h) goes to all loops of all
+ *                nodes
+ *   deliveries.c  each loop works on them in order, so much in one turn
+ *   push.c        a message is given to those of this loop who listen
+ *   notify.c      what groups have done becomes messages
+ *   notify_set.c  CONFIG SET notify-keyspace-events
+ *
+ * Nothing is kept, and nodes do not know each other's subscribers: so who was
+ * answered his SUBSCRIBE needs nobody's consent to get what comes next.
+ *
+ * RIGHTS. A message is as secret as the key of its channel's name, in the
+ * database that its publisher has selected; a notification as its key. That is
+ * looked at for each one that is given out (docs/decisions/0064). */
+#ifndef NODE_FRONT_REDIS_PUBSUB_PUBSUB_PRIVATE_H
+#define NODE_FRONT_REDIS_PUBSUB_PUBSUB_PRIVATE_H
+
+#include "node/front/redis/pubsub/broadcast_message.h"
+#include "node/front/redis/redis.h"
+
+/* ---- pubsub.c ---- */
+
+redis_now redis_subscribe, redis_psubscribe, redis_ssubscribe,
+    redis_unsubscribe, redis_punsubscribe, redis_sunsubscribe;
+redis_start redis_pubsub;
+
+/* NULL, or the error for a client of RESP2 who listens, maybe in `text`. */
+const char *redis_listener_refusal(const struct redis_command *what, char *text,
+                                   size_t size);
+/* Before a command with REDIS_PUBSUB; false: the client is paused, and the
+ * command comes again. */
+bool redis_pubsub_first(struct redis_client *c,
+                        const struct redis_command *what,
+                        const struct redis_args *a);
+/* It listens to nothing any more, and is not told so. */
+void redis_pubsub_forget(struct redis_client *c);
+/* True: the cluster has no messages yet, and `cmd` has ended with an error. */
+bool redis_fail_without_messages(struct redis_cmd *cmd);
+
+/* ---- publish.c ---- */
+
+struct publishing *redis_publishing_new(void);
+redis_start redis_publish_command, redis_spublish_command;
+/* Publish for a script, whose rights were looked at; nobody is told how many
+ * got it. Copies. It is lost if the channel's name is too long, or if too much
+ * waits. */
+void redis_publish(struct redis *d, unsigned database, bool sharded,
+                   struct slice channel, struct slice message);
+void redis_publish_turn(struct redis *d);
+
+/* ---- broadcast.c ---- */
+
+/* On the loop that has asked: the sum of all answers; borrowed, as are the
+ * question and the ids. */
+typedef void redis_heard(struct redis *d, const struct question *asked,
+                         const struct question *answer, struct slice ids);
+
+struct everywhere *redis_everywhere_new(uint64_t seed);
+/* Ask all loops of this node, and unless `near` those of the others; questions
+ * of one loop arrive in their order. Takes both buffers; `ids` is the caller's
+ * own. `heard` may be called before return. Not while a reply is being written.
+ * Another node is waited for unless it is late (slow_peers.h). */
+void redis_ask_everywhere(struct redis *d, struct buf *question,
+                          struct buf *ids, bool near, redis_heard *heard);
+/* So much that this loop has asked is not answered, also of clients that have
+ * gone, that no large question should follow. */
+bool redis_everywhere_is_full(const struct redis *d);
+/* As struct door has them. */
+bool redis_mail(struct loop *l, uint32_t node, struct slice bytes);
+void redis_everywhere_tick(struct redis *d);
+
+/* ---- push.c ---- */
+
+enum { REDIS_PUSHED_MAX = 32 << 20 }; /* wait for one, then it is cut off */
+
+/* The beginning of what a client did not ask for: `n` items follow. */
+void redis_push_begin(struct buf *out, unsigned protocol, unsigned n);
+/* Give it to all here who listen and may read `secret`, as a key of the row's
+ * database; adds how many to `*count`. For the go_on() of `x`. False: not all
+ * have it yet; call again with the same message. */
+bool redis_push(struct redis *d, struct delivery *x,
+                const struct question_row *message, struct slice secret,
+                uint32_t *count);
+/* May so much more wait for the clients of this loop? */
+bool redis_push_has_room(const struct redis *d, size_t size);
+/* A command is over: what had to wait for that leaves. */
+void redis_push_kept(struct redis_client *c);
+
+/* ---- notify.c, notify_set.c ---- */
+
+struct notifier *redis_notifier_new(uint64_t seed);
+/* The setting, as bits (notify_flags.h). */
+uint32_t redis_notify_setting(const struct loop *l);
+/* Is all that is done from now on told to who listens here? */
+bool redis_notify_is_ready(const struct redis *d);
+/* Before it subscribes to notifications; false: as redis_pubsub_first(). */
+bool redis_notify_first(struct redis_client *c);
+void redis_notify_answered(struct redis *d, const struct effect *e);
+void redis_notify_turn(struct redis *d);
+void redis_notify_tick(struct redis *d);
+
+redis_start redis_notify_set;
+void redis_notify_set_answered(struct redis *d, const struct effect *e);
+void redis_notify_set_tick(struct redis *d);
+
+#endif

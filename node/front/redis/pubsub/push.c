@@ -1,0 +1,229 @@
+/* push.c - a message is given to those of this loop who listen.
+ *
+ * It stands behind the replies to the commands that its client has under way,
+ * unless that is one that blocks, and never inside of the array of an EXEC.
+ *
+ * A client that does not read is cut off. But each has a copy of its own, so
+ * one large message can take all room before anybody could read: then it waits,
+ * and all behind it, for ROOM_MS at a time. */
+#include "node/front/redis/pubsub/pubsub_private.h"
+
+#include "node/front/redis/commands/multi.h"
+
+enum {
+    PUSHED_ALL_MAX = 2 * ROOM_ALL_MAX, /* wait for all clients of the loop: */
+    PUSHED_FEW = 256 << 10,            /* ... then so much for one */
+    ROOM_MS = 5000,
+    PUSH_STEPS = 32,                   /* of a message, and of each copy; */
+    STEP_BYTES = 4,                    /* one more for so many of its bytes */
+};
+
+struct pushing {
+    struct redis *door;
+    const struct question_row *message;
+    struct slice secret;
+    bool known;        /* ... is: */
+    uint64_t keyspace; /* as rights.h wants it */
+};
+
+void redis_push_begin(struct buf *out, unsigned protocol, unsigned n)
+{
+    size_t at = out->size;
+
+    resp_array(out, n);
+    if (protocol > 2)
+        out->data[at] = '>';
+}
+
+/* ---- where it goes ---- */
+
+static void count_early(struct redis_client *c, size_t bytes)
+{
+    c->early += bytes;
+    c->door->early += bytes;
+}
+
+/* Append to what comes back, then push_end(). NULL: it is cut off. */
+static struct buf *push_begin(struct redis_client *c)
+{
+    static const struct redis_command none = {.name = ""};
+    struct redis_cmd *last = TAILQ_LAST(&c->cmds, redis_cmds);
+
+    if (redis_multi_is_replying(c))
+        return &c->pushes;
+    if (!last || c->block)
+        return conn_begin_bytes(c->conn);
+    if (!last->done) {
+        last = redis_cmd_new(c, &none);
+        if (!last) {
+            redis_cut_off(c);
+            return NULL;
+        }
+        last->done = true;
+    }
+    return &last->reply;
+}
+
+static void push_end(struct redis_client *c, const struct buf *out,
+                     size_t bytes)
+{
+    if (out != &c->pushes && (!c->count || c->block))
+        conn_end_bytes(c->conn);
+    else
+        count_early(c, bytes);
+}
+
+void redis_push_kept(struct redis_client *c)
+{
+    struct buf kept = c->pushes, *out;
+
+    c->pushes = (struct buf){0};
+    count_early(c, -kept.size);
+    out = push_begin(c);
+    if (out) {
+        buf_append(out, kept.data, kept.size);
+        push_end(c, out, kept.size);
+    }
+    buf_release(&kept);
+}
+
+/* ---- who gets it ---- */
+
+static bool may_read(struct pushing *p, const struct holder *h)
+{
+    char name[REDIS_KEYSPACE_SIZE];
+
+    if (!h || h->rights & RIGHT_READ)
+        return h;
+    if (!p->known)
+        p->keyspace = guard_keyspace(
+            p->door->l, redis_keyspace(p->message->database, name));
+    p->known = true;
+    return rights_cover(h, RIGHT_READ, p->keyspace, p->secret);
+}
+
+static size_t waiting(const struct redis_client *c)
+{
+    return conn_pending(c->conn) + c->early;
+}
+
+bool redis_push_has_room(const struct redis *d, size_t size)
+{
+    return conn_set_pending(d->l->conns) + d->early + size <= PUSHED_ALL_MAX;
+}
+
+static bool is_too_slow(const struct redis_client *c, size_t size)
+{
+    return waiting(c) + size >
+           (redis_push_has_room(c->door, size) ? REDIS_PUSHED_MAX : PUSHED_FEW);
+}
+
+/* False: there are none. */
+static bool cut_off_slow_listeners(struct redis *d)
+{
+    bool any = false;
+
+    for (uint32_t i = 0; i < d->n_clients; i++) {
+        struct redis_client *c = d->clients[i];
+        if (c->conn && c->subscriber.all && !conn_closing(c->conn) &&
+            waiting(c) > PUSHED_FEW) {
+            redis_cut_off(c);
+            any = true;
+        }
+    }
+    return any;
+}
+
+/* Is room for the next copy waited for? When the time is over it is made; if
+ * those who have it are no listeners the message goes on without. */
+static bool waits_for_room(struct redis *d, struct delivery *x, size_t size)
+{
+    instant now;
+
+    if (size <= PUSHED_FEW || x->in_vain || redis_push_has_room(d, size)) {
+        x->lacks = 0;
+        return false;
+    }
+    now = node_now();
+    if (x->lacks && !instant_reached(now, x->until))
+        return true;
+    x->in_vain = x->lacks && !cut_off_slow_listeners(d);
+    x->lacks = x->in_vain ? 0 : size;
+    x->until = instant_add(now, MS(ROOM_MS));
+    return !x->in_vain;
+}
+
+static void write_message(struct buf *out, unsigned protocol,
+                          const struct topic *by,
+                          const struct question_row *m)
+{
+    static const char *const kinds[SPACES] = {"message", "pmessage",
+                                              "smessage"};
+
+    redis_push_begin(out, protocol, by->space == SPACE_PATTERNS ? 4 : 3);
+    resp_bulk_text(out, kinds[by->space]);
+    if (by->space == SPACE_PATTERNS)
+        resp_bulk(out, channel_name(by));
+    resp_bulk(out, m->name);
+    resp_bulk(out, m->text);
+}
+
+static bool is_for(struct pushing *p, const struct redis_client *c)
+{
+    return !c->ending && !conn_closing(c->conn) && may_read(p, c->pass.who);
+}
+
+/* False: he is cut off. */
+static bool give(struct pushing *p, struct redis_client *c,
+                 const struct topic *by)
+{
+    struct buf *out;
+    size_t size;
+
+    if (is_too_slow(c, p->message->name.size + p->message->text.size)) {
+        redis_cut_off(c);
+        return false;
+    }
+    out = push_begin(c);
+    if (!out)
+        return false;
+    size = out->size;
+    write_message(out, c->protocol, by, p->message);
+    size = out->size - size;
+    push_end(c, out, size);
+    p->door->deliveries.steps -= (int64_t)(size / STEP_BYTES);
+    return true;
+}
+
+bool redis_push(struct redis *d, struct delivery *x,
+                const struct question_row *message, struct slice secret,
+                uint32_t *count)
+{
+    struct pushing p = {.door = d, .message = message, .secret = secret};
+    int64_t *steps = &d->deliveries.steps;
+    const struct subscription *s;
+
+    if (*steps <= 0)
+        return false;
+    if (!x->walks) {
+        channels_walk_listeners(&d->channels, message->space, message->name);
+        x->walks = true;
+        x->in_vain = false;
+        x->lacks = 0;
+    }
+    *steps -= PUSH_STEPS + (int64_t)(message->name.size / STEP_BYTES);
+    while ((s = channels_listener(&d->channels, message->name, steps))) {
+        struct redis_client *c =
+            CONTAINER_OF(s->subscriber, struct redis_client, subscriber);
+        if (is_for(&p, c)) {
+            if (waits_for_room(d, x, message->name.size + message->text.size))
+                return false;
+            *count += give(&p, c, s->channel);
+        }
+        *steps -= PUSH_STEPS;
+        channels_pass_listener(&d->channels);
+    }
+    x->lacks = 0; /* whom it waited for may have gone */
+    x->walks = !channels_walk_is_over(&d->channels);
+    return !x->walks;
+}

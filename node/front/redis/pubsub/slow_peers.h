@@ -1,0 +1,44 @@
+/* slow_peers.h - which nodes' answers are not waited for (broadcast.c).
+ *
+ * A node is late with a question that is a second old, unless it has answered
+ * an earlier one within that time: then the question waits its turn, on a
+ * narrow line or at a busy node. An answer to a later one excuses nothing: so
+ * every wait ends. Who is late stays so until it answers anything.
+ *
+ * Pure. Bounded by NODE_COUNT_MAX. */
+#ifndef NODE_FRONT_REDIS_PUBSUB_SLOW_PEERS_H
+#define NODE_FRONT_REDIS_PUBSUB_SLOW_PEERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/time.h"
+#include "proto/limits.h"
+
+enum { LATENESS_ANSWER_MS = 1000 };
+
+struct lateness_node {
+    uint32_t node;
+    bool late;
+    uint64_t id; /* of the question that it has answered last, ... */
+    instant at;  /* ... and when */
+};
+
+/* Zero-initialised: nobody is late. */
+struct lateness {
+    unsigned n, n_late;
+    struct lateness_node v[NODE_COUNT_MAX];
+};
+
+bool lateness_is_late(const struct lateness *l, uint32_t node);
+/* It has answered the question `id`. True: it was late until now. */
+bool lateness_answered(struct lateness *l, uint32_t node, uint64_t id,
+                       instant now);
+/* It owes the answer to `id`, which was asked at `asked`; ids count upwards and
+ * wrap. True: that has made it late now. */
+bool lateness_owes(struct lateness *l, uint32_t node, uint64_t id,
+                   instant asked, instant now);
+/* Its connection has ended: it begins anew. The last of `v` takes its place. */
+void lateness_forget(struct lateness *l, uint32_t node);
+
+#endif

@@ -1,0 +1,51 @@
+/* retry_private.h - what lets a command be asked again (retry.c) without harm:
+ * to those behind it, and to its own keys. */
+#ifndef NODE_FRONT_REDIS_RETRY_PRIVATE_H
+#define NODE_FRONT_REDIS_RETRY_PRIVATE_H
+
+#include "node/front/redis/redis.h"
+
+/* ---- retry_order.c: what keeps a command from being asked again ---- */
+
+/* May each of the client's commands that are to be asked again be asked, with
+ * what is behind it? The answers are in their `verdict`. */
+void redis_look_behind(struct redis_client *c);
+/* Is it a read whose answer may have missed a write before it? */
+bool redis_is_early(struct redis_cmd *cmd, uint32_t part);
+/* Does a void stand in for a part of it? */
+bool redis_is_voided(const struct redis_cmd *cmd);
+/* It has become one of those to be asked again; it is none any more. */
+void redis_mark_keys(struct redis_cmd *cmd);
+void redis_retry_ends(struct redis_cmd *cmd);
+
+/* ---- dedup.c: each write at most once ---- */
+
+void redis_senders_release(struct redis_senders *s);
+/* What goes with a write for this group now; the same each time. `clock_ms`:
+ * the cluster's time as far as is known. */
+void redis_write_session(struct redis_senders *s, struct redis_write *w,
+                         uint32_t group, instant now, uint64_t clock_ms,
+                         struct session *out);
+/* The group's clock, from a reply. */
+void redis_write_told(struct redis_write *w, instant now, uint64_t clock_ms);
+/* Its outcome is known, or nobody waits for it. */
+void redis_write_end(struct redis_write *w);
+/* Where a part's is kept. */
+struct redis_write *redis_write_place(struct redis_cmd *cmd, uint32_t part);
+/* A part's; NULL: it is no write. */
+struct redis_write *redis_write_of(struct redis_cmd *cmd, uint32_t part);
+void redis_writes_forget(struct redis_cmd *cmd);
+
+/* ---- void.c: what was given up does not come behind a later write ----
+ * */
+
+/* A part's outcome is unknown, and nobody will ask again. */
+void redis_gave_up(struct redis_cmd *cmd, uint32_t part,
+                   const struct redis_write *w);
+/* Must this write of a command wait until something of its keys is settled? It
+ * is being asked for then. */
+bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o);
+void redis_void_answered(struct redis *d, uint64_t at,
+                         const struct operation_reply *r);
+
+#endif

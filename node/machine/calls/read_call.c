@@ -1,0 +1,140 @@
+/* read_call.c - see read_call.h. */
+#include "node/machine/calls/read_call.h"
+
+#include "node/machine/calls/piece.h"
+#include "proto/call/call_check.h"
+#include "proto/slot.h"
+
+enum {
+    LOOP_PAGES = 256,
+    LOOP_BYTES = 1 << 20,
+    LOOP_WORDS_BYTES = 64 << 10,
+    WORKER_PAGES = 1 << 18,
+    WORKER_BYTES = 256 << 20,
+    KEEP_BYTES = 64 << 10,
+};
+
+struct looking {
+    const struct look *l;
+    const struct call_words *w;
+    draft_read *read;
+    draft_share *share;
+    void *arg;
+    uint64_t deadline; /* of the last key */
+    enum status owned;
+};
+
+void looker_release(struct looker *k)
+{
+    draft_free(k->draft);
+    buf_release(&k->words);
+    buf_release(&k->answer);
+    k->draft = NULL;
+}
+
+void looker_rest(struct looker *k)
+{
+    if (k->answer.cap > KEEP_BYTES || k->words.cap > KEEP_BYTES ||
+        (k->draft && draft_bytes(k->draft) > KEEP_BYTES))
+        looker_release(k);
+}
+
+static bool has(const uint8_t *slots, uint16_t slot)
+{
+    return slots && slots[slot / 8] >> (slot % 8) & 1;
+}
+
+static enum status owns(void *arg, struct slice key)
+{
+    const struct look *l = ((struct looking *)arg)->l;
+    uint16_t slot;
+
+    if (slice_equal(key, l->operation.key))
+        return STATUS_OK;
+    slot = slot_in(l->keyspace, key);
+    return has(l->slots, slot)    ? STATUS_OK
+           : has(l->frozen, slot) ? STATUS_BUSY
+                                  : STATUS_CROSS_GROUP;
+}
+
+static bool owns_place(void *arg, uint32_t place, unsigned use)
+{
+    struct looking *x = arg;
+
+    (void)use;
+    x->owned = owns(x, x->w->words[place]);
+    return x->owned == STATUS_OK;
+}
+
+static enum status read_record(void *arg, struct slice key, uint32_t want,
+                               struct slice *record, size_t *size)
+{
+    const struct looking *x = arg;
+
+    return x->read(x->arg, key, want, record, size);
+}
+
+static struct blob *share_page(void *arg, struct slice key)
+{
+    const struct looking *x = arg;
+
+    return x->share ? x->share(x->arg, key) : NULL;
+}
+
+static void seen(void *arg, struct slice key, uint64_t version,
+                 uint64_t deadline)
+{
+    (void)key;
+    (void)version;
+    ((struct looking *)arg)->deadline = deadline;
+}
+
+static enum status run(struct looker *k, const struct looking *x,
+                       uint64_t clock_ms)
+{
+    struct call_piece *piece = x->l->piece;
+    enum status st;
+
+    buf_clear(&k->answer);
+    st = draft_run(k->draft, x->w, call_chance_of(&x->l->operation), clock_ms,
+                   &k->answer);
+    if (piece && st == STATUS_OK)
+        piece_trim(piece, &k->answer);
+    else if (piece)
+        piece->next = 0;
+    return st == STATUS_NOT_MET ? STATUS_OK : st;
+}
+
+enum status look_run(struct looker *k, const struct look *l,
+                     enum look_where where, draft_read *read, void *arg)
+{
+    const struct operation *o = &l->operation;
+    bool loop = where == LOOK_ON_LOOP;
+    struct call_words w;
+    struct looking x = {.l = l, .w = &w, .read = read, .share = k->share,
+                        .arg = arg};
+    const struct draft_setup setup = {
+        .read = read_record, .share = share_page, .owns = owns, .seen = seen,
+        .arg = &x, .keyspace = l->keyspace, .seed = k->seed, .piece = l->piece,
+        .bytes_max = loop ? LOOP_BYTES : WORKER_BYTES,
+        .pages_max = loop ? LOOP_PAGES : WORKER_PAGES};
+    enum status st;
+
+    if (!has(l->slots, slot_in(l->keyspace, o->key)))
+        return STATUS_MOVED;
+    if (loop && (o->value.size > LOOP_WORDS_BYTES || call_may_be_long(o)))
+        return STATUS_INCOMPLETE;
+    st = call_decode(o, &k->words, &w);
+    if (st != STATUS_OK || !call_keys(&w, owns_place, &x))
+        return st != STATUS_OK ? st : x.owned;
+    if (k->draft)
+        draft_reset(k->draft, &setup);
+    else
+        k->draft = draft_new(&setup);
+    st = run(k, &x, l->clock_ms);
+    /* The group's clock stands still while nobody writes. */
+    if (st == STATUS_OK && x.deadline && l->now_ms > l->clock_ms &&
+        (w.kind->number == CALL_TTL || w.kind->number == CALL_PTTL))
+        st = run(k, &x, MIN_OF(l->now_ms, x.deadline - 1));
+    return loop && st == STATUS_TOO_LARGE ? STATUS_INCOMPLETE : st;
+}

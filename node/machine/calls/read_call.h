@@ -1,0 +1,48 @@
+/* read_call.h - a LOOK is run on one state of a group's store.
+ *
+ * Pure, but for what `read` does; any thread. */
+#ifndef NODE_MACHINE_CALLS_READ_CALL_H
+#define NODE_MACHINE_CALLS_READ_CALL_H
+
+#include "node/machine/calls/scratch_host.h"
+
+/* What is asked, and what the group's state says beside its records. */
+struct look {
+    struct operation operation; /* one that operation_check() likes */
+    uint32_t keyspace;
+    uint64_t clock_ms;     /* what has a deadline up to here has expired */
+    uint64_t now_ms;       /* times that are left are told as of this */
+    const uint8_t *slots;  /* the group's, a bit each */
+    const uint8_t *frozen; /* those that may be soon again; or NULL */
+    struct call_piece *piece; /* only this of the answer (piece.h); or NULL */
+};
+
+enum look_where {
+    LOOK_ON_LOOP,   /* 256 pages and 1 MiB at most */
+    LOOK_ON_WORKER, /* what an answer of CALL_ANSWER_MAX can need */
+};
+
+/* What one thread keeps from look to look. Zero-initialised is ready. */
+struct looker {
+    uint64_t seed; /* as a draft's */
+    draft_share *share; /* is given the `arg` of look_run(); may be NULL */
+    struct draft *draft;
+    struct buf words;
+    struct buf answer;
+};
+
+void looker_release(struct looker *k);
+/* The answer is not needed any more: give back what is large. */
+void looker_rest(struct looker *k);
+
+/* OK: k->answer has it, be it an error, which is never in pieces. Else:
+ *   INCOMPLETE   on a loop: a worker has to
+ *   MOVED        its first key is not the group's
+ *   CROSS_GROUP  another one is not; BUSY: it may be soon
+ *   TOO_LARGE    the answer is, or what it has to read
+ *   or what `read` gives, CORRUPT, WRONG_VERSION */
+MUST_CHECK enum status look_run(struct looker *k, const struct look *l,
+                                enum look_where where, draft_read *read,
+                                void *arg);
+
+#endif

@@ -1,0 +1,282 @@
+/* script_context.c - see script_context.h. */
+#include "node/machine/calls/script_context.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "node/machine/calls/script_scan.h"
+#include "proto/call/key_event.h"
+
+/* ---- limits ---- */
+
+void scene_stop(struct scene *c, enum status why, const char *error)
+{
+    if (c->stop != STATUS_OK)
+        return;
+    c->stop = why;
+    c->error = error;
+}
+
+/* A limit of a quick scene is none of the script. */
+static void exceed(struct scene *c, const char *error)
+{
+    scene_stop(c, c->slow ? STATUS_INVALID : STATUS_INCOMPLETE, error);
+}
+
+bool scene_goes_on(struct scene *c)
+{
+    const struct scene_tools *t = c->tools;
+
+    if (t->spent_ms(t->arg) - c->begun_ms >=
+        (c->slow ? SCENE_SLOW_MS : SCENE_QUICK_MS))
+        exceed(c, "ERR Script ended after 5 seconds: nothing was written");
+    if (c->slow && t->killed(t->arg))
+        exceed(c, "ERR Script killed by user with SCRIPT KILL...");
+    return c->stop == STATUS_OK;
+}
+
+void scene_out_of_memory(struct scene *c)
+{
+    exceed(c, "ERR Script ended at 64 MiB of memory: nothing was written");
+}
+
+void scene_too_large(struct scene *c)
+{
+    exceed(c, "ERR Script would read, write or answer too much at once: "
+              "nothing was written");
+}
+
+/* ---- calls ---- */
+
+static bool fail(struct buf *answer, const char *error)
+{
+    answer_text(answer, ANSWER_ERROR, slice_str(error));
+    return true;
+}
+
+struct looking {
+    const struct eval *eval;
+    const struct call_words *w;
+    const char *fault;
+};
+
+const char scene_no_right[] = "ERR The user executing the script can't access "
+                              "at least one of the keys mentioned in the "
+                              "command arguments";
+
+/* Libraries pass an empty name for a key that they have no use for. */
+static bool look_at_key(void *arg, uint32_t place, unsigned use)
+{
+    struct looking *x = arg;
+    struct slice key = x->w->words[place];
+
+    if (key.size > KEY_BYTES_MAX)
+        x->fault = "ERR the key is longer than 65535 bytes";
+    else if (!key.size && x->w->kind->traits & CALL_WRITES)
+        x->fault = "ERR the key is empty";
+    else if (key.size && !eval_may(x->eval, use, key))
+        x->fault = scene_no_right;
+    return !x->fault;
+}
+
+static const char *fault_of(const struct scene *c, const struct call_words *w)
+{
+    struct looking x = {c->eval, w, NULL};
+
+    if (call_keys(w, look_at_key, &x) && call_reads_any(w) &&
+        !eval_may(c->eval, USE_READ, slice_str("")))
+        return scene_no_right;
+    return x.fault;
+}
+
+static void keep(struct scene *c, const struct call_words *w, uint32_t chance)
+{
+    struct operation o;
+
+    buf_clear(&c->value);
+    call_encode(w, chance, &c->value, &o);
+    if (c->n_calls == EXEC_ITEMS_MAX ||
+        c->calls.size + operation_bytes(&o) > VALUE_BYTES_MAX) {
+        scene_too_large(c);
+        return;
+    }
+    operation_encode(&o, &c->calls);
+    c->n_calls++;
+    c->adds |= w->kind->traits & CALL_ADDS;
+}
+
+bool scene_call(struct scene *c, const struct call_words *w, uint32_t chance,
+                struct buf *answer)
+{
+    const char *fault = fault_of(c, w);
+    size_t bytes = 0;
+    enum status st;
+
+    if (fault == scene_no_right)
+        c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
+    if (fault)
+        return fail(answer, fault);
+    for (uint32_t i = 1; i < w->n; i++)
+        bytes += w->words[i].size;
+    st = bytes > VALUE_BYTES_MAX
+             ? STATUS_TOO_LARGE
+             : draft_run(c->draft, w, chance, c->clock_ms, answer);
+    if (st == STATUS_OK && draft_wrote(c->draft))
+        keep(c, w, chance);
+    else if (st == STATUS_TOO_LARGE)
+        scene_too_large(c);
+    else if (st != STATUS_OK && st != STATUS_NOT_MET)
+        scene_stop(c, st, NULL);
+    return c->stop == STATUS_OK;
+}
+
+/* Redis lets BLMPOP and BZMPOP through: they do not wait then. */
+static const char *blocks(const struct call_words *w)
+{
+    unsigned number = w->kind->number;
+
+    for (uint32_t i = 1; number == CALL_XREAD && i < w->n; i += 2) {
+        if (call_word_is(w->words[i], "STREAMS"))
+            break;
+        if (call_word_is(w->words[i], "BLOCK"))
+            return "ERR xread command is not allowed with BLOCK option from "
+                   "scripts";
+    }
+    return w->kind->traits & CALL_BLOCKS && !w->kind->counted &&
+                   number != CALL_XREAD
+               ? "ERR This Redis command is not allowed from script"
+               : NULL;
+}
+
+/* ---- commands without keys ---- */
+
+typedef void other_function(struct scene *c, const struct slice *words,
+                            uint32_t n, struct buf *answer);
+
+static void echo(struct scene *c, const struct slice *words, uint32_t n,
+                 struct buf *answer)
+{
+    (void)c;
+    if (n == 2)
+        answer_bytes(answer, words[1]);
+    else if (n == 1)
+        answer_text(answer, ANSWER_STATUS, slice_str("PONG"));
+    else
+        fail(answer, "ERR wrong number of arguments for 'ping' command");
+}
+
+static void tell_time(struct scene *c, const struct slice *words, uint32_t n,
+                      struct buf *answer)
+{
+    char text[24];
+
+    (void)words, (void)n;
+    answer_begin(answer, ANSWER_ARRAY, 2);
+    snprintf(text, sizeof text, "%" PRIu64, c->clock_ms / 1000);
+    answer_bytes(answer, slice_str(text));
+    snprintf(text, sizeof text, "%" PRIu64, c->clock_ms % 1000 * 1000);
+    answer_bytes(answer, slice_str(text));
+}
+
+static bool may_publish(const struct scene *c, struct slice channel)
+{
+    return channel_is_notification(channel)
+               ? !(c->eval->flags & EVAL_LIMITED)
+               : eval_may(c->eval, USE_WRITE, channel);
+}
+
+/* It is sent behind the commit: nobody knows yet who gets it. */
+static void publish(struct scene *c, const struct slice *words, uint32_t n,
+                    struct buf *answer)
+{
+    if (!may_publish(c, words[1])) {
+        c->denied |= USE_WRITE;
+        fail(answer, "ERR The user executing the script can't publish to the "
+                     "channel mentioned in the command");
+        return;
+    }
+    if (c->messages->size + words[1].size + words[2].size > VALUE_BYTES_MAX) {
+        scene_too_large(c);
+        return;
+    }
+    buf_u8(c->messages, call_word_is(words[0], "SPUBLISH"));
+    for (uint32_t i = 1; i < n; i++) {
+        buf_u32(c->messages, (uint32_t)words[i].size);
+        buf_append(c->messages, words[i].data, words[i].size);
+    }
+    answer_integer(answer, 0);
+}
+
+static const struct other {
+    const char *name;
+    uint32_t words;      /* 0: any number */
+    other_function *run; /* NULL: not in scripts */
+} others[] = {
+    {"PUBLISH", 3, publish}, {"SPUBLISH", 3, publish}, {"TIME", 1, tell_time},
+    {"PING", 0, echo},       {"ECHO", 2, echo},
+    {"KEYS", 2, listing_keys}, {"SCAN", 0, listing_scan},
+    {"ACL"}, {"AUTH"}, {"CLIENT"}, {"CLUSTER"}, {"COMMAND"}, {"CONFIG"},
+    {"DBSIZE"}, {"DISCARD"}, {"EVAL"}, {"EVALSHA"}, {"EVALSHA_RO"},
+    {"EVAL_RO"}, {"EXEC"}, {"FLUSHALL"}, {"FLUSHDB"}, {"HELLO"}, {"INFO"},
+    {"MOVE"}, {"MULTI"}, {"PSUBSCRIBE"}, {"PUBSUB"},
+    {"PUNSUBSCRIBE"}, {"QUIT"}, {"RANDOMKEY"}, {"READONLY"}, {"READWRITE"},
+    {"RESET"}, {"SCRIPT"}, {"SELECT"}, {"SSUBSCRIBE"}, {"SUBSCRIBE"},
+    {"SUNSUBSCRIBE"}, {"SWAPDB"}, {"UNSUBSCRIBE"}, {"UNWATCH"}, {"WATCH"},
+};
+
+static const struct other *other_named(struct slice name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(others); i++)
+        if (call_word_is(name, others[i].name))
+            return &others[i];
+    return NULL;
+}
+
+/* ---- commands ---- */
+
+bool scene_command(struct scene *c, const struct slice *words, uint32_t n,
+                   bool read_only, struct buf *answer)
+{
+    const struct call_words w = {call_kind_named(words[0]), words, n};
+    const struct other *other = w.kind ? NULL : other_named(words[0]);
+
+    if (c->stop != STATUS_OK)
+        return false;
+    if (!w.kind && !other)
+        return fail(answer, "ERR Unknown Redis command called from script");
+    if (other ? other->words && other->words != n : !call_arity_fits(w.kind, n))
+        return fail(answer, "ERR Wrong number of args calling Redis command "
+                            "from script");
+    if (other && !other->run)
+        return fail(answer, "ERR This Redis command is not allowed from "
+                            "script");
+    if (!other && blocks(&w))
+        return fail(answer, blocks(&w));
+    if (read_only && (other ? other->run == publish
+                            : w.kind->traits & CALL_WRITES))
+        return fail(answer, "ERR Write commands are not allowed from read-only "
+                            "scripts.");
+    if (!other)
+        return scene_call(c, &w, (uint32_t)rng_next(&c->rng), answer);
+    other->run(c, words, n, answer);
+    return c->stop == STATUS_OK;
+}
+
+enum scene_leave scene_allows(const struct scene *c, const struct slice *words,
+                              uint32_t n)
+{
+    const struct call_words w = {call_kind_named(words[0]), words, n};
+    const struct other *other = w.kind ? NULL : other_named(words[0]);
+    bool may;
+
+    if (other && (other->run == listing_keys || other->run == listing_scan))
+        may = listing_is_allowed(c, words, n);
+    else if (other)
+        may = other->run && (other->run != publish ||
+                             (n > 1 && may_publish(c, words[1])));
+    else if (w.kind && call_arity_fits(w.kind, n))
+        may = fault_of(c, &w) != scene_no_right;
+    else
+        return SCENE_NO_COMMAND;
+    return may ? SCENE_ALLOWED : SCENE_DENIED;
+}

@@ -1,0 +1,289 @@
+/* script_run.c - see script_run.h. */
+#include "node/machine/calls/script_run.h"
+
+#include "node/machine/calls/script_store.h"
+#include "proto/base/planted.h"
+#include "proto/slot.h"
+
+enum {
+    COMMAND_BYTES = 128, /* what an entry has around an EXEC, at most */
+};
+
+struct running {
+    struct rehearsal *r;
+    const struct scene_tools *tools;
+    struct draft *draft;
+    size_t bytes; /* of the entry so far */
+    bool acts;    /* a take has written, or sent a message */
+    /* Of the take at hand: */
+    struct scene scene;
+    struct buf checks, answer, key;
+    uint32_t n_checks;
+    bool ahead;   /* it found something expired that is not yet for others */
+};
+
+/* ---- records ---- */
+
+static enum status read_record(void *arg, struct slice key, uint32_t want,
+                               struct slice *record, size_t *size)
+{
+    struct running *x = arg;
+    enum status st = x->tools->read(x->tools->arg, key, want, record, size);
+    struct layout_value v;
+
+    if (st == STATUS_OK && key.data[0] == LAYOUT_DATA &&
+        layout_value_parse(*record, &v) == STATUS_OK)
+        x->ahead |= v.expire_at_ms > x->r->applied_clock_ms &&
+                    v.expire_at_ms <= x->r->clock_ms;
+    return st;
+}
+
+static enum status walk(void *arg, struct slice lower, struct slice upper,
+                        draft_record *visit, void *visit_arg)
+{
+    const struct running *x = arg;
+
+    return x->tools->walk(x->tools->arg, lower, upper, visit, visit_arg);
+}
+
+static bool is_own(void *arg, struct slice key)
+{
+    const struct running *x = arg;
+    uint16_t slot = slot_in(x->r->keyspace, key);
+
+    return x->r->slots[slot / 8] >> (slot % 8) & 1;
+}
+
+static enum status owns(void *arg, struct slice key)
+{
+    struct running *x = arg;
+
+    if (!key.size || is_own(x, key))
+        return STATUS_OK;
+    if (!x->key.size)
+        buf_append(&x->key, key.data, key.size);
+    return STATUS_CROSS_GROUP;
+}
+
+static void seen(void *arg, struct slice key, uint64_t version,
+                 uint64_t deadline)
+{
+    struct running *x = arg;
+
+    if (!key.size || key.size > KEY_BYTES_MAX || PLANTED(READ_NOT_COMPARED))
+        return; /* there can be no such key */
+    exec_check_encode(&(struct exec_check){key, version, deadline}, &x->checks);
+    x->n_checks++;
+}
+
+/* ---- MULTI ---- */
+
+/* Is a watched key as it was? The draft has nothing written yet. */
+static bool holds(struct running *x, const struct exec_check *check)
+{
+    struct buf key = {0};
+    struct layout_value v = {0};
+    struct slice record;
+    enum status st = STATUS_DENIED;
+    size_t size;
+
+    layout_data_key_append(&key, x->r->keyspace, check->key);
+    if (eval_may(x->scene.eval, USE_READ, check->key))
+        st = owns(x, check->key);
+    if (st == STATUS_OK)
+        st = read_record(x, buf_slice(&key), LAYOUT_VALUE_HEADER_BYTES, &record,
+                         &size);
+    if (st == STATUS_OK)
+        st = layout_value_parse(record, &v);
+    buf_release(&key);
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND)
+        scene_stop(&x->scene, st, NULL);
+    if (v.expire_at_ms && v.expire_at_ms <= x->r->clock_ms)
+        v = (struct layout_value){0};
+    seen(x, check->key, v.version, v.expire_at_ms);
+    return v.version == check->version && v.expire_at_ms == check->deadline;
+}
+
+static void run_script(struct running *x, const struct eval *e)
+{
+    if (e->flags & EVAL_UNKNOWN)
+        answer_text(&x->answer, ANSWER_ERROR, slice_str(eval_no_script));
+    else
+        x->tools->run(x->tools->interpreter, &x->scene, e, &x->answer);
+}
+
+static void run_step(struct running *x, const struct operation *step,
+                     struct buf *room)
+{
+    struct call_words w;
+    struct eval script;
+    enum status st = step->op == OP_EVAL ? eval_decode(step, &script)
+                                         : call_decode(step, room, &w);
+
+    if (st != STATUS_OK)
+        scene_stop(&x->scene, st, NULL);
+    else if (step->op == OP_EVAL)
+        run_script(x, &script);
+    else
+        scene_call(&x->scene, &w, call_chance_of(step), &x->answer);
+    if (x->answer.size > VALUE_BYTES_MAX)
+        scene_too_large(&x->scene);
+}
+
+static void run_multi(struct running *x, const struct eval *e)
+{
+    struct reader r = reader_of(e->checks);
+    struct exec_check check;
+    struct operation step;
+    struct buf room = {0};
+
+    while (exec_check_decode(&r, &check) == STATUS_OK)
+        if (!holds(x, &check)) {
+            answer_no_array(&x->answer);
+            return;
+        }
+    answer_begin(&x->answer, ANSWER_ARRAY, e->n_steps);
+    r = reader_of(e->steps);
+    while (operation_decode(&r, &step) == STATUS_OK && scene_goes_on(&x->scene))
+        run_step(x, &step, &room);
+    buf_release(&room);
+}
+
+/* ---- one take ---- */
+
+static void play(struct running *x, const struct take *t, const struct eval *e)
+{
+    struct scene *c = &x->scene;
+
+    if (!is_own(x, t->operation->key))
+        scene_stop(c, STATUS_MOVED, NULL);
+    else if (!eval_keys(t->operation, is_own, x))
+        scene_stop(c, STATUS_CROSS_GROUP, NULL);
+    else if (e->kind == EVAL_SCRIPT)
+        run_script(x, e);
+    else if (e->kind == EVAL_MULTI)
+        run_multi(x, e);
+    else
+        shelf_serve(c, &x->answer);
+    if (x->n_checks > EXEC_ITEMS_MAX ||
+        x->checks.size + c->calls.size + x->answer.size + COMMAND_BYTES >
+            VALUE_BYTES_MAX)
+        scene_too_large(c);
+    if (c->adds && x->r->disk_full)
+        scene_stop(c, STATUS_DISK_FULL, NULL);
+}
+
+/* Its scene has stopped. False: it is not answered from here. */
+static bool break_off(struct running *x, struct take *t)
+{
+    struct scene *c = &x->scene;
+    bool foreign = c->stop == STATUS_CROSS_GROUP && x->key.size;
+    const char *error = c->stop == STATUS_INVALID ? c->error : NULL;
+
+    if (foreign && c->eval->flags & EVAL_ANYWHERE && !t->logged) {
+        buf_append(&x->r->elsewhere, x->key.data, x->key.size);
+    } else if (foreign) {
+        error = "CROSSSLOT Script attempted to access a key of another group: "
+                "nothing was written";
+    }
+    if (!error) {
+        bool unread = c->stop == STATUS_CORRUPT || c->stop == STATUS_IO_ERROR ||
+                      c->stop == STATUS_STALLED;
+        x->r->next = unread ? STATUS_UNAVAILABLE : c->stop;
+        return false;
+    }
+    buf_clear(&x->answer);
+    answer_text(&x->answer, ANSWER_ERROR, slice_str(error));
+    buf_clear(&x->checks);
+    buf_clear(&c->calls);
+    buf_clear(&t->messages);
+    x->n_checks = c->n_calls = 0;
+    c->lists = false;
+    return true;
+}
+
+/* False: there is no room for it in this entry. */
+static bool conclude(struct running *x, struct take *t)
+{
+    const struct scene *c = &x->scene;
+    const struct exec e = {
+        .n_checks = x->n_checks, .n_calls = c->n_calls,
+        .flags = x->r->done ? EXEC_FOLLOWS : 0,
+        .clock_ms = c->clock_ms, .checks = buf_slice(&x->checks),
+        .calls = buf_slice(&c->calls), .answer = buf_slice(&x->answer)};
+
+    exec_encode(&e, &t->exec);
+    t->answer = x->answer.size;
+    t->denied = c->denied;
+    t->lasts = draft_relied(x->draft);
+    x->ahead |= c->expired_ms > x->r->applied_clock_ms;
+    x->acts |= c->n_calls || t->messages.size;
+    /* Else all that it says was true of the records, whatever comes later. */
+    t->lists = c->lists && (x->acts || x->ahead) && !PLANTED(LIST_NOT_KEPT);
+    x->bytes += COMMAND_BYTES + t->operation->key.size + t->exec.size;
+    if (x->r->done && x->bytes > x->r->bytes_max)
+        return false;
+    /* That a key has expired, and that a message was sent, must stay so. */
+    x->r->logged |= t->logged || x->acts || x->ahead;
+    x->r->done++;
+    return true;
+}
+
+/* May another one follow it? */
+static bool run_take(struct running *x, struct take *t)
+{
+    struct scene *c = &x->scene;
+    struct eval e;
+
+    x->r->next = eval_decode(t->operation, &e);
+    if (x->r->next != STATUS_OK || (e.n_checks && x->r->done))
+        return false;
+    buf_clear(&x->checks);
+    buf_clear(&x->answer);
+    buf_clear(&c->calls);
+    x->n_checks = c->n_calls = 0;
+    c->adds = c->lists = false;
+    c->denied = 0;
+    c->eval = &e;
+    c->messages = &t->messages;
+    c->begun_ms = x->tools->spent_ms(x->tools->arg);
+    if (x->r->done && (c->begun_ms >= SCENE_QUICK_MS ||
+                       draft_bytes(x->draft) > REHEARSAL_QUICK_BYTES / 2))
+        return false;
+    draft_turn(x->draft);
+    play(x, t, &e);
+    /* What one wrote before it stopped is still in the draft. */
+    return (!c->stop || break_off(x, t)) && conclude(x, t) && !c->stop;
+}
+
+void rehearsal_run(struct rehearsal *r, const struct scene_tools *tools)
+{
+    struct running x = {.r = r, .tools = tools};
+
+    x.draft = draft_new(&(struct draft_setup){
+        .read = read_record, .walk = walk, .owns = owns, .seen = seen,
+        .arg = &x,
+        .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
+        .seed = r->seed, .pages_max = CALL_PAGES_MAX,
+        .bytes_max = r->slow ? REHEARSAL_SLOW_BYTES : REHEARSAL_QUICK_BYTES});
+    x.scene = (struct scene){.tools = tools, .draft = x.draft, .slow = r->slow,
+                             .keyspace = r->keyspace, .clock_ms = r->clock_ms};
+    rng_init(&x.scene.rng, r->seed);
+    while (r->done < r->n && run_take(&x, &r->takes[r->done]))
+        continue;
+    draft_free(x.draft);
+    buf_release(&x.scene.calls);
+    buf_release(&x.scene.value);
+    buf_release(&x.checks);
+    buf_release(&x.answer);
+    buf_release(&x.key);
+}
+
+void rehearsal_release(struct rehearsal *r)
+{
+    for (unsigned i = 0; i < r->n; i++) {
+        buf_release(&r->takes[i].exec);
+        buf_release(&r->takes[i].messages);
+    }
+    buf_release(&r->elsewhere);
+}

@@ -1,0 +1,74 @@
+/* script_run.h - scripts run on a draft of a group's records; what comes of
+ * each is an EXEC for the log, or only an answer.
+ *
+ * The evaluations (proto/call/eval.h) of one rehearsal run in turn, each seeing
+ * what those before it wrote. Their EXECs are for ONE entry, in that order:
+ * each checks the keys that nobody before it has looked at, and FOLLOWS. So all
+ * of them are executed up to the first whose keys have changed meanwhile.
+ *
+ * Scripts change nothing here: one may be broken off, and run again.
+ *
+ * Pure but for what its tools do; on any thread, which has the struct for
+ * itself meanwhile. */
+#ifndef NODE_MACHINE_CALLS_SCRIPT_RUN_H
+#define NODE_MACHINE_CALLS_SCRIPT_RUN_H
+
+#include "node/machine/calls/script_context.h"
+#include "proto/base/time.h"
+
+enum {
+    REHEARSAL_QUICK_BYTES = 16 << 20, /* of a draft */
+    REHEARSAL_SLOW_BYTES = 128 << 20,
+};
+
+/* One evaluation. */
+struct take {
+    const struct operation *operation; /* one that eval_decode() likes */
+    bool logged;       /* only the log can tell its answer */
+    /* What came of it: */
+    unsigned denied;   /* as struct scene */
+    struct buf exec;   /* the value of its EXEC, */
+    size_t answer;     /* ... which ends with an answer of so many bytes */
+    uint64_t lasts;    /* its entry's time must be earlier: then a key expires
+                          that one before it has written, and it has read */
+    bool lists;        /* its entry rests on which keys there are. No check
+                          covers that: it must come right behind the records */
+    struct buf messages; /* to be published behind it: u8 sharded, then channel
+                            and message as words of proto/call/eval.h */
+};
+
+struct rehearsal {
+    uint32_t keyspace;
+    uint64_t default_ttl_ms;
+    uint8_t slots[SLOT_COUNT / 8]; /* the group's */
+    uint64_t clock_ms;             /* the scripts' */
+    uint64_t applied_clock_ms;     /* of the records */
+    uint64_t seed;
+    size_t bytes_max;              /* of an entry with several commands */
+    bool disk_full;                /* nothing may be added */
+    bool slow;                     /* it has one take, which gets all the time
+                                      and memory that scripts may have */
+    instant deadline;              /* of the first; for whoever has a clock */
+    struct take *takes;
+    unsigned n;
+
+    /* What came of them. The first `done` have an EXEC. */
+    unsigned done;
+    bool logged;      /* those go to the log; else their answers are enough */
+    /* The one behind them: OK, it is for another rehearsal; INCOMPLETE, for a
+     * slow one; else it is refused so. */
+    enum status next;
+    struct buf elsewhere; /* with CROSS_GROUP: see EVAL_ANYWHERE */
+};
+
+/* `tools` are borrowed until return. */
+void rehearsal_run(struct rehearsal *r, const struct scene_tools *tools);
+/* Free what came of it. */
+void rehearsal_release(struct rehearsal *r);
+
+static inline struct slice take_answer(const struct take *t)
+{
+    return slice_of(t->exec.data + t->exec.size - t->answer, t->answer);
+}
+
+#endif

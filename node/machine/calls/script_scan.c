@@ -1,0 +1,251 @@
+/* script_scan.c - see script_scan.h. */
+#include "node/machine/calls/script_scan.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "node/machine/calls/args.h"
+#include "proto/base/glob.h"
+#include "proto/op/scan.h"
+#include "proto/slot.h"
+
+enum { STEPS = 1 << 14, STEPS_A_KEY = 64 }; /* between two looks at the time */
+enum { PAGE_BYTES_MAX = VALUE_BYTES_MAX / 2 };
+#define ALL SIZE_MAX
+
+struct listing {
+    struct scene *scene;
+    struct slice pattern;
+    const struct slice *type; /* NULL: any */
+    uint32_t from, to;        /* hashes that are wanted; both count */
+    size_t count;             /* of a page; or ALL */
+    int64_t steps;
+    struct buf keys;          /* that were found: u32 size, bytes */
+    size_t n, cut_at;
+};
+
+/* ---- words ---- */
+
+/* Of SCAN; an error or NULL. */
+static const char *take_options(struct listing *x, const struct slice *words,
+                                uint32_t n)
+{
+    int64_t number;
+
+    if (n < 2)
+        return "ERR Wrong number of args calling Redis command from script";
+    if (!call_word_integer(words[1], &number) || number < 0 ||
+        number > UINT32_MAX)
+        return "ERR invalid cursor";
+    x->from = (uint32_t)number;
+    x->count = LISTING_PAGE_MIN;
+    for (uint32_t i = 2; i + 1 < n; i += 2) {
+        bool counts = call_word_is(words[i], "COUNT");
+        if (counts && !call_word_integer(words[i + 1], &number))
+            return WORDS_NOT_AN_INTEGER;
+        if (counts && number > 0)
+            x->count = (size_t)MAX_OF(MIN_OF(number, (int64_t)VALUE_BYTES_MAX),
+                                      (int64_t)LISTING_PAGE_MIN);
+        else if (call_word_is(words[i], "MATCH"))
+            x->pattern = words[i + 1];
+        else if (call_word_is(words[i], "TYPE"))
+            x->type = &words[i + 1];
+        else
+            return WORDS_SYNTAX;
+    }
+    return n % 2 ? WORDS_SYNTAX : NULL;
+}
+
+static struct listing listing_of(struct scene *c)
+{
+    return (struct listing){.scene = c, .pattern = slice_str("*"),
+                            .to = UINT32_MAX, .count = ALL,
+                            .steps = STEPS};
+}
+
+bool listing_is_allowed(const struct scene *c, const struct slice *words,
+                        uint32_t n)
+{
+    struct listing x = listing_of(NULL);
+    struct buf prefix = {0};
+    bool may;
+
+    if (call_word_is(words[0], "SCAN"))
+        (void)take_options(&x, words, n);
+    else if (n > 1)
+        x.pattern = words[1];
+    glob_prefix(x.pattern, &prefix);
+    may = eval_may(c->eval, USE_READ, buf_slice(&prefix));
+    buf_release(&prefix);
+    return may;
+}
+
+/* ---- pages ---- */
+
+/* Cursors outlive leaders and releases: this never changes. */
+static uint32_t hash_of(struct slice key)
+{
+    return (uint32_t)XXH3_64bits(key.data, key.size);
+}
+
+static int hash_compare(const void *x, const void *y)
+{
+    uint32_t a = *(const uint32_t *)x, b = *(const uint32_t *)y;
+
+    return (a > b) - (a < b);
+}
+
+static void add(struct listing *x, struct slice key)
+{
+    buf_u32(&x->keys, (uint32_t)key.size);
+    buf_append(&x->keys, key.data, key.size);
+    x->n++;
+}
+
+/* Keep a page of the keys that were found: those with the lowest hashes, and
+ * all with the same as its last one. */
+static void cut(struct listing *x)
+{
+    uint32_t *hashes = xmalloc(x->n * sizeof *hashes);
+    struct buf had = x->keys;
+    struct reader r = reader_of(buf_slice(&had));
+
+    for (size_t i = 0; i < x->n; i++)
+        hashes[i] = hash_of(eval_word(&r));
+    qsort(hashes, x->n, sizeof *hashes, hash_compare);
+    x->to = hashes[x->count - 1];
+    free(hashes);
+    x->keys = (struct buf){0};
+    x->n = 0;
+    for (r = reader_of(buf_slice(&had)); reader_left(&r);) {
+        struct slice key = eval_word(&r);
+        if (hash_of(key) <= x->to)
+            add(x, key);
+    }
+    buf_release(&had);
+    x->cut_at = 2 * x->n;
+    x->steps = 0; /* it may have taken long */
+}
+
+/* ---- the walk ---- */
+
+static bool goes_on(struct listing *x)
+{
+    if (x->steps > 0)
+        return x->scene->stop == STATUS_OK;
+    x->steps = STEPS;
+    return scene_goes_on(x->scene);
+}
+
+static bool matches(struct listing *x, struct slice key)
+{
+    enum glob_verdict verdict = GLOB_OPEN;
+    struct glob g = {0};
+
+    while (verdict == GLOB_OPEN && goes_on(x))
+        verdict = glob_go_on(&g, x->pattern, key, &x->steps);
+    return verdict == GLOB_YES;
+}
+
+static bool is_wanted(struct listing *x, struct slice key, uint8_t type)
+{
+    uint32_t hash = hash_of(key);
+
+    return hash >= x->from && hash <= x->to &&
+           (!x->type || scan_type_is(type, *x->type)) && matches(x, key);
+}
+
+static bool visit(void *arg, struct slice key, const struct layout_value *v)
+{
+    struct listing *x = arg;
+    struct scene *c = x->scene;
+
+    x->steps -= STEPS_A_KEY + (int64_t)key.size / 8;
+    if (!is_wanted(x, key, v->type))
+        return goes_on(x);
+    if (v->expire_at_ms && v->expire_at_ms <= c->clock_ms) {
+        c->expired_ms = MAX_OF(c->expired_ms, v->expire_at_ms);
+        return goes_on(x);
+    }
+    add(x, key);
+    if (x->count != ALL && x->keys.size > PAGE_BYTES_MAX) {
+        x->count = MIN_OF(x->count, x->n / 2);
+        cut(x);
+    } else if (x->n > x->count && x->n >= x->cut_at) {
+        cut(x);
+    }
+    if (x->keys.size > VALUE_BYTES_MAX)
+        scene_too_large(c);
+    return goes_on(x);
+}
+
+/* An error or NULL. */
+static const char *find(struct listing *x)
+{
+    struct scene *c = x->scene;
+    struct buf prefix = {0};
+    const char *error = NULL;
+
+    glob_prefix(x->pattern, &prefix);
+    if (!eval_may(c->eval, USE_READ, buf_slice(&prefix))) {
+        c->denied |= USE_READ;
+        error = scene_no_right;
+    } else if (!slot_is_decided(c->keyspace, buf_slice(&prefix))) {
+        error = "ERR KEYS and SCAN in a script need one of the databases 1 to "
+                "15, or a pattern with a hash tag before its first wildcard";
+    } else if (prefix.size <= KEY_BYTES_MAX) {
+        c->lists = true;
+        scene_stop(c, draft_list(c->draft, buf_slice(&prefix), visit, x), NULL);
+    }
+    if (x->n > x->count)
+        cut(x);
+    buf_release(&prefix);
+    return error;
+}
+
+/* ---- answers ---- */
+
+static void answer_keys(const struct listing *x, struct buf *answer)
+{
+    answer_begin(answer, ANSWER_ARRAY, (uint32_t)x->n);
+    for (struct reader r = reader_of(buf_slice(&x->keys)); reader_left(&r);)
+        answer_bytes(answer, eval_word(&r));
+}
+
+void listing_keys(struct scene *c, const struct slice *words, uint32_t n,
+                  struct buf *answer)
+{
+    struct listing x = listing_of(c);
+    const char *error;
+
+    x.pattern = words[n - 1];
+    error = find(&x);
+    if (error)
+        answer_text(answer, ANSWER_ERROR, slice_str(error));
+    else
+        answer_keys(&x, answer);
+    buf_release(&x.keys);
+}
+
+void listing_scan(struct scene *c, const struct slice *words, uint32_t n,
+                  struct buf *answer)
+{
+    struct listing x = listing_of(c);
+    const char *error = take_options(&x, words, n);
+    char cursor[12];
+
+    if (!error)
+        error = find(&x);
+    if (error) {
+        answer_text(answer, ANSWER_ERROR, slice_str(error));
+        return;
+    }
+    /* Behind the highest hash comes 0, the end. */
+    snprintf(cursor, sizeof cursor, "%" PRIu32, x.to + 1);
+    answer_begin(answer, ANSWER_ARRAY, 2);
+    answer_bytes(answer, slice_str(cursor));
+    answer_keys(&x, answer);
+    buf_release(&x.keys);
+}

@@ -1,0 +1,119 @@
+/* cell.h - an element of a collection, and the bytes that stand for it.
+ *
+ *   [u64 hash] [score: the 64 bits of a double] u16 form | name | value
+ *
+ * Whether there are hash and score is known from where the cell stands. The
+ * form's low 14 bits are the size of `name`; `value` is the rest. Bit 14 says
+ * that the name is APART, bit 15 that the value is: in its place stands
+ *
+ *   u32 page | u32 size
+ *
+ * and that page of the tree is exactly its bytes. Pure. */
+#ifndef NODE_MACHINE_COLLECTION_CELL_H
+#define NODE_MACHINE_COLLECTION_CELL_H
+
+#include "proto/base/bytes.h"
+
+struct element {
+    struct slice name;  /* field, member, a stream's id; not in lists */
+    struct slice value; /* of hashes, lists, streams */
+    double score;       /* of sorted sets; never NaN */
+};
+
+/* False: enough. */
+typedef bool collection_visit(void *arg, const struct element *e);
+/* True of the first elements and of none behind them. */
+typedef bool collection_before(const void *arg, const struct element *e);
+
+enum {
+    /* Bytes of a name that orders: in a sorted set or a stream. */
+    COLLECTION_MEMBER_MAX = 4096,
+    CELL_INLINE_MAX = 1024, /* in a tree, other names and values that are
+                               longer are apart */
+    CELL_APART_BYTES = 8,
+    CELL_BYTES_MAX = 18 + COLLECTION_MEMBER_MAX + CELL_INLINE_MAX,
+};
+
+enum cell_has { CELL_HASH = 1, CELL_SCORE = 2 };
+enum cell_apart { CELL_NAME_APART = 1 << 14, CELL_VALUE_APART = 1 << 15 };
+
+struct cell {
+    struct element e; /* of what is apart: the 8 bytes that say where */
+    uint64_t hash;
+    unsigned apart;   /* enum cell_apart */
+};
+
+/* Where the form stands. */
+static inline size_t cell_form_at(unsigned has)
+{
+    return (has & CELL_HASH ? 8 : 0) + (has & CELL_SCORE ? 8 : 0);
+}
+
+/* False: it is damaged. Borrows. */
+static inline bool cell_read(struct slice bytes, unsigned has, struct cell *out)
+{
+    size_t name_at = cell_form_at(has) + 2, size;
+
+    if (bytes.size < name_at)
+        return false;
+    size = get_u16(bytes.data + name_at - 2);
+    out->apart = size & (CELL_NAME_APART | CELL_VALUE_APART);
+    size -= out->apart;
+    if (size > bytes.size - name_at || size > COLLECTION_MEMBER_MAX)
+        return false;
+    out->hash = has & CELL_HASH ? get_u64(bytes.data) : 0;
+    out->e.score = 0;
+    if (has & CELL_SCORE)
+        memcpy(&out->e.score, bytes.data + name_at - 10, 8);
+    out->e.name = slice_of(bytes.data + name_at, size);
+    out->e.value =
+        slice_of(bytes.data + name_at + size, bytes.size - name_at - size);
+    return !__builtin_isnan(out->e.score) &&
+           (!(out->apart & CELL_NAME_APART) || size == CELL_APART_BYTES) &&
+           (!(out->apart & CELL_VALUE_APART) ||
+            out->e.value.size == CELL_APART_BYTES);
+}
+
+/* Write it to `at`, which has room; gives its bytes. */
+static inline struct slice cell_write(uint8_t *at, unsigned has,
+                                      const struct cell *c)
+{
+    size_t name_at = cell_form_at(has) + 2;
+
+    if (has & CELL_HASH)
+        put_u64(at, c->hash);
+    if (has & CELL_SCORE)
+        memcpy(at + name_at - 10, &c->e.score, 8);
+    put_u16(at + name_at - 2, (uint16_t)(c->e.name.size | c->apart));
+    if (c->e.name.size)
+        memcpy(at + name_at, c->e.name.data, c->e.name.size);
+    if (c->e.value.size)
+        memcpy(at + name_at + c->e.name.size, c->e.value.data, c->e.value.size);
+    return slice_of(at, name_at + c->e.name.size + c->e.value.size);
+}
+
+/* The size of its name or value, wherever that is. */
+static inline size_t cell_size_of(const struct cell *c, enum cell_apart part)
+{
+    struct slice s = part == CELL_NAME_APART ? c->e.name : c->e.value;
+
+    return c->apart & part ? get_u32(s.data + 4) : s.size;
+}
+
+/* What quotas count of it (layout_collection). */
+static inline uint64_t cell_weight(const struct cell *c, unsigned has)
+{
+    return cell_size_of(c, CELL_NAME_APART) +
+           cell_size_of(c, CELL_VALUE_APART) + (has & CELL_SCORE ? 12 : 4);
+}
+
+/* By score, then by name. */
+static inline int element_compare(const struct element *a,
+                                  const struct element *b)
+{
+    if (a->score != b->score)
+        return a->score < b->score ? -1 : 1;
+    return slice_compare(a->name, b->name);
+}
+
+#endif

@@ -1,0 +1,553 @@
+/* collection.c - the record, and which shape does the work; see collection.h.*/
+#include "node/machine/collection/collection.h"
+
+#include <assert.h>
+
+#include "node/machine/collection/packed.h"
+#include "node/machine/collection/paged.h"
+#include "proto/base/planted.h"
+
+enum {
+    FORMAT = 1,
+    FRONT_MAX = LAYOUT_TREE_HEAD_BYTES + 2 + COLLECTION_NOTE_MAX,
+};
+
+struct collection {
+    struct call *call;
+    struct slice key;
+    uint64_t deadline;
+    bool exists;    /* see collection_exists() */
+    bool replaces;  /* made anew, and its key still holds something else */
+    bool changed;
+    struct packed packed; /* has the type in both shapes */
+    struct paged *paged;  /* NULL: it is packed */
+    uint32_t pages_told;  /* layout_collection.pages, as the host knows it */
+    size_t wanted;
+    struct slice note;    /* in the call's memory */
+    /* Those of a call are a binary tree by the bits of their keys' hashes: a
+     * call may have a million keys. */
+    struct collection *below[2];
+    uint64_t seed; /* the root's, which clients do not know */
+};
+
+/* ---- opening ---- */
+
+/* Where the one of that key is, or would be. */
+static struct collection **slot_of(struct call *c, struct slice key)
+{
+    struct collection **at = &c->opened;
+    uint64_t hash;
+
+    if (!*at || slice_equal((*at)->key, key))
+        return at;
+    for (hash = paged_hash((*at)->seed, key);
+         *at && !slice_equal((*at)->key, key); hash >>= 1)
+        at = &(*at)->below[hash & 1];
+    return at;
+}
+
+/* From now on it is the one of its key. */
+static void enter(struct collection *k, struct collection **slot)
+{
+    k->seed = *slot ? (*slot)->seed : k->call->rng.state;
+    if (*slot)
+        memcpy(k->below, (*slot)->below, sizeof k->below);
+    *slot = k;
+}
+
+static struct collection *make(struct call *c, struct slice key,
+                               enum layout_type type)
+{
+    struct collection *k = call_alloc(c, sizeof *k);
+
+    if (!k)
+        return NULL;
+    *k = (struct collection){.call = c, .key = key, .wanted = PAGED_ANY_SIZE};
+    packed_init(&k->packed, c, type);
+    return k;
+}
+
+/* The parts of a record's body. False: it is damaged. */
+static inline bool take_apart(uint16_t flags, struct slice body,
+                              struct layout_collection *head,
+                              struct slice *note, struct slice *rest)
+{
+    struct reader r = reader_of(body);
+    uint8_t format;
+
+    if (layout_collection_parse(flags, body, head) != STATUS_OK)
+        return false;
+    reader_bytes(&r, head->tree ? LAYOUT_TREE_HEAD_BYTES
+                                : LAYOUT_PACKED_HEAD_BYTES);
+    format = reader_u8(&r);
+    *note = reader_bytes(&r, reader_u8(&r));
+    *rest = reader_bytes(&r, reader_left(&r));
+    return !r.failed && format == FORMAT && note->size <= COLLECTION_NOTE_MAX;
+}
+
+bool collection_roots(struct slice body, struct layout_collection *head,
+                      struct paged_roots *out)
+{
+    struct slice note, rest;
+
+    return take_apart(LAYOUT_TREE, body, head, &note, &rest) &&
+           paged_roots(rest, out);
+}
+
+static enum status load(struct collection *k, const struct held *h)
+{
+    struct layout_collection head;
+    struct slice note, rest;
+
+    if (!take_apart(h->flags, h->body, &head, &note, &rest) ||
+        (!head.count && h->type != LAYOUT_TYPE_STREAM &&
+         !PLANTED(EMPTY_KEY_STAYS)))
+        return STATUS_CORRUPT;
+    k->exists = true;
+    k->deadline = h->deadline;
+    k->pages_told = head.pages;
+    if (note.size)
+        k->note = call_keep(k->call, note);
+    if (head.tree)
+        k->paged = paged_load(k->call, h->type, &head, rest);
+    else if (!packed_load(&k->packed, &head, rest))
+        return STATUS_CORRUPT;
+    return STATUS_OK;
+}
+
+struct collection *collection_open(struct call *c, struct slice key,
+                                   enum layout_type type)
+{
+    struct collection **slot = slot_of(c, key), *k = *slot;
+    struct held h;
+
+    if (k && k->packed.type == type)
+        return k;
+    if (call_read(c, key, 0, &h) && h.type != type) {
+        call_wrong_type(c);
+        return NULL;
+    }
+    k = make(c, key, type);
+    if (!k)
+        return NULL;
+    if (h.present)
+        call_stop(c, load(k, &h));
+    enter(k, slot);
+    return k;
+}
+
+struct collection *collection_anew(struct call *c, struct slice key,
+                                   enum layout_type type)
+{
+    struct collection *k = make(c, key, type);
+    struct held h;
+
+    call_read(c, key, 0, &h); /* the host writes only what was read */
+    if (k)
+        k->replaces = k->changed = true;
+    return k;
+}
+
+uint64_t collection_count(const struct collection *k)
+{
+    return k->paged ? k->paged->ordered->count : k->packed.page.n;
+}
+
+bool collection_exists(const struct collection *k)
+{
+    return k->exists;
+}
+
+void collection_want_only(struct collection *k, size_t size)
+{
+    k->wanted = size;
+    if (k->paged)
+        k->paged->wanted = size;
+}
+
+struct slice collection_note(const struct collection *k)
+{
+    return k->note.size ? k->note : slice_str("");
+}
+
+void collection_set_note(struct collection *k, struct slice note)
+{
+    assert(note.size <= COLLECTION_NOTE_MAX);
+    k->note = call_keep(k->call, note);
+    k->changed = true;
+}
+
+/* ---- writing ---- */
+
+static void write_record(struct collection *k)
+{
+    struct layout_collection head =
+        k->paged ? paged_head(k->paged) : packed_head(&k->packed);
+    struct held h = {.present = true, .type = k->packed.type,
+                     .deadline = k->deadline};
+    uint8_t body[FRONT_MAX + PAGED_BYTES];
+    size_t size;
+
+    if (call_over(k->call))
+        return;
+    size = layout_collection_write(body, &head);
+    body[size++] = FORMAT;
+    body[size++] = (uint8_t)k->note.size;
+    if (k->note.size)
+        memcpy(body + size, k->note.data, k->note.size);
+    size += k->note.size;
+    if (k->paged) {
+        paged_save(k->paged, body + size);
+        h.flags = LAYOUT_TREE;
+        h.body = slice_of(body, size + PAGED_BYTES);
+    } else {
+        h.body = packed_body(&k->packed, slice_of(body, size));
+    }
+    h.size = (uint32_t)h.body.size;
+    call_write(k->call, k->key, &h);
+    k->pages_told = head.pages;
+    k->exists = true;
+}
+
+/* It is empty and packed. The host buries its tree when the key is written
+ * next, as far as the record tells of it: so that must tell all. */
+static void abandon(struct collection *k)
+{
+    if (k->paged && k->paged->pager.next != k->pages_told)
+        write_record(k);
+    k->paged = NULL;
+    k->pages_told = 0;
+    packed_init(&k->packed, k->call, k->packed.type);
+}
+
+void collection_touch(struct collection *k)
+{
+    k->changed = true;
+}
+
+void collection_end(struct collection *k, enum deed deed)
+{
+    struct call *c = k->call;
+    bool anew = k->replaces, held = k->exists, stays;
+    struct held h;
+
+    if (!k->changed)
+        return;
+    stays = collection_count(k) || k->packed.type == LAYOUT_TYPE_STREAM ||
+            (PLANTED(EMPTY_KEY_STAYS) && held);
+    if (anew) {
+        held = call_read(c, k->key, 0, &h);
+        enter(k, slot_of(c, k->key));
+    }
+    k->changed = k->replaces = false;
+    if (!collection_count(k))
+        abandon(k);
+    if (k->paged)
+        paged_settle(k->paged);
+    if (stays) {
+        write_record(k);
+    } else {
+        if (held || k->exists)
+            call_remove(c, k->key);
+        k->exists = false;
+        k->deadline = 0;
+    }
+    if (deed != DEED_NONE && (stays || (held && !anew)))
+        call_deed(c, k->key, deed);
+    if (held && !stays)
+        call_deed(c, k->key, DEED_DEL);
+}
+
+void collection_copy(struct call *c, struct slice from, struct slice to)
+{
+    struct collection *source, *k;
+    struct held h;
+
+    if (!call_read(c, from, 0, &h) || h.type == LAYOUT_TYPE_BYTES)
+        return;
+    source = collection_open(c, from, h.type);
+    k = collection_anew(c, to, h.type);
+    if (!source || !k)
+        return;
+    k->deadline = source->deadline;
+    k->note = source->note;
+    if (source->paged)
+        k->paged = paged_copy(source->paged, to);
+    else
+        k->packed.page = source->packed.page; /* copied when it is written */
+    collection_end(k, DEED_NONE);
+}
+
+/* ---- from one shape to another ---- */
+
+static bool append(void *arg, const struct element *e)
+{
+    struct paged *p = arg;
+
+    if (p->type == LAYOUT_TYPE_LIST)
+        paged_insert(p, p->ordered->count, false, e->value);
+    else if (e->name.size <= COLLECTION_MEMBER_MAX ||
+             p->ordered->order == TREE_BY_HASH)
+        paged_put(p, e);
+    else /* it was apart, where none is */
+        pager_damaged(&p->pager);
+    return true;
+}
+
+/* False: the call has stopped. */
+static bool unpack(struct collection *k)
+{
+    struct call *c = k->call;
+    struct paged *p = call_over(c) ? NULL
+                                   : paged_new(c, k->key, k->packed.type,
+                                               rng_next(&c->rng));
+
+    if (!p)
+        return false;
+    collection_walk(k, 0, k->packed.page.n, false, append, p);
+    k->paged = p;
+    p->wanted = k->wanted;
+    return true;
+}
+
+/* Is it much less work to put what stays into a new tree than to remove `n`?
+ * Each member of a sorted set that goes costs a page of the other tree. */
+static bool is_mostly_cut(const struct collection *k, uint64_t n)
+{
+    enum { CUT_LEAST = 1024, MOVED_BYTES_MAX = 8 << 20 };
+    uint64_t count = collection_count(k), stay = count - n;
+
+    /* The host buries only the pages that it has been told of. */
+    if (!k->paged || k->paged->pager.next != k->pages_told)
+        return false;
+    return !stay ||
+           (n >= CUT_LEAST &&
+            stay <= (k->packed.type == LAYOUT_TYPE_ZSET ? n : n / 8) &&
+            k->paged->bytes / count <= MOVED_BYTES_MAX / stay);
+}
+
+/* Only the first `head` stay, and `n` from `from` on. It keeps its seed, so
+ * that scans go on. */
+static void rebuild(struct collection *k, uint32_t head, uint32_t from,
+                    uint32_t n)
+{
+    struct paged *old = k->paged, *p;
+
+    if (!head && !n) {
+        abandon(k);
+        return;
+    }
+    p = paged_new(k->call, k->key, k->packed.type, old->seed);
+    if (!p)
+        return;
+    old->wanted = PAGED_ANY_SIZE;
+    paged_walk(old, 0, head, false, append, p);
+    paged_walk(old, from, n, false, append, p);
+    old->wanted = p->wanted = k->wanted;
+    if (call_over(k->call))
+        return;
+    k->paged = p;
+    k->pages_told = 0;
+}
+
+/* ---- by name ---- */
+
+bool collection_find(struct collection *k, struct slice name,
+                     struct element *out)
+{
+    uint32_t place;
+
+    if (k->paged)
+        return paged_find(k->paged, name, out);
+    return packed_find(&k->packed, name, &place) &&
+           (!out || packed_at(&k->packed, place, out));
+}
+
+/* Only what its type has. */
+static struct element trimmed(enum layout_type type, const struct element *e)
+{
+    struct element out = {.name = e->name};
+
+    if (type == LAYOUT_TYPE_ZSET)
+        out.score = e->score;
+    else if (type != LAYOUT_TYPE_SET)
+        out.value = e->value;
+    return out;
+}
+
+bool collection_put(struct collection *k, const struct element *given)
+{
+    enum layout_type type = k->packed.type;
+    struct element e = trimmed(type, given), old;
+    uint32_t place = k->packed.page.n;
+    enum paged_put put;
+
+    if (e.name.size > COLLECTION_MEMBER_MAX &&
+        (type == LAYOUT_TYPE_ZSET || type == LAYOUT_TYPE_STREAM)) {
+        call_error(k->call, "ERR a member of a sorted set has at most %d bytes",
+                   COLLECTION_MEMBER_MAX);
+        return false;
+    }
+    if (!k->paged) {
+        bool there = packed_find(&k->packed, e.name, &place);
+        if (there && (type == LAYOUT_TYPE_SET ||
+                      (type == LAYOUT_TYPE_ZSET &&
+                       packed_at(&k->packed, place, &old) &&
+                       old.score == e.score)))
+            return false;
+        k->changed = true;
+        if (packed_splice(&k->packed, place, there, &e) || !unpack(k))
+            return !there;
+    }
+    put = paged_put(k->paged, &e);
+    k->changed |= put != PAGED_SAME;
+    return put == PAGED_ADDED;
+}
+
+bool collection_remove(struct collection *k, struct slice name)
+{
+    uint32_t place;
+    bool there = k->paged ? paged_remove(k->paged, name)
+                          : packed_find(&k->packed, name, &place) &&
+                                packed_splice(&k->packed, place, 1, NULL);
+
+    k->changed |= there;
+    return there;
+}
+
+/* ---- by place ---- */
+
+/* How many of `n` places from `from` on there are. */
+static uint32_t within(const struct collection *k, uint64_t from, uint64_t n)
+{
+    uint64_t count = collection_count(k);
+
+    return from < count ? (uint32_t)MIN_OF(n, count - from) : 0;
+}
+
+bool collection_at(struct collection *k, uint64_t place, struct element *out)
+{
+    return place < collection_count(k) &&
+           (k->paged ? paged_at(k->paged, (uint32_t)place, out)
+                     : packed_at(&k->packed, (uint32_t)place, out));
+}
+
+void collection_walk(struct collection *k, uint64_t from, uint64_t n,
+                     bool backwards, collection_visit *visit, void *arg)
+{
+    uint32_t first = (uint32_t)from, count = within(k, from, n);
+    struct element e;
+
+    if (k->paged) {
+        paged_walk(k->paged, first, count, backwards, visit, arg);
+        return;
+    }
+    for (uint32_t i = 0; i < count; i++)
+        if (!packed_at(&k->packed, first + (backwards ? count - 1 - i : i),
+                       &e) ||
+            !visit(arg, &e))
+            return;
+}
+
+struct sifting {
+    collection_visit *visit;
+    void *arg;
+    bool more;
+};
+
+static bool sift(void *arg, const struct element *e)
+{
+    struct sifting *s = arg;
+
+    s->more = s->visit(s->arg, e);
+    return s->more;
+}
+
+void collection_sift(struct collection *k, uint64_t from, uint64_t n,
+                     bool backwards, collection_visit *visit, void *arg)
+{
+    struct sifting s = {visit, arg, true};
+
+    n = within(k, from, n);
+    for (uint64_t step = 256; n && s.more; step *= 16) {
+        uint64_t part = MIN_OF(n, step);
+        n -= part;
+        collection_walk(k, backwards ? from + n : from, part, backwards, sift,
+                        &s);
+        from += backwards ? 0 : part;
+        s.more = s.more && !call_over(k->call);
+    }
+}
+
+void collection_cut(struct collection *k, uint64_t from, uint64_t n)
+{
+    uint32_t first = (uint32_t)from, count = within(k, from, n);
+
+    if (!count)
+        return;
+    k->changed = true;
+    if (is_mostly_cut(k, count)) {
+        rebuild(k, first, first + count, within(k, first + count, UINT64_MAX));
+    } else if (k->paged) {
+        paged_cut(k->paged, first, count);
+    } else {
+        bool fits = packed_splice(&k->packed, first, count, NULL);
+        assert(fits);
+    }
+}
+
+void collection_keep(struct collection *k, uint64_t from, uint64_t n)
+{
+    uint32_t count = within(k, from, n);
+
+    if (is_mostly_cut(k, collection_count(k) - count)) {
+        k->changed = true;
+        rebuild(k, 0, (uint32_t)from, count);
+    } else {
+        collection_cut(k, from + count, UINT64_MAX);
+        collection_cut(k, 0, from);
+    }
+}
+
+uint64_t collection_search(struct collection *k, collection_before *before,
+                           const void *arg)
+{
+    return k->paged ? paged_search(k->paged, before, arg)
+                    : packed_search(&k->packed, before, arg);
+}
+
+static void put_at(struct collection *k, uint64_t place, bool replace,
+                   struct slice value)
+{
+    struct element e = {.value = value};
+
+    if (place > collection_count(k) - replace || collection_count(k) < replace)
+        return; /* counted before the call stopped */
+    k->changed = true;
+    if (k->paged ||
+        (!packed_splice(&k->packed, (uint32_t)place, replace, &e) && unpack(k)))
+        paged_insert(k->paged,
+                     (uint32_t)MIN_OF(place, k->paged->ordered->count), replace,
+                     value);
+}
+
+void collection_insert(struct collection *k, uint64_t place, struct slice value)
+{
+    put_at(k, place, false, value);
+}
+
+void collection_replace(struct collection *k, uint64_t place,
+                        struct slice value)
+{
+    put_at(k, place, true, value);
+}
+
+/* A packed one is given whole, so no cursor is under way when it grows. */
+uint64_t collection_scan(struct collection *k, uint64_t cursor, uint64_t count,
+                         collection_visit *visit, void *arg)
+{
+    if (k->paged)
+        return paged_scan(k->paged, cursor, count, visit, arg);
+    collection_walk(k, 0, PACKED_COUNT_MAX, false, visit, arg);
+    return 0;
+}

@@ -1,0 +1,447 @@
+/* paged.c - see paged.h. */
+#include "node/machine/collection/paged.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+static const enum cell_apart parts[] = {CELL_NAME_APART, CELL_VALUE_APART};
+
+/* ---- the record ---- */
+
+static struct paged *make(struct call *c, enum layout_type type, uint64_t seed)
+{
+    struct paged *p = call_alloc(c, sizeof *p);
+    bool scored = type == LAYOUT_TYPE_ZSET;
+
+    if (!p)
+        return NULL;
+    for (unsigned i = 0; i < 2; i++) {
+        memset(&p->trees[i], 0, offsetof(struct tree, thin));
+        p->trees[i].pager = &p->pager;
+        p->trees[i].order = TREE_BY_KEY;
+        p->trees[i].has = scored ? CELL_SCORE : 0;
+    }
+    if (type == LAYOUT_TYPE_LIST) {
+        p->trees[0].order = TREE_BY_PLACE;
+    } else if (type != LAYOUT_TYPE_STREAM) {
+        p->trees[0].order = TREE_BY_HASH;
+        p->trees[0].has |= CELL_HASH;
+    }
+    p->ordered = &p->trees[scored];
+    p->type = (uint8_t)type;
+    p->seed = seed;
+    p->bytes = 0;
+    p->wanted = PAGED_ANY_SIZE;
+    p->sought = false;
+    return p;
+}
+
+struct paged *paged_new(struct call *c, struct slice key, enum layout_type type,
+                        uint64_t seed)
+{
+    struct paged *p = make(c, type, seed);
+
+    if (p)
+        pager_plant(&p->pager, c, key);
+    return p;
+}
+
+bool paged_roots(struct slice rest, struct paged_roots *out)
+{
+    if (rest.size < PAGED_BYTES)
+        return false;
+    out->seed = get_u64(rest.data);
+    for (size_t i = 0; i < 2; i++) {
+        out->root[i] = get_u32(rest.data + 8 + 5 * i);
+        out->height[i] = rest.data[12 + 5 * i];
+    }
+    return true;
+}
+
+struct paged *paged_load(struct call *c, enum layout_type type,
+                         const struct layout_collection *head,
+                         struct slice rest)
+{
+    struct paged_roots roots = {0};
+    bool good = paged_roots(rest, &roots) && head->count <= UINT32_MAX;
+    struct paged *p = good ? make(c, type, roots.seed) : NULL;
+
+    good = p && pager_load(&p->pager, c, head, rest.data + 18);
+    for (size_t i = 0; good && i < 2; i++) {
+        struct tree *t = &p->trees[i];
+        t->root = roots.root[i];
+        t->height = roots.height[i];
+        t->count = t <= p->ordered ? (uint32_t)head->count : 0;
+        good = t->height <= TREE_HEIGHT_MAX && !t->height == !t->count;
+    }
+    if (!good) {
+        call_stop(c, STATUS_CORRUPT);
+        return NULL;
+    }
+    p->bytes = head->bytes;
+    return p;
+}
+
+void paged_settle(struct paged *p)
+{
+    p->sought = false;
+    tree_settle(&p->trees[0]);
+    tree_settle(&p->trees[1]);
+}
+
+struct layout_collection paged_head(const struct paged *p)
+{
+    return (struct layout_collection){
+        .tree = p->pager.id, .count = p->ordered->count, .bytes = p->bytes,
+        .pages = p->pager.next};
+}
+
+void paged_save(const struct paged *p, uint8_t *at)
+{
+    put_u64(at, p->seed);
+    for (size_t i = 0; i < 2; i++) {
+        put_u32(at + 8 + 5 * i, p->trees[i].root);
+        at[12 + 5 * i] = p->trees[i].height;
+    }
+    pager_save(&p->pager, at + 18);
+}
+
+/* ---- what is apart ---- */
+
+static struct slice *part_of(struct element *e, enum cell_apart part)
+{
+    return part == CELL_NAME_APART ? &e->name : &e->value;
+}
+
+/* `*s` says where it is, and becomes what is there. False: stopped. */
+static bool fetch(struct paged *p, struct slice *s)
+{
+    size_t size = get_u32(s->data + 4);
+
+    return pager_read(&p->pager, get_u32(s->data), s) &&
+           (s->size == size || pager_damaged(&p->pager));
+}
+
+/* False: stopped. */
+static bool element_of(struct paged *p, const struct cell *c,
+                       struct element *out)
+{
+    bool known = true;
+    size_t size;
+
+    *out = c->e;
+    if (c->apart & CELL_NAME_APART)
+        known = fetch(p, &out->name);
+    if (!(c->apart & CELL_VALUE_APART))
+        return known;
+    size = cell_size_of(c, CELL_VALUE_APART);
+    if (p->wanted == PAGED_ANY_SIZE || p->wanted == size)
+        return fetch(p, &out->value) && known;
+    out->value = slice_of(NULL, size);
+    return known;
+}
+
+/* If that part of a new cell is long: write it, and `where` in its place. */
+static void set_apart(struct paged *p, struct cell *c, enum cell_apart part,
+                      uint8_t where[CELL_APART_BYTES])
+{
+    struct slice *s = part_of(&c->e, part);
+
+    if (s->size <= CELL_INLINE_MAX)
+        return;
+    if (s->size > VALUE_BYTES_MAX)
+        call_stop(p->pager.call, STATUS_TOO_LARGE);
+    put_u32(where, pager_add(&p->pager, *s, NULL));
+    put_u32(where + 4, (uint32_t)s->size);
+    *s = slice_of(where, CELL_APART_BYTES);
+    c->apart |= part;
+}
+
+/* The cell is about to go: so do its bytes and its pages. */
+static void release(struct paged *p, const struct cell *c)
+{
+    uint64_t weight = cell_weight(c, p->ordered->has);
+
+    if (weight > p->bytes)
+        pager_damaged(&p->pager);
+    p->bytes -= weight;
+    if (c->apart & CELL_NAME_APART)
+        pager_drop(&p->pager, get_u32(c->e.name.data));
+    if (c->apart & CELL_VALUE_APART)
+        pager_drop(&p->pager, get_u32(c->e.value.data));
+}
+
+/* Put `e` into the first tree, where p->path leads: instead of `old`, unless
+ * that is NULL. */
+static void store(struct paged *p, const struct element *e,
+                  const struct cell *old)
+{
+    uint8_t name[CELL_APART_BYTES], value[CELL_APART_BYTES];
+    struct cell c = {.e = *e, .hash = p->sought ? p->hash : 0};
+
+    if (pager_stopped(&p->pager))
+        return;
+    if (old)
+        release(p, old);
+    if (p->ordered->order == TREE_BY_HASH)
+        set_apart(p, &c, CELL_NAME_APART, name);
+    set_apart(p, &c, CELL_VALUE_APART, value);
+    p->bytes += cell_weight(&c, p->ordered->has);
+    p->sought = false;
+    tree_splice(&p->trees[0], &p->path, old != NULL, &c);
+}
+
+/* ---- by name ---- */
+
+uint64_t paged_hash(uint64_t seed, struct slice name)
+{
+    return XXH3_64bits_withSeed(name.data, name.size, seed) >>
+           (64 - PAGED_HASH_BITS);
+}
+
+enum located { UNKNOWN, ABSENT, FOUND };
+
+static enum located locate_key(struct tree *t, const struct element *key,
+                               struct tree_path *path, struct cell *out)
+{
+    if (!tree_seek_key(t, key, path))
+        return UNKNOWN;
+    return tree_cell(t, path, out) && !element_compare(&out->e, key) ? FOUND
+                                                                     : ABSENT;
+}
+
+/* Let p->path lead to the cell of that name in the first tree, or to where it
+ * would be. */
+static enum located locate(struct paged *p, struct slice name, struct cell *out)
+{
+    struct tree *t = &p->trees[0];
+    uint32_t *at = &p->path.steps[0].at;
+    enum located none = ABSENT;
+    uint64_t hash;
+
+    if (t->order == TREE_BY_KEY)
+        return locate_key(t, &(struct element){.name = name}, &p->path, out);
+    hash = paged_hash(p->seed, name);
+    if (!p->sought || p->hash != hash) {
+        p->sought = tree_seek_hash(t, hash, &p->path);
+        if (!p->sought)
+            return UNKNOWN;
+        p->hash = hash;
+        p->first = *at;
+    }
+    for (*at = p->first; tree_cell(t, &p->path, out) && out->hash == hash;
+         ++*at) {
+        struct slice its = out->e.name;
+        if (cell_size_of(out, CELL_NAME_APART) != name.size)
+            continue;
+        if (out->apart & CELL_NAME_APART && !fetch(p, &its))
+            none = UNKNOWN;
+        else if (slice_equal(its, name))
+            return FOUND;
+    }
+    return none;
+}
+
+bool paged_find(struct paged *p, struct slice name, struct element *out)
+{
+    struct cell c;
+
+    return locate(p, name, &c) == FOUND && (!out || element_of(p, &c, out));
+}
+
+/* A sorted set's second tree gets this member, or loses it. */
+static void rank(struct paged *p, struct slice name, double score, bool gets)
+{
+    struct cell c = {.e = {.name = name, .score = score}}, there;
+    struct tree_path path;
+    enum located l = locate_key(p->ordered, &c.e, &path, &there);
+
+    if (l == (gets ? ABSENT : FOUND))
+        tree_splice(p->ordered, &path, !gets, gets ? &c : NULL);
+    else if (l != UNKNOWN)
+        pager_damaged(&p->pager);
+}
+
+enum paged_put paged_put(struct paged *p, const struct element *e)
+{
+    struct cell old;
+    enum located l = locate(p, e->name, &old);
+
+    if (l == FOUND &&
+        (p->type == LAYOUT_TYPE_SET ||
+         (p->type == LAYOUT_TYPE_ZSET && old.e.score == e->score)))
+        return PAGED_SAME;
+    if (p->type == LAYOUT_TYPE_ZSET) {
+        if (l == FOUND)
+            rank(p, e->name, old.e.score, false);
+        rank(p, e->name, e->score, true);
+    }
+    if (l != UNKNOWN)
+        store(p, e, l == FOUND ? &old : NULL);
+    return l == FOUND ? PAGED_CHANGED : PAGED_ADDED;
+}
+
+/* From the first tree, where locate() has found it. */
+static void remove_located(struct paged *p, const struct cell *c)
+{
+    release(p, c);
+    p->sought = false;
+    tree_splice(&p->trees[0], &p->path, 1, NULL);
+}
+
+bool paged_remove(struct paged *p, struct slice name)
+{
+    struct cell c;
+
+    if (locate(p, name, &c) != FOUND)
+        return false;
+    if (p->type == LAYOUT_TYPE_ZSET)
+        rank(p, name, c.e.score, false);
+    remove_located(p, &c);
+    return true;
+}
+
+/* ---- by place ---- */
+
+bool paged_at(struct paged *p, uint32_t place, struct element *out)
+{
+    struct tree_path path;
+    struct cell c;
+
+    return tree_seek_place(p->ordered, place, &path) &&
+           tree_cell(p->ordered, &path, &c) && element_of(p, &c, out);
+}
+
+struct visitor {
+    struct paged *p;
+    collection_visit *visit; /* NULL: it has had enough */
+    void *arg;
+    uint64_t hash; /* the last one */
+};
+
+/* A visitor that gives up because pages are missing is spared the rest, but
+ * those are named: else each would cost a round. */
+static bool visit_cell(void *arg, const struct cell *c)
+{
+    struct visitor *v = arg;
+    struct call *call = v->p->pager.call;
+    struct element e;
+
+    v->hash = c->hash;
+    if (element_of(v->p, c, &e) && v->visit && !v->visit(v->arg, &e))
+        v->visit = NULL;
+    if (!call_over(call))
+        return v->visit;
+    if (call_lost(call))
+        v->visit = NULL;
+    return call->stop == STATUS_INCOMPLETE && !v->p->pager.refused;
+}
+
+void paged_walk(struct paged *p, uint32_t from, uint32_t n, bool backwards,
+                collection_visit *visit, void *arg)
+{
+    struct visitor v = {.p = p, .visit = visit, .arg = arg};
+
+    tree_walk(p->ordered, from, n, backwards, visit_cell, &v);
+}
+
+static bool cut_cell(void *arg, const struct cell *c)
+{
+    struct paged *p = arg;
+    struct cell twin;
+    enum located l;
+
+    if (p->type != LAYOUT_TYPE_ZSET) {
+        release(p, c);
+        return true;
+    }
+    l = locate(p, c->e.name, &twin);
+    if (l == FOUND)
+        remove_located(p, &twin);
+    else if (l == ABSENT)
+        pager_damaged(&p->pager);
+    return !p->pager.refused;
+}
+
+void paged_cut(struct paged *p, uint32_t from, uint32_t n)
+{
+    tree_cut(p->ordered, from, n, cut_cell, p);
+    p->sought = false;
+}
+
+uint32_t paged_search(struct paged *p, collection_before *before,
+                      const void *arg)
+{
+    struct tree_path path;
+
+    return tree_seek_before(p->ordered, before, arg, &path)
+               ? tree_place(p->ordered, &path)
+               : 0;
+}
+
+void paged_insert(struct paged *p, uint32_t place, bool replace,
+                  struct slice value)
+{
+    struct cell old;
+
+    if (tree_seek_place(p->ordered, place, &p->path) &&
+        (!replace || tree_cell(p->ordered, &p->path, &old)))
+        store(p, &(struct element){.value = value}, replace ? &old : NULL);
+}
+
+uint64_t paged_scan(struct paged *p, uint64_t cursor, uint64_t count,
+                    collection_visit *visit, void *arg)
+{
+    struct visitor v = {.p = p, .visit = visit, .arg = arg};
+    struct tree *t = &p->trees[0];
+    struct tree_path path;
+    uint32_t place, n;
+    struct cell c;
+
+    if (!tree_seek_hash(t, cursor, &path))
+        return 0;
+    place = tree_place(t, &path);
+    n = (uint32_t)MIN_OF(MAX_OF(count, 1), t->count - place);
+    tree_walk(t, place, n, false, visit_cell, &v);
+    if (!n || pager_stopped(&p->pager) ||
+        !tree_seek_place(t, place + n - 1, &path))
+        return 0;
+    /* A cursor cannot tell those of one hash apart. */
+    for (path.steps[0].at++; tree_cell(t, &path, &c) && c.hash == v.hash;
+         path.steps[0].at++, n++)
+        visit_cell(&v, &c);
+    return place + n < t->count ? v.hash + 1 : 0;
+}
+
+/* ---- copying ---- */
+
+struct copying {
+    struct paged *from, *to;
+};
+
+static void copy_apart(void *arg, struct slice cell, uint8_t *copy)
+{
+    const struct copying *y = arg;
+    struct cell c;
+
+    if (!cell_read(cell, y->from->trees[0].has, &c))
+        return;
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+        struct slice where = *part_of(&c.e, parts[i]), bytes = where;
+        if (c.apart & parts[i] && fetch(y->from, &bytes) && copy)
+            put_u32(copy + (where.data - cell.data),
+                    pager_add(&y->to->pager, bytes, NULL));
+    }
+}
+
+struct paged *paged_copy(struct paged *p, struct slice key)
+{
+    struct copying y = {p, paged_new(p->pager.call, key, p->type, p->seed)};
+
+    if (!y.to)
+        return NULL;
+    y.to->bytes = p->bytes;
+    tree_copy(&p->trees[0], &y.to->trees[0], copy_apart, &y);
+    tree_copy(&p->trees[1], &y.to->trees[1], copy_apart, &y);
+    return y.to;
+}

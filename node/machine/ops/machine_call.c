@@ -1,0 +1,425 @@
+/* machine_call.c - CALL and EXEC: commands that find out while they run what
+ * they have to read. They run on apply_host.h.
+ *
+ * What the store has in memory is read at once. A call that meets anything else
+ * is taken back, and its command WAITS: the records are fetched, and the entry
+ * goes on at this call. Before that the next calls are tried out, so that one
+ * round brings what they lack, too. */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/machine/apply_host.h"
+#include "node/machine/page_prefetch.h"
+#include "proto/call/call_check.h"
+#include "proto/call/call_keys.h"
+#include "proto/call/exec.h"
+
+enum {
+    TRIALS_MAX = 64,          /* before one round */
+    TRIAL_BYTES_MAX = 4096,   /* of such a call's words */
+    STEP_WORK = 16384,        /* then a step ends with its entry */
+};
+
+/* What a step keeps for its calls. */
+struct calling {
+    struct host host;
+    struct buf words;        /* call_decode()'s */
+    struct buf answer;       /* of the command */
+    struct buf unheard;      /* of trials */
+    uint64_t entry_work, entry_bytes, step_work;
+    unsigned trials;         /* left */
+    bool open;               /* a command has begun, here: */
+    struct host_mark began;
+    struct exec exec;        /* `calls` are those still to come */
+    struct scout scout;
+};
+
+void machine_calls_free(struct calling *x)
+{
+    if (!x)
+        return;
+    desk_free(x->host.desk);
+    buf_release(&x->host.key);
+    buf_release(&x->host.charges);
+    buf_release(&x->words);
+    buf_release(&x->answer);
+    buf_release(&x->unheard);
+    scout_release(&x->scout);
+    free(x);
+}
+
+static struct calling *calling_in(struct machine_step *s)
+{
+    if (!s->calling) {
+        s->calling = xcalloc(1, sizeof *s->calling);
+        s->calling->host.desk = desk_new(s->view.seed, &s->peek);
+    }
+    return s->calling;
+}
+
+static void keep_little(struct buf *b)
+{
+    if (b->cap > VIEW_KEEP_BYTES / 16)
+        buf_release(b);
+}
+
+void machine_calls_clear(struct calling *x)
+{
+    desk_clear(x->host.desk);
+    scout_clear(&x->scout);
+    x->step_work = 0;
+    x->open = false;
+}
+
+void machine_calls_entry(struct calling *x)
+{
+    x->entry_work = x->entry_bytes = x->host.sum.previous = 0;
+}
+
+bool machine_calls_full(const struct machine_step *s)
+{
+    return s->calling->step_work > STEP_WORK ||
+           desk_bytes(s->calling->host.desk) + view_fetched_bytes(&s->view) +
+                   write_set_bytes(&s->set) + s->out.size >
+               s->bytes_max;
+}
+
+/* The entry's room is what other commands write: when these records enter the
+ * set depends on the step. */
+void machine_calls_write(struct machine_step *s, bool all)
+{
+    size_t before = write_set_bytes(&s->set);
+
+    desk_write_out(s->calling->host.desk, &s->set, &s->view, all);
+    s->uncounted += write_set_bytes(&s->set) - before;
+    s->unwritten = !all;
+}
+
+void machine_step_end(struct machine_step *s)
+{
+    struct calling *x = s->calling;
+
+    if (!x)
+        return;
+    assert(!s->waits);
+    if (s->unwritten)
+        machine_calls_write(s, true);
+    desk_lighten(x->host.desk);
+    scout_clear(&x->scout);
+    keep_little(&x->host.charges);
+    keep_little(&x->words);
+    keep_little(&x->answer);
+    keep_little(&x->unheard);
+}
+
+/* ---- what has to be known beforehand ---- */
+
+struct noting {
+    struct machine *m;
+    struct machine_step *s;
+    uint32_t keyspace;
+};
+
+static bool note_written(void *arg, struct slice key)
+{
+    struct noting *n = arg;
+
+    written_note(&n->m->written, machine_data_key(n->s, n->keyspace, key),
+                 n->s->needs_index);
+    return true;
+}
+
+/* Nothing is named. But later commands of the step are told what may happen. */
+enum status machine_call_need(struct machine *m, struct machine_step *s,
+                              uint32_t keyspace, const struct operation *o)
+{
+    if (s->needs_late)
+        return STATUS_OK;
+    s->needs_calls++;
+    if (s->peek.expect)
+        scout_note(&calling_in(s)->scout, keyspace, o);
+    if (m->written.slots)
+        operation_named_keys(o, note_written, &(struct noting){m, s, keyspace});
+    /* A plain set may meet a deadline of it; a script's may have passed. */
+    if (o->op == OP_EXEC)
+        s->needs_due = MIN_OF(s->needs_due, s->needs_clock_ms);
+    else if (call_kind_of(o)->family <= FAMILY_STRING ||
+             machine_default_ttl(m, keyspace))
+        s->needs_due = MIN_OF(s->needs_due, s->needs_clock_ms + 1);
+    return STATUS_OK;
+}
+
+/* ---- rounds ---- */
+
+static enum status run(struct calling *x, const struct operation *o,
+                       uint64_t clock_ms, struct buf *out)
+{
+    struct call_words w;
+    enum status st = call_decode(o, &x->words, &w);
+
+    return st == STATUS_OK
+               ? host_run(&x->host, &w, call_chance_of(o), clock_ms, out)
+               : st;
+}
+
+/* Nothing is left of it but what the desk misses. */
+static void try_out(struct calling *x, struct doing *d, struct slice route,
+                    const struct operation *o)
+{
+    struct host *h = &x->host;
+    const struct host_sum sum = h->sum;
+    const struct slice own = h->route;
+    const struct call_kind *kind = call_kind_of(o);
+
+    x->trials--;
+    if (!kind || o->value.size > TRIAL_BYTES_MAX || call_may_be_long(o))
+        return;
+    h->doing = d;
+    h->route = route;
+    h->sum = (struct host_sum){0};
+    h->trial = true;
+    buf_clear(&x->unheard);
+    (void)run(x, o, d->s->clock_ms, &x->unheard);
+    h->trial = false;
+    h->sum = sum;
+    h->route = own;
+}
+
+static void try_list(struct calling *x, struct doing *d, struct slice route,
+                     struct reader calls)
+{
+    struct operation o;
+
+    while (x->trials && operation_decode(&calls, &o) == STATUS_OK)
+        try_out(x, d, route, &o);
+}
+
+static bool try_commands(struct machine *m, struct machine_step *s,
+                         struct entry_reader r)
+{
+    struct calling *x = s->calling;
+    struct command c;
+    struct exec e;
+
+    while (x->trials && entry_next(&r, &c)) {
+        struct doing d = {.m = m, .s = s, .keyspace = c.keyspace};
+        const struct operation *o = &c.operation;
+        if (o->op == OP_CALL)
+            try_out(x, &d, o->key, o);
+        else if (o->op == OP_EXEC && exec_decode(o->value, &e) == STATUS_OK)
+            try_list(x, &d, o->key, reader_of(e.calls));
+    }
+    return x->trials;
+}
+
+bool machine_try(struct machine *m, struct machine_step *s, struct slice entry)
+{
+    assert(s->waits);
+    return try_commands(m, s, entry_reader_of(entry));
+}
+
+/* `rest`: the command's other calls. */
+static void begin_to_wait(struct doing *d, struct reader rest)
+{
+    struct calling *x = d->s->calling;
+
+    d->s->waits = true;
+    x->trials = TRIALS_MAX;
+    try_list(x, d, x->host.route, rest);
+    try_commands(d->m, d->s, d->s->entry);
+}
+
+unsigned machine_missing(struct machine_step *s, const struct slice **keys,
+                         const uint32_t **wants)
+{
+    assert(s->waits);
+    return desk_missing(s->calling->host.desk, keys, wants);
+}
+
+enum status machine_found(struct machine_step *s, const struct fetched *records)
+{
+    assert(s->waits);
+    return desk_fill(s->calling->host.desk, records);
+}
+
+/* ---- commands ---- */
+
+static struct calling *calling_of(struct doing *d)
+{
+    struct calling *x = calling_in(d->s);
+
+    x->host.doing = d;
+    return x;
+}
+
+/* A command begins, or goes on. False: its entry has done enough. */
+static bool begin(struct calling *x, struct slice route, struct result *r)
+{
+    struct host *h = &x->host;
+
+    if (x->open)
+        return true;
+    if (x->entry_work > HOST_ENTRY_WORK || x->entry_bytes > HOST_ENTRY_BYTES) {
+        r->status = STATUS_BUSY;
+        return false;
+    }
+    scout_next(&x->scout, &h->doing->s->peek);
+    desk_begin(h->desk, &h->doing->s->set);
+    h->command++;
+    h->route = route;
+    h->sum = (struct host_sum){.previous = h->sum.previous};
+    buf_clear(&x->answer);
+    x->began = host_mark(h);
+    x->open = true;
+    return true;
+}
+
+/* The keyspace grows by what the whole command has done, if it may. */
+static enum status count(const struct doing *d, const struct host_sum *sum)
+{
+    struct group_keyspace *g = keyspaces_counted(&d->m->keyspaces, d->keyspace);
+    enum status st;
+
+    if (!g || (!sum->keys && !sum->weight))
+        return STATUS_OK;
+    st = keyspaces_room(g, sum->keys, sum->weight);
+    if (st == STATUS_OK)
+        keyspaces_count(&d->m->keyspaces, g, sum->keys, sum->weight);
+    return st;
+}
+
+/* The command ends so; all or nothing of it stays. */
+static void end(struct calling *x, enum status st, struct slice answer,
+                struct result *r)
+{
+    struct host *h = &x->host;
+    struct machine_step *s = h->doing->s;
+
+    x->entry_work += h->sum.work;
+    x->entry_bytes += h->sum.bytes + answer.size;
+    x->step_work += h->sum.work;
+    x->open = false;
+    r->status = st == STATUS_OK ? count(h->doing, &h->sum) : st;
+    if (r->status != STATUS_OK) {
+        host_take_back(h, &x->began);
+    } else {
+        r->version = h->sum.wrote ? h->doing->version : 0;
+        r->value = (struct piece){.where = PIECE_OUT, .offset = s->out.size,
+                                  .size = (uint32_t)answer.size};
+        buf_append(&s->out, answer.data, answer.size);
+        s->unwritten |= h->sum.wrote;
+    }
+    desk_end(h->desk);
+}
+
+void machine_call(struct doing *d, const struct operation *o, struct result *r)
+{
+    struct calling *x = calling_of(d);
+    enum status st;
+
+    if (!begin(x, o->key, r))
+        return;
+    st = run(x, o, d->s->clock_ms, &x->answer);
+    if (st == STATUS_INCOMPLETE)
+        begin_to_wait(d, reader_of(slice_str("")));
+    else
+        end(x, st == STATUS_NOT_MET ? STATUS_OK : st, buf_slice(&x->answer), r);
+}
+
+/* OK, NOT_MET, or as a call stops. All are looked at: one round will do, and a
+ * key of another group is found whatever the others hold. */
+static enum status check(struct calling *x)
+{
+    struct reader r = reader_of(x->exec.checks);
+    bool hold = true, known = true;
+    struct exec_check c;
+
+    while (reader_left(&r) && exec_check_decode(&r, &c) == STATUS_OK) {
+        uint64_t version, deadline;
+        enum status st = host_header(&x->host, c.key, &version, &deadline);
+        if (st != STATUS_OK && st != STATUS_INCOMPLETE)
+            return st;
+        known &= st == STATUS_OK;
+        hold &= version == c.version && deadline == c.deadline;
+    }
+    if (!known)
+        return STATUS_INCOMPLETE;
+    x->exec.checks = slice_str("");
+    return hold ? STATUS_OK : STATUS_NOT_MET;
+}
+
+/* The calls that are still to come; `*rest` is behind the last one that ran. */
+static enum status run_list(struct calling *x, struct reader *rest)
+{
+    struct exec *e = &x->exec;
+    uint64_t now = x->host.doing->s->clock_ms;
+    struct operation o;
+
+    while (reader_left(rest) && operation_decode(rest, &o) == STATUS_OK) {
+        enum status st =
+            run(x, &o, e->clock_ms ? MIN_OF(e->clock_ms, now) : now,
+                &x->answer);
+        if (st != STATUS_OK && st != STATUS_NOT_MET)
+            return st;
+        if (e->answer.size)
+            buf_clear(&x->answer);
+        if (x->answer.size > CALL_ANSWER_MAX)
+            return STATUS_TOO_LARGE;
+        e->calls = slice_of(rest->at, reader_left(rest));
+    }
+    return STATUS_OK;
+}
+
+void machine_exec(struct doing *d, const struct operation *o, struct result *r)
+{
+    struct calling *x = calling_of(d);
+    struct exec *e = &x->exec;
+    bool first = !x->open;
+    enum status st = STATUS_OK;
+    struct reader rest;
+
+    if (!begin(x, o->key, r))
+        return;
+    if (first) {
+        if (exec_decode(o->value, e) != STATUS_OK)
+            assert(!"calls that machine_needs() did not let pass");
+        answer_begin(&x->answer, ANSWER_ARRAY, e->n_calls);
+        if (e->flags & EXEC_FOLLOWS && d->s->executed != d->version - 1 &&
+            !PLANTED(FOLLOWS_ANYWAY))
+            st = STATUS_NOT_MET;
+    }
+    rest = reader_of(e->calls);
+    if (st == STATUS_OK)
+        st = check(x);
+    if (st == STATUS_OK)
+        st = run_list(x, &rest);
+    if (st == STATUS_INCOMPLETE) {
+        begin_to_wait(d, rest);
+        return;
+    }
+    end(x, st, e->answer.size ? e->answer : buf_slice(&x->answer), r);
+    if (r->status == STATUS_OK)
+        d->s->executed = r->version = d->version;
+    r->argument = r->status == STATUS_NOT_MET; /* unlike a void: given_up.h */
+    r->open = r->status == STATUS_NOT_MET && e->clock_ms;
+}
+
+void machine_copy_tree(struct doing *d, const struct operation *o,
+                       struct result *r)
+{
+    const struct slice words[] = {slice_str("copy"), o->key, o->value,
+                                  slice_str("replace")};
+    const struct call_words w = {call_kind(CALL_COPY), words, ARRAY_LEN(words)};
+    struct calling *x = calling_of(d);
+    enum status st;
+
+    if (!begin(x, o->key, r))
+        return;
+    st = host_run(&x->host, &w, 0, d->s->clock_ms, &x->answer);
+    if (st == STATUS_INCOMPLETE) {
+        begin_to_wait(d, reader_of(slice_str("")));
+        return;
+    }
+    end(x, st, slice_str(""), r);
+    r->value = (struct piece){0};
+}

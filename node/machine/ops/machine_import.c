@@ -1,0 +1,386 @@
+/* machine_import.c - IMPORT: records of slots that come from another group;
+ * DISCARD: what a move left behind. See move.h, copy_page.h, move_cleanup.h.
+ *
+ * What is imported is not the group's before it takes the slots: nobody reads
+ * or counts it, no watch hears of it. Pass 1 brings each key once, to where
+ * nothing of it is: so it looks at nothing. Later passes have to know what was
+ * there, for the index of deadlines and for what the slots hold.
+ *
+ * A tree is not dead because its key's record is replaced here: it may have got
+ * another name, of which a later item tells. The audit finds those that are. */
+#include "node/machine/machine_state.h"
+
+#include <assert.h>
+
+#include "node/machine/move/copy_page.h"
+#include "node/machine/move/move_cleanup.h"
+#include "node/machine/state/reclaim.h"
+#include "node/machine/state/tree_owner.h"
+#include "proto/base/planted.h"
+#include "proto/slot.h"
+
+/* Watches that ask what was before go on with it where the slots go: as if that
+ * had just been asked for (OP_REMEMBER). */
+static const struct operation remember = {.op = OP_REMEMBER,
+                                          .argument = 300000 /* ms */};
+
+/* ---- what it has to know ---- */
+
+enum status machine_import_known(const struct machine *m,
+                                 const struct operation *o)
+{
+    struct copy_head head;
+
+    (void)m;
+    return copy_check(o->value, &head) == STATUS_OK ? STATUS_OK
+                                                    : STATUS_WRONG_VERSION;
+}
+
+static bool is_data(const struct copy_item *i)
+{
+    return (i->kind == COPY_RECORD || i->kind == COPY_GONE) &&
+           i->key.data[0] == LAYOUT_DATA;
+}
+
+/* By the page alone, whatever the state will be. */
+enum status machine_import_need(struct machine *m, struct machine_step *s,
+                                uint32_t keyspace, const struct operation *o)
+{
+    struct copy_reader r = copy_reader_of(o->value);
+    struct copy_item item;
+
+    if (r.head.flags & COPY_REMEMBERS)
+        (void)machine_remember_next(m, s, keyspace, &remember);
+    while (copy_next(&r, &item)) {
+        if (!is_data(&item))
+            continue;
+        written_note(&m->written, item.key, s->needs_index);
+        if (r.head.pass > 1)
+            view_need(&s->view, item.key, LAYOUT_VALUE_HEADER_BYTES);
+    }
+    return STATUS_OK;
+}
+
+/* ---- records ---- */
+
+/* The key's record, of which `row` knows, becomes another one; empty: none. */
+static void count(struct doing *d, size_t key, const struct view_row *row,
+                  struct slice after)
+{
+    struct move_held *h = move_held_of(&d->m->move, d->keyspace);
+
+    if (row && row->now.present) {
+        uint64_t before =
+            layout_weight(machine_bytes(d->s, row->now.record), row->now.size);
+        h->keys -= MIN_OF(h->keys, UINT64_C(1));
+        h->bytes -= MIN_OF(h->bytes, key + before);
+    }
+    if (after.size) {
+        h->keys++;
+        h->bytes += key + layout_weight(after, after.size);
+    }
+}
+
+static uint64_t deadline_of(struct slice record)
+{
+    struct layout_value v;
+
+    if (!record.size)
+        return 0;
+    if (layout_value_parse(record, &v) != STATUS_OK)
+        assert(!"a record that was not checked");
+    return v.expire_at_ms;
+}
+
+static void import_data(struct doing *d, const struct copy_item *i, bool first)
+{
+    struct machine_step *s = d->s;
+    /* In pass 1 one that another page of this step has named. */
+    struct view_row *row = view_find(&s->view, i->key);
+    struct slice key = slice_of(i->key.data + LAYOUT_DATA_PREFIX_BYTES,
+                                i->key.size - LAYOUT_DATA_PREFIX_BYTES);
+    size_t before = row && row->now.present ? row->now.size : 0;
+    uint64_t old = before ? deadline_of(machine_bytes(s, row->now.record)) : 0;
+
+    assert(first || row); /* machine_import_need() named it */
+    count(d, key.size, row, i->value);
+    machine_due_move(d, key, old, deadline_of(i->value));
+    if (i->value.size)
+        write_set_put(&s->set, i->key, i->value);
+    else if (before)
+        write_set_delete(&s->set, i->key);
+    if (!row)
+        return;
+    row->now = (struct view_state){.present = i->value.size};
+    if (!i->value.size)
+        return;
+    row->now.size = (uint32_t)i->value.size;
+    row->now.record = (struct piece){
+        .where = PIECE_SET, .size = (uint32_t)i->value.size,
+        .offset = s->set.records.size - i->value.size};
+}
+
+/* Its line in the index of deadlines may stay: it is found to be nothing. */
+static void import_fence(struct doing *d, const struct copy_item *i)
+{
+    struct slice key = slice_of(i->key.data + LAYOUT_DATA_PREFIX_BYTES,
+                                i->key.size - LAYOUT_DATA_PREFIX_BYTES);
+    struct layout_fence f;
+
+    if (PLANTED(FENCES_LEFT_BEHIND))
+        return;
+    if (i->kind == COPY_GONE) {
+        write_set_delete(&d->s->set, i->key);
+        return;
+    }
+    if (layout_fence_parse(i->value, &f) != STATUS_OK)
+        assert(!"a fence that was not checked");
+    write_set_put(&d->s->set, i->key, i->value);
+    machine_due_add(d, LAYOUT_FENCE, key, f.drop_after_ms);
+}
+
+/* What the source was told of a keyspace. A leader here will tell the group's
+ * own limits; until then its keys are counted without any. */
+static void import_keyspace(struct doing *d, const struct copy_item *i)
+{
+    struct keyspaces *own = &d->m->keyspaces;
+    struct keyspaces k = {0};
+
+    if (keyspaces_load(&k, i->key, i->value) != STATUS_OK)
+        assert(!"a keyspace that was not checked");
+    if (k.n_purged)
+        machine_purge(d, k.purged[0].first, k.purged[0].last);
+    else if (!keyspaces_find(own, k.v[0].id))
+        keyspaces_limit(own, &(struct keyspace_limits){
+                                 .keyspace = k.v[0].id,
+                                 .flags = k.v[0].flags & KEYSPACE_UNCOUNTED,
+                                 .default_ttl_ms = k.v[0].default_ttl_ms});
+    keyspaces_release(&k);
+}
+
+/* The group's next tree gets a number above those that it hears of, whichever
+ * group gave them: the groups of a backup were others than this cluster's, with
+ * the same ids. Each hands that on with its slots, also to groups that come. */
+static void import_number(struct doing *d, uint64_t number)
+{
+    machine_trees_beyond(d, PLANTED(NUMBERS_LEFT_BEHIND) ? 1 : number);
+}
+
+static void import_tree(struct doing *d, const struct copy_item *i)
+{
+    uint64_t tree = get_be64(i->key.data + 5);
+    uint8_t key[LAYOUT_OWNER_KEY_BYTES];
+    enum copy_owner owner;
+    uint16_t slot;
+
+    if (i->kind == COPY_GONE) {
+        write_set_delete(&d->s->set, i->key);
+        return;
+    }
+    if (copy_item_owner(i, &owner, &slot, &d->keyspace) != STATUS_OK)
+        assert(!"a tree that was not checked");
+    if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace) ||
+        !machine_is_away(d->m, slot))
+        return;
+    if (i->key.size == COPY_PAGE_KEY_BYTES) {
+        write_set_put(&d->s->set, i->key,
+                      slice_of(i->value.data + COPY_PAGE_SLOT_BYTES,
+                               i->value.size - COPY_PAGE_SLOT_BYTES));
+        return;
+    }
+    write_set_put(&d->s->set, layout_owner_key(key, d->keyspace, tree),
+                  i->value);
+    import_number(d, MAX_OF(tree_number(tree), UINT64_C(1)));
+}
+
+static void import_record(struct doing *d, const struct copy_item *i,
+                          bool first)
+{
+    uint64_t last;
+    uint16_t slot;
+
+    if (i->key.data[0] == LAYOUT_KEYSPACE) {
+        import_keyspace(d, i);
+        return;
+    }
+    if (i->key.data[0] == LAYOUT_NEXT_TREE) {
+        if (tree_last_parse(i->value, &last) == STATUS_OK)
+            import_number(d, last);
+        return;
+    }
+    if (copy_item_is_tree(i)) {
+        import_tree(d, i);
+        return;
+    }
+    d->keyspace = get_be32(i->key.data + 1);
+    if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace) ||
+        !waste_slot(i->key, &slot) || !machine_is_away(d->m, slot))
+        return;
+    if (i->key.data[0] == LAYOUT_DATA)
+        import_data(d, i, first);
+    else
+        import_fence(d, i);
+}
+
+/* ---- a page ---- */
+
+static void import_item(struct doing *d, const struct copy_item *i, bool first)
+{
+    struct sessions *sessions = &d->m->sessions;
+
+    switch (i->kind) {
+    case COPY_RECORD:
+    case COPY_GONE:
+        import_record(d, i, first);
+        break;
+    case COPY_RESULT:
+        if (!PLANTED(RESULTS_LEFT_BEHIND))
+            sessions_import_result(sessions, i->key.data + 1, i->value,
+                                   d->s->clock_ms);
+        break;
+    case COPY_CLIENT:
+        if (!PLANTED(ACKNOWLEDGED_LEFT_BEHIND))
+            sessions_import_client(sessions, i->key.data + 1,
+                                   get_u64(i->value.data),
+                                   get_u64(i->value.data + 8),
+                                   d->s->clock_ms);
+        break;
+    case COPY_HERE:
+    case COPY_SAME: /* copy_check() lets none pass */
+        break;
+    }
+}
+
+/* Is it the page that the target waits for? */
+static bool follows(const struct move *m, const struct copy_head *h)
+{
+    return m->phase == MOVE_IN && m->id == h->move && m->pass == h->pass &&
+           !m->whole &&
+           (copy_place(buf_slice(&m->at)) == h->after ||
+            PLANTED(CURSOR_UNCHECKED));
+}
+
+static void end_pass(struct move *m, const struct copy_head *h)
+{
+    buf_clear(&m->at);
+    m->done = h->pass;
+    if (h->flags & COPY_FROZEN || (m->pass > 1 && PLANTED(TAKE_UNFROZEN)))
+        m->whole = true;
+    else
+        m->pass++;
+}
+
+void machine_import(struct doing *d, const struct operation *o,
+                    struct result *r)
+{
+    struct copy_reader page = copy_reader_of(o->value);
+    struct move *m = &d->m->move;
+    struct copy_item item;
+    bool any = false;
+
+    if (!follows(m, &page.head)) {
+        r->status = STATUS_NOT_MET;
+        return;
+    }
+    while (copy_next(&page, &item)) {
+        import_item(d, &item, page.head.pass == 1);
+        any = true;
+    }
+    if (any)
+        copy_behind(&item, &m->at);
+    m->clock = MAX_OF(m->clock, page.head.clock);
+    m->version = page.head.version;
+    if (page.head.flags & COPY_REMEMBERS)
+        machine_remember(d, &remember, r);
+    if (page.head.flags & COPY_END)
+        end_pass(m, &page.head);
+    machine_put_move(d);
+}
+
+/* ---- what is left behind ---- */
+
+enum status machine_discard_known(const struct machine *m,
+                                  const struct operation *o)
+{
+    struct reader r = reader_of(o->value);
+    struct slice key, lines;
+
+    (void)m;
+    while (waste_next(&r, &key))
+        r.failed |= waste_lines(key, &lines) && !reclaim_check(lines);
+    return r.failed ? STATUS_WRONG_VERSION : STATUS_OK;
+}
+
+/* Is it a record whose size matters? The target of a move hears of a keyspace
+ * behind its keys, so it cannot tell yet which ones are counted. */
+static bool is_weighed(const struct machine *m, struct slice key, bool all)
+{
+    uint32_t keyspace;
+
+    if (key.size < LAYOUT_DATA_PREFIX_BYTES || key.data[0] != LAYOUT_DATA)
+        return false;
+    keyspace = get_be32(key.data + 1);
+    return all || machine_counted(m, keyspace) ||
+           (keyspace && m->move.phase != MOVE_GIVEN);
+}
+
+enum status machine_discard_need(struct machine *m, struct machine_step *s,
+                                 uint32_t keyspace, const struct operation *o)
+{
+    struct reader r = reader_of(o->value);
+    struct slice key;
+
+    (void)keyspace;
+    while (waste_next(&r, &key)) {
+        written_note(&m->written, key, s->needs_index);
+        if (is_weighed(m, key, s->needs_all))
+            view_need(&s->view, key, LAYOUT_VALUE_HEADER_BYTES);
+    }
+    return STATUS_OK;
+}
+
+/* A record of the waste goes. True: the state of the move has changed. */
+static bool count_down(struct doing *d, struct slice key,
+                       const struct view_row *row)
+{
+    struct slice user = slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
+                                 key.size - LAYOUT_DATA_PREFIX_BYTES);
+
+    d->keyspace = get_be32(key.data + 1);
+    if (move_waste_is_counted(&d->m->move)) {
+        machine_count(d, user, row, -1);
+        return false;
+    }
+    count(d, user.size, row, slice_of("", 0));
+    return true;
+}
+
+void machine_discard(struct doing *d, const struct operation *o,
+                     struct result *r)
+{
+    struct reader in = reader_of(o->value);
+    const struct move *m = &d->m->move;
+    bool changed = false;
+    struct slice key, lines;
+    uint16_t slot;
+
+    if (!move_has_waste(m) || m->id != o->argument) {
+        r->status = STATUS_NOT_MET;
+        return;
+    }
+    while (waste_next(&in, &key)) {
+        struct view_row *row = view_find(&d->s->view, key);
+        if (waste_lines(key, &lines))
+            machine_reclaim_lines(d->s, lines);
+        if (!waste_slot(key, &slot) || !machine_is_away(d->m, slot))
+            continue;
+        write_set_delete(&d->s->set, key);
+        if (!row)
+            continue;
+        if (row->now.present && is_weighed(d->m, key, false))
+            changed |= count_down(d, key, row);
+        row->now = (struct view_state){.present = false};
+    }
+    if (changed)
+        machine_put_move(d);
+}

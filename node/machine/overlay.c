@@ -1,0 +1,685 @@
+/* overlay.c - see overlay.h. */
+#include "node/machine/overlay.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "proto/base/arena.h"
+#include "proto/base/memory.h"
+#include "proto/base/planted.h"
+
+enum {
+    SLOTS_LEAST = 64,
+    SLOTS_KEPT = 32768,
+    MISSING_MAX = 16384, /* of one round; each runs the call anew */
+    PATCHES_MAX = 64,    /* with all else to undo; then a copy is less */
+    GROWTH_BYTES = 64,   /* a key's edit has room for so many more at first */
+};
+
+/* An edit as it was. */
+struct undo {
+    struct desk_row *row;
+    struct desk_edit edit;
+    uint64_t saved;
+    bool owns;    /* its bytes; else only the deadline changed, or */
+    bool patched; /* ... the four at `offset`, which were `word` */
+    uint32_t offset, word;
+};
+
+struct slot {
+    uint32_t hash;
+    uint32_t row; /* its place among all, from 1; 0: none */
+};
+
+struct desk {
+    uint64_t seed;
+    struct peek peek;
+    struct arena memory;     /* rows and their keys */
+    struct buf rows;         /* pointers to them */
+    struct slot *table;      /* open addressing */
+    size_t n, slots;
+    size_t bytes;            /* of records */
+    bool light;
+    const struct write_set *set;
+    size_t followed;         /* of its bytes */
+    uint64_t stamp, began;   /* of the last mark, of the command */
+    struct buf undo;         /* struct undo */
+    struct buf spent;        /* pointers: lent, and nobody's any more */
+    struct buf keys, pages;  /* pointers to rows that have, or had, an edit */
+    struct buf missing, missing_keys, missing_wants;
+};
+
+struct desk *desk_new(uint64_t seed, const struct peek *peek)
+{
+    struct desk *d = xcalloc(1, sizeof *d);
+
+    d->seed = seed;
+    d->peek = *peek;
+    d->slots = SLOTS_LEAST;
+    d->table = xcalloc(d->slots, sizeof *d->table);
+    arena_init(&d->memory, NULL, 0, SIZE_MAX);
+    return d;
+}
+
+static struct blob *blob_of(uint8_t *data)
+{
+    return data ? (void *)(data - offsetof(struct blob, data)) : NULL;
+}
+
+static void give_back(uint8_t *data)
+{
+    if (data)
+        blob_unref(blob_of(data));
+}
+
+static struct desk_row *row_at(const struct desk *d, size_t i)
+{
+    return ((struct desk_row **)(void *)d->rows.data)[i];
+}
+
+static void forget_missing(struct desk *d)
+{
+    struct desk_row **rows = (void *)d->missing.data;
+
+    for (size_t i = 0; i < d->missing.size / sizeof(struct desk_row *); i++)
+        rows[i]->missing = 0;
+    buf_clear(&d->missing);
+}
+
+void desk_lighten(struct desk *d)
+{
+    if (d->light || !d->n)
+        return;
+    desk_end(d);
+    for (size_t i = 0; i < d->n; i++) /* they wait for memory together */
+        memory_prefetch_line(blob_of(row_at(d, i)->below.data));
+    for (size_t i = 0; i < d->n; i++) {
+        give_back(row_at(d, i)->below.data);
+        give_back(row_at(d, i)->edit.data);
+    }
+    if (d->slots > SLOTS_KEPT || d->slots > MAX_OF(d->n * 64, SLOTS_LEAST)) {
+        d->slots = SLOTS_LEAST;
+        d->table = xrealloc(d->table, d->slots * sizeof *d->table);
+        buf_release(&d->undo);
+        buf_release(&d->rows);
+        buf_release(&d->keys);
+        buf_release(&d->pages);
+    }
+    buf_clear(&d->rows);
+    memset(d->table, 0, d->slots * sizeof *d->table);
+    buf_clear(&d->keys);
+    buf_clear(&d->pages);
+    d->bytes = 0;
+    d->light = true;
+}
+
+void desk_clear(struct desk *d)
+{
+    desk_lighten(d);
+    arena_release(&d->memory);
+    arena_init(&d->memory, NULL, 0, SIZE_MAX);
+    d->n = d->followed = 0;
+    d->light = false;
+}
+
+void desk_free(struct desk *d)
+{
+    if (!d)
+        return;
+    desk_clear(d);
+    buf_release(&d->undo);
+    buf_release(&d->rows);
+    buf_release(&d->keys);
+    buf_release(&d->pages);
+    buf_release(&d->spent);
+    buf_release(&d->missing);
+    buf_release(&d->missing_keys);
+    buf_release(&d->missing_wants);
+    free(d->table);
+    free(d);
+}
+
+size_t desk_bytes(const struct desk *d)
+{
+    return d->bytes + d->memory.bytes;
+}
+
+/* ---- rows ---- */
+
+static void grow(struct desk *d)
+{
+    struct slot *old = d->table;
+    size_t slots = d->slots;
+
+    d->slots *= 4;
+    d->table = xcalloc(d->slots, sizeof *d->table);
+    for (size_t i = 0; i < slots; i++) {
+        size_t at = old[i].hash;
+        if (!old[i].row)
+            continue;
+        while (d->table[at & (d->slots - 1)].row)
+            at++;
+        d->table[at & (d->slots - 1)] = old[i];
+    }
+    free(old);
+}
+
+static struct desk_row *add(struct desk *d, struct slot *at, uint32_t hash,
+                            struct slice key)
+{
+    struct desk_row *row = arena_alloc(&d->memory, sizeof *row + key.size);
+
+    *row = (struct desk_row){.key = slice_of(row + 1, key.size)};
+    memcpy(row + 1, key.data, key.size);
+    buf_append(&d->rows, &row, sizeof(struct desk_row *));
+    *at = (struct slot){hash, (uint32_t)++d->n};
+    if (d->n * 2 > d->slots)
+        grow(d);
+    return row;
+}
+
+/* Inlined, so that a page's key is compared as numbers are. */
+static inline __attribute__((always_inline)) struct desk_row *
+row_of(struct desk *d, uint32_t hash, struct slice key)
+{
+    assert(!d->light);
+    for (size_t i = hash;; i++) {
+        struct slot *at = &d->table[i & (d->slots - 1)];
+        struct desk_row *row;
+        if (!at->row)
+            return add(d, at, hash, key);
+        if (at->hash != hash)
+            continue;
+        row = row_at(d, at->row - 1);
+        if (row->key.size == key.size && !memcmp(row + 1, key.data, key.size))
+            return row;
+    }
+}
+
+struct desk_row *desk_page_row(struct desk *d, uint32_t keyspace, uint64_t tree,
+                               uint32_t page)
+{
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+
+    return row_of(d, (uint32_t)layout_page_hash(d->seed, keyspace, tree, page),
+                  layout_page_key(key, keyspace, tree, page));
+}
+
+struct desk_row *desk_row(struct desk *d, struct slice key)
+{
+    if (layout_is_page_key(key))
+        return desk_page_row(d, get_be32(key.data + 1), get_be64(key.data + 5),
+                             get_be32(key.data + 13));
+    return row_of(
+        d, (uint32_t)XXH3_64bits_withSeed(key.data, key.size, d->seed), key);
+}
+
+static bool is_users(const struct desk_row *row)
+{
+    return row->key.data[0] == LAYOUT_DATA;
+}
+
+/* These bytes may still be lent. */
+static void spend(struct desk *d, uint8_t *data, size_t room)
+{
+    if (data)
+        buf_append(&d->spent, &data, sizeof data);
+    d->bytes -= room;
+}
+
+static void free_spent(struct desk *d)
+{
+    uint8_t **v = (void *)d->spent.data;
+
+    for (size_t i = 0; i < d->spent.size / sizeof *v; i++)
+        give_back(v[i]);
+    buf_clear(&d->spent);
+}
+
+static void drop_edit(struct desk *d, const struct desk_edit *e)
+{
+    give_back(e->data);
+    d->bytes -= e->room;
+}
+
+/* ---- below ---- */
+
+/* How much of a record that begins so has to be known for `want`. */
+static size_t needed(const struct desk_row *row, const uint8_t *begins,
+                     size_t size, uint32_t want)
+{
+    return is_users(row) && begins[0] == LAYOUT_VALUE_FORMAT
+               ? MIN_OF(size, (size_t)want)
+               : size;
+}
+
+static bool is_known(const struct desk_row *row, uint32_t want)
+{
+    if (row->below.state != DESK_PRESENT)
+        return row->below.state == DESK_ABSENT;
+    return row->below.data &&
+           row->below.have >=
+               needed(row, row->below.data, row->below.size, want);
+}
+
+static enum status check(const struct desk_row *row, struct slice record)
+{
+    return is_users(row) ? layout_value_check(record) : STATUS_OK;
+}
+
+/* Somebody wants so much of a row, and this is what there is. */
+static enum status learn(struct desk *d, struct desk_row *row, uint32_t want,
+                         const struct fetched *f, struct blob *shared)
+{
+    enum status st = f->present ? check(row, f->record) : STATUS_OK;
+    size_t n;
+
+    if (st != STATUS_OK)
+        return st;
+    row->below.state = f->present ? DESK_PRESENT : DESK_ABSENT;
+    if (!f->present)
+        return STATUS_OK;
+    n = MIN_OF(f->record.size, needed(row, f->record.data, f->size, want));
+    if (row->below.data && n <= row->below.have)
+        return STATUS_OK;
+    spend(d, row->below.data, row->below.have);
+    shared = shared ? blob_ref(shared) : blob_copy(slice_of(f->record.data, n));
+    row->below.data = shared->data;
+    row->below.have = (uint32_t)n;
+    row->below.size = (uint32_t)f->size;
+    d->bytes += n;
+    return STATUS_OK;
+}
+
+struct peeking {
+    struct desk *d;
+    struct desk_row *row;
+    uint32_t want;
+};
+
+/* What is damaged stays unknown: fetching it says so. */
+static void peeked(void *arg, const struct fetched *f, struct blob *shared)
+{
+    const struct peeking *p = arg;
+
+    (void)learn(p->d, p->row, p->want, f, shared);
+}
+
+/* What to ask the store for. */
+static uint32_t to_ask(const struct desk_row *row, uint32_t want)
+{
+    if (!is_users(row))
+        return VIEW_WHOLE;
+    if (row->below.data)
+        want = (uint32_t)needed(row, row->below.data, row->below.size, want);
+    return want | FETCH_SMALL;
+}
+
+static void load(struct desk *d, struct desk_row *row, uint32_t want)
+{
+    const struct piece *in_set = &row->below.in_set;
+    struct peeking p = {d, row, want};
+
+    if (in_set->where != PIECE_NONE) {
+        const uint8_t *at = in_set->where == PIECE_AT
+                                ? in_set->data
+                                : d->set->records.data + in_set->offset;
+        if (learn(d, row, want,
+                  &(struct fetched){true, in_set->size,
+                                    slice_of(at, in_set->size)},
+                  NULL))
+            assert(!"a record of this step that cannot be read");
+    } else if (d->peek.ask) {
+        d->peek.ask(d->peek.arg, d->peek.group, row->key, to_ask(row, want),
+                    peeked, &p);
+    }
+}
+
+static void miss(struct desk *d, struct desk_row *row, uint32_t want)
+{
+    if (!row->missing &&
+        d->missing.size == MISSING_MAX * sizeof(struct desk_row *))
+        return;
+    if (!row->missing)
+        buf_append(&d->missing, &row, sizeof(struct desk_row *));
+    row->missing = MAX_OF(row->missing, want);
+}
+
+enum status desk_read(struct desk *d, struct desk_row *row, uint32_t want,
+                      struct desk_record *out)
+{
+    const struct desk_edit *e = &row->edit;
+
+    *out = (struct desk_record){.moved = e->moved, .deadline = e->deadline};
+    if (e->kind != DESK_AS_IT_IS) {
+        out->present = e->kind == DESK_WRITTEN;
+        out->size = e->size;
+        out->bytes = slice_of(e->data, e->size);
+        return STATUS_OK;
+    }
+    assert(want >= LAYOUT_VALUE_HEADER_BYTES && want <= VIEW_WHOLE);
+    if (!is_known(row, want)) {
+        load(d, row, want);
+        if (!is_known(row, want)) {
+            miss(d, row, want);
+            return STATUS_INCOMPLETE;
+        }
+    }
+    out->present = row->below.state == DESK_PRESENT;
+    out->size = row->below.size;
+    out->bytes = slice_of(row->below.data, row->below.have);
+    if (!e->moved) {
+        out->moved = row->below.moved;
+        out->deadline = row->below.deadline;
+    }
+    return STATUS_OK;
+}
+
+unsigned desk_missing(struct desk *d, const struct slice **keys,
+                      const uint32_t **wants)
+{
+    struct desk_row **rows = (void *)d->missing.data;
+    unsigned n = (unsigned)(d->missing.size / sizeof(struct desk_row *));
+
+    buf_clear(&d->missing_keys);
+    buf_clear(&d->missing_wants);
+    for (unsigned i = 0; i < n; i++) {
+        buf_append(&d->missing_keys, &rows[i]->key, sizeof rows[i]->key);
+        buf_u32(&d->missing_wants, to_ask(rows[i], rows[i]->missing));
+    }
+    *keys = (const void *)d->missing_keys.data;
+    *wants = (const void *)d->missing_wants.data;
+    return n;
+}
+
+enum status desk_fill(struct desk *d, const struct fetched *records)
+{
+    struct desk_row **rows = (void *)d->missing.data;
+    size_t n = d->missing.size / sizeof(struct desk_row *);
+    enum status st = STATUS_OK;
+
+    for (size_t i = 0; i < n && st == STATUS_OK; i++)
+        if (!records[i].unread)
+            st = learn(d, rows[i], rows[i]->missing, &records[i], NULL);
+    forget_missing(d);
+    return st;
+}
+
+/* Another command has added this to the write set. */
+static void follow(struct desk *d, const struct write_record *r)
+{
+    struct desk_row *row = desk_row(d, r->key);
+
+    assert(row->edit.kind == DESK_AS_IT_IS && !row->edit.moved);
+    if (r->op == WRITE_PATCH) {
+        struct layout_value v;
+        if (layout_value_parse(r->value, &v) != STATUS_OK)
+            assert(!"a patch that is no header");
+        row->below.moved = true;
+        row->below.deadline = v.expire_at_ms;
+        return;
+    }
+    give_back(row->below.data);
+    d->bytes -= row->below.have;
+    memset(&row->below, 0, sizeof row->below);
+    row->below.state = r->op == WRITE_PUT ? DESK_PRESENT : DESK_ABSENT;
+    if (r->op != WRITE_PUT)
+        return;
+    row->below.in_set.where = r->memory ? PIECE_AT : PIECE_SET;
+    row->below.in_set.size = (uint32_t)r->value.size;
+    if (r->memory)
+        row->below.in_set.data = r->value.data;
+    else
+        row->below.in_set.offset =
+            (size_t)(r->value.data - d->set->records.data);
+}
+
+/* ---- commands ---- */
+
+void desk_begin(struct desk *d, const struct write_set *set)
+{
+    struct write_record r;
+
+    assert(!d->undo.size);
+    d->set = set;
+    d->began = ++d->stamp;
+    while (write_set_next(set, &d->followed, &r))
+        if (r.op != WRITE_DELETE_RANGE &&
+            (r.key.data[0] == LAYOUT_DATA || r.key.data[0] == LAYOUT_PAGE))
+            follow(d, &r);
+}
+
+size_t desk_mark(struct desk *d)
+{
+    d->stamp++;
+    return d->undo.size;
+}
+
+static struct undo *undo_at(const struct desk *d, size_t at)
+{
+    return (void *)(d->undo.data + at);
+}
+
+void desk_take_back(struct desk *d, size_t mark)
+{
+    while (d->undo.size > mark) {
+        const struct undo *u = undo_at(d, d->undo.size -= sizeof *u);
+        if (PLANTED(CALL_HALF_TAKEN_BACK) && !is_users(u->row)) {
+            drop_edit(d, &u->edit);
+            u->row->saved = u->saved;
+        } else if (u->owns) {
+            drop_edit(d, &u->row->edit);
+            u->row->edit = u->edit;
+            u->row->saved = u->saved;
+        } else if (u->patched) {
+            put_u32(u->row->edit.data + u->offset, u->word);
+        } else {
+            u->row->edit.moved = u->edit.moved;
+            u->row->edit.deadline = u->edit.deadline;
+            u->row->edit.at = u->edit.at;
+        }
+    }
+    free_spent(d);
+}
+
+/* Of each row only what it was before the command is still needed. */
+void desk_keep(struct desk *d, size_t mark)
+{
+    size_t kept = mark;
+
+    for (size_t at = mark; at < d->undo.size; at += sizeof(struct undo)) {
+        const struct undo *u = undo_at(d, at);
+        if ((u->owns || u->patched) && u->saved >= d->began) {
+            drop_edit(d, &u->edit);
+            continue;
+        }
+        if (kept != at)
+            *undo_at(d, kept) = *u;
+        kept += sizeof *u;
+    }
+    d->undo.size = kept;
+    free_spent(d);
+}
+
+void desk_end(struct desk *d)
+{
+    for (size_t at = 0; at < d->undo.size; at += sizeof(struct undo))
+        if (undo_at(d, at)->owns)
+            drop_edit(d, &undo_at(d, at)->edit);
+    buf_clear(&d->undo);
+    free_spent(d);
+    forget_missing(d);
+}
+
+/* ---- edits ---- */
+
+static void save(struct desk *d, struct desk_row *row, bool owns)
+{
+    struct buf *list = is_users(row) ? &d->keys : &d->pages;
+    struct undo *u = (void *)buf_grow(&d->undo, sizeof *u);
+
+    *u = (struct undo){row, row->edit, row->saved, owns};
+    if (owns) {
+        row->saved = d->stamp;
+        row->edit = (struct desk_edit){0};
+    }
+    if (row->listed)
+        return;
+    row->listed = true;
+    buf_append(list, &row, sizeof(struct desk_row *));
+}
+
+uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
+                    size_t kept)
+{
+    struct desk_edit *e = &row->edit;
+    bool written = e->kind == DESK_WRITTEN, first = row->saved != d->stamp;
+    const uint8_t *was = written ? e->data : row->below.data;
+
+    if (kept > size || kept > (e->kind ? e->size : row->below.have))
+        return NULL;
+    if (first)
+        save(d, row, true);
+    if (!e->data || size > e->room) {
+        size_t room = size + (!first          ? size / 2 + 1
+                              : is_users(row) ? GROWTH_BYTES
+                                              : 0);
+        spend(d, e->data, e->room);
+        e->data = blob_new(room)->data;
+        e->room = (uint32_t)room;
+        d->bytes += room;
+        if (kept)
+            memcpy(e->data, was, kept);
+    }
+    e->kind = DESK_WRITTEN;
+    e->size = (uint32_t)size;
+    e->moved = false;
+    e->at = d->stamp;
+    return e->data;
+}
+
+uint8_t *desk_patch(struct desk *d, struct desk_row *row, size_t size,
+                    size_t offset)
+{
+    struct desk_edit *e = &row->edit;
+    struct undo *u;
+
+    assert(offset + sizeof u->word <= size);
+    if (e->kind != DESK_WRITTEN || e->size != size || row->saved == d->stamp ||
+        d->undo.size >= PATCHES_MAX * sizeof *u)
+        return desk_write(d, row, size, size);
+    u = (void *)buf_grow(&d->undo, sizeof *u);
+    *u = (struct undo){.row = row, .saved = row->saved, .patched = true,
+                       .offset = (uint32_t)offset,
+                       .word = get_u32(e->data + offset)};
+    return e->data;
+}
+
+void desk_remove(struct desk *d, struct desk_row *row)
+{
+    if (row->saved != d->stamp)
+        save(d, row, true);
+    spend(d, row->edit.data, row->edit.room);
+    row->edit = (struct desk_edit){.kind = DESK_REMOVED};
+}
+
+void desk_move_deadline(struct desk *d, struct desk_row *row, uint64_t deadline)
+{
+    save(d, row, false);
+    row->edit.moved = true;
+    row->edit.deadline = deadline;
+    row->edit.at = d->stamp;
+}
+
+bool desk_is_fresh(const struct desk *d, const struct desk_row *row)
+{
+    return row->edit.at >= d->began;
+}
+
+/* ---- into the write set ---- */
+
+/* The header of `record` with another deadline, to `at`. */
+static void header_with(uint8_t *at, const uint8_t *record, uint64_t deadline)
+{
+    struct layout_value v;
+
+    if (layout_value_parse(slice_of(record, LAYOUT_VALUE_HEADER_BYTES), &v))
+        assert(!"a record that was not checked");
+    v.expire_at_ms = deadline;
+    layout_value_header(at, &v);
+}
+
+/* The store keeps it as it is, so it has little room to spare. */
+static void write_page(const struct desk_row *row, struct write_set *set)
+{
+    const struct desk_edit *e = &row->edit;
+    struct blob *page = e->room - e->size > GROWTH_BYTES
+                            ? blob_copy(slice_of(e->data, e->size))
+                            : blob_ref(blob_of(e->data));
+
+    page->size = e->size;
+    write_set_put_far(set, row->key, blob_slice(page), page);
+    blob_unref(page);
+}
+
+/* `now` is what a view has of the row. */
+static void write_row(const struct desk_row *row, struct write_set *set,
+                      struct view_state *now)
+{
+    const struct desk_edit *e = &row->edit;
+    uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
+
+    if (e->kind == DESK_REMOVED) {
+        write_set_delete(set, row->key);
+        *now = (struct view_state){.present = false};
+    } else if (e->kind == DESK_WRITTEN && !is_users(row) && e->size &&
+               e->size <= FETCH_SMALL_BYTES) {
+        write_page(row, set);
+    } else if (e->kind == DESK_WRITTEN) {
+        if (e->moved)
+            header_with(e->data, e->data, e->deadline);
+        write_set_put(set, row->key, slice_of(e->data, e->size));
+        *now = (struct view_state){
+            .present = true, .size = e->size,
+            .record = {.where = PIECE_SET, .size = e->size,
+                       .offset = set->records.size - e->size}};
+    } else if (e->moved) {
+        header_with(header, row->below.data, e->deadline);
+        write_set_patch(set, row->key, slice_of(header, sizeof header));
+        now->moved = true;
+        now->deadline = e->deadline;
+    }
+}
+
+/* Rows learn what is below them then as of any other command's writes. */
+static void write_list(struct desk *d, struct buf *list, struct write_set *set,
+                       struct view *view)
+{
+    struct desk_row **rows = (void *)list->data;
+    size_t n = list->size / sizeof(struct desk_row *);
+
+    for (size_t i = 0; i < n; i++) /* they wait for memory together */
+        memory_prefetch_line(blob_of(rows[i]->edit.data));
+    for (size_t i = 0; i < n; i++) {
+        struct desk_row *row = rows[i];
+        struct view_row *seen = view ? view_find(view, row->key) : NULL;
+        struct view_state unseen;
+        write_row(row, set, seen ? &seen->now : &unseen);
+        drop_edit(d, &row->edit);
+        row->edit = (struct desk_edit){0};
+        row->listed = false;
+    }
+    buf_clear(list);
+}
+
+void desk_write_out(struct desk *d, struct write_set *set, struct view *view,
+                    bool all)
+{
+    assert(!d->undo.size);
+    write_list(d, &d->keys, set, view);
+    if (all)
+        write_list(d, &d->pages, set, NULL);
+}

@@ -1,0 +1,129 @@
+/* overlay.h - the records that calls work on during one step.
+ *
+ * What a call reads depends on what it has read, so nobody names it beforehand
+ * (as for view.h). A row has two layers:
+ *
+ *   below  what the step's write set or the store has, as far as it is known:
+ *          from a peek into the store's memory, or fetched. Never taken back
+ *   edit   what calls made of it. It can be taken back, and enters the write
+ *          set once, however often it changed
+ *
+ * The bytes of both lie in blobs. So a page is shared with the store when it is
+ * read, and again when it is written: changing it is its only copy.
+ *
+ * What the desk knows is this replica's own affair: a read gives what is true
+ * or INCOMPLETE, never less for knowing less. Pure, but for the peek. */
+#ifndef NODE_MACHINE_OVERLAY_H
+#define NODE_MACHINE_OVERLAY_H
+
+#include "node/machine/view.h"
+#include "node/store/layout.h"
+#include "node/store/write_set.h"
+
+struct desk;
+
+struct desk_edit {
+    enum { DESK_AS_IT_IS, DESK_WRITTEN, DESK_REMOVED } kind;
+    bool moved;        /* a user's key has another deadline than its bytes: */
+    uint64_t deadline;
+    uint64_t at;       /* when it was made */
+    uint8_t *data;     /* of WRITTEN */
+    uint32_t size, room;
+};
+
+struct desk_row {
+    struct slice key;      /* in the store; good until the desk is cleared */
+    struct {
+        enum { DESK_UNKNOWN, DESK_ABSENT, DESK_PRESENT } state;
+        bool moved;        /* as an edit's */
+        uint64_t deadline;
+        uint8_t *data;
+        uint32_t have, size; /* of the record; of the whole */
+        struct piece in_set; /* the whole, if the write set has it */
+    } below;
+    struct desk_edit edit;
+    uint64_t saved;        /* when the edit's bytes were last */
+    uint32_t missing;      /* what is to be fetched of it; 0: nothing */
+    bool listed;           /* among those that have an edit */
+    struct {               /* the host's own; zero at first */
+        uint64_t call, command, changed, born;
+        uint32_t held, change;
+    } note;
+};
+
+/* A record now. */
+struct desk_record {
+    bool present;
+    struct slice bytes;    /* its beginning */
+    uint32_t size;         /* of the whole */
+    bool moved;            /* as an edit's */
+    uint64_t deadline;
+};
+
+/* `peek` is copied. */
+struct desk *desk_new(uint64_t seed, const struct peek *peek);
+void desk_free(struct desk *d);
+/* Forget everything: another step begins. */
+void desk_clear(struct desk *d);
+/* Give the records' memory back; only keys stay, until it is cleared. */
+void desk_lighten(struct desk *d);
+/* Bytes that it holds, about. */
+size_t desk_bytes(const struct desk *d);
+
+/* ---- commands ---- */
+
+/* A command begins. It sees what others have added to `set`, the step's, which
+ * is borrowed until the desk is cleared. (Not ranges that were deleted: nobody
+ * asks for keys of a purged keyspace, or for pages of a dead tree.) */
+void desk_begin(struct desk *d, const struct write_set *set);
+/* Where it stands. */
+size_t desk_mark(struct desk *d);
+/* What was done since goes, or stays as long as the command does. Either ends
+ * what was lent. */
+void desk_take_back(struct desk *d, size_t mark);
+void desk_keep(struct desk *d, size_t mark);
+/* What is left of the command stays. */
+void desk_end(struct desk *d);
+
+/* The edits of users' keys, with `all` those of pages too, enter `set`; rows of
+ * `view` hear of them. Between commands. */
+void desk_write_out(struct desk *d, struct write_set *set, struct view *view,
+                    bool all);
+
+/* ---- records ---- */
+
+/* Copies the key. */
+struct desk_row *desk_row(struct desk *d, struct slice key);
+/* The same of layout_page_key(), but quicker. */
+struct desk_row *desk_page_row(struct desk *d, uint32_t keyspace, uint64_t tree,
+                               uint32_t page);
+/* At least `want` bytes of a string's record, all of any other; lent until it
+ * is written. INCOMPLETE: that has to be fetched. */
+MUST_CHECK enum status desk_read(struct desk *d, struct desk_row *row,
+                                 uint32_t want, struct desk_record *out);
+/* It has `size` bytes from now on, the first `kept` as they were read. Gives
+ * their place; NULL: it has not so many. What was lent of it may be
+ * overwritten, but is not freed. */
+uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
+                    size_t kept);
+/* As desk_write() of a page whose bytes are all kept; the caller changes only
+ * the four at `offset`. What earlier calls have written is not copied again. */
+uint8_t *desk_patch(struct desk *d, struct desk_row *row, size_t size,
+                    size_t offset);
+void desk_remove(struct desk *d, struct desk_row *row);
+/* Only the deadline of a user's key changes, which was read and is there. */
+void desk_move_deadline(struct desk *d, struct desk_row *row,
+                        uint64_t deadline);
+/* Has this command given it its deadline or its bytes? */
+bool desk_is_fresh(const struct desk *d, const struct desk_row *row);
+
+/* ---- what is missing ---- */
+
+/* What to fetch for the reads that were INCOMPLETE, the first one at least.
+ * Good until desk_fill(). */
+unsigned desk_missing(struct desk *d, const struct slice **keys,
+                      const uint32_t **wants);
+/* What came of that. Copies. CORRUPT, WRONG_VERSION: damage in the store. */
+MUST_CHECK enum status desk_fill(struct desk *d, const struct fetched *records);
+
+#endif

@@ -1,0 +1,72 @@
+/* read_hint.c - the records that an entry is likely to need, by itself
+ * alone: machine_needs() knows better, but only when its turn has come. */
+#include "node/machine/machine_state.h"
+#include "proto/call/call_keys.h"
+
+struct foreseeing {
+    machine_foreseen *each;
+    void *arg;
+    uint64_t clock_ms;
+    uint32_t keyspace;
+    struct buf key;
+};
+
+static void name(struct foreseeing *f, struct slice key)
+{
+    if (!key.size || key.size > KEY_BYTES_MAX)
+        return; /* it will be refused */
+    buf_clear(&f->key);
+    layout_data_key_append(&f->key, f->keyspace, key);
+    f->each(f->arg, buf_slice(&f->key));
+}
+
+static bool of_call(void *arg, struct slice key)
+{
+    name(arg, key);
+    return true;
+}
+
+static void of_key(struct foreseeing *f, const struct operation *o)
+{
+    if (machine_operation(o->op)->need == machine_call_need)
+        operation_named_keys(o, of_call, f);
+    else if (machine_operation(o->op)->need == machine_need &&
+             !machine_blind(o, f->clock_ms))
+        name(f, o->key);
+}
+
+static void of_transaction(struct foreseeing *f, const struct operation *o)
+{
+    struct transaction t;
+    struct compare compare;
+    struct operation inside;
+
+    if (transaction_decode(o->value, &t) != STATUS_OK)
+        return;
+    for (unsigned i = 0; i < t.n_compares; i++) {
+        if (transaction_compare(&t.compares, &compare) != STATUS_OK)
+            return;
+        name(f, compare.key);
+    }
+    for (unsigned i = 0; i < t.n_then + t.n_else; i++) {
+        if (operation_decode(&t.operations, &inside) != STATUS_OK)
+            return;
+        of_key(f, &inside);
+    }
+}
+
+void machine_foresee(struct slice entry, machine_foreseen *each, void *arg)
+{
+    struct entry_reader r = entry_reader_of(entry);
+    struct foreseeing f = {.each = each, .arg = arg, .clock_ms = r.clock_ms};
+    struct command c;
+
+    while (entry_next(&r, &c)) {
+        f.keyspace = c.keyspace;
+        if (c.operation.op == OP_TRANSACT)
+            of_transaction(&f, &c.operation);
+        else
+            of_key(&f, &c.operation);
+    }
+    buf_release(&f.key);
+}

@@ -1,0 +1,135 @@
+/* keyspaces.h - what a group knows of keyspaces: what counted ones hold here,
+ * the default time to live, and which ones it has purged.
+ *
+ * The cluster map is the meta group's affair and other groups do not look at it
+ * when they apply. What they have to know is told by commands in their own log:
+ * LIMITS of a keyspace that has settings, before its first command and whenever
+ * they change; PURGE of a dropped one, whose late commands are refused from
+ * then on (ids are never reused). So it does not matter how old the map is that
+ * a leader has: see spread.c. One record 'k' per keyspace (store/layout.h):
+ *
+ *   u8 format | u8 purged | u8 flags | u8 0 | u32 first | u64 changed |
+ *   u64 keys max | u64 bytes max | u64 keys | u64 bytes | u64 keys most |
+ *   u64 bytes most | of format 2: u64 default ttl
+ *
+ * Purged ones that follow each other share a record, that of the last; `first`
+ * is where they begin (0: it is alone). So there are never more records than
+ * there are living keyspaces, and as many again, however many have gone. (Of a
+ * keyspace whose keys live together all ids of its number go at once: map.h.)
+ *
+ * The limits are this group's share for now (quota.h); the flags say whether
+ * there is more to be had, `most` how much. Pure. */
+#ifndef NODE_MACHINE_STATE_KEYSPACES_H
+#define NODE_MACHINE_STATE_KEYSPACES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "node/store/write_set.h"
+#include "proto/base/bytes.h"
+#include "proto/base/status.h"
+#include "proto/base/time.h"
+
+enum keyspace_limit_flag {
+    KEYSPACE_MORE_KEYS = 1,  /* other groups may leave some of theirs: who is */
+    KEYSPACE_MORE_BYTES = 2, /* ... over the share is BUSY, not over a QUOTA */
+    KEYSPACE_NO_KEYS = 4,    /* the share is 0, which else is no limit */
+    KEYSPACE_NO_BYTES = 8,
+    KEYSPACE_UNCOUNTED = 16, /* nobody counts its keys: only the default time
+                                to live was told */
+    KEYSPACE_LIMIT_FLAGS = 31,
+};
+
+struct group_keyspace {
+    uint32_t id;
+    bool dirty;         /* it is among `changed` */
+    uint8_t flags;      /* keyspace_limit_flag */
+    uint64_t changed;   /* the map's epoch of these limits */
+    uint64_t keys_max, bytes_max; /* 0: none */
+    uint64_t keys_most, bytes_most; /* with MORE: beyond it is over a QUOTA
+                                       all the same; 0: nobody said */
+    uint64_t keys, bytes;
+    uint64_t default_ttl_ms; /* of a SET that says nothing of it; 0: none */
+    /* Not stored. What the keyspace would hold here after what was BUSY since
+     * the last limits; 0: nothing was. */
+    uint64_t wanted_keys, wanted_bytes;
+    /* Of limits that a leader has told: when, and when it looked last whether
+     * they still are right, with what was known then. */
+    instant told_at, looked_at;
+    uint64_t looked_changes; /* UINT64_MAX: it is to look again */
+};
+
+/* Keyspaces first..last were all purged. */
+struct purged_range {
+    uint32_t first, last;
+};
+
+struct keyspaces {
+    struct group_keyspace *v; /* sorted by id */
+    unsigned n, cap;
+    struct purged_range *purged; /* sorted; never two that could be one */
+    unsigned n_purged, cap_purged;
+    uint32_t *changed;        /* ids whose records are to be written */
+    unsigned n_changed, cap_changed;
+};
+
+void keyspaces_release(struct keyspaces *k);
+void keyspaces_clear(struct keyspaces *k);
+
+/* NULL: nothing was told of it, or it was purged. Valid until one is added. */
+struct group_keyspace *keyspaces_find(const struct keyspaces *k, uint32_t id);
+/* The same if its keys are counted, else NULL. */
+static inline struct group_keyspace *
+keyspaces_counted(const struct keyspaces *k, uint32_t id)
+{
+    struct group_keyspace *g = k->n ? keyspaces_find(k, id) : NULL;
+
+    return g && !(g->flags & KEYSPACE_UNCOUNTED) ? g : NULL;
+}
+bool keyspaces_is_purged(const struct keyspaces *k, uint32_t id);
+bool keyspaces_are_purged(const struct keyspaces *k, uint32_t first,
+                          uint32_t last);
+
+/* A record of the store. CORRUPT, WRONG_VERSION */
+MUST_CHECK enum status keyspaces_load(struct keyspaces *k, struct slice key,
+                                      struct slice value);
+/* Append the records of those that changed. */
+void keyspaces_write(struct keyspaces *k, struct write_set *set);
+
+struct keyspace_limits {
+    uint32_t keyspace;
+    uint64_t changed, keys_max, bytes_max;
+    uint8_t flags;
+    uint64_t keys_most, bytes_most;
+    uint64_t default_ttl_ms;
+};
+/* The settings of a keyspace as of epoch `changed`; of older epochs than those
+ * known they are passed over. */
+void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l);
+void keyspaces_purged(struct keyspaces *k, uint32_t id);
+void keyspaces_purged_all(struct keyspaces *k, uint32_t first, uint32_t last);
+
+/* May it hold `keys` and `bytes` more? What does not grow always may.
+ * OK, QUOTA, BUSY: not yet. */
+MUST_CHECK enum status keyspaces_room(struct group_keyspace *g, int64_t keys,
+                                      int64_t bytes);
+void keyspaces_count(struct keyspaces *k, struct group_keyspace *g,
+                     int64_t keys, int64_t bytes);
+
+/* Slots came (or went) with so much of it: the group's share goes along, so
+ * that nothing is refused for it until a leader tells a new one. */
+void keyspaces_moved(struct keyspaces *k, struct group_keyspace *g,
+                     int64_t keys, int64_t bytes);
+
+/* LIMITS command's value (an OP_KEYSPACE of a data group): u32 keyspace | u64
+ * changed | u64 keys max | u64 bytes max | u8 flags | u64 keys most | u64 bytes
+ * most | u64 default ttl (the last one, three or four may be missing: 0).
+ * PURGE's: u32 keyspace. */
+void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out);
+MUST_CHECK enum status keyspace_limits_decode(struct slice value,
+                                              struct keyspace_limits *out);
+void keyspace_purge_encode(uint32_t keyspace, struct buf *out);
+MUST_CHECK enum status keyspace_purge_decode(struct slice value,
+                                             uint32_t *keyspace);
+
+#endif

@@ -1,0 +1,53 @@
+/* sessions_import.c - first results that come from another group with its
+ * slots. See sessions.h. */
+#include "node/machine/state/sessions_impl.h"
+
+bool sessions_result_check(struct slice bytes)
+{
+    return bytes.size >= 16 &&
+           session_reply_fits(get_u64(bytes.data),
+                              slice_of(bytes.data + 16, bytes.size - 16));
+}
+
+void sessions_import_result(struct sessions *s, const uint8_t *id,
+                            struct slice bytes, uint64_t clock)
+{
+    struct session q = {.sequence = get_u64(bytes.data),
+                        .not_after = get_u64(bytes.data + 8)};
+    uint32_t client = session_find(s, id);
+
+    if (session_is_over(q.not_after, clock) ||
+        (client != SESSION_NOBODY &&
+         (session_result(s, client, q.sequence) ||
+          q.sequence < s->clients[client].acknowledged)))
+        return;
+    memcpy(q.client, id, sizeof q.client);
+    buf_append(sessions_remember(s, &q), bytes.data + 16, bytes.size - 16);
+    sessions_remembered(s, &q);
+}
+
+void sessions_import_client(struct sessions *s, const uint8_t *id,
+                            uint64_t acknowledged, uint64_t not_after_max,
+                            uint64_t clock)
+{
+    uint32_t client = session_find(s, id);
+    struct session_client *c;
+
+    if (session_is_over(not_after_max, clock))
+        return;
+    if (client == SESSION_NOBODY) {
+        if (!acknowledged)
+            return; /* it refuses nothing */
+        client = session_add(s, id);
+    }
+    c = &s->clients[client];
+    if (acknowledged <= MAX_OF(c->acknowledged, c->touched ? c->told : 0) &&
+        not_after_max <= c->not_after_max)
+        return;
+    session_touch(s, client, acknowledged);
+    /* Both stand in the records that this entry writes. */
+    c->not_after_max = MAX_OF(c->not_after_max, not_after_max);
+    session_later(s, client);
+    if (!c->open)
+        c->open = session_record_append(s, c);
+}

@@ -1,0 +1,34 @@
+/* float80.h - sums as Redis makes them on x86: with mantissas of 64 bits.
+ *
+ * HINCRBYFLOAT stores the text of a sum, so every replica must get the same
+ * one, but `long double` differs from CPU to CPU. This is the x87's, rounded to
+ * nearest even, in integers. Only numbers below 2^-16382, whose text is 0, are
+ * more exact here.
+ *
+ * Pure; any thread. */
+#ifndef NODE_MACHINE_TYPES_FLOAT80_H
+#define NODE_MACHINE_TYPES_FLOAT80_H
+
+#include "proto/base/bytes.h"
+
+enum { EXTENDED_TEXT_SIZE = 5120 }; /* every text is shorter */
+
+/* mantissa x 2^exponent; all zero is 0. */
+struct extended {
+    uint64_t mantissa; /* 0, or its highest bit is set */
+    int32_t exponent;
+    bool minus, infinite;
+};
+
+/* What strtold() reads: decimal, hexadecimal, "inf". False: blanks or anything
+ * else, NaN, too large, or so small that it would become 0. */
+MUST_CHECK bool extended_parse(struct slice text, struct extended *out);
+
+/* Infinite if it is too large, or if one of them is. */
+struct extended extended_sum(struct extended a, struct extended b);
+
+/* A finite one as "%.17Lf" writes it, without zeroes or a point at the end, and
+ * 0 without a sign. The text lies in `room`. */
+struct slice extended_text(struct extended x, char room[EXTENDED_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,261 @@
+/* type_key.c - calls about keys, whatever they hold: DEL, EXPIRE, RENAME ... */
+#include "node/machine/types/type_key.h"
+
+#include "node/machine/calls/args.h"
+#include "node/machine/calls/functions.h"
+#include "node/machine/collection/collection.h"
+
+void call_key_del(struct call *c)
+{
+    struct held h;
+    int64_t n = 0;
+
+    for (uint32_t i = 1; i < c->n; i++)
+        if (call_read(c, c->words[i], 0, &h)) {
+            call_remove(c, c->words[i]);
+            call_deed(c, c->words[i], DEED_DEL);
+            n++;
+        }
+    answer_integer(c->out, n);
+}
+
+void call_key_exists(struct call *c)
+{
+    struct held h;
+    int64_t n = 0;
+
+    for (uint32_t i = 1; i < c->n; i++)
+        n += call_read(c, c->words[i], 0, &h);
+    answer_integer(c->out, n);
+}
+
+void call_key_type(struct call *c)
+{
+    struct held h;
+    bool there = call_read(c, c->words[1], 0, &h);
+
+    answer_text(c->out, ANSWER_STATUS,
+                slice_str(there ? words_type(h.type) : "none"));
+}
+
+/* ---- deadlines ---- */
+
+uint64_t key_deadline_of(const struct call *c, const struct operation *o)
+{
+    if (o->flags & OPERATION_TTL)
+        return c->clock_ms + o->expire;
+    return o->flags & OPERATION_DEADLINE ? o->expire : 0;
+}
+
+/* Nothing is later than having no deadline. */
+static bool is_later(uint64_t a, uint64_t b)
+{
+    return b && (!a || a > b);
+}
+
+bool key_give_deadline(struct call *c, const struct operation *o,
+                       const struct held *h)
+{
+    uint64_t was = h->deadline, deadline = key_deadline_of(c, o);
+
+    if (o->flags & (was ? OPERATION_EXPIRE_NX : OPERATION_EXPIRE_XX) ||
+        (o->flags & OPERATION_EXPIRE_GT && !is_later(deadline, was)) ||
+        (o->flags & OPERATION_EXPIRE_LT && !is_later(was, deadline)))
+        return false;
+    if (deadline && deadline <= c->clock_ms) {
+        call_remove(c, o->key);
+        call_deed(c, o->key, DEED_DEL);
+    } else if (deadline || was) {
+        call_expire(c, o->key, deadline);
+        call_deed(c, o->key, deadline ? DEED_EXPIRE : DEED_PERSIST);
+    }
+    return true;
+}
+
+void call_key_expire(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct words_error room;
+    struct operation o;
+    struct held h;
+
+    if (!call_fails(c, words_expire(&w, &o, &room)))
+        answer_integer(c->out, call_read(c, o.key, 0, &h) &&
+                                   key_give_deadline(c, &o, &h));
+}
+
+void call_key_ttl(struct call *c)
+{
+    struct held h;
+
+    answer_integer(c->out,
+                   call_read(c, c->words[1], 0, &h)
+                       ? words_time_left(c->kind, h.deadline, c->clock_ms)
+                       : -2);
+}
+
+/* ---- two keys ---- */
+
+void call_key_rename(struct call *c)
+{
+    struct slice from = c->words[1], to = c->words[2];
+    bool only_new = c->kind->number == CALL_RENAMENX;
+    struct held source, target;
+    bool moves;
+
+    call_read(c, from, HELD_WHOLE, &source);
+    call_read(c, to, HELD_WHOLE, &target);
+    if (!source.present) {
+        call_error(c, WORDS_NO_SUCH_KEY);
+        return;
+    }
+    moves = !slice_equal(from, to) && !(only_new && target.present);
+    if (moves) {
+        call_rename(c, from, to);
+        call_deed(c, from, DEED_RENAME_FROM);
+        call_deed(c, to, DEED_RENAME_TO);
+    }
+    if (only_new)
+        answer_integer(c->out, moves);
+    else
+        answer_ok(c->out);
+}
+
+/* A call does not know its database: who does leaves that option out. */
+void call_key_copy(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct slice from = c->words[1], to = c->words[2];
+    struct held source, target;
+    int64_t database = -1;
+    bool replace, copies;
+
+    if (call_fails(c, words_copy(&w, &replace, &database)) ||
+        call_fails(c, database >= 0           ? WORDS_OTHER_DATABASE
+                      : slice_equal(from, to) ? WORDS_SAME_KEYS
+                                              : NULL))
+        return;
+    call_read(c, to, 0, &target);
+    call_read(c, from, HELD_WHOLE, &source);
+    copies = source.present && (replace || !target.present);
+    if (copies && source.type == LAYOUT_TYPE_BYTES)
+        call_write(c, to, &source);
+    else if (copies)
+        collection_copy(c, from, to);
+    if (copies)
+        call_deed(c, to, DEED_COPY_TO);
+    answer_integer(c->out, copies);
+}
+
+/* ---- OBJECT: how a value would be kept by Redis, as it comes ---- */
+
+enum {
+    EMBEDDED_MAX = 44, /* bytes of a string */
+    LISTPACK_ENTRIES = 128,
+    HASH_LISTPACK_ENTRIES = 512,
+    LISTPACK_BYTES = 64,
+    INTSET_ENTRIES = 512,
+};
+
+struct looking {
+    bool integers; /* what small means */
+    bool small;    /* all are, so far */
+};
+
+static bool look_at(void *arg, const struct element *e)
+{
+    struct looking *x = arg;
+    int64_t unused;
+
+    x->small = x->integers
+                   ? call_word_integer(e->name, &unused)
+                   : MAX_OF(e->name.size, e->value.size) <= LISTPACK_BYTES;
+    return x->small;
+}
+
+static bool is_small(struct call *c, enum layout_type type, uint64_t most)
+{
+    struct collection *k = collection_open(c, c->words[2], type);
+    struct looking x = {.integers = type == LAYOUT_TYPE_SET};
+
+    if (k && collection_count(k) <= most)
+        collection_walk(k, 0, most, false, look_at, &x);
+    return x.small;
+}
+
+static const char *encoding_of(struct call *c, const struct held *h)
+{
+    enum layout_type type = h->type;
+    int64_t unused;
+
+    switch (type) {
+    case LAYOUT_TYPE_BYTES:
+        return h->size > EMBEDDED_MAX                ? "raw"
+               : call_word_integer(h->body, &unused) ? "int"
+                                                     : "embstr";
+    case LAYOUT_TYPE_HASH:
+        return is_small(c, type, HASH_LISTPACK_ENTRIES) ? "listpack"
+                                                        : "hashtable";
+    case LAYOUT_TYPE_SET:
+        return is_small(c, type, INTSET_ENTRIES) ? "intset" : "hashtable";
+    case LAYOUT_TYPE_ZSET:
+        return is_small(c, type, LISTPACK_ENTRIES) ? "listpack" : "skiplist";
+    case LAYOUT_TYPE_LIST:
+        return "quicklist";
+    case LAYOUT_TYPE_STREAM:
+        break;
+    }
+    return "stream";
+}
+
+enum sub { ENCODING, FREQ, IDLETIME, REFCOUNT, HELP, SUBS };
+
+static const struct {
+    const char *name, *small;
+} subs[SUBS] = {
+    [ENCODING] = {"ENCODING", "encoding"}, [FREQ] = {"FREQ", "freq"},
+    [IDLETIME] = {"IDLETIME", "idletime"},
+    [REFCOUNT] = {"REFCOUNT", "refcount"}, [HELP] = {"HELP", "help"},
+};
+
+static void help(struct buf *out)
+{
+    answer_begin(out, ANSWER_ARRAY, SUBS + 1);
+    answer_text(out, ANSWER_STATUS,
+                slice_str("OBJECT <subcommand> <key>. Subcommands are:"));
+    for (unsigned i = 0; i < SUBS; i++)
+        answer_text(out, ANSWER_STATUS, slice_str(subs[i].name));
+}
+
+static void tell(struct call *c, enum sub sub)
+{
+    struct held h;
+
+    if (!call_read(c, c->words[2], EMBEDDED_MAX, &h))
+        answer_null(c->out);
+    else if (sub == ENCODING)
+        answer_bytes(c->out, slice_str(encoding_of(c, &h)));
+    else if (sub == REFCOUNT)
+        answer_integer(c->out, 1);
+    else
+        call_fails(c, sub == FREQ ? WORDS_NO_FREQUENCY : WORDS_NO_IDLE_TIME);
+}
+
+void call_key_object(struct call *c)
+{
+    struct slice name = c->words[1];
+    enum sub sub = ENCODING;
+
+    while (sub < SUBS && !call_is(c, 1, subs[sub].name))
+        sub++;
+    if (sub == SUBS)
+        call_error(c, "ERR unknown subcommand '%.*s'. Try OBJECT HELP.",
+                   (int)MIN_OF(name.size, (size_t)64), (const char *)name.data);
+    else if (c->n != (sub == HELP ? 2 : 3))
+        call_error(c, "ERR wrong number of arguments for 'object|%s' command",
+                   subs[sub].small);
+    else if (sub == HELP)
+        help(c->out);
+    else
+        tell(c, sub);
+}

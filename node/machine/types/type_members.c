@@ -1,0 +1,349 @@
+/* type_members.c - the calls that several types have in common: how many, is it
+ * there, scans, and elements picked by chance. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/machine/calls/functions.h"
+#include "node/machine/calls/piece.h"
+#include "node/machine/collection/collection.h"
+#include "proto/base/glob.h"
+
+static struct collection *open_own(struct call *c)
+{
+    static const uint8_t types[] = {
+        [FAMILY_HASH] = LAYOUT_TYPE_HASH, [FAMILY_SET] = LAYOUT_TYPE_SET,
+        [FAMILY_ZSET] = LAYOUT_TYPE_ZSET, [FAMILY_LIST] = LAYOUT_TYPE_LIST,
+        [FAMILY_STREAM] = LAYOUT_TYPE_STREAM};
+
+    return collection_open(c, c->words[1], types[c->kind->family]);
+}
+
+void call_members_count(struct call *c)
+{
+    struct collection *k = open_own(c);
+
+    if (k)
+        answer_integer(c->out, (int64_t)collection_count(k));
+}
+
+void call_members_have(struct call *c)
+{
+    struct collection *k = open_own(c);
+
+    if (k && c->kind->number == CALL_SMISMEMBER)
+        answer_begin(c->out, ANSWER_ARRAY, c->n - 2);
+    for (uint32_t i = 2; k && i < c->n; i++)
+        answer_integer(c->out, collection_find(k, c->words[i], NULL));
+}
+
+/* MEMORY USAGE: what quotas count of the key. Nothing has to be sampled. */
+void call_members_memory(struct call *c)
+{
+    struct layout_collection head = {0};
+    int64_t samples;
+    struct held h;
+
+    if (!call_is(c, 1, "USAGE"))
+        call_error(c, "ERR unknown subcommand '%.*s'. There is MEMORY USAGE.",
+                   (int)MIN_OF(c->words[1].size, (size_t)64),
+                   (const char *)c->words[1].data);
+    else if (c->n < 3)
+        call_error(c, "ERR wrong number of arguments for 'memory|usage' "
+                      "command");
+    for (uint32_t i = 3; i < c->n; i += 2)
+        if (i + 1 == c->n || !call_is(c, i, "SAMPLES") ||
+            !call_integer(c, i + 1, NULL, &samples) || samples < 0)
+            call_syntax_error(c);
+    if (c->failed || !call_read(c, c->words[2], 0, &h)) {
+        answer_null(c->out);
+        return;
+    }
+    if (h.type != LAYOUT_TYPE_BYTES)
+        call_stop(c, layout_collection_parse(h.flags, h.body, &head));
+    answer_integer(c->out, (int64_t)(c->words[2].size +
+                                     (h.type ? head.bytes : h.size)));
+}
+
+/* ---- scans ---- */
+
+struct scanning {
+    struct call *c;
+    const struct slice *pattern; /* NULL: all */
+    uint64_t steps;              /* that matching may have taken */
+    uint32_t n;                  /* items of the answer */
+};
+
+/* As strtoul() takes it. */
+static bool parse_cursor(struct slice text, uint64_t *out)
+{
+    bool minus = text.size > 1 && text.data[0] == '-';
+    size_t i = minus || (text.size > 1 && text.data[0] == '+');
+
+    for (*out = 0; i < text.size; i++) {
+        unsigned digit = text.data[i] - (unsigned)'0';
+        if (digit > 9 || __builtin_mul_overflow(*out, 10, out) ||
+            __builtin_add_overflow(*out, digit, out))
+            return false;
+    }
+    *out = minus ? 0 - *out : *out;
+    return true;
+}
+
+static bool scan_options(struct scanning *s, int64_t *count)
+{
+    struct call *c = s->c;
+
+    for (uint32_t i = 3; i < c->n && !c->failed; i += 2) {
+        if (i + 1 < c->n && call_is(c, i, "MATCH"))
+            s->pattern = &c->words[i + 1];
+        else if (i + 1 == c->n || !call_is(c, i, "COUNT") ||
+                 !call_integer(c, i + 1, NULL, count) || *count < 1)
+            call_syntax_error(c);
+    }
+    return !c->failed;
+}
+
+static bool answer_scanned(void *arg, const struct element *e)
+{
+    enum { STEPS_MAX = 1 << 30 };
+    struct scanning *s = arg;
+    struct call *c = s->c;
+    char text[ANSWER_DOUBLE_SIZE];
+
+    s->steps += s->pattern ? (uint64_t)s->pattern->size * e->name.size : 0;
+    if (s->steps > STEPS_MAX) {
+        call_stop(c, STATUS_TOO_LARGE);
+        return false;
+    }
+    if (s->pattern && !glob_match(*s->pattern, e->name))
+        return true;
+    answer_bytes(c->out, e->name);
+    if (c->kind->family == FAMILY_HASH)
+        answer_bytes(c->out, e->value);
+    else if (c->kind->family == FAMILY_ZSET)
+        answer_bytes(c->out,
+                     slice_of(text, answer_double_text(e->score, text)));
+    s->n += c->kind->family == FAMILY_SET ? 1 : 2;
+    return true;
+}
+
+/* The cursor stands before the elements, and is known behind them. */
+static void answer_cursor_at(struct buf *out, size_t place, uint64_t cursor)
+{
+    size_t behind = out->size - place, size;
+    char text[24];
+
+    size = (size_t)snprintf(text, sizeof text, "%llu",
+                            (unsigned long long)cursor);
+    buf_grow(out, 5 + size);
+    memmove(out->data + place + 5 + size, out->data + place, behind);
+    out->size = place;
+    answer_bytes(out, slice_of(text, size));
+    out->size += behind;
+}
+
+void call_members_scan(struct call *c)
+{
+    struct scanning s = {.c = c};
+    struct collection *k;
+    int64_t count = 10;
+    uint64_t cursor;
+    size_t place;
+
+    if (!parse_cursor(c->words[2], &cursor)) {
+        call_error(c, "ERR invalid cursor");
+        return;
+    }
+    k = open_own(c);
+    if (!k || (collection_exists(k) && !scan_options(&s, &count)))
+        return;
+    answer_begin(c->out, ANSWER_ARRAY, 2);
+    place = answer_begin(c->out, ANSWER_ARRAY, 0);
+    cursor = collection_scan(k, cursor, (uint64_t)count, answer_scanned, &s);
+    if (call_over(c))
+        return;
+    answer_count(c->out, place, s.n);
+    answer_cursor_at(c->out, place, cursor);
+}
+
+/* ---- by chance ---- */
+
+/* No answer has room for more. */
+enum { PICKS_MAX = CALL_ANSWER_MAX / 5 };
+
+/* Each number below `bound` is equally likely. */
+static uint32_t draw(struct call *c, uint64_t bound)
+{
+    uint64_t drawn;
+
+    do
+        drawn = rng_next(&c->rng);
+    while (drawn - drawn % bound > 0 - bound);
+    return (uint32_t)(drawn % bound);
+}
+
+/* A place of a shuffle that no longer has its own number. */
+struct moved {
+    uint32_t place_1; /* plus 1; 0: the slot is free */
+    uint32_t number;
+};
+
+static struct moved *moved_of(struct moved *table, size_t slots, uint32_t place)
+{
+    size_t i = (size_t)(place * 0x9e3779b97f4a7c15U >> 32) & (slots - 1);
+
+    while (table[i].place_1 && table[i].place_1 != place + 1)
+        i = (i + 1) & (slots - 1);
+    return &table[i];
+}
+
+/* `n` different places below `count`: the first steps of Fisher and Yates'
+ * shuffle. NULL: the call has stopped. */
+static uint32_t *draw_different(struct call *c, uint32_t count, uint32_t n)
+{
+    size_t slots = (size_t)4 << (31 - __builtin_clz(n));
+    uint32_t *places = call_alloc(c, n * sizeof *places);
+    struct moved *table = call_alloc(c, slots * sizeof *table);
+
+    if (!places || !table)
+        return NULL;
+    memset(table, 0, slots * sizeof *table);
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t other = i + draw(c, count - i);
+        struct moved *here = moved_of(table, slots, i);
+        struct moved *there = moved_of(table, slots, other);
+        places[i] = there->place_1 ? there->number : other;
+        *there = (struct moved){other + 1, here->place_1 ? here->number : i};
+    }
+    return places;
+}
+
+/* A fourth word has been checked: it asks for values or scores. */
+static bool answer_picked(void *arg, const struct element *e)
+{
+    struct call *c = arg;
+
+    answer_bytes(c->out, e->name);
+    if (c->n == 4 && c->kind->family == FAMILY_HASH)
+        answer_bytes(c->out, e->value);
+    else if (c->n == 4)
+        answer_double(c->out, e->score);
+    return true;
+}
+
+static void answer_place(struct call *c, struct collection *k, uint32_t place)
+{
+    struct element e;
+
+    if (collection_at(k, place, &e))
+        answer_picked(c, &e);
+}
+
+/* Answer with one of them, and give its place; or with null. */
+static uint32_t pick_one(struct call *c, struct collection *k)
+{
+    uint32_t place = collection_count(k) ? draw(c, collection_count(k)) : 0;
+
+    if (collection_count(k))
+        answer_place(c, k, place);
+    else
+        answer_null(c->out);
+    return place;
+}
+
+/* Answer with `n` of them, or with all if they are not more and not to come
+ * `again`. Gives the places of some that are different; else NULL. */
+static uint32_t *pick(struct call *c, struct collection *k, uint64_t n,
+                      bool again, enum answer_kind kind)
+{
+    uint32_t count = (uint32_t)collection_count(k), *places = NULL;
+
+    if (!count || (!again && n >= count)) {
+        answer_begin(c->out, kind, count);
+        piece_walk(c, k, 0, count, false, answer_picked, c);
+        return NULL;
+    }
+    if (n > PICKS_MAX) {
+        call_stop(c, STATUS_TOO_LARGE);
+        return NULL;
+    }
+    answer_begin(c->out, kind, (uint32_t)n);
+    if (n && !again)
+        places = draw_different(c, count, (uint32_t)n);
+    for (uint32_t i = 0; i < n && (again || places) && !call_lost(c); i++)
+        answer_place(c, k, again ? draw(c, count) : places[i]);
+    return places;
+}
+
+static bool random_options(struct call *c, int64_t *n)
+{
+    bool set = c->kind->family == FAMILY_SET;
+    const char *with =
+        c->kind->family == FAMILY_HASH ? "WITHVALUES" : "WITHSCORES";
+
+    if (!(set && c->n > 3) &&
+        !call_integer_in(c, 2, -INT64_MAX, INT64_MAX, NULL, n))
+        return false;
+    if (c->n > 3 && (set || c->n > 4 || !call_is(c, 3, with)))
+        call_syntax_error(c);
+    else if (c->n > 3 && llabs(*n) > INT64_MAX / 2)
+        call_error(c, "ERR value is out of range");
+    return !c->failed;
+}
+
+void call_members_random(struct call *c)
+{
+    int64_t n = 0;
+    struct collection *k =
+        c->n == 2 || random_options(c, &n) ? open_own(c) : NULL;
+
+    if (!k)
+        return;
+    if (c->n < 4)
+        collection_want_only(k, 0);
+    if (c->n == 2)
+        pick_one(c, k);
+    else
+        pick(c, k, (uint64_t)llabs(n), n < 0,
+             c->n == 4 ? ANSWER_PAIRS : ANSWER_ARRAY);
+}
+
+static int last_first(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+
+    return x > y ? -1 : x < y;
+}
+
+static void pop_some(struct call *c, struct collection *k, uint64_t n)
+{
+    uint32_t *places = pick(c, k, n, false, ANSWER_SET);
+
+    if (n >= collection_count(k))
+        collection_cut(k, 0, n);
+    if (!places || call_over(c))
+        return;
+    qsort(places, n, sizeof *places, last_first);
+    for (uint64_t i = 0; i < n; i++)
+        collection_cut(k, places[i], 1);
+}
+
+void call_spop(struct call *c)
+{
+    struct collection *k = NULL;
+    int64_t n = 0;
+
+    if (c->n > 3)
+        call_syntax_error(c);
+    else if (c->n == 2 ||
+             call_integer_in(c, 2, 0, INT64_MAX,
+                             "ERR value is out of range, must be positive", &n))
+        k = open_own(c);
+    if (!k)
+        return;
+    if (c->n == 2)
+        collection_cut(k, pick_one(c, k), 1);
+    else
+        pop_some(c, k, (uint64_t)n);
+    collection_end(k, DEED_SPOP);
+}

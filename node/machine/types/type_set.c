@@ -1,0 +1,326 @@
+/* type_set.c - the calls that change sets, and their algebra. Others are in
+ * type_members.c. */
+#include <stdlib.h>
+
+#include "node/machine/calls/functions.h"
+#include "node/machine/calls/piece.h"
+#include "node/machine/collection/collection.h"
+#include "node/machine/collection/packed.h"
+#include "node/machine/collection/paged.h"
+
+static struct collection *open_set(struct call *c, uint32_t i)
+{
+    return collection_open(c, c->words[i], LAYOUT_TYPE_SET);
+}
+
+static bool add(struct collection *k, struct slice member)
+{
+    return collection_put(k, &(struct element){.name = member});
+}
+
+void call_sadd(struct call *c)
+{
+    struct collection *k = open_set(c, 1);
+    bool adds = c->kind->number == CALL_SADD;
+    int64_t n = 0;
+
+    if (!k)
+        return;
+    for (uint32_t i = 2; i < c->n; i++)
+        n += adds ? add(k, c->words[i]) : collection_remove(k, c->words[i]);
+    collection_end(k, adds ? DEED_SADD : DEED_SREM);
+    answer_integer(c->out, n);
+}
+
+void call_smove(struct call *c)
+{
+    struct collection *from = open_set(c, 1), *to;
+    struct slice member = c->words[3];
+    bool there;
+
+    /* The other key's type counts only if this one is there. */
+    if (!from || (!collection_exists(from) && !call_over(c))) {
+        answer_integer(c->out, 0);
+        return;
+    }
+    to = open_set(c, 2);
+    if (!to)
+        return;
+    there = from == to ? collection_find(from, member, NULL)
+                       : collection_remove(from, member);
+    if (from != to && (there || call_over(c))) {
+        collection_end(from, DEED_SREM);
+        add(to, member);
+        collection_end(to, DEED_SADD);
+    }
+    answer_integer(c->out, there);
+}
+
+/* ---- names in the call's memory: lent, each once, as they came ---- */
+
+struct name {
+    struct slice bytes;
+    uint32_t hash;
+    bool gone;
+};
+
+struct names {
+    struct call *c;
+    struct name *all;
+    uint32_t *table; /* of 2 x room: places in `all`, plus 1 */
+    uint32_t n, room;
+};
+
+static uint32_t *slot_of(const struct names *s, struct slice bytes,
+                         uint32_t hash)
+{
+    for (uint32_t i = hash;; i++) {
+        uint32_t *slot = &s->table[i & (2 * s->room - 1)];
+        if (!*slot || (s->all[*slot - 1].hash == hash &&
+                       slice_equal(s->all[*slot - 1].bytes, bytes)))
+            return slot;
+    }
+}
+
+/* Nothing is drawn from the generator while there are names. */
+static uint32_t hash_of(const struct names *s, struct slice bytes)
+{
+    return (uint32_t)paged_hash(s->c->rng.state, bytes);
+}
+
+static bool names_grow(struct names *s)
+{
+    size_t room = s->room ? 4 * (size_t)s->room : 16;
+    struct name *all = call_alloc(s->c, room * sizeof *all);
+    uint32_t *table = call_alloc(s->c, 2 * room * sizeof *table);
+
+    if (!all || !table)
+        return false;
+    if (s->n)
+        memcpy(all, s->all, s->n * sizeof *all);
+    s->all = all;
+    s->table = memset(table, 0, 2 * room * sizeof *table);
+    s->room = (uint32_t)room;
+    for (uint32_t i = 0; i < s->n; i++)
+        *slot_of(s, all[i].bytes, all[i].hash) = i + 1;
+    return true;
+}
+
+/* True: it is new. */
+static bool names_add(struct names *s, struct slice bytes)
+{
+    uint32_t hash = hash_of(s, bytes), *slot;
+
+    if (s->n == s->room && !names_grow(s))
+        return false;
+    slot = slot_of(s, bytes, hash);
+    if (*slot)
+        return false;
+    s->all[s->n] = (struct name){.bytes = bytes, .hash = hash};
+    *slot = ++s->n;
+    return true;
+}
+
+static bool take(void *arg, const struct element *e)
+{
+    names_add(arg, e->name);
+    return true;
+}
+
+static bool strike(void *arg, const struct element *e)
+{
+    struct names *s = arg;
+    uint32_t slot = *slot_of(s, e->name, hash_of(s, e->name));
+
+    if (slot)
+        s->all[slot - 1].gone = true;
+    return true;
+}
+
+/* ---- algebra ---- */
+
+struct algebra {
+    struct call *c;
+    struct collection **sets; /* each key once */
+    uint32_t n;
+    bool first_again; /* its key came twice */
+    struct collection *smallest;
+    uint64_t limit;   /* of SINTERCARD */
+    uint64_t common;
+    struct names result;
+};
+
+static bool open_all(struct algebra *a, uint32_t first, uint32_t n)
+{
+    struct call *c = a->c;
+    struct names keys = {.c = c};
+
+    a->sets = (struct collection **)call_alloc(c, n * sizeof(void *));
+    for (uint32_t i = first; a->sets && i < first + n; i++) {
+        struct collection *k = open_set(c, i);
+        if (!k)
+            return false;
+        a->first_again |= a->n && k == a->sets[0];
+        if (names_add(&keys, c->words[i]))
+            a->sets[a->n++] = k;
+    }
+    return a->n;
+}
+
+static bool take_common(void *arg, const struct element *e)
+{
+    struct algebra *a = arg;
+
+    /* What is not found for want of a page might be there: ask the others. */
+    for (uint32_t i = 0; i < a->n; i++)
+        if (a->sets[i] != a->smallest &&
+            !collection_find(a->sets[i], e->name, NULL) && !call_over(a->c))
+            return true;
+    if (a->c->kind->number != CALL_SINTERCARD)
+        names_add(&a->result, e->name);
+    return ++a->common != a->limit;
+}
+
+static void intersect(struct algebra *a)
+{
+    a->smallest = a->sets[0];
+    for (uint32_t i = 1; i < a->n; i++)
+        if (collection_count(a->sets[i]) < collection_count(a->smallest))
+            a->smallest = a->sets[i];
+    (a->limit ? collection_sift : collection_walk)(a->smallest, 0, UINT64_MAX,
+                                                   false, take_common, a);
+}
+
+static void unite(struct algebra *a)
+{
+    for (uint32_t i = 0; i < a->n && !call_lost(a->c); i++)
+        collection_walk(a->sets[i], 0, UINT64_MAX, false, take, &a->result);
+}
+
+/* Of two sets the smaller one is walked. */
+static void subtract(struct algebra *a)
+{
+    struct names *s = &a->result;
+
+    if (!a->first_again)
+        collection_walk(a->sets[0], 0, UINT64_MAX, false, take, s);
+    for (uint32_t i = 1; s->n && i < a->n && !call_lost(a->c); i++) {
+        if (collection_count(a->sets[i]) <= collection_count(a->sets[0])) {
+            collection_walk(a->sets[i], 0, UINT64_MAX, false, strike, s);
+            continue;
+        }
+        for (struct name *m = s->all; m < s->all + s->n; m++)
+            m->gone = m->gone || collection_find(a->sets[i], m->bytes, NULL);
+    }
+}
+
+static int by_set_order(const void *a, const void *b)
+{
+    return packed_set_order(((const struct name *)a)->bytes,
+                            ((const struct name *)b)->bytes);
+}
+
+/* Redis has sets of up to 512 integers sorted, and programs rely on it. */
+enum { SORTED_MAX = 512 };
+
+static void answer_names(struct call *c, struct name *all, uint32_t n)
+{
+    uint32_t integers = 0;
+    int64_t number;
+
+    while (n <= SORTED_MAX && integers < n &&
+           call_word_integer(all[integers].bytes, &number))
+        integers++;
+    if (n > 1 && integers == n)
+        qsort(all, n, sizeof *all, by_set_order);
+    answer_begin(c->out, ANSWER_SET, n);
+    for (uint32_t i = 0; i < n && !call_over(c); i++)
+        answer_bytes(c->out, all[i].bytes);
+}
+
+static void store_names(struct call *c, const struct name *all, uint32_t n,
+                        enum deed deed)
+{
+    struct collection *k = collection_anew(c, c->words[1], LAYOUT_TYPE_SET);
+
+    if (!k)
+        return;
+    for (uint32_t i = 0; i < n && !call_over(c); i++)
+        add(k, all[i].bytes);
+    collection_end(k, deed);
+    answer_integer(c->out, n);
+}
+
+static bool answer_member(void *arg, const struct element *e)
+{
+    answer_bytes(arg, e->name);
+    return true;
+}
+
+/* Is the answer one large set as it is? That needs no memory, and can come in
+ * pieces. */
+static bool answered_whole(const struct algebra *a)
+{
+    struct call *c = a->c;
+    uint64_t n = collection_count(a->sets[0]);
+
+    if (c->n != 2 || n <= SORTED_MAX)
+        return false;
+    answer_begin(c->out, ANSWER_SET, (uint32_t)n);
+    piece_walk(c, a->sets[0], 0, n, false, answer_member, c->out);
+    return true;
+}
+
+void call_set_algebra(struct call *c)
+{
+    struct algebra a = {.c = c, .result = {.c = c}};
+    unsigned number = c->kind->number;
+    uint32_t first = c->kind->traits & CALL_STORES ? 2 : 1, n = 0;
+    enum deed deed = DEED_SINTERSTORE;
+
+    if (!open_all(&a, first, c->n - first) || answered_whole(&a))
+        return;
+    if (number == CALL_SUNION || number == CALL_SUNIONSTORE) {
+        deed = DEED_SUNIONSTORE;
+        unite(&a);
+    } else if (number == CALL_SDIFF || number == CALL_SDIFFSTORE) {
+        deed = DEED_SDIFFSTORE;
+        subtract(&a);
+    } else {
+        intersect(&a);
+    }
+    for (uint32_t i = 0; i < a.result.n; i++)
+        if (!a.result.all[i].gone)
+            a.result.all[n++] = a.result.all[i];
+    if (c->kind->traits & CALL_STORES)
+        store_names(c, a.result.all, n, deed);
+    else
+        answer_names(c, a.result.all, n);
+}
+
+void call_sintercard(struct call *c)
+{
+    struct algebra a = {.c = c};
+    int64_t n, limit = 0;
+
+    if (!call_integer_in(c, 1, 1, INT64_MAX,
+                         "ERR numkeys should be greater than 0", &n))
+        return;
+    if (n > c->n - 2) {
+        call_error(c, "ERR Number of keys can't be greater than number of "
+                      "args");
+        return;
+    }
+    for (uint32_t i = 2 + (uint32_t)n; i < c->n; i += 2) {
+        if (i + 1 == c->n || !call_is(c, i, "LIMIT"))
+            call_syntax_error(c);
+        else
+            call_integer_in(c, i + 1, 0, INT64_MAX,
+                            "ERR LIMIT can't be negative", &limit);
+    }
+    if (c->failed || !open_all(&a, 2, (uint32_t)n))
+        return;
+    a.limit = (uint64_t)limit;
+    intersect(&a);
+    answer_integer(c->out, (int64_t)a.common);
+}

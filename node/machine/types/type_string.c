@@ -1,0 +1,310 @@
+/* type_string.c - calls about strings: GET, SET, INCR, APPEND, bits ...
+ *
+ * They do what the operations do that the Redis door sends for these commands
+ * outside of transactions (proto/op/operation.h). */
+#include "node/machine/calls/functions.h"
+
+#include <math.h>
+#include <stdio.h>
+
+#include "node/machine/calls/args.h"
+#include "node/machine/types/number.h"
+#include "node/machine/types/type_key.h"
+
+/* Its first key, with `want` bytes; absent is empty. False: another type. */
+static bool read_string(struct call *c, uint32_t want, struct held *h)
+{
+    call_read(c, c->words[1], want, h);
+    if (h->type != LAYOUT_TYPE_BYTES)
+        call_wrong_type(c);
+    return h->type == LAYOUT_TYPE_BYTES;
+}
+
+static void write_string(struct call *c, struct slice key, struct slice value,
+                         uint64_t deadline, enum deed deed)
+{
+    call_write(c, key, &(struct held){.present = true, .deadline = deadline,
+                                      .size = (uint32_t)value.size,
+                                      .body = value});
+    call_deed(c, key, deed);
+}
+
+static void answer_value(struct call *c, const struct held *h)
+{
+    if (h->present && h->type == LAYOUT_TYPE_BYTES)
+        answer_bytes(c->out, h->body);
+    else
+        answer_null(c->out);
+}
+
+/* ---- whole values ---- */
+
+void call_string_get(struct call *c)
+{
+    struct held h;
+
+    if (!read_string(c, HELD_WHOLE, &h))
+        return;
+    answer_value(c, &h);
+    if (h.present && c->kind->number == CALL_GETDEL) {
+        call_remove(c, c->words[1]);
+        call_deed(c, c->words[1], DEED_DEL);
+    }
+}
+
+void call_string_getex(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct words_error room;
+    struct operation o;
+    const char *error = words_getex(&w, &o, &room);
+    struct held h;
+
+    if ((error != room.text && call_fails(c, error)) ||
+        !read_string(c, HELD_WHOLE, &h) || (h.present && call_fails(c, error)))
+        return;
+    answer_value(c, &h);
+    if (h.present && o.op == OP_EXPIRE)
+        key_give_deadline(c, &o, &h);
+}
+
+static void store(struct call *c, const struct operation *o,
+                  const struct held *h)
+{
+    uint64_t deadline = key_deadline_of(c, o);
+
+    if (!deadline || deadline > c->clock_ms) {
+        write_string(c, o->key, o->value,
+                     o->flags & OPERATION_KEEP_TTL ? h->deadline : deadline,
+                     DEED_SET);
+        if (deadline)
+            call_deed(c, o->key, DEED_EXPIRE);
+    } else if (h->present) {
+        call_remove(c, o->key);
+        call_deed(c, o->key, DEED_EXPIRED);
+    }
+}
+
+void call_string_set(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct words_error room;
+    struct operation o;
+    struct held h;
+    bool sets;
+
+    if (call_fails(c, words_set(&w, &o, &room)))
+        return;
+    if (!(o.flags & OPERATION_PREVIOUS))
+        call_read(c, o.key, 0, &h);
+    else if (!read_string(c, HELD_WHOLE, &h))
+        return;
+    sets = !(o.flags &
+             (h.present ? OPERATION_IF_ABSENT : OPERATION_IF_PRESENT));
+    if (o.flags & OPERATION_PREVIOUS)
+        answer_value(c, &h);
+    else if (c->kind->number == CALL_SETNX)
+        answer_integer(c->out, sets);
+    else if (sets)
+        answer_ok(c->out);
+    else
+        answer_null(c->out);
+    if (sets)
+        store(c, &o, &h);
+}
+
+void call_string_mget(struct call *c)
+{
+    struct held h;
+
+    answer_begin(c->out, ANSWER_ARRAY, c->n - 1);
+    for (uint32_t i = 1; i < c->n; i++) {
+        if (call_read(c, c->words[i], 0, &h) && h.type == LAYOUT_TYPE_BYTES)
+            call_read(c, c->words[i], HELD_WHOLE, &h);
+        if (!call_over(c))
+            answer_value(c, &h);
+    }
+}
+
+void call_string_mset(struct call *c)
+{
+    bool only_new = c->kind->number == CALL_MSETNX, sets = true;
+    struct held h;
+
+    if (c->n % 2 == 0) {
+        call_arity_error(c);
+        return;
+    }
+    for (uint32_t i = 1; i < c->n; i += 2)
+        if (call_read(c, c->words[i], 0, &h) && only_new)
+            sets = false;
+    for (uint32_t i = 1; sets && i < c->n; i += 2)
+        write_string(c, c->words[i], c->words[i + 1], 0, DEED_SET);
+    if (only_new)
+        answer_integer(c->out, sets);
+    else
+        answer_ok(c->out);
+}
+
+/* ---- numbers ---- */
+
+void call_string_incr(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    char text[NUMBER_TEXT_MAX];
+    int64_t by, n = 0;
+    struct held h;
+
+    if (call_fails(c, words_increment(&w, &by)) ||
+        !read_string(c, NUMBER_TEXT_MAX, &h))
+        return;
+    if (h.present && !call_word_integer(h.body, &n)) {
+        call_error(c, WORDS_NOT_AN_INTEGER);
+    } else if (__builtin_add_overflow(n, by, &n)) {
+        call_error(c, "ERR increment or decrement would overflow");
+    } else {
+        snprintf(text, sizeof text, "%lld", (long long)n);
+        write_string(c, c->words[1], slice_str(text), h.deadline, DEED_INCRBY);
+        answer_integer(c->out, n);
+    }
+}
+
+void call_string_incrbyfloat(struct call *c)
+{
+    char text[NUMBER_TEXT_MAX];
+    double by, n = 0;
+    struct slice sum;
+    struct held h;
+
+    if (!read_string(c, NUMBER_TEXT_MAX, &h) || !call_double(c, 2, NULL, &by))
+        return;
+    if (h.present &&
+        (h.size > NUMBER_TEXT_MAX || !(isinf(by) ? call_text_double(h.body, &n)
+                                                 : number_parse(h.body, &n)))) {
+        call_error(c, WORDS_NOT_A_FLOAT);
+    } else if (!isfinite(n + by)) {
+        call_error(c, WORDS_NOT_FINITE);
+    } else {
+        sum = slice_of(text, number_print(n + by, text));
+        write_string(c, c->words[1], sum, h.deadline, DEED_INCRBYFLOAT);
+        answer_bytes(c->out, sum);
+    }
+}
+
+/* ---- parts of a value ---- */
+
+/* `h`, which is whole, gets `bytes` at `at`, and zeroes up to there. Gives its
+ * size then. */
+static int64_t patch(struct call *c, const struct held *h, int64_t at,
+                     struct slice bytes, enum deed deed)
+{
+    uint8_t *value;
+    size_t size;
+
+    if (at > VALUE_BYTES_MAX - (int64_t)bytes.size) {
+        call_error(c, WORDS_TOO_LONG);
+        return 0;
+    }
+    size = MAX_OF(h->body.size, (size_t)at + bytes.size);
+    value = call_over(c) ? NULL : call_alloc(c, size + 1);
+    if (!value)
+        return 0;
+    if (h->body.size)
+        memcpy(value, h->body.data, h->body.size);
+    memset(value + h->body.size, 0, size - h->body.size);
+    if (bytes.size)
+        memcpy(value + at, bytes.data, bytes.size);
+    write_string(c, c->words[1], slice_of(value, size), h->deadline, deed);
+    return (int64_t)size;
+}
+
+void call_string_append(struct call *c)
+{
+    struct held h;
+
+    if (read_string(c, HELD_WHOLE, &h))
+        answer_integer(c->out, patch(c, &h, h.size, c->words[2], DEED_APPEND));
+}
+
+void call_string_setrange(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct slice bytes = c->words[3];
+    struct held h;
+    int64_t at;
+
+    if (call_fails(c, words_offset(&w, &at)) ||
+        !read_string(c, bytes.size ? HELD_WHOLE : 0, &h))
+        return;
+    answer_integer(c->out, bytes.size ? patch(c, &h, at, bytes, DEED_SETRANGE)
+                                      : h.size);
+}
+
+void call_string_strlen(struct call *c)
+{
+    struct held h;
+
+    if (read_string(c, 0, &h))
+        answer_integer(c->out, h.size);
+}
+
+void call_string_getrange(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct words_range range;
+    struct held h;
+
+    if (call_fails(c, words_range(&w, &range)))
+        return;
+    if (read_string(c, range.to < 0 || range.to >= VALUE_BYTES_MAX
+                           ? HELD_WHOLE
+                           : (uint32_t)range.to + 1, &h))
+        answer_bytes(c->out, words_range_of(&range, h.body, h.size));
+}
+
+/* ---- bits ---- */
+
+void call_string_getbit(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct held h;
+    int64_t at;
+    bool unused;
+
+    if (!call_fails(c, words_bit(&w, &at, &unused)) &&
+        read_string(c, (uint32_t)(at / 8 + 1), &h))
+        answer_integer(c->out, words_bit_of(h.body, at));
+}
+
+void call_string_setbit(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    uint8_t byte, mask;
+    struct held h;
+    int64_t at;
+    bool bit;
+
+    if (call_fails(c, words_bit(&w, &at, &bit)) ||
+        !read_string(c, HELD_WHOLE, &h))
+        return;
+    answer_integer(c->out, words_bit_of(h.body, at));
+    mask = (uint8_t)(0x80 >> at % 8);
+    byte = at / 8 < h.size ? h.body.data[at / 8] : 0;
+    byte = (uint8_t)(bit ? byte | mask : byte & ~mask);
+    patch(c, &h, at / 8, slice_of(&byte, 1), DEED_SETBIT);
+}
+
+/* Its words matter only if the key is there, as in Redis. */
+void call_string_bitcount(struct call *c)
+{
+    const struct call_words w = call_words_of(c);
+    struct words_range range;
+    struct held h;
+
+    if (!read_string(c, HELD_WHOLE, &h))
+        return;
+    if (!h.present)
+        answer_integer(c->out, 0);
+    else if (!call_fails(c, words_range(&w, &range)))
+        answer_integer(c->out, words_bits_in(&range, h.body));
+}

@@ -1,0 +1,41 @@
+/* zset.h - what the calls of sorted sets have in common. */
+#ifndef NODE_MACHINE_TYPES_ZSET_H
+#define NODE_MACHINE_TYPES_ZSET_H
+
+#include "node/machine/collection/collection.h"
+
+/* By score, then name. */
+static inline int zset_compare(const struct element *a, const struct element *b)
+{
+    if (a->score != b->score)
+        return a->score < b->score ? -1 : 1;
+    return slice_compare(a->name, b->name);
+}
+
+/* Visits that answer, to the call `arg`: the name; name and score. */
+static inline bool zset_tell_name(void *arg, const struct element *e)
+{
+    struct call *c = arg;
+
+    answer_bytes(c->out, e->name);
+    return !call_over(c);
+}
+
+static inline bool zset_tell_scored(void *arg, const struct element *e)
+{
+    struct call *c = arg;
+
+    answer_bytes(c->out, e->name);
+    answer_double(c->out, e->score);
+    return !call_over(c);
+}
+
+/* Begin an answer of `n` members; gives the visit that tells each. */
+static inline collection_visit *zset_begin(struct call *c, uint64_t n,
+                                           bool scores)
+{
+    answer_begin(c->out, scores ? ANSWER_PAIRS : ANSWER_ARRAY, (uint32_t)n);
+    return scores ? zset_tell_scored : zset_tell_name;
+}
+
+#endif

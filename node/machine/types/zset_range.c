@@ -1,0 +1,255 @@
+/* zset_range.c - calls about a range of a sorted set: by rank, score or name.
+ *
+ * Each range becomes places first; all else is the same for the three. */
+#include "node/machine/calls/functions.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "node/machine/calls/piece.h"
+#include "node/machine/types/zset.h"
+
+enum by { BY_RANK, BY_SCORE, BY_NAME };
+
+/* One end of a range. */
+struct end {
+    int64_t rank;
+    double score;
+    struct slice name;
+    int beyond;  /* of names: -1 before all, 1 behind all */
+    bool behind; /* it lies just behind what is equal to it, not before */
+};
+
+struct range {
+    enum by by;
+    bool backwards, scores;
+    int64_t offset, limit; /* negative limit: none */
+    struct end least, most;
+    uint64_t from, n;      /* what that is in the set */
+};
+
+/* ---- words ---- */
+
+/* Redis is lenient here: nothing is 0, too much is infinite. */
+static bool parse_score(struct slice text, bool is_most, struct end *out)
+{
+    enum { TEXT_MAX = 1024 };
+    bool open = text.size && text.data[0] == '(';
+    size_t size = text.size - open;
+    char copy[TEXT_MAX + 1], *end;
+
+    if (size > TEXT_MAX)
+        return false;
+    if (size)
+        memcpy(copy, text.data + open, size);
+    copy[size] = '\0';
+    out->score = strtod(copy, &end);
+    out->behind = open != is_most;
+    return !*end && !isnan(out->score);
+}
+
+static bool parse_name(struct slice text, bool is_most, struct end *out)
+{
+    uint8_t first = text.size ? text.data[0] : 0;
+
+    if (first == '-' || first == '+') {
+        out->beyond = first == '+' ? 1 : -1;
+        return text.size == 1;
+    }
+    if (first != '(' && first != '[')
+        return false;
+    out->name = slice_of(text.data + 1, text.size - 1);
+    out->behind = (first == '(') != is_most;
+    return true;
+}
+
+/* The two words from `i` on. */
+static bool parse_ends(struct call *c, uint32_t i, struct range *r)
+{
+    struct slice least = c->words[i + r->backwards];
+    struct slice most = c->words[i + !r->backwards];
+
+    if (r->by == BY_RANK)
+        return call_integer(c, i, NULL, &r->least.rank) &&
+               call_integer(c, i + 1, NULL, &r->most.rank);
+    if (r->by == BY_SCORE && (!parse_score(least, false, &r->least) ||
+                              !parse_score(most, true, &r->most)))
+        call_error(c, "ERR min or max is not a float");
+    if (r->by == BY_NAME && (!parse_name(least, false, &r->least) ||
+                             !parse_name(most, true, &r->most)))
+        call_error(c, "ERR min or max not valid string range item");
+    return !c->failed;
+}
+
+static bool parse_options(struct call *c, uint32_t i, struct range *r)
+{
+    bool stores = c->kind->number == CALL_ZRANGESTORE;
+    bool general = stores || c->kind->number == CALL_ZRANGE;
+
+    for (; i < c->n && !c->failed; i++) {
+        if (!stores && call_is(c, i, "WITHSCORES")) {
+            r->scores = true;
+        } else if (call_is(c, i, "LIMIT") && i + 2 < c->n) {
+            call_integer(c, ++i, NULL, &r->offset);
+            call_integer(c, ++i, NULL, &r->limit);
+        } else if (general && !r->backwards && call_is(c, i, "REV")) {
+            r->backwards = true;
+        } else if (general && r->by == BY_RANK && call_is(c, i, "BYSCORE")) {
+            r->by = BY_SCORE;
+        } else if (general && r->by == BY_RANK && call_is(c, i, "BYLEX")) {
+            r->by = BY_NAME;
+        } else {
+            call_syntax_error(c);
+        }
+    }
+    if (r->limit != -1 && r->by == BY_RANK)
+        call_error(c, "ERR syntax error, LIMIT is only supported in "
+                      "combination with either BYSCORE or BYLEX");
+    if (r->scores && r->by == BY_NAME)
+        call_error(c, "ERR syntax error, WITHSCORES not supported in "
+                      "combination with BYLEX");
+    return !c->failed;
+}
+
+/* What the call's name says. */
+static struct range range_of(const struct call *c)
+{
+    struct range r = {.limit = -1};
+    unsigned n = c->kind->number;
+
+    r.backwards = n == CALL_ZREVRANGE || n == CALL_ZREVRANGEBYSCORE ||
+                  n == CALL_ZREVRANGEBYLEX;
+    if (n == CALL_ZRANGEBYSCORE || n == CALL_ZREVRANGEBYSCORE ||
+        n == CALL_ZCOUNT || n == CALL_ZREMRANGEBYSCORE)
+        r.by = BY_SCORE;
+    if (n == CALL_ZRANGEBYLEX || n == CALL_ZREVRANGEBYLEX ||
+        n == CALL_ZLEXCOUNT || n == CALL_ZREMRANGEBYLEX)
+        r.by = BY_NAME;
+    return r;
+}
+
+/* ---- places ---- */
+
+static bool before_score(const void *arg, const struct element *e)
+{
+    const struct end *end = arg;
+
+    return e->score < end->score || (end->behind && e->score == end->score);
+}
+
+static bool before_name(const void *arg, const struct element *e)
+{
+    const struct end *end = arg;
+
+    return end->beyond ? end->beyond > 0
+                       : slice_compare(e->name, end->name) < end->behind;
+}
+
+static void place_ranks(const struct collection *k, struct range *r)
+{
+    int64_t count = (int64_t)(collection_count(k) & INT64_MAX);
+    int64_t first = r->least.rank, last = r->most.rank;
+
+    first = first < 0 ? MAX_OF(first + count, 0) : first;
+    last = last < 0 ? last + count : MIN_OF(last, count - 1);
+    if (first > last)
+        return;
+    r->n = (uint64_t)(last - first + 1);
+    r->from = (uint64_t)(r->backwards ? count - 1 - last : first);
+}
+
+static void place(struct collection *k, struct range *r)
+{
+    collection_before *before = r->by == BY_SCORE ? before_score : before_name;
+    uint64_t from, to, offset = (uint64_t)r->offset;
+
+    if (r->by == BY_RANK) {
+        place_ranks(k, r);
+        return;
+    }
+    from = collection_search(k, before, &r->least);
+    to = collection_search(k, before, &r->most);
+    if (from >= to || offset >= to - from) /* a negative one, too */
+        return;
+    r->n = MIN_OF(to - from - offset, (uint64_t)r->limit);
+    r->from = r->backwards ? to - offset - r->n : from + offset;
+}
+
+/* The set of word `i`, and in `r` the range behind it. NULL: it is over. */
+static struct collection *open_range(struct call *c, uint32_t i,
+                                     struct range *r)
+{
+    struct collection *k = NULL;
+
+    *r = range_of(c);
+    if (parse_options(c, i + 3, r) && parse_ends(c, i + 1, r))
+        k = collection_open(c, c->words[i], LAYOUT_TYPE_ZSET);
+    if (k)
+        place(k, r);
+    return c->stop == STATUS_OK ? k : NULL;
+}
+
+/* ---- the calls ---- */
+
+void call_zrange(struct call *c)
+{
+    struct range r;
+    struct collection *k = open_range(c, 1, &r);
+
+    if (k)
+        piece_walk(c, k, r.from, r.n, r.backwards,
+                   zset_begin(c, r.n, r.scores), c);
+}
+
+void call_zcount(struct call *c)
+{
+    struct range r;
+
+    if (open_range(c, 1, &r))
+        answer_integer(c->out, (int64_t)r.n);
+}
+
+void call_zremrange(struct call *c)
+{
+    static const enum deed deeds[] = {[BY_RANK] = DEED_ZREMRANGEBYRANK,
+                                      [BY_SCORE] = DEED_ZREMRANGEBYSCORE,
+                                      [BY_NAME] = DEED_ZREMRANGEBYLEX};
+    struct range r;
+    struct collection *k = open_range(c, 1, &r);
+
+    if (!k)
+        return;
+    if (r.n) {
+        collection_cut(k, r.from, r.n);
+        collection_end(k, deeds[r.by]);
+    }
+    answer_integer(c->out, (int64_t)r.n);
+}
+
+struct storing {
+    struct call *c;
+    struct collection *to;
+};
+
+static bool store(void *arg, const struct element *e)
+{
+    const struct storing *s = arg;
+
+    collection_put(s->to, e);
+    return !call_over(s->c);
+}
+
+void call_zrangestore(struct call *c)
+{
+    struct range r;
+    struct collection *k = open_range(c, 2, &r);
+    struct storing s = {c, NULL};
+
+    if (k)
+        s.to = collection_anew(c, c->words[1], LAYOUT_TYPE_ZSET);
+    if (!s.to)
+        return;
+    collection_walk(k, r.from, r.n, false, store, &s);
+    collection_end(s.to, DEED_ZRANGESTORE);
+    answer_integer(c->out, (int64_t)r.n);
+}

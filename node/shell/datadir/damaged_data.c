@@ -1,0 +1,140 @@
+/* damaged_data.c - see damaged_data.h. */
+#include "node/shell/datadir/damaged_data.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "node/core/placement.h"
+#include "node/shell/datadir/replica_id.h"
+#include "node/shell/node.h"
+#include "proto/base/log.h"
+
+struct relic {
+    uint32_t group;
+    uint64_t bytes;
+    bool goes; /* a worker removes it */
+};
+
+struct relics {
+    struct relic *v;
+    unsigned n;
+};
+
+static void add(struct relics *r, uint32_t group, uint64_t bytes)
+{
+    r->v = xrealloc(r->v, (r->n + 1) * sizeof *r->v);
+    r->v[r->n++] = (struct relic){.group = group, .bytes = bytes};
+}
+
+static void found(void *arg, uint32_t group)
+{
+    struct node *n = arg;
+
+    add(n->relics, group, owner_kept_bytes(n, group));
+}
+
+/* What earlier lives have left is found when somebody asks first. */
+static struct relics *relics_of(struct node *n)
+{
+    if (n->relics)
+        return n->relics;
+    n->relics = xcalloc(1, sizeof *n->relics);
+    if (owner_list_kept(n, found, n) != STATUS_OK) /* the next start looks */
+        log_warn("relics_unknown", "path=%s/groups", n->dir.path);
+    return n->relics;
+}
+
+void relics_add(struct node *n, uint32_t group, uint64_t bytes)
+{
+    struct relics *r = relics_of(n);
+
+    for (unsigned i = 0; i < r->n; i++)
+        if (r->v[i].group == group) {
+            /* It was found just now; or an earlier one's end is on its way. */
+            r->v[i] = (struct relic){.group = group, .bytes = bytes};
+            return;
+        }
+    add(r, group, bytes);
+}
+
+uint64_t relics_bytes(const struct node *n)
+{
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; n->relics && i < n->relics->n; i++)
+        bytes += n->relics->v[i].bytes;
+    return bytes;
+}
+
+void relics_free(struct node *n)
+{
+    if (n->relics)
+        free(n->relics->v);
+    free(n->relics);
+    n->relics = NULL;
+}
+
+/* ---- going ---- */
+
+struct relic_job {
+    uv_work_t work;
+    struct node *n;
+    uint32_t group;
+};
+
+static void remove_work(uv_work_t *w)
+{
+    struct relic_job *j = w->data;
+
+    owner_remove_kept(j->n, j->group);
+}
+
+static void remove_done(uv_work_t *w, int canceled)
+{
+    struct relic_job *j = w->data;
+    struct relics *r = j->n->relics;
+
+    (void)canceled;
+    for (unsigned i = 0; i < r->n; i++)
+        if (r->v[i].group == j->group && r->v[i].goes)
+            r->v[i--] = r->v[--r->n];
+    free(j);
+}
+
+static void go(struct node *n, struct relic *x, const char *why)
+{
+    struct relic_job *j;
+
+    if (x->goes)
+        return;
+    log_info("damaged_data_goes", "path=%s/groups/%u.damaged bytes=%" PRIu64
+             " why=\"%s\"", n->dir.path, x->group, x->bytes, why);
+    x->goes = true;
+    j = xcalloc(1, sizeof *j);
+    j->work.data = j;
+    j->n = n;
+    j->group = x->group;
+    if (uv_queue_work(n->loops[0].uv, &j->work, remove_work, remove_done))
+        node_die("worker", "cannot queue");
+}
+
+void relics_follow(struct node *n)
+{
+    struct relics *r = relics_of(n);
+
+    for (unsigned i = 0; i < r->n; i++)
+        if (!placement_lacks(n->dir.map, r->v[i].group))
+            go(n, &r->v[i], "the group has all its replicas");
+}
+
+/* Early enough that nothing is refused for their sake. */
+void relics_tick(struct node *n)
+{
+    struct relics *r = n->relics;
+
+    if (!r || !n->disk_free ||
+        n->disk_free >= 2 * n->o.disk_reserve_bytes + n->disk_needs)
+        return;
+    for (unsigned i = 0; i < r->n; i++)
+        go(n, &r->v[i], "the disk is nearly full");
+}

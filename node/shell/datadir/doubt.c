@@ -1,0 +1,67 @@
+/* doubt.c - a data directory that was let in again although it is old.
+ *
+ * Its replicas take no part in elections until a leader has brought them
+ * everything (raft/group_forgot.c), however often the node restarts: the
+ * directory remembers it until all shards say that theirs are whole. */
+#include "node/shell/datadir/doubt.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/shell/node.h"
+#include "node/shell/post.h"
+#include "proto/base/log.h"
+
+/* Goes from loop to loop, and back to the main one. */
+struct doubt_post {
+    struct post post;
+    unsigned next, doubts;
+};
+
+static void run_doubts(struct loop *to, struct post *p)
+{
+    struct doubt_post *x = CONTAINER_OF(p, struct doubt_post, post);
+    struct node *n = to->node;
+
+    if (x->next < n->n_loops) {
+        /* One that has not begun yet knows of nothing that is whole. */
+        x->doubts += to->shard ? shard_doubts(to->shard) : 1;
+        x->next++;
+        post_to(to, &n->loops[x->next % n->n_loops], p);
+        return;
+    }
+    n->doubts_asked = false;
+    if (!x->doubts && n->dir.lineage.doubtful) {
+        n->dir.lineage.doubtful = false;
+        if (datadir_save_lineage(&n->dir) != STATUS_OK)
+            n->dir.lineage.doubtful = true; /* and again */
+        else
+            log_info("data_whole", "path=%s", n->dir.path);
+    }
+    free(x);
+}
+
+void doubt_tick(struct node *n)
+{
+    struct doubt_post *x;
+
+    if (!n->dir.lineage.doubtful || n->doubts_asked || !n->loops[0].shard)
+        return;
+    n->doubts_asked = true;
+    x = xcalloc(1, sizeof *x);
+    x->post.run = run_doubts;
+    post_to(&n->loops[0], &n->loops[0], &x->post);
+}
+
+bool doubt_decide(struct node *n, char *error)
+{
+    enum refused_data how = n->o.refused_data;
+
+    if (!n->dir.lineage.refused || how == REFUSED_DATA_STAYS)
+        return true;
+    log_warn("data_let_in", "path=%s met_boot=%lu how=%s", n->dir.path,
+             (unsigned long)n->dir.lineage.met.count,
+             how == REFUSED_DATA_LOSES ? "lose-writes" : "catch-up");
+    n->dir.lineage.doubtful = how == REFUSED_DATA_CATCHES_UP;
+    return datadir_decide(&n->dir, error) == STATUS_OK;
+}

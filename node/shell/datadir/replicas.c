@@ -1,0 +1,522 @@
+/* replicas.c - see replicas.h. */
+#include "node/shell/datadir/replicas.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/core/placement.h"
+#include "node/shell/datadir/damaged_data.h"
+#include "node/shell/datadir/replica_create.h"
+#include "node/shell/datadir/replica_id.h"
+#include "node/shell/failpoint.h"
+#include "node/shell/node.h"
+#include "node/shell/post.h"
+#include "node/shell/snapshot/installs.h"
+#include "node/shell/store/stores.h"
+#include "node/store/store_view.h"
+#include "proto/base/log.h"
+
+enum { AGAIN_TICKS = 10 };
+
+/* What is next for one. */
+enum step {
+    STEP_NONE,
+    STEP_COMING,     /* its log's beginning is not durable yet */
+    STEP_MAKING,     /* a worker makes the store of a new group */
+    STEP_GOING,      /* the shard lets go of it */
+    STEP_FORGETTING, /* so does the log */
+    STEP_REMOVING,   /* a worker removes its files, */
+    STEP_WAITING,    /* ... or could not, and tries again */
+};
+
+struct held {
+    uint32_t group;
+    uint64_t replica, epoch;
+    enum step step;
+    bool runs;           /* a shard has it */
+    bool born;           /* it begins a new group */
+    bool renamed;        /* it goes on alone; the disk has its earlier id */
+    uint64_t ticket;     /* of COMING, FORGETTING */
+    struct store *store; /* that the shard had, until a worker closes it */
+    bool closed;         /* ... which waits for those who still read it */
+};
+
+struct replicas {
+    struct held *v; /* at most one for each group */
+    unsigned n, cap;
+    bool awaits;    /* one may be COMING or FORGETTING */
+    bool again;     /* something could not be done */
+    /* Replicas with a lower id may have been in what the log has lost. */
+    uint64_t lost_below;
+    uint64_t lost_epoch; /* of the map that said so; 0: no other one will */
+};
+
+static struct replicas *replicas_of(struct node *n)
+{
+    if (!n->replicas)
+        n->replicas = xcalloc(1, sizeof *n->replicas);
+    return n->replicas;
+}
+
+static struct held *held_of(struct node *n, uint32_t group)
+{
+    struct replicas *r = replicas_of(n);
+
+    for (unsigned i = 0; i < r->n; i++)
+        if (r->v[i].group == group)
+            return &r->v[i];
+    return NULL;
+}
+
+static struct held *add(struct node *n, uint32_t group, uint64_t replica,
+                        uint64_t epoch)
+{
+    struct replicas *r = replicas_of(n);
+
+    if (r->n == r->cap) {
+        r->cap = r->cap ? r->cap * 2 : 8;
+        r->v = xrealloc(r->v, r->cap * sizeof *r->v);
+    }
+    r->v[r->n] = (struct held){
+        .group = group, .replica = replica, .epoch = epoch};
+    return &r->v[r->n++];
+}
+
+void replicas_found(struct node *n, uint32_t group, uint64_t replica,
+                    uint64_t epoch, bool runs)
+{
+    add(n, group, replica, epoch)->runs = runs;
+}
+
+void replicas_log_lost(struct node *n)
+{
+    struct replicas *r = replicas_of(n);
+
+    r->lost_below = n->dir.map->next_replica;
+    r->lost_epoch = n->dir.map->epoch;
+}
+
+void replicas_free(struct node *n)
+{
+    if (!n->replicas)
+        return;
+    for (unsigned i = 0; i < n->replicas->n; i++) {
+        struct held *h = &n->replicas->v[i];
+        h->closed ? store_unref(h->store) : store_close(h->store);
+    }
+    free(n->replicas->v);
+    free(n->replicas);
+    n->replicas = NULL;
+}
+
+/* ---- letters about one replica ---- */
+
+struct replica_post {
+    struct post post;
+    uint32_t group;
+    uint64_t replica;
+    uint64_t term, vote; /* as the log has them */
+    const char *broken;  /* static text, or NULL: it begins empty */
+    bool lost;           /* with `broken` */
+    struct store *store; /* that it had */
+};
+
+static void post_about(struct loop *from, struct loop *to,
+                       void (*run)(struct loop *to, struct post *p),
+                       struct replica_post about)
+{
+    struct replica_post *p = xcalloc(1, sizeof *p);
+
+    *p = about;
+    p->post.run = run;
+    post_to(from, to, &p->post);
+}
+
+/* ---- going ---- */
+
+struct remove_job {
+    uv_work_t work;
+    struct node *n;
+    uint32_t group;
+    struct store *store;
+    bool closed;
+    bool keep; /* its group lacks a replica; then what it has takes */
+    uint64_t bytes;
+    enum status status;
+};
+
+static void remove_work(uv_work_t *w)
+{
+    struct remove_job *j = w->data;
+
+    j->status = STATUS_BUSY;
+    if (!store_close_last(&j->store, &j->closed))
+        return;
+    if (j->keep)
+        j->status = owner_keep(j->n, j->group);
+    j->keep &= j->status == STATUS_OK;
+    j->bytes = j->keep ? owner_kept_bytes(j->n, j->group) : 0;
+    if (!j->keep && j->status != STATUS_IO_ERROR)
+        j->status = owner_remove(j->n, j->group);
+}
+
+static void remove_done(uv_work_t *w, int canceled)
+{
+    struct remove_job *j = w->data;
+    struct node *n = j->n;
+    struct replicas *r = n->replicas;
+    struct held *h = held_of(n, j->group);
+
+    (void)canceled;
+    h->store = j->store;
+    h->closed = j->closed;
+    if (j->status != STATUS_OK) {
+        h->step = STEP_WAITING;
+        r->again = true;
+    } else {
+        if (j->keep)
+            relics_add(n, j->group, j->bytes);
+        log_info("replica_removed", "group=%u replica=%" PRIu64, h->group,
+                 h->replica);
+        *h = r->v[--r->n];
+        replicas_follow(n);
+    }
+    free(j);
+}
+
+static void remove_files(struct node *n, struct held *h)
+{
+    struct remove_job *j = xcalloc(1, sizeof *j);
+
+    j->work.data = j;
+    j->n = n;
+    j->group = h->group;
+    j->store = h->store;
+    j->closed = h->closed;
+    j->keep = placement_lacks(n->dir.map, h->group);
+    h->store = NULL;
+    h->step = STEP_REMOVING;
+    if (uv_queue_work(n->loops[0].uv, &j->work, remove_work, remove_done))
+        node_die("worker", "cannot queue");
+}
+
+static void forget(struct node *n, struct held *h)
+{
+    struct wal_group_info unused;
+
+    h->step = STEP_FORGETTING;
+    n->replicas->awaits = true;
+    h->ticket = wal_group(n->journal.wal, h->group, &unused)
+                    ? wal_forget(n->journal.wal, h->group, node_now_us())
+                    : 0;
+    FAILPOINT_PASS(REPLICA_FORGET_AFTER);
+}
+
+static void run_dropped(struct loop *to, struct post *p)
+{
+    struct replica_post *x = CONTAINER_OF(p, struct replica_post, post);
+    struct held *h = held_of(to->node, x->group);
+
+    h->store = x->store;
+    h->runs = false;
+    forget(to->node, h);
+    replicas_durable(to->node);
+    free(x);
+}
+
+void replicas_dropped(struct loop *l, uint32_t group)
+{
+    struct replica_post about = {.group = group};
+
+    installs_forget(l, group);
+    about.store = stores_take(l, group);
+    post_about(l, &l->node->loops[0], run_dropped, about);
+}
+
+static void run_drop(struct loop *to, struct post *p)
+{
+    struct replica_post *x = CONTAINER_OF(p, struct replica_post, post);
+
+    shard_replica_drop(to->shard, node_now(), x->group, &to->fx);
+    loop_drain(to);
+    free(x);
+}
+
+static void go(struct node *n, struct held *h)
+{
+    log_info("replica_goes", "group=%u replica=%" PRIu64 " epoch=%" PRIu64,
+             h->group, h->replica, n->dir.map->epoch);
+    h->step = STEP_GOING;
+    h->renamed = false;
+    if (h->runs)
+        post_about(&n->loops[0], loop_of(n, h->group), run_drop,
+                   (struct replica_post){.group = h->group});
+    else
+        forget(n, h);
+}
+
+/* ---- coming ---- */
+
+static void run_begin(struct loop *to, struct post *p)
+{
+    struct replica_post *x = CONTAINER_OF(p, struct replica_post, post);
+    struct replica_restore r;
+
+    FAILPOINT_PASS(REPLICA_BEGINS);
+    placement_restore(&r, x->group, x->replica, x->term, x->vote);
+    r.broken = x->broken;
+    r.lost = x->lost;
+    r.refused = to->refused;
+    r.raft.doubtful = to->doubtful;
+    stores_replace(to, x->group, NULL);
+    shard_replica_add(to->shard, node_now(), &r, &to->fx);
+    loop_drain(to);
+    free(x);
+}
+
+static void begin(struct node *n, struct held *h, const char *broken,
+                  bool lost)
+{
+    struct replica_post about = {.group = h->group, .replica = h->replica,
+                                 .broken = broken, .lost = lost};
+    struct wal_group_info log;
+
+    if (wal_group(n->journal.wal, h->group, &log)) {
+        about.term = log.term;
+        about.vote = log.vote;
+    }
+    h->step = STEP_NONE;
+    h->runs = true;
+    post_about(&n->loops[0], loop_of(n, h->group), run_begin, about);
+}
+
+bool replicas_full(struct node *n)
+{
+    return openfiles_need(n->n_loops, replicas_of(n)->n + 1) > n->files_limit;
+}
+
+/* Is there room for the files of all stores, with this group's new one? */
+static bool has_room(struct node *n, uint32_t group)
+{
+    char error[DATADIR_ERROR_SIZE];
+    unsigned stores = replicas_of(n)->n;
+
+    if (openfiles_need(n->n_loops, stores) <= n->files_limit)
+        return true;
+    openfiles_explain(n->files_limit, n->n_loops, stores, error,
+                      sizeof error);
+    log_error("replica_refused", "group=%u why=\"%s\"", group, error);
+    return false;
+}
+
+static void come(struct node *n, const struct map_group *g,
+                 enum placement what)
+{
+    static const uint8_t none[WAL_INSTALL_ID_BYTES];
+    uint64_t replica = map_replica_on(g, n->id)->id;
+    uint64_t epoch = n->dir.map->epoch;
+    enum status st = owner_write(n, g->id, replica, epoch);
+    struct held *h;
+
+    if (st != STATUS_OK) {
+        if (!replicas_of(n)->again)
+            log_error("replica_not_made", "group=%u why=\"%s\"", g->id,
+                      status_text(st));
+        n->replicas->again = true;
+        return;
+    }
+    log_info("replica_comes", "group=%u replica=%" PRIu64 " epoch=%" PRIu64,
+             g->id, replica, epoch);
+    h = add(n, g->id, replica, epoch);
+    if (what == PLACEMENT_LOST) {
+        begin(n, h, "its store is missing", true);
+    } else if (!has_room(n, g->id)) {
+        begin(n, h, "too few files may be open for one more replica", false);
+    } else {
+        h->step = STEP_COMING;
+        n->replicas->awaits = true;
+        h->born = what == PLACEMENT_BORN;
+        h->ticket = wal_reset(n->journal.wal, g->id, h->born, h->born, none,
+                              node_now_us());
+        if (h->born)
+            h->ticket =
+                wal_vote(n->journal.wal, g->id, 1, 0, node_now_us());
+        FAILPOINT_PASS(REPLICA_LOG_BEGUN);
+    }
+}
+
+/* ---- going on alone ---- */
+
+void replicas_rename(struct node *n)
+{
+    const struct cluster_map *map = n->dir.map;
+
+    for (unsigned i = 0; n->replicas && i < n->replicas->n; i++) {
+        struct held *h = &n->replicas->v[i];
+        const struct map_group *g = map_group_find(map, h->group);
+        const struct map_replica *row = g ? map_replica_on(g, n->id) : NULL;
+        if (!row || row->was != h->replica || h->step != STEP_NONE)
+            continue;
+        h->replica = row->id;
+        h->epoch = map->epoch;
+        h->renamed = true;
+    }
+}
+
+static void write_new_id(struct node *n, struct held *h)
+{
+    enum status st = owner_rename(n, h->group, h->replica, h->epoch);
+
+    h->renamed = st != STATUS_OK;
+    if (!h->renamed)
+        return;
+    log_error("replica_id_not_kept", "group=%u why=\"%s\"", h->group,
+              status_text(st));
+    n->replicas->again = true;
+}
+
+uint64_t replicas_id(struct node *n, uint32_t group)
+{
+    const struct held *h = n->replicas ? held_of(n, group) : NULL;
+
+    return h ? h->replica : 0;
+}
+
+bool replicas_renaming(struct node *n, uint32_t group)
+{
+    const struct held *h = n->replicas ? held_of(n, group) : NULL;
+
+    return h && h->renamed;
+}
+
+/* ---- the map says ---- */
+
+/* The map of the start may have been older than the log: an earlier copy of the
+ * file. The first one that the cluster sends is believed. */
+static void bound_loss(struct replicas *r, const struct cluster_map *map)
+{
+    if (!r->lost_epoch || map->epoch <= r->lost_epoch)
+        return;
+    r->lost_below = map->next_replica;
+    r->lost_epoch = 0;
+}
+
+static enum placed_log log_of(struct node *n, uint32_t group, uint64_t replica)
+{
+    struct wal_group_info info;
+
+    if (!wal_group(n->journal.wal, group, &info))
+        return replica < n->replicas->lost_below ? PLACED_LOG_DAMAGED
+                                                 : PLACED_LOG_NONE;
+    return info.quarantined ? PLACED_LOG_DAMAGED : placement_log(info.last);
+}
+
+void replicas_follow(struct node *n)
+{
+    struct replicas *r = replicas_of(n);
+    const struct cluster_map *map = n->dir.map;
+
+    bound_loss(r, map);
+    if (!n->journal.wal || n->stopping || n->map_unsaved ||
+        n->dir.lineage.refused)
+        return;
+    for (unsigned i = 0; i < r->n; i++) {
+        struct held *h = &r->v[i];
+        struct placed p = {.group = h->group, .replica = h->replica,
+                           .epoch = h->epoch, .store = true,
+                           .log = PLACED_LOG_FILLED};
+        enum placement what = placement_of(map, n->id, &p);
+        if (h->step != STEP_NONE)
+            continue;
+        if (what == PLACEMENT_OLD)
+            go(n, h);
+        else if (!h->runs && what != PLACEMENT_LATER)
+            begin(n, h, "its node's map was too old: start the node again",
+                  false);
+        if (h->renamed)
+            write_new_id(n, h);
+    }
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        struct placed p = {.group = g->id};
+        enum placement what;
+        if (held_of(n, g->id) || !map_replica_on(g, n->id))
+            continue;
+        p.log = log_of(n, g->id, map_replica_on(g, n->id)->id);
+        what = placement_of(map, n->id, &p);
+        if (what == PLACEMENT_EMPTY || what == PLACEMENT_LOST ||
+            what == PLACEMENT_BORN)
+            come(n, g, what);
+    }
+    replicas_durable(n); /* what had nothing to wait for */
+    relics_follow(n);
+}
+
+/* Not made, it is tried again, as long as the map wants it. */
+static void born(struct node *n, uint32_t group, bool made)
+{
+    struct replicas *r = n->replicas;
+    struct held *h = held_of(n, group);
+
+    h->step = STEP_NONE;
+    h->runs = made;
+    if (made || !map_group_find(n->dir.map, group)) {
+        replicas_follow(n);
+    } else {
+        *h = r->v[--r->n];
+        r->again = true;
+    }
+}
+
+/* The log took its time: is the group still to begin here? */
+static void make_first(struct node *n, struct held *h)
+{
+    const struct placed p = {.group = h->group, .replica = h->replica,
+                             .epoch = h->epoch, .log = PLACED_LOG_BEGUN};
+
+    if (placement_of(n->dir.map, n->id, &p) == PLACEMENT_BORN) {
+        h->step = STEP_MAKING;
+        birth_begin(n, h->group, born);
+    } else {
+        h->step = STEP_NONE; /* it goes: replicas_follow() */
+        n->replicas->again = true;
+    }
+}
+
+void replicas_durable(struct node *n)
+{
+    struct replicas *r = n->replicas;
+
+    if (!r || !r->awaits) /* this comes behind every sync */
+        return;
+    r->awaits = false;
+    for (unsigned i = 0; i < r->n; i++) {
+        struct held *h = &r->v[i];
+        r->awaits |= h->step == STEP_COMING || h->step == STEP_FORGETTING;
+        if (h->ticket > wal_durable(n->journal.wal))
+            continue;
+        if (h->step == STEP_COMING && h->born)
+            make_first(n, h);
+        else if (h->step == STEP_COMING)
+            begin(n, h, NULL, false);
+        else if (h->step == STEP_FORGETTING)
+            remove_files(n, h);
+    }
+}
+
+void replicas_tick(struct node *n)
+{
+    struct replicas *r = n->replicas;
+
+    if (!r || n->loops[0].ticks % AGAIN_TICKS ||
+        !(r->again || n->map_unsaved))
+        return;
+    if (n->map_unsaved)
+        n->map_unsaved = datadir_save_map(&n->dir, n->dir.map) != STATUS_OK;
+    r->again = false;
+    for (unsigned i = 0; i < r->n; i++)
+        if (r->v[i].step == STEP_WAITING)
+            remove_files(n, &r->v[i]);
+    replicas_follow(n);
+}

@@ -1,0 +1,258 @@
+/* items.c - frames of items between shards: out, in, and how much may wait.
+ *
+ * A frame's id says which shard speaks to which: from << 16 | to.
+ *
+ * What cannot leave yet is bounded: the shards are told when a node takes its
+ * bulk channel's frames slowly (send_limit.h), so that they pass nothing
+ * more on to it; beyond the connection's own bound (conn.h, pending_max) it is
+ * closed. What comes in for a loop that does not keep up is bounded likewise:
+ * beyond BEHIND_BYTES the connection is closed. */
+#include "node/shell/peer/lanes.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/core/peer/peer_item.h"
+#include "node/shell/doors.h"
+#include "node/shell/peer/links.h"
+#include "proto/base/log.h"
+
+enum {
+    FRAME_ITEMS_MAX = 2 << 20, /* more is split, if it is several items */
+    BEHIND_BYTES = 128 << 20,  /* wait for one loop */
+};
+
+
+struct items_post {
+    struct post post;
+    uint32_t node;
+    unsigned shard;          /* who speaks; when sending: to whom */
+    unsigned from;
+    enum channel channel;
+    uint64_t number;         /* of the connection it is meant for */
+    struct buf bytes;
+};
+
+static void step_items(struct loop *to, uint32_t node, unsigned shard,
+                       struct slice items)
+{
+    struct event e = {.type = EVENT_PEER_FRAME, .now = node_now()};
+
+    e.frame.node = node;
+    e.frame.shard = shard;
+    e.frame.items = items;
+    loop_step(to, &e);
+}
+
+static void run_items(struct loop *to, struct post *p)
+{
+    struct items_post *x = CONTAINER_OF(p, struct items_post, post);
+
+    step_items(to, x->node, x->shard, buf_slice(&x->bytes));
+    buf_release(&x->bytes);
+    free(x);
+}
+
+static struct items_post *items_new(uint32_t node, unsigned shard,
+                                    struct slice items)
+{
+    struct items_post *x = xcalloc(1, sizeof *x);
+
+    x->post.run = run_items;
+    x->node = node;
+    x->shard = shard;
+    buf_append(&x->bytes, items.data, items.size);
+    x->post.bytes = x->bytes.cap;
+    return x;
+}
+
+void lane_items(struct lane *lane, const struct frame_header *h,
+                struct slice payload)
+{
+    struct node *n = lane->link->links->n;
+    unsigned from = (uint32_t)h->id >> 16, to = h->id & 0xffff;
+    uint32_t node = lane->link->node;
+
+    if (h->type == MESSAGE_MAIL && h->kind == FRAME_ONEWAY &&
+        doors_mail(&n->loops[0], h->id, node, payload))
+        return;
+    if (h->type != MESSAGE_ITEMS || h->kind != FRAME_ONEWAY ||
+        to >= n->n_loops) {
+        log_warn("peer_frame_refused", "node=%u type=%s shard=%u", node,
+                 message_name(h->type), to);
+        conn_close(lane->conn, STATUS_BAD_MESSAGE,
+                   "what it says makes no sense");
+        return;
+    }
+    if (to == 0)
+        step_items(&n->loops[0], node, from, payload);
+    else if (post_waiting(&n->loops[to]) > BEHIND_BYTES)
+        conn_close(lane->conn, STATUS_BUSY,
+                   "a loop of this node does not keep up");
+    else
+        post_to(&n->loops[0], &n->loops[to],
+                &items_new(node, from, payload)->post);
+}
+
+/* As many whole items as make one frame of sensible size, at least one. */
+static size_t frame_part(struct slice items)
+{
+    struct reader r = reader_of(items);
+    enum item_type type;
+    struct slice body;
+    size_t size = 0;
+
+    if (items.size <= FRAME_ITEMS_MAX)
+        return items.size;
+    while (item_next(&r, &type, &body)) {
+        size_t end = items.size - reader_left(&r);
+        if (size && end > FRAME_ITEMS_MAX)
+            break;
+        size = end;
+    }
+    return size;
+}
+
+static void look_at_crowding(struct lane *lane)
+{
+    struct links *l = lane->link->links;
+    const struct conn *c = lane->conn;
+    bool was = lane->crowding.full;
+
+    if (!crowding_look(&lane->crowding, c ? conn_pending(c) : 0,
+                       c ? conn_accepted(c) : 0))
+        return;
+    if (lane->crowding.full != was) {
+        l->full += was ? -1u : 1;
+        log_info(was ? "peer_keeps_up" : "peer_slow", "node=%u",
+                 lane->link->node);
+    }
+    lane_event(lane, EVENT_PEER_FULL);
+}
+
+/* `number` 0: by whatever connection there is. */
+static void send_items(struct node *n, uint32_t node, unsigned from,
+                       unsigned to, enum channel channel, uint64_t number,
+                       struct slice items)
+{
+    struct link *l = link_of(n->links, node);
+    struct lane *lane = l ? &l->lanes[channel] : NULL;
+    struct conn *c =
+        lane && (!number || lane->number == number) ? lane->conn : NULL;
+    struct frame_header h = {.type = MESSAGE_ITEMS, .kind = FRAME_ONEWAY,
+                             .id = (uint64_t)from << 16 | to};
+    enum status st = STATUS_OK;
+
+    while (c && items.size && st == STATUS_OK) {
+        struct slice part = slice_of(items.data, frame_part(items));
+        st = conn_send(c, &h, &part, 1,
+                       channel == CHANNEL_CONTROL ? CONN_CONTROL
+                                                  : CONN_NORMAL);
+        items = slice_of(items.data + part.size, items.size - part.size);
+    }
+    /* A peer that takes nothing any more: begin anew with it, so that both
+     * sides know what is lost. */
+    if (st != STATUS_OK && st != STATUS_CLOSED)
+        conn_close(c, st, "the peer does not take its messages");
+    else if (c && channel == CHANNEL_BULK && !lane->crowding.full)
+        look_at_crowding(lane);
+}
+
+bool links_can_mail(const struct node *n, uint32_t node)
+{
+    const struct link *l = link_of(n->links, node);
+
+    return l && l->lanes[CHANNEL_BULK].conn && l->knows & HELLO_KNOWS_CALLS;
+}
+
+bool links_mail(struct node *n, uint32_t node, unsigned door,
+                struct slice bytes, size_t pending_max)
+{
+    const struct frame_header h = {.type = MESSAGE_MAIL, .kind = FRAME_ONEWAY,
+                                   .id = door};
+    struct conn *c;
+
+    if (!links_can_mail(n, node))
+        return false;
+    c = link_of(n->links, node)->lanes[CHANNEL_BULK].conn;
+    if (conn_pending(c) <= pending_max)
+        return conn_send(c, &h, &bytes, 1, CONN_NORMAL) == STATUS_OK;
+    log_warn("messages_lost", "node=%u why=\"it does not take them\"", node);
+    return false;
+}
+
+void links_turn(struct node *n)
+{
+    struct links *l = n->links;
+
+    for (unsigned i = 0; l->full && i < l->count; i++) {
+        struct lane *lane = &l->v[i]->lanes[CHANNEL_BULK];
+        if (lane->crowding.full)
+            look_at_crowding(lane);
+    }
+}
+
+static void run_send(struct loop *to, struct post *p)
+{
+    struct items_post *x = CONTAINER_OF(p, struct items_post, post);
+
+    send_items(to->node, x->node, x->from, x->shard, x->channel, x->number,
+               buf_slice(&x->bytes));
+    buf_release(&x->bytes);
+    free(x);
+}
+
+void links_send(struct loop *l, uint32_t node, unsigned shard,
+                enum channel channel, uint64_t number, struct slice items)
+{
+    struct node *n = l->node;
+    struct items_post *x;
+
+    if (node == n->id) { /* a sibling */
+        if (shard < n->n_loops && shard != l->index)
+            post_to(l, &n->loops[shard],
+                    &items_new(node, l->index, items)->post);
+        return;
+    }
+    if (l->index == 0) {
+        send_items(n, node, 0, shard, channel, number, items);
+        return;
+    }
+    x = items_new(node, shard, items);
+    x->post.run = run_send;
+    x->from = l->index;
+    x->channel = channel;
+    x->number = number;
+    post_to(l, &n->loops[0], &x->post);
+}
+
+struct break_post {
+    struct post post;
+    struct effect effect;
+};
+
+static void run_break(struct loop *to, struct post *p)
+{
+    struct break_post *x = CONTAINER_OF(p, struct break_post, post);
+    struct link *link = link_of(to->node->links, x->effect.cut.node);
+
+    for (unsigned c = 0; link && c < 2; c++) {
+        struct lane *lane = &link->lanes[c];
+        if (lane->conn && lane->number == x->effect.cut.number[c])
+            conn_close(lane->conn, STATUS_BAD_MESSAGE,
+                       "what it says makes no sense");
+    }
+    free(x);
+}
+
+void links_break(struct loop *l, const struct effect *e)
+{
+    struct break_post *x;
+
+    /* Not ours, and no other program's: a sibling's item is our own. */
+    assert(e->cut.node != l->node->id);
+    x = xcalloc(1, sizeof *x);
+    x->post.run = run_break;
+    x->effect = *e;
+    post_to(l, &l->node->loops[0], &x->post);
+}

@@ -1,0 +1,314 @@
+/* join.c - see join.h. */
+#include "node/shell/peer/join.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/core/peer/hello.h"
+#include "node/shell/node.h"
+#include "node/shell/peer/join_probe.h"
+#include "node/shell/start.h"
+#include "proto/base/log.h"
+#include "proto/codec/codec.h"
+#include "rpc/oneshot.h"
+#include "rpc/types.h"
+
+enum {
+    ASK_MS = MEET_MS + 10000, /* it meets us, then the meta group decides */
+    AGAIN_MS = 200,           /* the map is on its way */
+    PAUSE_MS = 1000,          /* nobody could help: what will is somewhere */
+    TROUBLE_SIZE = 600,
+};
+
+struct joining {
+    struct address members[JOIN_MEMBERS_MAX];
+    unsigned n_members, at;
+    struct join_request request;
+    struct errand *errand;
+    instant next;              /* then ask again */
+    enum status told;          /* the last trouble, ... */
+    char trouble[TROUBLE_SIZE]; /* ... in words */
+    bool lasting;              /* --join */
+
+    join_done *done;           /* of who has invited us; NULL: nobody waits */
+    void *arg;
+    instant until;
+};
+
+static void answer(struct node *n, enum status st, const char *detail)
+{
+    struct joining *j = n->joining;
+    join_done *done = j->done;
+
+    j->done = NULL;
+    if (done)
+        done(n, j->arg, st, detail);
+}
+
+static void forget(struct node *n)
+{
+    struct joining *j = n->joining;
+
+    n->joining = NULL;
+    errand_free(j->errand);
+    free(j);
+}
+
+/* An invitation has come to nothing: what the options say still stands. */
+static void give_up(struct node *n)
+{
+    if (n->joining->lasting)
+        return;
+    forget(n);
+    join_start(n);
+}
+
+/* ---- the end ---- */
+
+enum status join_take_map(struct node *n, const struct cluster_map *map,
+                          char *error)
+{
+    enum status st;
+
+    memcpy(n->dir.cluster, map->cluster, ID_BYTES);
+    st = datadir_save_map(&n->dir, map);
+    if (st == STATUS_OK)
+        st = datadir_save_init(&n->dir, INIT_STATE_ACTIVE);
+    if (st != STATUS_OK) {
+        snprintf(error, DATADIR_ERROR_SIZE, "cannot keep the map: %s",
+                 status_text(st));
+        return st;
+    }
+    /* From here on the node is what a start finds: let it say so. */
+    if (start_replicas(n, error) != STATUS_OK)
+        node_die("start_replicas", error);
+    start_begin(n);
+    return STATUS_OK;
+}
+
+static void joined(struct node *n, const struct cluster_map *map)
+{
+    char error[DATADIR_ERROR_SIZE] = "";
+    enum status st = start_create_log(n, map, error);
+
+    if (st == STATUS_OK)
+        st = join_take_map(n, map, error);
+
+    if (st != STATUS_OK) {
+        log_error("join_not_kept", "status=%s error=\"%s\"", status_name(st),
+                  error);
+        answer(n, st, error);
+        return; /* and ask again: the same id will come */
+    }
+    log_info("node_joined", "node=%u epoch=%" PRIu64, n->id, map->epoch);
+    answer(n, STATUS_OK, "");
+    forget(n);
+}
+
+/* ---- asking ---- */
+
+/* Would another member, or the same one later, say something else? */
+static bool may_change(enum status st)
+{
+    switch (st) {
+    case STATUS_CONNECTION:
+    case STATUS_TIMEOUT:
+    case STATUS_CLOSED:
+    case STATUS_BUSY:
+    case STATUS_NOT_LEADER:
+    case STATUS_UNAVAILABLE:
+    case STATUS_UNKNOWN:
+    case STATUS_CANCELLED:
+    case STATUS_NOT_INITIALISED:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* Can only a node that has a cluster give this answer? A blank one with TLS
+ * turns strangers away as well. */
+static bool is_a_members(enum status st)
+{
+    return st != STATUS_NOT_INITIALISED && st != STATUS_UNAUTHENTICATED &&
+           st != STATUS_BAD_MESSAGE;
+}
+
+static void in_trouble(struct node *n, enum status st, const char *detail)
+{
+    struct joining *j = n->joining;
+    bool changes = may_change(st);
+    char member[ADDRESS_MAX + 1];
+
+    address_format(&j->members[j->at], member);
+    if (st != j->told || (!changes && strcmp(detail, j->trouble) != 0))
+        log_warn("join_refused", "member=%s status=%s why=\"%s\"", member,
+                 status_name(st), detail);
+    j->told = st;
+    snprintf(j->trouble, sizeof j->trouble, "%s", detail);
+    j->next = instant_add(node_now(), MS(PAUSE_MS));
+    if (!changes) {
+        answer(n, st, detail);
+        give_up(n);
+    } else if (++j->at < j->n_members) {
+        j->next = node_now();
+    } else {
+        j->at = 0;
+    }
+}
+
+static void on_reply(void *arg, enum status st, const char *detail,
+                     const struct frame_header *h, struct slice payload)
+{
+    struct node *n = arg;
+    struct joining *j = n->joining;
+    struct cluster_map *map = NULL;
+    struct join_reply m = {0};
+    struct error_reply e;
+    char text[TROUBLE_SIZE];
+
+    j->errand = NULL;
+    if (n->dir.init != INIT_STATE_BLANK || n->stopping)
+        return; /* cluster init came first: join_tick() ends it */
+    if (st != STATUS_OK) {
+        in_trouble(n, st, detail);
+        return;
+    }
+    if (h->type == MESSAGE_ERROR && error_reply_decode(payload, &e) == 0)
+        m = (struct join_reply){.status = e.status, .detail = e.detail};
+    else if (h->type != MESSAGE_JOIN_REPLY || join_reply_decode(payload, &m))
+        m = (struct join_reply){.status = STATUS_BAD_MESSAGE};
+    snprintf(text, sizeof text, "%.*s", (int)MIN_OF(m.detail.size, 500u),
+             m.detail.size ? (const char *)m.detail.data : "");
+    if (j->lasting && h->type == MESSAGE_JOIN_REPLY && is_a_members(m.status))
+        address_format(&j->members[j->at], n->expected_by);
+    if (m.status == STATUS_BAD_MESSAGE)
+        snprintf(text, sizeof text, "the member's program is too old to let "
+                                    "anybody join: upgrade the cluster");
+    if (m.status == STATUS_OK && map_decode(m.map, &map) == STATUS_OK &&
+        map_node_of_directory(map, n->dir.directory))
+        joined(n, map);
+    else if (m.status == STATUS_OK)
+        in_trouble(n, STATUS_WRONG_NODE, "the map that came is another's");
+    else if (m.status == STATUS_BUSY && !m.detail.size)
+        j->next = instant_add(node_now(), MS(AGAIN_MS));
+    else
+        in_trouble(n, m.status, text[0] ? text : status_text(m.status));
+    map_free(map);
+}
+
+static void say(struct conn *c, void *arg)
+{
+    const struct node *n = arg;
+    struct frame_header h = {.id = 1, .remaining = MS(ASK_MS),
+                             .type = MESSAGE_JOIN, .kind = FRAME_REQUEST};
+    struct buf payload = {0};
+    struct slice part;
+
+    join_request_encode(&n->joining->request, &payload);
+    part = buf_slice(&payload);
+    if (conn_send(c, &h, &part, 1, CONN_NORMAL) != STATUS_OK)
+        conn_close(c, STATUS_BUSY, "no room for a question");
+    buf_release(&payload);
+}
+
+void join_tick(struct node *n)
+{
+    struct joining *j = n->joining;
+    struct errand_how how = {.timeout = MS(ASK_MS), .say = say,
+                             .done = on_reply, .arg = n};
+
+    if (!j || n->stopping)
+        return;
+    if (n->dir.init != INIT_STATE_BLANK) { /* cluster init came first */
+        answer(n, STATUS_INVALID, "it is being made part of a new cluster");
+        forget(n);
+        return;
+    }
+    if (j->done && instant_reached(node_now(), j->until)) {
+        answer(n, j->told ? j->told : STATUS_TIMEOUT,
+               j->trouble[0] ? j->trouble : "no member has answered in time");
+        give_up(n);
+        return;
+    }
+    if (j->errand || !instant_reached(node_now(), j->next))
+        return;
+    how.to = j->members[j->at];
+    how.tls = security_dialling(n, ""); /* no map says who is there */
+    j->errand = errand_new(n->peer_conns, &how);
+}
+
+/* ---- beginning ---- */
+
+static struct joining *joining_new(const struct node *n)
+{
+    struct joining *j = xcalloc(1, sizeof *j);
+    struct map_node *row = &j->request.row;
+
+    memcpy(row->directory, n->dir.directory, ID_BYTES);
+    memcpy(row->client_address, n->o.client_advertise,
+           sizeof row->client_address);
+    memcpy(row->peer_address, n->o.peer_advertise, sizeof row->peer_address);
+    memcpy(row->redis_address, n->o.redis_advertise,
+           sizeof row->redis_address);
+    snprintf(row->name, sizeof row->name, "%s", security_name(&n->o.security));
+    memcpy(row->zone, n->o.zone, sizeof row->zone);
+    row->weight = n->o.weight ? n->o.weight : MAP_WEIGHT_USUAL;
+    j->request.knows = HELLO_KNOWS;
+    return j;
+}
+
+void join_start(struct node *n)
+{
+    char error[ADDRESS_ERROR_SIZE];
+    struct joining *j;
+
+    if (!n->o.join[0] || n->dir.init != INIT_STATE_BLANK)
+        return;
+    j = joining_new(n);
+    j->lasting = true;
+    if (address_parse_list(slice_str(n->o.join), 7410, j->members,
+                           JOIN_MEMBERS_MAX, &j->n_members, error))
+        j->n_members = 0; /* config.c has looked */
+    n->joining = j;
+}
+
+enum status join_invited(struct node *n, const struct invite *i, instant until,
+                         join_done *done, void *arg, char *error)
+{
+    struct joining *j;
+
+    if (n->joining && n->joining->done) {
+        snprintf(error, DATADIR_ERROR_SIZE,
+                 "it follows another invitation: try again in a moment");
+        return STATUS_BUSY;
+    }
+    j = joining_new(n);
+    if (address_parse_list(i->members, 7410, j->members, JOIN_MEMBERS_MAX,
+                           &j->n_members, error)) {
+        free(j);
+        return STATUS_INVALID;
+    }
+    if (i->zone[0])
+        memcpy(j->request.row.zone, i->zone, sizeof i->zone);
+    if (i->weight)
+        j->request.row.weight = i->weight;
+    j->request.place_of = i->place_of;
+    j->request.ticket = i->ticket;
+    j->request.only = true;
+    memcpy(j->request.cluster, i->cluster, ID_BYTES);
+    j->done = done;
+    j->arg = arg;
+    j->until = until;
+    if (n->joining)
+        forget(n);
+    n->joining = j;
+    join_tick(n);
+    return STATUS_OK;
+}
+
+const char *join_trouble(const struct node *n)
+{
+    return n->joining && n->joining->trouble[0] ? n->joining->trouble : NULL;
+}

@@ -1,0 +1,171 @@
+/* join_probe.c - see join_probe.h. At the client address a STATUS is answered,
+ * at the peer address a HELLO; a blank node refuses that, but says who it
+ * is. */
+#include "node/shell/peer/join_probe.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/core/peer/hello.h"
+#include "node/shell/node.h"
+#include "node/shell/peer/lanes.h"
+#include "proto/codec/codec.h"
+#include "rpc/oneshot.h"
+#include "rpc/types.h"
+
+enum { WHY_SIZE = 2 * ADDRESS_MAX };
+
+struct meeting;
+
+/* One of its addresses. */
+struct visit {
+    struct meeting *of;
+    const char *address, *kind, *option;
+    struct errand *errand; /* NULL: it has ended */
+};
+
+struct meeting {
+    struct node *n;
+    struct map_node who;
+    struct visit visits[2];
+    meet_done *done;
+    void *arg;
+};
+
+static void end(struct meeting *m, enum status st, const char *why)
+{
+    struct meeting ended = *m;
+
+    for (unsigned i = 0; i < 2; i++)
+        errand_free(m->visits[i].errand);
+    m->n->meetings--;
+    free(m);
+    ended.done(ended.n, ended.arg, st, why);
+}
+
+static void visited(struct visit *v, const uint8_t *directory)
+{
+    struct meeting *m = v->of;
+    char why[WHY_SIZE];
+
+    if (!directory || memcmp(directory, m->who.directory, ID_BYTES)) {
+        snprintf(why, sizeof why,
+                 "at %s, its address for %s, answers %s: check --%s of the "
+                 "joining node",
+                 v->address, v->kind, directory ? "another node" : "no node",
+                 v->option);
+        end(m, STATUS_WRONG_NODE, why);
+    } else if (!m->visits[0].errand && !m->visits[1].errand) {
+        end(m, STATUS_OK, "");
+    }
+}
+
+/* True if there is an answer to look at. */
+static bool has_answer(struct visit *v, enum status st, const char *detail)
+{
+    char why[WHY_SIZE];
+
+    v->errand = NULL;
+    if (st == STATUS_OK)
+        return true;
+    snprintf(why, sizeof why, "its address for %s: %s; check --%s of the "
+             "joining node", v->kind, detail, v->option);
+    end(v->of, STATUS_WRONG_NODE, why);
+    return false;
+}
+
+/* ---- as a client ---- */
+
+static void ask_status(struct conn *c, void *arg)
+{
+    const struct map_request line = {0}; /* as client/cli/admin/ask.c */
+    struct frame_header h = {.id = 1, .remaining = MS(MEET_MS),
+                             .type = MESSAGE_STATUS, .kind = FRAME_REQUEST};
+    struct buf payload = {0};
+    struct slice part;
+
+    (void)arg;
+    map_request_encode(&line, &payload);
+    part = buf_slice(&payload);
+    if (conn_send(c, &h, &part, 1, CONN_NORMAL) != STATUS_OK)
+        conn_close(c, STATUS_BUSY, "no room for a question");
+    buf_release(&payload);
+}
+
+static void on_status(void *arg, enum status st, const char *detail,
+                      const struct frame_header *h, struct slice payload)
+{
+    struct visit *v = arg;
+    struct status_reply m;
+    struct arena arena;
+    uint8_t directory[ID_BYTES];
+    bool known;
+
+    if (!has_answer(v, st, detail))
+        return;
+    arena_init(&arena, NULL, 0, ARENA_STATUS_MAX);
+    known = h->type == MESSAGE_STATUS_REPLY &&
+            status_reply_decode(payload, &arena, &m) == STATUS_OK &&
+            m.has_node;
+    if (known)
+        memcpy(directory, m.node.directory.data, ID_BYTES);
+    arena_release(&arena);
+    visited(v, known ? directory : NULL);
+}
+
+/* ---- as a node ---- */
+
+static void say_hello(struct conn *c, void *arg)
+{
+    const struct visit *v = arg;
+
+    greet_say(v->of->n->links, c, MESSAGE_HELLO, 1, 0, CHANNEL_CONTROL,
+              STATUS_OK, "");
+}
+
+static void on_hello(void *arg, enum status st, const char *detail,
+                     const struct frame_header *h, struct slice payload)
+{
+    struct visit *v = arg;
+    struct hello hello;
+    bool known;
+
+    if (!has_answer(v, st, detail))
+        return;
+    known = h->type == MESSAGE_HELLO_REPLY &&
+            hello_decode(payload, &hello) == STATUS_OK;
+    visited(v, known ? hello.directory : NULL);
+}
+
+enum status meet_begin(struct node *n, const struct map_node *who,
+                       meet_done *done, void *arg)
+{
+    struct errand_how as_client = {.timeout = MS(MEET_MS), .say = ask_status,
+                                   .done = on_status};
+    struct errand_how as_node = {.timeout = MS(MEET_MS), .say = say_hello,
+                                 .done = on_hello};
+    char error[ADDRESS_ERROR_SIZE];
+    struct meeting *m;
+
+    if (n->meetings == MEETINGS_MAX)
+        return STATUS_BUSY;
+    if (address_parse(slice_str(who->client_address), 0, &as_client.to,
+                      error) ||
+        address_parse(slice_str(who->peer_address), 0, &as_node.to, error))
+        return STATUS_INVALID;
+    m = xcalloc(1, sizeof *m);
+    *m = (struct meeting){.n = n, .who = *who, .done = done, .arg = arg};
+    m->visits[0] = (struct visit){.of = m, .address = m->who.client_address,
+                                  .kind = "clients",
+                                  .option = "advertise-client"};
+    m->visits[1] = (struct visit){.of = m, .address = m->who.peer_address,
+                                  .kind = "other nodes",
+                                  .option = "advertise-peer"};
+    as_client.tls = as_node.tls = security_dialling(n, who->name);
+    as_client.arg = &m->visits[0];
+    as_node.arg = &m->visits[1];
+    m->visits[0].errand = errand_new(n->peer_conns, &as_client);
+    m->visits[1].errand = errand_new(n->peer_conns, &as_node);
+    n->meetings++;
+    return STATUS_OK;
+}

@@ -1,0 +1,29 @@
+/* join_probe.h - is a node really where it says to be?
+ *
+ * Asked before it is put into the map, where a mistyped address would stay, and
+ * replicas would be sent to it. Main loop. */
+#ifndef NODE_SHELL_PEER_JOIN_PROBE_H
+#define NODE_SHELL_PEER_JOIN_PROBE_H
+
+#include "proto/base/macros.h"
+#include "proto/base/status.h"
+
+struct map_node;
+struct node;
+
+enum { MEETINGS_MAX = 16, MEET_MS = 4000 };
+
+/* OK; WRONG_NODE: at one of its addresses nobody answers, or somebody else.
+ * `why` names the address, the cause and what to look after; borrowed. */
+typedef void meet_done(struct node *n, void *arg, enum status st,
+                       const char *why);
+
+/* Dial both addresses of `who`: each has to answer with its directory id, and
+ * with TLS by a node's certificate that has its name. Then `done` is called,
+ * from the loop, after MEET_MS at the latest.
+ * BUSY     MEETINGS_MAX are under way: it is not
+ * INVALID  an address cannot be read; so */
+MUST_CHECK enum status meet_begin(struct node *n, const struct map_node *who,
+                                  meet_done *done, void *arg);
+
+#endif

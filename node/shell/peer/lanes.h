@@ -1,0 +1,117 @@
+/* lanes.h - what links.c and items.c share: the channels to other nodes.
+ *
+ *   links.c  connections: dialed and accepted, up and down
+ *   greet.c  hellos: who we are, and who the others are
+ *   items.c  what goes through them, and how much of it may wait
+ *   heal.c   the map, when it is lost or too old */
+#ifndef NODE_SHELL_PEER_LANES_H
+#define NODE_SHELL_PEER_LANES_H
+
+#include "node/core/peer/hello.h"
+#include "node/shell/node.h"
+#include "node/shell/peer/send_limit.h"
+#include "node/shell/post.h"
+#include "rpc/conn.h"
+#include "rpc/dialer.h"
+
+struct link;
+
+/* One channel to one node. */
+struct lane {
+    struct link *link;
+    enum channel channel;
+    struct dialer *dialer;  /* NULL: the other side dials */
+    struct conn *conn;      /* said hello; NULL: down */
+    bool dialed;            /* conn is the dialer's */
+    struct crowding crowding; /* of the bulk channel */
+    enum status told;       /* the trouble that the log tells of; OK: none */
+    unsigned shards;        /* of that node, as it said */
+    uint64_t number;        /* of conn */
+    instant since;          /* of the last change: up or down */
+    instant dialed_at;      /* a dialed connection that said no hello yet */
+};
+
+struct link {
+    struct links *links;
+    uint32_t node;
+    const char *refused;    /* why, when it came last; NULL: it was not */
+    bool knows_marks;       /* it takes a HELLO at any time */
+    bool knows_parts;       /* HELLO_KNOWS_PARTS */
+    uint32_t knows;         /* as its hello said */
+    instant asked_at;       /* does it live? INSTANT_NEVER: nobody doubts it */
+    struct lane lanes[2];
+};
+
+/* A connection that came to us. */
+struct accepted {
+    struct links *links;
+    struct conn *conn;
+    struct lane *lane;      /* once it said hello */
+    uint32_t heals;         /* this node shall bring a map; 0: none */
+    instant since;
+    struct accepted *next, **slot;
+};
+
+struct links {
+    struct node *n;
+    struct listener *listener;
+    struct link **v;
+    unsigned count;
+    struct accepted *accepted;
+    struct boots boots;
+    uint64_t last_number;   /* of connections that came up */
+    unsigned full;          /* lanes that are */
+    uint64_t marked_syncs;  /* of the log, when the last boot began */
+    instant marked_at;
+    bool redial;            /* a lane went down: see to it at the next tick */
+    bool stopping;
+};
+
+/* ---- links.c ---- */
+
+/* NULL: no such node is known. */
+struct link *link_of(const struct links *l, uint32_t node);
+/* Tell all loops what happened to the lane. */
+void lane_event(struct lane *lane, enum event_type type);
+/* The node says by `c`, which is closed, that it does not let us in. */
+void lane_refused(struct lane *lane, struct conn *c, const struct hello *h);
+
+/* ---- greet.c ---- */
+
+/* What was met in earlier lives; see links_load(). */
+MUST_CHECK enum status greet_load(struct links *l, char *error);
+/* Our cluster map; NULL: we belong to no cluster yet. */
+const struct cluster_map *greet_map(const struct links *l);
+void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
+               uint32_t to, enum channel channel, enum status status,
+               const char *why);
+/* May it talk to us? What this taught us is durable before anybody acts on it:
+ * it may be that we are refused. `*why` is static text. */
+MUST_CHECK enum status greet_check(struct links *l, const struct hello *h,
+                                   const char **why);
+/* Once in an hour that brought writes, begin a new boot and tell it: a copy may
+ * be made of a running node (lineage.h). */
+void greet_tick(struct links *l);
+/* The cluster's data may need by now what a node's program does not know. */
+void greet_outgrown(struct link *link, const struct cluster_map *map);
+/* A HELLO of somebody who is connected: a new boot, a question, a refusal. */
+void greet_again(struct lane *lane, struct slice payload);
+
+/* ---- items.c ---- */
+
+/* A frame of the node behind the lane. */
+void lane_items(struct lane *lane, const struct frame_header *h,
+                struct slice payload);
+
+/* ---- heal.c ---- */
+
+/* Has the speaker a cluster map that this node lacks and gets no other way? */
+bool heal_wants(const struct links *l, const struct hello *h);
+/* `node`, which has said that hello, shall bring it. */
+void heal_ask(struct accepted *a, uint32_t node);
+/* Who was asked, and is in our map by now, is to call again. */
+void heal_follow_map(struct links *l, const struct cluster_map *map);
+void heal_frame(struct accepted *a, const struct frame_header *h,
+                struct slice payload);
+
+#endif

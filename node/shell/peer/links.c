@@ -1,0 +1,607 @@
+/* links.c - connections to other nodes: two channels each, both ways.
+ *
+ * Between two nodes there is one connection per channel. Whose id is higher
+ * dials. Whose id is lower dials too when the channel has been down for a
+ * while, or when its own address in the map is out of date: the other may know
+ * only an address that is not true any more. It dials the control channel at
+ * once, because a node that has declared it lost never calls
+ * (node/core/peer/rejoin.h). The first frames are HELLO and its answer
+ * (node/core/peer/hello.h); only then the shards hear of the channel. A newer
+ * connection replaces an older one that the same side dialed; of two that both
+ * sides dialed the higher id's stays.
+ *
+ * With TLS the handshake has shown that the other end is a node; which one, its
+ * certificate has to prove before a HELLO is said or believed. */
+#include "node/shell/peer/links.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/core/peer/hello.h"
+#include "node/shell/datadir/removed.h"
+#include "node/shell/node.h"
+#include "node/shell/peer/lanes.h"
+#include "proto/base/log.h"
+#include "rpc/conn.h"
+#include "rpc/dialer.h"
+#include "rpc/listener.h"
+
+enum {
+    HELLO_MS = 5000,
+    DIAL_TOO_MS = 2000,        /* down for so long: the lower id dials, too */
+    STRANGER_PAYLOAD_MAX = 4096, /* of who has said no hello yet */
+};
+
+struct links *links_new(struct node *n)
+{
+    struct links *l = xcalloc(1, sizeof *l);
+
+    l->n = n;
+    l->marked_at = node_now();
+    return l;
+}
+
+enum status links_load(struct node *n, char *error)
+{
+    return greet_load(n->links, error);
+}
+
+struct link *link_of(const struct links *l, uint32_t node)
+{
+    for (unsigned i = 0; i < l->count; i++)
+        if (l->v[i]->node == node)
+            return l->v[i];
+    return NULL;
+}
+
+/* ---- up and down ---- */
+
+static const char *channel_name(enum channel c)
+{
+    return c == CHANNEL_CONTROL ? "control" : "bulk";
+}
+
+/* Each new trouble of a lane is told once, not at every try. */
+static bool tell(struct lane *lane, enum status why)
+{
+    bool news = lane->told != why;
+
+    lane->told = why;
+    return news;
+}
+
+void lane_event(struct lane *lane, enum event_type type)
+{
+    struct node *n = lane->link->links->n;
+    struct event e = {.type = type, .now = node_now()};
+
+    e.peer.node = lane->link->node;
+    e.peer.channel = lane->channel;
+    e.peer.shards = lane->shards;
+    e.peer.number = lane->number;
+    e.peer.full = lane->crowding.full;
+    e.peer.knows_parts = lane->link->knows_parts;
+    e.peer.older = ~lane->link->knows & HELLO_KNOWS_KEYS;
+    e.peer.level = hello_level(lane->link->knows);
+    if (type == EVENT_PEER_TRIED)
+        e.peer.since.ms = e.now.ms - dialer_try_age(lane->dialer).ms;
+    for (unsigned i = 0; i < n->n_loops; i++)
+        loop_post_event(&n->loops[0], &n->loops[i], &e);
+}
+
+/* False: the connection that is there stays. */
+static bool lane_up(struct lane *lane, struct conn *c, unsigned shards,
+                    bool dialed)
+{
+    struct links *l = lane->link->links;
+    struct conn *old = lane->conn;
+    bool higher = l->n->id > lane->link->node;
+
+    if (old && old != c && lane->dialed != dialed && lane->dialed == higher)
+        return false;
+    if (old && old != c) {
+        lane->conn = NULL;
+        lane_event(lane, EVENT_PEER_DOWN);
+        conn_close(old, STATUS_CANCELLED, "replaced by a newer connection");
+    }
+    lane->conn = c;
+    lane->shards = shards;
+    lane->dialed = dialed;
+    lane->told = STATUS_OK;
+    lane->link->asked_at = INSTANT_NEVER; /* an answer as good as any */
+    lane->number = ++l->last_number;
+    lane->since = node_now();
+    log_info("peer_up", "node=%u channel=%s%s", lane->link->node,
+             channel_name(lane->channel),
+             conn_stream(c)->ops->identity ? " tls=yes" : "");
+    lane_event(lane, EVENT_PEER_UP);
+    return true;
+}
+
+static void lane_down(struct lane *lane, struct conn *c, enum status why,
+                      const char *detail)
+{
+    if (lane->conn != c || !c)
+        return;
+    lane->conn = NULL;
+    lane->since = node_now();
+    lane->link->links->redial = true;
+    log_info("peer_down", "node=%u channel=%s why=%s detail=\"%s\"",
+             lane->link->node, channel_name(lane->channel),
+             status_name(why), detail);
+    lane_event(lane, EVENT_PEER_DOWN);
+}
+
+void lane_refused(struct lane *lane, struct conn *c, const struct hello *h)
+{
+    struct node *n = lane->link->links->n;
+
+    if (tell(lane, h->status))
+        log_warn("peer_refused_us", "node=%u status=%s detail=\"%.*s\"",
+                 lane->link->node, status_name(h->status), (int)h->detail.size,
+                 (const char *)h->detail.data);
+    conn_close(c, h->status, NULL);
+    if (h->status == STATUS_NOT_FOUND && h->to == n->id &&
+        !memcmp(h->cluster, n->dir.cluster, ID_BYTES)) {
+        /* It must not serve while it stops. */
+        const struct event e = {.type = EVENT_REFUSED, .now = node_now(),
+                                .refused.removed = true};
+        for (unsigned i = 0; i < n->n_loops; i++)
+            loop_post_event(&n->loops[0], &n->loops[i], &e);
+        removed_end(n);
+    }
+}
+
+static void hear(struct lane *lane, const struct frame_header *h,
+                 struct slice payload)
+{
+    if (h->type == MESSAGE_HELLO)
+        greet_again(lane, payload);
+    else
+        lane_items(lane, h, payload);
+}
+
+/* ---- names ---- */
+
+static const char misnamed[] =
+    "the peer's certificate is not for the name that its node has in the "
+    "cluster map";
+
+/* NULL if `c` may be node `id`'s: else the name that it would have to prove. A
+ * plain connection is there only while tls-mode allows it. */
+static const char *unproved(const struct links *l, struct conn *c, uint32_t id)
+{
+    const struct cluster_map *map = greet_map(l);
+    const struct map_node *m = map ? map_node_find(map, id) : NULL;
+    struct stream *s = conn_stream(c);
+
+    return m && m->name[0] && s->ops->identity && !tls_is_node(s, m->name)
+               ? m->name
+               : NULL;
+}
+
+/* Close `c`, which is the lane's or is to be, unless it proves its name. */
+static bool proves_name(struct lane *lane, struct conn *c)
+{
+    const char *name = unproved(lane->link->links, c, lane->link->node);
+    struct stream *s = conn_stream(c);
+
+    if (!name)
+        return true;
+    if (tell(lane, STATUS_WRONG_NODE))
+        log_warn("peer_refused", "node=%u name=%s certificate=%s why=\"%s\"",
+                 lane->link->node, name, s->ops->identity(s)->name, misnamed);
+    conn_close(c, STATUS_WRONG_NODE, misnamed);
+    return false;
+}
+
+/* The map may have got a name since they came up. */
+static void check_names(struct link *link)
+{
+    for (unsigned c = 0; c < 2; c++)
+        if (link->lanes[c].conn && !conn_closing(link->lanes[c].conn))
+            (void)proves_name(&link->lanes[c], link->lanes[c].conn);
+}
+
+/* ---- dialed ---- */
+
+static void on_dialed(struct dialer *d, struct conn *c)
+{
+    struct lane *lane = dialer_user(d);
+
+    if (!proves_name(lane, c))
+        return;
+    lane->dialed_at = node_now();
+    greet_say(lane->link->links, c, MESSAGE_HELLO, 1, lane->link->node,
+              lane->channel, STATUS_OK, "");
+}
+
+static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
+                            struct slice payload)
+{
+    struct lane *lane = dialer_user(d);
+    struct links *l = lane->link->links;
+    struct conn *c = dialer_conn(d);
+    struct hello hello = {0};
+    const char *why = "";
+    enum status st;
+
+    if (!c)
+        return;
+    if (lane->conn == c) {
+        hear(lane, h, payload);
+        return;
+    }
+    st = h->type == MESSAGE_HELLO_REPLY ? hello_decode(payload, &hello)
+                                        : STATUS_BAD_MESSAGE;
+    if (st != STATUS_OK)
+        why = "its hello cannot be read: another version?";
+    else /* also of who refuses us: it may know better who we are */
+        st = greet_check(l, &hello, &why);
+    if (st == STATUS_OK && hello.node != lane->link->node)
+        st = STATUS_WRONG_NODE;
+    /* Most refusals are over in a moment; the others may last for days. */
+    if ((st != STATUS_OK || hello.status != STATUS_OK) &&
+        instant_since(node_now(), lane->since).ms > DIAL_TOO_MS)
+        dialer_refused(d);
+    if (hello.status != STATUS_OK) {
+        lane_refused(lane, c, &hello);
+        return;
+    }
+    if (st != STATUS_OK) {
+        if (tell(lane, st))
+            log_warn("peer_refused", "node=%u status=%s why=\"%s\"",
+                     lane->link->node, status_name(st), why);
+        /* It has let us in, and so will never call and ask. */
+        if (hello.lineage.n)
+            greet_say(l, c, MESSAGE_HELLO, 1, hello.node, lane->channel, st,
+                      why);
+        conn_finish(c, st, why);
+        return;
+    }
+    lane->dialed_at = INSTANT_NEVER;
+    lane->link->knows_marks = hello.lineage.n;
+    lane->link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
+    lane->link->knows = hello.knows;
+    if (!lane_up(lane, c, hello.shards, true))
+        conn_close(c, STATUS_EXISTS, "the other side's connection stays");
+}
+
+static void tried(struct lane *lane)
+{
+    if (lane->channel == CHANNEL_CONTROL && lane->dialer && !lane->conn)
+        lane_event(lane, EVENT_PEER_TRIED);
+}
+
+static void on_dial_failed(struct dialer *d, enum status why,
+                           const char *detail)
+{
+    struct lane *lane = dialer_user(d);
+
+    tried(lane);
+    if (tell(lane, why) && !lane->conn)
+        log_warn("peer_unreachable", "node=%u channel=%s why=%s detail=\"%s\"",
+                 lane->link->node, channel_name(lane->channel),
+                 status_name(why), detail);
+}
+
+static void on_dialed_down(struct dialer *d, enum status why,
+                           const char *detail)
+{
+    struct lane *lane = dialer_user(d);
+
+    lane->dialed_at = INSTANT_NEVER;
+    if (why == STATUS_DENIED && !lane->conn) /* TLS, behind the handshake */
+        on_dial_failed(d, why, detail);
+    else
+        tried(lane);
+    if (lane->dialed)
+        lane_down(lane, lane->conn, why, detail);
+}
+
+static const struct dialer_events dialer_callbacks = {
+    .on_failed = on_dial_failed,
+    .on_up = on_dialed,
+    .on_frame = on_dialed_frame,
+    .on_down = on_dialed_down,
+};
+
+/* ---- accepted ---- */
+
+static void answer_hello(struct accepted *a, const struct frame_header *h,
+                         struct slice payload)
+{
+    struct links *l = a->links;
+    struct hello hello = {0};
+    struct link *link;
+    const char *why = "the first frame has to be a hello";
+    enum status st = h->type == MESSAGE_HELLO ? hello_decode(payload, &hello)
+                                              : STATUS_BAD_MESSAGE;
+
+    if (st == STATUS_WRONG_VERSION)
+        why = "the peer speaks another version";
+    if (st == STATUS_OK && l->n->dir.init == INIT_STATE_BLANK)
+        snprintf(l->n->expected_by, sizeof l->n->expected_by, "node %u",
+                 hello.node);
+    if (st == STATUS_OK && heal_wants(l, &hello)) {
+        l->n->id = hello.to;
+        greet_say(l, a->conn, MESSAGE_HELLO_REPLY, h->id, hello.node,
+                  hello.channel, STATUS_OK, "");
+        heal_ask(a, hello.node);
+        return;
+    }
+    if (st == STATUS_OK && unproved(l, a->conn, hello.node)) {
+        st = STATUS_WRONG_NODE;
+        why = misnamed;
+    }
+    if (st == STATUS_OK)
+        st = greet_check(l, &hello, &why);
+    link = st == STATUS_OK ? link_of(l, hello.node) : NULL;
+    if (st == STATUS_OK && (!link || l->stopping)) {
+        st = STATUS_WRONG_NODE;
+        why = l->stopping ? "this node is stopping"
+                          : "the peer is not known yet";
+    }
+    greet_say(l, a->conn, MESSAGE_HELLO_REPLY, h->id, hello.node,
+              hello.channel, st, st == STATUS_OK ? "" : why);
+    if (st != STATUS_OK) {
+        /* It will try again and again. */
+        link = link_of(l, hello.node);
+        if (!link || link->refused != why)
+            log_warn("peer_refused", "node=%u status=%s why=\"%s\"",
+                     hello.node, status_name(st), why);
+        if (link)
+            link->refused = why;
+        conn_finish(a->conn, st, why);
+        return;
+    }
+    link->refused = NULL;
+    link->knows_marks = hello.lineage.n;
+    link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
+    link->knows = hello.knows;
+    conn_limit(a->conn, FRAME_PAYLOAD_MAX);
+    if (lane_up(&link->lanes[hello.channel], a->conn, hello.shards, false))
+        a->lane = &link->lanes[hello.channel];
+    else
+        conn_close(a->conn, STATUS_EXISTS, "our own connection stays");
+}
+
+static void on_accepted_frame(struct conn *c, const struct frame_header *h,
+                              struct slice payload)
+{
+    struct accepted *a = conn_user(c);
+
+    if (a->heals) {
+        heal_frame(a, h, payload);
+        return;
+    }
+    if (!a->lane) {
+        answer_hello(a, h, payload);
+        return;
+    }
+    if (a->lane->conn == c)
+        hear(a->lane, h, payload);
+}
+
+static void on_accepted_close(struct conn *c, enum status why,
+                              const char *detail)
+{
+    struct accepted *a = conn_user(c);
+
+    if (a->lane)
+        lane_down(a->lane, c, why, detail);
+    else if (why != STATUS_CLOSED && !a->links->stopping)
+        log_info("peer_conn_closed", "why=%s detail=\"%s\"",
+                 status_name(why), detail);
+    *a->slot = a->next;
+    if (a->next)
+        a->next->slot = a->slot;
+    if (a->links->listener)
+        listener_left(a->links->listener);
+    free(a);
+}
+
+static const struct conn_events accepted_callbacks = {
+    .on_frame = on_accepted_frame,
+    .on_close = on_accepted_close,
+};
+
+static void on_accept(struct listener *listener, struct stream *stream,
+                      void *user)
+{
+    struct links *l = user;
+    struct accepted *a = xcalloc(1, sizeof *a);
+
+    (void)listener;
+    a->links = l;
+    a->since = node_now();
+    a->next = l->accepted;
+    a->slot = &l->accepted;
+    if (a->next)
+        a->next->slot = &a->next;
+    l->accepted = a;
+    a->conn = conn_new(l->n->peer_conns, stream, &accepted_callbacks, a);
+    conn_limit(a->conn, STRANGER_PAYLOAD_MAX);
+}
+
+bool links_listen(struct node *n, char *error)
+{
+    struct listener_options o = {
+        .address = n->o.peer_listen,
+        .conns_max = n->files.peers,
+        .always_reads = true,
+        .tls = security_accepting(&n->loops[0], TLS_PORT_PEER),
+    };
+
+    n->links->listener =
+        listener_new(n->loops[0].uv, &o, on_accept, n->links, error);
+    return n->links->listener != NULL;
+}
+
+/* ---- following the map ---- */
+
+/* Does the map know where we are? */
+static bool known_where(const struct node *n, const struct cluster_map *map)
+{
+    const struct map_node *self = map_node_find(map, n->id);
+
+    return self && !strcmp(self->peer_address, n->o.peer_advertise);
+}
+
+static void dial(struct links *l, struct lane *lane, const char *text,
+                 bool wanted)
+{
+    struct dialer_options o;
+    struct address address;
+    char error[ADDRESS_ERROR_SIZE];
+
+    if (!wanted || address_parse(slice_str(text), 0, &address, error)) {
+        if (lane->dialer && !wanted) {
+            dialer_free(lane->dialer);
+            lane->dialer = NULL;
+            if (lane->dialed)
+                lane_down(lane, lane->conn, STATUS_CANCELLED, "redialed");
+        }
+        return;
+    }
+    if (lane->dialer) {
+        if (!address_equal(dialer_address(lane->dialer), &address))
+            dialer_move(lane->dialer, &address);
+        return;
+    }
+    o = dialer_options_default(&address, (uint64_t)lane->link->node * 2 +
+                                             lane->channel + node_wall_ms());
+    o.backoff_max = MS(PEER_REDIAL_MS);
+    o.tls = security_dialling(l->n, "");
+    lane->dialer =
+        dialer_new(l->n->peer_conns, &o, &dialer_callbacks, lane);
+    dialer_start(lane->dialer);
+}
+
+static bool dial_wanted(const struct node *n, const struct cluster_map *map,
+                        const struct lane *lane)
+{
+    if (n->id > lane->link->node || !known_where(n, map))
+        return true;
+    if (lane->conn)
+        return lane->dialed;
+    return lane->channel == CHANNEL_CONTROL ||
+           instant_since(node_now(), lane->since).ms > DIAL_TOO_MS;
+}
+
+void links_follow_map(struct node *n)
+{
+    struct links *l = n->links;
+    const struct cluster_map *map = greet_map(l);
+
+    if (!map || l->stopping)
+        return;
+    if (l->listener)
+        listener_limit(l->listener, n->files.peers);
+    heal_follow_map(l, map);
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *m = &map->nodes[i];
+        struct link *link = link_of(l, m->id);
+        if (m->id == n->id)
+            continue;
+        if (!link) {
+            link = xcalloc(1, sizeof *link);
+            link->links = l;
+            link->node = m->id;
+            link->asked_at = INSTANT_NEVER;
+            for (unsigned c = 0; c < 2; c++)
+                link->lanes[c] = (struct lane){.link = link,
+                                               .channel = (enum channel)c,
+                                               .since = node_now(),
+                                               .dialed_at = INSTANT_NEVER};
+            l->v = xrealloc(l->v, (l->count + 1) * sizeof *l->v);
+            l->v[l->count++] = link;
+        }
+        greet_outgrown(link, map);
+        check_names(link);
+        for (unsigned c = 0; c < 2; c++)
+            dial(l, &link->lanes[c], m->peer_address,
+                 dial_wanted(n, map, &link->lanes[c]));
+    }
+}
+
+/* A node that the map does not have any more. (No link goes while a frame of it
+ * is being looked at.) */
+static void drop(struct links *l, unsigned at)
+{
+    struct link *link = l->v[at];
+
+    for (struct accepted *a = l->accepted; a; a = a->next)
+        if (a->lane && a->lane->link == link)
+            conn_close(a->conn, STATUS_WRONG_NODE, "the node was removed");
+    for (unsigned c = 0; c < 2; c++) {
+        struct lane *lane = &link->lanes[c];
+        lane_down(lane, lane->conn, STATUS_WRONG_NODE, "the node was removed");
+        dialer_free(lane->dialer);
+        l->full -= lane->crowding.full;
+    }
+    for (struct accepted *a = l->accepted; a; a = a->next)
+        if (a->lane && a->lane->link == link)
+            a->lane = NULL;
+    log_info("peer_removed", "node=%u", link->node);
+    boots_forget(&l->boots, link->node); /* saved with the next that is met */
+    l->v[at] = l->v[--l->count];
+    free(link);
+}
+
+static void drop_removed(struct links *l)
+{
+    const struct cluster_map *map = greet_map(l);
+
+    for (unsigned i = l->count; map && i-- > 0;)
+        if (!map_node_find(map, l->v[i]->node))
+            drop(l, i);
+}
+
+/* Connections that never said hello do not stay. */
+void links_tick(struct node *n)
+{
+    instant now = node_now();
+    struct links *l = n->links;
+
+    if (l->redial || n->loops[0].ticks % 10 == 0) {
+        l->redial = false;
+        links_follow_map(n);
+    }
+    if (n->loops[0].ticks % 10 == 0) {
+        drop_removed(l);
+        greet_tick(l);
+    }
+    for (unsigned i = 0; i < l->count; i++)
+        for (unsigned c = 0; c < 2; c++) {
+            struct lane *lane = &l->v[i]->lanes[c];
+            struct conn *dialed =
+                lane->dialer ? dialer_conn(lane->dialer) : NULL;
+            if (dialed && dialed != lane->conn &&
+                instant_since(now, lane->dialed_at).ms > HELLO_MS)
+                conn_close(dialed, STATUS_TIMEOUT, "no answer to the hello");
+        }
+    for (struct accepted *a = n->links->accepted; a; a = a->next)
+        if (!a->lane && instant_since(now, a->since).ms > HELLO_MS)
+            conn_close(a->conn, STATUS_TIMEOUT,
+                       a->heals ? "no map came that is of use"
+                                : "no hello came");
+}
+
+void links_stop(struct node *n)
+{
+    struct links *l = n->links;
+
+    l->stopping = true;
+    for (unsigned i = 0; i < l->count; i++)
+        for (unsigned c = 0; c < 2; c++) {
+            struct lane *lane = &l->v[i]->lanes[c];
+            dialer_free(lane->dialer);
+            lane->dialer = NULL;
+            lane->conn = NULL; /* a dialed one is gone with it */
+        }
+    listener_free(l->listener);
+    l->listener = NULL;
+}

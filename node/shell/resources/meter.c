@@ -1,0 +1,130 @@
+/* meter.c - see meter.h. */
+#include "node/shell/resources/meter.h"
+
+#define X(name, wire, retry, text)                                             \
+    _Static_assert((wire) < METER_STATUSES, "a status has no counter");
+STATUS_LIST(X)
+#undef X
+
+static struct meter_door *door_of(struct meter *m, struct origin o)
+{
+    return &m->doors[o.conn & (DOORS_MAX - 1)];
+}
+
+static void count(struct meter_door *d, enum op op)
+{
+    if ((unsigned)op < OP_NEXT) /* a refused one may name any */
+        d->requests[op]++;
+}
+
+/* Another node may answer with a status that this program does not know. */
+static void count_end(struct meter *m, enum status status)
+{
+    if (meter_is_error(status))
+        m->errors[status_known(status) ? status : STATUS_INTERNAL]++;
+}
+
+/* A watch stays for as long as its client likes: it is not waited for, and has
+ * no stamp. So it is with a wait, which is asked for again however it ends. */
+void meter_request(struct meter *m, struct request *q, uint32_t us)
+{
+    count(door_of(m, q->from), q->operation.op);
+    if (q->operation.op == OP_WATCH || q->operation.op == OP_AWAIT)
+        return;
+    q->from.at = us ? us : UINT32_MAX;
+    m->in_flight++;
+}
+
+/* The answers of other nodes name them, so that the client goes there next
+ * time; so do refusals, which say who should have been asked. */
+static bool is_forwarded(const struct reply *r, uint32_t self)
+{
+    return r->hint_node && r->hint_node != self &&
+           r->status != STATUS_NOT_LEADER && r->status != STATUS_MOVED &&
+           r->status != STATUS_UNAVAILABLE;
+}
+
+void meter_reply(struct meter *m, const struct effect *e, uint32_t self,
+                 uint32_t us)
+{
+    const struct reply *r = &e->reply.reply;
+    enum op op = e->reply.op;
+    uint32_t took = us - e->reply.to.at;
+
+    if (op != OP_AWAIT && (op != OP_WATCH || r->status != STATUS_CANCELLED))
+        count_end(m, r->status);
+    if (!e->reply.to.at)
+        return;
+    m->in_flight--;
+    door_of(m, e->reply.to)->forwarded += is_forwarded(r, self);
+    if (op == OP_GET || op == OP_LOOK)
+        durations_add(&m->requests[METER_READ], took);
+    else if (op == OP_SCAN)
+        durations_add(&m->requests[METER_SCAN], took);
+    else if (operation_is_write(op))
+        durations_add(&m->requests[METER_WRITE], took);
+}
+
+void meter_cancelled(struct meter *m)
+{
+    m->in_flight--;
+}
+
+void meter_refused(struct meter *m, unsigned door, enum op op, enum status why)
+{
+    count(&m->doors[door], op);
+    count_end(m, why);
+}
+
+static void merge_door(struct meter_door *to, const struct meter_door *from)
+{
+    for (unsigned op = 0; op < OP_NEXT; op++)
+        to->requests[op] += from->requests[op];
+    to->forwarded += from->forwarded;
+    to->traffic.opened += from->traffic.opened;
+    to->traffic.closed += from->traffic.closed;
+    to->traffic.malformed += from->traffic.malformed;
+    to->traffic.received += from->traffic.received;
+    to->traffic.sent += from->traffic.sent;
+}
+
+void meter_merge(struct meter *to, const struct meter *from)
+{
+    to->in_flight += from->in_flight;
+    for (unsigned i = 0; i < DOORS_MAX; i++)
+        merge_door(&to->doors[i], &from->doors[i]);
+    for (unsigned i = 0; i < METER_STATUSES; i++)
+        to->errors[i] += from->errors[i];
+    for (unsigned i = 0; i < METER_LOGINS; i++)
+        to->logins[i] += from->logins[i];
+    to->denied += from->denied;
+    to->notifications_missing += from->notifications_missing;
+    for (unsigned i = 0; i < METER_KINDS; i++)
+        durations_merge(&to->requests[i], &from->requests[i]);
+    durations_merge(&to->apply, &from->apply);
+    durations_merge(&to->sync, &from->sync);
+}
+
+void meter_synced(struct recent_syncs *r, instant now, uint64_t us)
+{
+    uint64_t number = now.ms / METER_SPAN_MS;
+    unsigned i = number % 2;
+
+    if (r->spans[i].number != number)
+        r->spans[i].all = r->spans[i].slow = 0;
+    r->spans[i].number = number;
+    r->spans[i].all++;
+    r->spans[i].slow += us > METER_SLOW_SYNC_US;
+}
+
+void meter_recent(const struct recent_syncs *r, instant now, unsigned *all,
+                  unsigned *slow)
+{
+    *all = *slow = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        if (r->spans[i].number + 1 < now.ms / METER_SPAN_MS)
+            continue;
+        *all += r->spans[i].all;
+        *slow += r->spans[i].slow;
+    }
+}

@@ -1,0 +1,231 @@
+/* vitals.c - see vitals.h. */
+#include "node/shell/resources/vitals.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/shell/peer/join.h"
+#include "node/shell/peer/lanes.h"
+#include "node/shell/store/stores.h"
+#include "node/shell/wal/log_trim.h"
+#include "node/store/store.h"
+#include "node/store/store_env.h"
+#include "proto/auth/rights.h"
+#include "rpc/listener.h"
+
+/* ---- the node's, on the main loop ---- */
+
+static enum node_condition condition_of(const struct node *n)
+{
+    if (n->stopping || n->dir.init > INIT_STATE_ACTIVE) /* it was removed */
+        return CONDITION_STOPPING;
+    if (n->dir.lineage.refused)
+        return CONDITION_REFUSED;
+    if (n->dir.init == INIT_STATE_BLANK)
+        return CONDITION_BLANK;
+    if (n->dir.init == INIT_STATE_ACTIVE && !n->dir.map)
+        return CONDITION_WITHOUT_MAP;
+    return n->loops[0].shard ? CONDITION_SERVING : CONDITION_INITIALISING;
+}
+
+static void add_disk(const struct node *n, struct vitals *v)
+{
+    const struct wal *wal = n->journal.wal;
+
+    v->disk_free = n->disk_free;
+    v->disk_reserve = n->o.disk_reserve_bytes + n->disk_needs;
+    if (!wal)
+        return;
+    v->disk_low = n->disk_low || !wal_accepts_entries(wal);
+    v->log_bytes = wal_bytes(wal);
+    if (relief_damage(n))
+        snprintf(v->log_damage, sizeof v->log_damage, "%s", relief_damage(n));
+    meter_recent(&n->recent_syncs, node_now(), &v->syncs, &v->slow_syncs);
+    /* A new node's first write waits for a segment, as do those of a full
+     * disk: not for a sync. */
+    if (disk_syncs(n->disk) && !v->disk_low)
+        v->unsynced_ms = wal_oldest_age(wal, node_now_us()) / 1000;
+}
+
+static void add_node(const struct loop *main, struct vitals *v)
+{
+    const struct node *n = main->node;
+
+    v->condition = condition_of(n);
+    v->uptime_ms = node_now().ms - n->started_ms;
+    v->wall_ms = node_wall_ms();
+    v->insecure = n->o.security.insecure;
+    security_state(n, &v->security);
+    if (n->dir.map) {
+        v->map_epoch = n->dir.map->epoch;
+        v->map_level = MAX_OF(n->dir.map->level, 1u);
+    }
+    add_disk(n, v);
+    v->log_drops = log_writer_drops();
+    /* One that is joining hears from its cluster, too. */
+    if (n->dir.init == INIT_STATE_BLANK && (!n->joining || join_trouble(n)))
+        snprintf(v->expected_by, sizeof v->expected_by, "%s", n->expected_by);
+    if (!main->shard)
+        return;
+    v->n_peers = vitals_peers(main->shard, v->peers);
+    v->clock_skew_ms = vitals_clock_skew(main->shard);
+    v->clock_note = shard_clock_note(main->shard);
+}
+
+static void add_links(const struct node *n, struct vitals *v)
+{
+    struct conn_stats all = conn_set_stats(n->peer_conns);
+
+    v->peer_traffic = (struct conn_traffic){
+        .opened = all.opened,
+        .closed = all.opened - conn_set_count(n->peer_conns),
+        .malformed = all.malformed,
+        .received = all.bytes_in,
+        .sent = all.bytes_out,
+    };
+    if (n->links->listener)
+        v->peers_turned_away = listener_refused(n->links->listener);
+    for (unsigned i = 0; i < v->n_peers; i++) {
+        const struct link *link = link_of(n->links, v->peers[i].node);
+        const struct conn *c = link ? link->lanes[CHANNEL_CONTROL].conn : NULL;
+        v->round_trip_us[i] = c && v->peers[i].up ? conn_round_trip_us(c) : 0;
+    }
+}
+
+static void add_caches(const struct node *n, struct vitals *v)
+{
+    struct store_env_stats stats;
+
+    store_env_stats(n->env, &stats);
+    v->memory.unflushed = stats.memtable_bytes;
+    v->memory.block_cache = stats.cache_bytes;
+    v->memory.row_caches = stats.row_cache_bytes;
+}
+
+static void name_keyspaces(const struct cluster_map *map, struct vitals *v)
+{
+    v->keyspaces = xcalloc(map->n_keyspaces, sizeof *v->keyspaces);
+    for (unsigned i = 0; i < map->n_keyspaces; i++) {
+        const struct map_keyspace *k = &map->keyspaces[i];
+        struct keyspace_vitals *to = &v->keyspaces[v->n_keyspaces];
+        if (!k->counted || k->state != KEYSPACE_ACTIVE)
+            continue;
+        to->id = k->id;
+        to->bytes_max = k->bytes_max;
+        memcpy(to->name, k->name, sizeof to->name);
+        v->n_keyspaces++;
+    }
+}
+
+/* ---- each loop's ---- */
+
+static void add_doors(const struct loop *l, struct vitals *v)
+{
+    for (unsigned i = 0; i < l->node->o.n_doors; i++) {
+        const struct door *d = l->node->o.doors[i];
+        v->doors[i].name = d->name;
+        if (d->look)
+            d->look(l, &v->doors[i].look);
+    }
+}
+
+static void add_stores(const struct loop *l, struct vitals *v)
+{
+    unsigned max = shard_map(l->shard)->n_groups;
+    struct replica_status *all = xcalloc(max, sizeof *all);
+    unsigned n = shard_replicas(l->shard, all, max);
+
+    if (v->depth == VITALS_GROUPS && n)
+        v->groups = xrealloc(v->groups, (v->n_groups + n) * sizeof *v->groups);
+    for (unsigned i = 0; i < n; i++) {
+        struct store *store = stores_find(l, all[i].group);
+        struct store_stats stats = {0};
+        if (store)
+            store_stats(store, &stats);
+        v->store_bytes += stats.table_bytes + stats.memtable_bytes;
+        v->keys += all[i].group ? stats.keys_estimate : 0;
+        if (v->depth == VITALS_GROUPS)
+            v->groups[v->n_groups++] = (struct group_vitals){
+                .group = all[i].group,
+                .leader = all[i].leader,
+                .term = all[i].term,
+                .applied = all[i].applied_index,
+                .lag = vitals_lag(l->shard, all[i].group),
+                .store_bytes = stats.table_bytes + stats.memtable_bytes,
+                .keys = stats.keys_estimate,
+            };
+    }
+    free(all);
+}
+
+void vitals_of_loop(struct loop *l, struct vitals *v)
+{
+    if (!l->index)
+        add_node(l, v);
+    add_doors(l, v);
+    if (l->shard)
+        vitals_add(l->shard, &v->shards);
+    else if (v->condition == CONDITION_SERVING)
+        v->condition = CONDITION_INITIALISING; /* this loop is about to begin */
+    if (v->depth == VITALS_HEALTH)
+        return;
+    meter_merge(&v->meter, &l->meter);
+    if (!l->index) {
+        v->access_epoch = rights_access(l->rights)->epoch;
+        add_links(l->node, v);
+        add_caches(l->node, v);
+    }
+    if (!l->shard)
+        return;
+    if (!l->index)
+        name_keyspaces(shard_map(l->shard), v);
+    vitals_add_keyspaces(l->shard, v->keyspaces, v->n_keyspaces);
+    shard_add_memory(l->shard, &v->memory);
+    add_stores(l, v);
+}
+
+void vitals_release(struct vitals *v)
+{
+    free(v->keyspaces);
+    free(v->groups);
+}
+
+/* ---- the round ---- */
+
+struct round {
+    struct post post;
+    vitals_done *done;
+    struct vitals vitals;
+};
+
+static void run_end(struct loop *main, struct post *p)
+{
+    struct round *r = CONTAINER_OF(p, struct round, post);
+
+    r->done(main, &r->vitals);
+    vitals_release(&r->vitals);
+    free(r);
+}
+
+static void run_add(struct loop *l, struct post *p)
+{
+    struct round *r = CONTAINER_OF(p, struct round, post);
+    unsigned next = (l->index + 1) % l->node->n_loops;
+
+    vitals_of_loop(l, &r->vitals);
+    if (!next)
+        p->run = run_end;
+    post_to(l, &l->node->loops[next], p);
+}
+
+void vitals_gather(struct loop *main, enum vitals_depth depth,
+                   vitals_done *done)
+{
+    struct round *r = xcalloc(1, sizeof *r);
+
+    r->post.run = run_add;
+    r->post.bytes = sizeof *r;
+    r->done = done;
+    r->vitals.depth = depth;
+    run_add(main, &r->post);
+}

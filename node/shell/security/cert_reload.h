@@ -1,0 +1,41 @@
+/* cert_reload.h - when the files of TLS are looked at, and when they are read.
+ *
+ * A stamp is a number that changes with any of the files. They are read when it
+ * has changed and then stood still; whoever replaces a certificate and its key
+ * takes two steps, so a failure is first tried again quietly. It is tried again
+ * for ever, also with the same stamp: a certificate may become valid. Pure. */
+#ifndef NODE_SHELL_SECURITY_CERT_RELOAD_H
+#define NODE_SHELL_SECURITY_CERT_RELOAD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/base/time.h"
+
+enum {
+    RENEWAL_LOOK_MS = 10000,
+    RENEWAL_STILL_MS = 2000,
+    RENEWAL_PATIENCE_MS = 60000,
+};
+
+struct renewal {
+    uint32_t seen;   /* the stamp at the last look */
+    bool pending;    /* what is in the files is not in use */
+    bool bad;        /* ... and that is worth an alarm */
+    instant failing; /* since when; INSTANT_NEVER: it is not */
+    instant look_at;
+};
+
+/* Files with this stamp were read, and are in use. */
+void renewal_init(struct renewal *r, uint32_t stamp, instant now);
+
+/* A look finds this stamp: are they to be read? */
+bool renewal_wants(const struct renewal *r, uint32_t stamp);
+
+/* They were not to be read. */
+void renewal_saw(struct renewal *r, uint32_t stamp, instant now);
+
+/* They were, in vain. `asked`: by somebody who says that they are ready. */
+void renewal_failed(struct renewal *r, uint32_t stamp, bool asked, instant now);
+
+#endif

@@ -1,0 +1,43 @@
+/* password_worker.h - passwords are hashed on a thread of their own.
+ *
+ * One for the node, begun when it is first needed: however many log in, they
+ * take one core and 16 MiB at most, and none of libuv's workers, which read
+ * values. */
+#ifndef NODE_SHELL_SECURITY_PASSWORD_WORKER_H
+#define NODE_SHELL_SECURITY_PASSWORD_WORKER_H
+
+#include "node/shell/post.h"
+#include "proto/auth/access.h"
+
+struct secrets;
+
+enum { SECRETS_WAITING_MAX = 128, HASHING_NO_MATCH = -1 };
+
+/* Which of these hashes is this password's? */
+struct hashing {
+    struct post post; /* `run` gets the answer, on the loop that has asked */
+    char password[ACCESS_PASSWORD_MAX + 1]; /* wiped by then */
+    char hashes[ACCESS_SECRETS_MAX][ACCESS_HASH_MAX + 1];
+    unsigned n_hashes; /* 0 takes as long as 1 */
+    bool make;         /* if none is, make one */
+
+    enum status status; /* OK, NO_MEMORY */
+    int match;
+    char made[ACCESS_HASH_MAX + 1];
+
+    struct loop *from; /* private, as is this: */
+    struct hashing *next;
+};
+
+struct secrets *secrets_new(void);
+/* Fill in the question: `u` (may be NULL) has the hashes. `password` is one
+ * that access_password_fault() likes. Copies. */
+void hashing_init(struct hashing *h, struct slice password,
+                  const struct access_user *u);
+/* From any loop; borrows `h` until it is answered.
+ * BUSY  SECRETS_WAITING_MAX wait; there will be no answer */
+MUST_CHECK enum status secrets_ask(struct loop *l, struct hashing *h);
+/* The loops have stopped: answer nothing more. Waits for one hash at most. */
+void secrets_stop(struct secrets *s);
+
+#endif

@@ -1,0 +1,127 @@
+/* plaintext_check.c - see plaintext_check.h. */
+#include "node/shell/security/plaintext_check.h"
+
+#include <netdb.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "node/shell/node.h"
+#include "proto/base/log.h"
+
+static const char mark[] = "guarded";
+
+struct port {
+    const char *setting;
+    const struct address *address; /* no host: it is not listened to */
+};
+
+static bool is_loopback(const struct addrinfo *at)
+{
+    const struct sockaddr_in *v4 = (const void *)at->ai_addr;
+    const struct sockaddr_in6 *v6 = (const void *)at->ai_addr;
+
+    if (at->ai_family == AF_INET)
+        return ntohl(v4->sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+    return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr) ||
+           (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr) &&
+            v6->sin6_addr.s6_addr[12] == IN_LOOPBACKNET);
+}
+
+/* A name that there is not is the listener's to complain of; one that cannot be
+ * looked up now may be there in a moment. */
+static bool is_public(const char *host)
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    bool public = false;
+    int rv = getaddrinfo(host, NULL, &hints, &found);
+
+    if (rv)
+        return rv != EAI_NONAME;
+    for (const struct addrinfo *at = found; at; at = at->ai_next)
+        public = public || !is_loopback(at);
+    freeaddrinfo(found);
+    return public;
+}
+
+static bool requires_tls(const struct security_options *s)
+{
+    return s->cert[0] && !s->plain_too;
+}
+
+/* The first one that is; its setting is NULL if none. */
+static struct port exposed_port(const struct node_options *o)
+{
+    const struct port ports[] = {
+        {"listen", &o->client_listen},
+        {"peer-listen", &o->peer_listen},
+        {"redis-listen", &o->redis_listen},
+        {"http-listen", &o->http_listen},
+    };
+
+    for (unsigned i = 0; i < ARRAY_LEN(ports); i++)
+        if (!requires_tls(&o->security) && ports[i].address->host[0] &&
+            is_public(ports[i].address->host))
+            return ports[i];
+    return (struct port){0};
+}
+
+static bool has(const char *data, const char *name)
+{
+    char path[4200];
+
+    snprintf(path, sizeof path, "%s/%s", data, name);
+    return !access(path, F_OK);
+}
+
+bool exposure_is_inherited(const char *data)
+{
+    /* An identity that is lost comes back (datadir.h). */
+    return !has(data, mark) &&
+           (has(data, "identity") || has(data, "copies/identity") ||
+            has(data, "map"));
+}
+
+bool exposure_check(const struct node_options *o, char *error)
+{
+    struct port p;
+
+    if (o->security.insecure || exposure_is_inherited(o->data))
+        return true;
+    p = exposed_port(o);
+    if (!p.setting)
+        return true;
+    snprintf(error, SECURITY_ERROR_SIZE,
+             "%s: %s can be reached by others: %s, or say insecure "
+             "(docs/SECURITY.md)", p.setting, p.address->host,
+             o->security.plain_too
+                 ? "tls-mode allow lets them in without TLS: use require"
+                 : "give tls-cert, tls-key and tls-ca");
+    return false;
+}
+
+bool exposure_start(const struct node_options *o, bool inherited)
+{
+    static const char text[] =
+        "This node serves no address beyond loopback without TLS, unless its "
+        "settings say insecure.\n";
+    struct port p = exposed_port(o);
+
+    if ((!inherited || requires_tls(&o->security)) && !has(o->data, mark) &&
+        file_replace(o->data, mark, slice_str(text)) != STATUS_OK)
+        log_warn("mark_not_kept", "path=%s/%s", o->data, mark);
+    if (!p.setting)
+        return false;
+    if (o->security.insecure)
+        log_warn("insecure", "setting=%s host=%s why=\"whoever reaches it can "
+                 "read and change all data, without TLS\"", p.setting,
+                 p.address->host);
+    else
+        log_error("insecure", "setting=%s host=%s why=\"WHOEVER REACHES IT CAN "
+                  "READ AND CHANGE ALL DATA, without TLS. This node starts "
+                  "only because an earlier release made its data directory\" "
+                  "help=\"docs/SECURITY.md, Changing over; or say insecure\"",
+                  p.setting, p.address->host);
+    return true;
+}

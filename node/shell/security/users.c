@@ -1,0 +1,155 @@
+/* users.c - see users.h. The file: header | cluster id | document. */
+#include "node/shell/security/users.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "node/shell/doors.h"
+#include "node/shell/node.h"
+#include "node/shell/post.h"
+#include "proto/auth/rights.h"
+#include "proto/base/log.h"
+
+enum { FILE_LEVEL = 1, SAVE_AGAIN_TICKS = 100 };
+static const char name[] = "access"; /* its magic, too */
+
+static bool is_unknown(const struct rights *t, const struct cluster_map *map)
+{
+    const struct access *a = rights_access(t);
+
+    return map && !a->guarded && a->epoch < map->access_epoch;
+}
+
+/* ---- to the loops ---- */
+
+struct rights_post {
+    struct post post;
+    struct rights *rights;
+    bool unknown;
+};
+
+static void run_rights(struct loop *l, struct post *p)
+{
+    struct rights_post *x = CONTAINER_OF(p, struct rights_post, post);
+    struct rights *before = l->rights;
+
+    l->rights = x->rights;
+    l->rights_unknown = x->unknown;
+    doors_rights_changed(l);
+    rights_free(before);
+    free(x);
+}
+
+static void publish(struct node *n, struct rights *t, bool unknown)
+{
+    for (unsigned i = 0; i < n->n_loops; i++) {
+        struct rights_post *x = xcalloc(1, sizeof *x);
+        *x = (struct rights_post){.post = {.run = run_rights},
+                                  .rights = rights_ref(t),
+                                  .unknown = unknown};
+        post_to(&n->loops[0], &n->loops[i], &x->post);
+    }
+}
+
+void users_follow_map(struct node *n, const struct cluster_map *map)
+{
+    struct loop *main = &n->loops[0];
+
+    if (is_unknown(main->rights, map) != main->rights_unknown)
+        publish(n, main->rights, !main->rights_unknown);
+}
+
+/* ---- the file ---- */
+
+static void keep(struct node *n)
+{
+    struct slice document = rights_bytes(n->loops[0].rights);
+    struct buf b = {0};
+
+    buf_grow(&b, FILE_HEADER_BYTES);
+    buf_append(&b, n->dir.cluster, ID_BYTES);
+    buf_append(&b, document.data, document.size);
+    file_seal(&b, name, FILE_LEVEL);
+    n->users_unsaved = file_keep(n->dir.path, name, buf_slice(&b)) != STATUS_OK;
+    if (n->users_unsaved)
+        log_error("users_not_saved", "epoch=%" PRIu64, access_epoch(document));
+    buf_release(&b);
+}
+
+void users_save(struct node *n)
+{
+    const struct access *a;
+    struct rights *t;
+
+    if (rights_new(shard_access(n->loops[0].shard), &t) != STATUS_OK)
+        node_die("users", "the shard has taken what cannot be read");
+    a = rights_access(t);
+    log_audit("audit_users", "epoch=%" PRIu64 " users=%u roles=%u", a->epoch,
+              a->n_users, a->n_roles);
+    /* What is withdrawn does not wait for the disk. */
+    publish(n, t, is_unknown(t, n->dir.map));
+    post_flush(&n->loops[0]);
+    keep(n);
+    rights_free(t);
+}
+
+void users_tick(struct node *n)
+{
+    if (n->users_unsaved && n->loops[0].ticks % SAVE_AGAIN_TICKS == 0)
+        keep(n);
+}
+
+static enum status unseal(const struct node *n, const struct buf *bytes,
+                          struct rights **out)
+{
+    struct slice rest;
+    enum status st = file_unseal(bytes, name, FILE_LEVEL, &rest);
+
+    *out = NULL;
+    if (st != STATUS_OK)
+        return st;
+    if (rest.size <= ID_BYTES ||
+        memcmp(rest.data, n->dir.cluster, ID_BYTES) != 0)
+        return STATUS_CORRUPT;
+    st = rights_new(slice_of(rest.data + ID_BYTES, rest.size - ID_BYTES), out);
+    return st == STATUS_OK || st == STATUS_WRONG_VERSION ? st : STATUS_CORRUPT;
+}
+
+static enum status check(const void *node, const struct buf *bytes)
+{
+    struct rights *t;
+    enum status st = unseal(node, bytes, &t);
+
+    rights_free(t);
+    return st;
+}
+
+enum status users_open(struct node *n, char *error)
+{
+    struct rights *t = NULL;
+    struct buf bytes = {0};
+    enum status st = n->dir.init == INIT_STATE_ACTIVE
+                         ? file_recall(n->dir.path, name, check, n, &bytes)
+                         : STATUS_NOT_FOUND;
+
+    if (st == STATUS_OK)
+        st = unseal(n, &bytes, &t);
+    buf_release(&bytes);
+    if (st == STATUS_WRONG_VERSION || st == STATUS_DENIED) {
+        datadir_explain(&n->dir, st, name, error);
+        return st;
+    }
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND)
+        log_warn("users_not_read", "path=%s/%s status=%s", n->dir.path, name,
+                 status_name(st));
+    for (unsigned i = 0; i < n->n_loops; i++) {
+        struct loop *l = &n->loops[i];
+        if (t) {
+            rights_free(l->rights);
+            l->rights = rights_ref(t);
+        }
+        l->rights_unknown = is_unknown(l->rights, n->dir.map);
+    }
+    rights_free(t);
+    return STATUS_OK;
+}

@@ -1,0 +1,31 @@
+/* users.h - the users and roles that this node goes by.
+ *
+ * The first shard gets their document (node/core/jobs/users.h). Here it is kept
+ * in the file `access`, for a start without anybody to ask, and made a table
+ * that all loops share: loop.rights. Doors hear of each change.
+ *
+ * A node that knows of no users while its map says that their document has
+ * changed cannot tell whether it may serve strangers. Until it has that
+ * document it serves nobody: loop.rights_unknown. So a node that has joined,
+ * or lost the file, is never open by accident.
+ *
+ * On the main loop. */
+#ifndef NODE_SHELL_SECURITY_USERS_H
+#define NODE_SHELL_SECURITY_USERS_H
+
+#include "proto/map/map.h"
+
+struct node;
+
+/* Read the file; the loops are made, and do not run yet. One that is damaged
+ * is fetched anew. On failure a line in error[DATADIR_ERROR_SIZE].
+ * WRONG_VERSION, DENIED */
+MUST_CHECK enum status users_open(struct node *n, char *error);
+/* The loops are about to get this map. */
+void users_follow_map(struct node *n, const struct cluster_map *map);
+/* EFFECT_ACCESS_SAVE. */
+void users_save(struct node *n);
+/* Every 100 ms: what could not be written is tried again. */
+void users_tick(struct node *n);
+
+#endif

@@ -1,0 +1,53 @@
+/* adaptive_rate.c - see adaptive_rate.h. Both quantiles are found by steps that
+ * are in balance when one of 100 is above: no memory, no sorting, and old times
+ * fade. */
+#include "node/shell/snapshot/adaptive_rate.h"
+
+#include "proto/base/macros.h"
+
+#define ABOVE 0.01 /* of all writes */
+#define USUAL_MIN_MS 2.0
+#define USUAL_MAX_MS 200.0
+#define SHARE_FIRST (1.0 / 8) /* until it is known what that does */
+#define GROWS 1.5             /* while nobody writes */
+
+void heed_init(struct heed *h)
+{
+    *h = (struct heed){.usual_ms = 2 * USUAL_MIN_MS, .share = SHARE_FIRST};
+}
+
+static double within(double x, double min, double max)
+{
+    return MIN_OF(MAX_OF(x, min), max);
+}
+
+/* How many more than one of 100 took longer than `limit`. */
+static double too_many(const unsigned *by_ms, unsigned n, double limit,
+                       unsigned *all)
+{
+    unsigned above = 0;
+
+    *all = 0;
+    for (unsigned ms = 0; ms < n; ms++) {
+        *all += by_ms[ms];
+        above += ms > limit ? by_ms[ms] : 0;
+    }
+    return above - ABOVE * *all;
+}
+
+void heed_hear(struct heed *h, const unsigned *by_ms, unsigned n, bool moves)
+{
+    unsigned all;
+    double many;
+
+    if (!moves) {
+        many = too_many(by_ms, n, h->usual_ms, &all);
+        h->usual_ms = within(h->usual_ms * within(1 + many / 20, 0.9, 1.1),
+                             USUAL_MIN_MS, USUAL_MAX_MS);
+        h->share = all ? SHARE_FIRST : MIN_OF(h->share * GROWS, 1);
+        return;
+    }
+    many = too_many(by_ms, n, h->usual_ms * 3 / 2, &all);
+    h->share *= all ? within(1 - many / 5, 0.5, 1.1) : GROWS;
+    h->share = within(h->share, HEED_SHARE_MIN, 1);
+}

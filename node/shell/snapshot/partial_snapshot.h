@@ -1,0 +1,40 @@
+/* partial_snapshot.h - what of a snapshot has come, kept until the next one can
+ * use it.
+ *
+ * groups/N/half-XXXX is filled file by file. A file that is still coming has a
+ * name that RocksDB takes for a temporary one; whole and synced it gets its
+ * own. So whatever has its own name is whole, also after a power cut, and a
+ * later install takes it over if the checkpoint that it gets has the same file
+ * (snapshot_file_same()). A directory that is complete becomes store-XXXX.
+ *
+ * Everything here WAITS for the disk: on workers. */
+#ifndef NODE_SHELL_SNAPSHOT_PARTIAL_SNAPSHOT_H
+#define NODE_SHELL_SNAPSHOT_PARTIAL_SNAPSHOT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "node/core/event.h"
+
+enum { HALVES_STAY_MINUTES = 15 }; /* without an install that goes on */
+
+/* Where bytes of the install's file number `file` are written until it is
+ * whole. */
+void halves_path(const char *dir, unsigned file, char *out, size_t size);
+/* It is: make it lasting under its own name.
+ * STATUS_DISK_FULL, STATUS_IO_ERROR */
+MUST_CHECK enum status halves_seal(const char *dir, unsigned file,
+                                  const char *name);
+/* Have files that earlier installs left in the folder `group` in its directory
+ * `into` as well; here[k]: files[k] is there. What is of no more use goes; but
+ * the youngest directory that has nothing in common with `files` stays: it is
+ * of another sender, who may come back. Gives how many files it took. */
+unsigned halves_take(const char *group, const char *into,
+                    const struct snapshot_file *files, unsigned n,
+                    bool *here);
+/* Remove what is left in the folder `group` and has not changed for so long. */
+void halves_remove(const char *group, unsigned minutes);
+/* The same for all groups' folders in `groups`. */
+void halves_remove_all(const char *groups, unsigned minutes);
+
+#endif

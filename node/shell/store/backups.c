@@ -1,0 +1,255 @@
+/* backups.c - see backups.h. */
+#include "node/shell/store/backups.h"
+
+#include <stdlib.h>
+
+#include "node/machine/machine.h"
+#include "node/machine/move/copy_run.h"
+#include "node/shell/loop.h"
+#include "node/shell/store/move_reader.h"
+#include "node/shell/store/stores.h"
+#include "node/store/rocks/patient.h"
+#include "node/store/store.h"
+#include "node/store/store_view.h"
+#include "proto/backup/backup.h"
+#include "proto/base/log.h"
+
+struct kept_view {
+    struct kept_view *next;
+    struct store_view *view;
+    uint64_t id;
+    uint32_t group;
+    unsigned jobs;  /* pages that are being made of it */
+    bool dropped;   /* nobody finds it; it goes when these are made */
+    instant until;
+};
+
+struct backups {
+    struct kept_view *first;
+    uint64_t last_id;
+};
+
+struct backup_job {
+    uv_work_t work;
+    struct loop *l;
+    struct kept_view *kept;
+    uint64_t token, keys;
+    struct backup_ask ask; /* the shard keeps `at` until EVENT_SCANNED */
+    struct buf page;
+    size_t begin;          /* of the answer in `page` */
+    enum status status;
+};
+
+struct backups *backups_new(void)
+{
+    return xcalloc(1, sizeof(struct backups));
+}
+
+static void touch(struct kept_view *k)
+{
+    k->until = instant_add(node_now(), MS(BACKUP_IDLE_MS));
+}
+
+/* ---- what workers do ---- */
+
+/* What the view is a view of. */
+static enum status describe(struct backup_job *j)
+{
+    struct store *store = store_view_store(j->kept->view);
+    struct backup_view v = {.id = j->kept->id, .keys = j->keys};
+    struct store_value slots = {0};
+    struct group_record record;
+    struct buf bytes = {0};
+    enum status st =
+        store_group_record(store, j->kept->view, &bytes, &record);
+
+    if (st == STATUS_OK)
+        st = store_get(store, j->kept->view, layout_single_key(LAYOUT_SLOTS),
+                       STORE_ANY, &slots);
+    if (st == STATUS_OK)
+        st = machine_load_slots(v.slots.bits, slots.bytes);
+    if (st == STATUS_OK) {
+        v.clock = record.clock_ms;
+        v.version = machine_version_at(slots.bytes, record.applied_index);
+        backup_view_encode(&v, &j->page);
+    }
+    store_value_release(&slots);
+    buf_release(&bytes);
+    return st;
+}
+
+/* A page as a move has it, whose head makes way for the shorter one. */
+static enum status read_page(struct backup_job *j)
+{
+    const struct copy_ask ask = {.move = 1, .pass = 1, .owned = true,
+                                 .at = j->ask.at, .known = j->ask.known,
+                                 .bytes = j->ask.bytes ? j->ask.bytes
+                                                       : BACKUP_PAGE_BYTES};
+    struct copy_walk walk = {.view = j->kept->view};
+    const struct copy_source from = copy_walk_begin(&walk);
+    enum status st = copy_walk_end(&walk, copy_run(&from, &ask, &j->page));
+    struct copy_reader r;
+
+    if (st != STATUS_OK)
+        return st;
+    r = copy_reader_of(buf_slice(&j->page));
+    j->begin = COPY_HEAD_BYTES - BACKUP_PAGE_HEAD_BYTES;
+    backup_page_head(r.head.flags & COPY_END ? BACKUP_PAGE_END : 0,
+                     j->page.data + j->begin);
+    return r.status;
+}
+
+static void work(uv_work_t *w)
+{
+    struct backup_job *j = w->data;
+    bool patient = j->ask.what == BACKUP_PAGE && patient_begin();
+
+    j->status = j->ask.what == BACKUP_PAGE ? read_page(j) : describe(j);
+    if (patient)
+        patient_end();
+}
+
+/* ---- answers ---- */
+
+static void let_go(struct loop *l);
+
+static void answer(struct loop *l, uint64_t token, enum status status,
+                   struct slice page)
+{
+    struct event e = {.type = EVENT_SCANNED, .now = node_now()};
+
+    e.scanned.token = token;
+    e.scanned.status = status;
+    e.scanned.page = page;
+    loop_step(l, &e);
+}
+
+static void done(uv_work_t *w, int canceled)
+{
+    struct backup_job *j = w->data;
+
+    (void)canceled;
+    j->kept->jobs--;
+    touch(j->kept);
+    answer(j->l, j->token, j->status,
+           j->status == STATUS_OK ? slice_of(j->page.data + j->begin,
+                                             j->page.size - j->begin)
+                                  : slice_of("", 0));
+    let_go(j->l);
+    buf_release(&j->page);
+    free(j);
+}
+
+static void begin(struct loop *l, const struct effect *e,
+                  struct kept_view *k, const struct backup_ask *ask)
+{
+    struct backup_job *j = xcalloc(1, sizeof *j);
+    struct store_stats stats;
+
+    j->work.data = j;
+    j->l = l;
+    j->kept = k;
+    j->token = e->scan.token;
+    j->ask = *ask;
+    if (ask->what != BACKUP_PAGE) {
+        store_stats(store_view_store(k->view), &stats);
+        j->keys = stats.keys_estimate;
+    }
+    k->jobs++;
+    touch(k);
+    if (uv_queue_work(l->uv, &j->work, work, done))
+        node_die("worker", "cannot queue");
+}
+
+/* ---- what is kept ---- */
+
+static struct kept_view *find(struct backups *b, uint32_t group, uint64_t id)
+{
+    struct kept_view *k = b->first;
+
+    while (k && (k->id != id || k->group != group || k->dropped))
+        k = k->next;
+    return k;
+}
+
+/* NULL: the group has as many as it may. No number comes twice, not after a
+ * restart of the node either: an old question must not find a new view. */
+static struct kept_view *keep(struct backups *b, uint32_t group,
+                              struct store *store)
+{
+    struct kept_view *k;
+    unsigned n = 0;
+
+    for (k = b->first; k; k = k->next)
+        n += k->group == group;
+    if (n >= BACKUPS_MAX)
+        return NULL;
+    k = xcalloc(1, sizeof *k);
+    b->last_id = MAX_OF(b->last_id + 1, node_wall_ms() << 16);
+    k->id = b->last_id;
+    k->group = group;
+    k->view = store_view_take(store);
+    k->next = b->first;
+    b->first = k;
+    log_info("backup_view", "group=%u view=%lu", group, (unsigned long)k->id);
+    return k;
+}
+
+/* Those that nobody reads and that are dropped, whose time is over, or whose
+ * store is not the group's any more. */
+static void let_go(struct loop *l)
+{
+    struct kept_view **at = &l->backups->first;
+    instant now = node_now();
+
+    while (*at) {
+        struct kept_view *k = *at;
+        bool gone = k->dropped ||
+                    stores_find(l, k->group) != store_view_store(k->view);
+        if (k->jobs || (!gone && !instant_reached(now, k->until))) {
+            at = &k->next;
+            continue;
+        }
+        *at = k->next;
+        log_info("backup_view_ends", "group=%u view=%lu", k->group,
+                 (unsigned long)k->id);
+        store_view_unref(k->view);
+        free(k);
+    }
+}
+
+void backups_ask(struct loop *l, const struct effect *e)
+{
+    struct store *store = stores_find(l, e->group);
+    struct backup_ask ask;
+    struct kept_view *k;
+    enum status missing = STATUS_NOT_FOUND;
+
+    if (backup_ask_decode(e->scan.request, &ask) != STATUS_OK || !store) {
+        answer(l, e->scan.token, STATUS_UNAVAILABLE, slice_of("", 0));
+        return;
+    }
+    if (ask.what == BACKUP_PIN || ask.what == BACKUP_HOLD) {
+        k = keep(l->backups, e->group, store);
+        missing = STATUS_BUSY;
+    } else {
+        k = find(l->backups, e->group, ask.view);
+    }
+    if (k && ask.what != BACKUP_KEEP && ask.what != BACKUP_DROP) {
+        begin(l, e, k, &ask);
+        return;
+    }
+    if (k && ask.what == BACKUP_KEEP)
+        touch(k);
+    else if (k)
+        k->dropped = true;
+    answer(l, e->scan.token,
+           k || ask.what == BACKUP_DROP ? STATUS_OK : missing,
+           slice_of("", 0));
+    let_go(l);
+}
+
+void backups_tick(struct loop *l)
+{
+    let_go(l);
+}

@@ -1,0 +1,95 @@
+/* fetched.c - see fetched.h. */
+#include "node/shell/store/fetched.h"
+
+#include <stdlib.h>
+
+#include "node/store/rocks/large_values.h"
+#include "proto/base/memory.h"
+
+_Static_assert((int)FETCH_SMALL_BYTES <= (int)APART_BYTES,
+               "small records are read whole");
+
+struct fetched_records fetched_of(const struct effect *e)
+{
+    return (struct fetched_records){
+        .keys = e->fetch.keys,
+        .want = e->fetch.want,
+        .n = e->fetch.n,
+        .bytes_max = e->fetch.bytes_max,
+        .some = e->fetch.some,
+        .records = xcalloc(e->fetch.n, sizeof(struct fetched)),
+        .values = xcalloc(e->fetch.n, sizeof(struct store_value)),
+        .copied = xcalloc(e->fetch.n, sizeof(size_t)),
+    };
+}
+
+static void unpin(struct fetched_records *f)
+{
+    for (unsigned i = 0; i < f->n; i++)
+        store_value_release(&f->values[i]);
+    buf_clear(&f->copies);
+}
+
+void fetched_free(struct fetched_records *f)
+{
+    unpin(f);
+    free(f->records);
+    free(f->values);
+    free(f->copied);
+    buf_release(&f->copies);
+}
+
+/* Keep the record's first `n` bytes alone. */
+static void copy(struct fetched_records *f, unsigned i, size_t n)
+{
+    struct store_value *v = &f->values[i];
+
+    n = MIN_OF(v->bytes.size, n);
+    f->copied[i] = f->copies.size;
+    if (n)
+        buf_append(&f->copies, v->bytes.data, n);
+    f->records[i].record = slice_of(NULL, n);
+    store_value_release(v);
+}
+
+/* Nothing is copied any more: the buffer does not move. */
+static void point(struct fetched_records *f)
+{
+    for (unsigned i = 0; i < f->n; i++)
+        if (f->records[i].record.size && !f->records[i].record.data)
+            f->records[i].record.data = f->copies.data + f->copied[i];
+}
+
+enum status fetched_read(struct fetched_records *f, struct store *store,
+                         const struct store_view *view, struct near *near)
+{
+    size_t sum = 0;
+    unsigned i;
+
+    for (i = 0; i < f->n && !(f->some && sum >= f->bytes_max); i++) {
+        struct store_value *v = &f->values[i];
+        size_t asked = f->want[i] & ~FETCH_SMALL;
+        enum status st =
+            view ? store_get_some(store, view, f->keys[i], asked, STORE_ANY, v)
+                 : near_get(near, store, f->keys[i], asked, v);
+        size_t size = v->size, want = fetch_wanted(size, f->want[i]);
+        if (!view && i % EXPECT_MAX == 0 && i + 2 < f->n)
+            store_expect(store, f->keys + i + 1, f->n - i - 1);
+        f->records[i] = (struct fetched){st == STATUS_OK, size, v->bytes};
+        if (st == STATUS_NOT_FOUND)
+            continue;
+        if (st != STATUS_OK) {
+            unpin(f);
+            return st;
+        }
+        if (sum >= f->bytes_max)
+            copy(f, i, FETCH_CUT_BYTES);
+        else if (size < FETCHED_PIN_MIN || size > want)
+            copy(f, i, fetch_given(size, f->want[i]));
+        sum += want;
+    }
+    for (; i < f->n; i++)
+        f->records[i] = (struct fetched){.unread = true};
+    point(f);
+    return STATUS_OK;
+}

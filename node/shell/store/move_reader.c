@@ -1,0 +1,221 @@
+/* move_reader.c - see move_reader.h.
+ *
+ * The view is taken when the effect is carried out: so it has all that was
+ * applied before. What is wanted (copy_run.h, move_cleanup.h) decides where to
+ * look; here is only how a store is looked at. Large values are read when they
+ * are asked for, not when they are passed by. */
+#include "node/shell/store/move_reader.h"
+
+#include <stdlib.h>
+
+#include "node/machine/move/move_cleanup.h"
+#include "node/shell/loop.h"
+#include "node/shell/store/stores.h"
+#include "node/store/rocks/patient.h"
+#include "node/store/store.h"
+#include "node/store/store_iter.h"
+#include "node/store/store_view.h"
+
+enum { PAGE_MS_MAX = 10 }; /* then the page ends where it is */
+
+/* ---- a view, walked over ---- */
+
+static void seek(void *of, struct slice key)
+{
+    struct copy_walk *w = of;
+
+    if (key.size)
+        store_iter_seek(w->it, key);
+    else
+        store_iter_first(w->it);
+}
+
+static void seek_back(void *of, struct slice key)
+{
+    struct copy_walk *w = of;
+
+    store_iter_seek_back(w->it, key);
+}
+
+static void next(void *of)
+{
+    struct copy_walk *w = of;
+
+    if (store_iter_valid(w->it))
+        store_iter_next(w->it);
+}
+
+static bool key_here(void *of, struct slice *key)
+{
+    const struct copy_walk *w = of;
+
+    if (!store_iter_valid(w->it))
+        return false;
+    *key = store_iter_key(w->it);
+    return true;
+}
+
+static struct slice head_here(void *of)
+{
+    const struct copy_walk *w = of;
+
+    return store_iter_value(w->it);
+}
+
+/* An error is kept, and nothing of the page counts. */
+static struct slice value_here(void *of)
+{
+    struct copy_walk *w = of;
+    struct slice value = store_iter_value(w->it);
+    enum status st;
+
+    if (w->heads || value.size == store_iter_size(w->it))
+        return value;
+    store_value_release(w->whole);
+    st = store_get(store_view_store(w->view), w->view, store_iter_key(w->it),
+                   STORE_ANY, w->whole);
+    if (st != STATUS_OK && w->status == STATUS_OK)
+        w->status = st == STATUS_NOT_FOUND ? STATUS_CORRUPT : st;
+    return st == STATUS_OK ? w->whole->bytes : slice_of("", 0);
+}
+
+static size_t size_here(void *of)
+{
+    const struct copy_walk *w = of;
+
+    return store_iter_size(w->it);
+}
+
+static bool get(void *of, struct slice key, struct slice *value, size_t *size)
+{
+    struct copy_walk *w = of;
+    struct store *store = store_view_store(w->view);
+    enum status st;
+
+    store_value_release(w->whole);
+    st = value ? store_get(store, w->view, key, STORE_ANY, w->whole)
+               : store_get_some(store, w->view, key, LAYOUT_VALUE_HEADER_BYTES,
+                                STORE_ANY, w->whole);
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND && w->status == STATUS_OK)
+        w->status = st;
+    if (value)
+        *value = w->whole->bytes;
+    *size = w->whole->size;
+    return st == STATUS_OK;
+}
+
+static bool enough(void *of)
+{
+    const struct copy_walk *w = of;
+
+    return instant_reached(node_now(), w->end);
+}
+
+struct copy_source copy_walk_begin(struct copy_walk *w)
+{
+    const struct store_iter_options o = {.tier = STORE_ANY,
+                                         .want = LAYOUT_VALUE_HEADER_BYTES,
+                                         .keep_cache = true};
+
+    w->status = STATUS_OK;
+    w->end = instant_add(node_now(), MS(PAGE_MS_MAX));
+    w->whole = xcalloc(1, sizeof *w->whole);
+    w->it = store_iter_new(w->view, &o);
+    return (struct copy_source){.of = w,
+                                .seek = seek,
+                                .seek_back = seek_back,
+                                .next = next,
+                                .key = key_here,
+                                .value = value_here,
+                                .head = head_here,
+                                .size = size_here,
+                                .get = get,
+                                .enough = enough};
+}
+
+enum status copy_walk_end(struct copy_walk *w, enum status ran)
+{
+    enum status walked = store_iter_status(w->it);
+
+    if (w->status == STATUS_OK)
+        w->status = walked != STATUS_OK ? walked : ran;
+    store_iter_free(w->it);
+    store_value_release(w->whole);
+    free(w->whole);
+    return w->status;
+}
+
+/* ---- a move's pages ---- */
+
+struct copy_job {
+    uv_work_t work;
+    struct loop *l;
+    struct store_view *view;
+    uint64_t token;
+    bool waste;
+    struct copy_ask ask; /* the shard keeps `at` until EVENT_COPIED */
+    struct buf bytes, next;
+    enum status status;
+};
+
+/* Of waste the beginning of a value is enough, however large it is: there is
+ * the deadline. */
+static void copy_work(uv_work_t *w)
+{
+    struct copy_job *j = w->data;
+    struct copy_walk walk = {.view = j->view, .heads = j->waste};
+    const struct copy_source from = copy_walk_begin(&walk);
+    /* Who waits for the last passes are clients. */
+    bool patient = j->ask.pass <= 1 && patient_begin();
+    enum status ran;
+
+    ran = j->waste ? waste_run(&from, j->ask.move, j->ask.at, &j->bytes,
+                               &j->next)
+                   : copy_run(&from, &j->ask, &j->bytes);
+    j->status = copy_walk_end(&walk, ran);
+    if (patient)
+        patient_end();
+}
+
+static void copy_done(uv_work_t *w, int canceled)
+{
+    struct copy_job *j = w->data;
+    struct event e = {.type = EVENT_COPIED, .now = node_now()};
+
+    (void)canceled;
+    e.copied.token = j->token;
+    e.copied.status = j->status;
+    if (j->status == STATUS_OK) {
+        e.copied.bytes = buf_slice(&j->bytes);
+        e.copied.next = buf_slice(&j->next);
+    }
+    loop_step(j->l, &e);
+    store_view_unref(j->view);
+    buf_release(&j->bytes);
+    buf_release(&j->next);
+    free(j);
+}
+
+void copies_begin(struct loop *l, const struct effect *e)
+{
+    struct store *store = stores_find(l, e->group);
+    struct copy_job *j;
+
+    if (!store) {
+        struct event done = {.type = EVENT_COPIED, .now = node_now()};
+        done.copied.token = e->copy.token;
+        done.copied.status = STATUS_IO_ERROR;
+        loop_step(l, &done);
+        return;
+    }
+    j = xcalloc(1, sizeof *j);
+    j->work.data = j;
+    j->l = l;
+    j->token = e->copy.token;
+    j->waste = e->copy.waste;
+    j->ask = (struct copy_ask){.move = e->copy.move, .pass = e->copy.pass,
+                               .bytes = e->copy.bytes, .at = e->copy.at};
+    j->view = store_view_take(store);
+    if (uv_queue_work(l->uv, &j->work, copy_work, copy_done))
+        node_die("worker", "cannot queue");
+}

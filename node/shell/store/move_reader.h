@@ -1,0 +1,34 @@
+/* move_reader.h - what a move of slots copies and leaves behind, read by
+ * workers. */
+#ifndef NODE_SHELL_STORE_MOVE_READER_H
+#define NODE_SHELL_STORE_MOVE_READER_H
+
+#include "node/machine/move/copy_run.h"
+#include "proto/base/time.h"
+
+struct effect;
+struct loop;
+struct store_iter;
+struct store_value;
+struct store_view;
+
+/* A view as what copy_run() and waste_run() walk over, on a worker. Large
+ * values are read when they are asked for, not when they are passed by. */
+struct copy_walk {
+    struct store_view *view; /* borrowed */
+    bool heads;              /* the beginning of a value is enough */
+    /* private */
+    struct store_iter *it;
+    struct store_value *whole;
+    instant end;
+    enum status status;
+};
+struct copy_source copy_walk_begin(struct copy_walk *w);
+/* `ran`: what came of it. That, or what went wrong with reading: then nothing
+ * that was made of it counts. */
+MUST_CHECK enum status copy_walk_end(struct copy_walk *w, enum status ran);
+
+/* EFFECT_COPY; answered by EVENT_COPIED. */
+void copies_begin(struct loop *l, const struct effect *e);
+
+#endif

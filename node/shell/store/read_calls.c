@@ -1,0 +1,290 @@
+/* read_calls.c - see read_calls.h. */
+#include "node/shell/store/read_calls.h"
+
+#include <stdlib.h>
+#include <sys/random.h>
+#include <xxhash.h>
+
+#include "node/core/shard.h"
+#include "node/machine/calls/piece.h"
+#include "node/shell/doors.h"
+#include "node/shell/loop.h"
+#include "node/shell/store/stores.h"
+#include "node/store/store_view.h"
+#include "proto/call/pieces.h"
+
+struct store_reader store_reader_of(const struct store_view *view)
+{
+    return (struct store_reader){.store = store_view_store(view), .view = view};
+}
+
+void store_reader_release(struct store_reader *r)
+{
+    store_value_release(&r->value);
+}
+
+enum status store_reader_read(void *arg, struct slice key, uint32_t want,
+                              struct slice *record, size_t *size)
+{
+    struct store_reader *r = arg;
+    enum status st;
+
+    store_value_release(&r->value);
+    st = r->view ? store_get_some(r->store, r->view, key, want, STORE_ANY,
+                                  &r->value)
+                 : near_get(r->near, r->store, key, want, &r->value);
+    *record = r->value.bytes;
+    *size = r->value.size;
+    r->failed |= st != STATUS_OK && st != STATUS_NOT_FOUND &&
+                 st != STATUS_INCOMPLETE && st != STATUS_STALLED;
+    r->stalled |= st == STATUS_STALLED;
+    return st;
+}
+
+/* What a look comes to that has ended with `st`. */
+static enum status outcome(const struct store_reader *r, enum status st)
+{
+    return r->failed ? STATUS_IO_ERROR : r->stalled ? STATUS_STALLED : st;
+}
+
+static struct event answer_of(uint64_t token, enum status st,
+                              const struct looker *k)
+{
+    struct event e = {.type = EVENT_READ}; /* the time is as it was */
+
+    e.read.token = token;
+    e.read.status = st;
+    e.read.record = st == STATUS_OK ? buf_slice(&k->answer) : slice_str("");
+    return e;
+}
+
+/* ---- on a worker ---- */
+
+struct look_job {
+    uv_work_t work;
+    struct loop *l;
+    struct looks *looks;
+    struct store_view *view;
+    uint32_t group;
+    uint64_t token;
+    struct origin from;
+    struct look look; /* the shard keeps its operation until EVENT_READ */
+    uint8_t slots[SLOT_COUNT / 8], frozen[SLOT_COUNT / 8];
+    struct call_piece piece;
+    struct looker looker;
+    enum status status;
+};
+
+static void look_work(uv_work_t *w)
+{
+    struct look_job *j = w->data;
+    struct store_reader r = store_reader_of(j->view);
+
+    j->status =
+        look_run(&j->looker, &j->look, LOOK_ON_WORKER, store_reader_read, &r);
+    j->status = outcome(&r, j->status);
+    store_reader_release(&r);
+    draft_free(j->looker.draft); /* here: it may be large */
+    j->looker.draft = NULL;
+}
+
+/* Only who asks the very same, with the same random bits, is the same. */
+static uint64_t reader_of_look(const struct looks *k, uint32_t group,
+                               const struct look *look)
+{
+    const struct operation *o = &look->operation;
+    const uint64_t parts[] = {
+        group, look->keyspace, o->argument,
+        XXH3_64bits_withSeed(o->value.data, o->value.size, k->looker.seed)};
+
+    return XXH3_64bits_withSeed(parts, sizeof parts, k->looker.seed);
+}
+
+/* A cursor is a bookmark's number << 32 | the first element of a piece. NULL:
+ * the view that it is of is gone. */
+static struct bookmark *bookmark_of(struct looks *k, uint32_t group,
+                                    const struct look *look)
+{
+    return bookmarks_find(&k->bookmarks, reader_of_look(k, group, look),
+                          (uint32_t)(look->operation.if_version >> 32));
+}
+
+/* A piece was made, or not: tell its reader's bookmark, and give `e` cursors.*/
+static void piece_done(struct look_job *j, struct event *e)
+{
+    struct looks *k = j->looks;
+    uint32_t number = (uint32_t)(j->look.operation.if_version >> 32);
+    uint64_t next = j->status == STATUS_OK ? j->piece.next : 0;
+
+    e->read.asked = j->look.operation.if_version;
+    if (pieces_goes_on(&j->look.operation)) {
+        struct bookmark *m = bookmark_of(k, j->group, &j->look);
+        if (m && m->making)
+            bookmark_answered(m, !next, e->now);
+    } else if (next) {
+        struct bookmark m = {
+            .view = store_view_ref(j->view), .group = j->group,
+            .reader = reader_of_look(k, j->group, &j->look),
+            .clock_ms = j->look.clock_ms};
+        do
+            number = m.number = (uint32_t)rng_next(&k->rng);
+        while (bookmarks_find(&k->bookmarks, m.reader, number));
+        if (!bookmarks_add(&k->bookmarks, m, e->now))
+            e->read.status = STATUS_BUSY;
+    }
+    if (next > UINT32_MAX) /* of several streams */
+        e->read.status = STATUS_TOO_LARGE;
+    e->read.next = next ? (uint64_t)number << 32 | next : 0;
+}
+
+static void look_done(uv_work_t *w, int canceled)
+{
+    struct look_job *j = w->data;
+    struct event e = answer_of(j->token, j->status, &j->looker);
+
+    (void)canceled;
+    e.now = node_now();
+    if (j->look.piece)
+        piece_done(j, &e);
+    doors_reading(j->l, j->from, false);
+    loop_step(j->l, &e);
+    looker_release(&j->looker);
+    store_view_unref(j->view);
+    free(j);
+}
+
+/* Takes the view. */
+static void look_on_worker(struct loop *l, struct looks *k,
+                           struct store_view *view, const struct look *look,
+                           const struct effect *e)
+{
+    const struct operation *o = &look->operation;
+    struct look_job *j = xcalloc(1, sizeof *j);
+
+    j->work.data = j;
+    j->l = l;
+    j->looks = k;
+    j->view = view;
+    j->group = e->group;
+    j->token = e->read.token;
+    j->from = e->read.from;
+    j->looker.seed = k->looker.seed;
+    j->look = *look;
+    j->look.slots = memcpy(j->slots, look->slots, sizeof j->slots);
+    if (look->frozen)
+        j->look.frozen = memcpy(j->frozen, look->frozen, sizeof j->frozen);
+    j->piece.from = (uint32_t)o->if_version;
+    j->piece.bytes = pieces_goes_on(o) ? PIECE_BYTES : PIECE_FIRST_BYTES;
+    if (o->flags & OPERATION_PIECES)
+        j->look.piece = &j->piece;
+    doors_reading(l, j->from, true);
+    if (uv_queue_work(l->uv, &j->work, look_work, look_done))
+        node_die("worker", "cannot queue");
+}
+
+/* ---- on the loop ---- */
+
+static struct blob *share_page(void *arg, struct slice key)
+{
+    return store_page(((struct store_reader *)arg)->store, key);
+}
+
+/* A later question of a reader of pieces. */
+static void go_on(struct loop *l, struct looks *k, struct look *look,
+                  const struct effect *e)
+{
+    struct event done = {.type = EVENT_READ};
+    struct bookmark *m;
+
+    if (!look->operation.if_version) {
+        bookmarks_remove_reader(&k->bookmarks,
+                                reader_of_look(k, e->group, look));
+    } else if ((m = bookmark_of(k, e->group, look))) {
+        bookmark_asked(m, node_now());
+        look->clock_ms = m->clock_ms;
+        look_on_worker(l, k, store_view_ref(m->view), look, e);
+        return;
+    } else {
+        done.read.status = STATUS_NOT_FOUND;
+    }
+    done.read.token = e->read.token;
+    done.read.record = slice_str("");
+    loop_step_replies(l, &done);
+}
+
+unsigned looks_expect(struct loop *l, struct looks *k, const struct effect *e,
+                      unsigned n)
+{
+    unsigned same = 1;
+    struct operation o;
+
+    while (same < MIN_OF(n, (unsigned)SCOUT_CALLS) &&
+           e[same].type == EFFECT_READ && e[same].read.look &&
+           e[same].group == e->group)
+        same++;
+    scout_clear(&k->scout);
+    for (unsigned i = 0; same > 1 && i < same; i++) {
+        struct reader r = reader_of(e[i].read.key);
+        if (operation_decode(&r, &o) == STATUS_OK)
+            scout_note(&k->scout, e[i].read.keyspace, &o);
+    }
+    scout_next(&k->scout, &(struct peek){.expect = stores_peek_expect, .arg = l,
+                                         .group = e->group});
+    return same;
+}
+
+void looks_run(struct loop *l, struct looks *k, struct near *near,
+               struct store *store, const struct effect *e)
+{
+    struct store_reader r = {.store = store, .near = near};
+    struct event done;
+    struct look look;
+    enum status st = store ? shard_look(l->shard, e->read.token, &look)
+                           : STATUS_UNAVAILABLE;
+
+    if (st == STATUS_OK && pieces_goes_on(&look.operation)) {
+        go_on(l, k, &look, e);
+        return;
+    }
+    if (st == STATUS_OK)
+        st = look_run(&k->looker, &look, LOOK_ON_LOOP, store_reader_read, &r);
+    store_reader_release(&r);
+    st = outcome(&r, st);
+    if (st == STATUS_INCOMPLETE) {
+        look_on_worker(l, k, store_view_take(store), &look, e);
+    } else {
+        done = answer_of(e->read.token, st, &k->looker);
+        loop_step_replies(l, &done);
+    }
+    looker_rest(&k->looker);
+}
+
+void looks_tick(struct loop *l, struct looks *k)
+{
+    struct bookmarks *b = &k->bookmarks;
+
+    bookmarks_expire(b, node_now());
+    for (struct bookmark *m = b->v; m < b->v + BOOKMARKS_MAX; m++)
+        if (m->view && stores_find(l, m->group) != store_view_store(m->view))
+            bookmarks_remove(b, m);
+}
+
+void looks_init(struct looks *k)
+{
+    uint64_t seeds[2] = {uv_hrtime() ^ (uintptr_t)k, node_wall_ms()};
+
+    *k = (struct looks){.looker.share = share_page,
+                        .bookmarks.let_go = store_view_unref};
+    if (getrandom(seeds, sizeof seeds, 0) != sizeof seeds)
+        seeds[1] ^= seeds[0];
+    k->looker.seed = seeds[0];
+    rng_init(&k->rng, seeds[1]);
+}
+
+void looks_release(struct looks *k)
+{
+    for (unsigned i = 0; i < BOOKMARKS_MAX; i++)
+        bookmarks_remove(&k->bookmarks, &k->bookmarks.v[i]);
+    looker_release(&k->looker);
+    scout_release(&k->scout);
+}

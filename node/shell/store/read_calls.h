@@ -1,0 +1,53 @@
+/* read_calls.h - calls that only read (node/machine/calls/read_call.h): on the
+ * loop what is little and in memory, else by a worker on one view. That is kept
+ * if the answer comes in pieces (proto/call/pieces.h). */
+#ifndef NODE_SHELL_STORE_READ_CALLS_H
+#define NODE_SHELL_STORE_READ_CALLS_H
+
+#include "node/machine/calls/read_call.h"
+#include "node/machine/page_prefetch.h"
+#include "node/shell/store/inline_reads.h"
+#include "node/shell/store/pinned_views.h"
+#include "proto/base/rng.h"
+
+struct effect;
+struct loop;
+
+/* Reads a store for a draft (scratch_host.h): a view of it, on any one thread;
+ * or, as its owner, what it has near. */
+struct store_reader {
+    struct store *store;
+    const struct store_view *view; /* borrowed; NULL: `near` is used */
+    struct near *near;
+    struct store_value value;      /* read last */
+    bool failed;                   /* the store could not be read */
+    bool stalled;                  /* ... or not just now */
+};
+
+struct store_reader store_reader_of(const struct store_view *view);
+/* A draft_read, whose `arg` is a struct store_reader. */
+enum status store_reader_read(void *arg, struct slice key, uint32_t want,
+                              struct slice *record, size_t *size);
+/* Before the view is given back. */
+void store_reader_release(struct store_reader *r);
+
+/* A loop's. */
+struct looks {
+    struct looker looker;
+    struct scout scout;
+    struct bookmarks bookmarks;
+    struct rng rng;
+};
+
+void looks_init(struct looks *k);
+void looks_release(struct looks *k);
+/* As stores_expect() where the first READ is a look. */
+unsigned looks_expect(struct loop *l, struct looks *k, const struct effect *e,
+                      unsigned n);
+/* Carry out an EFFECT_READ that is a look; `store` may be NULL. */
+void looks_run(struct loop *l, struct looks *k, struct near *near,
+               struct store *store, const struct effect *e);
+/* Now and then: let go the views that are kept no longer. */
+void looks_tick(struct loop *l, struct looks *k);
+
+#endif

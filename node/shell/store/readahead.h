@@ -1,0 +1,38 @@
+/* readahead.h - workers read what is likely to be asked for soon.
+ *
+ * Applying reads the records of a step one after the other, and only when its
+ * entries are committed. Where that means to wait for a disk (inline_reads.h),
+ * each replica has workers read them as soon as it logs the entry, many at a
+ * time; applying then finds them in the cache. Nothing depends on it: what is
+ * left out, or comes too late, is fetched as ever. */
+#ifndef NODE_SHELL_STORE_READAHEAD_H
+#define NODE_SHELL_STORE_READAHEAD_H
+
+#include <uv.h>
+
+#include "node/store/store.h"
+
+enum {
+    AHEAD_JOB_KEYS = 8,
+    AHEAD_JOBS_MAX = 32, /* of a loop: others want the workers too */
+};
+
+/* One for each loop, on its thread. Zero-initialised is ready; it has to stay
+ * while there are jobs, or a piece is being read. */
+struct ahead {
+    unsigned jobs;
+    bool preloads; /* a piece is being read; */
+    bool loaded;   /* ... one has been since ahead_preload() was called */
+};
+
+/* `entry`: a payload of commands for the group of `store`, whose owner calls
+ * this; borrowed. */
+void ahead_read(struct ahead *a, uv_loop_t *uv, struct store *store,
+                struct slice entry);
+
+/* Have the next piece of `store` read into memory, if it wants that
+ * (store_preload_begin) and none is being read. From a timer, and when one is
+ * `loaded`. */
+void ahead_preload(struct ahead *a, uv_loop_t *uv, struct store *store);
+
+#endif

@@ -1,0 +1,687 @@
+/* stores.c - the replicas' stores: opened, read, written, flushed.
+ *
+ * groups/N/CURRENT names the store's directory inside groups/N and the install
+ * id under which it came there (zero: made here): sealed (datadir.h) with
+ * "COATCU", install id | u8 size | name. */
+#include "node/shell/store/stores.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/shell/doors.h"
+#include "node/shell/failpoint.h"
+#include "node/shell/node.h"
+#include "node/shell/start.h"
+#include "node/shell/store/fetched.h"
+#include "node/shell/store/read_calls.h"
+#include "node/shell/store/readahead.h"
+#include "node/shell/store/reopen.h"
+#include "node/shell/wal/logread.h"
+#include "node/store/store.h"
+#include "node/store/store_view.h"
+#include "proto/base/log.h"
+#include "proto/base/memory.h"
+#include "proto/base/sorted.h"
+
+enum { CURRENT_LEVEL = 1, PATH_SIZE = 4300 };
+
+struct slot {
+    uint32_t group;
+    struct store *store;
+    bool flushing;
+    bool restart_wanted, copying;
+    uint64_t restart_ticket;
+    bool reopen_wanted;
+    struct reopening *reopening; /* has `store` meanwhile */
+};
+
+struct stores {
+    struct loop *l;
+    struct slot *v; /* sorted by group */
+    unsigned n_slots, cap;
+    struct near near;
+    struct ahead ahead;
+    struct looks looks;
+};
+
+struct stores *stores_new(struct loop *l)
+{
+    struct stores *s = xcalloc(1, sizeof *s);
+
+    s->l = l;
+    looks_init(&s->looks);
+    return s;
+}
+
+static struct slot *slot_of_group(const struct stores *s, uint32_t group)
+{
+    unsigned guess = group / s->l->node->n_loops; /* right if it has them all */
+
+    if (guess < s->n_slots && s->v[guess].group == group)
+        return &s->v[guess];
+    return SORTED_FIND(s->v, s->n_slots, group, group);
+}
+
+struct store *stores_find(const struct loop *l, uint32_t group)
+{
+    struct slot *x = slot_of_group(l->stores, group);
+
+    return x ? x->store : NULL;
+}
+
+struct store *stores_replace(struct loop *l, uint32_t group,
+                             struct store *store)
+{
+    struct stores *s = l->stores;
+    struct slot *x = slot_of_group(s, group);
+    struct store *old;
+    unsigned at;
+
+    if (x) {
+        old = x->store;
+        x->store = store;
+        x->flushing = false;
+        return old;
+    }
+    if (s->n_slots == s->cap) {
+        s->cap = s->cap ? s->cap * 2 : 8;
+        s->v = xrealloc(s->v, s->cap * sizeof *s->v);
+    }
+    for (at = s->n_slots++; at > 0 && s->v[at - 1].group > group; at--)
+        s->v[at] = s->v[at - 1];
+    s->v[at] = (struct slot){.group = group, .store = store};
+    return NULL;
+}
+
+struct store *stores_take(struct loop *l, uint32_t group)
+{
+    struct stores *s = l->stores;
+    struct slot *x = slot_of_group(s, group);
+    struct store *store = x ? x->store : NULL;
+
+    if (!x)
+        return NULL;
+    memmove(x, x + 1, (size_t)(s->v + s->n_slots - x - 1) * sizeof *x);
+    s->n_slots--;
+    return store;
+}
+
+void stores_group_path(const struct node *n, uint32_t group, char *path,
+                       size_t size)
+{
+    snprintf(path, size, "%s/groups/%u", n->dir.path, group);
+}
+
+enum status stores_write_current(const struct node *n, uint32_t group,
+                                 const char *name, const uint8_t *install_id)
+{
+    char dir[PATH_SIZE];
+    struct buf b = {0};
+    enum status st;
+
+    buf_grow(&b, FILE_HEADER_BYTES);
+    buf_append(&b, install_id, WAL_INSTALL_ID_BYTES);
+    buf_u8(&b, (uint8_t)strlen(name));
+    buf_append(&b, name, strlen(name));
+    file_seal(&b, "COATCU", CURRENT_LEVEL);
+    stores_group_path(n, group, dir, sizeof dir);
+    st = FAILPOINT(CURRENT_BEFORE)
+             ? STATUS_IO_ERROR
+             : file_replace(dir, "CURRENT", buf_slice(&b));
+    FAILPOINT_PASS(CURRENT_AFTER);
+    buf_release(&b);
+    return st;
+}
+
+enum status stores_current(const struct node *n, uint32_t group,
+                           char path[STORES_PATH_SIZE], uint8_t *install_id)
+{
+    char dir[PATH_SIZE];
+    struct buf b = {0};
+    struct reader r;
+    struct slice rest, text;
+    enum status st;
+
+    stores_group_path(n, group, dir, sizeof dir);
+    st = file_read(dir, "CURRENT", &b);
+    if (st == STATUS_OK)
+        st = file_unseal(&b, "COATCU", CURRENT_LEVEL, &rest);
+    if (st != STATUS_OK)
+        goto out;
+    r = reader_of(rest);
+    text = reader_bytes(&r, WAL_INSTALL_ID_BYTES);
+    if (!r.failed)
+        memcpy(install_id, text.data, WAL_INSTALL_ID_BYTES);
+    text = reader_bytes(&r, reader_u8(&r));
+    if (r.failed || reader_left(&r) || memchr(text.data, '/', text.size)) {
+        st = STATUS_CORRUPT;
+        goto out;
+    }
+    snprintf(path, STORES_PATH_SIZE, "%s/%.*s", dir, (int)text.size,
+             (const char *)text.data);
+out:
+    buf_release(&b);
+    return st;
+}
+
+enum status stores_open_apart(struct node *n, uint32_t group,
+                              uint8_t *install_id, struct store **out,
+                              char *error)
+{
+    char path[STORES_PATH_SIZE];
+    struct store_options o = {.dir = path, .mode = STORE_OPEN, .tag = group};
+    enum status st = stores_current(n, group, path, install_id);
+
+    if (st != STATUS_OK) {
+        stores_group_path(n, group, path, sizeof path);
+        snprintf(error, DATADIR_ERROR_SIZE, "%s/CURRENT: %s", path,
+                 file_status_text(st));
+        return st;
+    }
+    st = store_open(n->env, &o, out, error, DATADIR_ERROR_SIZE);
+    /* A store that CURRENT names and is not there is damage, not news. */
+    return st == STATUS_NOT_FOUND ? STATUS_CORRUPT : st;
+}
+
+enum status stores_open(struct loop *l, uint32_t group, uint8_t *install_id,
+                        char *error)
+{
+    struct store *store;
+    enum status st =
+        stores_open_apart(l->node, group, install_id, &store, error);
+
+    if (st == STATUS_OK)
+        stores_replace(l, group, store);
+    return st;
+}
+
+enum status stores_create(struct node *n, uint32_t group,
+                          const struct write_set *set, char *error)
+{
+    static const uint8_t none[WAL_INSTALL_ID_BYTES];
+    char dir[PATH_SIZE], path[PATH_SIZE + 300];
+    struct store_options o = {.dir = path, .mode = STORE_OPEN_OR_CREATE,
+                              .tag = group};
+    struct store *store = NULL;
+    enum status st;
+
+    snprintf(dir, sizeof dir, "%s/groups", n->dir.path);
+    st = dir_make(dir);
+    stores_group_path(n, group, dir, sizeof dir);
+    if (st == STATUS_OK)
+        st = dir_make(dir);
+    snprintf(path, sizeof path, "%s/store-0", dir);
+    error[0] = 0;
+    if (st == STATUS_OK)
+        st = store_open(n->env, &o, &store, error,
+                        DATADIR_ERROR_SIZE);
+    if (st == STATUS_OK)
+        st = FAILPOINT(STORE_OPENED) ? STATUS_IO_ERROR
+                                     : store_apply(store, set);
+    if (st == STATUS_OK)
+        st = FAILPOINT(STORE_RECORD_APPLIED) ? STATUS_IO_ERROR
+                                             : store_flush_wait(store);
+    if (st == STATUS_OK && FAILPOINT(STORE_RECORD_FLUSHED))
+        st = STATUS_IO_ERROR;
+    store_close(store);
+    if (st == STATUS_OK)
+        st = stores_write_current(n, group, "store-0", none);
+    if (st != STATUS_OK && !error[0])
+        snprintf(error, DATADIR_ERROR_SIZE, "cannot make %s: %s", path,
+                 status_text(st));
+    return st;
+}
+
+/* ---- effects ---- */
+
+static void want_flush(struct loop *l, uint32_t group)
+{
+    struct event e = {.type = EVENT_FLUSH_WANTED, .now = node_now()};
+
+    e.flush_wanted.group = group;
+    loop_step(l, &e);
+}
+
+void stores_apply(struct loop *l, const struct effect *e)
+{
+    struct store *store = stores_find(l, e->group);
+    struct event done = {.type = EVENT_APPLIED, .now = node_now()};
+    uint32_t began = node_last_us();
+
+    done.applied.group = e->group;
+    done.applied.status = !store || FAILPOINT(APPLY_BEFORE)
+                              ? STATUS_IO_ERROR
+                              : store_apply(store, e->apply.set);
+    FAILPOINT_PASS(APPLY_AFTER);
+    durations_add(&l->meter.apply, (uint32_t)node_now_us().us - began);
+    loop_step(l, &done);
+    if (store && store_flush_wanted(store))
+        want_flush(l, e->group);
+}
+
+struct read_job {
+    uv_work_t work;
+    struct loop *l;
+    struct store_view *view;
+    uint32_t group;
+    uint64_t token;
+    struct origin from;
+    size_t want;
+    enum status status;
+    struct store_value value;
+    struct buf key;
+};
+
+static void read_work(uv_work_t *w)
+{
+    struct read_job *j = w->data;
+
+    j->status = store_get_some(store_view_store(j->view), j->view,
+                               buf_slice(&j->key), j->want, STORE_ANY,
+                               &j->value);
+}
+
+static void read_done(uv_work_t *w, int canceled)
+{
+    struct read_job *j = w->data;
+    struct event e = {.type = EVENT_READ, .now = node_now()};
+
+    (void)canceled;
+    doors_reading(j->l, j->from, false);
+    e.read.token = j->token;
+    e.read.status = j->status;
+    e.read.record = j->value.bytes;
+    e.read.size = j->value.size;
+    loop_step(j->l, &e);
+    if (j->status == STATUS_OK && j->value.bytes.size == j->value.size)
+        store_keep(store_view_store(j->view), j->view, buf_slice(&j->key),
+                   j->value.bytes);
+    store_value_release(&j->value);
+    store_view_unref(j->view);
+    buf_release(&j->key);
+    free(j);
+}
+
+static size_t want_of(const struct effect *e)
+{
+    return e->read.want ? e->read.want : SIZE_MAX;
+}
+
+static void read_on_worker(struct loop *l, struct store *store,
+                           const struct effect *e)
+{
+    struct read_job *j = xcalloc(1, sizeof *j);
+
+    j->work.data = j;
+    j->l = l;
+    j->group = e->group;
+    j->token = e->read.token;
+    j->from = e->read.from;
+    j->want = want_of(e);
+    doors_reading(l, j->from, true);
+    j->view = store_view_take(store);
+    buf_append(&j->key, e->read.key.data, e->read.key.size);
+    if (uv_queue_work(l->uv, &j->work, read_work, read_done))
+        node_die("worker", "cannot queue");
+}
+
+void stores_read(struct loop *l, const struct effect *e)
+{
+    struct store *store = stores_find(l, e->group);
+    struct store_value value = {0};
+    struct event done = {.type = EVENT_READ}; /* the time is as it was */
+
+    if (e->read.look) {
+        looks_run(l, &l->stores->looks, &l->stores->near, store, e);
+        return;
+    }
+    done.read.token = e->read.token;
+    done.read.status =
+        store ? near_get(&l->stores->near, store, e->read.key, want_of(e),
+                         &value)
+              : STATUS_IO_ERROR;
+    if (done.read.status == STATUS_INCOMPLETE) {
+        read_on_worker(l, store, e);
+        return;
+    }
+    done.read.record = value.bytes;
+    done.read.size = value.size;
+    loop_step_replies(l, &done);
+    store_value_release(&value);
+}
+
+unsigned stores_expect(struct loop *l, const struct effect *e, unsigned n)
+{
+    struct store *stores[EXPECT_MAX];
+    struct slice keys[EXPECT_MAX];
+    unsigned i = 0, gets = 0;
+
+    if (e->read.look)
+        return looks_expect(l, &l->stores->looks, e, n);
+    n = MIN_OF(n, (unsigned)EXPECT_MAX);
+    for (; i < n && e[i].type == EFFECT_READ && !e[i].read.look; i++) {
+        keys[gets] = e[i].read.key;
+        stores[gets] = stores_find(l, e[i].group);
+        gets += stores[gets] != NULL;
+    }
+    assert(i > 0);
+    if (gets > 1)
+        store_expect_each(stores, keys, gets);
+    return i;
+}
+
+void stores_expect_apply(const struct loop *l, uint32_t group)
+{
+    const struct store *store = stores_find(l, group);
+
+    if (store)
+        store_expect_apply(store);
+}
+
+struct fetch_job {
+    uv_work_t work;
+    struct loop *l;
+    struct store_view *view;
+    uint32_t group;
+    struct fetched_records got;
+    enum status status;
+};
+
+static void fetch_work(uv_work_t *w)
+{
+    struct fetch_job *j = w->data;
+
+    j->status = fetched_read(&j->got, store_view_store(j->view), j->view, NULL);
+}
+
+static void fetched(struct loop *l, uint32_t group, enum status st,
+                    const struct fetched *records)
+{
+    struct event e = {.type = EVENT_FETCHED, .now = node_now()};
+
+    e.fetched.group = group;
+    e.fetched.status = st;
+    e.fetched.records = records;
+    loop_step(l, &e);
+}
+
+static void fetch_done(uv_work_t *w, int canceled)
+{
+    struct fetch_job *j = w->data;
+
+    (void)canceled;
+    fetched(j->l, j->group, j->status, j->got.records);
+    fetched_free(&j->got);
+    store_view_unref(j->view);
+    free(j);
+}
+
+void stores_fetch(struct loop *l, const struct effect *e)
+{
+    struct store *store = stores_find(l, e->group);
+    struct fetched_records got = fetched_of(e);
+    enum status st = store ? fetched_read(&got, store, NULL, &l->stores->near)
+                           : STATUS_IO_ERROR;
+    struct fetch_job *j;
+
+    if (st != STATUS_INCOMPLETE) {
+        fetched(l, e->group, st, got.records);
+        fetched_free(&got);
+        return;
+    }
+    j = xcalloc(1, sizeof *j);
+    j->work.data = j;
+    j->l = l;
+    j->group = e->group;
+    j->view = store_view_take(store);
+    j->got = got;
+    if (uv_queue_work(l->uv, &j->work, fetch_work, fetch_done))
+        node_die("worker", "cannot queue");
+}
+
+/* What cannot be read is left for FETCH to find. */
+void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
+                 peek_found *found, void *with)
+{
+    struct loop *l = arg;
+    struct store *store = l->shard ? stores_find(l, group) : NULL;
+    struct blob *page = store ? store_page(store, key) : NULL;
+    struct store_value v;
+    enum status st;
+
+    if (page)
+        found(with, &(struct fetched){true, page->size, blob_slice(page)},
+              page);
+    if (page || !store)
+        return;
+    st = near_get(&l->stores->near, store, key, want & ~FETCH_SMALL, &v);
+    if (st == STATUS_OK || st == STATUS_NOT_FOUND)
+        found(with, &(struct fetched){st == STATUS_OK, v.size, v.bytes},
+              v.page);
+    store_value_release(&v);
+}
+
+void stores_peek_expect(void *arg, uint32_t group, const struct slice *keys,
+                        unsigned n, struct slice *seen)
+{
+    struct loop *l = arg;
+    struct store *store = l->shard ? stores_find(l, group) : NULL;
+
+    if (store)
+        store_glimpse(store, keys, n, seen);
+    else
+        memset(seen, 0, n * sizeof *seen);
+}
+
+void stores_ahead(struct loop *l, const struct effect *e)
+{
+    struct stores *s = l->stores;
+    struct store *store;
+
+    if (!s->near.far_until_us || !near_is_far(&s->near, node_now_us().us))
+        return;
+    store = stores_find(l, e->group);
+    for (unsigned i = 0; store && i < e->persist_entries.n; i++) {
+        const struct group_entry *x = group_entry_at(
+            e->persist_entries.raft, e->persist_entries.first + i);
+        if (x && x->type == ENTRY_COMMAND)
+            ahead_read(&s->ahead, l->uv, store, blob_slice(x->payload));
+    }
+}
+
+static void preload(struct loop *l)
+{
+    struct stores *s = l->stores;
+
+    for (unsigned i = 0; l->shard && !l->closing && i < s->n_slots; i++)
+        if (s->v[i].store)
+            ahead_preload(&s->ahead, l->uv, s->v[i].store);
+}
+
+void stores_turn(struct loop *l)
+{
+    near_turn(&l->stores->near);
+    if (l->stores->ahead.loaded)
+        preload(l);
+}
+
+/* ---- flushing ---- */
+
+uint64_t stores_bytes(const struct loop *l, uint32_t group)
+{
+    struct store *store = stores_find(l, group);
+    struct store_stats stats;
+
+    if (!store)
+        return 0;
+    store_stats(store, &stats);
+    return stats.table_bytes + stats.memtable_bytes;
+}
+
+static void flushed(struct loop *l, struct slot *x)
+{
+    struct event e = {.type = EVENT_FLUSHED, .now = node_now()};
+    struct group_record record;
+    struct buf bytes = {0};
+
+    x->flushing = false;
+    e.flushed.group = x->group;
+    e.flushed.status = FAILPOINT(FLUSHED_BEFORE)
+                           ? STATUS_IO_ERROR
+                           : store_flushed_record(x->store, &bytes, &record);
+    if (e.flushed.status == STATUS_OK)
+        e.flushed.index = record.applied_index;
+    if (e.flushed.status == STATUS_OK)
+        e.flushed.status = store_flush_status(x->store);
+    e.flushed.bytes = stores_bytes(l, x->group);
+    loop_step(l, &e);
+    FAILPOINT_PASS(FLUSHED_AFTER);
+    buf_release(&bytes);
+}
+
+void stores_flush(struct loop *l, const struct effect *e)
+{
+    struct slot *x = slot_of_group(l->stores, e->group);
+    struct event failed = {.type = EVENT_FLUSHED, .now = node_now()};
+    enum status st = !x || FAILPOINT(FLUSH_BEFORE)
+                         ? STATUS_IO_ERROR
+                         : store_flush_begin(x->store);
+
+    FAILPOINT_PASS(FLUSH_BEGUN);
+    if (st == STATUS_OK) {
+        x->flushing = true;
+        return;
+    }
+    log_warn("flush_refused", "group=%u status=%s", e->group,
+             status_name(st));
+    failed.flushed.group = e->group;
+    failed.flushed.status = st;
+    loop_step(l, &failed);
+}
+
+static void ask_log(struct loop *l, struct slot *x)
+{
+    struct group_record record = {0};
+    struct buf bytes = {0};
+    enum status st = x->store
+                         ? store_group_record(x->store, NULL, &bytes, &record)
+                         : STATUS_NOT_FOUND;
+
+    if (st != STATUS_OK)
+        record.applied_index = 0; /* start_again() will say so */
+    x->copying = st != STATUS_STALLED; /* else at the next tick */
+    if (x->copying)
+        logread_copy(l, x->group, record.applied_index, x->restart_ticket,
+                     stores_log_copied);
+    buf_release(&bytes);
+}
+
+static void reopened(struct loop *l, uint32_t group, enum status status,
+                     struct store *store)
+{
+    struct slot *x = slot_of_group(l->stores, group);
+
+    x->reopening = NULL;
+    x->store = store;
+    x->reopen_wanted = false;
+    x->restart_wanted = status == STATUS_OK;
+    if (status != STATUS_OK && l->shard)
+        start_unopened(l, group, status);
+}
+
+static void restart(struct loop *l, struct slot *x)
+{
+    if (x->reopening) {
+        reopen_tick(x->reopening);
+    } else if (!x->reopen_wanted) {
+        ask_log(l, x);
+    } else if (!x->flushing) {
+        x->reopening = reopen_begin(l, x->group, x->store, reopened);
+        x->store = NULL;
+    }
+}
+
+/* What was deleted gives its space back, behind a flush if need be. */
+static void reclaim(struct loop *l, struct slot *x)
+{
+    if (x->store && !x->flushing && store_reclaim_look(x->store))
+        want_flush(l, x->group);
+}
+
+void stores_tick(struct loop *l)
+{
+    enum { SECOND_TICKS = 10, PRELOAD_TICKS = 5, TIDY_TICKS = 5 };
+    struct stores *s = l->stores;
+
+    looks_tick(l, &s->looks);
+    for (unsigned i = 0; l->ticks % SECOND_TICKS == 0 && i < s->n_slots; i++)
+        reclaim(l, &s->v[i]);
+    for (unsigned i = 0; i < s->n_slots; i++) {
+        struct slot *x = &s->v[i];
+        if (x->store && l->ticks % TIDY_TICKS == i % TIDY_TICKS)
+            store_tidy(x->store);
+        if (x->flushing && !store_flush_busy(x->store))
+            flushed(l, x);
+        else if (x->store && !x->flushing && store_flush_owed(x->store))
+            want_flush(l, x->group);
+        if (x->restart_wanted && !x->copying)
+            restart(l, x);
+    }
+    if (l->ticks % PRELOAD_TICKS == 0)
+        preload(l);
+}
+
+void stores_restart_wanted(struct loop *l, const struct effect *e)
+{
+    struct slot *x = slot_of_group(l->stores, e->group);
+
+    if (!x)
+        return;
+    x->restart_wanted = true;
+    x->reopen_wanted = e->restart.reopen;
+    x->restart_ticket = 0;
+}
+
+void stores_log_copied(struct loop *l, const struct log_copy *log)
+{
+    struct slot *x = slot_of_group(l->stores, log->group);
+
+    if (!x)
+        return;
+    x->copying = false;
+    x->restart_ticket = log->ticket;
+    if (log->later)
+        return;
+    x->restart_wanted = false;
+    if (!start_again(l, log))
+        x->restart_wanted = true; /* at the next tick */
+}
+
+void stores_flush_all(struct loop *l)
+{
+    const struct stores *s = l->stores;
+
+    for (unsigned i = 0; i < s->n_slots; i++) {
+        enum status st =
+            s->v[i].store ? store_flush_wait(s->v[i].store) : STATUS_OK;
+        if (st != STATUS_OK)
+            log_warn("flush_failed", "group=%u status=%s", s->v[i].group,
+                     status_name(st));
+    }
+}
+
+void stores_close(struct loop *l)
+{
+    struct stores *s = l->stores;
+
+    looks_release(&s->looks);
+    stores_flush_all(l);
+    for (unsigned i = 0; i < s->n_slots; i++) {
+        reopen_cancel(s->v[i].reopening);
+        store_close(s->v[i].store);
+    }
+    free(s->v);
+    free(s);
+    l->stores = NULL;
+}

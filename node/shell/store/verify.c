@@ -1,0 +1,180 @@
+/* verify.c - records of a store digested, by a worker.
+ *
+ * The view is taken when the effect is carried out: so it shows what is applied
+ * up to there and nothing more. The leaders see to it that little is asked for
+ * at a time (node/core/jobs/verify.c); nobody waits for the answer, so the
+ * loops go first (patient.h), and the cache keeps what others have read. */
+#include "node/shell/store/verify.h"
+
+#include <stdlib.h>
+
+#include "node/machine/digest.h"
+#include "node/shell/datadir/replica_id.h"
+#include "node/shell/loop.h"
+#include "node/shell/node.h"
+#include "node/shell/store/stores.h"
+#include "node/store/rocks/patient.h"
+#include "node/store/store.h"
+#include "node/store/store_iter.h"
+#include "node/store/store_view.h"
+#include "proto/base/log.h"
+
+struct verify_job {
+    uv_work_t work;
+    struct loop *l;
+    struct store_view *view;
+    uint32_t group;
+    struct buf from;
+    struct digest digest;
+    enum status status;
+};
+
+enum status verify_walk(struct store_view *view, struct slice from,
+                        struct digest *d)
+{
+    struct store_iter_options o = {.lower = from, .tier = STORE_ANY,
+                                   .keep_cache = true};
+    struct store_iter *it = store_iter_new(view, &o);
+    enum status st;
+
+    store_iter_first(it);
+    while (store_iter_valid(it) &&
+           digest_take(d, store_iter_key(it), store_iter_value(it)))
+        store_iter_next(it);
+    st = store_iter_status(it);
+    store_iter_free(it);
+    return st;
+}
+
+static void verify_work(uv_work_t *w)
+{
+    struct verify_job *j = w->data;
+    bool patient = patient_begin();
+
+    j->status = verify_walk(j->view, buf_slice(&j->from), &j->digest);
+    if (patient)
+        patient_end();
+}
+
+static void verify_done(uv_work_t *w, int canceled)
+{
+    struct verify_job *j = w->data;
+    struct event e = {.type = EVENT_DIGEST, .now = node_now()};
+
+    (void)canceled;
+    e.digest.group = j->group;
+    e.digest.status = j->status;
+    e.digest.records = j->digest.records;
+    e.digest.sum = j->digest.sum;
+    e.digest.next = buf_slice(&j->digest.next);
+    loop_step(j->l, &e);
+    store_view_unref(j->view);
+    digest_release(&j->digest);
+    buf_release(&j->from);
+    free(j);
+}
+
+void verify_begin(struct loop *l, const struct effect *e)
+{
+    struct store *store = stores_find(l, e->group);
+    struct verify_job *j;
+
+    if (!store) {
+        struct event done = {.type = EVENT_DIGEST, .now = node_now()};
+        done.digest.group = e->group;
+        done.digest.status = STATUS_UNAVAILABLE;
+        loop_step(l, &done);
+        return;
+    }
+    j = xcalloc(1, sizeof *j);
+    j->work.data = j;
+    j->l = l;
+    j->group = e->group;
+    buf_append(&j->from, e->digest.from.data, e->digest.from.size);
+    digest_begin(&j->digest, e->digest.bytes_max);
+    j->view = store_view_take(store);
+    if (uv_queue_work(l->uv, &j->work, verify_work, verify_done))
+        node_die("worker", "cannot queue");
+}
+
+/* ---- who differs ---- */
+
+struct aside_job {
+    uv_work_t work;
+    struct loop *l;
+    uint32_t group;
+    enum status status;
+};
+
+static void aside_work(uv_work_t *w)
+{
+    struct aside_job *j = w->data;
+
+    j->status = owner_set_aside(j->l->node, j->group);
+}
+
+static void aside_done(uv_work_t *w, int canceled)
+{
+    struct aside_job *j = w->data;
+    struct event e = {.type = EVENT_SET_ASIDE, .now = node_now()};
+
+    (void)canceled;
+    if (j->status != STATUS_OK) /* after a start it is found out again */
+        log_error("set_aside_failed", "group=%u why=\"%s\"", j->group,
+                  status_text(j->status));
+    e.set_aside.group = j->group;
+    loop_step(j->l, &e);
+    free(j);
+}
+
+static void set_aside(struct loop *l, uint32_t group)
+{
+    struct aside_job *j = xcalloc(1, sizeof *j);
+
+    j->work.data = j;
+    j->l = l;
+    j->group = group;
+    if (uv_queue_work(l->uv, &j->work, aside_work, aside_done))
+        node_die("worker", "cannot queue");
+}
+
+/* ---- damage that is to be remembered ---- */
+
+struct damage_job {
+    uv_work_t work;
+    const struct node *n;
+    struct effect e;
+};
+
+static void damage_work(uv_work_t *w)
+{
+    const struct damage_job *j = w->data;
+    enum status st = owner_note_damage(j->n, j->e.group, j->e.damage.replica,
+                                       j->e.damage.found);
+
+    if (st != STATUS_OK)
+        log_warn("damage_not_noted", "group=%u status=%s", j->e.group,
+                 status_name(st));
+}
+
+static void damage_done(uv_work_t *w, int canceled UNUSED)
+{
+    free(w->data);
+}
+
+static void note_damage(struct loop *l, const struct effect *e)
+{
+    struct damage_job *j = xmalloc(sizeof *j);
+
+    *j = (struct damage_job){.work.data = j, .n = l->node, .e = *e};
+    if (uv_queue_work(l->uv, &j->work, damage_work, damage_done))
+        node_die("worker", "cannot queue");
+}
+
+void verify_carry_out(struct loop *l, const struct effect *e)
+{
+    if (e->type == EFFECT_NOTE_DAMAGE)
+        note_damage(l, e);
+    else
+        set_aside(l, e->group);
+}

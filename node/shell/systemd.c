@@ -1,0 +1,180 @@
+/* systemd.c - see systemd.h. */
+#include "node/shell/systemd.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "proto/base/log.h"
+
+#ifdef COAT_SYSTEMD
+#include <systemd/sd-daemon.h>
+#endif
+
+enum state { NOT_BEGUN, STARTING, READY, RELOADING, STOPPING };
+
+/* Held while something is told: no word of the start comes after its end. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
+static enum state state;
+static duration patience;
+
+static bool somebody_listens(void)
+{
+    return secure_getenv("NOTIFY_SOCKET") != NULL;
+}
+
+static void tell(const char *lines)
+{
+#ifdef COAT_SYSTEMD
+    sd_notify(0, lines);
+#else
+    (void)lines;
+#endif
+}
+
+/* `from`: a bit for each state that this move is legal in. */
+static void move(unsigned from, enum state to, const char *lines)
+{
+    pthread_mutex_lock(&lock);
+    if (from & 1u << state) {
+        state = to;
+        tell(lines);
+        pthread_cond_signal(&changed);
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+static void *ask_for_patience(void *arg)
+{
+    uint64_t began = uv_hrtime();
+    char lines[160];
+
+    pthread_mutex_lock(&lock);
+    while (state == STARTING) {
+        uint64_t now = uv_hrtime(), next = now + patience.ms * 1000000;
+        struct timespec until = {(time_t)(next / 1000000000),
+                                 (long)(next % 1000000000)};
+        snprintf(lines, sizeof lines,
+                 "STATUS=reading the stores and the log, for %" PRIu64 " s\n"
+                 "EXTEND_TIMEOUT_USEC=%" PRIu64,
+                 (now - began) / 1000000000, 6 * patience.ms * 1000);
+        tell(lines);
+        pthread_cond_clockwait(&changed, &lock, CLOCK_MONOTONIC, &until);
+    }
+    pthread_mutex_unlock(&lock);
+    return arg;
+}
+
+void service_starting(duration every)
+{
+    pthread_t thread;
+
+    patience = every;
+    move(1u << NOT_BEGUN, STARTING, "STATUS=starting");
+    if (!somebody_listens())
+        return;
+    if (pthread_create(&thread, NULL, ask_for_patience, NULL))
+        log_warn("start_not_extended", "why=\"no thread\"");
+    else
+        pthread_detach(thread);
+}
+
+void service_ready(void)
+{
+    move(1u << STARTING | 1u << RELOADING, READY, "READY=1\nSTATUS=running");
+}
+
+void service_reloading(void)
+{
+    char lines[80];
+
+    /* The time is for Type=notify-reload, which a drop-in may choose. */
+    snprintf(lines, sizeof lines, "RELOADING=1\nMONOTONIC_USEC=%" PRIu64,
+             uv_hrtime() / 1000);
+    move(1u << READY, RELOADING, lines);
+}
+
+void service_stopping(void)
+{
+    move(~(1u << STOPPING), STOPPING, "STOPPING=1\nSTATUS=handing over");
+}
+
+static void on_hangup(uv_signal_t *handle, int number)
+{
+    (void)handle;
+    (void)number;
+    service_reloading();
+    service_ready();
+}
+
+void service_answer_hangups(uv_loop_t *loop)
+{
+    static uv_signal_t hangup;
+
+    uv_signal_init(loop, &hangup);
+    uv_signal_start(&hangup, on_hangup, SIGHUP);
+}
+
+/* ---- data where the unit does not let it be ---- */
+
+/* systemd.syntax(7); % begins a specifier. */
+static void write_setting(const char *name, const char *path, FILE *to)
+{
+    fprintf(to, "%s=\"", name);
+    for (const char *c = path; *c; c++) {
+        if (*c == '"' || *c == '\\' || *c == '%')
+            fputc(*c == '%' ? '%' : '\\', to);
+        fputc(*c, to);
+    }
+    fputs("\"\n", to);
+}
+
+void service_write_drop_in(const char *path, FILE *to)
+{
+    fputs("[Unit]\n", to);
+    write_setting("RequiresMountsFor", path, to);
+    fputs("[Service]\n", to);
+    write_setting("ReadWritePaths", path, to);
+}
+
+/* Of `path`, or the nearest directory above it that is there; cuts it. */
+static bool is_read_only(char *path)
+{
+    struct statvfs v;
+
+    while (statvfs(*path ? path : "/", &v)) {
+        char *last = strrchr(path, '/');
+        if (errno != ENOENT || !last)
+            return false;
+        *last = 0;
+    }
+    return v.f_flag & ST_RDONLY;
+}
+
+bool service_lacks_directory(const char *path, FILE *to)
+{
+    char here[PATH_MAX] = "", whole[2 * PATH_MAX], cut[sizeof whole];
+
+    if (!somebody_listens() || (*path != '/' && !getcwd(here, sizeof here)))
+        return false;
+    snprintf(whole, sizeof whole, "%s%s%s", here, *here && here[1] ? "/" : "",
+             path);
+    snprintf(cut, sizeof cut, "%s", whole);
+    if (!is_read_only(cut))
+        return false;
+    service_write_drop_in(whole, to);
+    fprintf(to, "coatcheckd: data directory %s is read-only for this service: "
+                "unless its disk is, make the directory, give it to the "
+                "service's user, and add the four lines above with "
+                "'systemctl edit coatcheckd'\n", whole);
+    return true;
+}

@@ -1,0 +1,46 @@
+/* systemd.h - the daemon as a service of systemd: what that is told.
+ *
+ * Nothing is told where nobody listens ($NOTIFY_SOCKET is not set), nor in a
+ * build without COAT_SYSTEMD. One state for the process; call from the main
+ * thread. A call that the state does not allow does nothing.
+ *
+ *     starting --> ready <--> reloading
+ *         |          |            |
+ *         +------> stopping <-----+
+ *
+ * Source: sd_notify(3). */
+#ifndef NODE_SHELL_SYSTEMD_H
+#define NODE_SHELL_SYSTEMD_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "proto/base/macros.h"
+#include "proto/base/time.h"
+
+struct uv_loop_s;
+
+#define SERVICE_PATIENCE MS(10000)
+
+/* The start begins. Until it is over a thread says, at once and then `every` so
+ * often, how long it has taken, and asks for six times as long again: no long
+ * replay of the log is taken for a hang. */
+void service_starting(duration every);
+/* The start, or a reload, is over. */
+void service_ready(void);
+void service_reloading(void);
+void service_stopping(void);
+
+/* From now on SIGHUP is answered by "reloading" and "ready". Other handles of
+ * `loop` may wait for that signal, too. Once a process. */
+void service_answer_hangups(struct uv_loop_s *loop);
+
+/* Is this a service for which the data directory `path`, or the place where it
+ * would be made, is read-only? Then the drop-in that the unit needs has been
+ * written to `to`, and a last line that names the cause. */
+MUST_CHECK bool service_lacks_directory(const char *path, FILE *to);
+
+/* That drop-in, for an absolute `path`. */
+void service_write_drop_in(const char *path, FILE *to);
+
+#endif

@@ -1,0 +1,42 @@
+/* group_commit.h - does a sync wait for what is about to come?
+ *
+ * A sync costs the same for few entries as for many. So before one the main
+ * loop lets whoever else is ready have its processor, which may be who is about
+ * to send, and looks at its sockets. If something has come it takes that in
+ * first, a few times at most. It never sleeps for this.
+ *
+ * It is tried more and more seldom while nothing comes of it: a lone client
+ * does not feel it. And after somebody has kept the processor for long it is
+ * not tried for two hundred times as long. See docs/decisions/0041.
+ *
+ * Pure. Zero-initialised is ready. */
+#ifndef NODE_SHELL_WAL_GROUP_COMMIT_H
+#define NODE_SHELL_WAL_GROUP_COMMIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+    GATHER_TIMES = 4,
+    GATHER_US = 1000,      /* no further time begins later */
+    GATHER_SKIPS_MAX = 64, /* syncs between two tries in vain */
+    GATHER_LONG_US = 3000,
+    GATHER_LONG_TIMES = 200,
+};
+
+struct gather {
+    unsigned times;    /* that the next sync has waited, */
+    uint64_t since_us; /* ... from then on */
+    unsigned skips, skip; /* after the last try in vain; left of them */
+    uint64_t again_us;
+};
+
+/* A sync is due. True: try, then gather_tried(). False: sync now. */
+bool gather_try(struct gather *g, uint64_t now_us);
+
+/* Others have had the processor from `began_us` until `now_us`; `came`: there
+ * is something to read. True: the sync waits for that. False: sync now. */
+bool gather_tried(struct gather *g, uint64_t began_us, uint64_t now_us,
+                  bool came);
+
+#endif

@@ -1,0 +1,263 @@
+/* key_estimate.c - see key_estimate.h: a set of hashes, open addressing, linear
+ * probing. */
+#include "node/store/key_estimate.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "node/store/layout.h"
+#include "proto/base/memory.h"
+
+enum { THERE = 1, GONE = 2, FORMAT = 1, HEADER_BYTES = 18, KEY_BYTES = 12 };
+
+void census_init(struct census *t, uint64_t seed, bool partial)
+{
+    *t = (struct census){
+        .seed = seed, .below = UINT64_MAX, .partial = partial};
+}
+
+void census_release(struct census *t)
+{
+    free(t->v);
+    *t = (struct census){0};
+}
+
+/* ---- the table ---- */
+
+/* Where `hash` stands or would stand. The lowest bits choose: the highest are
+ * what all hashes have in common. */
+static unsigned place(const struct census *t, uint64_t hash)
+{
+    unsigned i = (unsigned)hash & (t->size - 1);
+
+    while (t->v[i].state && t->v[i].hash != hash)
+        i = (i + 1) & (t->size - 1);
+    return i;
+}
+
+static void take_out(struct census *t, unsigned at)
+{
+    unsigned mask = t->size - 1;
+
+    t->changed = true;
+    t->n--;
+    t->there -= t->v[at].state == THERE;
+    /* What was pushed behind it moves up. */
+    for (unsigned i = (at + 1) & mask; t->v[i].state; i = (i + 1) & mask) {
+        unsigned home = (unsigned)t->v[i].hash & mask;
+        if (((i - home) & mask) < ((i - at) & mask))
+            continue;
+        t->v[at] = t->v[i];
+        at = i;
+    }
+    t->v[at].state = 0;
+}
+
+/* Keep those that hold for `below`, in a table of `size`. */
+static void rebuild(struct census *t, unsigned size)
+{
+    struct census_key *old = t->v;
+    unsigned n = t->size;
+
+    t->v = xcalloc(size, sizeof *t->v);
+    t->size = size;
+    t->n = t->there = 0;
+    for (unsigned i = 0; i < n; i++) {
+        if (!old[i].state || old[i].hash > t->below)
+            continue;
+        t->v[place(t, old[i].hash)] = old[i];
+        t->n++;
+        t->there += old[i].state == THERE;
+    }
+    free(old);
+}
+
+static void set(struct census *t, uint64_t hash, uint32_t keyspace,
+                uint32_t state)
+{
+    struct census_key *k = t->size ? &t->v[place(t, hash)] : NULL;
+
+    if (k && k->state == state)
+        return;
+    t->changed = true;
+    if (k && k->state) {
+        t->there += (state == THERE) - (unsigned)(k->state == THERE);
+        k->state = state;
+        return;
+    }
+    while (t->n >= CENSUS_MAX) {
+        t->below /= 2;
+        rebuild(t, t->size);
+    }
+    if (hash > t->below)
+        return;
+    if (4 * t->n >= 3 * t->size)
+        rebuild(t, t->size ? 2 * t->size : 16);
+    t->v[place(t, hash)] = (struct census_key){hash, keyspace, state};
+    t->n++;
+    t->there += state == THERE;
+}
+
+static void unset(struct census *t, uint64_t hash)
+{
+    unsigned at;
+
+    if (!t->n)
+        return;
+    at = place(t, hash);
+    if (t->v[at].state)
+        take_out(t, at);
+}
+
+/* ---- keys ---- */
+
+static bool counts(const struct census *t, struct slice key, uint64_t *hash)
+{
+    if (key.data[0] != LAYOUT_DATA || key.size < LAYOUT_DATA_PREFIX_BYTES)
+        return false;
+    *hash = XXH3_64bits_withSeed(key.data, key.size, t->seed);
+    return *hash <= t->below;
+}
+
+void census_expect(const struct census *t, struct slice key)
+{
+    uint64_t hash;
+
+    if (t->size && counts(t, key, &hash))
+        memory_prefetch_line(&t->v[hash & (t->size - 1)]);
+}
+
+void census_put(struct census *t, struct slice key)
+{
+    uint64_t hash;
+
+    if (counts(t, key, &hash))
+        set(t, hash, get_be32(key.data + 1), THERE);
+}
+
+void census_delete(struct census *t, struct slice key)
+{
+    uint64_t hash;
+
+    if (!counts(t, key, &hash))
+        return;
+    if (t->partial)
+        set(t, hash, get_be32(key.data + 1), GONE);
+    else
+        unset(t, hash);
+}
+
+/* Is this the beginning of a keyspace's data, or the end of all? */
+static bool keyspace_bound(struct slice key, uint64_t *keyspace)
+{
+    *keyspace = UINT64_MAX;
+    if (key.size == LAYOUT_DATA_PREFIX_BYTES && key.data[0] == LAYOUT_DATA)
+        *keyspace = get_be32(key.data + 1);
+    return *keyspace != UINT64_MAX || key.data[0] != LAYOUT_DATA;
+}
+
+void census_delete_range(struct census *t, struct slice begin,
+                         struct slice end)
+{
+    uint64_t from, to;
+
+    if (slice_compare(begin, end) >= 0 || end.data[0] < LAYOUT_DATA ||
+        begin.data[0] > LAYOUT_DATA)
+        return;
+    if (t->partial || begin.data[0] != LAYOUT_DATA ||
+        !keyspace_bound(begin, &from) || !keyspace_bound(end, &to)) {
+        t->lost = t->partial;
+        t->partial = t->changed = true;
+        return;
+    }
+    for (unsigned i = 0; i < t->size;)
+        if (t->v[i].state && t->v[i].keyspace >= from && t->v[i].keyspace < to)
+            take_out(t, i); /* another one may stand here then */
+        else
+            i++;
+}
+
+/* ---- numbers ---- */
+
+static uint64_t scaled(const struct census *t, uint64_t n)
+{
+    return (uint64_t)((double)n * ((double)UINT64_MAX / (double)t->below));
+}
+
+uint64_t census_keys(const struct census *t)
+{
+    return scaled(t, t->there);
+}
+
+uint64_t census_keys_in(const struct census *t, uint32_t keyspace)
+{
+    uint64_t n = 0;
+
+    for (unsigned i = 0; i < t->size; i++)
+        n += t->v[i].state == THERE && t->v[i].keyspace == keyspace;
+    return scaled(t, n);
+}
+
+bool census_wants_walk(const struct census *t)
+{
+    return t->partial || (t->below != UINT64_MAX && t->there < CENSUS_FEW);
+}
+
+void census_merge(struct census *t, const struct census *walked)
+{
+    assert(t->partial && t->seed == walked->seed);
+    t->below = MIN_OF(t->below, walked->below);
+    if (t->size)
+        rebuild(t, t->size);
+    for (unsigned i = 0; i < walked->size; i++) {
+        const struct census_key *k = &walked->v[i];
+        /* What happened since counts. */
+        if (k->state && k->hash <= t->below &&
+            (!t->size || !t->v[place(t, k->hash)].state))
+            set(t, k->hash, k->keyspace, k->state);
+    }
+    t->partial = t->lost;
+    t->changed = true;
+    for (unsigned i = 0; i < t->size;)
+        if (t->v[i].state == GONE)
+            take_out(t, i);
+        else
+            i++;
+}
+
+/* ---- in files ---- */
+
+void census_encode(const struct census *t, struct buf *out)
+{
+    buf_u8(out, FORMAT);
+    buf_u8(out, t->partial);
+    buf_u64(out, t->seed);
+    buf_u64(out, t->below);
+    for (unsigned i = 0; i < t->size && !t->partial; i++)
+        if (t->v[i].state) {
+            buf_u64(out, t->v[i].hash);
+            buf_u32(out, t->v[i].keyspace);
+        }
+}
+
+void census_decode(struct census *t, struct slice record, uint64_t seed)
+{
+    struct reader r = reader_of(record);
+
+    census_init(t, seed, true);
+    if (record.size < HEADER_BYTES || reader_u8(&r) != FORMAT ||
+        reader_u8(&r) || (record.size - HEADER_BYTES) % KEY_BYTES ||
+        (record.size - HEADER_BYTES) / KEY_BYTES > CENSUS_MAX)
+        return;
+    t->partial = false;
+    t->seed = reader_u64(&r);
+    t->below = reader_u64(&r);
+    while (reader_left(&r)) {
+        uint64_t hash = reader_u64(&r);
+        set(t, hash, reader_u32(&r), THERE);
+    }
+    t->changed = false;
+}

@@ -1,0 +1,470 @@
+/* page_cache.c - see page_cache.h.
+ *
+ * The pages of a tree are numbered from 0 on without large gaps, so they stand
+ * in RUNS of 64, which are found by a hash: for a million elements a thousand
+ * runs, few enough to stay in the processor's cache. */
+#include "node/store/memory/page_cache.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+enum {
+    RUN_PAGES = 64,
+    BUCKETS_LEAST = 16,
+    PAGE_EXTRA_BYTES = 64, /* a blob's head, and what its size is rounded by */
+    TIDY_RUNS = 64,        /* dead ones, or buckets; at least */
+    SWEPT_FOR_WRITE = 32,  /* buckets, of which one in eight has a run */
+    PREFETCH_BYTES = 1024, /* a leaf */
+};
+
+struct run {
+    uint64_t tree;
+    uint32_t keyspace, first;
+    struct run *next;              /* of its bucket, or of the dead */
+    uint64_t read, dirty, present; /* a bit for each page */
+    uint32_t clean_bytes, dirty_bytes;
+    struct run *next_dirty, **to_it; /* to_it is NULL: none is dirty */
+    struct blob *pages[RUN_PAGES];
+};
+
+struct page_cache {
+    struct row_budget *budget;
+    uint64_t seed;
+    struct run **buckets;
+    size_t n_buckets, n_runs;
+    size_t hand;           /* the bucket that is swept next */
+    struct run *dirty;
+    struct run *dead;      /* removed, and not freed yet */
+    uint64_t clean_bytes;  /* with all runs, and the pages of dead ones */
+    uint64_t dirty_bytes;
+    size_t written;        /* pages, since it was tidied */
+    uint64_t credit;       /* taken of the budget */
+};
+
+struct name {
+    uint64_t tree;
+    uint32_t keyspace, number;
+};
+
+static struct name name_of(struct slice key)
+{
+    assert(layout_is_page_key(key));
+    return (struct name){get_be64(key.data + 5), get_be32(key.data + 1),
+                         get_be32(key.data + 13)};
+}
+
+static struct slice key_of(const struct run *r, unsigned i, uint8_t *at)
+{
+    return layout_page_key(at, r->keyspace, r->tree, r->first + i);
+}
+
+static uint64_t bit(unsigned i)
+{
+    return UINT64_C(1) << i;
+}
+
+static uint32_t weight(const struct blob *page)
+{
+    return page->size + PAGE_EXTRA_BYTES;
+}
+
+/* ---- runs ---- */
+
+static inline struct run **bucket_of(const struct page_cache *c, struct name n)
+{
+    uint64_t hash = layout_page_hash(c->seed, n.keyspace, n.tree,
+                                     n.number - n.number % RUN_PAGES);
+
+    return &c->buckets[hash & (c->n_buckets - 1)];
+}
+
+/* Where the run of that page is, or would be. */
+static inline struct run **place_of(const struct page_cache *c, struct name n)
+{
+    uint32_t first = n.number - n.number % RUN_PAGES;
+    struct run **at = bucket_of(c, n);
+
+    while (*at && ((*at)->first != first || (*at)->tree != n.tree ||
+                   (*at)->keyspace != n.keyspace))
+        at = &(*at)->next;
+    return at;
+}
+
+static void grow(struct page_cache *c)
+{
+    struct run **old = c->buckets, *next;
+    size_t n = c->n_buckets;
+
+    c->n_buckets *= 4;
+    c->buckets = xcalloc(c->n_buckets, sizeof(struct run *));
+    for (size_t i = 0; i < n; i++)
+        for (struct run *r = old[i]; r; r = next) {
+            next = r->next;
+            r->next = NULL;
+            *place_of(c, (struct name){r->tree, r->keyspace, r->first}) = r;
+        }
+    free(old);
+}
+
+static struct run *run_for(struct page_cache *c, struct name n)
+{
+    struct run **at = place_of(c, n), *r = *at;
+
+    if (r)
+        return r;
+    r = *at = xcalloc(1, sizeof *r);
+    r->tree = n.tree;
+    r->keyspace = n.keyspace;
+    r->first = n.number - n.number % RUN_PAGES;
+    c->clean_bytes += sizeof *r;
+    if (++c->n_runs * 2 > c->n_buckets)
+        grow(c);
+    return r;
+}
+
+/* Its dirty pages are clean. */
+static void cleanse(struct page_cache *c, struct run *r)
+{
+    if (!r->to_it)
+        return;
+    *r->to_it = r->next_dirty;
+    if (r->next_dirty)
+        r->next_dirty->to_it = r->to_it;
+    r->to_it = NULL;
+    c->dirty_bytes -= r->dirty_bytes;
+    c->clean_bytes += r->dirty_bytes;
+    r->clean_bytes += r->dirty_bytes;
+    r->dirty = r->dirty_bytes = 0;
+}
+
+/* Nobody finds the run at `at` any more. */
+static void bury(struct page_cache *c, struct run **at)
+{
+    struct run *r = *at;
+
+    cleanse(c, r);
+    *at = r->next;
+    r->next = c->dead;
+    c->dead = r;
+    c->n_runs--;
+}
+
+static void drop(struct page_cache *c, struct run *r, uint64_t which)
+{
+    for (which &= r->present; which; which &= which - 1) {
+        unsigned i = (unsigned)__builtin_ctzll(which);
+        uint32_t bytes = weight(r->pages[i]);
+        if (r->dirty & bit(i)) {
+            r->dirty_bytes -= bytes;
+            c->dirty_bytes -= bytes;
+        } else {
+            r->clean_bytes -= bytes;
+            c->clean_bytes -= bytes;
+        }
+        blob_unref(r->pages[i]);
+        r->pages[i] = NULL;
+        r->present &= ~bit(i);
+        r->dirty &= ~bit(i);
+    }
+}
+
+static void free_dead(struct page_cache *c, size_t most)
+{
+    for (; c->dead && most; most--) {
+        struct run *r = c->dead;
+        c->dead = r->next;
+        drop(c, r, r->present);
+        c->clean_bytes -= sizeof *r;
+        free(r);
+    }
+}
+
+/* ---- the budget ---- */
+
+/* Have credit for the clean bytes and `more`, and little beyond that. */
+static bool afford(struct page_cache *c, uint64_t more)
+{
+    uint64_t before = c->credit, need = c->clean_bytes + more;
+    uint64_t enough = (need + ROW_SEGMENT_BYTES - 1) / ROW_SEGMENT_BYTES *
+                      ROW_SEGMENT_BYTES;
+
+    while (c->credit < need &&
+           row_budget_take(c->budget, ROW_SEGMENT_BYTES, c->credit))
+        c->credit += ROW_SEGMENT_BYTES;
+    if (c->credit > enough) {
+        atomic_fetch_sub(&c->budget->bytes, c->credit - enough);
+        c->credit = enough;
+    }
+    /* It has a share only while it has something. */
+    if (!before != !c->credit)
+        atomic_fetch_add(&c->budget->caches, c->credit ? 1U : -1U);
+    return c->credit >= need;
+}
+
+/* Until there are `bytes` clean ones at most, or for `most` buckets: what was
+ * not read since the hand came by last goes. */
+static void sweep(struct page_cache *c, uint64_t bytes, size_t most)
+{
+    for (; most && c->clean_bytes > bytes; most--) {
+        struct run **at = &c->buckets[c->hand++ & (c->n_buckets - 1)];
+        while (*at) {
+            struct run *r = *at;
+            drop(c, r, ~(r->read | r->dirty));
+            r->read = 0;
+            if (r->present) {
+                at = &r->next;
+                continue;
+            }
+            bury(c, at);
+            free_dead(c, 1);
+        }
+    }
+}
+
+/* Written pages become clean whether there is room or not: so more has to go
+ * than has come. */
+void page_cache_tidy(struct page_cache *c)
+{
+    size_t written = c->written;
+
+    if (!c->clean_bytes && !c->credit)
+        return;
+    c->written = 0;
+    free_dead(c, TIDY_RUNS + written);
+    if (!afford(c, 0) && !c->dead) {
+        sweep(c, c->credit,
+              MIN_OF(TIDY_RUNS + SWEPT_FOR_WRITE * written, 2 * c->n_buckets));
+    } else if (row_budget_is_wanted(c->budget, c->credit)) {
+        atomic_store(&c->budget->wanted, false);
+        sweep(c, c->credit - ROW_SEGMENT_BYTES, TIDY_RUNS);
+        (void)afford(c, 0);
+    }
+}
+
+/* ---- the interface ---- */
+
+struct page_cache *page_cache_new(struct row_budget *budget, uint64_t seed)
+{
+    struct page_cache *c = xcalloc(1, sizeof *c);
+
+    c->budget = budget;
+    c->seed = seed;
+    c->n_buckets = BUCKETS_LEAST;
+    c->buckets = xcalloc(c->n_buckets, sizeof(struct run *));
+    return c;
+}
+
+void page_cache_free(struct page_cache *c)
+{
+    if (!c)
+        return;
+    for (size_t i = 0; i < c->n_buckets; i++)
+        while (c->buckets[i])
+            bury(c, &c->buckets[i]);
+    free_dead(c, SIZE_MAX);
+    assert(!c->clean_bytes && !c->dirty_bytes);
+    (void)afford(c, 0);
+    free(c->buckets);
+    free(c);
+}
+
+struct blob *page_cache_get(struct page_cache *c, struct slice key)
+{
+    struct name n = name_of(key);
+    struct run *r = *place_of(c, n);
+    struct blob *page = r ? r->pages[n.number % RUN_PAGES] : NULL;
+
+    if (page) { /* a search would wait for one line after the other */
+        memory_prefetch(page, PREFETCH_BYTES);
+        r->read |= bit(n.number % RUN_PAGES);
+    }
+    return page;
+}
+
+/* Bucket, run and page each wait for memory: all keys take each step together.
+ * The pages' first lines are on their way afterwards. */
+static void find_all(const struct page_cache *c, const struct slice *keys,
+                     unsigned n, const struct blob **pages)
+{
+    struct run **buckets[PAGE_CACHE_EXPECT_MAX];
+    struct name names[PAGE_CACHE_EXPECT_MAX];
+
+    assert(n <= PAGE_CACHE_EXPECT_MAX);
+    for (unsigned i = 0; i < n; i++) {
+        names[i] = name_of(keys[i]);
+        buckets[i] = bucket_of(c, names[i]);
+        memory_prefetch_line(buckets[i]);
+    }
+    for (unsigned i = 0; i < n; i++) {
+        const struct run *r = *buckets[i];
+        if (!r)
+            continue;
+        MEMORY_PREFETCH_MEMBERS(r, tree, to_it);
+        memory_prefetch_line(&r->pages[names[i].number % RUN_PAGES]);
+    }
+    for (unsigned i = 0; i < n; i++) {
+        const struct run *r = *place_of(c, names[i]);
+        pages[i] = r ? r->pages[names[i].number % RUN_PAGES] : NULL;
+        memory_prefetch_line(pages[i]);
+    }
+}
+
+void page_cache_expect(const struct page_cache *c, const struct slice *keys,
+                       unsigned n)
+{
+    const struct blob *pages[PAGE_CACHE_EXPECT_MAX];
+
+    find_all(c, keys, n, pages);
+}
+
+void page_cache_glimpse(const struct page_cache *c, const struct slice *keys,
+                        unsigned n, struct slice *seen)
+{
+    const struct blob *pages[PAGE_CACHE_EXPECT_MAX];
+
+    for (unsigned part; n; n -= part, keys += part, seen += part) {
+        part = MIN_OF(n, (unsigned)PAGE_CACHE_EXPECT_MAX);
+        find_all(c, keys, part, pages);
+        for (unsigned i = 0; i < part; i++) {
+            seen[i] = blob_slice(pages[i]);
+            memory_touch(seen[i].data, MIN_OF(seen[i].size, PREFETCH_BYTES));
+        }
+    }
+}
+
+struct blob *page_cache_keep(struct page_cache *c, struct slice key,
+                             struct slice value)
+{
+    uint64_t most = value.size + PAGE_EXTRA_BYTES + sizeof(struct run);
+    struct name n = name_of(key);
+    unsigned i = n.number % RUN_PAGES;
+    struct run *r;
+
+    if (value.size > PAGE_CACHE_BYTES_MAX)
+        return NULL;
+    if (!afford(c, most)) {
+        free_dead(c, 1);
+        if (c->credit >= most)
+            sweep(c, c->credit - most, TIDY_RUNS);
+        if (c->clean_bytes + most > c->credit)
+            return NULL;
+    }
+    r = run_for(c, n);
+    assert(!r->pages[i]);
+    r->pages[i] = blob_copy(value);
+    r->present |= bit(i);
+    r->read &= ~bit(i);
+    r->clean_bytes += weight(r->pages[i]);
+    c->clean_bytes += weight(r->pages[i]);
+    return r->pages[i];
+}
+
+void page_cache_write(struct page_cache *c, struct slice key, struct blob *page)
+{
+    struct name n = name_of(key);
+    struct run *r = run_for(c, n);
+    unsigned i = n.number % RUN_PAGES;
+
+    assert(page->size <= PAGE_CACHE_BYTES_MAX);
+    blob_ref(page);
+    drop(c, r, bit(i));
+    r->pages[i] = page;
+    r->present |= bit(i);
+    r->dirty |= bit(i);
+    r->dirty_bytes += weight(page);
+    c->dirty_bytes += weight(page);
+    c->written++;
+    if (r->to_it)
+        return;
+    r->next_dirty = c->dirty;
+    if (c->dirty)
+        c->dirty->to_it = &r->next_dirty;
+    r->to_it = &c->dirty;
+    c->dirty = r;
+}
+
+void page_cache_remove(struct page_cache *c, struct slice key)
+{
+    struct name n = name_of(key);
+    struct run **at = place_of(c, n);
+
+    if (!*at)
+        return;
+    drop(c, *at, bit(n.number % RUN_PAGES));
+    if (!(*at)->present) {
+        bury(c, at);
+        free_dead(c, 1);
+    }
+}
+
+/* Of the run at `at`. False: the next one of its bucket is there now. */
+static bool remove_within(struct page_cache *c, struct run **at,
+                          struct slice begin, struct slice end)
+{
+    uint8_t room[LAYOUT_PAGE_KEY_BYTES];
+    struct run *r = *at;
+    uint64_t which = 0;
+
+    if (slice_compare(key_of(r, RUN_PAGES - 1, room), begin) < 0 ||
+        slice_compare(key_of(r, 0, room), end) >= 0)
+        return true;
+    if (slice_compare(key_of(r, 0, room), begin) < 0 ||
+        slice_compare(key_of(r, RUN_PAGES - 1, room), end) >= 0) {
+        for (unsigned i = 0; i < RUN_PAGES; i++)
+            if (slice_compare(key_of(r, i, room), begin) >= 0 &&
+                slice_compare(key_of(r, i, room), end) < 0)
+                which |= bit(i);
+        drop(c, r, which);
+        if (r->present)
+            return true;
+    }
+    bury(c, at);
+    return false;
+}
+
+void page_cache_remove_range(struct page_cache *c, struct slice begin,
+                             struct slice end)
+{
+    if (begin.data[0] > LAYOUT_PAGE || end.data[0] < LAYOUT_PAGE)
+        return;
+    if (layout_is_page_key(begin) && layout_is_page_key(end)) {
+        struct name n = name_of(begin), behind = name_of(end);
+        uint32_t first = n.number / RUN_PAGES, last = behind.number / RUN_PAGES;
+        if (n.tree == behind.tree && n.keyspace == behind.keyspace &&
+            last - first < c->n_buckets) {
+            for (uint32_t i = first; i <= last; i++) {
+                struct run **at;
+                n.number = i * RUN_PAGES;
+                at = place_of(c, n);
+                if (*at)
+                    remove_within(c, at, begin, end);
+            }
+            return;
+        }
+    }
+    for (size_t i = 0; i < c->n_buckets; i++)
+        for (struct run **at = &c->buckets[i]; *at;)
+            if (remove_within(c, at, begin, end))
+                at = &(*at)->next;
+}
+
+void page_cache_drain(struct page_cache *c, page_cache_visit *visit, void *arg)
+{
+    uint8_t room[LAYOUT_PAGE_KEY_BYTES];
+
+    while (c->dirty) {
+        struct run *r = c->dirty;
+        for (uint64_t left = r->dirty; left; left &= left - 1)
+            memory_prefetch_line(r->pages[__builtin_ctzll(left)]);
+        for (uint64_t left = r->dirty; left; left &= left - 1) {
+            unsigned i = (unsigned)__builtin_ctzll(left);
+            visit(arg, key_of(r, i, room), r->pages[i]);
+        }
+        cleanse(c, r);
+    }
+}
+
+uint64_t page_cache_dirty_bytes(const struct page_cache *c)
+{
+    return c->dirty_bytes;
+}

@@ -1,0 +1,201 @@
+/* checked_iter.c - see checked_iter.h. */
+#include "node/store/rocks/checked_iter.h"
+
+#include <errno.h>
+
+#include "node/store/rocks/sst_bounds.h"
+#include "node/store/store_private.h"
+
+enum { REREAD_KEYS_MAX = 256 }; /* a deleted range may have millions */
+
+/* They borrow the bounds. */
+static rocksdb_readoptions_t *options_of(struct slice lower, struct slice upper,
+                                         const struct store_iter_options *how)
+{
+    rocksdb_readoptions_t *o = rocksdb_readoptions_create();
+
+    rocksdb_readoptions_set_iterate_lower_bound(o, (const char *)lower.data,
+                                                lower.size);
+    rocksdb_readoptions_set_iterate_upper_bound(o, (const char *)upper.data,
+                                                upper.size);
+    rocksdb_readoptions_set_background_purge_on_iterator_cleanup(o, 1);
+    rocksdb_readoptions_set_read_tier(o, how->tier == STORE_CACHE_ONLY);
+    rocksdb_readoptions_set_fill_cache(o, !how->keep_cache);
+    return o;
+}
+
+void rocks_walk_open(struct rocks_walk *w, struct store *s,
+                     const struct store_base *base,
+                     const struct store_iter_options *o, size_t ahead)
+{
+    *w = (struct rocks_walk){.store = s, .o = *o, .reads_ahead = ahead > 0,
+                             .options = options_of(o->lower, o->upper, o),
+                             .counts = rocksdb_perfcontext_create()};
+    rocksdb_readoptions_set_snapshot(w->options, base->snapshot);
+    rocksdb_readoptions_set_readahead_size(w->options, ahead);
+    w->it = rocksdb_create_iterator(w->store->db, w->options);
+    w->edges = edges_take(w->store);
+}
+
+void rocks_walk_close(struct rocks_walk *w)
+{
+    edges_unref(w->edges);
+    rocksdb_iter_destroy(w->it);
+    rocksdb_readoptions_destroy(w->options);
+    rocksdb_perfcontext_destroy(w->counts);
+    buf_release(&w->from);
+}
+
+static void seek(rocksdb_iterator_t *it, struct slice key, bool back)
+{
+    if (back)
+        rocksdb_iter_seek_for_prev(it, (const char *)key.data, key.size);
+    else
+        rocksdb_iter_seek(it, (const char *)key.data, key.size);
+}
+
+static void step(rocksdb_iterator_t *it, bool back)
+{
+    if (back)
+        rocksdb_iter_prev(it);
+    else
+        rocksdb_iter_next(it);
+}
+
+static enum status status_of(const struct rocks_walk *w,
+                             const rocksdb_iterator_t *it)
+{
+    char *err = NULL;
+
+    rocksdb_iter_get_error(it, &err);
+    return rocks_read_error(store_place(w->store), "iterate", err);
+}
+
+/* ---- what RocksDB may have dropped ---- */
+
+/* The blocks that the walk needs on its way between these two keys. */
+static enum status reread(const struct rocks_walk *w, struct slice from,
+                          struct slice to)
+{
+    const struct slice low = w->back ? to : from, high = w->back ? from : to;
+    struct buf behind = {0};
+    rocksdb_readoptions_t *o;
+    rocksdb_iterator_t *it;
+    enum status status;
+
+    if (slice_compare(low, high) > 0) /* it was sought beyond a bound */
+        return STATUS_OK;
+    buf_append(&behind, high.data, high.size);
+    buf_u8(&behind, 0);
+    o = options_of(low, buf_slice(&behind), &w->o);
+    rocksdb_readoptions_set_ignore_range_deletions(o, 1);
+    it = rocksdb_create_iterator(w->store->db, o);
+    seek(it, from, w->back);
+    for (unsigned n = 0; n < REREAD_KEYS_MAX && rocksdb_iter_valid(it); n++)
+        step(it, w->back);
+    if (rocksdb_iter_valid(it))
+        seek(it, to, w->back);
+    status = status_of(w, it);
+    rocksdb_iter_destroy(it);
+    rocksdb_readoptions_destroy(o);
+    buf_release(&behind);
+    return status;
+}
+
+/* The next edge on the way to `to`. False: there is none. */
+static bool pass_edge(struct rocks_walk *w, struct slice to, struct slice *edge)
+{
+    int order;
+
+    if (w->edge == (w->back ? 0 : w->edges->n))
+        return false;
+    *edge = w->edges->keys[w->edge - w->back];
+    order = slice_compare(*edge, to);
+    if (w->back ? order < 0 : order > 0 || (!order && !w->key.size))
+        return false;
+    w->edge = w->back ? w->edge - 1 : w->edge + 1;
+    return true;
+}
+
+static uint64_t count(const struct rocks_walk *w, int metric)
+{
+    return rocksdb_perfcontext_metric(w->counts, metric);
+}
+
+/* A jump is a seek inside, and a damaged block is never in the cache; what was
+ * read ahead is not counted. Backwards RocksDB stands one key further than it
+ * says, so that doubt lasts a move. */
+static enum status check(struct rocks_walk *w, int cause)
+{
+    const bool doubt =
+        count(w, rocksdb_seek_child_seek_count) != w->seeks &&
+        (w->reads_ahead || count(w, rocksdb_block_read_count) != w->reads);
+    const struct slice bound = w->back ? w->o.lower : w->o.upper;
+    const struct slice to = w->key.size ? w->key : bound;
+    enum status status = w->key.size ? STATUS_OK : status_of(w, w->it);
+    struct slice edge;
+
+    if (status == STATUS_OK && cause)
+        status = rocks_read_errno(store_place(w->store), "iterate", cause);
+    if (status == STATUS_OK && (doubt || w->doubted))
+        status = reread(w, buf_slice(&w->from), to);
+    w->doubted = doubt && w->back;
+    while (status == STATUS_OK && pass_edge(w, to, &edge))
+        status = reread(w, edge, edge);
+    return status;
+}
+
+/* ---- moves ---- */
+
+static void leave(struct rocks_walk *w, struct slice from)
+{
+    buf_clear(&w->from);
+    buf_append(&w->from, from.data, from.size);
+    w->reads = count(w, rocksdb_block_read_count);
+    w->seeks = count(w, rocksdb_seek_child_seek_count);
+    errno = 0;
+}
+
+static void arrive(struct rocks_walk *w)
+{
+    const int cause = errno;
+
+    w->key = (struct slice){0};
+    if (rocksdb_iter_valid(w->it))
+        w->key.data = (const uint8_t *)rocksdb_iter_key(w->it, &w->key.size);
+    if (w->status == STATUS_OK)
+        w->status = check(w, cause);
+}
+
+void rocks_walk_seek(struct rocks_walk *w, struct slice key, bool back)
+{
+    w->back = back;
+    w->edge = edges_before(w->edges, key, back);
+    leave(w, key);
+    seek(w->it, buf_slice(&w->from), back);
+    arrive(w);
+}
+
+void rocks_walk_last(struct rocks_walk *w)
+{
+    w->back = true;
+    w->edge = edges_before(w->edges, w->o.upper, false);
+    leave(w, w->o.upper);
+    rocksdb_iter_seek_to_last(w->it);
+    arrive(w);
+}
+
+void rocks_walk_step(struct rocks_walk *w)
+{
+    leave(w, w->key);
+    step(w->it, w->back);
+    arrive(w);
+}
+
+struct slice rocks_walk_value(const struct rocks_walk *w)
+{
+    struct slice value;
+
+    value.data = (const uint8_t *)rocksdb_iter_value(w->it, &value.size);
+    return value;
+}

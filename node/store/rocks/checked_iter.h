@@ -1,0 +1,58 @@
+/* checked_iter.h - an iterator of RocksDB whose errors are found, and stay.
+ *
+ * Its own forgets an error at the next seek. And releases before 8.7 drop one
+ * that they meet between two tables of a level, or just before they jump over a
+ * deleted range: the walk goes on without the rest of that level, and ends
+ * well. So what it has passed in such places is read once more, by code that
+ * knows no deleted ranges and drops nothing. What is damaged stays so, and in
+ * its table: no compaction gets past it. Of errors that pass, errno tells.
+ *
+ * Not seen with those releases: a damaged block among records that a range of
+ * the same table deletes, or far from both ends of one jump.
+ *
+ * Private to node/store. Used by the thread that opens it; all MAY WAIT. */
+#ifndef NODE_STORE_ROCKS_CHECKED_ITER_H
+#define NODE_STORE_ROCKS_CHECKED_ITER_H
+
+#include <rocksdb/c.h>
+
+#include "node/store/store_iter.h"
+
+struct rocks_walk {
+    struct slice key;   /* where it stands; no bytes: at a bound, or nowhere */
+    enum status status; /* of the first error */
+
+    struct store *store;
+    struct store_iter_options o;
+    bool reads_ahead;
+    rocksdb_iterator_t *it;
+    rocksdb_readoptions_t *options;
+    rocksdb_perfcontext_t *counts; /* the thread's */
+    uint64_t reads, seeks;         /* of them, before this move */
+    struct buf from;               /* where this move began */
+    bool back;                     /* ... and its direction */
+    bool doubted;                  /* the move before has looked ahead so */
+    struct edges *edges;
+    size_t edge;                   /* so many lie below the position */
+};
+
+/* Over the files of `base`. Both bounds have bytes; they and the base are
+ * borrowed until it is closed. `o->want` means nothing here. `ahead`: so many
+ * bytes of a file are read at once; 0: as RocksDB likes. */
+struct store_base;
+void rocks_walk_open(struct rocks_walk *w, struct store *s,
+                     const struct store_base *base,
+                     const struct store_iter_options *o, size_t ahead);
+void rocks_walk_close(struct rocks_walk *w);
+
+/* To the first key >= `key`, or `back` to the last one <= it; within bounds. */
+void rocks_walk_seek(struct rocks_walk *w, struct slice key, bool back);
+/* To the last key. */
+void rocks_walk_last(struct rocks_walk *w);
+/* It stands at a key: one further, in the direction of the last seek. */
+void rocks_walk_step(struct rocks_walk *w);
+
+/* Of w->key; as that, borrowed until it moves. */
+struct slice rocks_walk_value(const struct rocks_walk *w);
+
+#endif

@@ -1,0 +1,105 @@
+/* paced_file.c - see paced_file.h. */
+#include "node/store/rocks/paced_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#ifndef MFD_NOEXEC_SEAL
+#define MFD_NOEXEC_SEAL 8U /* glibc 2.36 does not name it */
+#endif
+
+enum { PAGE = 4096, COPY_BYTES = 64 * 1024 };
+
+/* Some systems allow only what cannot be executed; kernels before 6.3 do not
+ * know the flag. */
+static int memory_new(void)
+{
+    int fd = memfd_create("flush", MFD_CLOEXEC | MFD_NOEXEC_SEAL);
+
+    return fd >= 0 || errno != EINVAL ? fd
+                                      : memfd_create("flush", MFD_CLOEXEC);
+}
+
+bool piecewise_open(struct piecewise *p, const char *path)
+{
+    int error;
+
+    *p = (struct piecewise){0};
+    p->memory = memory_new();
+    if (p->memory < 0) {
+        p->memory = 0;
+        return false;
+    }
+    snprintf(p->name, sizeof p->name, "/proc/self/fd/%d", p->memory);
+    /* What has this name may have another one, too: a table that RocksDB has
+     * taken in by a link. */
+    p->file = unlink(path) && errno != ENOENT
+                  ? -1
+                  : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    if (p->file >= 0)
+        return true;
+    error = errno;
+    p->file = 0;
+    piecewise_close(p);
+    errno = error;
+    return false;
+}
+
+static bool copy(struct piecewise *p, off_t to)
+{
+    char bytes[COPY_BYTES];
+
+    for (off_t at = p->sent; at < to;) {
+        size_t most = (size_t)MIN_OF(to - at, (off_t)sizeof bytes);
+        ssize_t n = pread(p->memory, bytes, most, at);
+        if (n > 0)
+            n = pwrite(p->file, bytes, (size_t)n, at);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0)
+            return false;
+        at += n;
+    }
+    return true;
+}
+
+bool piecewise_send(struct piecewise *p, size_t bytes, bool *more)
+{
+    struct stat st;
+    off_t to;
+
+    if (fstat(p->memory, &st))
+        return false;
+    to = MIN_OF(st.st_size, p->sent + (off_t)bytes);
+    *more = to < st.st_size;
+    if (to == p->sent)
+        return true;
+    if (!copy(p, to))
+        return false;
+    /* Both only help: what counts is the sync, and that memory goes at last. */
+    (void)sync_file_range(p->file, p->sent, to - p->sent,
+                          SYNC_FILE_RANGE_WRITE);
+    if (to >= PAGE)
+        (void)fallocate(p->memory, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                        0, to / PAGE * PAGE);
+    p->sent = to;
+    return true;
+}
+
+bool piecewise_sync(struct piecewise *p)
+{
+    return !fsync(p->file);
+}
+
+void piecewise_close(struct piecewise *p)
+{
+    if (p->memory)
+        close(p->memory);
+    if (p->file)
+        close(p->file);
+    p->memory = p->file = 0;
+}

@@ -1,0 +1,39 @@
+/* paced_file.h - a file that its writer writes as he likes, and that goes to
+ * the disk piece by piece.
+ *
+ * RocksDB writes a value of 16 MiB in one go and has the kernel send all of it
+ * at once: what the log syncs meanwhile waits for tens of milliseconds. So it
+ * writes into memory, and we copy from there; what is copied leaves the memory.
+ * And it stays in the page cache, for those who read it soon.
+ *
+ * Private to node/store; used by one thread. WAITS for the disk. */
+#ifndef NODE_STORE_ROCKS_PACED_FILE_H
+#define NODE_STORE_ROCKS_PACED_FILE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#include "proto/base/macros.h"
+
+enum { PIECEWISE_NAME_BYTES = 32 };
+
+struct piecewise {
+    int memory, file; /* descriptors; 0: not open */
+    off_t sent;
+    char name[PIECEWISE_NAME_BYTES]; /* where to write it, from its beginning
+                                        to its end, and nothing twice */
+};
+
+/* Make a new file `path`; one that has this name loses it, and is not written
+ * to. False, here and below: errno says why. */
+MUST_CHECK bool piecewise_open(struct piecewise *p, const char *path);
+/* Have at most `bytes` more of what is written sent to the disk; `*more`: there
+ * is still some. */
+MUST_CHECK bool piecewise_send(struct piecewise *p, size_t bytes, bool *more);
+/* All is written and sent: make it lasting. */
+MUST_CHECK bool piecewise_sync(struct piecewise *p);
+/* Legal at any time, also twice. The file stays. */
+void piecewise_close(struct piecewise *p);
+
+#endif

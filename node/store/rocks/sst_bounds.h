@@ -1,0 +1,30 @@
+/* sst_bounds.h - where a walk goes from one table of a level to the next: what
+ * checked_iter.c has to read once more.
+ *
+ * Private to node/store. Any thread. */
+#ifndef NODE_STORE_ROCKS_SST_BOUNDS_H
+#define NODE_STORE_ROCKS_SST_BOUNDS_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+#include "node/store/store.h"
+
+/* First and last keys of the tables that have a neighbour there, in order; some
+ * may be equal. Never changes. */
+struct edges {
+    atomic_uint refs;
+    uint64_t version; /* of RocksDB's list of files */
+    size_t n;
+    struct slice *keys;
+    struct buf bytes;
+};
+
+/* As they are now; MAY WAIT. Give them back with edges_unref (NULL is legal).*/
+struct edges *edges_take(struct store *s);
+void edges_unref(struct edges *e);
+
+/* How many are below `key`, or with `equal` not above it. */
+size_t edges_before(const struct edges *e, struct slice key, bool equal);
+
+#endif

@@ -1,0 +1,348 @@
+/* sst_writer.c - see sst_writer.h. */
+#include "node/store/rocks/sst_writer.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "node/store/rocks/large_values.h"
+
+enum { SMALL, LARGE };
+
+/* Filters err for one key in a hundred: so many in a row are no error. */
+enum { NO_FILTER = 3 };
+
+static const char *const names[FLUSH_FILES] = {STORE_INGEST_FILE,
+                                               STORE_LARGE_FILE};
+
+void flush_files_clean(const char *dir)
+{
+    char path[FLUSH_PATH_BYTES];
+
+    for (int i = 0; i < FLUSH_FILES; i++) {
+        snprintf(path, sizeof path, "%s/%s", dir, names[i]);
+        unlink(path); /* normally there is none */
+    }
+}
+
+/* ---- writing ---- */
+
+static void note(struct flush_files *f, char *err)
+{
+    if (err)
+        f->status =
+            rocks_error(store_place(f->s), "flush_write", err, NULL, 0);
+}
+
+/* What the system refused, in the words that RocksDB has for it. */
+static void note_errno(struct flush_files *f)
+{
+    const char *text = strerrordesc_np(errno);
+
+    note(f, xstrdup(text ? text : "unknown error"));
+}
+
+static void begin(struct flush_files *f, int which)
+{
+    struct flush_file *x = &f->file[which];
+    char *err = NULL;
+
+    snprintf(x->path, sizeof x->path, "%s/%s", f->s->dir, names[which]);
+    x->writer =
+        rocksdb_sstfilewriter_create(f->s->env->files, f->s->env->flush);
+    if (!piecewise_open(&x->to, x->path)) {
+        note_errno(f);
+        return;
+    }
+    rocksdb_sstfilewriter_open(x->writer, x->to.name, &err);
+    note(f, err);
+}
+
+static void put(struct flush_files *f, int which, struct slice key,
+                struct slice value)
+{
+    char *err = NULL;
+
+    if (f->status != STATUS_OK)
+        return;
+    rocksdb_sstfilewriter_put(f->file[which].writer, (const char *)key.data,
+                              key.size, (const char *)value.data, value.size,
+                              &err);
+    note(f, err);
+}
+
+static void delete(struct flush_files *f, int which, struct slice key)
+{
+    char *err = NULL;
+
+    if (f->status != STATUS_OK)
+        return;
+    rocksdb_sstfilewriter_delete(f->file[which].writer, (const char *)key.data,
+                                 key.size, &err);
+    note(f, err);
+}
+
+static void delete_range(struct flush_files *f, int which, struct slice from,
+                         struct slice to)
+{
+    char *err = NULL;
+
+    if (f->status != STATUS_OK)
+        return;
+    rocksdb_sstfilewriter_delete_range(
+        f->file[which].writer, (const char *)from.data, from.size,
+        (const char *)to.data, to.size, &err);
+    note(f, err);
+}
+
+/* ---- bodies ---- */
+
+static void begin_large(struct flush_files *f)
+{
+    struct slice from, to;
+    struct buf end = {0};
+
+    if (f->file[LARGE].writer)
+        return;
+    begin(f, LARGE);
+    for (unsigned i = 0; f->bodies && table_view_range(f->view, i, &from, &to);
+         i++) {
+        apart_key(&f->key, from);
+        apart_key(&end, to);
+        delete_range(f, LARGE, buf_slice(&f->key), buf_slice(&end));
+    }
+    buf_release(&end);
+}
+
+/* Do RocksDB's files have bodies? Looks at indexes only. */
+static bool have_bodies(struct store *s)
+{
+    static const uint8_t first[1] = {APART_KIND};
+    struct slice end = apart_end();
+    const char *from = (const char *)first, *to = (const char *)end.data;
+    size_t size = sizeof first;
+    uint64_t bytes = 0;
+    char *err = NULL;
+
+    rocksdb_approximate_sizes(s->db, 1, &from, &size, &to, &end.size, &bytes,
+                              &err);
+    /* To look for some in vain costs time only. */
+    return rocks_error(store_place(s), "flush_sizes", err, NULL, 0) !=
+               STATUS_OK ||
+           bytes > 0;
+}
+
+static rocksdb_pinnableslice_t *read_file(struct store *s, struct slice key,
+                                          enum store_tier tier,
+                                          enum status *status)
+{
+    char *err = NULL;
+    rocksdb_pinnableslice_t *pin =
+        rocksdb_get_pinned(s->db, store_read_options(s, NULL, tier),
+                           (const char *)key.data, key.size, &err);
+
+    *status = rocks_error(store_place(s), "flush_read", err, NULL, 0);
+    if (*status == STATUS_OK && !pin)
+        *status = STATUS_NOT_FOUND;
+    if (pin && !store_pin_tells(pin, tier)) {
+        rocksdb_pinnableslice_destroy(pin);
+        pin = NULL;
+        *status = STATUS_INCOMPLETE;
+    }
+    return pin;
+}
+
+static struct slice pinned(const rocksdb_pinnableslice_t *pin)
+{
+    size_t size;
+    const char *data = rocksdb_pinnableslice_value(pin, &size);
+
+    return slice_of(data, size);
+}
+
+static bool is_there(struct store *s, struct slice key, enum store_tier tier,
+                     enum status *status)
+{
+    rocksdb_pinnableslice_t *pin = read_file(s, key, tier, status);
+
+    if (pin)
+        rocksdb_pinnableslice_destroy(pin);
+    return *status != STATUS_NOT_FOUND;
+}
+
+/* Has the key a body in RocksDB's files? Mostly filters say no. A body is not
+ * read to find it, nor a neighbour's to find none: there is one if, and only
+ * if, there is a head. */
+static bool has_body(struct flush_files *f, struct slice key)
+{
+    struct slice begin;
+    size_t size;
+    enum status status;
+    rocksdb_pinnableslice_t *pin;
+    bool head;
+
+    apart_key(&f->key, key);
+    head = is_there(f->s, buf_slice(&f->key), STORE_CACHE_ONLY, &status);
+    if (status != STATUS_INCOMPLETE) {
+        f->undecided = 0;
+        return head;
+    }
+    pin = read_file(f->s, key, STORE_ANY, &status);
+    if (!pin && status != STATUS_NOT_FOUND)
+        return true; /* nobody knows: to delete none does no harm */
+    head = pin && apart_head_parse(key, pinned(pin), &size, &begin);
+    if (pin)
+        rocksdb_pinnableslice_destroy(pin);
+    if (!head && ++f->undecided == NO_FILTER) {
+        /* It is not in memory: this has it come, for the next ones. */
+        f->undecided = 0;
+        (void)is_there(f->s, buf_slice(&f->key), STORE_ANY, &status);
+    }
+    return head;
+}
+
+/* The key has no large value any more. */
+static void end_body(struct flush_files *f, struct slice key)
+{
+    if (!f->bodies || key.data[0] != LAYOUT_DATA || !has_body(f, key))
+        return;
+    begin_large(f);
+    apart_key(&f->key, key);
+    delete(f, LARGE, buf_slice(&f->key));
+}
+
+/* ---- entries ---- */
+
+static void put_head(struct flush_files *f, struct slice key, size_t size,
+                     struct slice first, struct slice patch)
+{
+    uint8_t begin[APART_BEGIN_BYTES], head[APART_HEAD_BYTES];
+
+    memcpy(begin, first.data, sizeof begin);
+    if (patch.size)
+        memcpy(begin, patch.data, patch.size);
+    apart_head_write(head, size, slice_of(begin, sizeof begin));
+    put(f, SMALL, key, slice_of(head, sizeof head));
+}
+
+/* A whole record; `patch`: what its first bytes have become, or nothing. */
+static void put_record(struct flush_files *f, struct slice key,
+                       struct slice record, struct slice patch)
+{
+    if (apart_is_large(key, record)) {
+        put_head(f, key, record.size, record, patch);
+        begin_large(f);
+        apart_key(&f->key, key);
+        put(f, LARGE, buf_slice(&f->key), record);
+        return;
+    }
+    if (patch.size) {
+        struct buf whole = {0};
+        buf_append(&whole, record.data, record.size);
+        memcpy(whole.data, patch.data, patch.size);
+        put(f, SMALL, key, buf_slice(&whole));
+        buf_release(&whole);
+    } else {
+        put(f, SMALL, key, record);
+    }
+    end_body(f, key);
+}
+
+static void put_patched(struct flush_files *f, struct slice key,
+                        struct slice patch)
+{
+    struct slice rest = table_patched(patch), begin;
+    rocksdb_pinnableslice_t *pin;
+    size_t size;
+
+    if (rest.size) {
+        put_record(f, key, rest, patch);
+        return;
+    }
+    pin = read_file(f->s, key, STORE_ANY, &f->status);
+    if (!pin) {
+        if (f->status == STATUS_NOT_FOUND)
+            f->status = STATUS_CORRUPT;
+        return;
+    }
+    if (apart_head_parse(key, pinned(pin), &size, &begin))
+        put_head(f, key, size, begin, patch); /* its body stays */
+    else
+        put_record(f, key, pinned(pin), patch);
+    f->anew += pinned(pin).size;
+    rocksdb_pinnableslice_destroy(pin);
+}
+
+void flush_files_begin(struct flush_files *f, struct store *s,
+                       const struct table_view *v)
+{
+    struct slice from, to;
+
+    *f = (struct flush_files){.s = s, .view = v, .bodies = have_bodies(s)};
+    begin(f, SMALL);
+    for (unsigned i = 0; table_view_range(v, i, &from, &to); i++)
+        delete_range(f, SMALL, from, to);
+    if (f->bodies && table_view_range(v, 0, &from, &to))
+        begin_large(f);
+}
+
+void flush_files_add(struct flush_files *f, struct slice key,
+                     enum table_answer answer, struct slice value)
+{
+    if (f->status != STATUS_OK)
+        return;
+    if (answer == TABLE_PATCHED) {
+        put_patched(f, key, value);
+    } else if (answer == TABLE_FOUND) {
+        put_record(f, key, value, (struct slice){0});
+    } else {
+        delete(f, SMALL, key);
+        end_body(f, key);
+    }
+}
+
+void flush_files_complete(struct flush_files *f)
+{
+    if (f->s->immutable_census.size)
+        put(f, SMALL, store_census_key(), buf_slice(&f->s->immutable_census));
+    for (int i = 0; i < FLUSH_FILES; i++) {
+        struct flush_file *x = &f->file[i];
+        char *err = NULL;
+        if (!x->writer)
+            continue;
+        if (f->status == STATUS_OK && !atomic_load(&f->s->closing))
+            rocksdb_sstfilewriter_finish(x->writer, &err);
+        note(f, err);
+        rocksdb_sstfilewriter_destroy(x->writer);
+        x->writer = NULL;
+    }
+}
+
+bool flush_files_send(struct flush_files *f, size_t bytes)
+{
+    bool waits = false;
+
+    for (int i = 0; i < FLUSH_FILES && f->status == STATUS_OK; i++) {
+        struct piecewise *to = &f->file[i].to;
+        bool more = false;
+        if (to->file && !piecewise_send(to, bytes, &more))
+            note_errno(f);
+        waits |= more;
+    }
+    return waits && f->status == STATUS_OK;
+}
+
+enum status flush_files_end(struct flush_files *f)
+{
+    bool closing = atomic_load(&f->s->closing);
+
+    for (int i = 0; i < FLUSH_FILES; i++) {
+        struct piecewise *to = &f->file[i].to;
+        if (to->file && f->status == STATUS_OK && !closing &&
+            !piecewise_sync(to))
+            note_errno(f);
+        piecewise_close(to);
+    }
+    buf_release(&f->key);
+    return f->status == STATUS_OK && closing ? STATUS_CLOSED : f->status;
+}

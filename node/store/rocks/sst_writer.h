@@ -1,0 +1,58 @@
+/* sst_writer.h - what a flush writes: small records, and large values apart.
+ *
+ * Takes the entries of a table in key order and writes them into two files, of
+ * which the second one is only there when it has something: large_values.h says
+ * what goes where. It also knows what a table alone does not: the rest of a
+ * value of which the table has a new beginning, and whether what is deleted or
+ * became small has a body below. For that it reads RocksDB's files, which must
+ * not change meanwhile but by compactions: one flush at a time. WAITS for the
+ * disk.
+ *
+ * Private to node/store; used by one thread. */
+#ifndef NODE_STORE_ROCKS_SST_WRITER_H
+#define NODE_STORE_ROCKS_SST_WRITER_H
+
+#include "node/store/rocks/paced_file.h"
+#include "node/store/store_private.h"
+
+enum { FLUSH_FILES = 2, FLUSH_PATH_BYTES = 4200 };
+
+struct flush_file {
+    rocksdb_sstfilewriter_t *writer; /* NULL: not begun, or complete */
+    struct piecewise to;
+    char path[FLUSH_PATH_BYTES];
+};
+
+struct flush_files {
+    struct store *s;
+    const struct table_view *view;
+    struct flush_file file[FLUSH_FILES]; /* small records, bodies */
+    bool bodies;        /* RocksDB's files have some */
+    unsigned undecided; /* keys in a row of which memory did not know if */
+    size_t anew;        /* bytes of records that were read from RocksDB's files
+                           to be written again; the caller sets it back */
+    struct buf key;     /* scratch: of a body */
+    enum status status; /* of what failed first; nothing is written behind it */
+};
+
+/* Remove what an interrupted flush left in `dir`. */
+void flush_files_clean(const char *dir);
+
+/* Begin with the ranges that `v` deletes. Errors are told at the end. */
+void flush_files_begin(struct flush_files *f, struct store *s,
+                       const struct table_view *v);
+/* The view's next entry. */
+void flush_files_add(struct flush_files *f, struct slice key,
+                     enum table_answer answer, struct slice value);
+/* There are no more. */
+void flush_files_complete(struct flush_files *f);
+/* Have the next `bytes` of each file sent to the disk. False: nothing waits for
+ * that, or something failed. Writing waits for no disk, so this is what paces a
+ * flush; all of a completed file has to be sent. */
+bool flush_files_send(struct flush_files *f, size_t bytes);
+/* Sync the files, unless something failed or the store is closing: CLOSED.
+ * Frees all but the files and their paths: as many as have a path with bytes
+ * are to be taken in, or removed. */
+MUST_CHECK enum status flush_files_end(struct flush_files *f);
+
+#endif

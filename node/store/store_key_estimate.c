@@ -1,0 +1,181 @@
+/* store_key_estimate.c - a store's census (key_estimate.h): kept, written,
+ * taken anew.
+ *
+ * Guarded by the store's lock. A flush writes what it is when its table is
+ * frozen, so that both are of one state. When it is not whole somebody walks
+ * over all keys, once: who opens a small store, or else a thread that lets
+ * everybody else go first. There is one such thread at work at a time in a
+ * node. */
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "node/store/rocks/patient.h"
+#include "node/store/store_iter.h"
+#include "node/store/store_private.h"
+
+enum {
+    LOOK_EVERY = 256,     /* keys, for a store that closes */
+    FEW_BYTES = 16 << 20, /* of files: a walk takes some 20 ms */
+    WAIT_US = 20000,
+};
+
+struct slice store_census_key(void)
+{
+    static const uint8_t key[1] = {STORE_CENSUS_KIND};
+
+    return slice_of(key, sizeof key);
+}
+
+void store_census_open(struct store *s, bool fresh)
+{
+    struct slice key = store_census_key();
+    uint64_t seed = s->env->row_seed ^ s->tag;
+    size_t size = 0;
+    char *err = NULL, *record = NULL;
+
+    census_init(&s->census, seed, !fresh);
+    if (!fresh)
+        record = rocksdb_get(s->db, s->env->read_any, (const char *)key.data,
+                             key.size, &size, &err);
+    /* Whoever has to know the damage meets it elsewhere, too. */
+    (void)rocks_error(store_place(s), "census", err, NULL, 0);
+    if (record)
+        census_decode(&s->census, slice_of(record, size), seed);
+    rocksdb_free(record);
+}
+
+/* ---- a walk over all keys ---- */
+
+struct walk {
+    struct store *s;
+    struct store_view *view;
+    struct census found;
+};
+
+static bool walk_all(struct walk *w)
+{
+    static const uint8_t first[1] = {LAYOUT_DATA};
+    static const uint8_t behind[1] = {LAYOUT_DATA + 1};
+    struct store_iter_options o = {.lower = slice_of(first, 1),
+                                   .upper = slice_of(behind, 1),
+                                   .tier = STORE_ANY,
+                                   .want = 1,
+                                   .keep_cache = true};
+    struct store_iter *it = store_iter_new(w->view, &o);
+    bool whole = true;
+    unsigned n = 0;
+
+    for (store_iter_first(it); whole && store_iter_valid(it);
+         store_iter_next(it)) {
+        census_put(&w->found, store_iter_key(it));
+        if (++n % LOOK_EVERY == 0)
+            whole = !atomic_load(&w->s->census_stop);
+    }
+    whole = whole && store_iter_status(it) == STATUS_OK;
+    store_iter_free(it);
+    return whole;
+}
+
+static void walk_free(struct walk *w)
+{
+    store_view_unref(w->view);
+    census_release(&w->found);
+    atomic_store(&w->s->census_walks, false);
+    free(w);
+}
+
+static void walk(struct walk *w)
+{
+    struct store *s = w->s;
+
+    if (walk_all(w)) {
+        pthread_mutex_lock(&s->lock);
+        census_merge(&s->census, &w->found);
+        pthread_mutex_unlock(&s->lock);
+    }
+    walk_free(w);
+}
+
+static void *walk_thread(void *arg)
+{
+    struct walk *w = arg;
+    struct store *s = w->s;
+    atomic_bool *busy = &s->env->census_busy;
+
+    (void)patient_begin(); /* it ends with the thread */
+    while (atomic_exchange(busy, true)) {
+        if (atomic_load(&s->census_stop)) {
+            walk_free(w);
+            return NULL;
+        }
+        usleep(WAIT_US);
+    }
+    walk(w);
+    atomic_store(busy, false);
+    return NULL;
+}
+
+/* A walk and what changes meanwhile begin at one state: nobody else applies.
+ * NULL: none is wanted. */
+static struct walk *begin(struct store *s)
+{
+    struct walk *w;
+    uint64_t seed;
+    bool wanted;
+
+    pthread_mutex_lock(&s->lock);
+    wanted = census_wants_walk(&s->census);
+    seed = s->census.seed;
+    if (wanted) {
+        census_release(&s->census);
+        census_init(&s->census, seed, true);
+        s->census.changed = true; /* the one in the files may be of before */
+    }
+    pthread_mutex_unlock(&s->lock);
+    if (!wanted)
+        return NULL;
+    w = xcalloc(1, sizeof *w);
+    w->s = s;
+    w->view = store_view_take(s);
+    census_init(&w->found, seed, false);
+    atomic_store(&s->census_stop, false);
+    return w;
+}
+
+void store_census_look(struct store *s, bool wait)
+{
+    struct walk *w;
+
+    if (atomic_load(&s->census_walks))
+        return;
+    store_census_end(s);
+    w = begin(s);
+    if (!w)
+        return;
+    atomic_store(&s->census_walks, true);
+    if (wait && store_property(s, "rocksdb.live-sst-files-size") <= FEW_BYTES)
+        walk(w);
+    else if (pthread_create(&s->census_thread, NULL, walk_thread, w) == 0)
+        s->census_thread_made = true;
+    else
+        walk_free(w); /* the next flush looks again */
+}
+
+void store_census_end(struct store *s)
+{
+    if (!s->census_thread_made)
+        return;
+    atomic_store(&s->census_stop, true);
+    pthread_join(s->census_thread, NULL);
+    s->census_thread_made = false;
+}
+
+uint64_t store_keys(struct store *s, uint32_t keyspace)
+{
+    uint64_t n;
+
+    pthread_mutex_lock(&s->lock);
+    n = census_keys_in(&s->census, keyspace);
+    pthread_mutex_unlock(&s->lock);
+    return n;
+}

@@ -1,0 +1,408 @@
+/* rights.c - the table of rights, and which keys they cover; see rights.h. */
+#include "proto/auth/rights.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "proto/call/calls.h"
+
+enum { RIGHTS_ALL = RIGHTS_OF_KEYS | RIGHTS_OF_CLUSTER, READS = 0, WRITES = 1 };
+
+/* Of a table. Users beyond them have their roles searched one by one. */
+enum { BLENDS_MAX = 256, BLENDED_GRANTS_MAX = 1 << 16 };
+
+struct grant {
+    uint64_t keyspace; /* RIGHTS_NO_KEYSPACE: every one */
+    uint64_t head;     /* head_of() its prefix */
+    struct slice prefix;
+};
+
+/* Sorted by keyspace, then prefix; within a keyspace none begins with
+ * another. */
+struct grants {
+    struct grant *v;
+    unsigned n;
+    unsigned particular; /* the first so many are of one keyspace each */
+    size_t alike;        /* so many first bytes are the same in all */
+};
+
+struct rights_set {
+    struct grants of[2]; /* READS, WRITES */
+};
+
+/* The rules of several roles in one set, for all users who have just these. */
+struct blend {
+    const struct rights_set *parts[ACCESS_USER_ROLES_MAX];
+    unsigned n_parts;
+    const struct rights_set *set;
+};
+
+struct blends {
+    struct blend v[BLENDS_MAX];
+    unsigned n, grants;
+};
+
+struct rights {
+    atomic_uint owners;
+    struct buf bytes;
+    struct access access;
+    struct holder *holders;  /* as its users */
+    struct rights_set *sets; /* ready-made roles, its roles, users' own and
+                                blends */
+    unsigned n_sets;
+};
+
+const struct holder rights_of_all = {.rights = RIGHTS_ALL};
+
+/* ---- making a table ---- */
+
+static bool begins_with(struct slice key, struct slice prefix)
+{
+    return key.size >= prefix.size &&
+           (!prefix.size || !memcmp(key.data, prefix.data, prefix.size));
+}
+
+static int grant_compare(const void *x, const void *y)
+{
+    const struct grant *a = x, *b = y;
+
+    if (a->keyspace != b->keyspace)
+        return a->keyspace < b->keyspace ? -1 : 1;
+    return slice_compare(a->prefix, b->prefix);
+}
+
+/* Eight bytes from `at` on, filled up with zeros. Of two texts that are alike
+ * before, the one with the smaller head is the smaller. */
+static uint64_t head_of(struct slice text, size_t at)
+{
+    uint64_t head = 0;
+
+    if (text.size >= at + sizeof head)
+        return get_be64(text.data + at);
+    for (size_t i = at; i < text.size; i++)
+        head |= (uint64_t)text.data[i] << (56 - 8 * (i - at));
+    return head;
+}
+
+static void grants_index(struct grants *g)
+{
+    g->alike = g->n ? g->v[0].prefix.size : 0;
+    for (unsigned i = 1; i < g->n; i++) {
+        struct slice first = g->v[0].prefix, other = g->v[i].prefix;
+        size_t n = 0;
+        while (n < g->alike && n < other.size && first.data[n] == other.data[n])
+            n++;
+        g->alike = n;
+    }
+    for (unsigned i = 0; i < g->n; i++)
+        g->v[i].head = head_of(g->v[i].prefix, g->alike);
+}
+
+/* `n` of them stand in g->v, in any order. */
+static void grants_settle(struct grants *g, unsigned n)
+{
+    qsort(g->v, n, sizeof *g->v, grant_compare);
+    for (unsigned i = 0; i < n; i++) {
+        const struct grant *last = g->n ? &g->v[g->n - 1] : NULL;
+        if (last && last->keyspace == g->v[i].keyspace &&
+            begins_with(g->v[i].prefix, last->prefix))
+            continue;
+        g->particular += g->v[i].keyspace != RIGHTS_NO_KEYSPACE;
+        g->v[g->n++] = g->v[i];
+    }
+    grants_index(g);
+}
+
+static void grants_make(struct grants *g, const struct access_rules *rules,
+                        unsigned right)
+{
+    struct reader r = reader_of(rules->bytes);
+    struct access_rule rule;
+    unsigned n = 0;
+
+    if (!rules->n || !right)
+        return;
+    g->v = xcalloc(rules->n, sizeof *g->v);
+    while (access_rule_next(&r, &rule))
+        if (rule.rights & right)
+            g->v[n++] = (struct grant){
+                rule.everywhere ? RIGHTS_NO_KEYSPACE : rule.keyspace,
+                .prefix = rule.prefix};
+    grants_settle(g, n);
+}
+
+static const struct rights_set *
+set_add(struct rights *t, const struct access_rules *rules, unsigned counting)
+{
+    struct rights_set *s = &t->sets[t->n_sets++];
+
+    grants_make(&s->of[READS], rules, counting & RIGHT_READ);
+    grants_make(&s->of[WRITES], rules, counting & RIGHT_WRITE);
+    return s;
+}
+
+static const struct rights_set *set_of_role(const struct rights *t,
+                                            struct slice name)
+{
+    for (unsigned i = 0; i < ACCESS_READY_ROLES; i++)
+        if (slice_equal(name, access_ready_roles[i].name))
+            return &t->sets[i];
+    return &t->sets[ACCESS_READY_ROLES +
+                    (access_role_find(&t->access, name) - t->access.roles)];
+}
+
+static void holder_add(struct holder *h, const struct rights_set *s)
+{
+    if (s->of[READS].n || s->of[WRITES].n)
+        h->sets[h->n_sets++] = s;
+}
+
+static unsigned grants_count(const struct holder *h, unsigned kind)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < h->n_sets; i++)
+        n += h->sets[i]->of[kind].n;
+    return n;
+}
+
+static void grants_blend(struct grants *g, const struct holder *h,
+                         unsigned kind)
+{
+    unsigned n = 0;
+
+    g->v = xcalloc(grants_count(h, kind) + 1, sizeof *g->v);
+    for (unsigned i = 0; i < h->n_sets; i++)
+        for (unsigned k = 0; k < h->sets[i]->of[kind].n; k++)
+            g->v[n++] = h->sets[i]->of[kind].v[k];
+    grants_settle(g, n);
+}
+
+/* One set for those of `h`, which are roles. NULL: there is no room. */
+static const struct rights_set *blend(struct rights *t, struct blends *all,
+                                      const struct holder *h)
+{
+    size_t size = h->n_sets * sizeof(struct rights_set *);
+    unsigned grants = grants_count(h, READS) + grants_count(h, WRITES);
+    struct rights_set *s;
+    struct blend *b;
+
+    for (b = all->v; b < all->v + all->n; b++)
+        if (b->n_parts == h->n_sets && !memcmp(b->parts, h->sets, size))
+            return b->set;
+    if (all->n == BLENDS_MAX || all->grants + grants > BLENDED_GRANTS_MAX)
+        return NULL;
+    s = &t->sets[t->n_sets++];
+    grants_blend(&s->of[READS], h, READS);
+    grants_blend(&s->of[WRITES], h, WRITES);
+    *b = (struct blend){.n_parts = h->n_sets, .set = s};
+    memcpy(b->parts, h->sets, size);
+    all->n++;
+    all->grants += grants;
+    return s;
+}
+
+static void holder_make(struct rights *t, struct blends *blends,
+                        struct holder *h, const struct access_user *u)
+{
+    const struct slice all = slice_of("", 0);
+    const struct rights_set *one;
+
+    h->user = u;
+    h->rights = access_user_rights(&t->access, u);
+    if (h->rights & RIGHT_ADMIN)
+        h->rights = RIGHTS_ALL;
+    for (unsigned i = 0; i < u->n_roles; i++)
+        holder_add(h, set_of_role(t, u->roles[i]));
+    one = h->n_sets > 1 ? blend(t, blends, h) : NULL;
+    if (one) {
+        h->sets[0] = one;
+        h->n_sets = 1;
+    }
+    holder_add(h, set_add(t, &u->rules, u->own));
+    if (rights_cover(h, RIGHT_READ, RIGHTS_NO_KEYSPACE, all))
+        h->rights |= RIGHT_READ;
+    if (rights_cover(h, RIGHT_WRITE, RIGHTS_NO_KEYSPACE, all))
+        h->rights |= RIGHT_WRITE;
+}
+
+enum status rights_new(struct slice document, struct rights **out)
+{
+    struct rights *t = xcalloc(1, sizeof *t);
+    const struct access *a = &t->access;
+    struct blends *blends;
+    enum status st;
+
+    atomic_init(&t->owners, 1);
+    buf_append(&t->bytes, document.data, document.size);
+    st = access_decode(buf_slice(&t->bytes), &t->access, NULL);
+    if (st != STATUS_OK) {
+        rights_free(t);
+        *out = NULL;
+        return st;
+    }
+    t->holders = xcalloc(a->n_users + 1, sizeof *t->holders);
+    t->sets = xcalloc(ACCESS_READY_ROLES + a->n_roles + a->n_users + BLENDS_MAX,
+                      sizeof *t->sets);
+    for (unsigned i = 0; i < ACCESS_READY_ROLES; i++)
+        set_add(t, &access_ready_roles[i].rules, RIGHTS_OF_KEYS);
+    for (unsigned i = 0; i < a->n_roles; i++)
+        set_add(t, &a->roles[i].rules, RIGHTS_OF_KEYS);
+    blends = xcalloc(1, sizeof *blends);
+    for (unsigned i = 0; i < a->n_users; i++)
+        holder_make(t, blends, &t->holders[i], &a->users[i]);
+    free(blends);
+    *out = t;
+    return STATUS_OK;
+}
+
+struct rights *rights_ref(struct rights *t)
+{
+    atomic_fetch_add(&t->owners, 1);
+    return t;
+}
+
+void rights_free(struct rights *t)
+{
+    if (!t || atomic_fetch_sub(&t->owners, 1) > 1)
+        return;
+    for (unsigned i = 0; i < t->n_sets; i++) {
+        free(t->sets[i].of[READS].v);
+        free(t->sets[i].of[WRITES].v);
+    }
+    free(t->sets);
+    free(t->holders);
+    access_release(&t->access);
+    buf_release(&t->bytes);
+    free(t);
+}
+
+const struct access *rights_access(const struct rights *t)
+{
+    return &t->access;
+}
+
+struct slice rights_bytes(const struct rights *t)
+{
+    return buf_slice(&t->bytes);
+}
+
+const struct holder *rights_holder(const struct rights *t, struct slice name)
+{
+    const struct access_user *u = access_user_find(&t->access, name);
+
+    return u ? &t->holders[u - t->access.users] : NULL;
+}
+
+/* ---- keys and ranges ---- */
+
+/* As none begins with another, only the last one up to the key can be its
+ * beginning. Which half it is in cannot be foreseen, so that is no branch.
+ * Heads only find it: a key that is not alike finds any, and fails the end. */
+static bool search(const struct grant *v, unsigned n, uint64_t keyspace,
+                   struct slice key, uint64_t head)
+{
+    while (n > 1) {
+        unsigned half = n / 2;
+        const struct grant *g = v + half;
+        bool same = g->keyspace == keyspace;
+        unsigned up_to = (g->keyspace < keyspace) | (same & (g->head < head));
+        if (g->head == head && same)
+            up_to = slice_compare(g->prefix, key) <= 0;
+        v += half & -up_to;
+        n -= half;
+    }
+    return v->keyspace == keyspace && begins_with(key, v->prefix);
+}
+
+bool rights_cover(const struct holder *h, enum right right, uint64_t keyspace,
+                  struct slice key)
+{
+    if (h->rights & right)
+        return true;
+    for (unsigned i = 0; i < h->n_sets; i++) {
+        const struct grants *g = &h->sets[i]->of[right == RIGHT_WRITE];
+        unsigned general = g->n - g->particular;
+        uint64_t head = head_of(key, g->alike);
+        if (g->particular && search(g->v, g->particular, keyspace, key, head))
+            return true;
+        if (general && search(g->v + g->particular, general, RIGHTS_NO_KEYSPACE,
+                              key, head))
+            return true;
+    }
+    return false;
+}
+
+struct slice rights_span(struct slice begin, struct slice end)
+{
+    size_t n = 0;
+
+    if (end.size && slice_compare(begin, end) >= 0)
+        return begin; /* there are no such keys */
+    while (n < begin.size && n < end.size && begin.data[n] == end.data[n])
+        n++;
+    if (end.size) {
+        /* Only scan_prefix_end() of a longer prefix keeps them within that. */
+        if (n == begin.size || end.size != n + 1 ||
+            end.data[n] != begin.data[n] + 1)
+            return slice_of(begin.data, n);
+        n++;
+    }
+    while (n < begin.size && begin.data[n] == 0xff)
+        n++;
+    return slice_of(begin.data, n);
+}
+
+bool rights_read_on(const struct holder *before, const struct holder *now)
+{
+    if (before->rights & RIGHT_READ || now->rights & RIGHT_READ)
+        return now->rights & RIGHT_READ;
+    for (unsigned i = 0; i < before->n_sets; i++) {
+        const struct grants *g = &before->sets[i]->of[READS];
+        for (unsigned k = 0; k < g->n; k++)
+            if (!rights_cover(now, RIGHT_READ, g->v[k].keyspace,
+                              g->v[k].prefix))
+                return false;
+    }
+    return true;
+}
+
+/* ---- scripts ---- */
+
+enum lack rights_lack_for_scripts(const struct holder *h)
+{
+    return h->n_sets || h->rights & RIGHTS_OF_KEYS ? LACK_NOTHING : LACK_READ;
+}
+
+enum lack rights_lack_for_first_script(const struct holder *h)
+{
+    for (unsigned i = 0; i < h->n_sets; i++)
+        for (unsigned of = READS; of <= WRITES; of++)
+            if (h->sets[i]->of[of].n > h->sets[i]->of[of].particular)
+                return LACK_NOTHING;
+    return h->rights & RIGHTS_OF_KEYS ? LACK_NOTHING : LACK_READ;
+}
+
+static void add_grant(struct buf *out, unsigned use, struct slice prefix)
+{
+    buf_u8(out, (uint8_t)use);
+    buf_u8(out, (uint8_t)prefix.size);
+    buf_append(out, prefix.data, prefix.size);
+}
+
+void rights_grants(const struct holder *h, uint64_t keyspace, struct buf *out)
+{
+    for (unsigned of = READS; of <= WRITES; of++) {
+        unsigned use = of == READS ? USE_READ : USE_WRITE;
+        if (h->rights & (of == READS ? RIGHT_READ : RIGHT_WRITE)) {
+            add_grant(out, use, slice_of("", 0));
+            continue;
+        }
+        for (unsigned i = 0; i < h->n_sets; i++) {
+            const struct grants *g = &h->sets[i]->of[of];
+            for (unsigned k = 0; k < g->n; k++)
+                if (k >= g->particular || g->v[k].keyspace == keyspace)
+                    add_grant(out, use, g->v[k].prefix);
+        }
+    }
+}

@@ -1,0 +1,304 @@
+/* rights_required.c - which rights each operation needs; see rights.h. */
+#include "proto/auth/rights.h"
+
+#include "proto/base/glob.h"
+#include "proto/call/calls.h"
+#include "proto/call/eval.h"
+#include "proto/call/exec.h"
+#include "proto/map/map_change.h"
+#include "proto/op/scan.h"
+#include "proto/op/watch.h"
+
+static const struct {
+    const char *name, *text;
+} lacks[] = {
+    [LACK_NOTHING] = {"nothing", ""},
+    [LACK_READ] = {"read", "the user may not read this key"},
+    [LACK_WRITE] = {"write", "the user may not write this key"},
+    [LACK_RANGE] = {"range", "scans and watches have to stay within one prefix "
+                             "that the user may read"},
+    [LACK_OPERATE] = {"operate", "that needs the right `operate`"},
+    [LACK_KEYSPACES] = {"keyspaces", "that needs the right `keyspaces`"},
+    [LACK_BACKUP] = {"backup", "that needs the right `operate`, and to read "
+                               "all keys"},
+    [LACK_ADMIN] = {"admin", "only an admin may do that"},
+};
+
+const char *lack_name(enum lack lack)
+{
+    return lacks[lack].name;
+}
+
+const char *lack_text(enum lack lack)
+{
+    return lacks[lack].text;
+}
+
+enum lack rights_lack(const struct holder *h, enum right right)
+{
+    return h->rights & right          ? LACK_NOTHING
+           : right == RIGHT_OPERATE   ? LACK_OPERATE
+           : right == RIGHT_KEYSPACES ? LACK_KEYSPACES
+                                      : LACK_ADMIN;
+}
+
+static enum lack for_key(const struct holder *h, unsigned rights,
+                         uint64_t keyspace, struct slice key)
+{
+    if (rights & RIGHT_WRITE && !rights_cover(h, RIGHT_WRITE, keyspace, key))
+        return LACK_WRITE;
+    if (rights & RIGHT_READ && !rights_cover(h, RIGHT_READ, keyspace, key))
+        return LACK_READ;
+    return LACK_NOTHING;
+}
+
+/* What an operation needs of its own key; 0: it is none about one key. */
+static unsigned needs(const struct operation *o)
+{
+    bool tells = o->flags & (OPERATION_PREVIOUS | OPERATION_IF_VALUE);
+
+    switch (o->op) {
+    case OP_GET:
+    case OP_COPY:
+        return RIGHT_READ;
+    case OP_SET:
+    case OP_DELETE:
+    case OP_APPEND:
+    case OP_SET_RANGE:
+    case OP_EXPIRE:
+        return tells ? RIGHTS_OF_KEYS : RIGHT_WRITE;
+    case OP_INCR:
+    case OP_INCR_FLOAT:
+    case OP_SET_BIT:
+    case OP_RENAME:
+        return RIGHTS_OF_KEYS;
+    default:
+        return 0;
+    }
+}
+
+static enum lack for_keys(const struct holder *h, uint64_t keyspace,
+                          const struct operation *o)
+{
+    unsigned rights = needs(o);
+    enum lack lack = rights ? for_key(h, rights, keyspace, o->key)
+                            : rights_lack(h, RIGHT_ADMIN);
+
+    return !lack && operation_has_target(o->op)
+               ? for_key(h, RIGHT_WRITE, keyspace, o->value)
+               : lack;
+}
+
+/* A version is no more than a write may ask of its key by a condition. */
+static enum lack for_compare(const struct holder *h, uint64_t keyspace,
+                             const struct compare *c)
+{
+    return c->what == COMPARE_VERSION &&
+                   rights_cover(h, RIGHT_WRITE, keyspace, c->key)
+               ? LACK_NOTHING
+               : for_key(h, RIGHT_READ, keyspace, c->key);
+}
+
+/* Both lists count, whichever will run. Without a fence its own key only says
+ * where it goes. */
+static enum lack for_transaction(const struct holder *h, uint64_t keyspace,
+                                 const struct operation *o)
+{
+    enum lack lack = o->flags & OPERATION_IF_FENCE
+                         ? for_key(h, RIGHT_WRITE, keyspace, o->key)
+                         : LACK_NOTHING;
+    struct transaction t;
+    struct operation inner;
+    struct compare c;
+
+    if (transaction_decode(o->value, &t) != STATUS_OK)
+        return LACK_ADMIN;
+    for (unsigned i = 0; i < t.n_compares && !lack; i++)
+        lack = transaction_compare(&t.compares, &c) == STATUS_OK
+                   ? for_compare(h, keyspace, &c)
+                   : LACK_ADMIN;
+    for (unsigned i = 0; i < t.n_then + t.n_else && !lack; i++)
+        lack = operation_decode(&t.operations, &inner) == STATUS_OK
+                   ? for_keys(h, keyspace, &inner)
+                   : LACK_ADMIN;
+    /* An empty one would be an entry in the log, for nothing. */
+    return lack || t.n_compares + t.n_then + t.n_else
+               ? lack
+               : for_key(h, RIGHT_WRITE, keyspace, o->key);
+}
+
+/* ---- calls ---- */
+
+struct asking {
+    const struct holder *h;
+    uint64_t keyspace;
+    struct call_words w;
+    struct buf room;
+    enum lack lack;
+    uint32_t place; /* of the last key that was looked at */
+    bool named;     /* there was one */
+};
+
+static bool ask_for_word(void *arg, uint32_t place, unsigned use)
+{
+    struct asking *x = arg;
+    unsigned rights = (use & USE_READ ? RIGHT_READ : 0) |
+                      (use & USE_WRITE ? RIGHT_WRITE : 0);
+
+    x->named = true;
+    x->place = place;
+    x->lack = for_key(x->h, rights, x->keyspace, x->w.words[place]);
+    return !x->lack;
+}
+
+static void ask_for_words(struct asking *x)
+{
+    if (!call_keys(&x->w, ask_for_word, x))
+        return;
+    x->place = 0;
+    if (call_reads_any(&x->w))
+        x->lack = for_key(x->h, RIGHT_READ, x->keyspace, slice_of("", 0));
+}
+
+enum lack rights_lack_for_call(const struct holder *h, uint64_t keyspace,
+                               const struct call_words *w, uint32_t *place)
+{
+    struct asking x = {.h = h, .keyspace = keyspace, .w = *w};
+
+    if ((h->rights & RIGHTS_OF_KEYS) != RIGHTS_OF_KEYS)
+        ask_for_words(&x);
+    *place = x.place;
+    return x.lack;
+}
+
+static void ask_for_call(struct asking *x, const struct operation *o)
+{
+    if (call_decode(o, &x->room, &x->w) == STATUS_OK)
+        ask_for_words(x);
+    else
+        x->lack = LACK_ADMIN;
+}
+
+static void ask_for_exec(struct asking *x, struct slice value)
+{
+    struct exec_check check;
+    struct operation call;
+    struct reader r;
+    struct exec e;
+
+    if (exec_decode(value, &e) != STATUS_OK) {
+        x->lack = LACK_ADMIN;
+        return;
+    }
+    r = reader_of(e.checks);
+    while (!x->lack && exec_check_decode(&r, &check) == STATUS_OK) {
+        x->named = true;
+        x->lack = for_key(x->h, RIGHT_READ, x->keyspace, check.key);
+    }
+    r = reader_of(e.calls);
+    while (!x->lack && operation_decode(&r, &call) == STATUS_OK)
+        ask_for_call(x, &call);
+}
+
+/* Its own key only says where it goes, unless it names no other: then it is an
+ * entry in the log, for nothing. */
+static enum lack for_calls(const struct holder *h, uint64_t keyspace,
+                           const struct operation *o)
+{
+    struct asking x = {.h = h, .keyspace = keyspace};
+
+    if ((h->rights & RIGHTS_OF_KEYS) == RIGHTS_OF_KEYS)
+        return LACK_NOTHING;
+    if (o->op == OP_EXEC)
+        ask_for_exec(&x, o->value);
+    else
+        ask_for_call(&x, o);
+    buf_release(&x.room);
+    return x.lack || x.named || o->op == OP_LOOK
+               ? x.lack
+               : for_key(h, RIGHT_WRITE, keyspace, o->key);
+}
+
+/* ---- the rest ---- */
+
+/* A group looks only at keys that begin as the pattern does. */
+static bool may_scan(const struct holder *h, uint64_t keyspace,
+                     const struct scan *s)
+{
+    struct buf prefix = {0};
+    bool may;
+
+    if (rights_cover(h, RIGHT_READ, keyspace, rights_span(s->begin, s->end)))
+        return true;
+    glob_prefix(s->pattern, &prefix);
+    may = rights_cover(h, RIGHT_READ, keyspace, buf_slice(&prefix));
+    buf_release(&prefix);
+    return may;
+}
+
+static enum lack for_range(const struct holder *h, uint64_t keyspace,
+                           const struct operation *o)
+{
+    struct watch_request w;
+    struct scan scan;
+    bool may = false;
+
+    if (o->op == OP_SCAN && scan_decode(o->value, &scan) == STATUS_OK)
+        may = may_scan(h, keyspace, &scan);
+    else if (o->op == OP_WATCH && watch_decode(o->value, &w) == STATUS_OK)
+        may = rights_cover(h, RIGHT_READ, keyspace,
+                           w.kind == WATCH_RANGE ? rights_span(w.begin, w.end)
+                                                 : w.begin);
+    return may ? LACK_NOTHING : LACK_RANGE;
+}
+
+/* What it takes to restart a node, and moves no data, is an operator's. */
+static enum right for_map(struct slice value)
+{
+    struct map_change c;
+
+    if (map_change_decode(value, &c) != STATUS_OK)
+        return RIGHT_ADMIN;
+    return (c.kind == MAP_NODE_STATE && c.value != NODE_LEAVING) ||
+                   c.kind == MAP_REPLICA_FIRST || c.kind == MAP_PAUSE ||
+                   c.kind == MAP_NOTIFY
+               ? RIGHT_OPERATE
+               : RIGHT_ADMIN;
+}
+
+enum lack rights_lack_for(const struct holder *h, uint64_t keyspace,
+                          const struct operation *o)
+{
+    enum { BACKS_UP = RIGHT_OPERATE | RIGHT_READ };
+
+    if (h->rights & RIGHT_ADMIN)
+        return LACK_NOTHING;
+    switch (o->op) {
+    case OP_TRANSACT:
+        return for_transaction(h, keyspace, o);
+    case OP_CALL:
+    case OP_LOOK:
+    case OP_EXEC:
+        return for_calls(h, keyspace, o);
+    case OP_EVAL: /* its keys are looked at as it uses them */
+        return (uint8_t)o->argument == EVAL_FLUSH
+                   ? rights_lack(h, RIGHT_OPERATE)
+                   : rights_lack_for_scripts(h);
+    case OP_SCAN:
+    case OP_WATCH:
+        return for_range(h, keyspace, o);
+    case OP_LEAVE: /* names what only its sender knows */
+        return LACK_NOTHING;
+    case OP_KEYSPACE:
+        return rights_lack(h, RIGHT_KEYSPACES);
+    case OP_PLAN:
+        return rights_lack(h, RIGHT_OPERATE);
+    case OP_MAP:
+        return rights_lack(h, for_map(o->value));
+    case OP_BACKUP:
+    case OP_ACCESS_READ: /* a backup has the users, too */
+        return (h->rights & BACKS_UP) == BACKS_UP ? LACK_NOTHING : LACK_BACKUP;
+    default:
+        return for_keys(h, keyspace, o);
+    }
+}

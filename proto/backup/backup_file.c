@@ -1,0 +1,313 @@
+/* backup_file.c - see backup_file.h. */
+#include "proto/backup/backup_file.h"
+
+#include <stdlib.h>
+
+#include "proto/auth/access.h"
+#include "proto/backup/copy_item.h"
+#include "proto/base/crc.h"
+#include "proto/codec/codec.h"
+
+static const uint8_t chunk_name[8] = "ccchunk";
+static const char manifest_name[] = "coatcheck backup";
+
+enum {
+    NAME_BYTES = sizeof manifest_name - 1,
+    CRC_AT = BACKUP_CHUNK_HEAD_BYTES - 4,
+    ROW_COUNTED = 1, /* flag of a keyspace */
+};
+
+/* ---- chunks ---- */
+
+static uint32_t chunk_crc(const uint8_t *head, struct slice items)
+{
+    return crc32c(crc32c(0, head, CRC_AT), items.data, items.size);
+}
+
+void backup_chunk_head(struct backup_chunk *c, struct slice items, uint8_t *at)
+{
+    c->size = (uint32_t)items.size;
+    memcpy(at, chunk_name, 8);
+    memcpy(at + 8, c->id, ID_BYTES);
+    put_u32(at + 24, c->group);
+    put_u32(at + 28, c->number);
+    put_u32(at + 32, c->flags);
+    put_u32(at + 36, c->size);
+    put_u32(at + 40, 0);
+    c->crc = chunk_crc(at, items);
+    put_u32(at + CRC_AT, c->crc);
+}
+
+enum status backup_chunk_decode(struct slice head, struct backup_chunk *out)
+{
+    const uint8_t *at = head.data;
+
+    if (head.size != BACKUP_CHUNK_HEAD_BYTES || memcmp(at, chunk_name, 8) != 0)
+        return STATUS_CORRUPT;
+    memcpy(out->id, at + 8, ID_BYTES);
+    out->group = get_u32(at + 24);
+    out->number = get_u32(at + 28);
+    out->flags = get_u32(at + 32);
+    out->size = get_u32(at + 36);
+    out->crc = get_u32(at + CRC_AT);
+    return out->flags & ~(unsigned)BACKUP_CHUNK_LAST || get_u32(at + 40) ||
+                   out->size > BACKUP_CHUNK_BYTES_MAX
+               ? STATUS_CORRUPT
+               : STATUS_OK;
+}
+
+enum status backup_chunk_check(struct slice head, struct slice items)
+{
+    struct reader r = reader_of(items);
+    struct backup_chunk c;
+    struct copy_item item;
+    enum copy_owner owner;
+    uint32_t keyspace;
+    uint16_t slot;
+    enum status st = backup_chunk_decode(head, &c);
+
+    if (st == STATUS_OK &&
+        (c.size != items.size || c.crc != chunk_crc(head.data, items)))
+        st = STATUS_CORRUPT;
+    while (st == STATUS_OK && reader_left(&r)) {
+        st = copy_item_read(&r, &item);
+        if (st == STATUS_OK)
+            st = copy_item_owner(&item, &owner, &slot, &keyspace);
+        if (st == STATUS_OK && copy_item_is_data(&item) &&
+            item.value.size < COPY_VALUE_HEADER_BYTES)
+            st = STATUS_CORRUPT;
+    }
+    return st;
+}
+
+/* ---- the manifest ---- */
+
+/* Flags. An earlier release refuses them, and so restores no keys without the
+ * users that guard them. */
+enum { HAS_ACCESS = 2, HAS_NOTIFY = 4 };
+
+void backup_manifest_release(struct backup_manifest *m)
+{
+    free(m->base);
+    free(m->keyspaces);
+    free(m->groups);
+    buf_release(&m->access);
+    *m = (struct backup_manifest){0};
+}
+
+static void put_text(const char *text, struct buf *out)
+{
+    size_t size = text ? strlen(text) : 0;
+
+    buf_u32(out, (uint32_t)size);
+    buf_append(out, text, size);
+}
+
+static void put_keyspace(const struct map_keyspace *k, struct buf *out)
+{
+    buf_u32(out, k->id);
+    buf_u32(out, k->counted ? ROW_COUNTED : 0);
+    buf_u64(out, k->keys_max);
+    buf_u64(out, k->bytes_max);
+    buf_u64(out, k->default_ttl_ms);
+    put_text(k->name, out);
+}
+
+static void put_group(const struct backup_group *g, struct buf *out)
+{
+    struct buf slots = {0};
+
+    buf_u32(out, g->group);
+    buf_u32(out, g->chunks);
+    buf_u64(out, g->keys);
+    buf_u64(out, g->bytes);
+    buf_u64(out, g->version);
+    buf_u64(out, g->clock);
+    slot_set_encode(&g->slots, &slots);
+    buf_u32(out, (uint32_t)slots.size);
+    buf_append(out, slots.data, slots.size);
+    buf_release(&slots);
+}
+
+void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
+{
+    size_t begun = out->size, body;
+    uint32_t crc;
+
+    buf_append(out, manifest_name, NAME_BYTES);
+    buf_u32(out, BACKUP_FORMAT);
+    buf_u32(out, 0); /* the checksum */
+    body = out->size;
+    buf_append(out, m->id, ID_BYTES);
+    buf_append(out, m->cluster, ID_BYTES);
+    buf_append(out, m->base_id, ID_BYTES);
+    buf_u64(out, m->created_ms);
+    buf_u64(out, m->version);
+    buf_u64(out, m->clock);
+    buf_u64(out, m->recovered);
+    buf_u32(out, m->flags | (m->access.size ? HAS_ACCESS : 0) |
+                     (m->notify ? HAS_NOTIFY : 0));
+    buf_u32(out, m->next_keyspace);
+    buf_u32(out, m->next_together);
+    buf_u32(out, m->n_keyspaces);
+    buf_u32(out, m->n_groups);
+    put_text(m->base, out);
+    for (unsigned i = 0; i < m->n_keyspaces; i++)
+        put_keyspace(&m->keyspaces[i], out);
+    for (unsigned i = 0; i < m->n_groups; i++)
+        put_group(&m->groups[i], out);
+    if (m->access.size) {
+        buf_u32(out, (uint32_t)m->access.size);
+        buf_append(out, m->access.data, m->access.size);
+    }
+    if (m->notify)
+        buf_u32(out, m->notify);
+    crc = crc32c(0, out->data + begun, NAME_BYTES + 4);
+    put_u32(out->data + body - 4,
+            crc32c(crc, out->data + body, out->size - body));
+}
+
+static struct slice take_text(struct reader *r, size_t most)
+{
+    uint32_t size = reader_u32(r);
+
+    r->failed |= size > most;
+    return reader_bytes(r, r->failed ? 0 : size);
+}
+
+static bool take_keyspace(struct reader *r, struct map_keyspace *k)
+{
+    uint32_t flags;
+    struct slice name;
+
+    k->id = reader_u32(r);
+    flags = reader_u32(r);
+    k->counted = flags & ROW_COUNTED;
+    k->keys_max = reader_u64(r);
+    k->bytes_max = reader_u64(r);
+    k->default_ttl_ms = reader_u64(r);
+    name = take_text(r, KEYSPACE_NAME_MAX);
+    if (r->failed || !name.size || flags & ~(unsigned)ROW_COUNTED ||
+        keyspace_check(name) != STATUS_OK)
+        return false;
+    memcpy(k->name, name.data, name.size);
+    return true;
+}
+
+/* `all`: the slots of the groups before it; this one's are added. */
+static bool take_group(struct reader *r, struct backup_group *g,
+                       struct slot_set *all)
+{
+    struct slice slots;
+
+    g->group = reader_u32(r);
+    g->chunks = reader_u32(r);
+    g->keys = reader_u64(r);
+    g->bytes = reader_u64(r);
+    g->version = reader_u64(r);
+    g->clock = reader_u64(r);
+    slots = take_text(r, SLOT_SET_BYTES);
+    if (r->failed || !g->group || !g->chunks ||
+        slot_set_decode(slots, &g->slots) != STATUS_OK ||
+        slot_set_meets(&g->slots, all))
+        return false;
+    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
+        all->bits[i] |= g->slots.bits[i];
+    return true;
+}
+
+/* The counts are believed as far as so many rows find room in what is left. */
+static bool take_rows(struct reader *r, struct backup_manifest *m)
+{
+    enum { KEYSPACE_MIN = 37, GROUP_MIN = 44 };
+    struct slot_set all = {0};
+
+    if (r->failed || m->n_keyspaces > reader_left(r) / KEYSPACE_MIN ||
+        m->n_groups > reader_left(r) / GROUP_MIN)
+        return false;
+    m->keyspaces = xcalloc(m->n_keyspaces + 1, sizeof *m->keyspaces);
+    m->groups = xcalloc(m->n_groups + 1, sizeof *m->groups);
+    for (unsigned i = 0; i < m->n_keyspaces; i++)
+        if (!take_keyspace(r, &m->keyspaces[i]) ||
+            (i && m->keyspaces[i].id <= m->keyspaces[i - 1].id))
+            return false;
+    for (unsigned i = 0; i < m->n_groups; i++)
+        if (!take_group(r, &m->groups[i], &all) ||
+            (i && m->groups[i].group <= m->groups[i - 1].group))
+            return false;
+    return slot_set_count(&all) == SLOT_COUNT;
+}
+
+static bool take_access(struct reader *r, struct backup_manifest *m)
+{
+    struct slice bytes = reader_bytes(r, reader_u32(r));
+    struct access a;
+
+    if (!bytes.size || access_decode(bytes, &a, NULL) != STATUS_OK)
+        return false;
+    access_release(&a);
+    buf_append(&m->access, bytes.data, bytes.size);
+    m->flags &= ~(unsigned)HAS_ACCESS;
+    return true;
+}
+
+static bool take_body(struct reader *r, struct backup_manifest *m)
+{
+    struct slice base;
+
+    memcpy(m->id, reader_bytes(r, ID_BYTES).data, ID_BYTES);
+    memcpy(m->cluster, reader_bytes(r, ID_BYTES).data, ID_BYTES);
+    memcpy(m->base_id, reader_bytes(r, ID_BYTES).data, ID_BYTES);
+    m->created_ms = reader_u64(r);
+    m->version = reader_u64(r);
+    m->clock = reader_u64(r);
+    m->recovered = reader_u64(r);
+    m->flags = reader_u32(r);
+    m->next_keyspace = reader_u32(r);
+    m->next_together = reader_u32(r);
+    m->n_keyspaces = reader_u32(r);
+    m->n_groups = reader_u32(r);
+    base = take_text(r, BACKUP_BASE_BYTES_MAX);
+    if (base.size && !r->failed) {
+        m->base = xcalloc(1, base.size + 1);
+        memcpy(m->base, base.data, base.size);
+    }
+    if (m->flags & ~(unsigned)(BACKUP_CONSISTENT | HAS_ACCESS | HAS_NOTIFY) ||
+        !take_rows(r, m) || (m->flags & HAS_ACCESS && !take_access(r, m)))
+        return false;
+    if (m->flags & HAS_NOTIFY) {
+        m->notify = reader_u32(r);
+        r->failed |= !m->notify;
+        m->flags &= ~(unsigned)HAS_NOTIFY;
+    }
+    return !r->failed && !reader_left(r);
+}
+
+enum status backup_manifest_decode(struct slice bytes,
+                                   struct backup_manifest *out,
+                                   uint32_t *format)
+{
+    enum { LEAST = BACKUP_MANIFEST_HEAD_BYTES + 3 * ID_BYTES };
+    struct slice body = {0};
+    struct reader r;
+    uint32_t crc;
+
+    *out = (struct backup_manifest){0};
+    *format = 0;
+    if (bytes.size < BACKUP_MANIFEST_HEAD_BYTES ||
+        memcmp(bytes.data, manifest_name, NAME_BYTES) != 0)
+        return STATUS_CORRUPT;
+    *format = get_u32(bytes.data + NAME_BYTES);
+    if (*format != BACKUP_FORMAT)
+        return *format > BACKUP_FORMAT ? STATUS_WRONG_VERSION : STATUS_CORRUPT;
+    if (bytes.size < LEAST)
+        return STATUS_CORRUPT;
+    body = slice_of(bytes.data + BACKUP_MANIFEST_HEAD_BYTES,
+                    bytes.size - BACKUP_MANIFEST_HEAD_BYTES);
+    crc = crc32c(crc32c(0, bytes.data, NAME_BYTES + 4), body.data, body.size);
+    r = reader_of(body);
+    if (crc == get_u32(bytes.data + NAME_BYTES + 4) && take_body(&r, out))
+        return STATUS_OK;
+    backup_manifest_release(out);
+    return STATUS_CORRUPT;
+}

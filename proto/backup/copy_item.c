@@ -1,0 +1,102 @@
+/* copy_item.c - see copy_item.h. */
+#include "proto/backup/copy_item.h"
+
+#include "proto/limits.h"
+#include "proto/slot.h"
+
+enum { DATA = 'd', FENCE = 'f', TREE = 't', USER_KEY_AT = 5 };
+
+void copy_item_append(const struct copy_item *i, struct buf *out)
+{
+    buf_u32(out, (uint32_t)i->kind);
+    buf_u32(out, i->mark);
+    buf_u32(out, (uint32_t)i->key.size);
+    buf_u32(out, (uint32_t)i->value.size);
+    buf_append(out, i->key.data, i->key.size);
+    buf_append(out, i->value.data, i->value.size);
+}
+
+enum status copy_item_read(struct reader *r, struct copy_item *out)
+{
+    uint32_t kind = reader_u32(r), key, value;
+
+    out->mark = reader_u32(r);
+    key = reader_u32(r);
+    value = reader_u32(r);
+    out->key = reader_bytes(r, key);
+    out->value = reader_bytes(r, value);
+    if (r->failed || !out->key.size)
+        return STATUS_CORRUPT;
+    if (!kind || kind > COPY_KIND_LAST)
+        return STATUS_WRONG_VERSION;
+    out->kind = kind;
+    return STATUS_OK;
+}
+
+void copy_behind(const struct copy_item *i, struct buf *at)
+{
+    buf_clear(at);
+    put_be32(buf_grow(at, 4), i->mark);
+    buf_append(at, i->key.data, i->key.size);
+}
+
+static bool is_record(const struct copy_item *i)
+{
+    return i->kind == COPY_RECORD || i->kind == COPY_GONE ||
+           i->kind == COPY_SAME;
+}
+
+static bool has_slot(const struct copy_item *i)
+{
+    return is_record(i) && (i->key.data[0] == DATA || i->key.data[0] == FENCE);
+}
+
+bool copy_item_is_tree(const struct copy_item *i)
+{
+    return is_record(i) && i->key.data[0] == TREE;
+}
+
+static enum status owner_of_tree(const struct copy_item *i, uint16_t *slot,
+                                 uint32_t *keyspace)
+{
+    struct slice v = i->value;
+
+    if ((i->key.size != COPY_TREE_KEY_BYTES &&
+         i->key.size != COPY_PAGE_KEY_BYTES) || v.size < COPY_PAGE_SLOT_BYTES)
+        return STATUS_CORRUPT;
+    *keyspace = get_be32(i->key.data + 1);
+    if (i->key.size == COPY_TREE_KEY_BYTES) {
+        *slot = slot_in(*keyspace, slice_of(v.data + 1, v.size - 1));
+        return STATUS_OK;
+    }
+    if (i->kind != COPY_RECORD || get_u16(v.data) >= SLOT_COUNT)
+        return STATUS_CORRUPT;
+    *slot = get_u16(v.data);
+    return STATUS_OK;
+}
+
+bool copy_item_is_data(const struct copy_item *i)
+{
+    return has_slot(i) && i->key.data[0] == DATA;
+}
+
+enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
+                            uint16_t *slot, uint32_t *keyspace)
+{
+    *owner = COPY_OF_ALL;
+    *slot = 0;
+    *keyspace = 0;
+    if (copy_item_is_tree(i)) {
+        *owner = COPY_OF_SLOT;
+        return owner_of_tree(i, slot, keyspace);
+    }
+    if (!has_slot(i))
+        return STATUS_OK;
+    if (i->key.size <= USER_KEY_AT)
+        return STATUS_CORRUPT;
+    *owner = COPY_OF_SLOT;
+    *keyspace = get_be32(i->key.data + 1);
+    *slot = slot_in(*keyspace, slice_of(i->key.data + USER_KEY_AT,
+                                        i->key.size - USER_KEY_AT));
+    return STATUS_OK;
+}

@@ -1,0 +1,68 @@
+/* restore.c - see restore.h. */
+#include "proto/backup/restore.h"
+
+void restore_ask_encode(const struct restore_ask *a, struct buf *out)
+{
+    buf_u32(out, (uint32_t)a->what);
+    buf_u32(out, a->group);
+    buf_u64(out, a->version);
+    buf_u64(out, a->clock);
+    buf_u32(out, a->flags);
+    buf_u32(out, (uint32_t)a->at.size);
+    buf_append(out, a->at.data, a->at.size);
+    buf_append(out, a->items.data, a->items.size);
+}
+
+enum status restore_ask_decode(struct slice bytes, struct restore_ask *out)
+{
+    struct reader r = reader_of(bytes);
+    uint32_t what = reader_u32(&r);
+
+    *out = (struct restore_ask){0};
+    out->group = reader_u32(&r);
+    out->version = reader_u64(&r);
+    out->clock = reader_u64(&r);
+    out->flags = reader_u32(&r);
+    out->at = reader_bytes(&r, reader_u32(&r));
+    out->items = reader_bytes(&r, reader_left(&r));
+    if (r.failed)
+        return STATUS_BAD_MESSAGE;
+    out->what = (enum restore_what)what;
+    return !what || what > RESTORE_WHAT_LAST || !out->group ||
+                   out->flags & ~(unsigned)RESTORE_LAST
+               ? STATUS_INVALID
+               : STATUS_OK;
+}
+
+void restore_state_encode(const struct restore_state *s, struct buf *out)
+{
+    buf_u32(out, (uint32_t)s->phase);
+    buf_u32(out, 0);
+    buf_append(out, s->at.data, s->at.size);
+}
+
+enum status restore_state_decode(struct slice bytes, struct restore_state *out)
+{
+    struct reader r = reader_of(bytes);
+    uint32_t phase = reader_u32(&r);
+
+    if (reader_u32(&r) || r.failed || phase > RESTORE_DONE)
+        return STATUS_BAD_MESSAGE;
+    out->phase = (enum restore_phase)phase;
+    out->at = reader_bytes(&r, reader_left(&r));
+    return STATUS_OK;
+}
+
+uint64_t restore_version(uint64_t version, uint64_t clock_ms, uint64_t now_ms)
+{
+    enum { PER_MS_BITS = 20 };
+    const uint64_t begin_ms = UINT64_C(1577836800000); /* 2020 */
+    const uint64_t span_ms = UINT64_C(1) << 42; /* 139 years: nothing wraps */
+    const uint64_t least = UINT64_C(1) << 56;   /* if the clock is not set */
+    uint64_t line = MIN_OF(now_ms - MIN_OF(now_ms, begin_ms), span_ms);
+    uint64_t age = MIN_OF(now_ms - MIN_OF(now_ms, clock_ms), span_ms);
+
+    /* The backup is above the line if a clock was ahead at an earlier one. */
+    return MAX_OF(MAX_OF(line << PER_MS_BITS, least),
+                  version + ((age + 1) << PER_MS_BITS));
+}

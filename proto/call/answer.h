@@ -1,0 +1,106 @@
+/* answer.h - what a call answers: a small tree, as bytes.
+ *
+ * The same bytes are the value of an operation's reply, stand in the table of
+ * cached replies and become RESP2, RESP3, Lua values or a struct coat_answer.
+ * Each item is a u8 kind and, little-endian:
+ *
+ *   NULL, NO_ARRAY                      nothing
+ *   INTEGER, BOOLEAN                    i64
+ *   DOUBLE                              its 64 bits
+ *   BYTES, STATUS, ERROR, BIG, VERBATIM u32 size, the bytes
+ *   ARRAY, SET                          u32 n, then n items
+ *   MAP, PAIRS, KEYED                   u32 n, then 2 n items
+ *
+ * Pure. The reader checks bounds; any thread. */
+#ifndef PROTO_CALL_ANSWER_H
+#define PROTO_CALL_ANSWER_H
+
+#include "proto/base/bytes.h"
+#include "proto/base/status.h"
+
+enum answer_kind {
+    ANSWER_NULL = 0,
+    ANSWER_NO_ARRAY = 1, /* null where an array is expected: RESP2's *-1 */
+    ANSWER_INTEGER = 2,
+    ANSWER_DOUBLE = 3,
+    ANSWER_BYTES = 4,
+    ANSWER_STATUS = 5,   /* "OK" */
+    ANSWER_ERROR = 6,    /* with its code: "ERR syntax error" */
+    ANSWER_ARRAY = 7,
+    ANSWER_SET = 8,
+    ANSWER_MAP = 9,
+    ANSWER_PAIRS = 10,   /* RESP2: one flat array; RESP3: arrays of two */
+    ANSWER_BOOLEAN = 11, /* only scripts give these three */
+    ANSWER_BIG = 12,     /* the digits of a large integer */
+    ANSWER_VERBATIM = 13, /* "txt:" and a text */
+    ANSWER_KEYED = 14,   /* RESP2: arrays of two; RESP3: a map */
+    ANSWER_LAST = ANSWER_KEYED,
+};
+
+enum { ANSWER_DEPTH_MAX = 128 }; /* of items in items */
+
+/* ---- writing: each appends one item, or its beginning ---- */
+
+static inline void answer_null(struct buf *out)
+{
+    buf_u8(out, ANSWER_NULL);
+}
+
+static inline void answer_no_array(struct buf *out)
+{
+    buf_u8(out, ANSWER_NO_ARRAY);
+}
+
+void answer_integer(struct buf *out, int64_t n);
+void answer_boolean(struct buf *out, bool yes);
+void answer_double(struct buf *out, double d);
+/* Of one of the kinds that have a size. */
+void answer_text(struct buf *out, enum answer_kind kind, struct slice text);
+
+static inline void answer_bytes(struct buf *out, struct slice bytes)
+{
+    answer_text(out, ANSWER_BYTES, bytes);
+}
+
+static inline void answer_ok(struct buf *out)
+{
+    answer_text(out, ANSWER_STATUS, slice_str("OK"));
+}
+
+/* Begin an ARRAY or SET of `n` items, or one of `n` pairs. Gives its
+ * place, for who knows the number only afterwards. */
+size_t answer_begin(struct buf *out, enum answer_kind kind, uint32_t n);
+
+static inline void answer_count(struct buf *out, size_t place, uint32_t n)
+{
+    put_u32(out->data + place + 1, n);
+}
+
+/* ---- reading ---- */
+
+struct answer_item {
+    enum answer_kind kind;
+    int64_t integer;    /* INTEGER, BOOLEAN */
+    double number;      /* DOUBLE */
+    struct slice bytes; /* those with a size; borrowed */
+    uint32_t n;         /* items that follow and belong to it: 2 for a pair */
+};
+
+/* The next item, without those inside of it. BAD_MESSAGE */
+MUST_CHECK enum status answer_read(struct reader *r, struct answer_item *out);
+/* The same where those may be in later pieces (pieces.h): `n` is not checked
+ * against what is left. */
+MUST_CHECK enum status answer_read_in_piece(struct reader *r,
+                                            struct answer_item *out);
+/* Pass over the next item and all inside of it. BAD_MESSAGE, also if it is
+ * deeper than ANSWER_DEPTH_MAX. */
+MUST_CHECK enum status answer_skip(struct reader *r);
+/* Are these bytes exactly one whole answer? */
+bool answer_is_whole(struct slice bytes);
+
+/* A double as Redis 7.0 writes scores: 17 digits, "inf", "-inf". Gives the
+ * length; `text` ends with a NUL. */
+enum { ANSWER_DOUBLE_SIZE = 32 };
+size_t answer_double_text(double d, char text[ANSWER_DOUBLE_SIZE]);
+
+#endif

@@ -1,0 +1,201 @@
+/* call_check.c - see call_check.h. */
+#include "proto/call/call_check.h"
+
+#include "proto/call/answer.h"
+#include "proto/call/calls.h"
+#include "proto/call/exec.h"
+
+/* ---- keys ---- */
+
+struct visiting {
+    const struct call_words *w;
+    operation_key *visit;
+    void *arg;
+};
+
+static bool visit_place(void *arg, uint32_t place, unsigned use)
+{
+    const struct visiting *v = arg;
+
+    (void)use;
+    return v->visit(v->arg, v->w->words[place]);
+}
+
+/* As call_decode() judges a call whose one key is its first word. Most are
+ * such, and need no list. */
+static enum status only_key(const struct operation *o,
+                            const struct call_kind *kind, struct slice *key)
+{
+    struct reader r = reader_of(o->value);
+    uint32_t n = 2;
+
+    *key = reader_bytes(&r, reader_u32(&r));
+    for (; !r.failed && reader_left(&r); n++)
+        reader_bytes(&r, reader_u32(&r));
+    return r.failed || n > CALL_WORDS_MAX || !call_arity_fits(kind, n) ||
+                   (o->op == OP_LOOK && kind->traits & CALL_WRITES)
+               ? STATUS_BAD_MESSAGE
+               : STATUS_OK;
+}
+
+/* Of a CALL or LOOK. As call_decode(); CANCELLED: a visit was the last. */
+static enum status keys_of(const struct operation *o, operation_key *visit,
+                           void *arg)
+{
+    const struct call_kind *kind = call_kind_of(o);
+    struct buf room = {0};
+    struct call_words w;
+    struct slice key;
+    enum status st;
+
+    if (kind && kind->first == 1 && kind->last == 1 && !kind->counted &&
+        kind->number != CALL_SORT) {
+        st = only_key(o, kind, &key);
+        return st != STATUS_OK || visit(arg, key) ? st : STATUS_CANCELLED;
+    }
+    st = call_decode(o, &room, &w);
+    if (st == STATUS_OK &&
+        !call_keys(&w, visit_place, &(struct visiting){&w, visit, arg}))
+        st = STATUS_CANCELLED;
+    buf_release(&room);
+    return st;
+}
+
+/* The calls of an EXEC; none of one that is not whole. */
+static struct reader calls_of(const struct operation *o)
+{
+    struct exec e;
+
+    return reader_of(exec_decode(o->value, &e) == STATUS_OK ? e.calls
+                                                            : slice_str(""));
+}
+
+static bool has_more_words(struct reader r, unsigned than)
+{
+    while (than-- && reader_left(&r) && !r.failed)
+        reader_bytes(&r, reader_u32(&r));
+    return !r.failed && reader_left(&r);
+}
+
+bool call_may_be_long(const struct operation *o)
+{
+    enum { COUNT_DIGITS = 4, PATTERN_BYTES = 128, SOURCES = 16 };
+    struct reader r = reader_of(o->value);
+
+    switch ((uint32_t)o->argument) {
+    case CALL_LCS:
+        return true;
+    case CALL_SRANDMEMBER: /* the same one again and again */
+    case CALL_HRANDFIELD:
+    case CALL_ZRANDMEMBER:
+        reader_bytes(&r, reader_u32(&r));
+        return reader_u32(&r) > COUNT_DIGITS;
+    case CALL_HSCAN: /* a pattern costs its size for each byte, or element */
+    case CALL_SSCAN:
+    case CALL_ZSCAN:
+    case CALL_SORT_RO:
+        return o->value.size > PATTERN_BYTES;
+    case CALL_SINTER: /* the same pages again and again */
+    case CALL_SINTERCARD:
+    case CALL_SUNION:
+    case CALL_SDIFF:
+    case CALL_ZINTER:
+    case CALL_ZINTERCARD:
+    case CALL_ZUNION:
+    case CALL_ZDIFF:
+        return has_more_words(r, SOURCES);
+    default:
+        return false;
+    }
+}
+
+static bool call_adds(const struct operation *o)
+{
+    const struct call_kind *kind = call_kind_of(o);
+
+    return kind && kind->traits & CALL_ADDS;
+}
+
+bool operation_adds(const struct operation *o)
+{
+    struct operation inside;
+    struct reader r;
+
+    if (o->op != OP_EXEC)
+        return o->op == OP_CALL ? call_adds(o) : operation_is(o->op, KIND_ADDS);
+    r = calls_of(o);
+    while (operation_decode(&r, &inside) == STATUS_OK)
+        if (call_adds(&inside))
+            return true;
+    return false;
+}
+
+/* ---- rules ---- */
+
+struct judging {
+    struct slice first; /* what the first key has to be */
+    bool any;
+    enum status status;
+};
+
+static bool judge_key(void *arg, struct slice key)
+{
+    struct judging *j = arg;
+
+    if (!key.size)
+        j->status = STATUS_KEY_EMPTY;
+    else if (key.size > KEY_BYTES_MAX)
+        j->status = STATUS_KEY_TOO_LARGE;
+    else if (!j->any && !slice_equal(key, j->first))
+        j->status = STATUS_INVALID;
+    j->any = true;
+    return j->status == STATUS_OK;
+}
+
+static enum status check_call(const struct operation *o, const char **why)
+{
+    struct judging j = {.first = o->key};
+    enum status st = keys_of(o, judge_key, &j);
+
+    if (st == STATUS_CANCELLED)
+        st = j.status;
+    *why = st == STATUS_WRONG_VERSION ? "a call that this node does not know"
+           : st == STATUS_BAD_MESSAGE ? "a malformed call"
+           : st == STATUS_INVALID     ? "a call is routed by its first key"
+           : st == STATUS_KEY_EMPTY   ? "the key is empty"
+                                      : NULL;
+    return st;
+}
+
+static enum status check_exec(const struct operation *o, const char **why)
+{
+    struct operation inside;
+    struct reader r;
+    struct exec e;
+    enum status st = exec_decode(o->value, &e);
+
+    if (st == STATUS_OK && e.answer.size && !answer_is_whole(e.answer))
+        st = STATUS_BAD_MESSAGE;
+    if (st != STATUS_OK) {
+        *why = st == STATUS_TOO_LARGE
+                   ? "at most 16384 commands and 16384 watched keys go together"
+                   : "a malformed list of calls";
+        return st;
+    }
+    r = reader_of(e.calls);
+    while (st == STATUS_OK && operation_decode(&r, &inside) == STATUS_OK) {
+        *why = "a flag that a call in a list does not take";
+        st = inside.flags ? STATUS_INVALID : check_call(&inside, why);
+    }
+    return st;
+}
+
+enum status call_check(const struct operation *o, const char **why)
+{
+    if (o->flags & OPERATION_PIECES ? o->flags & OPERATION_STALE
+                                    : o->flags & OPERATION_IF_VERSION) {
+        *why = "stale pieces, or a cursor without pieces";
+        return STATUS_INVALID;
+    }
+    return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, why);
+}

@@ -1,0 +1,22 @@
+/* call_check.h - what all who pass a CALL, LOOK or EXEC on have to know of it.
+ *
+ * Pure; any thread. */
+#ifndef PROTO_CALL_CALL_CHECK_H
+#define PROTO_CALL_CALL_CHECK_H
+
+#include "proto/op/operation.h"
+
+/* The rules of these operations, for operation_check(): the call is known, its
+ * words are whole and as many as it takes, each key is one, `key` is the first.
+ * WRONG_VERSION, BAD_MESSAGE, INVALID, KEY_EMPTY, KEY_TOO_LARGE, TOO_LARGE */
+MUST_CHECK enum status call_check(const struct operation *o, const char **why);
+
+/* May a CALL or LOOK take long, however little it reads? Not for a loop, where
+ * there is a choice. */
+bool call_may_be_long(const struct operation *o);
+
+/* May this operation, of any kind, add data? Such a one is refused while the
+ * disk is nearly full. */
+bool operation_adds(const struct operation *o);
+
+#endif

@@ -1,0 +1,63 @@
+/* call_keys.c - see call_keys.h. */
+#include "proto/call/call_keys.h"
+
+#include "proto/call/calls.h"
+#include "proto/call/exec.h"
+
+struct visiting {
+    operation_key *visit;
+    void *arg;
+    struct call_words w;
+    struct buf room;
+};
+
+static bool visit_word(void *arg, uint32_t place, unsigned use)
+{
+    const struct visiting *x = arg;
+
+    (void)use;
+    return x->visit(x->arg, x->w.words[place]);
+}
+
+static bool has_one_key(const struct call_kind *k)
+{
+    return k->first && k->first == k->last && !k->counted &&
+           k->number != CALL_SORT;
+}
+
+static bool of_call(struct visiting *x, const struct operation *o)
+{
+    const struct call_kind *k = call_kind_of(o);
+
+    if (!k || has_one_key(k) || call_decode(o, &x->room, &x->w) != STATUS_OK)
+        return x->visit(x->arg, o->key);
+    return call_keys(&x->w, visit_word, x);
+}
+
+static bool of_exec(struct visiting *x, const struct operation *o)
+{
+    struct exec_check check;
+    struct operation call;
+    struct reader r;
+    struct exec e;
+
+    if (exec_decode(o->value, &e) != STATUS_OK)
+        return x->visit(x->arg, o->key);
+    for (r = reader_of(e.checks); exec_check_decode(&r, &check) == STATUS_OK;)
+        if (!x->visit(x->arg, check.key))
+            return false;
+    for (r = reader_of(e.calls); operation_decode(&r, &call) == STATUS_OK;)
+        if (!of_call(x, &call))
+            return false;
+    return true;
+}
+
+bool operation_named_keys(const struct operation *o, operation_key *visit,
+                          void *arg)
+{
+    struct visiting x = {.visit = visit, .arg = arg};
+    bool all = o->op == OP_EXEC ? of_exec(&x, o) : of_call(&x, o);
+
+    buf_release(&x.room);
+    return all;
+}

@@ -1,0 +1,20 @@
+/* call_keys.h - the keys that an operation made of calls names.
+ *
+ * For who keeps a sender's operations in order: a call comes out differently
+ * by the keys that it only reads, too. Pure; any thread. */
+#ifndef PROTO_CALL_CALL_KEYS_H
+#define PROTO_CALL_CALL_KEYS_H
+
+#include "proto/op/operation.h"
+
+static inline bool operation_has_calls(enum op op)
+{
+    return op == OP_CALL || op == OP_LOOK || op == OP_EXEC;
+}
+
+/* Visit those of a CALL, a LOOK or an EXEC (its checks, too) that
+ * operation_check() likes; some may come twice. False: a visit was the last. */
+bool operation_named_keys(const struct operation *o, operation_key *visit,
+                          void *arg);
+
+#endif

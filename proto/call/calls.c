@@ -1,0 +1,232 @@
+/* calls.c - see calls.h. */
+#include "proto/call/calls.h"
+
+enum {
+    W = CALL_WRITES,
+    A = CALL_ADDS,
+    T = CALL_TELLS,
+    S = CALL_STORES,
+    C = CALL_COPIES,
+    B = CALL_BLOCKS,
+    O = CALL_OPTIONS,
+    F = CALL_FAST,
+};
+
+static const struct call_kind kinds[CALL_NEXT] = {
+#define X(name, number, text, family, arity, traits, ...)                      \
+    [number] = {text, number, FAMILY_##family, traits, arity, __VA_ARGS__},
+    CALL_TABLE(X)
+#undef X
+};
+
+const struct call_kind *call_kind(unsigned number)
+{
+    return number < CALL_NEXT && kinds[number].name ? &kinds[number] : NULL;
+}
+
+static uint8_t small(uint8_t c)
+{
+    return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
+}
+
+bool call_word_is(struct slice text, const char *word)
+{
+    size_t i = 0;
+
+    for (; i < text.size && word[i]; i++)
+        if (small(text.data[i]) != small((uint8_t)word[i]))
+            return false;
+    return i == text.size && !word[i];
+}
+
+const struct call_kind *call_kind_named(struct slice name)
+{
+    uint8_t first = name.size ? small(name.data[0]) : 0;
+
+    for (const struct call_kind *k = kinds; k < kinds + CALL_NEXT; k++)
+        if (k->name && (uint8_t)k->name[0] == first &&
+            call_word_is(name, k->name))
+            return k;
+    return NULL;
+}
+
+bool call_word_integer(struct slice text, int64_t *out)
+{
+    bool minus = text.size && text.data[0] == '-';
+    uint64_t n = 0;
+
+    if (text.size == minus || text.size > 19u + minus ||
+        (text.data[minus] == '0' && text.size > 1))
+        return false;
+    for (size_t i = minus; i < text.size; i++) {
+        if (text.data[i] < '0' || text.data[i] > '9')
+            return false;
+        n = n * 10 + (text.data[i] - '0');
+    }
+    if (n > (uint64_t)INT64_MAX + minus)
+        return false;
+    *out = (int64_t)(minus ? -n : n);
+    return true;
+}
+
+bool call_arity_fits(const struct call_kind *kind, uint32_t n)
+{
+    return kind->arity < 0 ? n >= (uint32_t)-kind->arity
+                           : n == (uint32_t)kind->arity;
+}
+
+/* ---- keys ---- */
+
+static bool has_word(const struct call_words *w, uint32_t from, uint32_t to,
+                     const char *word)
+{
+    for (uint32_t i = from; i < MIN_OF(to, w->n); i++)
+        if (call_word_is(w->words[i], word))
+            return true;
+    return false;
+}
+
+static bool tells(const struct call_words *w)
+{
+    if (w->kind->number == CALL_SET)
+        return has_word(w, 3, w->n, "GET");
+    if (w->kind->number == CALL_ZADD) /* INCR takes one member, the last */
+        return w->n > 4 && w->words[w->n - 3].size <= 4 &&
+               has_word(w, 2, w->n - 2, "INCR");
+    return w->kind->traits & T;
+}
+
+static unsigned use_of(const struct call_words *w, bool first)
+{
+    unsigned traits = w->kind->traits;
+
+    if (!(traits & W) || traits & (first ? C : S))
+        return USE_READ;
+    /* Where something is moved to is not told. */
+    if (!first && w->kind->last == 2)
+        return USE_WRITE;
+    return tells(w) ? USE_READ | USE_WRITE : USE_WRITE;
+}
+
+/* SORT's options: gives the place of the last key to STORE in, or 0. */
+static uint32_t sort_options(const struct call_words *w, bool *patterns)
+{
+    uint32_t store = 0;
+
+    for (uint32_t i = 2; i + 1 < w->n; i++) {
+        struct slice word = w->words[i], next = w->words[i + 1];
+        if (call_word_is(word, "LIMIT")) {
+            i += 2;
+        } else if (call_word_is(word, "STORE")) {
+            store = ++i;
+        } else if (call_word_is(word, "BY") || call_word_is(word, "GET")) {
+            *patterns |= next.size && memchr(next.data, '*', next.size);
+            i++;
+        }
+    }
+    return store;
+}
+
+bool call_reads_any(const struct call_words *w)
+{
+    bool patterns = false;
+
+    if (w->kind->number == CALL_SORT || w->kind->number == CALL_SORT_RO)
+        sort_options(w, &patterns);
+    return patterns;
+}
+
+/* Keys that a count or an option names: from `*first` on; gives how many. */
+static uint32_t later_keys(const struct call_words *w, uint32_t *first)
+{
+    bool patterns = false;
+    int64_t n;
+
+    if (w->kind->counted) {
+        *first = (uint32_t)w->kind->counted + 1;
+        return call_word_integer(w->words[*first - 1], &n) && n > 0 &&
+                       n <= w->n - *first
+                   ? (uint32_t)n
+                   : 0;
+    }
+    if (w->kind->number == CALL_SORT) {
+        *first = sort_options(w, &patterns);
+        return *first != 0;
+    }
+    for (uint32_t i = 1; w->kind->number == CALL_XREAD && i < w->n; i += 2)
+        if (call_word_is(w->words[i], "STREAMS")) {
+            *first = i + 1;
+            return (w->n - *first) % 2 ? 0 : (w->n - *first) / 2;
+        }
+    return 0;
+}
+
+bool call_keys(const struct call_words *w, call_key *visit, void *arg)
+{
+    const struct call_kind *k = w->kind;
+    int64_t last = (k->last < 0 ? (int64_t)w->n : 0) + k->last;
+    uint32_t from = 0, n = later_keys(w, &from);
+    unsigned first = use_of(w, true), other = use_of(w, false);
+
+    for (int64_t i = (uint8_t)k->first; i && i <= last && i < w->n;
+         i += k->step)
+        if (!visit(arg, (uint32_t)i, i == k->first ? first : other))
+            return false;
+    for (uint32_t i = from; i < from + n; i++)
+        if (!visit(arg, i, other))
+            return false;
+    return true;
+}
+
+/* ---- as an operation ---- */
+
+static bool note_first(void *arg, uint32_t place, unsigned use)
+{
+    (void)use;
+    *(uint32_t *)arg = place;
+    return false;
+}
+
+void call_encode(const struct call_words *w, uint32_t chance, struct buf *value,
+                 struct operation *out)
+{
+    size_t at = value->size;
+    uint32_t first = w->kind->first == 1;
+
+    if (!first)
+        call_keys(w, note_first, &first);
+    for (uint32_t i = 1; i < w->n; i++) {
+        buf_u32(value, (uint32_t)w->words[i].size);
+        buf_append(value, w->words[i].data, w->words[i].size);
+    }
+    *out = (struct operation){
+        .op = w->kind->traits & W ? OP_CALL : OP_LOOK,
+        .argument = w->kind->number | (uint64_t)chance << 32,
+        .key = first ? w->words[first] : slice_str(w->kind->name),
+        .value = slice_of(value->data + at, value->size - at)};
+}
+
+enum status call_decode(const struct operation *o, struct buf *room,
+                        struct call_words *out)
+{
+    struct reader r = reader_of(o->value);
+    struct slice word;
+
+    *out = (struct call_words){.kind = call_kind_of(o), .n = 1};
+    if (!out->kind)
+        return STATUS_WRONG_VERSION;
+    buf_clear(room);
+    word = slice_str(out->kind->name);
+    buf_append(room, &word, sizeof word);
+    while (reader_left(&r)) {
+        word = reader_bytes(&r, reader_u32(&r));
+        if (r.failed || out->n++ == CALL_WORDS_MAX)
+            return STATUS_BAD_MESSAGE;
+        buf_append(room, &word, sizeof word);
+    }
+    out->words = (const void *)room->data;
+    if (!call_arity_fits(out->kind, out->n) ||
+        (o->op == OP_LOOK && out->kind->traits & W))
+        return STATUS_BAD_MESSAGE;
+    return STATUS_OK;
+}

@@ -1,0 +1,237 @@
+/* eval.c - see eval.h. */
+#include "proto/call/eval.h"
+
+const char eval_no_script[] = "NOSCRIPT No matching script. Please use EVAL.";
+
+/* ---- writing ---- */
+
+static void add_words(struct buf *value, const struct slice *words, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        buf_u32(value, (uint32_t)words[i].size);
+        buf_append(value, words[i].data, words[i].size);
+    }
+}
+
+static struct operation made(uint64_t argument, struct slice key,
+                             struct slice value)
+{
+    return (struct operation){
+        .op = OP_EVAL, .argument = argument | (key.size ? 0 : EVAL_ANYWHERE),
+        .key = key.size ? key : slice_str("eval"), .value = value};
+}
+
+static struct slice from(const struct buf *value, size_t at)
+{
+    return slice_of(value->data + at, value->size - at);
+}
+
+const char *eval_encode(const struct slice *words, uint32_t n, bool read_only,
+                        struct buf *value, struct operation *out)
+{
+    uint64_t argument = EVAL_SCRIPT | (read_only ? EVAL_READ_ONLY : 0);
+    size_t at = value->size;
+    struct slice key = {0};
+    int64_t keys;
+
+    if (!call_word_integer(words[1], &keys))
+        return "ERR value is not an integer or out of range";
+    if (keys > (int64_t)n - 2)
+        return "ERR Number of keys can't be greater than number of args";
+    if (keys < 0)
+        return "ERR Number of keys can't be negative";
+    for (int64_t i = 0; i < keys && !key.size; i++)
+        key = words[2 + i];
+    buf_u32(value, 0);
+    buf_u32(value, (uint32_t)keys);
+    add_words(value, words, 1);
+    add_words(value, words + 2, n - 2);
+    *out = made(argument, key, from(value, at));
+    return NULL;
+}
+
+void eval_encode_multi(const struct exec *e, struct buf *value)
+{
+    buf_u32(value, 0);
+    buf_u32(value, e->n_checks);
+    buf_u32(value, e->n_calls);
+    buf_append(value, e->checks.data, e->checks.size);
+    buf_append(value, e->calls.data, e->calls.size);
+}
+
+struct operation eval_of_multi(struct slice key, struct slice value)
+{
+    return made(EVAL_MULTI, key, value);
+}
+
+void eval_encode_shelf(enum eval_kind kind, const struct slice *words,
+                       uint32_t n, struct buf *value, struct operation *out)
+{
+    size_t at = value->size;
+
+    buf_u32(value, 0);
+    buf_u32(value, 0);
+    add_words(value, words, n);
+    *out = made(kind, slice_str(EVAL_SHELF_KEY), from(value, at));
+}
+
+void eval_encode_limited(const struct operation *o, struct slice grants,
+                         struct buf *value, struct operation *out)
+{
+    size_t at = value->size, own = 4 + (size_t)get_u32(o->value.data);
+
+    buf_u32(value, (uint32_t)grants.size);
+    buf_append(value, grants.data, grants.size);
+    buf_append(value, o->value.data + own, o->value.size - own);
+    *out = made(o->argument | EVAL_LIMITED, o->key, from(value, at));
+}
+
+/* ---- reading ---- */
+
+static struct slice rest_of(const struct reader *r)
+{
+    return slice_of(r->at, reader_left(r));
+}
+
+static bool grants_are_whole(struct slice grants)
+{
+    struct reader r = reader_of(grants);
+
+    while (reader_left(&r) && !r.failed) {
+        uint8_t use = reader_u8(&r);
+        reader_bytes(&r, reader_u8(&r));
+        r.failed |= use != USE_READ && use != USE_WRITE;
+    }
+    return !r.failed;
+}
+
+static enum status decode_multi(struct reader *r, struct eval *out)
+{
+    struct exec_check check;
+    struct operation step;
+
+    out->n_checks = reader_u32(r);
+    out->n_steps = reader_u32(r);
+    if (out->n_checks > EXEC_ITEMS_MAX || out->n_steps > EXEC_ITEMS_MAX)
+        return STATUS_TOO_LARGE;
+    out->checks = rest_of(r);
+    for (uint32_t i = 0; i < out->n_checks; i++)
+        if (exec_check_decode(r, &check) != STATUS_OK)
+            return STATUS_BAD_MESSAGE;
+    out->checks.size -= reader_left(r);
+    out->steps = rest_of(r);
+    for (uint32_t i = 0; i < out->n_steps; i++)
+        if (operation_decode(r, &step) != STATUS_OK ||
+            (step.op == OP_EVAL ? (uint8_t)step.argument != EVAL_SCRIPT
+                                : step.op != OP_CALL && step.op != OP_LOOK))
+            return STATUS_BAD_MESSAGE;
+    return r->failed || reader_left(r) ? STATUS_BAD_MESSAGE : STATUS_OK;
+}
+
+static bool words_fit(const struct eval *e)
+{
+    if (e->kind == EVAL_SCRIPT)
+        return e->n_keys < e->n_words;
+    return !e->n_keys &&
+           (e->kind == EVAL_EXISTS || e->n_words == (e->kind != EVAL_FLUSH));
+}
+
+enum status eval_decode(const struct operation *o, struct eval *out)
+{
+    struct reader r = reader_of(o->value);
+
+    *out = (struct eval){.kind = (uint8_t)o->argument,
+                         .flags = (uint32_t)o->argument & ~0xffu};
+    out->grants = eval_word(&r);
+    if (r.failed || out->kind > EVAL_KIND_LAST ||
+        out->flags & ~(unsigned)EVAL_FLAGS_ALL ||
+        !grants_are_whole(out->grants) ||
+        (eval_is_of_shelf(o) &&
+         !slice_equal(o->key, slice_str(EVAL_SHELF_KEY))))
+        return STATUS_BAD_MESSAGE;
+    if (out->kind == EVAL_MULTI)
+        return decode_multi(&r, out);
+    out->n_keys = reader_u32(&r);
+    out->words = rest_of(&r);
+    for (; reader_left(&r) && !r.failed; out->n_words++)
+        eval_word(&r);
+    if (r.failed || !words_fit(out))
+        return STATUS_BAD_MESSAGE;
+    return out->n_words > CALL_WORDS_MAX ? STATUS_TOO_LARGE : STATUS_OK;
+}
+
+bool eval_may(const struct eval *e, unsigned use, struct slice key)
+{
+    struct reader r = reader_of(e->grants);
+
+    if (!(e->flags & EVAL_LIMITED))
+        return true;
+    while (use && reader_left(&r)) {
+        unsigned granted = reader_u8(&r);
+        struct slice prefix = reader_bytes(&r, reader_u8(&r));
+        if (prefix.size <= key.size &&
+            slice_equal(prefix, slice_of(key.data, prefix.size)))
+            use &= ~granted;
+    }
+    return !use;
+}
+
+/* ---- keys ---- */
+
+struct visiting {
+    operation_key *visit;
+    void *arg;
+    const struct slice *words;
+};
+
+static bool visit_word(void *arg, uint32_t place, unsigned use)
+{
+    const struct visiting *v = arg;
+
+    (void)use;
+    return !v->words[place].size || v->visit(v->arg, v->words[place]);
+}
+
+static bool keys_of_script(const struct eval *e, operation_key *visit,
+                           void *arg)
+{
+    struct reader r = reader_of(e->words);
+
+    eval_word(&r);
+    for (uint32_t i = 0; i < e->n_keys; i++) {
+        struct slice key = eval_word(&r);
+        if (key.size && !visit(arg, key))
+            return false;
+    }
+    return true;
+}
+
+static bool keys_of_steps(const struct eval *e, operation_key *visit, void *arg)
+{
+    struct reader r = reader_of(e->steps);
+    struct buf room = {0};
+    struct operation step;
+    struct call_words w;
+    struct eval script;
+    bool on = true;
+
+    while (on && reader_left(&r) && operation_decode(&r, &step) == STATUS_OK) {
+        if (step.op == OP_EVAL && eval_decode(&step, &script) == STATUS_OK)
+            on = keys_of_script(&script, visit, arg);
+        else if (step.op != OP_EVAL && !call_decode(&step, &room, &w))
+            on = call_keys(&w, visit_word,
+                           &(struct visiting){visit, arg, w.words});
+    }
+    buf_release(&room);
+    return on;
+}
+
+bool eval_keys(const struct operation *o, operation_key *visit, void *arg)
+{
+    struct eval e;
+
+    if (eval_decode(o, &e) != STATUS_OK)
+        return true;
+    return e.kind == EVAL_MULTI ? keys_of_steps(&e, visit, arg)
+                                : keys_of_script(&e, visit, arg);
+}

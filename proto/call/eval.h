@@ -1,0 +1,114 @@
+/* eval.h - OP_EVAL: a Lua script, which the leader of its key's group runs.
+ *
+ * It is a write like any other, with a session; but what stands in the log is
+ * what came of it, an EXEC (exec.h). The reply is as that of a call (calls.h).
+ *
+ *   key       the first of its keys: it routes
+ *   argument  enum eval_kind | enum eval_flag | who sends it << 32
+ *   value     u32 size of the grants | grants | then, by its kind:
+ *     SCRIPT  u32 keys | words: the source, so many keys, the arguments
+ *     MULTI   u32 checks | u32 steps | checks (exec.h) | steps: operations,
+ *             CALL, LOOK or SCRIPT. The answer is an ARRAY of theirs; NO_ARRAY
+ *             if a check does not hold
+ *     others  u32 0 | words
+ *   word      u32 size | bytes
+ *   grant     u8 USE_READ or USE_WRITE | u8 size | a prefix of keys
+ *
+ * Who sends it and the grants are set by the node that it comes to first. The
+ * `argument` of a reply that is OK has USE_READ or USE_WRITE if a command of
+ * the script was denied that right, for that node's audit log.
+ *
+ * Pure. The decoder checks bounds; any thread. */
+#ifndef PROTO_CALL_EVAL_H
+#define PROTO_CALL_EVAL_H
+
+#include "proto/call/calls.h"
+#include "proto/call/exec.h"
+
+enum eval_kind {
+    EVAL_SCRIPT = 0,
+    EVAL_MULTI = 1,
+    /* These are about the SHELF, where loaded scripts are kept. */
+    EVAL_LOAD = 2,   /* a source; the answer is its SHA */
+    EVAL_EXISTS = 3, /* SHAs; an ARRAY of 0 and 1 */
+    EVAL_SOURCE = 4, /* a SHA; the source, or NULL */
+    EVAL_FLUSH = 5,
+    EVAL_KIND_LAST = EVAL_FLUSH,
+};
+
+enum eval_flag {
+    EVAL_READ_ONLY = 1 << 8,
+    /* No earlier copy of it can be executed. Only then one that does not write
+     * is answered without the log; such a reply has no clock. */
+    EVAL_FIRST = 1 << 9,
+    EVAL_LIMITED = 1 << 10, /* it may only use the keys of its grants */
+    /* Its key was a guess. With FIRST, if the first one that it uses is another
+     * group's: CROSS_GROUP, and that key is the reply's value. */
+    EVAL_ANYWHERE = 1 << 11,
+    EVAL_UNKNOWN = 1 << 12, /* a step whose source nobody has: NOSCRIPT */
+    EVAL_FLAGS_ALL = 0x1f00,
+};
+
+/* The shelf is this key in a keyspace that no map has, and no name. */
+#define EVAL_SHELF_KEY "scripts"
+#define EVAL_SHELF_KEYSPACE UINT32_C(0x7fffffff)
+
+enum { EVAL_SHA_BYTES = 40 }; /* hexadecimal, small letters */
+extern const char eval_no_script[]; /* Redis' error */
+
+struct eval {
+    enum eval_kind kind;
+    unsigned flags;
+    struct slice grants;
+    uint32_t n_keys, n_words;
+    struct slice words;          /* eval_word() reads them in turn */
+    uint32_t n_checks, n_steps;
+    struct slice checks, steps;
+};
+
+static inline bool eval_is_of_shelf(const struct operation *o)
+{
+    return o->op == OP_EVAL && (uint8_t)o->argument >= EVAL_LOAD;
+}
+
+static inline uint32_t eval_sender(const struct operation *o)
+{
+    return (uint32_t)(o->argument >> 32);
+}
+
+static inline struct slice eval_word(struct reader *r)
+{
+    return reader_bytes(r, reader_u32(r));
+}
+
+/* Each of these appends a value to `value` and makes `out` its operation, which
+ * borrows from that and from a key. */
+
+/* Of what is typed behind EVAL: source, number of keys, keys, arguments; `n` is
+ * 2 at least. NULL, or Redis' error: static text. */
+MUST_CHECK const char *eval_encode(const struct slice *words, uint32_t n,
+                                   bool read_only, struct buf *value,
+                                   struct operation *out);
+void eval_encode_shelf(enum eval_kind kind, const struct slice *words,
+                       uint32_t n, struct buf *value, struct operation *out);
+/* `o`, which eval_decode() likes, with these grants in place of its own. */
+void eval_encode_limited(const struct operation *o, struct slice grants,
+                         struct buf *value, struct operation *out);
+
+/* Append the value of a MULTI, whose steps are `e->calls`. */
+void eval_encode_multi(const struct exec *e, struct buf *value);
+/* Its operation, which borrows. `key` may be empty. */
+struct operation eval_of_multi(struct slice key, struct slice value);
+
+/* Take it apart; slices borrow. Of steps only the layout is looked at.
+ * BAD_MESSAGE; TOO_LARGE: too many words, checks or steps. */
+MUST_CHECK enum status eval_decode(const struct operation *o, struct eval *out);
+
+/* May it use all keys that begin so? `use`: enum call_use. */
+bool eval_may(const struct eval *e, unsigned use, struct slice key);
+
+/* Visit the keys that it names, of all steps, but no empty ones. False: a visit
+ * was the last. */
+bool eval_keys(const struct operation *o, operation_key *visit, void *arg);
+
+#endif

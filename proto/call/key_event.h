@@ -1,0 +1,77 @@
+/* key_event.h - what was done to a key, as Redis' notifications call it.
+ *
+ * Changes carry it, and watches tell it. Columns: name, number on the wire,
+ * name as told, family (calls.h). */
+#ifndef PROTO_CALL_KEY_EVENT_H
+#define PROTO_CALL_KEY_EVENT_H
+
+#include "proto/base/bytes.h"
+
+#define DEED_TABLE(X)                                                          \
+    X(SET, 1, "set", STRING)                                                   \
+    X(SETRANGE, 2, "setrange", STRING)                                         \
+    X(INCRBY, 3, "incrby", STRING)                                             \
+    X(INCRBYFLOAT, 4, "incrbyfloat", STRING)                                   \
+    X(APPEND, 5, "append", STRING)                                             \
+    X(SETBIT, 6, "setbit", STRING)                                             \
+    X(DEL, 7, "del", KEY)                                                      \
+    X(EXPIRE, 8, "expire", KEY)                                                \
+    X(PERSIST, 9, "persist", KEY)                                              \
+    X(EXPIRED, 10, "expired", KEY)                                             \
+    X(RENAME_FROM, 11, "rename_from", KEY)                                     \
+    X(RENAME_TO, 12, "rename_to", KEY)                                         \
+    X(COPY_TO, 13, "copy_to", KEY)                                             \
+    X(SORTSTORE, 14, "sortstore", LIST)                                        \
+    X(LPUSH, 15, "lpush", LIST)                                                \
+    X(RPUSH, 16, "rpush", LIST)                                                \
+    X(LPOP, 17, "lpop", LIST)                                                  \
+    X(RPOP, 18, "rpop", LIST)                                                  \
+    X(LINSERT, 19, "linsert", LIST)                                            \
+    X(LSET, 20, "lset", LIST)                                                  \
+    X(LREM, 21, "lrem", LIST)                                                  \
+    X(LTRIM, 22, "ltrim", LIST)                                                \
+    X(HSET, 23, "hset", HASH)                                                  \
+    X(HINCRBY, 24, "hincrby", HASH)                                            \
+    X(HINCRBYFLOAT, 25, "hincrbyfloat", HASH)                                  \
+    X(HDEL, 26, "hdel", HASH)                                                  \
+    X(SADD, 27, "sadd", SET)                                                   \
+    X(SREM, 28, "srem", SET)                                                   \
+    X(SPOP, 29, "spop", SET)                                                   \
+    X(SINTERSTORE, 30, "sinterstore", SET)                                     \
+    X(SUNIONSTORE, 31, "sunionstore", SET)                                     \
+    X(SDIFFSTORE, 32, "sdiffstore", SET)                                       \
+    X(ZADD, 33, "zadd", ZSET)                                                  \
+    X(ZINCR, 34, "zincr", ZSET)                                                \
+    X(ZREM, 35, "zrem", ZSET)                                                  \
+    X(ZREMRANGEBYSCORE, 36, "zremrangebyscore", ZSET)                          \
+    X(ZREMRANGEBYRANK, 37, "zremrangebyrank", ZSET)                            \
+    X(ZREMRANGEBYLEX, 38, "zremrangebylex", ZSET)                              \
+    X(ZINTERSTORE, 39, "zinterstore", ZSET)                                    \
+    X(ZUNIONSTORE, 40, "zunionstore", ZSET)                                    \
+    X(ZDIFFSTORE, 41, "zdiffstore", ZSET)                                      \
+    X(ZRANGESTORE, 42, "zrangestore", ZSET)                                    \
+    X(ZPOPMIN, 43, "zpopmin", ZSET)                                            \
+    X(ZPOPMAX, 44, "zpopmax", ZSET)                                            \
+    X(XADD, 45, "xadd", STREAM)                                                \
+    X(XTRIM, 46, "xtrim", STREAM)                                              \
+    X(XDEL, 47, "xdel", STREAM)
+
+enum deed {
+    DEED_NONE = 0, /* not told */
+#define X(name, number, text, family) DEED_##name = number,
+    DEED_TABLE(X)
+#undef X
+    DEED_NEXT, /* a new one's number */
+};
+
+/* Is it a channel of keyspace notifications? Only a user with rights to all
+ * keys may publish there. */
+static inline bool channel_is_notification(struct slice name)
+{
+    enum { SIZE = sizeof "__keyspace@" - 1 };
+
+    return name.size >= SIZE && (!memcmp(name.data, "__keyspace@", SIZE) ||
+                                 !memcmp(name.data, "__keyevent@", SIZE));
+}
+
+#endif

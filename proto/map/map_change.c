@@ -1,0 +1,430 @@
+/* map_change.c - see map_change.h. */
+#include "proto/map/map_change.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/map/map_group.h"
+#include "proto/map/map_move.h"
+#include "proto/map/map_recover.h"
+#include "proto/op/keyspace.h"
+
+/* What a change says of its failure, and gives back. */
+struct outcome {
+    uint64_t id;
+    const char *why;
+    bool same;    /* it was so already */
+};
+
+static enum status refuse(struct outcome *o, enum status status,
+                          const char *why)
+{
+    o->why = why;
+    return status;
+}
+
+/* ---- nodes ---- */
+
+static struct map_node *node_of(struct cluster_map *map, uint32_t node)
+{
+    const struct map_node *n = map_node_find(map, node);
+
+    return n ? &map->nodes[n - map->nodes] : NULL;
+}
+
+static enum status update_known(struct cluster_map *map,
+                                const struct map_node *known,
+                                const struct map_node *row, struct outcome *o)
+{
+    struct map_node n = *row;
+    uint64_t epoch = map->epoch;
+    enum status rv;
+
+    o->id = n.id = known->id;
+    rv = map_node_update(map, &n);
+    o->same = map->epoch == epoch;
+    map->epoch = epoch;
+    return rv == STATUS_INVALID
+               ? refuse(o, STATUS_EXISTS, "another node has that address")
+               : rv;
+}
+
+static bool share_an_address(const struct map_node *a, const struct map_node *b)
+{
+    return !strcmp(a->client_address, b->client_address) ||
+           !strcmp(a->peer_address, b->peer_address);
+}
+
+/* `heir` has come for a node whose data is gone. An address that both have is
+ * the heir's; the other one's is no address, so that nobody calls there. */
+static void make_way(struct map_node *gone, const struct map_node *heir)
+{
+    gone->state = NODE_LEAVING;
+    gone->heir = heir->id;
+    if (!share_an_address(gone, heir))
+        return;
+    snprintf(gone->client_address, sizeof gone->client_address, "gone/%u",
+             gone->id);
+    memcpy(gone->peer_address, gone->client_address,
+           sizeof gone->peer_address);
+    gone->redis_address[0] = 0;
+}
+
+static enum status node_add(struct cluster_map *map, const struct map_change *c,
+                            struct outcome *o)
+{
+    const struct map_node *row = &c->row;
+    const struct map_node *known = map_node_of_directory(map, row->directory);
+    struct map_node n = *row;
+
+    if (known)
+        return update_known(map, known, row, o);
+    if (map->n_nodes == NODE_COUNT_MAX)
+        return refuse(o, STATUS_TOO_LARGE, "there are 256 nodes already");
+    if (!row->client_address[0] || !row->peer_address[0])
+        return refuse(o, STATUS_INVALID, "the node has no address");
+    if (row->weight > 1000)
+        return refuse(o, STATUS_INVALID, "a weight is 1 to 1000");
+    if (c->node && !node_of(map, c->node))
+        return refuse(o, STATUS_NOT_FOUND, "there is no such node");
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        if (map->nodes[i].id != c->node &&
+            share_an_address(&map->nodes[i], row))
+            return refuse(o, STATUS_EXISTS, "another node has that address");
+    o->id = n.id = map->next_node++;
+    n.weight = row->weight ? row->weight : MAP_WEIGHT_USUAL;
+    n.state = NODE_SERVING;
+    n.silent_since = 0;
+    n.heir = 0;
+    if (map->level < LEVEL_OF_NAMES)
+        memset(n.name, 0, sizeof n.name);
+    if (c->node)
+        make_way(node_of(map, c->node), &n);
+    map->nodes = xrealloc(map->nodes, (map->n_nodes + 1) * sizeof *map->nodes);
+    map->nodes[map->n_nodes++] = n;
+    return STATUS_OK;
+}
+
+static enum status node_remove(struct cluster_map *map, struct map_node *n,
+                               struct outcome *o)
+{
+    for (unsigned i = 0; i < map->n_groups; i++)
+        if (map_replica_on(&map->groups[i], n->id))
+            return refuse(o, STATUS_BUSY, "the node still has replicas");
+    if (map->n_nodes == 1)
+        return refuse(o, STATUS_INVALID, "it is the last node");
+    memmove(n, n + 1,
+            (size_t)(map->nodes + map->n_nodes - (n + 1)) * sizeof *n);
+    map->n_nodes--;
+    return STATUS_OK;
+}
+
+static enum status node_change(struct cluster_map *map,
+                               const struct map_change *c, struct outcome *o)
+{
+    struct map_node *n = node_of(map, c->node);
+
+    if (c->kind == MAP_NODE_ADD)
+        return node_add(map, c, o);
+    if (!n)
+        return refuse(o, STATUS_NOT_FOUND, "there is no such node");
+    o->id = n->id;
+    switch (c->kind) {
+    case MAP_NODE_PLACE:
+        if (!c->row.weight || c->row.weight > 1000)
+            return refuse(o, STATUS_INVALID, "a weight is 1 to 1000");
+        o->same = n->weight == c->row.weight && !strcmp(n->zone, c->row.zone);
+        n->weight = c->row.weight;
+        memcpy(n->zone, c->row.zone, sizeof n->zone);
+        return STATUS_OK;
+    case MAP_NODE_STATE:
+        if (c->value > NODE_LEAVING)
+            return refuse(o, STATUS_INVALID, "no such state of a node");
+        if (c->heir && (c->heir == n->id || !node_of(map, c->heir) ||
+                        c->value != NODE_LEAVING))
+            return refuse(o, STATUS_INVALID, "that node cannot be its heir");
+        o->same = n->state == (enum node_state)c->value && n->heir == c->heir;
+        n->state = (enum node_state)c->value;
+        n->heir = c->heir;
+        return STATUS_OK;
+    case MAP_NODE_SILENT:
+        o->same = n->silent_since == c->value;
+        n->silent_since = c->value;
+        return STATUS_OK;
+    default:
+        return node_remove(map, n, o);
+    }
+}
+
+/* ---- replicas ---- */
+
+static unsigned staying(const struct map_group *g)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        n += g->replicas[i].state != REPLICA_LEAVING;
+    return n;
+}
+
+static enum status replica_add(struct cluster_map *map, struct map_group *g,
+                               uint32_t node, struct outcome *o)
+{
+    const struct map_node *n = map_node_find(map, node);
+    struct map_replica *r = &g->replicas[g->n_replicas];
+
+    if (!n)
+        return refuse(o, STATUS_NOT_FOUND, "there is no such node");
+    if (map_replica_on(g, node))
+        return refuse(o, STATUS_EXISTS,
+                      "the group has a replica on that node");
+    if (g->n_replicas == REPLICA_ROWS_MAX)
+        return refuse(o, STATUS_TOO_LARGE,
+                      "the group has too many replicas under way");
+    *r = (struct map_replica){.id = map->next_replica++, .node = node};
+    memcpy(r->directory, n->directory, ID_BYTES);
+    o->id = r->id;
+    g->n_replicas++;
+    return STATUS_OK;
+}
+
+static enum status replica_leave(struct cluster_map *map, struct map_group *g,
+                                 struct map_replica *r,
+                                 const struct map_change *c, struct outcome *o)
+{
+    const struct map_replica *stays = map_replica_find(g, c->value);
+    uint32_t heir = c->node;
+    enum status rv;
+
+    if (r->state == REPLICA_LEAVING) {
+        o->same = true;
+        return STATUS_OK;
+    }
+    if (c->value && (!stays || stays->state != REPLICA_LEAVING))
+        return refuse(o, STATUS_INVALID, "who is to stay is not leaving");
+    if (!heir && !stays && staying(g) == 1)
+        return refuse(o, STATUS_INVALID, "it is the group's last replica");
+    if (heir) {
+        rv = replica_add(map, g, heir, o);
+        if (rv)
+            return rv;
+    }
+    if (stays)
+        g->replicas[stays - g->replicas].state = REPLICA_ACTIVE;
+    r->state = REPLICA_LEAVING;
+    return STATUS_OK;
+}
+
+static void take_row(struct map_group *g, unsigned place)
+{
+    memmove(&g->replicas[place], &g->replicas[place + 1],
+            (g->n_replicas - place - 1) * sizeof *g->replicas);
+    g->n_replicas--;
+}
+
+static void put_first(struct map_group *g, unsigned place)
+{
+    struct map_replica r = g->replicas[place];
+
+    memmove(&g->replicas[1], &g->replicas[0], place * sizeof *g->replicas);
+    g->replicas[0] = r;
+}
+
+static enum status replica_change(struct cluster_map *map, struct map_group *g,
+                                  const struct map_change *c,
+                                  struct outcome *o)
+{
+    const struct map_replica *found = map_replica_find(g, c->replica);
+    unsigned place = found ? (unsigned)(found - g->replicas) : 0;
+    struct map_replica *r = &g->replicas[place];
+
+    if (!found)
+        return refuse(o, STATUS_NOT_FOUND, "the group has no such replica");
+    o->id = r->id;
+    switch (c->kind) {
+    case MAP_REPLICA_LEAVE:
+        return replica_leave(map, g, r, c, o);
+    case MAP_REPLICA_ACTIVE:
+        o->same = r->state != REPLICA_CREATING;
+        if (r->state == REPLICA_CREATING)
+            r->state = REPLICA_ACTIVE;
+        return STATUS_OK;
+    case MAP_REPLICA_REMOVE:
+        if (r->state != REPLICA_LEAVING)
+            return refuse(o, STATUS_INVALID, "the replica is not leaving");
+        take_row(g, place);
+        return STATUS_OK;
+    default:
+        if (r->state == REPLICA_LEAVING)
+            return refuse(o, STATUS_INVALID, "the replica is leaving");
+        o->same = !place;
+        put_first(g, place);
+        return STATUS_OK;
+    }
+}
+
+static enum status group_change_wanted(struct map_group *g, uint64_t wanted,
+                                       struct outcome *o)
+{
+    if (wanted < 3 || wanted > REPLICA_COUNT_MAX)
+        return refuse(o, STATUS_INVALID, "a group has 3 to 7 replicas");
+    o->same = g->wanted == wanted;
+    g->wanted = (uint32_t)wanted;
+    return STATUS_OK;
+}
+
+/* ---- settings ---- */
+
+/* Maps of level 1 do not say how many replicas a group wants, only how many it
+ * has. As many as there are nodes: then they were too few for three. */
+static void want_three(struct cluster_map *map)
+{
+    for (unsigned i = 0; i < map->n_groups; i++)
+        if (map->groups[i].wanted < 3 &&
+            map->groups[i].n_replicas == map->n_nodes)
+            map->groups[i].wanted = 3;
+}
+
+static enum status setting(struct cluster_map *map, const struct map_change *c,
+                           struct outcome *o)
+{
+    switch (c->kind) {
+    case MAP_PAUSE:
+        o->same = map->paused == (c->value != 0);
+        map->paused = c->value != 0;
+        return STATUS_OK;
+    case MAP_REPLACE_AFTER:
+        if (c->value < REPLACE_AFTER_MIN_MS || c->value > REPLACE_AFTER_MAX_MS)
+            return refuse(o, STATUS_INVALID,
+                          "nodes are replaced after 1 second to 1 year");
+        o->same = map->replace_after_ms == c->value;
+        map->replace_after_ms = c->value;
+        return STATUS_OK;
+    case MAP_COPIES:
+        if (!c->value || c->value > COPIES_MAX)
+            return refuse(o, STATUS_INVALID,
+                          "1 to 64 replicas are made at a time");
+        o->same = map->copies == c->value;
+        map->copies = (uint32_t)c->value;
+        return STATUS_OK;
+    case MAP_MOVE_RATE:
+        if (c->value < MOVE_RATE_MIN || c->value > MOVE_RATE_MAX)
+            return refuse(o, STATUS_INVALID,
+                          "a move copies 64 KiB to 16 GiB a second");
+        o->same = map->move_rate == c->value;
+        map->move_rate = c->value;
+        return STATUS_OK;
+    case MAP_NOTIFY:
+        if (c->value > UINT32_MAX)
+            return refuse(o, STATUS_INVALID, "no such notifications");
+        o->same = map->notify == c->value;
+        map->notify = (uint32_t)c->value;
+        return STATUS_OK;
+    default:
+        if (c->value < map->level || c->value > FEATURE_LEVEL)
+            return refuse(o, STATUS_INVALID,
+                          "a level only grows, up to this program's");
+        o->same = map->level == c->value;
+        if (map->level < 2 && !o->same)
+            want_three(map);
+        map->level = (uint32_t)c->value;
+        return STATUS_OK;
+    }
+}
+
+/* ---- a backup comes in ---- */
+
+static enum status restore(struct cluster_map *map, const struct map_change *c,
+                           struct outcome *o)
+{
+    enum status rv = STATUS_OK;
+
+    if (!map->restoring)
+        return refuse(o, STATUS_INVALID,
+                      "the cluster was not made with `cluster init "
+                      "--for-restore`, or has been restored");
+    if (c->kind == MAP_RESTORE_BEGIN) {
+        if (map->backup && map->backup != c->value)
+            return refuse(o, STATUS_EXISTS, "it has begun with another backup: "
+                                            "go on with that, or make the "
+                                            "cluster anew");
+        o->same = map->backup == c->value;
+        map->backup = c->value;
+        return STATUS_OK;
+    }
+    if (c->kind == MAP_RESTORE_KEYSPACE) {
+        rv = keyspace_restore(map, &c->keyspace, &o->same);
+        return rv ? refuse(o, rv, rv == STATUS_EXISTS
+                                      ? "another keyspace has that name"
+                                      : "there are too many keyspaces")
+                  : rv;
+    }
+    /* Ids are given once, also to what was dropped before the backup. */
+    map->next_keyspace = MAX_OF(map->next_keyspace, (uint32_t)c->value);
+    map->next_together = MAX_OF(map->next_together, (uint32_t)c->replica);
+    map->restoring = false;
+    return STATUS_OK;
+}
+
+/* What a group gets of a backup is told by the slots that the map gives it. */
+static bool moves_slots(enum map_change_kind kind)
+{
+    return kind == MAP_MOVE_BEGIN ||
+           (kind >= MAP_GROUP_ADD && kind <= MAP_GROUP_REMOVE);
+}
+
+unsigned map_change_level(enum map_change_kind kind)
+{
+    if (kind == MAP_NOTIFY)
+        return 5;
+    return kind == MAP_LEVEL ? 1 : kind >= MAP_MOVE_BEGIN ? 3 : 2;
+}
+
+enum status map_change_apply(struct cluster_map *map,
+                             const struct map_change *c, uint64_t *id,
+                             const char **why)
+{
+    const struct map_group *found = map_group_find(map, c->group);
+    struct map_group *g = found ? &map->groups[found - map->groups] : NULL;
+    struct outcome o = {0};
+    enum status rv;
+
+    if (c->epoch && c->epoch != map->epoch)
+        rv = refuse(&o, STATUS_BUSY, "the map has changed meanwhile");
+    else if ((unsigned)c->kind >= MAP_NODE_LOST)
+        rv = map_recover_change(map, c, &o.id, &o.same, &o.why);
+    else if (map->restoring && moves_slots(c->kind))
+        rv = refuse(&o, STATUS_INVALID,
+                    "this new cluster waits for `coatcheck restore`");
+    else if (c->kind <= MAP_NODE_REMOVE)
+        rv = node_change(map, c, &o);
+    else if (c->kind >= MAP_MOVE_BEGIN && c->kind <= MAP_MOVE_END)
+        rv = map_move_change(map, c, &o.id, &o.same, &o.why);
+    else if (c->kind >= MAP_RESTORE_BEGIN && c->kind <= MAP_RESTORED)
+        rv = restore(map, c, &o);
+    else if (c->kind >= MAP_GROUP_ADD && c->kind <= MAP_GROUP_REMOVE)
+        rv = map_group_change(map, c, &o.id, &o.same, &o.why);
+    else if (c->kind >= MAP_PAUSE)
+        rv = setting(map, c, &o);
+    else if (!g)
+        rv = refuse(&o, STATUS_NOT_FOUND, "there is no such group");
+    else if (!map_group_is_there(g) &&
+             (c->kind == MAP_REPLICA_ADD || c->kind == MAP_REPLICA_LEAVE))
+        rv = refuse(&o, STATUS_INVALID, "the group has no replica yet");
+    else if (c->kind == MAP_REPLICA_ADD)
+        rv = replica_add(map, g, c->node, &o);
+    else if (c->kind == MAP_GROUP_WANTED)
+        rv = group_change_wanted(g, c->value, &o);
+    else
+        rv = replica_change(map, g, c, &o);
+    if (!rv && !o.same) {
+        map->epoch++;
+        if (g && c->kind >= MAP_REPLICA_ADD && c->kind <= MAP_GROUP_WANTED)
+            g->changed = map->epoch;
+    }
+    if (id)
+        *id = o.id;
+    if (why)
+        *why = o.why;
+    return rv;
+}

@@ -1,0 +1,397 @@
+/* recover.c - see recover.h. */
+#include "proto/map/recover.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { LEVEL_THAT_TELLS = 3 }; /* earlier releases do not tell of their logs */
+
+/* ---- is it so? ---- */
+
+static void add(struct buf *why, const char *fmt, ...) PRINTF(2, 3);
+static void add(struct buf *why, const char *fmt, ...)
+{
+    char line[512];
+    va_list ap;
+
+    va_start(ap, fmt);
+    vsnprintf(line, sizeof line, fmt, ap);
+    va_end(ap);
+    buf_append(why, line, strlen(line));
+    buf_append(why, "\n", 1);
+}
+
+static bool is_lost(const struct recover_ask *q, uint32_t node)
+{
+    for (unsigned i = 0; i < q->n_lost; i++)
+        if (q->lost[i] == node)
+            return true;
+    return false;
+}
+
+static const struct node_status *told_by(const struct recover_ask *q,
+                                         const struct map_node *n)
+{
+    for (unsigned i = 0; i < q->n_told; i++) {
+        const struct recover_told *t = &q->told[i];
+        /* A blank node may have taken the address of a lost one. */
+        if (t->node == n->id && t->answered && t->status.node == n->id &&
+            slice_equal(t->status.directory,
+                        slice_of(n->directory, ID_BYTES)))
+            return &t->status;
+    }
+    return NULL;
+}
+
+static void check_lost(const struct recover_ask *q, const struct map_node *n,
+                       struct buf *why)
+{
+    if (told_by(q, n))
+        add(why, "node %" PRIu32 " (%s) is not lost: it answers", n->id,
+            n->client_address);
+}
+
+static void check_left(const struct recover_ask *q, const struct map_node *n,
+                       struct buf *why)
+{
+    const struct node_status *s = told_by(q, n);
+
+    if (!s) {
+        add(why, "node %" PRIu32 " (%s) does not answer: start it, or call it "
+            "lost, too", n->id, n->client_address);
+        return;
+    }
+    if (s->level < LEVEL_THAT_TELLS)
+        add(why, "node %" PRIu32 " (%s) runs an earlier release: start it with "
+            "this one first", n->id, n->client_address);
+    if (!slice_equal(s->state, slice_str("serving")))
+        add(why, "node %" PRIu32 " (%s) is not serving, but %.*s", n->id,
+            n->client_address, (int)s->state.size,
+            s->state.size ? (const char *)s->state.data : "");
+    if (s->map_epoch > q->map->epoch)
+        add(why, "node %" PRIu32 " (%s) has a younger cluster map: ask it, too",
+            n->id, n->client_address);
+    for (unsigned i = 0; i < s->n_peers_up; i++)
+        if (is_lost(q, s->peers_up[i]))
+            add(why, "node %" PRIu32 " is not lost: node %" PRIu32 " hears it",
+                s->peers_up[i], n->id);
+}
+
+bool recover_possible(const struct recover_ask *q, struct buf *why)
+{
+    size_t before = why->size;
+    unsigned left = 0;
+
+    for (unsigned i = 0; i < q->n_lost; i++)
+        if (q->lost[i] >= q->map->next_node) /* else: it was removed */
+            add(why, "there is no node %" PRIu32 " in the cluster map",
+                q->lost[i]);
+    for (unsigned i = 0; i < q->map->n_nodes; i++) {
+        const struct map_node *n = &q->map->nodes[i];
+        if (is_lost(q, n->id)) {
+            check_lost(q, n, why);
+        } else {
+            left++;
+            check_left(q, n, why);
+        }
+    }
+    if (!left)
+        add(why, "no node would be left");
+    return why->size == before;
+}
+
+/* ---- what is left ---- */
+
+static bool is_one_of(struct slice role, const char *const *names, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        if (slice_equal(role, slice_str(names[i])))
+            return true;
+    return false;
+}
+
+/* Does it vote, if it may? */
+static bool votes(const struct replica_status *r)
+{
+    static const char *const roles[] = {"leader", "follower", "candidate",
+                                        "starting", "installing", "recovering"};
+
+    return is_one_of(r->role, roles, ARRAY_LEN(roles));
+}
+
+/* Is what it has the group's data, though maybe not the latest? */
+static bool has_data(const struct replica_status *r)
+{
+    static const char *const roles[] = {"leader", "follower", "candidate",
+                                        "starting", "learner", "rebuilding",
+                                        "sealed", "recovering"};
+
+    return r->last_term && is_one_of(r->role, roles, ARRAY_LEN(roles));
+}
+
+static const struct replica_status *replica_of(const struct recover_ask *q,
+                                               const struct map_group *g,
+                                               const struct map_replica *row)
+{
+    const struct map_node *n = map_node_find(q->map, row->node);
+    const struct node_status *s =
+        n && !is_lost(q, n->id) ? told_by(q, n) : NULL;
+
+    for (unsigned i = 0; s && i < s->n_replicas; i++)
+        if (s->replicas[i].group == g->id &&
+            s->replicas[i].replica == row->id)
+            return &s->replicas[i];
+    return NULL;
+}
+
+static bool is_further(const struct replica_status *a,
+                       const struct replica_status *b)
+{
+    if (a->last_term != b->last_term)
+        return a->last_term > b->last_term;
+    if (a->last_index != b->last_index)
+        return a->last_index > b->last_index;
+    return a->applied_index > b->applied_index;
+}
+
+/* Is this voter left? */
+static bool is_left(const struct recover_ask *q, const struct map_group *g,
+                    uint64_t voter)
+{
+    const struct map_replica *row = map_replica_find(g, voter);
+    const struct replica_status *r = row ? replica_of(q, g, row) : NULL;
+
+    return r && votes(r);
+}
+
+static void count(const struct recover_ask *q, const struct map_group *g,
+                  const struct replica_status *most, struct recover_group *out)
+{
+    for (unsigned i = 0; most && i < most->n_voters; i++) {
+        out->voters++;
+        out->left += is_left(q, g, most->voters[i]);
+    }
+    /* Nobody has a list, so the map has to do. */
+    for (unsigned i = 0; !out->voters && i < g->n_replicas; i++)
+        out->left += is_left(q, g, g->replicas[i].id);
+    if (!out->voters)
+        out->voters = g->n_replicas;
+}
+
+/* Of a replica that tells of no data: may it have some all the same? One that
+ * goes on alone does, though its node may not have heard of its new id yet. */
+static bool may_have_data(const struct recover_ask *q,
+                          const struct map_group *g,
+                          const struct map_replica *row)
+{
+    static const char *const roles[] = {"failed", "refused", "installing"};
+    const struct replica_status *r = replica_of(q, g, row);
+
+    if (is_lost(q, row->node))
+        return false;
+    return r ? is_one_of(r->role, roles, ARRAY_LEN(roles))
+             : row->state == REPLICA_ACTIVE;
+}
+
+static const struct replica_status *furthest(const struct recover_ask *q,
+                                             const struct map_group *g)
+{
+    const struct replica_status *most = NULL;
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
+        if (r && has_data(r) && (!most || is_further(r, most)))
+            most = r;
+    }
+    return most;
+}
+
+/* ---- who goes on ---- */
+
+static enum inspection found_in(const struct recover_ask *q, uint64_t replica,
+                                enum inspection otherwise)
+{
+    for (unsigned i = 0; i < q->n_stores; i++)
+        if (q->stores[i].replica == replica &&
+            q->stores[i].found != INSPECTION_NONE)
+            return q->stores[i].found;
+    return otherwise;
+}
+
+/* Its node may know of damage without having been asked to read. */
+static enum inspection store_of(const struct recover_ask *q,
+                                const struct replica_status *r)
+{
+    return r->inspection == INSPECTION_DAMAGED
+               ? INSPECTION_DAMAGED
+               : found_in(q, r->replica, INSPECTION_NONE);
+}
+
+/* How much speaks against a store. That nobody has tried to read it does not:
+ * an earlier release cannot. */
+static unsigned doubt_of(enum inspection store)
+{
+    return store == INSPECTION_DAMAGED ? 2 : store == INSPECTION_FAILED;
+}
+
+static bool ends_alike(const struct replica_status *a,
+                       const struct replica_status *b)
+{
+    return a->last_term == b->last_term && a->last_index == b->last_index;
+}
+
+static bool is_better(const struct recover_ask *q,
+                      const struct replica_status *a,
+                      const struct replica_status *b)
+{
+    enum inspection x = store_of(q, a), y = store_of(q, b);
+
+    if (doubt_of(x) != doubt_of(y) && (!q->prefer_latest || ends_alike(a, b)))
+        return doubt_of(x) < doubt_of(y);
+    if (x != y && ends_alike(a, b))
+        return x == INSPECTION_SOUND;
+    return is_further(a, b);
+}
+
+/* Of a group that is not gone. */
+static const struct replica_status *heir_of(const struct recover_ask *q,
+                                            const struct map_group *g)
+{
+    const struct replica_status *best = furthest(q, g);
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
+        if (r && has_data(r) && is_better(q, r, best))
+            best = r;
+    }
+    return best;
+}
+
+static void describe_heir(const struct recover_ask *q,
+                          const struct map_group *g,
+                          const struct replica_status *most,
+                          struct recover_group *out)
+{
+    const struct replica_status *heir = heir_of(q, g);
+
+    out->node = map_replica_find(g, heir->replica)->node;
+    out->replica = heir->replica;
+    out->last_term = heir->last_term;
+    out->last_index = heir->last_index;
+    out->store = store_of(q, heir);
+    if (!ends_alike(heir, most)) {
+        out->ahead.node = map_replica_find(g, most->replica)->node;
+        out->ahead.last_term = most->last_term;
+        out->ahead.last_index = most->last_index;
+        out->ahead.store = store_of(q, most);
+    }
+    /* Logs that end in the same term are the same as far as both go. */
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct replica_status *r = replica_of(q, g, &g->replicas[i]);
+        if (r && has_data(r) && r->last_term == heir->last_term &&
+            r->applied_index <= heir->last_index &&
+            r->applied_index >= out->certain) {
+            out->certain = r->applied_index;
+            out->since_ms = r->clock_ms;
+        }
+    }
+}
+
+struct recover_group recover_group(const struct recover_ask *q,
+                                   const struct map_group *g)
+{
+    struct recover_group out = {.group = g->id, .state = RECOVER_GONE};
+    const struct replica_status *most = furthest(q, g);
+
+    count(q, g, most, &out);
+    if (most)
+        out.state = out.left > out.voters / 2 ? RECOVER_FINE : RECOVER_LOST;
+    if (out.state != RECOVER_LOST) {
+        for (unsigned i = 0; !most && i < g->n_replicas; i++) {
+            if (!may_have_data(q, g, &g->replicas[i]))
+                continue;
+            out.awaited = g->replicas[i].node;
+            out.not_yet = "a replica that does not run may have its data: see "
+                          "`coatcheck status`";
+        }
+        return out;
+    }
+    if (most->leader && !g->sealed)
+        out.not_yet = "it may still have a leader: try again in some seconds";
+    describe_heir(q, g, most, &out);
+    return out;
+}
+
+bool recover_is_worse(const struct recover_group *now,
+                      const struct recover_group *before)
+{
+    if (doubt_of(now->store) > doubt_of(before->store) ||
+        (now->ahead.node && !before->ahead.node))
+        return true;
+    return now->last_term != before->last_term
+               ? now->last_term < before->last_term
+               : now->last_index < before->last_index;
+}
+
+struct recover_store *recover_stores(const struct recover_ask *q, unsigned *n)
+{
+    struct recover_store *v =
+        xcalloc((size_t)q->map->n_groups * REPLICA_ROWS_MAX, sizeof *v);
+
+    *n = 0;
+    for (unsigned i = 0; i < q->map->n_groups; i++) {
+        const struct map_group *g = &q->map->groups[i];
+        if (recover_group(q, g).state != RECOVER_LOST)
+            continue;
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            const struct map_replica *row = &g->replicas[k];
+            const struct replica_status *r = replica_of(q, g, row);
+            if (r && has_data(r))
+                v[(*n)++] = (struct recover_store){
+                    row->node, g->id, row->id,
+                    found_in(q, row->id, INSPECTION_PENDING)};
+        }
+    }
+    return v;
+}
+
+/* ---- whose slots they would be ---- */
+
+static bool claim_of(const struct recover_ask *q, const struct map_group *g,
+                     enum recover_state state, struct claim *out)
+{
+    const struct replica_status *r =
+        state == RECOVER_LOST ? heir_of(q, g) : furthest(q, g);
+
+    return !claim_decode(r->claim, out) && out->group == g->id;
+}
+
+bool recover_foresee(const struct recover_ask *q, struct claims_said *said)
+{
+    struct cluster_map *map = map_copy(q->map);
+    struct claim *v = xcalloc(map->n_groups, sizeof *v);
+    uint32_t *owner = xcalloc(SLOT_COUNT, sizeof *owner);
+    bool told = true;
+    unsigned n = 0;
+
+    for (unsigned i = 1; i < map->n_groups && told; i++) {
+        const struct map_group *g = &q->map->groups[i];
+        enum recover_state state = recover_group(q, g).state;
+        if (state != RECOVER_FINE)
+            map->n_moves = 0; /* as sealing it will */
+        if (state == RECOVER_GONE)
+            continue;
+        told = claim_of(q, g, state, &v[n]);
+        v[n++].open &= state == RECOVER_LOST; /* else nothing goes back */
+    }
+    *said = (struct claims_said){0};
+    if (told)
+        claims_settle(map, v, n, owner, said);
+    free(owner);
+    free(v);
+    map_free(map);
+    return told;
+}

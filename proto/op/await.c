@@ -1,0 +1,83 @@
+/* await.c - see await.h. */
+#include "proto/op/await.h"
+
+struct operation await_encode(const struct await *a, uint8_t room[AWAIT_BYTES])
+{
+    room[0] = (uint8_t)a->kind;
+    room[1] = a->type;
+    put_u16(room + 2, 0);
+    put_u32(room + 4, a->takes);
+    put_u32(room + 8, a->group);
+    put_u64(room + 12, a->since);
+    put_u64(room + 20, a->after);
+    return (struct operation){.op = OP_AWAIT, .argument = a->id, .key = a->key,
+                              .value = slice_of(room, AWAIT_BYTES)};
+}
+
+enum status await_decode(const struct operation *o, struct await *out)
+{
+    const uint8_t *at = o->value.data;
+    bool of_group;
+
+    if (o->flags || o->value.size != AWAIT_BYTES || get_u16(at + 2) ||
+        at[0] < AWAIT_ELEMENTS || at[0] > AWAIT_OVER)
+        return STATUS_BAD_MESSAGE;
+    *out = (struct await){.kind = (enum await_kind)at[0], .id = o->argument,
+                          .key = o->key, .type = at[1],
+                          .takes = get_u32(at + 4), .group = get_u32(at + 8),
+                          .since = get_u64(at + 12), .after = get_u64(at + 20)};
+    of_group = out->kind == AWAIT_DEEDS;
+    if (of_group != (out->group != 0) || of_group != !o->key.size ||
+        (out->kind == AWAIT_ELEMENTS && !(out->takes && out->type)))
+        return STATUS_BAD_MESSAGE;
+    return STATUS_OK;
+}
+
+void deeds_header(uint8_t *at, const struct deeds *d)
+{
+    put_u32(at, d->missing);
+    put_u32(at + 4, d->former);
+    put_u64(at + 8, d->until);
+}
+
+void deeds_append(struct buf *out, const struct deed_row *row)
+{
+    buf_u32(out, row->keyspace);
+    buf_u8(out, (uint8_t)row->deed);
+    buf_u8(out, 0);
+    buf_u16(out, (uint16_t)row->key.size);
+    buf_append(out, row->key.data, row->key.size);
+}
+
+bool deeds_next(struct deeds *d, struct deed_row *out)
+{
+    struct reader *r = &d->rows;
+
+    if (r->failed || !reader_left(r))
+        return false;
+    out->keyspace = reader_u32(r);
+    out->deed = (enum deed)reader_u8(r);
+    if (reader_u8(r))
+        r->failed = true;
+    out->key = reader_bytes(r, reader_u16(r));
+    return !r->failed;
+}
+
+enum status deeds_decode(struct slice value, struct deeds *out)
+{
+    struct deed_row row;
+    struct deeds all;
+
+    if (value.size < DEEDS_HEADER_BYTES || get_u32(value.data) > 1)
+        return STATUS_BAD_MESSAGE;
+    *out = (struct deeds){
+        .missing = value.data[0],
+        .former = get_u32(value.data + 4),
+        .until = get_u64(value.data + 8),
+        .rows = reader_of(slice_of(value.data + DEEDS_HEADER_BYTES,
+                                   value.size - DEEDS_HEADER_BYTES))};
+    all = *out;
+    while (deeds_next(&all, &row))
+        continue;
+    return all.rows.failed ? STATUS_BAD_MESSAGE : STATUS_OK;
+}

@@ -1,0 +1,98 @@
+/* await.h - OP_AWAIT: asking a group's leader to say when there is something.
+ *
+ * Doors ask for it, clients cannot. It is answered late: when there is
+ * something, at once if there is by now; else TIMEOUT at its deadline. Who
+ * hears anything else (NOT_LEADER, MOVED, ...) asks again, and loses nothing
+ * by that. It reads no value and promises nothing: who is woken asks for what
+ * he wants, and may find that another was faster.
+ *
+ * `argument` is the wait's id, which its sender chooses at random. One with the
+ * id of an earlier one takes its place: that is CANCELLED. `value`,
+ * little-endian:
+ *
+ *   u8 kind | u8 type | u16 0 | u32 takes | u32 group | u64 since | u64 after
+ *
+ *   ELEMENTS  `key` holds a collection of `type` that has more elements than
+ *             those who wait `since` earlier will take. This one `takes` so
+ *             many at most; they count as his until he says OVER or waits
+ *             anew, a second at most
+ *   CHANGE    `key` holds something of `type` with a version above `after`.
+ *             The reply's version is that one
+ *   DEEDS     `group` has applied something behind the version `after`; no
+ *             key. The reply's version is the one up to which its value tells
+ *             what was done. AWAIT_FROM_NOW, or a version that the leader has
+ *             not reached, is answered without deeds after a read round
+ *   OVER      the wait of this id, for `key`, is not wanted any more. OK
+ *
+ * The value of a reply to DEEDS:
+ *
+ *   u8 missing | 3 x 0 | u32 former | u64 until | deeds, in their order
+ *   deed:  u32 keyspace | u8 deed (key_event.h) | u8 0 | u16 key size | key
+ *
+ * `missing`: some behind `after` are not kept any more, or the group's history
+ * has gone back. `former`, unless 0: it ends where the group has taken slots
+ * from that group, whose last change of them has the version `until`.
+ *
+ * Pure. The decoders check bounds; any thread. */
+#ifndef PROTO_OP_AWAIT_H
+#define PROTO_OP_AWAIT_H
+
+#include "proto/call/key_event.h"
+#include "proto/op/operation.h"
+
+enum await_kind {
+    AWAIT_ELEMENTS = 1,
+    AWAIT_CHANGE = 2,
+    AWAIT_DEEDS = 3,
+    AWAIT_OVER = 4,
+};
+
+enum {
+    AWAIT_BYTES = 28,
+    AWAIT_MS = 60000,      /* the deadline that doors give one */
+    AWAIT_CLAIM_MS = 1000,
+    DEEDS_HEADER_BYTES = 16,
+};
+#define AWAIT_FROM_NOW UINT64_MAX
+
+struct await {
+    enum await_kind kind;
+    uint64_t id;
+    struct slice key;
+    uint8_t type;   /* as records have it: node/store/layout.h */
+    uint32_t takes;
+    uint32_t group;
+    uint64_t since; /* on the group's clock */
+    uint64_t after;
+};
+
+/* The operation borrows the key and `room`. */
+struct operation await_encode(const struct await *a, uint8_t room[AWAIT_BYTES]);
+/* The key borrows. BAD_MESSAGE */
+MUST_CHECK enum status await_decode(const struct operation *o,
+                                    struct await *out);
+
+/* ---- what was done ---- */
+
+struct deeds {
+    bool missing;
+    uint32_t former;
+    uint64_t until;
+    struct reader rows;
+};
+
+struct deed_row {
+    uint32_t keyspace;
+    enum deed deed; /* of a later release it may be beyond DEED_NEXT */
+    struct slice key;
+};
+
+/* Write DEEDS_HEADER_BYTES to `at`. */
+void deeds_header(uint8_t *at, const struct deeds *d);
+void deeds_append(struct buf *out, const struct deed_row *row);
+/* All rows are looked at. BAD_MESSAGE */
+MUST_CHECK enum status deeds_decode(struct slice value, struct deeds *out);
+/* The key borrows. False: that was all. */
+bool deeds_next(struct deeds *d, struct deed_row *out);
+
+#endif

@@ -1,0 +1,346 @@
+/* operation_check.c - which operations a client may ask for. See operation.h.*/
+#include "proto/op/operation.h"
+
+#include <math.h>
+
+#include "proto/auth/access_change.h"
+#include "proto/backup/backup.h"
+#include "proto/backup/restore.h"
+#include "proto/base/decimal.h"
+#include "proto/call/call_check.h"
+#include "proto/call/eval.h"
+#include "proto/map/map_change.h"
+#include "proto/op/keyspace.h"
+
+static bool several(uint32_t flags)
+{
+    return (flags & (flags - 1)) != 0;
+}
+
+static const char *check_conditions(const struct operation *o)
+{
+    uint32_t f = o->flags;
+    bool absent = f & OPERATION_IF_ABSENT ||
+                  (f & OPERATION_IF_VERSION && !o->if_version);
+    bool present = f & (OPERATION_IF_PRESENT | OPERATION_IF_VALUE) ||
+                   (f & OPERATION_IF_VERSION && o->if_version);
+
+    if (absent && present)
+        return "conditions that can never hold together";
+    if (f & OPERATION_IF_FENCE && !o->fence)
+        return "a fencing token is not 0";
+    return NULL;
+}
+
+static const char *check_times(const struct operation *o)
+{
+    uint32_t f = o->flags;
+
+    if (several(f & TAKES_TIMES))
+        return "only one of ttl, deadline and keep-ttl can be given";
+    if (f & (OPERATION_TTL | OPERATION_DEADLINE) &&
+        o->expire > OPERATION_EXPIRE_MAX)
+        return "a ttl or deadline beyond all bounds";
+    return NULL;
+}
+
+/* What it asks of all its fields, by its row. */
+static const char *check_fields(const struct operation *o,
+                                const struct operation_kind *kind)
+{
+    const char *why = check_conditions(o);
+
+    if (o->flags & ~kind->flags)
+        return "a flag that this operation does not take";
+    if (!why)
+        why = check_times(o);
+    if (!why && o->argument && !(kind->traits & KIND_ARGUMENT))
+        why = "an argument that means nothing here";
+    if (!why && o->value.size && !(kind->traits & KIND_VALUE))
+        why = "a value that means nothing here";
+    return why;
+}
+
+static enum status check_key(struct slice key, const char **why)
+{
+    if (!key.size) {
+        *why = "the key is empty";
+        return STATUS_KEY_EMPTY;
+    }
+    return key.size > KEY_BYTES_MAX ? STATUS_KEY_TOO_LARGE : STATUS_OK;
+}
+
+static enum status check_one(const struct operation *o, const char **why)
+{
+    const struct operation_kind *kind = operation_kind(o->op);
+    enum status st;
+
+    if (!(kind->traits & KIND_CLIENT)) {
+        *why = "no operation that a client may ask for";
+        return STATUS_BAD_MESSAGE;
+    }
+    st = check_key(o->key, why);
+    if (st != STATUS_OK)
+        return st;
+    *why = check_fields(o, kind);
+    if (*why)
+        return STATUS_INVALID;
+    /* A page of a restore has as much as an IMPORT may have. */
+    if (o->value.size > (o->op == OP_RESTORE ? (size_t)OPERATION_PAGE_BYTES_MAX
+                                             : (size_t)VALUE_BYTES_MAX) ||
+        o->if_value.size > VALUE_BYTES_MAX - o->value.size)
+        return STATUS_VALUE_TOO_LARGE;
+    if (kind->traits & KIND_TARGET)
+        st = check_key(o->value, why);
+    return st == STATUS_OK && kind->rules ? kind->rules(o, why) : st;
+}
+
+/* ---- rules of single operations ---- */
+
+static enum status invalid(const char *reason, const char **why)
+{
+    *why = reason;
+    return reason ? STATUS_INVALID : STATUS_OK;
+}
+
+static enum status check_incr(const struct operation *o, const char **why)
+{
+    return invalid(o->flags & OPERATION_EXPIRE_NX &&
+                           !(o->flags & (OPERATION_TTL | OPERATION_DEADLINE))
+                       ? "nx goes with a ttl or deadline"
+                       : NULL,
+                   why);
+}
+
+static enum status check_incr_float(const struct operation *o,
+                                    const char **why)
+{
+    double number;
+
+    memcpy(&number, &o->argument, sizeof number);
+    return isfinite(number) ? check_incr(o, why)
+                            : invalid("the increment is not a number", why);
+}
+
+static enum status check_expire(const struct operation *o, const char **why)
+{
+    const uint32_t times =
+        OPERATION_TTL | OPERATION_DEADLINE | OPERATION_PERSIST;
+    uint32_t f = o->flags;
+
+    if (!(f & times) || several(f & times))
+        return invalid("expire takes one of ttl, deadline and persist", why);
+    if (f & OPERATION_EXPIRE_NX &&
+        f & (OPERATION_EXPIRE_XX | OPERATION_EXPIRE_GT | OPERATION_EXPIRE_LT))
+        return invalid("nx goes with none of xx, gt and lt", why);
+    if (f & OPERATION_EXPIRE_GT && f & OPERATION_EXPIRE_LT)
+        return invalid("gt and lt exclude each other", why);
+    return STATUS_OK;
+}
+
+static enum status check_set_range(const struct operation *o, const char **why)
+{
+    (void)why;
+    return o->argument > VALUE_BYTES_MAX - o->value.size
+               ? STATUS_VALUE_TOO_LARGE
+               : STATUS_OK;
+}
+
+static enum status check_set_bit(const struct operation *o, const char **why)
+{
+    (void)why;
+    return o->argument / 16 >= VALUE_BYTES_MAX ? STATUS_VALUE_TOO_LARGE
+                                               : STATUS_OK;
+}
+
+static enum status check_copy(const struct operation *o, const char **why)
+{
+    return invalid(slice_equal(o->key, o->value) ? "a copy to the key itself"
+                                                 : NULL,
+                   why);
+}
+
+static enum status check_leave(const struct operation *o, const char **why)
+{
+    return invalid(!o->value.size || o->value.size % LEAVE_ID_BYTES ||
+                           o->value.size / LEAVE_ID_BYTES > LEAVE_IDS_MAX
+                       ? "no list of ids"
+                       : NULL,
+                   why);
+}
+
+/* Its leader says more (node/core/control/admit.h). */
+static enum status check_map(const struct operation *o, const char **why)
+{
+    return invalid(o->value.size > MAP_CHANGE_BYTES_MAX
+                       ? "no change of the cluster map"
+                       : NULL,
+                   why);
+}
+
+static enum status check_access(const struct operation *o, const char **why)
+{
+    struct access_change c;
+
+    return invalid(access_change_decode(o->value, &c) ? "no change of users"
+                                                      : NULL,
+                   why);
+}
+
+static enum status check_backup(const struct operation *o, const char **why)
+{
+    struct backup_ask ask;
+
+    return invalid(backup_ask_decode(o->value, &ask) ? "no question of a backup"
+                                                     : NULL,
+                   why);
+}
+
+static enum status check_restore(const struct operation *o, const char **why)
+{
+    struct restore_ask ask;
+
+    return invalid(restore_ask_decode(o->value, &ask) ? "no step of a restore"
+                                                      : NULL,
+                   why);
+}
+
+static enum status check_eval(const struct operation *o, const char **why)
+{
+    struct eval e;
+
+    *why = "a malformed script, or one with too many parts";
+    return eval_decode(o, &e);
+}
+
+static enum status check_keyspace(const struct operation *o, const char **why)
+{
+    struct keyspace_change change;
+
+    *why = "a malformed change of a keyspace";
+    return keyspace_change_decode(o->value, true, &change);
+}
+
+/* ---- transactions ---- */
+
+static enum status check_inside(const struct operation *o, const char **why)
+{
+    enum status st;
+
+    if (operation_is(o->op, KIND_ALONE)) {
+        *why = "an operation that does not go into a transaction";
+        return STATUS_INVALID;
+    }
+    st = check_one(o, why);
+    if (st == STATUS_OK &&
+        o->flags & (OPERATION_IF_FENCE | OPERATION_STALE)) {
+        *why = "a fence or a stale read inside of a transaction";
+        return STATUS_INVALID;
+    }
+    return st;
+}
+
+static enum status check_compare(const struct compare *c, const char **why)
+{
+    if (c->what == COMPARE_NUMBER && !decimal_is(c->value)) {
+        *why = "a value is to be compared with a number that is none";
+        return STATUS_INVALID;
+    }
+    return check_key(c->key, why);
+}
+
+static const char too_large[] =
+    "a transaction has at most 128 operations and 4 MiB";
+
+static enum status check_transact(const struct operation *o, const char **why)
+{
+    struct transaction t;
+    enum status st = transaction_decode(o->value, &t);
+
+    *why = too_large;
+    if (st == STATUS_TOO_LARGE)
+        return st;
+    *why = "a malformed transaction";
+    if (st != STATUS_OK)
+        return st;
+    *why = NULL;
+    for (unsigned i = 0; i < t.n_compares; i++) {
+        struct compare c;
+        st = transaction_compare(&t.compares, &c);
+        if (st == STATUS_OK)
+            st = check_compare(&c, why);
+        if (st != STATUS_OK)
+            return st;
+    }
+    for (unsigned i = 0; i < t.n_then + t.n_else; i++) {
+        struct operation inside;
+        st = operation_decode(&t.operations, &inside);
+        if (st == STATUS_OK)
+            st = check_inside(&inside, why);
+        if (st != STATUS_OK)
+            return st;
+    }
+    if (reader_left(&t.operations)) {
+        *why = "bytes behind the transaction";
+        return STATUS_BAD_MESSAGE;
+    }
+    if (t.n_compares + t.n_then + t.n_else == 0) {
+        *why = "an empty transaction";
+        return STATUS_INVALID;
+    }
+    return STATUS_OK;
+}
+
+/* ---- the table ---- */
+
+const struct operation_kind operation_kinds[UINT8_MAX + 1] = {
+#define X(name, number, since, traits, flags, rules)                           \
+    [number] = {#name, flags, traits, since, rules},
+    OPERATION_TABLE(X)
+#undef X
+};
+
+enum status operation_check_logged(const struct operation *o)
+{
+    const char *why;
+
+    return check_one(o, &why);
+}
+
+enum status operation_check(const struct operation *o, const char **why)
+{
+    const char *reason = too_large;
+    enum status st = STATUS_TOO_LARGE;
+
+    if (o->op != OP_TRANSACT || o->value.size <= TRANSACT_BYTES_MAX)
+        st = check_one(o, &reason);
+    if (why)
+        *why = st == STATUS_OK ? NULL : reason;
+    return st;
+}
+
+static bool transaction_is_new(struct slice value)
+{
+    struct transaction t;
+    struct operation o;
+    struct compare c;
+
+    if (transaction_decode(value, &t))
+        return false;
+    for (unsigned i = 0; i < t.n_compares; i++)
+        if (transaction_compare(&t.compares, &c) ||
+            c.what > COMPARE_VALUE || c.relation > RELATION_GREATER)
+            return true;
+    for (unsigned i = 0; i < t.n_then + t.n_else; i++)
+        if (operation_decode(&t.operations, &o) || operation_is_new(&o))
+            return true;
+    return false;
+}
+
+bool operation_is_new(const struct operation *o)
+{
+    return operation_kind(o->op)->since == SINCE_1_LATER ||
+           ((o->op == OP_INCR || o->op == OP_INCR_FLOAT) &&
+            o->flags & OPERATION_EXPIRE_NX) ||
+           (o->op == OP_TRANSACT && transaction_is_new(o->value));
+}

@@ -1,0 +1,115 @@
+/* conn_fairness.c - whose turn it is to be read; see conn_private.h.
+ *
+ * The system names the readable sockets in the same order each time, so without
+ * a line the first ones could keep the last ones waiting for ever. Who finds no
+ * time waits; a flush calls the next ones, when all that were called have read.
+ * Who read just before that flush could not join yet. It is called when it
+ * comes, or the last ones would be left out of every second round.
+ *
+ * Every poll looks at each socket that was left unread, and libuv polls up to
+ * 48 times in a row while 1,024 are readable. So the end of a long line is
+ * parked: taken out of the poll until it is called. */
+#include "rpc/conn_private.h"
+
+bool conn_line_is_over(const struct conn_set *set, uint64_t since)
+{
+    uint64_t ns_max = (uint64_t)set->options.reading_ms * 1000000;
+
+    return ns_max && uv_hrtime() - since >= ns_max;
+}
+
+void conn_line_leave(struct conn *c)
+{
+    struct conn_set *set = c->set;
+
+    if (c->in_line_as == LINE_CALLED) {
+        set->called_count--;
+    } else if (c->in_line_as != LINE_NONE) {
+        TAILQ_REMOVE(&set->line, c, in_line);
+        set->line_count--;
+        set->parked_count -= c->in_line_as == LINE_PARKED;
+    }
+    c->in_line_as = LINE_NONE;
+}
+
+static void call(struct conn *c)
+{
+    c->in_line_as = LINE_CALLED;
+    c->set->called_count++;
+}
+
+/* Only who surely has something to read: all would wait for one that has not.
+ * After a read in this turn the stream may only be trying for more. */
+static void join(struct conn *c)
+{
+    struct conn_set *set = c->set;
+
+    if (c->in_line_as != LINE_NONE || c->read_in == set->turn)
+        return;
+    if (set->late && c->read_in == set->late &&
+        set->called_count < CALLED_MAX) {
+        call(c);
+        return;
+    }
+    TAILQ_INSERT_TAIL(&set->line, c, in_line);
+    c->in_line_as = ++set->line_count > WAITING_MAX ? LINE_PARKED
+                                                    : LINE_WAITING;
+    if (c->in_line_as == LINE_PARKED) {
+        set->parked_count++;
+        c->stream->ops->read_stop(c->stream);
+    }
+}
+
+static bool others_go_first(const struct conn *c)
+{
+    return c->in_line_as != LINE_CALLED &&
+           (c->set->called_count || c->set->parked_count);
+}
+
+/* The rest of a large message comes as fast as it is read, for tens of
+ * milliseconds: whoever wants little waits behind one piece of it, not all. */
+static bool has_had_its_piece(const struct conn *c)
+{
+    return c->read_in == c->set->turn && c->read_now >= TURN_SIZE &&
+           c->in.size && c->wanted > TURN_SIZE;
+}
+
+bool conn_line_may_read(struct conn *c)
+{
+    struct conn_set *set = c->set;
+
+    if (!set->options.reading_ms)
+        return true;
+    if (has_had_its_piece(c))
+        return false;
+    if (others_go_first(c) ||
+        (set->reading_since && conn_line_is_over(set, set->reading_since))) {
+        join(c);
+        return false;
+    }
+    if (!set->reading_since)
+        set->reading_since = uv_hrtime(); /* the first one always may */
+    if (c->read_in != set->turn)
+        c->read_now = 0;
+    c->read_in = set->turn;
+    conn_line_leave(c);
+    return true;
+}
+
+void conn_line_turn(struct conn_set *set)
+{
+    struct conn *c;
+
+    set->reading_since = 0;
+    set->turn++;
+    if (set->called_count)
+        return;
+    while (set->called_count < CALLED_MAX && (c = TAILQ_FIRST(&set->line))) {
+        bool parked = c->in_line_as == LINE_PARKED;
+        conn_line_leave(c);
+        call(c);
+        if (parked)
+            conn_update_reading(c);
+    }
+    set->late = set->called_count && !set->line_count ? set->turn - 1 : 0;
+}

@@ -1,0 +1,98 @@
+/* oneshot.c - see oneshot.h. */
+#include "rpc/oneshot.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "rpc/dialer.h"
+
+struct errand {
+    struct errand_how how;
+    struct dialer *dialer;
+    uv_timer_t timer;
+};
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+void errand_free(struct errand *e)
+{
+    if (!e)
+        return;
+    dialer_free(e->dialer);
+    uv_close((uv_handle_t *)&e->timer, on_timer_closed);
+}
+
+static void end(struct errand *e, enum status st, const char *detail,
+                const struct frame_header *h, struct slice payload)
+{
+    struct errand_how how = e->how;
+
+    errand_free(e);
+    how.done(how.arg, st, detail, h, payload);
+}
+
+static void on_up(struct dialer *d, struct conn *c)
+{
+    struct errand *e = dialer_user(d);
+
+    e->how.say(c, e->how.arg);
+}
+
+static void on_frame(struct dialer *d, const struct frame_header *h,
+                     struct slice payload)
+{
+    end(dialer_user(d), STATUS_OK, "", h, payload);
+}
+
+static void on_failed(struct dialer *d, enum status why, const char *detail)
+{
+    (void)why;
+    end(dialer_user(d), STATUS_CONNECTION, detail, NULL, (struct slice){0});
+}
+
+static void on_down(struct dialer *d, enum status why, const char *detail)
+{
+    struct errand *e = dialer_user(d);
+    char at[ADDRESS_MAX + 1], text[ADDRESS_MAX + 160];
+
+    (void)why;
+    address_format(&e->how.to, at);
+    snprintf(text, sizeof text, "%s gives no answer: %.119s", at, detail);
+    end(e, STATUS_CONNECTION, text, NULL, (struct slice){0});
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct errand *e = timer->data;
+    char at[ADDRESS_MAX + 1], text[ADDRESS_MAX + 40];
+
+    address_format(&e->how.to, at);
+    snprintf(text, sizeof text, "%s gives no answer in time", at);
+    end(e, STATUS_TIMEOUT, text, NULL, (struct slice){0});
+}
+
+static const struct dialer_events events = {
+    .on_up = on_up,
+    .on_frame = on_frame,
+    .on_down = on_down,
+    .on_failed = on_failed,
+};
+
+struct errand *errand_new(struct conn_set *set, const struct errand_how *how)
+{
+    struct errand *e = xcalloc(1, sizeof *e);
+    struct dialer_options o = dialer_options_default(&how->to, how->to.port);
+
+    e->how = *how;
+    o.connect_timeout = how->timeout;
+    o.tls = how->tls;
+    e->dialer = dialer_new(set, &o, &events, e);
+    uv_timer_init(conn_set_loop(set), &e->timer);
+    e->timer.data = e;
+    uv_timer_start(&e->timer, on_timer, how->timeout.ms, 0);
+    dialer_start(e->dialer);
+    return e;
+}

@@ -1,0 +1,36 @@
+/* oneshot.h - one question to an address: dialled once, asked, answered, gone.
+ *
+ * For whom a lasting connection is not worth it: is somebody there, and who?
+ * Everything on the loop's thread. */
+#ifndef RPC_ONESHOT_H
+#define RPC_ONESHOT_H
+
+#include "proto/base/time.h"
+#include "rpc/conn.h"
+#include "rpc/net/address.h"
+#include "rpc/tls/tls.h"
+
+struct errand;
+
+struct errand_how {
+    struct address to;
+    duration timeout;   /* for all of it */
+    struct tls_dialling tls;
+    /* Connected: send one request. */
+    void (*say)(struct conn *c, void *arg);
+    /* The end, exactly once, from the loop; the errand is gone.
+     * OK           the first frame that came, borrowed
+     * CONNECTION   nobody is there, or he hung up; `detail` names the address
+     *              and the cause
+     * TIMEOUT      `detail` as well */
+    void (*done)(void *arg, enum status st, const char *detail,
+                 const struct frame_header *h, struct slice payload);
+    void *arg;
+};
+
+/* `set` gives the loop and outlives the errand. */
+struct errand *errand_new(struct conn_set *set, const struct errand_how *how);
+/* Give it up: `done` is not called. NULL is legal. */
+void errand_free(struct errand *e);
+
+#endif

@@ -1,0 +1,80 @@
+/* http.h - HTTP/1.1 for a server: requests read, responses written.
+ *
+ * Pure, and without state: what has arrived is looked at from its beginning
+ * each time, which its bounds make cheap. Strict: what two readers could take
+ * for different things is refused. Bodies have a Content-Length, none comes in
+ * chunks. Source: RFC 9112; RFC 9110 for fields and codes. */
+#ifndef RPC_TEXT_HTTP_H
+#define RPC_TEXT_HTTP_H
+
+#include <stdbool.h>
+
+#include "proto/base/bytes.h"
+
+enum {
+    HTTP_HEAD_MAX = 8192, /* bytes: request line, fields, the empty line */
+    HTTP_FIELDS_MAX = 64,
+    HTTP_BODY_MAX = 16384,
+    HTTP_PATH_MAX = 255,  /* bytes, decoded */
+};
+
+enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST };
+
+struct http_field {
+    struct slice name, value; /* the value without blanks around it */
+};
+
+/* Slices are borrowed from the bytes that were parsed. */
+struct http_request {
+    enum http_method method;
+    /* Decoded: begins with '/', has no control byte and no part "." or "..". */
+    char path[HTTP_PATH_MAX + 1];
+    struct slice query;     /* behind the '?', not decoded */
+    struct slice authority; /* "host:port" as it was asked for */
+    struct slice host;      /* ... without port and brackets; empty only of an
+                               HTTP/1.0 request that names none */
+    bool last;              /* the connection ends behind the response */
+    struct http_field fields[HTTP_FIELDS_MAX];
+    unsigned n_fields;
+    struct slice body;
+
+    /* Of HTTP_REFUSED: */
+    unsigned code;   /* 400... */
+    const char *why; /* one line for a person; static */
+};
+
+enum http_result {
+    HTTP_REQUEST,    /* it took `*size` bytes */
+    HTTP_INCOMPLETE, /* ask again with at least `*size` bytes */
+    HTTP_REFUSED,    /* answer `code` and `why`, then end the connection */
+};
+
+/* Read the request at the front of `bytes`. It is refused as soon as that is
+ * known, whatever follows: a body that is too large is not waited for. */
+MUST_CHECK enum http_result http_parse(struct slice bytes,
+                                       struct http_request *out, size_t *size);
+
+/* Is `text` this word, which is in small letters, in whichever case? */
+bool http_is(struct slice text, const char *word);
+/* The value of the first field with this name, which is in small letters.
+ * False: there is none. */
+bool http_field(const struct http_request *r, const char *name,
+                struct slice *value);
+/* The value of "name=value" in the query, not decoded. False: there is none. */
+bool http_parameter(const struct http_request *r, const char *name,
+                    struct slice *value);
+
+struct http_response {
+    unsigned code;
+    const char *type;   /* Content-Type; NULL: plain text */
+    const char *fields; /* more of them, each with its "\r\n"; or NULL */
+    const char *date;   /* "Sun, 06 Nov 1994 08:49:37 GMT"; or NULL */
+    struct slice body;
+    bool head_only;     /* to HEAD: the body's length is told, it is not sent */
+    bool last;          /* the connection ends behind it */
+};
+
+/* Append it. No response may be cached, or taken for another type. */
+void http_respond(struct buf *out, const struct http_response *r);
+
+#endif

@@ -1,0 +1,361 @@
+/* accept_queue.c - see accept_queue.h. */
+#include "rpc/tls/accept_queue.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <sys/queue.h>
+
+#include "proto/base/log.h"
+#include "proto/codec/wire.h"
+#include "rpc/frame.h"
+#include "rpc/net/address.h"
+#include "rpc/net/tcp.h"
+
+enum { LOOK_MS = 250, FIRST_BYTES = 10 };
+
+enum stage { SILENT, HEARD, WAITING, SHAKING, STAGES };
+
+struct comer {
+    TAILQ_ENTRY(comer) link;
+    struct handshakes *of;
+    struct stream *stream;
+    enum stage stage;
+    uint64_t came, moved; /* ms of the loop; the latter: to its stage */
+    bool extra;
+};
+
+TAILQ_HEAD(comers, comer);
+
+struct handshakes {
+    struct tls_accepting how;
+    handshakes_on_end *on_end;
+    void *user;
+    struct comers at[STAGES]; /* who moved there first is first */
+    unsigned count[STAGES];
+    uv_idle_t idle;   /* runs while one can go on */
+    uv_timer_t timer; /* runs while there is one */
+    unsigned handles; /* not closed yet */
+    bool freeing;
+};
+
+static void on_idle(uv_idle_t *idle);
+
+static void enter(struct comer *c, enum stage stage)
+{
+    c->stage = stage;
+    c->moved = uv_now(c->of->idle.loop);
+    TAILQ_INSERT_TAIL(&c->of->at[stage], c, link);
+    c->of->count[stage]++;
+}
+
+static void leave(struct comer *c)
+{
+    TAILQ_REMOVE(&c->of->at[c->stage], c, link);
+    c->of->count[c->stage]--;
+}
+
+static void move(struct comer *c, enum stage stage)
+{
+    leave(c);
+    enter(c, stage);
+}
+
+/* ---- ends ---- */
+
+static void hand_over(struct comer *c, bool good, struct slice word)
+{
+    struct handshakes *h = c->of;
+    const struct handshake_end end = {good, c->stream, word, c->extra};
+
+    leave(c);
+    if (c->stream)
+        c->stream->events = NULL;
+    free(c);
+    if (h->count[WAITING])
+        uv_idle_start(&h->idle, on_idle);
+    h->on_end(h->user, &end);
+}
+
+static void shut_out(struct comer *c)
+{
+    c->stream->events = NULL;
+    c->stream->ops->close(c->stream);
+    c->stream = NULL;
+}
+
+static void tell(const struct comer *c, const char *why)
+{
+    char peer[ADDRESS_MAX + 1];
+
+    c->stream->ops->peer(c->stream, peer, sizeof peer);
+    log_info("tls_refused", "peer=%s why=\"%s\"", peer[0] ? peer : "gone", why);
+}
+
+/* `why` NULL: it is not worth a line. */
+static void drop(struct comer *c, enum tls_result result, const char *why)
+{
+    tls_hub_count(c->of->how.hub, result);
+    if (why)
+        tell(c, why);
+    shut_out(c);
+    hand_over(c, false, (struct slice){0});
+}
+
+/* ---- the first bytes ---- */
+
+/* A frame may begin with the same two bytes, but not with the same ten. */
+static bool is_tls(struct slice first)
+{
+    struct frame_header header;
+    struct slice payload;
+    size_t wanted;
+
+    if (first.data[0] != 0x16 || (first.size > 1 && first.data[1] != 3))
+        return false;
+    return first.size < FIRST_BYTES ||
+           frame_parse(first, FRAME_PAYLOAD_MAX, &header, &payload, &wanted) !=
+               FRAME_INCOMPLETE;
+}
+
+#define TOLD "this port speaks TLS only"
+
+static void error_frame(struct buf *out)
+{
+    const struct frame_header header = {.kind = FRAME_REPLY,
+                                        .type = MESSAGE_ERROR};
+    struct slice detail = slice_str(TOLD);
+    uint8_t *begin = buf_reserve(out, FRAME_HEADER_SIZE + detail.size +
+                                          (size_t)2 * WIRE_FIELD_MAX);
+    uint8_t *at = begin + FRAME_HEADER_SIZE;
+
+    frame_open(begin, &header);
+    at = wire_put_number(at, 1, STATUS_DENIED); /* ErrorReply */
+    at = wire_put_bytes(at, 2, detail);
+    frame_seal(begin, (size_t)(at - begin) - FRAME_HEADER_SIZE);
+    out->size = (size_t)(at - begin);
+}
+
+/* In terms that it understands. */
+static void answer_plainly(struct comer *c, struct slice first)
+{
+    struct frame_header header;
+    struct slice payload, word = slice_str("-ERR " TOLD "\r\n");
+    struct buf frame = {0};
+    size_t wanted;
+    enum tls_port port = c->of->how.port;
+    bool stranger = frame_parse(first, FRAME_PAYLOAD_MAX, &header, &payload,
+                                &wanted) == FRAME_STRANGER;
+
+    if (stranger ? frame_stranger(first) == STRANGER_HTTP
+                 : port == TLS_PORT_HTTP) {
+        word = slice_str("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n"
+                         "Content-Type: text/plain\r\n\r\n" TOLD "\r\n");
+    } else if (!stranger && port != TLS_PORT_REDIS) {
+        error_frame(&frame);
+        word = buf_slice(&frame);
+    }
+    tls_hub_count(c->of->how.hub, TLS_PLAIN);
+    tell(c, "it speaks no TLS");
+    hand_over(c, false, word);
+    buf_release(&frame);
+}
+
+static void take_as_plain(struct comer *c)
+{
+    c->stream->ops->read_stop(c->stream);
+    tls_hub_count(c->of->how.hub, TLS_PLAIN);
+    hand_over(c, true, (struct slice){0});
+}
+
+static void look_at(struct comer *c)
+{
+    uint8_t bytes[FIRST_BYTES];
+    size_t size = sizeof bytes;
+
+    if (!tcp_peek(c->stream, bytes, &size)) {
+        move(c, SILENT);
+        return;
+    }
+    c->stream->ops->read_stop(c->stream);
+    if (!size) {
+        drop(c, TLS_BROKEN, NULL); /* somebody looks whether the port is open */
+    } else if (is_tls(slice_of(bytes, size))) {
+        move(c, WAITING);
+    } else if (c->of->how.plain_too) {
+        take_as_plain(c);
+    } else {
+        answer_plainly(c, slice_of(bytes, size));
+    }
+}
+
+/* There is something to read. It stays in the socket, for whoever serves it. */
+static uint8_t *on_space(struct stream *s, size_t *size)
+{
+    struct comer *c = s->user;
+
+    *size = 0;
+    move(c, HEARD);
+    uv_idle_start(&c->of->idle, on_idle);
+    return NULL;
+}
+
+/* libuv may tell a hang-up even to who gives it no space. */
+static void on_gone(struct stream *s, enum status why UNUSED,
+                    const char *detail UNUSED)
+{
+    drop(s->user, TLS_BROKEN, NULL);
+}
+
+static const struct stream_events silent_events = {.on_space = on_space,
+                                                   .on_end = on_gone};
+
+/* ---- turns ---- */
+
+static void on_shaken(struct stream *s, enum tls_result result, const char *why)
+{
+    if (result != TLS_DONE)
+        tell(s->user, why);
+    hand_over(s->user, result == TLS_DONE, (struct slice){0});
+}
+
+static bool can_begin(const struct handshakes *h)
+{
+    return h->count[WAITING] && h->count[SHAKING] < HANDSHAKES_AT_ONCE;
+}
+
+unsigned handshakes_per_turn(unsigned us)
+{
+    unsigned n = us ? HANDSHAKES_TURN_US / us : 0;
+
+    return MIN_OF(MAX_OF(n, (unsigned)HANDSHAKES_PER_TURN),
+                  (unsigned)HANDSHAKES_PER_TURN_MAX);
+}
+
+static void on_idle(uv_idle_t *idle)
+{
+    struct handshakes *h = idle->data;
+    bool none = !h->count[HEARD] && !can_begin(h);
+    unsigned most = handshakes_per_turn(tls_hub_handshake_us(h->how.hub));
+
+    while (!h->freeing && h->count[HEARD])
+        look_at(TAILQ_FIRST(&h->at[HEARD]));
+    for (unsigned n = most; n > 0 && can_begin(h); n--) {
+        struct comer *c = TAILQ_LAST(&h->at[WAITING], comers);
+        move(c, SHAKING);
+        c->stream = tls_accept(&h->how, c->stream, on_shaken);
+        c->stream->user = c;
+    }
+    if (none) /* else once more, as tls_hub.c */
+        uv_idle_stop(idle);
+}
+
+/* NULL: nobody. */
+static struct comer *late_one(struct handshakes *h, const char **why)
+{
+    uint64_t now = uv_now(h->idle.loop);
+    struct comer *c = TAILQ_FIRST(&h->at[SILENT]);
+
+    *why = "it says nothing";
+    if (c && now - c->came >= HANDSHAKE_MS)
+        return c;
+    *why = "too many handshakes wait";
+    c = TAILQ_FIRST(&h->at[WAITING]);
+    if (c && now - c->moved >= HANDSHAKE_WAIT_MS)
+        return c;
+    *why = "its handshake is slow, and others wait";
+    c = TAILQ_FIRST(&h->at[SHAKING]);
+    if (c && now - c->moved >= HANDSHAKE_CROWD_MS &&
+        h->count[SHAKING] + h->count[WAITING] > HANDSHAKES_AT_ONCE)
+        return c;
+    *why = "its handshake takes too long";
+    TAILQ_FOREACH(c, &h->at[SHAKING], link)
+        if (now - c->came >= HANDSHAKE_MS)
+            return c;
+    return NULL;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct handshakes *h = timer->data;
+    unsigned left = 0;
+    const char *why;
+    struct comer *c;
+
+    while ((c = late_one(h, &why))) {
+        /* Who speaks TLS does so at once; a plain client may lie in a pool. */
+        if (c->stage == SILENT && h->how.plain_too)
+            take_as_plain(c);
+        else
+            drop(c, TLS_LATE, why);
+    }
+    for (unsigned i = 0; i < STAGES; i++)
+        left += h->count[i];
+    if (!left)
+        uv_timer_stop(timer);
+}
+
+/* ---- what the owner calls ---- */
+
+struct handshakes *handshakes_new(uv_loop_t *loop,
+                                  const struct tls_accepting *how,
+                                  handshakes_on_end *on_end, void *user)
+{
+    struct handshakes *h = xcalloc(1, sizeof *h);
+
+    assert(how->hub);
+    h->how = *how;
+    h->on_end = on_end;
+    h->user = user;
+    for (unsigned i = 0; i < STAGES; i++)
+        TAILQ_INIT(&h->at[i]);
+    uv_idle_init(loop, &h->idle);
+    uv_timer_init(loop, &h->timer);
+    h->idle.data = h->timer.data = h;
+    h->handles = 2;
+    return h;
+}
+
+void handshakes_add(struct handshakes *h, struct stream *s, bool extra)
+{
+    struct comer *c = xcalloc(1, sizeof *c);
+
+    assert(!h->freeing);
+    *c = (struct comer){.of = h, .stream = s, .extra = extra,
+                        .came = uv_now(h->idle.loop)};
+    s->events = &silent_events;
+    s->user = c;
+    enter(c, SILENT);
+    /* If that fails it stays silent, and its time runs out. */
+    if (s->ops->read_start(s) != STATUS_OK)
+        tell(c, "reading cannot start");
+    if (!uv_is_active((uv_handle_t *)&h->timer))
+        uv_timer_start(&h->timer, on_timer, LOOK_MS, LOOK_MS);
+}
+
+static void on_handle_closed(uv_handle_t *handle)
+{
+    struct handshakes *h = handle->data;
+
+    if (--h->handles == 0)
+        free(h);
+}
+
+void handshakes_free(struct handshakes *h)
+{
+    if (!h)
+        return;
+    h->freeing = true;
+    for (unsigned i = 0; i < STAGES; i++) {
+        struct comer *c = TAILQ_FIRST(&h->at[i]);
+        while (c) {
+            struct comer *next = TAILQ_NEXT(c, link);
+            shut_out(c);
+            free(c);
+            c = next;
+        }
+        TAILQ_INIT(&h->at[i]);
+        h->count[i] = 0;
+    }
+    uv_close((uv_handle_t *)&h->idle, on_handle_closed);
+    uv_close((uv_handle_t *)&h->timer, on_handle_closed);
+}

@@ -1,0 +1,57 @@
+/* accept_queue.h - between accepting a connection and serving it: who speaks
+ * TLS, and whose handshake is next. For listener.c.
+ *
+ *   SILENT --> HEARD --> WAITING --> SHAKING --> handed over
+ *
+ * Nothing of TLS is spent on a peer before its first bytes are there. Each
+ * handshake that begins costs a signature, so only a few begin in a turn, and
+ * the newest first: after an outage the oldest are of clients that have given
+ * up. Each listener has its own, so that clients cannot keep nodes waiting. */
+#ifndef RPC_TLS_ACCEPT_QUEUE_H
+#define RPC_TLS_ACCEPT_QUEUE_H
+
+#include "rpc/tls/tls.h"
+
+enum {
+    HANDSHAKES_TURN_US = 10000, /* as many begin in a turn as take so long, */
+    HANDSHAKES_PER_TURN = 4,    /* but at least ... */
+    HANDSHAKES_PER_TURN_MAX = 32,
+    HANDSHAKES_AT_ONCE = 256,
+    HANDSHAKE_WAIT_MS = 3000,  /* for its turn */
+    HANDSHAKE_CROWD_MS = 1000, /* under way, while others wait for its place:
+                                  less than these take to give up */
+    HANDSHAKE_MS = 5000,       /* for all of it */
+};
+
+/* How many begin in a turn if one takes `us`; 0: that is not known. By time, as
+ * reading is (conn_options.reading_ms): with a fixed few, those who are in
+ * would leave next to nothing of a loop to those who are not. */
+unsigned handshakes_per_turn(unsigned us);
+
+struct handshakes;
+
+struct handshake_end {
+    /* It may be served: it speaks TLS, or none and that is allowed. */
+    bool good;
+    /* The caller's now; without events. Unless `good`: tell it `word` (may be
+     * empty; borrowed), shut it down and read until it ends. NULL: closed. */
+    struct stream *stream;
+    struct slice word;
+    bool extra; /* as it was added */
+};
+
+/* Once per stream, from the loop. */
+typedef void handshakes_on_end(void *user, const struct handshake_end *end);
+
+struct handshakes *handshakes_new(uv_loop_t *loop,
+                                  const struct tls_accepting *how,
+                                  handshakes_on_end *on_end, void *user);
+
+/* Takes a stream of tcp_accept(). `extra` is the caller's own. */
+void handshakes_add(struct handshakes *h, struct stream *s, bool extra);
+
+/* Close all; no further callback. The memory goes when the loop runs on. NULL
+ * is legal. */
+void handshakes_free(struct handshakes *h);
+
+#endif

@@ -1,0 +1,230 @@
+/* test_change_map.c - one change of the map, planned anew as often as the map
+ * has changed. */
+#include "tests/unit/client/cli/run_cli.h"
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/admin/survey.h"
+
+static struct nodes *t;
+static struct cli cli;
+static char *said;
+static size_t said_size;
+
+static int setup(void **state)
+{
+    (void)state;
+    t = nodes_start(3);
+    cli = (struct cli){.endpoints = t->f.endpoints, .timeout = 3000,
+                       .out = stdout,
+                       .err = open_memstream(&said, &said_size)};
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    fclose(cli.err);
+    free(said);
+    nodes_stop(t);
+    return 0;
+}
+
+/* Counts how often it was asked; the first time somebody else is faster. */
+static int pause_late(const struct cluster_map *map, struct map_change *c,
+                      void *user)
+{
+    unsigned *asked = user;
+    struct change_map other = {.what = "resume",
+                               .change = {.kind = MAP_REPLACE_AFTER,
+                                          .value = 5000}};
+
+    if (!(*asked)++)
+        assert_int_equal(change_map(&cli, &other), 0);
+    else
+        assert_int_equal(map->replace_after_ms, 5000);
+    c->value = 1;
+    return 0;
+}
+
+/* Broken: a command ends with "busy" because another one was at work, or undoes
+ * what that has done. */
+static void who_was_too_slow_looks_again(void **state)
+{
+    unsigned asked = 0;
+    struct change_map m = {.what = "pause", .plan = pause_late, .user = &asked,
+                           .change = {.kind = MAP_PAUSE}};
+
+    (void)state;
+    assert_int_equal(change_map(&cli, &m), 0);
+    assert_true(asked >= 2);
+    assert_false(m.same);
+    assert_int_equal(change_map(&cli, &m), 0);
+    assert_true(m.same);
+}
+
+/* Broken: the reason of a refusal is lost, or scripts cannot tell it from a
+ * mistake. */
+static void a_refusal_tells_its_reason_and_has_its_exit_code(void **state)
+{
+    struct change_map m = {.what = "node drain 9",
+                           .change = {.kind = MAP_NODE_STATE, .node = 9,
+                                      .value = NODE_DRAINING}};
+
+    (void)state;
+    assert_int_equal(change_map(&cli, &m), EXIT_NOT_FOUND);
+    fflush(cli.err);
+    assert_string_equal(said, "coatcheck: node drain 9: there is no such "
+                              "node\n");
+    m.what = "group replicas 1 2";
+    m.change = (struct map_change){.kind = MAP_GROUP_WANTED, .group = 1,
+                                   .value = 2};
+    assert_int_equal(change_map(&cli, &m), EXIT_REFUSED);
+    fflush(cli.err);
+    assert_non_null(strstr(said, "coatcheck: group replicas 1 2: refused: a "
+                                 "group has 3 to 7 replicas\n"));
+}
+
+/* Broken: an endpoint that says nothing uses up the time, and the one try that
+ * is left meets a newer map. */
+static void a_mute_endpoint_leaves_time_to_look_again(void **state)
+{
+    unsigned asked = 0;
+    struct change_map m = {.what = "pause", .plan = pause_late, .user = &asked,
+                           .change = {.kind = MAP_PAUSE}};
+    struct survey s;
+
+    (void)state;
+    nodes_stop(t);
+    t = nodes_prepare(3);
+    t->f.nodes[t->f.leaders[0] - 1].map_silent = true;
+    fake_thread_start(&t->f);
+    cli.endpoints = t->f.endpoints;
+    cli.timeout = 8000;
+    assert_int_equal(change_map(&cli, &m), 0);
+    assert_true(asked >= 2);
+    assert_int_equal(survey_map(&cli, &s), 0);
+    assert_true(s.nodes[t->f.leaders[0] - 1].mute);
+    survey_release(&s);
+}
+
+static void without_anybody_it_ends_in_time(void **state)
+{
+    struct change_map m = {.what = "pause", .change = {.kind = MAP_PAUSE}};
+
+    (void)state;
+    cli.endpoints = closed_port();
+    cli.timeout = 300;
+    assert_int_equal(change_map(&cli, &m), EXIT_UNAVAILABLE);
+    cli.endpoints = t->f.endpoints;
+}
+
+static void lose_and_refuse(struct fake_node *n,
+                            const struct map_change *c UNUSED)
+{
+    n->forgets = 1;
+    for (unsigned i = 0; i < n->cluster->n_nodes; i++) {
+        n->cluster->nodes[i].mode = FAKE_REFUSE;
+        n->cluster->nodes[i].refusal = STATUS_NOT_LEADER;
+        n->cluster->nodes[i].refusals = UINT32_MAX;
+    }
+}
+
+static int nobody_is_left(const struct cluster_map *map UNUSED,
+                          struct map_change *c UNUSED, void *user UNUSED)
+{
+    cli.endpoints = closed_port();
+    return 0;
+}
+
+static void end_after_a_lost_answer(struct change_map *m)
+{
+    fake_thread_pause(&t->f);
+    for (unsigned i = 0; i < t->f.n_nodes; i++)
+        t->f.nodes[i].mode = FAKE_FORWARD;
+    t->f.changed = lose_and_refuse;
+    fake_thread_start(&t->f);
+    assert_int_equal(change_map(&cli, m), EXIT_UNKNOWN);
+    fflush(cli.err);
+    assert_has(said, "it may have been done");
+    assert_null(strstr(said, "nothing was done"));
+}
+
+/* Broken: who is told that nothing was done does it twice. */
+static void refusals_after_a_lost_answer_leave_it_unknown(void **state)
+{
+    struct change_map m = {.what = "pause",
+                           .change = {.kind = MAP_PAUSE, .value = 1}};
+
+    (void)state;
+    cli.timeout = 1500;
+    end_after_a_lost_answer(&m);
+}
+
+static void silence_after_a_lost_answer_leaves_it_unknown(void **state)
+{
+    struct change_map m = {.what = "pause", .plan = nobody_is_left,
+                           .change = {.kind = MAP_PAUSE, .value = 1}};
+
+    (void)state;
+    end_after_a_lost_answer(&m);
+}
+
+/* Broken: a node that is down, or a dry run, turns a refusal into a doubt. */
+static void what_cannot_have_been_done_is_not_unknown(void **state)
+{
+    struct change_map m = {.what = "node drain 9",
+                           .change = {.kind = MAP_NODE_STATE, .node = 9}};
+
+    (void)state;
+    fake_thread_pause(&t->f);
+    t->f.leaders[0] = 1;
+    fake_stop(&t->f.nodes[0]);
+    t->f.nodes[1].mode = t->f.nodes[2].mode = FAKE_FORWARD;
+    fake_thread_start(&t->f);
+    assert_int_equal(change_map(&cli, &m), EXIT_NOT_FOUND);
+    fake_thread_pause(&t->f);
+    t->f.nodes[1].mode = FAKE_DROP;
+    t->f.nodes[2].mode = FAKE_REFUSE;
+    t->f.nodes[2].refusal = STATUS_DENIED;
+    t->f.nodes[2].refusals = 1;
+    fake_thread_start(&t->f);
+    m.dry_run = true;
+    assert_int_equal(change_map(&cli, &m), EXIT_REFUSED);
+}
+
+/* Broken: who replaces a wiped node while another is down is told to run
+ * `cluster init`. */
+static void a_blank_node_does_not_speak_for_the_cluster(void **state)
+{
+    struct change_map m = {.what = "pause", .change = {.kind = MAP_PAUSE}};
+
+    (void)state;
+    fake_thread_pause(&t->f);
+    for (unsigned i = 0; i < t->f.n_nodes; i++) {
+        t->f.nodes[i].mode = FAKE_REFUSE;
+        t->f.nodes[i].refusal = STATUS_NOT_INITIALISED;
+        t->f.nodes[i].refusals = UINT32_MAX;
+    }
+    fake_thread_start(&t->f);
+    cli.timeout = 1000;
+    assert_int_equal(change_map(&cli, &m), EXIT_UNAVAILABLE);
+    fflush(cli.err);
+    assert_null(strstr(said, "cluster init"));
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(who_was_too_slow_looks_again),
+        TEST(a_blank_node_does_not_speak_for_the_cluster),
+        TEST(a_refusal_tells_its_reason_and_has_its_exit_code),
+        TEST(a_mute_endpoint_leaves_time_to_look_again),
+        TEST(without_anybody_it_ends_in_time),
+        TEST(refusals_after_a_lost_answer_leave_it_unknown),
+        TEST(silence_after_a_lost_answer_leaves_it_unknown),
+        TEST(what_cannot_have_been_done_is_not_unknown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

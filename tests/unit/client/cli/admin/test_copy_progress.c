@@ -1,0 +1,57 @@
+/* test_copy_progress.c - how far replicas are, and how fast they come. */
+#include "tests/unit/client/cli/run_cli.h"
+
+#include "client/cli/admin/copy_progress.h"
+
+static const char *after(struct copies *c, uint64_t now, uint64_t come,
+                         unsigned replicas)
+{
+    static char text[COPIES_TEXT_SIZE];
+    const struct replica_status r[] = {
+        {.group = 4, .replica = 41, .install_bytes = come,
+         .install_of = UINT64_C(2) << 30},
+        {.group = 5, .replica = 52, .install_bytes = come,
+         .install_of = UINT64_C(2) << 30},
+    };
+    struct survey_node node = {.answered = true};
+    const struct survey s = {.nodes = &node, .n_nodes = 1};
+
+    node.status.replicas = r;
+    node.status.n_replicas = replicas;
+    copies_look(c, &s, now);
+    copies_text(c, text);
+    return text;
+}
+
+/* Broken: an operator plans the evening by a time that is wrong; or what had
+ * come before anybody looked counts as if it had come this second. */
+static void rate_and_time_left_are_of_what_was_seen(void **state)
+{
+    const uint64_t mib = 1 << 20;
+    struct copies c = {0};
+
+    (void)state;
+    assert_string_equal(after(&c, 1000, 0, 0), "");
+    assert_string_equal(after(&c, 2000, 1024 * mib, 1),
+                        "group 4: 50% of 2.0 GiB");
+    assert_string_equal(after(&c, 3000, 1152 * mib, 1),
+                        "group 4: 56% of 2.0 GiB, 128 MiB/s, 7 s left");
+    /* Another one that has much already makes nothing faster. */
+    assert_string_equal(after(&c, 4000, 1280 * mib, 2),
+                        "2 groups: 62% of 4.0 GiB, 128 MiB/s, 12 s left");
+    /* It began anew: slower, never less than nothing. */
+    after(&c, 5000, 0, 1);
+    assert_true(c.rate > 0 && c.rate < 128.0 * (double)mib);
+    assert_string_equal(after(&c, 6000, 0, 0), "");
+    assert_true(c.rate == 0);
+    copies_release(&c);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(rate_and_time_left_are_of_what_was_seen),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,72 @@
+/* test_current_map.c - a map is taken only from a node that vouches for it. */
+#include "tests/unit/client/cli/run_cli.h"
+
+#include "client/cli/admin/current_map.h"
+
+/* As a node answers about a keyspace that it does not have. */
+static void says(struct fake_node *n, enum status status)
+{
+    n->mode = FAKE_REFUSE;
+    n->refusal = status;
+    n->refusals = UINT_MAX;
+}
+
+/* The epoch that is found; 0: none. Ends the nodes. */
+static uint64_t epoch_found(struct nodes *t, const struct cluster_map *known,
+                            uint64_t ms)
+{
+    struct cli cli = {.endpoints = t->f.endpoints, .out = stdout,
+                      .err = stderr};
+    struct cluster_map *map;
+    uint64_t epoch;
+
+    fake_thread_start(&t->f);
+    map = current_map(&cli, known, ms);
+    epoch = map ? map->epoch : 0;
+    map_free(map);
+    nodes_stop(t);
+    return epoch;
+}
+
+/* Broken: a node that is cut off decides which keyspaces there are; or one that
+ * hangs holds all up. */
+static void only_who_has_asked_the_meta_group_is_believed(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    struct cluster_map *old = map_copy(t->f.map);
+
+    (void)state;
+    t->f.map->epoch++;
+    t->f.nodes[0].map = old;
+    says(&t->f.nodes[0], STATUS_UNAVAILABLE);
+    t->f.nodes[1].mode = FAKE_SILENT;
+    says(&t->f.nodes[2], STATUS_NO_KEYSPACE);
+    assert_int_equal(epoch_found(t, old, 60000), old->epoch + 1);
+    map_free(old);
+}
+
+/* Broken: any map would do when there is no leader, or another cluster's. */
+static void else_there_is_none(void **state)
+{
+    struct nodes *t = nodes_prepare(2);
+    struct cluster_map *other = map_copy(t->f.map), *ours = map_copy(other);
+
+    (void)state;
+    other->cluster[0] ^= 1;
+    says(&t->f.nodes[0], STATUS_UNAVAILABLE);
+    t->f.nodes[1].map = other;
+    says(&t->f.nodes[1], STATUS_NO_KEYSPACE);
+    assert_int_equal(epoch_found(t, ours, 300), 0);
+    map_free(other);
+    map_free(ours);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_who_has_asked_the_meta_group_is_believed),
+        cmocka_unit_test(else_there_is_none),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,34 @@
+/* test_plan.c - the cluster's plan is asked for and shown. */
+#include "tests/unit/client/cli/run_cli.h"
+
+#include "client/cli/admin/change_map.h"
+#include "client/cli/admin/plan.h"
+
+/* Broken: a dry run changes something, or does not say that it has not. */
+static void a_dry_run_shows_steps_and_changes_nothing(void **state)
+{
+    struct nodes *t = nodes_start(3);
+    char *out;
+    size_t size;
+    struct cli cli = {.endpoints = t->f.endpoints, .timeout = 3000,
+                      .out = open_memstream(&out, &size), .err = stderr};
+    struct change_map dry = {.what = "pause", .dry_run = true,
+                             .change = {.kind = MAP_PAUSE, .value = 1}};
+
+    (void)state;
+    assert_int_equal(change_map(&cli, &dry), 0);
+    fclose(cli.out);
+    assert_has(out, "2 steps; nothing was changed\n");
+    assert_false(t->f.map->paused);
+    free(out);
+    nodes_stop(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_dry_run_shows_steps_and_changes_nothing),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

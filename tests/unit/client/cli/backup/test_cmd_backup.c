@@ -1,0 +1,124 @@
+/* test_cmd_backup.c - the command backup, against a real daemon. */
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/cli/backup/backup_chain.h"
+#include "tests/unit/client/cli/backup_rig.h"
+
+/* Broken: nobody would know whether there is a backup. */
+static void a_backup_is_made_and_verified(void **state)
+{
+    const char *path = path_of(*state, "b"), *more = path_of(*state, "more");
+
+    SAYS(shared, 0, "300 keys of 2 groups", "backup", path);
+    SAYS(shared, 4, "has a backup already", "backup", path);
+    SAYS(shared, 0, "is whole: 300 keys of 2 groups", "backup", "verify", path);
+    SAYS(shared, 0, "\"whole\": true", "-o", "json", "backup", "verify", path);
+    SAYS(shared, 0, "\"keys\": \"300\"", "-o", "json", "backup", more,
+         "--base", path, "--consistent");
+    SAYS(shared, 0, "so are those that it needs", "backup", "verify", more);
+    file_flip(path_of(path, "group-2"), (size_t)file_size(
+                                            path_of(path, "group-2")) / 2);
+    SAYS(shared, 4, "group-2: group 2, chunk 1 of 1 is damaged", "backup",
+         "verify", path);
+    SAYS(shared, 4, "is damaged", "backup", "verify", more);
+}
+
+/* Broken: backups would be made, hour after hour, that nobody can restore. */
+static void what_could_not_be_restored_is_not_made(void **state)
+{
+    char base[PATH_MAX], next[PATH_MAX];
+
+    snprintf(next, sizeof next, "%s/1", (const char *)*state);
+    SAYS(shared, 0, NULL, "backup", next);
+    for (unsigned i = 2; i <= BACKUP_CHAIN_MAX + 1; i++) {
+        memcpy(base, next, sizeof base);
+        snprintf(next, sizeof next, "%s/%u", (const char *)*state, i);
+        if (i <= BACKUP_CHAIN_MAX)
+            SAYS(shared, 0, NULL, "backup", next, "--base", base);
+    }
+    SAYS(shared, 0, "is whole", "backup", "verify", base);
+    SAYS(shared, 4, "at most 64 backups", "backup", next, "--base", base);
+    assert_int_equal(rename(path_of(*state, "1"), path_of(*state, "gone")), 0);
+    SAYS(shared, 2, "which is not there", "backup", next, "--base",
+         path_of(*state, "2"));
+}
+
+/* Broken: last week's pair is refused because this week's have their names. */
+static void a_base_is_found_beside_it(void **state)
+{
+    const char *full = path_of(*state, "full"), *more = path_of(*state, "more");
+    const char *old = path_of(*state, "old");
+
+    SAYS(shared, 0, NULL, "backup", full);
+    SAYS(shared, 0, NULL, "backup", more, "--base", full);
+    assert_int_equal(mkdir(old, 0700), 0);
+    assert_int_equal(rename(full, path_of(old, "full")), 0);
+    assert_int_equal(rename(more, path_of(old, "more")), 0);
+    SAYS(shared, 0, NULL, "backup", full);
+    SAYS(shared, 0, "is whole", "backup", "verify", path_of(old, "more"));
+}
+
+/* Broken: a backup ends well and can never be opened. Here the base's whole
+ * path is too long; so it is below a folder that may not be searched. */
+static void a_base_without_a_path_is_refused(void **state)
+{
+    const char *more = path_of(*state, "more");
+    char deep[PATH_MAX], link[PATH_MAX], name[201] = "";
+
+    memset(name, 'd', sizeof name - 1);
+    snprintf(deep, sizeof deep, "%s", (const char *)*state);
+    for (unsigned i = 0; i < 22; i++) {
+        if (i == 11) {
+            assert_int_equal(symlink(deep, path_of(*state, "link")), 0);
+            snprintf(deep, sizeof deep, "%s/link", (const char *)*state);
+        }
+        snprintf(deep + strlen(deep), sizeof deep - strlen(deep), "/%s", name);
+        assert_int_equal(mkdir(deep, 0700), 0);
+        if (i == 11)
+            memcpy(link, deep, sizeof link);
+    }
+    SAYS(shared, 0, NULL, "backup", deep);
+    SAYS(shared, 2, "cannot find the full path", "backup", more, "--base",
+         deep);
+    assert_false(file_exists(more));
+    /* Short enough to be removed. */
+    assert_int_equal(rename(link, path_of(*state, "half")), 0);
+}
+
+/* Broken: a mistyped command would leave something behind. */
+static void what_is_wrong_is_said(void **state)
+{
+    const char *path = path_of(*state, "b");
+
+    SAYS(shared, 2, "which folder?", "backup");
+    SAYS(shared, 2, "one folder", "backup", path, path);
+    SAYS(shared, 2, "verify takes nothing", "backup", "verify", path,
+         "--consistent");
+    SAYS(shared, 2, "--rate is at least", "backup", path, "--rate", "fast");
+    SAYS(shared, 2, "all keyspaces", "-k", "carts", "backup", path);
+    SAYS(shared, 4, "No such file", "backup", "verify", path);
+    SAYS(shared, 4, "cannot make", "backup", path_of(path, "deeper"));
+    SAYS(shared, 2, "No such file", "backup", path, "--base", "/no/such");
+    assert_false(file_exists(path));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_backup_is_made_and_verified,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(what_could_not_be_restored_is_not_made,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_base_is_found_beside_it,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_base_without_a_path_is_refused,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(what_is_wrong_is_said, scratch_setup,
+                                        scratch_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, rig_start, stop_shared);
+}

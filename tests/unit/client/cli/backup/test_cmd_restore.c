@@ -1,0 +1,190 @@
+/* test_cmd_restore.c - the command restore, against real daemons. */
+#include "tests/unit/client/cli/backup_rig.h"
+#include "tests/unit/client/cli/run_cli.h"
+
+#include "client/cli/backup/backup_dir.h"
+#include "proto/op/keyspace.h"
+#include "proto/slot.h"
+
+/* It serves nobody, and says why: unless the time ended while a node was just
+ * being asked. */
+static void wait_for_reason(struct daemon *d)
+{
+    static char said[RIG_TEXT];
+
+    do
+        assert_int_equal(daemon_cli(d, said, sizeof said, "--timeout", "1000",
+                                    "get", "k1", NULL), 3);
+    while (!strstr(said, "waits for `coatcheck restore`"));
+}
+
+/* Broken: a backup could not be brought back; or a cluster would serve before
+ * it has its keys, and a program would make them anew. */
+static void a_new_cluster_gets_all(void **state)
+{
+    const char *path = path_of(*state, "b");
+    struct daemon *d;
+
+    SAYS(shared, 0, NULL, "keyspace", "create", "limited",
+         "--keys-max", "10");
+    SAYS(shared, 0, NULL, "-k", "limited", "set", "a", "1");
+    SAYS(shared, 0, NULL, "backup", path);
+    d = rig_waiting("5");
+    wait_for_reason(d);
+    SAYS(d, 4, "waits for `coatcheck restore`", "group", "remove", "5");
+    SAYS(d, 0, "301 keys are back in 5 groups", "restore", path);
+    rig_has_all(d);
+    SAYS(d, 0, "1", "-k", "limited", "get", "a");
+    SAYS(d, 0, "limited", "keyspace", "list");
+    SAYS(d, 0, NULL, "set", "k1", "another");
+    SAYS(d, 0, "nothing was changed", "restore", path);
+    SAYS(d, 0, "another", "get", "k1");
+    path = path_of(*state, "other");
+    SAYS(shared, 0, NULL, "backup", path);
+    SAYS(d, 4, "this cluster is in use", "restore", path);
+    rig_end(d);
+}
+
+/* Broken: half a backup would be served as if it were whole. */
+static void a_damaged_one_changes_nothing(void **state)
+{
+    const char *path = path_of(*state, "b"), *file = path_of(path, "group-1");
+    struct daemon *d;
+
+    SAYS(shared, 0, NULL, "backup", path);
+    file_flip(file, (size_t)file_size(file) / 2);
+    d = rig_waiting("1");
+    SAYS(d, 4, "group 1, chunk 1 of 1 is damaged", "restore", path);
+    SAYS(d, 4, "nothing was brought in", "restore", path);
+    file_flip(file, (size_t)file_size(file) / 2);
+    SAYS(d, 0, "keys are back", "restore", path);
+    rig_has_all(d);
+    rig_end(d);
+    SAYS(shared, 4, "this cluster is in use", "restore", path);
+}
+
+/* Fake nodes that wait for a backup, to stand for an earlier release's. */
+static struct nodes *waiting_nodes(void)
+{
+    struct nodes *t = nodes_prepare(1);
+
+    t->f.map->restoring = true;
+    t->f.nodes[0].mode = FAKE_FORWARD;
+    return t;
+}
+
+/* It is refused with these words, and nothing is changed. Ends the nodes. */
+static void must_refuse(struct nodes *t, const char *path, const char *words)
+{
+    uint64_t epoch = t->f.map->epoch;
+    struct run *r;
+
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "restore", path);
+    fake_thread_pause(&t->f);
+    assert_has(r->err, words);
+    assert_has(r->err, "make the cluster anew");
+    assert_int_equal(r->code, 4);
+    assert_int_equal(t->f.map->epoch, epoch);
+    free(r);
+    nodes_stop(t);
+}
+
+/* Broken: the operator drops the keyspace that is in the way, and the backup's
+ * one with its id comes back empty. */
+static void a_cluster_that_has_given_an_id_is_refused(void **state)
+{
+    const struct keyspace_change create = {.action = KEYSPACE_CREATE};
+    const char *path = path_of(*state, "b");
+    struct nodes *t;
+    uint32_t id;
+
+    SAYS(shared, 0, NULL, "keyspace", "create", "bar");
+    SAYS(shared, 0, NULL, "backup", path);
+    t = waiting_nodes();
+    assert_int_equal(keyspace_apply(t->f.map, slice_str("foo"), &create, &id),
+                     STATUS_OK);
+    must_refuse(t, path, "has or had another keyspace");
+    t = waiting_nodes();
+    t->f.map->next_keyspace = 2; /* dropped, purged and forgotten */
+    must_refuse(t, path, "has or had another keyspace");
+}
+
+/* Broken: groups that have a part say that they are done, and it serves. */
+static void a_cluster_that_was_recovered_is_refused(void **state)
+{
+    const char *path = path_of(*state, "b");
+    struct nodes *t;
+
+    SAYS(shared, 0, NULL, "backup", path);
+    t = waiting_nodes();
+    t->f.map->recovered = t->f.map->epoch;
+    must_refuse(t, path, "was recovered");
+}
+
+/* The manifest becomes as by a map from before the keyspace `name` was made,
+ * which is the last one of its kind. */
+static void unlist(const char *path, const char *name, uint64_t recovered)
+{
+    struct backup_dir d;
+    struct map_keyspace *k;
+
+    assert_true(backup_dir_open(&d, path));
+    for (k = d.m.keyspaces; strcmp(k->name, name) != 0; k++)
+        ;
+    --*(keyspace_is_together(k->id) ? &d.m.next_together : &d.m.next_keyspace);
+    d.m.n_keyspaces--;
+    memmove(k, k + 1,
+            (size_t)(d.m.keyspaces + d.m.n_keyspaces - k) * sizeof *k);
+    d.m.recovered = recovered;
+    assert_true(backup_dir_finish(&d));
+    backup_dir_close(&d);
+}
+
+/* Broken: a keyspace's keys are thrown away, and all is said to be well. */
+static void keys_of_an_unlisted_keyspace_are_not_passed_over(void **state)
+{
+    char path[PATH_MAX];
+    struct daemon *d = rig_waiting("1");
+
+    snprintf(path, sizeof path, "%s/b", (const char *)*state);
+    SAYS(shared, 0, NULL, "keyspace", "create", "young");
+    SAYS(shared, 0, NULL, "keyspace", "create", "one", "--together");
+    SAYS(shared, 0, NULL, "-k", "young", "mset", "a", "1", "b", "2");
+    SAYS(shared, 0, NULL, "-k", "one", "set", "a", "1");
+    SAYS(shared, 0, NULL, "backup", path);
+    SAYS(shared, 0, "is whole", "backup", "verify", path);
+    unlist(path, "young", 0);
+    SAYS(shared, 4, "2 keys of keyspaces that", "backup", "verify", path);
+    unlist(path, "one", 0);
+    SAYS(d, 4, "3 keys of keyspaces that", "restore", path);
+    SAYS(d, 0, "3 keys of keyspaces that", "restore", path, "--skip-unlisted");
+    rig_has_all(d);
+    rig_end(d);
+    /* `recover` may leave such records behind. */
+    snprintf(path, sizeof path, "%s/recovered", (const char *)*state);
+    SAYS(shared, 0, NULL, "backup", path);
+    unlist(path, "one", 7);
+    SAYS(shared, 0, "1 key of keyspaces that", "backup", "verify", path);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_new_cluster_gets_all, scratch_setup,
+                                        scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_damaged_one_changes_nothing,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_cluster_that_has_given_an_id_is_refused, scratch_setup,
+            scratch_teardown),
+        cmocka_unit_test_setup_teardown(
+            a_cluster_that_was_recovered_is_refused, scratch_setup,
+            scratch_teardown),
+        cmocka_unit_test_setup_teardown(
+            keys_of_an_unlisted_keyspace_are_not_passed_over, scratch_setup,
+            scratch_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, rig_start, stop_shared);
+}

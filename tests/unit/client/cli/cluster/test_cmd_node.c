@@ -1,0 +1,236 @@
+/* test_cmd_node.c - the command node: what it lists, and what it refuses before
+ * anybody is asked. (Joining: tests/unit/node/shell/peer/test_join.c.) */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "tests/unit/client/cli/run_cli.h"
+
+static void each_node_is_listed_with_what_it_does(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    struct run *r;
+
+    (void)state;
+    t->f.map->nodes[1].state = NODE_DRAINING;
+    t->f.map->nodes[1].weight = 250;
+    memcpy(t->f.map->nodes[1].zone, "attic", 6);
+    t->f.map->nodes[2].silent_since = FAKE_CLOCK - 720000;
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "node", "list");
+    assert_int_equal(r->code, 0);
+    assert_has(r->out, "attic");
+    assert_has(r->out, "250 draining");
+    assert_has(r->out, "a moment"); /* their clock was not told */
+    free(r);
+    r = RUN("-e", t->f.endpoints, "-o", "json", "node", "list");
+    assert_int_equal(r->code, 0);
+    assert_has(r->out, "\"zone\": \"attic\"");
+    assert_has(r->out, "\"silent_since\": \"280000\"");
+    assert_has(r->out, "\"reachable\": true");
+    free(r);
+    nodes_stop(t);
+}
+
+static void what_makes_no_sense_is_refused_by_name(void **state)
+{
+    static const struct {
+        const char *args[5], *says;
+    } bad[] = {
+        {{"node"}, "list, add, drain"},
+        {{"node", "kill", "3"}, "not 'kill'"},
+        {{"node", "drain"}, "which node?"},
+        {{"node", "drain", "db4:7410"}, "not 'db4:7410'"},
+        {{"node", "list", "3"}, "takes no node"},
+        {{"node", "add"}, "HOST:PORT"},
+        {{"node", "add", "a:1", "--zone=rack 7"}, "a zone is named"},
+        {{"node", "add", "a:1", "--weight=0"}, "1 to 1000"},
+        {{"node", "add", "a:1", "--with=3"}, "belongs to replace"},
+        {{"node", "undrain", "3", "--force"}, "belongs to drain"},
+        {{"node", "undrain", "3", "--wait"}, "nothing to wait for"},
+        {{"node", "replace", "3", "--with=3"}, "replace itself"},
+        {{"node", "drain", "3", "--wait=soon"}, "90s"},
+    };
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
+        struct run *r = run_cli_input(NULL, 0, false, bad[i].args);
+        if (r->code != 2)
+            fail_msg("%u: exit %d: %s", i, r->code, r->err);
+        assert_has(r->err, bad[i].says);
+        free(r);
+    }
+}
+
+/* Would break: whoever repeats a command, as he was interrupted or as another
+ * operator was quicker, is told that it has failed. */
+static void who_has_gone_may_be_removed_again(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    const char *e = t->f.endpoints;
+
+    (void)state;
+    t->f.map->next_node = 9;
+    t->f.map->nodes[2].state = NODE_LEAVING;
+    t->f.map->nodes[2].heir = 7;
+    fake_thread_start(&t->f);
+    EXPECT(0, "node 7 is no part of the cluster any more\n", "node", "remove",
+           "7", "--wait");
+    EXPECT(0, "node 7 is no part of the cluster any more\n", "node", "replace",
+           "7", "--with", "2");
+    RUN_CODE(0, "-e", e, "node", "remove", "3"); /* its heir has gone */
+    RUN_CODE(0, "-e", e, "node", "replace", "3", "--with", "7");
+    EXPECT(4, "", "node", "replace", "2", "--with", "7");
+    EXPECT(1, "", "node", "drain", "7");
+    EXPECT(1, "", "node", "remove", "9");
+    nodes_stop(t);
+}
+
+/* Would break: who mistypes a number would drain nothing, and believe it; or
+ * the last node that can lead would be drained. */
+static void what_could_not_end_well_is_refused(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    struct run *r;
+
+    (void)state;
+    t->f.map->nodes[0].state = NODE_DRAINING;
+    t->f.map->nodes[2].silent_since = 1;
+    fake_thread_start(&t->f);
+    RUN_CODE(1, "-e", t->f.endpoints, "node", "drain", "9");
+    r = RUN("-e", t->f.endpoints, "node", "drain", "2");
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "nobody else could lead group 0");
+    assert_one_line(r->err);
+    free(r);
+    r = RUN("-e", t->f.endpoints, "-o", "json", "node", "drain", "2");
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "{\"error\":\"node drain 2\",\"status\":\"DENIED\","
+                       "\"text\":\"refused: nobody else could lead");
+    assert_one_line(r->err);
+    free(r);
+    r = RUN("-e", t->f.endpoints, "node", "drain", "3");
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "does not answer");
+    free(r);
+    nodes_stop(t);
+}
+
+/* Would break: a map from before the node came is taken for one after it has
+ * gone, and the machine is switched off with its replicas. */
+static void a_map_from_before_a_node_came_ends_no_waiting(void **state)
+{
+    const struct map_change add = {
+        .kind = MAP_NODE_ADD,
+        .row = {.directory = {9}, .client_address = "gone/4",
+                .peer_address = "gone/4"}};
+    struct nodes *t = nodes_prepare(3);
+    const char *e = t->f.endpoints;
+
+    (void)state;
+    t->f.stale = map_copy(t->f.map);
+    assert_int_equal(map_change_apply(t->f.map, &add, NULL, NULL), STATUS_OK);
+    t->f.changed = nodes_lag;
+    fake_thread_start(&t->f);
+    EXPECT(3, "", "--timeout=30000", "node", "remove", "4", "--wait=1ms");
+    nodes_stop(t);
+}
+
+/* Would break: the map has the new node, which has never heard of that: it
+ * stays blank, however often the command is repeated. */
+static void a_replacement_that_was_interrupted_is_finished(void **state)
+{
+    struct nodes *t = nodes_prepare(4);
+    struct map_node *old = &t->f.map->nodes[2];
+    const char *e = t->f.endpoints;
+    struct run *r;
+
+    (void)state;
+    old->state = NODE_LEAVING;
+    old->heir = 4;
+    strcpy(old->client_address, "gone/3");
+    t->f.nodes[3].not_initialised = true;
+    fake_thread_start(&t->f);
+    RUN_CODE(0, "-e", e, "node", "replace", "3", "--dry-run");
+    r = RUN("-e", e, "node", "replace", "3");
+    assert_int_equal(r->code, 0);
+    assert_has(r->out, "takes the place of node 3");
+    free(r);
+    RUN_CODE(0, "-e", e, "node", "replace", "3");
+    fake_thread_pause(&t->f);
+    assert_int_equal(t->f.nodes[3].invitations, 1);
+    nodes_stop(t);
+}
+
+/* Would break: the cluster is not asked first, and the joining itself is never
+ * refused for a group without a majority. */
+static void a_blank_node_is_not_invited_if_that_is_refused(void **state)
+{
+    struct nodes *t = nodes_prepare(3);
+    const char *e = t->f.endpoints;
+
+    (void)state;
+    t->f.nodes[2].not_initialised = true;
+    for (unsigned i = 0; i < 3; i++) {
+        t->f.nodes[i].mode = FAKE_REFUSE;
+        t->f.nodes[i].refusal = STATUS_DENIED;
+        t->f.nodes[i].refusals = 1;
+    }
+    fake_thread_start(&t->f);
+    EXPECT(4, "", "node", "replace", "3");
+    fake_thread_pause(&t->f);
+    assert_int_equal(t->f.nodes[2].invitations, 0);
+    nodes_stop(t);
+}
+
+/* Would break: a node has died a moment before another one is drained, which is
+ * then stopped, too. */
+static void a_drain_waits_for_a_majority_of_the_others(void **state)
+{
+    static const char *const why[] = {
+        "as node 3 does not answer", "as node 3 follows no leader",
+        "as node 3 has a replica that cannot vote", "as node 3 is stopping"};
+
+    (void)state;
+    for (unsigned i = 0; i <= ARRAY_LEN(why); i++) {
+        struct nodes *t = nodes_prepare(3);
+        const char *e = t->f.endpoints;
+        struct run *r;
+        for (unsigned k = 0; k < t->f.map->n_groups; k++)
+            t->f.leaders[k] = 1;
+        if (i == 0)
+            fake_stop(&t->f.nodes[2]);
+        t->f.nodes[2].follows_nobody = i == 1;
+        t->f.nodes[2].install_of = i == 2;
+        t->f.nodes[2].stopping = i == 3;
+        fake_thread_start(&t->f);
+        if (i < ARRAY_LEN(why)) {
+            r = RUN("-e", e, "node", "drain", "2", "--wait=1s");
+            assert_int_equal(r->code, 3);
+            assert_has(r->err, "no majority while node 2 is stopped");
+            assert_has(r->err, why[i]);
+            free(r);
+            RUN_CODE(0, "-e", e, "node", "drain", "2", "--wait=1m", "--force");
+        } else {
+            RUN_CODE(0, "-e", e, "node", "drain", "2", "--wait=1m");
+        }
+        nodes_stop(t);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_node_is_listed_with_what_it_does),
+        cmocka_unit_test(what_makes_no_sense_is_refused_by_name),
+        cmocka_unit_test(who_has_gone_may_be_removed_again),
+        cmocka_unit_test(what_could_not_end_well_is_refused),
+        cmocka_unit_test(a_map_from_before_a_node_came_ends_no_waiting),
+        cmocka_unit_test(a_replacement_that_was_interrupted_is_finished),
+        cmocka_unit_test(a_blank_node_is_not_invited_if_that_is_refused),
+        cmocka_unit_test(a_drain_waits_for_a_majority_of_the_others),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

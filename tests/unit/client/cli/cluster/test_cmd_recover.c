@@ -1,0 +1,170 @@
+/* test_cmd_recover.c - recover, as a program of its own. */
+#include "proto/map/map_recover.h"
+#include "tests/unit/client/cli/run_cli.h"
+
+static const char *e; /* the endpoints */
+
+/* Three nodes, of which the last `dead` do not answer. */
+static struct nodes *begin(unsigned dead)
+{
+    struct nodes *t = nodes_prepare(3);
+
+    for (unsigned i = 0; i < 3; i++)
+        t->f.nodes[i].level = 3;
+    for (unsigned i = 0; i < dead; i++)
+        fake_stop(&t->f.nodes[2 - i]);
+    fake_thread_start(&t->f);
+    e = t->f.endpoints;
+    return t;
+}
+
+/* Broken: it does not say what may be missing, or changes something. */
+static void it_says_what_is_left(void **state)
+{
+    struct nodes *t = begin(2);
+    struct run *r;
+
+    (void)state;
+    r = RUN("-e", e, "recover", "--lost", "2,3");
+    assert_int_equal(r->code, 0);
+    assert_has(r->out,
+               "group 1 has lost its majority: 1 of 3 voters is left\n"
+               "  node 1 has most of it, up to entry 12 of term 3\n"
+               "  writes acknowledged after 1970-01-01 00:16:40.000 UTC may be "
+               "missing\n"
+               "  of its last 2 entries nobody knows whether they were "
+               "acknowledged\n");
+    assert_has(r->out, "0 of 5 groups have their majority, 5 have lost it, 0 "
+                       "are gone; nothing was changed\n");
+    free(r);
+    r = RUN("-e", e, "-o", "json", "recover", "--lost", "3", "--lost=2");
+    assert_int_equal(r->code, 0);
+    assert_has(r->out, "\"missing_after_ms\": \"1000000\"");
+    assert_has(r->out, "\"certain_index\": \"10\"");
+    assert_has(r->out, "\"changed\": false");
+    free(r);
+    r = RUN("-e", e, "recover", "--lost", "3");
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "recover: refused: node 2 (");
+    assert_has(r->err, ") does not answer: start it, or call it lost, too\n");
+    assert_one_line(r->err);
+    free(r);
+    nodes_stop(t);
+}
+
+/* Broken: a cluster that would heal by itself loses writes. */
+static void a_cluster_that_can_go_on_is_left_alone(void **state)
+{
+    struct nodes *t = begin(1);
+    struct run *r;
+
+    (void)state;
+    r = RUN("-e", e, "recover", "--lost", "3");
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "there is nothing to do: every group has its majority");
+    free(r);
+    r = RUN("-e", e, "recover", "--lost", "1,3");
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "is not lost: it answers");
+    free(r);
+    nodes_stop(t);
+}
+
+/* Broken: groups get their slots with a part of the backup's keys. */
+static void a_cluster_that_is_being_restored_is_refused(void **state)
+{
+    struct nodes *t = begin(2);
+
+    (void)state;
+    fake_thread_pause(&t->f);
+    t->f.map->restoring = true;
+    fake_thread_start(&t->f);
+    for (unsigned forced = 0; forced < 2; forced++) {
+        struct run *r =
+            RUN("-e", e, "recover", "--lost=2,3", forced ? "--force" : NULL);
+        assert_int_equal(r->code, 4);
+        assert_has(r->err, "make the cluster anew");
+        free(r);
+    }
+    nodes_stop(t);
+}
+
+static unsigned lost_kind, times; /* that it was carried out for group 1 */
+
+static void lose_once(struct fake_node *n, const struct map_change *c)
+{
+    if (c->kind == lost_kind && c->group == 1)
+        n->forgets = !times++;
+}
+
+/* Node 3 is lost, and group 1 has only a replica on `node`: on 1 it goes on
+ * alone, on 3 it is gone. The first answer to `kind` does not come. */
+static void force_losing(unsigned kind, uint32_t node)
+{
+    struct nodes *t = begin(1);
+    struct map_group *g = &t->f.map->groups[1];
+
+    fake_thread_pause(&t->f);
+    g->replicas[0] = *map_replica_on(g, node);
+    g->n_replicas = 1;
+    if (node == 1) {
+        g->replicas[0].was = g->replicas[0].id;
+        g->replicas[0].id = t->f.map->next_replica++;
+        g->settle = UINT64_MAX;
+    }
+    for (unsigned i = 0; i < t->f.map->n_groups; i++)
+        t->f.leaders[i] = 1;
+    t->f.nodes[0].mode = t->f.nodes[1].mode = FAKE_FORWARD;
+    t->f.claims = true;
+    t->f.changed = lose_once;
+    lost_kind = kind;
+    times = 0;
+    fake_thread_start(&t->f);
+    RUN_CODE(0, "-e", e, "--timeout=30000", "recover", "--lost=3", "--force");
+    nodes_stop(t);
+    assert_int_equal(times, 1);
+}
+
+/* Broken: a group settles once more, and forgets its half of a move that has
+ * begun in between. */
+static void a_group_settles_once_though_the_answer_is_lost(void **state)
+{
+    (void)state;
+    force_losing(MAP_GROUP_SETTLE, 1);
+}
+
+/* Broken: a recovery that is done ends with "there is no such group". */
+static void a_group_is_dropped_though_the_answer_is_lost(void **state)
+{
+    (void)state;
+    force_losing(MAP_GROUP_DROP, 3);
+}
+
+static void nonsense_is_a_usage_error(void **state)
+{
+    (void)state;
+    e = closed_port();
+    EXPECT(2, "", "recover");
+    EXPECT(2, "", "recover", "2");
+    EXPECT(2, "", "recover", "--lost", "");
+    EXPECT(2, "", "recover", "--lost", "2,");
+    EXPECT(2, "", "recover", "--lost", "0");
+    EXPECT(2, "", "recover", "--lost", "-1");
+    EXPECT(2, "", "recover", "--lost", "2;3");
+    EXPECT(2, "", "recover", "--lost", "99999999999999999999");
+    EXPECT(3, "", "--timeout", "300", "recover", "--lost", "2");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_says_what_is_left),
+        cmocka_unit_test(a_cluster_that_can_go_on_is_left_alone),
+        cmocka_unit_test(a_cluster_that_is_being_restored_is_refused),
+        cmocka_unit_test(nonsense_is_a_usage_error),
+        cmocka_unit_test(a_group_settles_once_though_the_answer_is_lost),
+        cmocka_unit_test(a_group_is_dropped_though_the_answer_is_lost),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,74 @@
+/* test_cmd_settings.c - pause, resume and replace-after, as programs of their
+ * own. */
+#include "tests/unit/client/cli/run_cli.h"
+
+static const char *e; /* the endpoints */
+
+static void they_may_be_repeated(void **state)
+{
+    struct nodes *t = nodes_start(3);
+
+    (void)state;
+    e = t->f.endpoints;
+    EXPECT(0, "paused\n", "pause");
+    EXPECT(0, "already paused\n", "pause");
+    EXPECT(0, "resumed\n", "resume");
+    EXPECT(0, "{\n  \"paused\": false,\n  \"changed\": false\n}\n", "-o",
+           "json", "resume");
+    EXPECT(2, "", "pause", "now");
+    nodes_stop(t);
+}
+
+/* Broken: a node that is repaired for an hour is replaced after ten minutes,
+ * and nobody can say otherwise. */
+static void a_silent_node_gets_the_time_that_is_set(void **state)
+{
+    struct nodes *t = nodes_start(3);
+
+    (void)state;
+    e = t->f.endpoints;
+    EXPECT(0, "silent nodes are replaced after 10m\n", "replace-after");
+    EXPECT(0, "silent nodes are replaced after 90m\n", "replace-after", "1.5h");
+    EXPECT(0, "{\n  \"replace_after_ms\": 5400000\n}\n", "-o", "json",
+           "replace-after");
+    EXPECT(2, "", "replace-after", "soon");
+    EXPECT(2, "", "replace-after", "500ms");
+    EXPECT(2, "", "replace-after", "2y");
+    EXPECT(2, "", "replace-after", "1h", "2h");
+    nodes_stop(t);
+}
+
+/* Broken: who has a night for it cannot have it done sooner; or a slip of the
+ * keyboard fills all links. */
+static void as_many_are_copied_as_was_said(void **state)
+{
+    struct nodes *t = nodes_start(3);
+
+    (void)state;
+    e = t->f.endpoints;
+    EXPECT(0, "2 replicas are copied at a time\n", "copies");
+    EXPECT(0, "1 replica is copied at a time\n", "copies", "1");
+    EXPECT(0, "{\n  \"copies\": 1\n}\n", "-o", "json", "copies");
+    EXPECT(2, "", "copies", "0");
+    EXPECT(2, "", "copies", "65");
+    EXPECT(2, "", "copies", "all");
+    EXPECT(2, "", "copies", "1", "2");
+    EXPECT(0, "{\n  \"move_rate\": 67108864\n}\n", "-o", "json", "move-rate");
+    EXPECT(0, "a move of slots copies at most 8.0 MiB a second\n", "move-rate",
+           "8M");
+    EXPECT(0, "{\n  \"move_rate\": 8388608\n}\n", "-o", "json", "move-rate");
+    EXPECT(2, "", "move-rate", "1K");
+    EXPECT(2, "", "move-rate", "17G");
+    nodes_stop(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(they_may_be_repeated),
+        cmocka_unit_test(a_silent_node_gets_the_time_that_is_set),
+        cmocka_unit_test(as_many_are_copied_as_was_said),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,412 @@
+/* test_collection_rows.c - collections become rows, and the same again. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdlib.h>
+
+#include "client/cli/dump/collection_rows.h"
+#include "tests/unit/node/machine/calls/caller.h"
+
+static uint64_t version, changes; /* it grows by that at each look */
+
+/* What another client says before the requests of a dump, one line before each;
+ * "": nothing. NULL ends it. */
+static const char *const *meanwhile;
+
+static void others_write(struct caller *c)
+{
+    if (!meanwhile || !*meanwhile)
+        return;
+    if (**meanwhile) {
+        caller_says(c, "del k");
+        caller_says(c, "%s", *meanwhile);
+        version++;
+    }
+    meanwhile++;
+}
+
+static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
+                            struct coat_answer **answer)
+{
+    struct slice *list = xcalloc(n, sizeof *list);
+    struct call_words w = {.words = list, .n = (uint32_t)n};
+    struct caller *c = arg;
+    enum status st;
+
+    for (size_t i = 0; i < n; i++)
+        list[i] = slice_of(words[i].data, words[i].size);
+    w.kind = call_kind_named(list[0]);
+    others_write(c);
+    buf_clear(&c->answer);
+    st = draft_run(c->draft, &w, 0, c->clock_ms, &c->answer);
+    if (st != STATUS_NOT_MET || !answer) /* else its answer is the error */
+        assert_int_equal(st, STATUS_OK);
+    if (answer)
+        *answer = coat_answer_of(COAT_BYTES(c->answer.data, c->answer.size));
+    free(list);
+    return COAT_OK;
+}
+
+static enum coat_status version_of(void *arg UNUSED, struct slice key UNUSED,
+                                   uint64_t *out)
+{
+    *out = 1 + (version += changes);
+    return COAT_OK;
+}
+
+/* Strings hold "v"; what is looked at expires at 7, unless it is a stream. */
+static enum coat_status look(void *arg, struct slice key UNUSED, bool value,
+                             const struct coat_reply **out)
+{
+    static const char *const names[] = {"+string", "+hash", "+set",
+                                        "+zset",   "+list", "+stream"};
+    static struct coat_reply reply;
+    static uint8_t type;
+    const char *name;
+
+    others_write(arg);
+    name = caller_says(arg, "type k");
+    for (type = 0; type < ARRAY_LEN(names) && strcmp(name, names[type]) != 0;)
+        type++;
+    reply = (struct coat_reply){
+        .version = 1 + (version += changes), .deadline = type == 5 ? 0 : 7,
+        .value = value ? COAT_STR("v") : COAT_BYTES(&type, type != 0)};
+    *out = &reply;
+    return type == ARRAY_LEN(names) ? COAT_NOT_FOUND
+           : value && type          ? COAT_WRONG_TYPE
+                                    : COAT_OK;
+}
+
+/* The rows of the key "k"; to be freed. */
+static char *dump(struct caller *c, const char *type, enum coat_status status)
+{
+    const struct collection_dump d = {NULL, type, slice_str("k"), 0, run,
+                                      version_of, c, look, false};
+    char *text;
+    size_t size;
+    FILE *f = open_memstream(&text, &size);
+    enum coat_status rv = collection_rows_write(&d, f);
+
+    meanwhile = NULL;
+    fclose(f);
+    assert_int_equal(rv, status);
+    return text;
+}
+
+/* What is wrong with these lines; NULL: they are loaded. */
+static const char *load(struct caller *c, const char *lines)
+{
+    struct collection_load l = {0};
+    const struct record r = {0};
+    struct fields f = {0};
+    const char *why = NULL;
+
+    for (const char *end; !why && (end = strchr(lines, '\n'));
+         lines = end + 1) {
+        assert_null(fields_of_object(&f, slice_of(lines,
+                                                  (size_t)(end - lines))));
+        assert_true(collection_row_is(&f));
+        why = collection_row_read(&l, &f, slice_str("k"));
+        if (!why)
+            assert_int_equal(collection_row_run(&l, &r, run, NULL, c),
+                             COAT_OK);
+    }
+    fields_release(&f);
+    collection_load_release(&l);
+    return why;
+}
+
+static void is_row(struct caller *c, const char *type, const char *elements)
+{
+    char *text = dump(c, type, COAT_OK), *again, row[256];
+
+    snprintf(row, sizeof row, "{\"key\":\"k\",\"type\":\"%s\",%s}\n", type,
+             elements);
+    assert_string_equal(text, row);
+    caller_says(c, "set k other");
+    assert_null(load(c, text));
+    again = dump(c, type, COAT_OK);
+    assert_string_equal(again, row);
+    caller_says(c, "del k");
+    free(text);
+    free(again);
+}
+
+/* Broken: files that were written could not be read by a later release. */
+static void each_type_has_its_row(void **state)
+{
+    struct caller *c = *state;
+
+    caller_says(c, "hset k f v");
+    is_row(c, "hash", "\"elements\":[[\"f\",\"v\"]]");
+    caller_says(c, "sadd k \xff");
+    is_row(c, "set", "\"elements_base64\":[\"/w==\"]");
+    caller_says(c, "zadd k -inf a 0.1 b");
+    is_row(c, "zset",
+           "\"elements\":[[\"a\",\"-inf\"],[\"b\",\"0.10000000000000001\"]]");
+    caller_says(c, "rpush k b \"\" a");
+    is_row(c, "list", "\"elements\":[\"b\",\"\",\"a\"]");
+    caller_says(c, "xadd k 5-1 f v g w");
+    is_row(c, "stream", "\"elements\":[[\"5-1\",\"f\",\"v\",\"g\",\"w\"]]");
+    caller_says(c, "xadd k maxlen 0 5-1 f v");
+    is_row(c, "stream", "\"elements\":[]");
+}
+
+static void large_ones_come_back_whole(void **state)
+{
+    static const char *const kinds[][3] = {
+        {"hash", "hset k %u v", "hlen k"},  {"set", "sadd k %u", "scard k"},
+        {"zset", "zadd k 1 %u", "zcard k"}, {"list", "rpush k %u", "llen k"},
+        {"stream", "xadd k %u f v", "xlen k"}};
+    struct caller *c = *state;
+
+    for (unsigned k = 0; k < ARRAY_LEN(kinds); k++) {
+        char *text;
+        for (unsigned i = 1; i <= 2 * COLLECTION_ROW_ELEMENTS; i++) {
+            const char *at = strchr(kinds[k][1], '%');
+            caller_says(c, "%.*s%u%s", (int)(at - kinds[k][1]), kinds[k][1], i,
+                        at + 2);
+        }
+        text = dump(c, kinds[k][0], COAT_OK);
+        assert_null(load(c, text));
+        assert_says(c, kinds[k][2], "2000");
+        /* Not without its first row. */
+        assert_non_null(load(c, strchr(text, '\n') + 1));
+        free(text);
+        caller_says(c, "del k");
+    }
+}
+
+/* Broken: a queue would be dumped with elements twice, or missing. */
+static void a_long_list_that_changes_is_refused(void **state)
+{
+    struct caller *c = *state;
+    char *text;
+
+    for (unsigned i = 0; i <= COLLECTION_ROW_ELEMENTS; i++)
+        caller_says(c, "rpush k %u", i);
+    changes = 1;
+    text = dump(c, "list", COAT_BUSY);
+    changes = 0;
+    assert_string_equal(text, "");
+    free(text);
+}
+
+/* The scan has seen a `type`; the dump ends so while others say `lines`. */
+static void dump_ends(struct caller *c, const char *type,
+                      const char *const *lines, const char *end, bool whole)
+{
+    char *text;
+
+    meanwhile = lines;
+    text = dump(c, type, COAT_OK);
+    assert_true(strlen(text) >= strlen(end));
+    assert_string_equal(whole ? text : text + strlen(text) - strlen(end), end);
+    free(text);
+}
+#define LINES(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define STRING_ROW "{\"key\":\"k\",\"value\":\"v\",\"deadline_ms\":\"7\"}\n"
+
+/* Broken: a load would bring back, for ever, a stream that was deleted. */
+static void a_stream_that_has_gone_has_no_row(void **state)
+{
+    dump_ends(*state, "stream", LINES("del k"), "", true);
+    dump_ends(*state, "stream", LINES("del k", "xadd k 1 f v"),
+              "{\"key\":\"k\",\"type\":\"stream\","
+              "\"elements\":[[\"1-0\",\"f\",\"v\"]]}\n", true);
+}
+
+/* Broken: a queue that is busy, and mostly empty, would end the dump. */
+static void an_empty_stream_that_changes_has_its_row(void **state)
+{
+    changes = 1;
+    dump_ends(*state, "stream", LINES("xadd k maxlen 0 1 f v"),
+              "{\"key\":\"k\",\"type\":\"stream\",\"elements\":[]}\n", true);
+    changes = 0;
+}
+
+/* Broken: a key that was there all the time would be in no row. */
+static void a_key_is_dumped_as_what_it_has_become(void **state)
+{
+    static const char *const types[] = {"hash", "set", "zset", "list",
+                                        "stream"};
+
+    for (unsigned i = 0; i < ARRAY_LEN(types); i++)
+        dump_ends(*state, types[i], LINES("set k v"), STRING_ROW, true);
+    dump_ends(*state, "hash", LINES("set k v", "del k"), "", true);
+    dump_ends(*state, "hash", LINES("set k v", "", "del k"), "", true);
+    dump_ends(*state, "hash", LINES("set k v", "", "sadd k m"),
+              "{\"key\":\"k\",\"type\":\"set\",\"deadline_ms\":\"7\","
+              "\"elements\":[\"m\"]}\n", true);
+}
+
+/* Broken: a load would leave the beginning of what was replaced, or nothing. */
+static void a_large_one_may_be_replaced_while_it_is_read(void **state)
+{
+    struct caller *c = *state;
+
+    for (unsigned i = 1; i <= COLLECTION_ROW_ELEMENTS + 1; i++)
+        caller_says(c, "rpush k %u", i);
+    dump_ends(c, "list", LINES("", "", "set k v"), STRING_ROW, true);
+    caller_says(c, "del k");
+    for (unsigned i = 1; i <= COLLECTION_ROW_ELEMENTS + 1; i++)
+        caller_says(c, "xadd k %u f v", i);
+    dump_ends(c, "stream", LINES("", "set k v"),
+              "\"from\":1000,\"elements\":[]}\n" STRING_ROW, false);
+}
+
+/* Broken: the dump would never end, or lack the key in silence. */
+static void a_type_that_changes_all_the_time_is_refused(void **state)
+{
+    const char *lines[200] = {0};
+    char *text;
+
+    for (unsigned i = 0; i + 1 < ARRAY_LEN(lines); i++)
+        lines[i] = i % 2 ? "hset k f v" : "sadd k m";
+    meanwhile = lines;
+    text = dump(*state, "hash", COAT_WRONG_TYPE);
+    assert_string_equal(text, "");
+    free(text);
+}
+
+static void wrong_rows_are_refused(void **state)
+{
+    static const char *const rows[] = {
+        "{\"type\":\"tree\",\"elements\":[]}\n",
+        "{\"type\":\"set\",\"elements\":[1]}\n",
+        "{\"type\":\"set\",\"elements\":null}\n",
+        "{\"type\":\"set\",\"elements_base64\":[\"?\"]}\n",
+        "{\"type\":\"set\",\"more\":1,\"elements\":[]}\n",
+        "{\"type\":\"hash\",\"elements\":[[\"f\"]]}\n",
+        "{\"type\":\"stream\",\"elements\":[[\"1\",\"f\"]]}\n",
+        /* These would be options of the command that adds them. */
+        "{\"type\":\"zset\",\"elements\":[[\"CH\",\"XX\"],[\"a\",\"1\"]]}\n",
+        ("{\"type\":\"stream\",\"elements\":"
+         "[[\"MAXLEN\",\"0\",\"1\",\"f\",\"v\"]]}\n")};
+
+    for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
+        assert_non_null(load(*state, rows[i]));
+}
+
+/* Broken: 1,000 large elements would be one line, longer than load reads. */
+static void rows_are_cut_by_their_bytes(void **state)
+{
+    enum { ELEMENT = 400000, ELEMENTS = 7 };
+    static const char *const kinds[][4] = {
+        {"list", "RPUSH", NULL, "llen k"},
+        {"hash", "HSET", NULL, "hlen k"},
+        {"stream", "XADD", "f", "xlen k"}};
+    char *large = xcalloc(1, ELEMENT), *text, *again;
+    struct caller *c = *state;
+
+    for (unsigned k = 0; k < ARRAY_LEN(kinds); k++) {
+        for (unsigned i = 1; i <= ELEMENTS; i++) {
+            const char name = (char)('0' + i);
+            struct coat_bytes w[5] = {COAT_STR(kinds[k][1]), COAT_STR("k")};
+            size_t n = 2;
+            if (k)
+                w[n++] = COAT_BYTES(&name, 1);
+            if (kinds[k][2])
+                w[n++] = COAT_STR(kinds[k][2]);
+            memset(large, i == 4 ? 0xff : name, ELEMENT);
+            w[n++] = COAT_BYTES(large, ELEMENT);
+            assert_int_equal(run(c, w, n, NULL), COAT_OK);
+        }
+        text = dump(c, kinds[k][0], COAT_OK);
+        for (const char *at = text; *at; at = strchr(at, '\n') + 1)
+            assert_in_range(strcspn(at, "\n"), 1, 3 * ELEMENT);
+        assert_null(load(c, text));
+        assert_says(c, kinds[k][3], "7");
+        again = dump(c, kinds[k][0], COAT_OK);
+        assert_true(!strcmp(again, text));
+        free(again);
+        free(text);
+        caller_says(c, "del k");
+    }
+    free(large);
+}
+
+/* Refuses what the library does; counts the elements in *arg. */
+static enum coat_status measure(void *arg, const struct coat_bytes *words,
+                                size_t n, struct coat_answer **answer UNUSED)
+{
+    size_t bytes = 0, *elements = arg;
+
+    for (size_t i = 2; i < n; i++)
+        bytes += words[i].size;
+    *elements += n - 2;
+    return bytes > VALUE_BYTES_MAX ? COAT_VALUE_TOO_LARGE : COAT_OK;
+}
+
+/* Broken: a list that could be written could not be loaded. */
+static void the_largest_element_has_a_command_of_its_own(void **state)
+{
+    struct collection_load l = {0};
+    const struct record r = {0};
+    struct fields f = {0};
+    size_t elements = 0;
+    char *row;
+
+    (void)state;
+    assert_true(asprintf(&row, "{\"type\":\"list\",\"elements\":"
+                               "[\"%*s\",\"%*s\",\"\"]}",
+                         2000, "", VALUE_BYTES_MAX - 1000, "") > 0);
+    assert_null(fields_of_object(&f, slice_str(row)));
+    assert_null(collection_row_read(&l, &f, slice_str("k")));
+    assert_int_equal(collection_row_run(&l, &r, measure, NULL, &elements),
+                     COAT_OK);
+    assert_int_equal(elements, 3);
+    collection_load_release(&l);
+    fields_release(&f);
+    free(row);
+}
+
+static enum coat_status too_large(void *arg UNUSED,
+                                  const struct coat_bytes *words UNUSED,
+                                  size_t n UNUSED,
+                                  struct coat_answer **answer UNUSED)
+{
+    return COAT_VALUE_TOO_LARGE;
+}
+
+/* Broken: the largest element could be loaded only without a deadline. */
+static void a_deadline_that_has_no_room_follows(void **state)
+{
+    static const char row[] =
+        "{\"type\":\"list\",\"more\":true,\"elements\":[\"a\"]}";
+    const struct record r = {.deadline = 2000000};
+    struct collection_load l = {0};
+    struct fields f = {0};
+
+    assert_null(fields_of_object(&f, slice_str(row)));
+    assert_null(collection_row_read(&l, &f, slice_str("k")));
+    assert_int_equal(collection_row_run(&l, &r, run, too_large, *state),
+                     COAT_OK);
+    assert_says(*state, "llen k", "1");
+    assert_says(*state, "pexpiretime k", "2000000");
+    collection_load_release(&l);
+    fields_release(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(each_type_has_its_row),
+        CALLER_TEST(large_ones_come_back_whole),
+        CALLER_TEST(a_long_list_that_changes_is_refused),
+        CALLER_TEST(a_stream_that_has_gone_has_no_row),
+        CALLER_TEST(an_empty_stream_that_changes_has_its_row),
+        CALLER_TEST(a_key_is_dumped_as_what_it_has_become),
+        CALLER_TEST(a_large_one_may_be_replaced_while_it_is_read),
+        CALLER_TEST(a_type_that_changes_all_the_time_is_refused),
+        CALLER_TEST(wrong_rows_are_refused),
+        CALLER_TEST(rows_are_cut_by_their_bytes),
+        cmocka_unit_test(the_largest_element_has_a_command_of_its_own),
+        CALLER_TEST(a_deadline_that_has_no_room_follows),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,93 @@
+/* test_load_expiry.c - a command and a deadline are one operation. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdlib.h>
+
+#include "client/cli/dump/load_expiry.h"
+#include "proto/call/calls.h"
+#include "proto/call/exec.h"
+
+static void next_call_is(struct reader *calls, const char *name,
+                         const char *last)
+{
+    struct buf room = {0};
+    struct call_words w;
+    struct operation o;
+
+    assert_int_equal(operation_decode(calls, &o), STATUS_OK);
+    assert_int_equal(call_decode(&o, &room, &w), STATUS_OK);
+    assert_ptr_equal(w.kind, call_kind_named(slice_str(name)));
+    assert_int_equal(w.n, 3);
+    assert_true(slice_equal(w.words[1], slice_str("k")));
+    assert_true(slice_equal(w.words[2], slice_str(last)));
+    buf_release(&room);
+}
+
+/* Broken: a key that the command makes would have no deadline. */
+static void the_deadline_follows_the_command(void **state)
+{
+    const struct coat_bytes words[] = {COAT_STR("SADD"), COAT_STR("k"),
+                                       COAT_STR("m")};
+    struct buf value = {0};
+    struct operation o;
+    struct reader calls;
+    struct exec e;
+
+    (void)state;
+    assert_true(load_until_encode(words, 3, 1700000000000, &value, &o));
+    assert_int_equal(o.op, OP_EXEC);
+    assert_int_equal(operation_check(&o, NULL), STATUS_OK);
+    assert_int_equal(exec_decode(o.value, &e), STATUS_OK);
+    calls = reader_of(e.calls);
+    next_call_is(&calls, "SADD", "m");
+    next_call_is(&calls, "PEXPIREAT", "1700000000000");
+    assert_int_equal(reader_left(&calls), 0);
+    buf_release(&value);
+}
+
+/* Broken: a file could make load abort, where it should name the line. */
+static void a_command_that_is_too_large_is_refused(void **state)
+{
+    char *large = xcalloc(1, VALUE_BYTES_MAX);
+    const struct coat_bytes words[] = {COAT_STR("SADD"), COAT_STR("k"),
+                                       COAT_BYTES(large, VALUE_BYTES_MAX)};
+    struct buf value = {0};
+    struct operation o;
+
+    (void)state;
+    assert_false(load_until_encode(words, 3, 1700000000000, &value, &o));
+    buf_release(&value);
+    free(large);
+}
+
+/* Broken: elements that were refused would count as loaded. */
+static void an_error_of_either_is_found(void **state)
+{
+    const struct coat_answer items[] = {
+        {.kind = COAT_ANSWER_INTEGER},
+        {.kind = COAT_ANSWER_ERROR, .bytes = COAT_STR("ERR no")}};
+    struct coat_answer both = {.kind = COAT_ANSWER_ARRAY, .items = items};
+
+    (void)state;
+    assert_null(load_until_error(&items[0]));
+    assert_string_equal(load_until_error(&items[1]), "ERR no");
+    both.n = 1;
+    assert_null(load_until_error(&both));
+    both.n = 2;
+    assert_string_equal(load_until_error(&both), "ERR no");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_deadline_follows_the_command),
+        cmocka_unit_test(a_command_that_is_too_large_is_refused),
+        cmocka_unit_test(an_error_of_either_is_found),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

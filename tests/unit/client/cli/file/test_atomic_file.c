@@ -1,0 +1,315 @@
+/* test_atomic_file.c - a file is replaced only by one that is whole. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <cmocka.h>
+
+#include "client/cli/file/atomic_file.h"
+
+struct fixture {
+    char folder[64], file[80], part[90], link[80];
+};
+
+static void write_file(const char *path, const char *text)
+{
+    FILE *f = fopen(path, "w");
+
+    assert_non_null(f);
+    fputs(text, f);
+    fclose(f);
+}
+
+static void must_read(const char *path, const char *text)
+{
+    char got[100] = "";
+    FILE *f = fopen(path, "r");
+
+    assert_non_null(f);
+    (void)!fread(got, 1, sizeof got - 1, f);
+    fclose(f);
+    assert_string_equal(got, text);
+}
+
+static int setup(void **state)
+{
+    struct fixture *f = calloc(1, sizeof *f);
+
+    strcpy(f->folder, "/tmp/coatcheck-part-XXXXXX");
+    assert_non_null(mkdtemp(f->folder));
+    snprintf(f->file, sizeof f->file, "%s/keys", f->folder);
+    snprintf(f->part, sizeof f->part, "%s.part", f->file);
+    snprintf(f->link, sizeof f->link, "%s/latest", f->folder);
+    *state = f;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *f = *state;
+
+    unlink(f->link);
+    unlink(f->part);
+    unlink(f->file);
+    assert_int_equal(rmdir(f->folder), 0); /* nothing else was made */
+    free(f);
+    return 0;
+}
+
+static struct part_place at(long long size, bool in_place)
+{
+    return (struct part_place){.size = size, .in_place = in_place};
+}
+
+/* Broken: a backup that fails would cost the one before. */
+static void the_old_file_stays_until_the_new_one_is_whole(void **state)
+{
+    struct fixture *f = *state;
+    struct part_file p;
+    struct stat st;
+
+    write_file(f->file, "old");
+    assert_int_equal(chmod(f->file, 0600), 0);
+    assert_true(part_file_new(&p, f->file));
+    fputs("new", p.f);
+    fflush(p.f);
+    must_read(f->file, "old");
+    part_file_leave(&p);
+    must_read(f->file, "old");
+    assert_true(part_file_go_on(&p, f->file, at(2, false)));
+    fputs("xt", p.f);
+    assert_true(part_file_end(&p));
+    must_read(f->file, "next");
+    assert_int_equal(stat(f->file, &st), 0);
+    assert_int_equal(st.st_mode & 07777, 0600); /* secrets stay secrets */
+    assert_int_equal(access(f->part, F_OK), -1);
+}
+
+/* Broken: two dumps at once would replace a good file by a mix of both. */
+static void one_writes_at_a_time(void **state)
+{
+    struct fixture *f = *state;
+    struct part_file p, second;
+
+    write_file(f->file, "old");
+    write_file(f->part, "what a longer one has left");
+    for (unsigned way = 0; way < 3; way++) { /* anew; the part; in place */
+        if (way == 1)
+            write_file(f->part, "old");
+        assert_true(way ? part_file_go_on(&p, f->file, at(0, way == 2))
+                        : part_file_new(&p, f->file));
+        fputs("fir", p.f);
+        fflush(p.f);
+        assert_false(part_file_new(&second, f->file));
+        assert_int_equal(errno, EWOULDBLOCK);
+        assert_false(part_file_go_on(&second, f->file, at(1, true)));
+        assert_int_equal(errno, EWOULDBLOCK);
+        part_file_leave(&second);
+        must_read(f->part, "fir");
+        fputs("st", p.f);
+        assert_true(part_file_end(&p));
+        must_read(f->file, "first");
+    }
+}
+
+/* Broken: a dump that an earlier release began could not be resumed. */
+static void what_was_written_in_place_goes_on(void **state)
+{
+    struct fixture *f = *state;
+    struct part_file p;
+
+    write_file(f->file, "abcdef");
+    assert_false(part_file_go_on(&p, f->file, at(7, true)));
+    assert_int_equal(errno, EINVAL);
+    must_read(f->file, "abcdef");
+    assert_int_equal(access(f->part, F_OK), -1);
+    assert_true(part_file_go_on(&p, f->file, at(3, true)));
+    fputs("!", p.f);
+    assert_true(part_file_end(&p));
+    must_read(f->file, "abc!");
+}
+
+/* Broken: whoever deletes a part to make room, and then resumes, loses the good
+ * backup, too: its beginning gets the end of another one. */
+static void without_its_part_a_dump_does_not_go_on(void **state)
+{
+    struct fixture *f = *state;
+    struct part_file p;
+
+    write_file(f->file, "the one before");
+    assert_false(part_file_go_on(&p, f->file, at(3, false)));
+    assert_int_equal(errno, EINVAL);
+    must_read(f->file, "the one before");
+}
+
+/* Broken: a link to the latest backup would become a file of its own; a pipe
+ * would be replaced by a file, and its reader wait for ever. */
+static void links_are_followed_and_devices_written_to(void **state)
+{
+    struct fixture *f = *state;
+    struct part_file p;
+    struct stat st;
+
+    assert_int_equal(symlink(f->file, f->link), 0);
+    assert_true(part_file_new(&p, f->link)); /* to nothing yet */
+    fputs("old", p.f);
+    assert_true(part_file_end(&p));
+    must_read(f->file, "old");
+    assert_true(part_file_new(&p, f->link));
+    fputs("new", p.f);
+    assert_true(part_file_end(&p));
+    must_read(f->file, "new");
+    assert_int_equal(lstat(f->link, &st), 0);
+    assert_true(S_ISLNK(st.st_mode));
+    assert_true(part_file_new(&p, "/dev/null"));
+    assert_null(p.part);
+    assert_true(part_file_end(&p));
+    assert_int_equal(stat("/dev/null", &st), 0);
+    assert_true(S_ISCHR(st.st_mode));
+}
+
+/* Broken: root's /dev/stdout would become a file. */
+static void what_has_no_name_is_written_to(void **state)
+{
+    struct part_file p;
+    char path[40], got[8] = "";
+    FILE *f = tmpfile();
+
+    (void)state;
+    assert_non_null(f);
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(f));
+    assert_true(part_file_new(&p, path));
+    assert_null(p.part);
+    fputs("new", p.f);
+    assert_true(part_file_end(&p));
+    assert_int_equal(fread(got, 1, sizeof got - 1, f), 3);
+    assert_string_equal(got, "new");
+    fclose(f);
+}
+
+static void a_folder_that_is_not_there_is_an_error(void **state)
+{
+    struct fixture *f = *state;
+    struct part_file p;
+    char path[120];
+
+    snprintf(path, sizeof path, "%s/none/keys", f->folder);
+    assert_false(part_file_new(&p, path));
+    assert_int_equal(errno, ENOENT);
+    part_file_leave(&p); /* harmless */
+}
+
+enum { NOBODY = 65534 };
+
+/* Write "new" to `name` in `folder`, as a user whom permissions bind, and end
+ * it if `whole`. With `hidden` that user cannot search the folder above. Gives
+ * errno, 0 if all went well. */
+static int user_writes(const char *folder, const char *name, bool hidden,
+                       bool whole)
+{
+    pid_t pid = fork();
+    struct part_file p;
+    int how, why = 0;
+
+    assert_true(pid >= 0);
+    if (pid) {
+        assert_int_equal(waitpid(pid, &how, 0), pid);
+        assert_true(WIFEXITED(how));
+        return WEXITSTATUS(how);
+    }
+    if (chdir(folder) || (hidden && chmod("..", 0)) ||
+        (!geteuid() && (setgid(NOBODY) || setuid(NOBODY))))
+        _exit(255);
+    if (!part_file_new(&p, name) || fputs("new", p.f) < 0 ||
+        (whole && !part_file_end(&p)))
+        why = errno;
+    part_file_leave(&p);
+    _exit(why);
+}
+
+/* Broken: after `sudo -u backup` in root's home a dump that fails would cost
+ * the one before. */
+static void a_file_below_a_closed_folder_has_its_part(void **state)
+{
+    struct fixture *f = *state;
+    char inner[80], file[100], link[100];
+    struct stat st;
+
+    snprintf(inner, sizeof inner, "%s/inner", f->folder);
+    snprintf(file, sizeof file, "%s/keys", inner);
+    snprintf(link, sizeof link, "%s/latest", inner);
+    assert_int_equal(mkdir(inner, 0700), 0);
+    assert_int_equal(chmod(inner, 0777), 0);
+    assert_int_equal(symlink("keys", link), 0);
+    for (unsigned way = 0; way < 4; way++) {
+        bool whole = way % 2;
+        int why;
+        write_file(file, "old");
+        assert_int_equal(chmod(file, 0666), 0);
+        why = user_writes(inner, way < 2 ? "keys" : "latest", true, whole);
+        assert_int_equal(chmod(f->folder, 0700), 0);
+        assert_int_equal(why, 0);
+        must_read(file, whole ? "new" : "old");
+    }
+    assert_int_equal(lstat(link, &st), 0);
+    assert_true(S_ISLNK(st.st_mode));
+    assert_int_equal(unlink(link) | unlink(file) | rmdir(inner), 0);
+}
+
+/* Broken: after root's dump was interrupted, every dump of the usual user would
+ * be written over the one before. */
+static void the_part_of_another_user_is_in_the_way(void **state)
+{
+    struct fixture *f = *state;
+    int why;
+
+    write_file(f->file, "old");
+    write_file(f->part, "theirs");
+    assert_int_equal(chmod(f->folder, 0777) | chmod(f->file, 0666) |
+                         chmod(f->part, 0444), 0);
+    why = user_writes(f->folder, "keys", false, false);
+    must_read(f->file, "old");
+    must_read(f->part, "theirs");
+    assert_int_equal(why, EEXIST);
+}
+
+/* Broken: a file that was made for us in a folder of root's would be of no
+ * use. */
+static void a_folder_that_takes_no_part_has_its_file_written(void **state)
+{
+    struct fixture *f = *state;
+    int why;
+
+    write_file(f->file, "old");
+    assert_int_equal(chmod(f->file, 0666) | chmod(f->folder, 0555), 0);
+    why = user_writes(f->folder, "keys", false, true);
+    assert_int_equal(chmod(f->folder, 0700), 0);
+    assert_int_equal(why, 0);
+    must_read(f->file, "new");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        T(the_old_file_stays_until_the_new_one_is_whole),
+        T(one_writes_at_a_time),
+        T(what_was_written_in_place_goes_on),
+        T(without_its_part_a_dump_does_not_go_on),
+        T(links_are_followed_and_devices_written_to),
+        T(what_has_no_name_is_written_to),
+        T(a_folder_that_is_not_there_is_an_error),
+        T(a_file_below_a_closed_folder_has_its_part),
+        T(the_part_of_another_user_is_in_the_way),
+        T(a_folder_that_takes_no_part_has_its_file_written),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

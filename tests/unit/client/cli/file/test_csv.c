@@ -1,0 +1,95 @@
+/* test_csv.c - rows of tables, in pieces too. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdlib.h>
+
+#include "client/cli/file/csv.h"
+
+static struct csv_row row;
+
+static void expect(const char *text, char separator, size_t taken,
+                   const char *fields)
+{
+    char all[200] = "";
+    const char *why;
+    size_t n = csv_read(&row, slice_str(text), separator, true, &why);
+
+    assert_int_equal(n, taken);
+    for (unsigned i = 0; i < row.n; i++) {
+        struct slice f = csv_field(&row, i);
+        strncat(all, (const char *)f.data, f.size);
+        strncat(all, "|", 2);
+    }
+    assert_string_equal(all, fields);
+}
+
+/* Broken: a text with a comma or a line end in it would move all fields. */
+static void quotes_hold_separators_lines_and_quotes(void **state)
+{
+    (void)state;
+    expect("a,b,c\nnext", ',', 6, "a|b|c|");
+    expect("a,\"b,\n\"\"c\"\"\",\r\nnext", ',', 15, "a|b,\n\"c\"||");
+    expect("5\" pipe;x", ';', 9, "5\" pipe|x|");
+    expect(" a ;\"\"", ';', 6, " a ||");
+    expect("a\tb c\r", '\t', 6, "a|b c|");
+}
+
+/* Broken: a row at the end of what was read so far would lose its rest. */
+static void a_row_that_goes_on_is_not_taken(void **state)
+{
+    static const char text[] = "one,\"two\"\"\n\",three\r\n";
+    const char *why;
+
+    (void)state;
+    for (size_t n = 0; n < sizeof text - 1; n++) {
+        char *copy = malloc(n + 1);
+        memcpy(copy, text, n);
+        assert_int_equal(csv_read(&row, slice_of(copy, n), ',', false, &why),
+                         0);
+        assert_null(why);
+        free(copy);
+    }
+    assert_int_equal(csv_read(&row, slice_str(text), ',', false, &why),
+                     sizeof text - 1);
+    assert_int_equal(row.n, 3);
+}
+
+static void what_is_wrong_is_said(void **state)
+{
+    const char *why;
+
+    (void)state;
+    assert_int_equal(csv_read(&row, slice_str("a,\"b\nc,d\n"), ',', true,
+                              &why), 0);
+    assert_non_null(strstr(why, "not closed"));
+    assert_int_equal(csv_read(&row, slice_str("\"a\"b,c\n"), ',', true, &why),
+                     0);
+    assert_non_null(strstr(why, "written twice"));
+}
+
+static void the_separator_is_what_is_there_most(void **state)
+{
+    (void)state;
+    assert_int_equal(csv_separator(slice_str("id,name,city")), ',');
+    assert_int_equal(csv_separator(slice_str("id;name;\"a,b,c,d\"")), ';');
+    assert_int_equal(csv_separator(slice_str("id\tname, first\tcity")), '\t');
+    assert_int_equal(csv_separator(slice_str("id")), ',');
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(quotes_hold_separators_lines_and_quotes),
+        cmocka_unit_test(a_row_that_goes_on_is_not_taken),
+        cmocka_unit_test(what_is_wrong_is_said),
+        cmocka_unit_test(the_separator_is_what_is_there_most),
+    };
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+    csv_release(&row);
+    return failed;
+}

@@ -1,0 +1,49 @@
+/* test_key_hint.c - hints for names that look like more than one key. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "tests/unit/client/cli/run_cli.h"
+
+static const char *e; /* the endpoints */
+
+/* Broken: who means a pattern takes "not found" for "nothing there". */
+static void a_pattern_that_is_no_key_is_told_what_matches(void **state)
+{
+    struct nodes *t = nodes_start(3);
+    struct run *r;
+
+    (void)state;
+    e = t->f.endpoints;
+    EXPECT(0, "2 written\n", "mset", "s:1", "a", "s:2", "b");
+    r = RUN("-e", e, "del", "s:*", "s:?");
+    assert_int_equal(r->code, 1);
+    assert_string_equal(r->out, "0 deleted\n");
+    assert_has(r->err, "as a pattern 2 keys match it: del --match");
+    assert_has(r->err, "del s:?: not found\n"); /* one hint is enough */
+    free(r);
+    r = RUN("-e", e, "get", "s:[1]");
+    assert_has(r->err, "as a pattern 1 key matches it: coatcheck scan");
+    free(r);
+    r = RUN("-e", e, "get", "x*");
+    assert_has(r->err, "get x*: not found\n");
+    free(r);
+    r = RUN("-e", e, "get", "s:");
+    assert_has(r->err, "get s:: not found\n");
+    free(r);
+    EXPECT(0, "ok\n", "set", "s:*", "a star");
+    EXPECT(0, "1 deleted\n", "del", "s:*"); /* the key of that name alone */
+    EXPECT(0, "a", "get", "s:1");
+    nodes_stop(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_pattern_that_is_no_key_is_told_what_matches),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,186 @@
+/* test_watch_moves.c - places of a watch at marks. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "client/stream/watch_moves.h"
+
+enum { OLD = 1, NEW = 2 };
+
+static const struct watch_mark given = {.kind = CHANGE_GIVEN, .at = 120,
+                                        .last = 100, .first = 110, .other = NEW,
+                                        .left = 7};
+static const struct watch_mark taken = {.kind = CHANGE_TAKEN, .at = 111,
+                                        .last = 100, .first = 110, .other = OLD,
+                                        .left = 9};
+
+static struct place old, new, opened;
+static struct place *const places[] = {&old, &new};
+
+static int begin(void **state)
+{
+    (void)state;
+    old = place_at(OLD, 50);
+    new = place_at(NEW, 60);
+    old.anew = new.anew = false;
+    return 0;
+}
+
+/* Would break: a key's changes in the new group are told before those that the
+ * old one made first. */
+static void the_new_group_waits_for_the_old_one(void **state)
+{
+    (void)state;
+    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+                     STATUS_OK);
+    assert_true(new.anew);
+    assert_int_equal(new.version, taken.at - 1); /* meets it again */
+    assert_false(follow_goes_on(places, 2, &new));
+    old.version = 99;
+    assert_false(follow_goes_on(places, 2, &new));
+    old.version = 100;
+    assert_true(follow_goes_on(places, 2, &new));
+    new.anew = false;
+    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+                     STATUS_OK);
+    assert_false(new.anew);
+    assert_int_equal(new.version, taken.at);
+}
+
+static void a_group_without_a_place_gets_one(void **state)
+{
+    (void)state;
+    assert_int_equal(follow_mark(places, 1, false, &old, &given, &opened),
+                     STATUS_OK);
+    assert_int_equal(opened.group, NEW);
+    assert_int_equal(opened.version, given.first);
+    assert_true(opened.known);
+    assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
+                     STATUS_OK);
+    assert_int_equal(opened.group, 0);
+    assert_int_equal(new.version, 60);
+}
+
+/* Would break: a watch that began in the new group behind the move, and in the
+ * old one before it, misses what was between and does not know. */
+static void who_began_around_a_move_is_told(void **state)
+{
+    (void)state;
+    old.began = 50;
+    new.began = 130;
+    assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
+                     STATUS_COMPACTED);
+    old.began = 100; /* behind the last change there */
+    assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
+                     STATUS_OK);
+}
+
+/* Would break: a group that had no slots gets some of two others; who hears of
+ * the later move first misses what was done to the slots of the earlier one. */
+static void a_place_that_was_made_too_late_goes_back(void **state)
+{
+    const struct watch_mark later = {.kind = CHANGE_GIVEN, .at = 320,
+                                     .last = 300, .first = 310, .other = NEW};
+    struct place third = place_at(3, 250), made;
+    struct place *const all[] = {&old, &new, &third};
+
+    (void)state;
+    third.anew = false;
+    new.group = 9; /* there is none */
+    assert_int_equal(follow_mark(all, 3, false, &third, &later, &opened),
+                     STATUS_OK);
+    assert_int_equal(opened.version, later.first);
+    new = made = opened;
+    new.anew = made.anew = false;
+    new.version = 311; /* it has passed a mark */
+    assert_int_equal(follow_mark(all, 3, false, &old, &given, &opened),
+                     STATUS_OK);
+    assert_true(new.anew);
+    assert_int_equal(new.version, given.first);
+    new = made;
+    new.last = new.version = 315; /* it has told a change */
+    assert_int_equal(follow_mark(all, 3, false, &old, &given, &opened),
+                     STATUS_COMPACTED);
+    /* Of a move behind that it has heard all. */
+    assert_int_equal(follow_mark(all, 3, false, &third, &later, &opened),
+                     STATUS_OK);
+    assert_int_equal(new.version, 315);
+}
+
+static void a_watch_of_one_slot_goes_along(void **state)
+{
+    (void)state;
+    assert_int_equal(follow_mark(places, 1, true, &old, &given, &opened),
+                     STATUS_OK);
+    assert_true(old.anew);
+    assert_int_equal(old.group, NEW);
+    assert_int_equal(old.version, given.first);
+    old.anew = false;
+    assert_int_equal(follow_mark(places, 1, true, &old, &taken, &opened),
+                     STATUS_OK);
+    assert_false(old.anew);
+    assert_int_equal(old.group, NEW);
+    /* Begun behind a version of the old group, it looks there first. */
+    assert_int_equal(follow_mark(places, 1, true, &new, &taken, &opened),
+                     STATUS_OK);
+    assert_true(new.anew);
+    assert_int_equal(new.group, OLD);
+    assert_int_equal(new.version, 60);
+}
+
+static void who_is_over_holds_nobody_up(void **state)
+{
+    (void)state;
+    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+                     STATUS_OK);
+    old.over = true;
+    assert_true(follow_goes_on(places, 2, &new));
+    assert_false(follow_goes_on(places, 2, &old));
+}
+
+/* Would break: a group without slots gets some, changes them, gives them on and
+ * is removed, all unheard; and the watch goes on as if nothing had been. */
+static void a_group_that_has_had_slots_again_is_needed(void **state)
+{
+    for (unsigned over = 0; over < 2; over++) {
+        enum status want = over ? STATUS_COMPACTED : STATUS_OK;
+        begin(state);
+        new.empty = true;
+        new.over = over;
+        assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
+                         want);
+        assert_false(new.empty);
+        begin(state);
+        old.empty = true;
+        old.over = over;
+        assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+                         want);
+        assert_false(old.empty);
+    }
+    begin(state); /* these were its last ones, and it has told of that */
+    old.version = given.at;
+    old.empty = old.over = true;
+    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+                     STATUS_OK);
+    assert_true(old.empty);
+}
+
+#define TEST(f) cmocka_unit_test_setup(f, begin)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_new_group_waits_for_the_old_one),
+        TEST(a_group_without_a_place_gets_one),
+        TEST(who_began_around_a_move_is_told),
+        TEST(a_place_that_was_made_too_late_goes_back),
+        TEST(a_watch_of_one_slot_goes_along),
+        TEST(who_is_over_holds_nobody_up),
+        TEST(a_group_that_has_had_slots_again_is_needed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

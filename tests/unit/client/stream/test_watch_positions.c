@@ -1,0 +1,287 @@
+/* test_watch_positions.c - watches go along with slots, over fake nodes. */
+#include "client/stream/watch.h"
+#include "tests/unit/client/fixture.h"
+
+#include <stdio.h>
+
+#include "proto/base/rng.h"
+
+enum { KEYS = 4, ROUNDS = 200 };
+
+/* Each key's values are 1, 2, 3, ... */
+struct mirror {
+    struct coat_watch *watch;
+    unsigned told[KEYS];
+    bool ready, done;
+    enum coat_status status;
+};
+
+static void on_event(const struct coat_event *e, void *user)
+{
+    struct mirror *m = user;
+    char value[16] = "";
+    unsigned key;
+
+    m->ready |= e->kind == COAT_EVENT_READY;
+    if (e->kind != COAT_EVENT_PUT)
+        return;
+    key = ((const char *)e->key.data)[1] - '0';
+    memcpy(value, e->value.data, e->value.size);
+    assert_int_equal(strtoul(value, NULL, 10), ++m->told[key]);
+}
+
+static void on_end(enum coat_status status, const char *detail UNUSED,
+                   void *user)
+{
+    struct mirror *m = user;
+
+    m->done = true;
+    m->status = status;
+}
+
+static void watch(struct fixture *t, const struct coat_watch_options *o,
+                  struct mirror *m)
+{
+    m->ready = m->done = false;
+    assert_int_equal(coat_watch_start(t->c, o, on_event, on_end, m, &m->watch),
+                     COAT_OK);
+    run_until(&t->loop, &m->ready);
+}
+
+static void change(struct fixture *t, unsigned key, unsigned *last)
+{
+    char name[8], value[16];
+
+    snprintf(name, sizeof name, "k%u", key);
+    snprintf(value, sizeof value, "%u", ++last[key]);
+    fake_change(&t->f, name, value);
+}
+
+static void run_to(struct fixture *t, const struct mirror *m, unsigned key,
+                   unsigned last)
+{
+    while (m->told[key] < last && !m->done)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_false(m->done);
+}
+
+/* Put slots here and there, let groups fall behind, and resume the watch from
+ * its cursor now and then. */
+static void storm(struct fixture *t, struct coat_watch_options o, uint64_t seed,
+                  unsigned first, unsigned n)
+{
+    struct mirror m = {0};
+    unsigned last[KEYS] = {0};
+    struct rng g;
+    bool given = true;
+    char *cursor = NULL;
+
+    rng_init(&g, seed);
+    watch(t, &o, &m);
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        char key[8];
+        unsigned k = first + (unsigned)rng_below(&g, n);
+        snprintf(key, sizeof key, "k%u", k);
+        if (!rng_below(&g, 4)) {
+            unsigned to = 1 + (unsigned)rng_below(&g, t->f.map->n_groups - 1);
+            if (!given)
+                fake_give(&t->f);
+            given = to == fake_group(&t->f, key);
+            if (!given)
+                fake_take(&t->f, key, to);
+        }
+        change(t, k, last);
+        if (!rng_below(&g, 20))
+            fake_break(&t->f.nodes[rng_below(&g, 3)]);
+        if (!rng_below(&g, 30)) {
+            char *next = coat_watch_cursor(m.watch);
+            coat_watch_stop(m.watch);
+            free(cursor);
+            o.cursor = cursor = next;
+            watch(t, &o, &m);
+        }
+        uv_run(&t->loop, UV_RUN_NOWAIT);
+    }
+    if (!given)
+        fake_give(&t->f);
+    for (unsigned k = first; k < first + n; k++)
+        run_to(t, &m, k, last[k]);
+    coat_watch_stop(m.watch);
+    free(cursor);
+}
+
+/* The last group begins without slots: who watches hears of it by marks. */
+static void empty_the_last_group(struct fixture *t)
+{
+    struct cluster_map *map = t->f.map;
+
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
+        if (map->owner[i] == map->groups[map->n_groups - 1].id)
+            map->owner[i] = map->groups[1].id;
+}
+
+/* Broken: a change is told twice, never, or before an earlier one of its key
+ * that another group has made. */
+static void all_keys_are_followed_wherever_they_go(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 2; seed++) {
+        struct fixture *t = begin(3);
+        t->f.marks = seed % 2;
+        empty_the_last_group(t);
+        storm(t, (struct coat_watch_options)COAT_WATCH_OPTIONS, seed, 0, KEYS);
+        stop(t);
+    }
+}
+
+static void one_key_is_followed_wherever_it_goes(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 2; seed++) {
+        struct fixture *t = begin(3);
+        struct coat_watch_options o = COAT_WATCH_OPTIONS;
+        o.key = COAT_STR("k2");
+        storm(t, o, seed, 2, 1);
+        stop(t);
+    }
+}
+
+/* Broken: who has read a key, and watches from that version on, misses what
+ * changed between his read and the key's move. */
+static void who_begins_behind_a_version_finds_the_former_group(void **state)
+{
+    struct fixture *t = begin(1);
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct mirror m = {.told = {1}};
+    unsigned last[KEYS] = {0}, to;
+
+    (void)state;
+    change(t, 0, last);
+    change(t, 0, last);
+    to = fake_group(&t->f, "k0") == 1 ? 2 : 1;
+    fake_take(&t->f, "k0", to);
+    fake_give(&t->f);
+    change(t, 0, last);
+    o.key = COAT_STR("k0");
+    o.after = 1;
+    watch(t, &o, &m);
+    run_to(t, &m, 0, 3);
+    coat_watch_stop(m.watch);
+    stop(t);
+}
+
+static void remove_the_last_group(struct fixture *t)
+{
+    empty_the_last_group(t);
+    t->f.map->epoch++;
+    fake_end_watches(&t->f, --t->f.map->n_groups, STATUS_INVALID);
+}
+
+static bool misses_a_group(const struct coat_watch *w)
+{
+    for (unsigned i = 0; i < w->n_strands; i++)
+        if (!w->places[i]->over && w->strands[i]->failures > 8 &&
+            !map_group_find(w->flow.client->routes.map, w->places[i]->group))
+            return true;
+    return false;
+}
+
+/* Broken: who has been idle while a group was removed cannot watch. */
+static void a_group_that_went_before_it_began_is_not_waited_for(void **state)
+{
+    struct fixture *t = begin(1);
+    struct mirror m = {0};
+    unsigned last[KEYS] = {0};
+
+    (void)state;
+    assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* it has a map */
+    remove_the_last_group(t);
+    assert_int_equal(
+        coat_watch_start(t->c, NULL, on_event, on_end, &m, &m.watch), COAT_OK);
+    while (!m.ready) {
+        assert_false(m.done || misses_a_group(m.watch));
+        uv_run(&t->loop, UV_RUN_ONCE);
+    }
+    change(t, 0, last);
+    run_to(t, &m, 0, 1);
+    coat_watch_stop(m.watch);
+    stop(t);
+}
+
+static bool has_let_a_group_go(const struct coat_watch *w)
+{
+    for (unsigned i = 0; i < w->n_strands; i++)
+        if (w->places[i]->over)
+            return true;
+    return false;
+}
+
+/* Broken: a watch that began between a group's last move and its removal would
+ * end COMPACTED. */
+static void a_group_without_slots_may_go(void **state)
+{
+    struct fixture *t = begin(1);
+    struct mirror m = {0};
+    unsigned last[KEYS] = {0};
+
+    (void)state;
+    assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* it has a map */
+    empty_the_last_group(t);
+    watch(t, NULL, &m);
+    remove_the_last_group(t);
+    while (!has_let_a_group_go(m.watch)) {
+        assert_false(misses_a_group(m.watch));
+        uv_run(&t->loop, UV_RUN_ONCE);
+        assert_false(m.done);
+    }
+    change(t, 0, last);
+    run_to(t, &m, 0, 1);
+    coat_watch_stop(m.watch);
+    stop(t);
+}
+
+/* Broken: a cursor that knows a new group, resumed by a client that has been
+ * idle, would end COMPACTED when that group gets slots. */
+static void a_group_that_is_younger_than_the_map_is_not_let_go(void **state)
+{
+    struct fixture *t = begin(1);
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct mirror m = {0};
+    unsigned last[KEYS] = {0};
+    struct cluster_map *old;
+    char *cursor;
+
+    (void)state;
+    assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* it has a map */
+    empty_the_last_group(t);
+    watch(t, NULL, &m);
+    o.cursor = cursor = coat_watch_cursor(m.watch);
+    coat_watch_stop(m.watch);
+    old = map_copy(t->f.map);
+    old->n_groups--;
+    routes_release(&t->c->routes);
+    assert_true(routes_set_map(&t->c->routes, old));
+    t->f.map->epoch++;
+    watch(t, &o, &m);
+    fake_take(&t->f, "k0", t->f.map->n_groups - 1);
+    fake_give(&t->f);
+    change(t, 0, last);
+    run_to(t, &m, 0, 1);
+    coat_watch_stop(m.watch);
+    free(cursor);
+    stop(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(all_keys_are_followed_wherever_they_go),
+        cmocka_unit_test(one_key_is_followed_wherever_it_goes),
+        cmocka_unit_test(who_begins_behind_a_version_finds_the_former_group),
+        cmocka_unit_test(a_group_that_went_before_it_began_is_not_waited_for),
+        cmocka_unit_test(a_group_without_slots_may_go),
+        cmocka_unit_test(a_group_that_is_younger_than_the_map_is_not_let_go),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

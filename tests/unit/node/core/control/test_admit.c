@@ -1,0 +1,378 @@
+/* test_admit.c - changes of the map are asked for in a cluster: what cannot end
+ * well is refused with a reason, and nothing has changed. */
+#include "tests/unit/node/core/asking.h"
+
+#include "proto/map/map_change.h"
+
+static struct trial t;
+
+static void start(unsigned nodes, unsigned level)
+{
+    struct cluster_options o = trial_three();
+
+    o.nodes = nodes;
+    o.groups = 2;
+    o.level = level;
+    trial_start(&t, &o);
+    trial_run(&t, 3000);
+    asking_begin(&t);
+}
+
+static void end(void)
+{
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+}
+
+static const struct cluster_map *newest(void)
+{
+    return trial_replica(trial_leader(&t, 0), 0)->machine.map;
+}
+
+/* Asked of every node that is up in turn. */
+static enum status ask(enum op op, struct map_change c)
+{
+    static unsigned turn;
+    struct sim_node *n;
+    struct operation o = {.op = op, .key = slice_str("-")};
+    struct buf value = {0};
+    enum status st;
+
+    map_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    do
+        n = &t.c.nodes[turn++ % t.c.o.nodes];
+    while (!n->up);
+    asking_send(n, "", &o, NULL);
+    st = asking_wait()->status;
+    buf_release(&value);
+    return st;
+}
+
+static enum status change(struct map_change c)
+{
+    return ask(OP_MAP, c);
+}
+
+/* A change that is refused tells why, and the map is as it was. */
+static void assert_refused(struct map_change c, enum status status,
+                           const char *why)
+{
+    uint64_t epoch = newest()->epoch;
+
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        assert_int_equal(change(c), status);
+        assert_non_null(memmem(asking.value.data, asking.value.size, why,
+                               strlen(why)));
+    }
+    assert_int_equal(newest()->epoch, epoch);
+}
+
+/* Broken: a command has to be given to a certain node. */
+static void any_node_takes_a_change(void **state)
+{
+    uint64_t epoch;
+
+    (void)state;
+    start(3, 0);
+    epoch = newest()->epoch;
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(change((struct map_change){.kind = MAP_PAUSE,
+                                                    .value = !(i % 2)}),
+                         STATUS_OK);
+        assert_int_equal(asking.reply.version, epoch + 1 + i);
+    }
+    assert_true(newest()->paused);
+    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE,
+                                                .epoch = epoch}),
+                     STATUS_BUSY);
+    end();
+}
+
+/* Broken: a removal is begun that never ends. */
+static void a_node_that_is_needed_stays(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 2,
+                           .value = NODE_LEAVING};
+
+    (void)state;
+    start(3, 0);
+    assert_refused(c, STATUS_DENIED,
+                   "3 groups want 3 replicas, 2 nodes would stay; add a node "
+                   "first");
+    c.node = 9;
+    assert_refused(c, STATUS_NOT_FOUND, "there is no such node");
+    c.node = 2;
+    c.value = NODE_DRAINING;
+    assert_int_equal(change(c), STATUS_OK);
+    end();
+}
+
+/* Broken: who may only drain nodes undoes what an admin has ordered. */
+static void a_removal_is_not_taken_back(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 4,
+                           .value = NODE_LEAVING};
+
+    (void)state;
+    start(4, 0);
+    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
+                     STATUS_OK);
+    assert_int_equal(change(c), STATUS_OK);
+    assert_int_equal(change(c), STATUS_OK); /* it may be repeated */
+    c.value = NODE_SERVING;
+    assert_refused(c, STATUS_DENIED, "node 4 is being removed");
+    c.value = NODE_DRAINING;
+    assert_refused(c, STATUS_DENIED, "node 4 is being removed");
+    c.forced = true;
+    assert_refused(c, STATUS_DENIED, "node 4 is being removed");
+    assert_int_equal(map_node_find(newest(), 4)->state, NODE_LEAVING);
+    end();
+}
+
+/* Broken: he undoes it by asking while it is in the log, and not applied. */
+static void nor_is_one_that_is_under_way(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 4};
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct buf value = {0};
+
+    (void)state;
+    start(4, 0);
+    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
+                     STATUS_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        c.value = i ? NODE_SERVING : NODE_LEAVING;
+        buf_clear(&value);
+        map_change_encode(&c, &value);
+        o.value = buf_slice(&value);
+        asking_send(trial_leader(&t, 0), "", &o, NULL);
+    }
+    assert_int_equal(asking_wait()->status, STATUS_BUSY);
+    trial_run(&t, 1000);
+    assert_int_equal(map_node_find(newest(), 4)->state, NODE_LEAVING);
+    buf_release(&value);
+    end();
+}
+
+/* Broken: a removal is begun that no disk has room for. */
+static void what_fits_nowhere_stays(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
+
+    (void)state;
+    start(4, 0);
+    c.node = trial_leader(&t, 1)->id;
+    for (unsigned i = 0; i < 4; i++)
+        if (trial_replica(&t.c.nodes[i], 1))
+            trial_replica(&t.c.nodes[i], 1)->store_bytes = UINT64_MAX;
+    trial_run(&t, 2000);
+    assert_refused(c, STATUS_DENIED, "group 1 has ");
+    assert_refused(c, STATUS_DENIED, "no other node has space for it");
+    end();
+}
+
+/* Broken: an operator can say that a replica votes which does not. */
+static void what_the_cluster_finds_out_nobody_says(void **state)
+{
+    (void)state;
+    start(3, 0);
+    assert_refused((struct map_change){.kind = MAP_REPLICA_ACTIVE,
+                                       .replica = 1},
+                   STATUS_DENIED, "only the cluster itself");
+    assert_refused((struct map_change){.kind = MAP_REPLICA_LEAVE, .replica = 1,
+                                       .value = 2},
+                   STATUS_DENIED, "only the cluster itself");
+    assert_refused((struct map_change){.kind = MAP_CHANGE_LAST + 1},
+                   STATUS_INVALID, "does not know that change");
+    end();
+}
+
+static void raise_from(unsigned earlier)
+{
+    struct map_change level = {.kind = MAP_LEVEL, .value = earlier + 1};
+    struct sim_node *old;
+
+    start(3, earlier);
+    if (earlier == 1)
+        assert_refused((struct map_change){.kind = MAP_PAUSE, .value = 1},
+                       STATUS_DENIED, "coatcheck upgrade");
+    old = trial_other(&t, trial_leader(&t, 0));
+    start_crash(&t.c, old);
+    trial_run(&t, 3000);
+    assert_refused(level, STATUS_DENIED, "does not answer");
+    old->level = earlier;
+    start_node(&t.c, old);
+    trial_run(&t, 3000);
+    level.forced = true;
+    assert_refused(level, STATUS_DENIED, "runs a program that is too old");
+    start_crash(&t.c, old);
+    trial_run(&t, 3000);
+    assert_int_equal(change(level), STATUS_OK);
+    assert_int_equal(newest()->level, earlier + 1);
+    /* It is not let in until it has been upgraded. */
+    start_node(&t.c, old);
+    trial_run(&t, 3000);
+    assert_int_equal(shard_map(old->loops[0].shard)->level, earlier);
+    start_crash(&t.c, old);
+    old->level = 0;
+    start_node(&t.c, old);
+    trial_run(&t, 3000);
+    assert_int_equal(shard_map(old->loops[0].shard)->level, earlier + 1);
+    end();
+}
+
+/* Broken: a node of an earlier release meets a command that it does not know,
+ * and its replicas stop; or one that is away for good keeps the cluster old. */
+static void a_level_is_raised_when_all_know_it(void **state)
+{
+    (void)state;
+    for (unsigned earlier = 1; earlier < FEATURE_LEVEL; earlier++)
+        raise_from(earlier);
+}
+
+static struct sim_node *holder(uint32_t group, unsigned place)
+{
+    const struct map_group *g = map_group_find(newest(), group);
+
+    return &t.c.nodes[g->replicas[place].node - 1];
+}
+
+static uint32_t node_without(uint32_t group, uint32_t after)
+{
+    do
+        after++;
+    while (map_replica_on(map_group_find(newest(), group), after));
+    return after;
+}
+
+/* Broken: a removal is begun that no leader can carry out. */
+static void a_node_of_a_group_without_majority_stays(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
+    struct sim_node *dead[2];
+
+    (void)state;
+    start(5, 0);
+    for (unsigned i = 0; i < 2; i++)
+        dead[i] = holder(1, i);
+    for (unsigned i = 0; i < 2; i++)
+        start_crash(&t.c, dead[i]);
+    trial_run(&t, 8000);
+    c.node = holder(1, 2)->id; /* its last healthy voter */
+    assert_refused(c, STATUS_DENIED, "group 1 has no majority: 1 of its 3");
+    c.node = dead[0]->id;
+    assert_refused(c, STATUS_DENIED, "coatcheck recover");
+    start_node(&t.c, dead[1]);
+    trial_run(&t, 5000);
+    assert_int_equal(change(c), STATUS_OK);
+    start_node(&t.c, dead[0]);
+    trial_run(&t, 30000);
+    end();
+}
+
+/* Broken: a replacement is begun that no leader can carry out; or one that was
+ * forced cannot join. */
+static void an_heir_without_majority_is_refused_when_rehearsed(void **state)
+{
+    static const char why[] = "group 1 has no majority";
+    struct map_change c = {.kind = MAP_NODE_ADD,
+                           .row = {.directory = {0xee},
+                                   .client_address = "new:1",
+                                   .peer_address = "new:2"}};
+    struct sim_node *dead[2];
+
+    (void)state;
+    start(5, 0);
+    for (unsigned i = 0; i < 2; i++)
+        dead[i] = holder(1, i);
+    c.node = dead[0]->id;
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK);
+    for (unsigned i = 0; i < 2; i++)
+        start_crash(&t.c, dead[i]);
+    trial_run(&t, 8000);
+    assert_int_equal(ask(OP_PLAN, c), STATUS_DENIED);
+    assert_non_null(memmem(asking.value.data, asking.value.size, why,
+                           strlen(why)));
+    c.forced = true;
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK);
+    c.forced = false;
+    c.node = 0; /* for nobody */
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK);
+    c.node = dead[0]->id;
+    assert_int_equal(change(c), STATUS_OK);
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK); /* it has been begun */
+    c.node = 99;
+    assert_int_equal(ask(OP_PLAN, c), STATUS_OK);
+    trial_release(&t);
+    asking_end();
+}
+
+/* Broken: a rolling restart goes on while a node is down, and stops all. */
+static void who_makes_the_majority_is_not_drained(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 2,
+                           .value = NODE_DRAINING};
+
+    (void)state;
+    start(3, 0);
+    start_crash(&t.c, &t.c.nodes[2]);
+    trial_run(&t, 4000);
+    assert_refused(c, STATUS_DENIED, "node 3 does not answer");
+    c.forced = true;
+    assert_int_equal(change(c), STATUS_OK);
+    start_node(&t.c, &t.c.nodes[2]);
+    trial_run(&t, 3000);
+    end();
+}
+
+/* Broken: replicas are sent where they never arrive. */
+static void a_replica_moves_only_where_it_can_arrive(void **state)
+{
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1};
+    struct map_change replace = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
+    struct sim_node *dead;
+
+    (void)state;
+    start(5, 0);
+    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
+                     STATUS_OK);
+    trial_run(&t, 10000);
+    c.replica = map_group_find(newest(), 1)->replicas[0].id;
+    replace.heir = c.node = node_without(1, 0);
+    replace.node = holder(1, 0)->id;
+    dead = &t.c.nodes[c.node - 1];
+    start_crash(&t.c, dead);
+    trial_run(&t, 40000);
+    assert_refused(c, STATUS_DENIED, "does not answer");
+    assert_refused(replace, STATUS_DENIED, "does not answer");
+    start_node(&t.c, dead);
+    trial_run(&t, 5000);
+    assert_int_equal(change(c), STATUS_OK);
+    assert_int_equal(change(c), STATUS_OK); /* it may be repeated */
+    c.replica = map_group_find(newest(), 1)->replicas[1].id;
+    c.node = node_without(1, c.node);
+    assert_int_equal(change(c), STATUS_DENIED);
+    trial_run(&t, 10000);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_node_takes_a_change),
+        cmocka_unit_test(a_node_that_is_needed_stays),
+        cmocka_unit_test(a_removal_is_not_taken_back),
+        cmocka_unit_test(nor_is_one_that_is_under_way),
+        cmocka_unit_test(what_fits_nowhere_stays),
+        cmocka_unit_test(what_the_cluster_finds_out_nobody_says),
+        cmocka_unit_test(a_level_is_raised_when_all_know_it),
+        cmocka_unit_test(a_node_of_a_group_without_majority_stays),
+        cmocka_unit_test(who_makes_the_majority_is_not_drained),
+        cmocka_unit_test(a_replica_moves_only_where_it_can_arrive),
+        cmocka_unit_test(an_heir_without_majority_is_refused_when_rehearsed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

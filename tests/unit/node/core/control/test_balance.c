@@ -1,0 +1,130 @@
+/* test_balance.c - which node gets a replica, which gives one, which leads. */
+#include "node/core/control/balance.h"
+
+#include <string.h>
+
+#include "tests/unit/node/core/core_test.h"
+#include "tests/unit/proto/map_sample.h"
+
+#define NOW UINT64_C(50000)
+
+struct scene {
+    struct cluster_map *map;
+    struct node_facts nodes[8];
+    struct facts facts;
+    struct places places;
+};
+
+static void count(struct scene *s)
+{
+    places_count(&s->places, s->map, &s->facts, NOW);
+}
+
+/* `nodes` of which only the first three have anything. */
+static void begin(struct scene *s, unsigned nodes, unsigned groups)
+{
+    *s = (struct scene){.map = sample_map(3, groups, 3)};
+    map_activate(s->map);
+    for (unsigned id = 4; id <= nodes; id++) {
+        struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(id)};
+        assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
+    }
+    for (unsigned i = 0; i < nodes; i++)
+        s->nodes[i] = (struct node_facts){i + 1, NOW, UINT64_MAX};
+    s->facts = (struct facts){.nodes = s->nodes, .n_nodes = nodes};
+    count(s);
+}
+
+static void an_heir_answers_serves_and_has_room(void **state)
+{
+    struct scene s;
+    const struct map_group *g;
+    struct group_facts f = {.group = 1, .told_ms = NOW, .bytes = 1000};
+
+    (void)state;
+    begin(&s, 7, 4);
+    g = map_group_find(s.map, 1);
+    s.facts.groups = &f;
+    s.facts.n_groups = 1;
+    s.nodes[3].heard_ms = NOW - FACTS_OLD_MS - 1;
+    s.map->nodes[4].state = NODE_DRAINING;
+    s.nodes[5].free_bytes = 1999; /* twice its bytes are wanted */
+    assert_int_equal(places_heir(&s.places, g, NULL), 7);
+    s.nodes[6].free_bytes = 0;
+    assert_int_equal(places_heir(&s.places, g, NULL), 0);
+    s.facts.n_groups = 0; /* how much it needs is not known */
+    assert_int_equal(places_heir(&s.places, g, NULL), 6);
+    s.nodes[5].hidden = true;
+    assert_int_equal(places_heir(&s.places, g, NULL), 0);
+    s.nodes[5].hidden = false;
+    s.nodes[5].free_bytes = 0;
+    assert_int_equal(places_heir(&s.places, g, NULL), 0);
+    map_free(s.map);
+}
+
+static void a_heavier_node_gets_more(void **state)
+{
+    struct scene s;
+    const struct map_replica *r;
+    uint32_t heir;
+
+    (void)state;
+    begin(&s, 5, 4);
+    s.map->nodes[4].weight = 200;
+    count(&s);
+    assert_true(places_better(&s.places, map_group_find(s.map, 1), &r,
+                              &heir) > 0);
+    assert_int_equal(heir, 5);
+    map_free(s.map);
+}
+
+static void who_leads_too_much_gives_some_away(void **state)
+{
+    struct scene s;
+    struct map_group *g;
+    const struct map_replica *r;
+
+    (void)state;
+    begin(&s, 3, 3);
+    for (unsigned i = 1; i <= 3; i++) { /* node 1 leads all */
+        uint64_t id;
+        g = &s.map->groups[i];
+        id = map_replica_on(g, 1)->id;
+        assert_int_equal(
+            map_change_apply(s.map,
+                             &(struct map_change){.kind = MAP_REPLICA_FIRST,
+                                                  .group = i, .replica = id},
+                             NULL, NULL),
+            STATUS_OK);
+    }
+    count(&s);
+    r = places_leader(&s.places, &s.map->groups[1]);
+    assert_non_null(r);
+    assert_int_not_equal(r->node, 1);
+    map_free(s.map);
+}
+
+static void who_does_not_answer_is_missed_least(void **state)
+{
+    struct scene s;
+
+    (void)state;
+    begin(&s, 3, 3);
+    s.map->nodes[1].silent_since = 1;
+    count(&s);
+    assert_int_equal(places_spare(&s.places, map_group_find(s.map, 2))->node,
+                     2);
+    map_free(s.map);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_heir_answers_serves_and_has_room),
+        cmocka_unit_test(a_heavier_node_gets_more),
+        cmocka_unit_test(who_leads_too_much_gives_some_away),
+        cmocka_unit_test(who_does_not_answer_is_missed_least),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

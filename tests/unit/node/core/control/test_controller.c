@@ -1,0 +1,464 @@
+/* test_controller.c - the meta group's leader sees who is there, and the map
+ * follows; whoever leads next goes on. */
+#include "tests/unit/node/core/asking.h"
+
+#include "node/core/control/controller.h"
+#include "proto/codec/plan_reply.h"
+#include "proto/map/map_change.h"
+
+static struct trial t;
+
+static void start(unsigned nodes)
+{
+    struct cluster_options o = trial_three();
+
+    o.nodes = nodes;
+    o.groups = 2;
+    trial_start(&t, &o);
+    trial_run(&t, 3000);
+    asking_begin(&t);
+}
+
+static void end(void)
+{
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+}
+
+static const struct cluster_map *newest(void)
+{
+    return trial_replica(trial_leader(&t, 0), 0)->machine.map;
+}
+
+static uint64_t silent_since(uint32_t node)
+{
+    return map_node_find(newest(), node)->silent_since;
+}
+
+static struct plan_reply ask(void)
+{
+    struct plan_reply m;
+    struct sim_node *n = trial_other(&t, trial_leader(&t, 0));
+
+    assert_int_equal(ask_op(n, "", (struct operation){.op = OP_PLAN,
+                                                      .key = slice_str("-")},
+                            NULL)->status,
+                     STATUS_OK);
+    assert_int_equal(plan_reply_decode(buf_slice(&asking.value), &m),
+                     STATUS_OK);
+    return m;
+}
+
+/* Broken: a dead node is never replaced, or one that came back is. */
+static void a_silent_node_is_written_down_until_it_answers(void **state)
+{
+    struct sim_node *gone;
+    struct plan_reply m;
+
+    (void)state;
+    start(3);
+    gone = trial_other(&t, trial_leader(&t, 0));
+    trial_run(&t, 40000);
+    assert_int_equal(silent_since(gone->id), 0);
+    start_crash(&t.c, gone);
+    trial_run(&t, 20000);
+    assert_int_equal(silent_since(gone->id), 0);
+    trial_run(&t, 20000);
+    assert_int_not_equal(silent_since(gone->id), 0);
+    m = ask();
+    assert_int_equal(m.lines[0].node, gone->id);
+    assert_int_equal(m.lines[0].kind, PLAN_LINE_WAITING);
+    plan_reply_release(&m);
+    start_node(&t.c, gone);
+    trial_run(&t, 5000);
+    assert_int_equal(silent_since(gone->id), 0);
+    end();
+}
+
+/* Broken: with each new leader the time until a replacement begins anew. */
+static void a_silence_outlives_the_leader_that_noticed_it(void **state)
+{
+    struct sim_node *gone, *leader;
+    uint64_t since;
+
+    (void)state;
+    start(5);
+    leader = trial_leader(&t, 0);
+    gone = trial_other(&t, leader);
+    start_crash(&t.c, gone);
+    trial_run(&t, 40000);
+    since = silent_since(gone->id);
+    assert_int_not_equal(since, 0);
+    start_crash(&t.c, leader);
+    trial_run(&t, 10000);
+    start_node(&t.c, leader);
+    trial_run(&t, 30000);
+    assert_int_equal(silent_since(gone->id), since);
+    start_node(&t.c, gone);
+    trial_run(&t, 5000);
+    end();
+}
+
+static void change_map(struct map_change c)
+{
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct buf value = {0};
+
+    map_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(ask_op(trial_leader(&t, 0), "", o, NULL)->status,
+                     STATUS_OK);
+    buf_release(&value);
+}
+
+static void replace_after(uint64_t ms)
+{
+    change_map((struct map_change){.kind = MAP_REPLACE_AFTER, .value = ms});
+}
+
+/* No group needs `gone` any more, and all have what they want. */
+static bool is_replaced(struct trial *of UNUSED, void *gone)
+{
+    const struct sim_node *leader = trial_leader(&t, 0);
+    const struct cluster_map *map = leader ? newest() : NULL;
+
+    for (unsigned i = 0; map && i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        if (g->n_replicas != 3 ||
+            map_replica_on(g, ((struct sim_node *)gone)->id))
+            return false;
+        for (unsigned k = 0; k < 3; k++)
+            if (g->replicas[k].state != REPLICA_ACTIVE)
+                return false;
+    }
+    return map;
+}
+
+/* Broken: a group whose node is gone for good bears no further failure; or the
+ * node comes back and speaks for replicas that it does not have any more. */
+static void a_dead_node_is_replaced_also_by_the_next_leader(void **state)
+{
+    struct sim_node *gone, *leader;
+
+    (void)state;
+    start(4);
+    replace_after(5000);
+    leader = trial_leader(&t, 0);
+    gone = trial_other(&t, leader);
+    start_crash(&t.c, gone);
+    trial_run(&t, 36000);
+    start_crash(&t.c, leader); /* maybe in the middle of it */
+    trial_run(&t, 3000);
+    start_node(&t.c, leader);
+    trial_wait(&t, 120000, is_replaced, gone, "the node is replaced");
+    start_node(&t.c, gone);
+    trial_run(&t, 20000);
+    end();
+}
+
+static bool has_left(struct trial *of UNUSED, void *node)
+{
+    return trial_leader(&t, 0) &&
+           !map_node_find(newest(), ((struct sim_node *)node)->id);
+}
+
+/* Does the plan have this line about `node`? */
+static bool says(uint32_t node, const char *text)
+{
+    struct plan_reply m = ask();
+    bool found = false;
+
+    for (unsigned i = 0; i < m.n; i++)
+        found |= m.lines[i].node == node && strstr(m.lines[i].text, text) &&
+                 m.lines[i].kind == PLAN_LINE_WAITING;
+    plan_reply_release(&m);
+    return found;
+}
+
+/* Broken: an operator sees a node that does not go, and not why; or it never
+ * does, as the dead one that is waited for is not replaced meanwhile. */
+static void who_is_to_go_waits_for_the_dead_and_says_so(void **state)
+{
+    struct sim_node *gone, *leaves;
+
+    (void)state;
+    start(5);
+    replace_after(60000);
+    gone = trial_other(&t, trial_leader(&t, 0));
+    leaves = trial_other(&t, gone);
+    start_crash(&t.c, gone);
+    trial_run(&t, 3000);
+    change_map((struct map_change){.kind = MAP_NODE_STATE, .node = leaves->id,
+                                   .value = NODE_LEAVING});
+    trial_run(&t, 20000);
+    assert_true(says(gone->id, "the meta group: waits for node "));
+    assert_false(has_left(&t, leaves));
+    trial_wait(&t, 120000, has_left, leaves, "the node leaves");
+    start_node(&t.c, gone);
+    trial_run(&t, 5000);
+    end();
+}
+
+/* Broken: a node that a firewall hides from most others gets replicas, which
+ * then wait. */
+static void who_is_hidden_from_most_is_found_out(void **state)
+{
+    static const char why[] = "most nodes do not reach it";
+    struct sim_node *leader, *n;
+
+    (void)state;
+    start(5);
+    leader = trial_leader(&t, 0);
+    n = trial_other(&t, leader);
+    assert_false(says(n->id, why));
+    for (unsigned i = 0; i < 5; i++) {
+        if (&t.c.nodes[i] == n || &t.c.nodes[i] == leader)
+            continue;
+        network_block(&t.c, n->place, i, true, true);
+        network_block(&t.c, i, n->place, true, true);
+    }
+    trial_run(&t, 10000);
+    assert_true(says(n->id, why));
+    trial_isolate(&t, n, false);
+    trial_run(&t, 10000);
+    assert_false(says(n->id, why));
+    end();
+}
+
+/* Broken: until a dead node counts as silent, an operator is sent to look after
+ * the network. */
+static void who_has_just_died_is_no_matter_of_the_network(void **state)
+{
+    struct sim_node *n;
+
+    (void)state;
+    start(5);
+    n = trial_other(&t, trial_leader(&t, 0));
+    start_crash(&t.c, n);
+    for (unsigned i = 0; i < 50; i++) {
+        trial_run(&t, 500);
+        assert_false(says(n->id, "most nodes do not reach it"));
+        if (i == 20)
+            assert_true(says(n->id, "has not been heard for "));
+    }
+    trial_run(&t, 20000);
+    assert_true(says(n->id, "has been silent for "));
+    start_node(&t.c, n);
+    trial_run(&t, 5000);
+    end();
+}
+
+/* ---- anything, in any order ---- */
+
+/* Whoever is in a list of members has a row in the map: else nobody could
+ * answer it any more. */
+static void assert_lists_have_rows(void)
+{
+    struct sim_node *meta = trial_leader(&t, 0);
+    const struct cluster_map *map =
+        meta && trial_replica(meta, 0) ? newest() : NULL;
+
+    for (unsigned i = 0; map && i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        struct sim_node *n = trial_leader(&t, g->id);
+        const struct replica *r = n ? trial_replica(n, g->id) : NULL;
+        const struct members *list = r && r->raft ? group_members(r->raft)
+                                                  : NULL;
+        /* A deposed leader of the meta group has an older map. */
+        if (!list || shard_map(n->loops[0].shard)->epoch > map->epoch)
+            continue;
+        for (unsigned k = 0; k < list->n; k++)
+            assert_non_null(map_replica_find(g, list->v[k].replica));
+    }
+}
+
+static bool is_complete(struct trial *of UNUSED, void *arg UNUSED)
+{
+    const struct sim_node *leader = trial_leader(&t, 0);
+    const struct cluster_map *map = leader ? newest() : NULL;
+
+    for (unsigned i = 0; map && i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        if (g->n_replicas != (g->id ? 3 : 5))
+            return false;
+        for (unsigned k = 0; k < g->n_replicas; k++)
+            if (g->replicas[k].state != REPLICA_ACTIVE)
+                return false;
+    }
+    return map;
+}
+
+/* Nodes go for a moment or for good enough to be replaced, never a majority at
+ * once; who plans goes, too. */
+static void storm(uint64_t seed)
+{
+    struct cluster_options o = trial_three();
+    struct rng rng;
+    uint64_t back[5] = {0};
+
+    rng_init(&rng, seed);
+    o.nodes = 5;
+    o.groups = 4;
+    o.seed = seed;
+    trial_start(&t, &o);
+    trial_run(&t, 3000);
+    asking_begin(&t);
+    replace_after(1000 + rng_below(&rng, 5000));
+    for (unsigned i = 0; i < 200; i++) {
+        unsigned down = 0, at = (unsigned)rng_below(&rng, 5);
+        struct sim_node *n = &t.c.nodes[at];
+        for (unsigned k = 0; k < 5; k++) {
+            if (!t.c.nodes[k].up && t.c.now >= back[k])
+                start_node(&t.c, &t.c.nodes[k]);
+            down += !t.c.nodes[k].up;
+        }
+        if (!down && n->up && !rng_below(&rng, 6)) {
+            start_crash(&t.c, n);
+            back[at] = t.c.now + (rng_below(&rng, 3) ? 4000 : 60000);
+        }
+        trial_run(&t, 1000);
+        assert_lists_have_rows();
+    }
+    for (unsigned k = 0; k < 5; k++)
+        if (!t.c.nodes[k].up)
+            start_node(&t.c, &t.c.nodes[k]);
+    trial_wait(&t, 120000, is_complete, NULL, "all groups are complete");
+    trial_run(&t, 5000);
+    end();
+}
+
+/* Broken: a controller, a leader or a node that dies in the wrong moment leaves
+ * a replica behind that nobody finishes, or a member without a row. */
+static void the_map_is_reached_from_anywhere(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 2; seed++)
+        storm(seed);
+}
+
+/* Broken: clocks that are set take nodes for silent. */
+static void a_clock_that_jumps_silences_nobody(void **state)
+{
+    uint64_t epoch;
+
+    (void)state;
+    start(3);
+    epoch = newest()->epoch;
+    for (unsigned i = 0; i < 3; i++)
+        cluster_skew(&t.c.nodes[i], INT64_C(3) * 3600 * 1000);
+    trial_run(&t, 10000);
+    assert_int_equal(newest()->epoch, epoch);
+    end();
+}
+
+/* Broken: a question ends in a group that cannot answer it. */
+static void a_plan_for_a_change_that_is_refused_tells_why(void **state)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 1,
+                           .value = NODE_LEAVING};
+    struct operation o = {.op = OP_PLAN, .key = slice_str("-")};
+    struct buf value = {0};
+
+    (void)state;
+    start(3);
+    map_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(ask_op(&t.c.nodes[i], "", o, NULL)->status,
+                         STATUS_DENIED);
+        assert_non_null(memmem(asking.value.data, asking.value.size,
+                               "add a node", 10));
+    }
+    buf_release(&value);
+    end();
+}
+
+/* Broken: clocks that are set forward have a node replaced that was away for a
+ * minute. */
+static void a_clock_that_jumps_has_nobody_replaced_early(void **state)
+{
+    (void)state;
+    for (unsigned anew = 0; anew < 2; anew++) {
+        struct sim_node *gone, *leader;
+        start(4);
+        replace_after(120000);
+        leader = trial_leader(&t, 0);
+        gone = trial_other(&t, leader);
+        start_crash(&t.c, gone);
+        trial_run(&t, 35000);
+        for (unsigned i = 0; anew && i < 4; i++) { /* nobody has met it */
+            if (!t.c.nodes[i].up)
+                continue;
+            start_crash(&t.c, &t.c.nodes[i]);
+            start_node(&t.c, &t.c.nodes[i]);
+        }
+        trial_run(&t, 35000);
+        for (unsigned i = 0; i < 4; i++)
+            cluster_skew(&t.c.nodes[i], INT64_C(3) * 3600 * 1000);
+        trial_run(&t, 30000);
+        assert_false(is_replaced(&t, gone));
+        trial_wait(&t, 60000, is_replaced, gone, "the node is replaced");
+        start_node(&t.c, gone);
+        trial_run(&t, 20000);
+        end();
+    }
+}
+
+static bool has_left_three_voters(struct trial *of, void *node)
+{
+    struct sim_node *n = trial_leader(&t, 1);
+
+    if (n)
+        assert_int_equal(
+            members_voters(group_members(trial_replica(n, 1)->raft)), 3);
+    return has_left(of, node);
+}
+
+/* Broken: a new replica is given up, and the healthy one that it came for goes
+ * all the same: two voters are left. */
+static void whose_heir_fails_goes_on_voting(void **state)
+{
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1, .node = 1};
+    const struct map_group *g;
+    struct sim_node *heir;
+
+    (void)state;
+    start(4);
+    trial_run(&t, 10000);
+    g = map_group_find(newest(), 1);
+    c.replica = g->replicas[1].id;
+    while (map_replica_on(g, c.node))
+        c.node++;
+    heir = &t.c.nodes[c.node - 1];
+    change_map(c);
+    start_crash(&t.c, heir);
+    trial_run(&t, 5000);
+    change_map((struct map_change){.kind = MAP_NODE_STATE, .node = heir->id,
+                                   .value = NODE_LEAVING});
+    trial_wait(&t, 120000, has_left_three_voters, heir, "the heir leaves");
+    assert_true(is_replaced(&t, heir));
+    assert_non_null(map_replica_find(map_group_find(newest(), 1), c.replica));
+    start_node(&t.c, heir);
+    trial_run(&t, 5000);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_silent_node_is_written_down_until_it_answers),
+        cmocka_unit_test(a_silence_outlives_the_leader_that_noticed_it),
+        cmocka_unit_test(a_dead_node_is_replaced_also_by_the_next_leader),
+        cmocka_unit_test(who_is_to_go_waits_for_the_dead_and_says_so),
+        cmocka_unit_test(who_is_hidden_from_most_is_found_out),
+        cmocka_unit_test(who_has_just_died_is_no_matter_of_the_network),
+        cmocka_unit_test(the_map_is_reached_from_anywhere),
+        cmocka_unit_test(a_clock_that_jumps_silences_nobody),
+        cmocka_unit_test(a_plan_for_a_change_that_is_refused_tells_why),
+        cmocka_unit_test(a_clock_that_jumps_has_nobody_replaced_early),
+        cmocka_unit_test(whose_heir_fails_goes_on_voting),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

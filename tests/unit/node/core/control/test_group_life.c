@@ -1,0 +1,268 @@
+/* test_group_life.c - groups come and go in a simulated cluster while clients
+ * use it, whoever falls meanwhile. */
+#include "tests/unit/node/core/slot_moves.h"
+
+#include <stdio.h>
+
+#include "proto/map/map_change.h"
+#include "proto/map/map_group.h"
+
+static struct trial t;
+
+static void start(uint64_t seed)
+{
+    struct cluster_options o = trial_three();
+
+    o.seed = seed;
+    o.groups = 2;
+    o.loops = 1 + seed % 2;
+    trial_start(&t, &o);
+    asking_begin(&t);
+}
+
+static void end(void)
+{
+    clients_stop(&t.clients);
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+}
+
+static const struct cluster_map *newest(void)
+{
+    const struct cluster_map *map = t.c.nodes[0].map;
+
+    for (unsigned i = 1; i < t.c.o.nodes; i++)
+        if (t.c.nodes[i].map->epoch > map->epoch)
+            map = t.c.nodes[i].map;
+    return map;
+}
+
+/* As often as it takes: the meta group may have no leader just now. */
+static void change(struct map_change c)
+{
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct buf value = {0};
+    enum status st;
+
+    do {
+        c.epoch = newest()->epoch;
+        buf_clear(&value);
+        map_change_encode(&c, &value);
+        o.value = buf_slice(&value);
+        st = ask_op(trial_elect(&t, 0), "", o, NULL)->status;
+    } while (st == STATUS_BUSY || st == STATUS_NOT_LEADER);
+    assert_int_equal(st, STATUS_OK);
+    buf_release(&value);
+}
+
+/* Is there nothing left to do for any group, and are there so many? */
+static bool is_settled(struct trial *x, void *arg)
+{
+    const struct cluster_map *m = newest();
+    const unsigned *groups = arg;
+
+    (void)x;
+    for (unsigned i = 1; i < m->n_groups; i++)
+        if (m->groups[i].state != GROUP_SERVING || m->groups[i].placing)
+            return false;
+    return !m->n_moves && m->n_groups == *groups + 1;
+}
+
+static void wait_settled(unsigned groups)
+{
+    trial_wait(&t, 600000, is_settled, &groups, "groups that have their share");
+}
+
+static void crash_and_start(struct sim_node *n)
+{
+    if (!n || !n->up)
+        return;
+    start_crash(&t.c, n);
+    trial_run(&t, 300);
+    start_node(&t.c, n);
+}
+
+static void set_all(void)
+{
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
+                         STATUS_OK);
+}
+
+static unsigned keys_in(uint32_t group)
+{
+    return asking_rows(trial_elect(&t, group), group, LAYOUT_DATA);
+}
+
+/* Broken: a new group never votes, or gets slots and not their keys; one that
+ * goes takes keys along. */
+static void groups_come_and_go_with_their_share(void **state)
+{
+    unsigned all;
+
+    (void)state;
+    start(1);
+    set_all();
+    all = keys_in(1) + keys_in(2);
+    change((struct map_change){.kind = MAP_GROUP_ADD});
+    wait_settled(3);
+    assert_int_equal(map_group_find(newest(), 3)->n_replicas, 3);
+    assert_in_range(map_slots_of(newest(), 3), SLOT_COUNT / 4,
+                    SLOT_COUNT / 3 + 1);
+    assert_int_equal(keys_in(1) + keys_in(2) + keys_in(3), all);
+    change((struct map_change){.kind = MAP_GROUP_LEAVE, .group = 1,
+                               .value = 2000});
+    wait_settled(2);
+    trial_run(&t, 5000); /* all nodes know, and have cleared up */
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        assert_null(cluster_replica(&t.c.nodes[i], 1));
+    assert_int_equal(keys_in(2) + keys_in(3), all);
+    end();
+}
+
+/* Broken: what a group has come to is known to one process only; or a stop
+ * between its log and its store leaves a replica that never begins. */
+static void whoever_falls_they_come_and_go(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 5; seed++) {
+        struct rng rng = {seed};
+        start(seed);
+        clients_run(&t.clients);
+        trial_run(&t, 500);
+        change((struct map_change){.kind = MAP_GROUP_ADD});
+        for (unsigned i = 0; i < 5; i++) {
+            trial_run(&t, rng_below(&rng, 1500));
+            crash_and_start(&t.c.nodes[rng_below(&rng, t.c.o.nodes)]);
+        }
+        wait_settled(3);
+        change((struct map_change){.kind = MAP_GROUP_LEAVE,
+                                   .group = 1 + (uint32_t)seed % 2});
+        for (unsigned i = 0; i < 3; i++) {
+            trial_run(&t, rng_below(&rng, 1000));
+            crash_and_start(&t.c.nodes[rng_below(&rng, t.c.o.nodes)]);
+        }
+        wait_settled(2);
+        end();
+    }
+}
+
+static bool has_two_voters(struct trial *x, void *arg UNUSED)
+{
+    struct sim_node *n = trial_leader(x, 3);
+
+    return n && members_voters(group_members(trial_replica(n, 3)->raft)) == 2;
+}
+
+static bool has_node_left(struct trial *x, void *arg UNUSED)
+{
+    return newest()->n_nodes == x->c.o.nodes - 1;
+}
+
+/* Broken: a new group loses its second voter, and waits for it for ever. */
+static void a_new_group_outlives_the_loss_of_any_node(void **state UNUSED)
+{
+    struct cluster_options o = trial_three();
+    const struct members *m;
+    struct sim_node *first, *second;
+
+    o.nodes = 5;
+    o.groups = 2;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    change((struct map_change){.kind = MAP_GROUP_ADD});
+    for (unsigned ms = 0; !has_two_voters(&t, NULL); ms++) {
+        assert_true(ms < 60000);
+        trial_run(&t, 1);
+    }
+    first = trial_leader(&t, 3);
+    m = group_members(trial_replica(first, 3)->raft);
+    second = first;
+    for (unsigned i = 0; i < m->n && second == first; i++)
+        if (m->v[i].role == MEMBER_VOTER)
+            second = cluster_node(
+                &t.c, map_replica_find(map_group_find(newest(), 3),
+                                       m->v[i].replica)->node);
+    start_crash(&t.c, second);
+    trial_run(&t, 3000);
+    change((struct map_change){.kind = MAP_NODE_STATE, .node = second->id,
+                               .value = NODE_LEAVING});
+    trial_wait(&t, 60000, has_node_left, NULL, "the removal of the lost node");
+    wait_settled(3);
+    trial_release(&t);
+    asking_end();
+}
+
+static enum status put(struct slice key, size_t size)
+{
+    const struct operation o = {.op = OP_SET, .key = key,
+                                .value = slice_of(xcalloc(1, size), size)};
+    enum status st = ask_op(&t.c.nodes[0], "", o, NULL)->status;
+
+    free((void *)o.value.data);
+    return st;
+}
+
+/* Broken: a move fills a disk, also a follower's, and clients are refused. */
+static void a_move_stops_before_a_disk_is_full(void **state UNUSED)
+{
+    enum { RECORDS = 600, BYTES = 8000 };
+    struct cluster_options o = trial_three();
+    char key[16];
+
+    o.groups = 2;
+    o.copy_bytes = BYTES;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    for (unsigned i = 0; i < RECORDS; i++) {
+        snprintf(key, sizeof key, "key %u", i);
+        assert_int_equal(put(slice_str(key), BYTES), STATUS_OK);
+    }
+    t.c.nodes[0].capacity = RECORDS * BYTES * 12 / 10;
+    moves_all(1, 2);
+    trial_run(&t, 30000);
+    assert_int_equal(newest()->n_moves, 1);
+    assert_false(t.c.nodes[0].loops[0].shard->nearly_full);
+    t.c.nodes[0].capacity = 0;
+    wait_settled(2);
+    assert_int_equal(keys_in(2), RECORDS);
+    trial_release(&t);
+    asking_end();
+}
+
+/* Broken: a page of the move is larger than an entry of the log may be. */
+static void the_largest_record_moves(void **state UNUSED)
+{
+    static char key[KEY_BYTES_MAX];
+    struct cluster_options o = trial_three();
+    struct slice largest = slice_of(key, sizeof key), next = slice_str("z");
+
+    o.groups = 2;
+    o.segment_bytes = 64 << 20;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    moves_all(2, 1);
+    wait_settled(2);
+    memset(key, 'k', sizeof key);
+    assert_int_equal(put(largest, VALUE_BYTES_MAX), STATUS_OK);
+    assert_int_equal(put(next, 1), STATUS_OK);
+    moves_all(1, 2);
+    trial_wait(&t, 30000, is_settled, &o.groups, "the end of the move");
+    assert_int_equal(keys_in(2), 2);
+    trial_release(&t);
+    asking_end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(groups_come_and_go_with_their_share),
+        cmocka_unit_test(whoever_falls_they_come_and_go),
+        cmocka_unit_test(a_new_group_outlives_the_loss_of_any_node),
+        cmocka_unit_test(a_move_stops_before_a_disk_is_full),
+        cmocka_unit_test(the_largest_record_moves),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,648 @@
+/* test_planner.c - from any map to one that is as it should be, and no further:
+ * each step is worth it, and there is an end to them. */
+#include "node/core/control/planner.h"
+
+#include <string.h>
+
+#include "node/core/control/balance.h"
+#include "proto/base/rng.h"
+#include "tests/unit/node/core/jobs/scene.h"
+
+/* A first map may be one replica off: while it is empty, that costs nothing. */
+static void a_cluster_that_is_well_is_left_alone(void **state)
+{
+    (void)state;
+    for (unsigned nodes = 1; nodes <= 9; nodes++) {
+        struct scene *s = scene(nodes, 12);
+        run(s);
+        assert_in_range(copies(s), 0, 1);
+        run(s);
+        assert_int_equal(s->n, 0);
+        release(s);
+    }
+}
+
+/* Broken: snapshots fill all disks and links; or a night is not enough, and
+ * nobody can have it done sooner. */
+static void so_many_are_made_at_a_time_as_the_map_says(void **state)
+{
+    (void)state;
+    for (unsigned most = 1; most <= 4; most++) {
+        struct scene *s = scene(3, 12);
+        struct group_facts groups[13] = {0};
+        unsigned creating = 0;
+        for (unsigned i = 0; i < s->map->n_groups; i++) {
+            const struct map_group *g = &s->map->groups[i];
+            groups[i] = (struct group_facts){.group = g->id, .told_ms = NOW,
+                                             .epoch = NOW};
+            for (unsigned k = 0; k < g->n_replicas; k++)
+                groups[i].replicas[groups[i].n++] = (struct replica_facts){
+                    g->replicas[k].id, true, true, true, false};
+        }
+        for (unsigned id = 4; id <= 8; id++)
+            join(s, id, "");
+        s->facts.groups = groups;
+        s->facts.n_groups = s->map->n_groups;
+        s->map->copies = most;
+        for (unsigned i = 0; i < 20; i++) {
+            struct plan p = planner_next(s->map, &s->facts, NOW);
+            if (p.verdict != PLAN_CHANGE)
+                break;
+            assert_int_equal(
+                map_change_apply(s->map, &p.change, NULL, NULL), STATUS_OK);
+        }
+        for (unsigned id = 4; id <= 8; id++)
+            creating += replicas_on(s, id);
+        assert_int_equal(creating, most);
+        release(s);
+    }
+}
+
+static void a_new_node_gets_its_share_and_no_more_is_moved(void **state)
+{
+    struct scene *s = scene(3, 12);
+
+    (void)state;
+    join(s, 4, "");
+    run(s);
+    assert_in_range(replicas_on(s, 4), 9, 10); /* of 39 */
+    assert_int_equal(copies(s), replicas_on(s, 4));
+    release(s);
+}
+
+/* Broken: with its second node a cluster stops when either fails, and it took
+ * one before. */
+static void a_single_node_becomes_three(void **state)
+{
+    struct scene *s = scene(1, 4);
+    struct plan p;
+
+    (void)state;
+    join(s, 2, "");
+    run(s);
+    assert_int_equal(s->n, 0);
+    for (unsigned i = 0; i < 5; i++)
+        s->groups[i] = (struct group_facts){.group = i, .told_ms = NOW};
+    s->facts.groups = s->groups;
+    s->facts.n_groups = 5;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.verdict, PLAN_WAIT);
+    assert_int_equal(p.why, PLAN_THIRD_NODE);
+    join(s, 3, "");
+    s->facts.groups = s->groups;
+    s->facts.n_groups = 5;
+    for (unsigned i = 0; i < 2; i++) { /* both come together */
+        p = planner_next(s->map, &s->facts, NOW);
+        assert_int_equal(p.change.kind, MAP_REPLICA_ADD);
+        assert_int_equal(p.group, 0);
+        assert_int_equal(map_change_apply(s->map, &p.change, NULL, NULL),
+                         STATUS_OK);
+    }
+    assert_int_equal(planner_next(s->map, &s->facts, NOW).verdict, PLAN_WAIT);
+    run(s);
+    for (unsigned i = 0; i < s->map->n_groups; i++)
+        assert_int_equal(s->map->groups[i].n_replicas, 3);
+    release(s);
+}
+
+/* Broken: the third node is lost while the data is copied, and the group ends
+ * with two voters: it stands still when either fails. */
+static void who_votes_alone_waits_for_both_others(void **state)
+{
+    struct scene *s = scene(1, 1);
+    struct plan p;
+
+    (void)state;
+    join(s, 2, "");
+    join(s, 3, "");
+    for (unsigned i = 0; i < 2; i++)
+        s->groups[i] = (struct group_facts){.group = i, .told_ms = NOW};
+    s->facts.groups = s->groups;
+    s->facts.n_groups = 2;
+    for (unsigned i = 0; i < 2; i++) {
+        p = planner_next(s->map, &s->facts, NOW);
+        assert_int_equal(map_change_apply(s->map, &p.change, NULL, NULL),
+                         STATUS_OK);
+    }
+    assert_int_equal(s->map->groups[0].n_replicas, 3);
+    node(s, 3)->silent_since = NOW - REPLACE_AFTER_MS;
+    s->nodes[2].heard_ms = 1;
+    assert_int_equal(planner_next(s->map, &s->facts, NOW).verdict, PLAN_WAIT);
+    join(s, 4, "");
+    s->nodes[2].heard_ms = 1;
+    all_told(s);
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
+    assert_int_equal(p.change.node, 4);
+    release(s);
+}
+
+/* Broken: the group ends with two voters, of which neither can be spared: the
+ * node never goes, and if it is stopped nobody is elected. */
+static void a_lone_replica_gets_others_before_it_goes(void **state)
+{
+    struct scene *s = scene(1, 1);
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1, .node = 2,
+                           .replica = s->map->groups[1].replicas[0].id};
+    struct group_facts f = {.group = 1, .told_ms = NOW, .n = 2,
+                            .replicas = {{c.replica, true, true, true, false}}};
+    struct plan p;
+
+    (void)state;
+    join(s, 2, "");
+    assert_int_equal(can_spare(s, 1), STATUS_DENIED);
+    join(s, 3, "");
+    assert_int_equal(can_spare(s, 1), STATUS_OK);
+    node(s, 1)->state = NODE_LEAVING;
+    run(s);
+    assert_int_equal(s->steps[0].change.kind, MAP_REPLICA_ADD);
+    assert_null(map_node_find(s->map, 1));
+    release(s);
+
+    s = scene(1, 1); /* the same by an operator's command */
+    join(s, 2, "");
+    join(s, 3, "");
+    assert_int_equal(
+        map_change_apply(s->map, &c, &f.replicas[1].replica, NULL), STATUS_OK);
+    s->map->groups[1].replicas[1].state = REPLICA_ACTIVE;
+    f.replicas[1].listed = f.replicas[1].voter = true;
+    f.epoch = s->map->epoch;
+    s->facts.groups = &f;
+    s->facts.n_groups = 1;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_REPLICA_ADD);
+    assert_int_equal(p.change.group, 1);
+    assert_int_equal(p.change.node, 3);
+    release(s);
+}
+
+/* Broken: as above, as one moves for the balance. */
+static void what_has_one_replica_on_purpose_stays_where_it_is(void **state)
+{
+    struct scene *s = scene(1, 6);
+
+    (void)state;
+    for (unsigned i = 1; i < s->map->n_groups; i++)
+        s->map->groups[i].wanted = 1;
+    join(s, 2, "");
+    join(s, 3, "");
+    run(s);
+    for (unsigned i = 1; i < s->map->n_groups; i++)
+        assert_non_null(map_replica_on(&s->map->groups[i], 1));
+    assert_int_equal(can_spare(s, 1), STATUS_DENIED);
+    release(s);
+}
+
+static void a_node_that_leaves_is_emptied_and_goes(void **state)
+{
+    struct scene *s = scene(5, 12);
+    unsigned had = replicas_on(s, 2);
+
+    (void)state;
+    assert_int_equal(can_spare(s, 2), STATUS_OK);
+    node(s, 2)->state = NODE_LEAVING;
+    run(s);
+    assert_null(map_node_find(s->map, 2));
+    assert_true(copies(s) <= 2 * had);
+    release(s);
+}
+
+/* Broken: it goes from three voters back to two, and if one of these has just
+ * failed the group stands still for good. */
+static void two_replicas_get_a_third_before_one_goes(void **state)
+{
+    struct scene *s = scene(3, 1);
+    struct map_group *g;
+    unsigned first = 0;
+
+    (void)state;
+    join(s, 4, "");
+    g = &s->map->groups[1];
+    g->n_replicas = 2;
+    node(s, g->replicas[0].node)->state = NODE_LEAVING;
+    run(s);
+    while (s->steps[first].change.group != 1)
+        first++;
+    assert_int_equal(s->steps[first].change.kind, MAP_REPLICA_ADD);
+    assert_int_equal(s->map->n_nodes, 3);
+    release(s);
+
+    s = scene(2, 1); /* but not on a node that an heir needs */
+    join(s, 3, "");
+    join(s, 4, "");
+    node(s, 1)->state = node(s, 2)->state = NODE_LEAVING;
+    run(s);
+    assert_int_equal(s->map->n_nodes, 2);
+    release(s);
+}
+
+static void the_heir_that_was_named_takes_over(void **state)
+{
+    struct scene *s = scene(4, 12);
+    unsigned had = replicas_on(s, 2);
+
+    (void)state;
+    join(s, 5, "");
+    node(s, 2)->state = NODE_LEAVING;
+    node(s, 2)->heir = 5;
+    run(s);
+    assert_null(map_node_find(s->map, 2));
+    assert_true(replicas_on(s, 5) >= had - 1);
+    release(s);
+}
+
+static void a_silent_node_is_replaced_when_its_time_is_over(void **state)
+{
+    struct scene *s = scene(4, 12);
+    struct plan p;
+
+    (void)state;
+    s->nodes[1].heard_ms = NOW - SILENT_AFTER_MS - 1;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_NODE_SILENT);
+    assert_int_equal(p.change.value, NOW - SILENT_AFTER_MS - 1);
+    run(s);
+    assert_int_equal(copies(s), 0);
+    s->nodes[1].heard_ms = node(s, 2)->silent_since = NOW - REPLACE_AFTER_MS;
+    s->facts.since_ms = NOW - 1000; /* who has just begun to listen waits */
+    run(s);
+    assert_int_equal(copies(s), 0);
+    s->facts.since_ms = NOW - SILENT_AFTER_MS;
+    run(s);
+    assert_int_equal(replicas_on(s, 2), 0);
+    assert_non_null(map_node_find(s->map, 2)); /* it may come back, empty */
+    /* It answers again: it gets its share. */
+    all_well(s);
+    run(s);
+    assert_int_equal(node(s, 2)->silent_since, 0);
+    assert_true(replicas_on(s, 2) > 5);
+    release(s);
+}
+
+static void silence_of_many_replaces_nobody(void **state)
+{
+    struct scene *s = scene(6, 12);
+
+    (void)state;
+    for (uint32_t id = 1; id <= 2; id++) {
+        node(s, id)->silent_since = 1;
+        s->nodes[id - 1].heard_ms = 1;
+    }
+    run(s);
+    assert_int_equal(copies(s), 0);
+    release(s);
+}
+
+static void die(struct scene *s, uint32_t id)
+{
+    node(s, id)->silent_since = NOW - REPLACE_AFTER_MS;
+    s->nodes[id - 1].heard_ms = 1;
+}
+
+/* Broken: a node that died last month, and was replaced, keeps the next one
+ * from being replaced: then a third failure stops the groups. */
+static void one_after_the_other_is_replaced(void **state)
+{
+    struct scene *s = scene(5, 12);
+
+    (void)state;
+    die(s, 2);
+    run(s);
+    assert_int_equal(replicas_on(s, 2), 0);
+    assert_int_equal(s->map->groups[0].n_replicas, 4); /* there is no fifth */
+    die(s, 4);
+    run(s);
+    assert_int_equal(replicas_on(s, 4), 0);
+    for (unsigned i = 0; i < s->map->n_groups; i++)
+        assert_int_equal(s->map->groups[i].n_replicas, 3);
+    die(s, 5); /* the last two wait for people */
+    run(s);
+    assert_int_equal(s->n, 0);
+    assert_true(replicas_on(s, 5) > 0);
+    all_well(s);
+    run(s);
+    assert_int_equal(s->map->groups[0].n_replicas, 5);
+    release(s);
+}
+
+/* Broken: with three nodes a damaged replica would stay so for ever. */
+static void a_damaged_replica_is_made_anew_in_its_place(void **state)
+{
+    struct scene *s = scene(3, 1);
+    uint64_t id = s->map->groups[1].replicas[1].id;
+    struct group_facts f = {.group = 1, .told_ms = NOW, .n = 1,
+                            .replicas = {{.replica = id, .broken = true}}};
+    uint32_t on = s->map->groups[1].replicas[1].node;
+
+    (void)state;
+    s->facts.groups = &f;
+    s->facts.n_groups = 1;
+    run(s);
+    assert_int_equal(s->steps[0].change.kind, MAP_REPLICA_LEAVE);
+    assert_int_equal(s->steps[0].why, PLAN_BROKEN);
+    assert_null(map_replica_find(&s->map->groups[1], id));
+    assert_non_null(map_replica_on(&s->map->groups[1], on));
+    release(s);
+}
+
+/* Broken: the one that was to be replaced goes all the same, and the group
+ * bears no failure until another copy is made. */
+static void an_heir_that_fails_gets_an_heir(void **state)
+{
+    struct scene *s = scene(5, 1);
+    struct map_group *g = &s->map->groups[1];
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1,
+                           .replica = g->replicas[0].id,
+                           .node = node_without(g)};
+    uint32_t other;
+    uint64_t id;
+    struct plan p;
+
+    (void)state;
+    assert_int_equal(map_change_apply(s->map, &c, &id, NULL), STATUS_OK);
+    node(s, c.node)->silent_since = NOW - REPLACE_AFTER_MS;
+    s->nodes[c.node - 1].heard_ms = 1;
+    other = node_without(g);
+    all_told(s);
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
+    assert_int_equal(p.change.replica, id);
+    assert_int_equal(p.change.node, other);
+    /* The only one that could take it makes another replica. */
+    for (unsigned i = 0; i < s->map->groups[0].n_replicas; i++)
+        if (s->map->groups[0].replicas[i].node == other)
+            s->map->groups[0].replicas[i].state = REPLICA_CREATING;
+    all_told(s);
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.verdict, PLAN_WAIT);
+    /* There is nobody: whom it came for stays, unless that is damaged. */
+    node(s, other)->state = NODE_DRAINING;
+    s->facts.groups = &s->groups[1];
+    s->facts.n_groups = 1;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.replica, id);
+    assert_int_equal(p.change.node, 0);
+    assert_int_equal(p.change.value, c.replica);
+    s->groups[1].replicas[0].broken = true;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.replica, id);
+    assert_int_equal(p.change.value, 0);
+    release(s);
+}
+
+/* Broken: one replica cannot go before a dead one is back, which is not
+ * replaced while somebody is to go: so it stays for ever. */
+static void who_holds_up_a_change_is_replaced(void **state)
+{
+    struct scene *s = scene(5, 1);
+    struct map_group *meta = &s->map->groups[0];
+    struct group_facts f = {.told_ms = NOW, .epoch = NOW};
+    struct plan p;
+
+    (void)state;
+    assert_int_equal(meta->n_replicas, 5);
+    for (unsigned i = 0; i < 5; i++)
+        f.replicas[f.n++] = (struct replica_facts){
+            meta->replicas[i].id, true, true, true, false};
+    meta->replicas[4].state = REPLICA_LEAVING;
+    node(s, meta->replicas[4].node)->state = NODE_LEAVING;
+    node(s, meta->replicas[2].node)->silent_since = NOW - REPLACE_AFTER_MS;
+    s->nodes[meta->replicas[2].node - 1].heard_ms = 1;
+    s->facts.groups = &f;
+    s->facts.n_groups = 1;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_true(p.verdict != PLAN_CHANGE || p.group);
+    f.why = ROSTER_SILENT;
+    f.awaited = meta->replicas[2].id;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
+    assert_int_equal(p.change.replica, f.awaited);
+    assert_int_equal(p.why, PLAN_DEAD);
+    release(s);
+}
+
+static void zones_share_the_replicas_of_a_group(void **state)
+{
+    struct scene *s = scene(3, 9);
+
+    (void)state;
+    for (uint32_t id = 1; id <= 3; id++)
+        memcpy(node(s, id)->zone, "a", 2);
+    join(s, 4, "b");
+    join(s, 5, "c");
+    run(s);
+    for (unsigned i = 1; i < s->map->n_groups; i++) {
+        assert_non_null(map_replica_on(&s->map->groups[i], 4));
+        assert_non_null(map_replica_on(&s->map->groups[i], 5));
+    }
+    release(s);
+}
+
+/* Broken: one disk is full while others are empty, as groups of unequal size
+ * are counted alike. */
+static void bytes_are_evened_out(void **state)
+{
+    enum { GIB = 1 << 30, NODES = 8, GROUPS = 25 };
+    struct scene *s = scene(NODES, GROUPS - 1);
+    struct group_facts f[GROUPS];
+    uint32_t full = 1;
+    unsigned had = 0, has = 0;
+
+    (void)state;
+    run(s);
+    for (uint32_t id = 2; id <= NODES; id++)
+        if (replicas_on(s, id) > replicas_on(s, full))
+            full = id;
+    for (unsigned i = 0; i < GROUPS; i++) {
+        bool large = map_replica_on(&s->map->groups[i], full);
+        f[i] = (struct group_facts){.group = i, .told_ms = NOW,
+                                    .bytes = (large ? 50ull : 1ull) * GIB};
+        had += large;
+    }
+    s->facts.groups = f;
+    s->facts.n_groups = GROUPS;
+    run(s);
+    for (unsigned i = 0; i < GROUPS; i++)
+        has += f[i].bytes > GIB && map_replica_on(&s->map->groups[i], full);
+    assert_true(has < had);
+    assert_in_range(copies(s), 1, 5);
+    run(s);
+    assert_int_equal(s->n, 0);
+    release(s);
+}
+
+static void paused_it_only_finishes(void **state)
+{
+    struct scene *s = scene(3, 12);
+
+    (void)state;
+    join(s, 4, "");
+    s->map->paused = true;
+    run(s);
+    assert_int_equal(s->n, 0);
+    release(s);
+}
+
+/* J6: from any map it ends; then nobody has more than his share allows-> */
+static void from_any_map_it_comes_to_an_end(void **state)
+{
+    struct rng g;
+
+    (void)state;
+    rng_init(&g, 5);
+    for (unsigned i = 0; i < 60; i++) {
+        struct scene *s = scene(1 + (unsigned)rng_below(&g, 12),
+                               1 + (unsigned)rng_below(&g, 20));
+        unsigned more = (unsigned)rng_below(&g, 4), gone = 0;
+        struct group_facts f[21];
+        for (unsigned k = 0; k < more; k++)
+            join(s, 100 + k, rng_below(&g, 2) ? "a" : "b");
+        for (unsigned k = 0; k < s->map->n_nodes; k++) {
+            struct map_node *n = &s->map->nodes[k];
+                    n->weight = 50 + (uint32_t)rng_below(&g, 200);
+            if (!gone && !rng_below(&g, 4) &&
+                !can_spare(s, n->id)) {
+                n->state = NODE_LEAVING;
+                gone = n->id;
+            }
+        }
+        for (unsigned k = 0; k < s->map->n_groups; k++)
+            f[k] = (struct group_facts){
+                .group = k, .bytes = rng_below(&g, UINT64_C(1) << 36)};
+        s->facts.groups = f;
+        s->facts.n_groups = s->map->n_groups;
+        run(s);
+        assert_true(!gone || !map_node_find(s->map, gone));
+        run(s);
+        assert_int_equal(s->n, 0);
+        release(s);
+    }
+}
+
+/* Broken: a large cluster copies for days what one lost node has left. */
+static void one_lost_node_of_many_costs_few_copies(void **state)
+{
+    static struct group_facts told[GROUP_COUNT_MAX + 1];
+    struct scene *s = scene(NODE_COUNT_MAX, GROUP_COUNT_MAX);
+    unsigned had;
+
+    (void)state;
+    for (unsigned i = 0; i < s->map->n_groups; i++) /* 1 to 16 GiB */
+        told[i] = (struct group_facts){
+            .group = i, .bytes = (UINT64_C(1) + i * 7 % 16) << 30};
+    s->facts.groups = told;
+    s->facts.n_groups = s->map->n_groups;
+    run(s);
+    had = replicas_on(s, 7);
+    assert_true(had > 0);
+    node(s, 7)->silent_since = NOW - REPLACE_AFTER_MS;
+    s->nodes[6].heard_ms = 1;
+    run(s);
+    assert_int_equal(replicas_on(s, 7), 0);
+    assert_in_range(copies(s), had, 2 * had);
+    release(s);
+}
+
+/* Broken: "nothing to do" is said by who has just begun to plan and has not
+ * heard of a new node yet; whoever waits for it to have its share goes on. */
+static void who_does_not_know_all_nodes_yet_is_not_done(void **state)
+{
+    struct scene *s = scene(3, 4);
+    struct plan p;
+
+    (void)state;
+    run(s);
+    join(s, 4, "");
+    s->facts.n_nodes = 3;
+    s->facts.since_ms = NOW - 1000;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.verdict, PLAN_WAIT);
+    assert_int_equal(p.why, PLAN_FACTS);
+    assert_int_equal(p.node, 4);
+    s->facts.n_nodes = 4;
+    p = planner_next(s->map, &s->facts, NOW); /* nor all groups */
+    assert_int_equal(p.verdict, PLAN_WAIT);
+    assert_int_equal(p.why, PLAN_FACTS);
+    assert_int_equal(p.node, 0);
+    release(s);
+}
+
+/* Broken: groups without a majority take all places for copies, and those that
+ * could be repaired are not. */
+static void a_group_without_a_leader_holds_up_no_other(void **state)
+{
+    struct scene *s = scene(3, 2);
+    struct map_change c = {.kind = MAP_REPLICA_ADD, .group = 1, .node = 4};
+    struct plan p;
+
+    (void)state;
+    join(s, 4, "");
+    node(s, 3)->state = NODE_LEAVING;
+    node(s, 3)->heir = 4;
+    s->map->copies = 1;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.verdict, PLAN_WAIT);
+    assert_int_equal(p.why, PLAN_FACTS);
+    /* It had begun before the leader was lost. */
+    assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
+    s->groups[0] = (struct group_facts){.group = 1, .told_ms = NOW - 1000};
+    s->groups[1] = (struct group_facts){.group = 2, .told_ms = NOW};
+    s->facts.groups = s->groups;
+    s->facts.n_groups = 2;
+    assert_int_equal(planner_next(s->map, &s->facts, NOW).verdict, PLAN_WAIT);
+    s->groups[0].told_ms = NOW - 60000;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
+    assert_int_equal(p.change.group, 2);
+    assert_int_equal(p.change.node, 4);
+    release(s);
+}
+
+/* Broken: a replica is begun on a disk that cannot hold it. */
+static void an_heir_that_was_named_needs_space_too(void **state)
+{
+    struct scene *s = scene(3, 1);
+
+    (void)state;
+    join(s, 4, "");
+    join(s, 5, "");
+    node(s, 3)->state = NODE_LEAVING;
+    node(s, 3)->heir = 4;
+    s->nodes[3].free_bytes = 0;
+    run(s);
+    assert_null(map_node_find(s->map, 3));
+    assert_int_equal(replicas_on(s, 4), 0);
+    release(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_cluster_that_is_well_is_left_alone),
+        cmocka_unit_test(so_many_are_made_at_a_time_as_the_map_says),
+        cmocka_unit_test(a_new_node_gets_its_share_and_no_more_is_moved),
+        cmocka_unit_test(a_single_node_becomes_three),
+        cmocka_unit_test(who_votes_alone_waits_for_both_others),
+        cmocka_unit_test(a_lone_replica_gets_others_before_it_goes),
+        cmocka_unit_test(what_has_one_replica_on_purpose_stays_where_it_is),
+        cmocka_unit_test(a_node_that_leaves_is_emptied_and_goes),
+        cmocka_unit_test(two_replicas_get_a_third_before_one_goes),
+        cmocka_unit_test(the_heir_that_was_named_takes_over),
+        cmocka_unit_test(a_silent_node_is_replaced_when_its_time_is_over),
+        cmocka_unit_test(silence_of_many_replaces_nobody),
+        cmocka_unit_test(one_after_the_other_is_replaced),
+        cmocka_unit_test(a_damaged_replica_is_made_anew_in_its_place),
+        cmocka_unit_test(an_heir_that_fails_gets_an_heir),
+        cmocka_unit_test(who_holds_up_a_change_is_replaced),
+        cmocka_unit_test(zones_share_the_replicas_of_a_group),
+        cmocka_unit_test(bytes_are_evened_out),
+        cmocka_unit_test(paused_it_only_finishes),
+        cmocka_unit_test(from_any_map_it_comes_to_an_end),
+        cmocka_unit_test(one_lost_node_of_many_costs_few_copies),
+        cmocka_unit_test(who_does_not_know_all_nodes_yet_is_not_done),
+        cmocka_unit_test(a_group_without_a_leader_holds_up_no_other),
+        cmocka_unit_test(an_heir_that_was_named_needs_space_too),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,118 @@
+/* test_planner_capacity.c - could the other nodes hold what one has? */
+#include "tests/unit/node/core/jobs/scene.h"
+
+static void a_node_that_is_needed_cannot_be_spared(void **state)
+{
+    struct scene *s = scene(3, 4);
+
+    (void)state;
+    assert_int_equal(can_spare(s, 2), STATUS_DENIED);
+    assert_int_equal(why.group, 0);
+    assert_int_equal(why.groups, 5);
+    assert_int_equal(why.wanted, 3);
+    assert_int_equal(why.nodes, 2);
+    node(s, 2)->state = NODE_LEAVING;
+    run(s);
+    assert_int_equal(copies(s), 0); /* and nothing is given up for it */
+    release(s);
+}
+
+/* Broken: a node is to be emptied towards one that is down: it never ends. */
+static void who_is_silent_takes_nobodys_place(void **state)
+{
+    struct scene *s = scene(4, 4);
+    const struct map_group *meta = &s->map->groups[0];
+    uint32_t needed = meta->replicas[1].node, free_one = node_without(meta);
+
+    (void)state;
+    assert_int_equal(can_spare(s, needed), STATUS_OK);
+    node(s, free_one)->silent_since = NOW - 60000;
+    assert_int_equal(can_spare(s, needed), STATUS_DENIED);
+    assert_int_equal(why.nodes, 2);
+    assert_int_equal(why.silent, 1);
+    assert_int_equal(can_spare(s, free_one), STATUS_OK);
+    node(s, needed)->state = NODE_LEAVING; /* it was begun before */
+    assert_int_equal(can_spare(s, needed), STATUS_OK);
+    release(s);
+}
+
+/* Broken: a node is to be emptied, and the others' disks are too small for all
+ * that it has: it never ends. */
+static void who_has_no_space_takes_nobodys_place(void **state)
+{
+    enum { GIB = 1 << 30, GROUPS = 9 };
+    struct scene *s = scene(4, GROUPS - 1);
+    struct group_facts f[GROUPS] = {{0}};
+    unsigned had = 0;
+
+    (void)state;
+    for (unsigned i = 1; i < GROUPS; i++) {
+        f[i] = (struct group_facts){.group = i, .told_ms = NOW,
+                                    .bytes = 80ull * GIB};
+        had += map_replica_on(&s->map->groups[i], 2) != NULL;
+    }
+    s->facts.groups = f;
+    s->facts.n_groups = GROUPS;
+    assert_int_equal(can_spare(s, 2), STATUS_OK); /* nobody knows better */
+    for (unsigned i = 0; i < 4; i++)
+        s->nodes[i].free_bytes = 1000ull * GIB;
+    assert_int_equal(can_spare(s, 2), STATUS_OK);
+    for (unsigned i = 0; i < 4; i++)
+        s->nodes[i].free_bytes = 159ull * GIB;
+    assert_int_equal(can_spare(s, 2), STATUS_DENIED);
+    assert_int_equal(why.groups, had);
+    assert_int_equal(why.bytes, 80ull * GIB);
+    for (unsigned i = 0; i < 4; i++) /* for one of them, not for two */
+        s->nodes[i].free_bytes = 161ull * GIB;
+    assert_int_equal(can_spare(s, 2), STATUS_DENIED);
+    assert_in_range(why.groups, 1, had - 1);
+    release(s);
+}
+
+/* Broken: the leader of the meta group ends when a node is to be removed while
+ * all other disks are full, and a group has not told how large it is. */
+static void a_full_disk_is_no_place_for_a_group_of_unknown_size(void **state)
+{
+    struct scene *s = scene(4, 8);
+
+    (void)state;
+    for (unsigned i = 0; i < 4; i++)
+        s->nodes[i].free_bytes = 0;
+    assert_int_equal(can_spare(s, 2), STATUS_DENIED);
+    assert_true(why.bytes); /* it is told that space is wanting */
+    release(s);
+}
+
+/* Broken: a removal is refused because a replica that just goes to somebody
+ * else would find no other place. */
+static void what_is_taken_over_already_needs_no_place(void **state)
+{
+    struct scene *s = scene(4, 4);
+    const struct map_group *meta = &s->map->groups[0];
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE,
+                           .replica = meta->replicas[1].id,
+                           .node = node_without(meta)};
+    uint32_t from = meta->replicas[1].node;
+
+    (void)state;
+    assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
+    assert_int_equal(map_replica_find(meta, c.replica)->state,
+                     REPLICA_LEAVING);
+    assert_non_null(map_replica_on(meta, c.node));
+    assert_int_equal(can_spare(s, from), STATUS_OK);
+    assert_int_equal(can_spare(s, meta->replicas[0].node), STATUS_OK);
+    release(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_that_is_needed_cannot_be_spared),
+        cmocka_unit_test(who_is_silent_takes_nobodys_place),
+        cmocka_unit_test(who_has_no_space_takes_nobodys_place),
+        cmocka_unit_test(what_is_taken_over_already_needs_no_place),
+        cmocka_unit_test(a_full_disk_is_no_place_for_a_group_of_unknown_size),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

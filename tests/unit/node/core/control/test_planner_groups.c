@@ -1,0 +1,280 @@
+/* test_planner_groups.c - from any wish about groups to what was wished for:
+ * few slots move, nothing else does, and there is an end to it. */
+#include "node/core/control/planner_groups.h"
+
+#include "proto/base/rng.h"
+#include "proto/map/map_group.h"
+#include "proto/map/map_move.h"
+#include "tests/unit/node/core/jobs/scene.h"
+
+enum { GROUPS_MAX = 40 };
+
+static struct group_facts told[GROUPS_MAX];
+static uint64_t now;
+static uint64_t moved_slots;
+static unsigned moves;
+
+static void change(struct scene *s, struct map_change c)
+{
+    assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
+}
+
+static uint32_t add(struct scene *s)
+{
+    const struct map_change c = {.kind = MAP_GROUP_ADD};
+    uint64_t id;
+
+    assert_int_equal(map_change_apply(s->map, &c, &id, NULL), STATUS_OK);
+    return (uint32_t)id;
+}
+
+/* Replicas that come vote, those that go are out, and their leaders say so. */
+static void all_tell(struct scene *s)
+{
+    const struct cluster_map *m = s->map;
+
+    assert_true(m->n_groups <= GROUPS_MAX);
+    for (unsigned i = 0; i < m->n_groups; i++) {
+        const struct map_group *g = &m->groups[i];
+        told[i] = (struct group_facts){.group = g->id, .told_ms = now,
+                                       .epoch = m->epoch, .n = g->n_replicas};
+        for (unsigned k = 0; k < g->n_replicas; k++) {
+            bool stays = g->replicas[k].state != REPLICA_LEAVING;
+            told[i].replicas[k] = (struct replica_facts){
+                g->replicas[k].id, stays, stays, stays, false};
+        }
+    }
+    s->facts.groups = told;
+    s->facts.n_groups = m->n_groups;
+    for (unsigned i = 0; i < s->facts.n_nodes; i++)
+        s->nodes[i].heard_ms = now;
+}
+
+/* The two groups of a move have done their part. */
+static bool carry_on(struct scene *s)
+{
+    for (unsigned i = 0; i < s->map->n_moves; i++) {
+        const struct map_move *m = &s->map->moves[i];
+        uint64_t id = m->id;
+        if (map_move_of(s->map, m->from) != m)
+            continue;
+        moves++;
+        if (!m->cancelled) {
+            moved_slots += slot_set_count(&m->slots);
+            change(s, (struct map_change){.kind = MAP_MOVE_TAKEN, .value = id});
+        }
+        change(s, (struct map_change){.kind = MAP_MOVE_END, .value = id});
+        return true;
+    }
+    return false;
+}
+
+/* Until nothing is left to do. Only slots of `one` may move (0: any). */
+static void settle(struct scene *s, uint32_t one)
+{
+    unsigned steps = 0, idle = 0;
+
+    /* What waits for a third node does so for ever. */
+    for (moved_slots = moves = 0; idle < 3; steps++) {
+        struct plan p;
+        all_tell(s);
+        p = planner_next(s->map, &s->facts, now);
+        assert_true(steps < 3000);
+        if (p.verdict == PLAN_CHANGE) {
+            change(s, p.change);
+            if (p.change.kind == MAP_MOVE_BEGIN)
+                assert_true(!one || p.change.to == one ||
+                            p.change.group == one);
+            idle = 0;
+        } else if (!carry_on(s)) {
+            idle++;
+            now += GROUP_LINGER_MS;
+        }
+    }
+    assert_int_equal(map_check(s->map, NULL), STATUS_OK);
+    for (unsigned i = 1; i < s->map->n_groups; i++) {
+        assert_int_equal(s->map->groups[i].state, GROUP_SERVING);
+        assert_false(s->map->groups[i].placing);
+    }
+}
+
+static struct scene *begin(unsigned nodes, unsigned groups)
+{
+    struct scene *s = scene(nodes, groups);
+
+    now = NOW;
+    settle(s, 0);
+    return s;
+}
+
+/* Broken: a new group costs more copying than it brings room, or old ones copy
+ * between each other; or the rest of a share is copied again and again. */
+static void who_joins_gets_its_share_and_no_more(void **state)
+{
+    (void)state;
+    for (unsigned n = 1; n < 20; n = n * 2 + 1) {
+        struct scene *s = begin(3, n);
+        for (unsigned k = 0; k < 2; k++) {
+            uint32_t id = add(s);
+            unsigned groups = s->map->n_groups - 1;
+            settle(s, id);
+            assert_int_equal(map_group_find(s->map, id)->n_replicas, 3);
+            assert_int_equal(map_slots_of(s->map, id), moved_slots);
+            assert_in_range(moved_slots, SLOT_COUNT / groups * 3 / 4,
+                            SLOT_COUNT / groups * 21 / 20);
+            assert_in_range(moves, 1, groups + groups / 4 + 1);
+        }
+        release(s);
+    }
+}
+
+/* Broken: who is ready first takes a large share, and passes most of it on. */
+static void who_join_together_get_no_slot_twice(void **state)
+{
+    struct scene *s = begin(3, 6);
+    unsigned theirs = 0;
+
+    (void)state;
+    for (unsigned k = 0; k < 6; k++)
+        add(s);
+    settle(s, 0);
+    for (uint32_t id = 7; id <= 12; id++)
+        theirs += map_slots_of(s->map, id);
+    assert_in_range(moved_slots, theirs, theirs * 21 / 20);
+    assert_in_range(theirs, SLOT_COUNT * 2 / 5, SLOT_COUNT * 21 / 40);
+    release(s);
+}
+
+/* Broken: a group goes with keys in it, or never. */
+static void who_goes_gives_all_away_first(void **state)
+{
+    (void)state;
+    for (unsigned n = 2; n < 20; n = n * 2 + 1) {
+        struct scene *s = begin(3, n);
+        unsigned had = map_slots_of(s->map, 1);
+        uint64_t began = now;
+        change(s, (struct map_change){.kind = MAP_GROUP_LEAVE, .group = 1,
+                                      .value = GROUP_LINGER_MS});
+        settle(s, 1);
+        assert_int_equal(moved_slots, had);
+        assert_null(map_group_find(s->map, 1));
+        assert_true(now >= began + GROUP_LINGER_MS);
+        release(s);
+    }
+}
+
+/* Broken: a weight is only a number. */
+static void a_weight_is_a_share(void **state)
+{
+    struct scene *s = begin(3, 4);
+
+    (void)state;
+    change(s, (struct map_change){.kind = MAP_GROUP_WEIGHT, .group = 2,
+                                  .value = 300});
+    settle(s, 2);
+    assert_in_range(map_slots_of(s->map, 2), SLOT_COUNT * 4 / 10,
+                    SLOT_COUNT / 2);
+    change(s, (struct map_change){.kind = MAP_GROUP_WEIGHT, .group = 2,
+                                  .value = 50});
+    settle(s, 2);
+    assert_in_range(map_slots_of(s->map, 2), SLOT_COUNT / 8, SLOT_COUNT / 6);
+    release(s);
+}
+
+/* Broken: a group waits for ever for a node that has died before it made its
+ * first replica. */
+static void who_cannot_be_born_here_is_born_there(void **state)
+{
+    struct scene *s = begin(4, 2);
+    uint32_t id = add(s), on = map_group_find(s->map, id)->replicas[0].node;
+    struct plan p;
+
+    (void)state;
+    all_tell(s);
+    s->facts.n_groups--; /* nobody leads it */
+    p = planner_next(s->map, &s->facts, now);
+    assert_int_equal(p.verdict, PLAN_WAIT);
+    s->nodes[on - 1].heard_ms = now - FACTS_OLD_MS - 1;
+    p = planner_next(s->map, &s->facts, now);
+    assert_int_equal(p.verdict, PLAN_CHANGE);
+    assert_int_equal(p.change.kind, MAP_GROUP_ADD);
+    assert_true(p.change.node != on);
+    change(s, p.change);
+    assert_null(map_group_find(s->map, id));
+    settle(s, id + 1);
+    release(s);
+}
+
+/* Broken: the node of the first replica dies before others vote, and the group
+ * never has a leader: it holds up whoever asks all groups. */
+static void who_is_left_by_the_first_is_born_again(void **state)
+{
+    struct scene *s = begin(4, 2);
+    uint32_t id = add(s);
+    const struct map_replica first = map_group_find(s->map, id)->replicas[0];
+    struct plan p;
+
+    (void)state;
+    change(s, (struct map_change){.kind = MAP_REPLICA_ACTIVE, .group = id,
+                                  .replica = first.id});
+    all_tell(s);
+    s->facts.n_groups--; /* nobody leads it */
+    p = planner_next(s->map, &s->facts, now);
+    assert_int_not_equal(p.change.kind, MAP_GROUP_ADD);
+    s->nodes[first.node - 1].heard_ms = now - FACTS_OLD_MS - 1;
+    p = planner_next(s->map, &s->facts, now);
+    assert_int_equal(p.verdict, PLAN_CHANGE);
+    assert_int_equal(p.change.kind, MAP_GROUP_ADD);
+    assert_true(p.change.node != first.node);
+    change(s, p.change);
+    assert_null(map_group_find(s->map, id));
+    settle(s, id + 1);
+    release(s);
+}
+
+/* J6. Broken: some order of wishes and steps never comes to an end. */
+static void whatever_is_wished_it_ends(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < 8; seed++) {
+        struct rng rng = {seed};
+        struct scene *s = begin(1 + seed % 6, 1 + seed % 9);
+        for (unsigned i = 0; i < 25; i++) {
+            struct map_change c = {
+                .kind = MAP_GROUP_ADD +
+                        (enum map_change_kind)rng_below(&rng, 5),
+                .group = s->map->groups[rng_below(&rng, s->map->n_groups)].id,
+                .value = rng_below(&rng, 400)};
+            struct plan p;
+            if (c.kind == MAP_GROUP_SERVES || c.kind == MAP_GROUP_ADD)
+                c = (struct map_change){.kind = MAP_GROUP_ADD};
+            if (s->map->n_groups < 12 || c.kind != MAP_GROUP_ADD)
+                (void)!map_change_apply(s->map, &c, NULL, NULL);
+            for (uint64_t k = rng_below(&rng, 12); k; k--) {
+                all_tell(s);
+                p = planner_next(s->map, &s->facts, now);
+                if (p.verdict == PLAN_CHANGE)
+                    change(s, p.change);
+                if (!rng_below(&rng, 3))
+                    carry_on(s);
+            }
+        }
+        settle(s, 0);
+        release(s);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_joins_gets_its_share_and_no_more),
+        cmocka_unit_test(who_join_together_get_no_slot_twice),
+        cmocka_unit_test(who_goes_gives_all_away_first),
+        cmocka_unit_test(a_weight_is_a_share),
+        cmocka_unit_test(who_cannot_be_born_here_is_born_there),
+        cmocka_unit_test(who_is_left_by_the_first_is_born_again),
+        cmocka_unit_test(whatever_is_wished_it_ends),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,147 @@
+/* test_reports.c - what shards tell who plans. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/control/reports.h"
+#include "node/core/shard_state.h"
+#include "tests/sim/trial.h"
+
+static struct told_facts sample(void)
+{
+    struct told_facts t = {.free_bytes = 1u << 30, .n_hears = 2,
+                           .n_broken = 1, .n_groups = 2};
+
+    t.hears = xcalloc(2, sizeof *t.hears);
+    t.hears[0] = 2;
+    t.hears[1] = 3;
+    t.broken = xcalloc(1, sizeof *t.broken);
+    t.broken[0] = (struct broken_replica){4, 17};
+    t.groups = xcalloc(2, sizeof *t.groups);
+    t.groups[0] = (struct group_facts){.group = 0, .term = 7, .epoch = 12,
+                                       .bytes = 5, .changing = true};
+    t.groups[1] = (struct group_facts){.group = 9, .term = 1, .n = 2,
+                                       .bytes = 0x123456789a,
+                                       .why = ROSTER_SILENT, .awaited = 22,
+                                       .move = {6, 2, 1234, MOVE_FULL}};
+    t.groups[1].replicas[0] = (struct replica_facts){21, true, true, true,
+                                                     false};
+    t.groups[1].replicas[1] = (struct replica_facts){22, true, false, false,
+                                                     true};
+    return t;
+}
+
+static void what_is_told_is_heard(void **state)
+{
+    struct told_facts t = sample(), got;
+    struct buf b = {0};
+
+    (void)state;
+    told_facts_encode(&t, &b);
+    assert_true(told_facts_decode(buf_slice(&b), &got));
+    assert_int_equal(got.free_bytes, 1u << 30);
+    assert_int_equal(got.n_hears, 2);
+    assert_int_equal(got.hears[1], 3);
+    assert_int_equal(got.broken[0].group, 4);
+    assert_int_equal(got.broken[0].replica, 17);
+    assert_int_equal(got.groups[0].term, 7);
+    assert_int_equal(got.groups[0].epoch, 12);
+    assert_true(got.groups[0].changing);
+    assert_int_equal(got.groups[0].bytes, 5);
+    assert_int_equal(got.groups[1].bytes, 0x123456789a);
+    assert_false(got.groups[1].changing);
+    assert_int_equal(got.groups[1].replicas[1].replica, 22);
+    assert_false(got.groups[1].replicas[1].voter);
+    assert_true(got.groups[1].replicas[1].broken);
+    assert_int_equal(got.groups[0].why, ROSTER_NO_REASON);
+    assert_int_equal(got.groups[1].why, ROSTER_SILENT);
+    assert_int_equal(got.groups[1].awaited, 22);
+    assert_int_equal(got.groups[0].move.id, 0);
+    assert_int_equal(got.groups[1].move.id, 6);
+    assert_int_equal(got.groups[1].move.pass, 2);
+    assert_int_equal(got.groups[1].move.copied, 1234);
+    assert_int_equal(got.groups[1].move.why, MOVE_FULL);
+    told_facts_release(&got);
+    told_facts_release(&t);
+    buf_release(&b);
+}
+
+/* Broken: nodes of the first release that tells facts, or of a later one that
+ * knows more reasons, are taken for mad, and cut off. */
+static void reasons_that_are_not_known_are_passed_over(void **state)
+{
+    enum { GROUP_9 = 8 + 4 + 2 * 4 + 4 + 12 + 4 + 32, WHY = GROUP_9 + 30 };
+    struct told_facts t = sample(), got;
+    struct buf b = {0};
+
+    (void)state;
+    told_facts_encode(&t, &b);
+    assert_int_equal(b.data[WHY], ROSTER_SILENT);
+    b.data[WHY] = 200;
+    assert_true(told_facts_decode(buf_slice(&b), &got));
+    assert_int_equal(got.groups[1].why, ROSTER_NO_REASON);
+    told_facts_release(&got);
+    told_facts_release(&t);
+    buf_release(&b);
+}
+
+/* Broken: a peer's bytes make the planner read beyond them, or take gigabytes.
+ */
+static void malformed_facts_are_refused(void **state)
+{
+    struct told_facts t = sample(), got;
+    struct buf b = {0};
+
+    (void)state;
+    told_facts_encode(&t, &b);
+    for (size_t n = 0; n < b.size; n++)
+        assert_false(told_facts_decode(slice_of(b.data, n), &got));
+    buf_u8(&b, 0);
+    assert_false(told_facts_decode(buf_slice(&b), &got));
+    b.size--;
+    put_u32(b.data + 8, UINT32_MAX);
+    assert_false(told_facts_decode(buf_slice(&b), &got));
+    told_facts_release(&t);
+    buf_release(&b);
+}
+
+/* Broken: a plan is made for replicas that are not there, or not for those that
+ * are. */
+static void a_leader_tells_of_its_group(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct trial t;
+    struct sim_node *n;
+    struct told_facts told;
+
+    (void)state;
+    trial_start(&t, &o);
+    trial_run(&t, 3000);
+    n = trial_leader(&t, 1);
+    told_facts_collect(n->loops[0].shard, &told);
+    assert_int_equal(told.n_hears, 2);
+    assert_int_equal(told.n_broken, 0);
+    assert_true(told.n_groups >= 1);
+    for (unsigned i = 0; i < told.n_groups; i++) {
+        const struct group_facts *f = &told.groups[i];
+        assert_int_equal(f->n, 3);
+        assert_int_equal(f->leader, n->id);
+        assert_false(f->changing);
+        for (unsigned k = 0; k < 3; k++)
+            assert_true(f->replicas[k].listed && f->replicas[k].voter &&
+                        f->replicas[k].in_step && !f->replicas[k].broken);
+    }
+    told_facts_release(&told);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_is_told_is_heard),
+        cmocka_unit_test(reasons_that_are_not_known_are_passed_over),
+        cmocka_unit_test(malformed_facts_are_refused),
+        cmocka_unit_test(a_leader_tells_of_its_group),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,156 @@
+/* test_safety_check.c - what could not end well is refused with its cause. */
+#include "node/core/control/safety_check.h"
+
+#include "tests/unit/node/core/jobs/scene.h"
+
+/* Nodes 1 to 3 have the meta group and group 1, whose leaders tell that all is
+ * well; 4 and 5 have nothing. */
+static struct scene *five(void)
+{
+    struct scene *s = scene(3, 1);
+
+    join(s, 4, "");
+    join(s, 5, "");
+    all_told(s);
+    return s;
+}
+
+static void expect(const struct scene *s, struct map_change c,
+                   enum status status, const char *words)
+{
+    struct objection o = objection_to(&c, s->map, &s->facts, NOW);
+
+    if (o.status != status || !strstr(o.text, words))
+        fail_msg("%s: '%s', not '%s'", status_name(o.status), o.text, words);
+    c.forced = true;
+    assert_int_equal(objection_to(&c, s->map, &s->facts, NOW).status,
+                     STATUS_OK);
+}
+
+static struct map_change state_of(uint32_t id, enum node_state to,
+                                  uint32_t heir)
+{
+    return (struct map_change){.kind = MAP_NODE_STATE, .node = id, .value = to,
+                               .heir = heir};
+}
+
+static struct map_change move(const struct scene *s, uint32_t from, uint32_t to)
+{
+    return (struct map_change){
+        .kind = MAP_REPLICA_LEAVE, .group = 1, .node = to,
+        .replica = map_replica_on(&s->map->groups[1], from)->id};
+}
+
+/* A second ago. */
+static void kill_node(struct scene *s, uint32_t id)
+{
+    s->nodes[id - 1].heard_ms = NOW - 1000;
+    s->nodes[id - 1].alone = s->nodes[id - 1].hidden = true;
+}
+
+/* Broken: a removal never ends; or an election has it refused for good. */
+static void only_a_majority_lets_a_replica_go(void **state)
+{
+    struct scene *s = five();
+    const struct map_change c = state_of(1, NODE_LEAVING, 0);
+
+    (void)state;
+    s->groups[1].told_ms = NOW - 60000;
+    expect(s, c, STATUS_BUSY, "group 1 has no leader");
+    s->groups[1].told_ms = NOW;
+    kill_node(s, 2);
+    expect(s, c, STATUS_OK, "");
+    kill_node(s, 3);
+    expect(s, c, STATUS_BUSY, "the meta group has no majority: 1 of its 3");
+    s->groups[0].told_ms = s->groups[1].told_ms = NOW - 3000;
+    expect(s, c, STATUS_DENIED, "`coatcheck recover`");
+    expect(s, move(s, 1, 4), STATUS_DENIED, "group 1 has no majority");
+    expect(s, state_of(4, NODE_LEAVING, 0), STATUS_OK, "");
+    node(s, 1)->state = NODE_LEAVING; /* who asks again is told the same */
+    expect(s, c, STATUS_OK, "");
+    release(s);
+}
+
+/* Broken: the restart that follows stops a group. */
+static void a_drain_leaves_a_majority(void **state)
+{
+    struct scene *s = five();
+    const struct map_replica *r = s->map->groups[1].replicas;
+    const struct map_change c = state_of(r[0].node, NODE_DRAINING, 0);
+
+    (void)state;
+    kill_node(s, 4);
+    expect(s, c, STATUS_OK, "");
+    s->groups[1].replicas[1].broken = true;
+    expect(s, c, STATUS_DENIED, "has a damaged or lost replica");
+    expect(s, state_of(r[1].node, NODE_DRAINING, 0), STATUS_OK, "");
+    s->groups[1].replicas[1].broken = false;
+    kill_node(s, r[2].node);
+    expect(s, c, STATUS_DENIED, "does not answer");
+    s->nodes[r[2].node - 1].heard_ms = NOW; /* not all know that it is back */
+    expect(s, c, STATUS_OK, "");
+    release(s);
+}
+
+static void expect_of_heir(const struct scene *s, enum status status,
+                           const char *words)
+{
+    expect(s, move(s, 1, 5), status, words);
+    expect(s, state_of(1, NODE_LEAVING, 5), status, words);
+}
+
+/* Broken: a replica is begun where it is never finished. */
+static void an_heir_serves_answers_and_has_space(void **state)
+{
+    struct scene *s = five();
+
+    (void)state;
+    expect_of_heir(s, STATUS_OK, "");
+    s->groups[1].bytes = 100 << 20;
+    s->nodes[4].free_bytes = 199 << 20;
+    expect_of_heir(s, STATUS_DENIED, "node 5 would get 101 MiB");
+    s->nodes[4].hidden = true;
+    expect_of_heir(s, STATUS_BUSY, "most nodes do not reach node 5");
+    kill_node(s, 5);
+    expect_of_heir(s, STATUS_DENIED, "node 5 does not answer");
+    s->facts.n_nodes = 4; /* it has just joined */
+    expect_of_heir(s, STATUS_BUSY, "node 5 does not answer");
+    node(s, 5)->state = NODE_DRAINING;
+    expect_of_heir(s, STATUS_DENIED, "node undrain 5");
+    node(s, 5)->state = NODE_LEAVING;
+    expect_of_heir(s, STATUS_DENIED, "node 5 is being removed");
+    node(s, 1)->state = NODE_LEAVING;
+    node(s, 1)->heir = 5;
+    expect(s, state_of(1, NODE_LEAVING, 5), STATUS_OK, "");
+    release(s);
+}
+
+/* Broken: one voter becomes two for ever; two replicas are replaced at once. */
+static void a_group_moves_one_of_several_at_a_time(void **state)
+{
+    struct scene *s = five();
+    struct map_change c = move(s, 1, 4);
+
+    (void)state;
+    assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
+    expect(s, c, STATUS_OK, "");
+    expect(s, move(s, 2, 5), STATUS_DENIED, "one replica at a time");
+    release(s);
+    s = scene(1, 1);
+    join(s, 2, "");
+    all_told(s);
+    expect(s, move(s, 1, 2), STATUS_DENIED, "group 1 has one replica");
+    release(s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_majority_lets_a_replica_go),
+        cmocka_unit_test(a_drain_leaves_a_majority),
+        cmocka_unit_test(an_heir_serves_answers_and_has_space),
+        cmocka_unit_test(a_group_moves_one_of_several_at_a_time),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

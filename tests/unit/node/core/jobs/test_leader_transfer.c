@@ -1,0 +1,118 @@
+/* test_leader_transfer.c - leadership goes where the map wants it, and away
+ * from a node that is being drained. */
+#include "tests/unit/node/core/asking.h"
+
+#include "proto/map/map_change.h"
+
+static struct trial t;
+
+static unsigned led_by(struct trial *all, uint32_t node)
+{
+    unsigned n = 0;
+
+    for (uint32_t g = 0; g <= all->c.o.groups; g++) {
+        const struct sim_node *leader = trial_leader(all, g);
+        n += leader && leader->id == node;
+    }
+    return n;
+}
+
+static bool leads_nothing(struct trial *all, void *arg)
+{
+    return !led_by(all, *(uint32_t *)arg);
+}
+
+static bool leads_something(struct trial *all, void *arg)
+{
+    return led_by(all, *(uint32_t *)arg) != 0;
+}
+
+static void set_state(uint32_t node, enum node_state state)
+{
+    const struct map_change c = {.kind = MAP_NODE_STATE, .node = node,
+                                 .value = state};
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct buf value = {0};
+
+    map_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(ask_op(&t.c.nodes[0], "", o, NULL)->status, STATUS_OK);
+    buf_release(&value);
+}
+
+/* Broken: who drains a node and then restarts it makes its groups wait for an
+ * election; or gets the leaders back before he is done. */
+static void a_drained_node_leads_nothing_until_it_serves(void **state)
+{
+    struct cluster_options o = trial_three();
+    uint32_t node;
+
+    (void)state;
+    o.groups = 3;
+    trial_start(&t, &o);
+    trial_run(&t, 6000);
+    asking_begin(&t);
+    for (unsigned i = 0; i < o.nodes; i++) {
+        node = t.c.nodes[i].id;
+        assert_true(leads_something(&t, &node));
+        set_state(node, NODE_DRAINING);
+        trial_wait(&t, 2000, leads_nothing, &node, "leaders have gone");
+        for (unsigned ms = 0; ms < 6000; ms += 100) {
+            trial_run(&t, 100);
+            assert_true(leads_nothing(&t, &node));
+        }
+        set_state(node, NODE_SERVING);
+        trial_wait(&t, 8000, leads_something, &node, "leaders are back");
+        trial_run(&t, 4000);
+    }
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+}
+
+static bool serves(struct trial *all, void *arg)
+{
+    const struct sim_node *n = arg;
+
+    (void)all;
+    return map_node_find(n->map, n->id)->state == NODE_SERVING;
+}
+
+/* Broken: after a rolling restart no node would lead anything, until somebody
+ * thinks of undrain; or a drain of today would be over after a second, as one
+ * of last week was ended by a start. */
+static void a_drain_ends_with_the_nodes_next_start(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *n;
+    uint32_t node;
+
+    (void)state;
+    trial_start(&t, &o);
+    trial_run(&t, 6000);
+    asking_begin(&t);
+    n = &t.c.nodes[1];
+    node = n->id;
+    for (unsigned i = 0; i < 2; i++) {
+        set_state(node, NODE_DRAINING);
+        trial_wait(&t, 2000, leads_nothing, &node, "leaders have gone");
+        trial_run(&t, 5000);
+        assert_false(serves(&t, n));
+        start_crash(&t.c, n);
+        start_node(&t.c, n);
+        trial_wait(&t, 10000, serves, n, "it serves again");
+    }
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_drained_node_leads_nothing_until_it_serves),
+        cmocka_unit_test(a_drain_ends_with_the_nodes_next_start),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,260 @@
+/* test_members_next.c - from any member list to what the map wants, step by
+ * step. */
+#include "node/core/jobs/members_next.h"
+
+#include "proto/base/rng.h"
+#include "tests/unit/node/core/core_test.h"
+
+enum { ROWS_MAX = 9 };
+
+/* A group as its leader sees it. */
+struct scene {
+    struct members list;
+    struct roster_row rows[ROWS_MAX];
+    unsigned n;
+    uint64_t self;
+};
+
+static struct roster_row *add(struct scene *s, uint64_t replica, bool voter)
+{
+    struct roster_row *r = &s->rows[s->n++];
+
+    *r = (struct roster_row){.replica = replica, .heard = true, .ready = true};
+    if (voter)
+        assert_true(members_add(&s->list, replica, MEMBER_VOTER));
+    return r;
+}
+
+/* Three voters that are well; 1 leads. */
+static struct scene three(void)
+{
+    struct scene s = {.self = 1};
+
+    for (uint64_t r = 1; r <= 3; r++)
+        add(&s, r, true);
+    return s;
+}
+
+static struct roster_step next(const struct scene *s)
+{
+    return roster_next(&s->list, s->rows, s->n, s->self);
+}
+
+/* The step is a change; take it. */
+static void step(struct scene *s, uint64_t replica)
+{
+    struct roster_step x = next(s);
+
+    assert_int_equal(x.verdict, ROSTER_CHANGE);
+    assert_int_equal(x.replica, replica);
+    assert_int_equal(members_step(&s->list, &x.list), STATUS_OK);
+    s->list = x.list;
+}
+
+static void what_the_map_wants_is_left_alone(void **state)
+{
+    struct scene s = three();
+
+    (void)state;
+    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+}
+
+static void a_living_voter_is_replaced_by_way_of_four(void **state)
+{
+    struct scene s = three();
+
+    (void)state;
+    s.rows[2].leaving = true;
+    add(&s, 4, false)->ready = false;
+    step(&s, 4);
+    assert_int_equal(next(&s).why, ROSTER_CATCHING_UP);
+    s.rows[3].ready = true;
+    step(&s, 4);
+    assert_int_equal(members_voters(&s.list), 4);
+    step(&s, 3);
+    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+}
+
+static void a_dead_voter_is_replaced_by_way_of_two(void **state)
+{
+    struct scene s = three();
+
+    (void)state;
+    s.rows[2] = (struct roster_row){.replica = 3, .leaving = true,
+                                    .dead = true};
+    add(&s, 4, false)->ready = false;
+    step(&s, 4);
+    /* Not before its heir could take its place. */
+    assert_int_equal(next(&s).why, ROSTER_CATCHING_UP);
+    s.rows[3].heard = false;
+    assert_int_equal(next(&s).why, ROSTER_ABSENT);
+    assert_int_equal(next(&s).replica, 4);
+    s.rows[3].heard = true;
+    s.rows[3].ready = true;
+    step(&s, 3);
+    assert_int_equal(members_voters(&s.list), 2);
+    step(&s, 4);
+    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+}
+
+static void a_leader_hands_over_before_it_goes(void **state)
+{
+    struct scene s = three();
+    struct roster_step x;
+
+    (void)state;
+    s.rows[0].leaving = true;
+    add(&s, 4, false);
+    step(&s, 4);
+    step(&s, 4);
+    s.rows[1].ready = false; /* writes would wait until it is */
+    assert_int_equal(next(&s).replica, 3);
+    s.rows[1].ready = true;
+    x = next(&s);
+    assert_int_equal(x.verdict, ROSTER_HAND_OVER);
+    assert_int_equal(x.replica, 2);
+    s.self = 2;
+    step(&s, 1);
+    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+}
+
+static void nobody_goes_while_another_is_silent(void **state)
+{
+    struct scene s = three();
+
+    (void)state;
+    s.rows[2].leaving = true;
+    s.rows[1].heard = false;
+    assert_int_equal(next(&s).verdict, ROSTER_WAIT);
+    assert_int_equal(next(&s).why, ROSTER_SILENT);
+    assert_int_equal(next(&s).replica, 2);
+}
+
+/* Broken: while the third one gets its data, hours maybe, the failure of either
+ * of two stops the group. */
+static void one_voter_becomes_three(void **state)
+{
+    struct scene s = {.self = 1};
+
+    (void)state;
+    add(&s, 1, true);
+    add(&s, 2, false);
+    add(&s, 3, false)->ready = false;
+    step(&s, 2);
+    step(&s, 3);
+    assert_int_equal(next(&s).why, ROSTER_CATCHING_UP);
+    assert_int_equal(next(&s).replica, 3);
+    s.rows[2].ready = true;
+    step(&s, 2);
+    step(&s, 3);
+    assert_int_equal(members_voters(&s.list), 3);
+    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+}
+
+static void two_voters_never_become_one(void **state)
+{
+    struct scene s = {.self = 1};
+
+    (void)state;
+    add(&s, 1, true);
+    add(&s, 2, true)->leaving = true;
+    assert_int_equal(next(&s).why, ROSTER_LAST_VOTERS);
+}
+
+static void a_damaged_voter_without_an_heir_makes_room_for_one(void **state)
+{
+    struct scene s = three();
+
+    (void)state;
+    s.rows[2].leaving = s.rows[2].broken = s.rows[2].dead = true;
+    step(&s, 3);
+    assert_int_equal(members_voters(&s.list), 2);
+}
+
+static int can_bear(const struct scene *s)
+{
+    int heard = 0;
+
+    for (unsigned i = 0; i < s->n; i++)
+        heard += s->rows[i].heard && !s->rows[i].broken &&
+                 members_is_voter(&s->list, s->rows[i].replica);
+    return heard - (int)members_quorum(&s->list);
+}
+
+/* A scene by chance in which a majority of the voters answers. */
+static struct scene any(struct rng *g)
+{
+    struct scene s;
+
+    do {
+        unsigned voters = 3 + (unsigned)rng_below(g, 3);
+        unsigned new = (unsigned)rng_below(g, 4);
+        s = (struct scene){.self = 1};
+        for (uint64_t r = 1; r <= voters + new; r++) {
+            struct roster_row *row = add(&s, r, r <= voters);
+            row->leaving = r <= voters && rng_below(g, 3) == 0;
+            row->heard = r == 1 || rng_below(g, 5) != 0;
+            row->dead = !row->heard;
+            row->ready = row->heard;
+        }
+    } while (can_bear(&s) < 0);
+    return s;
+}
+
+/* From wherever it begins it ends, never bears less than it has to, and once
+ * all who stay answer, the list is what the map wants. */
+static void any_list_gets_there_and_bears_enough(void **state)
+{
+    struct rng g;
+
+    (void)state;
+    rng_init(&g, 12);
+    for (unsigned i = 0; i < 20000; i++) {
+        struct scene s = any(&g);
+        unsigned steps = 0, stay = 0, silent = 0;
+        struct roster_step x;
+        for (unsigned k = 0; k < s.n; k++) {
+            stay += !s.rows[k].leaving;
+            silent += !s.rows[k].leaving && !s.rows[k].heard;
+        }
+        for (;; steps++) {
+            int before = can_bear(&s);
+            assert_true(steps < 30);
+            x = next(&s);
+            if (x.verdict == ROSTER_HAND_OVER) {
+                assert_int_not_equal(x.replica, s.self);
+                s.self = x.replica;
+                continue;
+            }
+            if (x.verdict != ROSTER_CHANGE)
+                break;
+            assert_int_equal(members_step(&s.list, &x.list), STATUS_OK);
+            s.list = x.list;
+            assert_true(members_is_voter(&s.list, s.self));
+            assert_true(can_bear(&s) >= 0);
+            assert_true(can_bear(&s) >= MIN_OF(before, 1) ||
+                        can_bear(&s) >= (int)(stay - 1) / 2);
+        }
+        if (!silent && stay >= 2)
+            assert_int_equal(x.verdict, ROSTER_DONE);
+        if (x.verdict == ROSTER_DONE)
+            assert_int_equal(members_voters(&s.list), stay);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_the_map_wants_is_left_alone),
+        cmocka_unit_test(a_living_voter_is_replaced_by_way_of_four),
+        cmocka_unit_test(a_dead_voter_is_replaced_by_way_of_two),
+        cmocka_unit_test(a_leader_hands_over_before_it_goes),
+        cmocka_unit_test(nobody_goes_while_another_is_silent),
+        cmocka_unit_test(one_voter_becomes_three),
+        cmocka_unit_test(two_voters_never_become_one),
+        cmocka_unit_test(a_damaged_voter_without_an_heir_makes_room_for_one),
+        cmocka_unit_test(any_list_gets_there_and_bears_enough),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

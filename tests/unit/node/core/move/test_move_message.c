@@ -1,0 +1,64 @@
+/* test_move_message.c - what the two groups of a move say to each other, as
+ * bytes.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "node/core/move/move_message.h"
+
+static void what_is_said_is_heard(void **state)
+{
+    const struct move_item m = {.about = MOVE_ABOUT_PAGE, .answers = true,
+                                .to = 7, .from = 70000, .status = STATUS_BUSY,
+                                .body = slice_str("a page")};
+    struct move_item got;
+    struct buf b = {0};
+
+    (void)state;
+    move_item_encode(&m, &b);
+    assert_true(move_item_decode(buf_slice(&b), &got));
+    assert_int_equal(got.about, m.about);
+    assert_true(got.answers);
+    assert_int_equal(got.to, 7);
+    assert_int_equal(got.from, 70000);
+    assert_int_equal(got.status, STATUS_BUSY);
+    assert_true(slice_equal(got.body, m.body));
+    buf_release(&b);
+}
+
+/* Broken: a peer's bytes are read beyond their end, or taken for a question
+ * that there is not. */
+static void nonsense_is_refused(void **state)
+{
+    const struct move_item m = {.about = MOVE_ABOUT_HALF};
+    struct move_item got;
+    struct buf b = {0};
+
+    (void)state;
+    move_item_encode(&m, &b);
+    for (size_t n = 0; n < b.size; n++)
+        assert_false(move_item_decode(slice_of(b.data, n), &got));
+    b.data[8] = 0;
+    assert_false(move_item_decode(buf_slice(&b), &got));
+    b.data[8] = MOVE_ABOUT_LAST + 1;
+    assert_false(move_item_decode(buf_slice(&b), &got));
+    b.data[8] = MOVE_ABOUT_STEP;
+    put_u32(b.data + 12, 4000); /* a later release's status */
+    assert_true(move_item_decode(buf_slice(&b), &got));
+    assert_int_equal(got.status, STATUS_INTERNAL);
+    buf_release(&b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_is_said_is_heard),
+        cmocka_unit_test(nonsense_is_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,121 @@
+/* test_move_pages.c - pages follow each other without waiting. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/move/move_pages.h"
+#include "node/store/layout.h"
+
+static struct buf page;
+
+/* One with this key, behind `at`. */
+static struct copy_head make(const struct move *own, struct slice at,
+                             const char *key, unsigned flags)
+{
+    const struct copy_head head = {.flags = flags, .pass = own->pass,
+                                   .move = own->id, .after = copy_place(at)};
+    const struct copy_item item = {.kind = COPY_HERE, .key = slice_str(key)};
+
+    buf_clear(&page);
+    copy_head_write(&head, buf_grow(&page, COPY_HEAD_BYTES));
+    copy_item_append(&item, &page);
+    return head;
+}
+
+/* Would break: pages that were made ahead do not fit, or others do. */
+static void the_next_page_begins_behind_those_under_way(void **state)
+{
+    struct move own = {.phase = MOVE_IN, .id = 7, .pass = 1};
+    struct move_pages p = {0};
+    struct copy_head first, second;
+
+    (void)state;
+    first = make(&own, slice_of(NULL, 0), "a", 0);
+    assert_true(move_pages_fits(&p, &own, &first));
+    move_pages_proposed(&p, &own, buf_slice(&page));
+    assert_false(move_pages_fits(&p, &own, &first));
+    assert_false(move_pages_wait(&p));
+    second = make(&own, move_pages_at(&p, &own), "b", COPY_END);
+    assert_true(move_pages_fits(&p, &own, &second));
+    move_pages_proposed(&p, &own, buf_slice(&page));
+    assert_true(move_pages_wait(&p)); /* the pass ends with it */
+    assert_false(move_pages_fits(&p, &own, &second));
+    move_pages_decided(&p, true);
+    assert_true(move_pages_wait(&p));
+    move_pages_decided(&p, true);
+    assert_false(move_pages_wait(&p));
+    assert_int_equal(move_pages_at(&p, &own).size, 0); /* as the machine says */
+    move_pages_release(&p);
+    buf_release(&page);
+}
+
+/* Would break: behind a page that was refused others are asked for that will be
+ * refused as well. */
+static void behind_a_refused_page_it_begins_anew(void **state)
+{
+    struct move own = {.phase = MOVE_IN, .id = 7, .pass = 1};
+    struct move_pages p = {0};
+    struct copy_head head;
+
+    (void)state;
+    for (unsigned i = 0; i < MOVE_PAGES_AHEAD; i++) {
+        make(&own, move_pages_at(&p, &own), i ? "b" : "a", 0);
+        move_pages_proposed(&p, &own, buf_slice(&page));
+    }
+    assert_true(move_pages_wait(&p)); /* so many are enough */
+    move_pages_decided(&p, false);
+    assert_true(move_pages_wait(&p));
+    move_pages_decided(&p, false);
+    assert_false(move_pages_wait(&p));
+    head = make(&own, slice_of(NULL, 0), "a", 0);
+    assert_true(move_pages_fits(&p, &own, &head));
+    own.whole = true;
+    assert_false(move_pages_fits(&p, &own, &head));
+    move_pages_decided(&p, true); /* of an earlier leadership */
+    assert_false(move_pages_wait(&p));
+    move_pages_release(&p);
+    buf_release(&page);
+}
+
+/* Would break: one slow page, or a connection that has ended, makes a move
+ * stand for seconds whenever a question is lost. */
+static void patience_ends_with_its_reason(void **state)
+{
+    struct move_whom whom = {.node = 2, .term = 1};
+    uint64_t *changes[] = {&whom.term, &whom.connections[0],
+                           &whom.connections[1]};
+    struct copy_ask a = {.pass = 1, .at = slice_str("a")};
+    struct move_question q = {0};
+    instant now = {5000};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(changes); i++) {
+        ++*changes[i];
+        assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+        now.ms += 100;
+        assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+        now.ms += 100;
+        assert_false(move_question_put(&q, &whom, &a, MS(100), now));
+    }
+    move_question_answered(&q, now);
+    a.pass++;
+    assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+    now.ms += 399;
+    assert_false(move_question_put(&q, &whom, &a, MS(100), now));
+    a.at = slice_str("b");
+    assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+    move_question_answered(&q, now); /* a quick one */
+    a.at = slice_str("c");
+    assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+    now.ms += 100;
+    assert_true(move_question_put(&q, &whom, &a, MS(100), now));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(patience_ends_with_its_reason),
+        cmocka_unit_test(the_next_page_begins_behind_those_under_way),
+        cmocka_unit_test(behind_a_refused_page_it_begins_anew),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

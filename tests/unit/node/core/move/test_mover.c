@@ -1,0 +1,582 @@
+/* test_mover.c - slots go from group to group while clients use them, whoever
+ * falls meanwhile. */
+#include "tests/unit/node/core/slot_moves.h"
+
+#include <stdio.h>
+
+#include "node/core/control/planner.h"
+#include "node/core/jobs/jobs.h"
+#include "node/core/move/move_message.h"
+#include "node/core/request/readpath.h"
+#include "proto/slot.h"
+
+static struct trial t;
+
+static void start(unsigned loops, uint64_t seed)
+{
+    struct cluster_options o = trial_three();
+
+    o.seed = seed;
+    o.groups = 2;
+    o.loops = loops;
+    trial_start(&t, &o);
+    asking_begin(&t);
+}
+
+static void end(void)
+{
+    clients_stop(&t.clients);
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+}
+
+/* Whose records of users are they, by the store? */
+static unsigned keys_in(uint32_t group)
+{
+    return asking_rows(trial_elect(&t, group), group, LAYOUT_DATA);
+}
+
+/* Broken: keys are left behind, or are in two places. */
+static void slots_take_their_keys_along(void **state)
+{
+    unsigned one, two;
+
+    (void)state;
+    start(1, 1);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
+                         STATUS_OK);
+    one = keys_in(1);
+    two = keys_in(2);
+    assert_true(one && two);
+    moves_all(1, 2);
+    moves_wait(1);
+    assert_int_equal(map_slots_of(moves_map(), 2), SLOT_COUNT);
+    assert_int_equal(keys_in(1), 0);
+    assert_int_equal(keys_in(2), one + two);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[1], OP_GET, key)->status,
+                         STATUS_OK);
+    moves_all(2, 1);
+    moves_wait(2);
+    assert_int_equal(keys_in(1), one + two);
+    end();
+}
+
+/* Broken: a write that was answered is gone, or one is read that was not. */
+static void clients_go_on_meanwhile(void **state)
+{
+    (void)state;
+    for (unsigned loops = 1; loops <= 2; loops++) {
+        start(loops, loops);
+        clients_run(&t.clients);
+        trial_run(&t, 1000);
+        for (uint64_t move = 1; move <= 4; move++) {
+            moves_all(1 + move % 2, 2 - move % 2);
+            moves_wait(move);
+        }
+        end();
+    }
+}
+
+/* Broken: a move ends with its leader. */
+static void whoever_falls_a_move_goes_on(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        start(1, seed);
+        clients_run(&t.clients);
+        trial_run(&t, 500);
+        moves_all(1, 2);
+        for (unsigned i = 0; i < 4; i++) {
+            struct sim_node *n;
+            trial_run(&t, seed * 7 + UINT64_C(13) * i);
+            n = trial_leader(&t, 1 + (uint32_t)(seed + i) % 2);
+            if (!n)
+                continue;
+            start_crash(&t.c, n);
+            trial_run(&t, 300);
+            start_node(&t.c, n);
+        }
+        moves_wait(1);
+        end();
+    }
+}
+
+/* Broken: a move stands still for as long as its source's leader cannot read a
+ * block that the other replicas can. */
+static void a_leader_that_cannot_read_its_pages_gives_way(void **state)
+{
+    struct sim_replica *unreadable;
+
+    (void)state;
+    start(1, 1);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
+                         STATUS_OK);
+    trial_run(&t, 5000); /* leadership is where the map wants it */
+    unreadable = cluster_replica(trial_elect(&t, 1), 1);
+    unreadable->pages_damaged = true;
+    moves_all(1, 2);
+    moves_wait(1);
+    assert_int_equal(keys_in(2), 2 * KEYS_PER_GROUP);
+    end();
+}
+
+/* Looks for waste, of a move that is none, as if three groups wanted to. */
+static unsigned begun_of_three(struct shard *s, uint32_t *bytes)
+{
+    const struct move_copy what = {.group = 1, .waste = true};
+    struct effects fx = {0};
+    unsigned begun;
+
+    for (unsigned i = 0; i < 3; i++)
+        assert_true(mover_copy(s, &what, 9, 0, slice_str(""), &fx));
+    begun = fx.n;
+    *bytes = fx.v[0].copy.bytes;
+    effects_release(&fx);
+    return begun;
+}
+
+/* Broken: several moves take all processors, and clients wait ten times as
+ * long; or a cluster that nobody uses moves its slots as slowly. */
+static void walks_give_way_to_clients(void **state)
+{
+    struct event copied = {.type = EVENT_COPIED, .copied.status = STATUS_BUSY};
+    struct effects fx = {0};
+    struct sim_node *n;
+    struct shard *s;
+    uint32_t bytes;
+
+    (void)state;
+    start(1, 1);
+    n = trial_elect(&t, 1);
+    s = n->loops[0].shard;
+    assert_int_equal(begun_of_three(s, &bytes), 3);
+    assert_int_equal(bytes, MOVE_PAGE_BYTES);
+    trial_answer(&t, n, OP_GET, 0);
+    assert_int_equal(begun_of_three(s, &bytes), 1);
+    assert_int_equal(bytes, MOVE_SMALL_BYTES);
+    copied.copied.token = s->jobs->mover.yielding;
+    s->now.ms += 10;
+    mover_on_copied(s, &copied, &fx);
+    s->now.ms += 19;
+    mover_copy_next(s, &fx);
+    assert_int_equal(fx.n, 0);
+    s->now.ms += 1;
+    mover_copy_next(s, &fx);
+    assert_int_equal(fx.n, 1);
+    effects_release(&fx);
+    trial_release(&t);
+    asking_end();
+}
+
+static void fill_disks(bool full)
+{
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        struct sim_node *n = &t.c.nodes[i];
+        struct shard *s = n->loops[0].shard;
+        n->nearly_full = s->nearly_full = s->short_of_space = full;
+        for (unsigned k = 0; k < s->n_peers; k++)
+            s->peers[k].short_of_space = full;
+    }
+}
+
+static enum move_reason why_it_waits(struct sim_node *n)
+{
+    struct move_facts f;
+
+    mover_facts(n->loops[0].shard, trial_replica(n, 2), &f);
+    assert_true(f.id == 1 && f.pass == 1);
+    return f.why;
+}
+
+/* Broken: a move that stands looks like one that goes on. */
+static void a_move_says_why_it_waits(void **state)
+{
+    (void)state;
+    start(1, 1);
+    fill_disks(true);
+    moves_all(1, 2);
+    trial_run(&t, 1000);
+    assert_int_equal(why_it_waits(trial_elect(&t, 2)), MOVE_FULL);
+    fill_disks(false);
+    assert_int_equal(why_it_waits(trial_elect(&t, 2)), MOVE_NO_REASON);
+    moves_wait(1);
+    end();
+}
+
+/* Broken: what was not taken yet cannot be stopped, or leaves something. */
+static void a_move_can_be_cancelled(void **state)
+{
+    const struct map_change cancel = {.kind = MAP_MOVE_CANCEL, .value = 1};
+
+    (void)state;
+    for (unsigned ms = 0; ms < 60; ms += 6) {
+        bool taken;
+        start(1, 3 + ms);
+        clients_run(&t.clients);
+        trial_run(&t, 500);
+        moves_all(1, 2);
+        trial_run(&t, ms);
+        moves_change(&cancel);
+        moves_wait(1);
+        taken = map_slots_of(moves_map(), 2) == SLOT_COUNT;
+        assert_in_range(keys_in(taken ? 1 : 2), 0, taken ? 0 : KEYS_PER_GROUP);
+        moves_all(taken ? 2 : 1, taken ? 1 : 2);
+        moves_wait(2);
+        end();
+    }
+}
+
+/* Would break: slots that have moved are refused to every connection that goes
+ * on writing to the group that had them, for as long as the process runs. */
+static void who_writes_to_the_former_group_is_served(void **state)
+{
+    struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
+    struct operation o[2] = {{.op = OP_SET, .value = slice_str("v")},
+                             {.op = OP_SET, .value = slice_str("v")}};
+    char keys[2][16];
+    unsigned n = 0;
+
+    (void)state;
+    start(1, 1);
+    for (unsigned i = 0; n < 2; i++) {
+        snprintf(keys[n], sizeof keys[n], "own %u", i);
+        o[n].key = slice_str(keys[n]);
+        n += moves_map()->owner[slot_of(o[n].key)] == 1;
+    }
+    assert_true(slot_of(o[0].key) != slot_of(o[1].key));
+    slot_set_add(&c.slots, slot_of(o[1].key));
+    assert_int_equal(moves_change(&c), STATUS_OK);
+    moves_wait(1);
+    trial_run(&t, 2000); /* all nodes know */
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        asking_send(&t.c.nodes[i], "", &o[0], NULL);
+        asking_send(&t.c.nodes[i], "", &o[1], NULL);
+        assert_int_equal(asking_wait()->status, STATUS_OK);
+    }
+    end();
+}
+
+static bool is_copying(struct trial *x, void *arg)
+{
+    struct sim_node *n = trial_leader(x, 2);
+
+    (void)arg;
+    return n && trial_replica(n, 2)->machine.move.phase == MOVE_IN;
+}
+
+static bool has_kept(struct trial *x, void *arg)
+{
+    struct sim_node *n = trial_leader(x, 2);
+
+    (void)arg;
+    return n && trial_replica(n, 2)->jobs->mover.pages.kept.size;
+}
+
+/* Broken: where clients write without a break pages are made, find no room and
+ * are thrown away, so that a move never ends. */
+static void a_page_waits_until_the_log_has_room(void **state)
+{
+    struct shard *s;
+
+    (void)state;
+    start(1, 1);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
+                         STATUS_OK);
+    moves_all(1, 2);
+    trial_wait(&t, 10000, is_copying, NULL, "the beginning");
+    s = loop_of(trial_elect(&t, 2), 2)->shard;
+    s->pending_bytes += s->o.pending_bytes_max;
+    trial_wait(&t, 10000, has_kept, NULL, "a page without room");
+    s->pending_bytes -= s->o.pending_bytes_max;
+    trial_run(&t, 30);
+    assert_false(has_kept(&t, NULL));
+    moves_wait(1);
+    end();
+}
+
+/* A read of `key` that its group's leader has confirmed. */
+static struct read *confirmed(struct shard *s, struct replica *r,
+                              struct slice key)
+{
+    struct read *x =
+        read_new(&s->read_pool, LAYOUT_DATA_PREFIX_BYTES + key.size);
+
+    assert_non_null(x);
+    layout_data_key(x->key, 0, key);
+    x->op = OP_GET;
+    x->keyspace = 0;
+    x->from = (struct origin){.conn = ASKING_CONN, .id = ++asking.id};
+    x->group = r->group;
+    x->replica = r->id;
+    x->slot = slot_of(key);
+    x->meta = false;
+    x->deadline = instant_add(s->now, MS(5000));
+    x->after = 0;
+    x->index = r->applied;
+    asking.answered = false;
+    return x;
+}
+
+static void (*applying_before)(void *arg, struct sim_node *n,
+                               struct sim_replica *r);
+
+/* From the step that brings the slots on the stores take nothing. */
+static void stall_when_taken(void *arg, struct sim_node *n,
+                             struct sim_replica *r)
+{
+    struct replica *replica = trial_replica(n, r->group);
+
+    if (r->group == 2 && replica->role == GROUP_LEADER &&
+        replica->machine.move.phase == MOVE_TAKEN)
+        t.c.stall = 1000;
+    if (applying_before)
+        applying_before(arg, n, r);
+}
+
+static bool is_stalled(struct trial *x, void *arg)
+{
+    (void)arg;
+    return x->c.stall;
+}
+
+/* Broken: a read that was confirmed before the group had the slot is answered
+ * by the clock of before, while the store does not take what brings the slot: a
+ * key that had expired at its former owner is there again. */
+static void slots_that_the_store_has_not_taken_are_not_read(void **state)
+{
+    const struct slice key = slice_str("k");
+    struct sim_node *n;
+    struct replica *r;
+    struct sim_loop *l;
+
+    (void)state;
+    start(1, 1);
+    if (moves_map()->owner[slot_of(key)] == 2) {
+        moves_all(2, 1);
+        moves_wait(1);
+    }
+    assert_int_equal(ask_op(&t.c.nodes[0], "",
+                            (struct operation){.op = OP_SET, .key = key,
+                                               .value = slice_str("v")},
+                            NULL)->status,
+                     STATUS_OK);
+    applying_before = t.c.judge.applying;
+    t.c.judge.applying = stall_when_taken;
+    moves_all(1, 2);
+    trial_wait(&t, 10000, is_stalled, NULL, "the handover");
+    t.c.judge.applying = applying_before;
+    n = trial_leader(&t, 2);
+    r = trial_replica(n, 2);
+    l = loop_of(n, 2);
+    for (unsigned ms = 0; ms < 20 && r->apply.state == APPLY_WRITING; ms++)
+        trial_run(&t, 1); /* the store takes a moment to refuse */
+    assert_int_equal(r->apply.state, APPLY_STALLED);
+    read_list_add(&r->reads.ready, confirmed(l->shard, r, key));
+    readpath_run(l->shard, r, &l->fx);
+    trial_run(&t, 1);
+    assert_false(asking.answered);
+    t.c.stall = 0;
+    assert_int_equal(asking_wait()->status, STATUS_OK);
+    end();
+}
+
+/* Broken: a read that a door holds back until its client has room finds
+ * nothing, as the slot has gone meanwhile, and says that there is no key. */
+static void who_reads_what_was_given_away_does_not_say_that_it_is_gone(
+    void **state)
+{
+    const struct slice key = slice_str("k");
+    uint32_t owner, given;
+    struct event e = {.type = EVENT_READ};
+    struct sim_loop *l;
+    struct replica *r;
+    struct read *x;
+
+    (void)state;
+    start(1, 1);
+    owner = moves_map()->owner[slot_of(key)];
+    l = loop_of(trial_elect(&t, owner), owner);
+    r = trial_replica(trial_elect(&t, owner), owner);
+    given = r->given;
+    moves_all(owner, 3 - owner);
+    moves_wait(1);
+    x = confirmed(l->shard, r, key);
+    x->given = given;
+    x->era = r->era;
+    e.read.token = (uint64_t)(uintptr_t)x;
+    e.read.status = STATUS_NOT_FOUND;
+    loop_step(&t.c, l, &e);
+    trial_run(&t, 1);
+    assert_true(asking.answered);
+    assert_int_equal(asking.reply.status, STATUS_MOVED);
+    end();
+}
+
+/* ---- a narrow line: the test stands in for the source's pages ---- */
+
+static struct {
+    struct shard *s;
+    struct replica *r;
+    struct effects fx;
+    uint32_t source; /* the node that leads it */
+} line;
+
+/* From here on the world stands still, and only the target's driver runs. Its
+ * first question for a page is still to come. */
+static void line_begin(void)
+{
+    struct sim_node *n;
+
+    start(1, 1);
+    fill_disks(true);
+    moves_all(1, 2);
+    trial_run(&t, 1000);
+    fill_disks(false);
+    n = trial_elect(&t, 2);
+    line.s = n->loops[0].shard;
+    line.r = trial_replica(n, 2);
+    line.source = trial_other(&t, n)->id;
+    line.r->jobs->mover.until = line.s->now;
+    mover_look(line.s, line.s->now);
+    /* Hints alone say who leads the source. */
+    trial_replica(n, 1)->leader = 0;
+    trial_replica(n, 1)->role = GROUP_FOLLOWER;
+    line.s->hints[shard_place_of(line.s, 1)].node = line.source;
+    assert_int_equal(shard_leader_node(line.s, 1), line.source);
+}
+
+static void line_end(void)
+{
+    effects_release(&line.fx);
+    line.fx = (struct effects){0};
+    trial_release(&t);
+    asking_end();
+}
+
+/* How often the source's leader is asked for a page within so long. */
+static unsigned asked_within(unsigned ms)
+{
+    struct buf *out = &peers_with(line.s, line.source, 1)->out[CHANNEL_CONTROL];
+    unsigned asked = 0;
+    enum item_type type;
+    struct move_item m;
+    struct slice body;
+    struct reader in;
+
+    buf_clear(out);
+    for (; ms; ms--, line.s->now.ms++)
+        mover_turn(line.s, &line.fx);
+    in = reader_of(buf_slice(out));
+    while (item_next(&in, &type, &body))
+        asked += type == ITEM_MOVE && move_item_decode(body, &m) &&
+                 m.about == MOVE_ABOUT_PAGE;
+    return asked;
+}
+
+/* With OK the first page of the move. */
+static void source_says(enum status status)
+{
+    const struct copy_head head = {.pass = 1, .move = 1,
+                                   .after = copy_place(slice_of(NULL, 0))};
+    const struct copy_item here = {.kind = COPY_HERE, .key = slice_str("k")};
+    struct buf page = {0}, item = {0};
+
+    if (status == STATUS_OK) {
+        copy_head_write(&head, buf_grow(&page, COPY_HEAD_BYTES));
+        copy_item_append(&here, &page);
+    }
+    move_item_encode(&(struct move_item){.about = MOVE_ABOUT_PAGE,
+                                         .answers = true, .to = 2, .from = 1,
+                                         .status = status,
+                                         .body = buf_slice(&page)}, &item);
+    assert_true(mover_on_item(line.s, peers_with(line.s, line.source, 1),
+                              buf_slice(&item), &line.fx));
+    buf_release(&page);
+    buf_release(&item);
+}
+
+/* Broken: once a page was asked for twice all behind it are, and each delay
+ * adds a copy, until the connection is full of them. */
+static void a_page_that_comes_twice_asks_for_nothing(void **state UNUSED)
+{
+    line_begin();
+    assert_int_equal(asked_within(1700), 2);
+    source_says(STATUS_OK);
+    assert_int_equal(asked_within(500), 1); /* the next one */
+    source_says(STATUS_OK);
+    assert_int_equal(asked_within(2800), 0); /* as slow as the first, twice */
+    assert_int_equal(line.r->jobs->mover.pages.out, 1);
+    assert_int_equal(asked_within(1000), 1);
+    line_end();
+}
+
+/* Broken: a slow line gets a copy each second; or a move stands for long after
+ * its source's leader has died. */
+static void a_late_page_is_asked_for_ever_more_seldom(void **state UNUSED)
+{
+    line_begin();
+    assert_int_equal(asked_within(15000), 4); /* at 0, 1, 3 and 7 s */
+    assert_int_equal(asked_within(17000), 3); /* at 15, 23 and 31 s */
+    line.source = 6 - line.source - line.s->o.node;
+    line.s->hints[shard_place_of(line.s, 1)].node = line.source;
+    assert_int_equal(asked_within(2000), 2);
+    line_end();
+}
+
+/* Broken: the page that crowds the connection is thrown away when it comes. */
+static void a_page_is_taken_behind_the_refusal_of_its_copy(void **state UNUSED)
+{
+    line_begin();
+    assert_int_equal(asked_within(1100), 2);
+    source_says(STATUS_BUSY);
+    assert_int_equal(asked_within(50), 1);
+    source_says(STATUS_BUSY);
+    source_says(STATUS_OK);
+    assert_int_equal(line.r->jobs->mover.pages.out, 1);
+    line_end();
+}
+
+/* Broken: clients wait for frozen slots as long as the driver for a page. */
+static void patience_does_not_keep_slots_frozen(void **state UNUSED)
+{
+    struct group_mover *g;
+
+    line_begin();
+    g = &line.r->jobs->mover;
+    g->source.phase = MOVE_FROZEN;
+    g->frozen_at = line.s->now;
+    assert_int_equal(asked_within(400), 2);
+    assert_false(g->proposed);
+    assert_int_equal(asked_within(1), 0);
+    assert_true(g->proposed); /* the SKIP */
+    line_end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_page_that_comes_twice_asks_for_nothing),
+        cmocka_unit_test(a_late_page_is_asked_for_ever_more_seldom),
+        cmocka_unit_test(a_page_is_taken_behind_the_refusal_of_its_copy),
+        cmocka_unit_test(patience_does_not_keep_slots_frozen),
+        cmocka_unit_test(a_page_waits_until_the_log_has_room),
+        cmocka_unit_test(slots_that_the_store_has_not_taken_are_not_read),
+        cmocka_unit_test(
+            who_reads_what_was_given_away_does_not_say_that_it_is_gone),
+        cmocka_unit_test(slots_take_their_keys_along),
+        cmocka_unit_test(clients_go_on_meanwhile),
+        cmocka_unit_test(whoever_falls_a_move_goes_on),
+        cmocka_unit_test(a_leader_that_cannot_read_its_pages_gives_way),
+        cmocka_unit_test(walks_give_way_to_clients),
+        cmocka_unit_test(a_move_says_why_it_waits),
+        cmocka_unit_test(a_move_can_be_cancelled),
+        cmocka_unit_test(who_writes_to_the_former_group_is_served),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

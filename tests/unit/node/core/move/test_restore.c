@@ -1,0 +1,293 @@
+/* test_restore.c - groups that own nothing get their slots from a backup. */
+#include "tests/unit/node/core/asking.h"
+
+#include <stdio.h>
+
+#include "proto/backup/copy_item.h"
+#include "proto/backup/restore.h"
+#include "proto/map/map_change.h"
+#include "proto/op/keyspace.h"
+#include "proto/slot.h"
+
+#define ABOVE (UINT64_C(1) << 57)
+
+static struct trial t;
+
+static void start(bool restoring)
+{
+    struct cluster_options o = trial_three();
+
+    o.restoring = restoring;
+    trial_start(&t, &o);
+    asking_begin(&t);
+}
+
+static void end(void)
+{
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+}
+
+static const struct reply *ask(const struct restore_ask *a)
+{
+    struct operation o = {.op = OP_RESTORE, .key = slice_str("-")};
+    struct buf value = {0};
+
+    restore_ask_encode(a, &value);
+    o.value = buf_slice(&value);
+    ask_op(trial_elect(&t, 1), "", o, NULL);
+    buf_release(&value);
+    return &asking.reply;
+}
+
+static enum status step(enum restore_what what)
+{
+    return ask(&(struct restore_ask){.what = what, .group = 1})->status;
+}
+
+static struct restore_state stands(void)
+{
+    const struct restore_ask a = {.what = RESTORE_STATE, .group = 1};
+    struct restore_state s;
+
+    assert_int_equal(restore_state_decode(ask(&a)->value, &s), STATUS_OK);
+    return s;
+}
+
+/* A page with one key, which closes with the place `n`. */
+static enum status page(const char *key, uint8_t before, uint8_t n, bool last)
+{
+    uint8_t store_key[64] = {'d'}, record[24] = {1};
+    uint8_t at[5] = {0, 0, 0, 0, before};
+    const struct copy_item i = {COPY_RECORD, 0,
+                                slice_of(store_key, 5 + strlen(key)),
+                                slice_of(record, sizeof record)};
+    const struct copy_item here = {.kind = COPY_HERE, .key = slice_of(&n, 1)};
+    struct restore_ask a = {.what = RESTORE_PAGE, .group = 1,
+                            .version = ABOVE + 1023,
+                            .clock = 1, .flags = last ? RESTORE_LAST : 0};
+    struct buf items = {0};
+    enum status st;
+
+    for (size_t k = 0; key[k]; k++)
+        store_key[5 + k] = (uint8_t)key[k];
+    put_u64(record + COPY_VALUE_VERSION_AT, 77);
+    put_u32(record + COPY_VALUE_HEADER_BYTES, 0x6b636162); /* "back" */
+    copy_item_append(&i, &items);
+    copy_item_append(&here, &items);
+    a.items = buf_slice(&items);
+    a.at = slice_of(at, before ? sizeof at : 0);
+    st = ask(&a)->status;
+    buf_release(&items);
+    return st;
+}
+
+static enum status change(struct map_change c)
+{
+    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
+    struct buf value = {0};
+    enum status st;
+
+    map_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    st = ask_op(trial_elect(&t, 0), "", o, NULL)->status;
+    buf_release(&value);
+    return st;
+}
+
+static const struct reply *get(const char *key)
+{
+    return ask_op(trial_elect(&t, 1), "",
+                  (struct operation){.op = OP_GET, .key = slice_str(key)},
+                  NULL);
+}
+
+static bool serves(struct trial *x, void *arg)
+{
+    (void)arg;
+    for (unsigned i = 0; i < x->c.o.nodes; i++)
+        if (x->c.nodes[i].map->restoring)
+            return false;
+    return true;
+}
+
+/* Broken: a record would be left out, or be there twice; or versions would go
+ * back, and a lock's holder would be taken for an older one. */
+static void a_group_gets_each_page_once(void **state)
+{
+    const struct operation set = {.op = OP_SET, .key = slice_str("a"),
+                                  .value = slice_str("new")};
+
+    (void)state;
+    start(true);
+    assert_int_equal(get("a")->status, STATUS_UNAVAILABLE);
+    assert_non_null(asking.reply.detail);
+    assert_int_equal(stands().phase, RESTORE_NOTHING);
+    assert_int_equal(page("a", 0, 1, false), STATUS_NOT_MET);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    assert_int_equal(page("a", 0, 1, false), STATUS_OK);
+    assert_int_equal(page("a", 0, 1, false), STATUS_NOT_MET);
+    assert_int_equal(step(RESTORE_TAKE), STATUS_NOT_MET);
+    assert_int_equal(stands().phase, RESTORE_COPYING);
+    assert_int_equal(stands().at.data[4], 1);
+    assert_int_equal(page("b", 1, 2, true), STATUS_OK);
+    assert_int_equal(stands().phase, RESTORE_WHOLE);
+    assert_int_equal(step(RESTORE_TAKE), STATUS_OK);
+    assert_int_equal(stands().phase, RESTORE_WHOLE); /* one end is to come */
+    assert_int_equal(step(RESTORE_TAKE), STATUS_OK);
+    assert_int_equal(stands().phase, RESTORE_DONE);
+    assert_int_equal(get("a")->status, STATUS_UNAVAILABLE);
+    assert_int_equal(change((struct map_change){.kind = MAP_RESTORED,
+                                                .value = 9}), STATUS_OK);
+    trial_wait(&t, 5000, serves, NULL, "all nodes to know");
+    assert_int_equal(get("b")->status, STATUS_OK);
+    assert_int_equal(asking.reply.version, 77);
+    assert_slice(asking.reply.value, "back");
+    assert_int_equal(ask_op(trial_elect(&t, 1), "", set, NULL)->status,
+                     STATUS_OK);
+    assert_true(asking.reply.version > ABOVE);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_DENIED);
+    end();
+}
+
+/* Broken: a cluster in use could be overwritten. */
+static void a_cluster_in_use_takes_nothing(void **state)
+{
+    (void)state;
+    start(false);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_DENIED);
+    assert_int_equal(page("a", 0, 1, true), STATUS_DENIED);
+    assert_int_equal(change((struct map_change){.kind = MAP_RESTORED}),
+                     STATUS_INVALID);
+    end();
+}
+
+/* Broken: replicas that know no types would stop at such a page. */
+static void types_wait_for_their_level(void **state)
+{
+    const uint8_t record[24] = {LAYOUT_VALUE_TYPED, LAYOUT_TYPE_SET};
+    struct restore_ask a = {.what = RESTORE_PAGE, .group = 1};
+    struct cluster_options o = trial_three();
+    struct buf items = {0};
+
+    (void)state;
+    o.restoring = true;
+    o.level = 4;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    copy_item_append(&(struct copy_item){COPY_RECORD, 0,
+                                         slice_of("d\0\0\0\0k", 6),
+                                         slice_of(record, sizeof record)},
+                     &items);
+    a.items = buf_slice(&items);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    assert_int_equal(ask(&a)->status, STATUS_WRONG_VERSION);
+    assert_int_equal(page("a", 0, 1, true), STATUS_OK);
+    buf_release(&items);
+    end();
+}
+
+static enum status keyspace(struct sim_node *n, enum keyspace_action action)
+{
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("foo")};
+    struct buf value = {0};
+    enum status st;
+
+    keyspace_change_encode(&(struct keyspace_change){.action = action}, &value);
+    o.value = buf_slice(&value);
+    st = ask_op(n, "", o, NULL)->status;
+    buf_release(&value);
+    return st;
+}
+
+/* Broken: an id of the backup is given, or purged, before its keys come. */
+static void keyspaces_wait_for_the_backup(void **state)
+{
+    const struct map_change foo = {.kind = MAP_RESTORE_KEYSPACE,
+                                   .keyspace = {.id = 1, .name = "foo"}};
+    struct sim_node *door;
+
+    (void)state;
+    start(true);
+    trial_run(&t, 5000); /* leadership is where it belongs */
+    door = trial_other(&t, trial_elect(&t, 0));
+    assert_int_equal(keyspace(door, KEYSPACE_CREATE), STATUS_UNAVAILABLE);
+    assert_non_null(asking.reply.detail);
+    assert_int_equal(change(foo), STATUS_OK);
+    trial_run(&t, 1000);
+    /* As one of an earlier release, it passes them on. */
+    door->loops[0].shard->map->restoring = false;
+    assert_int_equal(keyspace(door, KEYSPACE_DROP), STATUS_UNAVAILABLE);
+    assert_int_equal(change((struct map_change){.kind = MAP_RESTORED}),
+                     STATUS_OK);
+    assert_int_equal(keyspace(door, KEYSPACE_DROP), STATUS_OK);
+    end();
+}
+
+/* Broken: where an earlier release let a keyspace be dropped, the records of
+ * the backup's one with that id are left out, and nobody hears of it. */
+static void who_has_purged_a_keyspace_of_the_backup_refuses(void **state)
+{
+    const struct map_change bar = {.kind = MAP_RESTORE_KEYSPACE,
+                                   .keyspace = {.id = 1, .name = "bar"}};
+
+    (void)state;
+    start(true);
+    keyspaces_purged(&trial_replica(trial_elect(&t, 1), 1)->machine.keyspaces,
+                     1);
+    assert_int_equal(step(RESTORE_STATE), STATUS_OK);
+    assert_int_equal(change(bar), STATUS_OK);
+    trial_run(&t, 1000);
+    assert_int_equal(step(RESTORE_STATE), STATUS_DENIED);
+    assert_int_equal(step(RESTORE_TAKE), STATUS_DENIED);
+    trial_release(&t);
+    asking_end();
+}
+
+/* Broken: a part of the backup would be served as if it were all. */
+static void no_recovery_ends_a_restore(void **state)
+{
+    (void)state;
+    start(true);
+    assert_int_equal(change((struct map_change){
+                         .kind = (enum map_change_kind)MAP_GROUP_SEAL,
+                         .group = 1}), STATUS_DENIED);
+    end();
+}
+
+static bool has_settled(struct trial *x, void *arg UNUSED)
+{
+    return trial_replica(trial_elect(x, 1), 1)->machine.move.last >
+           RESTORE_MOVE;
+}
+
+/* Broken: the same, where an earlier release has let it be recovered. */
+static void who_was_recovered_is_not_done(void **state)
+{
+    (void)state;
+    start(true);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    assert_int_equal(page("a", 0, 1, false), STATUS_OK);
+    trial_replica(trial_elect(&t, 1), 1)->settle = RESTORE_MOVE + 1;
+    trial_wait(&t, 5000, has_settled, NULL, "an OP_RECOVER");
+    assert_int_equal(step(RESTORE_STATE), STATUS_DENIED);
+    trial_release(&t);
+    asking_end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_group_gets_each_page_once),
+        cmocka_unit_test(a_cluster_in_use_takes_nothing),
+        cmocka_unit_test(types_wait_for_their_level),
+        cmocka_unit_test(keyspaces_wait_for_the_backup),
+        cmocka_unit_test(who_has_purged_a_keyspace_of_the_backup_refuses),
+        cmocka_unit_test(no_recovery_ends_a_restore),
+        cmocka_unit_test(who_was_recovered_is_not_done),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

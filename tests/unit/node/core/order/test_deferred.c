@@ -1,0 +1,62 @@
+/* test_deferred.c - what waits needs nobody's memory. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/order/deferred.h"
+
+/* Would break: a request is carried out with bytes that are another one's by
+ * then. */
+static void a_held_request_is_a_copy(void **state)
+{
+    char key[] = "key", value[] = "value";
+    struct operation o = {.op = OP_SET, .key = slice_str(key),
+                          .value = slice_str(value)};
+    struct session session = {.sequence = 7};
+    const struct routed q = {.operation = &o, .session = &session, .slot = 5,
+                             .group = 2, .from = {.conn = 3, .id = 4}};
+    struct held_request *x = held_new(&q);
+
+    (void)state;
+    memset(key, 'x', 3);
+    memset(value, 'x', 5);
+    o.op = OP_DELETE;
+    session.sequence = 8;
+    assert_int_equal(x->q.operation->op, OP_SET);
+    assert_slice(x->q.operation->key, "key");
+    assert_slice(x->q.operation->value, "value");
+    assert_int_equal(x->q.session->sequence, 7);
+    assert_int_equal(x->q.slot, 5);
+    assert_int_equal(x->q.from.id, 4);
+    x->next = held_new(&x->q); /* of its own as well */
+    held_free(x);
+}
+
+/* Would break: each large value that waits is copied once more. */
+static void memory_that_can_be_shared_is(void **state)
+{
+    struct blob *memory = blob_new(8);
+    struct operation o = {.op = OP_SET,
+                          .key = slice_of(memory->data, 3),
+                          .value = slice_of(memory->data + 3, 5)};
+    const struct session none = {0};
+    const struct routed q = {.operation = &o, .session = &none,
+                             .memory = memory};
+    struct held_request *x;
+
+    (void)state;
+    memcpy(memory->data, "keyvalue", 8);
+    x = held_new(&q);
+    assert_ptr_equal(x->operation.value.data, memory->data + 3);
+    blob_unref(memory);
+    assert_slice(x->operation.value, "value");
+    held_free(x);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_held_request_is_a_copy),
+        cmocka_unit_test(memory_that_can_be_shared_is),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,194 @@
+/* test_proposed_writes.c - nothing overtakes what its connection has
+ * written. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/request/requests.h"
+#include "node/core/request/slot_hints.h"
+#include "tests/sim/trial.h"
+
+static struct trial t;
+
+static struct reply last_reply;
+
+static void note_reply(void *arg UNUSED, struct sim_node *n UNUSED,
+                       const struct effect *e)
+{
+    last_reply = e->reply.reply;
+}
+
+static void send_from(struct sim_node *n, uint64_t generation,
+                      struct request *q)
+{
+    q->from = (struct origin){.conn = generation << 32 | 50, .id = 1};
+    q->deadline = (instant){t.c.now + 1000};
+    loop_request(&t.c, &n->loops[0], q);
+    trial_run(&t, 100);
+}
+
+/* Would break: a large write of a closed connection would make the shard forget
+ * what the next one in its place has sent, whose reads then miss that. */
+static void a_place_is_its_latest_connections(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct request q = {.operation = {.op = OP_SET, .key = slice_str("k"),
+                                      .value = slice_str("v")}};
+    struct sim_node *leader;
+
+    (void)state;
+    trial_start(&t, &o);
+    leader = trial_elect(&t, 1);
+    t.c.judge.replied = note_reply;
+    send_from(leader, 78, &q);
+    assert_int_equal(last_reply.status, STATUS_OK);
+    send_from(leader, 77, &q);
+    assert_int_equal(last_reply.status, STATUS_NOT_LEADER);
+    send_from(leader, 79, &q);
+    assert_int_equal(last_reply.status, STATUS_OK);
+    trial_release(&t);
+}
+
+/* Would break: the same by a request that waited for a slot that moves. */
+static void a_place_stays_its_own_while_slots_move(void **state)
+{
+    static const struct session none;
+    const uint64_t earlier = UINT64_C(77) << 32 | 50;
+    const uint64_t later = UINT64_C(78) << 32 | 50;
+    const struct operation o = {.op = OP_SET, .key = slice_str("k")};
+    struct routed q = {.from = {.conn = earlier}, .operation = &o,
+                       .session = &none, .group = 2};
+    struct cluster_options options = trial_three();
+    struct replica *r;
+    struct shard *s;
+
+    (void)state;
+    options.groups = 2;
+    trial_start(&t, &options);
+    s = t.c.nodes[0].loops[0].shard;
+    r = trial_replica(&t.c.nodes[0], 1);
+    while (s->map->owner[q.slot] != 1)
+        q.slot++;
+    owners_told(s, q.slot, 2);
+    r->moved_seq = r->done_seq + 1; /* as if a batch were out */
+    sent_note(s, later, r, r->done_seq + 1);
+    assert_false(owners_overtakes(s, &q));
+    assert_int_equal(sent_last(s, later, r), r->done_seq + 1);
+    q.from.conn = later;
+    assert_true(owners_overtakes(s, &q));
+    trial_release(&t);
+}
+
+static struct reply step_forward(struct sim_node *at, uint32_t from,
+                                 struct forward *f, uint32_t *refused)
+{
+    struct shard *s = at->loops[0].shard;
+    struct event e = {.type = EVENT_PEER_FRAME};
+    struct peer *p = peers_find(s, from, 0);
+    struct buf b = {0};
+    struct reader r;
+    enum item_type type;
+    struct slice body;
+    struct reply reply = {.status = STATUS_OK}; /* no answer yet: taken */
+    uint64_t id;
+
+    buf_clear(&p->out[CHANNEL_BULK]);
+    f->id++;
+    forward_encode(&b, f);
+    e.now = (instant){t.c.now};
+    e.frame.node = from;
+    e.frame.items = buf_slice(&b);
+    shard_step(s, &e, &at->loops[0].fx);
+    r = reader_of(buf_slice(&p->out[CHANNEL_BULK]));
+    while (item_next(&r, &type, &body))
+        if (type == ITEM_FORWARD_REPLY)
+            assert_true(forward_reply_decode(body, &id, refused, &reply));
+    buf_clear(&p->out[CHANNEL_BULK]);
+    buf_release(&b);
+    return reply;
+}
+
+/* A write that was refused can be sent again; one that was sent behind it,
+ * before anybody could know, must not be executed before it. */
+static void what_was_sent_behind_a_refused_write_is_refused_too(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct forward f = {.remaining_ms = 1000,
+                        .operation = {.op = OP_SET, .value = slice_str("v")}};
+    struct sim_node *leader;
+    struct shard *s;
+    uint32_t from, refused = 0;
+
+    (void)state;
+    trial_start(&t, &o);
+    leader = trial_elect(&t, 1);
+    from = trial_other(&t, leader)->id;
+    s = leader->loops[0].shard;
+    f.operation.key = slice_str(t.clients.keys[0]);
+    s->nearly_full = true;
+    assert_int_equal(step_forward(leader, from, &f, &refused).status,
+                     STATUS_DISK_FULL);
+    assert_int_equal(refused, 1);
+    s->nearly_full = false;
+    assert_int_equal(step_forward(leader, from, &f, &refused).status,
+                     STATUS_NOT_LEADER);
+    assert_int_equal(refused, 2);
+    f.seen = 1; /* the first is known there now, the second is not */
+    assert_int_equal(step_forward(leader, from, &f, &refused).status,
+                     STATUS_NOT_LEADER);
+    f.seen = 3;
+    assert_int_equal(step_forward(leader, from, &f, &refused).status,
+                     STATUS_OK);
+    assert_int_equal(proposals_open_empty(
+                         &trial_replica(leader, 1)->proposals),
+                     false);
+    assert_int_equal(refused, 3);
+    /* Reads overtake nobody. */
+    s->nearly_full = true;
+    step_forward(leader, from, &f, &refused);
+    f.operation = (struct operation){.op = OP_GET, .key = f.operation.key};
+    assert_int_equal(step_forward(leader, from, &f, &refused).status,
+                     STATUS_OK);
+    assert_int_equal(refused, 4);
+    s->nearly_full = false;
+    trial_release(&t);
+}
+
+/* The first may yet turn out to be overwritten, and be sent again. */
+static void behind_an_undecided_write_nothing_goes_elsewhere(void **state)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *old;
+    size_t first, second, third;
+
+    (void)state;
+    trial_start(&t, &o);
+    old = trial_elect(&t, 1);
+    t.clients.deadline_ms = 60000;
+    trial_isolate(&t, old, true);
+    first = trial_ask(&t, old, OP_SET, 0);
+    trial_run(&t, 5000); /* it is deposed, the others have a leader */
+    assert_int_equal(trial_past(&t, first)->state, PAST_PENDING);
+    second = trial_ask(&t, old, OP_SET, 0);
+    trial_run(&t, 5);
+    assert_int_equal(trial_past(&t, second)->status, STATUS_NOT_LEADER);
+    trial_isolate(&t, old, false);
+    cluster_heal(&t.c);
+    trial_run(&t, 5000);
+    assert_int_equal(trial_past(&t, first)->status, STATUS_NOT_LEADER);
+    third = trial_ask(&t, old, OP_SET, 0);
+    trial_run(&t, 2000);
+    assert_int_equal(trial_past(&t, third)->status, STATUS_OK);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_place_is_its_latest_connections),
+        cmocka_unit_test(a_place_stays_its_own_while_slots_move),
+        cmocka_unit_test(what_was_sent_behind_a_refused_write_is_refused_too),
+        cmocka_unit_test(behind_an_undecided_write_nothing_goes_elsewhere),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

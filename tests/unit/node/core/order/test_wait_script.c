@@ -1,0 +1,47 @@
+/* test_wait_script.c - a connection's requests around its scripts. */
+#include "tests/unit/node/core/scripting.h"
+
+/* Broken: a pipeline's GET does not see its EVAL, or its EVAL not its INCR. */
+static void a_pipeline_keeps_its_order(void **state UNUSED)
+{
+    static const char steps[] = "iwwgirwgsiwsgwii";
+    int64_t n = 0;
+
+    for (unsigned round = 0; round < 2; round++) {
+        struct sim_node *door = round ? follower : leader;
+        unsigned first = n_asked;
+        for (const char *at = steps; *at; at++)
+            if (*at == 'i' || *at == 'g')
+                plain(door, 0, *at == 'i' ? OP_INCR : OP_GET);
+            else
+                script(door, 0, *at == 'r' ? "r" : *at == 'w' ? "rw" : "srw");
+        for (unsigned i = 0; steps[i]; i++) {
+            int64_t got = number_of(&told[first + i]);
+            n += steps[i] != 'g' && steps[i] != 'r';
+            /* A read may see the write behind it: doors see to that. */
+            assert_in_range(got, n, n + (steps[i] == 'g' ? 2 : 0));
+        }
+    }
+}
+
+/* Broken: the script is sent again, and comes behind the write. */
+static void behind_a_refused_script_nothing_is_executed(void **state UNUSED)
+{
+    script(follower, 0, "ssssssssssssssssssssrw");
+    trial_run(&t, 1000);
+    plain(follower, 0, OP_INCR);
+    wait_for_all();
+    assert_int_not_equal(told[0].status, STATUS_OK);
+    assert_int_equal(told[1].status, STATUS_NOT_LEADER);
+    assert_int_equal(number_of(plain(follower, 0, OP_INCR)), 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SCRIPTING_TEST(a_pipeline_keeps_its_order),
+        SCRIPTING_TEST(behind_a_refused_script_nothing_is_executed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

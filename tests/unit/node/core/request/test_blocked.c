@@ -1,0 +1,433 @@
+/* test_blocked.c - who waits at a leader, in a simulated cluster. */
+#include "tests/unit/node/core/slot_moves.h"
+
+#include "node/core/request/blocked.h"
+#include "node/core/shard_state.h"
+#include "node/core/watch/watches.h"
+#include "proto/call/calls.h"
+#include "proto/op/await.h"
+#include "proto/slot.h"
+
+enum { WAITS = 6, CALM_MS = 300 };
+#define WAIT_CONN (UINT64_C(1) << 32 | 62)
+
+static struct trial t;
+static const struct slice key = {(const uint8_t *)"jobs", 4};
+
+/* By their ids; the last one gets the answers that nobody looks at. */
+static struct {
+    unsigned answers;
+    enum status status;
+    uint64_t version;
+    unsigned deeds;
+} waits[WAITS + 1];
+static unsigned gaps;
+
+static void replied(void *arg, struct sim_node *n, const struct effect *e)
+{
+    const struct reply *r = &e->reply.reply;
+    uint64_t i = e->reply.to.id;
+    struct deed_row row;
+    struct deeds d;
+
+    if (e->reply.to.conn != WAIT_CONN) {
+        asking_replied(arg, n, e);
+        return;
+    }
+    waits[i].answers++;
+    waits[i].status = r->status;
+    waits[i].version = r->version;
+    if (!r->has_value || e->reply.op != OP_AWAIT)
+        return;
+    assert_int_equal(deeds_decode(r->value, &d), STATUS_OK);
+    gaps += d.missing;
+    while (deeds_next(&d, &row))
+        waits[i].deeds++;
+}
+
+static uint32_t group(void)
+{
+    return moves_map()->owner[slot_of(key)];
+}
+
+/* Gives the leader of the key's group. */
+static struct sim_node *begin(void)
+{
+    struct cluster_options o = trial_three();
+
+    o.groups = 2;
+    memset(waits, 0, sizeof waits);
+    trial_start(&t, &o);
+    asking_begin(&t);
+    t.c.judge.replied = replied;
+    trial_run(&t, 5000); /* leaders are where they stay */
+    return trial_elect(&t, group());
+}
+
+static void end(void)
+{
+    assert_int_equal(gaps, 0);
+    asking_end();
+    trial_release(&t);
+}
+
+static void send_await(struct sim_node *door, struct await a, uint64_t ms)
+{
+    uint8_t room[AWAIT_BYTES];
+    const struct request q = {
+        .from = {.conn = WAIT_CONN, .id = a.kind == AWAIT_OVER ? WAITS : a.id},
+        .operation = await_encode(&a, room),
+        .deadline = {t.c.now + ms}};
+
+    if (a.kind != AWAIT_OVER)
+        waits[a.id].answers = 0;
+    loop_request(&t.c, &door->loops[0], &q);
+}
+
+static void waits_for(struct sim_node *door, unsigned i, uint64_t since,
+                      uint32_t takes)
+{
+    send_await(door, (struct await){.kind = AWAIT_ELEMENTS, .id = i, .key = key,
+                                    .type = LAYOUT_TYPE_LIST, .since = since,
+                                    .takes = takes}, AWAIT_MS);
+    trial_run(&t, 20);
+}
+
+static void is_over(struct sim_node *door, unsigned i)
+{
+    send_await(door, (struct await){.kind = AWAIT_OVER, .id = i, .key = key},
+               AWAIT_MS);
+}
+
+/* A call on the key; `word` may be NULL. */
+static void call(const char *name, const char *word)
+{
+    const struct slice words[] = {slice_str(name), key,
+                                  slice_str(word ? word : "")};
+    const struct call_words w = {call_kind_named(words[0]), words,
+                                 word ? 3 : 2};
+    struct buf value = {0};
+    struct operation o;
+
+    call_encode(&w, 0, &value, &o);
+    assert_int_equal(ask_op(trial_elect(&t, group()), "", o, NULL)->status,
+                     STATUS_OK);
+    buf_release(&value);
+}
+
+/* In a moment: a letter for each, 'w' if it is woken, '-' if it was not
+ * answered, else 'x'. */
+static void they_are(const char *expected)
+{
+    char is[WAITS + 1] = "";
+
+    trial_run(&t, CALM_MS / 3);
+    for (unsigned i = 0; expected[i]; i++) {
+        assert_in_range(waits[i].answers, 0, 1);
+        is[i] = (char)(!waits[i].answers ? '-' : waits[i].status ? 'x' : 'w');
+    }
+    assert_string_equal(is, expected);
+}
+
+static unsigned kept_by(struct sim_node *n)
+{
+    return blocked_count(n->loops[0].shard->blocked);
+}
+
+/* Broken: all who wait race for one element, and the nearest always wins. */
+static void as_many_are_woken_as_there_are_elements(void **state UNUSED)
+{
+    struct sim_node *leader = begin(), *other = trial_other(&t, leader);
+
+    waits_for(leader, 2, 30, 2);
+    waits_for(other, 0, 10, 1);
+    waits_for(leader, 3, 30, 1);
+    waits_for(other, 1, 20, 1);
+    call("sadd", "another type");
+    call("del", NULL);
+    they_are("----");
+    call("rpush", "a");
+    they_are("w---");
+    call("lpop", NULL);
+    is_over(other, 0);
+    they_are("w---");
+    call("rpush", "b");
+    call("rpush", "c");
+    call("rpush", "d");
+    they_are("www-");
+    is_over(other, 1); /* without having taken it */
+    they_are("wwww");
+    end();
+}
+
+/* Broken: an element lies there while others wait, as one did not take it; who
+ * found it gone has to queue behind all. */
+static void who_takes_nothing_is_passed_over_or_waits_on(void **state UNUSED)
+{
+    struct sim_node *leader = begin();
+
+    waits_for(leader, 0, 10, 1);
+    waits_for(leader, 1, 10, 1);
+    call("rpush", "a");
+    they_are("w-");
+    call("lpop", NULL);
+    waits_for(leader, 0, 10, 1);
+    call("rpush", "b");
+    they_are("w-");
+    trial_run(&t, AWAIT_CLAIM_MS + CALM_MS);
+    they_are("ww");
+    trial_run(&t, AWAIT_CLAIM_MS + CALM_MS);
+    assert_int_equal(kept_by(leader), 0);
+    waits_for(leader, 2, 10, 1); /* it is there by now */
+    they_are("www");
+    end();
+}
+
+/* Broken: clients wait for ever at a node that leads no more, or is silent. */
+static void who_waits_at_a_former_leader_is_told(void **state UNUSED)
+{
+    struct sim_node *leader = begin(), *other = trial_other(&t, leader);
+
+    waits_for(leader, 0, 10, 1);
+    waits_for(other, 1, 20, 1);
+    trial_isolate(&t, leader, true);
+    trial_run(&t, 8000);
+    they_are("xx");
+    assert_int_equal(kept_by(leader), 0);
+    waits_for(other, 1, 20, 1);
+    call("rpush", "a");
+    they_are("xw");
+    end();
+}
+
+/* Broken: the waits of a dead node's clients are served, a second for each. */
+static void nothing_is_kept_for_the_clients_of_a_dead_node(void **state UNUSED)
+{
+    struct sim_node *leader = begin(), *other = trial_other(&t, leader);
+
+    for (unsigned i = 0; i < 3; i++)
+        waits_for(other, i, 10, 1);
+    waits_for(leader, 3, 20, 1);
+    trial_isolate(&t, other, true);
+    trial_run(&t, 3000);
+    call("rpush", "a");
+    trial_run(&t, CALM_MS);
+    assert_true(waits[3].answers == 1 && waits[3].status == STATUS_OK);
+    end();
+}
+
+/* Broken: clients wait for ever behind a slot that has moved. */
+static void a_wait_ends_where_its_slot_goes_away(void **state UNUSED)
+{
+    struct sim_node *other = trial_other(&t, begin());
+    uint64_t move = moves_map()->next_move;
+
+    waits_for(other, 0, 10, 1);
+    moves_one(slot_of(key), 3 - group());
+    moves_wait(move);
+    they_are("x");
+    assert_int_equal(waits[0].status, STATUS_MOVED);
+    trial_run(&t, 1000);
+    waits_for(other, 0, 10, 1);
+    they_are("-");
+    call("rpush", "a");
+    they_are("w");
+    end();
+}
+
+/* Broken: waits that nobody ends stay for ever; a reader is woken by what he
+ * has seen, again and again. */
+static void a_change_wakes_who_has_not_seen_it(void **state UNUSED)
+{
+    struct sim_node *leader = begin();
+    struct await a = {.kind = AWAIT_CHANGE, .key = key,
+                      .type = LAYOUT_TYPE_LIST};
+
+    call("rpush", "a");
+    send_await(leader, a, AWAIT_MS);
+    they_are("w");
+    a.after = waits[0].version;
+    for (a.id = 1; a.id < 4; a.id++)
+        send_await(leader, a, a.id == 3 ? 500 : AWAIT_MS);
+    they_are("w---");
+    trial_run(&t, 1000);
+    assert_int_equal(waits[3].status, STATUS_TIMEOUT);
+    call("rpush", "b");
+    they_are("wwwx");
+    assert_int_equal(kept_by(leader), 0);
+    end();
+}
+
+/* Broken: what was done between two leaders is not told, or twice. */
+static void deeds_go_on_at_the_next_leader(void **state UNUSED)
+{
+    struct sim_node *leader = begin(), *other = trial_other(&t, leader);
+    struct await a = {.kind = AWAIT_DEEDS, .group = group(),
+                      .after = AWAIT_FROM_NOW};
+
+    call("set", "before");
+    send_await(other, a, AWAIT_MS);
+    they_are("w");
+    a.after = waits[0].version;
+    send_await(other, a, AWAIT_MS);
+    they_are("-");
+    call("set", "1");
+    they_are("w");
+    a.after = waits[0].version;
+    call("set", "2");
+    trial_isolate(&t, leader, true);
+    trial_run(&t, 8000);
+    call("set", "3");
+    send_await(other, a, AWAIT_MS);
+    they_are("w");
+    assert_int_equal(waits[0].deeds, 3);
+    end();
+}
+
+/* ---- workers in a storm ---- */
+
+/* They do as a door does, but without a deadline that would mend a wait that
+ * was forgotten. */
+static struct {
+    bool out, pops;
+} workers[WAITS];
+
+static void send_call(struct sim_node *door, uint64_t id, const char *name,
+                      const char *word)
+{
+    const struct slice words[] = {slice_str(name), key, slice_str(word)};
+    const struct call_words w = {call_kind_named(words[0]), words, 3};
+    struct request q = {.from = {.conn = WAIT_CONN, .id = id},
+                        .deadline = {t.c.now + 2000}};
+    struct buf value = {0};
+
+    waits[id].answers = 0;
+    call_encode(&w, 0, &value, &q.operation);
+    loop_request(&t.c, &door->loops[0], &q);
+    buf_release(&value);
+}
+
+static struct sim_node *door_of(unsigned worker)
+{
+    return &t.c.nodes[worker % t.c.o.nodes];
+}
+
+static void work(uint64_t ms)
+{
+    for (uint64_t end = t.c.now + ms; t.c.now < end; trial_run(&t, 20))
+        for (unsigned i = 0; i < WAITS; i++) {
+            if (workers[i].out && !waits[i].answers)
+                continue;
+            assert_in_range(waits[i].answers, 0, 1);
+            workers[i].pops =
+                workers[i].out && !workers[i].pops && !waits[i].status;
+            workers[i].out = true;
+            if (workers[i].pops)
+                send_call(door_of(i), i, "lpop", "1");
+            else
+                send_await(door_of(i), (struct await){
+                    .kind = AWAIT_ELEMENTS, .id = i, .key = key, .takes = 1,
+                    .type = LAYOUT_TYPE_LIST}, 3000000);
+        }
+}
+
+static void misfortune(struct rng *rng)
+{
+    struct sim_node *n = &t.c.nodes[rng_below(rng, t.c.o.nodes)];
+    uint64_t how = rng_below(rng, 3);
+
+    if (how == 0 && !moves_map()->n_moves) {
+        moves_one(slot_of(key), 3 - group());
+    } else if (how == 1) {
+        trial_isolate(&t, n, true);
+        work(rng_below(rng, 3000));
+        trial_isolate(&t, n, false);
+    } else {
+        start_crash(&t.c, n);
+        start_node(&t.c, n);
+        for (unsigned i = 0; i < WAITS; i++)
+            workers[i].out &= door_of(i) != n;
+    }
+}
+
+/* Broken: after some order of leaders, moves and pushes elements lie there
+ * while workers wait; or a wait is answered twice. */
+static void nobody_sleeps_beside_an_element_after_a_storm(void **state UNUSED)
+{
+    struct rng rng;
+
+    begin();
+    rng_init(&rng, 7);
+    for (unsigned round = 0; round < 25; round++) {
+        for (unsigned i = 0; i < 4; i++) {
+            send_call(door_of(i + round), WAITS, "rpush", "job");
+            work(rng_below(&rng, 30));
+        }
+        misfortune(&rng);
+        send_call(door_of(round), WAITS, "rpush", "job");
+        work(9000);
+        assert_int_equal(
+            ask_op(trial_elect(&t, group()), "",
+                   (struct operation){.op = OP_GET, .flags = OPERATION_META,
+                                      .key = key}, NULL)->status,
+            STATUS_NOT_FOUND);
+        assert_int_equal(kept_by(trial_elect(&t, group())), WAITS);
+    }
+    end();
+}
+
+/* Broken: a new subscriber hears what a new leader has yet to apply again. */
+static void now_is_behind_all_that_was_acknowledged(void **state UNUSED)
+{
+    struct await a = {.kind = AWAIT_DEEDS, .after = AWAIT_FROM_NOW};
+    uint64_t last;
+
+    (void)begin();
+    a.group = group();
+    for (unsigned i = 0; i < 5; i++)
+        call("set", "old");
+    last = trial_replica(trial_elect(&t, a.group), a.group)
+               ->watched->recent.through;
+    for (unsigned i = 0; i < 3; i++)
+        start_crash(&t.c, &t.c.nodes[i]);
+    for (unsigned i = 0; i < 3; i++)
+        start_node(&t.c, &t.c.nodes[i]);
+    while (!trial_leader(&t, a.group))
+        trial_run(&t, 1);
+    send_await(trial_leader(&t, a.group), a, AWAIT_MS);
+    they_are("w");
+    assert_true(waits[0].version >= last);
+    end();
+}
+
+/* Broken: after a rollback a subscriber silently hears nothing for a while. */
+static void a_place_beyond_the_history_is_a_gap(void **state UNUSED)
+{
+    struct sim_node *leader = begin();
+    const struct await a = {.kind = AWAIT_DEEDS, .group = group(),
+                            .after = UINT64_C(1) << 40};
+
+    send_await(trial_other(&t, leader), a, AWAIT_MS);
+    they_are("w");
+    assert_true(waits[0].version < a.after);
+    assert_int_equal(gaps, 1);
+    gaps = 0;
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(as_many_are_woken_as_there_are_elements),
+        cmocka_unit_test(who_takes_nothing_is_passed_over_or_waits_on),
+        cmocka_unit_test(who_waits_at_a_former_leader_is_told),
+        cmocka_unit_test(nothing_is_kept_for_the_clients_of_a_dead_node),
+        cmocka_unit_test(a_wait_ends_where_its_slot_goes_away),
+        cmocka_unit_test(a_change_wakes_who_has_not_seen_it),
+        cmocka_unit_test(deeds_go_on_at_the_next_leader),
+        cmocka_unit_test(nobody_sleeps_beside_an_element_after_a_storm),
+        cmocka_unit_test(now_is_behind_all_that_was_acknowledged),
+        cmocka_unit_test(a_place_beyond_the_history_is_a_gap),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,549 @@
+/* test_large_write.c - large writes are sent in parts, others do not wait. */
+#include "tests/unit/node/core/slot_moves.h"
+
+#include "node/core/request/large_write.h"
+#include "node/core/request/requests.h"
+#include "node/core/request/slot_hints.h"
+#include "proto/slot.h"
+
+enum { PART = 200, SIZE = 9000 };
+
+static struct trial t;
+static struct buf value;
+
+static void start_with(const struct cluster_options *o)
+{
+    trial_start(&t, o);
+    trial_run(&t, 1000);
+    asking_begin(&t);
+    buf_clear(&value);
+    memset(buf_grow(&value, SIZE), 'v', SIZE);
+}
+
+static void start(size_t part_bytes)
+{
+    struct cluster_options o = trial_three();
+
+    o.part_bytes = part_bytes;
+    start_with(&o);
+}
+
+static void end(void)
+{
+    trial_judge(&t);
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        assert_int_equal(asking_rows(&t.c.nodes[i], 1, LAYOUT_PART), 0);
+    trial_release(&t);
+    asking_end();
+    buf_release(&value);
+}
+
+static struct operation set(const char *key)
+{
+    return (struct operation){.op = OP_SET, .key = slice_str(key),
+                              .value = buf_slice(&value)};
+}
+
+static void is_there(struct sim_node *n, const char *key)
+{
+    struct operation get = {.op = OP_GET, .key = slice_str(key)};
+    const struct reply *r = ask_op(n, "", get, NULL);
+
+    assert_int_equal(r->status, STATUS_OK);
+    assert_true(slice_equal(r->value, buf_slice(&value)));
+}
+
+/* The largest payload of the group's log on the leader. */
+static size_t largest_entry(void)
+{
+    const struct group *g = trial_replica(trial_elect(&t, 1), 1)->raft;
+    size_t largest = 0;
+
+    for (uint64_t i = group_first(g); i <= group_last(g); i++) {
+        const struct group_entry *e = group_entry_at(g, i);
+        if (e && e->payload)
+            largest = MAX_OF(largest, (size_t)e->payload->size);
+    }
+    return largest;
+}
+
+static void it_goes_in_parts_through_any_node(void **state)
+{
+    (void)state;
+    start(PART);
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        value.data[0] = (uint8_t)('a' + i);
+        assert_int_equal(ask_op(&t.c.nodes[i], "", set("k"), NULL)->status,
+                         STATUS_OK);
+        is_there(&t.c.nodes[(i + 1) % t.c.o.nodes], "k");
+    }
+    assert_true(largest_entry() < SIZE / 4);
+    end();
+}
+
+static void set_full(bool full)
+{
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        t.c.nodes[i].nearly_full = full;
+    trial_run(&t, 200);
+}
+
+/* Broken: what is kept free for deletes and elections would be filled by large
+ * values alone, or who sends one would be told at his deadline only. */
+static void a_full_disk_refuses_it_at_once(void **state)
+{
+    struct operation o;
+
+    (void)state;
+    start(PART);
+    set_full(true);
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        o = set("k");
+        asking_send(&t.c.nodes[i], "", &o, NULL);
+        trial_wait(&t, 500, asking_answered, NULL, "a refusal");
+        assert_int_equal(asking.reply.status, STATUS_DISK_FULL);
+    }
+    set_full(false);
+    assert_int_equal(ask_op(&t.c.nodes[0], "", set("k"), NULL)->status,
+                     STATUS_OK);
+    end();
+}
+
+/* An older release would stop at such an entry. */
+static void who_does_not_know_parts_gets_none(void **state)
+{
+    (void)state;
+    start(0);
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        t.c.nodes[i].loops[0].shard->o.part_bytes = PART;
+    assert_int_equal(ask_op(&t.c.nodes[0], "", set("k"), NULL)->status,
+                     STATUS_OK);
+    is_there(&t.c.nodes[1], "k");
+    assert_true(largest_entry() > SIZE);
+    end();
+}
+
+struct small {
+    uint64_t conn;
+    bool answered;
+};
+static struct small other;
+
+static void replied(void *arg, struct sim_node *n, const struct effect *e)
+{
+    if (e->reply.to.conn == other.conn) {
+        assert_int_equal(e->reply.reply.status, STATUS_OK);
+        other.answered = true;
+        return;
+    }
+    asking_replied(arg, n, e);
+}
+
+static bool small_answered(struct trial *of UNUSED, void *arg UNUSED)
+{
+    return other.answered;
+}
+
+static void send_small(struct sim_node *n, uint64_t conn)
+{
+    struct request q = {.from = {.conn = conn, .id = 1},
+                        .operation = {.op = OP_SET, .key = slice_str("k"),
+                                      .value = slice_str("small")},
+                        .deadline = {t.c.now + 2000}};
+
+    other = (struct small){.conn = conn};
+    t.c.judge.replied = replied;
+    loop_request(&t.c, &n->loops[0], &q);
+}
+
+/* Broken: everybody's writes would take as long as the large one. */
+static void others_go_between_the_parts(void **state)
+{
+    struct operation o;
+    struct sim_node *n;
+
+    (void)state;
+    start(PART);
+    n = trial_elect(&t, 1);
+    o = set("k");
+    asking_send(n, "", &o, NULL);
+    send_small(n, UINT64_C(1) << 32 | 62);
+    trial_wait(&t, 1000, small_answered, NULL, "a small write");
+    assert_false(asking.answered);
+    assert_int_equal(asking_wait()->status, STATUS_OK);
+    is_there(n, "k"); /* which was last */
+    end();
+}
+
+/* How long a large write takes while others write, or do not. */
+static uint64_t time_taken(struct sim_node *n, bool others)
+{
+    struct operation o = set("k");
+    uint64_t begin;
+
+    trial_run(&t, 200);
+    begin = t.c.now;
+    other = (struct small){.answered = true};
+    asking_send(n, "", &o, NULL);
+    while (!asking.answered) {
+        if (others && other.answered)
+            send_small(n, UINT64_C(1) << 32 | 62);
+        trial_run(&t, 1);
+    }
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    return t.c.now - begin;
+}
+
+/* Broken: logs and disks do nothing but parts, and each small write waits for
+ * some; or who is alone rests for nobody. */
+static void it_leaves_half_of_the_time_to_others(void **state)
+{
+    struct sim_node *n;
+    uint64_t alone, beside;
+
+    (void)state;
+    start(PART);
+    n = trial_elect(&t, 1);
+    alone = time_taken(n, false);
+    beside = time_taken(n, true);
+    assert_in_range(beside, alone * 3 / 2, alone * 5);
+    assert_true(time_taken(n, false) < alone * 5 / 4);
+    end();
+}
+
+/* What a client sends behind its large write comes behind it. */
+static void the_same_connection_keeps_its_order(void **state)
+{
+    struct operation get = {.op = OP_GET, .key = slice_str("k")};
+    struct operation o;
+
+    (void)state;
+    start(PART);
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        struct sim_node *n = &t.c.nodes[i];
+        o = set("k");
+        asking_send(n, "", &o, NULL);
+        o.value = slice_str("later");
+        asking_send(n, "", &o, NULL);
+        asking_send(n, "", &get, NULL);
+        assert_int_equal(asking_wait()->status, STATUS_OK);
+        assert_slice(asking.reply.value, "later");
+    }
+    end();
+}
+
+/* Broken: of several in a row all but the first would be one entry each. */
+static void those_behind_it_go_in_parts_too(void **state)
+{
+    struct operation o, get = {.op = OP_GET, .key = slice_str("k")};
+
+    (void)state;
+    start(PART);
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        for (int c = 'a'; c < 'c'; c++) {
+            value.data[0] = (uint8_t)c;
+            o = set("k");
+            asking_send(&t.c.nodes[i], "", &o, NULL);
+        }
+        asking_send(&t.c.nodes[i], "", &get, NULL);
+        assert_int_equal(asking_wait()->status, STATUS_OK);
+        assert_true(slice_equal(asking.reply.value, buf_slice(&value)));
+    }
+    assert_true(largest_entry() < SIZE / 4);
+    end();
+}
+
+/* Parts can be repeated: neither a leader's end nor a lost connection ends it.
+ */
+static void another_leader_goes_on(void **state)
+{
+    struct sim_node *leader, *n;
+    struct operation o;
+
+    (void)state;
+    start(PART);
+    leader = trial_elect(&t, 1);
+    n = trial_other(&t, leader);
+    o = set("k");
+    asking_send(n, "", &o, NULL);
+    while (!trial_replica(leader, 1)->machine.parts.n)
+        trial_run(&t, 1);
+    assert_false(asking.answered);
+    start_crash(&t.c, leader);
+    trial_wait(&t, 5000, asking_answered, NULL, "an answer");
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    start_node(&t.c, leader);
+    is_there(leader, "k");
+    end();
+}
+
+/* Broken: large values for a group without a leader would take the room of
+ * those for others. */
+static void nobody_is_waited_for_who_is_not_there(void **state)
+{
+    struct operation o;
+    struct sim_node *n;
+
+    (void)state;
+    start(PART);
+    n = trial_other(&t, trial_elect(&t, 1));
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        if (&t.c.nodes[i] != n)
+            start_crash(&t.c, &t.c.nodes[i]);
+    trial_run(&t, 100);
+    o = set("k");
+    asking_send(n, "", &o, NULL);
+    trial_run(&t, 20);
+    assert_true(asking.answered);
+    assert_int_equal(asking.reply.status, STATUS_UNAVAILABLE);
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        if (&t.c.nodes[i] != n)
+            start_node(&t.c, &t.c.nodes[i]);
+    assert_int_equal(ask_op(n, "", o, NULL)->status, STATUS_OK);
+    end();
+}
+
+/* With no leader at all it was certainly not executed. */
+static void without_a_leader_it_is_refused_at_its_deadline(void **state)
+{
+    struct sim_node *n;
+    struct operation o;
+
+    (void)state;
+    start(PART);
+    n = trial_elect(&t, 1);
+    trial_isolate(&t, n, true);
+    o = set("k");
+    asking_send(n, "", &o, NULL);
+    trial_run(&t, 2200);
+    assert_true(asking.answered);
+    assert_int_equal(status_retry(asking.reply.status), RETRY_SAFE);
+    trial_isolate(&t, n, false);
+    /* The group drops what has come of it when its clock goes on. */
+    trial_run(&t, PARTS_IDLE_MS + 3000);
+    o.value = slice_str("v");
+    assert_int_equal(ask_op(n, "", o, NULL)->status, STATUS_OK);
+    end();
+}
+
+/* Would break: a write waits here, its slot gets another group, and the next
+ * write of the same key and connection is executed first: at once, or when a
+ * large write of that other group ends. */
+static void who_waits_behind_it_is_not_overtaken_by_way_of_another_group(
+    void **state)
+{
+    static const struct session none;
+    const struct operation small = {.op = OP_SET, .key = slice_str("k"),
+                                    .value = slice_str("v")};
+    struct cluster_options o = trial_three();
+    struct routed q = {.from = {.conn = ASKING_CONN}, .session = &none};
+    struct routed ending;
+    struct operation large;
+    struct effects *fx;
+    struct shard *s;
+    unsigned replies = 0;
+
+    (void)state;
+    o.part_bytes = PART;
+    o.groups = 2;
+    trial_start(&t, &o);
+    trial_elect(&t, 1);
+    trial_run(&t, 1000);
+    buf_clear(&value);
+    memset(buf_grow(&value, SIZE), 'v', SIZE);
+    large = set("k");
+    s = t.c.nodes[0].loops[0].shard;
+    fx = &t.c.nodes[0].loops[0].fx;
+    q.deadline = (instant){t.c.now + 5000};
+    q.group = 1;
+    while (s->map->owner[q.slot] != 1)
+        q.slot++;
+    q.operation = &large;
+    assert_true(large_takes(s, &q, fx));
+    do
+        q.slot++;
+    while (s->map->owner[q.slot] != 1);
+    q.operation = &small;
+    assert_true(large_takes(s, &q, fx));
+    owners_told(s, q.slot, 2);
+    q.group = 2;
+    assert_true(large_takes(s, &q, fx));
+    do
+        q.slot++;
+    while (s->map->owner[q.slot] != 2);
+    assert_false(large_takes(s, &q, fx));
+
+    q.from.conn++;
+    ending = q;
+    ending.operation = &large;
+    ending.deadline = s->now;
+    assert_true(large_takes(s, &ending, fx));
+    while (owners_group(s, q.slot) != 1)
+        q.slot++;
+    q.group = 1;
+    q.operation = &large;
+    assert_true(large_takes(s, &q, fx));
+    do
+        q.slot++;
+    while (owners_group(s, q.slot) != 1);
+    q.operation = &small;
+    assert_true(large_takes(s, &q, fx));
+    owners_told(s, q.slot, 2);
+    q.group = 2;
+    assert_true(large_takes(s, &q, fx));
+    large_turn(s, fx);
+    for (unsigned i = 0; i < fx->n; i++)
+        replies += fx->v[i].type == EFFECT_REPLY;
+    assert_int_equal(replies, 1); /* of `ending`: nothing stood behind it */
+    trial_release(&t);
+    buf_release(&value);
+}
+
+static enum status large_status;
+
+static void large_replied(void *arg, struct sim_node *n, const struct effect *e)
+{
+    if (e->reply.to.conn != other.conn) {
+        asking_replied(arg, n, e);
+        return;
+    }
+    large_status = e->reply.reply.status;
+    other.answered = true;
+}
+
+/* Broken: its parts are sent to the former group until its deadline. */
+static void it_follows_its_slot(void **state)
+{
+    struct cluster_options o = trial_three();
+    uint16_t slot = slot_of(slice_str("k"));
+    struct request q = {.from = {.conn = UINT64_C(1) << 32 | 62, .id = 1}};
+    struct sim_node *n;
+    uint32_t from;
+    uint64_t move;
+
+    (void)state;
+    o.part_bytes = PART;
+    o.groups = 2;
+    start_with(&o);
+    from = moves_map()->owner[slot];
+    move = moves_map()->next_move;
+    n = trial_other(&t, trial_elect(&t, from));
+    q.operation = set("k");
+    q.deadline = (instant){t.c.now + 60000};
+    other = (struct small){.conn = q.from.conn};
+    t.c.judge.replied = large_replied;
+    loop_request(&t.c, &n->loops[0], &q);
+    trial_isolate(&t, n, true); /* no part meets the handover */
+    trial_run(&t, 3000);
+    moves_one(slot, 3 - from);
+    moves_wait(move);
+    trial_isolate(&t, n, false);
+    trial_wait(&t, 5000, small_answered, NULL, "an answer");
+    assert_int_equal(large_status, STATUS_OK);
+    is_there(n, "k");
+    end();
+}
+
+/* Broken: after a few were given up the group takes none for 10 s. */
+static void those_that_were_left_make_room(void **state)
+{
+    const struct parts *parts;
+    struct sim_node *n;
+
+    (void)state;
+    start(PART);
+    n = trial_elect(&t, 1);
+    parts = &trial_replica(n, 1)->machine.parts;
+    other = (struct small){.conn = UINT64_C(1) << 32 | 62};
+    t.c.judge.replied = large_replied;
+    for (unsigned i = 1; i <= PARTS_VALUES_MAX; i++) {
+        struct request q = {.from = {.conn = other.conn, .id = i},
+                            .operation = set("k"),
+                            .deadline = {t.c.now + 3}};
+        loop_request(&t.c, &n->loops[0], &q);
+        trial_run(&t, 50);
+        assert_int_equal(parts->n, i);
+    }
+    trial_run(&t, 2500);
+    assert_int_equal(parts->n, PARTS_VALUES_MAX);
+    assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
+    is_there(n, "k");
+    end();
+}
+
+/* Of four parts, through `n`, which has a minute for it. */
+static void send_patiently(struct sim_node *n)
+{
+    struct request q = {.from = {.conn = ASKING_CONN, .id = ++asking.id},
+                        .operation = set("k"), .deadline = {t.c.now + 60000}};
+
+    q.operation.value.size = value.size = (size_t)4 * PART;
+    asking.answered = false;
+    loop_request(&t.c, &n->loops[0], &q);
+}
+
+/* Broken: each answer comes when its part has been given up. */
+static void it_advances_where_answers_take_seconds(void **state UNUSED)
+{
+    struct sim_node *leader, *n;
+
+    start(PART);
+    leader = trial_elect(&t, 1);
+    n = trial_other(&t, leader);
+    network_lag(&t.c, n->place, leader->place, 4500);
+    send_patiently(n);
+    trial_wait(&t, 30000, asking_answered, NULL, "an answer");
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    network_lag(&t.c, n->place, leader->place, 0);
+    is_there(leader, "k");
+    end();
+}
+
+/* Broken: who has learnt to wait long does so for a leader that is silent,
+ * while there is another one. */
+static void patience_ends_with_the_leader(void **state UNUSED)
+{
+    struct sim_node *leader, *n;
+
+    start(PART);
+    leader = trial_elect(&t, 1);
+    n = trial_other(&t, leader);
+    network_lag(&t.c, n->place, leader->place, 20000);
+    send_patiently(n);
+    trial_run(&t, 6500); /* its parts have 8 s from here */
+    assert_false(asking.answered);
+    leader->paused_until = t.c.now + 7000; /* its connections last */
+    trial_wait(&t, 5000, asking_answered, NULL, "an answer");
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    network_lag(&t.c, n->place, leader->place, 0);
+    network_hurry(&t.c);
+    trial_run(&t, PARTS_IDLE_MS + 10000);
+    is_there(n, "k");
+    trial_release(&t);
+    asking_end();
+    buf_release(&value);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_advances_where_answers_take_seconds),
+        cmocka_unit_test(patience_ends_with_the_leader),
+        cmocka_unit_test(it_goes_in_parts_through_any_node),
+        cmocka_unit_test(a_full_disk_refuses_it_at_once),
+        cmocka_unit_test(who_does_not_know_parts_gets_none),
+        cmocka_unit_test(others_go_between_the_parts),
+        cmocka_unit_test(it_leaves_half_of_the_time_to_others),
+        cmocka_unit_test(the_same_connection_keeps_its_order),
+        cmocka_unit_test(nobody_is_waited_for_who_is_not_there),
+        cmocka_unit_test(another_leader_goes_on),
+        cmocka_unit_test(without_a_leader_it_is_refused_at_its_deadline),
+        cmocka_unit_test(those_behind_it_go_in_parts_too),
+        cmocka_unit_test(
+            who_waits_behind_it_is_not_overtaken_by_way_of_another_group),
+        cmocka_unit_test(it_follows_its_slot),
+        cmocka_unit_test(those_that_were_left_make_room),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

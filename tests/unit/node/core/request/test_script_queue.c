@@ -1,0 +1,291 @@
+/* test_script_queue.c - scripts at the leader of their group. */
+#include "node/core/request/script_private.h"
+#include "tests/unit/node/core/scripting.h"
+
+#include "proto/given_up.h"
+#include "tests/sim/course.h"
+#include "tests/unit/proto/typed_call.h"
+
+static uint64_t entries(void)
+{
+    return trial_replica(leader, 1)->applied;
+}
+
+static struct session session_of(uint64_t sequence)
+{
+    return (struct session){
+        .client = {7}, .sequence = sequence,
+        .not_after = shard_clock(leader->loops[0].shard) + 60000};
+}
+
+/* All that were asked have added one each. */
+static void assert_counted(void)
+{
+    static bool seen[ASKED_MAX + 1];
+
+    wait_for_all();
+    memset(seen, 0, sizeof seen);
+    for (unsigned i = 0; i < n_asked; i++) {
+        int64_t n = number_of(&told[i]);
+        assert_in_range(n, 1, n_asked);
+        assert_false(seen[n]);
+        seen[n] = true;
+    }
+}
+
+/* Broken: a rate limiter commits once for each request, or says TRYAGAIN. */
+static void scripts_on_one_key_share_an_entry(void **state UNUSED)
+{
+    uint64_t before = entries();
+
+    for (unsigned i = 0; i < 600; i++)
+        script(i % 2 ? leader : follower, i % 50, "rw");
+    assert_counted();
+    assert_in_range(entries() - before, 1, 10);
+}
+
+/* Broken: a script overwrites what came between its read and its write; or it
+ * never gets its turn. */
+static void plain_writes_come_before_or_behind(void **state UNUSED)
+{
+    for (unsigned ms = 0; ms < 600; ms++) {
+        plain(leader, 0, OP_INCR);
+        plain(follower, 1, OP_INCR);
+        if (ms % 3 == 0)
+            script(leader, 2 + ms % 7, "rw");
+        if (ms == 10)
+            script(follower, 20, "rsw");
+        trial_run(&t, 1);
+    }
+    assert_counted();
+}
+
+/* Broken: two scripts that each take a place if KEYS finds one free both get
+ * the last; or, as any entry is in its way, one never gets its turn. */
+static void no_key_comes_between_a_list_and_its_entry(void **state UNUSED)
+{
+    static bool seen[ASKED_MAX];
+    struct told *lists[201];
+    unsigned n = 0;
+
+    for (unsigned ms = 0; ms < 600; ms++) {
+        plain(leader, 0, OP_INCR);
+        if (ms % 3 == 1)
+            script(leader, 2 + ms % 7, "rw"); /* in the same rounds */
+        if (ms % 3 == 0)
+            lists[n++] = script(leader, 2 + ms % 7, "ka");
+        if (ms == 10)
+            lists[n++] = script(follower, 20, "ksa");
+        trial_run(&t, 1);
+    }
+    wait_for_all();
+    for (unsigned i = 0; i < n_asked; i++)
+        assert_int_equal(told[i].status, STATUS_OK);
+    for (unsigned i = 0; i < n; i++) {
+        assert_in_range(lists[i]->number, 1, n);
+        assert_false(seen[lists[i]->number]);
+        seen[lists[i]->number] = true;
+    }
+    assert_int_equal(number_of(script(leader, 0, "k")), n);
+}
+
+/* Broken: it holds the group's writes back, again and again, in vain. */
+static void who_lists_too_slowly_is_refused(void **state UNUSED)
+{
+    struct told *slow = script(leader, 0, "kssssssa");
+
+    while (!slow->answered) {
+        struct told *write = plain(leader, 1, OP_INCR);
+        trial_run(&t, 50);
+        assert_true(write->answered);
+    }
+    assert_int_equal(slow->status, STATUS_BUSY);
+    trial_run(&t, 2000);
+    assert_int_equal(number_of(script(leader, 0, "k")), 0);
+}
+
+/* Broken: the second script of a round counts on a key that has expired for its
+ * entry, and makes it anew without a deadline: a rate limit holds for ever. */
+static void no_script_builds_on_what_expires_before_its_entry(
+    void **state UNUSED)
+{
+    for (unsigned i = 0; i < 4; i++)
+        script(leader, i, "ixd");
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(number_of(&told[i]), 1);
+    trial_run(&t, 100);
+    assert_int_equal(number_of(script(leader, 0, "r")), 0);
+}
+
+static void a_slow_script_holds_up_only_its_sender(void **state UNUSED)
+{
+    struct told *slow = script(follower, 0, "ssssr");
+    struct told *behind = script(follower, 0, "rw");
+    struct told *other = script(follower, 1, "rw");
+
+    assert_int_equal(number_of(other), 1);
+    assert_int_equal(number_of(plain(follower, 2, OP_INCR)), 2);
+    assert_false(slow->answered || behind->answered);
+    assert_int_equal(number_of(behind), 3);
+    assert_in_range(number_of(slow), 0, 2);
+}
+
+/* Broken: each is executed, or its messages are sent twice. */
+static void copies_get_the_first_result(void **state UNUSED)
+{
+    const struct session s = session_of(1);
+
+    script_as(leader, 0, "rwp", EVAL_FIRST, &s);
+    script_as(follower, 1, "rwp", 0, &s);
+    assert_int_equal(number_of(&told[0]), 1);
+    assert_int_equal(number_of(&told[1]), 1);
+    assert_int_equal(number_of(script_as(follower, 1, "rwp", 0, &s)), 1);
+    /* Also one that would not write this time. */
+    assert_int_equal(number_of(plain(leader, 0, OP_INCR)), 2);
+    assert_int_equal(number_of(script_as(leader, 1, "r", 0, &s)), 1);
+    assert_int_equal(t.c.count.published, 1);
+}
+
+/* Broken: it is taken for a check that has failed, and runs again and again. */
+static void behind_its_void_a_script_is_not_executed(void **state UNUSED)
+{
+    const struct session s = session_of(1);
+    uint64_t before;
+
+    ask(leader, 0, given_up_void(slice_str("n")), &s);
+    wait_for_all();
+    before = entries();
+    script_as(leader, 0, "rw", 0, &s);
+    wait_for_all();
+    assert_int_equal(told[1].status, told[0].status);
+    assert_int_equal(entries(), before + 1);
+    assert_int_equal(number_of(script(leader, 0, "r")), 0);
+}
+
+static void who_only_reads_needs_no_entry(void **state UNUSED)
+{
+    const struct session s = session_of(1);
+    struct told *x;
+    uint64_t before;
+
+    number_of(plain(leader, 0, OP_INCR));
+    before = entries();
+    x = script_as(follower, 1, "r", EVAL_FIRST, &s);
+    assert_int_equal(number_of(x), 1);
+    assert_int_equal(x->clock, 0); /* the group has not heard of its session */
+    assert_int_equal(entries(), before);
+}
+
+/* Broken: a script reads what another leader has overwritten long ago. */
+static void a_leader_that_is_cut_off_answers_no_script(void **state UNUSED)
+{
+    trial_isolate(&t, leader, true);
+    script(leader, 0, "r");
+    trial_run(&t, 20);
+    script(leader, 1, "rw");
+    script(leader, 2, "ssssssssrw");
+    wait_for_all();
+    assert_int_equal(status_retry(told[0].status), RETRY_SAFE);
+    assert_int_equal(status_retry(told[1].status), RETRY_SAFE);
+    assert_int_equal(status_retry(told[2].status), RETRY_SAFE);
+    trial_isolate(&t, leader, false);
+}
+
+/* Broken: it is executed when its sender was told that it never will be. */
+static void what_is_late_is_refused_with_all_behind_it(void **state UNUSED)
+{
+    script(leader, 0, "ssssssssssssssssssssrw");
+    trial_run(&t, 1000);
+    script(leader, 0, "rw");
+    wait_for_all();
+    assert_int_equal(told[0].status, STATUS_TIMEOUT);
+    assert_int_equal(told[1].status, STATUS_NOT_LEADER);
+    trial_run(&t, 2000);
+    assert_int_equal(number_of(script(leader, 0, "r")), 0);
+}
+
+/* Broken: the script is executed, and then the write before it, sent again. An
+ * entry that has done enough refuses its further calls when it is applied. */
+static void behind_a_refused_write_a_script_is_refused(void **state UNUSED)
+{
+    struct buf lines = {0}, room = {0};
+    struct told *write, *behind, *other;
+
+    for (unsigned i = 0; i < 70; i++)
+        buf_append(&lines, "LCS n n; ", 9);
+    buf_append(&lines, "INCR n", 7);
+    ask(leader, 0,
+        typed_exec((struct exec){0}, (const char *)lines.data, &room), NULL);
+    buf_clear(&room);
+    write = ask(leader, 1, typed_call("INCR n", &room), NULL);
+    behind = script(leader, 1, "rw");
+    other = script(leader, 2, "rw");
+    wait_for_all();
+    assert_int_equal(write->status, STATUS_BUSY);
+    assert_int_equal(status_retry(behind->status), RETRY_SAFE);
+    assert_int_equal(number_of(other), 2);
+    buf_release(&lines);
+    buf_release(&room);
+}
+
+static bool a_slow_one_is_at_the_front(void)
+{
+    const struct stage *g = loop_of(leader, 1)->shard->evaluations->stages;
+
+    return g && g->front && g->front->members[0]->slow;
+}
+
+/* Broken: when the hold of a slow script is over nobody looks at those that
+ * were there before it began, and they wait until it ends. */
+static void who_waits_goes_on_when_a_hold_is_over(void **state UNUSED)
+{
+    struct told *slow = script(leader, 0, "rssssw"), *last = NULL;
+
+    while (!a_slow_one_is_at_the_front()) { /* these make it run again */
+        last = script(leader, 1, "rw");
+        trial_run(&t, 1);
+    }
+    assert_false(last->answered);
+    trial_run(&t, 400); /* half of its time */
+    assert_true(last->answered);
+    assert_false(slow->answered);
+    assert_counted();
+}
+
+static void no_storm_makes_a_script_count_twice(void **state UNUSED)
+{
+    for (uint64_t seed = 1; seed <= 7; seed++) {
+        struct course x = course_wandering(seed, WANDER_SLOTS);
+        x.o.lists = seed > 4;
+        if (x.o.lists)
+            x.o.level = 0;
+        memset(x.askers, 0, sizeof x.askers);
+        x.askers[ROW_evaluations] = ASKERS_OF_ROW_MAX;
+        x.rounds = 1;
+        course_run(&t, &x);
+        assert_true(t.rows.count.row[ROW_evaluations] > 0);
+        trial_release(&t);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SCRIPTING_TEST(scripts_on_one_key_share_an_entry),
+        SCRIPTING_TEST(plain_writes_come_before_or_behind),
+        SCRIPTING_TEST(no_key_comes_between_a_list_and_its_entry),
+        SCRIPTING_TEST(who_lists_too_slowly_is_refused),
+        SCRIPTING_TEST(no_script_builds_on_what_expires_before_its_entry),
+        SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender),
+        SCRIPTING_TEST(copies_get_the_first_result),
+        SCRIPTING_TEST(behind_its_void_a_script_is_not_executed),
+        SCRIPTING_TEST(who_only_reads_needs_no_entry),
+        SCRIPTING_TEST(a_leader_that_is_cut_off_answers_no_script),
+        SCRIPTING_TEST(what_is_late_is_refused_with_all_behind_it),
+        SCRIPTING_TEST(behind_a_refused_write_a_script_is_refused),
+        SCRIPTING_TEST(who_waits_goes_on_when_a_hold_is_over),
+        cmocka_unit_test(no_storm_makes_a_script_count_twice),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,167 @@
+/* test_slot_hints.c - groups know who has a slot before the map does. */
+#include "tests/unit/node/core/slot_moves.h"
+
+#include "node/core/request/requests.h"
+#include "node/core/request/slot_hints.h"
+#include "proto/slot.h"
+
+static struct trial t;
+
+static void start(void)
+{
+    struct cluster_options o = trial_three();
+
+    o.groups = 2;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    trial_elect(&t, 1);
+    trial_elect(&t, 2);
+}
+
+static void end(void)
+{
+    trial_judge(&t);
+    trial_release(&t);
+    asking_end();
+}
+
+/* A slot of group 1 and another one. */
+static uint16_t slot_of_one(unsigned skip)
+{
+    uint16_t slot = 0;
+
+    while (moves_map()->owner[slot] != 1 || skip--)
+        slot++;
+    return slot;
+}
+
+/* Would break: while the meta group has no leader nobody finds slots that have
+ * moved; or a hint counts for ever, although the slot has gone on. */
+static void a_hint_counts_until_a_younger_map_comes(void **state)
+{
+    struct shard *s;
+    struct cluster_map *map;
+    uint16_t slot, other;
+
+    (void)state;
+    start();
+    s = t.c.nodes[0].loops[0].shard;
+    slot = slot_of_one(0);
+    other = slot_of_one(1);
+    assert_int_equal(owners_group(s, slot), 1);
+    owners_told(s, slot, 2);
+    assert_int_equal(owners_group(s, slot), 2);
+    assert_int_equal(owners_group(s, other), 1);
+    owners_told(s, slot, 99); /* there is no such group */
+    assert_int_equal(owners_group(s, slot), 2);
+    map = map_copy(s->map);
+    owners_map(s, map); /* the younger one says 1 */
+    assert_int_equal(owners_group(s, slot), 1);
+    map_free(map);
+    end();
+}
+
+static bool has_taken(struct trial *x UNUSED, void *arg)
+{
+    const struct replica *r = arg;
+
+    return r->machine.move.phase == MOVE_TAKEN;
+}
+
+/* Would break: until the map tells of a handover any other change of it has the
+ * group that took the slot refuse what is asked for it. */
+static void a_younger_map_that_does_not_know_yet_takes_nothing_back(
+    void **state)
+{
+    struct sim_node *n;
+    struct shard *s;
+    struct cluster_map *map;
+    uint16_t slot;
+
+    (void)state;
+    start();
+    n = trial_elect(&t, 2);
+    s = loop_of(n, 2)->shard;
+    slot = slot_of_one(0);
+    moves_one(slot, 2);
+    trial_wait(&t, 60000, has_taken, trial_replica(n, 2), "a handover");
+    assert_false(map_move_find(s->map, 1)->taken);
+    map = map_copy(s->map);
+    owners_map(s, map);
+    assert_int_equal(owners_group(s, slot), 2);
+    map_free(map);
+    moves_wait(1);
+    assert_int_equal(owners_group(s, slot), 2);
+    end();
+}
+
+/* Would break: an answer that was long on its way sends requests to a group
+ * that has given the slot away again. */
+static void what_is_older_than_the_last_change_is_no_hint(void **state)
+{
+    struct forwarded w = {.op = OP_GET, .group = 1};
+    struct shard *s;
+
+    (void)state;
+    start();
+    s = t.c.nodes[0].loops[0].shard;
+    w.slot = slot_of_one(0);
+    w.changes = s->owners.changes;
+    owners_heard(s, &w, 1); /* nothing new */
+    assert_int_equal(s->owners.changes, w.changes);
+    owners_told(s, slot_of_one(1), 2);
+    owners_heard(s, &w, 2);
+    assert_int_equal(owners_group(s, w.slot), 1);
+    w.changes = s->owners.changes;
+    owners_heard(s, &w, 2);
+    assert_int_equal(owners_group(s, w.slot), 2);
+    end();
+}
+
+/* Would break: a slot moves twice while a write is out to its first group, and
+ * a later one of the same connection overtakes it. */
+static void what_is_out_to_any_former_group_is_not_overtaken(void **state)
+{
+    static const struct session none;
+    const struct operation o = {.op = OP_SET, .key = slice_str("k")};
+    struct routed q = {.from = {.conn = ASKING_CONN}, .operation = &o,
+                       .session = &none};
+    struct forwarded w = {.op = OP_SET, .group = 1};
+    struct shard *s;
+
+    (void)state;
+    start();
+    s = t.c.nodes[0].loops[0].shard;
+    q.slot = w.slot = slot_of_one(0);
+    q.group = 1;
+    assert_false(owners_overtakes(s, &q));
+    chains_sent(&s->chains, ASKING_CONN, 1, 2);
+    s->owners.writes_out++;
+    w.changes = s->owners.changes;
+    owners_told(s, q.slot, 2);
+    q.group = 2;
+    assert_true(owners_overtakes(s, &q));
+    owners_told(s, q.slot, 1);
+    owners_told(s, q.slot, 2);
+    assert_true(owners_overtakes(s, &q));
+    q.from.conn++; /* another connection */
+    assert_false(owners_overtakes(s, &q));
+    q.from.conn--;
+    chains_answered(&s->chains, ASKING_CONN, 1);
+    owners_answered(s, &w);
+    assert_false(owners_overtakes(s, &q));
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_hint_counts_until_a_younger_map_comes),
+        cmocka_unit_test(
+            a_younger_map_that_does_not_know_yet_takes_nothing_back),
+        cmocka_unit_test(what_is_older_than_the_last_change_is_no_hint),
+        cmocka_unit_test(what_is_out_to_any_former_group_is_not_overtaken),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,151 @@
+/* test_shard_lookup.c - finding things in a shard; without a cluster around
+ * it. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/shard_state.h"
+
+enum { GROUPS = 9 };
+
+/* Of one node. Its replicas take no part: nothing here needs them to. */
+static struct shard *shard_of(const uint32_t *groups, unsigned n,
+                              struct effects *fx)
+{
+    const struct map_node node = {.id = 1, .directory = {1},
+                                  .client_address = "a:1",
+                                  .peer_address = "a:2", .weight = 1};
+    const struct map_plan plan = {.cluster = {1}, .nodes = &node,
+                                  .n_nodes = 1, .data_groups = GROUPS};
+    const struct shard_options o = {.node = 1, .seed = 1};
+    struct cluster_map *map;
+    struct shard *s;
+
+    assert_int_equal(map_initial(&plan, &map, NULL), STATUS_OK);
+    s = shard_new(&o, map);
+    for (unsigned i = 0; i < n; i++) {
+        const struct replica_restore r = {
+            .group = groups[i],
+            .replica = map_group_find(map, groups[i])->replicas[0].id,
+            .broken = "for a test"};
+        shard_replica_add(s, (instant){1}, &r, fx);
+    }
+    map_free(map);
+    return s;
+}
+
+/* Would break: a replica that is added later, for a group with a lower number,
+ * would hide others. */
+static void replicas_are_found_in_whatever_order_they_came(void **state)
+{
+    static const uint32_t groups[] = {4, 9, 0, 7, 2};
+    struct effects fx = {0};
+    struct shard *s = shard_of(groups, ARRAY_LEN(groups), &fx);
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(groups); i++) {
+        const struct replica *r = shard_find(s, groups[i]);
+        assert_non_null(r);
+        assert_int_equal(r->group, groups[i]);
+        assert_int_equal(r->number, i);
+        assert_int_equal(shard_node_of(s, r->group, r->id), 1);
+    }
+    assert_null(shard_find(s, 1));
+    assert_null(shard_find(s, 10));
+    assert_int_equal(shard_node_of(s, 4, UINT64_MAX), 0);
+    assert_int_equal(shard_node_of(s, UINT32_MAX, 1), 0);
+    shard_free(s);
+    effects_release(&fx);
+}
+
+/* What the leaders told counts where no replica is, or where it knows none. */
+static void leaders_are_known_by_hearsay(void **state)
+{
+    static const uint32_t groups[] = {1};
+    struct effects fx = {0};
+    struct shard *s = shard_of(groups, 1, &fx);
+
+    (void)state;
+    assert_int_equal(shard_leader_node(s, 1), 0);
+    s->hints[1] = s->hints[2] = (struct leader_hint){.node = 3, .term = 5};
+    assert_int_equal(shard_leader_node(s, 1), 3);
+    assert_int_equal(shard_leader_node(s, 2), 3);
+    shard_find(s, 1)->leader = shard_find(s, 1)->id;
+    assert_int_equal(shard_leader_node(s, 1), 1);
+    assert_int_equal(shard_leader_node(s, UINT32_MAX), 0);
+    shard_free(s);
+    effects_release(&fx);
+}
+
+/* Would break: groups are added and removed until their ids are beyond all
+ * arrays, and nobody finds their leaders any more. */
+static void leaders_are_known_whatever_their_groups_ids(void **state)
+{
+    const struct map_node node = {.id = 1, .directory = {1},
+                                  .client_address = "a:1",
+                                  .peer_address = "a:2", .weight = 1};
+    const struct map_plan plan = {.cluster = {1}, .nodes = &node,
+                                  .n_nodes = 1, .data_groups = 4};
+    const struct shard_options o = {.node = 1, .seed = 1};
+    struct event e = {.type = EVENT_MAP};
+    struct effects fx = {0};
+    struct cluster_map *map;
+    struct shard *s;
+
+    (void)state;
+    assert_int_equal(map_initial(&plan, &map, NULL), STATUS_OK);
+    map->groups[4].id = 5000;
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
+        map->owner[i] = map->owner[i] == 4 ? 5000 : map->owner[i];
+    s = shard_new(&o, map);
+    shard_hint(s, 2, 20, 1);
+    shard_hint(s, 5000, 50, 7);
+    shard_hint(s, 5000, 51, 6); /* late */
+    shard_hint(s, 4, 40, 1);    /* there is none */
+    assert_int_equal(shard_leader_node(s, 5000), 50);
+    assert_int_equal(shard_leader_node(s, 4), 0);
+    /* Group 1 goes: the others change places. */
+    for (unsigned i = 0; i < SLOT_COUNT; i++)
+        map->owner[i] = map->owner[i] == 1 ? 2 : map->owner[i];
+    memmove(&map->groups[1], &map->groups[2], 3 * sizeof *map->groups);
+    map->n_groups--;
+    map->epoch++;
+    e.map.map = map;
+    shard_step(s, &e, &fx);
+    assert_int_equal(shard_leader_node(s, 1), 0);
+    assert_int_equal(shard_leader_node(s, 2), 20);
+    assert_int_equal(shard_leader_node(s, 3), 0);
+    assert_int_equal(shard_leader_node(s, 5000), 50);
+    map_free(map);
+    shard_free(s);
+    effects_release(&fx);
+}
+
+/* Would break: a replica that is listed twice ends the list early. */
+static void a_replica_is_marked_once(void **state)
+{
+    static const uint32_t groups[] = {1, 2};
+    struct effects fx = {0};
+    struct shard *s = shard_of(groups, 2, &fx);
+    struct replica *first = shard_find(s, 1), *second = shard_find(s, 2);
+
+    (void)state;
+    shard_mark(s, first);
+    shard_mark(s, second);
+    shard_mark(s, first);
+    assert_ptr_equal(s->dirty, second);
+    assert_ptr_equal(second->dirty_next, first);
+    assert_null(first->dirty_next);
+    shard_free(s);
+    effects_release(&fx);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(replicas_are_found_in_whatever_order_they_came),
+        cmocka_unit_test(leaders_are_known_by_hearsay),
+        cmocka_unit_test(leaders_are_known_whatever_their_groups_ids),
+        cmocka_unit_test(a_replica_is_marked_once),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

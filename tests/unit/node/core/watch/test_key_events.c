@@ -1,0 +1,111 @@
+/* test_key_events.c - a group's history as the answer to AWAIT_DEEDS. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/watch/key_events.h"
+#include "proto/op/await.h"
+
+enum { KEPT = 64 << 20, KEY_BYTES = 60000 };
+
+static struct buf told;
+
+/* The key says which one it is. */
+static void add(struct recent *h, uint64_t version, uint32_t number)
+{
+    static uint8_t key[KEY_BYTES];
+
+    put_u32(key, number);
+    recent_add(h, &(struct change){.kind = CHANGE_PUT, .version = version,
+                                   .key = slice_of(key, sizeof key),
+                                   .value = slice_str("secret"),
+                                   .deed = DEED_SET}, KEPT);
+}
+
+static uint64_t tell(const struct recent *h, uint64_t after, struct deeds *d)
+{
+    uint64_t through;
+
+    buf_clear(&told);
+    through = deeds_tell(h, after, &told);
+    assert_int_equal(deeds_decode(buf_slice(&told), d), STATUS_OK);
+    assert_in_range(through, after + 1, h->through);
+    return through;
+}
+
+/* Broken: the rest of a transaction that did not fit is lost, or its beginning
+ * is told twice. */
+static void answers_end_between_versions_and_add_up(void **state UNUSED)
+{
+    struct recent h = {0};
+    unsigned answers = 0;
+    uint32_t next = 0;
+    struct deed_row row;
+    struct deeds d;
+
+    for (uint32_t i = 0; i < 30; i++)
+        add(&h, 10 + i / 3, i);
+    recent_reached(&h, 99);
+    for (uint64_t after = 0; after < 99; answers++) {
+        after = tell(&h, after, &d);
+        while (deeds_next(&d, &row))
+            assert_int_equal(get_u32(row.key.data), next++);
+        assert_false(d.missing || d.former || next % 3);
+        assert_null(memmem(told.data, told.size, "secret", 6));
+    }
+    assert_true(next == 30 && answers == 5);
+    recent_release(&h);
+    buf_release(&told);
+}
+
+/* Broken: notifications are lost and nobody is told; an answer is larger than
+ * a frame. */
+static void what_cannot_be_told_is_said_to_be_missing(void **state UNUSED)
+{
+    struct recent h = {0};
+    struct deeds d;
+
+    recent_reset(&h, 50);
+    assert_int_equal(tell(&h, 49, &d), 50);
+    assert_true(d.missing);
+    for (uint32_t i = 0; i < DEEDS_BYTES_MAX / KEY_BYTES + 9; i++)
+        add(&h, 60, i);
+    assert_int_equal(tell(&h, 50, &d), 60);
+    assert_true(d.missing);
+    assert_in_range(told.size, DEEDS_BYTES_MAX,
+                    DEEDS_BYTES_MAX + KEY_BYTES + 8);
+    recent_release(&h);
+    buf_release(&told);
+}
+
+/* Broken: a key's deeds in its new group overtake those in its former one. */
+static void an_answer_ends_where_slots_have_come(void **state UNUSED)
+{
+    struct buf mark = {0};
+    struct recent h = {0};
+    struct deed_row row;
+    struct deeds d;
+
+    watch_mark_encode(&(struct watch_mark){.last = 7, .other = 4}, &mark);
+    buf_u64(&mark, 0); /* slots */
+    recent_add(&h, &(struct change){.kind = CHANGE_GIVEN, .version = 19,
+                                    .value = buf_slice(&mark)}, KEPT);
+    recent_add(&h, &(struct change){.kind = CHANGE_TAKEN, .version = 20,
+                                    .value = buf_slice(&mark)}, KEPT);
+    add(&h, 30, 1);
+    assert_int_equal(tell(&h, 0, &d), 20);
+    assert_true(d.former == 4 && d.until == 7 && !deeds_next(&d, &row));
+    assert_int_equal(tell(&h, 20, &d), 30);
+    assert_true(!d.former && deeds_next(&d, &row) && row.deed == DEED_SET);
+    recent_release(&h);
+    buf_release(&mark);
+    buf_release(&told);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(answers_end_between_versions_and_add_up),
+        cmocka_unit_test(what_cannot_be_told_is_said_to_be_missing),
+        cmocka_unit_test(an_answer_ends_where_slots_have_come),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

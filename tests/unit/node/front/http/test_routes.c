@@ -1,0 +1,148 @@
+/* test_routes.c - which page is asked for, and who may have it (access.c). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+
+#include "node/front/http/access.h"
+#include "node/front/http/routes.h"
+#include "node/shell/node.h"
+
+#define NEAR "127.0.0.1:5"
+#define FAR "192.0.2.1:5"
+
+static struct node_options o = {
+    .http_listen.host = "Bound.example",
+    .client_advertise = "db.example:7410",
+    .peer_advertise = "peer.example:7411",
+    .http_names = "one.example,two.example",
+};
+static struct http_response refusal;
+
+/* The page, or the code of its refusal. `host` may go on with more fields. */
+static unsigned ask(const char *peer, const char *line, const char *host)
+{
+    struct http_request r;
+    char text[400];
+    enum page page;
+    size_t size;
+
+    snprintf(text, sizeof text, "%s HTTP/1.1\r\nHost: %s\r\n\r\n", line, host);
+    assert_int_equal(http_parse(slice_str(text), &r, &size), HTTP_REQUEST);
+    page = pages_find(&o, peer, &r, &refusal);
+    return page ? page : refusal.code;
+}
+
+static void must_tell(const char *word)
+{
+    assert_non_null(
+        memmem(refusal.body.data, refusal.body.size, word, strlen(word)));
+}
+
+/* Would break: a typing error in a probe would look like a healthy node. */
+static void pages_are_found_by_their_whole_path(void **state)
+{
+    (void)state;
+    assert_int_equal(ask(FAR, "GET /livez?x", "localhost"), PAGE_LIVE);
+    assert_int_equal(ask(FAR, "HEAD /readyz", "localhost"), PAGE_READY);
+    assert_int_equal(ask(NEAR, "GET /metrics?groups=0", "[::1]"), PAGE_METRICS);
+    assert_int_equal(ask(NEAR, "GET /metrics?groups=1", "[::1]"), PAGE_GROUPS);
+    assert_int_equal(ask(NEAR, "GET /metrics?groups=all", "[::1]"), 400);
+    assert_int_equal(ask(NEAR, "GET /readyz/", "[::1]"), 404);
+    must_tell("/readyz");
+    assert_int_equal(ask(NEAR, "POST /livez", "[::1]"), 405);
+    assert_string_equal(refusal.fields, "Allow: GET, HEAD\r\n");
+}
+
+/* Would break: a foreign page whose name was made to point here, or that asks
+ * from where it is, would be served. */
+static void only_our_names_and_our_origin_are_served(void **state)
+{
+    static const char *const ours[] = {
+        "192.0.2.9:1", "[fd00::1]:1", "LOCALHOST:7413", "bound.example",
+        "db.example:1", "peer.example", "ONE.example", "two.example:80",
+        "localhost:1\r\nOrigin: http://localhost:1"};
+    static const char *const foreign[] = {
+        "other.example", "one", "one.example.org", "e.example", "7410",
+        "127.0.0.1.example", "localhost.example"};
+    static const char *const origins[] = {
+        "localhost:1\r\nOrigin: http://other.example",
+        "localhost:1\r\nOrigin: http://localhost:2",
+        "localhost:1\r\nOrigin: null", "localhost:1\r\nOrigin:"};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(ours); i++)
+        assert_int_equal(ask(NEAR, "GET /livez", ours[i]), PAGE_LIVE);
+    for (unsigned i = 0; i < ARRAY_LEN(foreign); i++)
+        assert_int_equal(ask(NEAR, "GET /livez", foreign[i]), 421);
+    must_tell("http-names");
+    for (unsigned i = 0; i < ARRAY_LEN(origins); i++)
+        assert_int_equal(ask(NEAR, "GET /metrics", origins[i]), 403);
+    must_tell("origin");
+}
+
+/* Would break: everybody in the network would learn the keyspaces' names. */
+static void metrics_are_for_loopback_unless_they_are_open(void **state)
+{
+    static const char *const near[] = {NEAR, "127.9.9.9:5", "[::1]:5",
+                                       "[::ffff:127.0.0.1]:5"};
+    static const char *const far[] = {FAR, "[fd00::127]:5", "[::127.0.0.1]:5",
+                                      "[::ffff:192.0.2.1]:5", ""};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(near); i++)
+        assert_int_equal(ask(near[i], "GET /metrics", "[::1]"), PAGE_METRICS);
+    for (unsigned i = 0; i < ARRAY_LEN(far); i++)
+        assert_int_equal(ask(far[i], "GET /metrics?groups=1", "[::1]"), 403);
+    must_tell("metrics-open");
+    assert_int_equal(ask(NULL, "GET /metrics", "[::1]"), PAGE_METRICS);
+    o.metrics_open = true;
+    assert_int_equal(ask(FAR, "GET /metrics", "[::1]"), PAGE_METRICS);
+    o.metrics_open = false;
+}
+
+static bool logs_in(const char *authorization, struct basic_login *b)
+{
+    struct http_request r;
+    char text[1200];
+    size_t size;
+
+    snprintf(text, sizeof text,
+             "GET / HTTP/1.0\r\nAuthorization: %s\r\n\r\n", authorization);
+    assert_int_equal(http_parse(slice_str(text), &r, &size), HTTP_REQUEST);
+    return access_login(&r, b);
+}
+
+/* Would break: a password with a colon would be cut, a long one overflow. */
+static void a_login_is_a_name_and_all_behind_the_first_colon(void **state)
+{
+    static const char *const bad[] = {"", "Basic", "Bearer YTpi", "Basic YQ==",
+                                      "Basic YTpi!", "Basic YTp"};
+    char long_one[1000] = "Basic YTpi";
+    struct basic_login b;
+
+    (void)state;
+    assert_true(logs_in("bAsIc YW5uYTpzZTpzYW1l", &b));
+    assert_true(slice_equal(b.user, slice_str("anna")));
+    assert_true(slice_equal(b.secret, slice_str("se:same")));
+    for (unsigned i = 0; i < ARRAY_LEN(bad); i++)
+        assert_false(logs_in(bad[i], &b));
+    for (size_t n = 3; n < 740; n += 3) {
+        assert_int_equal(logs_in(long_one, &b), n <= sizeof b.bytes);
+        memcpy(long_one + strlen(long_one), "YWFh", 5);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(pages_are_found_by_their_whole_path),
+        cmocka_unit_test(only_our_names_and_our_origin_are_served),
+        cmocka_unit_test(a_login_is_a_name_and_all_behind_the_first_colon),
+        cmocka_unit_test(metrics_are_for_loopback_unless_they_are_open),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

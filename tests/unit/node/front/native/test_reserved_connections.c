@@ -1,0 +1,138 @@
+/* test_reserved_connections.c - a node whose places for clients are all
+ * taken. */
+#include "tests/unit/node/shell/ask.h"
+#include "tests/unit/node/shell/daemon.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { PLACES = 3 };
+
+/* One daemon for the whole file, a cluster of one; no test harms it. */
+static struct daemon *shared;
+
+static int start_shared(void **state)
+{
+    struct ask a;
+
+    (void)state;
+    shared = daemon_new();
+    shared->args[0] = "--connections-max";
+    shared->args[1] = "3";
+    daemon_start(shared);
+    daemon_init(shared, "3");
+    ask_open(&a, shared->port);
+    ask_must_set(&a, "ready", "yes");
+    ask_close(&a);
+    return 0;
+}
+
+static int stop_shared(void **state)
+{
+    (void)state;
+    daemon_stop(shared);
+    daemon_free(shared);
+    return 0;
+}
+
+/* Open and take the place. */
+static void enter(struct ask *a)
+{
+    ask_open(a, shared->port);
+    while (ask_set(a, "k", "v") == STATUS_BUSY) {
+        ask_close(a); /* one that has left was not gone yet */
+        ask_open(a, shared->port);
+    }
+}
+
+static int setup(void **state)
+{
+    struct ask *v = xcalloc(PLACES, sizeof *v);
+
+    for (unsigned i = 0; i < PLACES; i++)
+        enter(&v[i]);
+    *state = v;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct ask *v = *state;
+
+    for (unsigned i = 0; i < PLACES; i++) {
+        ask_get(&v[i], "ready", "yes"); /* nobody has lost his place */
+        ask_close(&v[i]);
+    }
+    free(v);
+    return 0;
+}
+
+/* Would break: a node that is full, which is when one wants to look at it,
+ * refuses to tell its status. */
+static void an_operator_gets_in_when_all_places_are_taken(void **state)
+{
+    enum { MANY = 100 };
+    static struct ask guests[MANY];
+    char out[4096];
+
+    (void)state;
+    for (unsigned i = 0; i < MANY; i++) { /* all stay: the oldest ones go */
+        ask_open(&guests[i], shared->port);
+        assert_true(ask_status(&guests[i]).n_replicas > 0);
+    }
+    assert_false(ask_receive(&guests[0]));
+    assert_int_equal(daemon_cli(shared, out, sizeof out, "status", NULL), 0);
+    for (unsigned i = 0; i < MANY; i++)
+        ask_close(&guests[i]);
+}
+
+/* Would break: who is refused would not know what to change. */
+static void a_client_too_many_is_told_the_limit(void **state)
+{
+    struct get_reply got;
+    struct ask a;
+    char detail[256];
+
+    (void)state;
+    ask_open(&a, shared->port);
+    ask_send(&a, FRAME_REQUEST, MESSAGE_GET, 5, slice_str("\x12\x01k"));
+    assert_true(ask_receive(&a));
+    assert_int_equal(a.h.type, MESSAGE_GET_REPLY);
+    assert_int_equal(get_reply_decode(a.payload, &got), STATUS_OK);
+    assert_int_equal(got.status, STATUS_BUSY);
+    snprintf(detail, sizeof detail, "%.*s", (int)got.detail.size,
+             (const char *)got.detail.data);
+    must_say(detail, "has its 3 clients (connections-max");
+    assert_false(ask_receive(&a)); /* it shall go elsewhere */
+    ask_close(&a);
+}
+
+/* Would break: a client that came a moment too early would be refused for
+ * ever. */
+static void a_guest_takes_a_place_that_becomes_free(void **state)
+{
+    struct ask *v = *state;
+    struct ask guest;
+
+    ask_open(&guest, shared->port);
+    assert_true(ask_status(&guest).n_replicas > 0);
+    ask_close(&v[0]);
+    enter(&v[0]); /* now the guest can be one, too, if another one goes */
+    ask_close(&v[1]);
+    while (ask_status(&v[0]).n_replicas && ask_set(&guest, "k", "w")) {
+        ask_close(&guest); /* asked before that one was gone */
+        ask_open(&guest, shared->port);
+    }
+    v[1] = guest;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        T(an_operator_gets_in_when_all_places_are_taken),
+        T(a_client_too_many_is_told_the_limit),
+        T(a_guest_takes_a_place_that_becomes_free),
+    };
+    return cmocka_run_group_tests(tests, start_shared, stop_shared);
+}

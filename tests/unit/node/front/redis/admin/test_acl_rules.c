@@ -1,0 +1,105 @@
+/* test_acl_rules.c - the words of ACL SETUSER; what commands need. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "node/front/redis/admin/acl_rules.h"
+#include "node/front/redis/admin/rights.h"
+
+/* Apply words with blanks between; gives the first fault. */
+static const char *words(struct acl_edit *e, const char *text)
+{
+    const char *fault = NULL;
+
+    while (*text && !fault) {
+        size_t n = strcspn(text, " ");
+        fault = acl_edit_word(e, slice_of(text, n));
+        text += n + (text[n] != 0);
+    }
+    return fault;
+}
+
+static void becomes(const char *text, const char *listed, bool admin)
+{
+    const struct access none = {0};
+    struct buf out = {0};
+    struct acl_edit e;
+
+    acl_edit_init(&e, slice_str("u"), NULL);
+    assert_null(words(&e, text));
+    acl_keys_text(&e.user, &out);
+    buf_u8(&out, '|');
+    acl_commands_text(&e.user, &out);
+    buf_u8(&out, 0);
+    assert_string_equal((const char *)out.data, listed);
+    assert_int_equal(access_user_rights(&none, &e.user) == RIGHT_ADMIN, admin);
+    buf_release(&out);
+    acl_edit_release(&e);
+}
+
+/* Broken: a user gets more than the words say; an admin, above all. */
+static void words_mean_what_they_do_in_redis(void **state UNUSED)
+{
+    becomes("on", "|-@all", false);
+    becomes("~a:* %R~b* %w~c* %RW~d* ~a:* +@READ",
+            "~a:* %R~b* %W~c* ~d*|-@all +@read", false);
+    becomes("~a\\*\\[* &* resetchannels +@connection", "~a\\*\\[*|-@all",
+            false);
+    becomes("allkeys allcommands", "~*|+@all", true);
+    becomes("~a* +@all", "~a*|+@all", false);
+    becomes("%R~* +@all", "%R~*|+@all", false);
+    becomes("~* +@all -@admin", "~*|-@all +@read +@write", false);
+    becomes("~* +@all -@write +@write", "~*|-@all +@read +@write", false);
+    becomes("~* +@all resetkeys ~b* nocommands +@write", "~b*|-@all +@write",
+            false);
+    becomes("~* +@all reset", "|-@all", false);
+}
+
+/* Broken: a limit that cannot be kept is taken, and left out. */
+static void what_is_finer_is_refused(void **state UNUSED)
+{
+    static const char *const refused[] = {
+        "~key", "~a*b*", "~a?*", "~[ab]*", "~a\\*", "~", "%~a*", "%X~a*", "%R",
+        "-flushall", "+get", "-@dangerous", "+@admin", "+", "nopass", "#00",
+        "(~a*)", ">", "enabled"};
+    const struct access_user with_role = {.name = slice_str("u"), .n_roles = 1};
+    struct acl_edit e;
+    char pattern[8] = "~..*";
+
+    acl_edit_init(&e, slice_str("u"), &with_role);
+    for (unsigned i = 0; i < ARRAY_LEN(refused); i++)
+        assert_non_null(words(&e, refused[i]));
+    assert_non_null(acl_edit_word(&e, slice_of("", 0)));
+    assert_non_null(strstr(words(&e, "-@all"), "roles"));
+    assert_non_null(strstr(words(&e, "resetkeys"), "roles"));
+    assert_null(words(&e, "reset -@all"));
+    for (unsigned i = 0; i <= ACCESS_RULES_MAX; i++) {
+        pattern[1] = (char)('a' + i / 10);
+        pattern[2] = (char)('0' + i % 10);
+        assert_int_equal(words(&e, pattern) != NULL, i == ACCESS_RULES_MAX);
+    }
+    acl_edit_release(&e);
+}
+
+/* Broken: a new command is for admins only, and nobody has meant that. */
+static void somebody_has_decided_about_every_command(void **state UNUSED)
+{
+    redis_table_init();
+    for (unsigned i = 0; i < redis_commands_count; i++)
+        if (!redis_has_rule(&redis_commands[i]))
+            fail_msg("%s is not in rights.c", redis_commands[i].name);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(words_mean_what_they_do_in_redis),
+        cmocka_unit_test(what_is_finer_is_refused),
+        cmocka_unit_test(somebody_has_decided_about_every_command),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,66 @@
+/* test_client_list.c - what all loops are asked for: CLIENT LIST, how many keys
+ * there are. */
+#include "tests/unit/node/front/redis/talk.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static void must_contain(const char *text, const char *what, bool contains)
+{
+    if (!strstr(text, what) == contains)
+        fail_msg("%s '%s' in: %s", contains ? "no" : "there is", what, text);
+}
+
+/* Would break: nobody could find out who holds the connections. */
+static void all_clients_are_listed(void **state)
+{
+    int fd = talk_open(), other = talk_open();
+    char reply[2000], line[100];
+
+    (void)state;
+    talk(other, "client setname other\r\nget k\r\n", "+OK\r\n$-1\r\n");
+    talk_send(fd, "client list\r\n");
+    talk_read_reply(fd, reply, sizeof reply);
+    must_contain(reply, " name=other ", true);
+    must_contain(reply, " cmd=get ", true);
+    must_contain(reply, " cmd=client|list ", true);
+    talk_send(other, "client id\r\n");
+    talk_read_reply(other, reply, sizeof reply);
+    snprintf(line, sizeof line, "client list id %ld 99999\r\n",
+             strtol(reply + 1, NULL, 10));
+    talk_send(fd, line);
+    talk_read_reply(fd, reply, sizeof reply);
+    must_contain(reply, " name=other ", true);
+    must_contain(reply, " cmd=client|list ", false);
+    talk(fd, "client list type pubsub\r\nclient list type foo\r\n"
+             "client list id x\r\nclient list foo\r\n",
+         "$0\r\n\r\n-ERR Unknown client type 'foo'\r\n"
+         "-ERR Invalid client ID\r\n-ERR syntax error\r\n");
+    talk_close(other);
+    talk_close(fd);
+}
+
+/* Would break: dashboards that show keys. */
+static void info_estimates_the_keys(void **state)
+{
+    int fd = talk_open();
+    char reply[2000];
+
+    (void)state;
+    talk(fd, "mset a 1 b 2 c 3\r\n", "+OK\r\n");
+    talk_send(fd, "info keyspace\r\n");
+    talk_read_reply(fd, reply, sizeof reply);
+    must_contain(reply, "# Keyspace\r\ndb0:keys=3,", true);
+    must_contain(reply, "redis_version", false);
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(all_clients_are_listed),
+        cmocka_unit_test(info_estimates_the_keys),
+    };
+    return cmocka_run_group_tests(tests, redis_daemon_start,
+                                  redis_daemon_stop);
+}

@@ -1,0 +1,45 @@
+/* test_ignored_config.c - CONFIG SET of what has no effect here. */
+#include "tests/unit/node/front/redis/talk.h"
+
+#define FAILED "-ERR CONFIG SET failed (possibly related to argument "
+
+/* Broken: programs that tune Redis when they begin would not begin. */
+static void what_tunes_memory_is_taken_and_told(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "config set HASH-max-ziplist-value 1kb "
+             "list-max-listpack-size -1\r\n"
+             "config get hash-max-listpack-value\r\n",
+         "+OK\r\n*2\r\n$23\r\nhash-max-listpack-value\r\n$4\r\n1024\r\n");
+    talk(fd, "config set maxmemory-policy noeviction\r\nfunction flush\r\n",
+         "+OK\r\n+OK\r\n");
+    talk_close(fd);
+}
+
+/* Broken: somebody believes in a limit that is not kept. */
+static void all_else_is_refused_as_a_whole(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "config set list-compress-depth 3 maxmemory 1\r\n"
+             "config set list-compress-depth 9999999999gb\r\n"
+             "config get list-compress-depth\r\n",
+         FAILED "'maxmemory') - settings are in the configuration of "
+                "coatcheckd\r\n"
+         FAILED "'list-compress-depth') - argument couldn't be parsed into an "
+                "integer\r\n"
+         "*2\r\n$19\r\nlist-compress-depth\r\n$1\r\n0\r\n");
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_tunes_memory_is_taken_and_told),
+        cmocka_unit_test(all_else_is_refused_as_a_whole),
+    };
+
+    return cmocka_run_group_tests(tests, redis_daemon_start,
+                                  redis_daemon_stop);
+}

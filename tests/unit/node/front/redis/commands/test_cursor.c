@@ -1,0 +1,148 @@
+/* test_cursor.c - places of SCANs as numbers. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/front/redis/commands/cursor.h"
+
+static bool finds(struct redis_cursors *t, uint64_t cursor, const char *key)
+{
+    struct buf next = {0};
+    bool found = redis_cursors_find(t, cursor, 0, &next);
+
+    assert_true(!found || slice_equal(buf_slice(&next), slice_str(key)));
+    buf_release(&next);
+    return found;
+}
+
+/* Broken: a SCAN that goes on elsewhere, or cannot be repeated. */
+static void a_number_stands_for_its_place(void **state)
+{
+    struct redis_cursors *t = redis_cursors_new();
+    uint64_t a = redis_cursors_put(t, 1, 0, slice_str("key"));
+    uint64_t b = redis_cursors_put(t, 2, 0, slice_str(""));
+    struct buf next = {0};
+
+    (void)state;
+    assert_true(a && b && a != b);
+    assert_int_equal(redis_cursor_group(a), 1);
+    assert_int_equal(redis_cursor_group(b), 2);
+    assert_true(finds(t, a, "key"));
+    assert_true(finds(t, a, "key"));
+    assert_true(finds(t, b, ""));
+    assert_false(finds(t, a + 1, ""));
+    assert_false(redis_cursors_find(t, a, 1, &next)); /* another database */
+    /* Ids of groups grow for ever. */
+    assert_int_equal(
+        redis_cursor_group(redis_cursors_put(t, 3073, 0, slice_str("key"))),
+        1);
+    assert_int_equal(redis_cursor_group(0), 0);
+    assert_int_equal(redis_cursor_group(UINT64_MAX), 0);
+    redis_cursors_free(t);
+}
+
+/* Broken: no other node could go on, nor this one behind a restart. */
+static void a_number_follows_from_its_place(void **state)
+{
+    struct redis_cursors *t = redis_cursors_new(), *other = redis_cursors_new();
+    uint64_t a = redis_cursors_put(t, 1024, 3, slice_str("key"));
+    uint64_t behind = redis_cursors_put(t, 7, 0, slice_of("key\0", 4));
+
+    (void)state;
+    assert_true(a == redis_cursors_put(t, 1024, 3, slice_str("key")));
+    assert_true(a == redis_cursors_put(other, 1024, 3, slice_str("key")));
+    assert_true(a < UINT64_C(1) << 53); /* some languages have doubles only */
+    assert_true(redis_cursor_is(a, 3, slice_str("key")));
+    assert_false(redis_cursor_is(a, 3, slice_str("kez")));
+    assert_false(redis_cursor_is(a, 0, slice_str("key")));
+    assert_true(redis_cursor_is(behind, 0, slice_str("key")));
+    redis_cursors_free(t);
+    redis_cursors_free(other);
+}
+
+/* Broken: what somebody else scans would push a scan out of the table. */
+static void a_running_scan_holds_one_place(void **state)
+{
+    struct redis_cursors *t = redis_cursors_new();
+    uint64_t mine = redis_cursors_put(t, 1, 0, slice_str("mine")), other = 0;
+    char key[20] = "";
+
+    (void)state;
+    for (unsigned i = 0; i < 3 * CURSORS_MAX; i++) {
+        assert_true(!i || finds(t, other, key));
+        snprintf(key, sizeof key, "%u", i);
+        other = redis_cursors_put(t, 1, 0, slice_str(key));
+    }
+    assert_true(finds(t, mine, "mine"));
+    assert_true(finds(t, other, key));
+    redis_cursors_free(t);
+}
+
+/* Broken: scans that are begun and never go on, or a few places in very long
+ * keys, would fill memory. */
+static void what_is_remembered_is_bounded(void **state)
+{
+    enum { LONG = 60000, FIT = CURSORS_BYTES_MAX / LONG };
+    struct redis_cursors *t = redis_cursors_new();
+    uint64_t first = redis_cursors_put(t, 1, 0, slice_str("first")), last = 0;
+    uint8_t *key = xcalloc(1, LONG);
+    struct buf next = {0};
+    char text[20];
+
+    (void)state;
+    for (unsigned i = 0; i < CURSORS_MAX; i++) {
+        snprintf(text, sizeof text, "%u", i);
+        last = redis_cursors_put(t, 1, 0, slice_str(text));
+    }
+    assert_false(finds(t, first, ""));
+    assert_true(finds(t, last, text));
+    for (unsigned i = 1; i <= FIT + 1; i++) {
+        memcpy(key, &i, sizeof i);
+        last = redis_cursors_put(t, 1, 0, slice_of(key, LONG));
+        if (i == 1)
+            first = last;
+    }
+    assert_false(redis_cursors_find(t, first, 0, &next));
+    assert_true(redis_cursors_find(t, last, 0, &next));
+    assert_int_equal(next.size, LONG);
+    buf_release(&next);
+    redis_cursors_free(t);
+    free(key);
+}
+
+/* Broken: a scan that changes nodes with each page would walk the whole group
+ * for each. */
+static void the_latest_places_of_a_group_are_near(void **state)
+{
+    struct redis_cursors *t = redis_cursors_new();
+    uint64_t a = redis_cursors_put(t, 1, 0, slice_str("a"));
+    struct buf next = {0};
+
+    (void)state;
+    redis_cursors_put(t, 2, 0, slice_str("b"));
+    redis_cursors_put(t, 1, 1, slice_str("c"));
+    redis_cursors_put(t, 1, 0, slice_str("d"));
+    assert_true(redis_cursors_near(t, a, 0, 0, &next));
+    assert_true(redis_cursors_near(t, a, 0, 1, &next));
+    assert_false(redis_cursors_near(t, a, 0, 2, &next));
+    assert_true(slice_equal(buf_slice(&next), slice_str("da")));
+    buf_release(&next);
+    redis_cursors_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_number_stands_for_its_place),
+        cmocka_unit_test(a_number_follows_from_its_place),
+        cmocka_unit_test(a_running_scan_holds_one_place),
+        cmocka_unit_test(what_is_remembered_is_bounded),
+        cmocka_unit_test(the_latest_places_of_a_group_are_near),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

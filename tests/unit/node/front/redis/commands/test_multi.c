@@ -1,0 +1,211 @@
+/* test_multi.c - MULTI, EXEC, DISCARD. */
+#include "tests/unit/node/front/redis/talk.h"
+
+#include <stdio.h>
+#include <sys/socket.h>
+
+#include "proto/call/exec.h"
+
+#define OK "+OK\r\n"
+#define Q "+QUEUED\r\n"
+#define ABORT "-EXECABORT Transaction discarded because of previous errors.\r\n"
+#define NOT_INSIDE "-ERR Command not allowed inside a transaction"
+
+static void a_command_that_fails_leaves_the_others_alone(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "multi\r\nset {a}k 1\r\nlpush {a}k x\r\nincr {a}k\r\n"
+             "blpop {a}l 0\r\nexec\r\nget {a}k\r\n",
+         OK Q Q Q Q "*4\r\n" OK "-WRONGTYPE Operation against a key holding "
+         "the wrong kind of value\r\n:2\r\n*-1\r\n$1\r\n2\r\n");
+    talk(fd, "exec\r\ndiscard\r\nmulti\r\nmulti\r\nwatch k\r\nexec\r\n",
+         "-ERR EXEC without MULTI\r\n-ERR DISCARD without MULTI\r\n" OK
+         "-ERR MULTI calls can not be nested\r\n"
+         "-ERR WATCH inside MULTI is not allowed\r\n*0\r\n");
+    talk_close(fd);
+}
+
+/* Broken: who is told that a transaction failed sends it again, and what stood
+ * in it is done twice. */
+static void what_is_refused_spoils_all(void **state UNUSED)
+{
+    static const char *const refused[][2] = {
+        {"fly", "-ERR unknown command 'fly', with args beginning with: "},
+        {"get", "-ERR wrong number of arguments for 'get' command"},
+        {"get \"\"", "-ERR the key is empty"},
+        {"hello 3", NOT_INSIDE},
+        {"dbsize", NOT_INSIDE ": it is about all keys"},
+        {"select 2", NOT_INSIDE ": a transaction stays in its database"}};
+    int fd = talk_open();
+
+    for (unsigned i = 0; i < ARRAY_LEN(refused); i++) {
+        talk(fd, "multi\r\nincr b\r\n", OK Q);
+        talk_send(fd, refused[i][0]);
+        talk(fd, "\r\nincr b\r\nexec\r\n", refused[i][1]);
+        talk_expect(fd, "\r\n" Q ABORT);
+    }
+    talk(fd, "multi\r\nincr b\r\ndiscard\r\nmulti\r\nincr b\r\nreset\r\n"
+             "get b\r\n", OK Q OK OK Q "+RESET\r\n$-1\r\n");
+    talk_close(fd);
+}
+
+/* Broken: what its client has tried to discard is executed by the next EXEC. */
+static void a_discard_that_is_refused_spoils_all(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "multi\r\nincr r\r\ndiscard all\r\nincr r\r\nexec\r\nget r\r\n",
+         OK Q "-ERR wrong number of arguments for 'discard' command\r\n" Q ABORT
+         "$-1\r\n");
+    talk_close(fd);
+}
+
+/* Broken: replies out of their places; a command behind EXEC comes first. */
+static void commands_without_keys_have_their_places(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "multi\r\nping\r\nincr c\r\ninfo nothing\r\nclient setname n\r\n"
+             "select 0\r\nincr c\r\nsintercard 0 a\r\nexec\r\n"
+             "client getname\r\n",
+         OK Q Q Q Q Q Q Q "*7\r\n+PONG\r\n:1\r\n$0\r\n\r\n" OK OK ":2\r\n"
+         "-ERR numkeys should be greater than 0\r\n$1\r\nn\r\n");
+    talk_send(fd, "incr c\r\nmulti\r\n");
+    for (unsigned i = 0; i < 1500; i++) /* more than may be under way */
+        talk_send(fd, "echo e\r\n");
+    talk(fd, "exec\r\n", ":3\r\n" OK);
+    for (unsigned i = 0; i < 1500; i++)
+        talk_expect(fd, Q);
+    talk_expect(fd, "*1500\r\n");
+    for (unsigned i = 0; i < 1500; i++)
+        talk_expect(fd, "$1\r\ne\r\n");
+    talk_close(fd);
+}
+
+static void transactions_keep_their_order_in_a_pipeline(void **state UNUSED)
+{
+    int fd = talk_open();
+    char expected[100];
+
+    for (unsigned i = 0; i < 200; i++)
+        talk_send(fd, "multi\r\nget {d}x\r\nrpush {d}l e\r\nexec\r\n"
+                      "multi\r\nget {d}x\r\nllen {d}l\r\nexec\r\n");
+    for (unsigned i = 1; i <= 200; i++) {
+        snprintf(expected, sizeof expected, OK Q Q "*2\r\n$-1\r\n:%u\r\n", i);
+        talk_expect(fd, expected);
+        talk_expect(fd, expected);
+    }
+    talk_close(fd);
+}
+
+/* Broken: half of it is done, or what is said behind it. */
+static void keys_of_several_groups_are_refused(void **state UNUSED)
+{
+    int fd = talk_open();
+
+    talk(fd, "multi\r\nclient setname n\r\n"
+             "mset e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1 m 1 n 1 o 1\r\nexec\r\n"
+             "exists e\r\nclient getname\r\n",
+         OK Q Q "-CROSSSLOT Keys in request don't hash to the same slot\r\n"
+         ":0\r\n$-1\r\n");
+    talk(fd, "select 3\r\nmulti\r\n"
+             "mset e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1 m 1 n 1 o 1\r\nexec\r\n",
+         OK OK Q "*1\r\n" OK);
+    talk_close(fd);
+}
+
+static void send_large_set(int fd, size_t size)
+{
+    struct buf b = {0};
+    char head[60];
+
+    snprintf(head, sizeof head, "*3\r\n$3\r\nset\r\n$1\r\np\r\n$%zu\r\n", size);
+    talk_send(fd, head);
+    memset(buf_grow(&b, size), 'x', size);
+    buf_append(&b, "\r\n", 2);
+    talk_send_bytes(fd, buf_slice(&b));
+    buf_release(&b);
+}
+
+/* Broken: a client has a node keep whatever it sends. */
+static void a_transaction_has_bounds(void **state UNUSED)
+{
+    const char *excess = "-ERR a transaction has at most 16384 commands and "
+                         "16 MiB\r\n" ABORT;
+    int fd = talk_open();
+
+    for (unsigned more = 0; more < 2; more++) {
+        talk(fd, "multi\r\n", OK);
+        send_large_set(fd, 9 << 20);
+        if (more)
+            send_large_set(fd, 9 << 20);
+        talk(fd, "exec\r\n", Q);
+        talk_expect(fd, more ? excess : "*1\r\n" OK);
+    }
+    talk(fd, "multi\r\n", OK);
+    for (unsigned i = 0; i < EXEC_ITEMS_MAX; i++)
+        talk_send(fd, "incr q\r\n");
+    for (unsigned i = 0; i < EXEC_ITEMS_MAX; i++)
+        talk_expect(fd, Q);
+    talk(fd, "incr q\r\nexec\r\n", excess);
+    talk_close(fd);
+}
+
+/* The reply to COMMAND, which is long. */
+static void read_table(int fd, struct buf *table)
+{
+    static const char end[] = "$3\r\nEND\r\n";
+    const size_t size = strlen(end);
+
+    talk_send(fd, "command\r\necho END\r\n");
+    while (table->size < size ||
+           memcmp(table->data + table->size - size, end, size))
+        assert_int_equal(recv(fd, buf_grow(table, 1), 1, 0), 1);
+    table->size -= size;
+}
+
+/* Broken: a few KiB of commands without keys make the node build, in one go,
+ * hundreds of MiB that nobody takes. */
+static void replies_of_commands_without_keys_wait_for_room(void **state UNUSED)
+{
+    int fd = talk_open(), other = talk_open();
+    struct buf table = {0};
+    char text[4000];
+    unsigned n;
+
+    read_table(fd, &table);
+    n = (unsigned)((64 << 20) / table.size);
+    talk(fd, "multi\r\nset g 1\r\n", OK Q);
+    for (unsigned i = 0; i < n; i++)
+        talk(fd, "command\r\n", Q);
+    talk(fd, "client setname through\r\nincr g\r\n", Q Q);
+    snprintf(text, sizeof text, "*%u\r\n" OK, n + 3);
+    talk(fd, "exec\r\nping\r\n", text);
+    talk_send(other, "client list\r\n");
+    talk_read_reply(other, text, sizeof text);
+    assert_null(strstr(text, "name=through"));
+    for (unsigned i = 0; i < n; i++)
+        talk_expect_bytes(fd, buf_slice(&table));
+    talk(fd, "client getname\r\n", OK ":2\r\n+PONG\r\n$7\r\nthrough\r\n");
+    buf_release(&table);
+    talk_close(other);
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_command_that_fails_leaves_the_others_alone),
+        cmocka_unit_test(what_is_refused_spoils_all),
+        cmocka_unit_test(a_discard_that_is_refused_spoils_all),
+        cmocka_unit_test(commands_without_keys_have_their_places),
+        cmocka_unit_test(transactions_keep_their_order_in_a_pipeline),
+        cmocka_unit_test(keys_of_several_groups_are_refused),
+        cmocka_unit_test(a_transaction_has_bounds),
+        cmocka_unit_test(replies_of_commands_without_keys_wait_for_room),
+    };
+
+    return cmocka_run_group_tests(tests, redis_daemon_start,
+                                  redis_daemon_stop);
+}

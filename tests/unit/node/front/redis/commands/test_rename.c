@@ -1,0 +1,100 @@
+/* test_rename.c - RENAME, RENAMENX, COPY, MSETNX, TOUCH. */
+#include "tests/unit/node/front/redis/talk.h"
+
+#include <stdio.h>
+
+/* Would break: what programs do with names, each reply as Redis has it. */
+static void keys_get_other_names(void **state)
+{
+    int fd = talk_open();
+
+    (void)state;
+    talk(fd, "rename {t}a {t}b\r\nset {t}a 1 ex 100\r\nrename {t}a {t}b\r\n",
+         "-ERR no such key\r\n+OK\r\n+OK\r\n");
+    talk(fd, "exists {t}a\r\nget {t}b\r\n", ":0\r\n$1\r\n1\r\n");
+    talk_ttl(fd, "ttl {t}b\r\n", 100);
+    talk(fd, "rename {t}b {t}b\r\nrenamenx {t}b {t}b\r\n", "+OK\r\n:0\r\n");
+    talk(fd, "set {t}c 3\r\nrenamenx {t}b {t}c\r\nrenamenx {t}b {t}d\r\n",
+         "+OK\r\n:0\r\n:1\r\n");
+    talk(fd, "renamenx {t}b {t}c\r\n", "-ERR no such key\r\n");
+    talk(fd, "touch {t}b {t}c {t}d {t}c\r\n", ":3\r\n");
+    talk_close(fd);
+}
+
+static void keys_are_copied(void **state)
+{
+    int fd = talk_open();
+
+    (void)state;
+    talk(fd, "copy {c}none {c}b\r\nset {c}a 1\r\ncopy {c}a {c}b\r\n"
+             "copy {c}a {c}b\r\nset {c}a 2\r\ncopy {c}a {c}b replace db 0\r\n"
+             "mget {c}a {c}b\r\n",
+         ":0\r\n+OK\r\n:1\r\n:0\r\n+OK\r\n:1\r\n"
+         "*2\r\n$1\r\n2\r\n$1\r\n2\r\n");
+    talk(fd, "copy {c}a {c}a\r\ncopy {c}a {c}b foo\r\ncopy {c}a {c}b db\r\n"
+             "copy {c}a {c}b db 99\r\ncopy {c}a {c}b db x\r\n",
+         "-ERR source and destination objects are the same\r\n"
+         "-ERR syntax error\r\n-ERR syntax error\r\n"
+         "-ERR DB index is out of range\r\n"
+         "-ERR value is not an integer or out of range\r\n");
+    talk_close(fd);
+}
+
+/* Would break: half of an MSETNX. */
+static void all_are_set_or_none(void **state)
+{
+    int fd = talk_open();
+
+    (void)state;
+    talk(fd, "msetnx {m}a 1 {m}b 2\r\nmsetnx {m}c 3 {m}b 4\r\n"
+             "mget {m}a {m}b {m}c\r\nmsetnx {m}d 1 {m}d 2\r\nget {m}d\r\n",
+         ":1\r\n:0\r\n*3\r\n$1\r\n1\r\n$1\r\n2\r\n$-1\r\n:1\r\n"
+         "$1\r\n2\r\n");
+    talk(fd, "msetnx a\r\nmsetnx a 1 b\r\nmsetnx \"\" 1\r\n",
+         "-ERR wrong number of arguments for 'msetnx' command\r\n"
+         "-ERR wrong number of arguments for 'msetnx' command\r\n"
+         "-ERR the key is empty\r\n");
+    talk_close(fd);
+}
+
+/* Would break: a client would not know the error, or find half of it done. */
+static void keys_of_several_groups_are_refused(void **state)
+{
+    unsigned refused = 0;
+    int fd = talk_open();
+    char line[100], reply[200];
+
+    (void)state;
+    talk(fd, "set one 1\r\n", "+OK\r\n");
+    for (unsigned i = 0; i < 30; i++) { /* there are three groups */
+        snprintf(line, sizeof line, "copy one other%u\r\n", i);
+        talk_send(fd, line);
+        talk_read_reply(fd, reply, sizeof reply);
+        if (!strcmp(reply, ":1\r\n"))
+            continue;
+        assert_string_equal(reply, "-CROSSSLOT Keys in request don't hash to "
+                                   "the same slot\r\n");
+        refused++;
+        snprintf(line, sizeof line, "msetnx one%u 1 other%u 2\r\n", i, i);
+        talk_send(fd, line);
+        talk_read_reply(fd, reply, sizeof reply);
+        if (reply[0] == ':')
+            continue;
+        snprintf(line, sizeof line, "exists one%u other%u\r\n", i, i);
+        talk(fd, line, ":0\r\n");
+    }
+    assert_true(refused > 0 && refused < 30);
+    talk_close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(keys_get_other_names),
+        cmocka_unit_test(keys_are_copied),
+        cmocka_unit_test(all_are_set_or_none),
+        cmocka_unit_test(keys_of_several_groups_are_refused),
+    };
+    return cmocka_run_group_tests(tests, redis_daemon_start,
+                                  redis_daemon_stop);
+}

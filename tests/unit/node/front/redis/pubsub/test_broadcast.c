@@ -1,0 +1,151 @@
+/* test_broadcast.c - questions to and from another node, which the test is. */
+#include "tests/unit/node/shell/peer.h"
+
+#include "node/front/doors.h"
+#include "node/front/redis/pubsub/broadcast_message.h"
+#include "tests/unit/node/front/redis/listening.h"
+
+static void connect_as(struct peer_test *f, struct ask *bulk, uint32_t knows)
+{
+    struct hello h = f->hello;
+
+    redis_daemon = f->d;
+    h.channel = CHANNEL_BULK;
+    h.knows = knows;
+    peer_must_accept(f, bulk, &h);
+}
+
+static struct question next_mail(struct ask *p)
+{
+    struct question q;
+
+    do
+        assert_true(ask_receive(p));
+    while (p->h.type != MESSAGE_MAIL);
+    assert_int_equal(question_decode(p->payload, &q), STATUS_OK);
+    return q;
+}
+
+static void send_mail(struct ask *p, struct buf *b)
+{
+    ask_send(p, FRAME_ONEWAY, MESSAGE_MAIL, DOOR_REDIS, buf_slice(b));
+    buf_release(b);
+}
+
+static void answer(struct ask *p, const struct question *q, uint32_t count)
+{
+    struct buf b = {0};
+
+    tally_begin(&b, q);
+    tally_count(&b, 0, count);
+    send_mail(p, &b);
+}
+
+/* Broken: what another node publishes is not given out, or not counted. */
+static void a_message_of_another_node_is_given_and_counted(void **state)
+{
+    struct buf b = {0};
+    struct question q;
+    struct ask p;
+    int fd;
+
+    connect_as(*state, &p, HELLO_KNOWS);
+    fd = talk_open();
+    talk_send(fd, "subscribe c\r\n");
+    hears(fd, "subscribe c :1");
+    question_begin(&b, QUESTION_PUBLISH);
+    question_add(&b, &(struct question_row){.name = slice_str("d")});
+    question_add(&b, &(struct question_row){.name = slice_str("c"),
+                                            .text = slice_str("hi")});
+    question_set_id(&b, 77);
+    send_mail(&p, &b);
+    hears(fd, "message c hi");
+    q = next_mail(&p);
+    assert_true(q.kind == QUESTION_COUNTS && q.id == 77 && q.n == 2);
+    assert_true(question_count(&q, 0) == 0 && question_count(&q, 1) == 1);
+    talk_close(fd);
+    ask_close(&p);
+}
+
+/* Broken: a node that is silent stops all publishers, or gets nothing more. */
+static void a_silent_node_is_not_waited_for_until_it_answers(void **state)
+{
+    struct peer_test *f = *state;
+    struct question q;
+    struct ask p;
+    int fd;
+
+    connect_as(f, &p, HELLO_KNOWS);
+    fd = talk_open();
+    talk(fd, "publish x 1\r\n", ":0\r\n");
+    daemon_wait_said(f->d, "messages_not_answered");
+    talk(fd, "publish x 2\r\n", ":0\r\n");
+    q = next_mail(&p);
+    answer(&p, &q, 5); /* too late */
+    assert_int_equal(next_mail(&p).id, q.id + 1);
+    daemon_wait_said(f->d, "messages_answered");
+    talk_close(fd);
+    ask_close(&p);
+}
+
+/* Broken: a peer whose bytes make no sense is believed in the rest. */
+static void mail_that_makes_no_sense_ends_the_connection(void **state)
+{
+    for (uint64_t door = 0; door <= DOORS_MAX; door++) {
+        struct ask p;
+        connect_as(*state, &p, HELLO_KNOWS);
+        ask_send(&p, FRAME_ONEWAY, MESSAGE_MAIL, door, slice_str("what?"));
+        while (ask_receive(&p))
+            continue;
+        ask_close(&p);
+    }
+}
+
+static int setup_before_messages(void **state)
+{
+    struct peer_test *f;
+
+    peer_setup(state);
+    f = *state;
+    f->map->level = 4;
+    ask_init_all(&f->client, f->map);
+    return 0;
+}
+
+/* Broken: a node of an earlier release gets mail, and ends the connection that
+ * its groups need. */
+static void nothing_is_sent_before_all_nodes_know_it(void **state)
+{
+    static const char *const lines[] = {
+        "publish c x\r\n", "subscribe c\r\n", "pubsub numpat\r\n",
+        "blpop q 0\r\n", "config set notify-keyspace-events KA\r\n"};
+    char reply[200];
+    struct ask p;
+    int fd;
+
+    connect_as(*state, &p, HELLO_KNOWS & ~HELLO_KNOWS_CALLS);
+    fd = talk_open();
+    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
+        talk_send(fd, lines[i]);
+        talk_read_reply(fd, reply, sizeof reply);
+        assert_non_null(strstr(reply, "have been upgraded"));
+    }
+    talk_close(fd);
+    ask_close(&p);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_message_of_another_node_is_given_and_counted),
+        cmocka_unit_test(a_silent_node_is_not_waited_for_until_it_answers),
+        cmocka_unit_test(mail_that_makes_no_sense_ends_the_connection),
+    };
+    const struct CMUnitTest earlier[] = {
+        cmocka_unit_test(nothing_is_sent_before_all_nodes_know_it),
+    };
+
+    return cmocka_run_group_tests(tests, peer_setup_active, peer_teardown) +
+           cmocka_run_group_tests(earlier, setup_before_messages,
+                                  peer_teardown);
+}

@@ -1,0 +1,120 @@
+/* test_broadcast_message.c - what doors ask each other, and how answers add
+ * up. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/front/redis/pubsub/broadcast_message.h"
+
+static struct question decoded(const struct buf *b)
+{
+    struct question q;
+
+    assert_int_equal(question_decode(buf_slice(b), &q), STATUS_OK);
+    return q;
+}
+
+static void one_row(struct buf *b, enum question_kind kind,
+                    struct question_row row)
+{
+    buf_clear(b);
+    question_begin(b, kind);
+    question_add(b, &row);
+}
+
+/* Broken: nodes of two releases read each other's messages differently. */
+static void a_message_has_its_bytes_and_no_part_is_one(void **state UNUSED)
+{
+    static const char bytes[] = "\1\0\0\0\1\0\0\0\11\0\0\0\0\0\0\0"
+                                "\2\3\0\0\1\0\0\0\2\0\0\0chi";
+    struct question_row row;
+    struct buf b = {0};
+    struct question q;
+    struct reader r;
+
+    one_row(&b, QUESTION_PUBLISH, (struct question_row){
+        SPACE_SHARDS, 3, slice_str("c"), slice_str("hi")});
+    question_set_id(&b, 9);
+    assert_true(slice_equal(buf_slice(&b), slice_of(bytes, sizeof bytes - 1)));
+    r = reader_of(decoded(&b).body);
+    assert_true(question_next(&r, &row));
+    assert_true(row.space == SPACE_SHARDS && row.database == 3);
+    assert_true(slice_equal(row.text, slice_str("hi")));
+    for (size_t cut = 0; cut < b.size; cut++)
+        assert_int_equal(question_decode(slice_of(b.data, cut), &q),
+                         STATUS_BAD_MESSAGE);
+    buf_release(&b);
+}
+
+/* Broken: a peer's bytes index beyond a table. */
+static void rows_that_make_no_sense_are_refused(void **state UNUSED)
+{
+    static const uint8_t filler[CHANNEL_BYTES_MAX + 1];
+    const struct {
+        enum question_kind kind;
+        struct question_row row;
+    } wrong[] = {
+        {QUESTION_PUBLISH, {.space = SPACES}},
+        {QUESTION_PUBLISH, {.space = SPACE_PATTERNS}},
+        {QUESTION_PUBLISH, {.database = QUESTION_DATABASES}},
+        {QUESTION_PUBLISH, {.name = {filler, sizeof filler}}},
+        {QUESTION_CHANNELS, {.name = {filler, PATTERN_BYTES_MAX + 1}}},
+        {QUESTION_SETTLED, {.text = {filler, 3}}},
+        {QUESTION_COUNTS, {0}},
+        {0, {0}}};
+    struct buf b = {0};
+    struct question q;
+
+    for (unsigned i = 0; i < ARRAY_LEN(wrong); i++) {
+        one_row(&b, wrong[i].kind, wrong[i].row);
+        assert_int_equal(question_decode(buf_slice(&b), &q),
+                         STATUS_BAD_MESSAGE);
+    }
+    buf_release(&b);
+}
+
+/* Broken: receivers of one node are not counted; names have no bound. */
+static void answers_add_up_to_a_bound(void **state UNUSED)
+{
+    static const uint8_t name[CHANNEL_BYTES_MAX];
+    struct buf a = {0}, b = {0}, names = {0}, all = {0};
+    struct question q = {.kind = QUESTION_PUBLISH, .n = 2}, sum;
+
+    tally_begin(&a, &q);
+    tally_begin(&b, &q);
+    tally_count(&a, 1, 2);
+    tally_count(&b, 1, 3);
+    sum = decoded(&b);
+    assert_true(tally_merge(&a, &sum));
+    sum = decoded(&a);
+    assert_true(question_count(&sum, 0) == 0 && question_count(&sum, 1) == 5);
+    sum.n = 1;
+    assert_false(tally_merge(&b, &sum));
+
+    q.kind = QUESTION_CHANNELS;
+    tally_begin(&names, &q);
+    tally_begin(&all, &q);
+    assert_false(tally_merge(&all, &sum));
+    while (!tally_of(&names).cut)
+        tally_name(&names, slice_of(name, sizeof name));
+    assert_in_range(names.size, TALLY_BYTES_MAX / 2, TALLY_BYTES_MAX + 16);
+    sum = decoded(&names);
+    assert_true(tally_merge(&all, &sum));
+    assert_true(decoded(&all).cut && decoded(&all).n == sum.n);
+    buf_release(&a);
+    buf_release(&b);
+    buf_release(&names);
+    buf_release(&all);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_message_has_its_bytes_and_no_part_is_one),
+        cmocka_unit_test(rows_that_make_no_sense_are_refused),
+        cmocka_unit_test(answers_add_up_to_a_bound),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

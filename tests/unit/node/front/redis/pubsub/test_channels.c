@@ -1,0 +1,81 @@
+/* test_channels.c - who listens to what. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/front/redis/pubsub/channels.h"
+
+static unsigned listeners(const struct channels *t, enum space space,
+                          const char *name)
+{
+    const struct topic *ch = channels_find(t, space, slice_str(name));
+
+    return ch ? ch->count : 0;
+}
+
+/* Broken: a message comes twice, or by another space; names stay for ever. */
+static void a_name_is_there_while_somebody_listens(void **state UNUSED)
+{
+    struct subscriber ann = {0}, bob = {0};
+    struct channels t;
+
+    channels_init(&t, 1);
+    channels_join(&t, &ann, SPACE_CHANNELS, slice_str("news"));
+    channels_join(&t, &ann, SPACE_CHANNELS, slice_str("news"));
+    channels_join(&t, &bob, SPACE_CHANNELS, slice_str("news"));
+    channels_join(&t, &bob, SPACE_SHARDS, slice_str("news"));
+    channels_join(&t, &bob, SPACE_PATTERNS, slice_str("*"));
+    channels_join(&t, &bob, SPACE_CHANNELS, slice_str(""));
+    assert_int_equal(listeners(&t, SPACE_CHANNELS, "news"), 2);
+    assert_int_equal(listeners(&t, SPACE_SHARDS, "news"), 1);
+    assert_int_equal(listeners(&t, SPACE_PATTERNS, "news"), 0);
+    assert_int_equal(listeners(&t, SPACE_CHANNELS, ""), 1);
+    assert_true(ann.all == 1 && bob.all == 4 && t.of_keys == 1);
+    channels_leave(&t, &ann, SPACE_SHARDS, slice_str("news"));
+    assert_int_equal(listeners(&t, SPACE_SHARDS, "news"), 1);
+    channels_leave_all(&t, &bob);
+    assert_int_equal(listeners(&t, SPACE_CHANNELS, "news"), 1);
+    channels_leave(&t, &ann, SPACE_CHANNELS, slice_str("news"));
+    assert_false(ann.all || bob.all || t.of_keys || t.bytes);
+    assert_false(t.names.buckets || t.pairs.buckets);
+}
+
+/* Broken: a listener gets no notifications, as nobody asks the groups. */
+static void names_that_may_be_of_keys_are_known(void **state UNUSED)
+{
+    static const char *const may[] = {"*", "__*", "__key*__:*", "[_]_keyspace*",
+                                      "__keyevent@3__:set", "\\_?keyspace@*"};
+
+    for (unsigned i = 0; i < ARRAY_LEN(may); i++)
+        assert_true(channels_are_of_keys(SPACE_PATTERNS, slice_str(may[i])));
+    assert_false(channels_are_of_keys(SPACE_PATTERNS, slice_str("news.*")));
+    assert_false(channels_are_of_keys(SPACE_CHANNELS, slice_str("__key")));
+    assert_true(
+        channels_are_of_keys(SPACE_CHANNELS, slice_str("__keyspace@0__:k")));
+    assert_false(
+        channels_are_of_keys(SPACE_SHARDS, slice_str("__keyspace@0__:k")));
+}
+
+/* Broken: clients can have a node keep names without end. */
+static void there_is_only_so_much_room(void **state UNUSED)
+{
+    struct channels t;
+
+    channels_init(&t, 1);
+    assert_true(channels_have_room(&t, SPACE_PATTERNS, PATTERNS_MAX, 0));
+    assert_false(channels_have_room(&t, SPACE_PATTERNS, PATTERNS_MAX + 1, 0));
+    assert_true(channels_have_room(&t, SPACE_CHANNELS, PATTERNS_MAX + 1, 0));
+    assert_false(channels_have_room(&t, SPACE_CHANNELS, 1, CHANNELS_BYTES_MAX));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_name_is_there_while_somebody_listens),
+        cmocka_unit_test(names_that_may_be_of_keys_are_known),
+        cmocka_unit_test(there_is_only_so_much_room),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

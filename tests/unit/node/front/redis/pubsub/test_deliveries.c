@@ -1,0 +1,302 @@
+/* test_deliveries.c - giving out messages takes as many turns as it needs. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <cmocka.h>
+
+#include "node/front/redis/pubsub/notify_flags.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "proto/op/await.h"
+#include "tests/unit/node/front/redis/staged.h"
+
+/* A pattern of PATTERN bytes takes their product to match a name of NAME. */
+enum { PATTERN = 1000, NAME = 10000, TURNS_MAX = 10000 };
+
+/* `n` times 'a' between two texts; good until the next call. */
+static const char *padded(const char *before, int n, const char *behind)
+{
+    static char text[NAME + 200];
+    int at = snprintf(text, sizeof text, "%s", before);
+
+    memset(text + at, 'a', (size_t)n);
+    memcpy(text + at + n, behind, strlen(behind) + 1);
+    return text;
+}
+
+static struct redis_client *says(struct redis_client *c, const char *line)
+{
+    assert_true(staged_says(c, line));
+    buf_clear(&c->conn->out);
+    return c;
+}
+
+static struct redis_client *listens_slowly(void)
+{
+    return says(staged_client(), padded("psubscribe *", PATTERN, "b\r\n"));
+}
+
+static unsigned turns_until_done(void)
+{
+    unsigned turns = 0;
+
+    for (; redis_door.wants_turn(&staged.loop); turns++) {
+        assert_true(turns < TURNS_MAX);
+        staged_turn();
+    }
+    return turns;
+}
+
+/* How often these bytes wait for it. */
+static unsigned times(const struct redis_client *c, const char *text)
+{
+    const struct buf *out = &c->conn->out;
+    unsigned n = 0;
+
+    for (size_t at = 0; at + strlen(text) <= out->size; at++)
+        n += !memcmp(out->data + at, text, strlen(text));
+    return n;
+}
+
+/* Broken, in these four: the loop that sends heartbeats is held for seconds. */
+static void many_patterns_take_many_turns(void **state UNUSED)
+{
+    enum { PATTERNS = 20000, MESSAGES = 30 };
+    struct redis_client *many = staged_client(), *from = staged_client();
+    struct redis_client *last = staged_client();
+    char line[100], all[MESSAGES * 50];
+    int at = 0;
+
+    for (unsigned i = 0; i < PATTERNS; i++) {
+        snprintf(line, sizeof line, "psubscribe p%u*\r\n", i);
+        says(many, line);
+    }
+    says(last, "psubscribe c*\r\n");
+    for (unsigned i = 10; i < 10 + MESSAGES; i++) {
+        snprintf(line, sizeof line, "publish c %u\r\n", i);
+        from->usual = 0; /* as when it was sent small replies */
+        says(from, line);
+        at += snprintf(all + at, sizeof all - (size_t)at, "*4\r\n$8\r\npmessage"
+                       "\r\n$2\r\nc*\r\n$1\r\nc\r\n$2\r\n%u\r\n", i);
+    }
+    staged_turn();
+    assert_in_range(times(last, "pmessage"), 1, MESSAGES / 2);
+    turns_until_done();
+    staged_hears(last, all);
+    assert_int_equal(times(from, ":1\r\n"), MESSAGES);
+}
+
+static void so_does_one_match(void **state UNUSED)
+{
+    struct redis_client *slow = listens_slowly(), *from = staged_client();
+
+    says(from, padded("publish ", NAME, "b x\r\n"));
+    staged_turn();
+    staged_hears(from, "");
+    assert_true(turns_until_done() > 2);
+    staged_hears(from, ":1\r\n");
+    assert_int_equal(times(slow, "pmessage"), 1);
+}
+
+static void so_does_a_list_of_channels(void **state UNUSED)
+{
+    struct redis_client *c = staged_client(), *from = staged_client();
+
+    says(c, padded("subscribe ", NAME, "c\r\n"));
+    says(c, padded("subscribe ", NAME, "b\r\n"));
+    assert_true(staged_says(from, padded("pubsub channels *", PATTERN,
+                                         "b\r\n")));
+    staged_hears(from, "");
+    turns_until_done();
+    staged_hears(from, padded("*1\r\n$10001\r\n", NAME, "b\r\n"));
+}
+
+/* The group answers the last request with a SET of each key. */
+static void tell_of(const char *const *keys, unsigned n)
+{
+    struct effect e = {.reply.to = staged.asker};
+    struct buf value = {0};
+
+    deeds_header(buf_grow(&value, DEEDS_HEADER_BYTES), &(struct deeds){0});
+    for (unsigned i = 0; i < n; i++)
+        deeds_append(&value, &(struct deed_row){0, DEED_SET,
+                                                slice_str(keys[i])});
+    e.reply.reply.version = staged.asked;
+    e.reply.reply.value = buf_slice(&value);
+    redis_notify_answered(staged.door, &e);
+    buf_release(&value);
+}
+
+static void so_do_notifications(void **state UNUSED)
+{
+    struct redis_client *slow = listens_slowly(), *c = staged_client();
+
+    says(c, "subscribe __keyspace@0__:k __keyevent@0__:set\r\n");
+    staged.map.notify = LETTER_KEYSPACE | LETTER_KEYEVENT | LETTER_STRING;
+    staged_turn();
+    tell_of(NULL, 0); /* where it begins */
+    staged_turn();
+    tell_of((const char *[]){padded("", NAME, "b"), "k"}, 2);
+    staged_turn();
+    staged_hears(c, "");
+    assert_int_equal(staged.asked, 2); /* no more until that is told */
+    turns_until_done();
+    assert_int_equal(staged.asked, 3);
+    assert_int_equal(times(slow, "pmessage"), 1);
+    staged_hears(c, padded(
+        "*3\r\n$7\r\nmessage\r\n$18\r\n__keyevent@0__:set\r\n$10001\r\n", NAME,
+        "b\r\n"
+        "*3\r\n$7\r\nmessage\r\n$16\r\n__keyspace@0__:k\r\n$3\r\nset\r\n"
+        "*3\r\n$7\r\nmessage\r\n$18\r\n__keyevent@0__:set\r\n$1\r\nk\r\n"));
+}
+
+/* Broken: a pattern that has gone is looked at; who subscribes anew gets a
+ * message twice. */
+static void listeners_come_and_go_meanwhile(void **state UNUSED)
+{
+    struct redis_client *again = says(staged_client(), "psubscribe a*\r\n");
+    struct redis_client *slow = listens_slowly(), *from = staged_client();
+    struct redis_client *last = says(staged_client(), "psubscribe aa*\r\n");
+
+    says(from, padded("publish ", NAME, "b x\r\n"));
+    staged_turn();
+    assert_int_equal(times(again, "pmessage"), 1);
+    says(says(again, "punsubscribe\r\n"), "psubscribe a*\r\n");
+    says(slow, "punsubscribe\r\n");
+    turns_until_done();
+    staged_hears(again, "");
+    assert_int_equal(times(last, "pmessage"), 1);
+    staged_hears(from, ":2\r\n");
+}
+
+/* Broken: clients ask and go, and their questions fill the node. */
+static void what_clients_ask_meanwhile_is_bounded(void **state UNUSED)
+{
+    struct redis_client *c = staged_client();
+    struct buf b = {0};
+    unsigned n = 0;
+
+    listens_slowly();
+    says(staged_client(), padded("publish ", NAME, " x\r\n"));
+    staged_turn();
+    resp_array(&b, 502);
+    resp_bulk_text(&b, "pubsub");
+    resp_bulk_text(&b, "numsub");
+    for (unsigned i = 0; i < 500; i++)
+        resp_bulk_text(&b, padded("", NAME, ""));
+    for (; n < 60 && !c->conn->out.size; n++) {
+        assert_true(staged_sends(c, buf_slice(&b)));
+        redis_cmds_drop(c);
+    }
+    assert_in_range(n, 50, 59);
+    staged_hears(c, "-TRYAGAIN not executed: too many questions wait\r\n");
+    turns_until_done();
+    assert_true(staged_says(c, "pubsub numpat\r\n"));
+    turns_until_done();
+    staged_hears(c, ":1\r\n");
+    buf_release(&b);
+}
+
+/* Broken: a node that is late, and so not waited for, keeps all that comes. */
+static void what_other_nodes_send_meanwhile_is_bounded(void **state UNUSED)
+{
+    enum { SIZE = 15 << 20, MANY = 20 };
+    struct buf text = {0}, b = {0};
+
+    listens_slowly();
+    says(staged_client(), padded("publish ", NAME, " x\r\n"));
+    staged_turn();
+    memset(buf_grow(&text, SIZE), 'x', SIZE);
+    question_begin(&b, QUESTION_PUBLISH);
+    question_add(&b, &(struct question_row){.text = buf_slice(&text)});
+    for (unsigned i = 0; i < MANY; i++)
+        assert_true(redis_mail(&staged.loop, 2, buf_slice(&b)));
+    turns_until_done();
+    assert_int_equal(staged.mailed, (256 << 20) / SIZE);
+    assert_true(redis_mail(&staged.loop, 2, buf_slice(&b)));
+    turns_until_done();
+    assert_int_equal(staged.mailed, (256 << 20) / SIZE + 1);
+    buf_release(&text);
+    buf_release(&b);
+}
+
+enum { LARGE = 1 << 20, LISTENERS = 8, FITTING = 3 };
+
+/* To listeners of whom there is room for FITTING. Gives who publishes. */
+static struct redis_client *publish_large(void)
+{
+    struct redis_client *from;
+    struct buf b = {0};
+
+    for (unsigned i = 0; i < LISTENERS; i++)
+        says(staged_client(), "subscribe c\r\n");
+    staged.ballast = (512 << 20) - FITTING * LARGE - LARGE / 2;
+    resp_array(&b, 3);
+    resp_bulk_text(&b, "publish");
+    resp_bulk_text(&b, "c");
+    buf_append(&b, "$1048576\r\n", 10);
+    memset(buf_grow(&b, LARGE), 'x', LARGE);
+    buf_append(&b, "\r\n", 2);
+    from = staged_client();
+    assert_true(staged_sends(from, buf_slice(&b)));
+    buf_release(&b);
+    turns_until_done();
+    return from;
+}
+
+/* Broken: one large message cuts off listeners who read all at once. */
+static void a_large_message_waits_for_room(void **state UNUSED)
+{
+    struct redis_client *from = publish_large();
+
+    for (unsigned i = 0; i < LISTENERS; i++) {
+        assert_false(staged.conns[i].closed);
+        assert_in_range(staged.conns[i].out.size, LARGE, LARGE + 100);
+        assert_true(conn_set_pending(NULL) <= 512 << 20);
+        buf_clear(&staged.conns[i].out);
+        staged.now.ms += 4000;
+        turns_until_done();
+    }
+    staged_hears(from, ":8\r\n");
+}
+
+/* Broken: those who do not read hold up all messages for ever, or others are
+ * cut off in their place. */
+static void but_not_long_for_those_who_do_not_read(void **state UNUSED)
+{
+    struct redis_client *from = publish_large();
+
+    staged.now.ms += 5000;
+    staged_turn();
+    for (unsigned i = 0; i < LISTENERS; i++) {
+        assert_int_equal(staged.conns[i].closed, i < FITTING);
+        buf_clear(&staged.conns[i].out);
+    }
+    turns_until_done();
+    assert_true(staged.conns[FITTING].out.size > LARGE);
+    for (unsigned i = FITTING; i < LISTENERS; i++)
+        buf_clear(&staged.conns[i].out);
+    staged.ballast = 512 << 20; /* of none who listen */
+    staged.now.ms += 5000;
+    staged_turn();
+    staged_hears(from, ":6\r\n");
+    assert_true(staged.conns[LISTENERS - 1].closed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STAGED(many_patterns_take_many_turns),
+        STAGED(so_does_one_match),
+        STAGED(so_does_a_list_of_channels),
+        STAGED(so_do_notifications),
+        STAGED(listeners_come_and_go_meanwhile),
+        STAGED(what_clients_ask_meanwhile_is_bounded),
+        STAGED(what_other_nodes_send_meanwhile_is_bounded),
+        STAGED(a_large_message_waits_for_room),
+        STAGED(but_not_long_for_those_who_do_not_read),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,477 @@
+/* test_retry_order.c - a pipeline whose answers are lost keeps its order when
+ * it is asked again, round after round. The linker puts a group of the test's
+ * own in the place of the shard (redis_submit). Single verdicts:
+ * test_retry.c. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+#include "node/front/redis/backpressure.h"
+#include "node/front/redis/retry_private.h"
+#include "proto/call/eval.h"
+
+enum { CMDS = 3, KEYS = 2, ASKED_MAX = 64, CLOCK = 900, ROUNDS_MAX = 3 };
+
+struct asked {
+    struct redis_cmd *cmd;
+    uint32_t part;
+    uint64_t sequence;
+    bool is_void;
+};
+
+static struct world {
+    uv_loop_t uv;
+    struct loop loop;
+    struct redis door;
+    struct redis_client client;
+    struct redis_cmd head;           /* keeps the others' replies with them */
+    struct redis_cmd cmds[CMDS];
+    struct asked asked[ASKED_MAX];
+    unsigned n_asked, n_answered;
+    struct operation_reply results[ASKED_MAX]; /* by sequence */
+    char written[KEYS][CMDS + 1];    /* by whom, in order: 'a', 'b', 'c' */
+    size_t pending;                  /* that the client has to take */
+} w;
+
+void submit(struct redis_cmd *cmd, uint32_t part, const struct operation *o)
+    __asm__("__wrap_redis_submit");
+bool closing(const struct conn *c) __asm__("__wrap_conn_closing");
+size_t pending(const void *of) __asm__("__wrap_conn_pending");
+size_t all_pending(const void *of) __asm__("__wrap_conn_set_pending");
+
+void submit(struct redis_cmd *cmd, uint32_t part, const struct operation *o)
+{
+    struct session s;
+
+    redis_write_session(&w.door.senders, redis_write_place(cmd, part), 1,
+                        node_now(), CLOCK, &s);
+    assert_true(w.n_asked < ASKED_MAX && s.sequence < ASKED_MAX);
+    w.asked[w.n_asked++] =
+        (struct asked){cmd, part, s.sequence, o->op != OP_SET};
+}
+
+bool closing(const struct conn *c)
+{
+    (void)c;
+    return false;
+}
+
+size_t pending(const void *of)
+{
+    (void)of;
+    return w.pending;
+}
+
+size_t all_pending(const void *of)
+{
+    return pending(of);
+}
+
+/* Once for each sequence. */
+static const struct operation_reply *execute(const struct asked *a)
+{
+    struct operation_reply *r = &w.results[a->sequence];
+    char *written = w.written[a->part];
+
+    if (r->clock)
+        return r;
+    r->clock = CLOCK;
+    r->status = a->is_void ? STATUS_NOT_MET : STATUS_OK;
+    if (!a->is_void) {
+        assert_true(strlen(written) < CMDS);
+        written[strlen(written)] = (char)('a' + (a->cmd - w.cmds));
+    }
+    return r;
+}
+
+static void set_of(struct redis_cmd *cmd, uint32_t part, struct operation *o)
+{
+    (void)cmd;
+    *o = (struct operation){.op = OP_SET, .key = slice_str(part ? "y" : "x")};
+}
+
+static bool gather(struct redis_cmd *cmd, uint32_t part,
+                   const struct operation_reply *r)
+{
+    (void)cmd;
+    (void)part;
+    return r->status == STATUS_OK;
+}
+
+static void joined(struct redis_cmd *cmd, struct buf *out)
+{
+    (void)cmd;
+    resp_simple(out, "OK");
+}
+
+static bool answer(struct redis_cmd *cmd, const struct operation_reply *r,
+                   struct buf *out)
+{
+    if (r->status == STATUS_OK)
+        joined(cmd, out);
+    return r->status == STATUS_OK;
+}
+
+/* SET x, or MSET x y, three times: all are under way. */
+static void begin(uint32_t keys)
+{
+    static const struct redis_command what = {.name = "set"};
+
+    memset(&w, 0, sizeof w);
+    assert_int_equal(uv_loop_init(&w.uv), 0);
+    assert_int_equal(uv_timer_init(&w.uv, &w.door.retry), 0);
+    assert_int_equal(uv_timer_init(&w.uv, &w.loop.turns.timer), 0);
+    w.door.retry.data = w.client.door = &w.door;
+    w.door.l = &w.loop;
+    w.door.round = 1;
+    w.client.told = 4096;
+    TAILQ_INIT(&w.door.retrying);
+    TAILQ_INIT(&w.client.cmds);
+    w.head.done = true;
+    TAILQ_INSERT_TAIL(&w.client.cmds, &w.head, next);
+    for (struct redis_cmd *cmd = w.cmds; cmd < w.cmds + CMDS; cmd++) {
+        *cmd = (struct redis_cmd){.client = &w.client, .what = &what,
+                                  .buckets = 1, .begun = node_now(),
+                                  .answer = answer, .gather = gather,
+                                  .joined = joined};
+        cmd->begun.ms += 1000000; /* its time is not over, whatever happens */
+        cmd->part_of = keys > 1 ? set_of : NULL;
+        cmd->n_parts = cmd->issued = keys;
+        TAILQ_INSERT_TAIL(&w.client.cmds, cmd, next);
+        for (uint32_t part = keys; part-- > 0;)
+            set_of(cmd, part, &cmd->op);
+        for (uint32_t part = 0; part < keys; part++)
+            submit(cmd, part, &cmd->op);
+    }
+}
+
+static void end(void)
+{
+    for (unsigned i = 0; i < CMDS; i++) {
+        redis_writes_forget(&w.cmds[i]);
+        buf_release(&w.cmds[i].reply);
+        free(w.cmds[i].again);
+    }
+    redis_senders_release(&w.door.senders);
+    uv_close((uv_handle_t *)&w.door.retry, NULL);
+    uv_close((uv_handle_t *)&w.loop.turns.timer, NULL);
+    uv_run(&w.uv, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&w.uv), 0);
+}
+
+/* Those in `mask` were executed, the others refused. All answers are lost, but
+ * for the refusals of the first `heard`. */
+static void lose(unsigned mask, unsigned heard)
+{
+    for (; w.n_answered < w.n_asked; w.n_answered++) {
+        const struct asked *a = &w.asked[w.n_answered];
+        struct operation_reply r = {.status = STATUS_UNKNOWN};
+        if (mask >> w.n_answered & 1)
+            (void)execute(a);
+        else if (w.n_answered < heard)
+            r.status = STATUS_BUSY;
+        redis_result(a->cmd, a->part, &r);
+    }
+}
+
+static void ask_again(void)
+{
+    for (unsigned round = 0; round < ROUNDS_MAX; round++) {
+        redis_on_retry(&w.door.retry);
+        while (w.n_answered < w.n_asked) {
+            const struct asked *a = &w.asked[w.n_answered++];
+            redis_result(a->cmd, a->part, execute(a));
+        }
+    }
+}
+
+/* Was a part of command `i` refused, and the same of a later one executed? */
+static bool is_overtaken(unsigned mask, uint32_t keys, unsigned i)
+{
+    for (unsigned at = i * keys; at < (i + 1) * keys; at++)
+        for (unsigned later = at + keys; later < CMDS * keys; later += keys)
+            if (!(mask >> at & 1) && mask >> later & 1)
+                return true;
+    return false;
+}
+
+static void check(unsigned mask, uint32_t keys)
+{
+    for (uint32_t key = 0; key < keys; key++)
+        for (const char *by = w.written[key]; by[0] && by[1]; by++)
+            if (by[0] >= by[1])
+                fail_msg("executed in the order %s", w.written[key]);
+    for (unsigned i = 0; i < CMDS; i++) {
+        bool overtaken = is_overtaken(mask, keys, i);
+        assert_true(w.cmds[i].done);
+        assert_int_equal(w.cmds[i].reply.data[0], overtaken ? '-' : '+');
+        for (uint32_t key = 0; key < keys && !overtaken; key++)
+            assert_non_null(strchr(w.written[key], (int)('a' + i)));
+        if (overtaken && keys == 1) {
+            assert_memory_equal(w.cmds[i].reply.data, "-ERR not executed", 17);
+            assert_null(strchr(w.written[0], (int)('a' + i)));
+        }
+    }
+}
+
+/* While the client takes nothing, nothing more is executed, the group need not
+ * remember anything, and no time goes by. */
+static void stand_still(void)
+{
+    char before[sizeof w.written];
+    instant now = node_now();
+
+    memcpy(before, w.written, sizeof before);
+    w.pending = REDIS_HOLD_BYTES;
+    ask_again();
+    ask_again();
+    for (unsigned i = 0; i < CMDS; i++)
+        w.cmds[i].begun = (instant){1};
+    ask_again();
+    assert_memory_equal(before, w.written, sizeof before);
+    assert_null(w.door.senders.v[1]->oldest);
+    for (unsigned i = 0; i < CMDS; i++)
+        assert_true(w.cmds[i].done || instant_reached(w.cmds[i].begun, now));
+    w.pending = 0;
+}
+
+static void try_all(uint32_t keys, bool slow)
+{
+    for (unsigned mask = 0; mask < 1u << CMDS * keys; mask++)
+        for (unsigned heard = 0; heard <= CMDS * keys; heard++) {
+            begin(keys);
+            lose(mask, heard);
+            if (slow)
+                stand_still();
+            ask_again();
+            check(mask, keys);
+            end();
+        }
+}
+
+/* Broken: a SET that was refused would be asked again behind a later one that
+ * was executed unheard; or one would fail that nothing has overtaken. */
+static void lost_writes_keep_their_order_whichever_were_executed(void **state)
+{
+    (void)state;
+    try_all(1, false);
+}
+
+/* Broken: the same of MSET; or what was executed of one key would make an error
+ * of what is asked again of another. */
+static void so_do_the_parts_of_commands(void **state)
+{
+    (void)state;
+    try_all(KEYS, false);
+}
+
+/* Broken: replies pile up for who does not read; or his writes end with errors;
+ * or their sessions keep the group from forgetting the results of all others,
+ * until it refuses them. */
+static void writes_wait_for_a_client_that_does_not_read(void **state)
+{
+    (void)state;
+    try_all(1, true);
+    try_all(KEYS, true);
+}
+
+/* Broken: pops go on one by one for who takes none of their replies; or the
+ * result of one that was executed is not fetched. */
+static void no_pop_leaves_while_its_client_is_full(void **state)
+{
+    (void)state;
+    begin(1);
+    redis_write_end(&w.cmds[0].write);
+    w.pending = REDIS_HOLD_BYTES - 1;
+    assert_true(redis_has_room_to_tell(&w.cmds[0]));
+    w.pending++;
+    assert_false(redis_has_room_to_tell(&w.cmds[0]));
+    assert_true(redis_has_room_to_tell(&w.cmds[1]));
+    w.client.told = 40; /* the commands may be the larger part */
+    assert_true(redis_has_room_to_tell(&w.cmds[0]));
+    end();
+}
+
+/* Broken: a write waits for the read behind it, that for room, and the replies
+ * that take the room for the write: for ever. */
+static void a_read_that_a_write_waits_for_is_not_held(void **state)
+{
+    struct redis_cmd *read = &w.cmds[1], *pool[] = {read};
+    const struct operation_reply busy = {.status = STATUS_BUSY};
+    struct effect e = {.type = EFFECT_READ};
+
+    (void)state;
+    begin(1);
+    w.loop.doors[DOOR_REDIS] = &w.door;
+    w.door.cmds = pool;
+    w.door.n_cmds = 1;
+    TAILQ_INIT(&w.door.holding);
+    redis_room_init(&w.client);
+    w.client.early = REDIS_HOLD_BYTES;
+    read->is_read = true;
+    e.read.from.id = redis_cmd_id(read);
+    assert_true(redis_hold_read(&w.loop, &e));
+    redis_result(&w.cmds[0], 0, &busy);
+    redis_result(&w.cmds[2], 0, &busy);
+    assert_false(redis_wants_turn(&w.loop));
+    redis_on_retry(&w.door.retry);
+    assert_int_equal(w.n_asked, CMDS);
+    assert_true(redis_wants_turn(&w.loop));
+    free(STAILQ_FIRST(&w.client.held));
+    redis_keys_release(&w.client.again);
+    end();
+}
+
+/* The last write stands for a blocking pop. It ends so; then its client goes.
+ * Gives the first byte of its reply. */
+static char pop_is_left(enum status why, bool executed)
+{
+    struct redis_cmd *pop = &w.cmds[CMDS - 1];
+
+    for (; w.n_answered < CMDS - 1; w.n_answered++)
+        redis_result(&w.cmds[w.n_answered], 0, execute(&w.asked[w.n_answered]));
+    if (executed)
+        (void)execute(&w.asked[w.n_answered]);
+    w.n_answered++;
+    w.client.count = CMDS + 1;
+    w.client.block = (struct redis_block *)pop; /* only that it has one */
+    redis_result(pop, 0, &(struct operation_reply){.status = why});
+    assert_true(pop->is_retrying);
+    w.client.ending = true;
+    ask_again();
+    assert_true(pop->done);
+    return (char)pop->reply.data[0];
+}
+
+/* Broken: the next leader pops for a worker that left during the election; or
+ * one that only shut down its writing side is not given what was taken. */
+static void no_pop_is_sent_again_for_who_has_gone(void **state)
+{
+    static const enum status ends[] = {STATUS_NOT_LEADER, STATUS_TIMEOUT,
+                                       STATUS_UNKNOWN};
+
+    (void)state;
+    for (unsigned i = 0; i < ARRAY_LEN(ends); i++) {
+        begin(1);
+        assert_int_equal(pop_is_left(ends[i], false), '-');
+        assert_string_equal(w.written[0], "ab");
+        /* No copy of what was lost can be executed later. */
+        assert_int_equal(w.results[CMDS].clock != 0, ends[i] == STATUS_UNKNOWN);
+        end();
+    }
+    begin(1);
+    assert_int_equal(pop_is_left(STATUS_UNKNOWN, true), '+');
+    assert_string_equal(w.written[0], "abc");
+    end();
+}
+
+static bool bear(struct redis_cmd *cmd UNUSED, uint32_t part UNUSED,
+                 const struct operation_reply *r UNUSED)
+{
+    return true;
+}
+
+static void wait_on(struct redis_cmd *cmd UNUSED, enum redis_more *more)
+{
+    *more = REDIS_HELD;
+}
+
+/* Broken: a blocking command whose try ends within a retry, and that waits on,
+ * is sent once more: a pop for who has gone, or an error for who has not. */
+static void who_goes_back_to_waiting_is_not_sent_again(void **state)
+{
+    struct redis_cmd *pop = &w.cmds[CMDS - 1];
+
+    (void)state;
+    begin(1);
+    for (; w.n_answered < CMDS - 1; w.n_answered++)
+        redis_result(&w.cmds[w.n_answered], 0, execute(&w.asked[w.n_answered]));
+    w.n_answered++;
+    w.client.count = CMDS + 1;
+    w.client.block = (struct redis_block *)pop; /* only that it has one */
+    pop->part_of = set_of;
+    pop->gather = bear;
+    pop->whole = wait_on;
+    redis_result(pop, 0, &(struct operation_reply){.status = STATUS_TIMEOUT});
+    w.client.ending = true;
+    ask_again();
+    assert_false(pop->is_retrying);
+    assert_int_equal(w.n_asked, CMDS);
+    end();
+}
+
+/* The first command is a script that was sent with these flags. */
+static struct redis_cmd *begin_script(uint64_t flags)
+{
+    begin(1);
+    w.cmds[0].op = (struct operation){.op = OP_EVAL, .argument = flags,
+                                      .key = slice_str("eval")};
+    return &w.cmds[0];
+}
+
+/* What the log says of its writes when one of their keys has left. */
+static const struct operation_reply left = {.status = STATUS_CROSS_GROUP,
+                                            .clock = CLOCK};
+
+/* Broken: CROSSSLOT for a script with one key, which moved while it ran. */
+static void a_script_follows_its_key_that_has_moved(void **state)
+{
+    const struct operation_reply elsewhere = {
+        .status = STATUS_CROSS_GROUP, .has_value = true,
+        .value = slice_str("x")};
+    struct redis_cmd *cmd = begin_script(EVAL_ANYWHERE);
+
+    (void)state;
+    redis_result(cmd, 0, &left);
+    assert_int_equal(w.n_asked, CMDS + 1);
+    assert_int_equal(w.asked[CMDS].sequence, CMDS + 1); /* a new session */
+    redis_result(cmd, 0, &elsewhere);
+    assert_int_equal(w.n_asked, CMDS + 2);
+    assert_true(slice_equal(cmd->op.key, elsewhere.value));
+    redis_result(cmd, 0, execute(&(struct asked){cmd, 0, CMDS + 2, false}));
+    assert_memory_equal(cmd->reply.data, "+OK", 3);
+    buf_release(&cmd->gathered);
+    end();
+}
+
+/* Broken: a script whose keys are apart would run for ever; or one would get a
+ * new session while a copy with the old one may still be executed. */
+static void a_script_runs_anew_once_and_only_if_decided(void **state)
+{
+    enum { TWICE, DECLARED, LOST, UNDECIDED, CASES };
+
+    (void)state;
+    for (unsigned i = 0; i < CASES; i++) {
+        struct redis_cmd *cmd = begin_script(i == DECLARED ? 0 : EVAL_ANYWHERE);
+        struct operation_reply r = left;
+        cmd->write.lost = i == LOST;
+        r.clock = i == UNDECIDED ? 0 : CLOCK;
+        if (i == TWICE)
+            redis_result(cmd, 0, &r);
+        assert_false(cmd->done);
+        redis_result(cmd, 0, &r);
+        assert_int_equal(w.n_asked, CMDS + (i == TWICE));
+        assert_memory_equal(cmd->reply.data, "-CROSSSLOT", 10);
+        end();
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(lost_writes_keep_their_order_whichever_were_executed),
+        cmocka_unit_test(so_do_the_parts_of_commands),
+        cmocka_unit_test(writes_wait_for_a_client_that_does_not_read),
+        cmocka_unit_test(no_pop_leaves_while_its_client_is_full),
+        cmocka_unit_test(a_read_that_a_write_waits_for_is_not_held),
+        cmocka_unit_test(no_pop_is_sent_again_for_who_has_gone),
+        cmocka_unit_test(who_goes_back_to_waiting_is_not_sent_again),
+        cmocka_unit_test(a_script_follows_its_key_that_has_moved),
+        cmocka_unit_test(a_script_runs_anew_once_and_only_if_decided),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,35 @@
+/* test_dispatch.c - every row of the table is served. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/machine/calls/functions.h"
+#include "tests/unit/node/machine/calls/caller.h"
+
+/* Broken: a command that doors take stops every replica; or one with its fewest
+ * words reads beyond them. */
+static void every_call_answers(void **state)
+{
+    struct caller *c = *state;
+
+    for (unsigned number = 1; number < CALL_NEXT; number++) {
+        const struct call_kind *kind = call_kind(number);
+        int words = kind->arity < 0 ? -kind->arity : kind->arity;
+        assert_non_null(call_function_of(number));
+        caller_says(c, "%s%.*s", kind->name, 2 * (words - 1), " 1 1 1 1 1 1 1");
+        assert_true(answer_is_whole(buf_slice(&c->answer)));
+    }
+    assert_null(call_function_of(0));
+    assert_null(call_function_of(CALL_NEXT));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(every_call_answers),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

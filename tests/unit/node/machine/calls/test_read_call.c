@@ -1,0 +1,115 @@
+/* test_read_call.c - looks at a machine's store: where they run, whose keys. */
+#include "tests/unit/node/machine/calling.h"
+
+#include "node/machine/calls/read_call.h"
+
+static enum status read_row(void *arg, struct slice key, uint32_t want UNUSED,
+                            struct slice *record, size_t *size)
+{
+    return mem_table_value(arg, key, record, size) ? STATUS_OK
+                                                   : STATUS_NOT_FOUND;
+}
+
+static const char *sees(struct rig *r, struct look l, enum look_where where,
+                        const char *line)
+{
+    static char text[64];
+    struct looker k = {0};
+    struct buf room = {0};
+    enum status st;
+
+    l.operation = typed_call(line, &room);
+    l.slots = r->m.slots;
+    l.clock_ms = r->clock;
+    st = look_run(&k, &l, where, read_row, &r->store);
+    buf_clear(&room);
+    if (st == STATUS_OK)
+        caller_text(buf_slice(&k.answer), &room);
+    else
+        buf_append(&room, status_name(st), strlen(status_name(st)));
+    snprintf(text, sizeof text, "%.*s", (int)room.size, (char *)room.data);
+    buf_release(&room);
+    looker_release(&k);
+    return text;
+}
+
+static void many_pages_are_a_workers(void **state)
+{
+    struct rig *r = *state;
+    const struct look l = {0};
+
+    rig_many(r, "RPUSH k", 2000, 900);
+    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "LLEN k"), "2000");
+    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "LPOS k x"), "INCOMPLETE");
+    assert_string_equal(sees(r, l, LOOK_ON_WORKER, "LPOS k x"), "null");
+}
+
+static struct blob *cached; /* a cache with room for one page */
+
+static struct blob *share_page(void *arg, struct slice key)
+{
+    blob_unref(cached);
+    cached = blob_copy(mem_row_value(mem_table_get(arg, key)));
+    return cached;
+}
+
+/* Broken: a page is freed under a look when the cache lets it go, or never. */
+static void shared_pages_are_held_and_counted(void **state)
+{
+    struct rig *r = *state;
+    struct looker k = {.share = share_page};
+    struct buf room = {0}, text = {0};
+    const struct look l = {.operation = typed_call("LPOS k 1999", &room),
+                           .slots = r->m.slots};
+
+    rig_many(r, "RPUSH k", 2000, 4);
+    assert_int_equal(look_run(&k, &l, LOOK_ON_LOOP, read_row, &r->store),
+                     STATUS_OK);
+    caller_text(buf_slice(&k.answer), &text);
+    assert_slice(buf_slice(&text), "1999");
+    assert_in_range(draft_bytes(k.draft), 2000 * 8, 2000 * 10);
+    assert_int_equal(atomic_load(&cached->refs), 2);
+    looker_release(&k);
+    assert_int_equal(atomic_load(&cached->refs), 1);
+    blob_unref(cached);
+    buf_release(&room);
+    buf_release(&text);
+}
+
+static void every_key_is_the_groups(void **state)
+{
+    struct rig *r = *state;
+    uint16_t slot = slot_of(slice_str("far"));
+    uint8_t frozen[SLOT_TABLE_BYTES] = {0};
+    struct look l = {0};
+
+    frozen[slot / 8] = (uint8_t)(1u << slot % 8);
+    r->m.slots[slot / 8] &= (uint8_t)~frozen[slot / 8];
+    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "MGET far k"), "MOVED");
+    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "MGET k far"), "CROSS_GROUP");
+    l.frozen = frozen;
+    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "MGET k far"), "BUSY");
+}
+
+/* But only the group's clock lets a key expire. */
+static void time_left_is_told_as_of_now(void **state)
+{
+    struct rig *r = *state;
+    struct look l = {.now_ms = 1400};
+
+    rig_says(r, "SET k v PX 500");
+    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "PTTL k"), "100");
+    l.now_ms = 9000;
+    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "PTTL k"), "1");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        RIG_TEST(many_pages_are_a_workers),
+        RIG_TEST(shared_pages_are_held_and_counted),
+        RIG_TEST(every_key_is_the_groups),
+        RIG_TEST(time_left_is_told_as_of_now),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,122 @@
+/* test_scratch_host.c - calls see the store, and what was written over it. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdio.h>
+#include "tests/unit/node/machine/calls/caller.h"
+
+static struct {
+    uint8_t record[LAYOUT_VALUE_HEADER_BYTES + 10000];
+    enum status says;
+    unsigned reads;
+    char seen[64];
+} store;
+
+/* It has the string "s", of 10,000 bytes and version 7, until 2,000,000. */
+static enum status read_store(void *arg UNUSED, struct slice key, uint32_t want,
+                              struct slice *record, size_t *size)
+{
+    store.reads++;
+    *size = sizeof store.record;
+    *record = slice_of(store.record, MIN_OF(*size, (size_t)want));
+    if (store.says)
+        return store.says;
+    return key.data[key.size - 1] == 's' ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+static enum status owns(void *arg UNUSED, struct slice key)
+{
+    return key.data[0] == 'x' ? STATUS_CROSS_GROUP : STATUS_OK;
+}
+
+static void seen(void *arg UNUSED, struct slice key, uint64_t version,
+                 uint64_t deadline)
+{
+    size_t at = strlen(store.seen);
+
+    snprintf(store.seen + at, sizeof store.seen - at, "%c:%d:%d ", key.data[0],
+             (int)version, (int)deadline);
+}
+
+static void begin(struct caller *c, size_t bytes_max, uint64_t pages_max)
+{
+    memset(&store, 0, sizeof store);
+    memset(store.record, 'v', sizeof store.record);
+    layout_value_header(store.record, &(struct layout_value){
+                                          .version = 7,
+                                          .expire_at_ms = 2000000});
+    draft_reset(c->draft, &(struct draft_setup){
+        .read = read_store, .owns = owns, .seen = seen, .bytes_max = bytes_max,
+        .pages_max = pages_max});
+}
+
+/* Broken: a script's transaction does not compare something that it read. */
+static void each_key_is_told_once_as_the_store_has_it(void **state)
+{
+    struct caller *c = *state;
+
+    begin(c, 1 << 20, 100);
+    assert_says(c, "STRLEN s", "10000");
+    assert_says(c, "GETRANGE s 9998 -1", "'vv'");
+    assert_says(c, "RENAME s t", "+OK");
+    assert_says(c, "PTTL t", "1000000");
+    assert_says(c, "EXISTS s t", "1");
+    assert_string_equal(store.seen, "s:7:2000000 t:0:0 ");
+    assert_int_equal(store.reads, 3);
+    begin(c, 1 << 20, 100);
+    c->clock_ms = 2000000;
+    assert_says(c, "GET s", "null");
+    assert_string_equal(store.seen, "s:0:0 ");
+}
+
+static void count(void *arg, struct slice key UNUSED,
+                  const struct slice *record UNUSED)
+{
+    ++*(unsigned *)arg;
+}
+
+/* Broken: what a call wrote before it stopped is seen by the next. */
+static void what_stops_is_taken_back(void **state)
+{
+    struct caller *c = *state;
+    unsigned written = 0;
+
+    begin(c, 1 << 20, 100);
+    assert_says(c, "SET a 1", "+OK");
+    assert_says(c, "MSET a 2 b 2 x 2", "!CROSS_GROUP");
+    store.says = STATUS_INCOMPLETE;
+    assert_says(c, "MSET a 3 c 3", "!INCOMPLETE");
+    store.says = STATUS_OK;
+    assert_says(c, "MGET a b c", "['1' null null]");
+    draft_each_written(c->draft, count, &written);
+    assert_int_equal(written, 1);
+}
+
+/* Broken: one read or script takes all memory, or the loop for long. */
+static void bytes_and_pages_are_bounded(void **state)
+{
+    struct caller *c = *state;
+
+    begin(c, 1 << 24, 10);
+    for (int i = 0; i < 300; i++)
+        caller_says(c, "RPUSH l %0200d", i);
+    assert_says(c, "LLEN l", "300");
+    assert_says(c, "LRANGE l 0 -1", "!TOO_LARGE");
+    begin(c, 8000, 10);
+    assert_says(c, "GET s", "!TOO_LARGE");
+    assert_in_range(draft_bytes(c->draft), 1, 8000);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(each_key_is_told_once_as_the_store_has_it),
+        CALLER_TEST(what_stops_is_taken_back),
+        CALLER_TEST(bytes_and_pages_are_bounded),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

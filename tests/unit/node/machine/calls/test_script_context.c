@@ -1,0 +1,92 @@
+/* test_script_context.c - the commands of a script, and its sender's rights. */
+#include "tests/unit/node/script/script_test.h"
+
+#include "proto/slot.h"
+
+static void commands_without_keys_are_few(void **state UNUSED)
+{
+    SAYS("return {redis.call('ping'), redis.call('time'), "
+         "redis.call('ECHO', 'a')}", "[+PONG ['1000' '0'] 'a']");
+    fails("redis.call('flushall')", "not allowed from script");
+    fails("redis.call('blpop', 'k', 0)", "not allowed from script");
+    fails("redis.call('xread', 'block', 0, 'streams', 'k', 0)", "BLOCK option");
+    fails("redis.call('time', 1)", "Wrong number of args");
+    SAYS("return redis.call('blmpop', 0, 1, 'k', 'left')", "null");
+}
+
+static void messages_wait_for_the_log(void **state UNUSED)
+{
+    SAYS("return redis.call('spublish', 'c', 'mm')", "0");
+    assert_true(t->rehearsal.logged);
+    assert_int_equal(t->takes[0].messages.size, 12);
+    assert_memory_equal(t->takes[0].messages.data, "\1\1\0\0\0c\2\0\0\0mm", 12);
+}
+
+/* Broken: an entry has a call that no replica executes. */
+static void keys_that_cannot_be_are_not_written(void **state UNUSED)
+{
+    fails("redis.call('set', '', 1)", "the key is empty");
+    fails("redis.call('set', ('k'):rep(65536), 1)", "longer than 65535");
+    SAYS("return redis.call('exists', '')", "0");
+    fails("redis.call('set', 'k', ('v'):rep(2^24 + 1))", "too much at once");
+    fails("for i = 0, 16384 do redis.call('incr', 'k') end", "too much");
+    SAYS("return redis.call('exists', 'k')", "0");
+}
+
+static const char *limited(const char *source)
+{
+    static const char grants[] = "\1\1r\1\1b\2\1b\2\1w";
+    struct buf value = {0};
+    struct operation *o;
+    const char *text;
+
+    theatre_clear(t);
+    o = theatre_script(t, source, "0");
+    eval_encode_limited(o, slice_str(grants), &value, o);
+    text = theatre_play(t);
+    buf_release(&value);
+    return text;
+}
+
+/* Broken: the names of others' keys are told. */
+static void lists_need_the_right_to_their_beginning(void **state UNUSED)
+{
+    theatre_use(t, KEYSPACE_TOGETHER);
+    assert_string_equal(limited("return redis.call('keys', 'r*')"), "[]");
+    assert_has(limited("return redis.call('keys', 'w*')"), "can't access");
+    assert_has(limited("return redis.call('keys', '[r]*')"), "can't access");
+    assert_has(limited("return redis.call('scan', 0)"), "can't access");
+    assert_string_equal(
+        limited("local may = redis.acl_check_cmd return {"
+                "may('scan', 0, 'match', 'r*'), may('keys', 'b'), "
+                "not may('keys', '*'), not may('scan', 0)}"),
+        "[1 1 1 1]");
+}
+
+/* Broken: a key that is not declared is anybody's. */
+static void each_command_needs_its_rights(void **state UNUSED)
+{
+    assert_string_equal(
+        limited("local a = {} for i, c in ipairs{{'get', 'r1'}, {'get', 'w1'}, "
+                "{'set', 'w1', 1}, {'set', 'r1', 1}, {'incr', 'w1'}, "
+                "{'incr', 'b1'}, {'mget', 'r1', 'x'}, {'publish', 'w', 1}, "
+                "{'publish', 'r', 1}, {'sort_ro', 'r1', 'by', 'r*'}} do "
+                "local x = redis.pcall(unpack(c)) "
+                "a[i] = type(x) == 'table' and x.err and 0 or 1 "
+                "assert(redis.acl_check_cmd(unpack(c)) == (a[i] == 1)) end "
+                "return a"),
+        "[1 0 1 0 0 1 0 1 0 0]");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(lists_need_the_right_to_their_beginning),
+        THEATRE_TEST(commands_without_keys_are_few),
+        THEATRE_TEST(messages_wait_for_the_log),
+        THEATRE_TEST(keys_that_cannot_be_are_not_written),
+        THEATRE_TEST(each_command_needs_its_rights),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

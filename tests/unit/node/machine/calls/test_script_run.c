@@ -1,0 +1,161 @@
+/* test_script_run.c - what comes of scripts that run one behind the other. */
+#include "tests/unit/node/script/script_test.h"
+
+#include "proto/slot.h"
+
+static const char add[] = "redis.call('get', 'other') "
+                          "return redis.call('incr', KEYS[1])";
+
+static struct exec exec_of(unsigned take)
+{
+    struct exec e;
+
+    assert_int_equal(exec_decode(buf_slice(&t->takes[take].exec), &e),
+                     STATUS_OK);
+    return e;
+}
+
+static void each_checks_what_is_new_and_follows(void **state UNUSED)
+{
+    theatre_script(t, add, "1 a");
+    theatre_script(t, add, "1 a");
+    theatre_script(t, add, "1 b");
+    assert_string_equal(theatre_play(t), "1 2 1");
+    assert_true(t->rehearsal.logged);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(exec_of(i).n_checks, i == 0 ? 2 : i - 1);
+        assert_int_equal(exec_of(i).n_calls, 1);
+        assert_int_equal(exec_of(i).flags, i ? EXEC_FOLLOWS : 0);
+        assert_int_equal(exec_of(i).clock_ms, THEATRE_CLOCK_MS);
+    }
+}
+
+/* Broken: the next one sees what is never written. */
+static void none_runs_behind_one_that_was_broken_off(void **state UNUSED)
+{
+    theatre_script(t, add, "1 a");
+    theatre_script(t, "redis.call('incr', 'a') string.rep('x', 1e9)", "0");
+    theatre_script(t, add, "1 a");
+    t->rehearsal.slow = false;
+    assert_string_equal(theatre_play(t), "1!INCOMPLETE");
+    SAYS("return redis.call('get', 'a')", "'1'");
+}
+
+static void an_entry_is_not_overfilled(void **state UNUSED)
+{
+    for (unsigned i = 0; i < 3; i++)
+        theatre_script(t, "return redis.call('append', 'k', ('v'):rep(1e5))",
+                       "0");
+    assert_string_equal(theatre_play(t), "100000 200000");
+}
+
+/* Broken: a GET finds the key that a script has found expired. */
+static void who_is_first_to_see_an_expiry_is_logged(void **state UNUSED)
+{
+    SAYS("return redis.call('set', 'k', 'v', 'px', 10)", "+OK");
+    for (unsigned later = 9; later <= 10; later++) {
+        theatre_clear(t);
+        t->rehearsal.clock_ms += later;
+        theatre_script(t, "return redis.call('exists', 'k')", "0");
+        assert_string_equal(theatre_play(t), later == 9 ? "1" : "0");
+        assert_int_equal(t->rehearsal.logged, later == 10);
+    }
+}
+
+/* Broken: its PERSIST seems to change nothing, and is left out. */
+static void a_script_sees_the_default_time_to_live(void **state UNUSED)
+{
+    t->rehearsal.default_ttl_ms = 5000;
+    theatre_script(t, "local c = redis.call c('set', 'a', 1) c('sadd', 'b', 1) "
+                      "return {c('ttl', 'b'), c('persist', 'a')}", "0");
+    assert_string_equal(theatre_play(t), "[5 1]");
+    assert_int_equal(exec_of(0).n_calls, 3);
+}
+
+static const char *without_b(const char *rest, bool logged)
+{
+    uint16_t slot = slot_of(slice_str("b"));
+
+    theatre_clear(t);
+    t->rehearsal.slots[slot / 8] ^= (uint8_t)(1u << slot % 8);
+    theatre_script(t, "redis.call('incr', 'a') redis.pcall('get', 'b')", rest);
+    t->takes[0].logged = logged;
+    return theatre_play(t);
+}
+
+static void keys_of_another_group_end_it(void **state UNUSED)
+{
+    assert_string_equal(without_b("1 b", false), "!MOVED");
+    assert_string_equal(without_b("2 a b", false), "!CROSS_GROUP");
+    assert_int_equal(t->rehearsal.elsewhere.size, 0);
+    assert_has(without_b("1 a", false), "-CROSSSLOT");
+    assert_has(without_b("0", true), "-CROSSSLOT");
+    assert_string_equal(without_b("0", false), "!CROSS_GROUP");
+    assert_memory_equal(t->rehearsal.elsewhere.data, "b", 1);
+    SAYS("return redis.call('exists', 'a')", "0");
+}
+
+/* Broken: an element is popped, and not pushed. */
+static void a_full_disk_refuses_the_whole(void **state UNUSED)
+{
+    SAYS("return redis.call('mset', 'a', 1, 'b', 2)", "+OK");
+    theatre_clear(t);
+    t->rehearsal.disk_full = true;
+    theatre_script(t, "return redis.call('del', 'a')", "0");
+    theatre_script(t, "redis.call('del', 'b') redis.pcall('incr', 'c')", "0");
+    assert_string_equal(theatre_play(t), "1!DISK_FULL");
+}
+
+static const char *multi(uint64_t version)
+{
+    const struct slice incr[] = {slice_str("incr"), slice_str("a")};
+    const struct slice script[] = {slice_str(add), slice_str("1"), incr[1]};
+    struct buf checks = {0}, steps = {0}, room = {0}, *value;
+    struct operation step, *o;
+
+    exec_check_encode(&(struct exec_check){incr[1], version, 0}, &checks);
+    call_encode(&(struct call_words){call_kind(CALL_INCR), incr, 2}, 0, &room,
+                &step);
+    operation_encode(&step, &steps);
+    assert_null(eval_encode(script, 3, false, &room, &step));
+    operation_encode(&step, &steps);
+    step.argument |= EVAL_UNKNOWN;
+    operation_encode(&step, &steps);
+    o = theatre_take(t, &value);
+    eval_encode_multi(&(struct exec){.n_checks = 1, .n_calls = 3,
+                                     .checks = buf_slice(&checks),
+                                     .calls = buf_slice(&steps)}, value);
+    *o = eval_of_multi(incr[1], buf_slice(value));
+    buf_release(&checks);
+    buf_release(&steps);
+    buf_release(&room);
+    return theatre_play(t);
+}
+
+static void a_multi_is_one_take(void **state UNUSED)
+{
+    assert_string_equal(multi(7), "noarray");
+    theatre_clear(t);
+    assert_string_equal(
+        multi(0), "[1 2 -NOSCRIPT No matching script. Please use EVAL.]");
+    /* What it watches may have been written by one before it. */
+    theatre_clear(t);
+    theatre_script(t, add, "1 a");
+    assert_string_equal(multi(DRAFT_VERSION), "3");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(each_checks_what_is_new_and_follows),
+        THEATRE_TEST(none_runs_behind_one_that_was_broken_off),
+        THEATRE_TEST(an_entry_is_not_overfilled),
+        THEATRE_TEST(who_is_first_to_see_an_expiry_is_logged),
+        THEATRE_TEST(a_script_sees_the_default_time_to_live),
+        THEATRE_TEST(keys_of_another_group_end_it),
+        THEATRE_TEST(a_full_disk_refuses_the_whole),
+        THEATRE_TEST(a_multi_is_one_take),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,164 @@
+/* test_script_scan.c - KEYS and SCAN in scripts. */
+#include "tests/unit/node/script/script_test.h"
+
+#include "proto/slot.h"
+
+#define KEYS                                                                   \
+    "local c = redis.call local function keys(p) "                             \
+    "local k = c('keys', p) table.sort(k) return table.concat(k, ' ') end "
+
+static void together(void)
+{
+    theatre_use(t, KEYSPACE_TOGETHER);
+    SAYS("return redis.call('mset', 'a', 1, 'b1', 1, 'b2', 1, 'c', 1)", "+OK");
+}
+
+static void keys_are_as_scripts_have_left_them(void **state UNUSED)
+{
+    together();
+    SAYS(KEYS "return {keys('*'), keys('b*'), keys('?'), keys('b'), keys('')}",
+         "['a b1 b2 c' 'b1 b2' 'a c' '' '']");
+    assert_false(t->rehearsal.logged);
+    SAYS(KEYS "return keys(('a'):rep(1e5))", "''");
+    theatre_clear(t);
+    theatre_script(t, "redis.call('del', 'b1') redis.call('get', 'b4') "
+                      "return redis.call('mset', 'b2', 2, 'd', 1)", "0");
+    theatre_script(t, KEYS "for i = 1, 500 do c('sadd', 'b3', i) end "
+                           "return keys('b*')", "0");
+    theatre_script(t, "return 1", "0");
+    assert_string_equal(theatre_play(t), "+OK 'b2 b3' 1");
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(t->takes[i].lists, i == 1);
+}
+
+/* Broken: it holds the group's writes for nothing; or it tells of writes before
+ * it, and not of those that came between. */
+static void who_only_reads_may_be_overtaken_before_a_write(void **state UNUSED)
+{
+    together();
+    theatre_clear(t);
+    theatre_script(t, KEYS "return keys('d')", "0");
+    t->takes[0].logged = true;
+    theatre_script(t, "return redis.call('incr', 'd')", "0");
+    theatre_script(t, KEYS "return keys('d')", "0");
+    assert_string_equal(theatre_play(t), "'' 1 'd'");
+    assert_false(t->takes[0].lists);
+    assert_true(t->takes[2].lists);
+}
+
+/* Broken: a GET finds the key that a script has not found any more. */
+static void who_is_first_to_miss_an_expired_key_is_logged(void **state UNUSED)
+{
+    together();
+    SAYS("return redis.call('pexpire', 'b1', 10)", "1");
+    for (unsigned later = 9; later <= 11; later++) {
+        theatre_clear(t);
+        t->rehearsal.clock_ms += later;
+        t->rehearsal.applied_clock_ms += later == 11 ? 10 : 0;
+        theatre_script(t, KEYS "return keys('b*')", "0");
+        assert_string_equal(theatre_play(t), later == 9 ? "'b1 b2'" : "'b2'");
+        assert_int_equal(t->rehearsal.logged, later == 10);
+        assert_int_equal(t->takes[0].lists, later == 10);
+    }
+}
+
+/* Broken: a script takes one group's keys for all. */
+static void where_keys_are_spread_a_pattern_needs_a_tag(void **state UNUSED)
+{
+    uint16_t slot = slot_of(slice_str("b"));
+
+    SAYS(KEYS "c('mset', 'x{a}1', 1, 'x{a}2', 1) return keys('x{a}*')",
+         "'x{a}1 x{a}2'");
+    fails("redis.call('keys', '*')", "a hash tag");
+    fails("redis.call('keys', 'x{a*}')", "a hash tag");
+    fails("redis.call('keys', '{}{a}*')", "a hash tag");
+    fails("redis.call('scan', 0)", "a hash tag");
+    theatre_clear(t);
+    t->rehearsal.slots[slot / 8] ^= (uint8_t)(1u << slot % 8);
+    theatre_script(t, "redis.pcall('keys', '{b}*')", "1 a");
+    assert_has(theatre_play(t), "-CROSSSLOT");
+}
+
+/* Broken: who deletes page by page skips keys, or gets more than unpack()
+ * takes. */
+static void scan_tells_each_key_once_while_they_go(void **state UNUSED)
+{
+    together();
+    SAYS("for i = 1, 3500 do redis.call('set', 'k' .. i, 1) end", "null");
+    SAYS("local at, sizes = 0, {} repeat "
+         "local page = redis.call('scan', at, 'MATCH', 'k*', 'count', 10) "
+         "at = tonumber(page[1]) "
+         "sizes[#sizes + 1] = redis.call('del', unpack(page[2])) "
+         "until at == 0 return sizes",
+         "[1000 1000 1000 500]");
+    SAYS(KEYS "return keys('*')", "'a b1 b2 c'");
+}
+
+/* Broken: a cursor means something else after an upgrade. */
+static void a_cursor_is_good_in_another_script(void **state UNUSED)
+{
+    together();
+    SAYS("for i = 1, 1496 do redis.call('set', 'k' .. i, 1) end "
+         "local page = redis.call('scan', 0, 'count', 1200) "
+         "return {page[1], #page[2]}",
+         "['3423509602' 1200]");
+    SAYS("local page = redis.call('scan', '3423509602') "
+         "return {page[1], #page[2]}",
+         "['0' 300]");
+}
+
+static void scan_takes_the_words_that_redis_takes(void **state UNUSED)
+{
+    together();
+    SAYS("redis.call('rpush', 'l', 1) "
+         "return redis.call('scan', 0, 'type', 'LIST')", "['0' ['l']]");
+    SAYS("return redis.call('scan', 0, 'type', 'nothing')", "['0' []]");
+    fails("redis.call('scan')", "Wrong number");
+    fails("redis.call('keys', 'a', 'b')", "Wrong number");
+    fails("redis.call('scan', 'x')", "invalid cursor");
+    fails("redis.call('scan', -1)", "invalid cursor");
+    fails("redis.call('scan', 2^32)", "invalid cursor");
+    fails("redis.call('scan', 0, 'match')", "syntax error");
+    fails("redis.call('scan', 0, 'count', 0)", "syntax error");
+    fails("redis.call('scan', 0, 'count', 'x')", "not an integer");
+    fails("redis.call('scan', 0, 'x', 1)", "syntax error");
+}
+
+/* Broken: a script acts on the keys before a damaged block as if on all. */
+static void a_walk_that_fails_ends_the_script(void **state UNUSED)
+{
+    together();
+    t->walk_ends = STATUS_CORRUPT;
+    SAYS("redis.pcall('keys', '*') return 1", "!UNAVAILABLE");
+}
+
+static void time_and_memory_are_bounded(void **state UNUSED)
+{
+    together();
+    SAYS("return redis.call('set', ('a'):rep(60000), 1)", "+OK");
+    is_ended("redis.call('keys', '*' .. ('a'):rep(30000) .. 'b')");
+    for (unsigned i = 0; i < 5; i++)
+        SAYS("local n = redis.call('incr', 'c') for i = 1, 60 do "
+             "redis.call('set', ('b'):rep(60000) .. n .. i, 1) end", "null");
+    fails("redis.pcall('keys', 'b*')", "too much at once");
+    SAYS("local at, n = 0, 0 repeat "
+         "local page = redis.call('scan', at, 'match', 'b*') "
+         "at = page[1] n = n + #page[2] until at == '0' return n", "302");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(keys_are_as_scripts_have_left_them),
+        THEATRE_TEST(who_only_reads_may_be_overtaken_before_a_write),
+        THEATRE_TEST(who_is_first_to_miss_an_expired_key_is_logged),
+        THEATRE_TEST(where_keys_are_spread_a_pattern_needs_a_tag),
+        THEATRE_TEST(scan_tells_each_key_once_while_they_go),
+        THEATRE_TEST(a_cursor_is_good_in_another_script),
+        THEATRE_TEST(scan_takes_the_words_that_redis_takes),
+        THEATRE_TEST(a_walk_that_fails_ends_the_script),
+        THEATRE_TEST(time_and_memory_are_bounded),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,64 @@
+/* test_script_store.c - the scripts that were loaded. */
+#include "tests/unit/node/script/script_test.h"
+
+#include <stdlib.h>
+
+#include "node/machine/calls/script_store.h"
+
+static const char *shelf(enum eval_kind kind, const char *word)
+{
+    const struct slice words[] = {slice_str(word), slice_str("bytes")};
+    struct operation *o;
+    struct buf *value;
+
+    theatre_clear(t);
+    o = theatre_take(t, &value);
+    eval_encode_shelf(kind, words, kind == EVAL_EXISTS ? 2 : kind != EVAL_FLUSH,
+                      value, o);
+    return theatre_play(t);
+}
+
+#define SHA "e0e1f9fabfc9d4800c877a703b823ac0578ff8db" /* of "return 1" */
+
+static void a_script_is_kept_under_its_sha(void **state UNUSED)
+{
+    assert_string_equal(shelf(EVAL_SOURCE, SHA), "null");
+    assert_string_equal(shelf(EVAL_LOAD, "return 1"), "'" SHA "'");
+    assert_true(t->rehearsal.logged);
+    assert_string_equal(shelf(EVAL_LOAD, "return 1"), "'" SHA "'");
+    assert_false(t->rehearsal.logged);
+    assert_string_equal(shelf(EVAL_SOURCE, SHA), "'return 1'");
+    assert_string_equal(shelf(EVAL_SOURCE, "bytes"), "null");
+    assert_string_equal(shelf(EVAL_EXISTS, SHA), "[1 0]");
+    assert_string_equal(shelf(EVAL_FLUSH, ""), "+OK");
+    assert_string_equal(shelf(EVAL_EXISTS, SHA), "[0 0]");
+    assert_has(shelf(EVAL_LOAD, "return +"), "-ERR Error compiling");
+    assert_false(t->rehearsal.logged);
+}
+
+static void a_full_shelf_makes_room(void **state UNUSED)
+{
+    char *source = xcalloc(1, SHELF_SOURCE_MAX + 2);
+
+    memset(source, '-', SHELF_SOURCE_MAX + 1);
+    assert_has(shelf(EVAL_LOAD, source), "at most 1 MiB");
+    source[SHELF_SOURCE_MAX] = '\0';
+    for (unsigned i = 0; i < 36; i++) {
+        source[2] = (char)('0' + i);
+        assert_int_equal(shelf(EVAL_LOAD, source)[0], '\'');
+    }
+    /* A theatre has one keyspace only. */
+    SAYS("return {redis.call('hlen', 'scripts'), "
+         "redis.call('hget', 'scripts', 'bytes')}", "[33 '33554432']");
+    free(source);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        THEATRE_TEST(a_script_is_kept_under_its_sha),
+        THEATRE_TEST(a_full_shelf_makes_room),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,297 @@
+/* test_paged.c - hashes of names, scans, what is apart; sorted sets' trees. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <stdlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "node/machine/collection/collection.h"
+#include "node/machine/collection/paged.h"
+#include "tests/unit/node/machine/calls/shelf.h"
+
+static const struct slice key = {(const uint8_t *)"k", 1};
+
+/* Stored data depends on it, whichever xxHash is installed. */
+static void the_hash_of_a_name_never_changes(void **state)
+{
+    char text[300];
+
+    (void)state;
+    memset(text, 'x', sizeof text);
+    assert_int_equal(paged_hash(0, slice_str("")), 0x2d06800538d39);
+    assert_int_equal(paged_hash(7, slice_str("field")), 0xa016c7791b5d9);
+    assert_int_equal(paged_hash(7, slice_of(text, sizeof text)),
+                     0x65afa05e0f083);
+}
+
+/* ---- equal hashes ---- */
+
+struct twins {
+    uint64_t seed;
+    unsigned from, to;
+};
+
+/* Who knows the seed can make XXH3 multiply the bytes 8 to 15 by 0. */
+static struct slice twin(uint8_t name[32], uint64_t seed, unsigned number)
+{
+    memset(name, 0, 32);
+    put_u64(name, get_u64(XXH3_kSecret) + seed);
+    put_u64(name + 8, number);
+    return slice_of(name, 32);
+}
+
+static void put_twins(struct call *c, void *arg)
+{
+    struct collection *k = collection_open(c, key, LAYOUT_TYPE_HASH);
+    const struct twins *t = arg;
+    uint8_t name[32];
+
+    for (unsigned i = t->from; i < t->to; i++)
+        collection_put(k, &(struct element){twin(name, t->seed, i),
+                                            slice_of(&i, sizeof i)});
+    collection_end(k, DEED_NONE);
+}
+
+static bool count(void *arg, const struct element *e)
+{
+    (void)e;
+    ++*(unsigned *)arg;
+    return true;
+}
+
+static void find_and_remove_twins(struct call *c, void *arg)
+{
+    struct collection *k = collection_open(c, key, LAYOUT_TYPE_HASH);
+    const struct twins *t = arg;
+    uint8_t name[32];
+    uint64_t hash = paged_hash(t->seed, twin(name, t->seed, 0));
+    unsigned n = 0;
+
+    assert_int_equal(paged_hash(t->seed, twin(name, t->seed, 1)), hash);
+    assert_int_equal(collection_scan(k, hash, 1, count, &n), hash + 1);
+    assert_int_equal(n, t->to);
+    for (unsigned i = 0; i < t->to; i++) {
+        unsigned number = i * 7 % t->to;
+        struct element e;
+        assert_true(collection_find(k, twin(name, t->seed, number), &e));
+        assert_int_equal(get_u32(e.value.data), number);
+        assert_true(collection_remove(k, slice_of(name, 32)));
+        assert_false(collection_find(k, slice_of(name, 32), NULL));
+    }
+    collection_end(k, DEED_NONE);
+}
+
+static void names_of_one_hash_are_told_apart_up_to_a_limit(void **state)
+{
+    struct shelf *s = *state;
+    struct twins t = {.to = 200};
+
+    shelf_fill(s, "HSET k", "# #", 0, 300);
+    t.seed = shelf_shape(s, "k").seed;
+    assert_int_equal(shelf_do(s, put_twins, &t), STATUS_OK);
+    shelf_fill(s, "HSET k", "# #", 300, 3000);
+    shelf_check(s);
+    assert_int_equal(shelf_do(s, put_twins, &(struct twins){t.seed, 200, 2000}),
+                     STATUS_TOO_LARGE);
+    assert_int_equal(shelf_do(s, find_and_remove_twins, &t), STATUS_OK);
+    assert_int_equal(shelf_shape(s, "k").head.count, 3000);
+}
+
+/* Scripts run their calls twice, with other ids. */
+static void the_seed_comes_from_the_calls_chance_alone(void **state)
+{
+    struct shelf *s = *state;
+
+    s->chance = 5;
+    shelf_fill(s, "SADD a", "#", 0, 200);
+    shelf_fill(s, "SADD b", "#", 0, 200);
+    s->chance = 5;
+    shelf_fill(s, "SADD c", "#", 0, 200);
+    assert_true(shelf_shape(s, "a").seed != shelf_shape(s, "b").seed);
+    assert_true(shelf_shape(s, "a").seed == shelf_shape(s, "c").seed);
+}
+
+/* ---- sorted sets ---- */
+
+static void put_scores(struct call *c, void *arg)
+{
+    struct collection *k = collection_open(c, key, LAYOUT_TYPE_ZSET);
+
+    for (unsigned i = 0; i < *(unsigned *)arg; i++)
+        collection_put(k, &(struct element){.name = slice_of(&i, sizeof i),
+                                            .score = i});
+    collection_end(k, DEED_NONE);
+}
+
+static void cut_last(struct call *c, void *arg)
+{
+    struct collection *k = collection_open(c, key, LAYOUT_TYPE_ZSET);
+    unsigned n = *(unsigned *)arg;
+
+    collection_cut(k, collection_count(k) - n, n);
+    collection_end(k, DEED_NONE);
+}
+
+static void copy_to_and_fro(struct call *c, void *arg)
+{
+    (void)arg;
+    collection_copy(c, key, slice_str("copy"));
+    collection_copy(c, slice_str("copy"), key);
+}
+
+struct scan {
+    uint64_t cursor;
+    unsigned seen[8000];
+};
+
+static bool see(void *arg, const struct element *e)
+{
+    ((struct scan *)arg)->seen[get_u32(e->name.data)]++;
+    return true;
+}
+
+static void scan_on(struct call *c, void *arg)
+{
+    struct scan *scan = arg;
+
+    scan->cursor = collection_scan(collection_open(c, key, LAYOUT_TYPE_ZSET),
+                                   scan->cursor, 50, see, scan);
+}
+
+static void a_scan_outlives_growth_copies_and_a_new_tree(void **state)
+{
+    struct shelf *s = *state;
+    struct scan *scan = xcalloc(1, sizeof *scan);
+    unsigned steps = 0;
+
+    assert_int_equal(shelf_do(s, put_scores, &(unsigned){1000}), STATUS_OK);
+    do {
+        assert_int_equal(shelf_do(s, scan_on, scan), STATUS_OK);
+        assert_true(scan->cursor <= (uint64_t)1 << 52); /* fits a double */
+        if (++steps == 5)
+            assert_int_equal(shelf_do(s, put_scores, &(unsigned){8000}), 0);
+        if (steps == 10)
+            assert_int_equal(shelf_do(s, copy_to_and_fro, NULL), STATUS_OK);
+        if (steps == 15) {
+            uint64_t tree = shelf_shape(s, "k").head.tree;
+            assert_int_equal(shelf_do(s, cut_last, &(unsigned){7000}), 0);
+            assert_true(shelf_shape(s, "k").head.tree != tree);
+        }
+    } while (scan->cursor);
+    assert_true(steps > 15);
+    for (unsigned i = 0; i < 1000; i++)
+        assert_int_equal(scan->seen[i], 1);
+    shelf_check(s);
+    free(scan);
+}
+
+static void a_cut_names_the_pages_of_both_trees_at_once(void **state)
+{
+    struct shelf *s = *state;
+
+    assert_int_equal(shelf_do(s, put_scores, &(unsigned){20000}), STATUS_OK);
+    s->lacking = 100;
+    assert_int_equal(shelf_do(s, cut_last, &(unsigned){5000}), STATUS_OK);
+    assert_in_range(s->rounds, 5, 10);
+    assert_int_equal(shelf_do(s, copy_to_and_fro, NULL), STATUS_OK);
+    assert_int_equal(s->rounds, 5);
+    assert_int_equal(shelf_shape(s, "copy").head.count, 15000);
+    shelf_check(s);
+}
+
+static void put_member(struct call *c, void *arg)
+{
+    static const uint8_t name[COLLECTION_MEMBER_MAX + 1];
+    struct collection *k = collection_open(c, key, LAYOUT_TYPE_ZSET);
+
+    collection_put(k, &(struct element){slice_of(name, *(size_t *)arg)});
+    collection_end(k, DEED_NONE);
+}
+
+static void a_member_that_is_too_long_fails_the_call(void **state)
+{
+    struct shelf *s = *state;
+
+    assert_int_equal(shelf_do(s, put_member, &(size_t){4096}), STATUS_OK);
+    assert_int_equal(shelf_do(s, put_member, &(size_t){4097}), STATUS_NOT_MET);
+    assert_int_equal(shelf_shape(s, "k").head.count, 1);
+}
+
+/* ---- what is apart ---- */
+
+static void a_large_value_is_read_only_by_who_wants_it(void **state)
+{
+    static const char *const lines[] = {
+        "HSTRLEN k a", "HEXISTS k a", "HKEYS k", "HRANDFIELD k", "HSETNX k a 1",
+        "LPOS l a", "LREM l 0 a"};
+    struct shelf *s = *state;
+
+    shelf_says(s, "HSET k a %05000d", 1);
+    shelf_says(s, "RPUSH l %05000d", 1);
+    for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
+        assert_null(strchr("!-", shelf_says(s, "%s", lines[i])[0]));
+        assert_int_equal(s->touched, 1);
+    }
+    assert_string_equal(shelf_says(s, "HSTRLEN k a"), "5000");
+    assert_string_equal(shelf_says(s, "LPOS l %05000d", 1), "0");
+    assert_string_equal(shelf_says(s, "LPOS l %05000d", 2), "null");
+    assert_int_equal(strlen(shelf_says(s, "HGET k a")), 5002);
+    s->lacking = 100;
+    assert_string_equal(shelf_says(s, "HSET k a small"), "0");
+    assert_int_equal(s->named, 2);
+    shelf_check(s);
+}
+
+static void a_page_apart_of_another_size_is_damage(void **state)
+{
+    struct shelf *s = *state;
+
+    shelf_says(s, "HSET k a %05000d", 1);
+    shelf_page(s, 1, 0)->now.size--;
+    assert_string_equal(shelf_says(s, "HGET k a"), "!CORRUPT");
+}
+
+/* The host buries only the pages that a record has told it of. */
+static void grow_and_empty(struct call *c, void *arg)
+{
+    struct collection *k = collection_open(c, key, LAYOUT_TYPE_LIST);
+
+    for (unsigned i = 0; i < 3000; i++)
+        collection_insert(k, 0, slice_str("value"));
+    collection_cut(k, *(unsigned *)arg, UINT64_MAX);
+    collection_end(k, DEED_NONE);
+}
+
+static void what_grows_and_goes_in_one_call_leaves_no_page(void **state)
+{
+    struct shelf *s = *state;
+
+    assert_int_equal(shelf_do(s, grow_and_empty, &(unsigned){0}), STATUS_OK);
+    assert_null(shelf_key(s, key)->now.data);
+    assert_int_equal(shelf_do(s, grow_and_empty, &(unsigned){1}), STATUS_OK);
+    assert_int_equal(s->pages, 1);
+    assert_int_equal(shelf_do(s, grow_and_empty, &(unsigned){0}), STATUS_OK);
+    assert_int_equal(s->pages, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_hash_of_a_name_never_changes),
+        SHELF_TEST(names_of_one_hash_are_told_apart_up_to_a_limit),
+        SHELF_TEST(the_seed_comes_from_the_calls_chance_alone),
+        SHELF_TEST(a_scan_outlives_growth_copies_and_a_new_tree),
+        SHELF_TEST(a_cut_names_the_pages_of_both_trees_at_once),
+        SHELF_TEST(a_member_that_is_too_long_fails_the_call),
+        SHELF_TEST(a_large_value_is_read_only_by_who_wants_it),
+        SHELF_TEST(a_page_apart_of_another_size_is_damage),
+        SHELF_TEST(what_grows_and_goes_in_one_call_leaves_no_page),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

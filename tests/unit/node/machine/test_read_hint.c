@@ -1,0 +1,124 @@
+/* test_read_hint.c - the keys that an entry names by itself. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/machine/machine.h"
+
+enum { KEYSPACE = 7, CLOCK_MS = 1000 };
+
+static struct operation op(enum op what, const char *key, uint32_t flags)
+{
+    return (struct operation){.op = what, .flags = flags,
+                              .key = slice_str(key)};
+}
+
+static struct buf entry_of(const struct operation *v, size_t n)
+{
+    struct entry_writer w = {0};
+    struct buf b = {0};
+
+    for (size_t i = 0; i < n; i++)
+        assert_true(entry_writer_add(
+            &w, &(struct command){.keyspace = KEYSPACE, .operation = v[i]}));
+    entry_writer_write(&w, CLOCK_MS, buf_grow(&b, entry_writer_size(&w)));
+    entry_writer_release(&w);
+    return b;
+}
+
+static void note(void *names, struct slice key)
+{
+    assert_int_equal(key.data[0], LAYOUT_DATA);
+    assert_int_equal(get_be32(key.data + 1), KEYSPACE);
+    buf_append(names, key.data + LAYOUT_DATA_PREFIX_BYTES,
+               key.size - LAYOUT_DATA_PREFIX_BYTES);
+}
+
+/* `want`: the keys, one behind the other. */
+static void must_name(struct slice entry, const char *want)
+{
+    struct buf names = {0};
+
+    machine_foresee(entry, note, &names);
+    buf_u8(&names, 0);
+    assert_string_equal((const char *)names.data, want);
+    buf_release(&names);
+}
+
+/* Broken: a bulk load reads a block for each key, or counters wait for the disk
+ * one after the other. */
+static void only_what_has_to_be_known_is_named(void **state)
+{
+    const struct operation v[] = {
+        op(OP_SET, "a", 0),
+        op(OP_SET, "b", OPERATION_IF_VERSION),
+        op(OP_INCR, "c", 0),
+        op(OP_SET, "d", OPERATION_DEADLINE), /* which has passed */
+        op(OP_SWEEP, "e", 0),
+        op(OP_DELETE, "f", 0),
+        op(OP_DELETE, "", 0),
+    };
+    struct buf entry = entry_of(v, ARRAY_LEN(v));
+
+    (void)state;
+    must_name(buf_slice(&entry), "bcdf");
+    buf_release(&entry);
+}
+
+/* Which branch runs is not known yet. One that is cut names what it has. */
+static void a_transaction_names_compares_and_both_branches(void **state)
+{
+    const struct operation inside[] = {
+        op(OP_GET, "b", 0), op(OP_SET, "c", 0), op(OP_INCR, "d", 0)};
+    struct operation whole = op(OP_TRANSACT, "a", 0);
+    struct buf bytes = {0}, entry;
+
+    (void)state;
+    transaction_begin(&bytes, 1, 2, 1);
+    transaction_compare_encode(
+        &bytes, &(struct compare){COMPARE_VERSION, RELATION_EQUAL,
+                                  slice_str("a"), 1, slice_str("")});
+    for (size_t i = 0; i < ARRAY_LEN(inside); i++)
+        operation_encode(&inside[i], &bytes);
+    whole.value = buf_slice(&bytes);
+    entry = entry_of(&whole, 1);
+    must_name(buf_slice(&entry), "abd");
+    buf_release(&entry);
+    for (whole.value.size = 0; whole.value.size < bytes.size;
+         whole.value.size++) {
+        struct buf names = {0};
+        entry = entry_of(&whole, 1);
+        machine_foresee(buf_slice(&entry), note, &names);
+        assert_true(names.size < 3);
+        buf_release(&names);
+        buf_release(&entry);
+    }
+    buf_release(&bytes);
+}
+
+/* It is asked before anybody has checked the entry. */
+static void what_cannot_be_read_names_nothing(void **state)
+{
+    struct operation o = op(OP_INCR, "a", 0);
+    struct buf entry = entry_of(&o, 1);
+
+    (void)state;
+    for (size_t size = 0; size < entry.size; size++)
+        must_name(slice_of(entry.data, size), "");
+    entry.data[0] = COMMAND_LEVEL + 100;
+    must_name(buf_slice(&entry), "");
+    buf_release(&entry);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_what_has_to_be_known_is_named),
+        cmocka_unit_test(a_transaction_names_compares_and_both_branches),
+        cmocka_unit_test(what_cannot_be_read_names_nothing),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,119 @@
+/* test_float80.c - sums with mantissas of 64 bits. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <float.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/machine/types/float80.h"
+#include "proto/base/rng.h"
+
+static const char *sum(const char *a, const char *b)
+{
+    static char room[EXTENDED_TEXT_SIZE + 1];
+    struct extended x, y;
+
+    if (!extended_parse(slice_str(a), &x) || !extended_parse(slice_str(b), &y))
+        return "none";
+    x = extended_sum(x, y);
+    if (x.infinite)
+        return "infinite";
+    struct slice text = extended_text(x, room);
+    room[(const char *)text.data - room + text.size] = '\0';
+    return (const char *)text.data;
+}
+
+static void sums_are_those_of_redis_on_x86(void **state)
+{
+    (void)state;
+    assert_string_equal(sum("0.1", "0.2"), "0.3");
+    assert_string_equal(sum("10.50", "0.1"), "10.6");
+    assert_string_equal(sum("1000.1", "0.1"), "1000.19999999999999996");
+    assert_string_equal(sum("5.0e3", "+2.0E2"), "5200");
+    assert_string_equal(sum("1.5", "-1.5"), "0");
+    assert_string_equal(sum("-1e-18", "-0"), "0");
+    assert_string_equal(sum("-.5", "0x1.8p1"), "2.5");
+    assert_string_equal(sum("18446744073709551615", "2"),
+                        "18446744073709551616");
+    assert_int_equal(strlen(sum("1.1e4932", "1.")), 4933);
+    assert_string_equal(sum("1e4932", "1e4932"), "infinite");
+    assert_string_equal(sum("-Infinity", "1"), "infinite");
+}
+
+static void what_is_no_number_is_refused(void **state)
+{
+    static const char *const texts[] = {
+        "", " 1", "1 ", "-", ".", "e5", "1e", "1e+", "0x", "0xp1", "1..2",
+        "nan", "infi", "--1", "1.2e4932", "1e-4951", "1e99999999999999999999",
+        "0x1p16384", "0x1p-16447"};
+    static char digits[EXTENDED_TEXT_SIZE + 1];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        assert_string_equal(sum(texts[i], "0"), "none");
+    assert_string_equal(sum("0e99999999999999999999", "4e-4951"), "0");
+    memset(digits, '7', EXTENDED_TEXT_SIZE);
+    digits[1] = '.';
+    assert_string_equal(sum(digits, "0"), "none");
+    memcpy(digits + EXTENDED_TEXT_SIZE - 7, "e-4950", 7); /* the most work */
+    assert_string_equal(sum(digits, "1"), "1");
+    digits[EXTENDED_TEXT_SIZE - 7] = '\0';
+    assert_string_equal(sum(digits, "0"), "7.77777777777777778");
+}
+
+static void any_number(struct rng *r, char *text, size_t size)
+{
+    int range = rng_below(r, 50) ? 25 : 4900;
+    unsigned long long a = rng_next(r) >> rng_below(r, 64);
+    unsigned long long b = rng_next(r) >> rng_below(r, 64);
+
+    snprintf(text, size,
+             rng_below(r, 4) ? "%s%llu.%llue%d" : "%s0x%llx.%llxp%d",
+             rng_below(r, 2) ? "-" : "", a, b,
+             (int)rng_below(r, 2 * (uint64_t)range) - range - 10);
+}
+
+/* Where long double is not the x87's (other CPUs, valgrind) it is only near. */
+static void any_sums_agree_with_long_double(void **state)
+{
+    static char expected[EXTENDED_TEXT_SIZE];
+    volatile long double one = 1;
+    bool same = LDBL_MANT_DIG == 64 && one + LDBL_EPSILON > one;
+    struct rng r = {1};
+
+    (void)state;
+    for (int i = 0; i < 10000; i++) {
+        char a[80], b[80], *end;
+        long double x, y;
+        any_number(&r, a, sizeof a);
+        any_number(&r, b, sizeof b);
+        x = strtold(a, NULL);
+        y = strtold(b, NULL);
+        if (!same) {
+            long double off = fabsl(strtold(sum(a, b), NULL) - (x + y));
+            assert_false(off > (fabsl(x) + fabsl(y) + 1) / 1e15);
+            continue;
+        }
+        end = expected + snprintf(expected, sizeof expected, "%.17Lf", x + y);
+        while (end[-1] == '0')
+            end--;
+        end[-(end[-1] == '.')] = '\0';
+        assert_string_equal(sum(a, b), strcmp(expected, "-0") ? expected : "0");
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(sums_are_those_of_redis_on_x86),
+        cmocka_unit_test(what_is_no_number_is_refused),
+        cmocka_unit_test(any_sums_agree_with_long_double),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

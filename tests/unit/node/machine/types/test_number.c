@@ -1,0 +1,50 @@
+/* test_number.c - floats read and written. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "node/machine/types/number.h"
+
+/* Broken: replicas or releases would store another text for the same sum. */
+static void the_shortest_text_is_written(void **state UNUSED)
+{
+    static const struct {
+        double number;
+        const char *text;
+    } cases[] = {{-0.0, "0"}, {10.6, "10.6"}, {-3e20, "-300000000000000000000"},
+                 {1e21, "1e+21"}, {1e-7, "0.0000001"}, {1.5e-8, "1.5e-8"},
+                 {0.30000000000000004, "0.30000000000000004"}};
+    char text[NUMBER_TEXT_MAX];
+    double back;
+
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        assert_int_equal(number_print(cases[i].number, text),
+                         strlen(cases[i].text));
+        assert_string_equal(text, cases[i].text);
+        assert_true(number_parse(slice_str(text), &back));
+        assert_true(back == cases[i].number);
+    }
+}
+
+static void only_finite_decimals_are_read(void **state UNUSED)
+{
+    static const char *const none[] = {"", " 1", "1 ", "inf", "nan", "0x10",
+                                       "1e400"};
+    double number;
+
+    for (unsigned i = 0; i < ARRAY_LEN(none); i++)
+        assert_false(number_parse(slice_str(none[i]), &number));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_shortest_text_is_written),
+        cmocka_unit_test(only_finite_decimals_are_read),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

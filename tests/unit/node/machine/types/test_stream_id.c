@@ -1,0 +1,42 @@
+/* test_stream_id.c - ids as text and as names. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "node/machine/types/stream_id.h"
+
+/* Broken: an id that is too large wraps around, or half of one is taken. */
+static void only_ids_are_ids(void **state UNUSED)
+{
+    static const char *const wrong[] = {"", "-", "1-", "-1", "1-2-3", "x",
+                                        "18446744073709551616"};
+    stream_id id;
+
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
+        assert_false(stream_id_parse(slice_str(wrong[i]), 0, &id));
+    assert_true(stream_id_parse(slice_str("18446744073709551615"), 3, &id));
+    assert_true(id == stream_id_of(UINT64_MAX, 3));
+}
+
+/* Broken: entries stand in another order than their ids. */
+static void names_sort_as_ids(void **state UNUSED)
+{
+    uint8_t a[STREAM_ID_BYTES], b[STREAM_ID_BYTES];
+    struct slice low = stream_id_name(a, stream_id_of(255, 256));
+    struct slice high = stream_id_name(b, stream_id_of(256, 1));
+
+    assert_true(slice_compare(low, high) < 0);
+    assert_true(stream_id_named(low) == stream_id_of(255, 256));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_ids_are_ids),
+        cmocka_unit_test(names_sort_as_ids),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

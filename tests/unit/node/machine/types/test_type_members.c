@@ -1,0 +1,199 @@
+/* test_type_members.c - scans, and elements picked by chance. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdlib.h>
+
+#include "node/machine/collection/collection.h"
+#include "tests/unit/node/machine/calls/caller.h"
+#include "tests/unit/node/machine/calls/shelf.h"
+
+#define says(s, line, expected)                                                \
+    assert_string_equal(shelf_says(s, line), expected)
+
+static void a_small_collection_is_scanned_whole(void **state)
+{
+    struct shelf *s = *state;
+
+    says(s, "HSCAN h 0 nonsense", "['0' []]");
+    says(s, "HSCAN h x", "-ERR invalid cursor");
+    says(s, "HSCAN h 18446744073709551616", "-ERR invalid cursor");
+    says(s, "HSET h ab 1 b 2 ac 3", "3");
+    says(s, "HSCAN h 77 COUNT 1 match a*", "['0' ['ab' '1' 'ac' '3']]");
+    says(s, "HSCAN h 0 COUNT 0", "-ERR syntax error");
+    says(s, "HSCAN h 0 MATCH", "-ERR syntax error");
+    says(s, "HSCAN h 0 TYPE hash", "-ERR syntax error");
+    says(s, "HSCAN h 0 COUNT x",
+         "-ERR value is not an integer or out of range");
+}
+
+/* Count the numbers in quotes; gives how many there are. */
+static unsigned tally(const char *text, unsigned *times)
+{
+    unsigned n = 0;
+
+    for (char *end; (text = strchr(text, '\'')); text = end + 1, n++)
+        times[strtoul(text + 1, &end, 10)]++;
+    return n;
+}
+
+static void a_large_one_is_scanned_in_steps(void **state)
+{
+    struct shelf *s = *state;
+    unsigned long long cursor = 0;
+    unsigned times[1000] = {0}, steps = 0;
+
+    shelf_fill(s, "SADD s", "#", 0, 1000);
+    do {
+        char *rest;
+        cursor = strtoull(shelf_says(s, "SSCAN s %llu", cursor) + 2, &rest, 10);
+        assert_int_equal(tally(rest + 1, times), 10);
+    } while (++steps < 200 && cursor);
+    assert_int_equal(steps, 100);
+    for (size_t i = 0; i < ARRAY_LEN(times); i++)
+        assert_int_equal(times[i], 1);
+    says(s, "SSCAN s 0 COUNT 9223372036854775807 MATCH 77[7]", "['0' ['777']]");
+    says(s, "SSCAN s -1", "['0' []]");
+}
+
+static void a_pattern_cannot_keep_a_node_busy(void **state)
+{
+    struct shelf *s = *state;
+
+    shelf_says(s, "SADD s %0100000d", 0);
+    assert_string_equal(shelf_says(s, "SSCAN s 0 MATCH *%050000d", 1),
+                        "!TOO_LARGE");
+}
+
+static void put_score(struct call *c, void *arg)
+{
+    struct collection *k = collection_open(c, slice_str("z"), LAYOUT_TYPE_ZSET);
+
+    (void)arg;
+    collection_put(k, &(struct element){.name = slice_str("m"), .score = 1.5});
+    collection_end(k, DEED_NONE);
+}
+
+static void scores_are_texts_in_scans_and_doubles_elsewhere(void **state)
+{
+    struct shelf *s = *state;
+
+    assert_int_equal(shelf_do(s, put_score, NULL), STATUS_OK);
+    says(s, "ZSCAN z 0", "['0' ['m' '1.5']]");
+    says(s, "ZRANDMEMBER z", "'m'");
+    says(s, "ZRANDMEMBER z -2 WITHSCORES", "pairs['m' 1.5d 'm' 1.5d]");
+    says(s, "ZRANDMEMBER z 1 WITHVALUES", "-ERR syntax error");
+}
+
+static void counts_of_picks_are_checked_and_bounded(void **state)
+{
+    struct shelf *s = *state;
+
+    says(s, "HRANDFIELD h", "null");
+    says(s, "HRANDFIELD h -3", "[]");
+    says(s, "HSET h a 1 b 2", "2");
+    says(s, "HRANDFIELD h 0", "[]");
+    says(s, "HRANDFIELD h 9223372036854775807", "['a' 'b']");
+    says(s, "HRANDFIELD h 2 withvalues", "pairs['a' '1' 'b' '2']");
+    says(s, "HRANDFIELD h -9223372036854775807", "!TOO_LARGE");
+    says(s, "HRANDFIELD h -9223372036854770000 WITHVALUES",
+         "-ERR value is out of range");
+    says(s, "SRANDMEMBER s -9223372036854775808",
+         "-ERR value is out of range, value must between "
+         "-9223372036854775807 and 9223372036854775807");
+    says(s, "SRANDMEMBER s x y", "-ERR syntax error");
+    shelf_says(s, "SADD s %0100000d", 0);
+    says(s, "SRANDMEMBER s -3000000", "!TOO_LARGE");
+}
+
+/* Whatever the sizes of its neighbours: a pick goes by counts, not by pages. */
+static void every_member_is_as_likely_as_any_other(void **state)
+{
+    struct shelf *s = *state;
+    unsigned again[200] = {0}, different[200] = {0};
+
+    shelf_fill(s, "SADD s", "#", 0, 150);
+    for (unsigned i = 150; i < 200; i++)
+        shelf_says(s, "SADD s %0900u", i);
+    for (int i = 0; i < 400; i++) {
+        unsigned once[200] = {0};
+        assert_int_equal(tally(shelf_says(s, "SRANDMEMBER s -100"), again),
+                         100);
+        assert_int_equal(tally(shelf_says(s, "SRANDMEMBER s 100"), once), 100);
+        for (size_t m = 0; m < 200; m++) {
+            assert_true(once[m] <= 1);
+            different[m] += once[m];
+        }
+    }
+    for (size_t m = 0; m < 200; m++) { /* 200, within five deviations */
+        assert_in_range(again[m], 130, 270);
+        assert_in_range(different[m], 150, 250);
+    }
+}
+
+static void popped_members_are_those_that_went(void **state)
+{
+    struct shelf *s = *state;
+    unsigned times[1000] = {0};
+
+    shelf_fill(s, "SADD s", "#", 0, 1000);
+    assert_int_equal(tally(shelf_says(s, "SPOP s"), times), 1);
+    assert_int_equal(tally(shelf_says(s, "SPOP s 300"), times), 300);
+    assert_int_equal(tally(shelf_says(s, "SPOP s 698"), times), 698);
+    shelf_check(s);
+    assert_int_equal(tally(shelf_says(s, "SPOP s 5"), times), 1);
+    for (size_t i = 0; i < ARRAY_LEN(times); i++)
+        assert_int_equal(times[i], 1);
+    assert_int_equal(s->pages, 0);
+}
+
+static void a_pop_tells_what_it_did(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "SPOP s", "null");
+    assert_says(c, "SPOP s 2", "set[]");
+    assert_says(c, "SPOP s -1", "-ERR value is out of range, must be positive");
+    assert_says(c, "SPOP s 1 1", "-ERR syntax error");
+    assert_says(c, "SADD s a", "1");
+    assert_says(c, "SPOP s 0", "set[]");
+    assert_false(draft_wrote(c->draft));
+    assert_says(c, "SPOP s", "'a'");
+    assert_string_equal(caller_deeds(c), "spop:s del:s ");
+}
+
+static void memory_usage_is_what_quotas_count(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "MEMORY USAGE key", "null");
+    assert_says(c, "HSET key ab c", "1");
+    assert_says(c, "MEMORY usage key SAMPLES 0", "10");
+    assert_says(c, "SET key ab", "+OK");
+    assert_says(c, "MEMORY USAGE key", "5");
+    assert_says(c, "MEMORY USAGE key SAMPLES", "-ERR syntax error");
+    assert_says(c, "MEMORY USAGE",
+                "-ERR wrong number of arguments for 'memory|usage' command");
+    assert_says(c, "MEMORY DOCTOR",
+                "-ERR unknown subcommand 'DOCTOR'. There is MEMORY USAGE.");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SHELF_TEST(a_small_collection_is_scanned_whole),
+        SHELF_TEST(a_large_one_is_scanned_in_steps),
+        SHELF_TEST(a_pattern_cannot_keep_a_node_busy),
+        SHELF_TEST(scores_are_texts_in_scans_and_doubles_elsewhere),
+        SHELF_TEST(counts_of_picks_are_checked_and_bounded),
+        SHELF_TEST(every_member_is_as_likely_as_any_other),
+        SHELF_TEST(popped_members_are_those_that_went),
+        CALLER_TEST(a_pop_tells_what_it_did),
+        CALLER_TEST(memory_usage_is_what_quotas_count),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,79 @@
+/* test_damaged_data.c - what a replica has left stays as long as it may be
+ * missed. */
+#include "tests/unit/node/shell/map_rows.h"
+
+/* Its new replica votes, as far as the map knows. */
+static void activate(struct peer_test *f, uint64_t id)
+{
+    apply(f->map, (struct map_change){.kind = MAP_REPLICA_ACTIVE,
+                                      .replica = id});
+    send_map(f);
+}
+
+static void wait_gone(struct peer_test *f, const char *path)
+{
+    for (unsigned tries = 0; file_exists(path_of(f->d->data, path)); tries++) {
+        assert_true(tries < 3000);
+        usleep(10000);
+    }
+}
+
+/* Would break: of a damaged replica nothing is left that people could look
+ * into, although its group has no other one yet; or it fills the disk. */
+static void what_is_left_stays_until_its_successor_votes(void **state)
+{
+    struct peer_test *f = *state;
+    uint64_t id;
+
+    remove_row(f->map);
+    send_map(f);
+    daemon_wait_said(f->d, "replica_removed");
+    assert_true(file_exists(path_of(f->d->data, "groups/1.damaged/CURRENT")));
+    assert_false(file_exists(path_of(f->d->data, "groups/1")));
+    id = add_row(f->map);
+    send_map(f);
+    must_have(f, id);
+    daemon_stop(f->d);
+    daemon_start(f->d);
+    must_have(f, id);
+    /* The next one has never voted: it is of no interest. */
+    remove_row(f->map);
+    id = add_row(f->map);
+    send_map(f);
+    must_have(f, id);
+    assert_true(file_exists(path_of(f->d->data, "groups/1.damaged/CURRENT")));
+    activate(f, id);
+    wait_gone(f, "groups/1.damaged");
+    ask_again(f);
+}
+
+/* Would break: sets are refused for the sake of old data. */
+static void what_is_left_gives_way_to_what_is_new(void **state)
+{
+    struct peer_test *f = *state;
+
+    remove_row(f->map);
+    send_map(f);
+    daemon_wait_said(f->d, "replica_removed");
+    assert_true(file_exists(path_of(f->d->data, "groups/1.damaged/CURRENT")));
+    daemon_kill(f->d);
+    f->d->args[0] = "--disk-reserve-mib"; /* more than there is */
+    f->d->args[1] = "1000000";
+    daemon_start(f->d);
+    daemon_wait_said(f->d, "the disk is nearly full");
+    wait_gone(f, "groups/1.damaged");
+    ask_again(f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            what_is_left_stays_until_its_successor_votes, setup_active,
+            peer_teardown),
+        cmocka_unit_test_setup_teardown(what_is_left_gives_way_to_what_is_new,
+                                        setup_active, peer_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,96 @@
+/* test_orphan_stores.c - what a start may remove to make room, and what not. */
+#include "tests/unit/node/shell/bare.h"
+
+#include <unistd.h>
+
+#include "node/shell/datadir/orphan_stores.h"
+#include "node/shell/store/stores.h"
+
+static const char *const folders[] = {"store-0", "store-9", "send-3", "half-7",
+                                      "mine"};
+
+static const char *in_group(const struct bare *b, const char *name)
+{
+    char dir[STORES_PATH_SIZE];
+
+    stores_group_path(&b->n, 1, dir, sizeof dir);
+    return path_of(dir, name);
+}
+
+/* Group 1 has all the folders; the first two are stores, and CURRENT names the
+ * first. */
+static int setup(void **state)
+{
+    static const uint8_t install_id[WAL_INSTALL_ID_BYTES];
+    struct bare *b = bare_setup(state);
+
+    assert_int_equal(dir_make(path_of(b->n.dir.path, "groups")), STATUS_OK);
+    assert_int_equal(dir_make(in_group(b, "")), STATUS_OK);
+    for (size_t i = 0; i < ARRAY_LEN(folders); i++)
+        assert_int_equal(dir_make(in_group(b, folders[i])), STATUS_OK);
+    file_put(in_group(b, "store-0/CURRENT"), slice_str("MANIFEST-000001\n"));
+    file_put(in_group(b, "store-9/CURRENT"), slice_str("MANIFEST-000001\n"));
+    assert_int_equal(stores_write_current(&b->n, 1, "store-0", install_id),
+                     STATUS_OK);
+    return 0;
+}
+
+/* `there` has a + for each of the folders that has to be, else a -. */
+static void must_have(const struct bare *b, const char *there)
+{
+    char found[ARRAY_LEN(folders) + 1] = "";
+
+    for (size_t i = 0; i < ARRAY_LEN(folders); i++)
+        found[i] = file_exists(in_group(b, folders[i])) ? '+' : '-';
+    assert_string_equal(found, there);
+}
+
+static void room_is_made_beside_the_store_in_use(void **state)
+{
+    struct bare *b = *state;
+
+    leftovers_make_room(&b->n);
+    must_have(b, "+---+");
+}
+
+/* Would break: the only store goes, because nothing says that it is the one. */
+static void without_a_current_all_stores_stay(void **state)
+{
+    struct bare *b = *state;
+
+    file_put(in_group(b, "CURRENT"), slice_str("damaged"));
+    leftovers_make_room(&b->n);
+    must_have(b, "+++-+");
+}
+
+/* Would break: the same, with a CURRENT that was put back from a copy. */
+static void without_the_store_that_is_named_all_stay(void **state)
+{
+    struct bare *b = *state;
+
+    assert_int_equal(unlink(in_group(b, "store-0/CURRENT")), 0);
+    leftovers_make_room(&b->n);
+    must_have(b, "+++-+");
+}
+
+/* Would break: a snapshot begins from nothing after each restart. */
+static void with_room_half_a_snapshot_stays(void **state)
+{
+    struct bare *b = *state;
+
+    leftovers_remove(&b->n, 1, NULL);
+    must_have(b, "---++");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, bare_teardown)
+        T(room_is_made_beside_the_store_in_use),
+        T(without_a_current_all_stores_stay),
+        T(without_the_store_that_is_named_all_stay),
+        T(with_room_half_a_snapshot_stays),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,214 @@
+/* test_replica_id.c - whose data lies in a group's directory, and how it
+ * goes. */
+#include "tests/unit/node/shell/bare.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "node/shell/datadir/damaged_data.h"
+#include "node/shell/datadir/replica_id.h"
+#include "node/shell/store/stores.h"
+#include "node/store/store.h"
+
+static int setup(void **state)
+{
+    struct bare *b = bare_setup(state);
+    struct store_env_options o = {0};
+
+    b->n.env = store_env_new(&o);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct bare *b = *state;
+
+    store_env_free(b->n.env);
+    return bare_teardown(state);
+}
+
+static void must_be(struct bare *b, uint32_t group, uint64_t replica,
+                    uint64_t epoch)
+{
+    struct placed p;
+
+    assert_int_equal(owner_read(&b->n, group, &p), STATUS_OK);
+    assert_int_equal(p.group, group);
+    assert_int_equal(p.replica, replica);
+    assert_int_equal(p.epoch, epoch);
+}
+
+static void seen(void *arg, uint32_t group)
+{
+    *(uint32_t *)arg |= 1u << group;
+}
+
+/* Would break: a replica's data speaks under the id of the next one. */
+static void the_id_lies_beside_the_data(void **state)
+{
+    struct bare *b = *state;
+    uint32_t groups = 0;
+
+    must_be(b, 3, 0, 0);
+    assert_int_equal(owner_list(&b->n, seen, &groups), STATUS_OK);
+    assert_int_equal(groups, 0);
+    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(owner_write(&b->n, 5, 71, 10), STATUS_OK);
+    must_be(b, 3, 70, 9);
+    must_be(b, 5, 71, 10);
+    assert_int_equal(owner_list(&b->n, seen, &groups), STATUS_OK);
+    assert_int_equal(groups, 1u << 3 | 1u << 5);
+}
+
+/* Would break: a replica whose data is wrong takes part again after a restart;
+ * or so does its successor not. */
+static void who_differs_is_set_aside_for_good(void **state)
+{
+    struct bare *b = *state;
+    struct placed p;
+
+    assert_int_equal(owner_set_aside(&b->n, 3), STATUS_NOT_FOUND);
+    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
+    assert_false(p.differs);
+    assert_int_equal(owner_set_aside(&b->n, 3), STATUS_OK);
+    must_be(b, 3, 70, 9);
+    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
+    assert_true(p.differs);
+    assert_int_equal(owner_write(&b->n, 3, 71, 10), STATUS_OK);
+    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
+    assert_false(p.differs);
+}
+
+/* Broken: a file that could not be opened was one without the mark. */
+static void a_want_of_files_tells_nothing_of_the_owner(void **state)
+{
+    struct bare *b = *state;
+    struct placed p;
+    enum status st;
+
+    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    no_files(true);
+    st = owner_read(&b->n, 3, &p);
+    no_files(false);
+    assert_int_equal(st, STATUS_BUSY);
+}
+
+/* Nobody is to be taken for somebody because of a bit. */
+static void a_damaged_id_is_none(void **state)
+{
+    struct bare *b = *state;
+
+    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    file_flip(path_of(b->n.dir.path, "groups/3/replica"), 14);
+    must_be(b, 3, 0, 0);
+}
+
+static void make_store(struct bare *b, uint32_t group)
+{
+    struct write_set set = {0};
+
+    write_set_put(&set, slice_str("k"), slice_str("v"));
+    assert_int_equal(stores_create(&b->n, group, &set, b->error), STATUS_OK);
+    write_set_release(&set);
+}
+
+/* Would break: what was taken away fills the disk; or what somebody else has
+ * put there goes with it. */
+static void all_that_is_ours_goes(void **state)
+{
+    struct bare *b = *state;
+
+    assert_int_equal(owner_remove(&b->n, 3), STATUS_OK); /* nothing */
+    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    make_store(b, 3);
+    assert_int_equal(owner_remove(&b->n, 3), STATUS_OK);
+    assert_false(file_exists(path_of(b->n.dir.path, "groups/3")));
+
+    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    make_store(b, 3);
+    file_put(path_of(b->n.dir.path, "groups/3/notes"), slice_str("mine"));
+    assert_int_equal(owner_remove(&b->n, 3), STATUS_OK);
+    assert_true(file_exists(path_of(b->n.dir.path, "groups/3/notes")));
+    assert_false(file_exists(path_of(b->n.dir.path, "groups/3/store-0")));
+    must_be(b, 3, 0, 0);
+}
+
+/* Would break: a worker still reads, and its files go from under it. */
+static void a_store_that_is_open_stays(void **state)
+{
+    struct bare *b = *state;
+    char dir[600];
+    struct store_options o = {.dir = dir, .mode = STORE_OPEN};
+    struct store *s;
+
+    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    make_store(b, 3);
+    snprintf(dir, sizeof dir, "%.500s/groups/3/store-0", b->n.dir.path);
+    assert_int_equal(store_open(b->n.env, &o, &s, NULL, 0), STATUS_OK);
+    assert_int_equal(owner_remove(&b->n, 3), STATUS_BUSY);
+    must_be(b, 3, 70, 9);
+    store_close(s);
+    assert_int_equal(owner_remove(&b->n, 3), STATUS_OK);
+    must_be(b, 3, 0, 0);
+}
+
+/* Would break: sets are refused for the sake of old data, as compactions need
+ * room, too. */
+static void what_was_kept_goes_before_sets_are_refused(void **state)
+{
+    struct bare *b = *state;
+    uv_loop_t *uv = b->n.loops[0].uv;
+
+    b->n.o.disk_reserve_bytes = 100;
+    relics_add(&b->n, 1, 7);
+    b->n.disk_free = 250;
+    relics_tick(&b->n);
+    assert_int_equal(uv->active_reqs.count, 0);
+    b->n.disk_needs = 100;
+    relics_tick(&b->n);
+    while (uv->active_reqs.count)
+        uv_run(uv, UV_RUN_ONCE);
+    assert_int_equal(relics_bytes(&b->n), 0);
+    relics_free(&b->n);
+}
+
+/* Would break: a damaged store that was to be kept is removed, because the
+ * machine was short of files when somebody looked whether there is one. */
+static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
+{
+    struct bare *b = *state;
+    enum status st;
+
+    make_store(b, 3);
+    no_files(true);
+    st = owner_keep(&b->n, 3);
+    no_files(false);
+    assert_int_equal(st, STATUS_IO_ERROR);
+    assert_int_equal(owner_keep(&b->n, 3), STATUS_OK);
+    assert_int_equal(owner_keep(&b->n, 3), STATUS_NOT_FOUND);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_id_lies_beside_the_data, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(who_differs_is_set_aside_for_good,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(a_damaged_id_is_none, setup, teardown),
+        cmocka_unit_test_setup_teardown(all_that_is_ours_goes, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_store_that_is_open_stays, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(
+            what_was_kept_goes_before_sets_are_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_folder_that_cannot_be_listed_is_not_empty, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_want_of_files_tells_nothing_of_the_owner, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

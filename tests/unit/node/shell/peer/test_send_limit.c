@@ -1,0 +1,59 @@
+/* test_send_limit.c - when the shards hear of a line that much waits for. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "node/shell/peer/send_limit.h"
+
+enum { FULL = CROWDING_FULL, EMPTY = CROWDING_EMPTY };
+
+static void it_is_full_from_much_on_and_until_little(void **state)
+{
+    struct crowding c = {0};
+    (void)state;
+
+    assert_false(crowding_look(&c, FULL, FULL));
+    assert_true(crowding_look(&c, FULL + 1, FULL + 1) && c.full);
+    assert_false(crowding_look(&c, EMPTY, FULL + 1));
+    assert_true(crowding_look(&c, EMPTY - 1, FULL + 1) && !c.full);
+    assert_false(crowding_look(&c, FULL - 1, (uint64_t)9 * FULL));
+}
+
+/* Broken: a node would get no entries as long as a snapshot or mail flows. */
+static void a_line_that_drains_is_told_again(void **state)
+{
+    uint64_t accepted = FULL + 1;
+    struct crowding c = {0};
+    (void)state;
+
+    assert_true(crowding_look(&c, FULL + 1, accepted));
+    for (unsigned i = 0; i < 3; i++) {
+        accepted += EMPTY;
+        assert_false(crowding_look(&c, EMPTY, accepted - 1));
+        assert_true(crowding_look(&c, EMPTY, accepted) && c.full);
+    }
+}
+
+/* Broken: entries would pile up until the connection is closed. */
+static void a_line_that_stands_still_is_not(void **state)
+{
+    struct crowding c = {0};
+    (void)state;
+
+    assert_true(crowding_look(&c, FULL + 1, FULL + 1));
+    assert_false(crowding_look(&c, (size_t)2 * FULL, (uint64_t)2 * FULL));
+    assert_true(c.full);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_is_full_from_much_on_and_until_little),
+        cmocka_unit_test(a_line_that_drains_is_told_again),
+        cmocka_unit_test(a_line_that_stands_still_is_not),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,97 @@
+/* test_usage.c - what a directory takes of the disk, and may still take. */
+#include "tests/unit/node/shell/scratch.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/shell/resources/usage.h"
+
+#define MIB ((uint64_t)1 << 20)
+#define SMALL ((uint64_t)64 << 10) /* for directories */
+
+static void fill(const char *path, size_t size)
+{
+    struct buf bytes = {0};
+
+    memset(buf_reserve(&bytes, size), 1, size);
+    bytes.size = size;
+    file_put(path, buf_slice(&bytes));
+    buf_release(&bytes);
+}
+
+/* Would break: what lies deeper, or is no table, would not count, and the disk
+ * be full before the quota is. */
+static void all_files_count(void **state)
+{
+    const char *dir = *state;
+    uint64_t bytes;
+
+    assert_int_equal(mkdir(path_of(dir, "a"), 0700), 0);
+    assert_int_equal(mkdir(path_of(dir, "a/b"), 0700), 0);
+    fill(path_of(dir, "one"), MIB);
+    fill(path_of(dir, "a/b/two"), 2 * MIB);
+    sync();
+    bytes = usage_of(dir);
+    assert_in_range(bytes, 3 * MIB, 3 * MIB + SMALL);
+    assert_int_equal(unlink(path_of(dir, "a/b/two")), 0);
+    assert_in_range(usage_of(dir), MIB, MIB + SMALL);
+    assert_int_equal(usage_of(path_of(dir, "none")), 0);
+}
+
+/* Broken: while a store was sent to another node its files counted twice, and
+ * sets were refused. */
+static void a_file_with_two_names_counts_once(void **state)
+{
+    const char *dir = *state;
+
+    assert_int_equal(mkdir(path_of(dir, "a"), 0700), 0);
+    fill(path_of(dir, "one"), 2 * MIB);
+    assert_int_equal(link(path_of(dir, "one"), path_of(dir, "a/same")), 0);
+    sync();
+    assert_in_range(usage_of(dir), 2 * MIB, 2 * MIB + SMALL);
+    assert_int_equal(unlink(path_of(dir, "one")), 0);
+    assert_in_range(usage_of(dir), 2 * MIB, 2 * MIB + SMALL);
+}
+
+static void the_quota_is_counted_by_a_worker(void **state)
+{
+    const char *dir = *state;
+    struct usage u = {0};
+    uv_loop_t loop;
+
+    fill(path_of(dir, "one"), MIB);
+    sync();
+    uv_loop_init(&loop);
+    usage_init(&u, dir, 4 * MIB);
+    assert_int_equal(usage_room(&u, 100 * MIB), 4 * MIB); /* nobody knows yet */
+    usage_tick(&u, &loop, false);
+    usage_tick(&u, &loop, false); /* one at a time */
+    uv_run(&loop, UV_RUN_DEFAULT);
+    assert_in_range(usage_room(&u, 100 * MIB), 3 * MIB - SMALL, 3 * MIB);
+    assert_int_equal(usage_room(&u, 5), 5); /* the disk has less */
+    u.quota = MIB / 2;
+    assert_int_equal(usage_room(&u, 100 * MIB), 0);
+    usage_tick(&u, &loop, false);
+    assert_false(u.busy); /* it rests */
+    u = (struct usage){0};
+    usage_init(&u, dir, 0);
+    usage_tick(&u, &loop, false);
+    assert_false(u.busy);
+    assert_int_equal(usage_room(&u, 100 * MIB), 100 * MIB);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(all_files_count, scratch_setup,
+                                        scratch_teardown),
+        cmocka_unit_test_setup_teardown(a_file_with_two_names_counts_once,
+                                        scratch_setup, scratch_teardown),
+        cmocka_unit_test_setup_teardown(the_quota_is_counted_by_a_worker,
+                                        scratch_setup, scratch_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,93 @@
+/* test_password_worker.c - the thread that hashes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdlib.h>
+
+#include "node/shell/node.h"
+#include "node/shell/security/password_worker.h"
+
+static struct node node;
+static struct loop loop;
+static unsigned answered;
+
+static void on_letters(struct mailbox *m UNUSED, struct letters *in,
+                       void *user UNUSED)
+{
+    while (letters_pop(in))
+        answered++;
+}
+
+static void begin(void)
+{
+    node.secrets = secrets_new();
+    loop = (struct loop){.node = &node, .uv = uv_default_loop()};
+    loop.mailbox = mailbox_new(loop.uv, 1000, on_letters, NULL);
+}
+
+static void answer(struct hashing *h)
+{
+    unsigned before = answered;
+
+    assert_int_equal(secrets_ask(&loop, h), STATUS_OK);
+    while (answered == before)
+        uv_run(loop.uv, UV_RUN_ONCE);
+    assert_int_equal(h->status, STATUS_OK);
+    assert_string_equal(h->password, "");
+}
+
+/* Broken: a token is taken for a password, or the second password for none;
+ * setting the same one again makes another. */
+static void it_says_which_password_it_is(void **state UNUSED)
+{
+    struct access_user u = {.n_secrets = 1,
+                            .secrets = {{.kind = SECRET_TOKEN}}};
+    struct hashing made[2], h;
+
+    begin();
+    for (unsigned i = 0; i < 2; i++) {
+        hashing_init(&made[i], slice_str(i ? "two" : "one"), &u);
+        made[i].make = true;
+        answer(&made[i]);
+        assert_int_equal(made[i].match, HASHING_NO_MATCH);
+        u.secrets[u.n_secrets++] = (struct access_secret){
+            .kind = SECRET_PASSWORD, .hash = slice_str(made[i].made)};
+    }
+    hashing_init(&h, slice_str("two"), &u);
+    h.make = true;
+    answer(&h);
+    assert_int_equal(h.match, 1);
+    assert_string_equal(h.made, "");
+    hashing_init(&h, slice_str("two"), NULL);
+    answer(&h);
+    assert_int_equal(h.match, HASHING_NO_MATCH);
+}
+
+/* Broken: what waits grows without bound, or keeps a node from ending. */
+static void only_so_many_wait(void **state UNUSED)
+{
+    static struct hashing many[8 * SECRETS_WAITING_MAX];
+    unsigned taken = 0;
+
+    for (unsigned i = 0; i < ARRAY_LEN(many); i++)
+        hashing_init(&many[i], slice_str("x"), NULL);
+    while (taken < ARRAY_LEN(many) && !secrets_ask(&loop, &many[taken]))
+        taken++;
+    assert_in_range(taken, SECRETS_WAITING_MAX, ARRAY_LEN(many) - 1);
+    secrets_stop(node.secrets);
+    assert_int_equal(secrets_ask(&loop, &many[taken]), STATUS_BUSY);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_says_which_password_it_is),
+        cmocka_unit_test(only_so_many_wait),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,100 @@
+/* test_plaintext_check.c - public addresses without TLS. Nothing here
+ * listens. */
+#include "tests/unit/node/shell/scratch.h"
+
+#include <stdio.h>
+
+#include "node/shell/node.h"
+#include "node/shell/security/plaintext_check.h"
+
+static struct node_options o;
+static char error[SECURITY_ERROR_SIZE];
+
+static void begin(const char *data, const char *host)
+{
+    o = (struct node_options){.peer_listen = {.host = "127.0.0.1"}};
+    snprintf(o.data, sizeof o.data, "%s", data);
+    snprintf(o.client_listen.host, sizeof o.client_listen.host, "%s", host);
+}
+
+/* As node_run() does; gives whether it is exposed. */
+static bool start(void)
+{
+    bool inherited = exposure_is_inherited(o.data);
+
+    assert_true(exposure_check(&o, error));
+    file_put(path_of(o.data, "identity"), slice_str("x"));
+    return exposure_start(&o, inherited);
+}
+
+static void only_loopback_is_served_plainly_unasked(void **state)
+{
+    static const char *const own[] = {"127.0.0.1", "127.9.8.7", "::1",
+                                      "::ffff:127.0.0.1", "localhost"};
+    static const char *const open[] = {"0.0.0.0", "::", "10.1.2.3", "0",
+                                       "2001:db8::1", "::ffff:10.1.2.3"};
+
+    for (unsigned i = 0; i < ARRAY_LEN(own); i++) {
+        begin(*state, own[i]);
+        assert_false(start());
+    }
+    for (unsigned i = 0; i < ARRAY_LEN(open); i++) {
+        begin(*state, open[i]);
+        assert_false(exposure_check(&o, error));
+        must_say(error, open[i]);
+        must_say(error, "or say insecure");
+        o.security.insecure = true;
+        assert_true(start());
+    }
+}
+
+static void each_port_counts_and_is_named(void **state)
+{
+    begin(*state, "127.0.0.1");
+    o.redis_listen = (struct address){.host = "0.0.0.0"};
+    assert_false(exposure_check(&o, error));
+    must_say(error, "redis-listen: 0.0.0.0 can be reached by others");
+    o.peer_listen = o.redis_listen;
+    assert_false(exposure_check(&o, error));
+    must_say(error, "peer-listen: ");
+}
+
+static void tls_protects_only_when_it_is_required(void **state)
+{
+    begin(*state, "0.0.0.0");
+    o.security.cert[0] = 'c';
+    assert_false(start());
+    o.security.plain_too = true;
+    assert_false(exposure_check(&o, error));
+    must_say(error, "tls-mode allow");
+}
+
+/* An upgrade must not keep a node from starting, nor the start after it. */
+static void an_earlier_release_s_node_starts_until_it_had_tls(void **state)
+{
+    begin(*state, "0.0.0.0");
+    file_put(path_of(*state, "identity"), slice_str("x"));
+    assert_true(start());
+    assert_true(start());
+    o.security.cert[0] = 'c';
+    o.security.plain_too = true;
+    assert_true(start());
+    o.security.plain_too = false;
+    assert_false(start());
+    o.security.cert[0] = 0;
+    assert_false(exposure_check(&o, error));
+}
+
+int main(void)
+{
+#define TEST(f)                                                                \
+    cmocka_unit_test_setup_teardown(f, scratch_setup, scratch_teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(only_loopback_is_served_plainly_unasked),
+        TEST(each_port_counts_and_is_named),
+        TEST(tls_protects_only_when_it_is_required),
+        TEST(an_earlier_release_s_node_starts_until_it_had_tls),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,128 @@
+/* test_pinned_views.c - how many views are kept, for how long, and for whom. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "node/shell/store/pinned_views.h"
+#include "proto/base/macros.h"
+
+static int held; /* references; it stands for every view */
+
+static void let_go(struct store_view *view)
+{
+    assert_ptr_equal(view, &held);
+    held--;
+}
+
+static bool add(struct bookmarks *b, uint64_t reader, uint64_t ms)
+{
+    held++;
+    return bookmarks_add(
+        b, (struct bookmark){.view = (void *)&held, .reader = reader},
+        (instant){ms});
+}
+
+static struct bookmark *find(struct bookmarks *b, uint64_t reader)
+{
+    return bookmarks_find(b, reader, 0);
+}
+
+static void fill(struct bookmarks *b, unsigned n)
+{
+    *b = (struct bookmarks){.let_go = let_go};
+    held = 0;
+    for (unsigned i = 0; i < n; i++)
+        assert_true(add(b, i, 0));
+}
+
+static void read_piece(struct bookmarks *b, uint64_t reader, uint64_t ms)
+{
+    bookmark_asked(find(b, reader), (instant){ms});
+    bookmark_answered(find(b, reader), false, (instant){ms});
+}
+
+/* Broken: views without bound. */
+static void there_is_one_for_each_of_so_many_readers(void **state UNUSED)
+{
+    struct bookmarks b;
+
+    fill(&b, BOOKMARKS_MAX);
+    assert_false(add(&b, 100, BOOKMARK_CREDIT_MS - 1));
+    assert_int_equal(held, BOOKMARKS_MAX);
+    bookmarks_remove(&b, find(&b, 7));
+    assert_null(find(&b, 7));
+    assert_true(add(&b, 100, 2));
+    assert_int_equal(held, BOOKMARKS_MAX);
+}
+
+/* Broken: a repeated first question replaces the view that is being read; its
+ * own stays when the reader wants no more. */
+static void a_reader_may_have_several(void **state UNUSED)
+{
+    const struct bookmark copy = {
+        .view = (void *)&held, .reader = 1, .number = 9};
+    struct bookmarks b;
+
+    fill(&b, 2);
+    held++;
+    assert_true(bookmarks_add(&b, copy, (instant){1}));
+    assert_int_equal(bookmarks_find(&b, 1, 0)->born.ms, 0);
+    assert_int_equal(bookmarks_find(&b, 1, 9)->born.ms, 1);
+    assert_null(bookmarks_find(&b, 0, 9));
+    bookmarks_remove_reader(&b, 1);
+    assert_non_null(find(&b, 0));
+    assert_int_equal(held, 1);
+}
+
+/* Broken: who takes a piece now and then keeps others out for ever; or who
+ * waits for a busy worker loses its place. */
+static void only_the_slow_make_way(void **state UNUSED)
+{
+    enum { SLOW = 5, WAITS = 6, END_MS = 20000 };
+    struct bookmarks b;
+
+    fill(&b, BOOKMARKS_MAX);
+    bookmark_asked(find(&b, WAITS), (instant){0});
+    for (uint64_t ms = 0; ms <= END_MS; ms += BOOKMARK_PIECE_MS)
+        for (unsigned i = 0; i < BOOKMARKS_MAX; i++)
+            if (i != WAITS && (i != SLOW || ms % 1000 == 0))
+                read_piece(&b, i, ms);
+    assert_true(add(&b, 100, END_MS + 2 * BOOKMARK_PIECE_MS));
+    assert_null(find(&b, SLOW));
+    assert_false(add(&b, 101, END_MS + 2 * BOOKMARK_PIECE_MS));
+    assert_int_equal(held, BOOKMARKS_MAX);
+}
+
+/* Broken: a reader that has gone, or never ends, holds a view for ever. */
+static void each_goes_in_its_time(void **state UNUSED)
+{
+    enum { ENDED, SILENT, ENDLESS };
+    struct bookmarks b;
+
+    fill(&b, 3);
+    bookmark_asked(find(&b, ENDED), (instant){0});
+    bookmark_answered(find(&b, ENDED), true, (instant){0});
+    for (uint64_t ms = 0; ms < BOOKMARK_LIFE_MS; ms += 1000) {
+        read_piece(&b, ENDLESS, ms);
+        bookmarks_expire(&b, (instant){ms});
+        assert_int_equal(!find(&b, ENDED), ms >= BOOKMARK_CREDIT_MS);
+        assert_int_equal(!find(&b, SILENT), ms >= BOOKMARK_IDLE_MS);
+    }
+    bookmarks_expire(&b, (instant){BOOKMARK_LIFE_MS});
+    assert_int_equal(held, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(there_is_one_for_each_of_so_many_readers),
+        cmocka_unit_test(a_reader_may_have_several),
+        cmocka_unit_test(only_the_slow_make_way),
+        cmocka_unit_test(each_goes_in_its_time),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,116 @@
+/* test_readahead.c - workers read what will be asked for, and not too many. */
+#include "tests/unit/node/shell/cold.h"
+
+#include "node/machine/command.h"
+#include "node/shell/store/readahead.h"
+
+enum { APART = 5 }; /* keys: no two of them share a block */
+
+static void finish(struct ahead *a)
+{
+    uv_run(uv_default_loop(), UV_RUN_DEFAULT);
+    assert_int_equal(a->jobs, 0);
+    assert_false(a->preloads);
+}
+
+/* An entry with `n` commands is logged. */
+static void logged(struct cold *c, struct ahead *a, enum op op, unsigned n)
+{
+    struct entry_writer w = {0};
+    struct buf entry = {0};
+    char name[COLD_KEY_BYTES];
+
+    for (unsigned i = 0; i < n; i++) {
+        struct command x = {
+            .operation = {.op = op, .key = cold_name(name, i * APART)}};
+        assert_true(entry_writer_add(&w, &x));
+    }
+    entry_writer_write(&w, 1, buf_grow(&entry, entry_writer_size(&w)));
+    ahead_read(a, uv_default_loop(), c->store, buf_slice(&entry));
+    entry_writer_release(&w);
+    buf_release(&entry);
+}
+
+/* So many that the store wants to be loaded. */
+static void miss(struct cold *c)
+{
+    for (unsigned i = 0; i < COLD_KEYS; i += 2)
+        assert_int_equal(cold_get(c, i, STORE_ANY), STATUS_OK);
+}
+
+static void applying_finds_what_was_read_ahead(void **state)
+{
+    struct cold *c = *state;
+    struct ahead a = {0};
+
+    logged(c, &a, OP_SET, 10);
+    assert_int_equal(a.jobs, 0);
+    logged(c, &a, OP_INCR, AHEAD_JOB_KEYS + 1);
+    assert_in_range(a.jobs, 1, 2); /* the first may have read the last key */
+    finish(&a);
+    for (unsigned i = 0; i <= AHEAD_JOB_KEYS; i++)
+        assert_int_equal(cold_get(c, i * APART, STORE_CACHE_ONLY), STATUS_OK);
+    assert_int_equal(cold_get(c, COLD_KEYS - 1, STORE_CACHE_ONLY),
+                     STATUS_INCOMPLETE);
+    logged(c, &a, OP_INCR, AHEAD_JOB_KEYS + 1);
+    assert_int_equal(a.jobs, 0);
+}
+
+/* Would break: gets wait for a worker behind all of a follower's backlog. */
+static void jobs_are_bounded(void **state)
+{
+    struct cold *c = *state;
+    struct ahead a = {0};
+
+    logged(c, &a, OP_INCR, COLD_KEYS / APART);
+    assert_int_equal(a.jobs, AHEAD_JOBS_MAX);
+    finish(&a);
+}
+
+static void a_store_is_loaded_one_piece_at_a_time(void **state)
+{
+    struct cold *c = *state;
+    struct ahead a = {0};
+
+    ahead_preload(&a, uv_default_loop(), c->store);
+    assert_false(a.preloads);
+    miss(c);
+    do {
+        ahead_preload(&a, uv_default_loop(), c->store);
+        ahead_preload(&a, uv_default_loop(), c->store);
+        assert_int_equal(uv_default_loop()->active_reqs.count, a.preloads);
+        finish(&a);
+    } while (a.loaded);
+    for (unsigned i = 0; i < COLD_KEYS; i++)
+        assert_int_equal(cold_get(c, i, STORE_OWN), STATUS_OK);
+}
+
+/* Would break: a snapshot has taken the store's place, and the loop waits for
+ * the old one's compaction. */
+static void a_store_that_goes_meanwhile_is_closed_by_a_worker(void **state)
+{
+    struct cold *c = *state;
+    struct ahead a = {0};
+
+    miss(c);
+    ahead_preload(&a, uv_default_loop(), c->store);
+    assert_true(a.preloads);
+    store_close(c->store);
+    c->store = NULL;
+    finish(&a);
+    assert_int_equal(store_env_open_count(c->env), 0);
+    assert_false(pthread_equal(c->closed_by, pthread_self()));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(name) cmocka_unit_test_setup_teardown(name, cold_setup, cold_teardown)
+        T(applying_finds_what_was_read_ahead),
+        T(jobs_are_bounded),
+        T(a_store_is_loaded_one_piece_at_a_time),
+        T(a_store_that_goes_meanwhile_is_closed_by_a_worker),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

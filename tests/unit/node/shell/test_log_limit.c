@@ -1,0 +1,96 @@
+/* test_log_limit.c - what is said without end does not fill the log. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "node/shell/log_limit.h"
+
+static const instant start = {1000};
+static struct lines lines;
+
+static int setup(void **state)
+{
+    (void)state;
+    lines = (struct lines){0};
+    return 0;
+}
+
+/* How many of `n` lines are written, all at one moment. */
+static unsigned say(const char *line, unsigned n, instant now)
+{
+    unsigned written = 0, left_out;
+
+    for (unsigned i = 0; i < n; i++)
+        written += lines_pass(&lines, line, now, &left_out);
+    return written;
+}
+
+/* Would break: a client that nobody knows, which connects a thousand times a
+ * second and talks nonsense, fills the disk of the node with its refusals. */
+static void a_line_without_end_is_bounded(void **state)
+{
+    unsigned written = 0, left_out;
+    instant now = start;
+
+    (void)state;
+    for (unsigned s = 0; s < 24 * 3600; s++, now.ms += 1000)
+        written += say("client_refused why=BAD_FRAME", 5, now);
+    assert_int_equal(written, LINES_AT_ONCE + 24 * 3600 / 10 - 1);
+    now.ms += 10000;
+    assert_true(lines_pass(&lines, "client_refused", now, &left_out));
+    assert_true(left_out > 0);
+    now.ms += 3600000;
+    assert_true(lines_pass(&lines, "client_refused", now, &left_out));
+    assert_int_equal(left_out, 0); /* told already */
+    assert_int_equal(say("client_refused", 1000, now), 360);
+}
+
+/* Would break: the line that matters is missing behind others' noise. */
+static void events_do_not_take_each_others_room(void **state)
+{
+    (void)state;
+    assert_int_equal(say("peer_refused node=3", 9999, start), LINES_AT_ONCE);
+    assert_int_equal(say("peer_refused_us node=3", 1, start), 1);
+    assert_int_equal(say("peer", 1, start), 1);
+    assert_int_equal(say("node_dies what=disk", 1, start), 1);
+    assert_int_equal(say("peer_refused node=4", 1, start), 0);
+}
+
+/* Would break: a start or an election of a node with 1,024 groups, some times
+ * one behind the other, would be told in part. */
+static void what_every_group_says_is_written(void **state)
+{
+    (void)state;
+    assert_int_equal(say("group_leader group=1", 3 * 1025, start), 3 * 1025);
+}
+
+/* Would break: a program with many events ends, or forgets which it limits. */
+static void events_beyond_the_table_are_written(void **state)
+{
+    char line[80];
+
+    (void)state;
+    for (unsigned i = 0; i < LINE_EVENTS_MAX; i++) {
+        snprintf(line, sizeof line, "event_%u_with_a_very_long_name_indeed x=1",
+                 i);
+        assert_int_equal(say(line, 1, start), 1);
+    }
+    assert_int_equal(say("one_more", 9999, start), 9999);
+    assert_int_equal(say("event_0_with_a_very_long_name_indeed", 9999, start),
+                     LINES_AT_ONCE - 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_line_without_end_is_bounded, setup),
+        cmocka_unit_test_setup(events_do_not_take_each_others_room, setup),
+        cmocka_unit_test_setup(what_every_group_says_is_written, setup),
+        cmocka_unit_test_setup(events_beyond_the_table_are_written, setup),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

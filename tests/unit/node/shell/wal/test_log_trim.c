@@ -1,0 +1,343 @@
+/* test_log_trim.c - the log kept short, and its finished segments checked. */
+#include "tests/unit/node/shell/bare.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/shell/resources/vitals.h"
+#include "node/shell/store/stores.h"
+#include "node/shell/wal/log_trim.h"
+#include "node/store/store_env.h"
+
+enum { BIG = 60000 };
+
+static int setup(void **state)
+{
+    struct map_node node = {.id = 1, .client_address = "127.0.0.1:1",
+                            .peer_address = "127.0.0.1:2", .directory = {1}};
+    struct map_plan plan = {.nodes = &node, .n_nodes = 1, .data_groups = 1,
+                            .cluster = {1}};
+    struct store_env_options env = {.cache_bytes = 1 << 20};
+    struct cluster_map *map;
+    struct bare *b = bare_setup(state);
+
+    assert_int_equal(map_initial(&plan, &map, NULL), STATUS_OK);
+    assert_int_equal(datadir_save_map(&b->n.dir, map), STATUS_OK);
+    map_free(map);
+    b->n.env = store_env_new(&env);
+    b->n.loops[0].stores = stores_new(&b->n.loops[0]);
+    bare_must_open_log(b);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct bare *b = *state;
+
+    relief_stop(&b->n);
+    stores_close(&b->n.loops[0]);
+    store_env_free(b->n.env);
+    return bare_teardown(state);
+}
+
+/* Fill several segments with one group's entries. */
+static void fill(struct bare *b, uint32_t group, unsigned count)
+{
+    char *text = xcalloc(1, BIG + 1);
+
+    memset(text, 'x', BIG);
+    for (unsigned i = 0; i < count; i++) {
+        bare_append(b, group, text);
+        bare_settle(b);
+    }
+    free(text);
+}
+
+/* Where `text` stands in a file. */
+static size_t find_text(const char *path, const char *text)
+{
+    size_t size = 1 << 20, n;
+    char *bytes = xcalloc(1, size), *at;
+    FILE *f = fopen(path, "re");
+
+    assert_non_null(f);
+    n = fread(bytes, 1, size, f);
+    fclose(f);
+    at = memmem(bytes, n, text, strlen(text));
+    assert_non_null(at);
+    n = (size_t)(at - bytes);
+    free(bytes);
+    return n;
+}
+
+/* One round of scrubbing over all that is complete. */
+static void wait_workers(struct bare *b)
+{
+    while (b->n.loops[0].uv->active_reqs.count)
+        uv_run(b->n.loops[0].uv, UV_RUN_ONCE);
+}
+
+static void scrub_all(struct bare *b)
+{
+    struct wal_segment_info s;
+    uint64_t after = 0;
+
+    b->n.loops[0].ticks = 0; /* a tick on which it is time */
+    while (wal_segment_next(b->n.journal.wal, after, &s)) {
+        after = s.segment;
+        relief_tick(&b->n);
+        wait_workers(b);
+    }
+}
+
+/* Would break: every node would complain about its disk. */
+static void whole_segments_are_found_whole(void **state)
+{
+    struct bare *b = *state;
+
+    bare_reset(b, 1, 1);
+    fill(b, 1, 12);
+    assert_null(relief_damage(&b->n));
+    scrub_all(b);
+    assert_null(relief_damage(&b->n));
+}
+
+/* Would break: damage that nobody reads would be found when a follower, or the
+ * next start, needs what was there: too late to write it again. */
+static void damage_in_a_finished_segment_is_told(void **state)
+{
+    struct bare *b = *state;
+    struct wal_segment_info s;
+    char name[32];
+
+    bare_reset(b, 1, 1);
+    fill(b, 1, 12);
+    assert_true(wal_segment_next(b->n.journal.wal, 0, &s));
+    assert_true(wal_segment_next(b->n.journal.wal, s.segment, &s));
+    file_flip(bare_segment(b, s.segment), 20000);
+    scrub_all(b);
+    assert_non_null(relief_damage(&b->n));
+    snprintf(name, sizeof name, "%016lx", (unsigned long)s.segment);
+    must_say(relief_damage(&b->n), name);
+    must_say(relief_damage(&b->n), "check the disk");
+}
+
+/* Would break: one entry of a group that is seldom written would keep all the
+ * younger segments of all the others. Written again, it frees the oldest, and
+ * is the same entry. */
+static void rewritten_entries_free_the_oldest_segment(void **state)
+{
+    struct bare *b = *state;
+    struct wal *w = b->n.journal.wal;
+    const struct bare_group *g;
+    uint64_t before;
+
+    bare_reset(b, 1, 1);
+    bare_reset(b, 2, 1);
+    bare_append(b, 1, "seldom");
+    fill(b, 2, 60);
+    wal_release(w, 2, wal_last(w, 2));
+    bare_settle(b);
+    before = wal_bytes(w);
+    relief_rewrite(&b->n, 1);
+    relief_rewrite(&b->n, 1); /* once is enough */
+    wait_workers(b);
+    assert_true(wal_pending_bytes(w) > 0);
+    bare_settle(b);
+    fill(b, 2, 1); /* the effects that remove files come with the next write */
+    assert_int_equal(disk_settle(&b->n, true), STATUS_OK);
+    assert_true(wal_bytes(w) < before / 2);
+    bare_close_log(b);
+    bare_must_open_log(b);
+    g = bare_group(b, 1);
+    assert_non_null(g);
+    assert_false(g->g.quarantined);
+    assert_int_equal(g->g.first, 2);
+    assert_int_equal(g->g.last, 2);
+    assert_true(slice_equal(buf_slice(&g->text), slice_str("seldom")));
+}
+
+/* Would break: a finished segment that is gone would be missed only when a
+ * start needs it. */
+static void a_missing_segment_is_told(void **state)
+{
+    struct bare *b = *state;
+    struct wal_segment_info s;
+
+    bare_reset(b, 1, 1);
+    fill(b, 1, 12);
+    assert_true(wal_segment_next(b->n.journal.wal, 0, &s));
+    assert_int_equal(unlink(bare_segment(b, s.segment)), 0);
+    scrub_all(b);
+    assert_non_null(relief_damage(&b->n));
+    must_say(relief_damage(&b->n), "is missing");
+}
+
+/* Would break: a process that has all its files open complains about its disk,
+ * and flushes all its stores for that. */
+static void a_segment_that_is_not_opened_is_not_missing(void **state)
+{
+    struct bare *b = *state;
+
+    bare_reset(b, 1, 1);
+    fill(b, 1, 12);
+    no_files(true);
+    scrub_all(b);
+    no_files(false);
+    assert_null(relief_damage(&b->n));
+}
+
+/* What the alarm log_damaged is made of. */
+static bool vitals_tell_damage(struct bare *b)
+{
+    struct vitals v = {.depth = VITALS_HEALTH};
+
+    vitals_of_loop(&b->n.loops[0], &v);
+    return v.log_damage[0] != 0;
+}
+
+/* Would break: one flipped bit in an idle group's old entry would keep the
+ * whole node's log, and nobody would know. Here nobody lets it go; it is told,
+ * and the log is not read again all the time. */
+static void entries_that_cannot_be_written_again_are_told(void **state)
+{
+    struct bare *b = *state;
+    struct wal *w = b->n.journal.wal;
+
+    bare_reset(b, 1, 1);
+    bare_reset(b, 2, 1);
+    bare_append(b, 1, "seldom");
+    fill(b, 2, 12);
+    wal_release(w, 2, wal_last(w, 2));
+    bare_settle(b);
+    file_flip(bare_segment(b, 1), find_text(bare_segment(b, 1), "seldom"));
+    relief_rewrite(&b->n, 1);
+    wait_workers(b);
+    assert_int_equal(wal_pending_bytes(w), 0);
+    assert_non_null(relief_damage(&b->n));
+    must_say(relief_damage(&b->n), "cannot be read at entry 2 of group 1");
+    relief_rewrite(&b->n, 1);
+    assert_true(vitals_tell_damage(b));
+    assert_int_equal(b->n.loops[0].uv->active_reqs.count, 0);
+    wal_release(w, 1, 2); /* what the group does when it is told */
+    fill(b, 2, 1);
+    assert_int_equal(disk_settle(&b->n, true), STATUS_OK);
+    relief_tick(&b->n);
+    assert_null(relief_damage(&b->n));
+    assert_false(vitals_tell_damage(b));
+}
+
+/* Would break: the same with a replica that is out of service: nobody will ever
+ * flush what cannot be read, and the log grows until the disk is full. An error
+ * that passes costs nothing. */
+static void who_is_out_of_service_lets_go_of_what_cannot_be_read(void **state)
+{
+    struct bare *b = *state;
+    struct wal *w = b->n.journal.wal;
+    struct loop *l = &b->n.loops[0];
+    struct shard_options o = {.node = 1, .seed = 1};
+    struct replica_restore out = {.group = 1, .replica = 1, .refused = true,
+                                  .flushed = 1};
+    const char *oldest = bare_segment(b, 1);
+
+    l->shard = shard_new(&o, b->n.dir.map);
+    shard_replica_add(l->shard, node_now(), &out, &l->fx);
+    bare_reset(b, 1, 1);
+    bare_reset(b, 2, 1);
+    bare_append(b, 1, "seldom");
+    fill(b, 2, 12);
+    wal_release(w, 2, wal_last(w, 2));
+    bare_settle(b);
+    file_flip(oldest, find_text(oldest, "seldom"));
+    for (unsigned i = 1; i < 8; i++) {
+        relief_rewrite(&b->n, 1);
+        wait_workers(b);
+        l->ticks += 100;
+    }
+    assert_int_equal(wal_first(w, 1), 2);
+    relief_rewrite(&b->n, 1);
+    wait_workers(b);
+    assert_int_equal(wal_first(w, 1), 3);
+    shard_free(l->shard);
+    l->shard = NULL;
+    effects_release(&l->fx);
+}
+
+/* Would break: nothing to write again, or a group that is not there. */
+static void rewriting_nothing_is_harmless(void **state)
+{
+    struct bare *b = *state;
+
+    bare_reset(b, 1, 1);
+    bare_settle(b);
+    relief_rewrite(&b->n, 1);
+    relief_rewrite(&b->n, 77);
+    wait_workers(b);
+    assert_int_equal(wal_pending_bytes(b->n.journal.wal), 0);
+    assert_null(relief_damage(&b->n));
+    relief_stop(&b->n);
+    relief_stop(&b->n);
+}
+
+/* Would break: batches that share a piece, or lie across two, are taken for
+ * damaged, or are passed over. */
+static void many_small_batches_are_all_checked(void **state)
+{
+    static char text[3 * WAL_BLOCK];
+    struct bare *b = *state;
+    struct wal_segment_info s;
+    const char *path;
+
+    bare_reset(b, 1, 1);
+    for (unsigned i = 0; i < 60; i++) {
+        size_t size = 20 + (size_t)(i % 3) * WAL_BLOCK;
+        memset(text, 'x', size);
+        memcpy(text, i == 25 ? "marked" : "simple", 6);
+        text[size] = 0;
+        bare_append(b, 1, text);
+        bare_settle(b);
+    }
+    scrub_all(b);
+    assert_null(relief_damage(&b->n));
+    assert_true(wal_segment_next(b->n.journal.wal, 0, &s));
+    path = bare_segment(b, s.segment);
+    file_flip(path, find_text(path, "marked") + WAL_BLOCK);
+    scrub_all(b);
+    scrub_all(b);
+    assert_non_null(relief_damage(&b->n));
+}
+
+/* Would break: a read that ends in the middle of a block is tried for ever, or
+ * what is missing is not missed. */
+static void a_segment_that_is_cut_short_is_told(void **state)
+{
+    struct bare *b = *state;
+    struct wal_segment_info s;
+
+    bare_reset(b, 1, 1);
+    fill(b, 1, 12);
+    assert_true(wal_segment_next(b->n.journal.wal, 0, &s));
+    assert_int_equal(truncate(bare_segment(b, s.segment), 100001), 0);
+    scrub_all(b);
+    assert_non_null(relief_damage(&b->n));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+        T(whole_segments_are_found_whole),
+        T(damage_in_a_finished_segment_is_told),
+        T(rewritten_entries_free_the_oldest_segment),
+        T(a_missing_segment_is_told),
+        T(a_segment_that_is_not_opened_is_not_missing),
+        T(entries_that_cannot_be_written_again_are_told),
+        T(who_is_out_of_service_lets_go_of_what_cannot_be_read),
+        T(rewriting_nothing_is_harmless),
+        T(many_small_batches_are_all_checked),
+        T(a_segment_that_is_cut_short_is_told),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

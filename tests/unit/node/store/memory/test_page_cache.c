@@ -1,0 +1,233 @@
+/* test_page_cache.c - pages in memory: exact, and within their budget. */
+#include "tests/unit/node/store/fixture.h"
+
+#include "node/store/memory/page_cache.h"
+#include "proto/base/rng.h"
+
+enum { TREES = 3, PAGES = 300, KIB = 1024, SEGMENT = ROW_SEGMENT_BYTES };
+
+static struct row_budget budget;
+static struct page_cache *cache;
+
+/* The last two are good at a time. */
+static struct slice key(uint64_t tree, uint32_t page)
+{
+    static uint8_t room[2][LAYOUT_PAGE_KEY_BYTES];
+    static unsigned turn;
+
+    return layout_page_key(room[turn++ % 2], 1, tree, page);
+}
+
+static int setup(void **state UNUSED)
+{
+    budget = (struct row_budget){.bytes_max = (uint64_t)4 * SEGMENT};
+    cache = page_cache_new(&budget, 5);
+    return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+    page_cache_free(cache);
+    return atomic_load(&budget.bytes) || atomic_load(&budget.caches);
+}
+
+static struct blob *page_of(uint32_t mark, size_t size)
+{
+    struct blob *page = blob_new(size);
+
+    memset(page->data, 0, size);
+    put_u32(page->data, mark);
+    return page;
+}
+
+static void write_page(struct slice k, uint32_t mark, size_t size)
+{
+    struct blob *page = page_of(mark, size);
+
+    page_cache_write(cache, k, page);
+    blob_unref(page);
+}
+
+static bool keep_page(struct slice k, uint32_t mark, size_t size)
+{
+    struct blob *page = page_of(mark, size);
+    bool kept = page_cache_keep(cache, k, blob_slice(page));
+
+    blob_unref(page);
+    return kept;
+}
+
+/* The marks that pages have, and what a table would have been told; 0: none. */
+struct model {
+    uint32_t now[TREES][PAGES], below[TREES][PAGES];
+};
+
+static void drained(void *arg, struct slice k, struct blob *page)
+{
+    struct model *m = arg;
+    uint32_t *below = &m->below[get_be64(k.data + 5)][get_be32(k.data + 13)];
+
+    assert_int_not_equal(*below, get_u32(page->data)); /* once, if it is new */
+    *below = get_u32(page->data);
+}
+
+static void remove_some(struct model *m, struct rng *rng)
+{
+    unsigned from = (unsigned)rng_below(rng, (uint64_t)TREES * PAGES);
+    unsigned n = 1 + (unsigned)rng_below(rng, 200);
+    unsigned to = MIN_OF(from + n, (unsigned)TREES * PAGES);
+
+    page_cache_remove_range(cache, key(from / PAGES, from % PAGES),
+                            key(to / PAGES, to % PAGES));
+    for (; from < to; from++)
+        m->now[from / PAGES][from % PAGES] =
+            m->below[from / PAGES][from % PAGES] = 0;
+}
+
+/* A stale page would be read, or a written one never reach a table. */
+static void random_histories_lose_nothing(void **state UNUSED)
+{
+    static struct model m;
+    struct rng rng;
+
+    rng_init(&rng, 1);
+    for (uint32_t mark = 1; mark < 200000; mark++) {
+        uint64_t tree = rng_below(&rng, TREES), what = rng_below(&rng, 1000);
+        uint32_t n = (uint32_t)rng_below(&rng, PAGES), *now = &m.now[tree][n];
+        size_t size = 4 + rng_below(&rng, (uint64_t)6 * KIB);
+        const struct blob *page = page_cache_get(cache, key(tree, n));
+
+        assert_int_equal(page ? get_u32(page->data) : m.below[tree][n], *now);
+        if (what < 300) {
+            write_page(key(tree, n), *now = mark, size);
+        } else if (what < 330) {
+            page_cache_remove(cache, key(tree, n));
+            *now = m.below[tree][n] = 0;
+        } else if (what < 331) {
+            remove_some(&m, &rng);
+        } else if (what < 334) {
+            page_cache_drain(cache, drained, &m);
+            assert_memory_equal(m.now, m.below, sizeof m.now);
+            assert_int_equal(page_cache_dirty_bytes(cache), 0);
+        } else if (what < 400) {
+            page_cache_tidy(cache);
+        } else if (!page && *now) {
+            keep_page(key(tree, n), *now, size);
+        }
+        assert_true(atomic_load(&budget.bytes) <= budget.bytes_max);
+    }
+}
+
+static unsigned count_kept(uint32_t pages)
+{
+    unsigned n = 0;
+
+    for (uint32_t i = 0; i < pages; i++)
+        n += page_cache_get(cache, key(1, i)) != NULL;
+    return n;
+}
+
+static void what_is_read_stays_while_others_pass(void **state UNUSED)
+{
+    assert_true(keep_page(key(0, 0), 1, KIB));
+    for (uint32_t i = 0; i < 20000; i++) {
+        assert_non_null(page_cache_get(cache, key(0, 0)));
+        keep_page(key(1, i), 2, KIB);
+    }
+    assert_in_range(count_kept(20000), 500, budget.bytes_max / KIB);
+    assert_false(keep_page(key(2, 0), 3, PAGE_CACHE_BYTES_MAX + 1));
+}
+
+static void ignore(void *arg UNUSED, struct slice k UNUSED,
+                   struct blob *page UNUSED)
+{
+}
+
+static void dirty_pages_stay_beyond_the_budget(void **state UNUSED)
+{
+    for (uint32_t i = 0; i < 5000; i++) {
+        write_page(key(1, i), 1, KIB);
+        page_cache_tidy(cache);
+    }
+    assert_int_equal(count_kept(5000), 5000);
+    assert_in_range(page_cache_dirty_bytes(cache), 5000 * KIB, 5500 * KIB);
+    page_cache_drain(cache, ignore, NULL);
+    for (unsigned i = 0; i < 100; i++)
+        page_cache_tidy(cache);
+    assert_in_range(count_kept(5000), 500, budget.bytes_max / KIB);
+}
+
+/* Pages that nobody reads would stay, far beyond the budget. */
+static void a_load_of_many_trees_keeps_to_the_budget(void **state UNUSED)
+{
+    enum { STEP = 128, FLUSH = 20 * STEP, SIZE = 4 * KIB };
+    struct blob *page = page_of(1, SIZE);
+
+    for (uint64_t tree = 1; tree < 100000; tree++) {
+        page_cache_write(cache, key(tree, 0), page);
+        if (tree % STEP == 0)
+            page_cache_tidy(cache);
+        if (tree % FLUSH == 0)
+            page_cache_drain(cache, ignore, NULL);
+        assert_true(atomic_load(&page->refs) < 2 * FLUSH);
+    }
+    blob_unref(page);
+}
+
+/* Freeing a large collection at once would hold its loop up. */
+static void a_range_is_freed_bit_by_bit(void **state UNUSED)
+{
+    enum { MANY = 20000 };
+    struct blob *page = page_of(1, 4);
+
+    for (uint32_t i = 0; i < MANY; i++)
+        page_cache_write(cache, key(1, i), page);
+    page_cache_tidy(cache);
+    page_cache_remove_range(cache, slice_str("a"), slice_str("z"));
+    assert_int_equal(count_kept(MANY), 0);
+    assert_int_equal(page_cache_dirty_bytes(cache), 0);
+    page_cache_tidy(cache);
+    assert_in_range(atomic_load(&page->refs), MANY / 2, MANY);
+    for (unsigned i = 0; i < 10; i++)
+        page_cache_tidy(cache);
+    assert_int_equal(atomic_load(&page->refs), 1);
+    assert_int_equal(atomic_load(&budget.bytes), 0);
+    blob_unref(page);
+}
+
+/* Who came first would keep all memory for good. */
+static void pages_and_rows_share_the_budget(void **state UNUSED)
+{
+    struct row_cache *rows;
+    struct blob *value = page_of(1, KIB);
+
+    budget.bytes_max = (uint64_t)16 * SEGMENT;
+    rows = row_cache_new(&budget, 1);
+    for (uint32_t i = 0; i < 10000; i++)
+        keep_page(key(1, i), 1, KIB);
+    for (uint32_t i = 0; i < 10000; i++) {
+        row_cache_put(rows, key(2, i), blob_slice(value));
+        page_cache_tidy(cache);
+    }
+    assert_in_range(row_cache_count(rows), 4 * SEGMENT / KIB,
+                    9 * SEGMENT / KIB);
+    assert_in_range(count_kept(10000), 6 * SEGMENT / KIB, 10 * SEGMENT / KIB);
+    row_cache_free(rows);
+    blob_unref(value);
+}
+
+#define FRESH(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        FRESH(random_histories_lose_nothing),
+        FRESH(what_is_read_stays_while_others_pass),
+        FRESH(dirty_pages_stay_beyond_the_budget),
+        FRESH(a_load_of_many_trees_keeps_to_the_budget),
+        FRESH(a_range_is_freed_bit_by_bit),
+        FRESH(pages_and_rows_share_the_budget),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

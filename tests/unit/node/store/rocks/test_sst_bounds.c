@@ -1,0 +1,71 @@
+/* test_sst_bounds.c - the keys at which the tables of a level meet. */
+#include "tests/unit/node/store/fixture.h"
+
+#include <stdio.h>
+
+#include "node/store/rocks/sst_bounds.h"
+#include "node/store/store_private.h"
+
+/* A table of these two keys goes to the last level that has none between. */
+static void add_table(struct fixture *f, const char *first, const char *last)
+{
+    rocksdb_envoptions_t *env = rocksdb_envoptions_create();
+    rocksdb_sstfilewriter_t *w =
+        rocksdb_sstfilewriter_create(env, f->env->base);
+    char path[400], *error = NULL;
+
+    (void)snprintf(path, sizeof path, "%s/table", f->root);
+    rocksdb_sstfilewriter_open(w, path, &error);
+    rocksdb_sstfilewriter_put(w, first, strlen(first), "", 0, &error);
+    rocksdb_sstfilewriter_put(w, last, strlen(last), "", 0, &error);
+    rocksdb_sstfilewriter_finish(w, &error);
+    rocksdb_ingest_external_file(f->store->db, &(const char *){path}, 1,
+                                 f->env->ingest, &error);
+    assert_null(error);
+    rocksdb_sstfilewriter_destroy(w);
+    rocksdb_envoptions_destroy(env);
+}
+
+/* Each letter is a key. */
+static void must_be(const struct edges *e, const char *letters)
+{
+    assert_int_equal(e->n, strlen(letters));
+    for (size_t i = 0; i < e->n; i++)
+        assert_true(slice_equal(e->keys[i], slice_of(letters + i, 1)));
+}
+
+/* Would break: tables that came later are not looked after; or each scan lists
+ * all files. */
+static void they_are_listed_anew_when_tables_have_changed(void **state)
+{
+    struct fixture *f = *state;
+    struct edges *before, *again, *after;
+
+    add_table(f, "m", "n");
+    before = edges_take(f->store);
+    again = edges_take(f->store);
+    assert_ptr_equal(again, before);
+    add_table(f, "u", "v");
+    add_table(f, "c", "d");
+    after = edges_take(f->store);
+    must_be(before, "");
+    must_be(after, "dmnu");
+    assert_int_equal(edges_before(after, slice_str("a"), true), 0);
+    assert_int_equal(edges_before(after, slice_str("m"), false), 1);
+    assert_int_equal(edges_before(after, slice_str("m"), true), 2);
+    assert_int_equal(edges_before(after, slice_str("z"), false), 4);
+    edges_unref(before);
+    edges_unref(again);
+    edges_unref(after);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            they_are_listed_anew_when_tables_have_changed, fixture_setup,
+            fixture_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,276 @@
+/* test_sst_writer.c - large values lie apart, and go when they have to. */
+#include "tests/unit/node/store/fixture.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "node/store/rocks/large_values.h"
+#include "node/store/rocks/sst_writer.h"
+
+enum { LARGE = 1 << 20 };
+
+static void put_sized(struct store *s, const char *key, char with, size_t size)
+{
+    struct write_set w = {0};
+
+    memset(write_set_put_reserve(&w, slice_str(key), size), with, size);
+    assert_int_equal(store_apply(s, &w), STATUS_OK);
+    write_set_release(&w);
+}
+
+static void patch(struct store *s, const char *key, const char *begin)
+{
+    struct write_set w = {0};
+
+    write_set_patch(&w, slice_str(key), slice_str(begin));
+    assert_int_equal(store_apply(s, &w), STATUS_OK);
+    write_set_release(&w);
+}
+
+static void expect_sized(struct store *s, const char *key, const char *begin,
+                         char with, size_t size)
+{
+    struct store_value v;
+    size_t n = strlen(begin);
+
+    assert_int_equal(store_get(s, NULL, slice_str(key), STORE_ANY, &v),
+                     STATUS_OK);
+    assert_int_equal(v.bytes.size, size);
+    assert_memory_equal(v.bytes.data, begin, n);
+    for (size_t i = n; i < size; i++)
+        if (v.bytes.data[i] != (uint8_t)with)
+            fail_msg("byte %zu of %s", i, key);
+    store_value_release(&v);
+}
+
+/* Bytes of RocksDB's files between two keys. */
+static uint64_t bytes_of(struct store *s, uint8_t from, uint8_t to)
+{
+    const char *begin = (const char *)&from, *end = (const char *)&to;
+    size_t size = 1;
+    uint64_t bytes = 0;
+    char *err = NULL;
+
+    rocksdb_approximate_sizes(s->db, 1, &begin, &size, &end, &size, &bytes,
+                              &err);
+    assert_null(err);
+    return bytes;
+}
+
+static bool body_there(struct store *s, const char *key)
+{
+    struct buf k = {0};
+    size_t size = 0;
+    char *err = NULL, *value;
+
+    apart_key(&k, slice_str(key));
+    value = rocksdb_get(s->db, s->env->read_any, (const char *)k.data, k.size,
+                        &size, &err);
+    assert_null(err);
+    buf_release(&k);
+    rocksdb_free(value);
+    return value;
+}
+
+static void flush(struct fixture *f)
+{
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+}
+
+/* Broken: a value of 15 MiB was read with each small record beside it. */
+static void small_records_do_not_lie_beside_large_ones(void **state)
+{
+    struct fixture *f = *state;
+
+    put(f->store, "d1", "small");
+    put_sized(f->store, "d2", 'x', LARGE);
+    put(f->store, "d3", "small");
+    put_record(f->store, 1);
+    flush(f);
+    assert_true(bytes_of(f->store, 'd', 'z') < 10000);
+    assert_true(bytes_of(f->store, APART_KIND, APART_KIND + 1) > 1000);
+    fixture_reopen(f);
+    expect_sized(f->store, "d2", "", 'x', LARGE);
+    expect(f->store, NULL, "d1", "small");
+    expect(f->store, NULL, "d3", "small");
+}
+
+/* Broken: values that were overwritten or deleted would fill the disk. */
+static void a_body_goes_with_its_value(void **state)
+{
+    struct fixture *f = *state;
+
+    for (int i = 0; i < 4; i++) {
+        char key[] = {'d', (char)('0' + i), 0};
+        put_sized(f->store, key, 'x', LARGE);
+    }
+    flush(f);
+    fixture_reopen(f); /* nothing is in memory */
+    put(f->store, "d0", "small");
+    del(f->store, "d1");
+    del_range(f->store, "d2", "d3");
+    patch(f->store, "d3", "begin");
+    flush(f);
+    assert_false(body_there(f->store, "d0"));
+    assert_false(body_there(f->store, "d1"));
+    assert_false(body_there(f->store, "d2"));
+    assert_true(body_there(f->store, "d3"));
+    put_sized(f->store, "d2", 'y', LARGE);
+    put_sized(f->store, "d3", 'z', LARGE);
+    flush(f);
+    expect_sized(f->store, "d2", "", 'y', LARGE);
+    expect_sized(f->store, "d3", "", 'z', LARGE);
+    del_range(f->store, "d0", "d9"); /* nothing else */
+    flush(f);
+    assert_false(body_there(f->store, "d2"));
+    assert_false(body_there(f->store, "d3"));
+    fixture_reopen(f);
+    expect(f->store, NULL, "d3", NULL);
+}
+
+/* Broken: a filter errs for one key in a hundred, and each time the body of a
+ * neighbour was read, 16 MiB perhaps, to find that the key has none. */
+static void small_records_read_no_bodies(void **state)
+{
+    struct fixture *f = *state;
+    struct store_env_stats stats;
+    char key[32];
+
+    for (int i = 0; i < 100; i++) {
+        snprintf(key, sizeof key, "daaaak%02d50x", i);
+        put_sized(f->store, key, 'x', 65536);
+    }
+    flush(f);
+    fixture_reopen(f); /* nothing is in the cache */
+    put_many(f->store, "daaaak", 10000);
+    flush(f);
+    store_env_stats(f->env, &stats);
+    assert_true(stats.cache_bytes < 1 << 20);
+}
+
+/* Broken: the space of large values would stay taken when they are deleted,
+ * because compactions are about small records only. */
+static void space_comes_back_while_others_write(void **state)
+{
+    struct fixture *f = *state;
+    struct store_stats stats;
+
+    for (int i = 0; i < 4; i++) {
+        char key[] = {'d', (char)('0' + i), 0};
+        put_sized(f->store, key, 'x', LARGE);
+    }
+    put(f->store, "dsmall", "0");
+    flush(f);
+    for (int i = 0; i < 4; i++) {
+        char key[] = {'d', (char)('0' + i), 0};
+        del(f->store, key);
+    }
+    for (uint64_t i = 0;; i++) { /* for ever, if it does not */
+        put(f->store, "dsmall", "1");
+        put_record(f->store, i);
+        flush(f);
+        store_stats(f->store, &stats);
+        if (stats.table_bytes < LARGE)
+            break;
+        usleep(10000);
+    }
+}
+
+/* Broken: a new deadline wrote the whole value, on a disk that is full. */
+static void a_new_beginning_is_a_small_write(void **state)
+{
+    struct fixture *f = *state;
+    struct store_stats after;
+
+    put_sized(f->store, "d1", 'x', LARGE);
+    patch(f->store, "d1", "0000");
+    flush(f);
+    expect_sized(f->store, "d1", "0000", 'x', LARGE);
+    for (int i = 0; i < 10; i++) {
+        char begin[] = {'n', 'e', 'w', (char)('0' + i), 0};
+        patch(f->store, "d1", begin);
+        expect_sized(f->store, "d1", begin, 'x', LARGE);
+        store_stats(f->store, &after);
+        assert_true(after.memtable_bytes < 10000);
+        flush(f);
+        expect_sized(f->store, "d1", begin, 'x', LARGE);
+    }
+    store_stats(f->store, &after);
+    assert_true(after.table_bytes < LARGE + 50000);
+    fixture_reopen(f);
+    expect_sized(f->store, "d1", "new9", 'x', LARGE);
+}
+
+/* What a flush would write again of what is in RocksDB's files. */
+static size_t written_anew(struct store *s)
+{
+    struct table_view *v = table_view_take(store_table(s));
+    struct flush_files files;
+    struct table_iter it;
+    size_t bytes;
+
+    flush_files_begin(&files, s, v);
+    table_iter_init(&it, v);
+    for (table_iter_first(&it); table_iter_valid(&it); table_iter_next(&it)) {
+        struct slice value = {0};
+        enum table_answer answer = table_iter_value(&it, &value);
+        flush_files_add(&files, table_iter_key(&it), answer, value);
+    }
+    bytes = files.anew;
+    flush_files_complete(&files);
+    assert_int_equal(flush_files_end(&files), STATUS_OK);
+    flush_files_clean(s->dir);
+    table_view_unref(v);
+    return bytes;
+}
+
+/* What a program before this one wrote: a large record in one piece. */
+static void a_large_record_in_one_piece_is_read_and_parted(void **state)
+{
+    struct fixture *f = *state;
+    const struct store_env *env = f->store->env;
+    rocksdb_sstfilewriter_t *w =
+        rocksdb_sstfilewriter_create(env->files, env->flush);
+    char path[400], *err = NULL, *value = xmalloc(LARGE);
+    const char *paths[1] = {path};
+
+    snprintf(path, sizeof path, "%s/old.sst", f->root);
+    memset(value, 'o', LARGE);
+    rocksdb_sstfilewriter_open(w, path, &err);
+    rocksdb_sstfilewriter_put(w, "d1", 2, value, LARGE, &err);
+    rocksdb_sstfilewriter_put(w, "d2", 2, value, LARGE, &err);
+    rocksdb_sstfilewriter_finish(w, &err);
+    rocksdb_sstfilewriter_destroy(w);
+    rocksdb_ingest_external_file(f->store->db, paths, 1, env->ingest, &err);
+    assert_null(err);
+    free(value);
+    fixture_reopen(f);
+    expect_sized(f->store, "d1", "", 'o', LARGE);
+    patch(f->store, "d1", "beg");
+    expect_sized(f->store, "d1", "beg", 'o', LARGE);
+    /* Broken: it was not counted, so a flush with many kept all in memory. */
+    assert_true(written_anew(f->store) >= LARGE);
+    flush(f);
+    expect_sized(f->store, "d1", "beg", 'o', LARGE);
+    expect_sized(f->store, "d2", "", 'o', LARGE);
+    assert_true(body_there(f->store, "d1"));
+    assert_false(body_there(f->store, "d2"));
+}
+
+#define WITH_STORE(t)                                                          \
+    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_STORE(small_records_do_not_lie_beside_large_ones),
+        WITH_STORE(a_body_goes_with_its_value),
+        WITH_STORE(small_records_read_no_bodies),
+        WITH_STORE(space_comes_back_while_others_write),
+        WITH_STORE(a_new_beginning_is_a_small_write),
+        WITH_STORE(a_large_record_in_one_piece_is_read_and_parted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,107 @@
+/* test_store_key_estimate.c - a store knows how many keys it has, after
+ * anything. */
+#include "tests/unit/node/store/fixture.h"
+
+#include <sched.h>
+#include <stdio.h>
+
+#include "node/store/store_private.h"
+
+static uint64_t keys(struct store *s)
+{
+    struct store_stats stats;
+
+    store_stats(s, &stats);
+    return stats.keys_estimate;
+}
+
+/* Keys of keyspace "aaaa". */
+static void put_keys(struct store *s, unsigned n)
+{
+    put_many(s, "daaaak", n);
+}
+
+/* Broken: lines of the index of deadlines, marks of what was deleted, and what
+ * was overwritten counted as keys. */
+static void only_keys_count(void **state)
+{
+    struct fixture *f = *state;
+
+    for (int i = 0; i < 4; i++) {
+        put_keys(f->store, 500);
+        put_many(f->store, "x", 100);
+        put_record(f->store, 1);
+        assert_int_equal(keys(f->store), 500);
+        assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    }
+    del(f->store, "daaaak0001");
+    assert_int_equal(keys(f->store), 499);
+    assert_int_equal(store_keys(f->store, 0x61616161), 499);
+    assert_int_equal(store_keys(f->store, 1), 0);
+    /* A crash: the files say what they have. */
+    fixture_reopen(f);
+    assert_int_equal(keys(f->store), 500);
+}
+
+/* Files of a program that kept no census, or a range that says little. */
+static void what_is_not_known_is_counted(void **state)
+{
+    struct fixture *f = *state;
+    struct slice key = store_census_key();
+    rocksdb_flushoptions_t *o = rocksdb_flushoptions_create();
+    char *err = NULL;
+
+    put_keys(f->store, 700);
+    put_many(f->store, "x", 100);
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    rocksdb_put(f->store->db, f->store->env->write, (const char *)key.data,
+                key.size, "?", 1, &err);
+    assert_null(err);
+    rocksdb_flush(f->store->db, o, &err);
+    rocksdb_flushoptions_destroy(o);
+    assert_null(err);
+    fixture_reopen(f);
+    assert_int_equal(keys(f->store), 700);
+
+    del_range(f->store, "daaaak0000", "daaaak0100");
+    assert_int_equal(store_flush_begin(f->store), STATUS_OK);
+    while (store_flush_busy(f->store))
+        sched_yield();
+    put_keys(f->store, 50); /* these come back */
+    while (keys(f->store) != 650)
+        sched_yield();
+}
+
+/* Broken: a walk that did not come to its end had what was deleted before it
+ * forgotten, and the files said ever after that it is there. */
+static void a_walk_that_is_stopped_leaves_no_old_number(void **state)
+{
+    struct fixture *f = *state;
+    char key[32];
+
+    put_keys(f->store, 5000);
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    atomic_store(&f->env->census_busy, true); /* it has to wait */
+    for (int i = 0; i < 5000; i++) {
+        snprintf(key, sizeof key, "daaaak%04d", i);
+        del(f->store, key);
+    }
+    assert_false(store_flush_busy(f->store)); /* begins it */
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    fixture_reopen(f);
+    assert_int_equal(keys(f->store), 0);
+}
+
+#define WITH_STORE(t)                                                          \
+    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_STORE(only_keys_count),
+        WITH_STORE(what_is_not_known_is_counted),
+        WITH_STORE(a_walk_that_is_stopped_leaves_no_old_number),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,169 @@
+/* test_backup_file.c - manifests and chunks of backups. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/backup/backup_file.h"
+#include "proto/backup/copy_item.h"
+
+/* A record of the key "k" with this value, which has a head of 20 bytes. */
+static struct slice items_of(struct buf *b, size_t value)
+{
+    static const uint8_t key[] = {'d', 0, 0, 0, 0, 'k'}, zero[100];
+    const struct copy_item i = {COPY_RECORD, 0, slice_of(key, sizeof key),
+                                slice_of(zero, value)};
+
+    buf_clear(b);
+    copy_item_append(&i, b);
+    return buf_slice(b);
+}
+
+/* Broken: damage would be restored, or would hide in what is not looked at. */
+static void any_flipped_bit_of_a_chunk_is_found(void **state)
+{
+    struct backup_chunk c = {.group = 4, .number = 2,
+                             .flags = BACKUP_CHUNK_LAST}, out;
+    uint8_t head[BACKUP_CHUNK_HEAD_BYTES] = {0};
+    struct slice whole = slice_of(head, sizeof head);
+    struct buf b = {0};
+    struct slice items = items_of(&b, 30);
+
+    (void)state;
+    memset(c.id, 7, sizeof c.id);
+    backup_chunk_head(&c, items, head);
+    assert_int_equal(backup_chunk_decode(whole, &out), STATUS_OK);
+    assert_memory_equal(&c, &out, sizeof c);
+    assert_int_equal(backup_chunk_check(whole, items), STATUS_OK);
+    for (size_t i = 0; i < (sizeof head + b.size) * 8; i++) {
+        uint8_t *at = i / 8 < sizeof head ? &head[i / 8]
+                                          : &b.data[i / 8 - sizeof head];
+        *at ^= (uint8_t)(1 << i % 8);
+        assert_int_not_equal(backup_chunk_check(whole, items), STATUS_OK);
+        *at ^= (uint8_t)(1 << i % 8);
+    }
+    assert_int_equal(backup_chunk_check(whole, items), STATUS_OK);
+    /* The checksum is right, and what it is of is no record. */
+    items = items_of(&b, COPY_VALUE_HEADER_BYTES - 1);
+    backup_chunk_head(&c, items, head);
+    assert_int_equal(backup_chunk_check(whole, items), STATUS_CORRUPT);
+    buf_release(&b);
+}
+
+static struct backup_manifest sample(void)
+{
+    struct backup_manifest m = {.created_ms = 1, .version = 2, .clock = 3,
+                                .flags = BACKUP_CONSISTENT, .next_keyspace = 9,
+                                .next_together = 5, .n_keyspaces = 2,
+                                .n_groups = 2};
+
+    memset(m.id, 1, ID_BYTES);
+    memset(m.cluster, 2, ID_BYTES);
+    memset(m.base_id, 3, ID_BYTES);
+    m.base = xstrdup("/backups/monday");
+    m.keyspaces = xcalloc(2, sizeof *m.keyspaces);
+    memcpy(m.keyspaces[0].name, "default", 8);
+    m.keyspaces[1] = (struct map_keyspace){.id = 4, .name = "carts",
+                                           .counted = true, .keys_max = 6,
+                                           .bytes_max = 7,
+                                           .default_ttl_ms = 8};
+    m.groups = xcalloc(2, sizeof *m.groups);
+    for (unsigned i = 0; i < 2; i++)
+        m.groups[i] = (struct backup_group){.group = i + 1, .chunks = 1,
+                                            .keys = i, .bytes = 100,
+                                            .version = 50 + i, .clock = 60};
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        slot_set_add(&m.groups[s % 3 != 0].slots, s);
+    return m;
+}
+
+static enum status read(const struct buf *b, struct backup_manifest *m,
+                        uint32_t *format)
+{
+    return backup_manifest_decode(buf_slice(b), m, format);
+}
+
+/* Broken: a restored cluster would lack a keyspace, or its limits. */
+static void manifests_come_back(void **state)
+{
+    struct backup_manifest in = sample(), out;
+    struct buf b = {0};
+    uint32_t format;
+
+    (void)state;
+    backup_manifest_encode(&in, &b);
+    assert_int_equal(read(&b, &out, &format), STATUS_OK);
+    assert_int_equal(format, BACKUP_FORMAT);
+    assert_string_equal(out.base, in.base);
+    assert_true(backup_has_base(&out));
+    assert_int_equal(out.n_keyspaces, 2);
+    assert_int_equal(out.n_groups, 2);
+    assert_memory_equal(out.keyspaces, in.keyspaces,
+                        2 * sizeof *in.keyspaces);
+    assert_memory_equal(out.groups, in.groups, 2 * sizeof *in.groups);
+    assert_int_equal(out.next_keyspace, 9);
+    assert_int_equal(out.next_together, 5);
+    assert_int_equal(out.flags, BACKUP_CONSISTENT);
+    backup_manifest_release(&out);
+    for (size_t i = 0; i < b.size; i++) {
+        b.data[i] ^= 0x10;
+        assert_int_not_equal(read(&b, &out, &format), STATUS_OK);
+        b.data[i] ^= 0x10;
+    }
+    for (size_t n = b.size; n--;) {
+        b.size = n;
+        assert_int_equal(read(&b, &out, &format), STATUS_CORRUPT);
+    }
+    backup_manifest_release(&in);
+    buf_release(&b);
+}
+
+/* Broken: a backup without some slots would be taken for a whole one. */
+static void every_slot_is_there_once(void **state)
+{
+    struct backup_manifest in = sample(), out;
+    struct buf b = {0};
+    uint32_t format;
+
+    (void)state;
+    slot_set_add(&in.groups[0].slots, 1); /* the other one's */
+    backup_manifest_encode(&in, &b);
+    assert_int_equal(read(&b, &out, &format), STATUS_CORRUPT);
+    in.groups[0].slots.bits[0] = 0;
+    in.groups[1].slots.bits[0] = 0;
+    buf_clear(&b);
+    backup_manifest_encode(&in, &b);
+    assert_int_equal(read(&b, &out, &format), STATUS_CORRUPT);
+    backup_manifest_release(&in);
+    buf_release(&b);
+}
+
+/* Broken: nobody would know that a newer program is all that is missing. */
+static void a_newer_format_is_named(void **state)
+{
+    struct backup_manifest in = sample(), out;
+    struct buf b = {0};
+    uint32_t format;
+
+    (void)state;
+    backup_manifest_encode(&in, &b);
+    put_u32(b.data + 16, BACKUP_FORMAT + 7);
+    assert_int_equal(read(&b, &out, &format), STATUS_WRONG_VERSION);
+    assert_int_equal(format, BACKUP_FORMAT + 7);
+    backup_manifest_release(&in);
+    buf_release(&b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_flipped_bit_of_a_chunk_is_found),
+        cmocka_unit_test(manifests_come_back),
+        cmocka_unit_test(every_slot_is_there_once),
+        cmocka_unit_test(a_newer_format_is_named),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,103 @@
+/* test_copy_item.c - records on their way: their bytes, and whose they are. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/backup/copy_item.h"
+#include "proto/slot.h"
+
+static const uint8_t data_key[] = {'d', 0, 0, 0, 7, 'c', 'i', 't', 'y'};
+
+static struct copy_item item(enum copy_kind kind, struct slice key)
+{
+    return (struct copy_item){kind, 3, key, slice_str("value")};
+}
+
+/* Broken: a record would arrive as another one. */
+static void what_is_written_is_read(void **state)
+{
+    struct copy_item in[COPY_KIND_LAST], out;
+    struct buf b = {0}, at = {0};
+    struct reader r;
+
+    (void)state;
+    for (unsigned i = 0; i < COPY_KIND_LAST; i++) {
+        in[i] = item((enum copy_kind)(i + 1), slice_of(data_key, 5 + i % 4));
+        copy_item_append(&in[i], &b);
+    }
+    r = reader_of(buf_slice(&b));
+    for (unsigned i = 0; i < COPY_KIND_LAST; i++) {
+        assert_int_equal(copy_item_read(&r, &out), STATUS_OK);
+        assert_int_equal(out.kind, in[i].kind);
+        assert_int_equal(out.mark, 3);
+        assert_true(slice_equal(out.key, in[i].key));
+        assert_true(slice_equal(out.value, in[i].value));
+    }
+    assert_int_equal(reader_left(&r), 0);
+    copy_behind(&in[0], &at);
+    assert_int_equal(get_be32(at.data), 3);
+    assert_int_equal(at.size, 4 + in[0].key.size);
+    /* Cut anywhere it is none. */
+    for (size_t n = 0; n < COPY_ITEM_BYTES + 5 + 5; n++) {
+        r = reader_of(slice_of(b.data, n));
+        assert_int_equal(copy_item_read(&r, &out), STATUS_CORRUPT);
+    }
+    put_u32(b.data, COPY_KIND_LAST + 1);
+    r = reader_of(buf_slice(&b));
+    assert_int_equal(copy_item_read(&r, &out), STATUS_WRONG_VERSION);
+    buf_release(&b);
+    buf_release(&at);
+}
+
+static void assert_owner(struct copy_item i, enum copy_owner want)
+{
+    enum copy_owner owner;
+    uint32_t keyspace;
+    uint16_t slot;
+
+    assert_int_equal(copy_item_owner(&i, &owner, &slot, &keyspace), STATUS_OK);
+    assert_int_equal(owner, want);
+    assert_int_equal(keyspace, want == COPY_OF_SLOT ? 7 : 0);
+    assert_int_equal(slot, want == COPY_OF_SLOT
+                               ? slot_in(7, slice_str("city")) : 0);
+}
+
+/* Broken: a restored key would be in a group that is never asked for it. */
+static void keys_have_their_slots(void **state)
+{
+    uint8_t fence[sizeof data_key];
+    struct slice key = slice_of(data_key, sizeof data_key);
+    struct copy_item cut = item(COPY_RECORD, slice_of(data_key, 5));
+    enum copy_owner owner;
+    uint32_t keyspace;
+    uint16_t slot;
+
+    (void)state;
+    memcpy(fence, data_key, sizeof fence);
+    fence[0] = 'f';
+    assert_owner(item(COPY_RECORD, key), COPY_OF_SLOT);
+    assert_owner(item(COPY_SAME, key), COPY_OF_SLOT);
+    assert_owner(item(COPY_RECORD, slice_of(fence, sizeof fence)),
+                 COPY_OF_SLOT);
+    assert_owner(item(COPY_RECORD, slice_str("k....")), COPY_OF_ALL);
+    assert_owner(item(COPY_RESULT, slice_str("r....")), COPY_OF_ALL);
+    assert_int_equal(copy_item_owner(&cut, &owner, &slot, &keyspace),
+                     STATUS_CORRUPT);
+    cut.key = key;
+    assert_true(copy_item_is_data(&cut));
+    cut.key = slice_of(fence, sizeof fence);
+    assert_false(copy_item_is_data(&cut));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_is_written_is_read),
+        cmocka_unit_test(keys_have_their_slots),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

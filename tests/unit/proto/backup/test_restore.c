@@ -1,0 +1,87 @@
+/* test_restore.c - what a restore asks of groups, and what they answer. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/backup/restore.h"
+
+/* Broken: records would be taken for another place, or with lower versions. */
+static void steps_arrive_as_they_were(void **state)
+{
+    const struct restore_ask in = {.what = RESTORE_PAGE, .group = 3,
+                                   .version = 1ull << 50, .clock = 4,
+                                   .flags = RESTORE_LAST,
+                                   .at = slice_str("here"),
+                                   .items = slice_str("many items")};
+    struct restore_ask out;
+    struct buf b = {0};
+
+    (void)state;
+    restore_ask_encode(&in, &b);
+    assert_int_equal(restore_ask_decode(buf_slice(&b), &out), STATUS_OK);
+    assert_int_equal(out.what, in.what);
+    assert_int_equal(out.group, in.group);
+    assert_int_equal(out.version, in.version);
+    assert_int_equal(out.clock, in.clock);
+    assert_int_equal(out.flags, in.flags);
+    assert_true(slice_equal(out.at, in.at));
+    assert_true(slice_equal(out.items, in.items));
+    for (size_t n = 0; n < 36; n++)
+        assert_int_equal(restore_ask_decode(slice_of(b.data, n), &out),
+                         STATUS_BAD_MESSAGE);
+    put_u32(b.data + 24, 2);
+    assert_int_equal(restore_ask_decode(buf_slice(&b), &out), STATUS_INVALID);
+    put_u32(b.data + 24, 0);
+    put_u32(b.data, RESTORE_WHAT_LAST + 1);
+    assert_int_equal(restore_ask_decode(buf_slice(&b), &out), STATUS_INVALID);
+    buf_release(&b);
+}
+
+/* Broken: an interrupted restore would leave something out. */
+static void states_arrive_as_they_were(void **state)
+{
+    const struct restore_state in = {RESTORE_COPYING, slice_str("place")};
+    struct restore_state out;
+    struct buf b = {0};
+
+    (void)state;
+    restore_state_encode(&in, &b);
+    assert_int_equal(restore_state_decode(buf_slice(&b), &out), STATUS_OK);
+    assert_int_equal(out.phase, RESTORE_COPYING);
+    assert_true(slice_equal(out.at, in.at));
+    assert_int_equal(restore_state_decode(slice_of(b.data, 7), &out),
+                     STATUS_BAD_MESSAGE);
+    put_u32(b.data, RESTORE_DONE + 1);
+    assert_int_equal(restore_state_decode(buf_slice(&b), &out),
+                     STATUS_BAD_MESSAGE);
+    buf_release(&b);
+}
+
+/* Broken: a later restore gives fencing tokens that an earlier one gave. */
+static void each_restore_begins_above_the_earlier_ones(void **state UNUSED)
+{
+    const uint64_t taken = UINT64_C(1800000000000), hour = 3600000;
+    const uint64_t in_an_hour = UINT64_C(1) << 40;
+    uint64_t first = restore_version(5000, taken, taken + hour);
+
+    assert_true(first > 5000 + in_an_hour);
+    assert_true(restore_version(5000, taken, taken + 2 * hour) >
+                first + in_an_hour);
+    assert_true(restore_version(7, taken - hour, taken + 2 * hour) >
+                first + in_an_hour); /* from an older backup */
+    assert_true(restore_version(first, taken + hour, 0) > first); /* no clock */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(steps_arrive_as_they_were),
+        cmocka_unit_test(states_arrive_as_they_were),
+        cmocka_unit_test(each_restore_begins_above_the_earlier_ones),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,59 @@
+/* test_hash_table.c - things found by their hashes. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "proto/base/hash_table.h"
+#include "proto/base/macros.h"
+
+enum { ITEMS = 3000, HASHES = 1000 };
+
+static struct hashed_item items[ITEMS];
+
+/* Few low bits differ: many share a bucket, three a hash. */
+static uint64_t hash_of(unsigned i)
+{
+    return (uint64_t)(i % HASHES) << 5;
+}
+
+static unsigned found(const struct hashed *h, uint64_t hash)
+{
+    unsigned n = 0;
+
+    for (struct hashed_item *x = hashed_first(h, hash); x; x = hashed_next(x)) {
+        assert_int_equal(hash_of((unsigned)(x - items)), hash);
+        n++;
+    }
+    return n;
+}
+
+/* Broken: an item is lost when the table grows or shrinks; a table that was
+ * large once keeps its memory. */
+static void all_are_found_while_it_grows_and_shrinks(void **state UNUSED)
+{
+    struct hashed h = {0};
+
+    assert_int_equal(found(&h, 0), 0);
+    for (unsigned i = 0; i < ITEMS; i++) {
+        hashed_add(&h, &items[i], hash_of(i));
+        assert_int_equal(found(&h, hash_of(i)), i / HASHES + 1);
+    }
+    assert_in_range(h.n_buckets, ITEMS, 2 * ITEMS);
+    assert_int_equal(found(&h, 1), 0);
+    for (unsigned i = 0; i < ITEMS; i++) {
+        assert_int_equal(found(&h, hash_of(i)), 3 - i / HASHES);
+        hashed_remove(&h, &items[i]);
+        assert_in_range(h.n_buckets, 0, 8 * h.count + 16);
+    }
+    assert_null(h.buckets);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(all_are_found_while_it_grows_and_shrinks),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

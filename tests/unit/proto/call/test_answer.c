@@ -1,0 +1,79 @@
+/* test_answer.c - answers are read as they were written, or refused. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <math.h>
+#include "proto/call/answer.h"
+
+/* Broken: a reply that is cut off or has more is taken for whole. */
+static void only_a_whole_answer_is_one(void **state UNUSED)
+{
+    struct answer_item item;
+    struct buf b = {0};
+    struct reader r;
+    size_t place = answer_begin(&b, ANSWER_MAP, 0);
+
+    answer_bytes(&b, slice_str("k"));
+    answer_double(&b, -1.5);
+    answer_null(&b);
+    answer_begin(&b, ANSWER_SET, 1);
+    answer_integer(&b, INT64_MIN);
+    answer_count(&b, place, 2);
+    assert_true(answer_is_whole(buf_slice(&b)));
+    for (size_t size = 0; size < b.size; size++)
+        assert_false(answer_is_whole(slice_of(b.data, size)));
+    r = reader_of(buf_slice(&b));
+    assert_int_equal(answer_read(&r, &item), STATUS_OK);
+    assert_int_equal(item.n, 4);
+    assert_int_equal(answer_skip(&r), STATUS_OK);
+    assert_int_equal(answer_read(&r, &item), STATUS_OK);
+    assert_true(item.kind == ANSWER_DOUBLE && item.number == -1.5);
+    answer_ok(&b);
+    assert_false(answer_is_whole(buf_slice(&b)));
+    assert_false(answer_is_whole(slice_of("\x7f", 1)));
+    buf_release(&b);
+}
+
+/* Broken: whoever walks an answer runs out of stack. */
+static void depth_is_bounded(void **state UNUSED)
+{
+    for (unsigned depth = ANSWER_DEPTH_MAX; depth < ANSWER_DEPTH_MAX + 2;
+         depth++) {
+        struct buf b = {0};
+        for (unsigned i = 0; i < depth; i++)
+            answer_begin(&b, ANSWER_ARRAY, 1);
+        answer_null(&b);
+        assert_int_equal(answer_is_whole(buf_slice(&b)),
+                         depth == ANSWER_DEPTH_MAX);
+        buf_release(&b);
+    }
+}
+
+/* Broken: a score reads back as another one. */
+static void doubles_are_written_as_redis_does(void **state UNUSED)
+{
+    char text[ANSWER_DOUBLE_SIZE];
+
+    assert_int_equal(answer_double_text(0.1, text), 19);
+    assert_string_equal(text, "0.10000000000000001");
+    answer_double_text(-INFINITY, text);
+    assert_string_equal(text, "-inf");
+    answer_double_text(-0.0, text);
+    assert_string_equal(text, "-0");
+    answer_double_text(1e17, text);
+    assert_string_equal(text, "1e+17");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_whole_answer_is_one),
+        cmocka_unit_test(depth_is_bounded),
+        cmocka_unit_test(doubles_are_written_as_redis_does),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

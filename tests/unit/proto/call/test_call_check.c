@@ -1,0 +1,117 @@
+/* test_call_check.c - which calls are let in, and what is told of them. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/call/answer.h"
+#include "proto/call/call_check.h"
+#include "tests/unit/proto/typed_call.h"
+
+static struct buf room;
+
+static enum status checked(struct operation o)
+{
+    return operation_check(&o, NULL);
+}
+
+static struct operation call(const char *line)
+{
+    return typed_call(line, &room);
+}
+
+static struct operation list(const char *lines)
+{
+    return typed_exec((struct exec){0}, lines, &room);
+}
+
+static void every_key_of_a_call_is_looked_at(void **state UNUSED)
+{
+    static char line[KEY_BYTES_MAX + 16] = "DEL a ";
+    struct operation o = call("SMOVE a b m");
+
+    assert_int_equal(checked(o), STATUS_OK);
+    o.key = slice_str("b");
+    assert_int_equal(checked(o), STATUS_INVALID);
+    assert_int_equal(checked(call("SMOVE a \"\" m")), STATUS_KEY_EMPTY);
+    assert_int_equal(checked(call("SORT a STORE \"\"")), STATUS_KEY_EMPTY);
+    assert_int_equal(checked(call("HSET a \"\" \"\"")), STATUS_OK);
+    assert_int_equal(checked(call("ZUNION x a")), STATUS_OK); /* it has none */
+    assert_int_equal(checked(list("GET a; GET \"\"")), STATUS_KEY_EMPTY);
+    memset(line + 6, 'k', KEY_BYTES_MAX);
+    assert_int_equal(checked(call(line)), STATUS_OK);
+    line[6 + KEY_BYTES_MAX] = 'k';
+    assert_int_equal(checked(call(line)), STATUS_KEY_TOO_LARGE);
+}
+
+static void what_is_no_whole_call_is_refused(void **state UNUSED)
+{
+    struct operation o = call("HSET k f v");
+    struct exec e = {.answer = slice_of((uint8_t[]){ANSWER_INTEGER}, 1)};
+
+    o.value.size--;
+    assert_int_equal(checked(o), STATUS_BAD_MESSAGE);
+    assert_int_equal(checked(call("HGET k")), STATUS_BAD_MESSAGE);
+    o = call("HSET k f v");
+    o.op = OP_LOOK;
+    assert_int_equal(checked(o), STATUS_BAD_MESSAGE);
+    o.argument = CALL_NEXT;
+    assert_int_equal(checked(o), STATUS_WRONG_VERSION);
+    assert_int_equal(checked(typed_exec(e, "", &room)), STATUS_BAD_MESSAGE);
+}
+
+/* Else nobody could make room on a full disk. */
+static void pops_and_deletes_add_nothing(void **state UNUSED)
+{
+    struct operation o = call("LPOP k");
+
+    assert_false(operation_adds(&o));
+    o = call("LPUSH k v");
+    assert_true(operation_adds(&o));
+    o = list("DEL k; GET k");
+    assert_false(operation_adds(&o));
+    o = list("DEL k; SET k v");
+    assert_true(operation_adds(&o));
+    assert_true(operation_adds(&(struct operation){.op = OP_SET}));
+}
+
+static void many_random_picks_are_not_for_a_loop(void **state UNUSED)
+{
+    struct operation o = call("SRANDMEMBER k -100000");
+
+    assert_true(call_may_be_long(&o));
+    o = call("SRANDMEMBER k");
+    assert_false(call_may_be_long(&o));
+}
+
+static void nor_are_long_patterns_and_many_sources(void **state UNUSED)
+{
+    char text[300] = "SSCAN k 0 MATCH ";
+    struct operation o = call("SSCAN k 0 MATCH user:* COUNT 100");
+
+    assert_false(call_may_be_long(&o));
+    memset(text + strlen(text), 'a', 200);
+    o = call(text);
+    assert_true(call_may_be_long(&o));
+    o = call("ZUNION 3 a b c WITHSCORES");
+    assert_false(call_may_be_long(&o));
+    o = call("ZUNION 20 z z z z z z z z z z z z z z z z z z z z");
+    assert_true(call_may_be_long(&o));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_key_of_a_call_is_looked_at),
+        cmocka_unit_test(what_is_no_whole_call_is_refused),
+        cmocka_unit_test(pops_and_deletes_add_nothing),
+        cmocka_unit_test(many_random_picks_are_not_for_a_loop),
+        cmocka_unit_test(nor_are_long_patterns_and_many_sources),
+    };
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+    buf_release(&room);
+    return failed;
+}

@@ -1,0 +1,51 @@
+/* test_call_keys.c - the keys that operations of calls name. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/call/call_keys.h"
+#include "tests/unit/proto/call_sample.h"
+
+static bool note(void *arg, struct slice key)
+{
+    buf_append(arg, key.data, key.size);
+    return !slice_equal(key, slice_str("!"));
+}
+
+static void names(struct operation o, const char *keys)
+{
+    struct buf seen = {0};
+
+    assert_int_equal(operation_written_keys(&o, note, &seen),
+                     !strchr(keys, '!'));
+    buf_u8(&seen, 0);
+    assert_string_equal((const char *)seen.data, keys);
+    buf_release(&seen);
+}
+
+/* Broken: a write that is asked for again would come behind a later command
+ * that has read its key. */
+static void each_key_is_visited(void **state UNUSED)
+{
+    struct buf room = {0};
+
+    names(sample_call("hset a f v", &room), "a");
+    names(sample_call("zunionstore a 2 b c weights 1 2", &room), "abc");
+    names(sample_call("sort a store b", &room), "ab");
+    names(sample_call("sinter a ! c", &room), "a!");
+    names(sample_exec("w", "get a", "lmove b c left left", &room), "wabc");
+    names(sample_exec("w", "get !", "get b", &room), "w!");
+    buf_release(&room);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_key_is_visited),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

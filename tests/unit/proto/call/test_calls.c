@@ -1,0 +1,126 @@
+/* test_calls.c - the table, where keys are, calls as operations. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include <stdio.h>
+#include "proto/call/calls.h"
+
+static struct slice words[16];
+
+static struct call_words typed(const char *line)
+{
+    struct call_words w = {.words = words};
+
+    for (size_t size; *line; line += size + (line[size] == ' ')) {
+        size = strcspn(line, " ");
+        words[w.n++] = slice_of(line, size);
+    }
+    w.kind = call_kind_named(words[0]);
+    return w;
+}
+
+static bool note(void *arg, uint32_t place, unsigned use)
+{
+    char *text = arg;
+
+    snprintf(text + strlen(text), 16, "%c%s%s ", words[place].data[0],
+             use & USE_READ ? "<" : "", use & USE_WRITE ? ">" : "");
+    return true;
+}
+
+static void has_keys(const char *line, const char *expected)
+{
+    struct call_words w = typed(line);
+    char text[128] = "";
+
+    call_keys(&w, note, text);
+    assert_string_equal(text, expected);
+}
+
+/* Broken: a user reads or writes a key without the right to. */
+static void keys_and_their_use_are_found(void **state UNUSED)
+{
+    struct call_words w = typed("SORT a BY nosort GET # GET w*");
+
+    assert_true(call_reads_any(&w));
+    has_keys("MSET a 1 b 2", "a> b> ");
+    has_keys("SET a get", "a> ");
+    has_keys("SET a 1 NX get", "a<> ");
+    has_keys("ZADD a incr NX 1 m", "a<> ");
+    has_keys("ZADD a 1 incr", "a> ");
+    has_keys("BLPOP a b 0", "a<> b<> ");
+    has_keys("LMOVE a b LEFT LEFT", "a<> b> ");
+    has_keys("COPY a b", "a< b> ");
+    has_keys("ZUNIONSTORE a 2 b c WEIGHTS 1 1", "a> b< c< ");
+    has_keys("BZMPOP 0 2 a b MIN", "a<> b<> ");
+    has_keys("ZUNION 3 a b", "");
+    has_keys("SORT a LIMIT 0 1 GET store STORE b STORE c", "a< c> ");
+    has_keys("XREAD COUNT 1 STREAMS a b 0 0", "a< b< ");
+    has_keys("OBJECT HELP", "");
+}
+
+/* Broken: a row's number or name finds another row. */
+static void rows_are_found(void **state UNUSED)
+{
+    for (unsigned number = 1; number < CALL_NEXT; number++)
+        assert_ptr_equal(call_kind_named(slice_str(call_kind(number)->name)),
+                         call_kind(number));
+    assert_null(call_kind(0));
+    assert_null(call_kind(CALL_NEXT));
+    assert_null(call_kind_named(slice_of("get\0", 4)));
+    assert_null(call_kind_named(slice_str("")));
+}
+
+/* Broken: a read writes, or a function looks at words that are not there. */
+static void an_operation_has_its_words(void **state UNUSED)
+{
+    struct call_words w = typed("lmpop 1 k LEFT"), again;
+    struct buf value = {0}, room = {0};
+    struct operation o;
+
+    call_encode(&w, 99, &value, &o);
+    assert_true(o.op == OP_CALL && slice_equal(o.key, slice_str("k")));
+    assert_int_equal(call_chance_of(&o), 99);
+    assert_int_equal(call_decode(&o, &room, &again), STATUS_OK);
+    assert_int_equal(again.n, 4);
+    assert_true(slice_equal(again.words[3], slice_str("LEFT")));
+    o.op = OP_LOOK;
+    assert_int_equal(call_decode(&o, &room, &again), STATUS_BAD_MESSAGE);
+    o.op = OP_CALL;
+    while (o.value.size--)
+        assert_int_equal(call_decode(&o, &room, &again), STATUS_BAD_MESSAGE);
+    o.value.size = 0;
+    o.argument = CALL_NEXT;
+    assert_int_equal(call_decode(&o, &room, &again), STATUS_WRONG_VERSION);
+    buf_release(&value);
+    buf_release(&room);
+}
+
+/* Broken: a count wraps around. */
+static void integers_are_strict(void **state UNUSED)
+{
+    static const char *const wrong[] = {
+        "", "-", "-0", "01", "+1", "1 ", "9223372036854775808",
+        "-9223372036854775809", "18446744073709551617"};
+    int64_t n;
+
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
+        assert_false(call_word_integer(slice_str(wrong[i]), &n));
+    assert_true(call_word_integer(slice_str("-9223372036854775808"), &n));
+    assert_true(n == INT64_MIN);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(keys_and_their_use_are_found),
+        cmocka_unit_test(rows_are_found),
+        cmocka_unit_test(an_operation_has_its_words),
+        cmocka_unit_test(integers_are_strict),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,148 @@
+/* test_join.c - what is said when a node joins, and what a map says to it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "proto/codec/join.h"
+#include "tests/unit/proto/map_sample.h"
+
+static struct join_request sample(uint32_t node)
+{
+    struct join_request q = {.row = sample_node(node), .knows = 7};
+
+    q.row.id = 0;
+    q.row.weight = 50;
+    memcpy(q.row.zone, "b", 2);
+    return q;
+}
+
+static void messages_come_back_as_they_were(void **state)
+{
+    struct invite i = {.cluster = {1, 2}, .members = slice_str("a:1,b:2"),
+                       .zone = "rack-7", .weight = 300, .place_of = 4}, i2;
+    struct join_request q = sample(9), q2;
+    struct join_reply r = {.status = STATUS_EXISTS, .node = 4,
+                           .detail = slice_str("why"),
+                           .map = slice_str("map")}, r2;
+    struct buf b = {0};
+
+    (void)state;
+    invite_encode(&i, &b);
+    assert_int_equal(invite_decode(buf_slice(&b), &i2), STATUS_OK);
+    assert_memory_equal(i2.cluster, i.cluster, ID_BYTES);
+    assert_true(slice_equal(i2.members, i.members));
+    assert_string_equal(i2.zone, "rack-7");
+    assert_int_equal(i2.weight, 300);
+    assert_int_equal(i2.place_of, 4);
+    buf_clear(&b);
+    q.only = true;
+    q.cluster[3] = 7;
+    q.place_of = 2;
+    join_request_encode(&q, &b);
+    assert_int_equal(join_request_decode(buf_slice(&b), &q2), STATUS_OK);
+    assert_string_equal(q2.row.client_address, q.row.client_address);
+    assert_string_equal(q2.row.zone, "b");
+    assert_int_equal(q2.row.weight, 50);
+    assert_int_equal(q2.knows, 7);
+    assert_int_equal(q2.place_of, 2);
+    assert_true(q2.only);
+    assert_memory_equal(q2.cluster, q.cluster, ID_BYTES);
+    buf_clear(&b);
+    join_reply_encode(&r, &b);
+    assert_int_equal(join_reply_decode(buf_slice(&b), &r2), STATUS_OK);
+    assert_int_equal(r2.status, STATUS_EXISTS);
+    assert_int_equal(r2.node, 4);
+    assert_true(slice_equal(r2.detail, r.detail));
+    assert_true(slice_equal(r2.map, r.map));
+    buf_release(&b);
+}
+
+/* Would break: a name or weight that map_check() refuses would be proposed. */
+static void what_no_map_may_have_is_refused(void **state)
+{
+    struct invite i = {.members = slice_str("a:1"), .zone = "rack 7"};
+    struct join_request q = sample(9);
+    struct buf b = {0};
+
+    (void)state;
+    invite_encode(&i, &b);
+    assert_int_equal(invite_decode(buf_slice(&b), &i), STATUS_INVALID);
+    assert_int_equal(invite_decode(slice_of(b.data, b.size - 1), &i),
+                     STATUS_BAD_MESSAGE);
+    buf_clear(&b);
+    q.row.weight = MAP_WEIGHT_MAX + 1;
+    join_request_encode(&q, &b);
+    assert_int_equal(join_request_decode(buf_slice(&b), &q), STATUS_INVALID);
+    buf_clear(&b);
+    q = sample(9);
+    q.row.peer_address[0] = 0;
+    join_request_encode(&q, &b);
+    assert_int_equal(join_request_decode(buf_slice(&b), &q),
+                     STATUS_BAD_MESSAGE);
+    buf_release(&b);
+}
+
+static void must_say(const struct cluster_map *map,
+                     const struct join_request *q, bool outgrown,
+                     enum status st, const char *part)
+{
+    char why[JOIN_WHY_SIZE];
+
+    assert_int_equal(join_check(map, q, outgrown, why), st);
+    if (!strstr(why, part))
+        fail_msg("'%s' is not in '%s'", part, why);
+}
+
+static void a_refusal_names_the_cause_and_what_helps(void **state)
+{
+    struct cluster_map *map = sample_map(3, 4, 3);
+    struct join_request q = sample(9);
+
+    (void)state;
+    must_say(map, &q, false, STATUS_OK, "");
+    must_say(map, &q, true, STATUS_WRONG_VERSION, "too old");
+    map->level = 1;
+    must_say(map, &q, false, STATUS_WRONG_VERSION, "coatcheck upgrade");
+    map->level = 2;
+    q.only = true;
+    must_say(map, &q, false, STATUS_WRONG_CLUSTER, "another cluster");
+    memcpy(q.cluster, map->cluster, ID_BYTES);
+    must_say(map, &q, false, STATUS_OK, "");
+    memcpy(q.row.peer_address, map->nodes[1].peer_address,
+           sizeof q.row.peer_address);
+    must_say(map, &q, false, STATUS_EXISTS, "coatcheck node replace 2");
+    q.place_of = 2;
+    must_say(map, &q, false, STATUS_OK, "");
+    map_free(map);
+}
+
+/* Would break: who asks again, not knowing how far it came, would be taken for
+ * a second node, or have to be met again. */
+static void a_known_directory_is_the_node_that_it_was(void **state)
+{
+    struct cluster_map *map = sample_map(3, 4, 3);
+    struct join_request q = sample(2);
+
+    (void)state;
+    must_say(map, &q, false, STATUS_OK, "");
+    assert_int_equal(join_known(map, &q)->id, 2);
+    q.row.client_address[0] = 'x'; /* a second daemon with that directory */
+    must_say(map, &q, false, STATUS_EXISTS, "is a copy of that of node 2");
+    assert_null(join_known(map, &q));
+    map_free(map);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(messages_come_back_as_they_were),
+        cmocka_unit_test(what_no_map_may_have_is_refused),
+        cmocka_unit_test(a_refusal_names_the_cause_and_what_helps),
+        cmocka_unit_test(a_known_directory_is_the_node_that_it_was),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

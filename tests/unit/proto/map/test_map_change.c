@@ -1,0 +1,415 @@
+/* test_map_change.c - nodes and replicas come and go in the map, one change at
+ * a time, and nothing is given up before it may be. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "proto/base/rng.h"
+#include "proto/map/map_change.h"
+#include "proto/slot.h"
+#include "tests/unit/proto/map_sample.h"
+
+static enum status apply(struct cluster_map *m, struct map_change c)
+{
+    uint64_t id;
+
+    return map_change_apply(m, &c, &id, NULL);
+}
+
+static struct map_change about(enum map_change_kind kind, uint32_t node,
+                               uint32_t group, uint64_t replica,
+                               uint64_t value)
+{
+    return (struct map_change){.kind = kind, .node = node, .group = group,
+                               .replica = replica, .value = value};
+}
+
+static void a_node_joins_once_and_gets_its_id_again(void **state)
+{
+    struct cluster_map *m = sample_map(3, 4, 3);
+    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
+    uint64_t id, epoch = m->epoch;
+    const char *why;
+
+    (void)state;
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
+    assert_int_equal(id, 4);
+    assert_int_equal(m->epoch, epoch + 1);
+    assert_int_equal(map_node_find(m, 4)->weight, MAP_WEIGHT_USUAL);
+    assert_int_equal(map_check(m, NULL), STATUS_OK);
+    /* Again: the same id, and nothing has changed. */
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
+    assert_int_equal(id, 4);
+    assert_int_equal(m->epoch, epoch + 1);
+    /* With another directory the address is taken. */
+    c.row.directory[7]++;
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_EXISTS);
+    assert_non_null(why);
+    /* Gone, its id is not given again. */
+    assert_int_equal(apply(m, about(MAP_NODE_REMOVE, 4, 0, 0, 0)), STATUS_OK);
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
+    assert_int_equal(id, 5);
+    map_free(m);
+}
+
+/* Would break: a machine whose disk was exchanged could not come back at its
+ * address before its replicas have gone from the map, for which a cluster of
+ * three has no room without it. */
+static void who_comes_for_a_node_without_data_gets_its_address(void **state)
+{
+    struct cluster_map *m = sample_map(3, 4, 3);
+    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(2)};
+    uint64_t id;
+
+    (void)state;
+    c.row.directory[7]++;
+    assert_int_equal(apply(m, c), STATUS_EXISTS);
+    c.node = 3; /* not that one's */
+    assert_int_equal(apply(m, c), STATUS_EXISTS);
+    c.node = 9;
+    assert_int_equal(apply(m, c), STATUS_NOT_FOUND);
+    c.node = 2;
+    assert_int_equal(map_change_apply(m, &c, &id, NULL), STATUS_OK);
+    assert_int_equal(id, 4);
+    assert_int_equal(map_check(m, NULL), STATUS_OK);
+    assert_int_equal(map_node_find(m, 2)->state, NODE_LEAVING);
+    assert_int_equal(map_node_find(m, 2)->heir, 4);
+    assert_string_equal(map_node_find(m, 2)->peer_address, "gone/2");
+    assert_string_equal(map_node_find(m, 4)->peer_address,
+                        c.row.peer_address);
+    assert_int_equal(map_change_apply(m, &c, &id, NULL), STATUS_OK);
+    assert_int_equal(id, 4); /* asked again */
+    map_free(m);
+}
+
+static void a_change_planned_for_another_map_is_refused(void **state)
+{
+    struct cluster_map *m = sample_map(3, 4, 3);
+    struct map_change c = about(MAP_PAUSE, 0, 0, 0, 1);
+
+    (void)state;
+    c.epoch = m->epoch;
+    assert_int_equal(apply(m, c), STATUS_OK);
+    assert_true(m->paused);
+    c.value = 0;
+    assert_int_equal(apply(m, c), STATUS_BUSY);
+    assert_true(m->paused);
+    map_free(m);
+}
+
+static void a_replica_leaves_before_its_row_goes(void **state)
+{
+    struct cluster_map *m = sample_map(4, 4, 3);
+    const struct map_group *g = map_group_find(m, 2);
+    struct map_replica old = g->replicas[0];
+    uint32_t heir = 1;
+
+    (void)state;
+    while (map_replica_on(g, heir))
+        heir++;
+    assert_int_equal(
+        apply(m, about(MAP_REPLICA_REMOVE, 0, 2, old.id, 0)), STATUS_INVALID);
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, old.node, 2, old.id, 0)),
+                     STATUS_EXISTS);
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, heir, 2, old.id, 0)),
+                     STATUS_OK);
+    assert_int_equal(g->n_replicas, 4);
+    assert_int_equal(g->changed, m->epoch);
+    assert_int_equal(map_replica_on(g, heir)->state, REPLICA_CREATING);
+    assert_int_equal(map_replica_find(g, old.id)->state, REPLICA_LEAVING);
+    assert_int_equal(apply(m, about(MAP_REPLICA_FIRST, 0, 2, old.id, 0)),
+                     STATUS_INVALID);
+    assert_int_equal(
+        apply(m, about(MAP_REPLICA_REMOVE, 0, 2, old.id, 0)), STATUS_OK);
+    assert_null(map_replica_find(g, old.id));
+    assert_int_equal(apply(m, about(MAP_NODE_REMOVE, heir, 0, 0, 0)),
+                     STATUS_BUSY);
+    assert_int_equal(map_check(m, NULL), STATUS_OK);
+    map_free(m);
+}
+
+static void the_last_replica_cannot_leave_without_an_heir(void **state)
+{
+    struct cluster_map *m = sample_map(2, 1, 1);
+    struct map_replica r = map_group_find(m, 1)->replicas[0];
+
+    (void)state;
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, 0, 1, r.id, 0)),
+                     STATUS_INVALID);
+    assert_int_equal(
+        apply(m, about(MAP_REPLICA_LEAVE, 3 - r.node, 1, r.id, 0)), STATUS_OK);
+    map_free(m);
+}
+
+/* Broken: a cluster of one node that was upgraded never has more than one copy
+ * of its data, however many nodes join. */
+static void groups_of_level_1_want_three(void **state)
+{
+    struct cluster_map *m = sample_map(1, 1, 1);
+
+    (void)state;
+    m->level = 1;
+    assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, 2)), STATUS_OK);
+    assert_int_equal(m->groups[1].wanted, 3);
+    map_free(m);
+    m = sample_map(3, 1, 1); /* it was asked for */
+    m->level = 1;
+    assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, 2)), STATUS_OK);
+    assert_int_equal(m->groups[1].wanted, 1);
+    map_free(m);
+}
+
+static void levels_only_grow_up_to_what_is_known(void **state)
+{
+    struct cluster_map *m = sample_map(3, 1, 3);
+
+    (void)state;
+    m->level = 1;
+    assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, FEATURE_LEVEL + 1)),
+                     STATUS_INVALID);
+    assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, FEATURE_LEVEL)),
+                     STATUS_OK);
+    assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, 1)), STATUS_INVALID);
+    map_free(m);
+}
+
+static void copies_have_a_bound_and_read_back(void **state)
+{
+    struct cluster_map *m = sample_map(3, 1, 3), *back;
+    struct buf bytes = {0};
+
+    (void)state;
+    assert_int_equal(m->copies, COPIES_USUAL);
+    assert_int_equal(map_change_level(MAP_COPIES), 3); /* as 2 is out */
+    assert_int_equal(apply(m, about(MAP_COPIES, 0, 0, 0, 0)), STATUS_INVALID);
+    assert_int_equal(apply(m, about(MAP_COPIES, 0, 0, 0, COPIES_MAX + 1)),
+                     STATUS_INVALID);
+    assert_int_equal(apply(m, about(MAP_COPIES, 0, 0, 0, 9)), STATUS_OK);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_int_equal(back->copies, 9);
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
+/* Broken: a restored keyspace would have another id than its keys, or its id
+ * would be given again; or a cluster in use would be changed. */
+static void keyspaces_of_a_backup_keep_their_ids(void **state)
+{
+    struct cluster_map *m = sample_map(3, 1, 3), *back;
+    struct map_change c = {.kind = MAP_RESTORE_KEYSPACE,
+                           .keyspace = {.id = 7, .name = "carts",
+                                        .counted = true, .keys_max = 5}};
+    struct map_change read;
+    struct buf bytes = {0};
+
+    (void)state;
+    map_change_encode(&c, &bytes);
+    assert_int_equal(map_change_decode(buf_slice(&bytes), &read), STATUS_OK);
+    assert_int_equal(read.keyspace.id, 7);
+    assert_int_equal(apply(m, read), STATUS_INVALID);
+    m->restoring = true;
+    assert_int_equal(apply(m, read), STATUS_OK);
+    assert_int_equal(apply(m, read), STATUS_OK);
+    assert_int_equal(map_keyspace_named(m, slice_str("carts"))->keys_max, 5);
+    read.keyspace.id = 8;
+    assert_int_equal(apply(m, read), STATUS_EXISTS);
+    read.keyspace = (struct map_keyspace){
+        .id = KEYSPACE_TOGETHER | 3 * KEYSPACE_CHOICES, .name = "one"};
+    assert_int_equal(apply(m, read), STATUS_OK);
+    buf_clear(&bytes);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_true(back->restoring);
+    assert_int_equal(back->next_keyspace, 8);
+    assert_int_equal(back->next_together, 4);
+    assert_int_equal(apply(back, (struct map_change){.kind = MAP_RESTORED,
+                                                     .value = 20,
+                                                     .replica = 9}),
+                     STATUS_OK);
+    assert_false(back->restoring);
+    assert_int_equal(back->next_keyspace, 20);
+    assert_int_equal(back->next_together, 9);
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
+/* Broken: two backups would be mixed; or a group that has got other slots
+ * meanwhile would pass for restored, and all its keys be missing. */
+static void one_backup_comes_and_no_slot_moves_meanwhile(void **state)
+{
+    struct cluster_map *m = sample_map(3, 2, 3), *back;
+    struct map_change begin = {.kind = MAP_RESTORE_BEGIN, .value = 77};
+    struct map_change moves[] = {
+        {.kind = MAP_GROUP_ADD},
+        {.kind = MAP_GROUP_WEIGHT, .group = 1, .value = 50},
+        {.kind = MAP_GROUP_LEAVE, .group = 2},
+        {.kind = MAP_MOVE_BEGIN, .group = m->owner[0], .to = 3 - m->owner[0]},
+    };
+    struct buf bytes = {0};
+
+    (void)state;
+    slot_set_add(&moves[3].slots, 0);
+    m->restoring = true;
+    assert_int_equal(apply(m, begin), STATUS_OK);
+    for (unsigned i = 0; i < ARRAY_LEN(moves); i++)
+        assert_int_equal(apply(m, moves[i]), STATUS_INVALID);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_int_equal(apply(back, begin), STATUS_OK);
+    begin.value++;
+    assert_int_equal(apply(back, begin), STATUS_EXISTS);
+    assert_int_equal(apply(back, (struct map_change){.kind = MAP_RESTORED}),
+                     STATUS_OK);
+    assert_int_equal(apply(back, moves[3]), STATUS_OK);
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
+static struct map_change any(struct rng *g, const struct cluster_map *m)
+{
+    struct map_change c = {
+        .kind = (enum map_change_kind)(1 + rng_below(g, MAP_CHANGE_LAST)),
+        .epoch = rng_below(g, 4) ? m->epoch : m->epoch - 1,
+        .node = (uint32_t)rng_below(g, m->next_node + 1),
+        .group = (uint32_t)rng_below(g, m->n_groups + 1),
+        .replica = rng_below(g, m->next_replica + 1),
+        .value = rng_below(g, 9),
+        .row = sample_node((uint32_t)(1 + rng_below(g, 20))),
+        .keyspace = {.id = (uint32_t)rng_below(g, 9), .name = "carts"},
+    };
+
+    c.row.weight = (uint32_t)rng_below(g, 300);
+    if (rng_below(g, 2))
+        memcpy(c.row.zone, "east", 5);
+    if (c.group < m->n_groups && rng_below(g, 2)) {
+        const struct map_group *row = &m->groups[c.group];
+        c.replica = row->replicas[rng_below(g, row->n_replicas)].id;
+    }
+    return c;
+}
+
+/* Also through the codec, as they come from the log. */
+static void whatever_is_asked_the_map_stays_right(void **state)
+{
+    struct rng g;
+    unsigned taken = 0;
+
+    (void)state;
+    rng_init(&g, 3);
+    for (unsigned run = 0; run < 10; run++) {
+        struct cluster_map *m = sample_map(1 + (unsigned)rng_below(&g, 6),
+                                           1 + (unsigned)rng_below(&g, 5), 0);
+        for (unsigned i = 0; i < 250; i++) {
+            struct map_change c = any(&g, m), read;
+            struct cluster_map *before = map_copy(m);
+            struct buf bytes = {0}, a = {0}, b = {0};
+            const char *why = NULL;
+            map_change_encode(&c, &bytes);
+            assert_int_equal(map_change_decode(buf_slice(&bytes), &read),
+                             STATUS_OK);
+            if (map_change_apply(m, &read, NULL, &why)) {
+                map_encode(before, &a);
+                map_encode(m, &b);
+                assert_true(slice_equal(buf_slice(&a), buf_slice(&b)));
+                assert_non_null(why);
+            } else {
+                taken += m->epoch != before->epoch;
+            }
+            assert_int_equal(map_check(m, &why), STATUS_OK);
+            buf_release(&bytes);
+            buf_release(&a);
+            buf_release(&b);
+            map_free(before);
+        }
+        map_free(m);
+    }
+    assert_true(taken > 200);
+}
+
+static void who_was_to_go_stays_when_its_heir_goes(void **state)
+{
+    struct cluster_map *m = sample_map(4, 4, 3);
+    const struct map_group *g = map_group_find(m, 2);
+    uint64_t old = g->replicas[0].id, made;
+    uint32_t heir = 1;
+
+    (void)state;
+    while (map_replica_on(g, heir))
+        heir++;
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, heir, 2, old, 0)),
+                     STATUS_OK);
+    made = map_replica_on(g, heir)->id;
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, 0, 2, made, made)),
+                     STATUS_INVALID);
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, 0, 2, made, 999)),
+                     STATUS_INVALID);
+    assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, 0, 2, made, old)),
+                     STATUS_OK);
+    assert_int_equal(map_replica_find(g, old)->state, REPLICA_ACTIVE);
+    assert_int_equal(map_replica_find(g, made)->state, REPLICA_LEAVING);
+    assert_int_equal(map_check(m, NULL), STATUS_OK);
+    map_free(m);
+}
+
+/* Would break: replicas of an earlier release drop names, and would have
+ * another map than the others. */
+static void names_wait_for_their_level_and_then_stay(void **state)
+{
+    struct cluster_map *m = sample_map(3, 4, 3), *back;
+    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
+    struct map_node second = *map_node_find(m, 2);
+    struct buf bytes = {0};
+    uint64_t epoch;
+
+    (void)state;
+    m->level = LEVEL_OF_NAMES - 1;
+    memcpy(c.row.name, "n4", 3);
+    memcpy(second.name, "n2", 3);
+    assert_int_equal(apply(m, c), STATUS_OK);
+    epoch = m->epoch;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_int_equal(m->epoch, epoch);
+    assert_string_equal(map_node_find(m, 2)->name, "");
+    assert_string_equal(map_node_find(m, 4)->name, "");
+    m->level = LEVEL_OF_NAMES;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_int_equal(m->epoch, epoch + 1);
+    second.name[0] = 0; /* started without TLS, elsewhere */
+    memcpy(second.peer_address, "new:1", 6);
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_string_equal(map_node_find(back, 2)->name, "n2");
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_joins_once_and_gets_its_id_again),
+        cmocka_unit_test(names_wait_for_their_level_and_then_stay),
+        cmocka_unit_test(who_comes_for_a_node_without_data_gets_its_address),
+        cmocka_unit_test(a_change_planned_for_another_map_is_refused),
+        cmocka_unit_test(a_replica_leaves_before_its_row_goes),
+        cmocka_unit_test(the_last_replica_cannot_leave_without_an_heir),
+        cmocka_unit_test(groups_of_level_1_want_three),
+        cmocka_unit_test(levels_only_grow_up_to_what_is_known),
+        cmocka_unit_test(copies_have_a_bound_and_read_back),
+        cmocka_unit_test(keyspaces_of_a_backup_keep_their_ids),
+        cmocka_unit_test(one_backup_comes_and_no_slot_moves_meanwhile),
+        cmocka_unit_test(whatever_is_asked_the_map_stays_right),
+        cmocka_unit_test(who_was_to_go_stays_when_its_heir_goes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,252 @@
+/* test_map_group.c - groups come and go in the cluster map. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "proto/base/rng.h"
+#include "proto/map/map_group.h"
+#include "proto/map/map_move.h"
+#include "tests/unit/proto/map_sample.h"
+
+static const char *why;
+static uint64_t id;
+
+/* The same on the wire, whatever it is. */
+static void check(const struct cluster_map *m)
+{
+    struct buf once = {0}, again = {0};
+    struct cluster_map *copy;
+
+    assert_int_equal(map_check(m, NULL), STATUS_OK);
+    map_encode(m, &once);
+    assert_int_equal(map_decode(buf_slice(&once), &copy), STATUS_OK);
+    map_encode(copy, &again);
+    assert_true(slice_equal(buf_slice(&once), buf_slice(&again)));
+    assert_int_equal(copy->next_group, m->next_group);
+    map_free(copy);
+    buf_release(&once);
+    buf_release(&again);
+}
+
+static enum status apply(struct cluster_map *m, enum map_change_kind kind,
+                         uint32_t group, uint64_t value)
+{
+    const struct map_change c = {.kind = kind, .group = group, .value = value};
+    enum status st = map_change_apply(m, &c, &id, &why);
+
+    check(m);
+    assert_true(st == STATUS_OK || why);
+    return st;
+}
+
+static struct map_group *group(struct cluster_map *m, uint32_t which)
+{
+    const struct map_group *g = map_group_find(m, which);
+
+    assert_non_null(g);
+    return &m->groups[g - m->groups];
+}
+
+static struct cluster_map *begin(unsigned groups)
+{
+    struct cluster_map *m = sample_map(4, groups, 3);
+
+    map_activate(m);
+    return m;
+}
+
+/* All slots of `from` go to `to` at once. */
+static void give(struct cluster_map *m, uint32_t from, uint32_t to)
+{
+    struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = from, .to = to};
+
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (m->owner[s] == from)
+            slot_set_add(&c.slots, s);
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
+    assert_int_equal(apply(m, MAP_MOVE_TAKEN, 0, id), STATUS_OK);
+}
+
+/* Broken: a group gets slots before it bears a failure, or goes with them. */
+static void a_group_is_born_serves_and_goes(void **state)
+{
+    struct cluster_map *m = begin(2);
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 3};
+
+    (void)state;
+    assert_int_equal(apply(m, MAP_GROUP_ADD, 0, 0), STATUS_OK);
+    assert_int_equal(id, 3);
+    assert_int_equal(group(m, 3)->state, GROUP_BORN);
+    assert_int_equal(group(m, 3)->n_replicas, 1);
+    assert_int_equal(group(m, 3)->wanted, 3);
+    assert_int_equal(apply(m, MAP_GROUP_SERVES, 3, 0), STATUS_INVALID);
+    /* Its first replica would never begin beside, or after, another one. */
+    c.replica = group(m, 3)->replicas[0].id;
+    c.node = group(m, 3)->replicas[0].node % 4 + 1;
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_INVALID);
+    c.kind = MAP_REPLICA_ADD;
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_INVALID);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 3, 0), STATUS_OK);
+    assert_null(map_group_find(m, 3)); /* nothing was in it */
+    assert_int_equal(apply(m, MAP_GROUP_ADD, 0, 200), STATUS_OK);
+    assert_int_equal(id, 4);
+    group(m, 4)->replicas[0].state = REPLICA_ACTIVE;
+    assert_int_equal(apply(m, MAP_GROUP_SERVES, 4, 0), STATUS_OK);
+    assert_true(group(m, 4)->placing);
+    assert_int_equal(group(m, 4)->weight, 200);
+    assert_int_equal(apply(m, MAP_GROUP_PLACED, 4, 5), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 1, 1000), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_PLACED, 1, 5), STATUS_BUSY);
+    assert_int_equal(apply(m, MAP_GROUP_REMOVE, 1, 0), STATUS_BUSY);
+    give(m, 1, 4);
+    assert_int_equal(apply(m, MAP_GROUP_REMOVE, 1, 0), STATUS_BUSY);
+    assert_int_equal(apply(m, MAP_MOVE_END, 0, 1), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_PLACED, 1, 77), STATUS_OK);
+    assert_int_equal(group(m, 1)->empty_since, 77);
+    assert_int_equal(apply(m, MAP_GROUP_REMOVE, 1, 0), STATUS_OK);
+    assert_null(map_group_find(m, 1));
+    assert_int_equal(apply(m, MAP_GROUP_REMOVE, 1, 0), STATUS_NOT_FOUND);
+    map_free(m);
+}
+
+/* Broken: slots have no group to go to; or the map goes with the meta group. */
+static void who_is_needed_stays(void **state)
+{
+    struct cluster_map *m = begin(2);
+
+    (void)state;
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 0, 0), STATUS_INVALID);
+    assert_int_equal(apply(m, MAP_GROUP_WEIGHT, 0, 7), STATUS_INVALID);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 9, 0), STATUS_NOT_FOUND);
+    assert_int_equal(apply(m, MAP_GROUP_WEIGHT, 1, 1001), STATUS_INVALID);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 1, 0), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 2, 0), STATUS_INVALID);
+    assert_int_equal(apply(m, MAP_GROUP_ADD, 0, 0), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 2, 0), STATUS_INVALID);
+    map_free(m);
+}
+
+/* Broken: who changes his mind has to wait until the group is empty, or its
+ * slots go on leaving. */
+static void who_is_kept_stops_giving(void **state)
+{
+    struct cluster_map *m = begin(3);
+    struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
+    unsigned s = 0;
+
+    (void)state;
+    while (m->owner[s] != 1)
+        s++;
+    slot_set_add(&c.slots, s);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 1, 0), STATUS_OK);
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_KEEP, 1, 0), STATUS_OK);
+    assert_int_equal(group(m, 1)->state, GROUP_SERVING);
+    assert_true(group(m, 1)->placing);
+    assert_true(m->moves[0].cancelled);
+    /* Nobody gives anything to one that goes. */
+    c.group = 2;
+    c.to = 1;
+    c.slots = (struct slot_set){0};
+    while (m->owner[s] != 2)
+        s++;
+    slot_set_add(&c.slots, s);
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 1, 0), STATUS_OK);
+    assert_int_equal(m->n_moves, 1); /* it had only waited */
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_INVALID);
+    map_free(m);
+}
+
+/* Broken: a group that was to go and is kept after all counts as one that was
+ * never ready, a move that was cancelled too late brings it slots, and nobody
+ * can read the map any more. */
+static void slots_may_come_to_who_is_kept(void **state)
+{
+    struct cluster_map *m = begin(2);
+    struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 3};
+    unsigned s = 0;
+
+    (void)state;
+    assert_int_equal(apply(m, MAP_GROUP_ADD, 0, 0), STATUS_OK);
+    group(m, 3)->replicas[0].state = REPLICA_ACTIVE;
+    assert_int_equal(apply(m, MAP_GROUP_SERVES, 3, 0), STATUS_OK);
+    while (m->owner[s] != 1)
+        s++;
+    slot_set_add(&c.slots, s);
+    assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 3, 0), STATUS_OK);
+    assert_true(m->moves[0].cancelled);
+    assert_int_equal(apply(m, MAP_GROUP_KEEP, 3, 0), STATUS_OK);
+    assert_int_equal(apply(m, MAP_MOVE_TAKEN, 0, m->moves[0].id), STATUS_OK);
+    assert_int_equal(m->owner[s], 3);
+    assert_int_equal(group(m, 3)->state, GROUP_SERVING);
+    map_free(m);
+}
+
+/* Broken: ids are used for places, and one day there is none for a new group;
+ * or two groups have the same cursors. */
+static void ids_grow_for_ever(void **state)
+{
+    struct cluster_map *m = begin(3);
+    uint64_t last = 3;
+
+    (void)state;
+    for (unsigned i = 0; i < 1500; i++) {
+        const struct map_change add = {.kind = MAP_GROUP_ADD};
+        struct map_change leave = {.kind = MAP_GROUP_LEAVE};
+        assert_int_equal(map_change_apply(m, &add, &id, &why), STATUS_OK);
+        assert_true(id > last);
+        for (unsigned k = 1; k < m->n_groups - 1; k++)
+            assert_true(m->groups[k].id % GROUP_COUNT_MAX !=
+                        id % GROUP_COUNT_MAX);
+        last = id;
+        leave.group = (uint32_t)id;
+        assert_int_equal(map_change_apply(m, &leave, &id, &why), STATUS_OK);
+    }
+    check(m);
+    assert_int_equal(m->n_groups, 4);
+    assert_true(last > 1500);
+    map_free(m);
+}
+
+/* Broken: some order of commands leaves a map that nodes refuse. */
+static void whatever_is_asked_the_map_is_one(void **state)
+{
+    struct rng rng = {7};
+    struct cluster_map *m = begin(3);
+
+    (void)state;
+    for (unsigned i = 0; i < 300; i++) {
+        uint32_t one = m->groups[rng_below(&rng, m->n_groups)].id;
+        enum map_change_kind kind =
+            MAP_GROUP_ADD + (enum map_change_kind)rng_below(
+                                &rng, MAP_GROUP_REMOVE - MAP_GROUP_ADD + 1);
+        struct map_group *g = group(m, one);
+        if (m->n_groups > 12 && kind == MAP_GROUP_ADD)
+            kind = MAP_GROUP_LEAVE;
+        if (rng_below(&rng, 2))
+            g->replicas[0].state = REPLICA_ACTIVE;
+        (void)apply(m, kind, kind == MAP_GROUP_ADD && i % 2 ? 0 : one,
+                    rng_below(&rng, 1100));
+    }
+    map_free(m);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_group_is_born_serves_and_goes),
+        cmocka_unit_test(who_is_needed_stays),
+        cmocka_unit_test(who_is_kept_stops_giving),
+        cmocka_unit_test(slots_may_come_to_who_is_kept),
+        cmocka_unit_test(ids_grow_for_ever),
+        cmocka_unit_test(whatever_is_asked_the_map_is_one),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

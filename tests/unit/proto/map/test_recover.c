@@ -1,0 +1,463 @@
+/* test_recover.c - what is left of groups that have lost their majority. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "proto/base/rng.h"
+#include "proto/map/recover.h"
+#include "tests/unit/proto/map_sample.h"
+
+enum { NODES_MAX = 5 };
+
+/* What a cluster's nodes tell; a test changes it. */
+struct cluster {
+    struct cluster_map *map;
+    struct replica_status replicas[NODES_MAX][8];
+    struct recover_told told[NODES_MAX];
+    uint32_t lost[NODES_MAX];
+    struct recover_ask q;
+    struct buf why;
+};
+
+static struct cluster c;
+
+/* `nodes` nodes that are in step, of which `lost` do not answer. */
+static void begin(unsigned nodes, unsigned lost)
+{
+    c = (struct cluster){.map = sample_map(nodes, 2, nodes)};
+    assert_non_null(c.map);
+    for (unsigned i = 0; i < nodes; i++) {
+        const struct map_node *n = map_node_find(c.map, i + 1);
+        struct node_status *s = &c.told[i].status;
+        c.told[i].node = i + 1;
+        c.told[i].answered = i < nodes - lost;
+        *s = (struct node_status){
+            .node = i + 1, .level = 3, .state = slice_str("serving"),
+            .directory = slice_of(n->directory, ID_BYTES), .map_epoch = 1,
+            .replicas = c.replicas[i]};
+        for (unsigned g = 0; g < c.map->n_groups; g++) {
+            const struct map_group *m = &c.map->groups[g];
+            const struct map_replica *row = map_replica_on(m, i + 1);
+            struct replica_status *r = &c.replicas[i][s->n_replicas];
+            if (!row)
+                continue;
+            s->n_replicas++;
+            *r = (struct replica_status){
+                .group = m->id, .replica = row->id,
+                .role = slice_str("follower"), .last_term = 4,
+                .last_index = 100, .applied_index = 100, .clock_ms = 5000,
+                .n_voters = m->n_replicas};
+            for (unsigned k = 0; k < m->n_replicas; k++)
+                r->voters[k] = m->replicas[k].id;
+        }
+    }
+    for (unsigned i = 0; i < lost; i++)
+        c.lost[i] = nodes - i;
+    c.q = (struct recover_ask){.map = c.map, .told = c.told, .n_told = nodes,
+                               .lost = c.lost, .n_lost = lost};
+}
+
+static void end(void)
+{
+    map_free(c.map);
+    buf_release(&c.why);
+}
+
+static struct replica_status *replica(uint32_t node, uint32_t group)
+{
+    for (unsigned i = 0; i < 8; i++)
+        if (c.replicas[node - 1][i].group == group &&
+            c.replicas[node - 1][i].replica)
+            return &c.replicas[node - 1][i];
+    return NULL;
+}
+
+static struct recover_group look(uint32_t group)
+{
+    return recover_group(&c.q, map_group_find(c.map, group));
+}
+
+static void assert_refused(const char *part)
+{
+    buf_clear(&c.why);
+    assert_false(recover_possible(&c.q, &c.why));
+    buf_append(&c.why, "", 1);
+    if (!strstr((char *)c.why.data, part))
+        fail_msg("'%s' is not in '%s'", part, (char *)c.why.data);
+}
+
+/* Broken: a group that lives is thrown away, or one that does not is left. */
+static void a_majority_is_left_or_not(void **state)
+{
+    (void)state;
+    begin(3, 1);
+    assert_true(recover_possible(&c.q, &c.why));
+    assert_int_equal(look(1).state, RECOVER_FINE);
+    assert_int_equal(look(1).left, 2);
+    replica(2, 1)->role = slice_str("quarantined");
+    assert_int_equal(look(1).state, RECOVER_LOST);
+    assert_int_equal(look(1).node, 1);
+    replica(1, 1)->role = slice_str("lost");
+    assert_int_equal(look(1).state, RECOVER_GONE);
+    assert_int_equal(look(2).state, RECOVER_FINE);
+    end();
+    begin(3, 2);
+    assert_true(recover_possible(&c.q, &c.why));
+    assert_int_equal(look(0).state, RECOVER_LOST);
+    assert_int_equal(look(0).left, 1);
+    assert_int_equal(look(0).voters, 3);
+    /* By the list that it has it was the only voter. */
+    replica(1, 0)->n_voters = 1;
+    replica(1, 0)->voters[0] = replica(1, 0)->replica;
+    assert_int_equal(look(0).state, RECOVER_FINE);
+    end();
+}
+
+/* Broken: whoever runs the command again begins with groups that go on already,
+ * or takes them for gone. */
+static void who_goes_on_alone_is_a_majority(void **state)
+{
+    (void)state;
+    begin(3, 2);
+    replica(1, 1)->role = slice_str("sealed");
+    assert_int_equal(look(1).state, RECOVER_LOST);
+    replica(1, 1)->role = slice_str("recovering");
+    replica(1, 1)->n_voters = 1;
+    replica(1, 1)->voters[0] = replica(1, 1)->replica;
+    assert_int_equal(look(1).state, RECOVER_FINE);
+    end();
+}
+
+/* Broken: writes are thrown away that a survivor has. */
+static void who_has_most_goes_on(void **state)
+{
+    struct recover_group g;
+
+    (void)state;
+    begin(5, 3);
+    replica(1, 0)->last_index = 900; /* of an earlier term, longer */
+    replica(1, 0)->last_term = 3;
+    g = look(0);
+    assert_int_equal(g.state, RECOVER_LOST);
+    assert_int_equal(g.node, 2);
+    assert_int_equal(g.replica, replica(2, 0)->replica);
+    assert_int_equal(g.last_term, 4);
+    replica(1, 0)->last_term = 4;
+    assert_int_equal(look(0).node, 1);
+    assert_int_equal(look(0).last_index, 900);
+    end();
+}
+
+/* Broken: it is promised that writes are there that may be missing. */
+static void only_what_the_chosen_one_surely_has_is_promised(void **state)
+{
+    struct recover_group g;
+
+    (void)state;
+    begin(5, 3);
+    replica(1, 0)->last_index = 120;
+    replica(1, 0)->applied_index = 90;
+    replica(1, 0)->clock_ms = 4000;
+    g = look(0); /* node 2 has fewer entries, but knows of more of them */
+    assert_int_equal(g.node, 1);
+    assert_int_equal(g.certain, 100);
+    assert_int_equal(g.since_ms, 5000);
+    /* What it knows may have been in another log. */
+    replica(2, 0)->last_term = 3;
+    g = look(0);
+    assert_int_equal(g.certain, 90);
+    assert_int_equal(g.since_ms, 4000);
+    end();
+}
+
+/* Broken: two halves of a cluster both go on. */
+static void who_is_heard_is_not_lost(void **state)
+{
+    static const uint32_t peers[] = {2, 3};
+
+    (void)state;
+    begin(3, 2);
+    c.told[1].answered = true;
+    assert_refused("node 2 (host2:7410) is not lost: it answers\n");
+    /* A blank node may have its address by now. */
+    c.told[1].status.directory = slice_str("0123456789abcdef");
+    c.told[1].status.node = 0;
+    assert_true(recover_possible(&c.q, &c.why));
+    c.told[0].status.peers_up = peers;
+    c.told[0].status.n_peers_up = 2;
+    assert_refused("node 3 is not lost: node 1 hears it");
+    end();
+}
+
+/* Broken: somebody who has more is passed over because he is asleep. */
+static void all_others_have_to_answer(void **state)
+{
+    (void)state;
+    begin(3, 2);
+    c.q.n_lost = 1; /* node 3 */
+    assert_refused("node 2 (host2:7410) does not answer");
+    c.q.n_lost = 2;
+    c.told[0].status.state = slice_str("stopping");
+    assert_refused("is not serving, but stopping");
+    c.told[0].status.state = slice_str("serving");
+    c.told[0].status.level = 2;
+    assert_refused("runs an earlier release");
+    c.told[0].status.level = 3;
+    c.told[0].status.map_epoch = 7;
+    assert_refused("has a younger cluster map");
+    c.told[0].status.map_epoch = 1;
+    c.lost[0] = 9;
+    assert_refused("there is no node 9");
+    end();
+    begin(1, 1);
+    assert_refused("no node would be left");
+    end();
+}
+
+/* Any set of answers has a result that holds together. */
+static void nonsense_is_borne(void **state)
+{
+    static const char *const roles[] = {"leader", "follower", "lost", "", "x",
+                                        "learner", "installing", "rebuilding"};
+    struct rng rng;
+
+    (void)state;
+    rng_init(&rng, 7);
+    for (unsigned n = 0; n < 200; n++) {
+        begin(1 + (unsigned)rng_below(&rng, NODES_MAX), 0);
+        c.q.n_lost = (unsigned)rng_below(&rng, c.q.n_told + 1);
+        for (unsigned i = 0; i < c.q.n_told; i++) {
+            c.lost[i] = (uint32_t)rng_below(&rng, 7);
+            c.told[i].answered = rng_below(&rng, 4) != 0;
+            for (unsigned k = 0; k < c.told[i].status.n_replicas; k++) {
+                struct replica_status *r = &c.replicas[i][k];
+                r->role = slice_str(roles[rng_below(&rng, 8)]);
+                r->last_term = rng_below(&rng, 4);
+                r->last_index = rng_below(&rng, 9);
+                r->applied_index = rng_below(&rng, 9);
+                r->n_voters = (unsigned)rng_below(&rng, REPLICA_ROWS_MAX + 1);
+            }
+        }
+        if (!recover_possible(&c.q, &c.why))
+            assert_true(c.why.size > 0);
+        for (unsigned g = 0; g < c.map->n_groups; g++) {
+            struct recover_group x = look(g);
+            assert_true(x.left <= x.voters);
+            assert_int_equal(x.state == RECOVER_LOST, x.node != 0);
+            assert_int_equal(x.state == RECOVER_LOST, x.replica != 0);
+        }
+        end();
+    }
+}
+
+/* Broken: a group is given up, and its data deleted, though a node that is left
+ * has it: as one that is just beginning to go on alone. */
+static void who_may_have_data_is_waited_for(void **state)
+{
+    struct map_group *g;
+
+    (void)state;
+    begin(3, 2);
+    g = &c.map->groups[1];
+    replica(1, 1)->role = slice_str("failed");
+    assert_int_equal(look(1).state, RECOVER_GONE);
+    assert_non_null(look(1).not_yet);
+    assert_int_equal(look(1).awaited, 1);
+    replica(1, 1)->role = slice_str("lost");
+    assert_null(look(1).not_yet);
+    g->n_replicas = 1;
+    g->replicas[0] = (struct map_replica){.id = 999, .node = 1, .was = 5,
+                                          .state = REPLICA_ACTIVE};
+    assert_non_null(look(1).not_yet); /* its node does not know yet */
+    g->replicas[0].node = 2;
+    assert_null(look(1).not_yet);
+    end();
+}
+
+static struct claims_said foresee(const struct claim v[2])
+{
+    struct buf b[2] = {{0}};
+    struct claims_said said;
+
+    for (unsigned i = 0; i < 2; i++) {
+        claim_encode(&v[i], &b[i]);
+        replica(1, i + 1)->claim = buf_slice(&b[i]);
+    }
+    assert_true(recover_foresee(&c.q, &said));
+    buf_release(&b[0]);
+    buf_release(&b[1]);
+    return said;
+}
+
+/* Broken: the operator hears of the last writes only, and old keys go. */
+static void what_a_move_has_left_is_foreseen(void **state)
+{
+    static struct claim v[2] = {{.group = 1, .version = 9},
+                                {.group = 2, .version = 9}};
+    struct claims_said said;
+    unsigned slot = 0;
+
+    (void)state;
+    begin(3, 2);
+    assert_false(recover_foresee(&c.q, &said));
+    while (c.map->owner[slot] != 2)
+        slot++;
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        if (s != slot) /* 1 has discarded it, 2 is from before it came */
+            slot_set_add(&v[c.map->owner[s] - 1].owned, s);
+    assert_int_equal(foresee(v).empty, 1);
+    v[1].sent = true;
+    slot_set_add(&v[1].moving, slot);
+    said = foresee(v);
+    assert_true(said.partly == 1 && !said.sent && !said.empty);
+    v[1].sent_all = true;
+    said = foresee(v);
+    assert_true(said.sent == 1 && !said.partly && !said.unsure);
+    slot_set_add(&v[0].owned, slot);
+    v[0].open = true; /* the rest of its log may give it away */
+    said = foresee(v);
+    assert_true(said.unsure == 1 && !said.sent);
+    replica(1, 1)->role = slice_str("lost");
+    assert_int_equal(foresee(v).empty, map_slots_of(c.map, 1));
+    end();
+}
+
+/* Broken: the last sound store goes, or what only the damaged one has is told
+ * to be there. */
+static void a_damaged_store_is_passed_over(void **state UNUSED)
+{
+    struct recover_store stores[2];
+
+    begin(5, 3);
+    c.q.stores = stores;
+    c.q.n_stores = 2;
+    for (uint32_t bad = 1, good = 2; good; bad++, good--) {
+        stores[0] = (struct recover_store){bad, 1, replica(bad, 1)->replica,
+                                           INSPECTION_DAMAGED};
+        stores[1] = (struct recover_store){good, 1, replica(good, 1)->replica,
+                                           INSPECTION_SOUND};
+        for (unsigned latest = 0; latest < 2; latest++) {
+            c.q.prefer_latest = latest; /* their logs are alike */
+            assert_int_equal(look(1).node, good);
+            assert_int_equal(look(1).ahead.node, 0);
+        }
+    }
+    replica(2, 1)->last_index = replica(2, 1)->applied_index = 120;
+    replica(2, 1)->clock_ms = 6000;
+    assert_true(look(1).node == 2 && look(1).store == INSPECTION_DAMAGED);
+    assert_true(look(1).since_ms == 6000 && !look(1).ahead.node);
+    c.q.prefer_latest = false;
+    assert_true(look(1).node == 1 && look(1).store == INSPECTION_SOUND);
+    assert_true(look(1).ahead.node == 2 && look(1).ahead.last_index == 120);
+    assert_true(look(1).certain == 100 && look(1).since_ms == 5000);
+    stores[1].found = INSPECTION_DAMAGED;
+    assert_true(look(1).node == 2 && !look(1).ahead.node);
+    assert_int_equal(look(2).store, INSPECTION_NONE);
+    end();
+}
+
+/* Broken: hours go by for stores that nothing depends on. */
+static void only_stores_that_could_go_on_are_read(void **state UNUSED)
+{
+    struct recover_store *v;
+    unsigned n;
+
+    begin(3, 1);
+    replica(1, 2)->role = slice_str("quarantined");
+    v = recover_stores(&c.q, &n);
+    assert_int_equal(n, 1);
+    assert_true(v->node == 2 && v->group == 2);
+    assert_int_equal(v->replica, replica(2, 2)->replica);
+    c.q.stores = v;
+    c.q.n_stores = 1;
+    for (unsigned ran = 0; ran < 2; ran++) {
+        struct recover_store *again;
+        v->found = ran ? INSPECTION_FAILED : INSPECTION_NONE;
+        again = recover_stores(&c.q, &n);
+        assert_int_equal(again->found, ran ? v->found : INSPECTION_PENDING);
+        free(again);
+    }
+    free(v);
+    end();
+}
+
+/* Broken: a disk that fails so badly that nothing can be read through counts as
+ * sound; or a node of an earlier release loses its last writes. */
+static void stores_have_an_order(void **state UNUSED)
+{
+    static const enum inspection order[] = {
+        INSPECTION_SOUND, INSPECTION_NONE, INSPECTION_FAILED,
+        INSPECTION_DAMAGED};
+
+    for (unsigned i = 0; i < 2 * (ARRAY_LEN(order) - 1); i++) {
+        uint32_t good = 1 + i % 2, bad = 3 - good;
+        struct recover_store stores[2] = {{.found = order[i / 2]},
+                                          {.found = order[i / 2 + 1]}};
+        begin(5, 3);
+        stores[0].replica = replica(good, 1)->replica;
+        stores[1].replica = replica(bad, 1)->replica;
+        c.q.stores = stores;
+        c.q.n_stores = 2;
+        replica(good, 1)->applied_index--;
+        assert_int_equal(look(1).node, good);
+        replica(bad, 1)->last_index++;
+        assert_int_equal(look(1).node,
+                         stores[1].found == INSPECTION_NONE ? bad : good);
+        end();
+    }
+}
+
+static bool is_worse_than(struct recover_group before)
+{
+    const struct recover_group now = look(1);
+
+    return recover_is_worse(&now, &before);
+}
+
+/* Broken: between the report and the seal something changes, and more is given
+ * up than the operator was told. Nothing was read: the nodes know. */
+static void what_has_got_worse_is_noticed(void **state UNUSED)
+{
+    struct recover_group told;
+
+    begin(5, 3);
+    replica(1, 1)->inspection = INSPECTION_DAMAGED;
+    told = look(1);
+    assert_int_equal(told.node, 2);
+    assert_false(is_worse_than(told));
+    replica(1, 1)->last_index++;
+    assert_true(is_worse_than(told));
+    replica(2, 1)->last_index++;
+    assert_false(is_worse_than(told));
+    replica(2, 1)->inspection = INSPECTION_DAMAGED;
+    assert_true(is_worse_than(told));
+    told = look(1);
+    replica(1, 1)->last_index = replica(2, 1)->last_index = 100;
+    assert_true(is_worse_than(told));
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_majority_is_left_or_not),
+        cmocka_unit_test(who_goes_on_alone_is_a_majority),
+        cmocka_unit_test(who_has_most_goes_on),
+        cmocka_unit_test(only_what_the_chosen_one_surely_has_is_promised),
+        cmocka_unit_test(who_is_heard_is_not_lost),
+        cmocka_unit_test(all_others_have_to_answer),
+        cmocka_unit_test(nonsense_is_borne),
+        cmocka_unit_test(who_may_have_data_is_waited_for),
+        cmocka_unit_test(what_a_move_has_left_is_foreseen),
+        cmocka_unit_test(a_damaged_store_is_passed_over),
+        cmocka_unit_test(only_stores_that_could_go_on_are_read),
+        cmocka_unit_test(stores_have_an_order),
+        cmocka_unit_test(what_has_got_worse_is_noticed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

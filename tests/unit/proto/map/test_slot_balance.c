@@ -1,0 +1,124 @@
+/* test_slot_balance.c - groups come, go and grow: few slots move, and only
+ * where they are wanted. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/base/rng.h"
+#include "proto/map/slot_balance.h"
+
+static uint32_t owner[SLOT_COUNT], wanted[SLOT_COUNT], again[SLOT_COUNT];
+
+static unsigned held(const uint32_t *by, uint32_t group)
+{
+    unsigned n = 0;
+
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        n += by[s] == group;
+    return n;
+}
+
+/* Places, and looks at what holds always. */
+static unsigned place(const struct ring_member *m, unsigned n)
+{
+    unsigned moved = place_slots(owner, m, n, wanted), differ = 0;
+
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        differ += owner[s] != wanted[s];
+    assert_int_equal(moved, differ);
+    assert_int_equal(place_slots(wanted, m, n, again), 0);
+    assert_memory_equal(again, wanted, sizeof again);
+    return moved;
+}
+
+/* Broken: a new group costs more copying than it brings room; or old ones copy
+ * between each other meanwhile. */
+static void who_joins_takes_at_most_its_share_from_all(void **state)
+{
+    struct ring_member m[65];
+
+    (void)state;
+    for (unsigned n = 1; n < ARRAY_LEN(m); n = n * 2 + 1) {
+        unsigned moved;
+        for (unsigned i = 0; i <= n; i++)
+            m[i] = (struct ring_member){i + 1, 100};
+        ring_assign(m, n, owner);
+        moved = place(m, n + 1);
+        assert_in_range(moved, SLOT_COUNT / (n + 1), SLOT_COUNT / (n + 1) + 1);
+        assert_int_equal(moved, held(wanted, n + 1));
+    }
+}
+
+/* Broken: a group that is to go keeps something, or others lose by it. */
+static void who_goes_gives_all_to_who_lacks_it(void **state)
+{
+    struct ring_member m[12];
+    unsigned had;
+
+    (void)state;
+    for (unsigned i = 0; i < 12; i++)
+        m[i] = (struct ring_member){i + 1, 100};
+    ring_assign(m, 12, owner);
+    had = held(owner, 12);
+    assert_in_range(place(m, 11), had, had + SLOT_COUNT / 20);
+    assert_int_equal(held(wanted, 12), 0);
+    for (unsigned g = 1; g < 12; g++)
+        assert_in_range(held(wanted, g), 1,
+                        held(owner, g) > 1490 ? held(owner, g) : 1490);
+}
+
+static void a_heavier_group_gets_more(void **state)
+{
+    struct ring_member m[4] = {{1, 100}, {2, 100}, {3, 100}, {4, 100}};
+
+    (void)state;
+    ring_assign(m, 4, owner);
+    m[2].weight = 300;
+    place(m, 4);
+    assert_in_range(held(wanted, 3), SLOT_COUNT * 45 / 100, SLOT_COUNT / 2);
+    for (unsigned s = 0; s < SLOT_COUNT; s++)
+        assert_true(wanted[s] == owner[s] || wanted[s] == 3);
+}
+
+/* Broken: what a person has placed otherwise never comes to rest. */
+static void any_table_comes_to_rest(void **state)
+{
+    struct rng rng;
+
+    (void)state;
+    rng_init(&rng, 3);
+    for (unsigned turn = 0; turn < 30; turn++) {
+        struct ring_member m[10];
+        uint32_t shares[10], sum = 0;
+        unsigned n = 1 + (unsigned)rng_below(&rng, 10);
+        for (unsigned i = 0; i < n; i++)
+            m[i] = (struct ring_member){
+                i * 3 + 1, 1 + (uint32_t)rng_below(&rng, 1000)};
+        for (unsigned s = 0; s < SLOT_COUNT; s++)
+            owner[s] = 1 + (uint32_t)rng_below(&rng, 1 + turn);
+        place_shares(m, n, shares);
+        place(m, n);
+        for (unsigned i = 0; i < n; i++) {
+            unsigned before = held(owner, m[i].group);
+            assert_in_range(held(wanted, m[i].group), 0,
+                            before > shares[i] ? before : shares[i]);
+            sum += shares[i];
+        }
+        assert_int_equal(sum, SLOT_COUNT);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(who_joins_takes_at_most_its_share_from_all),
+        cmocka_unit_test(who_goes_gives_all_to_who_lacks_it),
+        cmocka_unit_test(a_heavier_group_gets_more),
+        cmocka_unit_test(any_table_comes_to_rest),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,92 @@
+/* test_await.c - waits, and what was done, as bytes. */
+#include <stdarg.h>
+#include <stddef.h>
+#include <setjmp.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "proto/op/await.h"
+
+static enum status through(struct await a, struct await *back)
+{
+    uint8_t room[AWAIT_BYTES];
+    const struct operation o = await_encode(&a, room);
+
+    return await_decode(&o, back);
+}
+
+/* Broken: nodes of two releases read each other's waits differently. */
+static void a_wait_has_its_bytes_and_comes_back(void **state UNUSED)
+{
+    const struct await a = {.kind = AWAIT_ELEMENTS, .id = 9, .type = 4,
+                            .key = slice_str("jobs"), .takes = 2, .since = 5,
+                            .after = 6};
+    uint8_t room[AWAIT_BYTES];
+    struct operation o = await_encode(&a, room);
+    struct await back;
+
+    assert_memory_equal(room, "\1\4\0\0\2\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0"
+                              "\6\0\0\0\0\0\0", AWAIT_BYTES);
+    assert_int_equal(await_decode(&o, &back), STATUS_OK);
+    assert_true(back.kind == a.kind && back.id == 9 && back.type == 4);
+    assert_true(back.takes == 2 && back.since == 5 && back.after == 6);
+    assert_true(slice_equal(back.key, a.key));
+    o.value.size--;
+    assert_int_equal(await_decode(&o, &back), STATUS_BAD_MESSAGE);
+}
+
+/* Broken: a leader looks for a key that there is not, or in the meta group. */
+static void a_wait_names_a_key_or_a_group(void **state UNUSED)
+{
+    const struct slice k = slice_str("k");
+    const struct await wrong[] = {
+        {.kind = AWAIT_DEEDS},
+        {.kind = AWAIT_DEEDS, .group = 1, .key = k},
+        {.kind = AWAIT_CHANGE},
+        {.kind = AWAIT_CHANGE, .group = 1, .key = k},
+        {.kind = AWAIT_ELEMENTS, .key = k, .type = 4},
+        {.kind = AWAIT_ELEMENTS, .key = k, .takes = 1},
+        {.key = k},
+        {.kind = AWAIT_OVER + 1, .key = k}};
+    struct await back;
+
+    for (unsigned i = 0; i < ARRAY_LEN(wrong); i++)
+        assert_int_equal(through(wrong[i], &back), STATUS_BAD_MESSAGE);
+    assert_int_equal(
+        through((struct await){.kind = AWAIT_DEEDS, .group = 3}, &back),
+        STATUS_OK);
+    assert_int_equal(back.group, 3);
+}
+
+/* Broken: half of an answer is told, and then all of it once more. */
+static void deeds_are_whole_or_refused(void **state UNUSED)
+{
+    struct buf b = {0};
+    struct deed_row row;
+    struct deeds d;
+
+    deeds_header(buf_grow(&b, DEEDS_HEADER_BYTES),
+                 &(struct deeds){.missing = true, .former = 2, .until = 77});
+    deeds_append(&b, &(struct deed_row){7, DEED_LPOP, slice_str("jobs")});
+    for (size_t cut = 0; cut < b.size; cut++)
+        assert_int_equal(deeds_decode(slice_of(b.data, cut), &d),
+                         cut == DEEDS_HEADER_BYTES ? STATUS_OK
+                                                   : STATUS_BAD_MESSAGE);
+    assert_int_equal(deeds_decode(buf_slice(&b), &d), STATUS_OK);
+    assert_true(d.missing && d.former == 2 && d.until == 77);
+    assert_true(deeds_next(&d, &row));
+    assert_true(row.keyspace == 7 && row.deed == DEED_LPOP);
+    assert_true(slice_equal(row.key, slice_str("jobs")));
+    assert_false(deeds_next(&d, &row));
+    buf_release(&b);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_wait_has_its_bytes_and_comes_back),
+        cmocka_unit_test(a_wait_names_a_key_or_a_group),
+        cmocka_unit_test(deeds_are_whole_or_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,256 @@
+/* test_group_quiesce.c - heartbeats that are left out, and the guards for it;
+ * which payloads a leader keeps. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "one.h"
+#include "proto/base/bytes.h"
+#include "raft/group_impl.h"
+#include "raft/guard.h"
+
+enum { LAST = 9, HEARTBEAT_MS = 100, ELECTION_MS = 500 };
+
+/* Leader of 1 to 3, who all have everything. */
+static void lead(struct one *x)
+{
+    one_start(x, 3, 1, LAST - 1, 1);
+    one_elect(x);
+    one_accept(x, 3, LAST);
+    one_clear(x);
+}
+
+static void rest(struct one *x, unsigned times)
+{
+    while (times--) {
+        x->now = group_deadline(x->g);
+        assert_true(group_quiet(x->g));
+        group_rest(x->g, x->now, x->now);
+    }
+}
+
+static void time_out(struct one *x)
+{
+    x->now.ms = MAX_OF(x->now.ms, group_deadline(x->g).ms);
+    group_timeout(x->g, x->now, &x->fx);
+}
+
+/* Nobody answers; gives for how long it goes on leading. */
+static uint64_t leads_for(struct one *x)
+{
+    instant begun = x->now;
+
+    while (group_role(x->g) == GROUP_LEADER)
+        time_out(x);
+    return instant_since(x->now, begun).ms;
+}
+
+/* Would break: who lacks something would wait for the next real heartbeat. */
+static void a_leader_is_quiet_when_all_have_everything(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    one_start(&x, 3, 1, LAST - 1, 1);
+    assert_false(group_quiet(x.g));
+    assert_false(guard_in_step(&x.g->r, LAST - 1));
+    one_elect(&x);
+    assert_false(group_quiet(x.g));
+    assert_int_equal(group_heard(x.g, 2).ms, x.now.ms);
+    assert_int_equal(group_heard(x.g, 3).ms, 0);
+    one_accept(&x, 3, LAST);
+    assert_true(group_quiet(x.g));
+    assert_false(guard_in_step(&x.g->r, LAST + 1));
+
+    assert_int_equal(one_submit(&x, 10), STATUS_OK);
+    one_persist(&x);
+    one_accept(&x, 2, LAST + 1);
+    assert_false(group_quiet(x.g));
+    one_accept(&x, 3, LAST + 1);
+    assert_true(group_quiet(x.g));
+
+    one_reject(&x, 3, LAST + 1, 3); /* it may have forgotten */
+    assert_false(group_quiet(x.g));
+    one_accept(&x, 3, LAST + 1);
+    assert_true(group_quiet(x.g));
+    assert_int_equal(group_transfer(x.g, x.now, 2, &x.fx), STATUS_OK);
+    assert_false(group_quiet(x.g));
+    one_release(&x);
+}
+
+/* Would break: it would step down on waking, or hold the first write back. */
+static void a_leader_goes_on_after_a_rest_as_it_was(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    lead(&x);
+    rest(&x, 50);
+    assert_int_equal(group_deadline(x.g).ms, x.now.ms + HEARTBEAT_MS);
+    assert_true(group_caught_up(x.g, x.now, 3, 0));
+    time_out(&x);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2);
+    assert_true(group_quiet(x.g));
+    one_clear(&x);
+    assert_int_equal(one_submit(&x, 10), STATUS_OK);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2);
+    one_release(&x);
+}
+
+/* Would break: the time in which it noticed nothing would be added. */
+static void who_wakes_unheard_has_waited_already(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    lead(&x);
+    rest(&x, 5);
+    x.now.ms += UINT64_C(3) * HEARTBEAT_MS;
+    group_wake(x.g, x.now, (instant){x.now.ms - UINT64_C(2) * HEARTBEAT_MS});
+    assert_int_equal(leads_for(&x), ELECTION_MS - 2 * HEARTBEAT_MS);
+    one_release(&x);
+}
+
+/* All machines may have stood still. */
+static void who_wakes_late_still_asks(void **state)
+{
+    struct one x = {0};
+    instant asked;
+
+    (void)state;
+    lead(&x);
+    rest(&x, 5);
+    asked = instant_add(x.now, MS(HEARTBEAT_MS));
+    x.now.ms += UINT64_C(10) * ELECTION_MS;
+    group_wake(x.g, x.now, asked);
+    time_out(&x);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2);
+    one_accept(&x, 2, LAST);
+    assert_true(leads_for(&x) > ELECTION_MS);
+    one_release(&x);
+}
+
+static void vouching_puts_off_a_followers_election(void **state)
+{
+    struct one x = {0};
+    instant before;
+
+    (void)state;
+    one_start(&x, 3, 1, LAST, 1);
+    before = group_deadline(x.g);
+    x.now.ms += 200;
+    group_vouch(x.g, x.now, x.now); /* for whom? */
+    assert_int_equal(group_deadline(x.g).ms, before.ms);
+
+    one_receive(&x, one_append(2, 1, LAST, 1, LAST, 0));
+    before = group_deadline(x.g);
+    group_vouch(x.g, x.now, (instant){x.now.ms - 200}); /* old news */
+    assert_int_equal(group_deadline(x.g).ms, before.ms);
+    x.now.ms += 400;
+    group_vouch(x.g, x.now, (instant){x.now.ms - 100});
+    assert_int_equal(group_deadline(x.g).ms, before.ms + 300);
+    group_vouch(x.g, x.now, INSTANT_NEVER); /* not beyond now */
+    assert_int_equal(group_deadline(x.g).ms, before.ms + 400);
+
+    time_out(&x);
+    assert_int_equal(group_role(x.g), GROUP_CANDIDATE);
+    before = group_deadline(x.g);
+    x.now.ms += 200;
+    group_vouch(x.g, x.now, x.now);
+    assert_int_equal(group_deadline(x.g).ms, before.ms);
+    one_release(&x);
+}
+
+static void write_without_3(struct one *x)
+{
+    assert_int_equal(one_submit(x, TAIL_SPARE_BYTES), STATUS_OK);
+    one_persist(x);
+    one_accept(x, 2, group_last(x->g));
+    group_applied(x->g, group_last(x->g));
+    one_clear(x);
+}
+
+/* Would break: whoever is a little behind would be served from the disk. */
+static void a_leader_keeps_what_a_follower_lacks(void **state)
+{
+    struct tail_budget budget = {.bytes_max = SIZE_MAX};
+    struct one x = {.options.budget = &budget};
+
+    (void)state;
+    lead(&x);
+    for (unsigned i = 0; i < 4; i++)
+        write_without_3(&x);
+    assert_true(tail_has_payload(&x.g->tail, LAST + 1));
+    one_accept(&x, 3, LAST + 3);
+    write_without_3(&x);
+    assert_false(tail_has_payload(&x.g->tail, LAST + 2));
+    assert_true(tail_has_payload(&x.g->tail, LAST + 3));
+    one_release(&x);
+}
+
+/* Would break: after any hiccup an idle group would never rest again. */
+static void who_has_missed_heartbeats_is_in_step_all_the_same(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    lead(&x);
+    for (unsigned i = 0; i < 3; i++) {
+        time_out(&x);
+        x.now.ms++;
+        one_accept(&x, 2, LAST);
+    }
+    one_accept(&x, 3, LAST);
+    rest(&x, 1);
+    one_clear(&x);
+    assert_int_equal(one_submit(&x, 10), STATUS_OK);
+    assert_int_equal(one_count(&x, GROUP_SEND), 2);
+    one_release(&x);
+}
+
+/* Would break: a rest would end the sending of a snapshot. */
+static void who_is_sent_a_snapshot_is_not_in_step(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    one_start(&x, 3, 1, LAST - 1, 1);
+    one_elect(&x);
+    group_applied(x.g, LAST);
+    group_flushed(x.g, x.now, LAST - 2, &x.fx);
+    one_reject(&x, 3, LAST - 1, 3);
+    assert_non_null(one_find(&x, GROUP_SNAPSHOT_WANTED, 0));
+    assert_false(guard_in_step(&x.g->r, LAST));
+    one_release(&x);
+}
+
+/* Would break: a leader that nobody answers would lead on. */
+static void a_leader_hears_no_leader(void **state)
+{
+    struct one x = {0};
+
+    (void)state;
+    lead(&x);
+    guard_heard_leader(&x.g->r, instant_add(x.now, MS(ELECTION_MS)));
+    assert_int_equal(x.g->r.election_timer_start, x.now.ms);
+    one_release(&x);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_leader_is_quiet_when_all_have_everything),
+        cmocka_unit_test(a_leader_goes_on_after_a_rest_as_it_was),
+        cmocka_unit_test(who_wakes_unheard_has_waited_already),
+        cmocka_unit_test(who_wakes_late_still_asks),
+        cmocka_unit_test(vouching_puts_off_a_followers_election),
+        cmocka_unit_test(a_leader_keeps_what_a_follower_lacks),
+        cmocka_unit_test(who_has_missed_heartbeats_is_in_step_all_the_same),
+        cmocka_unit_test(who_is_sent_a_snapshot_is_not_in_step),
+        cmocka_unit_test(a_leader_hears_no_leader),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,105 @@
+/* test_dial_queue.c - who has a place, and how many there are. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "rpc/dial_queue.h"
+
+enum { MANY = 5 * DIAL_PLACES_MAX, LIMIT_MS = 2000 };
+
+static struct dial_line line;
+static struct dial_ticket tickets[MANY];
+
+/* All have come; the first ones have a place. */
+static int setup(void **state)
+{
+    (void)state;
+    dial_line_init(&line);
+    for (unsigned i = 0; i < MANY; i++) {
+        tickets[i] = (struct dial_ticket){0};
+        if (dial_line_enter(&line, &tickets[i]) != (i < DIAL_PLACES_MIN))
+            return 1;
+    }
+    return 0;
+}
+
+/* Those from `*at` on, `n` of them, come up after `ms`. */
+static void succeed(unsigned *at, unsigned n, uint64_t ms)
+{
+    for (; n > 0; n--, ++*at) {
+        assert_int_equal(tickets[*at].stage, DIAL_PLACED);
+        dial_line_succeeded(&line, MS(ms), MS(LIMIT_MS));
+        dial_line_leave(&line, &tickets[*at]);
+        while (dial_line_next(&line))
+            ;
+    }
+}
+
+/* Broken: who is hurried loses his turn, or takes two places. */
+static void places_go_in_the_order_of_coming(void **state)
+{
+    struct dial_ticket *first = &tickets[DIAL_PLACES_MIN], late = {0};
+
+    (void)state;
+    assert_null(dial_line_next(&line));
+    assert_true(dial_line_enter(&line, &tickets[0]));
+    assert_false(dial_line_enter(&line, first + 1));
+    dial_line_leave(&line, first); /* it only waited */
+    assert_null(dial_line_next(&line));
+    dial_line_leave(&line, &tickets[0]);
+    dial_line_leave(&line, &tickets[0]);
+    assert_false(dial_line_enter(&line, &late));
+    assert_ptr_equal(dial_line_next(&line), first + 1);
+    assert_null(dial_line_next(&line));
+    assert_true(dial_line_enter(&line, first + 1));
+}
+
+/* Broken: a pool far away takes minutes; or one near by floods its node. */
+static void quick_tries_make_places_and_slow_ones_take_them(void **state)
+{
+    unsigned at = 0;
+
+    (void)state;
+    succeed(&at, DIAL_PLACES_MIN, LIMIT_MS / 4);
+    assert_int_equal(line.placed, 2 * DIAL_PLACES_MIN);
+    succeed(&at, 20, LIMIT_MS / 2);
+    assert_int_equal(line.placed, 2 * DIAL_PLACES_MIN);
+    succeed(&at, 2 * DIAL_PLACES_MAX, 1);
+    assert_int_equal(line.placed, DIAL_PLACES_MAX);
+    dial_line_failed(&line);
+    assert_int_equal(line.places, DIAL_PLACES_MAX - 1);
+    succeed(&at, DIAL_PLACES_MAX, LIMIT_MS / 2 + 1);
+    assert_int_equal(line.placed, DIAL_PLACES_MIN);
+    dial_line_failed(&line);
+    assert_int_equal(line.places, DIAL_PLACES_MIN);
+}
+
+/* Broken: a pool that has grown slowly comes back all at once. */
+static void places_that_nobody_wants_are_not_made(void **state)
+{
+    struct dial_ticket alone = {0};
+
+    (void)state;
+    dial_line_init(&line);
+    for (unsigned i = 0; i < MANY; i++) {
+        assert_true(dial_line_enter(&line, &alone));
+        dial_line_succeeded(&line, MS(1), MS(LIMIT_MS));
+        dial_line_leave(&line, &alone);
+    }
+    assert_int_equal(line.places, DIAL_PLACES_MIN);
+}
+
+int main(void)
+{
+#define TEST(f) cmocka_unit_test_setup(f, setup)
+    const struct CMUnitTest tests[] = {
+        TEST(places_go_in_the_order_of_coming),
+        TEST(quick_tries_make_places_and_slow_ones_take_them),
+        TEST(places_that_nobody_wants_are_not_made),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,194 @@
+/* test_oneshot.c - one question, and each way it can end. */
+#include "tests/unit/rpc/bench.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "rpc/oneshot.h"
+#include "rpc/types.h"
+#include "tests/unit/rpc/own_port.h"
+
+/* Who asks, and somebody who answers as `mode` says. */
+struct world {
+    uv_loop_t loop;
+    struct conn_set *set;
+    struct listener *l;
+    enum { ANSWERS, IS_SILENT, HANGS_UP } mode;
+    struct errand_how how;
+    unsigned asked, ends;
+    enum status st;
+    char detail[300];
+};
+
+static void on_question(struct conn *c, const struct frame_header *h,
+                        struct slice payload)
+{
+    struct world *w = conn_user(c);
+    struct frame_header reply = {.type = MESSAGE_STATUS_REPLY, .id = h->id,
+                                 .kind = FRAME_REPLY};
+
+    w->asked++;
+    if (w->mode == ANSWERS)
+        assert_int_equal(conn_send(c, &reply, &payload, 1, CONN_NORMAL),
+                         STATUS_OK);
+    else if (w->mode == HANGS_UP)
+        conn_close(c, STATUS_CLOSED, NULL);
+}
+
+static void on_close(struct conn *c, enum status why, const char *detail)
+{
+    struct world *w = conn_user(c);
+
+    (void)why;
+    (void)detail;
+    if (w->l)
+        listener_left(w->l);
+}
+
+static void on_accept(struct listener *l, struct stream *s, void *user)
+{
+    static const struct conn_events events = {.on_frame = on_question,
+                                              .on_close = on_close};
+    struct world *w = user;
+
+    (void)l;
+    conn_new(w->set, s, &events, w);
+}
+
+static void say(struct conn *c, void *arg)
+{
+    struct frame_header h = {.type = MESSAGE_STATUS, .id = 1,
+                             .kind = FRAME_REQUEST};
+    struct slice part = slice_str("who?");
+
+    (void)arg;
+    assert_int_equal(conn_send(c, &h, &part, 1, CONN_NORMAL), STATUS_OK);
+}
+
+static void done(void *arg, enum status st, const char *detail,
+                 const struct frame_header *h, struct slice payload)
+{
+    struct world *w = arg;
+
+    w->ends++;
+    w->st = st;
+    snprintf(w->detail, sizeof w->detail, "%s", detail);
+    if (st)
+        return;
+    assert_int_equal(h->type, MESSAGE_STATUS_REPLY);
+    assert_true(slice_equal(payload, slice_str("who?")));
+}
+
+static void begin(struct world *w)
+{
+    struct listener_options o = {
+        .address = {.host = "127.0.0.1", .port = own_port()}, .conns_max = 9};
+    char error[LISTENER_ERROR_SIZE];
+
+    *w = (struct world){.how = {.timeout = MS(20000), .say = say,
+                                .done = done, .arg = w}};
+    rules_begin();
+    assert_int_equal(uv_loop_init(&w->loop), 0);
+    w->set = conn_set_new(&w->loop, conn_options_default());
+    conn_set_drive(w->set);
+    w->l = listener_new(&w->loop, &o, on_accept, w, error);
+    assert_non_null(w->l);
+    w->how.to = *listener_address(w->l);
+}
+
+static void end(struct world *w)
+{
+    listener_free(w->l);
+    w->l = NULL;
+    conn_set_free(w->set);
+    uv_run(&w->loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&w->loop), 0);
+    rules_end();
+}
+
+static void run(struct world *w)
+{
+    errand_new(w->set, &w->how);
+    assert_int_equal(w->ends, 0); /* never from inside the call */
+    while (!w->ends)
+        uv_run(&w->loop, UV_RUN_ONCE);
+}
+
+static void an_answer_ends_it(void **state)
+{
+    struct world w;
+
+    (void)state;
+    begin(&w);
+    run(&w);
+    assert_int_equal(w.st, STATUS_OK);
+    end(&w);
+    assert_int_equal(w.ends, 1);
+    assert_int_equal(w.asked, 1);
+}
+
+/* Would break: who waits for a node that hangs would wait for ever, or be told
+ * twice. */
+static void silence_and_hanging_up_end_it_once(void **state)
+{
+    struct world w;
+
+    (void)state;
+    begin(&w);
+    w.mode = IS_SILENT;
+    w.how.timeout = MS(50);
+    run(&w);
+    assert_int_equal(w.st, STATUS_TIMEOUT);
+    assert_non_null(strstr(w.detail, "no answer in time"));
+    w.ends = 0;
+    w.mode = HANGS_UP;
+    w.how.timeout = MS(20000);
+    run(&w);
+    assert_int_equal(w.st, STATUS_CONNECTION);
+    assert_non_null(strstr(w.detail, "127.0.0.1:"));
+    end(&w);
+    assert_int_equal(w.ends, 1);
+}
+
+static void nobody_there_is_told_by_address(void **state)
+{
+    struct world w;
+
+    (void)state;
+    begin(&w);
+    listener_free(w.l);
+    w.l = NULL;
+    run(&w);
+    assert_int_equal(w.st, STATUS_CONNECTION);
+    assert_non_null(strstr(w.detail, "cannot connect to 127.0.0.1:"));
+    end(&w);
+}
+
+static void who_gives_it_up_hears_nothing(void **state)
+{
+    struct world w;
+    struct errand *e;
+
+    (void)state;
+    begin(&w);
+    w.mode = IS_SILENT;
+    e = errand_new(w.set, &w.how);
+    while (!w.asked)
+        uv_run(&w.loop, UV_RUN_ONCE);
+    errand_free(e);
+    errand_free(NULL);
+    end(&w);
+    assert_int_equal(w.ends, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_answer_ends_it),
+        cmocka_unit_test(silence_and_hanging_up_end_it_once),
+        cmocka_unit_test(nobody_there_is_told_by_address),
+        cmocka_unit_test(who_gives_it_up_hears_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,85 @@
+/* test_secret.c - passwords and tokens. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <time.h>
+
+#include "rpc/tls/secret.h"
+
+/* Broken: a wrong password is right; equal ones show in the document; or what
+ * is made here is refused there. */
+static void a_hash_is_of_one_password(void **state UNUSED)
+{
+    struct access_secret s = {.kind = SECRET_PASSWORD};
+    char hash[ACCESS_HASH_MAX + 1], again[ACCESS_HASH_MAX + 1];
+    struct buf b = {0};
+    struct reader r;
+
+    assert_int_equal(secret_hash(slice_str("pw"), hash), STATUS_OK);
+    assert_int_equal(secret_hash(slice_str("pw"), again), STATUS_OK);
+    assert_string_not_equal(hash, again);
+    assert_int_equal(secret_check(slice_str("pw"), hash), STATUS_OK);
+    assert_int_equal(secret_check(slice_str("pW"), hash), STATUS_NOT_MET);
+    s.hash = slice_str(hash);
+    access_secret_encode(&s, &b);
+    r = reader_of(buf_slice(&b));
+    assert_null(access_secret_read(&r, &s));
+    buf_release(&b);
+    *strrchr(hash, '$') = 0; /* only its salt */
+    assert_int_equal(secret_check(slice_str("pw"), hash), STATUS_NOT_MET);
+    assert_int_equal(secret_check(slice_str("pw"), "$y$j9T$$$"),
+                     STATUS_NOT_MET);
+}
+
+static clock_t cost_of(const char *hash)
+{
+    clock_t begun = clock();
+
+    assert_int_equal(secret_check(slice_str("pw"), hash), STATUS_NOT_MET);
+    return clock() - begun;
+}
+
+/* Broken: the time of an answer tells which names there are. Of the processor's
+ * time, and with room: a hash that is not made takes a ten-thousandth. */
+static void nobodys_hash_is_made_all_the_same(void **state UNUSED)
+{
+    char hash[ACCESS_HASH_MAX + 1];
+
+    assert_int_equal(secret_hash(slice_str("other"), hash), STATUS_OK);
+    assert_true(cost_of("") * 100 > cost_of(hash));
+}
+
+/* Broken: tokens in documents stop working; two logins are taken for one. */
+static void digests_are_what_they_were(void **state UNUSED)
+{
+    uint8_t key[ACCESS_DIGEST_BYTES] = {1}, a[sizeof key], b[sizeof key];
+    char text[SECRET_TOKEN_SIZE], other[SECRET_TOKEN_SIZE];
+
+    secret_digest(slice_str("abc"), a);
+    secret_hex(a, 8, text);
+    assert_string_equal(text, "ba7816bf8f01cfea"); /* FIPS 180-2, B.1 */
+    secret_mac(key, slice_str("ab"), slice_str("c"), a);
+    secret_mac(key, slice_str("a"), slice_str("bc"), b);
+    assert_false(secret_same(a, b));
+    secret_mac(key, slice_str("ab"), slice_str("c"), b);
+    assert_true(secret_same(a, b));
+    secret_token(text);
+    secret_token(other);
+    assert_int_equal(strlen(text), SECRET_TOKEN_SIZE - 1);
+    assert_string_not_equal(text, other);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_hash_is_of_one_password),
+        cmocka_unit_test(nobodys_hash_is_made_all_the_same),
+        cmocka_unit_test(digests_are_what_they_were),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
