@@ -458,15 +458,15 @@ static bool take_numbers(const struct file *f, struct node_options *o)
 
 static bool take_path(const char *name, const char *text, char *out)
 {
-    if (text && (!*text || strlen(text) >= SECURITY_PATH_SIZE))
+    if (text && (!*text || strlen(text) >= CERTIFICATES_PATH_SIZE))
         return bad(name, "that is no file's name");
-    snprintf(out, SECURITY_PATH_SIZE, "%s", text ? text : "");
+    snprintf(out, CERTIFICATES_PATH_SIZE, "%s", text ? text : "");
     return true;
 }
 
 static bool take_security(const struct file *f, struct node_options *o)
 {
-    struct security_options *s = &o->security;
+    struct certificates_options *s = &o->security;
     bool any = f->tls_cert || f->tls_key || f->tls_ca || f->tls_peer_ca ||
                f->tls_mode || f->http_cert;
     struct address peer;

@@ -31,7 +31,7 @@ static void log_versions(void)
 
 int main(int argc, char **argv)
 {
-    char error[SECURITY_ERROR_SIZE];
+    char error[CERTIFICATES_ERROR_SIZE];
     struct config c;
     int rv;
 
@@ -39,8 +39,8 @@ int main(int argc, char **argv)
     rv = config_read(argc, argv, &c);
     if (rv)
         return rv;
-    if (!exposure_check(&c.node, error) ||
-        !security_check(&c.node.security, c.check_only, error)) {
+    if (!plaintext_check_check(&c.node, error) ||
+        !certificates_check(&c.node.security, c.check_only, error)) {
         fprintf(stderr, "coatcheckd: %s\n", error);
         return 2;
     }
@@ -48,7 +48,7 @@ int main(int argc, char **argv)
         printf("the settings are good\n");
         return 0;
     }
-    if (service_lacks_directory(c.node.data, stderr))
+    if (systemd_lacks_directory(c.node.data, stderr))
         return 2;
 #ifdef __SANITIZE_THREAD__
     /* That of gcc 12 loses a signal that comes as a thread first waits. */
@@ -59,7 +59,7 @@ int main(int argc, char **argv)
     log_writer_open(STDERR_FILENO);
     log_set(log_writer_line, c.log_level);
     log_versions();
-    service_starting(SERVICE_PATIENCE);
+    systemd_starting(SYSTEMD_PATIENCE);
     node_clock_shift();
     c.node.doors = doors_all;
     c.node.n_doors = DOORS;

@@ -4,13 +4,13 @@
 #include <assert.h>
 #include <stddef.h>
 
-void dial_line_init(struct dial_line *l)
+void dial_queue_init(struct dial_queue *l)
 {
-    *l = (struct dial_line){.places = DIAL_PLACES_MIN};
+    *l = (struct dial_queue){.places = DIAL_PLACES_MIN};
     TAILQ_INIT(&l->waiting);
 }
 
-bool dial_line_enter(struct dial_line *l, struct dial_ticket *t)
+bool dial_queue_enter(struct dial_queue *l, struct dial_ticket *t)
 {
     if (t->stage != DIAL_OUTSIDE)
         return t->stage == DIAL_PLACED;
@@ -24,7 +24,7 @@ bool dial_line_enter(struct dial_line *l, struct dial_ticket *t)
     return false;
 }
 
-void dial_line_leave(struct dial_line *l, struct dial_ticket *t)
+void dial_queue_leave(struct dial_queue *l, struct dial_ticket *t)
 {
     if (t->stage == DIAL_WAITS) {
         TAILQ_REMOVE(&l->waiting, t, link);
@@ -35,7 +35,7 @@ void dial_line_leave(struct dial_line *l, struct dial_ticket *t)
     t->stage = DIAL_OUTSIDE;
 }
 
-struct dial_ticket *dial_line_next(struct dial_line *l)
+struct dial_ticket *dial_queue_next(struct dial_queue *l)
 {
     struct dial_ticket *t = TAILQ_FIRST(&l->waiting);
 
@@ -50,16 +50,16 @@ struct dial_ticket *dial_line_next(struct dial_line *l)
 /* One more for each doubles them with each round, and perhaps the time of the
  * next: so that ends well below the limit. Places that nobody has asked for are
  * not known to work. */
-void dial_line_succeeded(struct dial_line *l, duration took, duration limit)
+void dial_queue_succeeded(struct dial_queue *l, duration took, duration limit)
 {
     if (took.ms > limit.ms / 2)
-        dial_line_failed(l);
+        dial_queue_failed(l);
     else if (took.ms <= limit.ms / 4 && l->places < DIAL_PLACES_MAX &&
              !TAILQ_EMPTY(&l->waiting))
         l->places++;
 }
 
-void dial_line_failed(struct dial_line *l)
+void dial_queue_failed(struct dial_queue *l)
 {
     if (l->places > DIAL_PLACES_MIN)
         l->places--;

@@ -8,7 +8,7 @@
  * they are slow or fail.
  *
  * Pure. Invariant: nobody waits unless somebody has a place, once the owner has
- * asked dial_line_next() until it gives NULL. */
+ * asked dial_queue_next() until it gives NULL. */
 #ifndef RPC_DIAL_QUEUE_H
 #define RPC_DIAL_QUEUE_H
 
@@ -28,23 +28,23 @@ struct dial_ticket {
 };
 
 /* Does not move; needs no release once all have left. */
-struct dial_line {
+struct dial_queue {
     TAILQ_HEAD(, dial_ticket) waiting;
     unsigned placed, places;
 };
 
-void dial_line_init(struct dial_line *l);
+void dial_queue_init(struct dial_queue *l);
 
 /* Has `t` a place? If not it waits, behind those who did before. */
-bool dial_line_enter(struct dial_line *l, struct dial_ticket *t);
+bool dial_queue_enter(struct dial_queue *l, struct dial_ticket *t);
 /* Wherever it is. */
-void dial_line_leave(struct dial_line *l, struct dial_ticket *t);
+void dial_queue_leave(struct dial_queue *l, struct dial_ticket *t);
 /* Who has waited longest, and has a place now; NULL: nobody, or there is
  * none. */
-struct dial_ticket *dial_line_next(struct dial_line *l);
+struct dial_ticket *dial_queue_next(struct dial_queue *l);
 
 /* How a try has ended, told before it leaves; it was given `limit`. */
-void dial_line_succeeded(struct dial_line *l, duration took, duration limit);
-void dial_line_failed(struct dial_line *l);
+void dial_queue_succeeded(struct dial_queue *l, duration took, duration limit);
+void dial_queue_failed(struct dial_queue *l);
 
 #endif

@@ -97,13 +97,13 @@ static void forget_found(struct dialer *d)
 /* Its place goes to the next, who begins from the loop. */
 static void leave_line(struct dialer *d)
 {
-    struct dial_line *line = d->options.line;
+    struct dial_queue *line = d->options.line;
     struct dial_ticket *t;
 
     if (!line)
         return;
-    dial_line_leave(line, &d->ticket);
-    while ((t = dial_line_next(line))) {
+    dial_queue_leave(line, &d->ticket);
+    while ((t = dial_queue_next(line))) {
         struct dialer *next = CONTAINER_OF(t, struct dialer, ticket);
         assert(next->state == DIALER_WAITING);
         uv_timer_start(&next->timer, on_timer, 0, 0);
@@ -121,7 +121,7 @@ static void fail(struct dialer *d, const char *why)
     snprintf(detail, sizeof detail, "cannot connect to %s: %s", text, why);
     forget_found(d);
     if (d->options.line)
-        dial_line_failed(d->options.line);
+        dial_queue_failed(d->options.line);
     leave_line(d);
     wait_for(d, take_pause(d));
     if (d->events->on_failed)
@@ -193,7 +193,7 @@ static void come_up(struct dialer *d)
     duration left = instant_since(d->give_up_at, (instant){uv_now(d->loop)});
 
     if (d->options.line)
-        dial_line_succeeded(d->options.line, MS(limit.ms - left.ms), limit);
+        dial_queue_succeeded(d->options.line, MS(limit.ms - left.ms), limit);
     leave_line(d);
     forget_found(d);
     move(d, DIALER_UP);
@@ -344,7 +344,7 @@ static void begin_try(struct dialer *d)
     const struct address *a = &d->options.address;
     union lookup_address at;
 
-    if (d->options.line && !dial_line_enter(d->options.line, &d->ticket))
+    if (d->options.line && !dial_queue_enter(d->options.line, &d->ticket))
         return;
     move(d, DIALER_RESOLVING);
     d->begun = (instant){uv_now(d->loop)};

@@ -44,7 +44,7 @@ struct dialer_options {
     duration backoff_max;
     uint64_t seed; /* of the jitter */
     struct tls_dialling tls;
-    struct dial_line *line; /* it is WAITING until it has a place there; NULL:
+    struct dial_queue *line; /* it is WAITING until it has a place there; NULL:
                                it takes no turns. Borrowed until dialer_free */
 };
 

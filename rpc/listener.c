@@ -40,7 +40,7 @@ struct listener {
     TAILQ_HEAD(, refused) refused; /* oldest first; not those being closed */
     unsigned refused_count;
     unsigned parts; /* handle and refused that are not closed yet */
-    struct handshakes *handshakes; /* NULL: plain */
+    struct accept_queue *handshakes; /* NULL: plain */
     unsigned extras;               /* of them, only to be refused */
     bool freeing;
     uint8_t sink[SINK_SIZE];
@@ -161,7 +161,7 @@ static void refuse(struct listener *l, struct stream *s)
         see_off(l, s, l->refusal);
     } else if (l->refusal.size && l->extras < REFUSED_MAX) {
         l->extras++;
-        handshakes_add(l->handshakes, s, true);
+        accept_queue_add(l->handshakes, s, true);
     } else {
         s->ops->close(s);
     }
@@ -175,7 +175,7 @@ static void take(struct listener *l, struct stream *s)
     }
     l->count++;
     if (l->handshakes)
-        handshakes_add(l->handshakes, s, false);
+        accept_queue_add(l->handshakes, s, false);
     else
         l->on_accept(l, s, l->user);
 }
@@ -338,7 +338,7 @@ struct listener *listener_new(uv_loop_t *loop,
     l->on_accept = on_accept;
     l->user = user;
     if (options->tls.hub)
-        l->handshakes = handshakes_new(loop, &options->tls, on_handshake, l);
+        l->handshakes = accept_queue_new(loop, &options->tls, on_handshake, l);
     return l;
 }
 
@@ -348,7 +348,7 @@ void listener_free(struct listener *l)
         return;
     assert(!l->freeing);
     l->freeing = true;
-    handshakes_free(l->handshakes);
+    accept_queue_free(l->handshakes);
     while (!TAILQ_EMPTY(&l->refused))
         dismiss(TAILQ_FIRST(&l->refused));
     uv_close((uv_handle_t *)&l->handle, on_handle_closed);

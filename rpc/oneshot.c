@@ -6,8 +6,8 @@
 
 #include "rpc/dialer.h"
 
-struct errand {
-    struct errand_how how;
+struct oneshot {
+    struct oneshot_how how;
     struct dialer *dialer;
     uv_timer_t timer;
 };
@@ -17,7 +17,7 @@ static void on_timer_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-void errand_free(struct errand *e)
+void oneshot_free(struct oneshot *e)
 {
     if (!e)
         return;
@@ -25,18 +25,18 @@ void errand_free(struct errand *e)
     uv_close((uv_handle_t *)&e->timer, on_timer_closed);
 }
 
-static void end(struct errand *e, enum status st, const char *detail,
+static void end(struct oneshot *e, enum status st, const char *detail,
                 const struct frame_header *h, struct slice payload)
 {
-    struct errand_how how = e->how;
+    struct oneshot_how how = e->how;
 
-    errand_free(e);
+    oneshot_free(e);
     how.done(how.arg, st, detail, h, payload);
 }
 
 static void on_up(struct dialer *d, struct conn *c)
 {
-    struct errand *e = dialer_user(d);
+    struct oneshot *e = dialer_user(d);
 
     e->how.say(c, e->how.arg);
 }
@@ -55,7 +55,7 @@ static void on_failed(struct dialer *d, enum status why, const char *detail)
 
 static void on_down(struct dialer *d, enum status why, const char *detail)
 {
-    struct errand *e = dialer_user(d);
+    struct oneshot *e = dialer_user(d);
     char at[ADDRESS_MAX + 1], text[ADDRESS_MAX + 160];
 
     (void)why;
@@ -66,7 +66,7 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct errand *e = timer->data;
+    struct oneshot *e = timer->data;
     char at[ADDRESS_MAX + 1], text[ADDRESS_MAX + 40];
 
     address_format(&e->how.to, at);
@@ -81,9 +81,9 @@ static const struct dialer_events events = {
     .on_failed = on_failed,
 };
 
-struct errand *errand_new(struct conn_set *set, const struct errand_how *how)
+struct oneshot *oneshot_new(struct conn_set *set, const struct oneshot_how *how)
 {
-    struct errand *e = xcalloc(1, sizeof *e);
+    struct oneshot *e = xcalloc(1, sizeof *e);
     struct dialer_options o = dialer_options_default(&how->to, how->to.port);
 
     e->how = *how;

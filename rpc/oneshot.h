@@ -10,15 +10,15 @@
 #include "rpc/net/address.h"
 #include "rpc/tls/tls.h"
 
-struct errand;
+struct oneshot;
 
-struct errand_how {
+struct oneshot_how {
     struct address to;
     duration timeout;   /* for all of it */
     struct tls_dialling tls;
     /* Connected: send one request. */
     void (*say)(struct conn *c, void *arg);
-    /* The end, exactly once, from the loop; the errand is gone.
+    /* The end, exactly once, from the loop; the one-shot request is gone.
      * OK           the first frame that came, borrowed
      * CONNECTION   nobody is there, or he hung up; `detail` names the address
      *              and the cause
@@ -28,9 +28,10 @@ struct errand_how {
     void *arg;
 };
 
-/* `set` gives the loop and outlives the errand. */
-struct errand *errand_new(struct conn_set *set, const struct errand_how *how);
+/* `set` gives the loop and outlives the one-shot request. */
+struct oneshot *oneshot_new(struct conn_set *set,
+                            const struct oneshot_how *how);
 /* Give it up: `done` is not called. NULL is legal. */
-void errand_free(struct errand *e);
+void oneshot_free(struct oneshot *e);
 
 #endif

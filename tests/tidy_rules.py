@@ -140,7 +140,7 @@ BANNED_IN_PURE = {
 # Names that only one file of a folder has: (name, folder, file, instead).
 ONLY_IN = [
     ("EVENT_REQUEST", "node/front/", "node/front/authorize.c",
-     "guard_request(), which looks at who asks"),
+     "authorize_request(), which looks at who asks"),
 ]
 
 # ---- purity of what was really linked (nm -u) ----

@@ -78,7 +78,7 @@ struct peer {
      * only carry watches. */
     struct link **links;
     unsigned n_links;
-    struct dial_line line; /* of their handshakes */
+    struct dial_queue line; /* of their handshakes */
 };
 
 /* The questions for the map since one was given or denied, or one of our nodes

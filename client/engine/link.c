@@ -452,7 +452,7 @@ struct peer *peer_at(struct coat_client *c, const char *text)
     p->address = address;
     p->n_links = c->settings.connections_per_node;
     p->links = xcalloc(p->n_links, sizeof(struct link *));
-    dial_line_init(&p->line);
+    dial_queue_init(&p->line);
     p->next = c->peers;
     c->peers = p;
     return p;

@@ -509,7 +509,7 @@ static void strand_tick(struct strand *x)
     }
     if (!x->asked && !x->queued && !w->failed &&
         instant_reached(engine_now(c), x->ask_at) &&
-        follow_goes_on(w->places, w->n_strands, &x->place) &&
+        watch_moves_goes_on(w->places, w->n_strands, &x->place) &&
         strand_has_group(x))
         ask(x);
 }

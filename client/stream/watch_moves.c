@@ -81,7 +81,7 @@ static bool keep_other(struct place *const *places, unsigned n,
     return !p->over;
 }
 
-enum status follow_mark(struct place *const *places, unsigned n, bool one,
+enum status watch_moves_mark(struct place *const *places, unsigned n, bool one,
                         struct place *at, const struct watch_mark *m,
                         struct place *opened)
 {
@@ -103,7 +103,8 @@ enum status follow_mark(struct place *const *places, unsigned n, bool one,
     return st;
 }
 
-bool follow_goes_on(struct place *const *places, unsigned n, struct place *at)
+bool watch_moves_goes_on(struct place *const *places, unsigned n,
+                         struct place *at)
 {
     if (at->behind && has_come(find(places, n, at->behind), at->until))
         at->behind = 0;

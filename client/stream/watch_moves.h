@@ -62,12 +62,13 @@ static inline struct place place_at(uint32_t group, uint64_t version)
  * COMPACTED: it began in one group before the slots moved and in the other one
  * behind that, or has a place there that was made too late or is over, and has
  * missed what was between. */
-MUST_CHECK enum status follow_mark(struct place *const *places, unsigned n,
+MUST_CHECK enum status watch_moves_mark(struct place *const *places, unsigned n,
                                    bool one, struct place *at,
                                    const struct watch_mark *m,
                                    struct place *opened);
 
 /* May the group be asked for what comes next there? */
-bool follow_goes_on(struct place *const *places, unsigned n, struct place *at);
+bool watch_moves_goes_on(struct place *const *places, unsigned n,
+                         struct place *at);
 
 #endif

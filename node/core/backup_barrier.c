@@ -14,7 +14,7 @@ static bool lasts(const struct shard *s, const struct replica *r)
            !instant_reached(s->now, r->hold.until);
 }
 
-bool hold_stands(struct shard *s, struct replica *r)
+bool backup_barrier_stands(struct shard *s, struct replica *r)
 {
     if (!r->hold.id || r->proposals.open.seq <= r->hold.last)
         return false;
@@ -26,7 +26,7 @@ bool hold_stands(struct shard *s, struct replica *r)
     return true;
 }
 
-void hold_turn(struct shard *s)
+void backup_barrier_turn(struct shard *s)
 {
     if (!instant_reached(s->now, s->next_release))
         return;
@@ -54,7 +54,7 @@ static void end(struct shard *s, struct replica *r, uint64_t id)
     shard_mark(s, r);
 }
 
-void hold_read_failed(struct shard *s, const struct read *x)
+void backup_barrier_read_failed(struct shard *s, const struct read *x)
 {
     struct backup_ask ask;
     struct replica *r;
@@ -80,8 +80,8 @@ static void release(struct shard *s, struct replica *r, const struct request *q,
         readpath_confirm(s, r, q, fx);
 }
 
-bool hold_asked(struct shard *s, struct replica *r, const struct routed *q,
-                struct effects *fx)
+bool backup_barrier_asked(struct shard *s, struct replica *r,
+                          const struct routed *q, struct effects *fx)
 {
     const struct request read = {.from = q->from, .operation = *q->operation,
                                  .deadline = q->deadline};

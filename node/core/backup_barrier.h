@@ -22,14 +22,14 @@ struct shard;
 
 /* A question of a backup, to the group's leader: HOLD and RELEASE are done
  * here. False: it is another one. */
-bool hold_asked(struct shard *s, struct replica *r, const struct routed *q,
-                struct effects *fx);
+bool backup_barrier_asked(struct shard *s, struct replica *r,
+                          const struct routed *q, struct effects *fx);
 /* This read ends with another status than OK. If it is a HOLD's, nobody will
  * release the group: it goes on. */
-void hold_read_failed(struct shard *s, const struct read *x);
+void backup_barrier_read_failed(struct shard *s, const struct read *x);
 /* Shall nothing be submitted? */
-bool hold_stands(struct shard *s, struct replica *r);
+bool backup_barrier_stands(struct shard *s, struct replica *r);
 /* Groups whose time to hold is over go on. */
-void hold_turn(struct shard *s);
+void backup_barrier_turn(struct shard *s);
 
 #endif

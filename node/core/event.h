@@ -228,7 +228,7 @@ struct event {
                                     larger than READ wants its beginning */
             size_t size;         /* ... and that of the whole one; 0: it is */
             /* Of a look: `record` is its answer; `status` is as of shard_look()
-             * and look_run(), IO_ERROR if the store could not be read. */
+             * and read_call_run(), IO_ERROR if the store could not be read. */
             uint64_t asked, next; /* of a piece of it: cursors,
                                      proto/call/pieces.h*/
         } read;
@@ -248,7 +248,7 @@ struct event {
         } scanned;
         struct {
             uint64_t token;
-            enum status status; /* OK, or as of copy_run(), waste_run();
+            enum status status; /* OK, or as of copy_run(), move_cleanup_run();
                                    IO_ERROR */
             struct slice bytes; /* the page; the value of an OP_DISCARD */
             struct slice next;  /* of waste: where to go on; empty: that was
@@ -265,7 +265,8 @@ struct event {
             struct slice next; /* the key behind them; empty: none */
         } due;
         struct {
-            struct rehearsal *rehearsal; /* EVALUATE's, with what came of it */
+            struct script_run *script_run; /* EVALUATE's, with what came of
+                                              it */
         } evaluated;
         struct {
             uint32_t group;
@@ -482,7 +483,7 @@ struct effect {
         } digest;
         struct {
             /* node/machine/calls/script_run.h; the shell's until its event */
-            struct rehearsal *rehearsal;
+            struct script_run *script_run;
         } evaluate;
         struct {
             uint32_t keyspace;

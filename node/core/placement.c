@@ -77,7 +77,7 @@ bool placement_lacks(const struct cluster_map *map, uint32_t group)
         nodes += map->nodes[i].state != NODE_LEAVING;
     for (unsigned i = 0; i < g->n_replicas; i++)
         active += g->replicas[i].state == REPLICA_ACTIVE;
-    return active < MIN_OF(places_wanted(map, g), nodes);
+    return active < MIN_OF(balance_wanted(map, g), nodes);
 }
 
 void placement_restore(struct replica_restore *out, uint32_t group,

@@ -31,7 +31,7 @@ static bool at_rest(const struct replica *r)
            !verify_looks(r) && !r->dirty;
 }
 
-void dropping_turn(struct shard *s, struct effects *fx)
+void replica_removal_turn(struct shard *s, struct effects *fx)
 {
     unsigned kept = 0;
 

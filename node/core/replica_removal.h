@@ -12,6 +12,6 @@ struct effects;
 struct shard;
 
 /* At the end of a turn: who has nothing out any more goes. */
-void dropping_turn(struct shard *s, struct effects *fx);
+void replica_removal_turn(struct shard *s, struct effects *fx);
 
 #endif

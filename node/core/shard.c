@@ -97,8 +97,8 @@ static void on_applied(struct shard *s, struct replica *r, struct effects *fx)
     readpath_run(s, r, fx);
     jobs_applied(s, r);
     verify_applied(s, r, fx);
-    evaluations_applied(s, r);
-    waiting_look(s);
+    script_queue_applied(s, r);
+    wait_slot_look(s);
     blocked_applied(s, fx);
 }
 
@@ -111,14 +111,14 @@ static void on_anew(struct shard *s, struct replica *r, struct effects *fx)
 
 static void on_moved(struct shard *s, struct replica *r, struct effects *fx)
 {
-    owners_moved(s, r);
+    slot_hints_moved(s, r);
     watches_moved(s, r, fx);
 }
 
 static void on_role(struct shard *s, struct replica *r)
 {
     jobs_role(s, r);
-    owners_moved(s, r); /* before it began, perhaps */
+    slot_hints_moved(s, r); /* before it began, perhaps */
 }
 
 static void on_deposed(struct shard *s, struct replica *r, struct effects *fx)
@@ -126,11 +126,11 @@ static void on_deposed(struct shard *s, struct replica *r, struct effects *fx)
     struct answering a = {s, r, fx};
 
     propose_deposed(s, r, fx);
-    evaluations_deposed(s, r, fx);
+    script_queue_deposed(s, r, fx);
     reads_fail(&r->reads, STATUS_NOT_LEADER, replies_on_read_ended, &a);
     watches_end_all(s, r, STATUS_NOT_LEADER, fx);
     blocked_deposed(s, r, fx);
-    waiting_look(s);
+    wait_slot_look(s);
 }
 
 static void on_released(struct shard *s, struct replica *r)
@@ -175,11 +175,11 @@ struct shard *shard_new(const struct shard_options *o,
     s->watches = watches_new();
     s->jobs = jobs_new();
     s->parked = parked_new();
-    s->waiting = waiting_new();
+    s->waiting = wait_slot_new();
     s->blocked = blocked_new();
-    s->larges = large_new();
-    s->evaluations = evaluations_new();
-    s->evaluation_order = evaluation_order_new();
+    s->larges = large_write_new();
+    s->evaluations = script_queue_new();
+    s->evaluation_order = wait_script_new();
     read_pool_init(&s->read_pool, s->o.reads_max, s->o.read_key_bytes_max);
     forwards_init(&s->forwards, s->o.forwards_max, s->o.forwards_bytes_max,
                   (uint32_t)rng_next(&s->rng));
@@ -209,14 +209,14 @@ void shard_free(struct shard *s)
     forwards_release(&s->forwards);
     jobs_free(s->jobs);
     parked_free(s->parked);
-    large_free(s->larges);
-    evaluations_free(s->evaluations);
-    evaluation_order_free(s->evaluation_order);
+    large_write_free(s->larges);
+    script_queue_free(s->evaluations);
+    wait_script_free(s->evaluation_order);
     chains_release(&s->chains);
     backlog_expire(&s->backlog, INSTANT_NEVER);
-    waiting_free(s->waiting);
+    wait_slot_free(s->waiting);
     blocked_free(s->blocked);
-    owners_release(&s->owners);
+    slot_hints_release(&s->owners);
     map_free(s->map);
     free(s);
 }
@@ -228,7 +228,7 @@ void shard_replica_add(struct shard *s, instant now,
     struct replica *r = replica_new(s, restore);
     unsigned at;
 
-    r->number = sent_number(s);
+    r->number = proposed_writes_number(s);
     assert(!shard_find(s, restore->group));
     assert(restore->group % s->o.shards == s->o.shard);
     r->watched = watched_new();
@@ -278,7 +278,7 @@ static void fire_timers(struct shard *s, struct effects *fx)
         struct replica *r = s->replicas[i];
         if (!replica_takes_part(s, r))
             continue;
-        if (!instant_reached(s->now, r->deadline) || rest_timer(s, r)) {
+        if (!instant_reached(s->now, r->deadline) || quiesce_timer(s, r)) {
             shard_wake_by(&s->next_deadline, r->deadline);
             continue;
         }
@@ -340,7 +340,7 @@ static void slow_ticks(struct shard *s, struct effects *fx)
         s->gossip_now = false;
         if (instant_reached(s->now, s->next_gossip)) {
             s->next_gossip = instant_add(s->now, MS(GOSSIP_EVERY_MS));
-            leaders_turn(s, fx);
+            leader_transfer_turn(s, fx);
             peers_forget(s);
             tenancy_turn(s, true);
             controller_turn(s, fx);
@@ -361,7 +361,7 @@ static void slow_ticks(struct shard *s, struct effects *fx)
     if (instant_reached(s->now, s->next_update)) {
         s->next_update = instant_add(s->now, MS(UPDATE_EVERY_MS));
         requests_publish_self(s, fx);
-        leaders_return(s, fx);
+        leader_transfer_return(s, fx);
     }
 }
 
@@ -381,7 +381,7 @@ static void turn(struct shard *s, struct effects *fx)
 {
     replica_bury(s);
     rejoin_review(s);
-    rest_turn(s);
+    quiesce_turn(s);
     if (instant_reached(s->now, s->next_deadline))
         fire_timers(s, fx);
     if (instant_reached(s->now, s->next_hedge) ||
@@ -399,12 +399,12 @@ static void turn(struct shard *s, struct effects *fx)
     mover_turn(s, fx);
     users_turn(s, fx);
     requests_turn(s, fx);
-    evaluation_order_turn(s, fx);
-    waiting_turn(s, fx);
-    large_turn(s, fx);
-    hold_turn(s);
-    evaluations_turn(s, fx);
-    expect_submits(s);
+    wait_script_turn(s, fx);
+    wait_slot_turn(s, fx);
+    large_write_turn(s, fx);
+    backup_barrier_turn(s);
+    script_queue_turn(s, fx);
+    prefetch_submits(s);
     while (s->dirty) {
         struct replica *r = s->dirty;
         s->dirty = r->dirty_next;
@@ -415,7 +415,7 @@ static void turn(struct shard *s, struct effects *fx)
     watches_turn(s, fx);
     blocked_turn(s, fx);
     peers_flush(s, fx);
-    dropping_turn(s, fx); /* behind the last that it has said */
+    replica_removal_turn(s, fx); /* behind the last that it has said */
 }
 
 instant shard_wake_at(const struct shard *s)
@@ -431,18 +431,18 @@ instant shard_wake_at(const struct shard *s)
 
     t = instant_min(t, s->next_stall);
     t = instant_min(t, s->next_apply);
-    t = instant_min(t, rest_wake_at(s));
+    t = instant_min(t, quiesce_wake_at(s));
     t = instant_min(t, rejoin_wake_at(s));
     t = instant_min(t, s->next_release);
     t = instant_min(t, s->next_gossip);
     t = instant_min(t, jobs_wake_at(s));
     t = instant_min(t, watches_wake_at(s));
     t = instant_min(t, parked_wake_at(s));
-    t = instant_min(t, waiting_wake_at(s));
+    t = instant_min(t, wait_slot_wake_at(s));
     t = instant_min(t, blocked_wake_at(s));
-    t = instant_min(t, large_wake_at(s));
-    t = instant_min(t, evaluations_wake_at(s));
-    t = instant_min(t, evaluation_order_wake_at(s));
+    t = instant_min(t, large_write_wake_at(s));
+    t = instant_min(t, script_queue_wake_at(s));
+    t = instant_min(t, wait_script_wake_at(s));
     t = instant_min(t, s->next_update);
     /* Sweeping is coarse; it must not wake an idle node for nothing. */
     if (s->earliest.ms != UINT64_MAX || s->stopping)
@@ -457,7 +457,7 @@ static void on_persisted(struct shard *s, const struct event *e,
 {
     struct replica *r;
 
-    expect_raft(s, e->persisted.group);
+    prefetch_raft(s, e->persisted.group);
     r = shard_find(s, e->persisted.group);
     if (!r || !r->raft)
         return;
@@ -521,8 +521,8 @@ static void adopt_map(struct shard *s, const struct cluster_map *map)
     s->map = map_copy(map);
     shard_hints_follow(s, before);
     recover_forget(s, before);
-    owners_map(s, before);
-    waiting_look(s);
+    slot_hints_map(s, before);
+    wait_slot_look(s);
     map_free(before);
     for (unsigned i = 0; i < s->n_peers; i++)
         s->peers[i].map_asked = false;
@@ -542,7 +542,7 @@ static void on_map(struct shard *s, const struct event *e, struct effects *fx)
 static void on_peer_up(struct shard *s, const struct event *e)
 {
     if (e->peer.channel == CHANNEL_CONTROL)
-        rest_on_link(s, e->peer.node);
+        quiesce_on_link(s, e->peer.node);
     peers_on_up(s, e);
     verify_node_up(s, e->peer.node);
 }
@@ -554,7 +554,7 @@ static void on_peer_down(struct shard *s, const struct event *e,
     if (e->peer.channel == CHANNEL_BULK)
         requests_node_down(s, e->peer.node, fx);
     else
-        rest_on_link(s, e->peer.node);
+        quiesce_on_link(s, e->peer.node);
 }
 
 static void on_link(struct shard *s, const struct event *e, struct effects *fx)
@@ -592,7 +592,7 @@ static void on_job(struct shard *s, const struct event *e, struct effects *fx)
     if (e->type == EVENT_COPIED)
         mover_on_copied(s, e, fx);
     else if (e->type == EVENT_EVALUATED)
-        evaluations_on_evaluated(s, e, fx);
+        script_queue_on_evaluated(s, e, fx);
     else if (e->type == EVENT_DUE)
         on_due(s, e, fx);
     else

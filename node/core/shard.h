@@ -10,7 +10,7 @@
 #include "node/store/layout.h"
 #include "proto/codec/message.h"
 
-struct look;
+struct read_call;
 struct shard;
 
 /* An entry that no replica of its group can apply, which an operator has given
@@ -105,7 +105,7 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx);
  * group as the store is now. The operation is good until EVENT_READ, slots
  * until the next step. UNAVAILABLE, NO_KEYSPACE: that is its answer. */
 MUST_CHECK enum status shard_look(struct shard *s, uint64_t token,
-                                  struct look *out);
+                                  struct read_call *out);
 
 /* Is the EFFECT_CHECKPOINT with this token still of use, if only to learn that
  * the store is sound? One that is not may be answered CANCELLED. */

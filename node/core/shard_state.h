@@ -55,7 +55,8 @@ struct shard {
 
     struct peer *peers;        /* shards of nodes seen up, and siblings */
     unsigned n_peers;
-    struct sent_writes *conns; /* by the low half of the door's number */
+    struct proposed_writes_writes *conns; /* by the low half of the door's
+                                             number */
     unsigned n_conns;
     struct read_pool read_pool;
     struct buf asking;         /* uint32_t: groups that may wait for a round */
@@ -92,11 +93,11 @@ struct shard {
     struct jobs *jobs;         /* jobs/jobs.h */
     struct parked *parked;     /* parked.h */
     struct larges *larges;     /* large_write.h */
-    struct waiting *waiting;   /* wait_slot.h */
+    struct wait_slot *waiting;   /* wait_slot.h */
     struct blocked *blocked;   /* blocked.h */
-    struct evaluations *evaluations; /* script_queue.h */
-    struct evaluation_order *evaluation_order; /* wait_script.h */
-    struct owners owners;      /* of slots */
+    struct script_queue *evaluations; /* script_queue.h */
+    struct wait_script *evaluation_order; /* wait_script.h */
+    struct slot_hints owners;      /* of slots */
     struct backlog backlog;
     struct rejoin rejoin;
 };

@@ -15,7 +15,7 @@ void vitals_stamp(struct shard *s, uint32_t us)
 
 void vitals_confirmed(struct shard *s, const struct replica *r)
 {
-    durations_add(&s->counts.read_round, s->stamp - r->reads.stamp);
+    latency_buckets_add(&s->counts.read_round, s->stamp - r->reads.stamp);
 }
 
 void vitals_received(struct replica *r, const struct message *m)
@@ -163,8 +163,8 @@ static void add_leader(const struct shard *s, const struct map_group *g,
 
 void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
-    durations_merge(&sum->counts.commit, &s->counts.commit);
-    durations_merge(&sum->counts.read_round, &s->counts.read_round);
+    latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
+    latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
     sum->counts.leader_changes += s->counts.leader_changes;
     for (unsigned i = 0; i < s->map->n_groups; i++) {
         const struct map_group *g = &s->map->groups[i];

@@ -22,8 +22,9 @@ enum {
 
 /* What a shard counts while it works. */
 struct shard_counts {
-    struct durations commit;     /* entries, from proposed to committed */
-    struct durations read_round; /* from asking the voters to a majority */
+    struct latency_buckets commit;     /* entries, from proposed to committed */
+    struct latency_buckets read_round; /* from asking the voters to a
+                                          majority */
     uint64_t leader_changes;     /* that replicas here have seen */
 };
 

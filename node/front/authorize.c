@@ -17,9 +17,9 @@
 
 enum { STRANGER_GRACE_TICKS = 20 }; /* many may come at once, and log in */
 
-struct guard *guard_new(struct loop *l)
+struct authorizer *authorize_new(struct loop *l)
 {
-    struct guard *g = xcalloc(1, sizeof *g);
+    struct authorizer *g = xcalloc(1, sizeof *g);
 
     g->l = l;
     g->audit = l->index ? l->node->loops[0].guard->audit : audit_new();
@@ -30,7 +30,7 @@ struct guard *guard_new(struct loop *l)
 
 /* ---- who a pass is ---- */
 
-static bool has_token(struct guard *g, const struct access_user *u,
+static bool has_token(struct authorizer *g, const struct access_user *u,
                       const uint8_t *digest)
 {
     for (unsigned i = 0; i < u->n_secrets; i++) {
@@ -66,7 +66,7 @@ static const struct holder *holder_of(const struct pass *p)
                    : NULL;
     }
     switch (login_entry(&p->arrival,
-                        guard_has_users(p->guard) || l->rights_unknown)) {
+                        authorize_has_users(p->guard) || l->rights_unknown)) {
     case ENTRY_ALL:
         return &rights_of_all;
     case ENTRY_CERTIFIED:
@@ -79,7 +79,7 @@ static const struct holder *holder_of(const struct pass *p)
 
 static void set_stranger(struct pass *p, bool stranger)
 {
-    struct guard *g = p->guard;
+    struct authorizer *g = p->guard;
 
     if (stranger == p->stranger)
         return;
@@ -165,9 +165,9 @@ struct slice pass_name(const struct pass *p)
 }
 
 /* Doors may close connections in their callbacks; those go later. */
-void guard_rights_changed(struct loop *l)
+void authorize_rights_changed(struct loop *l)
 {
-    struct guard *g = l->guard;
+    struct authorizer *g = l->guard;
     struct pass *p;
 
     g->expires = 0;
@@ -182,7 +182,7 @@ void guard_rights_changed(struct loop *l)
             (!p->who || !rights_read_on(before, p->who)))
             news = PASS_READS_LESS;
         if ((before && before->user && !p->who) ||
-            (p->unchecked && guard_has_users(g))) {
+            (p->unchecked && authorize_has_users(g))) {
             news = PASS_ENDED;
             p->unchecked = false;
             p->created = 0; /* for good, also if the user is enabled again */
@@ -191,7 +191,7 @@ void guard_rights_changed(struct loop *l)
     }
 }
 
-static void thin_out(struct guard *g)
+static void thin_out(struct authorizer *g)
 {
     const struct node *n = g->l->node;
     unsigned most = MIN_OF((unsigned)STRANGERS_MAX, n->files.native / 2);
@@ -209,12 +209,12 @@ static void thin_out(struct guard *g)
     }
 }
 
-void guard_tick(struct loop *l)
+void authorize_tick(struct loop *l)
 {
-    struct guard *g = l->guard;
+    struct authorizer *g = l->guard;
 
     if (g->expires && g->expires <= node_wall_ms())
-        guard_rights_changed(l);
+        authorize_rights_changed(l);
     logins_tick(g);
     if (g->n_strangers)
         thin_out(g);
@@ -236,37 +236,39 @@ static void note_denial(const struct pass *p, enum lack lack, const char *what)
     audit_refused(p->guard->audit, &r, node_now());
 }
 
-enum status guard_deny(struct pass *p, enum lack lack, const char *what,
+enum status authorize_deny(struct pass *p, enum lack lack, const char *what,
                        const char **why)
 {
-    const struct guard *g = p->guard;
+    const struct authorizer *g = p->guard;
 
     if (!p->who && g->l->rights_unknown) {
         *why = "this node does not know the cluster's users yet";
         return STATUS_UNAVAILABLE;
     }
     note_denial(p, lack, what);
-    *why = p->who               ? lack_text(lack)
-           : !guard_has_users(g) ? "a cluster without users serves only its "
-                                   "own machines, and the certificate of admin"
-           : p->user[0]          ? "the user or its token is gone"
-           : p->certified[0]     ? "the certificate's user is not there, or "
-                                   "is disabled"
-                                 : "this cluster has users";
+    *why = p->who ? lack_text(lack)
+           : !authorize_has_users(g)
+               ? "a cluster without users serves only its "
+                 "own machines, and the certificate of admin"
+           : p->user[0]      ? "the user or its token is gone"
+           : p->certified[0] ? "the certificate's user is not there, or "
+                               "is disabled"
+                             : "this cluster has users";
     return p->who ? STATUS_DENIED : STATUS_UNAUTHENTICATED;
 }
 
-enum status guard_allows(struct pass *p, unsigned right, const char *what,
+enum status authorize_allows(struct pass *p, unsigned right, const char *what,
                          const char **why)
 {
     enum lack lack =
         p->who && right ? rights_lack(p->who, (enum right)right) : LACK_NOTHING;
 
-    return p->who && !lack ? STATUS_OK : guard_deny(p, lack, what, why);
+    return p->who && !lack ? STATUS_OK : authorize_deny(p, lack, what, why);
 }
 
-enum status guard_allows_join(struct pass *p, const struct join_ticket *ticket,
-                              const char **why)
+enum status authorize_allows_join(struct pass *p,
+                                  const struct join_ticket *ticket,
+                                  const char **why)
 {
     const struct access *a = rights_access(p->guard->l->rights);
     uint8_t digest[ACCESS_DIGEST_BYTES];
@@ -278,7 +280,7 @@ enum status guard_allows_join(struct pass *p, const struct join_ticket *ticket,
         if (secret_same(a->tickets[i].hash.data, digest) &&
             a->tickets[i].expires > node_wall_ms())
             return STATUS_OK;
-    st = guard_allows(p, RIGHT_ADMIN, "JOIN", why);
+    st = authorize_allows(p, RIGHT_ADMIN, "JOIN", why);
     if (st != STATUS_UNAUTHENTICATED)
         return st;
     /* It may be on its way here; the node asks again while it is invited. */
@@ -288,7 +290,7 @@ enum status guard_allows_join(struct pass *p, const struct join_ticket *ticket,
     return ticket->given ? STATUS_UNAVAILABLE : st;
 }
 
-uint64_t guard_keyspace(const struct loop *l, struct slice name)
+uint64_t authorize_keyspace(const struct loop *l, struct slice name)
 {
     const struct map_keyspace *k =
         l->shard ? map_keyspace_named(shard_map(l->shard), name) : NULL;
@@ -322,13 +324,16 @@ static enum status check(struct pass *p, const struct request *q,
     if (h && h->rights & RIGHT_ADMIN)
         return STATUS_OK;
     if (h)
-        lack = rights_lack_for(h, is_particular(h)
-                                      ? guard_keyspace(p->guard->l, q->keyspace)
-                                      : RIGHTS_NO_KEYSPACE, &q->operation);
-    return lack ? guard_deny(p, lack, name_of(&q->operation), why) : STATUS_OK;
+        lack = rights_lack_for(
+            h,
+            is_particular(h) ? authorize_keyspace(p->guard->l, q->keyspace)
+                             : RIGHTS_NO_KEYSPACE,
+            &q->operation);
+    return lack ? authorize_deny(p, lack, name_of(&q->operation), why)
+                : STATUS_OK;
 }
 
-void guard_own(struct loop *l, const struct request *q, instant now)
+void authorize_own(struct loop *l, const struct request *q, instant now)
 {
     const struct event e = {.type = EVENT_REQUEST, .now = now, .request = q};
 
@@ -343,19 +348,20 @@ static enum status send_limited(struct pass *p, const struct request *q,
     struct request limited = *q;
     enum status st;
 
-    rights_grants(p->who, guard_keyspace(p->guard->l, q->keyspace), &grants);
+    rights_grants(p->who, authorize_keyspace(p->guard->l, q->keyspace),
+                  &grants);
     eval_encode_limited(&q->operation, buf_slice(&grants), &value,
                         &limited.operation);
     st = operation_check(&limited.operation, why);
     if (st == STATUS_OK)
-        guard_own(p->guard->l, &limited, now);
+        authorize_own(p->guard->l, &limited, now);
     buf_release(&grants);
     buf_release(&value);
     return st;
 }
 
-enum status guard_request(struct pass *p, const struct request *q, instant now,
-                          const char **why)
+enum status authorize_request(struct pass *p, const struct request *q,
+                              instant now, const char **why)
 {
     enum status st = check(p, q, why);
 
@@ -364,25 +370,25 @@ enum status guard_request(struct pass *p, const struct request *q, instant now,
     if (q->operation.op == OP_EVAL && !eval_is_of_shelf(&q->operation) &&
         is_particular(p->who))
         return send_limited(p, q, now, why);
-    if (q->operation.op == OP_ACCESS && !guard_has_users(p->guard) &&
+    if (q->operation.op == OP_ACCESS && !authorize_has_users(p->guard) &&
         !login_takes_secret(&p->arrival)) { /* it would lock itself out */
         *why = logins_need_tls;
         return STATUS_DENIED;
     }
     if (operation_is(q->operation.op, KIND_ALONE))
         audit_asked(pass_name(p), p->from, q->from.id, &q->operation);
-    guard_own(p->guard->l, q, now);
+    authorize_own(p->guard->l, q, now);
     return STATUS_OK;
 }
 
-void guard_evaluated(struct pass *p, const struct operation_reply *r)
+void authorize_evaluated(struct pass *p, const struct operation_reply *r)
 {
     if (r->status == STATUS_OK && r->argument && p->who)
         note_denial(p, r->argument & USE_WRITE ? LACK_WRITE : LACK_READ,
                     "script");
 }
 
-void guard_changed(const struct pass *p, const struct effect *e)
+void authorize_changed(const struct pass *p, const struct effect *e)
 {
     audit_answered(pass_name(p), p->from, e->reply.to.id, e->reply.op,
                    &e->reply.reply.operation);
@@ -405,14 +411,15 @@ static void run_watch(struct loop *to, struct post *p)
                   .reply = {.status = STATUS_UNAVAILABLE}}};
 
     /* Loops get a map one after the other. */
-    if (x->particular && guard_keyspace(to, x->request.keyspace) != x->keyspace)
+    if (x->particular &&
+        authorize_keyspace(to, x->request.keyspace) != x->keyspace)
         doors_reply(to, &again);
     else
-        guard_own(to, &x->request, node_now());
+        authorize_own(to, &x->request, node_now());
     free(x);
 }
 
-enum status guard_watch(struct pass *p, const struct request *q,
+enum status authorize_watch(struct pass *p, const struct request *q,
                         struct loop *to, const char **why)
 {
     struct slice name = q->keyspace, value = q->operation.value;
@@ -424,7 +431,7 @@ enum status guard_watch(struct pass *p, const struct request *q,
     x = xcalloc(1, sizeof *x + name.size + value.size);
     x->post = (struct post){.run = run_watch, .bytes = name.size + value.size};
     x->request = *q;
-    x->keyspace = guard_keyspace(p->guard->l, name);
+    x->keyspace = authorize_keyspace(p->guard->l, name);
     x->particular = !(p->who->rights & RIGHT_READ);
     if (name.size)
         memcpy(x->bytes, name.data, name.size);

@@ -48,7 +48,7 @@ struct pass_events {
 struct pass {
     const struct holder *who; /* NULL: nothing is allowed */
     bool stranger;
-    struct guard *guard;
+    struct authorizer *guard;
     const struct pass_events *events;
     struct arrival arrival;
     char from[PASS_FROM_SIZE];
@@ -68,7 +68,7 @@ struct pass {
 
 TAILQ_HEAD(passes, pass);
 
-struct guard {
+struct authorizer {
     struct loop *l;
     struct audit *audit;   /* of all loops */
     struct logins *logins; /* NULL: nobody has tried yet */
@@ -78,13 +78,13 @@ struct guard {
 };
 
 /* For loop.guard; the main loop's first. */
-struct guard *guard_new(struct loop *l);
+struct authorizer *authorize_new(struct loop *l);
 /* As struct door has them; one door passes them on. */
-void guard_rights_changed(struct loop *l);
-void guard_tick(struct loop *l);
+void authorize_rights_changed(struct loop *l);
+void authorize_tick(struct loop *l);
 
 /* Has the cluster users? */
-static inline bool guard_has_users(const struct guard *g)
+static inline bool authorize_has_users(const struct authorizer *g)
 {
     return rights_access(g->l->rights)->guarded;
 }
@@ -112,31 +112,32 @@ struct slice pass_name(const struct pass *p);
  *   UNAVAILABLE      this node does not know the users yet */
 
 /* Is it no stranger; has it this right of the cluster, if that is not 0? */
-MUST_CHECK enum status guard_allows(struct pass *p, unsigned right,
+MUST_CHECK enum status authorize_allows(struct pass *p, unsigned right,
                                     const char *what, const char **why);
 /* Refuse it for this lack; or as a stranger, if it is one. */
-MUST_CHECK enum status guard_deny(struct pass *p, enum lack lack,
+MUST_CHECK enum status authorize_deny(struct pass *p, enum lack lack,
                                   const char *what, const char **why);
 /* May the node that this is, or that it has a ticket for, join? */
-MUST_CHECK enum status guard_allows_join(struct pass *p,
+MUST_CHECK enum status authorize_allows_join(struct pass *p,
                                          const struct join_ticket *ticket,
                                          const char **why);
 /* A keyspace as rights.h wants it. */
-uint64_t guard_keyspace(const struct loop *l, struct slice name);
+uint64_t authorize_keyspace(const struct loop *l, struct slice name);
 
 /* ---- requests: there is a shard ---- */
 
 /* If it is allowed, step it: the answer may have come on return. */
-MUST_CHECK enum status guard_request(struct pass *p, const struct request *q,
-                                     instant now, const char **why);
+MUST_CHECK enum status authorize_request(struct pass *p,
+                                         const struct request *q, instant now,
+                                         const char **why);
 /* The same for a watch, whose group is on the loop `to`. Copies. */
-MUST_CHECK enum status guard_watch(struct pass *p, const struct request *q,
+MUST_CHECK enum status authorize_watch(struct pass *p, const struct request *q,
                                    struct loop *to, const char **why);
 /* What the node asks by itself, as part of something that was allowed. */
-void guard_own(struct loop *l, const struct request *q, instant now);
+void authorize_own(struct loop *l, const struct request *q, instant now);
 /* The REPLY to a change of the cluster that `p` had asked for. */
-void guard_changed(const struct pass *p, const struct effect *e);
+void authorize_changed(const struct pass *p, const struct effect *e);
 /* The reply to an OP_EVAL: what the script was denied is audited. */
-void guard_evaluated(struct pass *p, const struct operation_reply *r);
+void authorize_evaluated(struct pass *p, const struct operation_reply *r);
 
 #endif

@@ -145,7 +145,7 @@ static void judge_machine(const struct vitals *v, struct health *h)
 
 static void judge_security(const struct vitals *v, struct health *h)
 {
-    const struct security_state *s = &v->security;
+    const struct certificates_state *s = &v->security;
     bool own = s->expiry.own <= s->expiry.authority;
     int64_t first = own ? s->expiry.own : s->expiry.authority;
     bool http = s->http_expiry && s->http_expiry < first;
@@ -158,7 +158,7 @@ static void judge_security(const struct vitals *v, struct health *h)
             "the %s's certificate has expired", whose);
         say(h->alarms[ALARM_CERTIFICATE_EXPIRING], "%s",
             h->alarms[ALARM_CERTIFICATE_EXPIRED]);
-    } else if (s->tls && left / DAY_SECONDS < SECURITY_WARN_DAYS) {
+    } else if (s->tls && left / DAY_SECONDS < CERTIFICATES_WARN_DAYS) {
         say(h->alarms[ALARM_CERTIFICATE_EXPIRING],
             "the %s's certificate ends within %" PRId64 " days", whose,
             left / DAY_SECONDS + 1);

@@ -28,7 +28,7 @@ struct attempt {
 };
 
 struct logins {
-    struct guard *guard;
+    struct authorizer *guard;
     uint8_t key[MAC_BYTES];
     TAILQ_HEAD(, attempt) attempts;
     unsigned n_attempts;
@@ -40,7 +40,7 @@ struct logins {
     struct throttle throttle;
 };
 
-static struct logins *logins_of(struct guard *g)
+static struct logins *logins_of(struct authorizer *g)
 {
     if (g->logins)
         return g->logins;
@@ -52,7 +52,7 @@ static struct logins *logins_of(struct guard *g)
 }
 
 /* NULL also if it is disabled. */
-static const struct access_user *user_of(const struct guard *g,
+static const struct access_user *user_of(const struct authorizer *g,
                                          struct slice name)
 {
     const struct access_user *u =
@@ -111,8 +111,8 @@ static enum status let_in(struct pass *p, const struct access_user *u,
 }
 
 /* A name that nobody has may be a password in the wrong place. */
-static enum status refuse(struct guard *g, const char *from, struct slice user,
-                          const char *lacks)
+static enum status refuse(struct authorizer *g, const char *from,
+                          struct slice user, const char *lacks)
 {
     const struct refusal r = {
         .kind = REFUSAL_LOGIN, .from = from, .what = "AUTH", .lacks = lacks,
@@ -187,7 +187,7 @@ static bool hash(struct logins *d, struct attempt *a)
                  user_of(d->guard, slice_str(a->user)));
     d->hashing.post.run = run_hashed;
     d->epoch = rights_access(l->rights)->epoch;
-    if (secrets_ask(l, &d->hashing) == STATUS_OK)
+    if (password_worker_ask(l, &d->hashing) == STATUS_OK)
         d->hashed = a;
     return d->hashed;
 }
@@ -211,7 +211,7 @@ static void go_on(struct logins *d)
     }
 }
 
-void logins_tick(struct guard *g)
+void logins_tick(struct authorizer *g)
 {
     if (g->logins)
         go_on(g->logins);
@@ -319,15 +319,15 @@ static const struct access_secret *token_of(const struct access_user *u,
 enum status logins_try(struct pass *p, struct slice user, struct slice secret,
                        const char **why)
 {
-    struct guard *g = p->guard;
+    struct authorizer *g = p->guard;
     const struct access_user *u = user_of(g, user);
     const struct access_secret *token = token_of(u, secret);
 
     assert(!p->attempt);
     *why = "";
-    if (!guard_has_users(g)) {
+    if (!authorize_has_users(g)) {
         p->unchecked = p->who;
-        return guard_allows(p, 0, "AUTH", why);
+        return authorize_allows(p, 0, "AUTH", why);
     }
     *why = logins_need_tls;
     if (!login_takes_secret(&p->arrival))

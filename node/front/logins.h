@@ -39,6 +39,6 @@ extern const char logins_wrong[], logins_need_tls[];
 /* It waits for none any more. */
 void logins_leave(struct pass *p);
 /* Every 100 ms. */
-void logins_tick(struct guard *g);
+void logins_tick(struct authorizer *g);
 
 #endif

@@ -19,26 +19,26 @@ enum {
 
 /* What a row had been counted with. */
 struct host_charge {
-    struct desk_row *row;
+    struct overlay_row *row;
     uint64_t command;
     uint32_t held;
 };
 
-static bool is_over(const struct host *h)
+static bool is_over(const struct apply_host *h)
 {
-    return h->sum.work > HOST_WORK_MAX ||
-           h->sum.bytes > (h->trial ? TRIAL_BYTES : HOST_BYTES_MAX);
+    return h->sum.work > APPLY_HOST_WORK_MAX ||
+           h->sum.bytes > (h->trial ? TRIAL_BYTES : APPLY_HOST_BYTES_MAX);
 }
 
 /* A key or page is looked at, for the first time or again. */
-static enum status count_look(struct host *h)
+static enum status count_look(struct apply_host *h)
 {
     h->sum.work += ++h->sum.looks % WORK_LOOKS == 0;
     return is_over(h) ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
 /* So much of a record is read or written; a command holds it once. */
-static inline enum status charge(struct host *h, struct desk_row *row,
+static inline enum status charge(struct apply_host *h, struct overlay_row *row,
                                  size_t size)
 {
     struct host_charge *was;
@@ -57,7 +57,7 @@ static inline enum status charge(struct host *h, struct desk_row *row,
 }
 
 /* A call that runs again is counted as if for the first time. */
-static void uncharge(struct host *h)
+static void uncharge(struct apply_host *h)
 {
     while (h->charges.size) {
         const struct host_charge *was =
@@ -77,21 +77,21 @@ static bool is_refused(const struct call *c)
 
 /* A key's record as a call finds it. */
 struct found {
-    struct desk_row *row;
+    struct overlay_row *row;
     struct slice key;                /* the user's, in the row */
     struct held held;                /* also what has expired: */
     bool expired;
     struct layout_collection holds;  /* of a string: zero */
 };
 
-static struct slice user_key(const struct desk_row *row)
+static struct slice user_key(const struct overlay_row *row)
 {
     return slice_of(row->key.data + LAYOUT_DATA_PREFIX_BYTES,
                     row->key.size - LAYOUT_DATA_PREFIX_BYTES);
 }
 
-static enum status key_row(struct host *h, struct slice key,
-                           struct desk_row **out)
+static enum status key_row(struct apply_host *h, struct slice key,
+                           struct overlay_row **out)
 {
     const struct doing *d = h->doing;
 
@@ -102,23 +102,23 @@ static enum status key_row(struct host *h, struct slice key,
             return machine_elsewhere(d->m, d->keyspace, key);
         buf_clear(&h->key);
         layout_data_key_append(&h->key, d->keyspace, key);
-        h->last = desk_row(h->desk, buf_slice(&h->key));
+        h->last = overlay_row(h->overlay, buf_slice(&h->key));
     }
     *out = h->last;
     return STATUS_OK;
 }
 
 /* With `want` bytes of a string and not one more, whatever is known. */
-static enum status look(struct host *h, struct desk_row *row, uint32_t want,
-                        uint64_t clock_ms, struct found *out)
+static enum status look(struct apply_host *h, struct overlay_row *row,
+                        uint32_t want, uint64_t clock_ms, struct found *out)
 {
-    struct desk_record r;
+    struct overlay_record r;
     struct layout_value v;
     enum status st;
 
     *out = (struct found){.row = row, .key = user_key(row)};
     want = MIN_OF(want, (uint32_t)VALUE_BYTES_MAX);
-    st = desk_read(h->desk, row, HEADER + want, &r);
+    st = overlay_read(h->overlay, row, HEADER + want, &r);
     if (st != STATUS_OK || !r.present)
         return st;
     if (layout_value_parse(r.bytes, &v) != STATUS_OK ||
@@ -131,7 +131,7 @@ static enum status look(struct host *h, struct desk_row *row, uint32_t want,
         .deadline = r.moved ? r.deadline : v.expire_at_ms,
         .size = r.size - HEADER, .body = v.bytes};
     /* A script's time may be behind the group's: only for what it wrote. */
-    if (!desk_is_fresh(h->desk, row))
+    if (!overlay_is_fresh(h->overlay, row))
         clock_ms = h->doing->s->clock_ms;
     out->expired = !machine_live(out->held.deadline, clock_ms);
     return STATUS_OK;
@@ -141,9 +141,9 @@ static enum status look(struct host *h, struct desk_row *row, uint32_t want,
 static enum status find(struct call *c, struct slice key, uint32_t want,
                         struct found *out)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
     uint32_t first = MIN_OF(want, (uint32_t)FETCH_SMALL_BYTES - HEADER);
-    struct desk_row *row = NULL;
+    struct overlay_row *row = NULL;
     enum status st = is_refused(c) ? c->stop : count_look(h);
 
     if (st == STATUS_OK)
@@ -181,10 +181,10 @@ static enum status read_key(struct call *c, struct slice key, uint32_t want,
     return st;
 }
 
-enum status host_header(struct host *h, struct slice key, uint64_t *version,
-                        uint64_t *deadline)
+enum status apply_host_header(struct apply_host *h, struct slice key,
+                              uint64_t *version, uint64_t *deadline)
 {
-    struct desk_row *row = NULL;
+    struct overlay_row *row = NULL;
     struct found f = {0};
     enum status st;
 
@@ -200,7 +200,7 @@ enum status host_header(struct host *h, struct slice key, uint64_t *version,
 /* ---- what a write means ---- */
 
 /* A copy that stays until the step is over. */
-static struct piece tell(struct host *h, struct slice bytes)
+static struct piece tell(struct apply_host *h, struct slice bytes)
 {
     struct buf *out = &h->doing->s->out;
     struct piece p = {.where = PIECE_OUT, .size = (uint32_t)bytes.size,
@@ -212,7 +212,7 @@ static struct piece tell(struct host *h, struct slice bytes)
 }
 
 /* What the key holds, for a change that has to list it. */
-static enum status before(struct host *h, const struct found *f,
+static enum status before(struct apply_host *h, const struct found *f,
                           struct current *out)
 {
     struct found whole;
@@ -222,7 +222,7 @@ static enum status before(struct host *h, const struct found *f,
                             .v.type = f->held.type};
     if (!h->doing->s->previous || !out->present || f->held.type ||
         out->size > WATCH_PREVIOUS_BYTES_MAX ||
-        h->sum.previous > HOST_PREVIOUS_BYTES)
+        h->sum.previous > APPLY_HOST_PREVIOUS_BYTES)
         return STATUS_OK;
     st = look(h, f->row, out->size, 0, &whole);
     if (st != STATUS_OK)
@@ -232,7 +232,8 @@ static enum status before(struct host *h, const struct found *f,
     return STATUS_OK;
 }
 
-static void count(struct host *h, struct slice key, const struct held *held,
+static void count(struct apply_host *h, struct slice key,
+                  const struct held *held,
                   const struct layout_collection *holds, int sign)
 {
     uint64_t weight = held->type ? holds->bytes : held->size;
@@ -242,21 +243,22 @@ static void count(struct host *h, struct slice key, const struct held *held,
     h->sum.wrote = true;
 }
 
-/* A change of this call, which has no deed yet. */
-static void list(struct host *h, struct desk_row *row, enum change_kind kind,
-                 uint8_t type, struct piece value, const struct current *old)
+/* A change of this call, which has no key event yet. */
+static void list(struct apply_host *h, struct overlay_row *row,
+                 enum change_kind kind, uint8_t type, struct piece value,
+                 const struct current *old)
 {
     struct made_change *c =
         machine_change(h->doing, kind, user_key(row), value, old);
 
-    c->deed = DEED_NONE;
+    c->key_event = KEY_EVENT_NONE;
     c->type = type;
     row->note.changed = h->call;
     row->note.change = h->doing->s->n_made - 1;
 }
 
 /* The key's record goes, but not its tree. */
-static enum status take_away(struct host *h, struct found *f,
+static enum status take_away(struct apply_host *h, struct found *f,
                              enum change_kind kind)
 {
     struct current old;
@@ -266,7 +268,7 @@ static enum status take_away(struct host *h, struct found *f,
         return st;
     count(h, f->key, &f->held, &f->holds, -1);
     machine_due_move(h->doing, f->key, f->held.deadline, 0);
-    desk_remove(h->desk, f->row);
+    overlay_remove(h->overlay, f->row);
     list(h, f->row, kind, 0, (struct piece){0}, &old);
     return STATUS_OK;
 }
@@ -274,7 +276,7 @@ static enum status take_away(struct host *h, struct found *f,
 /* Find a key that is about to change: what has expired goes first. */
 static enum status clear(struct call *c, struct slice key, struct found *out)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
     struct machine_step *s = h->doing->s;
     enum status st = find(c, key, 0, out);
 
@@ -283,15 +285,15 @@ static enum status clear(struct call *c, struct slice key, struct found *out)
     st = take_away(h, out, CHANGE_EXPIRE);
     if (st != STATUS_OK)
         return st;
-    s->made[s->n_made - 1].deed = DEED_EXPIRED;
-    out->row->note.change = UINT32_MAX; /* not this call's deed */
+    s->made[s->n_made - 1].key_event = KEY_EVENT_EXPIRED;
+    out->row->note.change = UINT32_MAX; /* not this call's key event */
     machine_bury(h->doing, &out->holds);
     *out = (struct found){.row = out->row, .key = out->key};
     return STATUS_OK;
 }
 
 /* The key that was found gets what `to` says. */
-static enum status put(struct host *h, const struct found *f,
+static enum status put(struct apply_host *h, const struct found *f,
                        const struct held *to)
 {
     const struct layout_value v = {.type = to->type, .flags = to->flags,
@@ -323,7 +325,7 @@ static enum status put(struct host *h, const struct found *f,
         value = tell(h, to->body);
         h->sum.bytes += to->body.size;
     }
-    at = desk_write(h->desk, f->row, HEADER + to->body.size, 0);
+    at = overlay_write(h->overlay, f->row, HEADER + to->body.size, 0);
     if (to->body.size) /* it may be the body that is there */
         memmove(at + HEADER, to->body.data, to->body.size);
     layout_value_header(at, &v);
@@ -334,7 +336,7 @@ static enum status put(struct host *h, const struct found *f,
 static enum status write_key(struct call *c, struct slice key,
                              const struct held *given)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
     uint64_t ttl = machine_default_ttl(h->doing->m, h->doing->keyspace);
     struct held to = *given;
     struct found f;
@@ -352,7 +354,7 @@ static enum status write_key(struct call *c, struct slice key,
 
 static enum status remove_key(struct call *c, struct slice key)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
     struct found f;
     enum status st = clear(c, key, &f);
 
@@ -366,15 +368,16 @@ static enum status remove_key(struct call *c, struct slice key)
 static enum status expire_key(struct call *c, struct slice key,
                               uint64_t deadline)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
     struct found f;
     enum status st = find(c, key, FETCH_SMALL_BYTES - HEADER, &f);
 
     if (st != STATUS_OK || !is_there(&f) || deadline == f.held.deadline)
         return st;
     if (f.held.body.size == f.held.size)
-        desk_write(h->desk, f.row, HEADER + f.held.size, HEADER + f.held.size);
-    desk_move_deadline(h->desk, f.row, deadline);
+        overlay_write(h->overlay, f.row, HEADER + f.held.size,
+                      HEADER + f.held.size);
+    overlay_move_deadline(h->overlay, f.row, deadline);
     machine_due_move(h->doing, f.key, f.held.deadline, deadline);
     h->sum.wrote = true;
     return STATUS_OK;
@@ -383,7 +386,7 @@ static enum status expire_key(struct call *c, struct slice key,
 static enum status rename_key(struct call *c, struct slice from_key,
                               struct slice to_key)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
     struct found from, to;
     enum status st = find(c, from_key, HELD_WHOLE, &from);
 
@@ -401,28 +404,29 @@ static enum status rename_key(struct call *c, struct slice from_key,
     return st == STATUS_OK ? put(h, &to, &from.held) : st;
 }
 
-/* A change tells two deeds; any other one is a change of its own kind. */
-static void tell_deed(struct call *c, struct slice key, enum deed deed)
+/* A change tells two key events; any other one is a change of its own kind. */
+static void tell_key_event(struct call *c, struct slice key,
+                           enum key_event key_event)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
     struct machine_step *s = h->doing->s;
     struct made_change *made = NULL;
-    struct desk_row *row;
+    struct overlay_row *row;
     struct found f;
 
     if (key_row(h, key, &row) != STATUS_OK)
         return;
     if (row->note.changed == h->call && row->note.change < s->n_made)
         made = &s->made[row->note.change];
-    if (made && !made->deed) {
-        made->deed = (uint8_t)deed;
-        if (deed == DEED_EXPIRED && made->kind == CHANGE_DELETE)
+    if (made && !made->key_event) {
+        made->key_event = (uint8_t)key_event;
+        if (key_event == KEY_EVENT_EXPIRED && made->kind == CHANGE_DELETE)
             made->kind = CHANGE_EXPIRE;
     } else if (made && !made->then) {
-        made->then = (uint8_t)deed;
+        made->then = (uint8_t)key_event;
     } else {
         call_stop(c, look(h, row, 0, c->clock_ms, &f));
-        machine_deed(h->doing, user_key(row), f.held.type, deed);
+        machine_key_event(h->doing, user_key(row), f.held.type, key_event);
     }
 }
 
@@ -430,22 +434,22 @@ static void tell_deed(struct call *c, struct slice key, enum deed deed)
 
 static enum status plant(struct call *c, struct slice key, uint64_t *tree)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
 
     *tree = machine_plant(h->doing, key);
     return *tree ? STATUS_OK : STATUS_OVERFLOW;
 }
 
 static inline enum status page_row(struct call *c, uint64_t tree, uint32_t page,
-                                   struct desk_row **out)
+                                   struct overlay_row **out)
 {
-    struct host *h = c->on;
+    struct apply_host *h = c->on;
 
     if (is_refused(c))
         return c->stop;
     if (count_look(h) != STATUS_OK)
         return STATUS_TOO_LARGE;
-    *out = desk_page_row(h->desk, h->doing->keyspace, tree, page);
+    *out = overlay_page_row(h->overlay, h->doing->keyspace, tree, page);
     if ((*out)->note.call == h->call)
         return STATUS_OK;
     (*out)->note.call = h->call;
@@ -458,13 +462,13 @@ static inline enum status page_row(struct call *c, uint64_t tree, uint32_t page,
 static enum status read_page(struct call *c, uint64_t tree, uint32_t page,
                              struct slice *out)
 {
-    struct host *h = c->on;
-    struct desk_record r;
-    struct desk_row *row;
+    struct apply_host *h = c->on;
+    struct overlay_record r;
+    struct overlay_row *row;
     enum status st = page_row(c, tree, page, &row);
 
     if (st == STATUS_OK)
-        st = desk_read(h->desk, row, VIEW_WHOLE, &r);
+        st = overlay_read(h->overlay, row, VIEW_WHOLE, &r);
     if (st == STATUS_INCOMPLETE && PLANTED(PAGE_BY_CHANCE) && h->pages > 2)
         st = STATUS_BUSY; /* as if only what has to be fetched counted */
     if (st != STATUS_OK)
@@ -476,7 +480,7 @@ static enum status read_page(struct call *c, uint64_t tree, uint32_t page,
 /* The row of a page that is about to get `size` bytes. */
 static inline enum status row_to_write(struct call *c, uint64_t tree,
                                        uint32_t page, size_t size,
-                                       struct desk_row **out)
+                                       struct overlay_row **out)
 {
     enum status st =
         c->stop != STATUS_OK ? c->stop : page_row(c, tree, page, out);
@@ -490,54 +494,57 @@ static inline enum status row_to_write(struct call *c, uint64_t tree,
 static enum status write_page(struct call *c, uint64_t tree, uint32_t page,
                               size_t size, size_t kept, uint8_t **at)
 {
-    struct host *h = c->on;
-    struct desk_row *row = NULL;
+    struct apply_host *h = c->on;
+    struct overlay_row *row = NULL;
     enum status st = row_to_write(c, tree, page, size, &row);
 
-    *at = st == STATUS_OK ? desk_write(h->desk, row, size, kept) : NULL;
+    *at = st == STATUS_OK ? overlay_write(h->overlay, row, size, kept) : NULL;
     return st == STATUS_OK && !*at ? STATUS_CORRUPT : st;
 }
 
 static enum status patch_page(struct call *c, uint64_t tree, uint32_t page,
                               size_t size, size_t offset, uint8_t **at)
 {
-    struct host *h = c->on;
-    struct desk_row *row = NULL;
+    struct apply_host *h = c->on;
+    struct overlay_row *row = NULL;
     enum status st = row_to_write(c, tree, page, size, &row);
 
-    *at = st == STATUS_OK ? desk_patch(h->desk, row, size, offset) : NULL;
+    *at = st == STATUS_OK ? overlay_patch(h->overlay, row, size, offset) : NULL;
     return st == STATUS_OK && !*at ? STATUS_CORRUPT : st;
 }
 
 static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
 {
-    struct host *h = c->on;
-    struct desk_row *row;
+    struct apply_host *h = c->on;
+    struct overlay_row *row;
     enum status st =
         c->stop != STATUS_OK ? c->stop : page_row(c, tree, page, &row);
 
     if (st == STATUS_OK)
-        desk_remove(h->desk, row);
+        overlay_remove(h->overlay, row);
     return st;
 }
 
 /* ---- calls ---- */
 
-struct host_mark host_mark(struct host *h)
+struct apply_host_mark apply_host_mark(struct apply_host *h)
 {
     const struct machine_step *s = h->doing->s;
 
-    return (struct host_mark){desk_mark(h->desk), s->set.records.size,
-                              s->out.size,        s->set.count,
-                              s->n_made,          h->doing->m->trees,
-                              h->sum};
+    return (struct apply_host_mark){overlay_mark(h->overlay),
+                                    s->set.records.size,
+                                    s->out.size,
+                                    s->set.count,
+                                    s->n_made,
+                                    h->doing->m->trees,
+                                    h->sum};
 }
 
-void host_take_back(struct host *h, const struct host_mark *m)
+void apply_host_take_back(struct apply_host *h, const struct apply_host_mark *m)
 {
     struct machine_step *s = h->doing->s;
 
-    desk_take_back(h->desk, m->desk);
+    overlay_take_back(h->overlay, m->overlay);
     s->set.records.size = m->records;
     s->set.count = m->count;
     s->out.size = m->out;
@@ -547,7 +554,7 @@ void host_take_back(struct host *h, const struct host_mark *m)
 }
 
 struct owning {
-    const struct host *h;
+    const struct apply_host *h;
     const struct call_words *w;
     enum status status;
 };
@@ -563,16 +570,16 @@ static bool owns(void *arg, uint32_t place, unsigned use)
     return o->status == STATUS_OK;
 }
 
-enum status host_run(struct host *h, const struct call_words *w,
+enum status apply_host_run(struct apply_host *h, const struct call_words *w,
                      uint32_t chance, uint64_t clock_ms, struct buf *out)
 {
     static const struct call_host host = {
         read_key, write_key, remove_key, expire_key,  rename_key,
-        plant,    read_page, write_page, remove_page, tell_deed,
+        plant,    read_page, write_page, remove_page, tell_key_event,
         patch_page};
-    const struct host_mark mark = host_mark(h);
+    const struct apply_host_mark mark = apply_host_mark(h);
     struct owning all = {h, w, STATUS_OK};
-    struct host_sum done;
+    struct apply_host_sum done;
     enum status st;
 
     /* Also those that it would not come to: it must not depend on the data. */
@@ -587,11 +594,11 @@ enum status host_run(struct host *h, const struct call_words *w,
     h->sum.work += w->kind->number == CALL_LCS ? WORK_OF_LCS : 0;
     st = call_run(&host, h, w, chance, clock_ms, out);
     if (st == STATUS_OK && !h->trial) {
-        desk_keep(h->desk, mark.desk);
+        overlay_keep(h->overlay, mark.overlay);
         return st;
     }
     done = h->sum;
-    host_take_back(h, &mark);
+    apply_host_take_back(h, &mark);
     if (st == STATUS_INCOMPLETE || h->trial) {
         uncharge(h);
     } else {

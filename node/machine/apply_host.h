@@ -1,7 +1,7 @@
 /* apply_host.h - what calls run on when an entry is applied (calls/call.h); for
  * machine_call.c.
  *
- * Records are the desk's (overlay.h). All else that a write means is done
+ * Records are the overlay's (overlay.h). All else that a write means is done
  * here: the index of deadlines, trees that are planted, renamed and buried,
  * what a keyspace grows by, changes for watches. All of it can be taken back.
  *
@@ -16,53 +16,57 @@
 #include "node/machine/overlay.h"
 
 enum {
-    HOST_WORK_MAX = 131072,       /* of a command; beyond it: TOO_LARGE */
-    HOST_BYTES_MAX = 128 << 20,   /* ... of records and old and new values */
-    HOST_ENTRY_WORK = 65536,      /* behind so much of an entry: BUSY */
-    HOST_ENTRY_BYTES = 64 << 20,
-    HOST_PREVIOUS_BYTES = 32 << 20, /* of old values that an entry lists */
+    APPLY_HOST_WORK_MAX = 131072,       /* of a command; beyond it: TOO_LARGE */
+    APPLY_HOST_BYTES_MAX = 128 << 20,   /* ... of records and old and new
+                                           values */
+    APPLY_HOST_ENTRY_WORK = 65536,      /* behind so much of an entry: BUSY */
+    APPLY_HOST_ENTRY_BYTES = 64 << 20,
+    APPLY_HOST_PREVIOUS_BYTES = 32 << 20, /* of old values that an entry
+                                             lists */
 };
 
 /* What a command has done so far. */
-struct host_sum {
+struct apply_host_sum {
     uint64_t work, bytes, looks;
     uint64_t previous;   /* bytes of old values, in its entry */
     int64_t keys, weight; /* that its keyspace grows by */
     bool wrote;
 };
 
-struct host {
-    struct desk *desk;
+struct apply_host {
+    struct overlay *overlay;
     struct doing *doing;
     struct slice route;      /* the command's own key */
-    struct host_sum sum;
+    struct apply_host_sum sum;
     bool trial;              /* only to learn what is missing: little is read */
     uint64_t command, call;  /* numbers that never return */
     uint32_t pages;          /* of this call */
-    struct desk_row *last;   /* the user's key that it used last */
+    struct overlay_row *last;   /* the user's key that it used last */
     struct buf key, charges;
 };
 
 /* Where a command stands. */
-struct host_mark {
-    size_t desk, records, out;
+struct apply_host_mark {
+    size_t overlay, records, out;
     uint32_t count;
     unsigned n_made;
     uint64_t trees;
-    struct host_sum sum;
+    struct apply_host_sum sum;
 };
 
-struct host_mark host_mark(struct host *h);
-void host_take_back(struct host *h, const struct host_mark *m);
+struct apply_host_mark apply_host_mark(struct apply_host *h);
+void apply_host_take_back(struct apply_host *h,
+                          const struct apply_host_mark *m);
 
 /* Execute a call as call_run() does, behind a mark of its own. What does not
  * end OK is taken back; but its work counts, unless it is INCOMPLETE. */
-MUST_CHECK enum status host_run(struct host *h, const struct call_words *w,
-                                uint32_t chance, uint64_t clock_ms,
-                                struct buf *out);
+MUST_CHECK enum status apply_host_run(struct apply_host *h,
+                                      const struct call_words *w,
+                                      uint32_t chance, uint64_t clock_ms,
+                                      struct buf *out);
 /* A key's version and deadline by the group's clock; absent: 0 and 0. OK, or as
  * a call would stop. */
-MUST_CHECK enum status host_header(struct host *h, struct slice key,
+MUST_CHECK enum status apply_host_header(struct apply_host *h, struct slice key,
                                    uint64_t *version, uint64_t *deadline);
 
 #endif

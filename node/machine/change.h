@@ -25,7 +25,8 @@ struct change {
     struct slice value;    /* of PUT: the user's bytes, if it is a string */
     struct slice previous; /* the user's bytes, with WATCH_HAD_PREVIOUS */
     uint64_t version;
-    uint8_t deed, then;    /* enum deed: what was done, and then; or none */
+    uint8_t key_event, then;    /* enum key_event: what was done, and then; or
+                                   none */
     uint8_t type;          /* enum layout_type: what the key holds now */
 };
 

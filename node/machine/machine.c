@@ -495,12 +495,15 @@ struct made_change *machine_change(struct doing *d, enum change_kind kind,
         s->made = xrealloc(s->made, s->cap_made * sizeof *s->made);
     }
     c = &s->made[s->n_made++];
-    *c = (struct made_change){.kind = kind, .keyspace = d->keyspace,
-                              .key = key, .value = value,
+    *c = (struct made_change){.kind = kind,
+                              .keyspace = d->keyspace,
+                              .key = key,
+                              .value = value,
                               .version = d->version,
-                              .deed = kind == CHANGE_PUT      ? DEED_SET
-                                      : kind == CHANGE_DELETE ? DEED_DEL
-                                                              : DEED_EXPIRED};
+                              .key_event = kind == CHANGE_PUT ? KEY_EVENT_SET
+                                           : kind == CHANGE_DELETE
+                                               ? KEY_EVENT_DEL
+                                               : KEY_EVENT_EXPIRED};
     if (!s->previous || !before)
         return c; /* nobody asks; what is known of it by chance is not told */
     if (!before->present) {
@@ -515,13 +518,13 @@ struct made_change *machine_change(struct doing *d, enum change_kind kind,
     return c;
 }
 
-void machine_deed(struct doing *d, struct slice key, uint8_t type,
-                  enum deed deed)
+void machine_key_event(struct doing *d, struct slice key, uint8_t type,
+                  enum key_event key_event)
 {
     struct made_change *c =
         machine_change(d, CHANGE_DEED, key, (struct piece){0}, NULL);
 
-    c->deed = (uint8_t)deed;
+    c->key_event = (uint8_t)key_event;
     c->type = type;
 }
 
@@ -543,7 +546,7 @@ const struct change *machine_changes(struct machine_step *s, unsigned *n)
             .value = machine_bytes(s, c->value),
             .previous = machine_bytes(s, c->previous),
             .version = c->version,
-            .deed = c->deed,
+            .key_event = c->key_event,
             .then = c->then,
             .type = c->type,
         };

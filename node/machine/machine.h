@@ -109,7 +109,7 @@ struct made_change {
     struct slice key;
     struct piece value, previous;
     uint64_t version;
-    uint8_t deed, then, type;
+    uint8_t key_event, then, type;
 };
 
 /* A row as it was before the transaction that is being executed. */

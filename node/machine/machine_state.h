@@ -60,14 +60,14 @@ void machine_put_value(struct doing *d, struct slice key, struct view_row *row,
 void machine_remove(struct doing *d, struct slice key, struct view_row *row,
                     uint64_t old_deadline);
 /* List a change. `before`: what was there; looked at only by an entry that
- * lists it. Its deed is set, del or expired, unless the caller makes it another
- * before the next change. */
+ * lists it. Its key event is set, del or expired, unless the caller makes it
+ * another before the next change. */
 struct made_change *machine_change(struct doing *d, enum change_kind kind,
                                    struct slice key, struct piece value,
                                    const struct current *before);
-/* List a deed that has changed no value. */
-void machine_deed(struct doing *d, struct slice key, uint8_t type,
-                  enum deed deed);
+/* List a key event that has changed no value. */
+void machine_key_event(struct doing *d, struct slice key, uint8_t type,
+                  enum key_event key_event);
 /* The same as machine_put() with the type and the whole value that `from` has;
  * `value` is nothing for a collection. */
 void machine_put_same(struct doing *d, struct slice key, struct view_row *row,

@@ -21,8 +21,8 @@ enum {
 
 /* An edit as it was. */
 struct undo {
-    struct desk_row *row;
-    struct desk_edit edit;
+    struct overlay_row *row;
+    struct overlay_edit edit;
     uint64_t saved;
     bool owns;    /* its bytes; else only the deadline changed, or */
     bool patched; /* ... the four at `offset`, which were `word` */
@@ -34,7 +34,7 @@ struct slot {
     uint32_t row; /* its place among all, from 1; 0: none */
 };
 
-struct desk {
+struct overlay {
     uint64_t seed;
     struct peek peek;
     struct arena memory;     /* rows and their keys */
@@ -52,9 +52,9 @@ struct desk {
     struct buf missing, missing_keys, missing_wants;
 };
 
-struct desk *desk_new(uint64_t seed, const struct peek *peek)
+struct overlay *overlay_new(uint64_t seed, const struct peek *peek)
 {
-    struct desk *d = xcalloc(1, sizeof *d);
+    struct overlay *d = xcalloc(1, sizeof *d);
 
     d->seed = seed;
     d->peek = *peek;
@@ -75,25 +75,25 @@ static void give_back(uint8_t *data)
         blob_unref(blob_of(data));
 }
 
-static struct desk_row *row_at(const struct desk *d, size_t i)
+static struct overlay_row *row_at(const struct overlay *d, size_t i)
 {
-    return ((struct desk_row **)(void *)d->rows.data)[i];
+    return ((struct overlay_row **)(void *)d->rows.data)[i];
 }
 
-static void forget_missing(struct desk *d)
+static void forget_missing(struct overlay *d)
 {
-    struct desk_row **rows = (void *)d->missing.data;
+    struct overlay_row **rows = (void *)d->missing.data;
 
-    for (size_t i = 0; i < d->missing.size / sizeof(struct desk_row *); i++)
+    for (size_t i = 0; i < d->missing.size / sizeof(struct overlay_row *); i++)
         rows[i]->missing = 0;
     buf_clear(&d->missing);
 }
 
-void desk_lighten(struct desk *d)
+void overlay_lighten(struct overlay *d)
 {
     if (d->light || !d->n)
         return;
-    desk_end(d);
+    overlay_end(d);
     for (size_t i = 0; i < d->n; i++) /* they wait for memory together */
         memory_prefetch_line(blob_of(row_at(d, i)->below.data));
     for (size_t i = 0; i < d->n; i++) {
@@ -116,20 +116,20 @@ void desk_lighten(struct desk *d)
     d->light = true;
 }
 
-void desk_clear(struct desk *d)
+void overlay_clear(struct overlay *d)
 {
-    desk_lighten(d);
+    overlay_lighten(d);
     arena_release(&d->memory);
     arena_init(&d->memory, NULL, 0, SIZE_MAX);
     d->n = d->followed = 0;
     d->light = false;
 }
 
-void desk_free(struct desk *d)
+void overlay_free(struct overlay *d)
 {
     if (!d)
         return;
-    desk_clear(d);
+    overlay_clear(d);
     buf_release(&d->undo);
     buf_release(&d->rows);
     buf_release(&d->keys);
@@ -142,14 +142,14 @@ void desk_free(struct desk *d)
     free(d);
 }
 
-size_t desk_bytes(const struct desk *d)
+size_t overlay_bytes(const struct overlay *d)
 {
     return d->bytes + d->memory.bytes;
 }
 
 /* ---- rows ---- */
 
-static void grow(struct desk *d)
+static void grow(struct overlay *d)
 {
     struct slot *old = d->table;
     size_t slots = d->slots;
@@ -167,14 +167,14 @@ static void grow(struct desk *d)
     free(old);
 }
 
-static struct desk_row *add(struct desk *d, struct slot *at, uint32_t hash,
-                            struct slice key)
+static struct overlay_row *add(struct overlay *d, struct slot *at,
+                               uint32_t hash, struct slice key)
 {
-    struct desk_row *row = arena_alloc(&d->memory, sizeof *row + key.size);
+    struct overlay_row *row = arena_alloc(&d->memory, sizeof *row + key.size);
 
-    *row = (struct desk_row){.key = slice_of(row + 1, key.size)};
+    *row = (struct overlay_row){.key = slice_of(row + 1, key.size)};
     memcpy(row + 1, key.data, key.size);
-    buf_append(&d->rows, &row, sizeof(struct desk_row *));
+    buf_append(&d->rows, &row, sizeof(struct overlay_row *));
     *at = (struct slot){hash, (uint32_t)++d->n};
     if (d->n * 2 > d->slots)
         grow(d);
@@ -182,13 +182,13 @@ static struct desk_row *add(struct desk *d, struct slot *at, uint32_t hash,
 }
 
 /* Inlined, so that a page's key is compared as numbers are. */
-static inline __attribute__((always_inline)) struct desk_row *
-row_of(struct desk *d, uint32_t hash, struct slice key)
+static inline __attribute__((always_inline)) struct overlay_row *
+row_of(struct overlay *d, uint32_t hash, struct slice key)
 {
     assert(!d->light);
     for (size_t i = hash;; i++) {
         struct slot *at = &d->table[i & (d->slots - 1)];
-        struct desk_row *row;
+        struct overlay_row *row;
         if (!at->row)
             return add(d, at, hash, key);
         if (at->hash != hash)
@@ -199,8 +199,8 @@ row_of(struct desk *d, uint32_t hash, struct slice key)
     }
 }
 
-struct desk_row *desk_page_row(struct desk *d, uint32_t keyspace, uint64_t tree,
-                               uint32_t page)
+struct overlay_row *overlay_page_row(struct overlay *d, uint32_t keyspace,
+                                     uint64_t tree, uint32_t page)
 {
     uint8_t key[LAYOUT_PAGE_KEY_BYTES];
 
@@ -208,29 +208,30 @@ struct desk_row *desk_page_row(struct desk *d, uint32_t keyspace, uint64_t tree,
                   layout_page_key(key, keyspace, tree, page));
 }
 
-struct desk_row *desk_row(struct desk *d, struct slice key)
+struct overlay_row *overlay_row(struct overlay *d, struct slice key)
 {
     if (layout_is_page_key(key))
-        return desk_page_row(d, get_be32(key.data + 1), get_be64(key.data + 5),
-                             get_be32(key.data + 13));
+        return overlay_page_row(d, get_be32(key.data + 1),
+                                get_be64(key.data + 5),
+                                get_be32(key.data + 13));
     return row_of(
         d, (uint32_t)XXH3_64bits_withSeed(key.data, key.size, d->seed), key);
 }
 
-static bool is_users(const struct desk_row *row)
+static bool is_users(const struct overlay_row *row)
 {
     return row->key.data[0] == LAYOUT_DATA;
 }
 
 /* These bytes may still be lent. */
-static void spend(struct desk *d, uint8_t *data, size_t room)
+static void spend(struct overlay *d, uint8_t *data, size_t room)
 {
     if (data)
         buf_append(&d->spent, &data, sizeof data);
     d->bytes -= room;
 }
 
-static void free_spent(struct desk *d)
+static void free_spent(struct overlay *d)
 {
     uint8_t **v = (void *)d->spent.data;
 
@@ -239,7 +240,7 @@ static void free_spent(struct desk *d)
     buf_clear(&d->spent);
 }
 
-static void drop_edit(struct desk *d, const struct desk_edit *e)
+static void drop_edit(struct overlay *d, const struct overlay_edit *e)
 {
     give_back(e->data);
     d->bytes -= e->room;
@@ -248,7 +249,7 @@ static void drop_edit(struct desk *d, const struct desk_edit *e)
 /* ---- below ---- */
 
 /* How much of a record that begins so has to be known for `want`. */
-static size_t needed(const struct desk_row *row, const uint8_t *begins,
+static size_t needed(const struct overlay_row *row, const uint8_t *begins,
                      size_t size, uint32_t want)
 {
     return is_users(row) && begins[0] == LAYOUT_VALUE_FORMAT
@@ -256,30 +257,31 @@ static size_t needed(const struct desk_row *row, const uint8_t *begins,
                : size;
 }
 
-static bool is_known(const struct desk_row *row, uint32_t want)
+static bool is_known(const struct overlay_row *row, uint32_t want)
 {
-    if (row->below.state != DESK_PRESENT)
-        return row->below.state == DESK_ABSENT;
+    if (row->below.state != OVERLAY_PRESENT)
+        return row->below.state == OVERLAY_ABSENT;
     return row->below.data &&
            row->below.have >=
                needed(row, row->below.data, row->below.size, want);
 }
 
-static enum status check(const struct desk_row *row, struct slice record)
+static enum status check(const struct overlay_row *row, struct slice record)
 {
     return is_users(row) ? layout_value_check(record) : STATUS_OK;
 }
 
 /* Somebody wants so much of a row, and this is what there is. */
-static enum status learn(struct desk *d, struct desk_row *row, uint32_t want,
-                         const struct fetched *f, struct blob *shared)
+static enum status learn(struct overlay *d, struct overlay_row *row,
+                         uint32_t want, const struct fetched *f,
+                         struct blob *shared)
 {
     enum status st = f->present ? check(row, f->record) : STATUS_OK;
     size_t n;
 
     if (st != STATUS_OK)
         return st;
-    row->below.state = f->present ? DESK_PRESENT : DESK_ABSENT;
+    row->below.state = f->present ? OVERLAY_PRESENT : OVERLAY_ABSENT;
     if (!f->present)
         return STATUS_OK;
     n = MIN_OF(f->record.size, needed(row, f->record.data, f->size, want));
@@ -295,8 +297,8 @@ static enum status learn(struct desk *d, struct desk_row *row, uint32_t want,
 }
 
 struct peeking {
-    struct desk *d;
-    struct desk_row *row;
+    struct overlay *d;
+    struct overlay_row *row;
     uint32_t want;
 };
 
@@ -309,7 +311,7 @@ static void peeked(void *arg, const struct fetched *f, struct blob *shared)
 }
 
 /* What to ask the store for. */
-static uint32_t to_ask(const struct desk_row *row, uint32_t want)
+static uint32_t to_ask(const struct overlay_row *row, uint32_t want)
 {
     if (!is_users(row))
         return VIEW_WHOLE;
@@ -318,7 +320,7 @@ static uint32_t to_ask(const struct desk_row *row, uint32_t want)
     return want | FETCH_SMALL;
 }
 
-static void load(struct desk *d, struct desk_row *row, uint32_t want)
+static void load(struct overlay *d, struct overlay_row *row, uint32_t want)
 {
     const struct piece *in_set = &row->below.in_set;
     struct peeking p = {d, row, want};
@@ -338,24 +340,24 @@ static void load(struct desk *d, struct desk_row *row, uint32_t want)
     }
 }
 
-static void miss(struct desk *d, struct desk_row *row, uint32_t want)
+static void miss(struct overlay *d, struct overlay_row *row, uint32_t want)
 {
     if (!row->missing &&
-        d->missing.size == MISSING_MAX * sizeof(struct desk_row *))
+        d->missing.size == MISSING_MAX * sizeof(struct overlay_row *))
         return;
     if (!row->missing)
-        buf_append(&d->missing, &row, sizeof(struct desk_row *));
+        buf_append(&d->missing, &row, sizeof(struct overlay_row *));
     row->missing = MAX_OF(row->missing, want);
 }
 
-enum status desk_read(struct desk *d, struct desk_row *row, uint32_t want,
-                      struct desk_record *out)
+enum status overlay_read(struct overlay *d, struct overlay_row *row,
+                         uint32_t want, struct overlay_record *out)
 {
-    const struct desk_edit *e = &row->edit;
+    const struct overlay_edit *e = &row->edit;
 
-    *out = (struct desk_record){.moved = e->moved, .deadline = e->deadline};
-    if (e->kind != DESK_AS_IT_IS) {
-        out->present = e->kind == DESK_WRITTEN;
+    *out = (struct overlay_record){.moved = e->moved, .deadline = e->deadline};
+    if (e->kind != OVERLAY_AS_IT_IS) {
+        out->present = e->kind == OVERLAY_WRITTEN;
         out->size = e->size;
         out->bytes = slice_of(e->data, e->size);
         return STATUS_OK;
@@ -368,7 +370,7 @@ enum status desk_read(struct desk *d, struct desk_row *row, uint32_t want,
             return STATUS_INCOMPLETE;
         }
     }
-    out->present = row->below.state == DESK_PRESENT;
+    out->present = row->below.state == OVERLAY_PRESENT;
     out->size = row->below.size;
     out->bytes = slice_of(row->below.data, row->below.have);
     if (!e->moved) {
@@ -378,11 +380,11 @@ enum status desk_read(struct desk *d, struct desk_row *row, uint32_t want,
     return STATUS_OK;
 }
 
-unsigned desk_missing(struct desk *d, const struct slice **keys,
+unsigned overlay_missing(struct overlay *d, const struct slice **keys,
                       const uint32_t **wants)
 {
-    struct desk_row **rows = (void *)d->missing.data;
-    unsigned n = (unsigned)(d->missing.size / sizeof(struct desk_row *));
+    struct overlay_row **rows = (void *)d->missing.data;
+    unsigned n = (unsigned)(d->missing.size / sizeof(struct overlay_row *));
 
     buf_clear(&d->missing_keys);
     buf_clear(&d->missing_wants);
@@ -395,10 +397,10 @@ unsigned desk_missing(struct desk *d, const struct slice **keys,
     return n;
 }
 
-enum status desk_fill(struct desk *d, const struct fetched *records)
+enum status overlay_fill(struct overlay *d, const struct fetched *records)
 {
-    struct desk_row **rows = (void *)d->missing.data;
-    size_t n = d->missing.size / sizeof(struct desk_row *);
+    struct overlay_row **rows = (void *)d->missing.data;
+    size_t n = d->missing.size / sizeof(struct overlay_row *);
     enum status st = STATUS_OK;
 
     for (size_t i = 0; i < n && st == STATUS_OK; i++)
@@ -409,11 +411,11 @@ enum status desk_fill(struct desk *d, const struct fetched *records)
 }
 
 /* Another command has added this to the write set. */
-static void follow(struct desk *d, const struct write_record *r)
+static void follow(struct overlay *d, const struct write_record *r)
 {
-    struct desk_row *row = desk_row(d, r->key);
+    struct overlay_row *row = overlay_row(d, r->key);
 
-    assert(row->edit.kind == DESK_AS_IT_IS && !row->edit.moved);
+    assert(row->edit.kind == OVERLAY_AS_IT_IS && !row->edit.moved);
     if (r->op == WRITE_PATCH) {
         struct layout_value v;
         if (layout_value_parse(r->value, &v) != STATUS_OK)
@@ -425,7 +427,7 @@ static void follow(struct desk *d, const struct write_record *r)
     give_back(row->below.data);
     d->bytes -= row->below.have;
     memset(&row->below, 0, sizeof row->below);
-    row->below.state = r->op == WRITE_PUT ? DESK_PRESENT : DESK_ABSENT;
+    row->below.state = r->op == WRITE_PUT ? OVERLAY_PRESENT : OVERLAY_ABSENT;
     if (r->op != WRITE_PUT)
         return;
     row->below.in_set.where = r->memory ? PIECE_AT : PIECE_SET;
@@ -439,7 +441,7 @@ static void follow(struct desk *d, const struct write_record *r)
 
 /* ---- commands ---- */
 
-void desk_begin(struct desk *d, const struct write_set *set)
+void overlay_begin(struct overlay *d, const struct write_set *set)
 {
     struct write_record r;
 
@@ -452,18 +454,18 @@ void desk_begin(struct desk *d, const struct write_set *set)
             follow(d, &r);
 }
 
-size_t desk_mark(struct desk *d)
+size_t overlay_mark(struct overlay *d)
 {
     d->stamp++;
     return d->undo.size;
 }
 
-static struct undo *undo_at(const struct desk *d, size_t at)
+static struct undo *undo_at(const struct overlay *d, size_t at)
 {
     return (void *)(d->undo.data + at);
 }
 
-void desk_take_back(struct desk *d, size_t mark)
+void overlay_take_back(struct overlay *d, size_t mark)
 {
     while (d->undo.size > mark) {
         const struct undo *u = undo_at(d, d->undo.size -= sizeof *u);
@@ -486,7 +488,7 @@ void desk_take_back(struct desk *d, size_t mark)
 }
 
 /* Of each row only what it was before the command is still needed. */
-void desk_keep(struct desk *d, size_t mark)
+void overlay_keep(struct overlay *d, size_t mark)
 {
     size_t kept = mark;
 
@@ -504,7 +506,7 @@ void desk_keep(struct desk *d, size_t mark)
     free_spent(d);
 }
 
-void desk_end(struct desk *d)
+void overlay_end(struct overlay *d)
 {
     for (size_t at = 0; at < d->undo.size; at += sizeof(struct undo))
         if (undo_at(d, at)->owns)
@@ -516,7 +518,7 @@ void desk_end(struct desk *d)
 
 /* ---- edits ---- */
 
-static void save(struct desk *d, struct desk_row *row, bool owns)
+static void save(struct overlay *d, struct overlay_row *row, bool owns)
 {
     struct buf *list = is_users(row) ? &d->keys : &d->pages;
     struct undo *u = (void *)buf_grow(&d->undo, sizeof *u);
@@ -524,19 +526,19 @@ static void save(struct desk *d, struct desk_row *row, bool owns)
     *u = (struct undo){row, row->edit, row->saved, owns};
     if (owns) {
         row->saved = d->stamp;
-        row->edit = (struct desk_edit){0};
+        row->edit = (struct overlay_edit){0};
     }
     if (row->listed)
         return;
     row->listed = true;
-    buf_append(list, &row, sizeof(struct desk_row *));
+    buf_append(list, &row, sizeof(struct overlay_row *));
 }
 
-uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
+uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
                     size_t kept)
 {
-    struct desk_edit *e = &row->edit;
-    bool written = e->kind == DESK_WRITTEN, first = row->saved != d->stamp;
+    struct overlay_edit *e = &row->edit;
+    bool written = e->kind == OVERLAY_WRITTEN, first = row->saved != d->stamp;
     const uint8_t *was = written ? e->data : row->below.data;
 
     if (kept > size || kept > (e->kind ? e->size : row->below.have))
@@ -554,23 +556,23 @@ uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
         if (kept)
             memcpy(e->data, was, kept);
     }
-    e->kind = DESK_WRITTEN;
+    e->kind = OVERLAY_WRITTEN;
     e->size = (uint32_t)size;
     e->moved = false;
     e->at = d->stamp;
     return e->data;
 }
 
-uint8_t *desk_patch(struct desk *d, struct desk_row *row, size_t size,
+uint8_t *overlay_patch(struct overlay *d, struct overlay_row *row, size_t size,
                     size_t offset)
 {
-    struct desk_edit *e = &row->edit;
+    struct overlay_edit *e = &row->edit;
     struct undo *u;
 
     assert(offset + sizeof u->word <= size);
-    if (e->kind != DESK_WRITTEN || e->size != size || row->saved == d->stamp ||
-        d->undo.size >= PATCHES_MAX * sizeof *u)
-        return desk_write(d, row, size, size);
+    if (e->kind != OVERLAY_WRITTEN || e->size != size ||
+        row->saved == d->stamp || d->undo.size >= PATCHES_MAX * sizeof *u)
+        return overlay_write(d, row, size, size);
     u = (void *)buf_grow(&d->undo, sizeof *u);
     *u = (struct undo){.row = row, .saved = row->saved, .patched = true,
                        .offset = (uint32_t)offset,
@@ -578,15 +580,16 @@ uint8_t *desk_patch(struct desk *d, struct desk_row *row, size_t size,
     return e->data;
 }
 
-void desk_remove(struct desk *d, struct desk_row *row)
+void overlay_remove(struct overlay *d, struct overlay_row *row)
 {
     if (row->saved != d->stamp)
         save(d, row, true);
     spend(d, row->edit.data, row->edit.room);
-    row->edit = (struct desk_edit){.kind = DESK_REMOVED};
+    row->edit = (struct overlay_edit){.kind = OVERLAY_REMOVED};
 }
 
-void desk_move_deadline(struct desk *d, struct desk_row *row, uint64_t deadline)
+void overlay_move_deadline(struct overlay *d, struct overlay_row *row,
+                           uint64_t deadline)
 {
     save(d, row, false);
     row->edit.moved = true;
@@ -594,7 +597,7 @@ void desk_move_deadline(struct desk *d, struct desk_row *row, uint64_t deadline)
     row->edit.at = d->stamp;
 }
 
-bool desk_is_fresh(const struct desk *d, const struct desk_row *row)
+bool overlay_is_fresh(const struct overlay *d, const struct overlay_row *row)
 {
     return row->edit.at >= d->began;
 }
@@ -613,9 +616,9 @@ static void header_with(uint8_t *at, const uint8_t *record, uint64_t deadline)
 }
 
 /* The store keeps it as it is, so it has little room to spare. */
-static void write_page(const struct desk_row *row, struct write_set *set)
+static void write_page(const struct overlay_row *row, struct write_set *set)
 {
-    const struct desk_edit *e = &row->edit;
+    const struct overlay_edit *e = &row->edit;
     struct blob *page = e->room - e->size > GROWTH_BYTES
                             ? blob_copy(slice_of(e->data, e->size))
                             : blob_ref(blob_of(e->data));
@@ -626,19 +629,19 @@ static void write_page(const struct desk_row *row, struct write_set *set)
 }
 
 /* `now` is what a view has of the row. */
-static void write_row(const struct desk_row *row, struct write_set *set,
+static void write_row(const struct overlay_row *row, struct write_set *set,
                       struct view_state *now)
 {
-    const struct desk_edit *e = &row->edit;
+    const struct overlay_edit *e = &row->edit;
     uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
 
-    if (e->kind == DESK_REMOVED) {
+    if (e->kind == OVERLAY_REMOVED) {
         write_set_delete(set, row->key);
         *now = (struct view_state){.present = false};
-    } else if (e->kind == DESK_WRITTEN && !is_users(row) && e->size &&
+    } else if (e->kind == OVERLAY_WRITTEN && !is_users(row) && e->size &&
                e->size <= FETCH_SMALL_BYTES) {
         write_page(row, set);
-    } else if (e->kind == DESK_WRITTEN) {
+    } else if (e->kind == OVERLAY_WRITTEN) {
         if (e->moved)
             header_with(e->data, e->data, e->deadline);
         write_set_put(set, row->key, slice_of(e->data, e->size));
@@ -655,28 +658,28 @@ static void write_row(const struct desk_row *row, struct write_set *set,
 }
 
 /* Rows learn what is below them then as of any other command's writes. */
-static void write_list(struct desk *d, struct buf *list, struct write_set *set,
-                       struct view *view)
+static void write_list(struct overlay *d, struct buf *list,
+                       struct write_set *set, struct view *view)
 {
-    struct desk_row **rows = (void *)list->data;
-    size_t n = list->size / sizeof(struct desk_row *);
+    struct overlay_row **rows = (void *)list->data;
+    size_t n = list->size / sizeof(struct overlay_row *);
 
     for (size_t i = 0; i < n; i++) /* they wait for memory together */
         memory_prefetch_line(blob_of(rows[i]->edit.data));
     for (size_t i = 0; i < n; i++) {
-        struct desk_row *row = rows[i];
+        struct overlay_row *row = rows[i];
         struct view_row *seen = view ? view_find(view, row->key) : NULL;
         struct view_state unseen;
         write_row(row, set, seen ? &seen->now : &unseen);
         drop_edit(d, &row->edit);
-        row->edit = (struct desk_edit){0};
+        row->edit = (struct overlay_edit){0};
         row->listed = false;
     }
     buf_clear(list);
 }
 
-void desk_write_out(struct desk *d, struct write_set *set, struct view *view,
-                    bool all)
+void overlay_write_out(struct overlay *d, struct write_set *set,
+                       struct view *view, bool all)
 {
     assert(!d->undo.size);
     write_list(d, &d->keys, set, view);

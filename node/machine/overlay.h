@@ -11,8 +11,8 @@
  * The bytes of both lie in blobs. So a page is shared with the store when it is
  * read, and again when it is written: changing it is its only copy.
  *
- * What the desk knows is this replica's own affair: a read gives what is true
- * or INCOMPLETE, never less for knowing less. Pure, but for the peek. */
+ * What the overlay knows is this replica's own affair: a read gives what is
+ * true or INCOMPLETE, never less for knowing less. Pure, but for the peek. */
 #ifndef NODE_MACHINE_OVERLAY_H
 #define NODE_MACHINE_OVERLAY_H
 
@@ -20,10 +20,10 @@
 #include "node/store/layout.h"
 #include "node/store/write_set.h"
 
-struct desk;
+struct overlay;
 
-struct desk_edit {
-    enum { DESK_AS_IT_IS, DESK_WRITTEN, DESK_REMOVED } kind;
+struct overlay_edit {
+    enum { OVERLAY_AS_IT_IS, OVERLAY_WRITTEN, OVERLAY_REMOVED } kind;
     bool moved;        /* a user's key has another deadline than its bytes: */
     uint64_t deadline;
     uint64_t at;       /* when it was made */
@@ -31,17 +31,17 @@ struct desk_edit {
     uint32_t size, room;
 };
 
-struct desk_row {
-    struct slice key;      /* in the store; good until the desk is cleared */
+struct overlay_row {
+    struct slice key;      /* in the store; good until the overlay is cleared */
     struct {
-        enum { DESK_UNKNOWN, DESK_ABSENT, DESK_PRESENT } state;
+        enum { OVERLAY_UNKNOWN, OVERLAY_ABSENT, OVERLAY_PRESENT } state;
         bool moved;        /* as an edit's */
         uint64_t deadline;
         uint8_t *data;
         uint32_t have, size; /* of the record; of the whole */
         struct piece in_set; /* the whole, if the write set has it */
     } below;
-    struct desk_edit edit;
+    struct overlay_edit edit;
     uint64_t saved;        /* when the edit's bytes were last */
     uint32_t missing;      /* what is to be fetched of it; 0: nothing */
     bool listed;           /* among those that have an edit */
@@ -52,7 +52,7 @@ struct desk_row {
 };
 
 /* A record now. */
-struct desk_record {
+struct overlay_record {
     bool present;
     struct slice bytes;    /* its beginning */
     uint32_t size;         /* of the whole */
@@ -61,69 +61,71 @@ struct desk_record {
 };
 
 /* `peek` is copied. */
-struct desk *desk_new(uint64_t seed, const struct peek *peek);
-void desk_free(struct desk *d);
+struct overlay *overlay_new(uint64_t seed, const struct peek *peek);
+void overlay_free(struct overlay *d);
 /* Forget everything: another step begins. */
-void desk_clear(struct desk *d);
+void overlay_clear(struct overlay *d);
 /* Give the records' memory back; only keys stay, until it is cleared. */
-void desk_lighten(struct desk *d);
+void overlay_lighten(struct overlay *d);
 /* Bytes that it holds, about. */
-size_t desk_bytes(const struct desk *d);
+size_t overlay_bytes(const struct overlay *d);
 
 /* ---- commands ---- */
 
 /* A command begins. It sees what others have added to `set`, the step's, which
- * is borrowed until the desk is cleared. (Not ranges that were deleted: nobody
- * asks for keys of a purged keyspace, or for pages of a dead tree.) */
-void desk_begin(struct desk *d, const struct write_set *set);
+ * is borrowed until the overlay is cleared. (Not ranges that were deleted:
+ * nobody asks for keys of a purged keyspace, or for pages of a dead tree.) */
+void overlay_begin(struct overlay *d, const struct write_set *set);
 /* Where it stands. */
-size_t desk_mark(struct desk *d);
+size_t overlay_mark(struct overlay *d);
 /* What was done since goes, or stays as long as the command does. Either ends
  * what was lent. */
-void desk_take_back(struct desk *d, size_t mark);
-void desk_keep(struct desk *d, size_t mark);
+void overlay_take_back(struct overlay *d, size_t mark);
+void overlay_keep(struct overlay *d, size_t mark);
 /* What is left of the command stays. */
-void desk_end(struct desk *d);
+void overlay_end(struct overlay *d);
 
 /* The edits of users' keys, with `all` those of pages too, enter `set`; rows of
  * `view` hear of them. Between commands. */
-void desk_write_out(struct desk *d, struct write_set *set, struct view *view,
-                    bool all);
+void overlay_write_out(struct overlay *d, struct write_set *set,
+                       struct view *view, bool all);
 
 /* ---- records ---- */
 
 /* Copies the key. */
-struct desk_row *desk_row(struct desk *d, struct slice key);
+struct overlay_row *overlay_row(struct overlay *d, struct slice key);
 /* The same of layout_page_key(), but quicker. */
-struct desk_row *desk_page_row(struct desk *d, uint32_t keyspace, uint64_t tree,
-                               uint32_t page);
+struct overlay_row *overlay_page_row(struct overlay *d, uint32_t keyspace,
+                                     uint64_t tree, uint32_t page);
 /* At least `want` bytes of a string's record, all of any other; lent until it
  * is written. INCOMPLETE: that has to be fetched. */
-MUST_CHECK enum status desk_read(struct desk *d, struct desk_row *row,
-                                 uint32_t want, struct desk_record *out);
+MUST_CHECK enum status overlay_read(struct overlay *d, struct overlay_row *row,
+                                 uint32_t want, struct overlay_record *out);
 /* It has `size` bytes from now on, the first `kept` as they were read. Gives
  * their place; NULL: it has not so many. What was lent of it may be
  * overwritten, but is not freed. */
-uint8_t *desk_write(struct desk *d, struct desk_row *row, size_t size,
+uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
                     size_t kept);
-/* As desk_write() of a page whose bytes are all kept; the caller changes only
- * the four at `offset`. What earlier calls have written is not copied again. */
-uint8_t *desk_patch(struct desk *d, struct desk_row *row, size_t size,
+/* As overlay_write() of a page whose bytes are all kept; the caller changes
+ * only the four at `offset`. What earlier calls have written is not copied
+ * again. */
+uint8_t *overlay_patch(struct overlay *d, struct overlay_row *row, size_t size,
                     size_t offset);
-void desk_remove(struct desk *d, struct desk_row *row);
+void overlay_remove(struct overlay *d, struct overlay_row *row);
 /* Only the deadline of a user's key changes, which was read and is there. */
-void desk_move_deadline(struct desk *d, struct desk_row *row,
+void overlay_move_deadline(struct overlay *d, struct overlay_row *row,
                         uint64_t deadline);
 /* Has this command given it its deadline or its bytes? */
-bool desk_is_fresh(const struct desk *d, const struct desk_row *row);
+bool overlay_is_fresh(const struct overlay *d, const struct overlay_row *row);
 
 /* ---- what is missing ---- */
 
 /* What to fetch for the reads that were INCOMPLETE, the first one at least.
- * Good until desk_fill(). */
-unsigned desk_missing(struct desk *d, const struct slice **keys,
+ * Good until overlay_fill(). */
+unsigned overlay_missing(struct overlay *d, const struct slice **keys,
                       const uint32_t **wants);
 /* What came of that. Copies. CORRUPT, WRONG_VERSION: damage in the store. */
-MUST_CHECK enum status desk_fill(struct desk *d, const struct fetched *records);
+MUST_CHECK enum status overlay_fill(struct overlay *d,
+                                    const struct fetched *records);
 
 #endif

@@ -39,13 +39,13 @@ static enum shape shape_of(const struct operation *o)
     return kind ? shapes[kind->number] : ONLY_KEY;
 }
 
-void scout_release(struct scout *s)
+void page_prefetch_release(struct page_prefetch *s)
 {
     buf_release(&s->noted);
     s->read = s->ahead = 0;
 }
 
-void scout_clear(struct scout *s)
+void page_prefetch_clear(struct page_prefetch *s)
 {
     if (s->noted.cap > KEPT_BYTES)
         buf_release(&s->noted);
@@ -54,10 +54,11 @@ void scout_clear(struct scout *s)
 }
 
 /* Of a long key only the beginning, which is in vain but keeps the count. */
-void scout_note(struct scout *s, uint32_t keyspace, const struct operation *o)
+void page_prefetch_note(struct page_prefetch *s, uint32_t keyspace,
+                        const struct operation *o)
 {
     struct slice key =
-        slice_of(o->key.data, MIN_OF(o->key.size, (size_t)SCOUT_BYTES));
+        slice_of(o->key.data, MIN_OF(o->key.size, (size_t)PAGE_PREFETCH_BYTES));
     size_t key_size = LAYOUT_DATA_PREFIX_BYTES + key.size, size;
     struct reader words = reader_of(o->value);
     enum shape shape = shape_of(o);
@@ -67,7 +68,7 @@ void scout_note(struct scout *s, uint32_t keyspace, const struct operation *o)
         return;
     reader_bytes(&words, reader_u32(&words));
     size = shape && !words.failed
-               ? MIN_OF(reader_left(&words), (size_t)SCOUT_BYTES)
+               ? MIN_OF(reader_left(&words), (size_t)PAGE_PREFETCH_BYTES)
                : 0;
     at = buf_grow(&s->noted, NOTE_HEAD_BYTES + key_size + size);
     at[0] = (uint8_t)shape;
@@ -220,19 +221,20 @@ static bool is_goal(struct slice key, struct slice record, struct goal *out)
     out->keyspace = get_be32(key.data + 1);
     out->scored = v.type == LAYOUT_TYPE_ZSET;
     return collection_roots(v.bytes, &out->head, &out->roots) &&
-           out->head.pages >= SCOUT_PAGES_LEAST;
+           out->head.pages >= PAGE_PREFETCH_PAGES_LEAST;
 }
 
 /* For the next calls; gives how many they are. */
-static unsigned scout(struct scout *s, const struct peek *peek)
+static unsigned prefetch(struct page_prefetch *s, const struct peek *peek)
 {
-    struct slice keys[SCOUT_CALLS], records[SCOUT_CALLS], words[SCOUT_CALLS];
-    uint8_t shapes[SCOUT_CALLS], which[SCOUT_CALLS];
-    struct goal goals[SCOUT_CALLS];
+    struct slice keys[PAGE_PREFETCH_CALLS], records[PAGE_PREFETCH_CALLS],
+        words[PAGE_PREFETCH_CALLS];
+    uint8_t shapes[PAGE_PREFETCH_CALLS], which[PAGE_PREFETCH_CALLS];
+    struct goal goals[PAGE_PREFETCH_CALLS];
     unsigned n = 0, n_keys = 0, large = 0;
     struct ways ways[2];
 
-    for (; n < SCOUT_CALLS && s->read < s->noted.size; n++) {
+    for (; n < PAGE_PREFETCH_CALLS && s->read < s->noted.size; n++) {
         const uint8_t *at = s->noted.data + s->read;
         struct slice key = slice_of(at + NOTE_HEAD_BYTES, get_u16(at + 1));
         if (!n || !slice_equal(key, keys[n_keys - 1]))
@@ -256,9 +258,9 @@ static unsigned scout(struct scout *s, const struct peek *peek)
     return n;
 }
 
-void scout_next(struct scout *s, const struct peek *peek)
+void page_prefetch_next(struct page_prefetch *s, const struct peek *peek)
 {
     if (!s->ahead)
-        s->ahead = scout(s, peek);
+        s->ahead = prefetch(s, peek);
     s->ahead -= s->ahead > 0;
 }

@@ -15,26 +15,28 @@
 #include "proto/op/operation.h"
 
 enum {
-    SCOUT_CALLS = 8,         /* at a time */
-    SCOUT_BYTES = 256,       /* of a key, and of words; more is not looked at */
-    SCOUT_PAGES_LEAST = 512, /* fewer stay in the processor's cache */
+    PAGE_PREFETCH_CALLS = 8,         /* at a time */
+    PAGE_PREFETCH_BYTES = 256,       /* of a key, and of words; more is not
+                                        looked at */
+    PAGE_PREFETCH_PAGES_LEAST = 512, /* fewer stay in the processor's cache */
 };
 
 /* Zero-initialised is ready. */
-struct scout {
+struct page_prefetch {
     struct buf noted;
     size_t read;    /* of that */
     unsigned ahead; /* calls that were scouted for and have not begun */
 };
 
-void scout_release(struct scout *s);
+void page_prefetch_release(struct page_prefetch *s);
 /* Forget all calls. */
-void scout_clear(struct scout *s);
+void page_prefetch_clear(struct page_prefetch *s);
 
 /* This CALL, LOOK or EXEC comes behind those noted so far. Copies. */
-void scout_note(struct scout *s, uint32_t keyspace, const struct operation *o);
+void page_prefetch_note(struct page_prefetch *s, uint32_t keyspace,
+                        const struct operation *o);
 /* The next of them begins, if there is one. Uses only `expect` of the peek.
  * For each that never begins it lags by one call, until it is cleared. */
-void scout_next(struct scout *s, const struct peek *peek);
+void page_prefetch_next(struct page_prefetch *s, const struct peek *peek);
 
 #endif

@@ -29,7 +29,7 @@ static int protected_call(lua_State *L)
 /* Behind an error of the hook no hook is called: nothing could end a handler.*/
 static int handle(lua_State *L)
 {
-    if (sandbox_of(L)->scene->stop != STATUS_OK)
+    if (sandbox_of(L)->context->stop != STATUS_OK)
         return 1;
     lua_pushvalue(L, lua_upvalueindex(1));
     lua_insert(L, 1);

@@ -163,7 +163,7 @@ static void call(lua_State *L, struct interpreter *i)
     i->where[0] = '\0';
     if (!lua_pcall(L, 0, 1, -2))
         values_answer(L, i->answer);
-    else if (i->sandbox.scene->stop == STATUS_OK)
+    else if (i->sandbox.context->stop == STATUS_OK)
         answer_error(L, i);
 }
 
@@ -195,7 +195,7 @@ static void tidy(struct interpreter *i, bool stopped)
 {
     struct sandbox *s = &i->sandbox;
 
-    s->scene = NULL;
+    s->context = NULL;
     lua_settop(s->L, 0);
     if (!stopped && !s->spoiled && s->used > KEPT_BYTES)
         lua_gc(s->L, LUA_GCCOLLECT, 0);
@@ -206,7 +206,7 @@ static void tidy(struct interpreter *i, bool stopped)
         buf_release(&s->text);
 }
 
-static void perform(struct interpreter *i, struct scene *c)
+static void perform(struct interpreter *i, struct script_context *c)
 {
     struct sandbox *s = &i->sandbox;
 
@@ -218,13 +218,14 @@ static void perform(struct interpreter *i, struct scene *c)
     }
     sandbox_enter(s, c);
     if (lua_cpcall(s->L, play, NULL))
-        scene_stop(c, STATUS_INVALID, "ERR Script has exceeded a limit of Lua: "
-                                      "nothing was written");
+        script_context_stop(c, STATUS_INVALID,
+                            "ERR Script has exceeded a limit of Lua: "
+                            "nothing was written");
     tidy(i, c->stop != STATUS_OK);
 }
 
-static void run(void *interpreter, struct scene *c, const struct eval *script,
-                struct buf *answer)
+static void run(void *interpreter, struct script_context *c,
+                const struct eval *script, struct buf *answer)
 {
     struct interpreter *i = interpreter;
     struct reader r = reader_of(script->words);
@@ -235,7 +236,7 @@ static void run(void *interpreter, struct scene *c, const struct eval *script,
     perform(i, c);
 }
 
-static void only_compile(void *interpreter, struct scene *c,
+static void only_compile(void *interpreter, struct script_context *c,
                          struct slice source, struct buf *answer)
 {
     struct interpreter *i = interpreter;
@@ -246,7 +247,7 @@ static void only_compile(void *interpreter, struct scene *c,
     perform(i, c);
 }
 
-void interpreter_lend(struct interpreter *i, struct scene_tools *tools)
+void interpreter_lend(struct interpreter *i, struct script_context_tools *tools)
 {
     tools->interpreter = i;
     tools->run = run;

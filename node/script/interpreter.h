@@ -15,6 +15,7 @@ struct interpreter *interpreter_new(void);
 void interpreter_free(struct interpreter *i);
 
 /* Set the three fields of `tools` that are about it. */
-void interpreter_lend(struct interpreter *i, struct scene_tools *tools);
+void interpreter_lend(struct interpreter *i,
+                      struct script_context_tools *tools);
 
 #endif

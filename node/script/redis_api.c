@@ -58,7 +58,7 @@ static bool command(lua_State *L)
         return false;
     }
     buf_clear(&s->text);
-    if (!scene_command(s->scene, (const void *)s->words.data,
+    if (!script_context_command(s->context, (const void *)s->words.data,
                        (uint32_t)lua_gettop(L), s->read_only, &s->text))
         sandbox_check(L);
     lua_settop(L, 0);
@@ -83,16 +83,16 @@ static int check_rights(lua_State *L)
 {
     struct sandbox *s = sandbox_of(L);
     const char *error = take_words(L);
-    enum scene_leave leave;
+    enum script_context_leave leave;
 
     if (error)
         return raise_error(L, error);
-    leave = scene_allows(s->scene, (const void *)s->words.data,
+    leave = script_context_allows(s->context, (const void *)s->words.data,
                          (uint32_t)lua_gettop(L));
-    if (leave == SCENE_NO_COMMAND)
+    if (leave == SCRIPT_CONTEXT_NO_COMMAND)
         return raise_error(L, "ERR Invalid command passed to "
                               "redis.acl_check_cmd()");
-    lua_pushboolean(L, leave == SCENE_ALLOWED);
+    lua_pushboolean(L, leave == SCRIPT_CONTEXT_ALLOWED);
     return 1;
 }
 

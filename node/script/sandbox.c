@@ -21,15 +21,15 @@ static void *allocate(void *arg, void *old, size_t old_size, size_t size)
 {
     struct sandbox *s = arg;
 
-    if (s->scene && size > old_size &&
-        (size > SCENE_SLOW_MEMORY ||
+    if (s->context && size > old_size &&
+        (size > SCRIPT_CONTEXT_SLOW_MEMORY ||
          s->used + size - old_size > s->limit + s->grace)) {
-        scene_out_of_memory(s->scene);
+        script_context_out_of_memory(s->context);
         return NULL;
     }
     s->used += size - old_size;
     /* Not from here; but each of the next instructions may leave MiB behind. */
-    if (s->scene && size > old_size && s->used > s->collect_at)
+    if (s->context && size > old_size && s->used > s->collect_at)
         hook_every(s->running, 1);
     if (size)
         return xrealloc(old, size);
@@ -50,7 +50,7 @@ static void collect(lua_State *L, struct sandbox *s)
 
 void sandbox_check(lua_State *L)
 {
-    if (scene_goes_on(sandbox_of(L)->scene))
+    if (script_context_goes_on(sandbox_of(L)->context))
         return;
     lua_pushnil(L);
     lua_error(L);
@@ -70,7 +70,7 @@ static void hook(lua_State *L, lua_Debug *where)
     s->running = L; /* where one goes on without a call, builtins.c tells */
     if (lua_gethookcount(L) != HOOK_INSTRUCTIONS)
         hook_every(L, HOOK_INSTRUCTIONS);
-    if (!s->scene)
+    if (!s->context)
         return;
     s->grace = 0;
     sandbox_check(L);
@@ -86,7 +86,7 @@ void sandbox_expect(lua_State *L, size_t bytes)
         return;
     collect(L, s);
     if (bytes > s->limit - MIN_OF(s->limit, s->used))
-        scene_out_of_memory(s->scene);
+        script_context_out_of_memory(s->context);
     sandbox_check(L);
 }
 
@@ -99,16 +99,16 @@ uint8_t *sandbox_text(lua_State *L, size_t size)
     return buf_grow(text, size);
 }
 
-void sandbox_enter(struct sandbox *s, struct scene *c)
+void sandbox_enter(struct sandbox *s, struct script_context *c)
 {
-    s->limit = s->used + scene_memory_max(c);
-    s->collect_at = s->used + scene_memory_max(c) / 2;
+    s->limit = s->used + script_context_memory_max(c);
+    s->collect_at = s->used + script_context_memory_max(c) / 2;
     s->grace = 0;
     s->running = s->L;
     s->steps = 0;
     s->protocol = 2;
     s->random = rng_next(&c->rng);
-    s->scene = c;
+    s->context = c;
 }
 
 /* In pieces, so that time is looked at. */
@@ -117,7 +117,7 @@ static const char *next_piece(lua_State *L, void *arg, size_t *size)
     enum { PIECE_BYTES = 1024 };
     struct reader *r = arg;
 
-    *size = scene_goes_on(sandbox_of(L)->scene)
+    *size = script_context_goes_on(sandbox_of(L)->context)
                 ? MIN_OF(reader_left(r), (size_t)PIECE_BYTES)
                 : 0;
     return (const char *)reader_bytes(r, *size).data;
@@ -277,7 +277,7 @@ void sandbox_open(struct sandbox *s)
 
 void sandbox_close(struct sandbox *s)
 {
-    s->scene = NULL;
+    s->context = NULL;
     if (s->L)
         lua_close(s->L);
     buf_release(&s->words);

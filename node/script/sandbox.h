@@ -1,7 +1,8 @@
 /* sandbox.h - the Lua state that scripts run in; for this folder only.
  *
- * A script ends when its scene stops: from then on every call of a function,
- * and every few instructions, raise an error, so that no pcall keeps it alive.
+ * A script ends when its script context stops: from then on every call of a
+ * function, and every few instructions, raise an error, so that no pcall keeps
+ * it alive.
  *
  * Stock Lua has no read-only tables. Scripts see empty stand-ins of the globals
  * and the libraries, whose metatables read from the real ones. The functions
@@ -17,7 +18,8 @@
 struct sandbox {
     lua_State *L;        /* NULL: closed */
     lua_State *running;  /* that, or a coroutine: each has a hook of its own */
-    struct scene *scene; /* NULL between scripts: then nothing is limited */
+    struct script_context *context; /* NULL between scripts: then nothing is
+                                       limited */
     size_t used, limit;  /* bytes of the state */
     size_t grace;        /* beyond that, for what must not fail */
     size_t collect_at;
@@ -37,7 +39,7 @@ struct sandbox {
 void sandbox_open(struct sandbox *s);
 void sandbox_close(struct sandbox *s);
 /* A script begins. */
-void sandbox_enter(struct sandbox *s, struct scene *c);
+void sandbox_enter(struct sandbox *s, struct script_context *c);
 
 static inline struct sandbox *sandbox_of(lua_State *L)
 {
@@ -47,7 +49,7 @@ static inline struct sandbox *sandbox_of(lua_State *L)
     return s;
 }
 
-/* ---- limits: these raise an error if the scene stops ---- */
+/* ---- limits: these raise an error if the script context stops ---- */
 
 void sandbox_check(lua_State *L);
 /* That, now and then: for each string that a loop makes and each key that it

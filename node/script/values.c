@@ -239,7 +239,7 @@ static void add(lua_State *L, struct buf *out, unsigned depth)
         answer_null(out);
     lua_settop(L, top - 1);
     if (out->size > VALUE_BYTES_MAX) {
-        scene_too_large(s->scene);
+        script_context_too_large(s->context);
         sandbox_check(L);
     }
 }

@@ -10,7 +10,8 @@ static void on_timer(uv_timer_t *t)
     begin(t->data);
 }
 
-void background_init(struct background *b, uv_loop_t *uv, struct pace *pace)
+void background_init(struct background *b, uv_loop_t *uv,
+                     struct rate_limit *pace)
 {
     *b = (struct background){.uv = uv, .pace = pace};
     b->last = &b->first;
@@ -25,14 +26,14 @@ bool background_full(const struct background *b)
 
 static void run(uv_work_t *w)
 {
-    struct errand *e = w->data;
+    struct oneshot *e = w->data;
 
     e->run(e);
 }
 
 static void done(uv_work_t *w, int canceled)
 {
-    struct errand *e = w->data;
+    struct oneshot *e = w->data;
     struct background *b = e->of;
 
     (void)canceled;
@@ -44,8 +45,8 @@ static void done(uv_work_t *w, int canceled)
 static void begin(struct background *b)
 {
     while (b->first && b->running < BACKGROUND_AT_ONCE) {
-        struct errand *e = b->first;
-        uint64_t wait = pace_take(b->pace, uv_hrtime() / 1000, e->bytes);
+        struct oneshot *e = b->first;
+        uint64_t wait = rate_limit_take(b->pace, uv_hrtime() / 1000, e->bytes);
         if (wait) {
             uv_timer_start(&b->timer, on_timer, (wait + 999) / 1000, 0);
             return;
@@ -60,7 +61,7 @@ static void begin(struct background *b)
     }
 }
 
-void background_add(struct background *b, struct errand *e)
+void background_add(struct background *b, struct oneshot *e)
 {
     e->work.data = e;
     e->of = b;

@@ -16,28 +16,29 @@ enum { BACKGROUND_AT_ONCE = 2, BACKGROUND_WAITING_MAX = 1024 };
 
 /* Embed it in what the job needs. `run` is called on a worker, then `done` on
  * the loop; that one may free it. */
-struct errand {
+struct oneshot {
     uv_work_t work;
     struct background *of;
-    struct errand *next;
+    struct oneshot *next;
     size_t bytes; /* that it moves */
-    void (*run)(struct errand *e);
-    void (*done)(struct errand *e);
+    void (*run)(struct oneshot *e);
+    void (*done)(struct oneshot *e);
 };
 
 struct background {
     uv_loop_t *uv;
-    struct pace *pace;
+    struct rate_limit *pace;
     uv_timer_t timer; /* until the first one that waits may go */
     unsigned running, waiting;
-    struct errand *first, **last;
+    struct oneshot *first, **last;
 };
 
 /* `pace` is borrowed. Both live as long as the loop. */
-void background_init(struct background *b, uv_loop_t *uv, struct pace *pace);
+void background_init(struct background *b, uv_loop_t *uv,
+                     struct rate_limit *pace);
 /* Has it more to do than anybody should ask for? */
 bool background_full(const struct background *b);
 /* Takes `e`, whose `run` and `done` are set. */
-void background_add(struct background *b, struct errand *e);
+void background_add(struct background *b, struct oneshot *e);
 
 #endif

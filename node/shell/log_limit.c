@@ -6,7 +6,7 @@
 #include "proto/base/macros.h"
 
 /* The event that `line` begins with; NULL: there is no room for its name. */
-static struct lines_event *event_of(struct lines *l, const char *line,
+static struct lines_event *event_of(struct log_limit *l, const char *line,
                                     instant now)
 {
     size_t size = MIN_OF(strcspn(line, " "), (size_t)LINE_EVENT_BYTES - 1);
@@ -23,7 +23,7 @@ static struct lines_event *event_of(struct lines *l, const char *line,
     return e;
 }
 
-bool lines_pass(struct lines *l, const char *line, instant now,
+bool log_limit_pass(struct log_limit *l, const char *line, instant now,
                 unsigned *left_out)
 {
     struct lines_event *e = event_of(l, line, now);
@@ -35,7 +35,7 @@ bool lines_pass(struct lines *l, const char *line, instant now,
     back = instant_since(now, e->since).ms / LINE_EVERY_MS;
     e->taken -= (unsigned)MIN_OF(back, (uint64_t)e->taken);
     e->since.ms += back * LINE_EVERY_MS;
-    if (e->taken == LINES_AT_ONCE) {
+    if (e->taken == LOG_LIMIT_AT_ONCE) {
         e->left_out++;
         return false;
     }

@@ -2,9 +2,9 @@
  *
  * What is tried again and again, by a peer, by a client that nobody knows or by
  * ourselves, could say the same without end. So each event has room for
- * LINES_AT_ONCE lines, which is more than one for every group, and gets back
- * the room of one every LINE_EVERY_MS. What finds none is counted; the next
- * line of that event tells how many there were.
+ * LOG_LIMIT_AT_ONCE lines, which is more than one for every group, and gets
+ * back the room of one every LINE_EVERY_MS. What finds none is counted; the
+ * next line of that event tells how many there were.
  *
  * Threads: one at a time. */
 #ifndef NODE_SHELL_LOG_LIMIT_H
@@ -15,14 +15,14 @@
 #include "proto/base/time.h"
 
 enum {
-    LINES_AT_ONCE = 4096,
+    LOG_LIMIT_AT_ONCE = 4096,
     LINE_EVERY_MS = 10000,
     LINE_EVENTS_MAX = 256, /* events beyond that are written without limit */
     LINE_EVENT_BYTES = 32,
 };
 
 /* Zero-initialised is valid. */
-struct lines {
+struct log_limit {
     struct lines_event {
         char name[LINE_EVENT_BYTES];
         unsigned taken;    /* of its room, */
@@ -34,7 +34,7 @@ struct lines {
 
 /* May `line`, whose first word names its event, be written? Then *left_out is
  * how many of that event were not since the one before. */
-bool lines_pass(struct lines *l, const char *line, instant now,
+bool log_limit_pass(struct log_limit *l, const char *line, instant now,
                 unsigned *left_out);
 
 #endif

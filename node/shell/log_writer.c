@@ -23,7 +23,7 @@ static struct {
     pthread_mutex_t lock;
     int fd;
     bool is_socket, may_block;
-    struct lines lines;
+    struct log_limit lines;
     struct buf queue;
     size_t written; /* of it */
     struct log_drops drops, told;
@@ -145,7 +145,7 @@ void log_writer_line(enum log_level level, const char *line)
     unsigned left_out;
 
     pthread_mutex_lock(&w.lock);
-    if (lines_pass(&w.lines, line, node_now(), &left_out)) {
+    if (log_limit_pass(&w.lines, line, node_now(), &left_out)) {
         format(level, line, left_out, text);
         put(text, !strncmp(line, "audit_", 6));
     }

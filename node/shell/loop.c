@@ -294,7 +294,7 @@ static void walk(struct loop *l, const struct effect *e)
     else if (e->type == EFFECT_SCAN)
         scans_begin(l, e);
     else if (e->type == EFFECT_COPY)
-        copies_begin(l, e);
+        move_reader_begin(l, e);
     else if (e->type == EFFECT_EVALUATE)
         scripts_evaluate(l, e);
     else if (e->type == EFFECT_DUE)

@@ -25,7 +25,7 @@
 struct backups;
 struct checkpoints;
 struct conn_set;
-struct guard;
+struct authorizer;
 struct installs;
 struct node;
 struct rights;
@@ -57,7 +57,7 @@ struct loop {
     void *doors[DOORS_MAX];       /* by number; see door.h */
     struct rights *rights;        /* what they go by, ... */
     bool rights_unknown;          /* ... if they can tell: users.h */
-    struct guard *guard;          /* front/authorize.h */
+    struct authorizer *guard;          /* front/authorize.h */
     struct checkpoints *checkpoints;
     struct installs *installs;
     struct backups *backups;      /* views that are kept for them */

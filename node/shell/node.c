@@ -157,7 +157,7 @@ static void on_tick(uv_timer_t *t)
     log_writer_flush(0);
     links_tick(n);
     doubt_tick(n);
-    security_tick(n);
+    certificates_tick(n);
     join_tick(n);
     users_tick(n);
     if (!n->journal.wal)
@@ -174,14 +174,14 @@ static void on_tick(uv_timer_t *t)
             MS(wal_oldest_age(n->journal.wal, node_now_us()) / 1000);
     e.disk.nearly_full = n->disk_low || !wal_accepts_entries(n->journal.wal);
     e.disk.short_of_space = n->disk_short;
-    e.disk.free_bytes = n->disk_free + relics_bytes(n);
+    e.disk.free_bytes = n->disk_free + damaged_data_bytes(n);
     e.disk.no_replicas = replicas_full(n);
     e.disk.log_full = !wal_accepts_deletes(n->journal.wal);
     for (unsigned i = 0; i < n->n_loops; i++)
         loop_post_event(main, &n->loops[i], &e);
     relief_tick(n);
     replicas_tick(n);
-    relics_tick(n);
+    damaged_data_tick(n);
 }
 
 /* ---- stopping ---- */
@@ -198,7 +198,7 @@ void node_stop(struct node *n)
 
     n->stopping = true;
     stop_in_time(n);
-    service_stopping();
+    systemd_stopping();
     if (!n->loops[0].shard) {
         uv_stop(n->loops[0].uv);
         return;
@@ -222,7 +222,7 @@ static void on_signal(uv_signal_t *s, int number)
 
 static void on_hangup(uv_signal_t *s, int number UNUSED)
 {
-    security_reload(s->data);
+    certificates_reload(s->data);
 }
 
 /* ---- the other loops' threads ---- */
@@ -261,7 +261,7 @@ static void start_main_handles(struct node *n, uv_timer_t *tick)
     uv_signal_init(uv, &n->sigterm);
     n->sigterm.data = n;
     uv_signal_start(&n->sigterm, on_signal, SIGTERM);
-    service_answer_hangups(uv);
+    systemd_answer_hangups(uv);
     uv_signal_init(uv, &n->sigint);
     n->sigint.data = n;
     uv_signal_start(&n->sigint, on_signal, SIGINT);
@@ -279,7 +279,7 @@ static void announce(struct node *n)
              init_state_name(n->dir.init), n->dir.lineage.starts, n->n_loops,
              n->dir.fsync_us);
     node_tell_limits(n);
-    service_ready();
+    systemd_ready();
 }
 
 /* What there is for the process: of the machine, or of its container. */
@@ -323,7 +323,7 @@ static void make_loops(struct node *n)
     n->peer_conns = conn_set_new(n->loops[0].uv, peers);
     n->links = links_new(n);
     n->disk = disk_new(n);
-    n->secrets = secrets_new();
+    n->secrets = password_worker_new();
     n->scripts = scripts_new();
     usage_init(&n->usage, n->dir.path, n->o.disk_quota_bytes);
     n->files_limit = openfiles_raise();
@@ -339,7 +339,7 @@ static enum status open_directory(struct node *n, char *error)
     if (st != STATUS_DISK_FULL)
         return st;
     if (datadir_lock(&n->dir, error) == STATUS_OK)
-        leftovers_make_room(n);
+        orphan_stores_make_room(n);
     datadir_close(&n->dir);
     return datadir_open_at(&n->dir, o->data, o->unsafe_disk, o->peer_advertise,
                            error);
@@ -350,12 +350,12 @@ int node_run(const struct node_options *o)
     struct node *n = xcalloc(1, sizeof *n);
     uv_timer_t tick;
     char error[DATADIR_ERROR_SIZE];
-    bool inherited = exposure_is_inherited(o->data);
+    bool inherited = plaintext_check_is_inherited(o->data);
 
     n->o = *o;
     if (open_directory(n, error) != STATUS_OK)
         goto refuse;
-    n->exposed = exposure_start(o, inherited);
+    n->exposed = plaintext_check_start(o, inherited);
     if (removed_earlier(n)) {
         datadir_close(&n->dir);
         free(n);
@@ -364,7 +364,7 @@ int node_run(const struct node_options *o)
     if (!doubt_decide(n, error))
         goto refuse;
     make_loops(n);
-    if (links_load(n, error) != STATUS_OK || !security_start(n, error) ||
+    if (links_load(n, error) != STATUS_OK || !certificates_start(n, error) ||
         users_open(n, error) != STATUS_OK)
         goto refuse;
     start_main_handles(n, &tick);

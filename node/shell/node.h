@@ -39,7 +39,7 @@ struct redis_cursors;
 struct relief;
 struct replicas;
 struct scripts;
-struct secrets;
+struct password_worker;
 struct store_env;
 
 enum { CLIENTS_MAX = 10000 };
@@ -64,7 +64,7 @@ struct node_options {
     char http_names[1024];        /* that requests may name as Host: in small
                                      letters, with commas */
     bool metrics_open;            /* to everybody, not only to loopback */
-    struct security_options security;
+    struct certificates_options security;
     char admin_socket[108];       /* a path; "": none */
     bool unsafe_disk;
     enum refused_data refused_data;
@@ -99,7 +99,7 @@ struct node {
     struct redis_cursors *redis_cursors; /* front/redis/commands/cursor.c */
     atomic_uint redis_blocked;    /* clients; front/redis/commands/block.c */
     struct store_env *env;        /* of all stores; any thread */
-    struct secrets *secrets;      /* hashes passwords; any thread */
+    struct password_worker *secrets;      /* hashes passwords; any thread */
     struct scripts *scripts;      /* runs them; any thread */
     uint64_t files_limit;         /* of the process */
     struct openfiles files;       /* changed before loop_begin() only */
@@ -113,7 +113,7 @@ struct node {
     struct replicas *replicas;
     struct relics *relics;
     struct conn_set *peer_conns;
-    struct security *security; /* NULL: no TLS. Made before any thread */
+    struct certificates *security; /* NULL: no TLS. Made before any thread */
     bool exposed;              /* plaintext_check.h */
     uv_signal_t sigterm, sigint, sighup;
     unsigned stopped_loops;
@@ -134,7 +134,7 @@ struct node {
                                 member of a running cluster; "": it has not */
     unsigned meetings;       /* join_probe.c: under way */
 
-    struct pace sending, receiving; /* snapshots; any thread */
+    struct rate_limit sending, receiving; /* snapshots; any thread */
 
     atomic_uint owing; /* loops that clients still wait for: stop_node() */
     atomic_bool hurry; /* somebody waits for workers: they shall not rest */

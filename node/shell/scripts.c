@@ -21,7 +21,7 @@ struct job {
     struct post post;
     struct job *next;
     struct loop *from;
-    struct rehearsal *rehearsal; /* the shard keeps it until its event */
+    struct script_run *script_run; /* the shard keeps it until its event */
     struct store_view *view;
     unsigned kills;              /* there had been when it came */
     struct store_reader reader;
@@ -81,7 +81,7 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
 }
 
 static enum status walk(void *arg, struct slice lower, struct slice upper,
-                        draft_record *visit, void *visit_arg)
+                        scratch_host_record *visit, void *visit_arg)
 {
     const struct job *j = arg;
     const struct store_iter_options o = {.lower = lower, .upper = upper,
@@ -115,16 +115,19 @@ static bool killed(void *arg)
 
 static void work(struct job *j, struct interpreter *lua)
 {
-    struct scene_tools tools = {.read = read_record, .walk = walk, .arg = j,
-                                .spent_ms = spent_ms, .killed = killed};
+    struct script_context_tools tools = {.read = read_record,
+                                         .walk = walk,
+                                         .arg = j,
+                                         .spent_ms = spent_ms,
+                                         .killed = killed};
 
     interpreter_lend(lua, &tools);
     j->begun = node_now();
     j->reader = store_reader_of(j->view);
-    if (instant_reached(j->begun, j->rehearsal->deadline))
-        j->rehearsal->next = STATUS_TIMEOUT;
+    if (instant_reached(j->begun, j->script_run->deadline))
+        j->script_run->next = STATUS_TIMEOUT;
     else
-        rehearsal_run(j->rehearsal, &tools);
+        script_run_run(j->script_run, &tools);
     store_reader_release(&j->reader);
     store_view_unref(j->view);
 }
@@ -169,7 +172,7 @@ static void serve(void *arg)
 
 /* ---- on the loops ---- */
 
-static void tell(struct loop *l, struct rehearsal *r)
+static void tell(struct loop *l, struct script_run *r)
 {
     const struct event e = {.type = EVENT_EVALUATED, .now = node_now(),
                             .evaluated = {r}};
@@ -181,7 +184,7 @@ static void run_done(struct loop *to, struct post *p)
 {
     struct job *j = CONTAINER_OF(p, struct job, post);
 
-    tell(to, j->rehearsal);
+    tell(to, j->script_run);
     free(j);
 }
 
@@ -190,7 +193,7 @@ static bool hand_over(struct scripts *s, struct job *j)
 {
     const uv_thread_options_t options = {UV_THREAD_HAS_STACK_SIZE,
                                          INTERPRETER_STACK_BYTES};
-    struct pool *p = j->rehearsal->slow ? &s->slow : &s->quick;
+    struct pool *p = j->script_run->slow ? &s->slow : &s->quick;
     bool taken;
 
     uv_mutex_lock(&s->lock);
@@ -216,12 +219,12 @@ void scripts_evaluate(struct loop *l, const struct effect *e)
     struct job *j = xmalloc(sizeof *j);
 
     *j = (struct job){.post.run = run_done, .from = l,
-                      .rehearsal = e->evaluate.rehearsal,
+                      .script_run = e->evaluate.script_run,
                       .view = store ? store_view_take(store) : NULL};
     if (store && hand_over(l->node->scripts, j))
         return;
     store_view_unref(j->view);
-    j->rehearsal->next = STATUS_UNAVAILABLE;
+    j->script_run->next = STATUS_UNAVAILABLE;
     run_done(l, &j->post);
 }
 

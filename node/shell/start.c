@@ -107,7 +107,7 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
     enum status st = stores_open(l, f->group, f->install_id, why);
 
     if (st == STATUS_DISK_FULL) {
-        leftovers_make_room(l->node);
+        orphan_stores_make_room(l->node);
         st = stores_open(l, f->group, f->install_id, why);
     }
     if (st == STATUS_OK && read_records(l, f) == STATUS_STALLED) {
@@ -270,7 +270,7 @@ static void remove_leftovers(struct loop *l, const struct found *f)
     struct store *s = stores_find(l, f->group);
 
     if (s || f->what == PLACEMENT_EMPTY || f->what == PLACEMENT_BORN)
-        leftovers_remove(l->node, f->group, s ? store_dir(s) : NULL);
+        orphan_stores_remove(l->node, f->group, s ? store_dir(s) : NULL);
 }
 
 /* Does it have a store? Those that join an active node get one when there is
@@ -324,7 +324,7 @@ static void make_shard(struct loop *l)
     snprintf(o.self.redis_address, sizeof o.self.redis_address, "%s",
              n->o.redis_advertise);
     snprintf(o.self.name, sizeof o.self.name, "%s",
-             security_name(&n->o.security));
+             certificates_name(&n->o.security));
     l->refused = n->dir.lineage.refused;
     l->doubtful = n->dir.lineage.doubtful;
     l->prepared = shard_new(&o, map);
@@ -353,13 +353,13 @@ static enum status collect(struct starting *s)
     for (unsigned i = 0; i < map->n_groups; i++)
         if (map_replica_on(&map->groups[i], s->node))
             add_found(s, map->groups[i].id);
-    return owner_list(s->n, add_found, s);
+    return replica_id_list(s->n, add_found, s);
 }
 
 static enum status read_owner(const struct node *n, struct found *f,
                               char *error)
 {
-    enum status st = owner_read(n, f->group, &f->placed);
+    enum status st = replica_id_read(n, f->group, &f->placed);
 
     if (st != STATUS_OK)
         snprintf(error, DATADIR_ERROR_SIZE,
@@ -429,8 +429,8 @@ static enum status keep_owner(struct node *n, const struct found *f,
     if (runs(f) && replica != f->replica) {
         replica = f->replica;
         epoch = n->dir.map->epoch;
-        st = f->placed.replica ? owner_rename(n, f->group, replica, epoch)
-                               : owner_write(n, f->group, replica, epoch);
+        st = f->placed.replica ? replica_id_rename(n, f->group, replica, epoch)
+                               : replica_id_write(n, f->group, replica, epoch);
     }
     if (st != STATUS_OK && f->placed.replica) {
         snprintf(error, DATADIR_ERROR_SIZE,

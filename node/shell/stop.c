@@ -185,11 +185,11 @@ static bool free_all(struct node *n)
     for (unsigned i = n->n_loops; i-- > 0;)
         if (!free_loop(&n->loops[i]))
             return false;
-    secrets_stop(n->secrets);
+    password_worker_stop(n->secrets);
     disk_stop(n);
     relief_stop(n);
     replicas_free(n);
-    relics_free(n);
+    damaged_data_free(n);
     datadir_close(&n->dir);
     return true;
 }

@@ -74,7 +74,7 @@ static void *ask_for_patience(void *arg)
     return arg;
 }
 
-void service_starting(duration every)
+void systemd_starting(duration every)
 {
     pthread_t thread;
 
@@ -88,12 +88,12 @@ void service_starting(duration every)
         pthread_detach(thread);
 }
 
-void service_ready(void)
+void systemd_ready(void)
 {
     move(1u << STARTING | 1u << RELOADING, READY, "READY=1\nSTATUS=running");
 }
 
-void service_reloading(void)
+void systemd_reloading(void)
 {
     char lines[80];
 
@@ -103,7 +103,7 @@ void service_reloading(void)
     move(1u << READY, RELOADING, lines);
 }
 
-void service_stopping(void)
+void systemd_stopping(void)
 {
     move(~(1u << STOPPING), STOPPING, "STOPPING=1\nSTATUS=handing over");
 }
@@ -112,11 +112,11 @@ static void on_hangup(uv_signal_t *handle, int number)
 {
     (void)handle;
     (void)number;
-    service_reloading();
-    service_ready();
+    systemd_reloading();
+    systemd_ready();
 }
 
-void service_answer_hangups(uv_loop_t *loop)
+void systemd_answer_hangups(uv_loop_t *loop)
 {
     static uv_signal_t hangup;
 
@@ -138,7 +138,7 @@ static void write_setting(const char *name, const char *path, FILE *to)
     fputs("\"\n", to);
 }
 
-void service_write_drop_in(const char *path, FILE *to)
+void systemd_write_drop_in(const char *path, FILE *to)
 {
     fputs("[Unit]\n", to);
     write_setting("RequiresMountsFor", path, to);
@@ -160,7 +160,7 @@ static bool is_read_only(char *path)
     return v.f_flag & ST_RDONLY;
 }
 
-bool service_lacks_directory(const char *path, FILE *to)
+bool systemd_lacks_directory(const char *path, FILE *to)
 {
     char here[PATH_MAX] = "", whole[2 * PATH_MAX], cut[sizeof whole];
 
@@ -171,7 +171,7 @@ bool service_lacks_directory(const char *path, FILE *to)
     snprintf(cut, sizeof cut, "%s", whole);
     if (!is_read_only(cut))
         return false;
-    service_write_drop_in(whole, to);
+    systemd_write_drop_in(whole, to);
     fprintf(to, "coatcheckd: data directory %s is read-only for this service: "
                 "unless its disk is, make the directory, give it to the "
                 "service's user, and add the four lines above with "

@@ -20,27 +20,27 @@
 
 struct uv_loop_s;
 
-#define SERVICE_PATIENCE MS(10000)
+#define SYSTEMD_PATIENCE MS(10000)
 
 /* The start begins. Until it is over a thread says, at once and then `every` so
  * often, how long it has taken, and asks for six times as long again: no long
  * replay of the log is taken for a hang. */
-void service_starting(duration every);
+void systemd_starting(duration every);
 /* The start, or a reload, is over. */
-void service_ready(void);
-void service_reloading(void);
-void service_stopping(void);
+void systemd_ready(void);
+void systemd_reloading(void);
+void systemd_stopping(void);
 
 /* From now on SIGHUP is answered by "reloading" and "ready". Other handles of
  * `loop` may wait for that signal, too. Once a process. */
-void service_answer_hangups(struct uv_loop_s *loop);
+void systemd_answer_hangups(struct uv_loop_s *loop);
 
 /* Is this a service for which the data directory `path`, or the place where it
  * would be made, is read-only? Then the drop-in that the unit needs has been
  * written to `to`, and a last line that names the cause. */
-MUST_CHECK bool service_lacks_directory(const char *path, FILE *to);
+MUST_CHECK bool systemd_lacks_directory(const char *path, FILE *to);
 
 /* That drop-in, for an absolute `path`. */
-void service_write_drop_in(const char *path, FILE *to);
+void systemd_write_drop_in(const char *path, FILE *to);
 
 #endif

@@ -13,23 +13,23 @@
 
 enum { THERE = 1, GONE = 2, FORMAT = 1, HEADER_BYTES = 18, KEY_BYTES = 12 };
 
-void census_init(struct census *t, uint64_t seed, bool partial)
+void key_estimate_init(struct key_estimate *t, uint64_t seed, bool partial)
 {
-    *t = (struct census){
+    *t = (struct key_estimate){
         .seed = seed, .below = UINT64_MAX, .partial = partial};
 }
 
-void census_release(struct census *t)
+void key_estimate_release(struct key_estimate *t)
 {
     free(t->v);
-    *t = (struct census){0};
+    *t = (struct key_estimate){0};
 }
 
 /* ---- the table ---- */
 
 /* Where `hash` stands or would stand. The lowest bits choose: the highest are
  * what all hashes have in common. */
-static unsigned place(const struct census *t, uint64_t hash)
+static unsigned place(const struct key_estimate *t, uint64_t hash)
 {
     unsigned i = (unsigned)hash & (t->size - 1);
 
@@ -38,7 +38,7 @@ static unsigned place(const struct census *t, uint64_t hash)
     return i;
 }
 
-static void take_out(struct census *t, unsigned at)
+static void take_out(struct key_estimate *t, unsigned at)
 {
     unsigned mask = t->size - 1;
 
@@ -57,9 +57,9 @@ static void take_out(struct census *t, unsigned at)
 }
 
 /* Keep those that hold for `below`, in a table of `size`. */
-static void rebuild(struct census *t, unsigned size)
+static void rebuild(struct key_estimate *t, unsigned size)
 {
-    struct census_key *old = t->v;
+    struct key_estimate_key *old = t->v;
     unsigned n = t->size;
 
     t->v = xcalloc(size, sizeof *t->v);
@@ -75,10 +75,10 @@ static void rebuild(struct census *t, unsigned size)
     free(old);
 }
 
-static void set(struct census *t, uint64_t hash, uint32_t keyspace,
+static void set(struct key_estimate *t, uint64_t hash, uint32_t keyspace,
                 uint32_t state)
 {
-    struct census_key *k = t->size ? &t->v[place(t, hash)] : NULL;
+    struct key_estimate_key *k = t->size ? &t->v[place(t, hash)] : NULL;
 
     if (k && k->state == state)
         return;
@@ -88,7 +88,7 @@ static void set(struct census *t, uint64_t hash, uint32_t keyspace,
         k->state = state;
         return;
     }
-    while (t->n >= CENSUS_MAX) {
+    while (t->n >= KEY_ESTIMATE_MAX) {
         t->below /= 2;
         rebuild(t, t->size);
     }
@@ -96,12 +96,12 @@ static void set(struct census *t, uint64_t hash, uint32_t keyspace,
         return;
     if (4 * t->n >= 3 * t->size)
         rebuild(t, t->size ? 2 * t->size : 16);
-    t->v[place(t, hash)] = (struct census_key){hash, keyspace, state};
+    t->v[place(t, hash)] = (struct key_estimate_key){hash, keyspace, state};
     t->n++;
     t->there += state == THERE;
 }
 
-static void unset(struct census *t, uint64_t hash)
+static void unset(struct key_estimate *t, uint64_t hash)
 {
     unsigned at;
 
@@ -114,7 +114,8 @@ static void unset(struct census *t, uint64_t hash)
 
 /* ---- keys ---- */
 
-static bool counts(const struct census *t, struct slice key, uint64_t *hash)
+static bool counts(const struct key_estimate *t, struct slice key,
+                   uint64_t *hash)
 {
     if (key.data[0] != LAYOUT_DATA || key.size < LAYOUT_DATA_PREFIX_BYTES)
         return false;
@@ -122,7 +123,7 @@ static bool counts(const struct census *t, struct slice key, uint64_t *hash)
     return *hash <= t->below;
 }
 
-void census_expect(const struct census *t, struct slice key)
+void key_estimate_expect(const struct key_estimate *t, struct slice key)
 {
     uint64_t hash;
 
@@ -130,7 +131,7 @@ void census_expect(const struct census *t, struct slice key)
         memory_prefetch_line(&t->v[hash & (t->size - 1)]);
 }
 
-void census_put(struct census *t, struct slice key)
+void key_estimate_put(struct key_estimate *t, struct slice key)
 {
     uint64_t hash;
 
@@ -138,7 +139,7 @@ void census_put(struct census *t, struct slice key)
         set(t, hash, get_be32(key.data + 1), THERE);
 }
 
-void census_delete(struct census *t, struct slice key)
+void key_estimate_delete(struct key_estimate *t, struct slice key)
 {
     uint64_t hash;
 
@@ -159,7 +160,7 @@ static bool keyspace_bound(struct slice key, uint64_t *keyspace)
     return *keyspace != UINT64_MAX || key.data[0] != LAYOUT_DATA;
 }
 
-void census_delete_range(struct census *t, struct slice begin,
+void key_estimate_delete_range(struct key_estimate *t, struct slice begin,
                          struct slice end)
 {
     uint64_t from, to;
@@ -182,17 +183,17 @@ void census_delete_range(struct census *t, struct slice begin,
 
 /* ---- numbers ---- */
 
-static uint64_t scaled(const struct census *t, uint64_t n)
+static uint64_t scaled(const struct key_estimate *t, uint64_t n)
 {
     return (uint64_t)((double)n * ((double)UINT64_MAX / (double)t->below));
 }
 
-uint64_t census_keys(const struct census *t)
+uint64_t key_estimate_keys(const struct key_estimate *t)
 {
     return scaled(t, t->there);
 }
 
-uint64_t census_keys_in(const struct census *t, uint32_t keyspace)
+uint64_t key_estimate_keys_in(const struct key_estimate *t, uint32_t keyspace)
 {
     uint64_t n = 0;
 
@@ -201,19 +202,21 @@ uint64_t census_keys_in(const struct census *t, uint32_t keyspace)
     return scaled(t, n);
 }
 
-bool census_wants_walk(const struct census *t)
+bool key_estimate_wants_walk(const struct key_estimate *t)
 {
-    return t->partial || (t->below != UINT64_MAX && t->there < CENSUS_FEW);
+    return t->partial ||
+           (t->below != UINT64_MAX && t->there < KEY_ESTIMATE_FEW);
 }
 
-void census_merge(struct census *t, const struct census *walked)
+void key_estimate_merge(struct key_estimate *t,
+                        const struct key_estimate *walked)
 {
     assert(t->partial && t->seed == walked->seed);
     t->below = MIN_OF(t->below, walked->below);
     if (t->size)
         rebuild(t, t->size);
     for (unsigned i = 0; i < walked->size; i++) {
-        const struct census_key *k = &walked->v[i];
+        const struct key_estimate_key *k = &walked->v[i];
         /* What happened since counts. */
         if (k->state && k->hash <= t->below &&
             (!t->size || !t->v[place(t, k->hash)].state))
@@ -230,7 +233,7 @@ void census_merge(struct census *t, const struct census *walked)
 
 /* ---- in files ---- */
 
-void census_encode(const struct census *t, struct buf *out)
+void key_estimate_encode(const struct key_estimate *t, struct buf *out)
 {
     buf_u8(out, FORMAT);
     buf_u8(out, t->partial);
@@ -243,14 +246,15 @@ void census_encode(const struct census *t, struct buf *out)
         }
 }
 
-void census_decode(struct census *t, struct slice record, uint64_t seed)
+void key_estimate_decode(struct key_estimate *t, struct slice record,
+                         uint64_t seed)
 {
     struct reader r = reader_of(record);
 
-    census_init(t, seed, true);
+    key_estimate_init(t, seed, true);
     if (record.size < HEADER_BYTES || reader_u8(&r) != FORMAT ||
         reader_u8(&r) || (record.size - HEADER_BYTES) % KEY_BYTES ||
-        (record.size - HEADER_BYTES) / KEY_BYTES > CENSUS_MAX)
+        (record.size - HEADER_BYTES) / KEY_BYTES > KEY_ESTIMATE_MAX)
         return;
     t->partial = false;
     t->seed = reader_u64(&r);

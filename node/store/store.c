@@ -188,12 +188,12 @@ enum status store_open(struct store_env *env,
     s->pages = page_cache_new(&env->rows, env->row_seed);
     s->base = store_base_new(s);
     s->reclaim.earlier = !create;
-    store_census_open(s, create);
+    store_estimate_open(s, create);
     pthread_mutex_init(&s->lock, NULL);
     pthread_cond_init(&s->flush_ended, NULL);
     atomic_init(&s->refs, 1);
     store_env_add(env, s);
-    flush_files_clean(s->dir);
+    sst_writer_clean(s->dir);
     if (create && store_sync_parent(s->dir) != STATUS_OK) {
         if (error && error_size)
             snprintf(error, error_size, "%s: cannot sync its parent", s->dir);
@@ -203,7 +203,7 @@ enum status store_open(struct store_env *env,
     /* Set only now: a store that never opened is not reported closed. */
     s->on_closed = options->on_closed;
     s->arg = options->arg;
-    store_census_look(s, true);
+    store_estimate_look(s, true);
     log_info("store_open", "store=%" PRIu64 " dir=%s created=%d", s->tag,
              s->dir, create);
     *out = s;
@@ -224,14 +224,14 @@ static void close_now(struct store *s)
     row_cache_free(s->rows);
     page_cache_free(s->pages);
     store_base_unref(s->base);
-    edges_unref(s->edges);
+    sst_bounds_unref(s->edges);
     table_view_unref(s->immutable_view);
     table_unref(s->immutable);
     table_unref(s->active);
     write_set_release(&s->put_off);
-    census_release(&s->census);
+    key_estimate_release(&s->estimate);
     store_reclaim_release(&s->reclaim);
-    buf_release(&s->immutable_census);
+    buf_release(&s->immutable_estimate);
     buf_release(&s->preload.from);
     rocksdb_column_family_handle_destroy(s->cf);
     rocksdb_close(s->db);
@@ -272,7 +272,7 @@ void store_close(struct store *s)
 
     if (!s)
         return;
-    store_census_end(s);
+    store_estimate_end(s);
     store_reclaim_end(s);
     /* The cached view holds a reference to the store: break the circle. */
     pthread_mutex_lock(&s->lock);
@@ -298,7 +298,7 @@ enum status store_destroy(const char *dir, char *error, size_t error_size)
     status = rocks_error(place, "destroy", err, error, error_size);
     if (status != STATUS_OK)
         return status;
-    flush_files_clean(dir);
+    sst_writer_clean(dir);
     if (rmdir(dir) != 0 && errno != ENOENT) {
         if (error && error_size)
             snprintf(error, error_size, "%s: other files are inside", dir);

@@ -153,9 +153,9 @@ MUST_CHECK enum status store_get(struct store *s, const struct store_view *view,
                                  struct store_value *out);
 
 /* The same for who wants only the value's first bytes: at least `want` of them
- * are there, or all, as of each value up to APART_BYTES (large_values.h);
- * out->size is that of the whole. Of a large value that reads little, however
- * much there is. */
+ * are there, or all, as of each value up to LARGE_VALUES_BYTES
+ * (large_values.h); out->size is that of the whole. Of a large value that reads
+ * little, however much there is. */
 MUST_CHECK enum status store_get_some(struct store *s,
                                       const struct store_view *view,
                                       struct slice key, size_t want,

@@ -18,7 +18,7 @@ enum { ACTIVE, IMMUTABLE, ROCKS, SOURCES };
 
 struct store_iter {
     struct store_view *view;
-    struct rocks_walk rocks;
+    struct checked_iter rocks;
     struct buf bounds;              /* lower, then upper */
     struct slice lower, upper;      /* of them; empty: none */
     const struct table_view *views[ROCKS]; /* NULL: nothing there */
@@ -41,14 +41,14 @@ struct store_iter *store_iter_new(struct store_view *v,
 {
     struct store_iter *it = xcalloc(1, sizeof *it);
     struct slice from = options->lower;
-    struct slice to = options->upper, last = store_census_key();
+    struct slice to = options->upper, last = store_estimate_key();
     size_t lower, upper;
     struct store_iter_options below = *options;
 
-    if (slice_compare(from, apart_end()) < 0)
-        from = apart_end(); /* bodies of large values are no records */
+    if (slice_compare(from, large_values_end()) < 0)
+        from = large_values_end(); /* bodies of large values are no records */
     if (!to.size || slice_compare(to, last) > 0)
-        to = last; /* nor is the census */
+        to = last; /* nor is the key estimate */
     lower = from.size;
     upper = to.size;
     it->want = options->want ? options->want : SIZE_MAX;
@@ -65,7 +65,7 @@ struct store_iter *store_iter_new(struct store_view *v,
     it->upper = slice_of(it->bounds.data + lower, upper);
     below.lower = it->lower;
     below.upper = it->upper;
-    rocks_walk_open(&it->rocks, v->store, v->base, &below, 0);
+    checked_iter_open(&it->rocks, v->store, v->base, &below, 0);
     return it;
 }
 
@@ -74,7 +74,7 @@ void store_iter_free(struct store_iter *it)
     if (!it)
         return;
     store_value_release(&it->read);
-    rocks_walk_close(&it->rocks);
+    checked_iter_close(&it->rocks);
     buf_release(&it->bounds);
     store_view_unref(it->view);
     free(it);
@@ -102,7 +102,7 @@ static void load(struct store_iter *it, int i)
 static void step(struct store_iter *it, int i)
 {
     if (i == ROCKS)
-        rocks_walk_step(&it->rocks);
+        checked_iter_step(&it->rocks);
     else if (it->back)
         table_iter_prev(&it->tables[i]);
     else
@@ -114,7 +114,7 @@ static void step(struct store_iter *it, int i)
 static void seek(struct store_iter *it, int i, struct slice key)
 {
     if (i == ROCKS) {
-        rocks_walk_seek(&it->rocks, key, it->back);
+        checked_iter_seek(&it->rocks, key, it->back);
     } else if (it->views[i]) {
         if (it->back)
             table_iter_seek_back(&it->tables[i], key);
@@ -196,8 +196,8 @@ static void win(struct store_iter *it, int i, enum table_answer answer)
     size_t size;
 
     if (i == ROCKS) {
-        it->value = rocks_walk_value(&it->rocks);
-        if (apart_head_parse(it->keys[i], it->value, &size, &begin))
+        it->value = checked_iter_value(&it->rocks);
+        if (large_values_head_parse(it->keys[i], it->value, &size, &begin))
             answer = TABLE_PATCHED;
     }
     if (answer == TABLE_PATCHED) {
@@ -251,7 +251,7 @@ void store_iter_first(struct store_iter *it)
 void store_iter_last(struct store_iter *it)
 {
     it->back = true;
-    rocks_walk_last(&it->rocks);
+    checked_iter_last(&it->rocks);
     load(it, ROCKS);
     for (int i = 0; i < ROCKS; i++) {
         if (!it->views[i])

@@ -1,5 +1,5 @@
-/* store_key_estimate.c - a store's census (key_estimate.h): kept, written,
- * taken anew.
+/* store_key_estimate.c - a store's key estimate (key_estimate.h): kept,
+ * written, taken anew.
  *
  * Guarded by the store's lock. A flush writes what it is when its table is
  * frozen, so that both are of one state. When it is not whole somebody walks
@@ -19,28 +19,28 @@ enum {
     WAIT_US = 20000,
 };
 
-struct slice store_census_key(void)
+struct slice store_estimate_key(void)
 {
     static const uint8_t key[1] = {STORE_CENSUS_KIND};
 
     return slice_of(key, sizeof key);
 }
 
-void store_census_open(struct store *s, bool fresh)
+void store_estimate_open(struct store *s, bool fresh)
 {
-    struct slice key = store_census_key();
+    struct slice key = store_estimate_key();
     uint64_t seed = s->env->row_seed ^ s->tag;
     size_t size = 0;
     char *err = NULL, *record = NULL;
 
-    census_init(&s->census, seed, !fresh);
+    key_estimate_init(&s->estimate, seed, !fresh);
     if (!fresh)
         record = rocksdb_get(s->db, s->env->read_any, (const char *)key.data,
                              key.size, &size, &err);
     /* Whoever has to know the damage meets it elsewhere, too. */
     (void)rocks_error(store_place(s), "census", err, NULL, 0);
     if (record)
-        census_decode(&s->census, slice_of(record, size), seed);
+        key_estimate_decode(&s->estimate, slice_of(record, size), seed);
     rocksdb_free(record);
 }
 
@@ -49,7 +49,7 @@ void store_census_open(struct store *s, bool fresh)
 struct walk {
     struct store *s;
     struct store_view *view;
-    struct census found;
+    struct key_estimate found;
 };
 
 static bool walk_all(struct walk *w)
@@ -67,9 +67,9 @@ static bool walk_all(struct walk *w)
 
     for (store_iter_first(it); whole && store_iter_valid(it);
          store_iter_next(it)) {
-        census_put(&w->found, store_iter_key(it));
+        key_estimate_put(&w->found, store_iter_key(it));
         if (++n % LOOK_EVERY == 0)
-            whole = !atomic_load(&w->s->census_stop);
+            whole = !atomic_load(&w->s->estimate_stop);
     }
     whole = whole && store_iter_status(it) == STATUS_OK;
     store_iter_free(it);
@@ -79,8 +79,8 @@ static bool walk_all(struct walk *w)
 static void walk_free(struct walk *w)
 {
     store_view_unref(w->view);
-    census_release(&w->found);
-    atomic_store(&w->s->census_walks, false);
+    key_estimate_release(&w->found);
+    atomic_store(&w->s->estimate_walks, false);
     free(w);
 }
 
@@ -90,7 +90,7 @@ static void walk(struct walk *w)
 
     if (walk_all(w)) {
         pthread_mutex_lock(&s->lock);
-        census_merge(&s->census, &w->found);
+        key_estimate_merge(&s->estimate, &w->found);
         pthread_mutex_unlock(&s->lock);
     }
     walk_free(w);
@@ -100,11 +100,11 @@ static void *walk_thread(void *arg)
 {
     struct walk *w = arg;
     struct store *s = w->s;
-    atomic_bool *busy = &s->env->census_busy;
+    atomic_bool *busy = &s->env->estimate_busy;
 
     (void)patient_begin(); /* it ends with the thread */
     while (atomic_exchange(busy, true)) {
-        if (atomic_load(&s->census_stop)) {
+        if (atomic_load(&s->estimate_stop)) {
             walk_free(w);
             return NULL;
         }
@@ -124,12 +124,12 @@ static struct walk *begin(struct store *s)
     bool wanted;
 
     pthread_mutex_lock(&s->lock);
-    wanted = census_wants_walk(&s->census);
-    seed = s->census.seed;
+    wanted = key_estimate_wants_walk(&s->estimate);
+    seed = s->estimate.seed;
     if (wanted) {
-        census_release(&s->census);
-        census_init(&s->census, seed, true);
-        s->census.changed = true; /* the one in the files may be of before */
+        key_estimate_release(&s->estimate);
+        key_estimate_init(&s->estimate, seed, true);
+        s->estimate.changed = true; /* the one in the files may be of before */
     }
     pthread_mutex_unlock(&s->lock);
     if (!wanted)
@@ -137,37 +137,37 @@ static struct walk *begin(struct store *s)
     w = xcalloc(1, sizeof *w);
     w->s = s;
     w->view = store_view_take(s);
-    census_init(&w->found, seed, false);
-    atomic_store(&s->census_stop, false);
+    key_estimate_init(&w->found, seed, false);
+    atomic_store(&s->estimate_stop, false);
     return w;
 }
 
-void store_census_look(struct store *s, bool wait)
+void store_estimate_look(struct store *s, bool wait)
 {
     struct walk *w;
 
-    if (atomic_load(&s->census_walks))
+    if (atomic_load(&s->estimate_walks))
         return;
-    store_census_end(s);
+    store_estimate_end(s);
     w = begin(s);
     if (!w)
         return;
-    atomic_store(&s->census_walks, true);
+    atomic_store(&s->estimate_walks, true);
     if (wait && store_property(s, "rocksdb.live-sst-files-size") <= FEW_BYTES)
         walk(w);
-    else if (pthread_create(&s->census_thread, NULL, walk_thread, w) == 0)
-        s->census_thread_made = true;
+    else if (pthread_create(&s->estimate_thread, NULL, walk_thread, w) == 0)
+        s->estimate_thread_made = true;
     else
         walk_free(w); /* the next flush looks again */
 }
 
-void store_census_end(struct store *s)
+void store_estimate_end(struct store *s)
 {
-    if (!s->census_thread_made)
+    if (!s->estimate_thread_made)
         return;
-    atomic_store(&s->census_stop, true);
-    pthread_join(s->census_thread, NULL);
-    s->census_thread_made = false;
+    atomic_store(&s->estimate_stop, true);
+    pthread_join(s->estimate_thread, NULL);
+    s->estimate_thread_made = false;
 }
 
 uint64_t store_keys(struct store *s, uint32_t keyspace)
@@ -175,7 +175,7 @@ uint64_t store_keys(struct store *s, uint32_t keyspace)
     uint64_t n;
 
     pthread_mutex_lock(&s->lock);
-    n = census_keys_in(&s->census, keyspace);
+    n = key_estimate_keys_in(&s->estimate, keyspace);
     pthread_mutex_unlock(&s->lock);
     return n;
 }

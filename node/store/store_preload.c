@@ -52,27 +52,27 @@ void store_preload_read(struct store *s)
                                          .upper = slice_of(bounds + 1, 1),
                                          .tier = STORE_ANY, .keep_cache = true};
     struct store_preload *p = &s->preload;
-    struct rocks_walk w;
+    struct checked_iter w;
     size_t bytes = 0;
 
-    rocks_walk_open(&w, s, p->base, &o, READ_BYTES);
-    rocks_walk_seek(&w, buf_slice(&p->from), false);
+    checked_iter_open(&w, s, p->base, &o, READ_BYTES);
+    checked_iter_seek(&w, buf_slice(&p->from), false);
     buf_clear(&p->from);
-    for (; w.status == STATUS_OK && w.key.size; rocks_walk_step(&w)) {
+    for (; w.status == STATUS_OK && w.key.size; checked_iter_step(&w)) {
         struct slice key = w.key, value, begin;
         size_t size;
         if (bytes >= PIECE_BYTES) {
             buf_append(&p->from, key.data, key.size);
             break;
         }
-        value = rocks_walk_value(&w);
+        value = checked_iter_value(&w);
         bytes += key.size + value.size;
         p->walked++;
         if (key.size + value.size <= ROW_BYTES_MAX &&
-            !apart_head_parse(key, value, &size, &begin))
+            !large_values_head_parse(key, value, &size, &begin))
             write_set_put(&p->piece, key, value);
     }
-    rocks_walk_close(&w);
+    checked_iter_close(&w);
 }
 
 void store_preload_end(struct store *s)

@@ -46,7 +46,7 @@ struct store_env {
     atomic_uint_fast64_t flushing_bytes;
     atomic_uint_fast64_t stuck_bytes; /* of both: store_env_excused() */
 
-    atomic_bool census_busy; /* a thread counts a store's keys */
+    atomic_bool estimate_busy; /* a thread counts a store's keys */
     atomic_bool reclaim_busy; /* a thread compacts what was deleted */
     atomic_bool space_scarce; /* then it comes back sooner */
     atomic_uint files_each; /* of a store: store_env_limit_files */
@@ -124,10 +124,10 @@ struct store {
 
     /* Owner only. */
     struct row_cache *rows;
-    pthread_t census_thread;
-    bool census_thread_made; /* and not joined */
+    pthread_t estimate_thread;
+    bool estimate_thread_made; /* and not joined */
 
-    atomic_bool census_walks, census_stop;
+    atomic_bool estimate_walks, estimate_stop;
     struct store_reclaim reclaim;
     struct store_preload preload;
 
@@ -159,12 +159,12 @@ struct store {
     uint64_t tables_frozen;
     struct table *immutable;           /* being flushed, or NULL */
     struct table_view *immutable_view; /* of all of it */
-    struct census census;
-    struct buf immutable_census;       /* encoded, as of `immutable`; empty:
+    struct key_estimate estimate;
+    struct buf immutable_estimate;       /* encoded, as of `immutable`; empty:
                                         * as it was */
     struct store_base *base;
     struct store_view *view_now; /* of the present state, or NULL */
-    struct edges *edges;         /* that were listed last, or NULL */
+    struct sst_bounds *edges;         /* that were listed last, or NULL */
     uint64_t flush_again_ms;     /* on the monotonic clock */
     uint64_t flushes_failed;
 
@@ -254,16 +254,17 @@ void store_base_unref(struct store_base *b);
 void store_keep_from(struct store *s, const struct store_base *base,
                      struct slice key, struct slice value);
 
-/* The census' record in the files lies behind all others; walks end before. */
+/* The key estimate' record in the files lies behind all others; walks end
+ * before. */
 enum { STORE_CENSUS_KIND = 0xff };
-struct slice store_census_key(void);
+struct slice store_estimate_key(void);
 /* Read it; `fresh`: the store is new. */
-void store_census_open(struct store *s, bool fresh);
+void store_estimate_open(struct store *s, bool fresh);
 /* Count anew if need be, in the background; or (`wait`) at once, if that does
  * not take long. Owner only. */
-void store_census_look(struct store *s, bool wait);
+void store_estimate_look(struct store *s, bool wait);
 /* Stop doing so, and wait until that has ended. Owner only. */
-void store_census_end(struct store *s);
+void store_estimate_end(struct store *s);
 
 /* Under the lock: the keys [begin, end] were deleted. */
 void store_reclaim_note(struct store *s, struct slice begin, struct slice end);

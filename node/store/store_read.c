@@ -101,7 +101,7 @@ static enum table_answer own_tables(struct store *s, struct slice key,
 static void begin_anew(struct store_value *v, struct slice begin, size_t want)
 {
     size_t size = v->size;
-    size_t n = MIN_OF(v->bytes.size, MAX_OF(want, (size_t)APART_BYTES));
+    size_t n = MIN_OF(v->bytes.size, MAX_OF(want, (size_t)LARGE_VALUES_BYTES));
     uint8_t *copy = xmalloc(n);
 
     assert(v->bytes.size >= begin.size);
@@ -205,7 +205,7 @@ static enum status get_body(struct store *s, const struct store_view *view,
     if (tier == STORE_SMALL)
         tier = STORE_CACHE_ONLY;
     *v = (struct store_value){0};
-    apart_key(&k, key);
+    large_values_key(&k, key);
     pin = rocksdb_get_pinned(s->db, store_read_options(s, view, tier),
                              (const char *)k.data, k.size, &err);
     buf_release(&k);
@@ -239,10 +239,10 @@ static enum status complete(struct store *s, const struct store_view *view,
                             struct store_value *v)
 {
     struct slice begin;
-    uint8_t first[APART_BEGIN_BYTES];
+    uint8_t first[LARGE_VALUES_BEGIN_BYTES];
     enum status status = STATUS_OK;
 
-    if (!apart_head_parse(key, v->bytes, &v->size, &begin)) {
+    if (!large_values_head_parse(key, v->bytes, &v->size, &begin)) {
         if (b->size)
             begin_anew(v, slice_of(b->bytes, b->size), want);
     } else if (want <= begin.size && !b->size) {

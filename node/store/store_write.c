@@ -151,14 +151,14 @@ static void note(struct store *s, const struct write_record *r)
         row_cache_remove(s->rows, r->key);
     switch (r->op) {
     case WRITE_PUT:
-        census_put(&s->census, r->key);
+        key_estimate_put(&s->estimate, r->key);
         break;
     case WRITE_DELETE:
-        census_delete(&s->census, r->key);
+        key_estimate_delete(&s->estimate, r->key);
         store_reclaim_note(s, r->key, r->key);
         break;
     case WRITE_DELETE_RANGE:
-        census_delete_range(&s->census, r->key, r->value);
+        key_estimate_delete_range(&s->estimate, r->key, r->value);
         store_reclaim_note(s, r->key, r->value);
         break;
     case WRITE_PATCH:
@@ -173,7 +173,7 @@ static void expect_notes(struct store *s, const struct run *run)
 
     _Static_assert(ARRAY_LEN(pages) <= PAGE_CACHE_EXPECT_MAX, "all at once");
     for (unsigned i = 0; i < run->n_keys; i++)
-        census_expect(&s->census, run->keys[i]);
+        key_estimate_expect(&s->estimate, run->keys[i]);
     for (unsigned i = 0; i < run->n; i++) {
         if (layout_is_page_key(run->v[i].key)) {
             pages[n_pages++] = run->v[i].key;

@@ -9,24 +9,26 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct hashed_item {
-    struct hashed_item *next;
+struct hash_table_item {
+    struct hash_table_item *next;
     uint64_t hash;
 };
 
-struct hashed {
-    struct hashed_item **buckets;
+struct hash_table {
+    struct hash_table_item **buckets;
     size_t n_buckets; /* a power of two */
     size_t count;
 };
 
 /* Borrows `item` until it is removed. */
-void hashed_add(struct hashed *h, struct hashed_item *item, uint64_t hash);
+void hash_table_add(struct hash_table *h, struct hash_table_item *item,
+                    uint64_t hash);
 /* It is in the table. */
-void hashed_remove(struct hashed *h, struct hashed_item *item);
+void hash_table_remove(struct hash_table *h, struct hash_table_item *item);
 
 /* The items of this hash, in no order; NULL behind the last. */
-struct hashed_item *hashed_first(const struct hashed *h, uint64_t hash);
-struct hashed_item *hashed_next(const struct hashed_item *item);
+struct hash_table_item *hash_table_first(const struct hash_table *h,
+                                         uint64_t hash);
+struct hash_table_item *hash_table_next(const struct hash_table_item *item);
 
 #endif

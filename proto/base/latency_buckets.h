@@ -10,33 +10,33 @@
 
 #include <stdint.h>
 
-enum { DURATIONS_FIRST_BITS = 16, DURATIONS_ENDS = 19 };
+enum { LATENCY_BUCKETS_FIRST_BITS = 16, LATENCY_BUCKETS_ENDS = 19 };
 
-struct durations {
+struct latency_buckets {
     uint64_t sum_us;
-    uint64_t buckets[DURATIONS_ENDS + 1]; /* the last one has no end */
+    uint64_t buckets[LATENCY_BUCKETS_ENDS + 1]; /* the last one has no end */
 };
 
-/* The upper end of a bucket below DURATIONS_ENDS. */
-static inline uint64_t durations_end_ns(unsigned bucket)
+/* The upper end of a bucket below LATENCY_BUCKETS_ENDS. */
+static inline uint64_t latency_buckets_end_ns(unsigned bucket)
 {
-    return UINT64_C(1) << (DURATIONS_FIRST_BITS + bucket);
+    return UINT64_C(1) << (LATENCY_BUCKETS_FIRST_BITS + bucket);
 }
 
-static inline void durations_add(struct durations *d, uint32_t us)
+static inline void latency_buckets_add(struct latency_buckets *d, uint32_t us)
 {
-    uint64_t units = (uint64_t)us * 1000 >> DURATIONS_FIRST_BITS;
+    uint64_t units = (uint64_t)us * 1000 >> LATENCY_BUCKETS_FIRST_BITS;
     unsigned bucket = units ? 64 - (unsigned)__builtin_clzll(units) : 0;
 
     d->sum_us += us;
-    d->buckets[bucket < DURATIONS_ENDS ? bucket : DURATIONS_ENDS]++;
+    d->buckets[bucket < LATENCY_BUCKETS_ENDS ? bucket : LATENCY_BUCKETS_ENDS]++;
 }
 
-static inline void durations_merge(struct durations *to,
-                                   const struct durations *from)
+static inline void latency_buckets_merge(struct latency_buckets *to,
+                                   const struct latency_buckets *from)
 {
     to->sum_us += from->sum_us;
-    for (unsigned i = 0; i <= DURATIONS_ENDS; i++)
+    for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)
         to->buckets[i] += from->buckets[i];
 }
 

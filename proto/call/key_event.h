@@ -7,7 +7,7 @@
 
 #include "proto/base/bytes.h"
 
-#define DEED_TABLE(X)                                                          \
+#define KEY_EVENT_TABLE(X)                                                     \
     X(SET, 1, "set", STRING)                                                   \
     X(SETRANGE, 2, "setrange", STRING)                                         \
     X(INCRBY, 3, "incrby", STRING)                                             \
@@ -56,12 +56,12 @@
     X(XTRIM, 46, "xtrim", STREAM)                                              \
     X(XDEL, 47, "xdel", STREAM)
 
-enum deed {
-    DEED_NONE = 0, /* not told */
-#define X(name, number, text, family) DEED_##name = number,
-    DEED_TABLE(X)
+enum key_event {
+    KEY_EVENT_NONE = 0, /* not told */
+#define X(name, number, text, family) KEY_EVENT_##name = number,
+    KEY_EVENT_TABLE(X)
 #undef X
-    DEED_NEXT, /* a new one's number */
+    KEY_EVENT_NEXT, /* a new one's number */
 };
 
 /* Is it a channel of keyspace notifications? Only a user with rights to all

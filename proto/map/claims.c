@@ -118,7 +118,7 @@ static void inherit(const struct cluster_map *map, const struct claim *v,
         if (has_claim(v, n, heirs[i].group))
             heirs[left++] = heirs[i];
     if (left)
-        place_slots(owner, heirs, left, wanted);
+        slot_balance(owner, heirs, left, wanted);
     for (unsigned s = 0; left && s < SLOT_COUNT; s++)
         if (!has_claim(v, n, owner[s]))
             owner[s] = wanted[s];

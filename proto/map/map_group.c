@@ -58,7 +58,7 @@ unsigned map_place_groups(const struct cluster_map *map, uint32_t *owner,
     unsigned n = map_groups_sharing(map, members), moved = 0;
 
     map_owners_then(map, owner);
-    place_slots(owner, members, n, wanted);
+    slot_balance(owner, members, n, wanted);
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         if (wanted[s] != owner[s] && !is_placing(map, owner[s]) &&
             !is_placing(map, wanted[s]))

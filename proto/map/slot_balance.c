@@ -86,7 +86,7 @@ static unsigned fill_up(struct placing *p, uint32_t *wanted)
     return moved;
 }
 
-unsigned place_slots(const uint32_t *owner, const struct ring_member *members,
+unsigned slot_balance(const uint32_t *owner, const struct ring_member *members,
                      unsigned n, uint32_t *wanted)
 {
     struct placing p = {members, n, xcalloc(n, sizeof(uint32_t)),

@@ -21,7 +21,7 @@ void place_shares(const struct ring_member *members, unsigned n,
  * SLOT_COUNT groups and may be `owner`. Owners that are not among the members,
  * which are sorted by group, are to go. Gives how many slots move. Needs
  * n > 0. Asked again about what it said, it moves nothing. */
-unsigned place_slots(const uint32_t *owner, const struct ring_member *members,
+unsigned slot_balance(const uint32_t *owner, const struct ring_member *members,
                      unsigned n, uint32_t *wanted);
 
 #endif

@@ -33,51 +33,51 @@ enum status await_decode(const struct operation *o, struct await *out)
     return STATUS_OK;
 }
 
-void deeds_header(uint8_t *at, const struct deeds *d)
+void key_events_header(uint8_t *at, const struct key_events *d)
 {
     put_u32(at, d->missing);
     put_u32(at + 4, d->former);
     put_u64(at + 8, d->until);
 }
 
-void deeds_append(struct buf *out, const struct deed_row *row)
+void key_events_append(struct buf *out, const struct key_event_row *row)
 {
     buf_u32(out, row->keyspace);
-    buf_u8(out, (uint8_t)row->deed);
+    buf_u8(out, (uint8_t)row->key_event);
     buf_u8(out, 0);
     buf_u16(out, (uint16_t)row->key.size);
     buf_append(out, row->key.data, row->key.size);
 }
 
-bool deeds_next(struct deeds *d, struct deed_row *out)
+bool key_events_next(struct key_events *d, struct key_event_row *out)
 {
     struct reader *r = &d->rows;
 
     if (r->failed || !reader_left(r))
         return false;
     out->keyspace = reader_u32(r);
-    out->deed = (enum deed)reader_u8(r);
+    out->key_event = (enum key_event)reader_u8(r);
     if (reader_u8(r))
         r->failed = true;
     out->key = reader_bytes(r, reader_u16(r));
     return !r->failed;
 }
 
-enum status deeds_decode(struct slice value, struct deeds *out)
+enum status key_events_decode(struct slice value, struct key_events *out)
 {
-    struct deed_row row;
-    struct deeds all;
+    struct key_event_row row;
+    struct key_events all;
 
     if (value.size < DEEDS_HEADER_BYTES || get_u32(value.data) > 1)
         return STATUS_BAD_MESSAGE;
-    *out = (struct deeds){
+    *out = (struct key_events){
         .missing = value.data[0],
         .former = get_u32(value.data + 4),
         .until = get_u64(value.data + 8),
         .rows = reader_of(slice_of(value.data + DEEDS_HEADER_BYTES,
                                    value.size - DEEDS_HEADER_BYTES))};
     all = *out;
-    while (deeds_next(&all, &row))
+    while (key_events_next(&all, &row))
         continue;
     return all.rows.failed ? STATUS_BAD_MESSAGE : STATUS_OK;
 }

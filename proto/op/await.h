@@ -21,13 +21,14 @@
  *   DEEDS     `group` has applied something behind the version `after`; no
  *             key. The reply's version is the one up to which its value tells
  *             what was done. AWAIT_FROM_NOW, or a version that the leader has
- *             not reached, is answered without deeds after a read round
+ *             not reached, is answered without key events after a read round
  *   OVER      the wait of this id, for `key`, is not wanted any more. OK
  *
  * The value of a reply to DEEDS:
  *
- *   u8 missing | 3 x 0 | u32 former | u64 until | deeds, in their order
- *   deed:  u32 keyspace | u8 deed (key_event.h) | u8 0 | u16 key size | key
+ *   u8 missing | 3 x 0 | u32 former | u64 until | key events, in their order
+ *   key event:  u32 keyspace | u8 key event (key_event.h) | u8 0 | u16 key size
+ *               | key
  *
  * `missing`: some behind `after` are not kept any more, or the group's history
  * has gone back. `former`, unless 0: it ends where the group has taken slots
@@ -74,25 +75,27 @@ MUST_CHECK enum status await_decode(const struct operation *o,
 
 /* ---- what was done ---- */
 
-struct deeds {
+struct key_events {
     bool missing;
     uint32_t former;
     uint64_t until;
     struct reader rows;
 };
 
-struct deed_row {
+struct key_event_row {
     uint32_t keyspace;
-    enum deed deed; /* of a later release it may be beyond DEED_NEXT */
+    enum key_event key_event; /* of a later release it may be beyond
+                                 KEY_EVENT_NEXT */
     struct slice key;
 };
 
 /* Write DEEDS_HEADER_BYTES to `at`. */
-void deeds_header(uint8_t *at, const struct deeds *d);
-void deeds_append(struct buf *out, const struct deed_row *row);
+void key_events_header(uint8_t *at, const struct key_events *d);
+void key_events_append(struct buf *out, const struct key_event_row *row);
 /* All rows are looked at. BAD_MESSAGE */
-MUST_CHECK enum status deeds_decode(struct slice value, struct deeds *out);
+MUST_CHECK enum status key_events_decode(struct slice value,
+                                         struct key_events *out);
 /* The key borrows. False: that was all. */
-bool deeds_next(struct deeds *d, struct deed_row *out);
+bool key_events_next(struct key_events *d, struct key_event_row *out);
 
 #endif

@@ -86,7 +86,7 @@ void watch_event_encode(const struct watch_event *e, struct buf *out)
     put_u16(at + 2, (uint16_t)e->key.size);
     put_u32(at + 4, (uint32_t)e->value.size);
     put_u32(at + 8, (uint32_t)e->previous.size);
-    at[12] = e->deed;
+    at[12] = e->key_event;
     at[13] = e->then;
     at[14] = e->type;
     at[15] = 0;
@@ -182,7 +182,7 @@ bool watch_part_event(struct watch_part *p, struct watch_event *out)
     key_size = reader_u16(r);
     value_size = reader_u32(r);
     previous_size = reader_u32(r);
-    out->deed = reader_u8(r);
+    out->key_event = reader_u8(r);
     out->then = reader_u8(r);
     out->type = reader_u8(r);
     reader_u8(r);

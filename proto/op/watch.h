@@ -15,7 +15,7 @@
  *
  *   part     u64 through | u64 clock | u32 events | u32 owned | events
  *   event    u8 kind | u8 flags | u16 key size | u32 value size |
- *            u32 previous size | u8 deed | u8 then | u8 type | u8 0 |
+ *            u32 previous size | u8 key event | u8 then | u8 type | u8 0 |
  *            u64 version | key | value | previous
  *
  * Events come in the order of their versions, each once, none left out; equal
@@ -150,7 +150,7 @@ struct watch_event {
     struct slice value;    /* of PUT */
     struct slice previous;
     uint64_t version;
-    uint8_t deed, then, type;
+    uint8_t key_event, then, type;
 };
 
 static inline size_t watch_event_bytes(const struct watch_event *e)

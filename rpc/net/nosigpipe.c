@@ -22,7 +22,7 @@ static int send_some(int fd, struct slice bytes, size_t *taken)
     return 0;
 }
 
-int quiet_try(uv_tcp_t *to, struct slice bytes, size_t *taken)
+int nosigpipe_try(uv_tcp_t *to, struct slice bytes, size_t *taken)
 {
     uv_os_fd_t fd;
     int rv = uv_fileno((uv_handle_t *)to, &fd);
@@ -33,7 +33,7 @@ int quiet_try(uv_tcp_t *to, struct slice bytes, size_t *taken)
 
 static void on_writable(uv_poll_t *poll, int status, int events UNUSED)
 {
-    struct quiet *q = poll->data;
+    struct nosigpipe *q = poll->data;
     size_t taken = 0;
 
     assert(q->sending);
@@ -42,11 +42,11 @@ static void on_writable(uv_poll_t *poll, int status, int events UNUSED)
     q->left = slice_of(q->left.data + taken, q->left.size - taken);
     if (!status && q->left.size)
         return;
-    (void)quiet_stop(q);
+    (void)nosigpipe_stop(q);
     q->on_sent(q, status);
 }
 
-static int open_second(struct quiet *q, uv_tcp_t *to)
+static int open_second(struct nosigpipe *q, uv_tcp_t *to)
 {
     uv_os_fd_t fd;
     int rv = uv_fileno((uv_handle_t *)to, &fd);
@@ -66,8 +66,8 @@ static int open_second(struct quiet *q, uv_tcp_t *to)
     return 0;
 }
 
-int quiet_send(struct quiet *q, uv_tcp_t *to, struct slice bytes,
-               quiet_on_sent *on_sent)
+int nosigpipe_send(struct nosigpipe *q, uv_tcp_t *to, struct slice bytes,
+               nosigpipe_on_sent *on_sent)
 {
     int rv = q->open ? 0 : open_second(q, to);
 
@@ -82,7 +82,7 @@ int quiet_send(struct quiet *q, uv_tcp_t *to, struct slice bytes,
     return 0;
 }
 
-bool quiet_stop(struct quiet *q)
+bool nosigpipe_stop(struct nosigpipe *q)
 {
     bool was = q->sending;
 
@@ -94,15 +94,15 @@ bool quiet_stop(struct quiet *q)
 
 static void on_poll_closed(uv_handle_t *handle)
 {
-    struct quiet *q = handle->data;
+    struct nosigpipe *q = handle->data;
 
     q->open = false;
     q->on_closed(q);
 }
 
-void quiet_close(struct quiet *q, quiet_on_closed *on_closed)
+void nosigpipe_close(struct nosigpipe *q, nosigpipe_on_closed *on_closed)
 {
-    (void)quiet_stop(q);
+    (void)nosigpipe_stop(q);
     if (!q->open) {
         on_closed(q);
         return;

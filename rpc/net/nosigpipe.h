@@ -17,35 +17,35 @@
 #include "proto/base/bytes.h"
 #include "proto/base/macros.h"
 
-struct quiet;
+struct nosigpipe;
 /* 0, or an error of libuv's. */
-typedef void quiet_on_sent(struct quiet *q, int result);
-typedef void quiet_on_closed(struct quiet *q);
+typedef void nosigpipe_on_sent(struct nosigpipe *q, int result);
+typedef void nosigpipe_on_closed(struct nosigpipe *q);
 
 /* Zero is: nothing is open. */
-struct quiet {
+struct nosigpipe {
     bool open;    /* `poll` and `fd` are */
     bool sending; /* `left` is what is still to be sent */
     int fd;
     uv_poll_t poll;
     struct slice left;
-    quiet_on_sent *on_sent;
-    quiet_on_closed *on_closed;
+    nosigpipe_on_sent *on_sent;
+    nosigpipe_on_closed *on_closed;
 };
 
 /* Hand over as much as is taken without waiting; `*taken` says how much, maybe
  * nothing. 0, or an error of libuv's: the socket is broken. */
-MUST_CHECK int quiet_try(uv_tcp_t *to, struct slice bytes, size_t *taken);
+MUST_CHECK int nosigpipe_try(uv_tcp_t *to, struct slice bytes, size_t *taken);
 
 /* Send all; borrows `bytes` until on_sent. 0, or an error: no on_sent comes. */
-MUST_CHECK int quiet_send(struct quiet *q, uv_tcp_t *to, struct slice bytes,
-                          quiet_on_sent *on_sent);
+MUST_CHECK int nosigpipe_send(struct nosigpipe *q, uv_tcp_t *to,
+                              struct slice bytes, nosigpipe_on_sent *on_sent);
 
 /* Send no more: there will be no on_sent. True: one would have come. */
-bool quiet_stop(struct quiet *q);
+bool nosigpipe_stop(struct nosigpipe *q);
 
 /* Close the second descriptor; `on_closed` comes at once if there is none, else
  * from the loop. */
-void quiet_close(struct quiet *q, quiet_on_closed *on_closed);
+void nosigpipe_close(struct nosigpipe *q, nosigpipe_on_closed *on_closed);
 
 #endif

@@ -31,7 +31,7 @@ struct tcp {
     bool reading;
     bool asking; /* inside on_space, where libuv must not be stopped */
     bool closing;
-    struct quiet quiet; /* writes of a dialled one */
+    struct nosigpipe quiet; /* writes of a dialled one */
     bool cut;           /* ... closing ended one of these, */
     bool shut_behind;   /* ... and shutdown waits for it */
 };
@@ -179,7 +179,7 @@ static enum status tcp_shutdown(struct stream *s)
                : STATUS_OK;
 }
 
-static void on_all_closed(struct quiet *q)
+static void on_all_closed(struct nosigpipe *q)
 {
     struct tcp *t = CONTAINER_OF(q, struct tcp, quiet);
 
@@ -194,7 +194,7 @@ static void on_closed(uv_handle_t *handle)
 
     if (t->cut && t->stream.events)
         t->stream.events->on_wrote(&t->stream, STATUS_CONNECTION);
-    quiet_close(&t->quiet, on_all_closed);
+    nosigpipe_close(&t->quiet, on_all_closed);
 }
 
 static void tcp_close(struct stream *s)
@@ -204,7 +204,7 @@ static void tcp_close(struct stream *s)
     assert(!t->closing);
     t->closing = true;
     t->reading = false;
-    t->cut = quiet_stop(&t->quiet);
+    t->cut = nosigpipe_stop(&t->quiet);
     uv_close((uv_handle_t *)&t->handle, on_closed);
 }
 
@@ -273,10 +273,11 @@ static enum status dialled_try_write(struct stream *s, struct slice bytes,
     struct tcp *t = tcp_of(s);
 
     assert(!t->closing);
-    return quiet_try(&t->handle, bytes, taken) ? STATUS_CONNECTION : STATUS_OK;
+    return nosigpipe_try(&t->handle, bytes, taken) ? STATUS_CONNECTION
+                                                   : STATUS_OK;
 }
 
-static void on_sent(struct quiet *q, int result)
+static void on_sent(struct nosigpipe *q, int result)
 {
     struct tcp *t = CONTAINER_OF(q, struct tcp, quiet);
 
@@ -291,7 +292,7 @@ static enum status dialled_write(struct stream *s, struct slice bytes)
     struct tcp *t = tcp_of(s);
 
     assert(!t->closing);
-    return quiet_send(&t->quiet, &t->handle, bytes, on_sent)
+    return nosigpipe_send(&t->quiet, &t->handle, bytes, on_sent)
                ? STATUS_CONNECTION
                : STATUS_OK;
 }

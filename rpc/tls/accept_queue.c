@@ -17,7 +17,7 @@ enum stage { SILENT, HEARD, WAITING, SHAKING, STAGES };
 
 struct comer {
     TAILQ_ENTRY(comer) link;
-    struct handshakes *of;
+    struct accept_queue *of;
     struct stream *stream;
     enum stage stage;
     uint64_t came, moved; /* ms of the loop; the latter: to its stage */
@@ -26,9 +26,9 @@ struct comer {
 
 TAILQ_HEAD(comers, comer);
 
-struct handshakes {
+struct accept_queue {
     struct tls_accepting how;
-    handshakes_on_end *on_end;
+    accept_queue_on_end *on_end;
     void *user;
     struct comers at[STAGES]; /* who moved there first is first */
     unsigned count[STAGES];
@@ -64,7 +64,7 @@ static void move(struct comer *c, enum stage stage)
 
 static void hand_over(struct comer *c, bool good, struct slice word)
 {
-    struct handshakes *h = c->of;
+    struct accept_queue *h = c->of;
     const struct handshake_end end = {good, c->stream, word, c->extra};
 
     leave(c);
@@ -218,24 +218,24 @@ static void on_shaken(struct stream *s, enum tls_result result, const char *why)
     hand_over(s->user, result == TLS_DONE, (struct slice){0});
 }
 
-static bool can_begin(const struct handshakes *h)
+static bool can_begin(const struct accept_queue *h)
 {
-    return h->count[WAITING] && h->count[SHAKING] < HANDSHAKES_AT_ONCE;
+    return h->count[WAITING] && h->count[SHAKING] < ACCEPT_QUEUE_AT_ONCE;
 }
 
-unsigned handshakes_per_turn(unsigned us)
+unsigned accept_queue_per_turn(unsigned us)
 {
-    unsigned n = us ? HANDSHAKES_TURN_US / us : 0;
+    unsigned n = us ? ACCEPT_QUEUE_TURN_US / us : 0;
 
-    return MIN_OF(MAX_OF(n, (unsigned)HANDSHAKES_PER_TURN),
-                  (unsigned)HANDSHAKES_PER_TURN_MAX);
+    return MIN_OF(MAX_OF(n, (unsigned)ACCEPT_QUEUE_PER_TURN),
+                  (unsigned)ACCEPT_QUEUE_PER_TURN_MAX);
 }
 
 static void on_idle(uv_idle_t *idle)
 {
-    struct handshakes *h = idle->data;
+    struct accept_queue *h = idle->data;
     bool none = !h->count[HEARD] && !can_begin(h);
-    unsigned most = handshakes_per_turn(tls_hub_handshake_us(h->how.hub));
+    unsigned most = accept_queue_per_turn(tls_hub_handshake_us(h->how.hub));
 
     while (!h->freeing && h->count[HEARD])
         look_at(TAILQ_FIRST(&h->at[HEARD]));
@@ -250,7 +250,7 @@ static void on_idle(uv_idle_t *idle)
 }
 
 /* NULL: nobody. */
-static struct comer *late_one(struct handshakes *h, const char **why)
+static struct comer *late_one(struct accept_queue *h, const char **why)
 {
     uint64_t now = uv_now(h->idle.loop);
     struct comer *c = TAILQ_FIRST(&h->at[SILENT]);
@@ -265,7 +265,7 @@ static struct comer *late_one(struct handshakes *h, const char **why)
     *why = "its handshake is slow, and others wait";
     c = TAILQ_FIRST(&h->at[SHAKING]);
     if (c && now - c->moved >= HANDSHAKE_CROWD_MS &&
-        h->count[SHAKING] + h->count[WAITING] > HANDSHAKES_AT_ONCE)
+        h->count[SHAKING] + h->count[WAITING] > ACCEPT_QUEUE_AT_ONCE)
         return c;
     *why = "its handshake takes too long";
     TAILQ_FOREACH(c, &h->at[SHAKING], link)
@@ -276,7 +276,7 @@ static struct comer *late_one(struct handshakes *h, const char **why)
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct handshakes *h = timer->data;
+    struct accept_queue *h = timer->data;
     unsigned left = 0;
     const char *why;
     struct comer *c;
@@ -296,11 +296,11 @@ static void on_timer(uv_timer_t *timer)
 
 /* ---- what the owner calls ---- */
 
-struct handshakes *handshakes_new(uv_loop_t *loop,
+struct accept_queue *accept_queue_new(uv_loop_t *loop,
                                   const struct tls_accepting *how,
-                                  handshakes_on_end *on_end, void *user)
+                                  accept_queue_on_end *on_end, void *user)
 {
-    struct handshakes *h = xcalloc(1, sizeof *h);
+    struct accept_queue *h = xcalloc(1, sizeof *h);
 
     assert(how->hub);
     h->how = *how;
@@ -315,7 +315,7 @@ struct handshakes *handshakes_new(uv_loop_t *loop,
     return h;
 }
 
-void handshakes_add(struct handshakes *h, struct stream *s, bool extra)
+void accept_queue_add(struct accept_queue *h, struct stream *s, bool extra)
 {
     struct comer *c = xcalloc(1, sizeof *c);
 
@@ -334,13 +334,13 @@ void handshakes_add(struct handshakes *h, struct stream *s, bool extra)
 
 static void on_handle_closed(uv_handle_t *handle)
 {
-    struct handshakes *h = handle->data;
+    struct accept_queue *h = handle->data;
 
     if (--h->handles == 0)
         free(h);
 }
 
-void handshakes_free(struct handshakes *h)
+void accept_queue_free(struct accept_queue *h)
 {
     if (!h)
         return;

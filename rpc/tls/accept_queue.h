@@ -13,10 +13,10 @@
 #include "rpc/tls/tls.h"
 
 enum {
-    HANDSHAKES_TURN_US = 10000, /* as many begin in a turn as take so long, */
-    HANDSHAKES_PER_TURN = 4,    /* but at least ... */
-    HANDSHAKES_PER_TURN_MAX = 32,
-    HANDSHAKES_AT_ONCE = 256,
+    ACCEPT_QUEUE_TURN_US = 10000, /* as many begin in a turn as take so long, */
+    ACCEPT_QUEUE_PER_TURN = 4,    /* but at least ... */
+    ACCEPT_QUEUE_PER_TURN_MAX = 32,
+    ACCEPT_QUEUE_AT_ONCE = 256,
     HANDSHAKE_WAIT_MS = 3000,  /* for its turn */
     HANDSHAKE_CROWD_MS = 1000, /* under way, while others wait for its place:
                                   less than these take to give up */
@@ -26,9 +26,9 @@ enum {
 /* How many begin in a turn if one takes `us`; 0: that is not known. By time, as
  * reading is (conn_options.reading_ms): with a fixed few, those who are in
  * would leave next to nothing of a loop to those who are not. */
-unsigned handshakes_per_turn(unsigned us);
+unsigned accept_queue_per_turn(unsigned us);
 
-struct handshakes;
+struct accept_queue;
 
 struct handshake_end {
     /* It may be served: it speaks TLS, or none and that is allowed. */
@@ -41,17 +41,17 @@ struct handshake_end {
 };
 
 /* Once per stream, from the loop. */
-typedef void handshakes_on_end(void *user, const struct handshake_end *end);
+typedef void accept_queue_on_end(void *user, const struct handshake_end *end);
 
-struct handshakes *handshakes_new(uv_loop_t *loop,
+struct accept_queue *accept_queue_new(uv_loop_t *loop,
                                   const struct tls_accepting *how,
-                                  handshakes_on_end *on_end, void *user);
+                                  accept_queue_on_end *on_end, void *user);
 
 /* Takes a stream of tcp_accept(). `extra` is the caller's own. */
-void handshakes_add(struct handshakes *h, struct stream *s, bool extra);
+void accept_queue_add(struct accept_queue *h, struct stream *s, bool extra);
 
 /* Close all; no further callback. The memory goes when the loop runs on. NULL
  * is legal. */
-void handshakes_free(struct handshakes *h);
+void accept_queue_free(struct accept_queue *h);
 
 #endif

@@ -117,15 +117,15 @@ static bool judge_node(struct tls_context *c, const struct tls_pem *pem,
 
     for (int server = 1; server >= 0; server--) {
         struct tls_demand d = {.node = true, .server = server};
-        if (tls_judge(&c->trust, cert, pem->certs, &d, &v))
+        if (tls_verify(&c->trust, cert, pem->certs, &d, &v))
             continue;
         /* Earlier releases looked no further, and started. */
         tls_pem_fail(c->flaw, path, "the certificate %s", v.why);
         d.first_trusted = true;
-        if (!tls_judge(&c->trust, cert, pem->certs, &d, &v))
+        if (!tls_verify(&c->trust, cert, pem->certs, &d, &v))
             return tls_pem_fail(error, path, "the certificate %s", v.why);
     }
-    c->expiry.own = tls_judge_seconds(X509_get0_notAfter(cert));
+    c->expiry.own = tls_verify_seconds(X509_get0_notAfter(cert));
     c->expiry.authority = v.authority_ends;
     return true;
 }
@@ -137,7 +137,7 @@ static bool judge_client(const X509 *cert, const char *path, char *error)
 
     if (X509_cmp_current_time(X509_get0_notAfter(cert)) >= 0)
         return true;
-    tls_judge_date(tls_judge_seconds(X509_get0_notAfter(cert)), date);
+    tls_verify_date(tls_verify_seconds(X509_get0_notAfter(cert)), date);
     return tls_pem_fail(error, path, "the certificate expired on %s", date);
 }
 
@@ -146,8 +146,8 @@ static bool judge_server(struct tls_context *c, X509 *cert, const char *path,
 {
     char date[TLS_DATE_SIZE];
 
-    c->expiry.own = tls_judge_seconds(X509_get0_notAfter(cert));
-    tls_judge_date(tls_judge_seconds(X509_get0_notBefore(cert)), date);
+    c->expiry.own = tls_verify_seconds(X509_get0_notAfter(cert));
+    tls_verify_date(tls_verify_seconds(X509_get0_notBefore(cert)), date);
     if (X509_cmp_current_time(X509_get0_notBefore(cert)) > 0)
         return tls_pem_fail(error, path, "the certificate is not valid before "
                                          "%s: check the clocks", date);
@@ -300,7 +300,7 @@ bool tls_context_is_for(const struct tls_context *c, const char *name)
 {
     X509 *cert = SSL_CTX_get0_certificate(c->ssl);
 
-    return cert && tls_judge_is_for(cert, name);
+    return cert && tls_verify_is_for(cert, name);
 }
 
 struct tls_expiry tls_context_expiry(const struct tls_context *c)

@@ -23,7 +23,7 @@ static int on_certificate(X509_STORE_CTX *check, void *arg UNUSED)
     const SSL *ssl = X509_STORE_CTX_get_ex_data(
         check, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls *t = SSL_get_app_data(ssl);
-    bool good = tls_judge(&t->context->trust, X509_STORE_CTX_get0_cert(check),
+    bool good = tls_verify(&t->context->trust, X509_STORE_CTX_get0_cert(check),
                           X509_STORE_CTX_get0_untrusted(check), &t->demand,
                           &t->verdict);
 
@@ -176,7 +176,7 @@ bool tls_shake_again(struct tls *t)
     struct tls_verdict v;
 
     demand.anytime = true;
-    if (!tls_judge(&t->hub->context->trust, SSL_get0_peer_certificate(t->ssl),
+    if (!tls_verify(&t->hub->context->trust, SSL_get0_peer_certificate(t->ssl),
                    SSL_get_peer_cert_chain(t->ssl), &demand, &v)) {
         say(t, TLS_UNTRUSTED, "by now its certificate ", v.why);
         return false;
@@ -223,7 +223,7 @@ struct stream *tls_dial(const struct tls_dialling *how, const char *host,
     SSL_set_verify(t->ssl, SSL_VERIFY_PEER, NULL);
     /* Both only help the other end; without memory it goes without. */
     (void)SSL_set_alpn_protos(t->ssl, ours.data, (unsigned)ours.size);
-    if (!tls_judge_is_address(host))
+    if (!tls_verify_is_address(host))
         (void)SSL_set_tlsext_host_name(t->ssl, (char *)(uintptr_t)host);
     return &t->stream;
 }
@@ -235,5 +235,5 @@ bool tls_is_node(struct stream *s, const char *name)
     if (!s->ops->identity || s->ops->identity(s)->party != STREAM_NODE)
         return false;
     t = CONTAINER_OF(s, struct tls, stream);
-    return tls_judge_is_for(SSL_get0_peer_certificate(t->ssl), name);
+    return tls_verify_is_for(SSL_get0_peer_certificate(t->ssl), name);
 }

@@ -12,14 +12,14 @@ enum { STRENGTH_LEVEL = 2 };
 
 /* ---- what it says ---- */
 
-int64_t tls_judge_seconds(const ASN1_TIME *time)
+int64_t tls_verify_seconds(const ASN1_TIME *time)
 {
     struct tm tm = {0};
 
     return ASN1_TIME_to_tm(time, &tm) ? (int64_t)timegm(&tm) : 0;
 }
 
-void tls_judge_date(int64_t seconds, char *text)
+void tls_verify_date(int64_t seconds, char *text)
 {
     time_t t = (time_t)seconds;
     struct tm tm;
@@ -35,7 +35,7 @@ static struct slice slice_of_text(const ASN1_STRING *text)
                     (size_t)ASN1_STRING_length(text));
 }
 
-bool tls_judge_user_fits(struct slice name)
+bool tls_verify_user_fits(struct slice name)
 {
     for (size_t i = 0; i < name.size; i++) {
         uint8_t c = name.data[i];
@@ -46,7 +46,7 @@ bool tls_judge_user_fits(struct slice name)
     return name.size && name.size <= TLS_USER_NAME_MAX;
 }
 
-bool tls_judge_host(const GENERAL_NAME *name, char *text)
+bool tls_verify_host(const GENERAL_NAME *name, char *text)
 {
     struct slice s;
 
@@ -82,14 +82,14 @@ static const char *take_uri(struct slice uri, struct stream_identity *who)
     if (!user)
         return NULL;
     uri = slice_of(uri.data + n, uri.size - n);
-    if (!tls_judge_user_fits(uri))
+    if (!tls_verify_user_fits(uri))
         return "names a user by other than 1 to 64 of A-Z a-z 0-9 . _ - @";
     memcpy(who->name, uri.data, uri.size);
     who->name[uri.size] = 0;
     return NULL;
 }
 
-const char *tls_judge_claim(const X509 *cert, struct stream_identity *who)
+const char *tls_verify_claim(const X509 *cert, struct stream_identity *who)
 {
     GENERAL_NAMES *names =
         X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
@@ -103,14 +103,14 @@ const char *tls_judge_claim(const X509 *cert, struct stream_identity *who)
         if (name->type == GEN_URI)
             why = take_uri(slice_of_text(name->d.uniformResourceIdentifier),
                            who);
-        else if (!who->name[0] && !tls_judge_host(name, who->name))
+        else if (!who->name[0] && !tls_verify_host(name, who->name))
             who->name[0] = 0;
     }
     GENERAL_NAMES_free(names);
     return why;
 }
 
-bool tls_judge_is_address(const char *host)
+bool tls_verify_is_address(const char *host)
 {
     uint8_t ip[16];
 
@@ -118,7 +118,7 @@ bool tls_judge_is_address(const char *host)
            inet_pton(AF_INET6, host, ip) == 1;
 }
 
-bool tls_judge_is_for(X509 *cert, const char *name)
+bool tls_verify_is_for(X509 *cert, const char *name)
 {
     uint8_t ip[16];
 
@@ -160,10 +160,10 @@ static bool explain(X509_STORE_CTX *check, struct tls_verdict *v)
 
     switch (code) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
-        tls_judge_date(tls_judge_seconds(X509_get0_notAfter(at)), date);
+        tls_verify_date(tls_verify_seconds(X509_get0_notAfter(at)), date);
         return refuse(v, code, "%sexpired on %s", whose, date);
     case X509_V_ERR_CERT_NOT_YET_VALID:
-        tls_judge_date(tls_judge_seconds(X509_get0_notBefore(at)), date);
+        tls_verify_date(tls_verify_seconds(X509_get0_notBefore(at)), date);
         return refuse(v, code, "%sis not valid before %s: check the clocks",
                       whose, date);
     case X509_V_ERR_CERT_REVOKED:
@@ -196,7 +196,7 @@ static int64_t authority_ends(const X509_STORE_CTX *check)
 
     for (int i = n > 1; i < n; i++) {
         int64_t ends =
-            tls_judge_seconds(X509_get0_notAfter(sk_X509_value(chain, i)));
+            tls_verify_seconds(X509_get0_notAfter(sk_X509_value(chain, i)));
         first = MIN_OF(first, ends);
     }
     return first;
@@ -327,7 +327,7 @@ static bool judge(const struct tls_trust *trust, X509 *cert,
 {
     enum { REJECTED = X509_V_ERR_CERT_REJECTED };
     struct stream_identity who;
-    const char *unclear = tls_judge_claim(cert, &who);
+    const char *unclear = tls_verify_claim(cert, &who);
 
     if (unclear)
         return refuse(v, REJECTED, "%s", unclear);
@@ -352,7 +352,7 @@ static bool judge(const struct tls_trust *trust, X509 *cert,
     if (d->node && who.party != STREAM_NODE)
         return refuse(v, REJECTED, "is no node's: it lacks the URI "
                                    TLS_URI_NODE);
-    if (d->name[0] && !tls_judge_is_for(cert, d->name))
+    if (d->name[0] && !tls_verify_is_for(cert, d->name))
         return refuse(v, X509_V_ERR_HOSTNAME_MISMATCH,
                       "is for %.64s, not for %.64s", who.name, d->name);
     if (who.party == STREAM_NOBODY)
@@ -362,8 +362,9 @@ static bool judge(const struct tls_trust *trust, X509 *cert,
     return true;
 }
 
-bool tls_judge(const struct tls_trust *trust, X509 *cert, STACK_OF(X509) *chain,
-               const struct tls_demand *demand, struct tls_verdict *out)
+bool tls_verify(const struct tls_trust *trust, X509 *cert,
+                STACK_OF(X509) * chain, const struct tls_demand *demand,
+                struct tls_verdict *out)
 {
     bool good;
 

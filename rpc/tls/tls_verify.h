@@ -46,30 +46,30 @@ struct tls_verdict {
 
 /* `chain` (may be NULL) are certificates that may lead to an authority. True if
  * it is good. */
-MUST_CHECK bool tls_judge(const struct tls_trust *trust, X509 *cert,
+MUST_CHECK bool tls_verify(const struct tls_trust *trust, X509 *cert,
                           STACK_OF(X509) *chain,
                           const struct tls_demand *demand,
                           struct tls_verdict *out);
 
 /* Who it says to be, true or not. NULL, or why that cannot be told: static text
  * that goes on after "the certificate". */
-const char *tls_judge_claim(const X509 *cert, struct stream_identity *who);
+const char *tls_verify_claim(const X509 *cert, struct stream_identity *who);
 
 /* Is it for this host name or IP address? */
-bool tls_judge_is_for(X509 *cert, const char *name);
+bool tls_verify_is_for(X509 *cert, const char *name);
 
 /* Is this host an IP address, and no name? */
-bool tls_judge_is_address(const char *host);
+bool tls_verify_is_address(const char *host);
 
 /* A DNS name or an IP address into text[STREAM_NAME_MAX + 1]. False: it is
  * another kind of name, or not printable. */
-MUST_CHECK bool tls_judge_host(const GENERAL_NAME *name, char *text);
+MUST_CHECK bool tls_verify_host(const GENERAL_NAME *name, char *text);
 
 /* 1 to 64 of A-Z a-z 0-9 . _ - @ */
-bool tls_judge_user_fits(struct slice name);
+bool tls_verify_user_fits(struct slice name);
 
 /* Seconds since 1970; and "2031-05-17 09:30 UTC" into text[TLS_DATE_SIZE]. */
-int64_t tls_judge_seconds(const ASN1_TIME *time);
-void tls_judge_date(int64_t seconds, char *text);
+int64_t tls_verify_seconds(const ASN1_TIME *time);
+void tls_verify_date(int64_t seconds, char *text);
 
 #endif

@@ -19,17 +19,17 @@ static void as_wait(struct slice bytes)
         abort();
 }
 
-static void as_deeds(struct slice bytes)
+static void as_key_events(struct slice bytes)
 {
     struct buf again = {0};
-    struct deed_row row;
-    struct deeds d;
+    struct key_event_row row;
+    struct key_events d;
 
-    if (deeds_decode(bytes, &d) != STATUS_OK)
+    if (key_events_decode(bytes, &d) != STATUS_OK)
         return;
-    deeds_header(buf_grow(&again, DEEDS_HEADER_BYTES), &d);
-    while (deeds_next(&d, &row))
-        deeds_append(&again, &row);
+    key_events_header(buf_grow(&again, DEEDS_HEADER_BYTES), &d);
+    while (key_events_next(&d, &row))
+        key_events_append(&again, &row);
     if (!slice_equal(buf_slice(&again), bytes))
         abort();
     buf_release(&again);
@@ -38,6 +38,6 @@ static void as_deeds(struct slice bytes)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     as_wait(slice_of(data, size));
-    as_deeds(slice_of(data, size));
+    as_key_events(slice_of(data, size));
     return 0;
 }

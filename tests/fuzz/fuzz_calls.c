@@ -103,7 +103,7 @@ static void fill(struct call *c, void *arg)
         else
             collection_put(k, &e);
     }
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 static void make_models(void)

@@ -6,23 +6,25 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* An answer is added to one that says nothing; a question is answered. */
-static void tally_for(const struct question *q, struct buf *tally)
+static void tally_for(const struct broadcast_message *q, struct buf *tally)
 {
     struct reader r = reader_of(q->body);
-    struct question_row row;
+    struct broadcast_message_row row;
 
-    if (question_is_answer(q->kind)) {
-        tally_begin(tally, &(struct question){
-            .kind = q->kind == QUESTION_NAMES ? QUESTION_CHANNELS
-                                              : QUESTION_PUBLISH, .n = q->n});
+    if (broadcast_message_is_answer(q->kind)) {
+        tally_begin(tally, &(struct broadcast_message){
+                               .kind = q->kind == BROADCAST_MESSAGE_NAMES
+                                           ? BROADCAST_MESSAGE_CHANNELS
+                                           : BROADCAST_MESSAGE_PUBLISH,
+                               .n = q->n});
         if (!tally_merge(tally, q))
             abort();
         return;
     }
     tally_begin(tally, q);
-    for (uint32_t i = 0; question_next(&r, &row); i++) {
+    for (uint32_t i = 0; broadcast_message_next(&r, &row); i++) {
         channels_are_of_keys(row.space, row.name);
-        if (q->kind == QUESTION_CHANNELS)
+        if (q->kind == BROADCAST_MESSAGE_CHANNELS)
             tally_name(tally, row.name);
         else
             tally_count(tally, i, 1);
@@ -31,13 +33,13 @@ static void tally_for(const struct question *q, struct buf *tally)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct question q, answer;
+    struct broadcast_message q, answer;
     struct buf tally = {0};
 
-    if (question_decode(slice_of(data, size), &q) != STATUS_OK)
+    if (broadcast_message_decode(slice_of(data, size), &q) != STATUS_OK)
         return 0;
     tally_for(&q, &tally);
-    if (question_decode(buf_slice(&tally), &answer) != STATUS_OK ||
+    if (broadcast_message_decode(buf_slice(&tally), &answer) != STATUS_OK ||
         (answer.n != q.n && !answer.cut))
         abort();
     buf_release(&tally);

@@ -49,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     t = theatre_new();
     t->looks_per_ms = 20;
-    t->rehearsal.slow = false;
+    t->script_run.slow = false;
     o = theatre_take(t, &value);
     make(o, value, data[0], slice_of(data + 1, size - 1));
     theatre_play(t);

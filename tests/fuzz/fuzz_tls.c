@@ -57,9 +57,9 @@ static void run_file(struct slice bytes)
     if (!tls_pem_read(path, &pem, error))
         assert(strstr(error, path));
     for (int i = 0; i < sk_X509_num(pem.certs); i++)
-        if (!tls_judge_claim(sk_X509_value(pem.certs, i), &who) &&
+        if (!tls_verify_claim(sk_X509_value(pem.certs, i), &who) &&
             who.party == STREAM_USER)
-            assert(tls_judge_user_fits(slice_str(who.name)));
+            assert(tls_verify_user_fits(slice_str(who.name)));
     tls_pem_release(&pem);
     EVP_PKEY_free(tls_pem_key(path, true, error));
     pki_forget();

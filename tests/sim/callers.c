@@ -36,12 +36,12 @@ unsigned caller_waiting(const struct caller *x)
     return n;
 }
 
-static bool is_write(const struct errand *k)
+static bool is_write(const struct oneshot *k)
 {
     return k->op != OP_GET;
 }
 
-static uint32_t hash_of(const struct errand *k)
+static uint32_t hash_of(const struct oneshot *k)
 {
     return k->key * 2654435761u;
 }
@@ -57,18 +57,18 @@ static const void *line_of(const struct caller *x, unsigned place)
     return &x->generation[place];
 }
 
-static void try_send(struct cluster *c, struct errand *k);
+static void try_send(struct cluster *c, struct oneshot *k);
 
 static void wake(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
                  bool dropped)
 {
-    struct errand *k = arg;
+    struct oneshot *k = arg;
 
     if (!dropped && k->busy && !k->sent && k->wake <= c->now)
         try_send(c, k);
 }
 
-static void again(struct errand *k, uint64_t ms)
+static void again(struct oneshot *k, uint64_t ms)
 {
     struct cluster *c = k->owner->of->c;
 
@@ -82,10 +82,10 @@ static void next_of(struct caller *x, uint32_t hash)
     struct order_write *w = order_first_unsent(&x->order, hash);
 
     if (w)
-        again(CONTAINER_OF(w, struct errand, order), 1);
+        again(CONTAINER_OF(w, struct oneshot, order), 1);
 }
 
-static void finish(struct errand *k, enum status st, uint64_t value,
+static void finish(struct oneshot *k, enum status st, uint64_t value,
                    uint64_t version)
 {
     struct caller *x = k->owner;
@@ -102,14 +102,14 @@ static void finish(struct errand *k, enum status st, uint64_t value,
 
 /* What happened to it when no time is left: it was not executed, as far as the
  * last refusal goes. */
-static enum status late(const struct errand *k)
+static enum status late(const struct oneshot *k)
 {
     if (k->last == STATUS_OK)
         return is_write(k) ? STATUS_UNAVAILABLE : STATUS_TIMEOUT;
     return k->last;
 }
 
-static struct sim_node *choose(struct cluster *c, struct errand *k)
+static struct sim_node *choose(struct cluster *c, struct oneshot *k)
 {
     const struct routes *r = &k->owner->routes;
     uint16_t at[REPLICA_COUNT_MAX];
@@ -125,7 +125,7 @@ static struct sim_node *choose(struct cluster *c, struct errand *k)
     return NULL;
 }
 
-static void try_send(struct cluster *c, struct errand *k)
+static void try_send(struct cluster *c, struct oneshot *k)
 {
     struct caller *x = k->owner;
     struct sim_node *n = choose(c, k);
@@ -167,7 +167,7 @@ void caller_begin(struct caller *x)
 {
     const struct workload_kind *w = workload_any(&x->rng, x->of->registers);
     struct clients *l = x->of;
-    struct errand *k = NULL;
+    struct oneshot *k = NULL;
 
     for (unsigned i = 0; i < CALLS_MAX; i++)
         if (!x->call[i].busy)
@@ -191,7 +191,7 @@ void caller_begin(struct caller *x)
     again(k, 1);
 }
 
-static void refused(struct errand *k, enum status st)
+static void refused(struct oneshot *k, enum status st)
 {
     struct caller *x = k->owner;
     enum verdict v = retry_verdict(st, !is_write(k));
@@ -213,7 +213,7 @@ bool caller_replied(struct caller *x, const struct effect *e)
 {
     const struct reply *r = &e->reply.reply;
     struct cluster *c = x->of->c;
-    struct errand *k = NULL;
+    struct oneshot *k = NULL;
     uint64_t value = SIZE_MAX;
 
     if ((uint32_t)e->reply.to.conn != x->index)
@@ -245,7 +245,7 @@ void caller_died(struct caller *x, const struct sim_node *n)
 {
     x->generation[n->place]++;
     for (unsigned i = 0; i < CALLS_MAX; i++) {
-        struct errand *k = &x->call[i];
+        struct oneshot *k = &x->call[i];
         if (!k->busy || !k->sent || k->place != n->place)
             continue;
         /* Nobody knows what became of it. */

@@ -16,7 +16,7 @@ struct caller;
 
 enum { CALLERS_MAX = 6, CALLS_MAX = 8 };
 
-struct errand {
+struct oneshot {
     struct caller *owner;
     bool busy, sent;
     size_t number;         /* in the history */
@@ -38,7 +38,7 @@ struct caller {
     struct routes routes;
     struct order order;
     struct rng rng;
-    struct errand call[CALLS_MAX];
+    struct oneshot call[CALLS_MAX];
 };
 
 void caller_init(struct caller *x, struct clients *of, unsigned index);

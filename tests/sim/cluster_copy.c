@@ -184,8 +184,8 @@ void copy_look(struct cluster *c, struct sim_loop *l, const struct effect *e)
     k->c = c;
     k->t = &r->open->live;
     k->token = e->copy.token;
-    k->status = e->copy.waste ? waste_run(&from, ask.move, ask.at, &k->bytes,
-                                          &k->next)
+    k->status = e->copy.waste ? move_cleanup_run(&from, ask.move, ask.at,
+                                                 &k->bytes, &k->next)
                               : copy_run(&from, &ask, &k->bytes);
     if (k->status == STATUS_OK && read_stalls(c, r))
         k->status = STATUS_STALLED;

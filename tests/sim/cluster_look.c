@@ -98,7 +98,7 @@ void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
 {
     struct looked *x = xcalloc(1, sizeof *x);
     struct looker k = {0};
-    struct look look;
+    struct read_call look;
 
     x->token = e->read.token;
     x->status = shard_look(l->shard, x->token, &look);
@@ -108,8 +108,8 @@ void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
     if (x->status == STATUS_OK && read_stalls(c, r))
         x->status = STATUS_STALLED;
     if (x->status == STATUS_OK)
-        x->status =
-            look_run(&k, &look, LOOK_ON_WORKER, read_row, &r->open->live);
+        x->status = read_call_run(&k, &look, READ_CALL_ON_WORKER, read_row,
+                                  &r->open->live);
     if (x->status == STATUS_OK)
         x->answer = blob_copy(buf_slice(&k.answer));
     looker_release(&k);

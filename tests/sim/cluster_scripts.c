@@ -2,7 +2,8 @@
  *
  * A script's last word names a counter. Each letter of its source is a step:
  *   r  read the counter      w  write one more than was read
- *   p  publish               s  take long: only a slow scene gets past it
+ *   p  publish               s  take long: only a slow script context gets past
+ *                               it
  *   i  increment             x  if that gave 1: it expires in 5 ms
  *   d  take 10 ms            k  count its marks, by KEYS
  *   a  add a mark: a key that begins with the counter's and "{n}"
@@ -32,7 +33,7 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
 }
 
 static enum status walk(void *arg, struct slice lower, struct slice upper,
-                        draft_record *visit, void *visit_arg)
+                        scratch_host_record *visit, void *visit_arg)
 {
     const struct mem_table *t = ((const struct playing *)arg)->table;
     unsigned i = mem_table_lower(t, lower), end = mem_table_lower(t, upper);
@@ -53,7 +54,7 @@ static bool killed(void *arg UNUSED)
     return false;
 }
 
-static int64_t step(struct scene *c, uint8_t letter, struct slice key,
+static int64_t step(struct script_context *c, uint8_t letter, struct slice key,
                     int64_t n)
 {
     const char *name =
@@ -67,7 +68,7 @@ static int64_t step(struct scene *c, uint8_t letter, struct slice key,
     n += letter == 'w';
     snprintf(text, sizeof text, "%" PRId64, n);
     words[2] = slice_str(text);
-    scene_command(c, words, letter == 'r' ? 2 : 3, false, &answer);
+    script_context_command(c, words, letter == 'r' ? 2 : 3, false, &answer);
     r = reader_of(buf_slice(&answer));
     if (letter == 'r' && (answer_read(&r, &item) != STATUS_OK ||
                           !call_word_integer(item.bytes, &n)))
@@ -78,15 +79,15 @@ static int64_t step(struct scene *c, uint8_t letter, struct slice key,
 
 /* Gives the integer that it answers, or the length of its array; `word` may be
  * NULL. */
-static int64_t command(struct scene *c, const char *name, struct slice key,
-                       const char *word)
+static int64_t command(struct script_context *c, const char *name,
+                       struct slice key, const char *word)
 {
     struct slice words[] = {slice_str(name), key, slice_str(word ? word : "")};
     struct answer_item item = {0};
     struct buf answer = {0};
     struct reader r;
 
-    scene_command(c, words, word ? 3 : 2, false, &answer);
+    script_context_command(c, words, word ? 3 : 2, false, &answer);
     r = reader_of(buf_slice(&answer));
     if (answer_read(&r, &item) != STATUS_OK)
         item = (struct answer_item){0};
@@ -95,7 +96,7 @@ static int64_t command(struct scene *c, const char *name, struct slice key,
 }
 
 /* The steps k and a. */
-static int64_t marks(struct scene *c, uint8_t letter, struct slice key,
+static int64_t marks(struct script_context *c, uint8_t letter, struct slice key,
                      int64_t n)
 {
     char name[128];
@@ -110,7 +111,7 @@ static int64_t marks(struct scene *c, uint8_t letter, struct slice key,
     return n + 1;
 }
 
-static void run(void *arg, struct scene *c, const struct eval *script,
+static void run(void *arg, struct script_context *c, const struct eval *script,
                 struct buf *answer)
 {
     struct playing *p = arg;
@@ -120,9 +121,9 @@ static void run(void *arg, struct scene *c, const struct eval *script,
 
     while (reader_left(&r))
         key = eval_word(&r);
-    for (size_t i = 0; i < source.size && scene_goes_on(c); i++)
+    for (size_t i = 0; i < source.size && script_context_goes_on(c); i++)
         if (source.data[i] == 's')
-            p->spent_ms += c->slow ? SLOW_MS : SCENE_QUICK_MS;
+            p->spent_ms += c->slow ? SLOW_MS : SCRIPT_CONTEXT_QUICK_MS;
         else if (source.data[i] == 'd')
             p->spent_ms += DELAY_MS;
         else if (source.data[i] == 'i')
@@ -149,17 +150,17 @@ static void evaluate(struct cluster *c, struct sim_loop *l,
 {
     struct sim_replica *r = cluster_replica(l->node, e->group);
     struct playing p = {0};
-    const struct scene_tools tools = {
+    const struct script_context_tools tools = {
         .read = read_record, .walk = walk, .arg = &p, .spent_ms = spent_ms,
         .killed = killed, .interpreter = &p, .run = run};
 
     if (!r)
         cluster_fail(c, "node %u has no group %u", l->node->id, e->group);
     p.table = &r->open->live;
-    rehearsal_run(e->evaluate.rehearsal, &tools);
+    script_run_run(e->evaluate.script_run, &tools);
     cluster_later(c, l,
                   p.spent_ms + cluster_draw(c, STREAM_STORE, c->store_max),
-                  done, e->evaluate.rehearsal);
+                  done, e->evaluate.script_run);
 }
 
 void scripts_carry_out(struct cluster *c, struct sim_loop *l,

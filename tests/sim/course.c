@@ -492,7 +492,7 @@ static void lull(struct trial *t, unsigned ms)
 {
     unsigned resting = 0;
 
-    trial_run(t, UINT64_C(2) * REST_AFTER_MS);
+    trial_run(t, UINT64_C(2) * QUIESCE_AFTER_MS);
     for (uint32_t g = 1; g < CLUSTER_GROUPS_MAX; g++) {
         struct sim_node *n = trial_leader(t, g);
         resting += n && trial_replica(n, g)->rest.rests;

@@ -470,7 +470,7 @@ static void shard_empty(struct invariants *v, const struct sim_node *n,
     nothing(v, n, s->read_pool.out, "reads");
     nothing(v, n, s->pending_bytes, "pending bytes");
     nothing(v, n, s->forwards.count, "forwarded requests");
-    nothing(v, n, large_count(s), "large writes");
+    nothing(v, n, large_write_count(s), "large writes");
     nothing(v, n, s->scans, "scans");
     nothing(v, n, s->scans_passed_on, "scans that were passed on");
     for (unsigned k = 0; k < s->n_replicas; k++) {

@@ -25,14 +25,14 @@ static enum status read_record(void *arg, struct slice key,
 void stored_calls_begin(struct stored_calls *s, struct rows *r,
                         uint32_t keyspace, struct slice key)
 {
-    const struct draft_setup setup = {.read = read_record, .arg = s,
+    const struct scratch_host_setup setup = {.read = read_record, .arg = s,
                                       .keyspace = keyspace,
                                       .bytes_max = 64 << 20,
                                       .pages_max = 1 << 20};
 
     *s = (struct stored_calls){
         .of = r, .t = homes_table(r->c, rows_owner(r, keyspace, key)),
-        .draft = draft_new(&setup)};
+        .draft = scratch_host_new(&setup)};
 }
 
 struct slice stored_calls_run(struct stored_calls *s,
@@ -41,7 +41,8 @@ struct slice stored_calls_run(struct stored_calls *s,
     enum status st;
 
     buf_clear(&s->answer);
-    st = draft_run(s->draft, w, 0, mem_table_record(s->t).clock_ms, &s->answer);
+    st = scratch_host_run(s->draft, w, 0, mem_table_record(s->t).clock_ms,
+                          &s->answer);
     if (st != STATUS_OK && st != STATUS_NOT_MET)
         cluster_fail(s->of->c, "%s of %.*s, as it is stored: %s", w->kind->name,
                      (int)w->words[1].size, (const char *)w->words[1].data,
@@ -51,6 +52,6 @@ struct slice stored_calls_run(struct stored_calls *s,
 
 void stored_calls_end(struct stored_calls *s)
 {
-    draft_free(s->draft);
+    scratch_host_free(s->draft);
     buf_release(&s->answer);
 }

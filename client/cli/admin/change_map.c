@@ -65,11 +65,12 @@ static int prepare(struct cli *cli, struct change_map *m, struct survey *s)
 /* A blank node may stand at the address of one of the map's: it knows nothing
  * of the cluster, so `a` stays what was heard before. */
 static void ask_meta(const struct survey *s, unsigned turn, enum op op,
-                     struct slice value, uint64_t ms, struct meta_answer *a)
+                     struct slice value, uint64_t ms,
+                     struct meta_request_answer *a)
 {
-    struct meta_answer before = *a;
+    struct meta_request_answer before = *a;
 
-    meta_ask(s, turn, op, value, ms, a);
+    meta_request_ask(s, turn, op, value, ms, a);
     if (a->status != STATUS_NOT_INITIALISED)
         return;
     before.value = a->value;
@@ -81,9 +82,9 @@ static void ask_meta(const struct survey *s, unsigned turn, enum op op,
 
 int change_map(struct cli *cli, struct change_map *m)
 {
-    uint64_t end = meta_now() + cli->timeout;
+    uint64_t end = meta_request_now() + cli->timeout;
     enum op op = m->dry_run ? OP_PLAN : OP_MAP;
-    struct meta_answer a = {0};
+    struct meta_request_answer a = {0};
     struct buf value = {0};
     int code = 0;
 
@@ -100,14 +101,14 @@ int change_map(struct cli *cli, struct change_map *m)
                 m->doubted = MAX_OF(m->doubted, m->change.epoch);
         }
         survey_release(&s);
-        if (code || !meta_is_open(&a) || meta_now() >= end)
+        if (code || !meta_request_is_open(&a) || meta_request_now() >= end)
             break;
-        meta_pause(PAUSE_MS);
+        meta_request_pause(PAUSE_MS);
     }
     if (m->doubted && (code > 0 || (!code && a.status)))
         code = cli_fail(cli, m->what, COAT_UNKNOWN, a.why);
     else if (!code && a.status)
-        code = meta_fail(cli, m->what, &a);
+        code = meta_request_fail(cli, m->what, &a);
     if (!code && m->dry_run && !m->untold)
         code = plan_show(cli, m->what, buf_slice(&a.value));
     m->id = a.argument;

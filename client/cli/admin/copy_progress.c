@@ -14,7 +14,7 @@ enum { SMOOTH_MS = 4000 }; /* a rate of about so long */
 
 /* What has come of a replica since it was seen last; of a new one nothing, as
  * it may have begun long ago. */
-static uint64_t come_since(const struct copies *c, unsigned n,
+static uint64_t come_since(const struct copy_progress *c, unsigned n,
                            const struct replica_status *r)
 {
     for (unsigned i = 0; i < n; i++)
@@ -24,7 +24,7 @@ static uint64_t come_since(const struct copies *c, unsigned n,
     return 0;
 }
 
-static void measure(struct copies *c, uint64_t moved, uint64_t now)
+static void measure(struct copy_progress *c, uint64_t moved, uint64_t now)
 {
     double ms = (double)(now - c->at), rate = (double)moved * 1000 / ms;
 
@@ -34,7 +34,8 @@ static void measure(struct copies *c, uint64_t moved, uint64_t now)
     c->at = now;
 }
 
-void copies_look(struct copies *c, const struct survey *s, uint64_t now)
+void copy_progress_look(struct copy_progress *c, const struct survey *s,
+                        uint64_t now)
 {
     struct copy_seen *seen;
     unsigned before = c->n, most = 0;
@@ -69,7 +70,8 @@ void copies_look(struct copies *c, const struct survey *s, uint64_t now)
         measure(c, moved, now);
 }
 
-void copies_text(const struct copies *c, char text[COPIES_TEXT_SIZE])
+void copy_progress_text(const struct copy_progress *c,
+                        char text[COPY_PROGRESS_TEXT_SIZE])
 {
     char what[24], of[16], rate[16], left[32];
     int n;
@@ -84,18 +86,18 @@ void copies_text(const struct copies *c, char text[COPIES_TEXT_SIZE])
         snprintf(what, sizeof what, "group %" PRIu32, c->group);
     else
         snprintf(what, sizeof what, "the meta group");
-    n = snprintf(text, COPIES_TEXT_SIZE, "%s: %.0f%% of %s", what,
+    n = snprintf(text, COPY_PROGRESS_TEXT_SIZE, "%s: %.0f%% of %s", what,
                  (double)c->come * 100 / (double)c->of, of);
     if (c->rate < 1)
         return;
     size_format((uint64_t)c->rate, rate);
     time_format((uint64_t)((double)(c->of - c->come) * 1000 / c->rate), left);
-    snprintf(text + n, COPIES_TEXT_SIZE - (size_t)n, ", %s/s, %s left", rate,
-             left);
+    snprintf(text + n, COPY_PROGRESS_TEXT_SIZE - (size_t)n, ", %s/s, %s left",
+             rate, left);
 }
 
-void copies_release(struct copies *c)
+void copy_progress_release(struct copy_progress *c)
 {
     free(c->seen);
-    *c = (struct copies){0};
+    *c = (struct copy_progress){0};
 }

@@ -1,21 +1,21 @@
 /* copy_progress.h - how far the replicas are that get their data from another
  * node, and how fast that is.
  *
- *     struct copies c = {0};
- *     copies_look(&c, &survey, now);     // again and again
- *     copies_text(&c, text);             // "group 4: 61% of 1.8 GiB, ..."
- *     copies_release(&c); */
+ *     struct copy_progress c = {0};
+ *     copy_progress_look(&c, &survey, now);     // again and again
+ *     copy_progress_text(&c, text);             // "group 4: 61% of 1.8 GiB,
+ *     ..." copy_progress_release(&c); */
 #ifndef CLIENT_CLI_ADMIN_COPY_PROGRESS_H
 #define CLIENT_CLI_ADMIN_COPY_PROGRESS_H
 
 #include "client/cli/admin/survey.h"
 
-enum { COPIES_TEXT_SIZE = 128 };
+enum { COPY_PROGRESS_TEXT_SIZE = 128 };
 
 struct copy_seen;
 
 /* Zero-initialised: nothing was looked at. */
-struct copies {
+struct copy_progress {
     unsigned n;            /* replicas that get their data */
     uint32_t group;        /* of the first one */
     uint64_t come, of;     /* bytes of all of them */
@@ -26,9 +26,11 @@ struct copies {
 };
 
 /* `s` has survey_nodes(); `now` in ms of a clock that only grows. */
-void copies_look(struct copies *c, const struct survey *s, uint64_t now);
+void copy_progress_look(struct copy_progress *c, const struct survey *s,
+                        uint64_t now);
 /* "group 4: 61% of 1.8 GiB, 96 MiB/s, 8 s left"; "" if there is none. */
-void copies_text(const struct copies *c, char text[COPIES_TEXT_SIZE]);
-void copies_release(struct copies *c);
+void copy_progress_text(const struct copy_progress *c,
+                        char text[COPY_PROGRESS_TEXT_SIZE]);
+void copy_progress_release(struct copy_progress *c);
 
 #endif

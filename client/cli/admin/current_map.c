@@ -91,7 +91,7 @@ struct cluster_map *current_map(struct cli *cli,
                                 const struct cluster_map *known, uint64_t ms)
 {
     struct ask *asks = xcalloc(known->n_nodes + 1, sizeof *asks);
-    uint64_t now = meta_now(), end = now + ms, try_ms = TRY_MS;
+    uint64_t now = meta_request_now(), end = now + ms, try_ms = TRY_MS;
     unsigned n = whom(cli, known, asks);
     struct cluster_map *map = NULL;
     struct buf question = {0};
@@ -104,14 +104,14 @@ struct cluster_map *current_map(struct cli *cli,
         asks[i].goes_on = knows_there_is_none;
         asks[i].user = known;
     }
-    for (; !map && now < end; now = meta_now()) {
+    for (; !map && now < end; now = meta_request_now()) {
         ask_any(asks, n, MS(MIN_OF(try_ms, end - now)), has_map, MS(0));
         for (unsigned i = 0; i < n && !map; i++)
             map = map_of(&asks[i]);
         ask_release(asks, n);
         try_ms = MIN_OF(2 * try_ms, ms);
         if (!map)
-            meta_pause(PAUSE_MS);
+            meta_request_pause(PAUSE_MS);
     }
     buf_release(&question);
     free(asks);

@@ -6,7 +6,7 @@
 #include "proto/codec/codec.h"
 #include "rpc/types.h"
 
-uint64_t meta_now(void)
+uint64_t meta_request_now(void)
 {
     struct timespec t;
 
@@ -14,7 +14,7 @@ uint64_t meta_now(void)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-void meta_pause(unsigned ms)
+void meta_request_pause(unsigned ms)
 {
     const struct timespec t = {ms / 1000, ms % 1000 * 1000000L};
 
@@ -32,7 +32,7 @@ static const struct survey_node *whom(const struct survey *s, unsigned turn)
     return &s->nodes[turn % s->n_nodes];
 }
 
-static void read_answer(const struct ask *a, struct meta_answer *out)
+static void read_answer(const struct ask *a, struct meta_request_answer *out)
 {
     struct operate_reply m = {0};
     struct slice why = slice_str(a->detail);
@@ -58,8 +58,8 @@ static void read_answer(const struct ask *a, struct meta_answer *out)
              why.size ? (const char *)why.data : "");
 }
 
-void meta_ask(const struct survey *s, unsigned turn, enum op op,
-              struct slice value, uint64_t ms, struct meta_answer *out)
+void meta_request_ask(const struct survey *s, unsigned turn, enum op op,
+              struct slice value, uint64_t ms, struct meta_request_answer *out)
 {
     struct buf payload = {0};
     struct operate_request q = {
@@ -79,7 +79,8 @@ void meta_ask(const struct survey *s, unsigned turn, enum op op,
     buf_release(&payload);
 }
 
-int meta_fail(struct cli *cli, const char *what, const struct meta_answer *a)
+int meta_request_fail(struct cli *cli, const char *what,
+                      const struct meta_request_answer *a)
 {
     const char *why = a->why[0] ? a->why : status_text(a->status);
     char old[128];
@@ -101,7 +102,7 @@ int meta_fail(struct cli *cli, const char *what, const struct meta_answer *a)
                          "reached; nothing was done. It needs a majority of "
                          "its nodes: see `coatcheck status`, and start those "
                          "that are down", what);
-    } else if (meta_is_open(a)) {
+    } else if (meta_request_is_open(a)) {
         return cli_fail(cli, what, (enum coat_status)a->status, a->why);
     }
     return cli_error(cli, EXIT_REFUSED, "%s: refused: %s", what, why);

@@ -6,7 +6,7 @@
 #include "client/cli/admin/survey.h"
 #include "proto/op/operation.h"
 
-struct meta_answer {
+struct meta_request_answer {
     enum status status;
     bool in_doubt;      /* not OK, and yet it may have been carried out */
     uint32_t node;      /* that was asked */
@@ -18,22 +18,23 @@ struct meta_answer {
 /* Ask once, for at most `ms`. First (`turn` 0) the node that leads the group,
  * as far as is known, then the others in turn; none that is `mute`. `s` has a
  * map. Keeps the memory of `out->value`, which is the caller's. */
-void meta_ask(const struct survey *s, unsigned turn, enum op op,
-              struct slice value, uint64_t ms, struct meta_answer *out);
+void meta_request_ask(const struct survey *s, unsigned turn, enum op op,
+              struct slice value, uint64_t ms, struct meta_request_answer *out);
 
 /* Was nothing done, as far as is known, or does nobody know? Then a question
  * that may be repeated is. */
-static inline bool meta_is_open(const struct meta_answer *a)
+static inline bool meta_request_is_open(const struct meta_request_answer *a)
 {
     return status_retry(a->status) != RETRY_NO;
 }
 
 /* Say why `what` was refused; gives the exit code. */
-int meta_fail(struct cli *cli, const char *what, const struct meta_answer *a);
+int meta_request_fail(struct cli *cli, const char *what,
+                      const struct meta_request_answer *a);
 
 /* ms of a clock that only grows. */
-uint64_t meta_now(void);
+uint64_t meta_request_now(void);
 /* Between two questions. */
-void meta_pause(unsigned ms);
+void meta_request_pause(unsigned ms);
 
 #endif

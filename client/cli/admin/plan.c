@@ -8,10 +8,10 @@ enum { TRY_MS = 2000, PAUSE_MS = 100, MEASURE_MS = 1000 };
 
 /* Keeps `a` for who wants to say what went wrong. */
 static enum status ask(const struct survey *s, unsigned turn, uint64_t ms,
-                       struct meta_answer *a, struct plan_reply *out)
+                       struct meta_request_answer *a, struct plan_reply *out)
 {
     plan_reply_release(out);
-    meta_ask(s, turn, OP_PLAN, slice_of("", 0), ms, a);
+    meta_request_ask(s, turn, OP_PLAN, slice_of("", 0), ms, a);
     if (!a->status && plan_reply_decode(buf_slice(&a->value), out))
         a->status = STATUS_BAD_MESSAGE;
     return a->status;
@@ -20,7 +20,7 @@ static enum status ask(const struct survey *s, unsigned turn, uint64_t ms,
 enum status plan_of(const struct survey *s, unsigned turn, uint64_t ms,
                     struct plan_reply *out)
 {
-    struct meta_answer a = {0};
+    struct meta_request_answer a = {0};
     enum status rv = ask(s, turn, ms, &a, out);
 
     buf_release(&a.value);
@@ -29,8 +29,8 @@ enum status plan_of(const struct survey *s, unsigned turn, uint64_t ms,
 
 int plan_ask(struct cli *cli, const char *what, struct plan_reply *out)
 {
-    uint64_t end = meta_now() + cli->timeout;
-    struct meta_answer a = {0};
+    uint64_t end = meta_request_now() + cli->timeout;
+    struct meta_request_answer a = {0};
     int code = 0;
 
     *out = (struct plan_reply){0};
@@ -43,12 +43,12 @@ int plan_ask(struct cli *cli, const char *what, struct plan_reply *out)
             (void)ask(&s, turn, MIN_OF(cli->timeout, (unsigned)TRY_MS), &a,
                       out);
         survey_release(&s);
-        if (code || !meta_is_open(&a) || meta_now() >= end)
+        if (code || !meta_request_is_open(&a) || meta_request_now() >= end)
             break;
-        meta_pause(PAUSE_MS);
+        meta_request_pause(PAUSE_MS);
     }
     if (!code && a.status)
-        code = meta_fail(cli, what, &a);
+        code = meta_request_fail(cli, what, &a);
     buf_release(&a.value);
     return code;
 }

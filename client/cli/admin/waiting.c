@@ -131,7 +131,7 @@ static bool is_held_up(const struct plan_reply *m)
 }
 
 struct state {
-    struct copies copies;
+    struct copy_progress copies;
     struct progress progress;
     unsigned left, most; /* of what is counted */
     enum output output;
@@ -147,11 +147,12 @@ struct state {
 static void tell(struct state *st, const struct waiting *w,
                  const struct waiting_look *look)
 {
-    char copying[COPIES_TEXT_SIZE], count[64] = "", bar[PROGRESS_BAR_SIZE],
-        line[TEXT_SIZE], busy[BUSY_SIZE];
+    char copying[COPY_PROGRESS_TEXT_SIZE],
+        count[64] = "", bar[PROGRESS_BAR_SIZE], line[TEXT_SIZE],
+        busy[BUSY_SIZE];
     const char *more = copying;
 
-    copies_text(&st->copies, copying);
+    copy_progress_text(&st->copies, copying);
     if (w->why && w->why[0]) {
         copying[0] = 0;
         more = w->why;
@@ -238,7 +239,7 @@ static bool look(struct cli *cli, struct cli *quiet, const struct waiting *w,
         st->turn += st->plans && !l.plan; /* who knows it is asked again */
         over = s.map->epoch >= w->epoch && w->done(&l, w->user, &st->left);
         st->most = MAX_OF(st->most, st->left);
-        copies_look(&st->copies, &s, meta_now());
+        copy_progress_look(&st->copies, &s, meta_request_now());
         if (l.plan && w->by_plan)
             st->held_up = is_held_up(l.plan) ? st->held_up + 1 : 0;
         if (!over && st->held_up == HELD_UP_LOOKS) {
@@ -259,11 +260,11 @@ static bool look(struct cli *cli, struct cli *quiet, const struct waiting *w,
 static int wait_on(struct cli *cli, struct cli *quiet, const struct waiting *w,
                    struct state *st)
 {
-    uint64_t began = meta_now(), heard = began;
+    uint64_t began = meta_request_now(), heard = began;
     int code;
 
     while (!look(cli, quiet, w, st, &code)) {
-        uint64_t now = meta_now();
+        uint64_t now = meta_request_now();
         if (!code)
             heard = now;
         if (w->ms && now - began >= w->ms) {
@@ -279,7 +280,7 @@ static int wait_on(struct cli *cli, struct cli *quiet, const struct waiting *w,
                              "`coatcheck status`", w->what);
         }
         st->plans |= w->of_moves && now - began >= LONG_MS;
-        meta_pause(st->plans ? PLAN_EVERY_MS : LOOK_EVERY_MS);
+        meta_request_pause(st->plans ? PLAN_EVERY_MS : LOOK_EVERY_MS);
     }
     progress_clear(&st->progress);
     return code;
@@ -300,7 +301,7 @@ int wait_until(struct cli *cli, const struct waiting *w)
     farewell_begin(cli, w, &before);
     code = wait_on(cli, &quiet, w, &st);
     sigaction(SIGINT, &before, NULL);
-    copies_release(&st.copies);
+    copy_progress_release(&st.copies);
     buf_release(&st.others);
     if (nowhere)
         fclose(nowhere);

@@ -151,7 +151,7 @@ bool cert_node(const struct cert_pair *by, const char *const *hosts, unsigned n,
 
     for (unsigned i = 0; good && i < n; i++)
         good = add_name(w.names,
-                        tls_judge_is_address(hosts[i]) ? GEN_IPADD : GEN_DNS,
+                        tls_verify_is_address(hosts[i]) ? GEN_IPADD : GEN_DNS,
                         hosts[i]);
     good = good && add_name(w.names, GEN_URI, TLS_URI_NODE) &&
            make(by, w, hosts[0], out);
@@ -180,7 +180,7 @@ X509 *cert_renew(const struct cert_pair *by, X509 *old, unsigned days,
                      .key = X509_get0_pubkey(old)};
     bool own = w.key && EVP_PKEY_eq(w.key, by->key) == 1;
     struct stream_identity who;
-    const char *why = tls_judge_claim(old, &who);
+    const char *why = tls_verify_claim(old, &who);
     X509 *cert;
 
     if (!why && !own && (!w.key || who.party == STREAM_NOBODY))

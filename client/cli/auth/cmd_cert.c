@@ -85,7 +85,7 @@ static bool read_authority(struct job *j, bool may_have_ended)
     ends = X509_get0_notAfter(j->authority.cert);
     if (may_have_ended || X509_cmp_current_time(ends) > 0)
         return true;
-    tls_judge_date(tls_judge_seconds(ends), date);
+    tls_verify_date(tls_verify_seconds(ends), date);
     return tls_pem_fail(j->error, p.cert, "the authority expired on %s: `cert "
                                           "renew` it first", date);
 }
@@ -236,7 +236,7 @@ static void check_host(const struct job *j, unsigned i,
     bool wild = i && j->verb->run == run_issue && !strncmp(host, "*.", 2);
 
     if (!address_is_host(wild ? host + 2 : host) ||
-        (strchr(host, ':') && !tls_judge_is_address(host)))
+        (strchr(host, ':') && !tls_verify_is_address(host)))
         argp_error(state, "'%.100s' is no host name or IP address (leave a "
                           "port out)", host);
     for (unsigned k = 0; k < i; k++)
@@ -261,7 +261,7 @@ static void check(const struct job *j, struct argp_state *state)
     if (v->most > 1)
         for (unsigned i = 0; i < j->n; i++)
             check_host(j, i, state);
-    else if (!tls_judge_user_fits(slice_str(j->operands[0])))
+    else if (!tls_verify_user_fits(slice_str(j->operands[0])))
         argp_error(state, "a user is named by 1 to 64 of A-Z a-z 0-9 . _ - @");
 }
 

@@ -23,7 +23,7 @@ static void read_shown(X509 *cert, struct shown *s)
     struct stream_identity who;
     char host[STREAM_NAME_MAX + 1];
 
-    if (tls_judge_claim(cert, &who))
+    if (tls_verify_claim(cert, &who))
         who = (struct stream_identity){0};
     s->kind = X509_check_ca(cert)        ? "authority"
               : who.party == STREAM_NODE ? "node"
@@ -34,11 +34,11 @@ static void read_shown(X509 *cert, struct shown *s)
     X509_NAME_oneline(X509_get_issuer_name(cert), s->issuer, SUBJECT_SIZE);
     if (who.name[0])
         snprintf(s->name, sizeof s->name, "%s", who.name);
-    s->begins = tls_judge_seconds(X509_get0_notBefore(cert));
-    s->ends = tls_judge_seconds(X509_get0_notAfter(cert));
+    s->begins = tls_verify_seconds(X509_get0_notBefore(cert));
+    s->ends = tls_verify_seconds(X509_get0_notAfter(cert));
     s->hosts = json_array();
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++)
-        if (tls_judge_host(sk_GENERAL_NAME_value(names, i), host))
+        if (tls_verify_host(sk_GENERAL_NAME_value(names, i), host))
             json_array_append_new(s->hosts, json_string(host));
     GENERAL_NAMES_free(names);
 }
@@ -67,7 +67,7 @@ static void print(FILE *f, const char *path, const struct shown *s)
         fprintf(f, "  for        %s\n",
                 json_string_value(json_array_get(s->hosts, i)));
     fprintf(f, "  signed by  %s\n", s->issuer);
-    tls_judge_date(now < s->begins ? s->begins : s->ends, date);
+    tls_verify_date(now < s->begins ? s->begins : s->ends, date);
     if (now < s->begins)
         fprintf(f, "  NOT VALID  before %s\n", date);
     else if (now > s->ends)

@@ -27,22 +27,22 @@ uint64_t users_clock(const struct survey *s)
 
 static int fetch(struct cli *cli, const char *what, struct users *u)
 {
-    uint64_t end = meta_now() + cli->timeout;
-    struct meta_answer a = {0};
+    uint64_t end = meta_request_now() + cli->timeout;
+    struct meta_request_answer a = {0};
     const char *why;
 
     for (unsigned turn = 0;; turn++) {
-        meta_ask(&u->survey, turn, OP_ACCESS_READ, slice_of("", 0), try_ms(cli),
-                 &a);
-        if (!meta_is_open(&a) || meta_now() >= end)
+        meta_request_ask(&u->survey, turn, OP_ACCESS_READ, slice_of("", 0),
+                         try_ms(cli), &a);
+        if (!meta_request_is_open(&a) || meta_request_now() >= end)
             break;
-        meta_pause(PAUSE_MS);
+        meta_request_pause(PAUSE_MS);
     }
     u->bytes = a.value;
     if (a.status == STATUS_UNKNOWN) /* it changes nothing */
         a.status = STATUS_UNAVAILABLE;
     if (a.status)
-        return meta_fail(cli, what, &a);
+        return meta_request_fail(cli, what, &a);
     return access_decode(buf_slice(&u->bytes), &u->access, &why) == STATUS_OK
                ? 0
                : cli_error(cli, EXIT_REFUSED, "%s: the users cannot be read: "
@@ -106,15 +106,15 @@ static void wait_for_nodes(struct cli *cli, const struct survey *s,
                            const struct users_change *c)
 {
     struct ask *asks = xcalloc(s->n_nodes + 1, sizeof *asks);
-    uint64_t end = meta_now() + cli->timeout;
+    uint64_t end = meta_request_now() + cli->timeout;
     unsigned n = s->n_nodes;
 
     for (unsigned i = 0; i < n; i++)
         asks[i] = (struct ask){.address = s->nodes[i].address,
                                .tls = cli->secure, .type = MESSAGE_AUTH,
                                .anonymous = true};
-    while ((n = look(cli, c, asks, n, meta_now() >= end)))
-        meta_pause(LOOK_MS);
+    while ((n = look(cli, c, asks, n, meta_request_now() >= end)))
+        meta_request_pause(LOOK_MS);
     free(asks);
 }
 
@@ -166,7 +166,7 @@ static int prepare(struct cli *cli, const struct users *u,
 /* One try; `a` says what came of it, unless this gives an exit code. `lost`:
  * the last one that had no answer, or empty. */
 static int try_once(struct cli *cli, struct users_change *c, unsigned turn,
-                    struct buf *lost, struct meta_answer *a)
+                    struct buf *lost, struct meta_request_answer *a)
 {
     struct buf value = {0};
     struct users u;
@@ -178,7 +178,8 @@ static int try_once(struct cli *cli, struct users_change *c, unsigned turn,
         a->status = STATUS_OK;
         a->version = u.access.epoch;
     } else if (!code && !(code = prepare(cli, &u, c, &value))) {
-        meta_ask(&u.survey, turn, OP_ACCESS, buf_slice(&value), try_ms(cli), a);
+        meta_request_ask(&u.survey, turn, OP_ACCESS, buf_slice(&value),
+                         try_ms(cli), a);
         if (status_retry(a->status) == RETRY_UNSAFE ||
             a->status == STATUS_TIMEOUT || a->status == STATUS_CONNECTION) {
             buf_clear(lost);
@@ -195,21 +196,21 @@ static int try_once(struct cli *cli, struct users_change *c, unsigned turn,
 
 int users_change(struct cli *cli, struct users_change *c)
 {
-    uint64_t end = meta_now() + cli->timeout;
-    struct meta_answer a = {0};
+    uint64_t end = meta_request_now() + cli->timeout;
+    struct meta_request_answer a = {0};
     struct buf lost = {0};
     int code;
 
     for (unsigned turn = 0;; turn++) {
         code = try_once(cli, c, turn, &lost, &a);
-        if (code || !meta_is_open(&a) || meta_now() >= end)
+        if (code || !meta_request_is_open(&a) || meta_request_now() >= end)
             break;
-        meta_pause(PAUSE_MS);
+        meta_request_pause(PAUSE_MS);
     }
     if (lost.size && (code > 0 || (!code && a.status)))
         code = cli_fail(cli, c->what, COAT_UNKNOWN, a.why);
     else if (!code && a.status)
-        code = meta_fail(cli, c->what, &a);
+        code = meta_request_fail(cli, c->what, &a);
     buf_release(&a.value);
     buf_release(&lost);
     return code;

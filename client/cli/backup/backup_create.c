@@ -53,7 +53,7 @@ struct source {
 
 struct taking {
     struct flow flow;
-    struct backup_take *t;
+    struct backup_create *t;
     struct coat_session *session, *marks;
     struct coat_client *client;
     struct source *sources;
@@ -99,7 +99,7 @@ static void fail_file(struct taking *x)
 static void on_answer(const struct coat_reply *reply, void *user);
 
 /* With a rate about a second's worth, so that the view is asked for often. */
-static uint32_t page_bytes(const struct backup_take *t)
+static uint32_t page_bytes(const struct backup_create *t)
 {
     uint64_t bytes = MAX_OF(t->rate, (uint64_t)PAGE_BYTES_MIN);
 
@@ -219,7 +219,7 @@ static void take_view(struct source *s, struct slice bytes)
     s->file.row.slots = v.slots;
 }
 
-static void note_keyspace(struct backup_take *t, const struct copy_item *i)
+static void note_keyspace(struct backup_create *t, const struct copy_item *i)
 {
     uint32_t id = backup_keyspace_of(i);
     uint32_t *last = keyspace_is_together(id) ? &t->last_together
@@ -230,7 +230,7 @@ static void note_keyspace(struct backup_take *t, const struct copy_item *i)
 
 /* Users' keys among the items, and where these end: a page may close with a
  * place of the walk, which is none. `at` becomes the last item's place. */
-static bool look_through(struct backup_take *t, struct slice *items,
+static bool look_through(struct backup_create *t, struct slice *items,
                          unsigned *keys, struct buf *at)
 {
     struct reader r = reader_of(*items);
@@ -538,7 +538,7 @@ static void tell_views(struct taking *x)
         mark_views(x);
     x->fresh = false;
     x->heard = true;
-    if (code == BACKUP_TAKE_AGAIN)
+    if (code == BACKUP_CREATE_AGAIN)
         all_again(x, "keyspaces are dropped all the time");
     else
         x->code = code;
@@ -574,7 +574,7 @@ static void let_go(struct taking *x)
         session_turn(x->session);
 }
 
-int backup_take(struct backup_take *t)
+int backup_create(struct backup_create *t)
 {
     struct taking x = {.t = t};
 

@@ -12,9 +12,9 @@
 #include "client/cli/backup/backup_dir.h"
 #include "client/cli/cli.h"
 
-enum { BACKUP_TAKE_AGAIN = -1 };
+enum { BACKUP_CREATE_AGAIN = -1 };
 
-struct backup_take {
+struct backup_create {
     struct cli *cli;
     struct backup_dir *dir;  /* made; the manifest's groups become what was
                                 taken; its id is set */
@@ -23,9 +23,9 @@ struct backup_take {
     uint64_t rate;           /* bytes a second; 0: as fast as may be */
     /* All groups have a view: called when that is so, and whenever one got
      * another, before these are read. `partly`: others may have kept theirs
-     * since the last call. 0; BACKUP_TAKE_AGAIN: all groups begin again; or the
-     * exit code with which all ends. May be NULL. */
-    int (*on_views)(struct backup_take *t, bool partly);
+     * since the last call. 0; BACKUP_CREATE_AGAIN: all groups begin again; or
+     * the exit code with which all ends. May be NULL. */
+    int (*on_views)(struct backup_create *t, bool partly);
     /* what came of it */
     uint64_t keys, bytes;    /* users' keys; of files */
     unsigned again;          /* times that a group, or all, began again */
@@ -35,6 +35,6 @@ struct backup_take {
 };
 
 /* 0, or the exit code: it was said why. */
-MUST_CHECK int backup_take(struct backup_take *t);
+MUST_CHECK int backup_create(struct backup_create *t);
 
 #endif

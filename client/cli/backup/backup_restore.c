@@ -53,7 +53,7 @@ struct target {
 };
 
 struct giving {
-    struct backup_give *g;
+    struct backup_restore *g;
     struct coat_session *session;
     struct coat_client *client;
     struct target *targets;
@@ -458,7 +458,7 @@ static void release(struct giving *x)
     free(x->targets);
 }
 
-int backup_give_unlisted(struct cli *cli, const char *what,
+int backup_restore_unlisted(struct cli *cli, const char *what,
                          struct backup_chain *c, bool wanted)
 {
     if (backup_chain_lists_all(c))
@@ -473,7 +473,7 @@ int backup_give_unlisted(struct cli *cli, const char *what,
     return 0;
 }
 
-int backup_give(struct backup_give *g)
+int backup_give(struct backup_restore *g)
 {
     const struct backup_manifest *m = &g->chain->dirs[0].m;
     struct giving x = {

@@ -10,7 +10,7 @@
 #include "client/cli/backup/backup_chain.h"
 #include "client/cli/cli.h"
 
-struct backup_give {
+struct backup_restore {
     struct cli *cli;
     struct backup_chain *chain; /* whole */
     uint64_t clock_ms;          /* the new groups' clocks, about; 0: unknown */
@@ -22,11 +22,11 @@ struct backup_give {
 
 /* Of a checked chain: say so if a restore would leave out keys. 0 if that is
  * `wanted`, or if `recover` may have left them behind; else the exit code. */
-MUST_CHECK int backup_give_unlisted(struct cli *cli, const char *what,
+MUST_CHECK int backup_restore_unlisted(struct cli *cli, const char *what,
                                     struct backup_chain *c, bool wanted);
 
 /* All groups have all, and own their slots. 0, or the exit code: it was said
  * why; the same again goes on. */
-MUST_CHECK int backup_give(struct backup_give *g);
+MUST_CHECK int backup_give(struct backup_restore *g);
 
 #endif

@@ -99,7 +99,7 @@ static uint64_t wall_ms(void)
 
 /* A backup that is being made. */
 struct making {
-    struct backup_take take;
+    struct backup_create take;
     struct buf nodes; /* all that were in the last map, as -e would name them:
                          those that it does name may die meanwhile */
     struct cluster_map *map; /* the last one asked for */
@@ -202,7 +202,7 @@ static bool has_all_listed(const struct cluster_map *map,
  * known, and one that is not being dropped is whole in them. One list is for
  * all groups: if a keyspace went between their views, neither it nor a new one
  * of its name is in all of them. */
-static int keep_keyspaces(struct backup_take *t, bool partly)
+static int keep_keyspaces(struct backup_create *t, bool partly)
 {
     struct making *k = CONTAINER_OF(t, struct making, take);
     struct backup_manifest *m = &t->dir->m;
@@ -222,7 +222,7 @@ static int keep_keyspaces(struct backup_take *t, bool partly)
         code = cli_error(cli, EXIT_REFUSED, "backup: groups were recovered "
                          "meanwhile: begin again");
     if (!code && partly && !has_all_listed(k->map, m))
-        code = BACKUP_TAKE_AGAIN;
+        code = BACKUP_CREATE_AGAIN;
     if (!code) {
         m->next_keyspace = k->map->next_keyspace;
         m->next_together = k->map->next_together;
@@ -241,7 +241,7 @@ static int keep_keyspaces(struct backup_take *t, bool partly)
  * map has, but for those that `recover` has lost. */
 static int check_list(const struct making *k)
 {
-    const struct backup_take *t = &k->take;
+    const struct backup_create *t = &k->take;
     const struct backup_manifest *m = &t->dir->m;
 
     if (!(k->confirmed && m->recovered) &&
@@ -303,7 +303,7 @@ static int open_base(struct cli *cli, const char *path,
     return 0;
 }
 
-static void tell_taken(struct cli *cli, const struct backup_take *t)
+static void tell_taken(struct cli *cli, const struct backup_create *t)
 {
     const struct backup_manifest *m = &t->dir->m;
     char size[16], id[33];
@@ -332,7 +332,7 @@ static void tell_taken(struct cli *cli, const struct backup_take *t)
 static int write_to(struct making *k, const struct backup_args *a,
                     const struct backup_manifest *m)
 {
-    struct backup_take *t = &k->take;
+    struct backup_create *t = &k->take;
     struct cli *cli = t->cli;
     struct backup_dir d;
     int code = backup_dir_make(&d, a->path)
@@ -344,7 +344,7 @@ static int write_to(struct making *k, const struct backup_args *a,
     if (a->consistent)
         d.m.flags |= BACKUP_CONSISTENT;
     if (!code)
-        code = backup_take(t);
+        code = backup_create(t);
     if (!code)
         code = check_list(k);
     if (!code && !backup_dir_finish(&d))
@@ -459,7 +459,7 @@ static int verify(struct cli *cli, const char *path)
     else if (!backup_chain_fits(&c))
         code = cli_error(cli, EXIT_REFUSED, "backup verify: %s", c.why);
     else
-        code = backup_give_unlisted(cli, "backup verify", &c, false);
+        code = backup_restore_unlisted(cli, "backup verify", &c, false);
     if (!code)
         tell_whole(cli, &c);
     backup_chain_close(&c);

@@ -87,7 +87,7 @@ static int refuse_spoiled(struct cli *cli, const struct cluster_map *map,
 
 /* Is it a cluster that waits for a backup? CHANGED_ALREADY: it has got this
  * one. */
-static int look_at_cluster(struct cli *cli, struct backup_give *g)
+static int look_at_cluster(struct cli *cli, struct backup_restore *g)
 {
     struct survey s;
     int code = survey_map(cli, &s);
@@ -195,7 +195,7 @@ static int open_doors(struct cli *cli, const struct backup_manifest *m)
     return code == CHANGED_ALREADY ? 0 : code;
 }
 
-static void tell_done(struct cli *cli, const struct backup_give *g)
+static void tell_done(struct cli *cli, const struct backup_restore *g)
 {
     json_t *j;
 
@@ -226,7 +226,7 @@ static void tell_already(struct cli *cli)
 int cmd_restore(struct cli *cli, int argc, char **argv)
 {
     struct backup_chain chain;
-    struct backup_give g = {.cli = cli, .chain = &chain};
+    struct backup_restore g = {.cli = cli, .chain = &chain};
     struct restore_args a = {0};
     int code;
 
@@ -241,7 +241,7 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
     if (!code)
         code = check(cli, &chain);
     if (!code)
-        code = backup_give_unlisted(cli, "restore", &chain, a.skip_unlisted);
+        code = backup_restore_unlisted(cli, "restore", &chain, a.skip_unlisted);
     if (!code)
         code = announce(cli, &chain);
     if (!code)

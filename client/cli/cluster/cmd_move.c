@@ -252,7 +252,7 @@ static int plan_balance(const struct cluster_map *map, struct map_change *c,
 
     note_moves(user, map);
     map_owners_then(map, owner);
-    place_slots(owner, members, n, wanted);
+    slot_balance(owner, members, n, wanted);
     free(members);
     return next_move(owner, wanted, c);
 }

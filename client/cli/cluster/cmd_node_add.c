@@ -92,7 +92,7 @@ static int read_status(struct cli *cli, const struct cluster_map *map,
 static int look_at(struct cli *cli, const struct cluster_map *map,
                    struct guest *g)
 {
-    uint64_t end = meta_now() + cli->timeout;
+    uint64_t end = meta_request_now() + cli->timeout;
     struct ask a;
     int code;
 
@@ -100,10 +100,10 @@ static int look_at(struct cli *cli, const struct cluster_map *map,
         a = (struct ask){.address = g->address, .tls = cli->secure,
                          .type = MESSAGE_STATUS};
         ask_all(&a, 1, MS(cli->timeout));
-        if (!says_later(&a) || meta_now() >= end)
+        if (!says_later(&a) || meta_request_now() >= end)
             break;
         ask_release(&a, 1);
-        meta_pause(LOOK_AGAIN_MS);
+        meta_request_pause(LOOK_AGAIN_MS);
     }
     code = read_status(cli, map, &a, g);
     ask_release(&a, 1);

@@ -169,13 +169,13 @@ static bool is_filled(const struct waiting_look *l, void *user, unsigned *left)
                  p->replica && g && !map_replica_on(g, f->node);
     }
     f->begun |= !quiet || node_replicas(l->s, f->node);
-    return quiet && (f->begun || meta_now() - f->began > FIRST_MS);
+    return quiet && (f->begun || meta_request_now() - f->began > FIRST_MS);
 }
 
 int node_wait_filled(struct cli *cli, const struct node_args *a,
                      uint32_t node, const char *what)
 {
-    struct filling f = {.node = node, .began = meta_now()};
+    struct filling f = {.node = node, .began = meta_request_now()};
     const struct waiting w = {.what = what, .unit = "replicas",
                               .ms = a->how.ms, .by_plan = "it gets replicas",
                               .done = is_filled, .user = &f};

@@ -363,7 +363,7 @@ static int let_serve(struct forcing *f, const struct claims *c, bool alone,
  * went on alone, or is gone: so these come last. */
 static int settle(struct forcing *f, struct claims_said *said)
 {
-    uint64_t end = meta_now() + (f->cli->timeout_given ? f->cli->timeout
+    uint64_t end = meta_request_now() + (f->cli->timeout_given ? f->cli->timeout
                                                        : WAIT_MS);
     struct claims c = {0};
     uint64_t highest;
@@ -372,11 +372,11 @@ static int settle(struct forcing *f, struct claims_said *said)
     f->gives = false;
     while (!collect(f, &c)) {
         forget(&c);
-        if (meta_now() >= end)
+        if (meta_request_now() >= end)
             return cli_error(f->cli, EXIT_UNAVAILABLE,
                              "recover: not all groups have a leader yet: run "
                              "it again");
-        meta_pause(LOOK_MS);
+        meta_request_pause(LOOK_MS);
     }
     highest = claims_settle(c.s.map, c.v, c.n, c.owner, said);
     code = tell_slots(f, &c);

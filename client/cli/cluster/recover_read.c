@@ -121,7 +121,7 @@ int recover_read(struct cli *cli, const struct survey *s,
                  n - recover_unread(stores, n), n);
         if (cli->output != OUTPUT_JSON)
             progress_text(&r.progress, "recover", text);
-        meta_pause(LOOK_MS);
+        meta_request_pause(LOOK_MS);
     }
     progress_clear(&r.progress);
     return code;

@@ -113,7 +113,7 @@ struct dump {
                              with the first one */
     struct cli its;       /* ... whose this is */
     int code;             /* one of them could not be written */
-    struct part_file file;
+    struct atomic_file file;
     FILE *out;
     struct space *spaces; /* of --all-keyspaces */
     unsigned n_spaces;
@@ -161,7 +161,7 @@ static void state_save(struct dump *d, const struct coat_scan *scan)
     /* fflush() succeeds when there is nothing left to write, also after an
      * error: what it did not take is lost. */
     if (d->out == d->cli->out || ferror(d->out) || fflush(d->out) ||
-        part_file_is_given(d->args->path))
+        atomic_file_is_given(d->args->path))
         return;
     cursor = coat_scan_cursor(scan);
     beside_write(d->args->path, "dumped",
@@ -262,7 +262,7 @@ static int nothing(struct dump *d)
 
     if (d->cursor || !strcmp(d->args->path, "-") ||
         stat(d->args->path, &st) || !st.st_size ||
-        part_file_is_given(d->args->path))
+        atomic_file_is_given(d->args->path))
         return EXIT_DONE;
     return cli_error(d->cli, EXIT_NOT_FOUND,
                      "dump: there are no keys; %s is left as it was",
@@ -275,13 +275,13 @@ static int file_open(struct dump *d)
         d->out = d->cli->out;
     } else if (d->cursor) {
         const struct part_place at = {d->size, d->in_place, state_holds, d};
-        if (!part_file_go_on(&d->file, d->args->path, at))
+        if (!atomic_file_go_on(&d->file, d->args->path, at))
             return errno == EWOULDBLOCK ? in_use(d)
                    : errno == ESTALE    ? outdated(d)
                                         : misfit(d);
         d->out = d->file.f;
     } else {
-        if (!part_file_new(&d->file, d->args->path))
+        if (!atomic_file_new(&d->file, d->args->path))
             return errno == EWOULDBLOCK ? in_use(d) : unwritten(d, EXIT_USAGE);
         d->out = d->file.f;
         /* Of another dump: --resume shall not go on there. */
@@ -394,7 +394,7 @@ static int spaces_begin(struct dump *d, const struct space *end)
     int code = file_open(d);
 
     for (const struct space *s = d->spaces; !code && new && s < end; s++)
-        space_row_write(d->out, s->name, &s->settings);
+        keyspace_row_write(d->out, s->name, &s->settings);
     return code;
 }
 
@@ -424,7 +424,7 @@ static int space_dump(struct dump *d, const struct space *space)
         code = spaces_begin(d, space);
     if (!code && d->out) {
         if (space && !goes_on)
-            space_row_write(d->out, space->name, &space->settings);
+            keyspace_row_write(d->out, space->name, &space->settings);
         rv = entries_write(d, scan, rv, first);
         code = d->code;
     }
@@ -530,14 +530,14 @@ static int file_end(struct dump *d, int code)
     /* What standard output lost is told at the end of the program. */
     if (!d->file.f)
         return code;
-    if (!code && !part_file_end(&d->file))
+    if (!code && !atomic_file_end(&d->file))
         return unwritten(d, EXIT_REFUSED);
     if (!code)
         beside_drop(d->args->path, "dumped");
     else if (keeps)
         fprintf(d->cli->err, "coatcheck: dump: %s is as it was; --resume goes "
                 "on\n", d->args->path);
-    part_file_leave(&d->file);
+    atomic_file_leave(&d->file);
     return code;
 }
 

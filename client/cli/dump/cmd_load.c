@@ -52,7 +52,7 @@ struct load {
     bool spaces;            /* it begins with a row that makes a keyspace */
     uint64_t count;         /* rows read so far */
     uint64_t first_open;    /* rows before it are written */
-    struct load_place whole; /* ... whole collections before this one */
+    struct load_checkpoint whole; /* ... whole collections before this one */
     struct collection_load collection;
     struct buf begun;       /* the key of one whose last row is still to come */
     bool passed;            /* ... whose deadline was over */
@@ -83,7 +83,7 @@ struct load {
 static bool is_space(const struct load *l)
 {
     return !l->columns.key && !l->columns.value &&
-           space_row_is(&l->rows.fields);
+           keyspace_row_is(&l->rows.fields);
 }
 
 /* All that is under way has ended. */
@@ -104,7 +104,7 @@ static void keyspace_enter(struct load *l, const char *name)
 static void state_save(struct load *l)
 {
     if (l->whole.size)
-        load_place_write(l->args->path, &l->whole, l->rows.in.offset);
+        load_checkpoint_write(l->args->path, &l->whole, l->rows.in.offset);
     l->saved = l->first_open;
 }
 
@@ -118,7 +118,7 @@ static void state_drop(const struct load *l)
 static const char *space_enter(struct load *l, struct coat_keyspace *k,
                                char name[KEYSPACE_NAME_MAX + 1])
 {
-    const char *why = space_row_read(&l->rows.fields, name, k);
+    const char *why = keyspace_row_read(&l->rows.fields, name, k);
 
     if (why)
         return why;
@@ -152,10 +152,10 @@ static int misfit(const struct load *l, const char *why)
 
 static int state_load(struct load *l)
 {
-    struct load_place was;
+    struct load_checkpoint was;
     const char *why;
 
-    if (!load_place_read(l->args->path, &was))
+    if (!load_checkpoint_read(l->args->path, &was))
         return misfit(l, "it cannot be read");
     while (l->count < was.rows && row_pass(l))
         l->count++;
@@ -163,7 +163,7 @@ static int state_load(struct load *l)
     l->whole.sum = l->rows.sum;
     if (was.rows)
         memcpy(l->whole.cluster, was.cluster, sizeof was.cluster);
-    why = load_place_misfit(&was, &l->whole);
+    why = load_checkpoint_misfit(&was, &l->whole);
     return why ? misfit(l, why) : EXIT_DONE;
 }
 
@@ -184,7 +184,7 @@ static int state_check_cluster(struct load *l)
             return cli_fail(l->cli, "load", COAT_TIMEOUT, c->trouble);
         uv_run(&l->loop, UV_RUN_ONCE);
     }
-    return load_place_claim(&l->whole, c->routes.map->cluster)
+    return load_checkpoint_claim(&l->whole, c->routes.map->cluster)
                ? EXIT_DONE
                : misfit(l, "its rows went to another cluster");
 }
@@ -224,7 +224,7 @@ static void answered(struct load *l, enum coat_status status)
     if (status != COAT_CONNECTION)
         l->client->settings.fail_fast = false;
     if (!status && !l->whole.cluster[0] && l->client->routes.map)
-        (void)load_place_claim(&l->whole, l->client->routes.map->cluster);
+        (void)load_checkpoint_claim(&l->whole, l->client->routes.map->cluster);
     uv_stop(&l->loop);
 }
 
@@ -271,7 +271,7 @@ static void drain(struct load *l)
 static void on_run(const struct coat_reply *r, void *user)
 {
     struct coat_answer *a = r->status ? NULL : coat_answer_of(r->value);
-    const char *error = a ? load_until_error(a) : NULL;
+    const char *error = a ? load_expiry_error(a) : NULL;
     struct slot *s = user;
 
     answered(s->load, r->status);
@@ -308,7 +308,7 @@ static enum coat_status run_until(void *arg, const struct coat_bytes *words,
     struct buf value = {0};
     struct operation o;
     enum coat_status rv = COAT_VALUE_TOO_LARGE;
-    bool fits = load_until_encode(words, n, l->record.deadline, &value, &o);
+    bool fits = load_expiry_encode(words, n, l->record.deadline, &value, &o);
 
     while (fits &&
            (rv = operate_submit(l->client, &o, NULL, on_run, s)) == COAT_BUSY &&

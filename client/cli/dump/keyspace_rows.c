@@ -7,7 +7,8 @@
 #include "client/cli/report.h"
 #include "proto/codec/codec.h"
 
-void space_row_write(FILE *f, const char *name, const struct coat_keyspace *k)
+void keyspace_row_write(FILE *f, const char *name,
+                        const struct coat_keyspace *k)
 {
     json_t *j = json_object();
 
@@ -30,7 +31,7 @@ static int find(const struct fields *f, const char *name)
     return i >= 0 && f->v[i].kind != FIELD_NULL && f->v[i].value_size ? i : -1;
 }
 
-bool space_row_is(const struct fields *f)
+bool keyspace_row_is(const struct fields *f)
 {
     return find(f, "keyspace") >= 0 && fields_find(f, "key") < 0 &&
            fields_find(f, "key_base64") < 0;
@@ -51,7 +52,7 @@ static bool number(const struct fields *f, const char *name, unsigned flag,
     return parse_u64(text, out);
 }
 
-const char *space_row_read(const struct fields *f,
+const char *keyspace_row_read(const struct fields *f,
                            char name[KEYSPACE_NAME_MAX + 1],
                            struct coat_keyspace *k)
 {

@@ -15,13 +15,14 @@
 #include "proto/limits.h"
 
 /* Write one, with its end of line; `k` as coat_keyspaces_wait() tells it. */
-void space_row_write(FILE *f, const char *name, const struct coat_keyspace *k);
+void keyspace_row_write(FILE *f, const char *name,
+                        const struct coat_keyspace *k);
 
 /* Is this row one of them: a keyspace without a key? */
-bool space_row_is(const struct fields *f);
+bool keyspace_row_is(const struct fields *f);
 /* Read it: `k` as coat_keyspace_create() takes it. NULL, or a static text: what
  * is wrong with it. */
-const char *space_row_read(const struct fields *f,
+const char *keyspace_row_read(const struct fields *f,
                            char name[KEYSPACE_NAME_MAX + 1],
                            struct coat_keyspace *k);
 

@@ -10,7 +10,7 @@
 /* Stands for an empty word; no keyspace has this name. */
 static const char none[] = "*";
 
-void load_place_write(const char *file, const struct load_place *p,
+void load_checkpoint_write(const char *file, const struct load_checkpoint *p,
                       uint64_t offset)
 {
     beside_write(file, "loaded",
@@ -20,7 +20,7 @@ void load_place_write(const char *file, const struct load_place *p,
                  p->keyspace[0] ? p->keyspace : none);
 }
 
-bool load_place_read(const char *file, struct load_place *p)
+bool load_checkpoint_read(const char *file, struct load_checkpoint *p)
 {
     FILE *f = beside_open(file, "loaded");
     uint64_t offset;
@@ -28,7 +28,7 @@ bool load_place_read(const char *file, struct load_place *p)
 
     _Static_assert(sizeof p->cluster == 33 && sizeof p->keyspace == 65,
                    "the widths below");
-    *p = (struct load_place){0};
+    *p = (struct load_checkpoint){0};
     if (!f)
         return errno == ENOENT;
     n = fscanf(f, "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNx32 " %32s %64s",
@@ -42,7 +42,8 @@ bool load_place_read(const char *file, struct load_place *p)
     return p->summed || n == 3;
 }
 
-bool load_place_claim(struct load_place *p, const uint8_t cluster[ID_BYTES])
+bool load_checkpoint_claim(struct load_checkpoint *p,
+                           const uint8_t cluster[ID_BYTES])
 {
     char text[sizeof p->cluster];
 
@@ -53,13 +54,13 @@ bool load_place_claim(struct load_place *p, const uint8_t cluster[ID_BYTES])
     return !strcmp(p->cluster, text);
 }
 
-static const char *keyspace_of(const struct load_place *p)
+static const char *keyspace_of(const struct load_checkpoint *p)
 {
     return p->keyspace[0] ? p->keyspace : "default";
 }
 
-const char *load_place_misfit(const struct load_place *was,
-                              const struct load_place *now)
+const char *load_checkpoint_misfit(const struct load_checkpoint *was,
+                              const struct load_checkpoint *now)
 {
     if (!was->rows)
         return NULL; /* nothing is left out */

@@ -11,7 +11,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits.h"
 
-struct load_place {
+struct load_checkpoint {
     uint64_t rows; /* so many at the file's beginning are written */
     uint64_t size; /* of the file; 0: unknown */
     bool summed;   /* false: of an earlier release, which tells no more */
@@ -21,17 +21,19 @@ struct load_place {
 };
 
 /* `offset`: how much of the file was read. A help, as beside_write() is. */
-void load_place_write(const char *file, const struct load_place *p,
+void load_checkpoint_write(const char *file, const struct load_checkpoint *p,
                       uint64_t offset);
 /* False: what is there is none. If nothing is, it is the file's beginning. */
-MUST_CHECK bool load_place_read(const char *file, struct load_place *p);
+MUST_CHECK bool load_checkpoint_read(const char *file,
+                                     struct load_checkpoint *p);
 
 /* Make this the cluster, unless it has one. False: that is another. */
-bool load_place_claim(struct load_place *p, const uint8_t cluster[ID_BYTES]);
+bool load_checkpoint_claim(struct load_checkpoint *p,
+                           const uint8_t cluster[ID_BYTES]);
 
 /* Why who has passed over the rows of `was`, and is at `now`, cannot go on
  * there: a static text, or NULL. Clusters are not compared. */
-const char *load_place_misfit(const struct load_place *was,
-                              const struct load_place *now);
+const char *load_checkpoint_misfit(const struct load_checkpoint *was,
+                              const struct load_checkpoint *now);
 
 #endif

@@ -27,7 +27,7 @@ static bool call_append(const struct slice *words, size_t n, struct buf *calls)
     return fits;
 }
 
-bool load_until_encode(const struct coat_bytes *words, size_t n,
+bool load_expiry_encode(const struct coat_bytes *words, size_t n,
                        uint64_t deadline, struct buf *value,
                        struct operation *out)
 {
@@ -53,7 +53,7 @@ bool load_until_encode(const struct coat_bytes *words, size_t n,
     return fits;
 }
 
-const char *load_until_error(const struct coat_answer *a)
+const char *load_expiry_error(const struct coat_answer *a)
 {
     for (size_t i = 0; i < a->n; i++)
         if (a->items[i].kind == COAT_ANSWER_ERROR)

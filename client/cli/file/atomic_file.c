@@ -38,7 +38,7 @@ static char *links_followed(const char *path)
 /* Gives 0, or why the file's own name is not known. ENOENT: no file has this
  * name yet. Or one is there without a name of its own: /dev/stdout, as
  * somebody's temporary file that is deleted already. */
-static int name_it(struct part_file *p, const char *path)
+static int name_it(struct atomic_file *p, const char *path)
 {
     size_t size;
     int why;
@@ -55,17 +55,17 @@ static int name_it(struct part_file *p, const char *path)
     return why;
 }
 
-static void release(struct part_file *p)
+static void release(struct atomic_file *p)
 {
     int why = errno;
 
     free(p->path);
     free(p->part);
-    *p = (struct part_file){0};
+    *p = (struct atomic_file){0};
     errno = why;
 }
 
-static bool opened(struct part_file *p, FILE *f)
+static bool opened(struct atomic_file *p, FILE *f)
 {
     p->f = f;
     if (!f)
@@ -124,7 +124,7 @@ static FILE *cut(int fd, off_t size)
 }
 
 /* `plain`: a file with a name; pipes and devices are anybody's. */
-static FILE *open_there(struct part_file *p, bool plain)
+static FILE *open_there(struct atomic_file *p, bool plain)
 {
     free(p->part);
     p->part = NULL;
@@ -169,7 +169,7 @@ static int descriptor_named(const char *path)
     return -1;
 }
 
-bool part_file_is_given(const char *path)
+bool atomic_file_is_given(const char *path)
 {
     struct stat st;
     int fd;
@@ -205,15 +205,15 @@ static bool folder_is_closed(const char *part)
     return errno != EEXIST;
 }
 
-bool part_file_new(struct part_file *p, const char *path)
+bool atomic_file_new(struct atomic_file *p, const char *path)
 {
     struct stat st;
     int unnamed;
     bool there;
     FILE *f;
 
-    *p = (struct part_file){0};
-    if (part_file_is_given(path))
+    *p = (struct atomic_file){0};
+    if (atomic_file_is_given(path))
         return opened(p, open_given(path));
     if (!make_linked(path))
         return false;
@@ -248,7 +248,7 @@ static int open_at(const char *path, const struct part_place *at)
 
 /* The file becomes the part, locked. An empty part keeps others out meanwhile:
  * the renaming would replace theirs. */
-static int make_part(const struct part_file *p, const struct part_place *at)
+static int make_part(const struct atomic_file *p, const struct part_place *at)
 {
     int empty = open_locked(p->part, O_CREAT | O_EXCL), fd;
 
@@ -268,13 +268,13 @@ static int make_part(const struct part_file *p, const struct part_place *at)
     return fd;
 }
 
-bool part_file_go_on(struct part_file *p, const char *path,
+bool atomic_file_go_on(struct atomic_file *p, const char *path,
                      struct part_place at)
 {
     struct stat st;
     bool there;
 
-    *p = (struct part_file){0};
+    *p = (struct atomic_file){0};
     (void)name_it(p, path);
     there = !stat(p->part, &st);
     if ((!there && (!at.in_place || stat(p->path, &st))) ||
@@ -300,7 +300,7 @@ static bool sync_folder(const char *path)
     return good;
 }
 
-bool part_file_end(struct part_file *p)
+bool atomic_file_end(struct atomic_file *p)
 {
     bool good = !fflush(p->f) && !ferror(p->f);
 
@@ -313,7 +313,7 @@ bool part_file_end(struct part_file *p)
     return good;
 }
 
-void part_file_leave(struct part_file *p)
+void atomic_file_leave(struct atomic_file *p)
 {
     if (p->f)
         fclose(p->f);

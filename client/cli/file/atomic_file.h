@@ -16,7 +16,7 @@
 
 #include "proto/base/macros.h"
 
-struct part_file {
+struct atomic_file {
     FILE *f;
     char *path; /* of the file itself, links followed */
     char *part; /* where it is written; NULL: there */
@@ -25,11 +25,11 @@ struct part_file {
 /* Is this a name for a plain file that is our output, as /dev/stdout is after
  * `> log`, or that we have open for appending? Whoever opened it has said where
  * in it we write; it is never replaced or cut. */
-bool part_file_is_given(const char *path);
+bool atomic_file_is_given(const char *path);
 
 /* Begin anew. False: errno says why; there is nothing to release. EEXIST: a
  * part is there that we may not write, such as another user's. */
-MUST_CHECK bool part_file_new(struct part_file *p, const char *path);
+MUST_CHECK bool atomic_file_new(struct atomic_file *p, const char *path);
 
 /* Where an earlier writer has ended. That was found out without the lock. */
 struct part_place {
@@ -45,14 +45,14 @@ struct part_place {
  * if that is not there and `in_place`, in FILE: earlier releases wrote there.
  * What is behind them is cut off. False with EINVAL: there are not as many;
  * with ESTALE: `at` holds no more. */
-MUST_CHECK bool part_file_go_on(struct part_file *p, const char *path,
+MUST_CHECK bool atomic_file_go_on(struct atomic_file *p, const char *path,
                                 struct part_place at);
 
 /* It is whole: make it lasting, under its own name. False: errno says why; the
  * part stays. Releases `p`. */
-MUST_CHECK bool part_file_end(struct part_file *p);
+MUST_CHECK bool atomic_file_end(struct atomic_file *p);
 /* It is not: the part stays for later, the file is as it was. Releases `p`;
  * harmless if that has been. */
-void part_file_leave(struct part_file *p);
+void atomic_file_leave(struct atomic_file *p);
 
 #endif

@@ -236,18 +236,18 @@ static bool file_replace(const char *path, struct slice value,
  * replaced. */
 static bool value_write(const char *path, struct slice value)
 {
-    struct part_file there;
+    struct atomic_file there;
     struct stat st;
     char *target;
     bool ok;
 
     if (stat(path, &st))
         return file_replace(path, value, NULL);
-    if (!S_ISREG(st.st_mode) || part_file_is_given(path)) {
-        if (!part_file_new(&there, path))
+    if (!S_ISREG(st.st_mode) || atomic_file_is_given(path)) {
+        if (!atomic_file_new(&there, path))
             return false;
         ok = write_all(there.f, value);
-        return part_file_end(&there) && ok;
+        return atomic_file_end(&there) && ok;
     }
     target = realpath(path, NULL); /* links stay links */
     ok = target && file_replace(target, value, &st);

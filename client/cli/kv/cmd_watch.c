@@ -237,13 +237,14 @@ static enum coat_status follow(struct cli *cli, struct coat_watch *watch,
 static void note_prefix(struct keys *k, const char *key)
 {
     bool there;
-    unsigned n = near_prefix(k, slice_str(key), &there);
+    unsigned n = key_hint_prefix(k, slice_str(key), &there);
 
     if (n && !there)
-        fprintf(k->cli->err, "coatcheck: watch: there is no key '%s' yet, but "
-                "%s%u that begin%s so: '%s*' watches them\n", key,
-                n == NEAR_LOOKED_AT ? "at least " : "", n, n == 1 ? "s" : "",
-                key);
+        fprintf(k->cli->err,
+                "coatcheck: watch: there is no key '%s' yet, but "
+                "%s%u that begin%s so: '%s*' watches them\n",
+                key, n == KEY_HINT_LOOKED_AT ? "at least " : "", n,
+                n == 1 ? "s" : "", key);
 }
 
 static void cursor_show(struct cli *cli, const struct coat_watch *watch)

@@ -18,7 +18,7 @@ static unsigned matching(struct keys *k, struct slice prefix,
 
     o.prefix = COAT_BYTES(prefix.data, prefix.size);
     o.flags = COAT_KEYS_ONLY;
-    o.limit = o.page_keys = NEAR_LOOKED_AT;
+    o.limit = o.page_keys = KEY_HINT_LOOKED_AT;
     o.timeout = PATIENCE_MS;
     if (coat_scan_open(k->session, &o, &scan))
         return 0;
@@ -40,7 +40,7 @@ static bool has_wildcard(struct slice key)
     return false;
 }
 
-void near_pattern(struct keys *k, struct slice key, const char *advice,
+void key_hint_pattern(struct keys *k, struct slice key, const char *advice,
                   char *text, size_t size)
 {
     struct buf prefix = {0};
@@ -54,12 +54,12 @@ void near_pattern(struct keys *k, struct slice key, const char *advice,
     if (n)
         snprintf(text, size,
                  "this is one key's name; as a pattern %s%u key%s match%s it: "
-                 "%s", n == NEAR_LOOKED_AT ? "at least " : "", n,
+                 "%s", n == KEY_HINT_LOOKED_AT ? "at least " : "", n,
                  n == 1 ? "" : "s", n == 1 ? "es" : "", advice);
     buf_release(&prefix);
 }
 
-unsigned near_prefix(struct keys *k, struct slice key, bool *itself)
+unsigned key_hint_prefix(struct keys *k, struct slice key, bool *itself)
 {
     *itself = false;
     return matching(k, key, slice_of(NULL, 0), itself);

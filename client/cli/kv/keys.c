@@ -52,13 +52,13 @@ int keys_fail_with(struct keys *k, const char *verb, struct slice key,
                    enum coat_status status, const char *detail)
 {
     bool deletes = !strcmp(verb, "del");
-    char what[160], near[NEAR_TEXT] = "";
+    char what[160], near[KEY_HINT_TEXT] = "";
 
     snprintf(what, sizeof what, "%s %.*s", verb,
              (int)MIN_OF(key.size, (size_t)100), (const char *)key.data);
     if (status == COAT_NOT_FOUND && !k->told_near)
-        near_pattern(k, key, deletes ? "del --match" : "coatcheck scan", near,
-                     sizeof near);
+        key_hint_pattern(k, key, deletes ? "del --match" : "coatcheck scan",
+                         near, sizeof near);
     k->told_near |= near[0] != 0;
     return cli_fail(k->cli, what, status, near[0] ? near : detail);
 }

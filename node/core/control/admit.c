@@ -134,7 +134,7 @@ static enum status admit_by_facts(struct shard *s,
 {
     uint64_t clock_ms;
     struct facts facts = controller_facts_now(s, &clock_ms);
-    struct objection o = objection_to(c, map, &facts, clock_ms);
+    struct safety_check o = safety_check_to(c, map, &facts, clock_ms);
 
     controller_facts_free(&facts);
     if (o.status && !clock_ms)

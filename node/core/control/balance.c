@@ -10,12 +10,12 @@
 
 enum { STANDS_STILL_MS = 2 * FACTS_OLD_MS };
 
-static unsigned place_of(const struct places *p, uint32_t node)
+static unsigned place_of(const struct balance *p, uint32_t node)
 {
     return SORTED_PLACE(p->map->nodes, p->map->n_nodes, id, node);
 }
 
-const struct map_replica *places_preferred(const struct map_group *g)
+const struct map_replica *balance_preferred(const struct map_group *g)
 {
     for (unsigned i = 0; i < g->n_replicas; i++)
         if (g->replicas[i].state != REPLICA_LEAVING)
@@ -23,13 +23,14 @@ const struct map_replica *places_preferred(const struct map_group *g)
     return NULL;
 }
 
-static const struct group_facts *facts_of(const struct places *p,
+static const struct group_facts *facts_of(const struct balance *p,
                                           uint32_t group)
 {
     return SORTED_FIND(p->facts->groups, p->facts->n_groups, group, group);
 }
 
-unsigned places_wanted(const struct cluster_map *map, const struct map_group *g)
+unsigned balance_wanted(const struct cluster_map *map,
+                        const struct map_group *g)
 {
     unsigned nodes = 0;
 
@@ -40,7 +41,7 @@ unsigned places_wanted(const struct cluster_map *map, const struct map_group *g)
     return nodes >= 5 ? 5 : 3;
 }
 
-unsigned places_staying(const struct map_group *g)
+unsigned balance_staying(const struct map_group *g)
 {
     unsigned n = 0;
 
@@ -49,14 +50,14 @@ unsigned places_staying(const struct map_group *g)
     return n;
 }
 
-bool places_suffices(uint64_t free_bytes, uint64_t bytes)
+bool balance_suffices(uint64_t free_bytes, uint64_t bytes)
 {
     return free_bytes && bytes <= free_bytes / 2;
 }
 
 /* ---- counting ---- */
 
-static void count_zones(struct places *p)
+static void count_zones(struct balance *p)
 {
     const struct cluster_map *m = p->map;
 
@@ -75,7 +76,7 @@ static void count_zones(struct places *p)
 }
 
 /* a's load with one replica more is below b's with one more. */
-static bool has_less(const struct places *p, unsigned a, unsigned b)
+static bool has_less(const struct balance *p, unsigned a, unsigned b)
 {
     uint64_t x = (2 * (uint64_t)p->replicas[a] + 1) * p->map->nodes[b].weight;
     uint64_t y = (2 * (uint64_t)p->replicas[b] + 1) * p->map->nodes[a].weight;
@@ -83,7 +84,7 @@ static bool has_less(const struct places *p, unsigned a, unsigned b)
     return x < y;
 }
 
-static void sort_by_load(struct places *p)
+static void sort_by_load(struct balance *p)
 {
     for (unsigned i = 0; i < p->map->n_nodes; i++) {
         unsigned at = i;
@@ -97,7 +98,7 @@ static void sort_by_load(struct places *p)
 
 /* Nobody has led it for longer than an election takes: no data is sent. The
  * first replica of a new group needs none. */
-static bool stands_still(const struct places *p, const struct map_group *g)
+static bool stands_still(const struct balance *p, const struct map_group *g)
 {
     const struct group_facts *f = facts_of(p, g->id);
     uint64_t told = MAX_OF(f ? f->told_ms : 0, p->facts->since_ms);
@@ -105,13 +106,13 @@ static bool stands_still(const struct places *p, const struct map_group *g)
     return g->n_replicas > 1 && told + STANDS_STILL_MS < p->clock_ms;
 }
 
-void places_count(struct places *p, const struct cluster_map *map,
+void balance_count(struct balance *p, const struct cluster_map *map,
                   const struct facts *facts, uint64_t clock_ms)
 {
-    *p = (struct places){.map = map, .facts = facts, .clock_ms = clock_ms};
+    *p = (struct balance){.map = map, .facts = facts, .clock_ms = clock_ms};
     for (unsigned i = 0; i < map->n_groups; i++) {
         const struct map_group *g = &map->groups[i];
-        const struct map_replica *first = places_preferred(g);
+        const struct map_replica *first = balance_preferred(g);
         const struct group_facts *f = facts_of(p, g->id);
         bool goes_on = !stands_still(p, g);
         for (unsigned k = 0; k < g->n_replicas; k++) {
@@ -129,7 +130,7 @@ void places_count(struct places *p, const struct cluster_map *map,
     sort_by_load(p);
 }
 
-bool places_many_silent(const struct places *p)
+bool balance_many_silent(const struct balance *p)
 {
     unsigned nodes = 0, silent = 0;
 
@@ -141,7 +142,7 @@ bool places_many_silent(const struct places *p)
     return silent > MAX_OF(1u, nodes / 4);
 }
 
-bool places_well(const struct places *p, unsigned place)
+bool balance_well(const struct balance *p, unsigned place)
 {
     const struct map_node *n = &p->map->nodes[place];
     const struct node_facts *f =
@@ -151,7 +152,7 @@ bool places_well(const struct places *p, unsigned place)
            f->heard_ms + FACTS_OLD_MS >= p->clock_ms;
 }
 
-bool places_fit(const struct places *p, unsigned place,
+bool balance_fit(const struct balance *p, unsigned place,
                 const struct map_group *g)
 {
     const struct node_facts *n = SORTED_FIND(
@@ -159,13 +160,13 @@ bool places_fit(const struct places *p, unsigned place,
     const struct group_facts *f = facts_of(p, g->id);
 
     return n && !n->hidden &&
-           places_suffices(n->free_bytes, f ? f->bytes : 0);
+           balance_suffices(n->free_bytes, f ? f->bytes : 0);
 }
 
 /* ---- zones ---- */
 
 /* Replicas of the group in this zone, without `out`. */
-static unsigned in_zone(const struct places *p, const struct map_group *g,
+static unsigned in_zone(const struct balance *p, const struct map_group *g,
                         unsigned zone, const struct map_replica *out)
 {
     unsigned n = 0;
@@ -177,22 +178,22 @@ static unsigned in_zone(const struct places *p, const struct map_group *g,
     return n;
 }
 
-static unsigned zone_share(const struct places *p, const struct map_group *g)
+static unsigned zone_share(const struct balance *p, const struct map_group *g)
 {
-    return (places_wanted(p->map, g) + p->zones - 1) / MAX_OF(p->zones, 1u);
+    return (balance_wanted(p->map, g) + p->zones - 1) / MAX_OF(p->zones, 1u);
 }
 
 /* ---- choices ---- */
 
-static bool can_take(const struct places *p, unsigned place,
+static bool can_take(const struct balance *p, unsigned place,
                      const struct map_group *g)
 {
-    return places_well(p, place) && !p->creating[place] &&
+    return balance_well(p, place) && !p->creating[place] &&
            !map_replica_on(g, p->map->nodes[place].id) &&
-           places_fit(p, place, g);
+           balance_fit(p, place, g);
 }
 
-uint32_t places_heir(const struct places *p, const struct map_group *g,
+uint32_t balance_heir(const struct balance *p, const struct map_group *g,
                      const struct map_replica *out)
 {
     unsigned least = UINT32_MAX;
@@ -214,14 +215,14 @@ uint32_t places_heir(const struct places *p, const struct map_group *g,
     return best;
 }
 
-unsigned places_others(const struct places *p, const struct map_group *g,
+unsigned balance_others(const struct balance *p, const struct map_group *g,
                        unsigned *now)
 {
     unsigned n = 0;
 
     *now = 0;
     for (unsigned i = 0; i < p->map->n_nodes; i++) {
-        n += places_well(p, i) && !map_replica_on(g, p->map->nodes[i].id);
+        n += balance_well(p, i) && !map_replica_on(g, p->map->nodes[i].id);
         *now += can_take(p, i, g);
     }
     return n;
@@ -229,19 +230,19 @@ unsigned places_others(const struct places *p, const struct map_group *g,
 
 /* What the sum of replicas^2 / weight loses when one goes, gains when one
  * comes. */
-static double less(const struct places *p, unsigned place)
+static double less(const struct balance *p, unsigned place)
 {
     return (2.0 * p->replicas[place] - 1) / p->map->nodes[place].weight;
 }
 
-static double more(const struct places *p, unsigned place)
+static double more(const struct balance *p, unsigned place)
 {
     return (2.0 * p->replicas[place] + 1) / p->map->nodes[place].weight;
 }
 
 /* Would row `r` of `g` on the node `at` leave the zones as they should be, or
  * no worse than they are? */
-static bool suits_zones(const struct places *p, const struct map_group *g,
+static bool suits_zones(const struct balance *p, const struct map_group *g,
                         const struct map_replica *r, unsigned at)
 {
     unsigned from = place_of(p, r->node);
@@ -250,7 +251,7 @@ static bool suits_zones(const struct places *p, const struct map_group *g,
            MAX_OF(zone_share(p, g), in_zone(p, g, p->zone[from], NULL));
 }
 
-double places_better(const struct places *p, const struct map_group *g,
+double balance_better(const struct balance *p, const struct map_group *g,
                      const struct map_replica **out, uint32_t *heir)
 {
     double best = 0;
@@ -261,7 +262,7 @@ double places_better(const struct places *p, const struct map_group *g,
         for (unsigned i = 0; i < p->map->n_nodes; i++) {
             unsigned at = p->order[i];
             double gain = less(p, from) - more(p, at);
-            if (gain <= best + 1e-9 || !places_well(p, from))
+            if (gain <= best + 1e-9 || !balance_well(p, from))
                 break; /* those behind it have more */
             if (!can_take(p, at, g) || !suits_zones(p, g, r, at))
                 continue;
@@ -274,14 +275,14 @@ double places_better(const struct places *p, const struct map_group *g,
     return best;
 }
 
-bool places_better_zone(const struct places *p, const struct map_group *g,
+bool balance_better_zone(const struct balance *p, const struct map_group *g,
                         const struct map_replica **out, uint32_t *heir)
 {
     for (unsigned k = 0; k < g->n_replicas; k++) {
         const struct map_replica *r = &g->replicas[k];
         unsigned zone = p->zone[place_of(p, r->node)];
         if (in_zone(p, g, zone, NULL) <= zone_share(p, g) ||
-            !places_well(p, place_of(p, r->node)))
+            !balance_well(p, place_of(p, r->node)))
             continue;
         for (unsigned i = 0; i < p->map->n_nodes; i++) {
             unsigned at = p->order[i];
@@ -299,7 +300,7 @@ bool places_better_zone(const struct places *p, const struct map_group *g,
 /* What the sum of bytes^2 / weight loses when so many go from one node to
  * another; 0: not enough to be worth the copying. Any less strict, and after a
  * node was lost more is copied for this than for its replicas. */
-static double fewer(const struct places *p, unsigned from, unsigned to,
+static double fewer(const struct balance *p, unsigned from, unsigned to,
                     double bytes)
 {
     double out = (2.0 * (double)p->bytes[from] - bytes) /
@@ -310,7 +311,7 @@ static double fewer(const struct places *p, unsigned from, unsigned to,
     return out > 1.5 * in ? bytes * (out - in) : 0;
 }
 
-bool places_better_bytes(const struct places *p, const struct map_group *g,
+bool balance_better_bytes(const struct balance *p, const struct map_group *g,
                          const struct map_replica **out, uint32_t *heir)
 {
     const struct group_facts *f = facts_of(p, g->id);
@@ -324,7 +325,7 @@ bool places_better_bytes(const struct places *p, const struct map_group *g,
         for (unsigned at = 0; at < p->map->n_nodes; at++) {
             double gain = at == from ? 0 : fewer(p, from, at, (double)f->bytes);
             if (gain <= best || less(p, from) < more(p, at) - 1e-9 ||
-                !places_well(p, from) || !can_take(p, at, g) ||
+                !balance_well(p, from) || !can_take(p, at, g) ||
                 !suits_zones(p, g, r, at))
                 continue;
             best = gain;
@@ -335,10 +336,10 @@ bool places_better_bytes(const struct places *p, const struct map_group *g,
     return best > 0;
 }
 
-const struct map_replica *places_leader(const struct places *p,
+const struct map_replica *balance_leader(const struct balance *p,
                                         const struct map_group *g)
 {
-    const struct map_replica *first = places_preferred(g);
+    const struct map_replica *first = balance_preferred(g);
     unsigned from = place_of(p, first->node);
     uint64_t weight = p->map->nodes[from].weight;
 
@@ -347,7 +348,7 @@ const struct map_replica *places_leader(const struct places *p,
         unsigned at = place_of(p, r->node);
         uint64_t less =
             (2 * (uint64_t)p->leads[from] - 1) * p->map->nodes[at].weight;
-        if (r != first && r->state == REPLICA_ACTIVE && places_well(p, at) &&
+        if (r != first && r->state == REPLICA_ACTIVE && balance_well(p, at) &&
             less > (2 * (uint64_t)p->leads[at] + 1) * weight)
             return r;
     }
@@ -355,7 +356,7 @@ const struct map_replica *places_leader(const struct places *p,
 }
 
 /* Is replica `a` missed less than `b`? */
-static bool missed_less(const struct places *p, const struct map_group *g,
+static bool missed_less(const struct balance *p, const struct map_group *g,
                         const struct map_replica *a,
                         const struct map_replica *b)
 {
@@ -363,12 +364,12 @@ static bool missed_less(const struct places *p, const struct map_group *g,
     unsigned near_a = in_zone(p, g, p->zone[at], NULL);
     unsigned near_b = in_zone(p, g, p->zone[bt], NULL);
 
-    if (places_well(p, at) != places_well(p, bt))
-        return places_well(p, bt);
+    if (balance_well(p, at) != balance_well(p, bt))
+        return balance_well(p, bt);
     return near_a != near_b ? near_a > near_b : has_less(p, bt, at);
 }
 
-const struct map_replica *places_spare(const struct places *p,
+const struct map_replica *balance_spare(const struct balance *p,
                                        const struct map_group *g)
 {
     const struct map_replica *spare = NULL;

@@ -13,14 +13,14 @@ static const struct group_facts *told(const struct facts *facts,
     return SORTED_FIND(facts->groups, facts->n_groups, group, group);
 }
 
-uint64_t asked_bytes(const struct facts *facts, uint32_t group)
+uint64_t dry_run_bytes(const struct facts *facts, uint32_t group)
 {
     const struct group_facts *f = told(facts, group);
 
     return f ? f->bytes : 0;
 }
 
-struct facts asked_facts(const struct facts *facts,
+struct facts dry_run_facts(const struct facts *facts,
                          const struct map_change *change, uint64_t id,
                          uint64_t clock_ms, struct node_facts *nodes)
 {
@@ -82,7 +82,7 @@ static void handed_over(const struct cluster_map *map,
     }
 }
 
-void asked_steps(const struct cluster_map *map, const struct facts *facts,
+void dry_run_steps(const struct cluster_map *map, const struct facts *facts,
                  const struct map_change *change, struct plan_reply *out)
 {
     const struct map_group *g = map_group_find(map, change->group);
@@ -99,7 +99,7 @@ void asked_steps(const struct cluster_map *map, const struct facts *facts,
     at.node = change->node ? change->node : r->node;
     group_name(name, g->id);
     if (change->kind == MAP_REPLICA_LEAVE && change->node) {
-        at.bytes = asked_bytes(facts, g->id);
+        at.bytes = dry_run_bytes(facts, g->id);
         plan_reply_add(out, &at, "%s: new replica on node %u, then node %u's "
                        "goes", name, change->node, r->node);
     } else if (change->kind == MAP_REPLICA_FIRST) {

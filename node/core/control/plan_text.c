@@ -151,7 +151,7 @@ static unsigned replicas_on(const struct cluster_map *map, uint32_t node)
  * it (planner.c)? */
 static bool has_heir(const struct cluster_map *map, const struct map_group *g)
 {
-    if (places_staying(g) > 3)
+    if (balance_staying(g) > 3)
         return true;
     for (unsigned i = 0; i < map->n_nodes; i++)
         if (map->nodes[i].state == NODE_SERVING &&
@@ -272,17 +272,17 @@ static void members_wait(const struct map_group *g,
         return;
     at.node = r->node;
     group_name(name, g->id);
-    if (f->why == ROSTER_SILENT)
+    if (f->why == MEMBERS_NEXT_SILENT)
         plan_reply_add(out, &at, "%s: waits for node %u, without which it "
                        "would bear fewer failures", name, r->node);
-    else if (f->why == ROSTER_ABSENT)
+    else if (f->why == MEMBERS_NEXT_ABSENT)
         plan_reply_add(out, &at, "%s: waits for node %u, which is to vote and "
                        "does not answer", name, r->node);
-    else if (f->why == ROSTER_LAST_VOTERS)
+    else if (f->why == MEMBERS_NEXT_LAST_VOTERS)
         plan_reply_add(out, &at, "%s: node %u's replica stays until there is "
                        "a third one: two voters never become one", name,
                        r->node);
-    else if (f->why == ROSTER_NO_HEIR)
+    else if (f->why == MEMBERS_NEXT_NO_HEIR)
         plan_reply_add(out, &at, "%s: node %u leads until another one has all "
                        "data", name, r->node);
 }
@@ -307,19 +307,19 @@ static uint32_t full_node(const struct map_group *g, const struct facts *facts,
 
 /* The group wants another replica, and there are nodes enough, but none of them
  * can take it. */
-static void lacks_node(const struct places *p, const struct map_group *g,
+static void lacks_node(const struct balance *p, const struct map_group *g,
                        struct plan_reply *out)
 {
     const struct plan_line at = {.kind = PLAN_LINE_WAITING, .group = g->id};
-    unsigned has = places_staying(g), nodes = 0, fit = 0, wanted;
+    unsigned has = balance_staying(g), nodes = 0, fit = 0, wanted;
     char name[SPAN_MAX];
 
     for (unsigned i = 0; i < p->map->n_nodes; i++) {
         nodes += p->map->nodes[i].state != NODE_LEAVING;
-        fit += places_well(p, i) && places_fit(p, i, g) &&
+        fit += balance_well(p, i) && balance_fit(p, i, g) &&
                !map_replica_on(g, p->map->nodes[i].id);
     }
-    wanted = MIN_OF(places_wanted(p->map, g), nodes);
+    wanted = MIN_OF(balance_wanted(p->map, g), nodes);
     if (wanted < 3 || has >= wanted || fit >= (has == 1 ? 2 : 1))
         return;
     plan_reply_add(out, &at, "%s has %u of %u replicas: too few nodes are up, "
@@ -330,7 +330,7 @@ static void lacks_node(const struct places *p, const struct map_group *g,
 }
 
 /* What keeps a group from changing at all, or from getting its replicas. */
-static void group_waits(const struct places *p, const struct map_group *g,
+static void group_waits(const struct balance *p, const struct map_group *g,
                         struct plan_reply *out)
 {
     const struct group_facts *f = told_lately(p->facts, g->id, p->clock_ms);
@@ -338,8 +338,8 @@ static void group_waits(const struct places *p, const struct map_group *g,
     char name[SPAN_MAX];
 
     if (!f) {
-        struct objection o =
-            objection_leaderless(g, p->map, p->facts, p->clock_ms);
+        struct safety_check o =
+            safety_check_leaderless(g, p->map, p->facts, p->clock_ms);
         if (o.status && p->facts->since_ms + FACTS_OLD_MS < p->clock_ms)
             plan_reply_add(out, &at, "%s", o.text);
         return;
@@ -396,9 +396,9 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
 {
     const struct plan_line all = {.kind = PLAN_LINE_WAITING};
     const struct plan p = planner_next(map, facts, clock_ms);
-    struct places places;
+    struct balance places;
 
-    places_count(&places, map, facts, clock_ms);
+    balance_count(&places, map, facts, clock_ms);
     for (unsigned i = 0; i < map->n_moves; i++)
         if (map_move_of(map, map->moves[i].from) == &map->moves[i])
             move_waits(map, &map->moves[i], facts, clock_ms, out);
@@ -412,7 +412,7 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
                        "`coatcheck resume`");
     for (unsigned i = 0; i < map->n_nodes; i++)
         if (map->nodes[i].silent_since)
-            silence(map, &map->nodes[i], clock_ms, places_many_silent(&places),
+            silence(map, &map->nodes[i], clock_ms, balance_many_silent(&places),
                     out);
     hidden(map, facts, clock_ms, out);
     for (unsigned i = 0; i < map->n_groups; i++)
@@ -471,11 +471,12 @@ static void step(const struct plan *p, const struct facts *facts,
     const struct map_change *c = &p->change;
     bool copies = c->kind == MAP_REPLICA_ADD ||
                   (c->kind == MAP_REPLICA_LEAVE && c->node);
-    const struct plan_line at = {.kind = PLAN_LINE_NEXT,
-                                 .node = c->node ? c->node : from,
-                                 .group = c->group, .replica = c->replica,
-                                 .bytes = copies ? asked_bytes(facts, c->group)
-                                                 : 0};
+    const struct plan_line at = {
+        .kind = PLAN_LINE_NEXT,
+        .node = c->node ? c->node : from,
+        .group = c->group,
+        .replica = c->replica,
+        .bytes = copies ? dry_run_bytes(facts, c->group) : 0};
     char name[SPAN_MAX];
 
     group_name(name, c->group);
@@ -540,8 +541,8 @@ void outlook(const struct cluster_map *map, const struct facts *facts,
     nodes = xcalloc(facts->n_nodes + 1, sizeof *nodes);
     if (map_change_apply(then, change, &id, NULL) == STATUS_OK) {
         if (then->epoch != map->epoch) /* else it is so already */
-            asked_steps(map, facts, change, out);
-        known = asked_facts(facts, change, id, clock_ms, nodes);
+            dry_run_steps(map, facts, change, out);
+        known = dry_run_facts(facts, change, id, clock_ms, nodes);
         ahead(then, &known, clock_ms, out);
     }
     free(nodes);

@@ -11,7 +11,7 @@ struct thought {
     const struct cluster_map *map;
     const struct facts *facts;
     uint64_t clock_ms;
-    struct places places;
+    struct balance places;
     struct plan waits; /* what is told of all that is waited for */
 };
 
@@ -200,7 +200,7 @@ static bool holds_up(const struct thought *t, const struct map_group *g,
 {
     const struct group_facts *f = told(t, g);
 
-    return f && f->why == ROSTER_SILENT && f->awaited == r->id &&
+    return f && f->why == MEMBERS_NEXT_SILENT && f->awaited == r->id &&
            r->state == REPLICA_ACTIVE && g->n_replicas < REPLICA_ROWS_MAX;
 }
 
@@ -218,9 +218,9 @@ static enum plan_reason must_go(struct thought *t, const struct map_group *g,
         return PLAN_LEAVING;
     if (!n->silent_since)
         return PLAN_NO_REASON;
-    if (silent_too_long(t, n) && !places_many_silent(&t->places))
+    if (silent_too_long(t, n) && !balance_many_silent(&t->places))
         return PLAN_DEAD;
-    w.why = places_many_silent(&t->places) ? PLAN_TOO_MANY_SILENT
+    w.why = balance_many_silent(&t->places) ? PLAN_TOO_MANY_SILENT
                                            : PLAN_SILENT;
     w.at_ms = n->silent_since + t->map->replace_after_ms;
     wait_for(t, w);
@@ -235,17 +235,17 @@ static uint32_t heir_of(const struct thought *t, const struct map_group *g,
     unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, named);
 
     if (named && at < t->map->n_nodes && t->map->nodes[at].id == named &&
-        places_well(&t->places, at) && places_fit(&t->places, at, g) &&
+        balance_well(&t->places, at) && balance_fit(&t->places, at, g) &&
         !map_replica_on(g, named))
         return t->places.creating[at] ? 0 : named;
-    return places_heir(&t->places, g, r);
+    return balance_heir(&t->places, g, r);
 }
 
 /* Is there a node that could take one as soon as it has made another? */
 static bool heir_is_busy(const struct thought *t, const struct map_group *g)
 {
     for (unsigned i = 0; i < t->map->n_nodes; i++)
-        if (t->places.creating[i] && places_well(&t->places, i) &&
+        if (t->places.creating[i] && balance_well(&t->places, i) &&
             !map_replica_on(g, t->map->nodes[i].id))
             return true;
     return false;
@@ -273,7 +273,7 @@ static uint64_t could_stay(const struct thought *t, const struct map_group *g)
         const struct replica_facts *x = told_of(told(t, g), r->id);
         unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, r->node);
         if (r->state == REPLICA_LEAVING && x && x->voter && !x->broken &&
-            (!found || places_well(&t->places, at)))
+            (!found || balance_well(&t->places, at)))
             found = r->id;
     }
     return found;
@@ -291,14 +291,14 @@ static struct plan replace_heir(struct thought *t, const struct map_group *g,
     struct plan p, w = {.node = r->node, .group = g->id, .replica = r->id,
                         .why = PLAN_COPYING};
 
-    if (places_staying(g) <= places_wanted(t->map, g) &&
+    if (balance_staying(g) <= balance_wanted(t->map, g) &&
         g->n_replicas < REPLICA_ROWS_MAX) {
         c.node = heir_of(t, g, r);
         if (!c.node && (heir_is_busy(t, g) ||
                         (why == PLAN_DEAD && votes_alone(g))))
             return wait_for(t, w);
     }
-    if (!c.node && places_staying(g) <= places_wanted(t->map, g))
+    if (!c.node && balance_staying(g) <= balance_wanted(t->map, g))
         c.value = could_stay(t, g);
     p = change(c, why);
     p.node = r->node;
@@ -311,11 +311,11 @@ static bool goes_without_heir(const struct thought *t,
 {
     /* Damaged, it is made anew where it was. */
     if (why == PLAN_BROKEN)
-        return places_staying(g) >= 3;
+        return balance_staying(g) >= 3;
     /* Of more than three, the others bear as many failures without a dead one:
      * and the next one to die can be replaced, which it could not be while this
      * one counted. */
-    return why == PLAN_DEAD && places_staying(g) > 3 && !heir_is_busy(t, g);
+    return why == PLAN_DEAD && balance_staying(g) > 3 && !heir_is_busy(t, g);
 }
 
 /* Its heir would make three voters, and its going two again, of which either
@@ -326,12 +326,12 @@ static bool grows_first(const struct thought *t, const struct map_group *g,
     unsigned now, heirs = 0;
 
     if (why != PLAN_LEAVING || !is_settled(g) || g->n_replicas != 2 ||
-        places_wanted(t->map, g) <= 2)
+        balance_wanted(t->map, g) <= 2)
         return false;
     for (unsigned i = 0; i < g->n_replicas; i++)
         heirs +=
             map_node_find(t->map, g->replicas[i].node)->state == NODE_LEAVING;
-    (void)places_others(&t->places, g, &now);
+    (void)balance_others(&t->places, g, &now);
     return now > heirs;
 }
 
@@ -342,7 +342,7 @@ static struct plan replace(struct thought *t, const struct map_group *g,
                            .replica = r->id, .epoch = t->map->epoch};
     struct plan p, w = {.node = r->node, .group = g->id, .replica = r->id,
                         .why = PLAN_NO_ROOM};
-    bool is_heir = r->state == REPLICA_CREATING && places_staying(g) > 1;
+    bool is_heir = r->state == REPLICA_CREATING && balance_staying(g) > 1;
 
     if (!is_heir && !is_settled(g) && !holds_up(t, g, r))
         return (struct plan){0};
@@ -358,9 +358,9 @@ static struct plan replace(struct thought *t, const struct map_group *g,
     }
     if (grows_first(t, g, why))
         return (struct plan){0}; /* how_many() */
-    if (places_staying(g) <= places_wanted(t->map, g)) {
+    if (balance_staying(g) <= balance_wanted(t->map, g)) {
         /* Alone, it gets others first: how_many(). */
-        c.node = places_staying(g) > 1 ? heir_of(t, g, r) : 0;
+        c.node = balance_staying(g) > 1 ? heir_of(t, g, r) : 0;
         if (!c.node && !goes_without_heir(t, g, why))
             return wait_for(t, w);
     }
@@ -410,7 +410,7 @@ static bool grows_from_one(const struct thought *t, const struct map_group *g)
 static bool may_begin_to_grow(struct thought *t, const struct map_group *g)
 {
     const struct plan w = {.why = PLAN_THIRD_NODE, .group = g->id};
-    unsigned now, others = places_others(&t->places, g, &now);
+    unsigned now, others = balance_others(&t->places, g, &now);
 
     if (others == 1)
         wait_for(t, w);
@@ -421,17 +421,17 @@ static struct plan add_or_take(struct thought *t, const struct map_group *g)
 {
     struct map_change c = {.group = g->id, .epoch = t->map->epoch};
 
-    if (places_staying(g) > places_wanted(t->map, g)) {
+    if (balance_staying(g) > balance_wanted(t->map, g)) {
         c.kind = MAP_REPLICA_LEAVE;
-        c.replica = places_spare(&t->places, g)->id;
+        c.replica = balance_spare(&t->places, g)->id;
         return change(c, PLAN_TOO_MANY);
     }
-    if (places_staying(g) == places_wanted(t->map, g) ||
+    if (balance_staying(g) == balance_wanted(t->map, g) ||
         (t->places.copies >= t->map->copies && !grows_from_one(t, g)) ||
         (g->n_replicas == 1 && !may_begin_to_grow(t, g)))
         return (struct plan){0};
     c.kind = MAP_REPLICA_ADD;
-    c.node = places_heir(&t->places, g, NULL);
+    c.node = balance_heir(&t->places, g, NULL);
     return c.node ? change(c, PLAN_TOO_FEW) : (struct plan){0};
 }
 
@@ -451,8 +451,8 @@ static struct plan move(const struct thought *t, const struct map_group *g,
 static bool may_grow(const struct thought *t, const struct map_group *g)
 {
     return is_settled(g) || grows_from_one(t, g) ||
-           (places_staying(g) == 1 &&
-            places_preferred(g)->state == REPLICA_ACTIVE);
+           (balance_staying(g) == 1 &&
+            balance_preferred(g)->state == REPLICA_ACTIVE);
 }
 
 static bool may_move(const struct thought *t, const struct map_group *g)
@@ -481,7 +481,7 @@ static struct plan zones(struct thought *t)
 
     for (unsigned i = 0; i < t->map->n_groups; i++) {
         const struct map_group *g = &t->map->groups[i];
-        if (may_move(t, g) && places_better_zone(&t->places, g, &r, &heir))
+        if (may_move(t, g) && balance_better_zone(&t->places, g, &r, &heir))
             return move(t, g, r, heir, PLAN_ZONE);
     }
     return (struct plan){0};
@@ -489,7 +489,7 @@ static struct plan zones(struct thought *t)
 
 static struct plan groups(struct thought *t)
 {
-    struct plan p = groups_next(&t->places);
+    struct plan p = planner_groups_next(&t->places);
 
     return p.verdict == PLAN_WAIT ? wait_for(t, p) : p;
 }
@@ -505,7 +505,7 @@ static struct plan balance(struct thought *t)
         const struct map_replica *r;
         uint32_t heir;
         double gain =
-            may_move(t, g) ? places_better(&t->places, g, &r, &heir) : 0;
+            may_move(t, g) ? balance_better(&t->places, g, &r, &heir) : 0;
         if (gain > most) {
             most = gain;
             best = move(t, g, r, heir, PLAN_BALANCE);
@@ -519,7 +519,7 @@ static struct plan leaders(struct thought *t)
     for (unsigned i = 0; i < t->map->n_groups; i++) {
         const struct map_group *g = &t->map->groups[i];
         const struct map_replica *r =
-            is_settled(g) ? places_leader(&t->places, g) : NULL;
+            is_settled(g) ? balance_leader(&t->places, g) : NULL;
         struct map_change c = {.kind = MAP_REPLICA_FIRST, .group = g->id,
                                .epoch = t->map->epoch};
         if (!r)
@@ -537,7 +537,7 @@ static struct plan bytes(struct thought *t)
 
     for (unsigned i = 0; i < t->map->n_groups; i++) {
         const struct map_group *g = &t->map->groups[i];
-        if (may_move(t, g) && places_better_bytes(&t->places, g, &r, &heir))
+        if (may_move(t, g) && balance_better_bytes(&t->places, g, &r, &heir))
             return move(t, g, r, heir, PLAN_BALANCE);
     }
     return (struct plan){0};
@@ -580,7 +580,7 @@ struct plan planner_next(const struct cluster_map *map,
         return t.waits;
     }
     if (!p.verdict)
-        places_count(&t.places, map, facts, clock_ms);
+        balance_count(&t.places, map, facts, clock_ms);
     if (!p.verdict)
         p = replacements(&t, PLAN_BROKEN);
     if (!p.verdict)

@@ -80,7 +80,7 @@ struct group_facts {
     uint32_t leader;       /* node */
     uint64_t epoch;        /* of the map that its leader follows */
     bool changing;         /* a change of members is under way */
-    enum roster_reason why; /* the next one has to wait, */
+    enum members_next_reason why; /* the next one has to wait, */
     uint64_t awaited;      /* ... for this replica; 0: for none */
     uint64_t bytes;        /* of its store */
     unsigned n;

@@ -56,12 +56,12 @@ static enum fit hand_over(struct others *o, const struct map_group *g)
     uint64_t bytes = bytes_of(o, g);
     uint64_t *room;
 
-    if (places_staying(g) > places_wanted(o->map, g))
+    if (balance_staying(g) > balance_wanted(o->map, g))
         return FITS;
     room = roomiest(o, g);
     if (!room)
         return NOBODY;
-    if (!places_suffices(*room, bytes))
+    if (!balance_suffices(*room, bytes))
         return NO_SPACE;
     if (*room != UINT64_MAX)
         *room -= bytes;
@@ -97,8 +97,8 @@ static void find_shortage(struct others *o, uint32_t node,
 {
     for (unsigned i = 0; i < o->map->n_groups; i++) {
         const struct map_group *g = &o->map->groups[i];
-        unsigned wanted = places_wanted(o->map, g);
-        unsigned need = MAX_OF(MIN_OF(wanted, places_staying(g)), 2u);
+        unsigned wanted = balance_wanted(o->map, g);
+        unsigned need = MAX_OF(MIN_OF(wanted, balance_staying(g)), 2u);
         enum fit fit = FITS;
         if (!has_to_give(g, node))
             continue;

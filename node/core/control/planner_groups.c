@@ -16,7 +16,7 @@ static struct plan wait_for(const struct map_group *g, enum plan_reason why)
     return (struct plan){.verdict = PLAN_WAIT, .group = g->id, .why = why};
 }
 
-static struct plan change(const struct places *p, const struct map_group *g,
+static struct plan change(const struct balance *p, const struct map_group *g,
                           enum map_change_kind kind, enum plan_reason why)
 {
     return (struct plan){.verdict = PLAN_CHANGE, .group = g->id, .why = why,
@@ -27,18 +27,18 @@ static struct plan change(const struct places *p, const struct map_group *g,
 /* ---- birth ---- */
 
 /* Who has least of those that answer and are not `but`; 0: nobody. */
-static uint32_t other_node(const struct places *p, uint32_t but)
+static uint32_t other_node(const struct balance *p, uint32_t but)
 {
     for (unsigned i = 0; i < p->map->n_nodes; i++) {
         unsigned at = p->order[i];
-        if (p->map->nodes[at].id != but && places_well(p, at))
+        if (p->map->nodes[at].id != but && balance_well(p, at))
             return p->map->nodes[at].id;
     }
     return 0;
 }
 
 /* A node of `g` that is down, or whose replica is broken; 0: none. */
-static uint32_t failed_node(const struct places *p, const struct map_group *g)
+static uint32_t failed_node(const struct balance *p, const struct map_group *g)
 {
     const struct group_facts *f =
         SORTED_FIND(p->facts->groups, p->facts->n_groups, group, g->id);
@@ -49,7 +49,7 @@ static uint32_t failed_node(const struct places *p, const struct map_group *g)
         bool broken = false;
         for (unsigned k = 0; f && k < f->n; k++)
             broken |= f->replicas[k].replica == r->id && f->replicas[k].broken;
-        if (broken || !places_well(p, SORTED_PLACE(p->map->nodes,
+        if (broken || !balance_well(p, SORTED_PLACE(p->map->nodes,
                                                    p->map->n_nodes, id,
                                                    r->node)))
             return r->node;
@@ -58,7 +58,7 @@ static uint32_t failed_node(const struct places *p, const struct map_group *g)
 }
 
 /* Has no leader of it been heard for so long? */
-static bool is_leaderless(const struct places *p, const struct map_group *g,
+static bool is_leaderless(const struct balance *p, const struct map_group *g,
                           uint64_t ms)
 {
     const struct group_facts *f =
@@ -68,7 +68,7 @@ static bool is_leaderless(const struct places *p, const struct map_group *g,
 }
 
 /* Its first replica is being made, or it has no leader any more. */
-static struct plan birth(const struct places *p, const struct map_group *g)
+static struct plan birth(const struct balance *p, const struct map_group *g)
 {
     uint32_t failed = failed_node(p, g);
     struct plan next = change(p, g, MAP_GROUP_ADD, PLAN_GROUP);
@@ -78,7 +78,7 @@ static struct plan birth(const struct places *p, const struct map_group *g)
 }
 
 /* As many as it wants, or as there are nodes; of two, one (members_next.h). */
-static bool has_all(const struct places *p, const struct map_group *g)
+static bool has_all(const struct balance *p, const struct map_group *g)
 {
     unsigned nodes = 0, voters = 0;
 
@@ -130,7 +130,7 @@ static bool next_move(const struct placing *p, uint32_t group,
     return c->group;
 }
 
-static struct plan place(const struct places *p, const struct map_group *g)
+static struct plan place(const struct balance *p, const struct map_group *g)
 {
     struct plan next = change(p, g, MAP_MOVE_BEGIN, PLAN_SLOTS);
     struct placing *x;
@@ -157,7 +157,7 @@ static struct plan place(const struct places *p, const struct map_group *g)
 
 /* ---- all ---- */
 
-static struct plan next_of(const struct places *p, const struct map_group *g)
+static struct plan next_of(const struct balance *p, const struct map_group *g)
 {
     struct plan w;
 
@@ -189,7 +189,7 @@ static bool any_is_born(const struct cluster_map *map)
     return false;
 }
 
-struct plan groups_next(const struct places *p)
+struct plan planner_groups_next(const struct balance *p)
 {
     bool more_come = any_is_born(p->map);
     struct plan first = {0};

@@ -7,7 +7,7 @@
  *      majority before it serves, is created again under another id: nothing
  *      was in it.
  *   2. Who has as many voters as the cluster has room for SERVES.
- *   3. Slots go to or from a group while `placing` is set: place_slots() says
+ *   3. Slots go to or from a group while `placing` is set: slot_balance() says
  *      which, and those between two groups of which that is not said stay. Few
  *      moves are begun ahead, as a group takes part in one at a time. Who
  *      serves waits for those that are being born: no slot moves twice.
@@ -22,6 +22,6 @@
 #include "node/core/control/balance.h"
 
 /* CHANGE, or WAIT for what is under way (others need not), or DONE. */
-struct plan groups_next(const struct places *p);
+struct plan planner_groups_next(const struct balance *p);
 
 #endif

@@ -121,8 +121,8 @@ static void decode_group(struct reader *in, struct group_facts *f)
     if (has_move)
         decode_move(in, &f->move);
     /* A later release may know more reasons. */
-    if (f->awaited && why <= ROSTER_REASON_LAST)
-        f->why = (enum roster_reason)why;
+    if (f->awaited && why <= MEMBERS_NEXT_REASON_LAST)
+        f->why = (enum members_next_reason)why;
 }
 
 bool told_facts_decode(struct slice body, struct told_facts *out)

@@ -18,10 +18,10 @@ struct view {
     uint64_t clock_ms;
 };
 
-static PRINTF(2, 3) struct objection object(enum status status,
+static PRINTF(2, 3) struct safety_check object(enum status status,
                                             const char *fmt, ...)
 {
-    struct objection o = {.status = status};
+    struct safety_check o = {.status = status};
     va_list ap;
 
     va_start(ap, fmt);
@@ -99,7 +99,7 @@ static const char *illness(const struct voters *n)
     return n->broken ? "has a damaged or lost replica" : "does not answer";
 }
 
-static struct objection without_majority(const struct view *v,
+static struct safety_check without_majority(const struct view *v,
                                          const struct map_group *g)
 {
     const struct group_facts *f = of_group(v, g);
@@ -110,7 +110,7 @@ static struct objection without_majority(const struct view *v,
     /* Without slots it is created again, or removed: planner_groups.h */
     if (g->state == GROUP_BORN ||
         (g->state == GROUP_LEAVING && !map_slots_of(v->map, g->id)))
-        return (struct objection){0};
+        return (struct safety_check){0};
     if (n.ill && 2 * n.well <= n.all)
         return object(told + ELECTION_MS < v->clock_ms ? STATUS_DENIED
                                                        : STATUS_BUSY,
@@ -124,10 +124,10 @@ static struct objection without_majority(const struct view *v,
                       "%s has no leader: see `coatcheck status`; if most of "
                       "its replicas are lost for good, `coatcheck recover`",
                       name_of(g, name));
-    return (struct objection){0};
+    return (struct safety_check){0};
 }
 
-struct objection objection_leaderless(const struct map_group *g,
+struct safety_check safety_check_leaderless(const struct map_group *g,
                                       const struct cluster_map *map,
                                       const struct facts *facts,
                                       uint64_t clock_ms)
@@ -139,7 +139,7 @@ struct objection objection_leaderless(const struct map_group *g,
 
 /* ---- who gets replicas ---- */
 
-static struct objection unfit(const struct view *v, uint32_t node,
+static struct safety_check unfit(const struct view *v, uint32_t node,
                               uint64_t bytes)
 {
     const struct map_node *n = map_node_find(v->map, node);
@@ -160,12 +160,12 @@ static struct objection unfit(const struct view *v, uint32_t node,
     if (f->hidden)
         return object(STATUS_BUSY, "most nodes do not reach node %u: look "
                       "after the network, or name another one", node);
-    if (!places_suffices(f->free_bytes, bytes))
+    if (!balance_suffices(f->free_bytes, bytes))
         return object(STATUS_DENIED,
                       "node %u would get %lu MiB, and has no space for them: "
                       "twice as much has to be free. Add space, or name "
                       "another one", node, (unsigned long)(bytes >> 20) + 1);
-    return (struct objection){0};
+    return (struct safety_check){0};
 }
 
 static uint64_t bytes_of(const struct view *v, const struct map_group *g)
@@ -177,12 +177,12 @@ static uint64_t bytes_of(const struct view *v, const struct map_group *g)
 
 /* ---- the changes ---- */
 
-static struct objection to_removal(const struct view *v,
+static struct safety_check to_removal(const struct view *v,
                                    const struct map_change *c)
 {
     const struct map_node *n = map_node_find(v->map, c->node);
     bool begun = n->state == NODE_LEAVING;
-    struct objection o = {0};
+    struct safety_check o = {0};
     uint64_t bytes = 0;
 
     for (unsigned i = 0; i < v->map->n_groups && !o.status; i++) {
@@ -201,7 +201,7 @@ static struct objection to_removal(const struct view *v,
 
 /* A group of one or two voters stands still at each restart: nothing would help
  * there. */
-static struct objection to_drain(const struct view *v, uint32_t node)
+static struct safety_check to_drain(const struct view *v, uint32_t node)
 {
     char name[NAME_SIZE];
 
@@ -215,14 +215,14 @@ static struct objection to_drain(const struct view *v, uint32_t node)
                           "it well again, or use --force",
                           name_of(g, name), node, n.ill, illness(&n));
     }
-    return (struct objection){0};
+    return (struct safety_check){0};
 }
 
-static struct objection to_move(const struct view *v,
+static struct safety_check to_move(const struct view *v,
                                 const struct map_change *c)
 {
     const struct map_group *g = map_group_find(v->map, c->group);
-    struct objection o = {0};
+    struct safety_check o = {0};
     char name[NAME_SIZE];
 
     if (map_replica_find(g, c->replica)->state == REPLICA_LEAVING)
@@ -245,19 +245,19 @@ static struct objection to_move(const struct view *v,
     return o.status ? o : without_majority(v, g);
 }
 
-struct objection objection_to(const struct map_change *c,
+struct safety_check safety_check_to(const struct map_change *c,
                               const struct cluster_map *map,
                               const struct facts *facts, uint64_t clock_ms)
 {
     const struct view v = {map, facts, clock_ms};
 
     if (c->forced)
-        return (struct objection){0};
+        return (struct safety_check){0};
     if (c->kind == MAP_REPLICA_LEAVE)
         return to_move(&v, c);
     if (c->kind == MAP_NODE_STATE && c->value == NODE_LEAVING)
         return to_removal(&v, c);
     if (c->kind == MAP_NODE_STATE && c->value == NODE_DRAINING)
         return to_drain(&v, c->node);
-    return (struct objection){0};
+    return (struct safety_check){0};
 }

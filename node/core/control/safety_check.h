@@ -14,18 +14,18 @@
 
 #include "node/core/control/planner.h"
 
-struct objection {
+struct safety_check {
     enum status status; /* OK: none. DENIED; BUSY: it may pass in a moment */
     char text[320];     /* the cause, and what would help */
 };
 
 /* `c` is legal for `map` (map_change_apply()). */
-struct objection objection_to(const struct map_change *c,
+struct safety_check safety_check_to(const struct map_change *c,
                               const struct cluster_map *map,
                               const struct facts *facts, uint64_t clock_ms);
 
 /* Why `g` cannot change just now: it has no majority, or no leader. */
-struct objection objection_leaderless(const struct map_group *g,
+struct safety_check safety_check_leaderless(const struct map_group *g,
                                       const struct cluster_map *map,
                                       const struct facts *facts,
                                       uint64_t clock_ms);

@@ -52,7 +52,7 @@ static void by_node(const struct cluster_map *map, const struct facts *facts,
     estimate(map, facts, x);
     for (unsigned k = 1; k < map->n_groups; k++) {
         const struct map_group *g = &map->groups[k];
-        unsigned all = MIN_OF(places_wanted(map, g), map->n_nodes);
+        unsigned all = MIN_OF(balance_wanted(map, g), map->n_nodes);
         double chance = g->state == GROUP_BORN && all > g->n_replicas
                             ? (double)(all - g->n_replicas) /
                                   (map->n_nodes - g->n_replicas)
@@ -82,7 +82,7 @@ struct space_shortage space_for(const struct map_change *c,
             SORTED_FIND(facts->nodes, facts->n_nodes, node, map->nodes[i].id);
         uint64_t bytes = (uint64_t)(after[i] + 0.5);
         if (f && after[i] >= before[i] + 1 &&
-            !places_suffices(f->free_bytes, bytes))
+            !balance_suffices(f->free_bytes, bytes))
             return (struct space_shortage){f->node, bytes};
     }
     return (struct space_shortage){0};

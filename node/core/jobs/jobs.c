@@ -74,7 +74,7 @@ void jobs_role(struct shard *s, struct replica *r)
 
 void jobs_map(struct shard *s)
 {
-    leaders_map(s);
+    leader_transfer_map(s);
     tenancy_map(s);
     reaper_map(s);
     members_map(s);

@@ -67,14 +67,14 @@ static void balance(struct shard *s, struct replica *r, struct effects *fx)
     replica_carry(s, r, fx);
 }
 
-void leaders_turn(struct shard *s, struct effects *fx)
+void leader_transfer_turn(struct shard *s, struct effects *fx)
 {
     for (unsigned i = 0; i < s->n_replicas && !s->stopping; i++)
         if (s->replicas[i]->raft)
             balance(s, s->replicas[i], fx);
 }
 
-void leaders_map(struct shard *s)
+void leader_transfer_map(struct shard *s)
 {
     const struct map_node *known = map_node_find(s->map, s->o.node);
 
@@ -82,7 +82,7 @@ void leaders_map(struct shard *s)
         s->o.self.state = NODE_SERVING;
 }
 
-void leaders_return(struct shard *s, struct effects *fx)
+void leader_transfer_return(struct shard *s, struct effects *fx)
 {
     struct map_change c = {.kind = MAP_NODE_STATE, .epoch = s->map->epoch,
                            .node = s->o.node, .value = NODE_SERVING};

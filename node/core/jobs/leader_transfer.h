@@ -13,12 +13,12 @@
 struct shard;
 
 /* Twice a second: hand over what is led here and belongs elsewhere. */
-void leaders_turn(struct shard *s, struct effects *fx);
+void leader_transfer_turn(struct shard *s, struct effects *fx);
 
 /* Every UPDATE_EVERY_MS: a drain ends with the node's next start. Was this one
  * drained when it started? Then it asks to serve again. */
-void leaders_return(struct shard *s, struct effects *fx);
+void leader_transfer_return(struct shard *s, struct effects *fx);
 /* The map is another: a drain that begins from now on is not ended. */
-void leaders_map(struct shard *s);
+void leader_transfer_map(struct shard *s);
 
 #endif

@@ -15,13 +15,14 @@ enum {
     LEVEL_MEMBERS = 2,
 };
 
-static struct roster_row row_of(const struct shard *s, const struct replica *r,
-                                const struct map_replica *m)
+static struct members_next_row row_of(const struct shard *s,
+                                      const struct replica *r,
+                                      const struct map_replica *m)
 {
     const struct map_node *n = map_node_find(s->map, m->node);
     bool self = m->id == r->id;
 
-    return (struct roster_row){
+    return (struct members_next_row){
         .replica = m->id,
         .leaving = m->state == REPLICA_LEAVING,
         .heard = self || group_caught_up(r->raft, s->now, m->id, UINT64_MAX),
@@ -39,18 +40,18 @@ static bool change_under_way(const struct replica *r)
                           group_members(r->raft));
 }
 
-static struct roster_step next_of(const struct shard *s,
+static struct members_next_step next_of(const struct shard *s,
                                   const struct replica *r,
                                   const struct map_group *g)
 {
-    struct roster_row rows[REPLICA_ROWS_MAX + 1];
+    struct members_next_row rows[REPLICA_ROWS_MAX + 1];
     unsigned n = g->n_replicas;
 
     for (unsigned i = 0; i < n; i++)
         rows[i] = row_of(s, r, &g->replicas[i]);
     if (PLANTED(ROW_AFTER_LIST) && g->changed)
-        rows[n++] = (struct roster_row){.replica = s->map->next_replica};
-    return roster_next(group_members(r->raft), rows, n, r->id);
+        rows[n++] = (struct members_next_row){.replica = s->map->next_replica};
+    return members_next_next(group_members(r->raft), rows, n, r->id);
 }
 
 /* The group's log has to say which map its list follows. True: it does. */
@@ -68,17 +69,17 @@ static bool told(struct shard *s, struct replica *r, const struct map_group *g,
 }
 
 static void carry_out(struct shard *s, struct replica *r,
-                      const struct roster_step *next, struct effects *fx)
+                      const struct members_next_step *next, struct effects *fx)
 {
     enum status st = STATUS_OK;
 
-    if (next->verdict == ROSTER_CHANGE) {
+    if (next->verdict == MEMBERS_NEXT_CHANGE) {
         st = group_change(r->raft, s->now, &next->list, &s->raft_fx);
         if (st == STATUS_OK)
             log_info("members_change", "group=%u replica=%lu voters=%u",
                      r->group, (unsigned long)next->replica,
                      members_voters(&next->list));
-    } else if (next->verdict == ROSTER_HAND_OVER) {
+    } else if (next->verdict == MEMBERS_NEXT_HAND_OVER) {
         st = group_transfer(r->raft, s->now, next->replica, &s->raft_fx);
         if (st == STATUS_OK)
             log_info("members_hand_over", "group=%u replica=%lu", r->group,
@@ -94,7 +95,7 @@ static void carry_out(struct shard *s, struct replica *r,
 static bool look(struct shard *s, struct replica *r, struct effects *fx)
 {
     const struct map_group *g = map_group_find(s->map, r->group);
-    struct roster_step next;
+    struct members_next_step next;
 
     if (!r->raft || r->role != GROUP_LEADER || !g)
         return false;
@@ -112,9 +113,10 @@ static bool look(struct shard *s, struct replica *r, struct effects *fx)
     r->jobs->members.last = next;
     if (group_wants_flush(r->raft))
         replica_flush(s, r, fx);
-    if (next.verdict == ROSTER_CHANGE || next.verdict == ROSTER_HAND_OVER)
+    if (next.verdict == MEMBERS_NEXT_CHANGE ||
+        next.verdict == MEMBERS_NEXT_HAND_OVER)
         carry_out(s, r, &next, fx);
-    return next.verdict != ROSTER_DONE;
+    return next.verdict != MEMBERS_NEXT_DONE;
 }
 
 void members_turn(struct shard *s, struct effects *fx)
@@ -172,7 +174,7 @@ void members_facts(const struct shard *s, const struct replica *r,
     const struct map_group *g = map_group_find(s->map, r->group);
     uint64_t index;
     const struct members *list = group_members_committed(r->raft, &index);
-    const struct roster_step *last = &r->jobs->members.last;
+    const struct members_next_step *last = &r->jobs->members.last;
 
     *out = (struct group_facts){
         .group = r->group,
@@ -188,7 +190,7 @@ void members_facts(const struct shard *s, const struct replica *r,
         if (!members_find(list, g->replicas[i].id) &&
             controller_is_broken(s, g->replicas[i].id))
             add_facts(s, r, g->replicas[i].id, NULL, out);
-    if (last->verdict == ROSTER_WAIT && !out->changing) {
+    if (last->verdict == MEMBERS_NEXT_WAIT && !out->changing) {
         out->why = last->why;
         out->awaited = last->replica;
     }

@@ -26,7 +26,8 @@ struct members_jobs {
 
 /* Of a replica that leads. */
 struct group_members_job {
-    struct roster_step last; /* what was found when it was looked at last */
+    struct members_next_step last; /* what was found when it was looked at
+                                      last */
     instant tell_again;      /* OP_MEMBERS is not proposed before */
 };
 

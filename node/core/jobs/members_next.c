@@ -8,11 +8,12 @@
 
 struct view {
     const struct members *list;
-    const struct roster_row *rows;
+    const struct members_next_row *rows;
     unsigned n;
 };
 
-static const struct roster_row *row_of(const struct view *v, uint64_t replica)
+static const struct members_next_row *row_of(const struct view *v,
+                                             uint64_t replica)
 {
     for (unsigned i = 0; i < v->n; i++)
         if (v->rows[i].replica == replica)
@@ -20,12 +21,12 @@ static const struct roster_row *row_of(const struct view *v, uint64_t replica)
     return NULL;
 }
 
-static bool goes(const struct roster_row *r)
+static bool goes(const struct members_next_row *r)
 {
     return !r || r->leaving;
 }
 
-static bool is_dead(const struct roster_row *r)
+static bool is_dead(const struct members_next_row *r)
 {
     return r && (r->broken || (r->dead && !r->heard));
 }
@@ -36,7 +37,7 @@ static int slack(const struct view *v, const struct members *list)
     int heard = 0;
 
     for (unsigned i = 0; i < list->n; i++) {
-        const struct roster_row *r = row_of(v, list->v[i].replica);
+        const struct members_next_row *r = row_of(v, list->v[i].replica);
         heard += list->v[i].role == MEMBER_VOTER && r && r->heard &&
                  !r->broken;
     }
@@ -61,16 +62,18 @@ static bool bears_enough(const struct view *v, const struct members *to)
     return (after >= 0 && after >= least) || PLANTED(SLACK_UNCHECKED);
 }
 
-static struct roster_step wait_for(uint64_t replica, enum roster_reason why)
+static struct members_next_step wait_for(uint64_t replica,
+                                         enum members_next_reason why)
 {
-    return (struct roster_step){
-        .verdict = ROSTER_WAIT, .replica = replica, .why = why};
+    return (struct members_next_step){
+        .verdict = MEMBERS_NEXT_WAIT, .replica = replica, .why = why};
 }
 
-static struct roster_step change(const struct members *to, uint64_t replica)
+static struct members_next_step change(const struct members *to,
+                                       uint64_t replica)
 {
-    return (struct roster_step){
-        .verdict = ROSTER_CHANGE, .list = *to, .replica = replica};
+    return (struct members_next_step){
+        .verdict = MEMBERS_NEXT_CHANGE, .list = *to, .replica = replica};
 }
 
 /* Who keeps the list `to` from bearing enough: a voter that does not answer,
@@ -80,7 +83,7 @@ static uint64_t silent_voter(const struct view *v, const struct members *to)
     uint64_t found = 0;
 
     for (unsigned i = 0; i < to->n; i++) {
-        const struct roster_row *r = row_of(v, to->v[i].replica);
+        const struct members_next_row *r = row_of(v, to->v[i].replica);
         if (to->v[i].role != MEMBER_VOTER || (r && r->heard && !r->broken))
             continue;
         found = to->v[i].replica;
@@ -91,31 +94,31 @@ static uint64_t silent_voter(const struct view *v, const struct members *to)
 }
 
 /* `replica` votes and shall go. */
-static struct roster_step take_out(const struct view *v, uint64_t replica,
+static struct members_next_step take_out(const struct view *v, uint64_t replica,
                                    uint64_t self)
 {
     struct members to = *v->list;
 
     if (replica == self && !PLANTED(LEADER_REMOVES_ITSELF)) {
         for (unsigned i = 0; i < v->list->n; i++) {
-            const struct roster_row *r = row_of(v, v->list->v[i].replica);
+            const struct members_next_row *r = row_of(v, v->list->v[i].replica);
             if (v->list->v[i].role == MEMBER_VOTER && !goes(r) && r->heard &&
                 r->ready && !r->broken)
-                return (struct roster_step){.verdict = ROSTER_HAND_OVER,
-                                            .replica = r->replica};
+                return (struct members_next_step){
+                    .verdict = MEMBERS_NEXT_HAND_OVER, .replica = r->replica};
         }
-        return wait_for(self, ROSTER_NO_HEIR);
+        return wait_for(self, MEMBERS_NEXT_NO_HEIR);
     }
     if (members_voters(&to) == 2)
-        return wait_for(replica, ROSTER_LAST_VOTERS);
+        return wait_for(replica, MEMBERS_NEXT_LAST_VOTERS);
     members_remove(&to, replica);
     if (!bears_enough(v, &to) && !PLANTED(EMPTY_ONE_KEPT))
-        return wait_for(silent_voter(v, &to), ROSTER_SILENT);
+        return wait_for(silent_voter(v, &to), MEMBERS_NEXT_SILENT);
     return change(&to, replica);
 }
 
 /* 1 and 2: who does not vote comes and goes freely. */
-static bool standbys(const struct view *v, struct roster_step *out)
+static bool standbys(const struct view *v, struct members_next_step *out)
 {
     struct members to = *v->list;
 
@@ -128,7 +131,7 @@ static bool standbys(const struct view *v, struct roster_step *out)
         }
     }
     for (unsigned i = 0; i < v->n; i++) {
-        const struct roster_row *r = &v->rows[i];
+        const struct members_next_row *r = &v->rows[i];
         if (!r->leaving && !members_find(v->list, r->replica) &&
             members_add(&to, r->replica, MEMBER_STANDBY)) {
             *out = change(&to, r->replica);
@@ -139,30 +142,30 @@ static bool standbys(const struct view *v, struct roster_step *out)
 }
 
 /* 4, of one standby. */
-static struct roster_step promote(const struct view *v, unsigned place)
+static struct members_next_step promote(const struct view *v, unsigned place)
 {
     struct members to = *v->list;
 
     to.v[place].role = MEMBER_VOTER;
     if (!bears_enough(v, &to))
-        return wait_for(silent_voter(v, &to), ROSTER_SILENT);
+        return wait_for(silent_voter(v, &to), MEMBERS_NEXT_SILENT);
     return change(&to, to.v[place].replica);
 }
 
-struct roster_step roster_next(const struct members *list,
-                               const struct roster_row *rows, unsigned n,
+struct members_next_step members_next_next(const struct members *list,
+                               const struct members_next_row *rows, unsigned n,
                                uint64_t self)
 {
     const struct view v = {list, rows, n};
-    struct roster_step step = {0}, first_wait = {0};
-    const struct roster_row *heir = NULL, *late = NULL;
+    struct members_next_step step = {0}, first_wait = {0};
+    const struct members_next_row *heir = NULL, *late = NULL;
     unsigned heir_at = 0;
 
     assert(n <= MEMBERS_MAX);
     if (standbys(&v, &step))
         return step;
     for (unsigned i = 0; i < list->n; i++) {
-        const struct roster_row *r = row_of(&v, list->v[i].replica);
+        const struct members_next_row *r = row_of(&v, list->v[i].replica);
         if (list->v[i].role == MEMBER_VOTER)
             continue;
         if (r->ready && r->heard && !heir) {
@@ -173,33 +176,33 @@ struct roster_step roster_next(const struct members *list,
         }
     }
     for (unsigned i = 0; i < list->n; i++) {
-        const struct roster_row *r = row_of(&v, list->v[i].replica);
+        const struct members_next_row *r = row_of(&v, list->v[i].replica);
         if (list->v[i].role != MEMBER_VOTER || !goes(r) || !is_dead(r) ||
             (late && !heir))
             continue;
         step = take_out(&v, list->v[i].replica, self);
-        if (step.verdict != ROSTER_WAIT)
+        if (step.verdict != MEMBERS_NEXT_WAIT)
             return step;
         first_wait = step;
     }
     if (heir && !(late && members_voters(list) == 1)) {
         step = promote(&v, heir_at);
-        if (step.verdict != ROSTER_WAIT)
+        if (step.verdict != MEMBERS_NEXT_WAIT)
             return step;
         first_wait = step;
     }
     if (late && !PLANTED(EMPTY_ONE_KEPT))
-        return wait_for(late->replica,
-                        late->heard ? ROSTER_CATCHING_UP : ROSTER_ABSENT);
+        return wait_for(late->replica, late->heard ? MEMBERS_NEXT_CATCHING_UP
+                                                   : MEMBERS_NEXT_ABSENT);
     if (heir)
         return first_wait;
     for (unsigned i = 0; i < list->n; i++) {
         if (!goes(row_of(&v, list->v[i].replica)))
             continue;
         step = take_out(&v, list->v[i].replica, self);
-        if (step.verdict != ROSTER_WAIT)
+        if (step.verdict != MEMBERS_NEXT_WAIT)
             return step;
-        if (first_wait.verdict == ROSTER_DONE)
+        if (first_wait.verdict == MEMBERS_NEXT_DONE)
             first_wait = step;
     }
     return first_wait;

@@ -30,7 +30,7 @@
 #include "raft/members.h"
 
 /* A replica as the map has it, and as this leader sees it. */
-struct roster_row {
+struct members_next_row {
     uint64_t replica;
     bool leaving;
     bool heard;   /* answered this leader within the last election timeout;
@@ -42,36 +42,38 @@ struct roster_row {
                      lead: nothing is written while it gets the rest */
 };
 
-enum roster_verdict {
-    ROSTER_DONE = 0,  /* the list is what the map wants */
-    ROSTER_CHANGE,    /* propose `list` */
-    ROSTER_HAND_OVER, /* to `replica`; then that one goes on */
-    ROSTER_WAIT,      /* see `why` */
+enum members_next_verdict {
+    MEMBERS_NEXT_DONE = 0,  /* the list is what the map wants */
+    MEMBERS_NEXT_CHANGE,    /* propose `list` */
+    MEMBERS_NEXT_HAND_OVER, /* to `replica`; then that one goes on */
+    MEMBERS_NEXT_WAIT,      /* see `why` */
 };
 
-enum roster_reason {
-    ROSTER_NO_REASON = 0,
-    ROSTER_CATCHING_UP,  /* `replica` gets what it lacks */
-    ROSTER_ABSENT,       /* `replica` is to vote, and does not answer */
-    ROSTER_SILENT,       /* `replica` does not answer, and without it the group
+enum members_next_reason {
+    MEMBERS_NEXT_NO_REASON = 0,
+    MEMBERS_NEXT_CATCHING_UP,  /* `replica` gets what it lacks */
+    MEMBERS_NEXT_ABSENT,       /* `replica` is to vote, and does not answer */
+    MEMBERS_NEXT_SILENT,       /* `replica` does not answer, and without it the
+                                  group
                             would bear fewer failures than before */
-    ROSTER_LAST_VOTERS,  /* two voters never become one: there is no majority
+    MEMBERS_NEXT_LAST_VOTERS,  /* two voters never become one: there is no
+                                  majority
                             left that could take it back */
-    ROSTER_NO_HEIR,      /* nobody who stays can lead yet */
-    ROSTER_REASON_LAST = ROSTER_NO_HEIR,
+    MEMBERS_NEXT_NO_HEIR,      /* nobody who stays can lead yet */
+    MEMBERS_NEXT_REASON_LAST = MEMBERS_NEXT_NO_HEIR,
 };
 
-struct roster_step {
-    enum roster_verdict verdict;
+struct members_next_step {
+    enum members_next_verdict verdict;
     struct members list;
     uint64_t replica;
-    enum roster_reason why;
+    enum members_next_reason why;
 };
 
 /* `list` is committed, and no change is under way. `rows`: all that the map has
  * for the group, and at most MEMBERS_MAX; `self` leads. */
-struct roster_step roster_next(const struct members *list,
-                               const struct roster_row *rows, unsigned n,
+struct members_next_step members_next_next(const struct members *list,
+                               const struct members_next_row *rows, unsigned n,
                                uint64_t self);
 
 #endif

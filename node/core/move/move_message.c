@@ -1,7 +1,7 @@
 /* move_message.c - see move_message.h. */
 #include "node/core/move/move_message.h"
 
-void move_item_encode(const struct move_item *m, struct buf *out)
+void move_message_encode(const struct move_message *m, struct buf *out)
 {
     buf_u32(out, m->to);
     buf_u32(out, m->from);
@@ -12,7 +12,7 @@ void move_item_encode(const struct move_item *m, struct buf *out)
     buf_append(out, m->body.data, m->body.size);
 }
 
-bool move_item_decode(struct slice bytes, struct move_item *out)
+bool move_message_decode(struct slice bytes, struct move_message *out)
 {
     struct reader in = reader_of(bytes);
     uint32_t status;

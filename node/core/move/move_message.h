@@ -22,7 +22,7 @@ enum move_about {
     MOVE_ABOUT_LAST = MOVE_ABOUT_MAP,
 };
 
-struct move_item {
+struct move_message {
     enum move_about about;
     bool answers;
     uint32_t to, from;   /* groups */
@@ -30,8 +30,9 @@ struct move_item {
     struct slice body;   /* borrowed */
 };
 
-void move_item_encode(const struct move_item *m, struct buf *out);
+void move_message_encode(const struct move_message *m, struct buf *out);
 /* False: malformed. */
-MUST_CHECK bool move_item_decode(struct slice bytes, struct move_item *out);
+MUST_CHECK bool move_message_decode(struct slice bytes,
+                                    struct move_message *out);
 
 #endif

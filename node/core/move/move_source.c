@@ -16,7 +16,7 @@ static void tell_half(struct shard *s, const struct replica *r,
 
     move_encode(&r->machine.move, &half);
     mover_send(s, to,
-               &(struct move_item){.about = MOVE_ABOUT_HALF, .answers = true,
+               &(struct move_message){.about = MOVE_ABOUT_HALF, .answers = true,
                                    .to = asker, .from = r->group,
                                    .status = status,
                                    .body = buf_slice(&half)});
@@ -49,7 +49,7 @@ bool mover_freezes(const struct replica *r, uint16_t slot, bool write)
 }
 
 static bool take_step(struct shard *s, struct replica *r, struct move_way from,
-                      const struct move_item *m, struct effects *fx)
+                      const struct move_message *m, struct effects *fx)
 {
     const struct operation o = {.op = OP_MOVE, .value = m->body};
     struct group_mover *g = &r->jobs->mover;
@@ -76,7 +76,7 @@ static bool take_step(struct shard *s, struct replica *r, struct move_way from,
 }
 
 static bool take_page(struct shard *s, struct replica *r, struct move_way from,
-                      const struct move_item *m, struct effects *fx)
+                      const struct move_message *m, struct effects *fx)
 {
     const struct move_copy what = {.group = r->group, .asker = m->from,
                                    .way = from};
@@ -86,7 +86,7 @@ static bool take_page(struct shard *s, struct replica *r, struct move_way from,
         return false;
     if (!mover_copy(s, &what, ask.move, ask.pass, ask.at, fx))
         mover_send(s, from,
-                   &(struct move_item){.about = MOVE_ABOUT_PAGE,
+                   &(struct move_message){.about = MOVE_ABOUT_PAGE,
                                        .answers = true, .to = m->from,
                                        .from = r->group,
                                        .status = STATUS_BUSY});
@@ -94,7 +94,7 @@ static bool take_page(struct shard *s, struct replica *r, struct move_way from,
 }
 
 bool move_source_asked(struct shard *s, struct replica *r, struct move_way from,
-                       const struct move_item *m, struct effects *fx)
+                       const struct move_message *m, struct effects *fx)
 {
     if (m->about == MOVE_ABOUT_STEP)
         return take_step(s, r, from, m, fx);

@@ -37,22 +37,23 @@ bool mover_way(struct shard *s, uint32_t group, struct move_way *out)
     return p;
 }
 
-static void write_down(struct shard *s, const struct move_item *m)
+static void write_down(struct shard *s, const struct move_message *m)
 {
     struct buf *mail = &s->jobs->mover.mail;
     size_t at = mail->size;
 
     buf_u32(mail, 0);
-    move_item_encode(m, mail);
+    move_message_encode(m, mail);
     put_u32(mail->data + at, (uint32_t)(mail->size - at - 4));
     mover_look(s, s->now);
 }
 
-void mover_send(struct shard *s, struct move_way to, const struct move_item *m)
+void mover_send(struct shard *s, struct move_way to,
+                const struct move_message *m)
 {
     enum channel by = m->body.size > MOVE_CONTROL_BYTES ? CHANNEL_BULK
                                                         : CHANNEL_CONTROL;
-    struct move_item busy = *m;
+    struct move_message busy = *m;
     struct peer *p;
     struct buf *out;
     size_t begun;
@@ -76,7 +77,7 @@ void mover_send(struct shard *s, struct move_way to, const struct move_item *m)
     }
     out = peers_out(p, by);
     begun = item_begin(out, ITEM_MOVE);
-    move_item_encode(m, out);
+    move_message_encode(m, out);
     item_end(out, begun);
 }
 
@@ -192,7 +193,7 @@ void mover_on_copied(struct shard *s, const struct event *e, struct effects *fx)
     copy = *c; /* its place may be taken meanwhile */
     if (!c->waste)
         mover_send(s, c->way,
-                   &(struct move_item){.about = MOVE_ABOUT_PAGE,
+                   &(struct move_message){.about = MOVE_ABOUT_PAGE,
                                        .answers = true, .to = c->asker,
                                        .from = c->group,
                                        .status = e->copied.status,

@@ -89,7 +89,7 @@ static void ask(struct shard *s, struct replica *r, uint32_t source,
     struct move_way way;
 
     if (mover_way(s, source, &way))
-        mover_send(s, way, &(struct move_item){.about = about, .to = source,
+        mover_send(s, way, &(struct move_message){.about = about, .to = source,
                                                .from = r->group,
                                                .body = body});
     if (!g->unheard)
@@ -233,7 +233,7 @@ static void tell_map(struct shard *s, const struct replica *r,
 
     map_change_encode(&c, &value);
     if (mover_way(s, 0, &way))
-        mover_send(s, way, &(struct move_item){.about = MOVE_ABOUT_MAP,
+        mover_send(s, way, &(struct move_message){.about = MOVE_ABOUT_MAP,
                                                .from = r->group,
                                                .body = buf_slice(&value)});
     buf_release(&value);
@@ -330,7 +330,7 @@ static void drive(struct shard *s, struct replica *r, struct effects *fx)
 /* ---- answers ---- */
 
 static bool take_half(struct shard *s, struct replica *r,
-                      const struct move_item *m)
+                      const struct move_message *m)
 {
     struct group_mover *g = &r->jobs->mover;
 
@@ -364,7 +364,7 @@ static void pace(const struct shard *s, struct group_mover *g, size_t bytes)
 }
 
 static bool take_page(struct shard *s, struct replica *r,
-                      const struct move_item *m, struct effects *fx)
+                      const struct move_message *m, struct effects *fx)
 {
     struct group_mover *g = &r->jobs->mover;
     const struct move *own = &r->machine.move;
@@ -425,10 +425,10 @@ static bool take_news(struct shard *s, struct replica *r, struct slice value,
 static bool take(struct shard *s, struct move_way from, struct slice body,
                  struct effects *fx)
 {
-    struct move_item m;
+    struct move_message m;
     struct replica *r;
 
-    if (!move_item_decode(body, &m))
+    if (!move_message_decode(body, &m))
         return false;
     r = shard_find(s, m.to);
     if (!r || !mover_leads(r) || s->stopping || recover_waits(s, r))

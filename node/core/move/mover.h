@@ -112,7 +112,7 @@ void mover_facts(const struct shard *s, const struct replica *r,
 
 /* ---- between its files ---- */
 
-struct move_item;
+struct move_message;
 
 /* Does it lead, with all applied that earlier leaders have left? */
 bool mover_leads(const struct replica *r);
@@ -121,12 +121,13 @@ void mover_look(struct shard *s, instant t);
 /* The shard where `group` is led; false: unknown. */
 bool mover_way(struct shard *s, uint32_t group, struct move_way *out);
 /* Or not, if that cannot be reached or has much to take. */
-void mover_send(struct shard *s, struct move_way to, const struct move_item *m);
+void mover_send(struct shard *s, struct move_way to,
+                const struct move_message *m);
 
 /* The source's part (move_source.c): a question of the target's leader; false:
  * malformed. Its step is decided. */
 bool move_source_asked(struct shard *s, struct replica *r, struct move_way from,
-                       const struct move_item *m, struct effects *fx);
+                       const struct move_message *m, struct effects *fx);
 void move_source_decided(struct shard *s, struct replica *r,
                          enum status status);
 

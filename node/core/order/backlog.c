@@ -8,7 +8,7 @@
 #include "node/core/shard_state.h"
 
 struct refusal {
-    struct hashed_item by_key; /* of client and key */
+    struct hash_table_item by_key; /* of client and key */
     TAILQ_ENTRY(refusal) by_age;
     uint64_t sequence;
     instant until;
@@ -26,7 +26,7 @@ static uint64_t hash_of(const struct shard *s, const struct routed *q)
 
 static void forget(struct backlog *b, struct refusal *r)
 {
-    hashed_remove(&b->by_key, &r->by_key);
+    hash_table_remove(&b->by_key, &r->by_key);
     TAILQ_REMOVE(&b->by_age, r, by_age);
     free(r);
 }
@@ -44,11 +44,12 @@ enum status backlog_begin(struct shard *s, const struct routed *q)
 {
     struct backlog *b = &s->backlog;
     const struct session *id = q->session;
-    struct hashed_item *found;
+    struct hash_table_item *found;
 
     if (!id->sequence)
         return STATUS_OK;
-    found = b->by_key.count ? hashed_first(&b->by_key, hash_of(s, q)) : NULL;
+    found =
+        b->by_key.count ? hash_table_first(&b->by_key, hash_of(s, q)) : NULL;
     if (found) {
         struct refusal *r = CONTAINER_OF(found, struct refusal, by_key);
         if (id->sequence > r->sequence && id->acknowledged <= r->sequence &&
@@ -81,7 +82,7 @@ void backlog_answered(struct shard *s, struct origin to, enum status status)
     r->sequence = q->session->sequence;
     r->why = status;
     r->until = instant_add(s->now, MS(BACKLOG_MS));
-    hashed_add(&b->by_key, &r->by_key, hash_of(s, q));
+    hash_table_add(&b->by_key, &r->by_key, hash_of(s, q));
     TAILQ_INSERT_TAIL(&b->by_age, r, by_age);
     b->routing = NULL;
 }

@@ -24,7 +24,7 @@ struct shard;
 
 /* Zero-initialised is empty. */
 struct backlog {
-    struct hashed by_key;
+    struct hash_table by_key;
     TAILQ_HEAD(, refusal) by_age;
     const struct routed *routing; /* between backlog_begin() and _end() */
 };

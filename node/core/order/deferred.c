@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
-struct held_request *held_new(const struct routed *q)
+struct deferred_request *deferred_new(const struct routed *q)
 {
-    struct held_request *x = xcalloc(1, sizeof *x);
+    struct deferred_request *x = xcalloc(1, sizeof *x);
     struct reader in;
 
     x->q = *q;
@@ -27,10 +27,10 @@ struct held_request *held_new(const struct routed *q)
     return x;
 }
 
-void held_free(struct held_request *x)
+void deferred_free(struct deferred_request *x)
 {
     while (x) {
-        struct held_request *next = x->next;
+        struct deferred_request *next = x->next;
         blob_unref(x->memory);
         free(x);
         x = next;

@@ -5,8 +5,8 @@
 #include "node/core/request/requests.h"
 #include "proto/base/blob.h"
 
-struct held_request {
-    struct held_request *next;
+struct deferred_request {
+    struct deferred_request *next;
     struct routed q;
     struct operation operation;
     struct session session;
@@ -16,9 +16,9 @@ struct held_request {
 };
 
 /* Copies the operation, unless its memory can be shared. */
-struct held_request *held_new(const struct routed *q);
+struct deferred_request *deferred_new(const struct routed *q);
 /* Free it and all behind it. A reply may borrow from it until it has been
  * carried out: not in the same turn. */
-void held_free(struct held_request *x);
+void deferred_free(struct deferred_request *x);
 
 #endif

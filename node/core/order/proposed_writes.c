@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-static struct sent_writes *sent_of(struct shard *s, uint64_t conn)
+static struct proposed_writes_writes *sent_of(struct shard *s, uint64_t conn)
 {
     uint32_t at = (uint32_t)conn;
-    struct sent_writes *w;
+    struct proposed_writes_writes *w;
 
     if (conn & ORIGIN_SELF)
         return NULL;
@@ -32,17 +32,18 @@ static struct sent_writes *sent_of(struct shard *s, uint64_t conn)
     return w;
 }
 
-uint64_t sent_last(struct shard *s, uint64_t conn, const struct replica *r)
+uint64_t proposed_writes_last(struct shard *s, uint64_t conn,
+                              const struct replica *r)
 {
-    struct sent_writes *w = sent_of(s, conn);
+    struct proposed_writes_writes *w = sent_of(s, conn);
 
     return w && r->number < w->n ? w->seq[r->number] : 0;
 }
 
-void sent_note(struct shard *s, uint64_t conn, const struct replica *r,
-               uint64_t seq)
+void proposed_writes_note(struct shard *s, uint64_t conn,
+                          const struct replica *r, uint64_t seq)
 {
-    struct sent_writes *w = sent_of(s, conn);
+    struct proposed_writes_writes *w = sent_of(s, conn);
 
     if (!w)
         return;
@@ -60,13 +61,13 @@ void sent_note(struct shard *s, uint64_t conn, const struct replica *r,
 static bool is_undecided(struct shard *s, uint64_t conn,
                          const struct replica *r)
 {
-    uint64_t last = sent_last(s, conn, r);
+    uint64_t last = proposed_writes_last(s, conn, r);
 
     return last > r->done_seq &&
            (r->role != GROUP_LEADER || last < r->lead_seq);
 }
 
-bool sent_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
+bool proposed_writes_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
                     const struct replica *r)
 {
     const struct peer *p =
@@ -78,7 +79,7 @@ bool sent_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
     return is_undecided(s, conn, r);
 }
 
-bool sent_is_gone(const struct shard *s, uint64_t conn)
+bool proposed_writes_is_gone(const struct shard *s, uint64_t conn)
 {
     uint32_t at = (uint32_t)conn;
     uint64_t latest;
@@ -90,7 +91,7 @@ bool sent_is_gone(const struct shard *s, uint64_t conn)
     return latest && (int32_t)((uint32_t)((conn - latest) >> 32) << 2) < 0;
 }
 
-void sent_refused(struct shard *s, struct origin to, enum op op,
+void proposed_writes_refused(struct shard *s, struct origin to, enum op op,
                   uint32_t group, enum status why)
 {
     const struct replica *r = shard_find(s, group);
@@ -118,13 +119,13 @@ static bool is_taken(const struct shard *s, unsigned number)
     return false;
 }
 
-static void forget(struct sent_writes *w, unsigned number)
+static void forget(struct proposed_writes_writes *w, unsigned number)
 {
     if (number < w->n)
         w->seq[number] = 0;
 }
 
-unsigned sent_number(struct shard *s)
+unsigned proposed_writes_number(struct shard *s)
 {
     unsigned number = 0;
 

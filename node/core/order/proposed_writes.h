@@ -20,36 +20,37 @@ struct replica;
 struct shard;
 
 /* The last batch in which an origin has a write, per group. */
-struct sent_writes {
+struct proposed_writes_writes {
     uint64_t conn;             /* whose; 0 free */
     uint64_t *seq;             /* by replica.number */
     unsigned n;
 };
 
 /* The number of that batch (proposals.h) for this group; 0: none. */
-uint64_t sent_last(struct shard *s, uint64_t conn, const struct replica *r);
+uint64_t proposed_writes_last(struct shard *s, uint64_t conn,
+                              const struct replica *r);
 
 /* The connection has a write in the batch `seq` of this group. */
-void sent_note(struct shard *s, uint64_t conn, const struct replica *r,
-               uint64_t seq);
+void proposed_writes_note(struct shard *s, uint64_t conn,
+                          const struct replica *r, uint64_t seq);
 
 /* Would a write of this connection overtake one that may have to be sent again?
  * `seen`: of one that was passed on, see FORWARD in peer_item.h. */
-bool sent_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
+bool proposed_writes_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
                     const struct replica *r);
 
 /* Has a later connection its place by now? What it left here, a large write
  * mostly, must not be taken for that one's. */
-bool sent_is_gone(const struct shard *s, uint64_t conn);
+bool proposed_writes_is_gone(const struct shard *s, uint64_t conn);
 
 /* What `to` asked of this group is answered with `why`. Counts a write that
  * another shard passed on and that is refused: it can be sent again, so what
  * was sent behind it must not be executed before. */
-void sent_refused(struct shard *s, struct origin to, enum op op,
+void proposed_writes_refused(struct shard *s, struct origin to, enum op op,
                   uint32_t group, enum status why);
 
 /* A number for a new replica (replica.number): the lowest that is free. What
  * was kept by it is forgotten. */
-unsigned sent_number(struct shard *s);
+unsigned proposed_writes_number(struct shard *s);
 
 #endif

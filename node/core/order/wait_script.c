@@ -17,32 +17,32 @@ struct lane {
     struct buf out;         /* the ids of those scripts, 8 bytes each */
     uint32_t group, node;   /* where they went, */
     uint32_t changes;       /* ... by owners as of then */
-    struct held_request *head, **tail;
+    struct deferred_request *head, **tail;
     unsigned n, refused;    /* that wait; the first so many are to be refused */
     bool ready;             /* it is looked at when the turn ends */
 };
 
-struct evaluation_order {
+struct wait_script {
     struct lane *buckets[BUCKETS];
     unsigned n;
     struct lane *ready;
-    struct held_request *spent; /* of this turn; replies may borrow */
+    struct deferred_request *spent; /* of this turn; replies may borrow */
     size_t bytes;
 };
 
-struct evaluation_order *evaluation_order_new(void)
+struct wait_script *wait_script_new(void)
 {
-    return xcalloc(1, sizeof(struct evaluation_order));
+    return xcalloc(1, sizeof(struct wait_script));
 }
 
 static void lane_free(struct lane *l)
 {
-    held_free(l->head);
+    deferred_free(l->head);
     buf_release(&l->out);
     free(l);
 }
 
-void evaluation_order_free(struct evaluation_order *o)
+void wait_script_free(struct wait_script *o)
 {
     for (unsigned i = 0; i < BUCKETS; i++)
         while (o->buckets[i]) {
@@ -50,11 +50,11 @@ void evaluation_order_free(struct evaluation_order *o)
             o->buckets[i] = l->next;
             lane_free(l);
         }
-    held_free(o->spent);
+    deferred_free(o->spent);
     free(o);
 }
 
-static struct lane **place_of(struct evaluation_order *o, uint64_t conn)
+static struct lane **place_of(struct wait_script *o, uint64_t conn)
 {
     uint64_t hash = conn * 0x9e3779b97f4a7c15u >> 32;
     struct lane **at = &o->buckets[hash % BUCKETS];
@@ -110,14 +110,14 @@ static void send_on(struct shard *s, struct lane *l, const struct routed *q,
         l->changes = s->owners.changes;
         buf_u64(&l->out, q->from.id);
     }
-    if (!large_takes(s, &named, fx))
+    if (!large_write_takes(s, &named, fx))
         requests_route(s, &named, fx);
 }
 
-bool evaluation_order_takes(struct shard *s, const struct routed *q,
+bool wait_script_takes(struct shard *s, const struct routed *q,
                             struct effects *fx)
 {
-    struct evaluation_order *o = s->evaluation_order;
+    struct wait_script *o = s->evaluation_order;
     bool script = q->operation->op == OP_EVAL;
     struct lane **at, *l;
 
@@ -138,7 +138,7 @@ bool evaluation_order_takes(struct shard *s, const struct routed *q,
     } else if (o->bytes > s->o.pending_bytes_max) {
         replies_refuse(s, q->from, q->operation->op, q->group, STATUS_BUSY, fx);
     } else {
-        *l->tail = held_new(q);
+        *l->tail = deferred_new(q);
         o->bytes += sizeof **l->tail + (*l->tail)->bytes;
         l->tail = &(*l->tail)->next;
         l->n++;
@@ -146,10 +146,10 @@ bool evaluation_order_takes(struct shard *s, const struct routed *q,
     return true;
 }
 
-void evaluation_order_answered(struct shard *s, struct origin to,
+void wait_script_answered(struct shard *s, struct origin to,
                                enum status st)
 {
-    struct evaluation_order *o = s->evaluation_order;
+    struct wait_script *o = s->evaluation_order;
     struct lane *l = *place_of(o, to.conn);
     size_t at = 0;
 
@@ -170,13 +170,13 @@ void evaluation_order_answered(struct shard *s, struct origin to,
 
 static void go_on(struct shard *s, struct lane *l, struct effects *fx)
 {
-    struct evaluation_order *o = s->evaluation_order;
-    struct held_request *x;
+    struct wait_script *o = s->evaluation_order;
+    struct deferred_request *x;
 
     while ((x = l->head)) {
         bool refused = l->refused;
         if (x->operation.op != OP_SCAN) /* which may name its group */
-            x->q.group = owners_group(s, x->q.slot);
+            x->q.group = slot_hints_group(s, x->q.slot);
         if (!refused && would_overtake(s, l, &x->q))
             break;
         l->head = x->next;
@@ -199,12 +199,12 @@ static void go_on(struct shard *s, struct lane *l, struct effects *fx)
         l->tail = &l->head;
 }
 
-void evaluation_order_turn(struct shard *s, struct effects *fx)
+void wait_script_turn(struct shard *s, struct effects *fx)
 {
-    struct evaluation_order *o = s->evaluation_order;
+    struct wait_script *o = s->evaluation_order;
     struct lane *l;
 
-    held_free(o->spent); /* of earlier turns */
+    deferred_free(o->spent); /* of earlier turns */
     o->spent = NULL;
     while ((l = o->ready)) {
         o->ready = l->next_ready;
@@ -218,7 +218,7 @@ void evaluation_order_turn(struct shard *s, struct effects *fx)
     }
 }
 
-instant evaluation_order_wake_at(const struct shard *s)
+instant wait_script_wake_at(const struct shard *s)
 {
     return s->evaluation_order->ready ? s->now : INSTANT_NEVER;
 }

@@ -13,21 +13,21 @@
 
 #include "node/core/event.h"
 
-struct evaluation_order;
+struct wait_script;
 struct routed;
 struct shard;
 
-struct evaluation_order *evaluation_order_new(void);
-void evaluation_order_free(struct evaluation_order *o);
+struct wait_script *wait_script_new(void);
+void wait_script_free(struct wait_script *o);
 
 /* Is this request of a door's a script, or behind one? Then it has been sent on
  * its way, copied or refused. */
-bool evaluation_order_takes(struct shard *s, const struct routed *q,
+bool wait_script_takes(struct shard *s, const struct routed *q,
                             struct effects *fx);
 /* A door is told how its script ended. */
-void evaluation_order_answered(struct shard *s, struct origin to,
+void wait_script_answered(struct shard *s, struct origin to,
                                enum status st);
-void evaluation_order_turn(struct shard *s, struct effects *fx);
-instant evaluation_order_wake_at(const struct shard *s);
+void wait_script_turn(struct shard *s, struct effects *fx);
+instant wait_script_wake_at(const struct shard *s);
 
 #endif

@@ -20,9 +20,9 @@ enum {
 /* What becomes of those behind one of the same lane, in one look. */
 enum lane { LANE_FREE, LANE_WAITS, LANE_REFUSED };
 
-struct waiting {
-    struct held_request *head, **tail;
-    struct held_request *spent; /* of this turn; replies may borrow */
+struct wait_slot {
+    struct deferred_request *head, **tail;
+    struct deferred_request *spent; /* of this turn; replies may borrow */
     unsigned n;
     size_t bytes;
     uint16_t in_lane[LANES];
@@ -30,19 +30,19 @@ struct waiting {
     instant next;
 };
 
-struct waiting *waiting_new(void)
+struct wait_slot *wait_slot_new(void)
 {
-    struct waiting *w = xcalloc(1, sizeof *w);
+    struct wait_slot *w = xcalloc(1, sizeof *w);
 
     w->tail = &w->head;
     w->next = INSTANT_NEVER;
     return w;
 }
 
-void waiting_free(struct waiting *w)
+void wait_slot_free(struct wait_slot *w)
 {
-    held_free(w->head);
-    held_free(w->spent);
+    deferred_free(w->head);
+    deferred_free(w->spent);
     free(w);
 }
 
@@ -107,13 +107,13 @@ static bool find_group(struct shard *s, struct routed *q)
     q->goes_on = q->from.conn & ORIGIN_PEER && was_ours(s, q);
     return !(r && r->role == GROUP_LEADER &&
              mover_freezes(r, q->slot, operation_is_write(q->operation->op))) &&
-           !owners_overtakes(s, q);
+           !slot_hints_overtakes(s, q);
 }
 
 static void add(struct shard *s, const struct routed *q)
 {
-    struct waiting *w = s->waiting;
-    struct held_request *x = held_new(q);
+    struct wait_slot *w = s->waiting;
+    struct deferred_request *x = deferred_new(q);
 
     x->until = instant_min(q->deadline, instant_add(s->now, MS(WAITING_MS)));
     *w->tail = x;
@@ -124,9 +124,9 @@ static void add(struct shard *s, const struct routed *q)
     shard_wake_by(&w->next, x->until);
 }
 
-bool waiting_takes(struct shard *s, struct routed *q, struct effects *fx)
+bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx)
 {
-    struct waiting *w = s->waiting;
+    struct wait_slot *w = s->waiting;
 
     if (!is_join(q) && !is_bound(q))
         return false;
@@ -141,31 +141,31 @@ bool waiting_takes(struct shard *s, struct routed *q, struct effects *fx)
 
 /* ---- who need not any more ---- */
 
-void waiting_look(struct shard *s)
+void wait_slot_look(struct shard *s)
 {
     if (s->waiting->n)
         shard_wake_by(&s->waiting->next, s->now);
 }
 
 /* What becomes of it now? */
-static enum lane decide(struct shard *s, struct held_request *x)
+static enum lane decide(struct shard *s, struct deferred_request *x)
 {
     enum lane before = s->waiting->lanes[lane_of(&x->q)];
 
     if (before != LANE_FREE || is_join(&x->q))
         return before;
-    x->q.group = owners_group(s, x->q.slot);
+    x->q.group = slot_hints_group(s, x->q.slot);
     if (find_group(s, &x->q))
         return LANE_FREE;
     return instant_reached(s->now, x->until) ? LANE_REFUSED : LANE_WAITS;
 }
 
-void waiting_turn(struct shard *s, struct effects *fx)
+void wait_slot_turn(struct shard *s, struct effects *fx)
 {
-    struct waiting *w = s->waiting;
-    struct held_request *x, *all = w->head, *done = NULL, **end = &done;
+    struct wait_slot *w = s->waiting;
+    struct deferred_request *x, *all = w->head, *done = NULL, **end = &done;
 
-    held_free(w->spent); /* of earlier turns */
+    deferred_free(w->spent); /* of earlier turns */
     w->spent = NULL;
     if (!instant_reached(s->now, w->next))
         return;
@@ -200,7 +200,7 @@ void waiting_turn(struct shard *s, struct effects *fx)
     w->spent = done;
 }
 
-instant waiting_wake_at(const struct shard *s)
+instant wait_slot_wake_at(const struct shard *s)
 {
     return s->waiting->next;
 }

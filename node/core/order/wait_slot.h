@@ -23,19 +23,19 @@
 struct effects;
 struct routed;
 struct shard;
-struct waiting;
+struct wait_slot;
 
-struct waiting *waiting_new(void);
-void waiting_free(struct waiting *w);
+struct wait_slot *wait_slot_new(void);
+void wait_slot_free(struct wait_slot *w);
 
 /* Finds out who has the slot of this request's key: `q->group`. True: it has to
  * wait; it was copied, or refused. */
-bool waiting_takes(struct shard *s, struct routed *q, struct effects *fx);
+bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx);
 
 /* Something has happened that some may wait for. */
-void waiting_look(struct shard *s);
+void wait_slot_look(struct shard *s);
 /* The turn ends: who need not wait any more goes its way. */
-void waiting_turn(struct shard *s, struct effects *fx);
-instant waiting_wake_at(const struct shard *s);
+void wait_slot_turn(struct shard *s, struct effects *fx);
+instant wait_slot_wake_at(const struct shard *s);
 
 #endif

@@ -37,7 +37,7 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
             group == GOSSIP_DISK_FULL || group == GOSSIP_DISK_SHORT;
         p->pulses.understood |= group == GOSSIP_PULSES;
         shard_hint(s, group, p->node, term);
-        rest_on_leads(s, p, group);
+        quiesce_on_leads(s, p, group);
     }
     if (p->map_epoch > s->map->epoch && !p->map_asked) {
         struct buf *out = peers_out(p, CHANNEL_CONTROL);
@@ -95,12 +95,12 @@ static bool on_raft(struct shard *s, struct peer *p, struct slice body,
     }
     if (message_decode(body, &m) != STATUS_OK)
         return false;
-    rest_vouch(s, r);
+    quiesce_vouch(s, r);
     if (group_receive(r->raft, s->now, m, &s->raft_fx) == STATUS_BAD_MESSAGE)
         log_warn("raft_message_refused", "group=%u node=%u type=%d", h.group,
                  p->node, (int)h.type);
     replica_carry(s, r, fx);
-    rest_received(s, r, p, m);
+    quiesce_received(s, r, p, m);
     vitals_received(r, m);
     message_free(m);
     return true;
@@ -147,7 +147,7 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
     case ITEM_MOVE:
         return mover_on_item(s, p, body, fx);
     case ITEM_PULSE:
-        return rest_on_pulse(s, p, body);
+        return quiesce_on_pulse(s, p, body);
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:
@@ -176,7 +176,7 @@ void inbox_on_frame(struct shard *s, const struct event *e,
 
     if (!p)
         return;
-    expect_messages(s, e->frame.items);
+    prefetch_messages(s, e->frame.items);
     while (item_next(&in, &type, &body)) {
         if (on_item(s, p, type, body, fx))
             continue;

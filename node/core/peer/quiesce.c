@@ -8,10 +8,10 @@
 static bool wants_pulse(const struct shard *s, const struct peer *p)
 {
     return p->pulses.understood && p->pulses.shares.ms &&
-           instant_since(s->now, p->pulses.shares).ms < REST_TRUST_MS;
+           instant_since(s->now, p->pulses.shares).ms < QUIESCE_TRUST_MS;
 }
 
-void rest_turn(struct shard *s)
+void quiesce_turn(struct shard *s)
 {
     uint64_t every = s->o.heartbeat.ms;
     uint8_t body[8];
@@ -29,7 +29,7 @@ void rest_turn(struct shard *s)
             peers_tell(&s->peers[i], ITEM_PULSE, slice_of(body, sizeof body));
 }
 
-instant rest_wake_at(const struct shard *s)
+instant quiesce_wake_at(const struct shard *s)
 {
     for (unsigned i = 0; i < s->n_peers; i++)
         if (wants_pulse(s, &s->peers[i]))
@@ -39,12 +39,12 @@ instant rest_wake_at(const struct shard *s)
 
 /* ---- followers ---- */
 
-void rest_vouch(struct shard *s, struct replica *r)
+void quiesce_vouch(struct shard *s, struct replica *r)
 {
     const struct peer *p;
 
     if (!r->rest.heartbeat.ms || r->role != GROUP_FOLLOWER ||
-        instant_since(s->now, r->rest.heartbeat).ms >= REST_TRUST_MS)
+        instant_since(s->now, r->rest.heartbeat).ms >= QUIESCE_TRUST_MS)
         return;
     p = peers_with(s, r->rest.node, r->group);
     if (!p || !p->pulses.since.ms || r->rest.heartbeat.ms <= p->pulses.since.ms)
@@ -54,7 +54,7 @@ void rest_vouch(struct shard *s, struct replica *r)
         group_vouch(r->raft, s->now, p->pulses.last);
 }
 
-void rest_on_leads(struct shard *s, const struct peer *p, uint32_t group)
+void quiesce_on_leads(struct shard *s, const struct peer *p, uint32_t group)
 {
     struct replica *r = shard_find(s, group);
 
@@ -67,11 +67,11 @@ static void series_ends(struct shard *s, struct peer *p)
 {
     for (unsigned i = 0; p->pulses.since.ms && i < s->n_replicas; i++)
         if (s->replicas[i]->raft && s->replicas[i]->rest.node == p->node)
-            rest_vouch(s, s->replicas[i]);
+            quiesce_vouch(s, s->replicas[i]);
     p->pulses.since = (instant){0};
 }
 
-bool rest_on_pulse(struct shard *s, struct peer *p, struct slice body)
+bool quiesce_on_pulse(struct shard *s, struct peer *p, struct slice body)
 {
     if (body.size != 8)
         return false;
@@ -84,7 +84,7 @@ bool rest_on_pulse(struct shard *s, struct peer *p, struct slice body)
     return true;
 }
 
-void rest_on_link(struct shard *s, uint32_t node)
+void quiesce_on_link(struct shard *s, uint32_t node)
 {
     for (unsigned i = 0; i < s->n_peers; i++) {
         struct peer *p = &s->peers[i];
@@ -95,7 +95,7 @@ void rest_on_link(struct shard *s, uint32_t node)
     }
 }
 
-void rest_received(struct shard *s, struct replica *r, struct peer *p,
+void quiesce_received(struct shard *s, struct replica *r, struct peer *p,
                    const struct message *m)
 {
     p->pulses.shares = s->now;
@@ -113,7 +113,7 @@ void rest_received(struct shard *s, struct replica *r, struct peer *p,
 
 static bool is_settled(const struct shard *s, instant since)
 {
-    return instant_since(s->now, since).ms >= REST_AFTER_MS;
+    return instant_since(s->now, since).ms >= QUIESCE_AFTER_MS;
 }
 
 /* Until when pulses vouch for all other members; 0: not for all. */
@@ -176,7 +176,7 @@ static bool leader_rests(struct shard *s, struct replica *r)
         r->rest.quiet_since = s->now;
     r->rest.last = last;
     if (!is_settled(s, r->rest.quiet_since) || !is_settled(s, s->stirred) ||
-        instant_since(s->now, r->rest.heartbeat).ms >= REST_HEARTBEAT_MS)
+        instant_since(s->now, r->rest.heartbeat).ms >= QUIESCE_HEARTBEAT_MS)
         return false;
     until = vouched_until(s, r);
     if (!until.ms || is_overdue(s, until))
@@ -185,13 +185,13 @@ static bool leader_rests(struct shard *s, struct replica *r)
     return true;
 }
 
-bool rest_timer(struct shard *s, struct replica *r)
+bool quiesce_timer(struct shard *s, struct replica *r)
 {
     duration heartbeat = s->o.heartbeat;
     bool rested = r->rest.rests;
 
     if (r->role != GROUP_LEADER) {
-        rest_vouch(s, r);
+        quiesce_vouch(s, r);
         r->deadline = group_deadline(r->raft);
         return !instant_reached(s->now, r->deadline);
     }

@@ -27,29 +27,29 @@ struct replica;
 struct shard;
 
 enum {
-    REST_AFTER_MS = 1000,
-    REST_HEARTBEAT_MS = 5000,
-    REST_TRUST_MS = 3 * REST_HEARTBEAT_MS,
+    QUIESCE_AFTER_MS = 1000,
+    QUIESCE_HEARTBEAT_MS = 5000,
+    QUIESCE_TRUST_MS = 3 * QUIESCE_HEARTBEAT_MS,
 };
 
 /* The turn: pulses go out, if it is time. */
-void rest_turn(struct shard *s);
-instant rest_wake_at(const struct shard *s);
+void quiesce_turn(struct shard *s);
+instant quiesce_wake_at(const struct shard *s);
 
 /* A PULSE came. False: it is malformed. */
-bool rest_on_pulse(struct shard *s, struct peer *p, struct slice body);
+bool quiesce_on_pulse(struct shard *s, struct peer *p, struct slice body);
 /* The gossip that has just come from `p` says that it leads `group`. */
-void rest_on_leads(struct shard *s, const struct peer *p, uint32_t group);
+void quiesce_on_leads(struct shard *s, const struct peer *p, uint32_t group);
 /* The control connection with `node` has ended, or is a new one. */
-void rest_on_link(struct shard *s, uint32_t node);
+void quiesce_on_link(struct shard *s, uint32_t node);
 
 /* Give the group what pulses have said since it was last asked: before it gets
  * a message, and before its timer is believed. */
-void rest_vouch(struct shard *s, struct replica *r);
+void quiesce_vouch(struct shard *s, struct replica *r);
 /* The group has got `m` from `p`. */
-void rest_received(struct shard *s, struct replica *r, struct peer *p,
+void quiesce_received(struct shard *s, struct replica *r, struct peer *p,
                    const struct message *m);
 /* r->deadline has come. True: pulses stand in, and it is a later one now. */
-bool rest_timer(struct shard *s, struct replica *r);
+bool quiesce_timer(struct shard *s, struct replica *r);
 
 #endif

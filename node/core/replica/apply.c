@@ -305,7 +305,7 @@ void apply_more(struct shard *s, struct replica *r, struct effects *fx)
         s->apply_waiting = true;
         return;
     }
-    expect_step(r);
+    prefetch_step(r);
     if (!collect(s, r, fx))
         return;
     s->apply_left -= MIN_OF(s->apply_left, a->bytes);

@@ -27,7 +27,7 @@ static const struct replica *ask_for(const struct shard *s, uint32_t group)
     return r;
 }
 
-void expect_replica(const struct shard *s, uint32_t group)
+void prefetch_replica(const struct shard *s, uint32_t group)
 {
     const struct replica *r = ask_for(s, group);
 
@@ -45,14 +45,14 @@ static void ask_for_rafts(const struct replica *const *v, unsigned n)
             group_expect_more(v[i]->raft);
 }
 
-void expect_raft(const struct shard *s, uint32_t group)
+void prefetch_raft(const struct shard *s, uint32_t group)
 {
     const struct replica *r = ask_for(s, group);
 
     ask_for_rafts(&r, 1);
 }
 
-void expect_messages(const struct shard *s, struct slice items)
+void prefetch_messages(const struct shard *s, struct slice items)
 {
     const struct replica *v[GROUPS_MAX];
     struct reader in = reader_of(items);
@@ -71,7 +71,7 @@ void expect_messages(const struct shard *s, struct slice items)
     ask_for_rafts(v, n);
 }
 
-void expect_round(const struct shard *s, struct reader items, size_t each)
+void prefetch_round(const struct shard *s, struct reader items, size_t each)
 {
     const struct replica *v[4 * GROUPS_MAX]; /* little of each is looked at */
     unsigned n = 0;
@@ -88,7 +88,7 @@ void expect_round(const struct shard *s, struct reader items, size_t each)
             group_expect_read(v[i]->raft);
 }
 
-void expect_proposal(const struct replica *r)
+void prefetch_proposal(const struct replica *r)
 {
     const struct proposals *p = &r->proposals;
 
@@ -101,7 +101,7 @@ void expect_proposal(const struct replica *r)
     MEMORY_PREFETCH_MEMBERS(&r->machine, keyspaces, move.other);
 }
 
-void expect_submits(const struct shard *s)
+void prefetch_submits(const struct shard *s)
 {
     for (const struct replica *r = s->dirty; r; r = r->dirty_next)
         if (r->raft && !proposals_open_empty(&r->proposals))
@@ -110,7 +110,7 @@ void expect_submits(const struct shard *s)
             group_expect_read(r->raft);
 }
 
-void expect_step(const struct replica *r)
+void prefetch_step(const struct replica *r)
 {
     const struct machine *m = &r->machine;
     const struct machine_step *step = &r->apply.steps[r->apply.step];

@@ -14,26 +14,26 @@ struct shard;
 
 /* Something is asked of this group, which need not be here. Waits for nothing
  * of it. */
-void expect_replica(const struct shard *s, uint32_t group);
+void prefetch_replica(const struct shard *s, uint32_t group);
 
 /* The same, and its Raft group is called next. */
-void expect_raft(const struct shard *s, uint32_t group);
+void prefetch_raft(const struct shard *s, uint32_t group);
 
 /* The same for the messages among these items (peer_item.h), of any bytes. */
-void expect_messages(const struct shard *s, struct slice items);
+void prefetch_messages(const struct shard *s, struct slice items);
 
 /* A round of reads asks about these groups: items of `each` bytes, which begin
  * with their numbers. */
-void expect_round(const struct shard *s, struct reader items, size_t each);
+void prefetch_round(const struct shard *s, struct reader items, size_t each);
 
 /* A write is about to join the open batch. */
-void expect_proposal(const struct replica *r);
+void prefetch_proposal(const struct replica *r);
 
 /* The open batches of s->dirty are about to be submitted, and their reads to
  * begin a round. */
-void expect_submits(const struct shard *s);
+void prefetch_submits(const struct shard *s);
 
 /* A step of applying is about to begin. */
-void expect_step(const struct replica *r);
+void prefetch_step(const struct replica *r);
 
 #endif

@@ -290,7 +290,7 @@ static void count_commits(struct shard *s, const struct replica *r,
         const struct batch *b =
             &p->flight[(p->head + i) % BATCHES_IN_FLIGHT_MAX];
         if (b->index > r->committed && b->index <= index && b->term == r->term)
-            durations_add(&s->counts.commit, s->stamp - b->stamp);
+            latency_buckets_add(&s->counts.commit, s->stamp - b->stamp);
     }
 }
 

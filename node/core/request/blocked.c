@@ -20,11 +20,12 @@ enum {
     SWEEP_MS = 100,   /* between two looks at all deadlines */
     AGAIN_MS = 10,    /* there was no room for a read */
     SILENT_MS = 2000, /* four gossips are missing */
-    TOLD_TURN_BYTES = 4 << 20, /* of deeds; the others wait for the next turn */
+    TOLD_TURN_BYTES = 4 << 20, /* of key events; the others wait for the next
+                                  turn */
 };
 
 struct wait {
-    struct hashed_item by_id;
+    struct hash_table_item by_id;
     TAILQ_ENTRY(wait) in_queue;
     LIST_ENTRY(wait) in_all;
     struct queue *queue;
@@ -34,9 +35,9 @@ struct wait {
     instant until;
 };
 
-/* Of a key; without a key: of those who wait for the group's deeds. */
+/* Of a key; without a key: of those who wait for the group's key events. */
 struct queue {
-    struct hashed_item by_key;
+    struct hash_table_item by_key;
     TAILQ_HEAD(waits, wait) waits;
     TAILQ_ENTRY(queue) in_dirty;
     bool dirty;
@@ -47,7 +48,7 @@ struct queue {
 };
 
 struct blocked {
-    struct hashed queues, ids;
+    struct hash_table queues, ids;
     LIST_HEAD(, wait) all;
     TAILQ_HEAD(, queue) dirty;
     size_t bytes;
@@ -75,10 +76,10 @@ static uint64_t hash_of(const struct shard *s, uint32_t group,
 static struct queue *queue_find(const struct shard *s, uint32_t group,
                                 uint32_t keyspace, struct slice key)
 {
-    struct hashed_item *x =
-        hashed_first(&s->blocked->queues, hash_of(s, group, keyspace, key));
+    struct hash_table_item *x =
+        hash_table_first(&s->blocked->queues, hash_of(s, group, keyspace, key));
 
-    for (; x; x = hashed_next(x)) {
+    for (; x; x = hash_table_next(x)) {
         struct queue *q = CONTAINER_OF(x, struct queue, by_key);
         if (q->group == group && q->keyspace == keyspace &&
             slice_equal(key_of(q), key))
@@ -103,7 +104,7 @@ static struct queue *queue_for(struct shard *s, const struct routed *r)
     q->size = (uint16_t)key.size;
     if (key.size)
         memcpy(q->key, key.data, key.size);
-    hashed_add(&s->blocked->queues, &q->by_key,
+    hash_table_add(&s->blocked->queues, &q->by_key,
                hash_of(s, r->group, keyspace, key));
     s->blocked->bytes += key.size;
     return q;
@@ -151,12 +152,12 @@ static void drop(struct blocked *b, struct wait *w)
     unclaim(b, w);
     TAILQ_REMOVE(&q->waits, w, in_queue);
     LIST_REMOVE(w, in_all);
-    hashed_remove(&b->ids, &w->by_id);
+    hash_table_remove(&b->ids, &w->by_id);
     free(w);
     if (!TAILQ_EMPTY(&q->waits))
         return;
     unmark(b, q);
-    hashed_remove(&b->queues, &q->by_key);
+    hash_table_remove(&b->queues, &q->by_key);
     b->bytes -= q->size;
     free(q);
 }
@@ -177,7 +178,7 @@ static void end(struct shard *s, struct wait *w, enum status why,
 
 static struct wait *wait_find(const struct blocked *b, uint64_t id)
 {
-    struct hashed_item *x = hashed_first(&b->ids, id);
+    struct hash_table_item *x = hash_table_first(&b->ids, id);
 
     return x ? CONTAINER_OF(x, struct wait, by_id) : NULL;
 }
@@ -196,7 +197,7 @@ static struct wait *wait_new(struct blocked *b, struct queue *q,
     else
         TAILQ_INSERT_HEAD(&q->waits, w, in_queue);
     LIST_INSERT_HEAD(&b->all, w, in_all);
-    hashed_add(&b->ids, &w->by_id, a->id);
+    hash_table_add(&b->ids, &w->by_id, a->id);
     w->queue = q;
     return w;
 }
@@ -458,7 +459,7 @@ static struct buf *room_to_tell(struct blocked *b)
 }
 
 /* False: this turn has told enough; `q` is still there. */
-static bool tell_deeds(struct shard *s, const struct replica *r,
+static bool tell_key_events(struct shard *s, const struct replica *r,
                        struct queue *q, struct effects *fx)
 {
     const struct recent *h = &r->watched->recent;
@@ -473,7 +474,7 @@ static bool tell_deeds(struct shard *s, const struct replica *r,
         if (b->told_bytes >= TOLD_TURN_BYTES)
             return false;
         out = room_to_tell(b);
-        reply.version = deeds_tell(h, w->asked.after, out);
+        reply.version = key_events_tell(h, w->asked.after, out);
         reply.value = buf_slice(out);
         b->told_bytes += out->size;
         replies_send(s, w->from, OP_AWAIT, &reply, fx);
@@ -551,7 +552,7 @@ void blocked_turn(struct shard *s, struct effects *fx)
         bool of_key = q->size;
         assert(r && r->role == GROUP_LEADER);
         unmark(b, q);
-        if (of_key ? look(s, r, q, fx) : tell_deeds(s, r, q, fx))
+        if (of_key ? look(s, r, q, fx) : tell_key_events(s, r, q, fx))
             continue;
         mark(b, q);
         b->next_look = instant_add(s->now, MS(of_key ? AGAIN_MS : 0));

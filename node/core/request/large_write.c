@@ -63,8 +63,8 @@ enum large_stage {
 
 struct large_write {
     struct large_write *next;
-    struct held_request *write;
-    struct held_request *behind, **behind_end; /* of the same connection */
+    struct deferred_request *write;
+    struct deferred_request *behind, **behind_end; /* of the same connection */
     enum large_stage stage;
     uint32_t first_group; /* where it began */
     uint64_t id;
@@ -83,14 +83,14 @@ struct large_write {
 
 struct larges {
     struct large_write *head;   /* the oldest first */
-    struct held_request *spent; /* of this turn; replies may borrow */
+    struct deferred_request *spent; /* of this turn; replies may borrow */
     unsigned n;
     size_t bytes;               /* of them and what waits behind them */
     struct buf part;            /* scratch */
     instant next;
 };
 
-struct larges *large_new(void)
+struct larges *large_write_new(void)
 {
     struct larges *l = xcalloc(1, sizeof *l);
 
@@ -99,7 +99,7 @@ struct larges *large_new(void)
 }
 
 /* A reply may borrow from it until it has been carried out. */
-static void spend(struct shard *s, struct held_request *x)
+static void spend(struct shard *s, struct deferred_request *x)
 {
     s->larges->bytes -= x->bytes;
     x->next = s->larges->spent;
@@ -146,7 +146,7 @@ static bool has_leader(struct shard *s, uint32_t group)
 static bool has_slot(const struct shard *s, const struct large_write *x,
                      const struct routed *q)
 {
-    const struct held_request *b = x->behind;
+    const struct deferred_request *b = x->behind;
 
     if (!s->owners.former || !q->group)
         return false; /* none has moved; or it has none */
@@ -180,8 +180,8 @@ static bool waits_for_nobody(const struct operation *o)
 }
 
 /* `behind`: what comes behind it already, or NULL. */
-static void begin(struct shard *s, struct held_request *write,
-                  struct held_request *behind)
+static void begin(struct shard *s, struct deferred_request *write,
+                  struct deferred_request *behind)
 {
     struct large_write *x = xcalloc(1, sizeof *x);
     struct large_write **end = &s->larges->head;
@@ -203,7 +203,8 @@ static void begin(struct shard *s, struct held_request *write,
     shard_wake_by(&s->larges->next, s->now);
 }
 
-bool large_takes(struct shard *s, const struct routed *q, struct effects *fx)
+bool large_write_takes(struct shard *s, const struct routed *q,
+                       struct effects *fx)
 {
     struct larges *l = s->larges;
     const struct operation *o = q->operation;
@@ -221,10 +222,10 @@ bool large_takes(struct shard *s, const struct routed *q, struct effects *fx)
     }
     l->bytes += bytes;
     if (x) {
-        *x->behind_end = held_new(q);
+        *x->behind_end = deferred_new(q);
         x->behind_end = &(*x->behind_end)->next;
     } else {
-        begin(s, held_new(q), NULL);
+        begin(s, deferred_new(q), NULL);
     }
     return true;
 }
@@ -285,7 +286,7 @@ static void wait_longer_if_late(const struct shard *s, struct large_write *x)
     x->told_at = s->now;
 }
 
-void large_told(struct shard *s, uint64_t id, const struct reply *r)
+void large_write_told(struct shard *s, uint64_t id, const struct reply *r)
 {
     struct large_write *x = s->larges->head;
 
@@ -309,13 +310,13 @@ void large_told(struct shard *s, uint64_t id, const struct reply *r)
 
 static bool has_moved(const struct shard *s, const struct large_write *x)
 {
-    return owners_group(s, x->write->q.slot) != x->write->q.group;
+    return slot_hints_group(s, x->write->q.slot) != x->write->q.group;
 }
 
 /* Under another number: answers to earlier parts are nobody's. */
 static void begin_anew(struct shard *s, struct large_write *x)
 {
-    x->write->q.group = owners_group(s, x->write->q.slot);
+    x->write->q.group = slot_hints_group(s, x->write->q.slot);
     x->stage = SENDING;
     x->id = rng_next(&s->rng);
     x->have = x->under_way = 0;
@@ -368,7 +369,7 @@ static void send_parts(struct shard *s, struct large_write *x,
         shard_wake_by(&s->larges->next, x->again);
 }
 
-void large_make_room(struct shard *s, struct replica *r,
+void large_write_make_room(struct shard *s, struct replica *r,
                      const struct operation *part, struct effects *fx)
 {
     uint64_t left[PARTS_VALUES_MAX];
@@ -428,7 +429,7 @@ static void refuse(struct shard *s, const struct large_write *x,
     replies_refuse(s, q->from, q->operation->op, q->group, why, fx);
 }
 
-bool large_keeps(struct shard *s, struct origin to, const struct reply *r)
+bool large_write_keeps(struct shard *s, struct origin to, const struct reply *r)
 {
     struct large_write *x = s->larges->head;
 
@@ -453,16 +454,16 @@ static void end(struct shard *s, struct large_write **at, struct effects *fx)
 {
     struct large_write *x = *at;
     bool whole = x->stage == JOINED;
-    struct held_request *next;
+    struct deferred_request *next;
 
     *at = x->next;
     s->larges->n--;
     if (x->stage == SENDING)
         refuse(s, x, fx);
-    for (struct held_request *b = x->behind; b; b = next) {
+    for (struct deferred_request *b = x->behind; b; b = next) {
         next = b->next;
         if (b->operation.op != OP_SCAN) /* which may name its group */
-            b->q.group = owners_group(s, b->q.slot);
+            b->q.group = slot_hints_group(s, b->q.slot);
         if (whole && may_go_in_parts(s, &b->q) &&
             all_know_parts(s, b->q.group)) {
             b->next = NULL;
@@ -480,13 +481,13 @@ static void end(struct shard *s, struct large_write **at, struct effects *fx)
     free(x);
 }
 
-void large_turn(struct shard *s, struct effects *fx)
+void large_write_turn(struct shard *s, struct effects *fx)
 {
     struct larges *l = s->larges;
     struct large_write **at = &l->head, *x;
     unsigned active = 0;
 
-    held_free(l->spent); /* of earlier turns */
+    deferred_free(l->spent); /* of earlier turns */
     l->spent = NULL;
     if (!instant_reached(s->now, l->next))
         return;
@@ -511,27 +512,27 @@ void large_turn(struct shard *s, struct effects *fx)
     }
 }
 
-instant large_wake_at(const struct shard *s)
+instant large_write_wake_at(const struct shard *s)
 {
     return s->larges->next;
 }
 
-unsigned large_count(const struct shard *s)
+unsigned large_write_count(const struct shard *s)
 {
     return s->larges->n;
 }
 
-void large_free(struct larges *l)
+void large_write_free(struct larges *l)
 {
     struct large_write *x;
 
     while ((x = l->head)) {
         l->head = x->next;
-        held_free(x->write);
-        held_free(x->behind);
+        deferred_free(x->write);
+        deferred_free(x->behind);
         free(x);
     }
-    held_free(l->spent);
+    deferred_free(l->spent);
     buf_release(&l->part);
     free(l);
 }

@@ -15,25 +15,27 @@ struct reply;
 struct routed;
 struct shard;
 
-struct larges *large_new(void);
-void large_free(struct larges *l);
+struct larges *large_write_new(void);
+void large_write_free(struct larges *l);
 
 /* Is this one of a client's that goes in parts, or comes behind such a one?
  * Then it is copied, and is answered later. */
-bool large_takes(struct shard *s, const struct routed *q, struct effects *fx);
+bool large_write_takes(struct shard *s, const struct routed *q,
+                       struct effects *fx);
 /* The answer to a part of the write with this number. */
-void large_told(struct shard *s, uint64_t id, const struct reply *r);
+void large_write_told(struct shard *s, uint64_t id, const struct reply *r);
 /* Is this answer to a client that of a JOIN which met a move? Then he is not
  * told: his write begins anew. */
-bool large_keeps(struct shard *s, struct origin to, const struct reply *r);
+bool large_write_keeps(struct shard *s, struct origin to,
+                       const struct reply *r);
 /* A part is about to be proposed here. If values that their senders have left
  * take its room, they are dropped before it. */
-void large_make_room(struct shard *s, struct replica *r,
+void large_write_make_room(struct shard *s, struct replica *r,
                      const struct operation *part, struct effects *fx);
-void large_turn(struct shard *s, struct effects *fx);
+void large_write_turn(struct shard *s, struct effects *fx);
 /* When it wants a turn. */
-instant large_wake_at(const struct shard *s);
+instant large_write_wake_at(const struct shard *s);
 /* Large writes that have not gone their way yet. */
-unsigned large_count(const struct shard *s);
+unsigned large_write_count(const struct shard *s);
 
 #endif

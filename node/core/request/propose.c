@@ -28,7 +28,7 @@ static bool may_submit(struct shard *s, struct replica *r, unsigned limit,
 {
     uint64_t unused;
 
-    if (!r->raft || r->role != GROUP_LEADER || hold_stands(s, r))
+    if (!r->raft || r->role != GROUP_LEADER || backup_barrier_stands(s, r))
         return false;
     if (proposals_in_flight(&r->proposals) >= limit)
         return false; /* marked again when one is decided */
@@ -52,7 +52,7 @@ static void submit(struct shard *s, struct replica *r, unsigned limit,
     int64_t offset;
     enum status st;
 
-    if (proposals_open_empty(p) || evaluations_hold(s, r, urgent) ||
+    if (proposals_open_empty(p) || script_queue_hold(s, r, urgent) ||
         !may_submit(s, r, limit, proposals_open_bytes(p), &offset))
         return;
     payload = proposals_payload(p, clock_stamp(&r->clock, s->now, offset));
@@ -137,7 +137,7 @@ static enum status add_here(struct shard *s, struct replica *r,
     s->pending_bytes += proposals_open_bytes(&r->proposals) - before;
     note_begin(&r->proposals.open, w, s->now);
     if (w->op != OP_PART) /* which by itself does nothing */
-        sent_note(s, w->from.conn, r, seq);
+        proposed_writes_note(s, w->from.conn, r, seq);
     shard_wake_by(&s->earliest, w->deadline);
     shard_mark(s, r);
     return STATUS_OK;
@@ -182,7 +182,7 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
     if (st == STATUS_NO_KEYSPACE)
         st = replies_no_keyspace(s, q->from.conn, q->keyspace);
     if (st == STATUS_OK && op == OP_PART)
-        large_make_room(s, r, q->operation, fx);
+        large_write_make_room(s, r, q->operation, fx);
     if (st == STATUS_OK)
         st = add_here(s, r, &c, &w, fx);
     if (st != STATUS_OK)

@@ -31,7 +31,7 @@ static void refuse(struct shard *s, struct read *x, enum status why,
                    struct effects *fx)
 {
     replies_refuse(s, x->from, x->op, x->group, why, fx);
-    hold_read_failed(s, x);
+    backup_barrier_read_failed(s, x);
     s->scans -= x->op == OP_SCAN;
     read_free(&s->read_pool, x);
 }
@@ -136,7 +136,7 @@ static bool has_other_store(const struct replica *r, const struct read *x)
 
 /* A door may have held it back: clock and slots are those of the state that is
  * read, so that all its keys are of one moment. */
-enum status shard_look(struct shard *s, uint64_t token, struct look *out)
+enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
 {
     struct read *x = (struct read *)(uintptr_t)token;
     const struct replica *r = shard_find(s, x->group);
@@ -148,7 +148,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct look *out)
         return STATUS_NO_KEYSPACE;
     move = &r->machine.move;
     x->clock_ms = r->applied_clock_ms;
-    *out = (struct look){
+    *out = (struct read_call){
         .operation = operation_of(x),
         .keyspace = x->keyspace,
         .clock_ms = expired_up_to(s, r, x),
@@ -397,7 +397,8 @@ static bool waits_for_sweep(struct shard *s, struct replica *r)
 {
     const struct read *x = r->reads.ready.head;
 
-    return x && !is_swept_for(r, x) && !s->log_full && !hold_stands(s, r);
+    return x && !is_swept_for(r, x) && !s->log_full &&
+           !backup_barrier_stands(s, r);
 }
 
 void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
@@ -530,7 +531,7 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
                           .value = e->scanned.page};
 
     if (reply.status != STATUS_OK)
-        hold_read_failed(s, x);
+        backup_barrier_read_failed(s, x);
     switch (reply.status) {
     case STATUS_OK:
         replies_send(s, x->from, OP_SCAN, &reply, fx);
@@ -562,7 +563,7 @@ bool readpath_answer_round(struct shard *s, struct peer *p, struct slice body)
 
     if (in.failed || (!named && reader_left(&in) != (size_t)n * 12))
         return false;
-    expect_round(s, in, named ? 20 : 12);
+    prefetch_round(s, in, named ? 20 : 12);
     begun = item_begin(out, ITEM_READ_ACK);
     buf_u64(out, round);
     buf_u32(out, n);

@@ -17,8 +17,8 @@ struct replica;
 struct shard;
 
 /* Take a read, a page of a scan or a watch for this group. It waits for the
- * connection's batch `after`, too (sent_last(); 0: none). BUSY if too many
- * wait: then false. Copies. */
+ * connection's batch `after`, too (proposed_writes_last(); 0: none). BUSY if
+ * too many wait: then false. Copies. */
 bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
                    uint32_t keyspace, uint16_t slot, uint64_t after,
                    struct effects *fx);

@@ -41,7 +41,7 @@ static void tell_self(struct shard *s, struct origin to, enum op op,
     else if (op == OP_REMEMBER)
         remember_decided(s, (uint32_t)to.id);
     else if (op == OP_PART)
-        large_told(s, to.id, r);
+        large_write_told(s, to.id, r);
     else if (op == OP_MAP)
         controller_decided(s, r);
     else if (op == OP_MOVE || op == OP_IMPORT || op == OP_DISCARD)
@@ -55,8 +55,8 @@ void replies_send(struct shard *s, struct origin to, enum op op,
 {
     struct effect *e;
 
-    if (to.conn & ORIGIN_SELF && to.tag == EVALUATIONS_TAG) {
-        evaluations_told(s, to, r, fx);
+    if (to.conn & ORIGIN_SELF && to.tag == SCRIPT_QUEUE_TAG) {
+        script_queue_told(s, to, r, fx);
         return;
     }
     if (to.conn & ORIGIN_SELF) {
@@ -77,10 +77,10 @@ void replies_send(struct shard *s, struct origin to, enum op op,
         forward_reply_encode(peers_out(p, CHANNEL_BULK), to.id, p->refused, r);
         return;
     }
-    if (operation_is(op, KIND_PARTS) && large_keeps(s, to, r))
+    if (operation_is(op, KIND_PARTS) && large_write_keeps(s, to, r))
         return;
     if (op == OP_EVAL)
-        evaluation_order_answered(s, to, r->status);
+        wait_script_answered(s, to, r->status);
     e = effects_add(fx, EFFECT_REPLY, r->hint_group);
     e->reply.to = to;
     e->reply.op = op;
@@ -105,7 +105,7 @@ void replies_refuse(struct shard *s, struct origin to, enum op op,
     struct reply r = {.status = why};
 
     add_hint(s, group, &r);
-    sent_refused(s, to, op, group, why);
+    proposed_writes_refused(s, to, op, group, why);
     replies_send(s, to, op, &r, fx);
 }
 
@@ -123,8 +123,9 @@ void replies_on_result(void *arg, const struct waiter *w,
         return;
     add_hint(a->shard, a->replica->group, &r);
     if (status_retry(r.status) == RETRY_SAFE && !(w->from.conn & ORIGIN_SELF))
-        evaluations_write_refused(a->shard, a->replica->group, w->from.conn);
-    sent_refused(a->shard, w->from, w->op, a->replica->group, r.status);
+        script_queue_write_refused(a->shard, a->replica->group, w->from.conn);
+    proposed_writes_refused(a->shard, w->from, w->op, a->replica->group,
+                            r.status);
     replies_send(a->shard, w->from, w->op, &r, a->fx);
 }
 
@@ -145,7 +146,7 @@ void replies_on_read_ended(void *arg, struct read *x, enum status why)
     struct answering *a = arg;
 
     replies_refuse(a->shard, x->from, x->op, x->group, why, a->fx);
-    hold_read_failed(a->shard, x);
+    backup_barrier_read_failed(a->shard, x);
     a->shard->scans -= x->op == OP_SCAN;
     read_free(&a->shard->read_pool, x);
 }

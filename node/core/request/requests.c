@@ -101,13 +101,13 @@ static void pass_on(struct shard *s, const struct routed *q,
 static void write_answered(struct shard *s, const struct forwarded *w)
 {
     chains_answered(&s->chains, w->from.conn, w->group);
-    owners_answered(s, w);
+    slot_hints_answered(s, w);
 }
 
 void requests_route(struct shard *s, const struct routed *q,
                     struct effects *fx)
 {
-    expect_replica(s, q->group);
+    prefetch_replica(s, q->group);
     /* Counted where it came; a shard's own are nobody's. */
     s->requests += !(q->from.conn & (ORIGIN_PEER | ORIGIN_SELF));
     if (q->group && !(q->from.conn & ORIGIN_SELF))
@@ -139,7 +139,7 @@ void requests_again(struct shard *s, const struct routed *q,
                        fx);
     else if (q->operation->op == OP_AWAIT)
         await_go(s, q, fx);
-    else if (!waiting_takes(s, &there, fx))
+    else if (!wait_slot_takes(s, &there, fx))
         requests_go(s, &there, fx);
 }
 
@@ -158,8 +158,8 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
                         : chains_node(&s->chains, q->from.conn, q->group);
 
     if (write && leads)
-        expect_proposal(r);
-    if (op != OP_WATCH && sent_is_gone(s, q->from.conn)) {
+        prefetch_proposal(r);
+    if (op != OP_WATCH && proposed_writes_is_gone(s, q->from.conn)) {
         replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
         return;
     }
@@ -175,7 +175,7 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
         replies_refuse(s, q->from, op, q->group, STATUS_UNAVAILABLE, fx);
         return;
     }
-    if (!stale && op != OP_WATCH && owners_overtakes(s, q)) {
+    if (!stale && op != OP_WATCH && slot_hints_overtakes(s, q)) {
         replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
         return;
     }
@@ -184,7 +184,7 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
         return;
     }
     if (write && op != OP_PART && r && r->raft &&
-        sent_overtakes(s, q->from.conn, q->seen, r)) {
+        proposed_writes_overtakes(s, q->from.conn, q->seen, r)) {
         replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
         return;
     }
@@ -193,7 +193,7 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
         return;
     }
     if (op == OP_BACKUP && leads &&
-        (hold_asked(s, r, q, fx) || backup_marks_asked(s, r, q, fx)))
+        (backup_barrier_asked(s, r, q, fx) || backup_marks_asked(s, r, q, fx)))
         return;
     if (op == OP_RESTORE && leads) {
         restore_asked(s, r, q, fx);
@@ -203,12 +203,13 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
     if (r && r->raft && !write && (leads || (stale && r->applied))) {
         /* A watch's connection may be another shard's: its number means
          * nothing here. */
-        readpath_take(s, r, &as_read, q->keyspace, q->slot,
-                      op == OP_WATCH ? 0 : sent_last(s, q->from.conn, r), fx);
+        readpath_take(
+            s, r, &as_read, q->keyspace, q->slot,
+            op == OP_WATCH ? 0 : proposed_writes_last(s, q->from.conn, r), fx);
         return;
     }
     if (write && leads && !s->stopping) {
-        (op == OP_EVAL ? evaluations_take : propose_write)(s, r, q, fx);
+        (op == OP_EVAL ? script_queue_take : propose_write)(s, r, q, fx);
         return;
     }
     if ((q->from.conn & ORIGIN_PEER && !q->goes_on) || op == OP_WATCH) {
@@ -220,7 +221,7 @@ void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
 
 void requests_look(struct shard *s)
 {
-    waiting_look(s);
+    wait_slot_look(s);
 }
 
 /* ---- which group ---- */
@@ -291,7 +292,7 @@ static enum status locate(struct shard *s, struct routed *q)
     if (!key.size)
         return STATUS_KEY_EMPTY;
     q->slot = slot_in(q->keyspace, key);
-    q->group = owners_group(s, q->slot);
+    q->group = slot_hints_group(s, q->slot);
     return STATUS_OK;
 }
 
@@ -326,8 +327,8 @@ static void take(struct shard *s, const struct request *q, bool waited,
     if (st != STATUS_OK)
         replies_refuse(s, q->from, q->operation.op, routed.group, st, fx);
     else if (q->operation.op == OP_AWAIT ||
-             (!evaluation_order_takes(s, &routed, fx) &&
-              !large_takes(s, &routed, fx)))
+             (!wait_script_takes(s, &routed, fx) &&
+              !large_write_takes(s, &routed, fx)))
         requests_route(s, &routed, fx);
     backlog_end(s);
 }
@@ -449,9 +450,10 @@ bool requests_forward_reply(struct shard *s, struct peer *p,
         r.hint_group == w.group)
         s->hints[place].node = r.hint_node;
     if (w.group)
-        owners_heard(s, &w, r.status == STATUS_MOVED && r.hint_group == w.group
-                                ? s->map->owner[w.slot]
-                                : r.hint_group);
+        slot_hints_heard(s, &w,
+                         r.status == STATUS_MOVED && r.hint_group == w.group
+                             ? s->map->owner[w.slot]
+                             : r.hint_group);
     if (!r.hint_node && r.status != STATUS_NOT_LEADER) {
         r.hint_group = w.group; /* so that the client goes there next time */
         r.hint_node = w.node;
@@ -516,7 +518,7 @@ void requests_follow(struct shard *s, struct effects *fx)
 {
     struct answering a = {s, NULL, fx};
 
-    if ((!s->awaits_passed_on && !large_count(s)) ||
+    if ((!s->awaits_passed_on && !large_write_count(s)) ||
         !instant_reached(s->now, s->next_follow))
         return;
     s->next_follow = instant_add(s->now, MS(FOLLOW_EVERY_MS));

@@ -58,7 +58,7 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
     const struct evaluation *first = round->members[0];
     const struct group_keyspace *k =
         keyspaces_find(&r->machine.keyspaces, first->held->q.keyspace);
-    struct rehearsal *h = &round->rehearsal;
+    struct script_run *h = &round->script_run;
     uint64_t unused;
     int64_t offset;
 
@@ -70,7 +70,7 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
         wake(s, AGAIN_MS);
         return;
     }
-    *h = (struct rehearsal){
+    *h = (struct script_run){
         .keyspace = first->held->q.keyspace,
         .default_ttl_ms = k ? k->default_ttl_ms : 0,
         .clock_ms = clock_stamp(&r->clock, s->now, offset),
@@ -81,7 +81,7 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
         .takes = xcalloc(round->n, sizeof(struct take))};
     memcpy(h->slots, r->slots, sizeof h->slots);
     for (unsigned i = 0; i < round->n; i++) {
-        const struct held_request *x = round->members[i]->held;
+        const struct deferred_request *x = round->members[i]->held;
         h->takes[i].operation = &x->operation;
         h->takes[i].logged =
             x->session.sequence && !(x->operation.argument & EVAL_FIRST);
@@ -89,12 +89,12 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
     round->state = RUNNING;
     round->began = s->now;
     round->seen = r->applied;
-    effects_add(fx, EFFECT_EVALUATE, r->group)->evaluate.rehearsal = h;
+    effects_add(fx, EFFECT_EVALUATE, r->group)->evaluate.script_run = h;
 }
 
 static struct origin origin_of(const struct round *round, unsigned member)
 {
-    return (struct origin){.conn = ORIGIN_SELF, .tag = EVALUATIONS_TAG,
+    return (struct origin){.conn = ORIGIN_SELF, .tag = SCRIPT_QUEUE_TAG,
                            .id = round->number * ROUND_MAX + member};
 }
 
@@ -112,7 +112,7 @@ static void dismiss_outdated(struct shard *s, struct replica *r,
     stamp = MAX_OF(clock_peek(&r->clock, s->now, offset),
                    r->machine.move.clock);
     for (unsigned i = 1; i < round->n; i++)
-        if (round->rehearsal.takes[i].lasts <= stamp)
+        if (round->script_run.takes[i].lasts <= stamp)
             dismiss(s, round, i);
 }
 
@@ -144,7 +144,7 @@ static bool dismiss_overtaken(struct shard *s, const struct replica *r,
 
     if (group_last(r->raft) == round->seen)
         return true;
-    while (i < round->n && !round->rehearsal.takes[i].lists)
+    while (i < round->n && !round->script_run.takes[i].lists)
         i++;
     if (i == round->n)
         return true;
@@ -172,11 +172,11 @@ void round_propose(struct shard *s, struct replica *r, struct round *round,
     if (!dismiss_overtaken(s, r, round, fx))
         return;
     for (unsigned i = 0; i < round->n && !round->spoiled; i++) {
-        const struct held_request *x = round->members[i]->held;
+        const struct deferred_request *x = round->members[i]->held;
         const struct command c = {
             x->q.slot, x->q.keyspace,
             {.op = OP_EXEC, .key = x->operation.key,
-             .value = buf_slice(&round->rehearsal.takes[i].exec)},
+             .value = buf_slice(&round->script_run.takes[i].exec)},
             x->session};
         waiters[i] = (struct waiter){.from = origin_of(round, i), .op = OP_EXEC,
                                      .deadline = INSTANT_NEVER};
@@ -203,7 +203,7 @@ void round_propose(struct shard *s, struct replica *r, struct round *round,
 
 /* The one behind those that are done. */
 static void settle_next(struct shard *s, struct evaluation *x,
-                        const struct rehearsal *h, struct effects *fx)
+                        const struct script_run *h, struct effects *fx)
 {
     const struct reply elsewhere = {.status = h->next, .has_value = true,
                                     .value = buf_slice(&h->elsewhere)};
@@ -225,12 +225,12 @@ bool round_is_spoiled(struct round *round)
     return round->spoiled;
 }
 
-void evaluations_on_evaluated(struct shard *s, const struct event *e,
+void script_queue_on_evaluated(struct shard *s, const struct event *e,
                               struct effects *fx)
 {
     struct round *round =
-        CONTAINER_OF(e->evaluated.rehearsal, struct round, rehearsal);
-    const struct rehearsal *h = &round->rehearsal;
+        CONTAINER_OF(e->evaluated.script_run, struct round, script_run);
+    const struct script_run *h = &round->script_run;
     struct replica *r = leader_of(s, round->stage);
     const struct request confirm = {.from = origin_of(round, 0),
                                     .deadline = INSTANT_NEVER};
@@ -261,8 +261,8 @@ static void confirmed(struct shard *s, struct round *round, enum status st,
         struct evaluation *x = round->members[i];
         const struct reply r = {
             .has_value = true,
-            .argument = round->rehearsal.takes[i].denied,
-            .value = take_answer(&round->rehearsal.takes[i])};
+            .argument = round->script_run.takes[i].denied,
+            .value = take_answer(&round->script_run.takes[i])};
         if (st == STATUS_OK && !x->doomed)
             answer(s, x, &r, fx);
         else if (st != STATUS_OK && !x->answered)
@@ -273,13 +273,13 @@ static void confirmed(struct shard *s, struct round *round, enum status st,
 
 static void publish(const struct round *round, unsigned i, struct effects *fx)
 {
-    const struct take *t = &round->rehearsal.takes[i];
+    const struct take *t = &round->script_run.takes[i];
     struct effect *e;
 
     if (!t->messages.size)
         return;
     e = effects_add(fx, EFFECT_PUBLISH, round->stage->group);
-    e->publish.keyspace = round->rehearsal.keyspace;
+    e->publish.keyspace = round->script_run.keyspace;
     e->publish.messages = buf_slice(&t->messages);
 }
 
@@ -308,11 +308,11 @@ static void decided(struct shard *s, struct round *round, unsigned i,
     if (r->status == STATUS_EXPIRED || r->status == STATUS_INVALID)
         evaluation_dooms(s, x); /* its sender's clock may be wrong */
     if (r->status == STATUS_OK)
-        told.argument = executed ? round->rehearsal.takes[i].denied : 0;
+        told.argument = executed ? round->script_run.takes[i].denied : 0;
     answer(s, x, &told, fx);
 }
 
-void evaluations_told(struct shard *s, struct origin to, const struct reply *r,
+void script_queue_told(struct shard *s, struct origin to, const struct reply *r,
                       struct effects *fx)
 {
     unsigned i = to.id % ROUND_MAX;

@@ -19,7 +19,7 @@ enum {
 struct evaluation {
     TAILQ_ENTRY(evaluation) in_stage, in_bucket;
     struct stage *stage;
-    struct held_request *held;
+    struct deferred_request *held;
     struct round *round;   /* NULL: it waits */
     uint64_t after, index; /* this batch and this entry are applied before */
     unsigned tries;        /* whose checks failed, or whose list was old */
@@ -43,7 +43,7 @@ struct round {
     bool broken;           /* one of its EXECs was not executed */
     uint64_t version;      /* before its entry, */
     uint64_t stamp;        /* ... which has this clock */
-    struct rehearsal rehearsal;
+    struct script_run script_run;
     unsigned n;
     struct evaluation *members[ROUND_MAX];
 };
@@ -64,7 +64,7 @@ struct stage {
     } hold;
 };
 
-struct evaluations {
+struct script_queue {
     struct stage *stages;
     struct evaluation_list buckets[BUCKETS]; /* by sender, oldest first */
     unsigned n;

@@ -14,9 +14,9 @@ enum {
     SWEEP_MS = 50,
 };
 
-struct evaluations *evaluations_new(void)
+struct script_queue *script_queue_new(void)
 {
-    struct evaluations *e = xcalloc(1, sizeof *e);
+    struct script_queue *e = xcalloc(1, sizeof *e);
 
     for (unsigned i = 0; i < BUCKETS; i++)
         TAILQ_INIT(&e->buckets[i]);
@@ -28,14 +28,14 @@ static void rounds_free(struct round *round)
 {
     while (round) {
         struct round *next = round->next;
-        rehearsal_release(&round->rehearsal);
-        free(round->rehearsal.takes);
+        script_run_release(&round->script_run);
+        free(round->script_run.takes);
         free(round);
         round = next;
     }
 }
 
-void evaluations_free(struct evaluations *e)
+void script_queue_free(struct script_queue *e)
 {
     while (e->stages) {
         struct stage *g = e->stages;
@@ -43,7 +43,7 @@ void evaluations_free(struct evaluations *e)
         e->stages = g->next;
         for (x = TAILQ_FIRST(&g->all); x; x = next) {
             next = TAILQ_NEXT(x, in_stage);
-            held_free(x->held);
+            deferred_free(x->held);
             free(x);
         }
         rounds_free(g->rounds);
@@ -99,7 +99,7 @@ void evaluation_forget(struct shard *s, struct evaluation *x)
     s->evaluations->n--;
     s->evaluations->bytes -= x->held->bytes;
     x->stage->look = true;
-    held_free(x->held);
+    deferred_free(x->held);
     free(x);
 }
 
@@ -136,7 +136,7 @@ void evaluation_refuse(struct shard *s, struct evaluation *x, enum status why,
     refuse_one(s, x, why, fx);
 }
 
-void evaluations_write_refused(struct shard *s, uint32_t group, uint64_t conn)
+void script_queue_write_refused(struct shard *s, uint32_t group, uint64_t conn)
 {
     struct stage *g = stage_of(s, group);
     struct evaluation *x;
@@ -154,7 +154,7 @@ void evaluations_write_refused(struct shard *s, uint32_t group, uint64_t conn)
 static enum status admit(struct shard *s, struct replica *r,
                          const struct routed *q, struct effects *fx)
 {
-    const struct evaluations *e = s->evaluations;
+    const struct script_queue *e = s->evaluations;
 
     if (eval_is_of_shelf(q->operation) != (q->keyspace == EVAL_SHELF_KEYSPACE))
         return STATUS_INVALID;
@@ -165,10 +165,10 @@ static enum status admit(struct shard *s, struct replica *r,
                : tenancy_admit(s, r, q->keyspace, fx);
 }
 
-void evaluations_take(struct shard *s, struct replica *r,
+void script_queue_take(struct shard *s, struct replica *r,
                       const struct routed *q, struct effects *fx)
 {
-    struct evaluations *e = s->evaluations;
+    struct script_queue *e = s->evaluations;
     size_t waiting = r->proposals.waiting;
     enum status st = admit(s, r, q, fx);
     struct stage *g = stage_of(s, r->group);
@@ -188,11 +188,12 @@ void evaluations_take(struct shard *s, struct replica *r,
     }
     x = xcalloc(1, sizeof *x);
     x->stage = g;
-    x->held = held_new(q);
+    x->held = deferred_new(q);
     x->index = r->committed;
     /* Its keyspace's settings may have joined the open batch. */
-    x->after = r->proposals.waiting > waiting ? r->proposals.open.seq
-                                              : sent_last(s, q->from.conn, r);
+    x->after = r->proposals.waiting > waiting
+                   ? r->proposals.open.seq
+                   : proposed_writes_last(s, q->from.conn, r);
     TAILQ_INSERT_TAIL(&g->all, x, in_stage);
     TAILQ_INSERT_TAIL(bucket_of(s, x), x, in_bucket);
     e->n++;
@@ -263,7 +264,7 @@ static void choose(struct shard *s, struct stage *g, const struct replica *r)
 
 /* ---- the turn ---- */
 
-bool evaluations_hold(const struct shard *s, const struct replica *r,
+bool script_queue_hold(const struct shard *s, const struct replica *r,
                       bool urgent)
 {
     const struct stage *g = stage_of(s, r->group);
@@ -272,7 +273,7 @@ bool evaluations_hold(const struct shard *s, const struct replica *r,
            r->proposals.open.seq > g->hold.last && (g->hold.firm || !urgent);
 }
 
-void evaluations_applied(struct shard *s, const struct replica *r)
+void script_queue_applied(struct shard *s, const struct replica *r)
 {
     if (stage_of(s, r->group))
         wake(s, 0);
@@ -301,7 +302,8 @@ static void sweep(struct shard *s, struct stage *g, bool leads,
     }
 }
 
-void evaluations_deposed(struct shard *s, struct replica *r, struct effects *fx)
+void script_queue_deposed(struct shard *s, struct replica *r,
+                          struct effects *fx)
 {
     struct stage *g = stage_of(s, r->group);
 
@@ -345,9 +347,9 @@ static void advance(struct shard *s, struct stage *g, struct effects *fx)
         shard_wake_by(&s->evaluations->next, g->hold.until);
 }
 
-void evaluations_turn(struct shard *s, struct effects *fx)
+void script_queue_turn(struct shard *s, struct effects *fx)
 {
-    struct evaluations *e = s->evaluations;
+    struct script_queue *e = s->evaluations;
     bool sweeps = instant_reached(s->now, e->next_sweep);
     struct stage **at = &e->stages, *g;
 
@@ -371,7 +373,7 @@ void evaluations_turn(struct shard *s, struct effects *fx)
     }
 }
 
-instant evaluations_wake_at(const struct shard *s)
+instant script_queue_wake_at(const struct shard *s)
 {
     return instant_min(s->evaluations->next, s->evaluations->next_sweep);
 }

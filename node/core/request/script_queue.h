@@ -33,41 +33,41 @@
 
 #include "node/core/event.h"
 
-struct evaluations;
+struct script_queue;
 struct replica;
 struct routed;
 struct shard;
 
 /* Who asks, when a round proposes or reads. */
-enum { EVALUATIONS_TAG = 0x6576616c };
+enum { SCRIPT_QUEUE_TAG = 0x6576616c };
 
-struct evaluations *evaluations_new(void);
-void evaluations_free(struct evaluations *e);
+struct script_queue *script_queue_new(void);
+void script_queue_free(struct script_queue *e);
 
 /* A write of this connection was refused when it was applied, and may come
  * again. Its scripts that have not begun are refused too: they may use its key
  * without naming it. */
-void evaluations_write_refused(struct shard *s, uint32_t group, uint64_t conn);
+void script_queue_write_refused(struct shard *s, uint32_t group, uint64_t conn);
 
 /* An OP_EVAL for a group that is led here: copied, or refused. */
-void evaluations_take(struct shard *s, struct replica *r,
+void script_queue_take(struct shard *s, struct replica *r,
                       const struct routed *q, struct effects *fx);
-void evaluations_on_evaluated(struct shard *s, const struct event *e,
+void script_queue_on_evaluated(struct shard *s, const struct event *e,
                               struct effects *fx);
-/* The answer to the shard's own origin with EVALUATIONS_TAG. */
-void evaluations_told(struct shard *s, struct origin to, const struct reply *r,
+/* The answer to the shard's own origin with SCRIPT_QUEUE_TAG. */
+void script_queue_told(struct shard *s, struct origin to, const struct reply *r,
                       struct effects *fx);
 
 /* Shall the open batch wait? `urgent`: it has no room left. */
-bool evaluations_hold(const struct shard *s, const struct replica *r,
+bool script_queue_hold(const struct shard *s, const struct replica *r,
                       bool urgent);
 /* Something was applied: rounds may have waited for that. */
-void evaluations_applied(struct shard *s, const struct replica *r);
+void script_queue_applied(struct shard *s, const struct replica *r);
 /* Leadership was lost: what is not proposed is refused. */
-void evaluations_deposed(struct shard *s, struct replica *r,
+void script_queue_deposed(struct shard *s, struct replica *r,
                          struct effects *fx);
 
-void evaluations_turn(struct shard *s, struct effects *fx);
-instant evaluations_wake_at(const struct shard *s);
+void script_queue_turn(struct shard *s, struct effects *fx);
+instant script_queue_wake_at(const struct shard *s);
 
 #endif

@@ -10,13 +10,13 @@
 
 enum { FORMER_ANY = UINT32_MAX };
 
-void owners_release(struct owners *o)
+void slot_hints_release(struct slot_hints *o)
 {
     free(o->now);
     free(o->former);
 }
 
-uint32_t owners_group(const struct shard *s, uint16_t slot)
+uint32_t slot_hints_group(const struct shard *s, uint16_t slot)
 {
     return s->owners.now ? s->owners.now[slot] : s->map->owner[slot];
 }
@@ -33,7 +33,7 @@ static bool is_settling(const struct shard *s)
     return settling;
 }
 
-static void note_former(struct owners *o, unsigned slot, uint32_t group,
+static void note_former(struct slot_hints *o, unsigned slot, uint32_t group,
                         bool settling)
 {
     if (!o->former)
@@ -63,10 +63,10 @@ static void begin_table(struct shard *s)
     memcpy(s->owners.now, s->map->owner, sizeof s->map->owner);
 }
 
-void owners_told(struct shard *s, uint16_t slot, uint32_t group)
+void slot_hints_told(struct shard *s, uint16_t slot, uint32_t group)
 {
-    struct owners *o = &s->owners;
-    uint32_t from = owners_group(s, slot);
+    struct slot_hints *o = &s->owners;
+    uint32_t from = slot_hints_group(s, slot);
     const struct map_move *m = NULL;
     bool settling;
 
@@ -102,7 +102,7 @@ static const struct map_move *ended(const struct shard *s,
     return m && !m->taken ? m : NULL;
 }
 
-void owners_moved(struct shard *s, const struct replica *r)
+void slot_hints_moved(struct shard *s, const struct replica *r)
 {
     const struct map_move *m = ended(s, r);
     uint16_t slot = 0;
@@ -111,7 +111,7 @@ void owners_moved(struct shard *s, const struct replica *r)
         return;
     while (!slot_set_has(&m->slots, slot))
         slot++;
-    owners_told(s, slot, m->to);
+    slot_hints_told(s, slot, m->to);
 }
 
 /* Hints are forgotten, but not what replicas here have applied: a map may be
@@ -130,7 +130,7 @@ static void begin_anew(struct shard *s)
     }
 }
 
-void owners_map(struct shard *s, const struct cluster_map *before)
+void slot_hints_map(struct shard *s, const struct cluster_map *before)
 {
     uint32_t *hints = s->owners.now;
     const uint32_t *had = hints ? hints : before->owner;
@@ -138,7 +138,7 @@ void owners_map(struct shard *s, const struct cluster_map *before)
 
     begin_anew(s);
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
-        if (had[i] == owners_group(s, (uint16_t)i))
+        if (had[i] == slot_hints_group(s, (uint16_t)i))
             continue;
         note_former(&s->owners, i, had[i], settling);
         any = true;
@@ -156,20 +156,21 @@ static bool has_out(struct shard *s, uint64_t conn, uint32_t group)
 
     return (s->owners.former_out && chains_node(&s->chains, conn, group)) ||
            (r && r->done_seq < r->moved_seq &&
-            sent_last(s, conn, r) > r->done_seq);
+            proposed_writes_last(s, conn, r) > r->done_seq);
 }
 
 /* What it goes on to write to a former group is of other slots: who waited for
  * that, too, would wait for as long as the connection is busy. */
-bool owners_overtakes(struct shard *s, const struct routed *q)
+bool slot_hints_overtakes(struct shard *s, const struct routed *q)
 {
-    const struct owners *o = &s->owners;
+    const struct slot_hints *o = &s->owners;
     uint32_t former = o->former && q->group ? o->former[q->slot] : 0;
     bool out = false;
 
     if (!former || former == q->group ||
         q->from.conn & (ORIGIN_PEER | ORIGIN_SELF) ||
-        sent_is_gone(s, q->from.conn)) /* whose place is another one's */
+        proposed_writes_is_gone(s, q->from.conn)) /* whose place is another
+                                                     one's */
         return false;
     if (former != FORMER_ANY)
         return has_out(s, q->from.conn, former);
@@ -183,16 +184,17 @@ bool owners_overtakes(struct shard *s, const struct routed *q)
     return out;
 }
 
-void owners_heard(struct shard *s, const struct forwarded *w, uint32_t group)
+void slot_hints_heard(struct shard *s, const struct forwarded *w,
+                      uint32_t group)
 {
     if (group && group != w->group && w->changes == s->owners.changes)
-        owners_told(s, w->slot, group);
+        slot_hints_told(s, w->slot, group);
 }
 
-void owners_answered(struct shard *s, const struct forwarded *w)
+void slot_hints_answered(struct shard *s, const struct forwarded *w)
 {
     s->owners.writes_out--;
     if (w->changes != s->owners.changes)
         s->owners.former_out--;
-    waiting_look(s);
+    wait_slot_look(s);
 }

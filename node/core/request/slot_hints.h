@@ -19,7 +19,7 @@ struct replica;
 struct routed;
 struct shard;
 
-struct owners {
+struct slot_hints {
     uint32_t *now;       /* by slot; NULL: as the map has it */
     uint32_t *former;    /* by slot: the group that had it before; 0: none;
                             UINT32_MAX: several, one after the other. NULL: no
@@ -29,26 +29,27 @@ struct owners {
     unsigned former_out; /* ... of them, since before the last change */
 };
 
-void owners_release(struct owners *o);
+void slot_hints_release(struct slot_hints *o);
 
-uint32_t owners_group(const struct shard *s, uint16_t slot);
+uint32_t slot_hints_group(const struct shard *s, uint16_t slot);
 
 /* `group` has this slot, as one says that had it; so it has whatever else moves
  * there with it. */
-void owners_told(struct shard *s, uint16_t slot, uint32_t group);
+void slot_hints_told(struct shard *s, uint16_t slot, uint32_t group);
 /* A replica here has applied that slots came for good, or went; or it begins,
  * and may have. */
-void owners_moved(struct shard *s, const struct replica *r);
+void slot_hints_moved(struct shard *s, const struct replica *r);
 /* s->map is a younger one than `before`. What others have told is forgotten. */
-void owners_map(struct shard *s, const struct cluster_map *before);
+void slot_hints_map(struct shard *s, const struct cluster_map *before);
 
 /* Has the connection something out to a group that had the slot before? It may
  * still be executed there, or come again. */
-bool owners_overtakes(struct shard *s, const struct routed *q);
+bool slot_hints_overtakes(struct shard *s, const struct routed *q);
 
 /* What was passed on was answered, with a hint who has its slot; 0: none. */
-void owners_heard(struct shard *s, const struct forwarded *w, uint32_t group);
+void slot_hints_heard(struct shard *s, const struct forwarded *w,
+                      uint32_t group);
 /* It was a write, or nobody waits for one any more. */
-void owners_answered(struct shard *s, const struct forwarded *w);
+void slot_hints_answered(struct shard *s, const struct forwarded *w);
 
 #endif

@@ -6,7 +6,7 @@
 #include "proto/op/await.h"
 
 /* Have slots come with this mark? Then `d` says from whom. */
-static bool has_taken(struct watch_event e, struct deeds *d)
+static bool has_taken(struct watch_event e, struct key_events *d)
 {
     struct watch_mark m;
 
@@ -18,16 +18,18 @@ static bool has_taken(struct watch_event e, struct deeds *d)
     return true;
 }
 
-static void append(struct buf *out, uint32_t keyspace, uint8_t deed,
+static void append(struct buf *out, uint32_t keyspace, uint8_t key_event,
                    struct slice key)
 {
-    if (deed != DEED_NONE)
-        deeds_append(out, &(struct deed_row){keyspace, (enum deed)deed, key});
+    if (key_event != KEY_EVENT_NONE)
+        key_events_append(out, &(struct key_event_row){
+                                   keyspace, (enum key_event)key_event, key});
 }
 
-uint64_t deeds_tell(const struct recent *h, uint64_t after, struct buf *out)
+uint64_t key_events_tell(const struct recent *h, uint64_t after,
+                         struct buf *out)
 {
-    struct deeds d = {.missing = after < h->begin && (after || !h->whole)};
+    struct key_events d = {.missing = after < h->begin && (after || !h->whole)};
     const size_t begun = out->size;
     uint64_t told = 0, through = h->through;
     struct recent_place at;
@@ -39,7 +41,7 @@ uint64_t deeds_tell(const struct recent *h, uint64_t after, struct buf *out)
         assert(!"the beginning is kept");
     buf_grow(out, DEEDS_HEADER_BYTES);
     while (recent_next(h, &at, &keyspace, &e) <= RECENT_LARGE) {
-        if (out->size - begun >= DEEDS_BYTES && e.version > told) {
+        if (out->size - begun >= KEY_EVENTS_BYTES && e.version > told) {
             through = told;
             break;
         }
@@ -48,13 +50,13 @@ uint64_t deeds_tell(const struct recent *h, uint64_t after, struct buf *out)
             break;
         }
         told = e.version;
-        if (out->size - begun >= DEEDS_BYTES_MAX) {
+        if (out->size - begun >= KEY_EVENTS_BYTES_MAX) {
             d.missing = true;
             continue;
         }
-        append(out, keyspace, e.deed, e.key);
+        append(out, keyspace, e.key_event, e.key);
         append(out, keyspace, e.then, e.key);
     }
-    deeds_header(out->data + begun, &d);
+    key_events_header(out->data + begun, &d);
     return through;
 }

@@ -6,7 +6,7 @@
 #include "node/core/shard_state.h"
 #include "proto/slot.h"
 
-uint32_t marks_slots_owned(const uint8_t *slots)
+uint32_t move_marks_slots_owned(const uint8_t *slots)
 {
     uint32_t left = 0;
 
@@ -15,7 +15,7 @@ uint32_t marks_slots_owned(const uint8_t *slots)
     return left;
 }
 
-struct change marks_change(const struct replica *r, uint64_t version,
+struct change move_marks_change(const struct replica *r, uint64_t version,
                            struct buf *value)
 {
     const struct machine_step *step = &r->apply.steps[r->apply.step];
@@ -24,7 +24,7 @@ struct change marks_change(const struct replica *r, uint64_t version,
         .last = step->moved_last,
         .first = step->moved_first,
         .other = move->other,
-        .left = marks_slots_owned(r->machine.slots),
+        .left = move_marks_slots_owned(r->machine.slots),
     };
 
     assert(move->phase == MOVE_GIVEN || move->phase == MOVE_TAKEN);
@@ -37,7 +37,7 @@ struct change marks_change(const struct replica *r, uint64_t version,
     };
 }
 
-enum mark_for marks_for(const struct watch *w, const struct watch_event *e)
+enum mark_for move_marks_for(const struct watch *w, const struct watch_event *e)
 {
     if (e->value.size != WATCH_MARK_BYTES + MOVE_SLOT_BYTES)
         return MARK_ENDS; /* there was no room for it */
@@ -47,7 +47,7 @@ enum mark_for marks_for(const struct watch *w, const struct watch_event *e)
     return w->follows ? MARK_TOLD : MARK_ENDS;
 }
 
-struct watch_event marks_view(const struct watch_event *e)
+struct watch_event move_marks_view(const struct watch_event *e)
 {
     return (struct watch_event){
         .kind = e->kind,
@@ -56,7 +56,7 @@ struct watch_event marks_view(const struct watch_event *e)
     };
 }
 
-enum status marks_refuse(const struct replica *r, uint32_t keyspace,
+enum status move_marks_refuse(const struct replica *r, uint32_t keyspace,
                          const struct watch_request *m)
 {
     bool known = m->kind == WATCH_KEY || keyspace_is_together(keyspace);
@@ -77,7 +77,7 @@ enum status marks_refuse(const struct replica *r, uint32_t keyspace,
                : STATUS_OK;
 }
 
-uint32_t marks_slot(uint32_t keyspace, const struct watch_request *m)
+uint32_t move_marks_slot(uint32_t keyspace, const struct watch_request *m)
 {
     if (m->flags & WATCH_FOLLOWS)
         return m->slot;

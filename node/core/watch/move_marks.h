@@ -9,7 +9,7 @@
 #include "node/core/watch/watches.h"
 
 /* Of the step that was just applied; it borrows from `value`. */
-struct change marks_change(const struct replica *r, uint64_t version,
+struct change move_marks_change(const struct replica *r, uint64_t version,
                            struct buf *value);
 
 enum mark_for {
@@ -17,22 +17,24 @@ enum mark_for {
     MARK_TOLD,
     MARK_ENDS,      /* the watch does not follow */
 };
-enum mark_for marks_for(const struct watch *w, const struct watch_event *e);
+enum mark_for move_marks_for(const struct watch *w,
+                             const struct watch_event *e);
 
 /* What a watch is told. */
-struct watch_event marks_view(const struct watch_event *e);
+struct watch_event move_marks_view(const struct watch_event *e);
 
 /* Would this watch hear nothing here, as its keys are in another group?
  * MOVED         it asks for the slot's owner, which is another group
  * WRONG_VERSION who asks does not know where the keyspace's keys live, or does
  *               not know of such keyspaces */
-MUST_CHECK enum status marks_refuse(const struct replica *r, uint32_t keyspace,
-                                    const struct watch_request *m);
+MUST_CHECK enum status move_marks_refuse(const struct replica *r,
+                                         uint32_t keyspace,
+                                         const struct watch_request *m);
 
 /* The slot of all keys of this watch, or WATCH_ANY_SLOT. */
-uint32_t marks_slot(uint32_t keyspace, const struct watch_request *m);
+uint32_t move_marks_slot(uint32_t keyspace, const struct watch_request *m);
 
 /* How many slots this table has. */
-uint32_t marks_slots_owned(const uint8_t *slots);
+uint32_t move_marks_slots_owned(const uint8_t *slots);
 
 #endif

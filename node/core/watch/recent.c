@@ -89,7 +89,7 @@ struct watch_event recent_event(const struct change *c, size_t bytes_max)
         .value = c->value,
         .previous = c->previous,
         .version = c->version,
-        .deed = c->deed,
+        .key_event = c->key_event,
         .then = c->then,
         .type = c->type,
     };
@@ -188,7 +188,7 @@ static void read_event(const uint8_t *at, struct watch_event *e)
 
     e->kind = (enum change_kind)at[0];
     e->flags = at[1];
-    e->deed = at[12];
+    e->key_event = at[12];
     e->then = at[13];
     e->type = at[14];
     e->version = get_u64(at + 16);

@@ -3,12 +3,13 @@
 
 #include "node/core/watch/move_marks.h"
 
-struct watch_event view_of(const struct watch *w, const struct watch_event *e)
+struct watch_event watch_filter_of(const struct watch *w,
+                                   const struct watch_event *e)
 {
     struct watch_event out = *e;
 
     if (watch_is_mark(e->kind))
-        return marks_view(e);
+        return move_marks_view(e);
     if (!w->previous) {
         out.flags = 0;
         out.previous = slice_of(NULL, 0);
@@ -20,30 +21,32 @@ struct watch_event view_of(const struct watch *w, const struct watch_event *e)
     return out;
 }
 
-bool view_is_unlisted(const struct watch *w, const struct watch_event *e)
+bool watch_filter_is_unlisted(const struct watch *w,
+                              const struct watch_event *e)
 {
     return w->previous && !e->flags && e->kind != CHANGE_DEED;
 }
 
-bool view_concerns(const struct watch *w, uint32_t keyspace,
+bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
                    const struct watch_event *e)
 {
-    if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->deeds))
+    if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->key_events))
         return false;
     return watch_is_mark(e->kind)
-               ? marks_for(w, e) != MARK_OF_OTHERS
+               ? move_marks_for(w, e) != MARK_OF_OTHERS
                : watch_range_has(&w->range, keyspace, e->key);
 }
 
-const char *view_untold(const struct watch *w, enum recent_read kind,
+const char *watch_filter_untold(const struct watch *w, enum recent_read kind,
                         const struct watch_event *e)
 {
     if (watch_is_mark(e->kind))
-        return marks_for(w, e) == MARK_ENDS
+        return move_marks_for(w, e) == MARK_ENDS
                    ? "slots have moved, which this library does not follow"
                    : NULL;
     if (kind == RECENT_LARGE)
         return "a value was too large for the history";
-    return view_is_unlisted(w, e) ? "what was before was not kept so far back"
-                                  : NULL;
+    return watch_filter_is_unlisted(w, e)
+               ? "what was before was not kept so far back"
+               : NULL;
 }

@@ -226,7 +226,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     if (st == STATUS_OK && is_gone(s, r, keyspace))
         st = replies_no_keyspace(s, from.conn, keyspace);
     if (st == STATUS_OK)
-        st = marks_refuse(r, keyspace, &m);
+        st = move_marks_refuse(r, keyspace, &m);
     if (st == STATUS_WRONG_VERSION) {
         refuse_elsewhere(s, from, fx);
         return;
@@ -247,9 +247,9 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->from = from;
     w->progress_ms = m.progress_ms;
     w->previous = m.flags & WATCH_PREVIOUS;
-    w->deeds = m.flags & WATCH_DEEDS;
+    w->key_events = m.flags & WATCH_DEEDS;
     w->follows = m.flags & WATCH_FOLLOWS;
-    w->key_slot = marks_slot(keyspace, &m);
+    w->key_slot = move_marks_slot(keyspace, &m);
     w->of_owner =
         w->follows && m.flags & WATCH_OWNER && m.slot != WATCH_ANY_SLOT;
     w->owned = d->owned;
@@ -328,10 +328,10 @@ static void on_match(void *arg, struct watch_range *range)
     struct watch_event e;
 
     if (w->state != WATCH_LIVE || m->event.version <= w->after ||
-        (m->event.kind == CHANGE_DEED && !w->deeds))
+        (m->event.kind == CHANGE_DEED && !w->key_events))
         return;
-    e = view_of(w, &m->event);
-    if (view_is_unlisted(w, &e) || !has_room(m->shard, w, &e) ||
+    e = watch_filter_of(w, &m->event);
+    if (watch_filter_is_unlisted(w, &e) || !has_room(m->shard, w, &e) ||
         (w->out.size &&
          w->out.size + watch_event_bytes(&e) > WATCH_LIVE_BYTES_MAX) ||
         (w->in_flight && m->shard->watches->bytes > WATCH_SHARD_BYTES)) {
@@ -397,7 +397,7 @@ void watches_changed(struct shard *s, struct replica *r,
 void watches_reset(struct replica *r)
 {
     recent_reset(&r->watched->recent, machine_version(&r->machine, r->applied));
-    r->watched->recent.whole = !marks_slots_owned(r->slots);
+    r->watched->recent.whole = !move_marks_slots_owned(r->slots);
     r->watched->listed_until = r->machine.remember_until;
     r->watched->owned = watch_owned(r->slots);
 }
@@ -415,7 +415,7 @@ void watches_moved(struct shard *s, struct replica *r, struct effects *fx)
         watches_reset(r);
         return;
     }
-    c = marks_change(r, d->recent.through, &value);
+    c = move_marks_change(r, d->recent.through, &value);
     place = recent_add(&d->recent, &c, recent_bytes_max(s));
     for (struct watch *w = d->first, *next; w; w = next) {
         next = w->next;
@@ -457,14 +457,14 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
             break;
         }
         *left -= MIN_OF(*left, watch_event_bytes(&e));
-        if (!view_concerns(w, keyspace, &e))
+        if (!watch_filter_concerns(w, keyspace, &e))
             continue;
-        w->untold = view_untold(w, kind, &e);
+        w->untold = watch_filter_untold(w, kind, &e);
         if (w->untold) {
             w->at = before;
             return w->out_events != 0; /* what comes before it is told */
         }
-        told = view_of(w, &e);
+        told = watch_filter_of(w, &e);
         w->lacks_room = !has_room(s, w, &told);
         s->watches->lack_room |= w->lacks_room;
         if (w->lacks_room ||

@@ -62,7 +62,7 @@ struct watch {
     struct origin from;
     enum watch_state state;
     bool previous;            /* wants to know what was before */
-    bool deeds;               /* ... and what changes no value */
+    bool key_events;               /* ... and what changes no value */
     bool follows;             /* is told of slots that move */
     bool of_owner;            /* begins only where its slot is */
     uint32_t key_slot;        /* of all its keys, or WATCH_ANY_SLOT */

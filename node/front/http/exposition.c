@@ -91,16 +91,17 @@ void expose_us(struct exposition *x, const char *const *labels, uint64_t us)
 }
 
 void expose_durations(struct exposition *x, const char *const *labels,
-                      const struct durations *d)
+                      const struct latency_buckets *d)
 {
     char text[NUMBER_SIZE], end[NUMBER_SIZE];
     uint64_t count = 0;
 
-    for (unsigned i = 0; i <= DURATIONS_ENDS; i++) {
+    for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++) {
         count += d->buckets[i];
         put_line(x, "_bucket", labels,
-                 i < DURATIONS_ENDS ? number(durations_end_ns(i), 9, end)
-                                    : "+Inf",
+                 i < LATENCY_BUCKETS_ENDS
+                     ? number(latency_buckets_end_ns(i), 9, end)
+                     : "+Inf",
                  number(count, 0, text));
     }
     put_line(x, "_sum", labels, NULL, number(d->sum_us, 6, text));

@@ -29,6 +29,6 @@ void expose(struct exposition *x, const char *const *labels, uint64_t value);
 void expose_us(struct exposition *x, const char *const *labels, uint64_t us);
 /* Those of a histogram. */
 void expose_durations(struct exposition *x, const char *const *labels,
-                      const struct durations *d);
+                      const struct latency_buckets *d);
 
 #endif

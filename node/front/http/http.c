@@ -281,7 +281,7 @@ static void on_decided(struct pass *p, enum status st, const char *why)
     if (c->state == GONE)
         return;
     if (st == STATUS_OK)
-        st = guard_allows(p, RIGHT_OPERATE, "METRICS", &why);
+        st = authorize_allows(p, RIGHT_OPERATE, "METRICS", &why);
     if (st == STATUS_OK)
         wait_for_vitals(c);
     else if (st == STATUS_UNAUTHENTICATED)
@@ -332,13 +332,13 @@ static void log_in(struct visitor *c, const struct http_request *r)
 static void take(struct visitor *c, const struct http_request *r)
 {
     const struct loop *l = c->door->l;
-    bool by_login = guard_has_users(l->guard) &&
+    bool by_login = authorize_has_users(l->guard) &&
                     access_denies_metrics(&l->node->o, c->peer);
     struct http_response refusal;
 
     c->head_only = r->method == HTTP_HEAD;
     c->last = r->last;
-    c->page = pages_find(&l->node->o, by_login ? NULL : c->peer, r, &refusal);
+    c->page = routes_find(&l->node->o, by_login ? NULL : c->peer, r, &refusal);
     if (c->page == PAGE_NONE) {
         respond_line(c, refusal);
     } else if (c->page == PAGE_LIVE) {
@@ -494,7 +494,7 @@ static bool start_listening(struct loop *l, char *error)
         .address = n->o.http_listen,
         .conns_max = n->files.http,
         .share = LISTENER_ALONE,
-        .tls = security_accepting(l, TLS_PORT_HTTP),
+        .tls = certificates_accepting(l, TLS_PORT_HTTP),
         .refusal = slice_str("HTTP/1.1 503 Service Unavailable\r\n"
                              "Connection: close\r\nContent-Length: 21\r\n\r\n"
                              "too many connections\n"),

@@ -121,7 +121,7 @@ SOURCE(handshakes)
 
 SOURCE(certificate_expiry)
 {
-    const struct security_state *t = &s->v->security;
+    const struct certificates_state *t = &s->v->security;
 
     if (!t->tls)
         return;

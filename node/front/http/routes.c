@@ -36,7 +36,7 @@ static enum page find_metrics(const struct node_options *o, const char *peer,
                                 : refuse(refusal, 400, "groups is 0 or 1");
 }
 
-enum page pages_find(const struct node_options *o, const char *peer,
+enum page routes_find(const struct node_options *o, const char *peer,
                      const struct http_request *r,
                      struct http_response *refusal)
 {

@@ -16,7 +16,7 @@ enum page {
 
 /* Of PAGE_NONE `refusal` has code, fields and body, which are static. `peer`:
  * as conn_peer() gives it; NULL: the caller has him log in for metrics. */
-enum page pages_find(const struct node_options *o, const char *peer,
+enum page routes_find(const struct node_options *o, const char *peer,
                      const struct http_request *r,
                      struct http_response *refusal);
 

@@ -64,7 +64,7 @@ static void propose(struct loop *l, const struct join_post *x)
     q.operation.key = slice_str("-"); /* means nothing */
     q.operation.value = buf_slice(&bytes);
     q.deadline = instant_add(now, MS(PROPOSE_MS));
-    guard_own(l, &q, now);
+    authorize_own(l, &q, now);
     buf_release(&bytes);
 }
 
@@ -108,7 +108,7 @@ static void on_met(struct node *n, void *arg, enum status st, const char *why)
 static void run_meet(struct loop *main, struct post *p)
 {
     struct join_post *x = CONTAINER_OF(p, struct join_post, post);
-    enum status st = meet_begin(main->node, &x->q.row, on_met, x);
+    enum status st = join_probe_begin(main->node, &x->q.row, on_met, x);
 
     if (st != STATUS_OK)
         on_met(main->node, x, st,
@@ -131,7 +131,7 @@ void join_asked(struct client *c, uint64_t id, struct slice payload)
     enum status st = join_request_decode(payload, &q);
 
     if (st == STATUS_OK)
-        st = guard_allows_join(&c->pass, &q.ticket, &denied);
+        st = authorize_allows_join(&c->pass, &q.ticket, &denied);
     if (st != STATUS_OK) {
         refuse(l, conn, id, st, denied);
         return;

@@ -34,7 +34,7 @@ static void *make(struct loop *l)
     struct native *d = xcalloc(1, sizeof *d);
 
     d->l = l;
-    l->guard = guard_new(l); /* for all doors: this one is made first */
+    l->guard = authorize_new(l); /* for all doors: this one is made first */
     d->watch_door = watch_door_new();
     TAILQ_INIT(&d->holding);
     TAILQ_INIT(&d->guests);
@@ -114,7 +114,7 @@ static void on_data(struct client *c, const struct frame_header *h,
     if (st == STATUS_OK) {
         q->deadline = instant_add(now, MS(MIN_OF(ms, DEADLINE_MAX_MS)));
         q->memory = conn_memory(c->conn, q->operation.value);
-        st = guard_request(&c->pass, q, now, &why);
+        st = authorize_request(&c->pass, q, now, &why);
     }
     if (st != STATUS_OK) {
         refuse(c, q, st, why);
@@ -169,10 +169,10 @@ static enum status may_ask_node(struct client *c, uint16_t type,
     if (type == MESSAGE_AUTH || type == MESSAGE_JOIN)
         return STATUS_OK;
     if (type == MESSAGE_MAP)
-        return guard_allows(&c->pass, 0, name, why);
+        return authorize_allows(&c->pass, 0, name, why);
     if (type == MESSAGE_STATUS)
-        return guard_allows(&c->pass, RIGHT_OPERATE, name, why);
-    st = guard_allows(&c->pass, RIGHT_ADMIN, name, why);
+        return authorize_allows(&c->pass, RIGHT_OPERATE, name, why);
+    st = authorize_allows(&c->pass, RIGHT_ADMIN, name, why);
     if (st == STATUS_OK && (type == MESSAGE_INIT || type == MESSAGE_INVITE))
         audit_told(pass_name(&c->pass), c->pass.from, name);
     return st;
@@ -357,7 +357,7 @@ static bool start_listening(struct loop *l, char *error)
         .share = n->n_loops == 1 ? LISTENER_ALONE
                  : l->index      ? LISTENER_NEXT
                                  : LISTENER_FIRST,
-        .tls = security_accepting(l, TLS_PORT_NATIVE),
+        .tls = certificates_accepting(l, TLS_PORT_NATIVE),
     };
 
     native_name_limit(native_of(l));
@@ -526,12 +526,12 @@ static void reply(struct loop *l, const struct effect *e)
     if (e->reply.op == OP_EVAL) {
         c = native_client(native_of(l), e->reply.to.conn);
         if (c)
-            guard_evaluated(&c->pass, &e->reply.reply.operation);
+            authorize_evaluated(&c->pass, &e->reply.reply.operation);
     } else if (operation_is(e->reply.op, KIND_META) &&
                operation_is_write(e->reply.op)) {
         c = native_client(native_of(l), e->reply.to.conn);
         if (c)
-            guard_changed(&c->pass, e);
+            authorize_changed(&c->pass, e);
     }
     native_reply(l, e);
 }
@@ -540,7 +540,7 @@ static void tick(struct loop *l)
 {
     struct native *d = native_of(l);
 
-    guard_tick(l);
+    authorize_tick(l);
     if (l->ticks % ROOM_LOOK_TICKS)
         return;
     native_tell_turned_away(d);
@@ -602,7 +602,7 @@ const struct door native_door = {
     .make = make,
     .listen = start_listening,
     .files_changed = files_changed,
-    .rights_changed = guard_rights_changed,
+    .rights_changed = authorize_rights_changed,
     .reply = reply,
     .hold_read = native_hold_read,
     .reading = native_reading,

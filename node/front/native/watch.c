@@ -79,7 +79,7 @@ enum status watch_ask(struct client *c, struct origin from, instant deadline,
         return st;
     q.keyspace = m.keyspace;
     q.operation.value = m.body;
-    return guard_watch(&c->pass, &q, loop_of(l->node, w.group), why);
+    return authorize_watch(&c->pass, &q, loop_of(l->node, w.group), why);
 }
 
 void watch_cancel(struct loop *l, struct origin from, bool whole)

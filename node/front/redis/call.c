@@ -7,7 +7,7 @@
 #include "node/machine/calls/scratch_host.h"
 #include "proto/call/exec.h"
 
-static_assert((int)WORDS_DATABASES == REDIS_DATABASES, "COPY knows them");
+static_assert((int)ARGS_DATABASES == REDIS_DATABASES, "COPY knows them");
 
 enum {
     ROOM_KEPT = 64 << 10,
@@ -106,7 +106,7 @@ bool redis_call_operation_of(struct redis_client *c,
     if (what->call->number != CALL_COPY)
         return keys;
     w = redis_call_words(what->call, a, &d->words);
-    if (!words_copy(&w, &replace, &database) && database == c->database) {
+    if (!args_copy(&w, &replace, &database) && database == c->database) {
         const struct slice plain[] = {w.words[0], w.words[1], w.words[2],
                                       slice_str("REPLACE")};
         buf_clear(&d->value);
@@ -143,20 +143,21 @@ static enum status read_nothing(void *arg, struct slice key, uint32_t want,
     return STATUS_NOT_FOUND;
 }
 
-static enum status run_on(struct draft *nothing, const struct operation *o,
-                          struct buf *answer)
+static enum status run_on(struct scratch_host *nothing,
+                          const struct operation *o, struct buf *answer)
 {
     struct buf room = {0};
     struct call_words w;
     enum status st = call_decode(o, &room, &w);
 
     if (st == STATUS_OK)
-        st = draft_run(nothing, &w, call_chance_of(o), node_wall_ms(), answer);
+        st = scratch_host_run(nothing, &w, call_chance_of(o), node_wall_ms(),
+                              answer);
     buf_release(&room);
     return st == STATUS_NOT_MET ? STATUS_OK : st;
 }
 
-static enum status run_all_on(struct draft *nothing, struct slice value,
+static enum status run_all_on(struct scratch_host *nothing, struct slice value,
                               struct buf *answer)
 {
     struct operation call;
@@ -175,13 +176,14 @@ static enum status run_all_on(struct draft *nothing, struct slice value,
 
 enum status redis_call_on_nothing(const struct operation *o, struct buf *answer)
 {
-    struct draft *nothing = draft_new(&(struct draft_setup){
-        .read = read_nothing, .seed = node_now_us().us,
-        .bytes_max = NOTHING_BYTES});
+    struct scratch_host *nothing = scratch_host_new(
+        &(struct scratch_host_setup){.read = read_nothing,
+                                     .seed = node_now_us().us,
+                                     .bytes_max = NOTHING_BYTES});
     enum status st = o->op == OP_EXEC ? run_all_on(nothing, o->value, answer)
                                       : run_on(nothing, o, answer);
 
-    draft_free(nothing);
+    scratch_host_free(nothing);
     return st;
 }
 

@@ -369,7 +369,7 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     };
 
     if (refused.status == STATUS_OK && !c->pass.who) /* it makes no database */
-        refused.status = guard_allows(&c->pass, 0, cmd->what->name, &why);
+        refused.status = authorize_allows(&c->pass, 0, cmd->what->name, &why);
     if (refused.status == STATUS_OK && write)
         refused.status = may_write(cmd, o);
     if (refused.status != STATUS_OK) {
@@ -389,9 +389,9 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         q.operation.argument |= EVAL_FIRST;
     /* A void changes nothing, and a script's key need not be its sender's. */
     if (write && redis_write_place(cmd, part)->voided)
-        guard_own(l, &q, now);
+        authorize_own(l, &q, now);
     else
-        refused.status = guard_request(&c->pass, &q, now, &why);
+        refused.status = authorize_request(&c->pass, &q, now, &why);
     if (refused.status != STATUS_OK)
         redis_result(cmd, part, &refused);
 }

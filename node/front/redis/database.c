@@ -116,7 +116,7 @@ static void ask(struct redis_client *c, unsigned database)
     if (!b->audited_at.ms ||
         instant_since(now, b->audited_at).ms >= AUDIT_EVERY_MS)
         audit_question(b, database);
-    guard_own(d->l, &q, now); /* may answer at once */
+    authorize_own(d->l, &q, now); /* may answer at once */
     buf_release(&value);
 }
 
@@ -146,7 +146,7 @@ enum status redis_database_for(struct redis_cmd *cmd, const struct operation *o)
     lack = o->op == OP_EVAL
                ? rights_lack_for_first_script(c->pass.who)
                : rights_lack_for(c->pass.who, RIGHTS_NO_KEYSPACE, o);
-    return lack ? guard_deny(&c->pass, lack, cmd->what->name, &why)
+    return lack ? authorize_deny(&c->pass, lack, cmd->what->name, &why)
                 : redis_database_ready(c, cmd->database);
 }
 

@@ -30,7 +30,7 @@ static void let_go(const struct redis_cmd *cmd)
 
     pieces_ask(&q.operation, 0);
     redis_hurry(c->door);
-    guard_own(c->door->l, &q, now);
+    authorize_own(c->door->l, &q, now);
 }
 
 static void release(struct redis_cmd *cmd)

@@ -534,7 +534,7 @@ static void *make(struct loop *l)
     channels_init(&d->channels, d->seed);
     redis_deliveries_init(&d->deliveries);
     d->publishing = redis_publishing_new();
-    d->everywhere = redis_everywhere_new(rng_next(&d->rng));
+    d->everywhere = redis_broadcast_new(rng_next(&d->rng));
     d->notifier = redis_notifier_new(rng_next(&d->rng));
     uv_timer_init(l->uv, &d->retry);
     d->retry.data = d;
@@ -564,7 +564,7 @@ static bool start_listening(struct loop *l, char *error)
         .share = n->n_loops == 1 ? LISTENER_ALONE
                  : l->index      ? LISTENER_NEXT
                                  : LISTENER_FIRST,
-        .tls = security_accepting(l, TLS_PORT_REDIS),
+        .tls = certificates_accepting(l, TLS_PORT_REDIS),
         .refusal = slice_str("-ERR max number of clients reached\r\n"),
     };
 
@@ -608,7 +608,7 @@ static void tick(struct loop *l)
     redis_block_tick(d);
     redis_notify_tick(d);
     redis_notify_set_tick(d);
-    redis_everywhere_tick(d);
+    redis_broadcast_tick(d);
 }
 
 static void stop(struct loop *l)

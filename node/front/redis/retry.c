@@ -454,7 +454,7 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
     struct operation_reply failed = {.status = why};
 
     if (cmd->op.op == OP_EVAL)
-        guard_evaluated(&cmd->client->pass, r);
+        authorize_evaluated(&cmd->client->pass, r);
     if (cmd->op.op == OP_EVAL && redis_eval_goes_on(cmd, r))
         return;
     if (w && w->voided && is_decided(r)) {

@@ -70,7 +70,7 @@ static bool ask(struct redis_client *c, unsigned database, struct given_up *e)
     q.deadline = instant_add(now, MS(VOID_MS));
     identity_session(e->by, &id, now, MS(VOID_MS), &q.session);
     left = d->given_ups[database].count;
-    guard_own(d->l, &q, now); /* it changes nothing */
+    authorize_own(d->l, &q, now); /* it changes nothing */
     return d->voids[at].of || d->given_ups[database].count < left;
 }
 

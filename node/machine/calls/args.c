@@ -11,7 +11,7 @@ static bool is(const struct call_words *w, uint32_t i, const char *word)
 }
 
 static const char *wrong_time(const struct call_words *w,
-                              struct words_error *room)
+                              struct args_error *room)
 {
     snprintf(room->text, sizeof room->text,
              "ERR invalid expire time in '%s' command", w->kind->name);
@@ -53,14 +53,14 @@ static bool take_unit(const struct call_words *w, uint32_t i,
 }
 
 static const char *take_time(const struct call_words *w, struct time_given t,
-                             struct operation *o, struct words_error *room)
+                             struct operation *o, struct args_error *room)
 {
     int64_t ms = in_seconds(t.unit) ? 1000 : 1, v;
 
     if (t.unit == UNIT_NONE)
         return NULL;
     if (!call_word_integer(w->words[t.place], &v)) {
-        snprintf(room->text, sizeof room->text, WORDS_NOT_AN_INTEGER);
+        snprintf(room->text, sizeof room->text, ARGS_NOT_AN_INTEGER);
         return room->text;
     }
     if (v <= 0 || v > (int64_t)OPERATION_EXPIRE_MAX / ms)
@@ -90,8 +90,8 @@ static bool set_options(const struct call_words *w, uint32_t *flags,
     return true;
 }
 
-const char *words_set(const struct call_words *w, struct operation *o,
-                      struct words_error *room)
+const char *args_set(const struct call_words *w, struct operation *o,
+                      struct args_error *room)
 {
     struct time_given t = {UNIT_NONE, 0};
     unsigned call = w->kind->number;
@@ -105,13 +105,13 @@ const char *words_set(const struct call_words *w, struct operation *o,
         o->flags = call == CALL_SETNX ? OPERATION_IF_ABSENT
                                       : OPERATION_PREVIOUS;
     } else if (!set_options(w, &o->flags, &t)) {
-        return WORDS_SYNTAX;
+        return ARGS_SYNTAX;
     }
     return take_time(w, t, o, room);
 }
 
-const char *words_getex(const struct call_words *w, struct operation *o,
-                        struct words_error *room)
+const char *args_getex(const struct call_words *w, struct operation *o,
+                        struct args_error *room)
 {
     struct time_given t = {UNIT_NONE, 0};
 
@@ -124,7 +124,7 @@ const char *words_getex(const struct call_words *w, struct operation *o,
         else if (!(o->flags & OPERATION_PERSIST) && take_unit(w, i, &t))
             i++;
         else
-            return WORDS_SYNTAX;
+            return ARGS_SYNTAX;
     }
     return take_time(w, t, o, room);
 }
@@ -132,7 +132,7 @@ const char *words_getex(const struct call_words *w, struct operation *o,
 /* ---- EXPIRE ---- */
 
 static const char *expire_options(const struct call_words *w, uint32_t *flags,
-                                  struct words_error *room)
+                                  struct args_error *room)
 {
     for (uint32_t i = 3; i < w->n; i++) {
         uint32_t flag = is(w, i, "NX")   ? OPERATION_EXPIRE_NX
@@ -157,8 +157,8 @@ static const char *expire_options(const struct call_words *w, uint32_t *flags,
                : NULL;
 }
 
-const char *words_expire(const struct call_words *w, struct operation *o,
-                         struct words_error *room)
+const char *args_expire(const struct call_words *w, struct operation *o,
+                         struct args_error *room)
 {
     unsigned call = w->kind->number;
     enum unit unit = call == CALL_EXPIRE     ? UNIT_EX
@@ -177,7 +177,7 @@ const char *words_expire(const struct call_words *w, struct operation *o,
     if (error)
         return error;
     if (!call_word_integer(w->words[2], &v))
-        return WORDS_NOT_AN_INTEGER;
+        return ARGS_NOT_AN_INTEGER;
     if (v > (int64_t)OPERATION_EXPIRE_MAX / ms || v < INT64_MIN / ms)
         return wrong_time(w, room);
     /* Else long ago, whatever the clock says. */
@@ -186,7 +186,7 @@ const char *words_expire(const struct call_words *w, struct operation *o,
     return NULL;
 }
 
-int64_t words_time_left(const struct call_kind *kind, uint64_t deadline,
+int64_t args_time_left(const struct call_kind *kind, uint64_t deadline,
                         uint64_t clock_ms)
 {
     unsigned call = kind->number;
@@ -202,13 +202,13 @@ int64_t words_time_left(const struct call_kind *kind, uint64_t deadline,
 
 /* ---- the others ---- */
 
-const char *words_increment(const struct call_words *w, int64_t *by)
+const char *args_increment(const struct call_words *w, int64_t *by)
 {
     unsigned call = w->kind->number;
 
     *by = 1;
     if (w->n > 2 && !call_word_integer(w->words[2], by))
-        return WORDS_NOT_AN_INTEGER;
+        return ARGS_NOT_AN_INTEGER;
     if (call == CALL_INCR || call == CALL_INCRBY)
         return NULL;
     if (*by == INT64_MIN)
@@ -217,7 +217,7 @@ const char *words_increment(const struct call_words *w, int64_t *by)
     return NULL;
 }
 
-const char *words_copy(const struct call_words *w, bool *replace,
+const char *args_copy(const struct call_words *w, bool *replace,
                        int64_t *database)
 {
     *replace = false;
@@ -227,23 +227,23 @@ const char *words_copy(const struct call_words *w, bool *replace,
             continue;
         }
         if (!is(w, i, "DB") || i + 1 == w->n)
-            return WORDS_SYNTAX;
+            return ARGS_SYNTAX;
         if (!call_word_integer(w->words[++i], database))
-            return WORDS_NOT_AN_INTEGER;
-        if (*database < 0 || *database >= WORDS_DATABASES)
+            return ARGS_NOT_AN_INTEGER;
+        if (*database < 0 || *database >= ARGS_DATABASES)
             return "ERR DB index is out of range";
     }
     return NULL;
 }
 
-const char *words_offset(const struct call_words *w, int64_t *at)
+const char *args_offset(const struct call_words *w, int64_t *at)
 {
     if (!call_word_integer(w->words[2], at))
-        return WORDS_NOT_AN_INTEGER;
+        return ARGS_NOT_AN_INTEGER;
     return *at < 0 ? "ERR offset is out of range" : NULL;
 }
 
-const char *words_bit(const struct call_words *w, int64_t *at, bool *bit)
+const char *args_bit(const struct call_words *w, int64_t *at, bool *bit)
 {
     int64_t v = 0;
 
@@ -257,12 +257,12 @@ const char *words_bit(const struct call_words *w, int64_t *at, bool *bit)
     return NULL;
 }
 
-bool words_bit_of(struct slice value, int64_t at)
+bool args_bit_of(struct slice value, int64_t at)
 {
     return (size_t)(at / 8) < value.size && value.data[at / 8] << at % 8 & 0x80;
 }
 
-const char *words_type(unsigned type)
+const char *args_type(unsigned type)
 {
     static const char *const names[] = {
         [LAYOUT_TYPE_BYTES] = "string", [LAYOUT_TYPE_HASH] = "hash",
@@ -275,29 +275,29 @@ const char *words_type(unsigned type)
 /* ---- ranges ---- */
 
 /* Nothing, whatever else is said: Redis looks no further then. */
-static bool is_crossed(const struct words_range *range)
+static bool is_crossed(const struct args_range *range)
 {
     return range->from < 0 && range->to < 0 && range->from > range->to;
 }
 
-const char *words_range(const struct call_words *w, struct words_range *out)
+const char *args_range(const struct call_words *w, struct args_range *out)
 {
-    *out = (struct words_range){.to = -1};
+    *out = (struct args_range){.to = -1};
     if (w->n == 2)
         return NULL;
     if (w->n != 4 && w->n != 5)
-        return WORDS_SYNTAX;
+        return ARGS_SYNTAX;
     if (!call_word_integer(w->words[2], &out->from) ||
         !call_word_integer(w->words[3], &out->to))
-        return WORDS_NOT_AN_INTEGER;
+        return ARGS_NOT_AN_INTEGER;
     if (w->n == 4 || is_crossed(out))
         return NULL;
     out->bits = is(w, 4, "BIT");
-    return out->bits || is(w, 4, "BYTE") ? NULL : WORDS_SYNTAX;
+    return out->bits || is(w, 4, "BYTE") ? NULL : ARGS_SYNTAX;
 }
 
 /* Within `all` bytes or bits. False: none of them. */
-static bool clip(const struct words_range *range, int64_t all, int64_t *from,
+static bool clip(const struct args_range *range, int64_t all, int64_t *from,
                  int64_t *to)
 {
     *from = range->from < 0 ? MAX_OF(range->from + all, 0) : range->from;
@@ -306,7 +306,7 @@ static bool clip(const struct words_range *range, int64_t all, int64_t *from,
     return *from <= *to && !is_crossed(range);
 }
 
-struct slice words_range_of(const struct words_range *range, struct slice value,
+struct slice args_range_of(const struct args_range *range, struct slice value,
                             size_t size)
 {
     int64_t from, to;
@@ -331,12 +331,12 @@ static int64_t count(struct slice s)
     return n;
 }
 
-int64_t words_bits_in(const struct words_range *range, struct slice value)
+int64_t args_bits_in(const struct args_range *range, struct slice value)
 {
     int64_t from, to, first, last;
 
     if (!range->bits)
-        return count(words_range_of(range, value, value.size));
+        return count(args_range_of(range, value, value.size));
     if (!clip(range, (int64_t)value.size * 8, &from, &to))
         return 0;
     first = from / 8;

@@ -237,8 +237,8 @@ void call_rename(struct call *c, struct slice from, struct slice to)
         call_stop(c, c->host->rename(c, from, to));
 }
 
-void call_deed(struct call *c, struct slice key, enum deed deed)
+void call_key_event(struct call *c, struct slice key, enum key_event key_event)
 {
-    if (c->host->deed && !call_over(c))
-        c->host->deed(c, key, deed);
+    if (c->host->key_event && !call_over(c))
+        c->host->key_event(c, key, key_event);
 }

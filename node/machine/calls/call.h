@@ -76,7 +76,8 @@ struct call_host {
     enum status (*page_remove)(struct call *c, uint64_t tree, uint32_t page);
 
     /* This was done to the key, whose record is written already. May be NULL.*/
-    void (*deed)(struct call *c, struct slice key, enum deed deed);
+    void (*key_event)(struct call *c, struct slice key,
+                      enum key_event key_event);
     /* As page_write of a page that keeps its size and all its bytes, but for
      * the four at `offset`. May be NULL. */
     enum status (*page_patch)(struct call *c, uint64_t tree, uint32_t page,
@@ -178,6 +179,6 @@ void call_write(struct call *c, struct slice key, const struct held *h);
 void call_remove(struct call *c, struct slice key);
 void call_expire(struct call *c, struct slice key, uint64_t deadline);
 void call_rename(struct call *c, struct slice from, struct slice to);
-void call_deed(struct call *c, struct slice key, enum deed deed);
+void call_key_event(struct call *c, struct slice key, enum key_event key_event);
 
 #endif

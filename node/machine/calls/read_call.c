@@ -15,10 +15,10 @@ enum {
 };
 
 struct looking {
-    const struct look *l;
+    const struct read_call *l;
     const struct call_words *w;
-    draft_read *read;
-    draft_share *share;
+    scratch_host_read *read;
+    scratch_host_share *share;
     void *arg;
     uint64_t deadline; /* of the last key */
     enum status owned;
@@ -26,7 +26,7 @@ struct looking {
 
 void looker_release(struct looker *k)
 {
-    draft_free(k->draft);
+    scratch_host_free(k->draft);
     buf_release(&k->words);
     buf_release(&k->answer);
     k->draft = NULL;
@@ -35,7 +35,7 @@ void looker_release(struct looker *k)
 void looker_rest(struct looker *k)
 {
     if (k->answer.cap > KEEP_BYTES || k->words.cap > KEEP_BYTES ||
-        (k->draft && draft_bytes(k->draft) > KEEP_BYTES))
+        (k->draft && scratch_host_bytes(k->draft) > KEEP_BYTES))
         looker_release(k);
 }
 
@@ -46,7 +46,7 @@ static bool has(const uint8_t *slots, uint16_t slot)
 
 static enum status owns(void *arg, struct slice key)
 {
-    const struct look *l = ((struct looking *)arg)->l;
+    const struct read_call *l = ((struct looking *)arg)->l;
     uint16_t slot;
 
     if (slice_equal(key, l->operation.key))
@@ -96,8 +96,8 @@ static enum status run(struct looker *k, const struct looking *x,
     enum status st;
 
     buf_clear(&k->answer);
-    st = draft_run(k->draft, x->w, call_chance_of(&x->l->operation), clock_ms,
-                   &k->answer);
+    st = scratch_host_run(k->draft, x->w, call_chance_of(&x->l->operation),
+                          clock_ms, &k->answer);
     if (piece && st == STATUS_OK)
         piece_trim(piece, &k->answer);
     else if (piece)
@@ -105,15 +105,16 @@ static enum status run(struct looker *k, const struct looking *x,
     return st == STATUS_NOT_MET ? STATUS_OK : st;
 }
 
-enum status look_run(struct looker *k, const struct look *l,
-                     enum look_where where, draft_read *read, void *arg)
+enum status read_call_run(struct looker *k, const struct read_call *l,
+                          enum read_call_where where, scratch_host_read *read,
+                          void *arg)
 {
     const struct operation *o = &l->operation;
-    bool loop = where == LOOK_ON_LOOP;
+    bool loop = where == READ_CALL_ON_LOOP;
     struct call_words w;
     struct looking x = {.l = l, .w = &w, .read = read, .share = k->share,
                         .arg = arg};
-    const struct draft_setup setup = {
+    const struct scratch_host_setup setup = {
         .read = read_record, .share = share_page, .owns = owns, .seen = seen,
         .arg = &x, .keyspace = l->keyspace, .seed = k->seed, .piece = l->piece,
         .bytes_max = loop ? LOOP_BYTES : WORKER_BYTES,
@@ -128,9 +129,9 @@ enum status look_run(struct looker *k, const struct look *l,
     if (st != STATUS_OK || !call_keys(&w, owns_place, &x))
         return st != STATUS_OK ? st : x.owned;
     if (k->draft)
-        draft_reset(k->draft, &setup);
+        scratch_host_reset(k->draft, &setup);
     else
-        k->draft = draft_new(&setup);
+        k->draft = scratch_host_new(&setup);
     st = run(k, &x, l->clock_ms);
     /* The group's clock stands still while nobody writes. */
     if (st == STATUS_OK && x.deadline && l->now_ms > l->clock_ms &&

@@ -7,7 +7,7 @@
 #include "node/machine/calls/scratch_host.h"
 
 /* What is asked, and what the group's state says beside its records. */
-struct look {
+struct read_call {
     struct operation operation; /* one that operation_check() likes */
     uint32_t keyspace;
     uint64_t clock_ms;     /* what has a deadline up to here has expired */
@@ -17,16 +17,17 @@ struct look {
     struct call_piece *piece; /* only this of the answer (piece.h); or NULL */
 };
 
-enum look_where {
-    LOOK_ON_LOOP,   /* 256 pages and 1 MiB at most */
-    LOOK_ON_WORKER, /* what an answer of CALL_ANSWER_MAX can need */
+enum read_call_where {
+    READ_CALL_ON_LOOP,   /* 256 pages and 1 MiB at most */
+    READ_CALL_ON_WORKER, /* what an answer of CALL_ANSWER_MAX can need */
 };
 
 /* What one thread keeps from look to look. Zero-initialised is ready. */
 struct looker {
     uint64_t seed; /* as a draft's */
-    draft_share *share; /* is given the `arg` of look_run(); may be NULL */
-    struct draft *draft;
+    scratch_host_share *share; /* is given the `arg` of read_call_run(); may be
+                                  NULL */
+    struct scratch_host *draft;
     struct buf words;
     struct buf answer;
 };
@@ -41,8 +42,9 @@ void looker_rest(struct looker *k);
  *   CROSS_GROUP  another one is not; BUSY: it may be soon
  *   TOO_LARGE    the answer is, or what it has to read
  *   or what `read` gives, CORRUPT, WRONG_VERSION */
-MUST_CHECK enum status look_run(struct looker *k, const struct look *l,
-                                enum look_where where, draft_read *read,
-                                void *arg);
+MUST_CHECK enum status read_call_run(struct looker *k,
+                                     const struct read_call *l,
+                                     enum read_call_where where,
+                                     scratch_host_read *read, void *arg);
 
 #endif

@@ -21,8 +21,8 @@ struct row {
     struct row *next_changed;
 };
 
-struct draft {
-    struct draft_setup setup;
+struct scratch_host {
+    struct scratch_host_setup setup;
     struct arena memory;
     struct row **table; /* open addressing */
     size_t n, slots;
@@ -36,15 +36,15 @@ struct draft {
 
 enum { SLOTS_LEAST = 32 };
 
-struct draft *draft_new(const struct draft_setup *setup)
+struct scratch_host *scratch_host_new(const struct scratch_host_setup *setup)
 {
-    struct draft *d = xcalloc(1, sizeof *d);
+    struct scratch_host *d = xcalloc(1, sizeof *d);
 
-    draft_reset(d, setup);
+    scratch_host_reset(d, setup);
     return d;
 }
 
-static void forget(struct draft *d)
+static void forget(struct scratch_host *d)
 {
     struct blob **pages = (void *)d->shared.data;
 
@@ -54,7 +54,7 @@ static void forget(struct draft *d)
     arena_release(&d->memory);
 }
 
-void draft_free(struct draft *d)
+void scratch_host_free(struct scratch_host *d)
 {
     if (!d)
         return;
@@ -65,7 +65,8 @@ void draft_free(struct draft *d)
     free(d);
 }
 
-void draft_reset(struct draft *d, const struct draft_setup *setup)
+void scratch_host_reset(struct scratch_host *d,
+                        const struct scratch_host_setup *setup)
 {
     forget(d);
     arena_init(&d->memory, d->first, sizeof d->first, setup->bytes_max);
@@ -84,7 +85,7 @@ void draft_reset(struct draft *d, const struct draft_setup *setup)
 
 /* ---- rows ---- */
 
-static struct row **place_of(const struct draft *d, uint64_t hash,
+static struct row **place_of(const struct scratch_host *d, uint64_t hash,
                              struct slice key)
 {
     for (size_t i = hash;; i++) {
@@ -94,7 +95,7 @@ static struct row **place_of(const struct draft *d, uint64_t hash,
     }
 }
 
-static void grow(struct draft *d)
+static void grow(struct scratch_host *d)
 {
     struct row **old = d->table;
     size_t slots = d->slots;
@@ -107,13 +108,13 @@ static void grow(struct draft *d)
     free(old);
 }
 
-static uint64_t hash_of(const struct draft *d, struct slice key)
+static uint64_t hash_of(const struct scratch_host *d, struct slice key)
 {
     return XXH3_64bits_withSeed(key.data, key.size, d->setup.seed);
 }
 
 /* NULL: there is no room for it. */
-static inline struct row *row_of(struct draft *d, uint64_t hash,
+static inline struct row *row_of(struct scratch_host *d, uint64_t hash,
                                  struct slice key)
 {
     struct row **at = place_of(d, hash, key), *row = *at;
@@ -139,7 +140,7 @@ static bool is_unread(const struct row *row)
 }
 
 /* Know at least `want` bytes of it. */
-static enum status load(struct draft *d, struct row *row, uint32_t want)
+static enum status load(struct scratch_host *d, struct row *row, uint32_t want)
 {
     struct slice record;
     enum status st;
@@ -167,7 +168,7 @@ static enum status load(struct draft *d, struct row *row, uint32_t want)
 }
 
 /* Before it changes; true the first time in this call. */
-static bool save(struct draft *d, struct row *row)
+static bool save(struct scratch_host *d, struct row *row)
 {
     if (row->changed == d->call)
         return false;
@@ -179,7 +180,7 @@ static bool save(struct draft *d, struct row *row)
 }
 
 /* Its record has `size` bytes, the first `kept` as they were; NULL: no room. */
-static uint8_t *rewrite(struct draft *d, struct row *row, size_t size,
+static uint8_t *rewrite(struct scratch_host *d, struct row *row, size_t size,
                         size_t kept)
 {
     struct known *k = &row->now;
@@ -201,7 +202,7 @@ static uint8_t *rewrite(struct draft *d, struct row *row, size_t size,
     return k->data;
 }
 
-static void erase(struct draft *d, struct row *row)
+static void erase(struct scratch_host *d, struct row *row)
 {
     save(d, row);
     row->now = (struct known){.written = true};
@@ -222,7 +223,7 @@ static enum status key_row(struct call *c, struct slice key, uint32_t want,
                            struct row **out, struct layout_value *v)
 {
     enum { USUAL = 4096 }; /* no collection's record is larger */
-    struct draft *d = c->on;
+    struct scratch_host *d = c->on;
     enum status st = STATUS_OK;
     bool unread;
 
@@ -250,7 +251,7 @@ static enum status key_row(struct call *c, struct slice key, uint32_t want,
 static enum status read_key(struct call *c, struct slice key, uint32_t want,
                             struct held *out)
 {
-    struct draft *d = c->on;
+    struct scratch_host *d = c->on;
     struct layout_value v;
     struct row *row;
     enum status st = key_row(c, key, want, &row, &v);
@@ -283,7 +284,7 @@ static enum status write_key(struct call *c, struct slice key,
     if (h->body.size) /* it may be the body that is there */
         memmove(at + LAYOUT_VALUE_HEADER_BYTES, h->body.data, h->body.size);
     v = (struct layout_value){.type = h->type, .flags = h->flags,
-                              .version = DRAFT_VERSION,
+                              .version = SCRATCH_HOST_VERSION,
                               .expire_at_ms = h->deadline};
     layout_value_header(at, &v);
     return STATUS_OK;
@@ -321,7 +322,7 @@ bool call_lives_by_default(const struct call *c, const struct held *to,
 static enum status write_meant(struct call *c, struct slice key,
                                const struct held *h)
 {
-    const struct draft *d = c->on;
+    const struct scratch_host *d = c->on;
     struct held to = *h, was = {0};
     struct layout_value v;
     struct row *row;
@@ -367,12 +368,12 @@ static enum status rename_key(struct call *c, struct slice from,
     return st == STATUS_OK ? remove_key(c, from) : st;
 }
 
-static void tell(struct call *c, struct slice key, enum deed deed)
+static void tell(struct call *c, struct slice key, enum key_event key_event)
 {
-    const struct draft *d = c->on;
+    const struct scratch_host *d = c->on;
 
-    if (d->setup.deed)
-        d->setup.deed(d->setup.arg, key, deed);
+    if (d->setup.key_event)
+        d->setup.key_event(d->setup.arg, key, key_event);
 }
 
 /* ---- pages ---- */
@@ -380,14 +381,15 @@ static void tell(struct call *c, struct slice key, enum deed deed)
 /* No group's trees have such ids. */
 static enum status plant(struct call *c, struct slice key, uint64_t *tree)
 {
-    struct draft *d = c->on;
+    struct scratch_host *d = c->on;
 
     (void)key;
     *tree = UINT64_MAX - ++d->trees;
     return STATUS_OK;
 }
 
-static struct row *page_row(struct draft *d, uint64_t tree, uint32_t page)
+static struct row *page_row(struct scratch_host *d, uint64_t tree,
+                            uint32_t page)
 {
     uint32_t keyspace = d->setup.keyspace;
     uint8_t key[LAYOUT_PAGE_KEY_BYTES];
@@ -403,7 +405,7 @@ static struct row *page_row(struct draft *d, uint64_t tree, uint32_t page)
 }
 
 /* One that is shared counts as its copy would. */
-static enum status load_page(struct draft *d, struct row *row)
+static enum status load_page(struct scratch_host *d, struct row *row)
 {
     struct blob *page = d->setup.share && is_unread(row)
                             ? d->setup.share(d->setup.arg, row->key)
@@ -452,7 +454,7 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
 
 /* ---- calls ---- */
 
-enum status draft_run(struct draft *d, const struct call_words *w,
+enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
                       uint32_t chance, uint64_t clock_ms, struct buf *out)
 {
     static const struct call_host host = {
@@ -469,28 +471,29 @@ enum status draft_run(struct draft *d, const struct call_words *w,
     return st;
 }
 
-bool draft_wrote(const struct draft *d)
+bool scratch_host_wrote(const struct scratch_host *d)
 {
     return d->changed;
 }
 
-void draft_turn(struct draft *d)
+void scratch_host_turn(struct scratch_host *d)
 {
     d->turn++;
     d->relied = UINT64_MAX;
 }
 
-uint64_t draft_relied(const struct draft *d)
+uint64_t scratch_host_relied(const struct scratch_host *d)
 {
     return d->relied;
 }
 
-size_t draft_bytes(const struct draft *d)
+size_t scratch_host_bytes(const struct scratch_host *d)
 {
     return d->memory.bytes;
 }
 
-void draft_each_written(const struct draft *d, draft_written *visit, void *arg)
+void scratch_host_each_written(const struct scratch_host *d,
+                               scratch_host_written *visit, void *arg)
 {
     for (size_t i = 0; i < d->slots; i++) {
         const struct row *row = d->table[i];
@@ -504,9 +507,9 @@ void draft_each_written(const struct draft *d, draft_written *visit, void *arg)
 /* ---- lists of keys ---- */
 
 struct lister {
-    const struct draft *draft;
+    const struct scratch_host *draft;
     struct slice begin; /* of their store keys */
-    draft_key *visit;
+    scratch_host_key *visit;
     void *arg;
     enum status status;
     bool over;
@@ -542,8 +545,8 @@ static void list_written(void *arg, struct slice key,
         list_record(x, key, *record);
 }
 
-enum status draft_list(struct draft *d, struct slice prefix, draft_key *visit,
-                       void *arg)
+enum status scratch_host_list(struct scratch_host *d, struct slice prefix,
+                              scratch_host_key *visit, void *arg)
 {
     struct lister x = {.draft = d, .visit = visit, .arg = arg};
     struct buf lower = {0}, upper = {0};
@@ -558,7 +561,7 @@ enum status draft_list(struct draft *d, struct slice prefix, draft_key *visit,
     st = d->setup.walk(d->setup.arg, x.begin, buf_slice(&upper), list_stored,
                        &x);
     if (st == STATUS_OK)
-        draft_each_written(d, list_written, &x);
+        scratch_host_each_written(d, list_written, &x);
     buf_release(&lower);
     buf_release(&upper);
     return st == STATUS_OK ? x.status : st;

@@ -9,7 +9,8 @@
 
 /* ---- limits ---- */
 
-void scene_stop(struct scene *c, enum status why, const char *error)
+void script_context_stop(struct script_context *c, enum status why,
+                         const char *error)
 {
     if (c->stop != STATUS_OK)
         return;
@@ -17,30 +18,30 @@ void scene_stop(struct scene *c, enum status why, const char *error)
     c->error = error;
 }
 
-/* A limit of a quick scene is none of the script. */
-static void exceed(struct scene *c, const char *error)
+/* A limit of a quick script context is none of the script. */
+static void exceed(struct script_context *c, const char *error)
 {
-    scene_stop(c, c->slow ? STATUS_INVALID : STATUS_INCOMPLETE, error);
+    script_context_stop(c, c->slow ? STATUS_INVALID : STATUS_INCOMPLETE, error);
 }
 
-bool scene_goes_on(struct scene *c)
+bool script_context_goes_on(struct script_context *c)
 {
-    const struct scene_tools *t = c->tools;
+    const struct script_context_tools *t = c->tools;
 
     if (t->spent_ms(t->arg) - c->begun_ms >=
-        (c->slow ? SCENE_SLOW_MS : SCENE_QUICK_MS))
+        (c->slow ? SCRIPT_CONTEXT_SLOW_MS : SCRIPT_CONTEXT_QUICK_MS))
         exceed(c, "ERR Script ended after 5 seconds: nothing was written");
     if (c->slow && t->killed(t->arg))
         exceed(c, "ERR Script killed by user with SCRIPT KILL...");
     return c->stop == STATUS_OK;
 }
 
-void scene_out_of_memory(struct scene *c)
+void script_context_out_of_memory(struct script_context *c)
 {
     exceed(c, "ERR Script ended at 64 MiB of memory: nothing was written");
 }
 
-void scene_too_large(struct scene *c)
+void script_context_too_large(struct script_context *c)
 {
     exceed(c, "ERR Script would read, write or answer too much at once: "
               "nothing was written");
@@ -60,9 +61,10 @@ struct looking {
     const char *fault;
 };
 
-const char scene_no_right[] = "ERR The user executing the script can't access "
-                              "at least one of the keys mentioned in the "
-                              "command arguments";
+const char script_context_no_right[] =
+    "ERR The user executing the script can't access "
+    "at least one of the keys mentioned in the "
+    "command arguments";
 
 /* Libraries pass an empty name for a key that they have no use for. */
 static bool look_at_key(void *arg, uint32_t place, unsigned use)
@@ -75,21 +77,23 @@ static bool look_at_key(void *arg, uint32_t place, unsigned use)
     else if (!key.size && x->w->kind->traits & CALL_WRITES)
         x->fault = "ERR the key is empty";
     else if (key.size && !eval_may(x->eval, use, key))
-        x->fault = scene_no_right;
+        x->fault = script_context_no_right;
     return !x->fault;
 }
 
-static const char *fault_of(const struct scene *c, const struct call_words *w)
+static const char *fault_of(const struct script_context *c,
+                            const struct call_words *w)
 {
     struct looking x = {c->eval, w, NULL};
 
     if (call_keys(w, look_at_key, &x) && call_reads_any(w) &&
         !eval_may(c->eval, USE_READ, slice_str("")))
-        return scene_no_right;
+        return script_context_no_right;
     return x.fault;
 }
 
-static void keep(struct scene *c, const struct call_words *w, uint32_t chance)
+static void keep(struct script_context *c, const struct call_words *w,
+                 uint32_t chance)
 {
     struct operation o;
 
@@ -97,7 +101,7 @@ static void keep(struct scene *c, const struct call_words *w, uint32_t chance)
     call_encode(w, chance, &c->value, &o);
     if (c->n_calls == EXEC_ITEMS_MAX ||
         c->calls.size + operation_bytes(&o) > VALUE_BYTES_MAX) {
-        scene_too_large(c);
+        script_context_too_large(c);
         return;
     }
     operation_encode(&o, &c->calls);
@@ -105,14 +109,14 @@ static void keep(struct scene *c, const struct call_words *w, uint32_t chance)
     c->adds |= w->kind->traits & CALL_ADDS;
 }
 
-bool scene_call(struct scene *c, const struct call_words *w, uint32_t chance,
-                struct buf *answer)
+bool script_context_call(struct script_context *c, const struct call_words *w,
+                         uint32_t chance, struct buf *answer)
 {
     const char *fault = fault_of(c, w);
     size_t bytes = 0;
     enum status st;
 
-    if (fault == scene_no_right)
+    if (fault == script_context_no_right)
         c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
     if (fault)
         return fail(answer, fault);
@@ -120,13 +124,13 @@ bool scene_call(struct scene *c, const struct call_words *w, uint32_t chance,
         bytes += w->words[i].size;
     st = bytes > VALUE_BYTES_MAX
              ? STATUS_TOO_LARGE
-             : draft_run(c->draft, w, chance, c->clock_ms, answer);
-    if (st == STATUS_OK && draft_wrote(c->draft))
+             : scratch_host_run(c->draft, w, chance, c->clock_ms, answer);
+    if (st == STATUS_OK && scratch_host_wrote(c->draft))
         keep(c, w, chance);
     else if (st == STATUS_TOO_LARGE)
-        scene_too_large(c);
+        script_context_too_large(c);
     else if (st != STATUS_OK && st != STATUS_NOT_MET)
-        scene_stop(c, st, NULL);
+        script_context_stop(c, st, NULL);
     return c->stop == STATUS_OK;
 }
 
@@ -150,11 +154,11 @@ static const char *blocks(const struct call_words *w)
 
 /* ---- commands without keys ---- */
 
-typedef void other_function(struct scene *c, const struct slice *words,
+typedef void other_function(struct script_context *c, const struct slice *words,
                             uint32_t n, struct buf *answer);
 
-static void echo(struct scene *c, const struct slice *words, uint32_t n,
-                 struct buf *answer)
+static void echo(struct script_context *c, const struct slice *words,
+                 uint32_t n, struct buf *answer)
 {
     (void)c;
     if (n == 2)
@@ -165,8 +169,8 @@ static void echo(struct scene *c, const struct slice *words, uint32_t n,
         fail(answer, "ERR wrong number of arguments for 'ping' command");
 }
 
-static void tell_time(struct scene *c, const struct slice *words, uint32_t n,
-                      struct buf *answer)
+static void tell_time(struct script_context *c, const struct slice *words,
+                      uint32_t n, struct buf *answer)
 {
     char text[24];
 
@@ -178,7 +182,7 @@ static void tell_time(struct scene *c, const struct slice *words, uint32_t n,
     answer_bytes(answer, slice_str(text));
 }
 
-static bool may_publish(const struct scene *c, struct slice channel)
+static bool may_publish(const struct script_context *c, struct slice channel)
 {
     return channel_is_notification(channel)
                ? !(c->eval->flags & EVAL_LIMITED)
@@ -186,8 +190,8 @@ static bool may_publish(const struct scene *c, struct slice channel)
 }
 
 /* It is sent behind the commit: nobody knows yet who gets it. */
-static void publish(struct scene *c, const struct slice *words, uint32_t n,
-                    struct buf *answer)
+static void publish(struct script_context *c, const struct slice *words,
+                    uint32_t n, struct buf *answer)
 {
     if (!may_publish(c, words[1])) {
         c->denied |= USE_WRITE;
@@ -196,7 +200,7 @@ static void publish(struct scene *c, const struct slice *words, uint32_t n,
         return;
     }
     if (c->messages->size + words[1].size + words[2].size > VALUE_BYTES_MAX) {
-        scene_too_large(c);
+        script_context_too_large(c);
         return;
     }
     buf_u8(c->messages, call_word_is(words[0], "SPUBLISH"));
@@ -214,7 +218,7 @@ static const struct other {
 } others[] = {
     {"PUBLISH", 3, publish}, {"SPUBLISH", 3, publish}, {"TIME", 1, tell_time},
     {"PING", 0, echo},       {"ECHO", 2, echo},
-    {"KEYS", 2, listing_keys}, {"SCAN", 0, listing_scan},
+    {"KEYS", 2, script_scan_keys}, {"SCAN", 0, script_scan_scan},
     {"ACL"}, {"AUTH"}, {"CLIENT"}, {"CLUSTER"}, {"COMMAND"}, {"CONFIG"},
     {"DBSIZE"}, {"DISCARD"}, {"EVAL"}, {"EVALSHA"}, {"EVALSHA_RO"},
     {"EVAL_RO"}, {"EXEC"}, {"FLUSHALL"}, {"FLUSHDB"}, {"HELLO"}, {"INFO"},
@@ -234,8 +238,8 @@ static const struct other *other_named(struct slice name)
 
 /* ---- commands ---- */
 
-bool scene_command(struct scene *c, const struct slice *words, uint32_t n,
-                   bool read_only, struct buf *answer)
+bool script_context_command(struct script_context *c, const struct slice *words,
+                            uint32_t n, bool read_only, struct buf *answer)
 {
     const struct call_words w = {call_kind_named(words[0]), words, n};
     const struct other *other = w.kind ? NULL : other_named(words[0]);
@@ -257,26 +261,28 @@ bool scene_command(struct scene *c, const struct slice *words, uint32_t n,
         return fail(answer, "ERR Write commands are not allowed from read-only "
                             "scripts.");
     if (!other)
-        return scene_call(c, &w, (uint32_t)rng_next(&c->rng), answer);
+        return script_context_call(c, &w, (uint32_t)rng_next(&c->rng), answer);
     other->run(c, words, n, answer);
     return c->stop == STATUS_OK;
 }
 
-enum scene_leave scene_allows(const struct scene *c, const struct slice *words,
-                              uint32_t n)
+enum script_context_leave script_context_allows(const struct script_context *c,
+                                                const struct slice *words,
+                                                uint32_t n)
 {
     const struct call_words w = {call_kind_named(words[0]), words, n};
     const struct other *other = w.kind ? NULL : other_named(words[0]);
     bool may;
 
-    if (other && (other->run == listing_keys || other->run == listing_scan))
-        may = listing_is_allowed(c, words, n);
+    if (other &&
+        (other->run == script_scan_keys || other->run == script_scan_scan))
+        may = script_scan_is_allowed(c, words, n);
     else if (other)
         may = other->run && (other->run != publish ||
                              (n > 1 && may_publish(c, words[1])));
     else if (w.kind && call_arity_fits(w.kind, n))
-        may = fault_of(c, &w) != scene_no_right;
+        may = fault_of(c, &w) != script_context_no_right;
     else
-        return SCENE_NO_COMMAND;
-    return may ? SCENE_ALLOWED : SCENE_DENIED;
+        return SCRIPT_CONTEXT_NO_COMMAND;
+    return may ? SCRIPT_CONTEXT_ALLOWED : SCRIPT_CONTEXT_DENIED;
 }

@@ -10,13 +10,13 @@ enum {
 };
 
 struct running {
-    struct rehearsal *r;
-    const struct scene_tools *tools;
-    struct draft *draft;
+    struct script_run *r;
+    const struct script_context_tools *tools;
+    struct scratch_host *draft;
     size_t bytes; /* of the entry so far */
     bool acts;    /* a take has written, or sent a message */
     /* Of the take at hand: */
-    struct scene scene;
+    struct script_context context;
     struct buf checks, answer, key;
     uint32_t n_checks;
     bool ahead;   /* it found something expired that is not yet for others */
@@ -39,7 +39,7 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
 }
 
 static enum status walk(void *arg, struct slice lower, struct slice upper,
-                        draft_record *visit, void *visit_arg)
+                        scratch_host_record *visit, void *visit_arg)
 {
     const struct running *x = arg;
 
@@ -88,7 +88,7 @@ static bool holds(struct running *x, const struct exec_check *check)
     size_t size;
 
     layout_data_key_append(&key, x->r->keyspace, check->key);
-    if (eval_may(x->scene.eval, USE_READ, check->key))
+    if (eval_may(x->context.eval, USE_READ, check->key))
         st = owns(x, check->key);
     if (st == STATUS_OK)
         st = read_record(x, buf_slice(&key), LAYOUT_VALUE_HEADER_BYTES, &record,
@@ -97,7 +97,7 @@ static bool holds(struct running *x, const struct exec_check *check)
         st = layout_value_parse(record, &v);
     buf_release(&key);
     if (st != STATUS_OK && st != STATUS_NOT_FOUND)
-        scene_stop(&x->scene, st, NULL);
+        script_context_stop(&x->context, st, NULL);
     if (v.expire_at_ms && v.expire_at_ms <= x->r->clock_ms)
         v = (struct layout_value){0};
     seen(x, check->key, v.version, v.expire_at_ms);
@@ -109,7 +109,7 @@ static void run_script(struct running *x, const struct eval *e)
     if (e->flags & EVAL_UNKNOWN)
         answer_text(&x->answer, ANSWER_ERROR, slice_str(eval_no_script));
     else
-        x->tools->run(x->tools->interpreter, &x->scene, e, &x->answer);
+        x->tools->run(x->tools->interpreter, &x->context, e, &x->answer);
 }
 
 static void run_step(struct running *x, const struct operation *step,
@@ -121,13 +121,13 @@ static void run_step(struct running *x, const struct operation *step,
                                          : call_decode(step, room, &w);
 
     if (st != STATUS_OK)
-        scene_stop(&x->scene, st, NULL);
+        script_context_stop(&x->context, st, NULL);
     else if (step->op == OP_EVAL)
         run_script(x, &script);
     else
-        scene_call(&x->scene, &w, call_chance_of(step), &x->answer);
+        script_context_call(&x->context, &w, call_chance_of(step), &x->answer);
     if (x->answer.size > VALUE_BYTES_MAX)
-        scene_too_large(&x->scene);
+        script_context_too_large(&x->context);
 }
 
 static void run_multi(struct running *x, const struct eval *e)
@@ -144,7 +144,8 @@ static void run_multi(struct running *x, const struct eval *e)
         }
     answer_begin(&x->answer, ANSWER_ARRAY, e->n_steps);
     r = reader_of(e->steps);
-    while (operation_decode(&r, &step) == STATUS_OK && scene_goes_on(&x->scene))
+    while (operation_decode(&r, &step) == STATUS_OK &&
+           script_context_goes_on(&x->context))
         run_step(x, &step, &room);
     buf_release(&room);
 }
@@ -153,30 +154,30 @@ static void run_multi(struct running *x, const struct eval *e)
 
 static void play(struct running *x, const struct take *t, const struct eval *e)
 {
-    struct scene *c = &x->scene;
+    struct script_context *c = &x->context;
 
     if (!is_own(x, t->operation->key))
-        scene_stop(c, STATUS_MOVED, NULL);
+        script_context_stop(c, STATUS_MOVED, NULL);
     else if (!eval_keys(t->operation, is_own, x))
-        scene_stop(c, STATUS_CROSS_GROUP, NULL);
+        script_context_stop(c, STATUS_CROSS_GROUP, NULL);
     else if (e->kind == EVAL_SCRIPT)
         run_script(x, e);
     else if (e->kind == EVAL_MULTI)
         run_multi(x, e);
     else
-        shelf_serve(c, &x->answer);
+        script_store_serve(c, &x->answer);
     if (x->n_checks > EXEC_ITEMS_MAX ||
         x->checks.size + c->calls.size + x->answer.size + COMMAND_BYTES >
             VALUE_BYTES_MAX)
-        scene_too_large(c);
+        script_context_too_large(c);
     if (c->adds && x->r->disk_full)
-        scene_stop(c, STATUS_DISK_FULL, NULL);
+        script_context_stop(c, STATUS_DISK_FULL, NULL);
 }
 
-/* Its scene has stopped. False: it is not answered from here. */
+/* Its script context has stopped. False: it is not answered from here. */
 static bool break_off(struct running *x, struct take *t)
 {
-    struct scene *c = &x->scene;
+    struct script_context *c = &x->context;
     bool foreign = c->stop == STATUS_CROSS_GROUP && x->key.size;
     const char *error = c->stop == STATUS_INVALID ? c->error : NULL;
 
@@ -205,7 +206,7 @@ static bool break_off(struct running *x, struct take *t)
 /* False: there is no room for it in this entry. */
 static bool conclude(struct running *x, struct take *t)
 {
-    const struct scene *c = &x->scene;
+    const struct script_context *c = &x->context;
     const struct exec e = {
         .n_checks = x->n_checks, .n_calls = c->n_calls,
         .flags = x->r->done ? EXEC_FOLLOWS : 0,
@@ -215,7 +216,7 @@ static bool conclude(struct running *x, struct take *t)
     exec_encode(&e, &t->exec);
     t->answer = x->answer.size;
     t->denied = c->denied;
-    t->lasts = draft_relied(x->draft);
+    t->lasts = scratch_host_relied(x->draft);
     x->ahead |= c->expired_ms > x->r->applied_clock_ms;
     x->acts |= c->n_calls || t->messages.size;
     /* Else all that it says was true of the records, whatever comes later. */
@@ -232,7 +233,7 @@ static bool conclude(struct running *x, struct take *t)
 /* May another one follow it? */
 static bool run_take(struct running *x, struct take *t)
 {
-    struct scene *c = &x->scene;
+    struct script_context *c = &x->context;
     struct eval e;
 
     x->r->next = eval_decode(t->operation, &e);
@@ -247,39 +248,44 @@ static bool run_take(struct running *x, struct take *t)
     c->eval = &e;
     c->messages = &t->messages;
     c->begun_ms = x->tools->spent_ms(x->tools->arg);
-    if (x->r->done && (c->begun_ms >= SCENE_QUICK_MS ||
-                       draft_bytes(x->draft) > REHEARSAL_QUICK_BYTES / 2))
+    if (x->r->done &&
+        (c->begun_ms >= SCRIPT_CONTEXT_QUICK_MS ||
+         scratch_host_bytes(x->draft) > SCRIPT_RUN_QUICK_BYTES / 2))
         return false;
-    draft_turn(x->draft);
+    scratch_host_turn(x->draft);
     play(x, t, &e);
     /* What one wrote before it stopped is still in the draft. */
     return (!c->stop || break_off(x, t)) && conclude(x, t) && !c->stop;
 }
 
-void rehearsal_run(struct rehearsal *r, const struct scene_tools *tools)
+void script_run_run(struct script_run *r,
+                    const struct script_context_tools *tools)
 {
     struct running x = {.r = r, .tools = tools};
 
-    x.draft = draft_new(&(struct draft_setup){
+    x.draft = scratch_host_new(&(struct scratch_host_setup){
         .read = read_record, .walk = walk, .owns = owns, .seen = seen,
         .arg = &x,
         .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
         .seed = r->seed, .pages_max = CALL_PAGES_MAX,
-        .bytes_max = r->slow ? REHEARSAL_SLOW_BYTES : REHEARSAL_QUICK_BYTES});
-    x.scene = (struct scene){.tools = tools, .draft = x.draft, .slow = r->slow,
-                             .keyspace = r->keyspace, .clock_ms = r->clock_ms};
-    rng_init(&x.scene.rng, r->seed);
+        .bytes_max = r->slow ? SCRIPT_RUN_SLOW_BYTES : SCRIPT_RUN_QUICK_BYTES});
+    x.context = (struct script_context){.tools = tools,
+                                        .draft = x.draft,
+                                        .slow = r->slow,
+                                        .keyspace = r->keyspace,
+                                        .clock_ms = r->clock_ms};
+    rng_init(&x.context.rng, r->seed);
     while (r->done < r->n && run_take(&x, &r->takes[r->done]))
         continue;
-    draft_free(x.draft);
-    buf_release(&x.scene.calls);
-    buf_release(&x.scene.value);
+    scratch_host_free(x.draft);
+    buf_release(&x.context.calls);
+    buf_release(&x.context.value);
     buf_release(&x.checks);
     buf_release(&x.answer);
     buf_release(&x.key);
 }
 
-void rehearsal_release(struct rehearsal *r)
+void script_run_release(struct script_run *r)
 {
     for (unsigned i = 0; i < r->n; i++) {
         buf_release(&r->takes[i].exec);

@@ -1,10 +1,11 @@
 /* script_run.h - scripts run on a draft of a group's records; what comes of
  * each is an EXEC for the log, or only an answer.
  *
- * The evaluations (proto/call/eval.h) of one rehearsal run in turn, each seeing
- * what those before it wrote. Their EXECs are for ONE entry, in that order:
- * each checks the keys that nobody before it has looked at, and FOLLOWS. So all
- * of them are executed up to the first whose keys have changed meanwhile.
+ * The evaluations (proto/call/eval.h) of one script run run in turn, each
+ * seeing what those before it wrote. Their EXECs are for ONE entry, in that
+ * order: each checks the keys that nobody before it has looked at, and FOLLOWS.
+ * So all of them are executed up to the first whose keys have changed
+ * meanwhile.
  *
  * Scripts change nothing here: one may be broken off, and run again.
  *
@@ -17,8 +18,8 @@
 #include "proto/base/time.h"
 
 enum {
-    REHEARSAL_QUICK_BYTES = 16 << 20, /* of a draft */
-    REHEARSAL_SLOW_BYTES = 128 << 20,
+    SCRIPT_RUN_QUICK_BYTES = 16 << 20, /* of a draft */
+    SCRIPT_RUN_SLOW_BYTES = 128 << 20,
 };
 
 /* One evaluation. */
@@ -26,7 +27,7 @@ struct take {
     const struct operation *operation; /* one that eval_decode() likes */
     bool logged;       /* only the log can tell its answer */
     /* What came of it: */
-    unsigned denied;   /* as struct scene */
+    unsigned denied;   /* as struct script_context */
     struct buf exec;   /* the value of its EXEC, */
     size_t answer;     /* ... which ends with an answer of so many bytes */
     uint64_t lasts;    /* its entry's time must be earlier: then a key expires
@@ -37,7 +38,7 @@ struct take {
                             and message as words of proto/call/eval.h */
 };
 
-struct rehearsal {
+struct script_run {
     uint32_t keyspace;
     uint64_t default_ttl_ms;
     uint8_t slots[SLOT_COUNT / 8]; /* the group's */
@@ -55,16 +56,17 @@ struct rehearsal {
     /* What came of them. The first `done` have an EXEC. */
     unsigned done;
     bool logged;      /* those go to the log; else their answers are enough */
-    /* The one behind them: OK, it is for another rehearsal; INCOMPLETE, for a
+    /* The one behind them: OK, it is for another script run; INCOMPLETE, for a
      * slow one; else it is refused so. */
     enum status next;
     struct buf elsewhere; /* with CROSS_GROUP: see EVAL_ANYWHERE */
 };
 
 /* `tools` are borrowed until return. */
-void rehearsal_run(struct rehearsal *r, const struct scene_tools *tools);
+void script_run_run(struct script_run *r,
+                    const struct script_context_tools *tools);
 /* Free what came of it. */
-void rehearsal_release(struct rehearsal *r);
+void script_run_release(struct script_run *r);
 
 static inline struct slice take_answer(const struct take *t)
 {

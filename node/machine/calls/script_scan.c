@@ -16,7 +16,7 @@ enum { PAGE_BYTES_MAX = VALUE_BYTES_MAX / 2 };
 #define ALL SIZE_MAX
 
 struct listing {
-    struct scene *scene;
+    struct script_context *context;
     struct slice pattern;
     const struct slice *type; /* NULL: any */
     uint32_t from, to;        /* hashes that are wanted; both count */
@@ -40,33 +40,33 @@ static const char *take_options(struct listing *x, const struct slice *words,
         number > UINT32_MAX)
         return "ERR invalid cursor";
     x->from = (uint32_t)number;
-    x->count = LISTING_PAGE_MIN;
+    x->count = SCRIPT_SCAN_PAGE_MIN;
     for (uint32_t i = 2; i + 1 < n; i += 2) {
         bool counts = call_word_is(words[i], "COUNT");
         if (counts && !call_word_integer(words[i + 1], &number))
-            return WORDS_NOT_AN_INTEGER;
+            return ARGS_NOT_AN_INTEGER;
         if (counts && number > 0)
             x->count = (size_t)MAX_OF(MIN_OF(number, (int64_t)VALUE_BYTES_MAX),
-                                      (int64_t)LISTING_PAGE_MIN);
+                                      (int64_t)SCRIPT_SCAN_PAGE_MIN);
         else if (call_word_is(words[i], "MATCH"))
             x->pattern = words[i + 1];
         else if (call_word_is(words[i], "TYPE"))
             x->type = &words[i + 1];
         else
-            return WORDS_SYNTAX;
+            return ARGS_SYNTAX;
     }
-    return n % 2 ? WORDS_SYNTAX : NULL;
+    return n % 2 ? ARGS_SYNTAX : NULL;
 }
 
-static struct listing listing_of(struct scene *c)
+static struct listing listing_of(struct script_context *c)
 {
-    return (struct listing){.scene = c, .pattern = slice_str("*"),
+    return (struct listing){.context = c, .pattern = slice_str("*"),
                             .to = UINT32_MAX, .count = ALL,
                             .steps = STEPS};
 }
 
-bool listing_is_allowed(const struct scene *c, const struct slice *words,
-                        uint32_t n)
+bool script_scan_is_allowed(const struct script_context *c,
+                            const struct slice *words, uint32_t n)
 {
     struct listing x = listing_of(NULL);
     struct buf prefix = {0};
@@ -134,9 +134,9 @@ static void cut(struct listing *x)
 static bool goes_on(struct listing *x)
 {
     if (x->steps > 0)
-        return x->scene->stop == STATUS_OK;
+        return x->context->stop == STATUS_OK;
     x->steps = STEPS;
-    return scene_goes_on(x->scene);
+    return script_context_goes_on(x->context);
 }
 
 static bool matches(struct listing *x, struct slice key)
@@ -160,7 +160,7 @@ static bool is_wanted(struct listing *x, struct slice key, uint8_t type)
 static bool visit(void *arg, struct slice key, const struct layout_value *v)
 {
     struct listing *x = arg;
-    struct scene *c = x->scene;
+    struct script_context *c = x->context;
 
     x->steps -= STEPS_A_KEY + (int64_t)key.size / 8;
     if (!is_wanted(x, key, v->type))
@@ -177,27 +177,28 @@ static bool visit(void *arg, struct slice key, const struct layout_value *v)
         cut(x);
     }
     if (x->keys.size > VALUE_BYTES_MAX)
-        scene_too_large(c);
+        script_context_too_large(c);
     return goes_on(x);
 }
 
 /* An error or NULL. */
 static const char *find(struct listing *x)
 {
-    struct scene *c = x->scene;
+    struct script_context *c = x->context;
     struct buf prefix = {0};
     const char *error = NULL;
 
     glob_prefix(x->pattern, &prefix);
     if (!eval_may(c->eval, USE_READ, buf_slice(&prefix))) {
         c->denied |= USE_READ;
-        error = scene_no_right;
+        error = script_context_no_right;
     } else if (!slot_is_decided(c->keyspace, buf_slice(&prefix))) {
         error = "ERR KEYS and SCAN in a script need one of the databases 1 to "
                 "15, or a pattern with a hash tag before its first wildcard";
     } else if (prefix.size <= KEY_BYTES_MAX) {
         c->lists = true;
-        scene_stop(c, draft_list(c->draft, buf_slice(&prefix), visit, x), NULL);
+        script_context_stop(
+            c, scratch_host_list(c->draft, buf_slice(&prefix), visit, x), NULL);
     }
     if (x->n > x->count)
         cut(x);
@@ -214,8 +215,8 @@ static void answer_keys(const struct listing *x, struct buf *answer)
         answer_bytes(answer, eval_word(&r));
 }
 
-void listing_keys(struct scene *c, const struct slice *words, uint32_t n,
-                  struct buf *answer)
+void script_scan_keys(struct script_context *c, const struct slice *words,
+                      uint32_t n, struct buf *answer)
 {
     struct listing x = listing_of(c);
     const char *error;
@@ -229,8 +230,8 @@ void listing_keys(struct scene *c, const struct slice *words, uint32_t n,
     buf_release(&x.keys);
 }
 
-void listing_scan(struct scene *c, const struct slice *words, uint32_t n,
-                  struct buf *answer)
+void script_scan_scan(struct script_context *c, const struct slice *words,
+                      uint32_t n, struct buf *answer)
 {
     struct listing x = listing_of(c);
     const char *error = take_options(&x, words, n);

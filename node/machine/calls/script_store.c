@@ -7,8 +7,9 @@
 static const char sum_field[] = "bytes";
 
 /* A call about the shelf, with up to two more words. Gives the first item of
- * its answer, which borrows from `room`; NULL if the scene has stopped. */
-static struct answer_item ask(struct scene *c, struct buf *room,
+ * its answer, which borrows from `room`; NULL if the script context has
+ * stopped. */
+static struct answer_item ask(struct script_context *c, struct buf *room,
                               unsigned number, const struct slice *field,
                               const struct slice *value)
 {
@@ -23,16 +24,18 @@ static struct answer_item ask(struct scene *c, struct buf *room,
     if (value)
         words[w.n++] = *value;
     buf_clear(room);
-    if (c->stop || !scene_call(c, &w, (uint32_t)rng_next(&c->rng), room))
+    if (c->stop ||
+        !script_context_call(c, &w, (uint32_t)rng_next(&c->rng), room))
         return item;
     r = reader_of(buf_slice(room));
     if (answer_read(&r, &item) != STATUS_OK || item.kind == ANSWER_ERROR)
-        scene_stop(c, STATUS_INVALID, "ERR the loaded scripts cannot be read: "
-                                      "SCRIPT FLUSH mends that");
+        script_context_stop(c, STATUS_INVALID,
+                            "ERR the loaded scripts cannot be read: "
+                            "SCRIPT FLUSH mends that");
     return item;
 }
 
-static bool has(struct scene *c, struct buf *room, struct slice sha)
+static bool has(struct script_context *c, struct buf *room, struct slice sha)
 {
     return sha.size == EVAL_SHA_BYTES &&
            ask(c, room, CALL_HEXISTS, &sha, NULL).integer;
@@ -40,11 +43,11 @@ static bool has(struct scene *c, struct buf *room, struct slice sha)
 
 static int64_t weight_of(int64_t size)
 {
-    return MAX_OF(size, (int64_t)SHELF_LEAST_BYTES);
+    return MAX_OF(size, (int64_t)SCRIPT_STORE_LEAST_BYTES);
 }
 
 /* Gives the new sum. */
-static int64_t count(struct scene *c, struct buf *room, int64_t more)
+static int64_t count(struct script_context *c, struct buf *room, int64_t more)
 {
     const struct slice field = slice_str(sum_field);
     struct slice number;
@@ -55,11 +58,11 @@ static int64_t count(struct scene *c, struct buf *room, int64_t more)
     return ask(c, room, CALL_HINCRBY, &field, &number).integer;
 }
 
-static void make_room(struct scene *c, struct buf *room, int64_t bytes)
+static void make_room(struct script_context *c, struct buf *room, int64_t bytes)
 {
     int64_t sum = count(c, room, bytes);
 
-    while (sum > SHELF_BYTES_MAX && scene_goes_on(c)) {
+    while (sum > SCRIPT_STORE_BYTES_MAX && script_context_goes_on(c)) {
         struct slice sha = ask(c, room, CALL_HRANDFIELD, NULL, NULL).bytes;
         uint8_t copy[EVAL_SHA_BYTES];
         if (sha.size != EVAL_SHA_BYTES)
@@ -71,13 +74,13 @@ static void make_room(struct scene *c, struct buf *room, int64_t bytes)
     }
 }
 
-static void load(struct scene *c, struct buf *room, struct slice source,
-                 struct buf *answer)
+static void load(struct script_context *c, struct buf *room,
+                 struct slice source, struct buf *answer)
 {
     size_t at = answer->size;
     struct slice sha;
 
-    if (source.size > SHELF_SOURCE_MAX) {
+    if (source.size > SCRIPT_STORE_SOURCE_MAX) {
         answer_text(answer, ANSWER_ERROR,
                     slice_str("ERR a script that is loaded has at most 1 MiB"));
         return;
@@ -93,7 +96,7 @@ static void load(struct scene *c, struct buf *room, struct slice source,
     ask(c, room, CALL_HSET, &sha, &source);
 }
 
-void shelf_serve(struct scene *c, struct buf *answer)
+void script_store_serve(struct script_context *c, struct buf *answer)
 {
     const struct eval *e = c->eval;
     struct reader r = reader_of(e->words);

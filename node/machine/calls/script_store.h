@@ -4,20 +4,21 @@
  * written here alone, where the SHA is made of the source. The field "bytes" is
  * the sum of their sizes. When it is full, scripts that chance picks go.
  *
- * Pure; a part of a rehearsal. */
+ * Pure; a part of a script run. */
 #ifndef NODE_MACHINE_CALLS_SCRIPT_STORE_H
 #define NODE_MACHINE_CALLS_SCRIPT_STORE_H
 
 #include "node/machine/calls/script_context.h"
 
 enum {
-    SHELF_SOURCE_MAX = 1 << 20,
-    SHELF_BYTES_MAX = 32 << 20,
-    SHELF_LEAST_BYTES = 4096, /* a script counts as that: 8,192 at most */
+    SCRIPT_STORE_SOURCE_MAX = 1 << 20,
+    SCRIPT_STORE_BYTES_MAX = 32 << 20,
+    SCRIPT_STORE_LEAST_BYTES = 4096, /* a script counts as that: 8,192 at
+                                        most */
 };
 
-/* Do what the scene's evaluation says, one of the shelf's, and append the
- * answer; unless the scene stops. */
-void shelf_serve(struct scene *c, struct buf *answer);
+/* Do what the script context's evaluation says, one of the shelf's, and append
+ * the answer; unless the script context stops. */
+void script_store_serve(struct script_context *c, struct buf *answer);
 
 #endif

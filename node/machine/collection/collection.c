@@ -225,7 +225,7 @@ void collection_touch(struct collection *k)
     k->changed = true;
 }
 
-void collection_end(struct collection *k, enum deed deed)
+void collection_end(struct collection *k, enum key_event key_event)
 {
     struct call *c = k->call;
     bool anew = k->replaces, held = k->exists, stays;
@@ -252,10 +252,10 @@ void collection_end(struct collection *k, enum deed deed)
         k->exists = false;
         k->deadline = 0;
     }
-    if (deed != DEED_NONE && (stays || (held && !anew)))
-        call_deed(c, k->key, deed);
+    if (key_event != KEY_EVENT_NONE && (stays || (held && !anew)))
+        call_key_event(c, k->key, key_event);
     if (held && !stays)
-        call_deed(c, k->key, DEED_DEL);
+        call_key_event(c, k->key, KEY_EVENT_DEL);
 }
 
 void collection_copy(struct call *c, struct slice from, struct slice to)
@@ -275,7 +275,7 @@ void collection_copy(struct call *c, struct slice from, struct slice to)
         k->paged = paged_copy(source->paged, to);
     else
         k->packed.page = source->packed.page; /* copied when it is written */
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 /* ---- from one shape to another ---- */

@@ -34,10 +34,10 @@ struct collection *collection_open(struct call *c, struct slice key,
 struct collection *collection_anew(struct call *c, struct slice key,
                                    enum layout_type type);
 /* If it has changed (a new one has): write its record and tell `deed`, unless
- * that is DEED_NONE. One without elements goes, with DEED_DEL behind `deed` (a
- * new one: only DEED_DEL, and only if the key held something); a stream stays.
- * It may be used and ended again. */
-void collection_end(struct collection *k, enum deed deed);
+ * that is KEY_EVENT_NONE. One without elements goes, with KEY_EVENT_DEL behind
+ * `deed` (a new one: only KEY_EVENT_DEL, and only if the key held something); a
+ * stream stays. It may be used and ended again. */
+void collection_end(struct collection *k, enum key_event key_event);
 /* It counts as changed, as it does behind any put but that of a member which is
  * there, with that score. */
 void collection_touch(struct collection *k);

@@ -6,7 +6,7 @@
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
-bool waste_next(struct reader *r, struct slice *key)
+bool move_cleanup_next(struct reader *r, struct slice *key)
 {
     if (r->failed || !reader_left(r))
         return false;
@@ -15,13 +15,13 @@ bool waste_next(struct reader *r, struct slice *key)
     return !r->failed;
 }
 
-bool waste_lines(struct slice key, struct slice *lines)
+bool move_cleanup_lines(struct slice key, struct slice *lines)
 {
     *lines = slice_of(key.data + 1, key.size - 1);
     return key.data[0] == LAYOUT_PAGE;
 }
 
-bool waste_slot(struct slice key, uint16_t *slot)
+bool move_cleanup_slot(struct slice key, uint16_t *slot)
 {
     struct layout_deadline line;
     struct slice user_key;
@@ -94,7 +94,7 @@ static enum status walk(const struct copy_source *in, const struct move *move,
     while (in->key(in->of, &key) && key.data[0] <= LAYOUT_FENCE) {
         struct layout_deadline line = {0};
         enum status st;
-        if (n++ == COPY_KEYS_MAX || out->size - begun >= WASTE_BYTES ||
+        if (n++ == COPY_KEYS_MAX || out->size - begun >= MOVE_CLEANUP_BYTES ||
             (in->enough && n % 256 == 0 && in->enough(in->of))) {
             buf_append(next, key.data, key.size);
             return STATUS_OK;
@@ -149,7 +149,7 @@ static enum status walk_all(const struct copy_source *in,
     return STATUS_OK;
 }
 
-enum status waste_run(const struct copy_source *in, uint64_t id,
+enum status move_cleanup_run(const struct copy_source *in, uint64_t id,
                       struct slice from, struct buf *out, struct buf *next)
 {
     struct move move = {0};

@@ -17,22 +17,22 @@
 
 #include "node/machine/move/copy_run.h"
 
-enum { WASTE_BYTES = 32 * 1024 };
+enum { MOVE_CLEANUP_BYTES = 32 * 1024 };
 
 /* Walk on from the store key `from` (empty: from the first one); append the
  * value of an OP_DISCARD to `out`, nothing if there is nothing to discard, and
  * clear and fill `next`: where to go on; empty: that was all.
  * Move 0: dead trees, as reclaim_run().
  * NOT_MET: this view has no waste of this move. CORRUPT, WRONG_VERSION */
-MUST_CHECK enum status waste_run(const struct copy_source *in, uint64_t move,
-                                 struct slice from, struct buf *out,
-                                 struct buf *next);
+MUST_CHECK enum status move_cleanup_run(const struct copy_source *in,
+                                        uint64_t move, struct slice from,
+                                        struct buf *out, struct buf *next);
 
 /* Reading it: the next key; false at the end or on an error (r->failed). */
-bool waste_next(struct reader *r, struct slice *key);
-/* Is what waste_next() gave lines about trees? */
-bool waste_lines(struct slice key, struct slice *lines);
+bool move_cleanup_next(struct reader *r, struct slice *key);
+/* Is what move_cleanup_next() gave lines about trees? */
+bool move_cleanup_lines(struct slice key, struct slice *lines);
 /* The slot of a store key; false: it has none, and is never discarded. */
-bool waste_slot(struct slice key, uint16_t *slot);
+bool move_cleanup_slot(struct slice key, uint16_t *slot);
 
 #endif

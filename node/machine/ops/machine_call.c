@@ -22,29 +22,29 @@ enum {
 
 /* What a step keeps for its calls. */
 struct calling {
-    struct host host;
+    struct apply_host host;
     struct buf words;        /* call_decode()'s */
     struct buf answer;       /* of the command */
     struct buf unheard;      /* of trials */
     uint64_t entry_work, entry_bytes, step_work;
     unsigned trials;         /* left */
     bool open;               /* a command has begun, here: */
-    struct host_mark began;
+    struct apply_host_mark began;
     struct exec exec;        /* `calls` are those still to come */
-    struct scout scout;
+    struct page_prefetch prefetch;
 };
 
 void machine_calls_free(struct calling *x)
 {
     if (!x)
         return;
-    desk_free(x->host.desk);
+    overlay_free(x->host.overlay);
     buf_release(&x->host.key);
     buf_release(&x->host.charges);
     buf_release(&x->words);
     buf_release(&x->answer);
     buf_release(&x->unheard);
-    scout_release(&x->scout);
+    page_prefetch_release(&x->prefetch);
     free(x);
 }
 
@@ -52,7 +52,7 @@ static struct calling *calling_in(struct machine_step *s)
 {
     if (!s->calling) {
         s->calling = xcalloc(1, sizeof *s->calling);
-        s->calling->host.desk = desk_new(s->view.seed, &s->peek);
+        s->calling->host.overlay = overlay_new(s->view.seed, &s->peek);
     }
     return s->calling;
 }
@@ -65,8 +65,8 @@ static void keep_little(struct buf *b)
 
 void machine_calls_clear(struct calling *x)
 {
-    desk_clear(x->host.desk);
-    scout_clear(&x->scout);
+    overlay_clear(x->host.overlay);
+    page_prefetch_clear(&x->prefetch);
     x->step_work = 0;
     x->open = false;
 }
@@ -79,8 +79,9 @@ void machine_calls_entry(struct calling *x)
 bool machine_calls_full(const struct machine_step *s)
 {
     return s->calling->step_work > STEP_WORK ||
-           desk_bytes(s->calling->host.desk) + view_fetched_bytes(&s->view) +
-                   write_set_bytes(&s->set) + s->out.size >
+           overlay_bytes(s->calling->host.overlay) +
+                   view_fetched_bytes(&s->view) + write_set_bytes(&s->set) +
+                   s->out.size >
                s->bytes_max;
 }
 
@@ -90,7 +91,7 @@ void machine_calls_write(struct machine_step *s, bool all)
 {
     size_t before = write_set_bytes(&s->set);
 
-    desk_write_out(s->calling->host.desk, &s->set, &s->view, all);
+    overlay_write_out(s->calling->host.overlay, &s->set, &s->view, all);
     s->uncounted += write_set_bytes(&s->set) - before;
     s->unwritten = !all;
 }
@@ -104,8 +105,8 @@ void machine_step_end(struct machine_step *s)
     assert(!s->waits);
     if (s->unwritten)
         machine_calls_write(s, true);
-    desk_lighten(x->host.desk);
-    scout_clear(&x->scout);
+    overlay_lighten(x->host.overlay);
+    page_prefetch_clear(&x->prefetch);
     keep_little(&x->host.charges);
     keep_little(&x->words);
     keep_little(&x->answer);
@@ -137,7 +138,7 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
         return STATUS_OK;
     s->needs_calls++;
     if (s->peek.expect)
-        scout_note(&calling_in(s)->scout, keyspace, o);
+        page_prefetch_note(&calling_in(s)->prefetch, keyspace, o);
     if (m->written.slots)
         operation_named_keys(o, note_written, &(struct noting){m, s, keyspace});
     /* A plain set may meet a deadline of it; a script's may have passed. */
@@ -158,16 +159,16 @@ static enum status run(struct calling *x, const struct operation *o,
     enum status st = call_decode(o, &x->words, &w);
 
     return st == STATUS_OK
-               ? host_run(&x->host, &w, call_chance_of(o), clock_ms, out)
+               ? apply_host_run(&x->host, &w, call_chance_of(o), clock_ms, out)
                : st;
 }
 
-/* Nothing is left of it but what the desk misses. */
+/* Nothing is left of it but what the overlay misses. */
 static void try_out(struct calling *x, struct doing *d, struct slice route,
                     const struct operation *o)
 {
-    struct host *h = &x->host;
-    const struct host_sum sum = h->sum;
+    struct apply_host *h = &x->host;
+    const struct apply_host_sum sum = h->sum;
     const struct slice own = h->route;
     const struct call_kind *kind = call_kind_of(o);
 
@@ -176,7 +177,7 @@ static void try_out(struct calling *x, struct doing *d, struct slice route,
         return;
     h->doing = d;
     h->route = route;
-    h->sum = (struct host_sum){0};
+    h->sum = (struct apply_host_sum){0};
     h->trial = true;
     buf_clear(&x->unheard);
     (void)run(x, o, d->s->clock_ms, &x->unheard);
@@ -233,13 +234,13 @@ unsigned machine_missing(struct machine_step *s, const struct slice **keys,
                          const uint32_t **wants)
 {
     assert(s->waits);
-    return desk_missing(s->calling->host.desk, keys, wants);
+    return overlay_missing(s->calling->host.overlay, keys, wants);
 }
 
 enum status machine_found(struct machine_step *s, const struct fetched *records)
 {
     assert(s->waits);
-    return desk_fill(s->calling->host.desk, records);
+    return overlay_fill(s->calling->host.overlay, records);
 }
 
 /* ---- commands ---- */
@@ -255,27 +256,29 @@ static struct calling *calling_of(struct doing *d)
 /* A command begins, or goes on. False: its entry has done enough. */
 static bool begin(struct calling *x, struct slice route, struct result *r)
 {
-    struct host *h = &x->host;
+    struct apply_host *h = &x->host;
 
     if (x->open)
         return true;
-    if (x->entry_work > HOST_ENTRY_WORK || x->entry_bytes > HOST_ENTRY_BYTES) {
+    if (x->entry_work > APPLY_HOST_ENTRY_WORK ||
+        x->entry_bytes > APPLY_HOST_ENTRY_BYTES) {
         r->status = STATUS_BUSY;
         return false;
     }
-    scout_next(&x->scout, &h->doing->s->peek);
-    desk_begin(h->desk, &h->doing->s->set);
+    page_prefetch_next(&x->prefetch, &h->doing->s->peek);
+    overlay_begin(h->overlay, &h->doing->s->set);
     h->command++;
     h->route = route;
-    h->sum = (struct host_sum){.previous = h->sum.previous};
+    h->sum = (struct apply_host_sum){.previous = h->sum.previous};
     buf_clear(&x->answer);
-    x->began = host_mark(h);
+    x->began = apply_host_mark(h);
     x->open = true;
     return true;
 }
 
 /* The keyspace grows by what the whole command has done, if it may. */
-static enum status count(const struct doing *d, const struct host_sum *sum)
+static enum status count(const struct doing *d,
+                         const struct apply_host_sum *sum)
 {
     struct group_keyspace *g = keyspaces_counted(&d->m->keyspaces, d->keyspace);
     enum status st;
@@ -292,7 +295,7 @@ static enum status count(const struct doing *d, const struct host_sum *sum)
 static void end(struct calling *x, enum status st, struct slice answer,
                 struct result *r)
 {
-    struct host *h = &x->host;
+    struct apply_host *h = &x->host;
     struct machine_step *s = h->doing->s;
 
     x->entry_work += h->sum.work;
@@ -301,7 +304,7 @@ static void end(struct calling *x, enum status st, struct slice answer,
     x->open = false;
     r->status = st == STATUS_OK ? count(h->doing, &h->sum) : st;
     if (r->status != STATUS_OK) {
-        host_take_back(h, &x->began);
+        apply_host_take_back(h, &x->began);
     } else {
         r->version = h->sum.wrote ? h->doing->version : 0;
         r->value = (struct piece){.where = PIECE_OUT, .offset = s->out.size,
@@ -309,7 +312,7 @@ static void end(struct calling *x, enum status st, struct slice answer,
         buf_append(&s->out, answer.data, answer.size);
         s->unwritten |= h->sum.wrote;
     }
-    desk_end(h->desk);
+    overlay_end(h->overlay);
 }
 
 void machine_call(struct doing *d, const struct operation *o, struct result *r)
@@ -336,7 +339,8 @@ static enum status check(struct calling *x)
 
     while (reader_left(&r) && exec_check_decode(&r, &c) == STATUS_OK) {
         uint64_t version, deadline;
-        enum status st = host_header(&x->host, c.key, &version, &deadline);
+        enum status st =
+            apply_host_header(&x->host, c.key, &version, &deadline);
         if (st != STATUS_OK && st != STATUS_INCOMPLETE)
             return st;
         known &= st == STATUS_OK;
@@ -415,7 +419,7 @@ void machine_copy_tree(struct doing *d, const struct operation *o,
 
     if (!begin(x, o->key, r))
         return;
-    st = host_run(&x->host, &w, 0, d->s->clock_ms, &x->answer);
+    st = apply_host_run(&x->host, &w, 0, d->s->clock_ms, &x->answer);
     if (st == STATUS_INCOMPLETE) {
         begin_to_wait(d, reader_of(slice_str("")));
         return;

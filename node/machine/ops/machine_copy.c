@@ -54,7 +54,7 @@ static void put_record(struct doing *d, const struct operation *o,
     if (o->op == OP_RENAME) {
         machine_remove(d, o->key, from->row, deadline);
         c = machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, from);
-        c->deed = DEED_RENAME_FROM;
+        c->key_event = KEY_EVENT_RENAME_FROM;
     }
     if (from->holds.tree)
         machine_tree_owner(d, from->holds.tree, o->value);
@@ -62,7 +62,7 @@ static void put_record(struct doing *d, const struct operation *o,
     machine_put_same(d, o->value, to->row, to->v.expire_at_ms, d->version,
                      deadline, from, &value);
     c = machine_change(d, CHANGE_PUT, o->value, value, to);
-    c->deed = o->op == OP_RENAME ? DEED_RENAME_TO : DEED_COPY_TO;
+    c->key_event = o->op == OP_RENAME ? KEY_EVENT_RENAME_TO : KEY_EVENT_COPY_TO;
     c->type = from->v.type;
 }
 

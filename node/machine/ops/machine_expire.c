@@ -158,13 +158,13 @@ void machine_expire(struct doing *d, const struct operation *o,
         r->expire_at = 0;
         machine_bury(d, &c.holds);
         machine_remove(d, o->key, c.row, c.v.expire_at_ms);
-        machine_change(d, CHANGE_EXPIRE, o->key, (struct piece){0}, &c)->deed =
-            DEED_DEL;
+        machine_change(d, CHANGE_EXPIRE, o->key, (struct piece){0}, &c)
+            ->key_event = KEY_EVENT_DEL;
         return;
     }
     if (deadline != c.v.expire_at_ms)
         move_deadline(d, o, &c, deadline, r);
     if (r->status == STATUS_OK && (deadline || c.v.expire_at_ms))
-        machine_deed(d, o->key, c.v.type,
-                     deadline ? DEED_EXPIRE : DEED_PERSIST);
+        machine_key_event(d, o->key, c.v.type,
+                     deadline ? KEY_EVENT_EXPIRE : KEY_EVENT_PERSIST);
 }

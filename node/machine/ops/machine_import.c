@@ -214,7 +214,7 @@ static void import_record(struct doing *d, const struct copy_item *i,
     }
     d->keyspace = get_be32(i->key.data + 1);
     if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace) ||
-        !waste_slot(i->key, &slot) || !machine_is_away(d->m, slot))
+        !move_cleanup_slot(i->key, &slot) || !machine_is_away(d->m, slot))
         return;
     if (i->key.data[0] == LAYOUT_DATA)
         import_data(d, i, first);
@@ -306,8 +306,8 @@ enum status machine_discard_known(const struct machine *m,
     struct slice key, lines;
 
     (void)m;
-    while (waste_next(&r, &key))
-        r.failed |= waste_lines(key, &lines) && !reclaim_check(lines);
+    while (move_cleanup_next(&r, &key))
+        r.failed |= move_cleanup_lines(key, &lines) && !reclaim_check(lines);
     return r.failed ? STATUS_WRONG_VERSION : STATUS_OK;
 }
 
@@ -331,7 +331,7 @@ enum status machine_discard_need(struct machine *m, struct machine_step *s,
     struct slice key;
 
     (void)keyspace;
-    while (waste_next(&r, &key)) {
+    while (move_cleanup_next(&r, &key)) {
         written_note(&m->written, key, s->needs_index);
         if (is_weighed(m, key, s->needs_all))
             view_need(&s->view, key, LAYOUT_VALUE_HEADER_BYTES);
@@ -368,11 +368,11 @@ void machine_discard(struct doing *d, const struct operation *o,
         r->status = STATUS_NOT_MET;
         return;
     }
-    while (waste_next(&in, &key)) {
+    while (move_cleanup_next(&in, &key)) {
         struct view_row *row = view_find(&d->s->view, key);
-        if (waste_lines(key, &lines))
+        if (move_cleanup_lines(key, &lines))
             machine_reclaim_lines(d->s, lines);
-        if (!waste_slot(key, &slot) || !machine_is_away(d->m, slot))
+        if (!move_cleanup_slot(key, &slot) || !machine_is_away(d->m, slot))
             continue;
         write_set_delete(&d->s->set, key);
         if (!row)

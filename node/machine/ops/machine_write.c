@@ -22,20 +22,20 @@ static bool needs_string(const struct operation *o)
 }
 
 /* The PUT that an operation has made, in Redis' words. */
-static void name_deeds(struct made_change *c, const struct operation *o)
+static void name_key_events(struct made_change *c, const struct operation *o)
 {
-    static const uint8_t deeds[OP_NEXT] = {
-        [OP_SET] = DEED_SET,
-        [OP_INCR] = DEED_INCRBY,
-        [OP_INCR_FLOAT] = DEED_INCRBYFLOAT,
-        [OP_APPEND] = DEED_APPEND,
-        [OP_SET_RANGE] = DEED_SETRANGE,
-        [OP_SET_BIT] = DEED_SETBIT,
+    static const uint8_t key_events[OP_NEXT] = {
+        [OP_SET] = KEY_EVENT_SET,
+        [OP_INCR] = KEY_EVENT_INCRBY,
+        [OP_INCR_FLOAT] = KEY_EVENT_INCRBYFLOAT,
+        [OP_APPEND] = KEY_EVENT_APPEND,
+        [OP_SET_RANGE] = KEY_EVENT_SETRANGE,
+        [OP_SET_BIT] = KEY_EVENT_SETBIT,
     };
 
-    c->deed = deeds[o->op];
+    c->key_event = key_events[o->op];
     if (o->flags & (OPERATION_TTL | OPERATION_DEADLINE))
-        c->then = DEED_EXPIRE;
+        c->then = KEY_EVENT_EXPIRE;
 }
 
 bool machine_begin(struct doing *d, const struct operation *o,
@@ -102,7 +102,7 @@ uint8_t *machine_store(struct doing *d, const struct operation *o,
         at = machine_put(d, o->key, c->row, old, d->version, r->expire_at,
                          size, &value);
     }
-    name_deeds(machine_change(d, CHANGE_PUT, o->key, value, c), o);
+    name_key_events(machine_change(d, CHANGE_PUT, o->key, value, c), o);
     return at;
 }
 
@@ -134,7 +134,7 @@ static void set_blind(struct doing *d, const struct operation *o,
                       &value);
     if (d->joined)
         d->s->uncounted += o->value.size;
-    name_deeds(machine_change(d, CHANGE_PUT, o->key, value, &c), o);
+    name_key_events(machine_change(d, CHANGE_PUT, o->key, value, &c), o);
 }
 
 void machine_set(struct doing *d, const struct operation *o, struct result *r)

@@ -12,7 +12,7 @@ enum {
     ZEROES_MAX = 4951,            /* behind it */
     DECIMALS = 17,
     FIVES_MAX = 27, /* 5^27 fits into a limb */
-    /* A dividend for 5^(EXTENDED_TEXT_SIZE + ZEROES_MAX) is the largest. */
+    /* A dividend for 5^(FLOAT80_TEXT_SIZE + ZEROES_MAX) is the largest. */
     LIMBS = 384,
 };
 
@@ -108,11 +108,11 @@ static uint64_t power(uint64_t base, int n)
 }
 
 /* x * 2^exponent. With `more`, x has more than 64 bits. */
-static struct extended rounded(struct natural *x, int exponent, bool more,
+static struct float80 rounded(struct natural *x, int exponent, bool more,
                                bool minus)
 {
     if (!x->n)
-        return (struct extended){0};
+        return (struct float80){0};
     while (bits(x) != 64) { /* rounding up may make it 65 */
         int over = bits(x) - 64;
         if (over > 0)
@@ -121,7 +121,7 @@ static struct extended rounded(struct natural *x, int exponent, bool more,
             shift_up(x, -over);
         exponent += over;
     }
-    return (struct extended){x->limbs[0], exponent, minus,
+    return (struct float80){x->limbs[0], exponent, minus,
                              exponent > EXPONENT_MAX};
 }
 
@@ -185,7 +185,7 @@ static bool take_exponent(struct reader *r, int *out)
 
 /* x * 10^exponent, of which x is not 0. False: far out of range. */
 static bool from_decimal(struct natural *x, int exponent, bool minus,
-                         struct extended *out)
+                         struct float80 *out)
 {
     int digits = bits(x) * 30103 / 100000, up = 0;
     bool more = false;
@@ -204,7 +204,7 @@ static bool from_decimal(struct natural *x, int exponent, bool minus,
     return true;
 }
 
-bool extended_parse(struct slice text, struct extended *out)
+bool float80_parse(struct slice text, struct float80 *out)
 {
     struct natural x;
     struct reader r;
@@ -212,12 +212,12 @@ bool extended_parse(struct slice text, struct extended *out)
     int behind, exponent = 0;
     bool minus, hex;
 
-    if (!text.size || text.size >= EXTENDED_TEXT_SIZE)
+    if (!text.size || text.size >= FLOAT80_TEXT_SIZE)
         return false;
     r = reader_of(text);
     minus = takes_minus(&r);
     rest = slice_of(r.at, reader_left(&r));
-    *out = (struct extended){.minus = minus, .infinite = true};
+    *out = (struct float80){.minus = minus, .infinite = true};
     if (call_word_is(rest, "INF") || call_word_is(rest, "INFINITY"))
         return true;
     hex = rest.size > 2 && r.at[0] == '0' && (r.at[1] | 0x20) == 'x';
@@ -236,11 +236,11 @@ bool extended_parse(struct slice text, struct extended *out)
 
 /* ---- adding and writing ---- */
 
-struct extended extended_sum(struct extended a, struct extended b)
+struct float80 float80_sum(struct float80 a, struct float80 b)
 {
     bool swap = a.exponent != b.exponent ? a.exponent < b.exponent
                                          : a.mantissa < b.mantissa;
-    struct extended large = swap ? b : a, small = swap ? a : b;
+    struct float80 large = swap ? b : a, small = swap ? a : b;
     struct natural x;
 
     if (a.infinite || b.infinite)
@@ -258,10 +258,10 @@ struct extended extended_sum(struct extended a, struct extended b)
     return rounded(&x, small.exponent, false, large.minus);
 }
 
-struct slice extended_text(struct extended x, char room[EXTENDED_TEXT_SIZE])
+struct slice float80_text(struct float80 x, char room[FLOAT80_TEXT_SIZE])
 {
     const uint64_t unit = power(10, DECIMALS);
-    char *end = room + EXTENDED_TEXT_SIZE, *at = end;
+    char *end = room + FLOAT80_TEXT_SIZE, *at = end;
     struct natural n;
     bool minus;
 

@@ -11,10 +11,10 @@
 
 #include "proto/base/bytes.h"
 
-enum { EXTENDED_TEXT_SIZE = 5120 }; /* every text is shorter */
+enum { FLOAT80_TEXT_SIZE = 5120 }; /* every text is shorter */
 
 /* mantissa x 2^exponent; all zero is 0. */
-struct extended {
+struct float80 {
     uint64_t mantissa; /* 0, or its highest bit is set */
     int32_t exponent;
     bool minus, infinite;
@@ -22,13 +22,13 @@ struct extended {
 
 /* What strtold() reads: decimal, hexadecimal, "inf". False: blanks or anything
  * else, NaN, too large, or so small that it would become 0. */
-MUST_CHECK bool extended_parse(struct slice text, struct extended *out);
+MUST_CHECK bool float80_parse(struct slice text, struct float80 *out);
 
 /* Infinite if it is too large, or if one of them is. */
-struct extended extended_sum(struct extended a, struct extended b);
+struct float80 float80_sum(struct float80 a, struct float80 b);
 
 /* A finite one as "%.17Lf" writes it, without zeroes or a point at the end, and
  * 0 without a sign. The text lies in `room`. */
-struct slice extended_text(struct extended x, char room[EXTENDED_TEXT_SIZE]);
+struct slice float80_text(struct float80 x, char room[FLOAT80_TEXT_SIZE]);
 
 #endif

@@ -285,7 +285,7 @@ static void give(struct sorting *x)
             answer_null(c->out);
     }
     if (stored)
-        collection_end(stored, DEED_SORTSTORE);
+        collection_end(stored, KEY_EVENT_SORTSTORE);
 }
 
 void call_key_sort(struct call *c)

@@ -25,7 +25,7 @@ void call_hset(struct call *c)
     for (uint32_t i = 2; i < c->n; i += 2)
         added += collection_put(k, &(struct element){.name = c->words[i],
                                                      .value = c->words[i + 1]});
-    collection_end(k, DEED_HSET);
+    collection_end(k, KEY_EVENT_HSET);
     if (c->kind->number == CALL_HMSET)
         answer_ok(c->out);
     else
@@ -34,10 +34,10 @@ void call_hset(struct call *c)
 
 /* The field of the call gets this value. */
 static void set_field(struct call *c, struct collection *k, struct slice value,
-                      enum deed deed)
+                      enum key_event key_event)
 {
     collection_put(k, &(struct element){.name = c->words[2], .value = value});
-    collection_end(k, deed);
+    collection_end(k, key_event);
 }
 
 void call_hsetnx(struct call *c)
@@ -46,7 +46,7 @@ void call_hsetnx(struct call *c)
     bool there = !k || collection_find(k, c->words[2], NULL);
 
     if (!there)
-        set_field(c, k, c->words[3], DEED_HSET);
+        set_field(c, k, c->words[3], KEY_EVENT_HSET);
     answer_integer(c->out, !there);
 }
 
@@ -59,7 +59,7 @@ void call_hdel(struct call *c)
         return;
     for (uint32_t i = 2; i < c->n; i++)
         removed += collection_remove(k, c->words[i]);
-    collection_end(k, DEED_HDEL);
+    collection_end(k, KEY_EVENT_HDEL);
     answer_integer(c->out, removed);
 }
 
@@ -79,19 +79,19 @@ void call_hincrby(struct call *c)
         call_error(c, "ERR increment or decrement would overflow");
     } else {
         snprintf(text, sizeof text, "%lld", (long long)number);
-        set_field(c, k, slice_str(text), DEED_HINCRBY);
+        set_field(c, k, slice_str(text), KEY_EVENT_HINCRBY);
         answer_integer(c->out, number);
     }
 }
 
 void call_hincrbyfloat(struct call *c)
 {
-    struct extended by, number = {0};
+    struct float80 by, number = {0};
     struct collection *k = NULL;
-    char room[EXTENDED_TEXT_SIZE];
+    char room[FLOAT80_TEXT_SIZE];
     struct element e;
 
-    if (!extended_parse(c->words[3], &by))
+    if (!float80_parse(c->words[3], &by))
         call_error(c, "ERR value is not a valid float");
     else if (by.infinite)
         call_error(c, "ERR value is NaN or Infinity");
@@ -100,17 +100,17 @@ void call_hincrbyfloat(struct call *c)
     if (!k)
         return;
     if (collection_find(k, c->words[2], &e) &&
-        !extended_parse(e.value, &number)) {
+        !float80_parse(e.value, &number)) {
         call_error(c, "ERR hash value is not a float");
         return;
     }
-    number = extended_sum(number, by);
+    number = float80_sum(number, by);
     if (number.infinite) {
         call_error(c, "ERR increment would produce NaN or Infinity");
         return;
     }
-    e.value = extended_text(number, room);
-    set_field(c, k, e.value, DEED_HINCRBYFLOAT);
+    e.value = float80_text(number, room);
+    set_field(c, k, e.value, KEY_EVENT_HINCRBYFLOAT);
     answer_bytes(c->out, e.value);
 }
 

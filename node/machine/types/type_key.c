@@ -13,7 +13,7 @@ void call_key_del(struct call *c)
     for (uint32_t i = 1; i < c->n; i++)
         if (call_read(c, c->words[i], 0, &h)) {
             call_remove(c, c->words[i]);
-            call_deed(c, c->words[i], DEED_DEL);
+            call_key_event(c, c->words[i], KEY_EVENT_DEL);
             n++;
         }
     answer_integer(c->out, n);
@@ -35,7 +35,7 @@ void call_key_type(struct call *c)
     bool there = call_read(c, c->words[1], 0, &h);
 
     answer_text(c->out, ANSWER_STATUS,
-                slice_str(there ? words_type(h.type) : "none"));
+                slice_str(there ? args_type(h.type) : "none"));
 }
 
 /* ---- deadlines ---- */
@@ -64,10 +64,11 @@ bool key_give_deadline(struct call *c, const struct operation *o,
         return false;
     if (deadline && deadline <= c->clock_ms) {
         call_remove(c, o->key);
-        call_deed(c, o->key, DEED_DEL);
+        call_key_event(c, o->key, KEY_EVENT_DEL);
     } else if (deadline || was) {
         call_expire(c, o->key, deadline);
-        call_deed(c, o->key, deadline ? DEED_EXPIRE : DEED_PERSIST);
+        call_key_event(c, o->key,
+                       deadline ? KEY_EVENT_EXPIRE : KEY_EVENT_PERSIST);
     }
     return true;
 }
@@ -75,11 +76,11 @@ bool key_give_deadline(struct call *c, const struct operation *o,
 void call_key_expire(struct call *c)
 {
     const struct call_words w = call_words_of(c);
-    struct words_error room;
+    struct args_error room;
     struct operation o;
     struct held h;
 
-    if (!call_fails(c, words_expire(&w, &o, &room)))
+    if (!call_fails(c, args_expire(&w, &o, &room)))
         answer_integer(c->out, call_read(c, o.key, 0, &h) &&
                                    key_give_deadline(c, &o, &h));
 }
@@ -90,7 +91,7 @@ void call_key_ttl(struct call *c)
 
     answer_integer(c->out,
                    call_read(c, c->words[1], 0, &h)
-                       ? words_time_left(c->kind, h.deadline, c->clock_ms)
+                       ? args_time_left(c->kind, h.deadline, c->clock_ms)
                        : -2);
 }
 
@@ -106,14 +107,14 @@ void call_key_rename(struct call *c)
     call_read(c, from, HELD_WHOLE, &source);
     call_read(c, to, HELD_WHOLE, &target);
     if (!source.present) {
-        call_error(c, WORDS_NO_SUCH_KEY);
+        call_error(c, ARGS_NO_SUCH_KEY);
         return;
     }
     moves = !slice_equal(from, to) && !(only_new && target.present);
     if (moves) {
         call_rename(c, from, to);
-        call_deed(c, from, DEED_RENAME_FROM);
-        call_deed(c, to, DEED_RENAME_TO);
+        call_key_event(c, from, KEY_EVENT_RENAME_FROM);
+        call_key_event(c, to, KEY_EVENT_RENAME_TO);
     }
     if (only_new)
         answer_integer(c->out, moves);
@@ -130,9 +131,9 @@ void call_key_copy(struct call *c)
     int64_t database = -1;
     bool replace, copies;
 
-    if (call_fails(c, words_copy(&w, &replace, &database)) ||
-        call_fails(c, database >= 0           ? WORDS_OTHER_DATABASE
-                      : slice_equal(from, to) ? WORDS_SAME_KEYS
+    if (call_fails(c, args_copy(&w, &replace, &database)) ||
+        call_fails(c, database >= 0           ? ARGS_OTHER_DATABASE
+                      : slice_equal(from, to) ? ARGS_SAME_KEYS
                                               : NULL))
         return;
     call_read(c, to, 0, &target);
@@ -143,7 +144,7 @@ void call_key_copy(struct call *c)
     else if (copies)
         collection_copy(c, from, to);
     if (copies)
-        call_deed(c, to, DEED_COPY_TO);
+        call_key_event(c, to, KEY_EVENT_COPY_TO);
     answer_integer(c->out, copies);
 }
 
@@ -238,7 +239,7 @@ static void tell(struct call *c, enum sub sub)
     else if (sub == REFCOUNT)
         answer_integer(c->out, 1);
     else
-        call_fails(c, sub == FREQ ? WORDS_NO_FREQUENCY : WORDS_NO_IDLE_TIME);
+        call_fails(c, sub == FREQ ? ARGS_NO_FREQUENCY : ARGS_NO_IDLE_TIME);
 }
 
 void call_key_object(struct call *c)

@@ -47,7 +47,7 @@ void call_push(struct call *c)
     if (length(k) || number == CALL_LPUSH || number == CALL_RPUSH)
         for (uint32_t i = 2; i < c->n && !call_over(c); i++)
             push(k, left, c->words[i]);
-    collection_end(k, left ? DEED_LPUSH : DEED_RPUSH);
+    collection_end(k, left ? KEY_EVENT_LPUSH : KEY_EVENT_RPUSH);
     answer_integer(c->out, length(k));
 }
 
@@ -66,7 +66,7 @@ static void pop(struct call *c, struct collection *k, bool left, int64_t n,
         answer_bytes(c->out, e.value);
     }
     collection_cut(k, from, taken);
-    collection_end(k, left ? DEED_LPOP : DEED_RPOP);
+    collection_end(k, left ? KEY_EVENT_LPOP : KEY_EVENT_RPOP);
 }
 
 void call_pop(struct call *c)
@@ -133,9 +133,9 @@ static void move(struct call *c, struct collection *from, bool from_left,
     answer_bytes(c->out, e.value);
     push(to, to_left, e.value);
     collection_cut(from, place + (from == to && to_left), 1);
-    collection_end(to, to_left ? DEED_LPUSH : DEED_RPUSH);
+    collection_end(to, to_left ? KEY_EVENT_LPUSH : KEY_EVENT_RPUSH);
     collection_touch(from);
-    collection_end(from, from_left ? DEED_LPOP : DEED_RPOP);
+    collection_end(from, from_left ? KEY_EVENT_LPOP : KEY_EVENT_RPOP);
 }
 
 void call_lmove(struct call *c)
@@ -199,7 +199,7 @@ void call_lset(struct call *c)
         return;
     }
     collection_replace(k, place, c->words[3]);
-    collection_end(k, DEED_LSET);
+    collection_end(k, KEY_EVENT_LSET);
     answer_ok(c->out);
 }
 
@@ -241,7 +241,7 @@ void call_ltrim(struct call *c)
     if (k && length(k)) {
         collection_touch(k); /* Redis tells it even if nothing goes */
         collection_keep(k, from, n);
-        collection_end(k, DEED_LTRIM);
+        collection_end(k, KEY_EVENT_LTRIM);
     }
     answer_ok(c->out);
 }
@@ -330,7 +330,7 @@ void call_linsert(struct call *c)
         return;
     if (s.found)
         collection_insert(k, s.runs[0].from + after, c->words[4]);
-    collection_end(k, DEED_LINSERT);
+    collection_end(k, KEY_EVENT_LINSERT);
     answer_integer(c->out, s.found || !length(k) ? length(k) : -1);
 }
 
@@ -349,7 +349,7 @@ void call_lrem(struct call *c)
         collection_cut(k, n < 0 ? collection_count(k) - r.from - r.n : r.from,
                        r.n);
     }
-    collection_end(k, DEED_LREM);
+    collection_end(k, KEY_EVENT_LREM);
     answer_integer(c->out, (int64_t)s.found);
 }
 

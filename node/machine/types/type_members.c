@@ -345,5 +345,5 @@ void call_spop(struct call *c)
         collection_cut(k, pick_one(c, k), 1);
     else
         pop_some(c, k, (uint64_t)n);
-    collection_end(k, DEED_SPOP);
+    collection_end(k, KEY_EVENT_SPOP);
 }

@@ -28,7 +28,7 @@ void call_sadd(struct call *c)
         return;
     for (uint32_t i = 2; i < c->n; i++)
         n += adds ? add(k, c->words[i]) : collection_remove(k, c->words[i]);
-    collection_end(k, adds ? DEED_SADD : DEED_SREM);
+    collection_end(k, adds ? KEY_EVENT_SADD : KEY_EVENT_SREM);
     answer_integer(c->out, n);
 }
 
@@ -49,9 +49,9 @@ void call_smove(struct call *c)
     there = from == to ? collection_find(from, member, NULL)
                        : collection_remove(from, member);
     if (from != to && (there || call_over(c))) {
-        collection_end(from, DEED_SREM);
+        collection_end(from, KEY_EVENT_SREM);
         add(to, member);
-        collection_end(to, DEED_SADD);
+        collection_end(to, KEY_EVENT_SADD);
     }
     answer_integer(c->out, there);
 }
@@ -239,7 +239,7 @@ static void answer_names(struct call *c, struct name *all, uint32_t n)
 }
 
 static void store_names(struct call *c, const struct name *all, uint32_t n,
-                        enum deed deed)
+                        enum key_event key_event)
 {
     struct collection *k = collection_anew(c, c->words[1], LAYOUT_TYPE_SET);
 
@@ -247,7 +247,7 @@ static void store_names(struct call *c, const struct name *all, uint32_t n,
         return;
     for (uint32_t i = 0; i < n && !call_over(c); i++)
         add(k, all[i].bytes);
-    collection_end(k, deed);
+    collection_end(k, key_event);
     answer_integer(c->out, n);
 }
 
@@ -276,15 +276,15 @@ void call_set_algebra(struct call *c)
     struct algebra a = {.c = c, .result = {.c = c}};
     unsigned number = c->kind->number;
     uint32_t first = c->kind->traits & CALL_STORES ? 2 : 1, n = 0;
-    enum deed deed = DEED_SINTERSTORE;
+    enum key_event key_event = KEY_EVENT_SINTERSTORE;
 
     if (!open_all(&a, first, c->n - first) || answered_whole(&a))
         return;
     if (number == CALL_SUNION || number == CALL_SUNIONSTORE) {
-        deed = DEED_SUNIONSTORE;
+        key_event = KEY_EVENT_SUNIONSTORE;
         unite(&a);
     } else if (number == CALL_SDIFF || number == CALL_SDIFFSTORE) {
-        deed = DEED_SDIFFSTORE;
+        key_event = KEY_EVENT_SDIFFSTORE;
         subtract(&a);
     } else {
         intersect(&a);
@@ -293,7 +293,7 @@ void call_set_algebra(struct call *c)
         if (!a.result.all[i].gone)
             a.result.all[n++] = a.result.all[i];
     if (c->kind->traits & CALL_STORES)
-        store_names(c, a.result.all, n, deed);
+        store_names(c, a.result.all, n, key_event);
     else
         answer_names(c, a.result.all, n);
 }

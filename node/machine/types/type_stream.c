@@ -146,7 +146,7 @@ static uint64_t trim(struct collection *k, const struct trim *t)
         n -= n % AT_ONCE;
     if (n) {
         collection_cut(k, 0, n);
-        collection_end(k, DEED_XTRIM);
+        collection_end(k, KEY_EVENT_XTRIM);
     }
     return n;
 }
@@ -250,7 +250,7 @@ void call_xadd(struct call *c)
     collection_put(k, &(struct element){.name = stream_id_name(name, note.last),
                                         .value = fields_of(c, i + 1)});
     set_note(k, &note);
-    collection_end(k, DEED_XADD);
+    collection_end(k, KEY_EVENT_XADD);
     trim(k, &t);
     stream_id_answer(c->out, note.last);
 }
@@ -278,7 +278,7 @@ void call_xdel(struct call *c)
     }
     if (gone) {
         set_note(k, &note);
-        collection_end(k, DEED_XDEL);
+        collection_end(k, KEY_EVENT_XDEL);
     }
     answer_integer(c->out, gone);
 }

@@ -21,12 +21,12 @@ static bool read_string(struct call *c, uint32_t want, struct held *h)
 }
 
 static void write_string(struct call *c, struct slice key, struct slice value,
-                         uint64_t deadline, enum deed deed)
+                         uint64_t deadline, enum key_event key_event)
 {
     call_write(c, key, &(struct held){.present = true, .deadline = deadline,
                                       .size = (uint32_t)value.size,
                                       .body = value});
-    call_deed(c, key, deed);
+    call_key_event(c, key, key_event);
 }
 
 static void answer_value(struct call *c, const struct held *h)
@@ -48,16 +48,16 @@ void call_string_get(struct call *c)
     answer_value(c, &h);
     if (h.present && c->kind->number == CALL_GETDEL) {
         call_remove(c, c->words[1]);
-        call_deed(c, c->words[1], DEED_DEL);
+        call_key_event(c, c->words[1], KEY_EVENT_DEL);
     }
 }
 
 void call_string_getex(struct call *c)
 {
     const struct call_words w = call_words_of(c);
-    struct words_error room;
+    struct args_error room;
     struct operation o;
-    const char *error = words_getex(&w, &o, &room);
+    const char *error = args_getex(&w, &o, &room);
     struct held h;
 
     if ((error != room.text && call_fails(c, error)) ||
@@ -76,24 +76,24 @@ static void store(struct call *c, const struct operation *o,
     if (!deadline || deadline > c->clock_ms) {
         write_string(c, o->key, o->value,
                      o->flags & OPERATION_KEEP_TTL ? h->deadline : deadline,
-                     DEED_SET);
+                     KEY_EVENT_SET);
         if (deadline)
-            call_deed(c, o->key, DEED_EXPIRE);
+            call_key_event(c, o->key, KEY_EVENT_EXPIRE);
     } else if (h->present) {
         call_remove(c, o->key);
-        call_deed(c, o->key, DEED_EXPIRED);
+        call_key_event(c, o->key, KEY_EVENT_EXPIRED);
     }
 }
 
 void call_string_set(struct call *c)
 {
     const struct call_words w = call_words_of(c);
-    struct words_error room;
+    struct args_error room;
     struct operation o;
     struct held h;
     bool sets;
 
-    if (call_fails(c, words_set(&w, &o, &room)))
+    if (call_fails(c, args_set(&w, &o, &room)))
         return;
     if (!(o.flags & OPERATION_PREVIOUS))
         call_read(c, o.key, 0, &h);
@@ -139,7 +139,7 @@ void call_string_mset(struct call *c)
         if (call_read(c, c->words[i], 0, &h) && only_new)
             sets = false;
     for (uint32_t i = 1; sets && i < c->n; i += 2)
-        write_string(c, c->words[i], c->words[i + 1], 0, DEED_SET);
+        write_string(c, c->words[i], c->words[i + 1], 0, KEY_EVENT_SET);
     if (only_new)
         answer_integer(c->out, sets);
     else
@@ -155,16 +155,17 @@ void call_string_incr(struct call *c)
     int64_t by, n = 0;
     struct held h;
 
-    if (call_fails(c, words_increment(&w, &by)) ||
+    if (call_fails(c, args_increment(&w, &by)) ||
         !read_string(c, NUMBER_TEXT_MAX, &h))
         return;
     if (h.present && !call_word_integer(h.body, &n)) {
-        call_error(c, WORDS_NOT_AN_INTEGER);
+        call_error(c, ARGS_NOT_AN_INTEGER);
     } else if (__builtin_add_overflow(n, by, &n)) {
         call_error(c, "ERR increment or decrement would overflow");
     } else {
         snprintf(text, sizeof text, "%lld", (long long)n);
-        write_string(c, c->words[1], slice_str(text), h.deadline, DEED_INCRBY);
+        write_string(c, c->words[1], slice_str(text), h.deadline,
+                     KEY_EVENT_INCRBY);
         answer_integer(c->out, n);
     }
 }
@@ -181,12 +182,12 @@ void call_string_incrbyfloat(struct call *c)
     if (h.present &&
         (h.size > NUMBER_TEXT_MAX || !(isinf(by) ? call_text_double(h.body, &n)
                                                  : number_parse(h.body, &n)))) {
-        call_error(c, WORDS_NOT_A_FLOAT);
+        call_error(c, ARGS_NOT_A_FLOAT);
     } else if (!isfinite(n + by)) {
-        call_error(c, WORDS_NOT_FINITE);
+        call_error(c, ARGS_NOT_FINITE);
     } else {
         sum = slice_of(text, number_print(n + by, text));
-        write_string(c, c->words[1], sum, h.deadline, DEED_INCRBYFLOAT);
+        write_string(c, c->words[1], sum, h.deadline, KEY_EVENT_INCRBYFLOAT);
         answer_bytes(c->out, sum);
     }
 }
@@ -196,13 +197,13 @@ void call_string_incrbyfloat(struct call *c)
 /* `h`, which is whole, gets `bytes` at `at`, and zeroes up to there. Gives its
  * size then. */
 static int64_t patch(struct call *c, const struct held *h, int64_t at,
-                     struct slice bytes, enum deed deed)
+                     struct slice bytes, enum key_event key_event)
 {
     uint8_t *value;
     size_t size;
 
     if (at > VALUE_BYTES_MAX - (int64_t)bytes.size) {
-        call_error(c, WORDS_TOO_LONG);
+        call_error(c, ARGS_TOO_LONG);
         return 0;
     }
     size = MAX_OF(h->body.size, (size_t)at + bytes.size);
@@ -214,7 +215,7 @@ static int64_t patch(struct call *c, const struct held *h, int64_t at,
     memset(value + h->body.size, 0, size - h->body.size);
     if (bytes.size)
         memcpy(value + at, bytes.data, bytes.size);
-    write_string(c, c->words[1], slice_of(value, size), h->deadline, deed);
+    write_string(c, c->words[1], slice_of(value, size), h->deadline, key_event);
     return (int64_t)size;
 }
 
@@ -223,7 +224,8 @@ void call_string_append(struct call *c)
     struct held h;
 
     if (read_string(c, HELD_WHOLE, &h))
-        answer_integer(c->out, patch(c, &h, h.size, c->words[2], DEED_APPEND));
+        answer_integer(c->out,
+                       patch(c, &h, h.size, c->words[2], KEY_EVENT_APPEND));
 }
 
 void call_string_setrange(struct call *c)
@@ -233,11 +235,12 @@ void call_string_setrange(struct call *c)
     struct held h;
     int64_t at;
 
-    if (call_fails(c, words_offset(&w, &at)) ||
+    if (call_fails(c, args_offset(&w, &at)) ||
         !read_string(c, bytes.size ? HELD_WHOLE : 0, &h))
         return;
-    answer_integer(c->out, bytes.size ? patch(c, &h, at, bytes, DEED_SETRANGE)
-                                      : h.size);
+    answer_integer(c->out, bytes.size
+                               ? patch(c, &h, at, bytes, KEY_EVENT_SETRANGE)
+                               : h.size);
 }
 
 void call_string_strlen(struct call *c)
@@ -251,15 +254,15 @@ void call_string_strlen(struct call *c)
 void call_string_getrange(struct call *c)
 {
     const struct call_words w = call_words_of(c);
-    struct words_range range;
+    struct args_range range;
     struct held h;
 
-    if (call_fails(c, words_range(&w, &range)))
+    if (call_fails(c, args_range(&w, &range)))
         return;
     if (read_string(c, range.to < 0 || range.to >= VALUE_BYTES_MAX
                            ? HELD_WHOLE
                            : (uint32_t)range.to + 1, &h))
-        answer_bytes(c->out, words_range_of(&range, h.body, h.size));
+        answer_bytes(c->out, args_range_of(&range, h.body, h.size));
 }
 
 /* ---- bits ---- */
@@ -271,9 +274,9 @@ void call_string_getbit(struct call *c)
     int64_t at;
     bool unused;
 
-    if (!call_fails(c, words_bit(&w, &at, &unused)) &&
+    if (!call_fails(c, args_bit(&w, &at, &unused)) &&
         read_string(c, (uint32_t)(at / 8 + 1), &h))
-        answer_integer(c->out, words_bit_of(h.body, at));
+        answer_integer(c->out, args_bit_of(h.body, at));
 }
 
 void call_string_setbit(struct call *c)
@@ -284,27 +287,27 @@ void call_string_setbit(struct call *c)
     int64_t at;
     bool bit;
 
-    if (call_fails(c, words_bit(&w, &at, &bit)) ||
+    if (call_fails(c, args_bit(&w, &at, &bit)) ||
         !read_string(c, HELD_WHOLE, &h))
         return;
-    answer_integer(c->out, words_bit_of(h.body, at));
+    answer_integer(c->out, args_bit_of(h.body, at));
     mask = (uint8_t)(0x80 >> at % 8);
     byte = at / 8 < h.size ? h.body.data[at / 8] : 0;
     byte = (uint8_t)(bit ? byte | mask : byte & ~mask);
-    patch(c, &h, at / 8, slice_of(&byte, 1), DEED_SETBIT);
+    patch(c, &h, at / 8, slice_of(&byte, 1), KEY_EVENT_SETBIT);
 }
 
 /* Its words matter only if the key is there, as in Redis. */
 void call_string_bitcount(struct call *c)
 {
     const struct call_words w = call_words_of(c);
-    struct words_range range;
+    struct args_range range;
     struct held h;
 
     if (!read_string(c, HELD_WHOLE, &h))
         return;
     if (!h.present)
         answer_integer(c->out, 0);
-    else if (!call_fails(c, words_range(&w, &range)))
-        answer_integer(c->out, words_bits_in(&range, h.body));
+    else if (!call_fails(c, args_range(&w, &range)))
+        answer_integer(c->out, args_bits_in(&range, h.body));
 }

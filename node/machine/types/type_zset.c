@@ -98,7 +98,7 @@ void call_zadd(struct call *c)
     for (uint32_t i = 0; i < n && !c->failed; i++)
         add_one(c, k, &a, (struct element){.name = c->words[first + 2 * i + 1],
                                            .score = scores[i]});
-    collection_end(k, a.options & INCR ? DEED_ZINCR : DEED_ZADD);
+    collection_end(k, a.options & INCR ? KEY_EVENT_ZINCR : KEY_EVENT_ZADD);
     if (!(a.options & INCR))
         answer_integer(c->out, a.options & CH ? a.changed : a.added);
     else if (a.done)
@@ -118,7 +118,7 @@ void call_zrem(struct call *c)
         return;
     for (uint32_t i = 2; i < c->n; i++)
         gone += collection_remove(k, c->words[i]);
-    collection_end(k, DEED_ZREM);
+    collection_end(k, KEY_EVENT_ZREM);
     answer_integer(c->out, gone);
 }
 
@@ -201,7 +201,7 @@ static void pop(struct call *c, struct collection *k, uint64_t n, bool most,
         return;
     collection_walk(k, from, n, most, tell, c);
     collection_cut(k, from, n);
-    collection_end(k, most ? DEED_ZPOPMAX : DEED_ZPOPMIN);
+    collection_end(k, most ? KEY_EVENT_ZPOPMAX : KEY_EVENT_ZPOPMIN);
 }
 
 void call_zpop(struct call *c)

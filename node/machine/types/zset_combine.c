@@ -251,9 +251,9 @@ static bool combine(struct combining *m)
 
 static void store(const struct combining *m)
 {
-    static const enum deed deeds[] = {[UNION] = DEED_ZUNIONSTORE,
-                                      [INTER] = DEED_ZINTERSTORE,
-                                      [DIFF] = DEED_ZDIFFSTORE};
+    static const enum key_event key_events[] = {[UNION] = KEY_EVENT_ZUNIONSTORE,
+                                      [INTER] = KEY_EVENT_ZINTERSTORE,
+                                      [DIFF] = KEY_EVENT_ZDIFFSTORE};
     struct collection *to =
         collection_anew(m->c, m->c->words[1], LAYOUT_TYPE_ZSET);
 
@@ -263,7 +263,7 @@ static void store(const struct combining *m)
         struct element e = element_of(&m->members[i]);
         collection_put(to, &e);
     }
-    collection_end(to, deeds[m->how]);
+    collection_end(to, key_events[m->how]);
 }
 
 static void tell(const struct combining *m)

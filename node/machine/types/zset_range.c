@@ -211,9 +211,10 @@ void call_zcount(struct call *c)
 
 void call_zremrange(struct call *c)
 {
-    static const enum deed deeds[] = {[BY_RANK] = DEED_ZREMRANGEBYRANK,
-                                      [BY_SCORE] = DEED_ZREMRANGEBYSCORE,
-                                      [BY_NAME] = DEED_ZREMRANGEBYLEX};
+    static const enum key_event key_events[] = {
+        [BY_RANK] = KEY_EVENT_ZREMRANGEBYRANK,
+        [BY_SCORE] = KEY_EVENT_ZREMRANGEBYSCORE,
+        [BY_NAME] = KEY_EVENT_ZREMRANGEBYLEX};
     struct range r;
     struct collection *k = open_range(c, 1, &r);
 
@@ -221,7 +222,7 @@ void call_zremrange(struct call *c)
         return;
     if (r.n) {
         collection_cut(k, r.from, r.n);
-        collection_end(k, deeds[r.by]);
+        collection_end(k, key_events[r.by]);
     }
     answer_integer(c->out, (int64_t)r.n);
 }
@@ -250,6 +251,6 @@ void call_zrangestore(struct call *c)
     if (!s.to)
         return;
     collection_walk(k, r.from, r.n, false, store, &s);
-    collection_end(s.to, DEED_ZRANGESTORE);
+    collection_end(s.to, KEY_EVENT_ZRANGESTORE);
     answer_integer(c->out, (int64_t)r.n);
 }

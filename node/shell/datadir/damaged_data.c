@@ -30,7 +30,7 @@ static void found(void *arg, uint32_t group)
 {
     struct node *n = arg;
 
-    add(n->relics, group, owner_kept_bytes(n, group));
+    add(n->relics, group, replica_id_kept_bytes(n, group));
 }
 
 /* What earlier lives have left is found when somebody asks first. */
@@ -39,12 +39,13 @@ static struct relics *relics_of(struct node *n)
     if (n->relics)
         return n->relics;
     n->relics = xcalloc(1, sizeof *n->relics);
-    if (owner_list_kept(n, found, n) != STATUS_OK) /* the next start looks */
+    if (replica_id_list_kept(n, found, n) != STATUS_OK) /* the next start
+                                                           looks */
         log_warn("relics_unknown", "path=%s/groups", n->dir.path);
     return n->relics;
 }
 
-void relics_add(struct node *n, uint32_t group, uint64_t bytes)
+void damaged_data_add(struct node *n, uint32_t group, uint64_t bytes)
 {
     struct relics *r = relics_of(n);
 
@@ -57,7 +58,7 @@ void relics_add(struct node *n, uint32_t group, uint64_t bytes)
     add(r, group, bytes);
 }
 
-uint64_t relics_bytes(const struct node *n)
+uint64_t damaged_data_bytes(const struct node *n)
 {
     uint64_t bytes = 0;
 
@@ -66,7 +67,7 @@ uint64_t relics_bytes(const struct node *n)
     return bytes;
 }
 
-void relics_free(struct node *n)
+void damaged_data_free(struct node *n)
 {
     if (n->relics)
         free(n->relics->v);
@@ -86,7 +87,7 @@ static void remove_work(uv_work_t *w)
 {
     struct relic_job *j = w->data;
 
-    owner_remove_kept(j->n, j->group);
+    replica_id_remove_kept(j->n, j->group);
 }
 
 static void remove_done(uv_work_t *w, int canceled)
@@ -118,7 +119,7 @@ static void go(struct node *n, struct relic *x, const char *why)
         node_die("worker", "cannot queue");
 }
 
-void relics_follow(struct node *n)
+void damaged_data_follow(struct node *n)
 {
     struct relics *r = relics_of(n);
 
@@ -128,7 +129,7 @@ void relics_follow(struct node *n)
 }
 
 /* Early enough that nothing is refused for their sake. */
-void relics_tick(struct node *n)
+void damaged_data_tick(struct node *n)
 {
     struct relics *r = n->relics;
 

@@ -14,14 +14,14 @@
 
 struct node;
 
-/* One more was kept (owner_keep()), of so many bytes. */
-void relics_add(struct node *n, uint32_t group, uint64_t bytes);
+/* One more was kept (replica_id_keep()), of so many bytes. */
+void damaged_data_add(struct node *n, uint32_t group, uint64_t bytes);
 /* The map has changed, or is there for the first time. */
-void relics_follow(struct node *n);
+void damaged_data_follow(struct node *n);
 /* Every 100 ms: has the disk room for them? */
-void relics_tick(struct node *n);
+void damaged_data_tick(struct node *n);
 /* What they take: it counts as free, as they give way. */
-uint64_t relics_bytes(const struct node *n);
-void relics_free(struct node *n);
+uint64_t damaged_data_bytes(const struct node *n);
+void damaged_data_free(struct node *n);
 
 #endif

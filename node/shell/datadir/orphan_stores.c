@@ -16,7 +16,8 @@ static bool is_store(const char *name)
     return !strncmp(name, "store-", 6) || !strncmp(name, "send-", 5);
 }
 
-void leftovers_remove(const struct node *n, uint32_t group, const char *kept)
+void orphan_stores_remove(const struct node *n, uint32_t group,
+                          const char *kept)
 {
     char dir[STORES_PATH_SIZE], path[STORES_PATH_SIZE];
     char error[DATADIR_ERROR_SIZE];
@@ -43,14 +44,14 @@ static void clear(void *arg, uint32_t group)
     char path[STORES_PATH_SIZE];
 
     stores_group_path(n, group, path, sizeof path);
-    halves_remove(path, 0);
+    partial_snapshot_remove(path, 0);
     if (stores_current(n, group, path, install_id) == STATUS_OK &&
         store_present(path) == STATUS_OK)
-        leftovers_remove(n, group, path);
+        orphan_stores_remove(n, group, path);
 }
 
-void leftovers_make_room(struct node *n)
+void orphan_stores_make_room(struct node *n)
 {
-    if (owner_list(n, clear, n) != STATUS_OK)
+    if (replica_id_list(n, clear, n) != STATUS_OK)
         log_warn("leftover_stays", "path=%s/groups", n->dir.path);
 }

@@ -12,11 +12,12 @@ struct node;
 
 /* Remove all of the group's but the one whose path is `kept` (NULL: all). What
  * stays is told in the log. */
-void leftovers_remove(const struct node *n, uint32_t group, const char *kept);
+void orphan_stores_remove(const struct node *n, uint32_t group,
+                          const char *kept);
 
 /* The start lacks space, before it knows which stores are whole: remove what
  * has come of snapshots (partial_snapshot.h), and the leftovers of each group
  * whose CURRENT names a store that is there. The data directory is locked. */
-void leftovers_make_room(struct node *n);
+void orphan_stores_make_room(struct node *n);
 
 #endif

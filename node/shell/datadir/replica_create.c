@@ -68,7 +68,7 @@ static void made(uv_work_t *w, int canceled)
     done(n, group, ok);
 }
 
-void birth_begin(struct node *n, uint32_t group,
+void replica_create_begin(struct node *n, uint32_t group,
                  void (*done)(struct node *n, uint32_t group, bool made_it))
 {
     const struct cluster_map *map = n->dir.map;

@@ -15,7 +15,7 @@ struct node;
 /* Have a worker make the store of the map's only replica of `group`; then it
  * begins in its loop's shard, and `done` hears of it, on the main loop. Not
  * made: why is told in the log. */
-void birth_begin(struct node *n, uint32_t group,
+void replica_create_begin(struct node *n, uint32_t group,
                  void (*done)(struct node *n, uint32_t group, bool made));
 
 #endif

@@ -18,7 +18,8 @@ enum { LEVEL = 1, PATH_SIZE = 4300 };
 
 static const char magic[] = "COATRE", name[] = "replica";
 
-enum status owner_read(const struct node *n, uint32_t group, struct placed *out)
+enum status replica_id_read(const struct node *n, uint32_t group,
+                            struct placed *out)
 {
     char dir[PATH_SIZE];
     struct buf b = {0};
@@ -74,7 +75,7 @@ static enum status write_id(const struct node *n, const struct placed *p)
     return st;
 }
 
-enum status owner_write(const struct node *n, uint32_t group,
+enum status replica_id_write(const struct node *n, uint32_t group,
                         uint64_t replica, uint64_t epoch)
 {
     return write_id(n, &(struct placed){.group = group, .replica = replica,
@@ -88,7 +89,7 @@ static enum status begin_change(const struct node *n, uint32_t group,
                                 struct placed *p)
 {
     pthread_mutex_lock(&changing);
-    return owner_read(n, group, p);
+    return replica_id_read(n, group, p);
 }
 
 static enum status end_change(const struct node *n, const struct placed *p,
@@ -100,7 +101,7 @@ static enum status end_change(const struct node *n, const struct placed *p,
     return st;
 }
 
-enum status owner_rename(const struct node *n, uint32_t group,
+enum status replica_id_rename(const struct node *n, uint32_t group,
                          uint64_t replica, uint64_t epoch)
 {
     struct placed p;
@@ -111,7 +112,7 @@ enum status owner_rename(const struct node *n, uint32_t group,
     return end_change(n, &p, st);
 }
 
-enum status owner_set_aside(const struct node *n, uint32_t group)
+enum status replica_id_set_aside(const struct node *n, uint32_t group)
 {
     struct placed p;
     enum status st = begin_change(n, group, &p);
@@ -120,7 +121,7 @@ enum status owner_set_aside(const struct node *n, uint32_t group)
     return end_change(n, &p, st);
 }
 
-enum status owner_note_damage(const struct node *n, uint32_t group,
+enum status replica_id_note_damage(const struct node *n, uint32_t group,
                               uint64_t replica, unsigned found)
 {
     struct placed p;
@@ -133,7 +134,7 @@ enum status owner_note_damage(const struct node *n, uint32_t group,
 
 /* Directories in groups/ that are called by a group's number and `tail`. */
 static enum status list(const struct node *n, const char *tail,
-                        owner_each *each, void *arg)
+                        replica_id_each *each, void *arg)
 {
     char dir[PATH_SIZE], again[32];
     uv_fs_t list;
@@ -152,7 +153,8 @@ static enum status list(const struct node *n, const char *tail,
     return found < 0 && found != UV_ENOENT ? STATUS_IO_ERROR : STATUS_OK;
 }
 
-enum status owner_list(const struct node *n, owner_each *each, void *arg)
+enum status replica_id_list(const struct node *n, replica_id_each *each,
+                            void *arg)
 {
     return list(n, "", each, arg);
 }
@@ -217,7 +219,7 @@ static enum status remove_group(const char *dir)
     return st;
 }
 
-enum status owner_remove(const struct node *n, uint32_t group)
+enum status replica_id_remove(const struct node *n, uint32_t group)
 {
     char dir[PATH_SIZE];
 
@@ -277,7 +279,7 @@ static enum status find_store(const char *dir)
     return STATUS_IO_ERROR;
 }
 
-enum status owner_keep(const struct node *n, uint32_t group)
+enum status replica_id_keep(const struct node *n, uint32_t group)
 {
     char from[PATH_SIZE], to[PATH_SIZE], groups[PATH_SIZE];
     enum status st;
@@ -300,7 +302,7 @@ enum status owner_keep(const struct node *n, uint32_t group)
     return STATUS_OK;
 }
 
-uint64_t owner_kept_bytes(const struct node *n, uint32_t group)
+uint64_t replica_id_kept_bytes(const struct node *n, uint32_t group)
 {
     char dir[PATH_SIZE];
 
@@ -308,7 +310,7 @@ uint64_t owner_kept_bytes(const struct node *n, uint32_t group)
     return bytes_in(dir, true);
 }
 
-void owner_remove_kept(const struct node *n, uint32_t group)
+void replica_id_remove_kept(const struct node *n, uint32_t group)
 {
     char dir[PATH_SIZE];
 
@@ -317,7 +319,8 @@ void owner_remove_kept(const struct node *n, uint32_t group)
         log_warn("leftover_stays", "path=%s", dir);
 }
 
-enum status owner_list_kept(const struct node *n, owner_each *each, void *arg)
+enum status replica_id_list_kept(const struct node *n, replica_id_each *each,
+                                 void *arg)
 {
     return list(n, damaged, each, arg);
 }

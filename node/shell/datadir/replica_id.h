@@ -25,48 +25,50 @@ struct node;
 /* Fill group, replica, epoch, differs and damage; but for the first they are 0
  * if the file is not there or damaged, which is told in the log.
  * BUSY, DENIED  it may be whole, and cannot be read: nothing is known */
-MUST_CHECK enum status owner_read(const struct node *n, uint32_t group,
+MUST_CHECK enum status replica_id_read(const struct node *n, uint32_t group,
                                   struct placed *out);
 
 /* Make it durable, and the directory if it is not there. */
-MUST_CHECK enum status owner_write(const struct node *n, uint32_t group,
+MUST_CHECK enum status replica_id_write(const struct node *n, uint32_t group,
                                    uint64_t replica, uint64_t epoch);
 /* The same for data that is there: if it differs, it still does. */
-MUST_CHECK enum status owner_rename(const struct node *n, uint32_t group,
+MUST_CHECK enum status replica_id_rename(const struct node *n, uint32_t group,
                                     uint64_t replica, uint64_t epoch);
 
 /* Write there that its data differs from the group's: so no later start lets it
  * take part. NOT_FOUND: nobody knows whose it is. */
-MUST_CHECK enum status owner_set_aside(const struct node *n, uint32_t group);
+MUST_CHECK enum status replica_id_set_aside(const struct node *n,
+                                            uint32_t group);
 
 /* Write there how a bad block of its store was found; 0: it has none.
  * NOT_FOUND: the data is not this replica's. */
-MUST_CHECK enum status owner_note_damage(const struct node *n, uint32_t group,
-                                         uint64_t replica, unsigned found);
+MUST_CHECK enum status replica_id_note_damage(const struct node *n,
+                                              uint32_t group, uint64_t replica,
+                                              unsigned found);
 
 /* Call `each` for every group that has a directory. IO_ERROR: they cannot be
  * listed. */
-typedef void owner_each(void *arg, uint32_t group);
-MUST_CHECK enum status owner_list(const struct node *n, owner_each *each,
-                                  void *arg);
+typedef void replica_id_each(void *arg, uint32_t group);
+MUST_CHECK enum status replica_id_list(const struct node *n,
+                                       replica_id_each *each, void *arg);
 
 /* Remove the stores of a group that nobody has open, then the id. What is not
  * ours stays, and the directory with it.
  * BUSY      a store is still read from: try again
  * IO_ERROR  told in the log: the id stays, and the next start goes on */
-MUST_CHECK enum status owner_remove(const struct node *n, uint32_t group);
+MUST_CHECK enum status replica_id_remove(const struct node *n, uint32_t group);
 
 /* Instead: have it lie there as groups/N.damaged, where no start looks for a
  * replica.
  * NOT_FOUND  there is no store
  * EXISTS     an earlier one lies there, and stays
  * IO_ERROR   as it was; told in the log */
-MUST_CHECK enum status owner_keep(const struct node *n, uint32_t group);
+MUST_CHECK enum status replica_id_keep(const struct node *n, uint32_t group);
 /* Remove that; what cannot be removed is told in the log. */
-void owner_remove_kept(const struct node *n, uint32_t group);
-uint64_t owner_kept_bytes(const struct node *n, uint32_t group);
-/* As owner_list(), of groups that have one. */
-MUST_CHECK enum status owner_list_kept(const struct node *n, owner_each *each,
-                                       void *arg);
+void replica_id_remove_kept(const struct node *n, uint32_t group);
+uint64_t replica_id_kept_bytes(const struct node *n, uint32_t group);
+/* As replica_id_list(), of groups that have one. */
+MUST_CHECK enum status replica_id_list_kept(const struct node *n,
+                                            replica_id_each *each, void *arg);
 
 #endif

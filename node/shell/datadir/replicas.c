@@ -154,11 +154,11 @@ static void remove_work(uv_work_t *w)
     if (!store_close_last(&j->store, &j->closed))
         return;
     if (j->keep)
-        j->status = owner_keep(j->n, j->group);
+        j->status = replica_id_keep(j->n, j->group);
     j->keep &= j->status == STATUS_OK;
-    j->bytes = j->keep ? owner_kept_bytes(j->n, j->group) : 0;
+    j->bytes = j->keep ? replica_id_kept_bytes(j->n, j->group) : 0;
     if (!j->keep && j->status != STATUS_IO_ERROR)
-        j->status = owner_remove(j->n, j->group);
+        j->status = replica_id_remove(j->n, j->group);
 }
 
 static void remove_done(uv_work_t *w, int canceled)
@@ -176,7 +176,7 @@ static void remove_done(uv_work_t *w, int canceled)
         r->again = true;
     } else {
         if (j->keep)
-            relics_add(n, j->group, j->bytes);
+            damaged_data_add(n, j->group, j->bytes);
         log_info("replica_removed", "group=%u replica=%" PRIu64, h->group,
                  h->replica);
         *h = r->v[--r->n];
@@ -316,7 +316,7 @@ static void come(struct node *n, const struct map_group *g,
     static const uint8_t none[WAL_INSTALL_ID_BYTES];
     uint64_t replica = map_replica_on(g, n->id)->id;
     uint64_t epoch = n->dir.map->epoch;
-    enum status st = owner_write(n, g->id, replica, epoch);
+    enum status st = replica_id_write(n, g->id, replica, epoch);
     struct held *h;
 
     if (st != STATUS_OK) {
@@ -366,7 +366,7 @@ void replicas_rename(struct node *n)
 
 static void write_new_id(struct node *n, struct held *h)
 {
-    enum status st = owner_rename(n, h->group, h->replica, h->epoch);
+    enum status st = replica_id_rename(n, h->group, h->replica, h->epoch);
 
     h->renamed = st != STATUS_OK;
     if (!h->renamed)
@@ -450,7 +450,7 @@ void replicas_follow(struct node *n)
             come(n, g, what);
     }
     replicas_durable(n); /* what had nothing to wait for */
-    relics_follow(n);
+    damaged_data_follow(n);
 }
 
 /* Not made, it is tried again, as long as the map wants it. */
@@ -477,7 +477,7 @@ static void make_first(struct node *n, struct held *h)
 
     if (placement_of(n->dir.map, n->id, &p) == PLACEMENT_BORN) {
         h->step = STEP_MAKING;
-        birth_begin(n, h->group, born);
+        replica_create_begin(n, h->group, born);
     } else {
         h->step = STEP_NONE; /* it goes: replicas_follow() */
         n->replicas->again = true;

@@ -15,7 +15,8 @@
 #include "rpc/types.h"
 
 enum {
-    ASK_MS = MEET_MS + 10000, /* it meets us, then the meta group decides */
+    ASK_MS = JOIN_PROBE_MS + 10000, /* it meets us, then the meta group
+                                       decides */
     AGAIN_MS = 200,           /* the map is on its way */
     PAUSE_MS = 1000,          /* nobody could help: what will is somewhere */
     TROUBLE_SIZE = 600,
@@ -25,7 +26,7 @@ struct joining {
     struct address members[JOIN_MEMBERS_MAX];
     unsigned n_members, at;
     struct join_request request;
-    struct errand *errand;
+    struct oneshot *oneshot;
     instant next;              /* then ask again */
     enum status told;          /* the last trouble, ... */
     char trouble[TROUBLE_SIZE]; /* ... in words */
@@ -51,7 +52,7 @@ static void forget(struct node *n)
     struct joining *j = n->joining;
 
     n->joining = NULL;
-    errand_free(j->errand);
+    oneshot_free(j->oneshot);
     free(j);
 }
 
@@ -168,7 +169,7 @@ static void on_reply(void *arg, enum status st, const char *detail,
     struct error_reply e;
     char text[TROUBLE_SIZE];
 
-    j->errand = NULL;
+    j->oneshot = NULL;
     if (n->dir.init != INIT_STATE_BLANK || n->stopping)
         return; /* cluster init came first: join_tick() ends it */
     if (st != STATUS_OK) {
@@ -216,7 +217,7 @@ static void say(struct conn *c, void *arg)
 void join_tick(struct node *n)
 {
     struct joining *j = n->joining;
-    struct errand_how how = {.timeout = MS(ASK_MS), .say = say,
+    struct oneshot_how how = {.timeout = MS(ASK_MS), .say = say,
                              .done = on_reply, .arg = n};
 
     if (!j || n->stopping)
@@ -232,11 +233,11 @@ void join_tick(struct node *n)
         give_up(n);
         return;
     }
-    if (j->errand || !instant_reached(node_now(), j->next))
+    if (j->oneshot || !instant_reached(node_now(), j->next))
         return;
     how.to = j->members[j->at];
-    how.tls = security_dialling(n, ""); /* no map says who is there */
-    j->errand = errand_new(n->peer_conns, &how);
+    how.tls = certificates_dialling(n, ""); /* no map says who is there */
+    j->oneshot = oneshot_new(n->peer_conns, &how);
 }
 
 /* ---- beginning ---- */
@@ -252,7 +253,8 @@ static struct joining *joining_new(const struct node *n)
     memcpy(row->peer_address, n->o.peer_advertise, sizeof row->peer_address);
     memcpy(row->redis_address, n->o.redis_advertise,
            sizeof row->redis_address);
-    snprintf(row->name, sizeof row->name, "%s", security_name(&n->o.security));
+    snprintf(row->name, sizeof row->name, "%s",
+             certificates_name(&n->o.security));
     memcpy(row->zone, n->o.zone, sizeof row->zone);
     row->weight = n->o.weight ? n->o.weight : MAP_WEIGHT_USUAL;
     j->request.knows = HELLO_KNOWS;

@@ -21,14 +21,14 @@ struct meeting;
 struct visit {
     struct meeting *of;
     const char *address, *kind, *option;
-    struct errand *errand; /* NULL: it has ended */
+    struct oneshot *oneshot; /* NULL: it has ended */
 };
 
 struct meeting {
     struct node *n;
     struct map_node who;
     struct visit visits[2];
-    meet_done *done;
+    join_probe_done *done;
     void *arg;
 };
 
@@ -37,7 +37,7 @@ static void end(struct meeting *m, enum status st, const char *why)
     struct meeting ended = *m;
 
     for (unsigned i = 0; i < 2; i++)
-        errand_free(m->visits[i].errand);
+        oneshot_free(m->visits[i].oneshot);
     m->n->meetings--;
     free(m);
     ended.done(ended.n, ended.arg, st, why);
@@ -55,7 +55,7 @@ static void visited(struct visit *v, const uint8_t *directory)
                  v->address, v->kind, directory ? "another node" : "no node",
                  v->option);
         end(m, STATUS_WRONG_NODE, why);
-    } else if (!m->visits[0].errand && !m->visits[1].errand) {
+    } else if (!m->visits[0].oneshot && !m->visits[1].oneshot) {
         end(m, STATUS_OK, "");
     }
 }
@@ -65,7 +65,7 @@ static bool has_answer(struct visit *v, enum status st, const char *detail)
 {
     char why[WHY_SIZE];
 
-    v->errand = NULL;
+    v->oneshot = NULL;
     if (st == STATUS_OK)
         return true;
     snprintf(why, sizeof why, "its address for %s: %s; check --%s of the "
@@ -79,7 +79,7 @@ static bool has_answer(struct visit *v, enum status st, const char *detail)
 static void ask_status(struct conn *c, void *arg)
 {
     const struct map_request line = {0}; /* as client/cli/admin/ask.c */
-    struct frame_header h = {.id = 1, .remaining = MS(MEET_MS),
+    struct frame_header h = {.id = 1, .remaining = MS(JOIN_PROBE_MS),
                              .type = MESSAGE_STATUS, .kind = FRAME_REQUEST};
     struct buf payload = {0};
     struct slice part;
@@ -137,13 +137,13 @@ static void on_hello(void *arg, enum status st, const char *detail,
     visited(v, known ? hello.directory : NULL);
 }
 
-enum status meet_begin(struct node *n, const struct map_node *who,
-                       meet_done *done, void *arg)
+enum status join_probe_begin(struct node *n, const struct map_node *who,
+                       join_probe_done *done, void *arg)
 {
-    struct errand_how as_client = {.timeout = MS(MEET_MS), .say = ask_status,
-                                   .done = on_status};
-    struct errand_how as_node = {.timeout = MS(MEET_MS), .say = say_hello,
-                                 .done = on_hello};
+    struct oneshot_how as_client = {
+        .timeout = MS(JOIN_PROBE_MS), .say = ask_status, .done = on_status};
+    struct oneshot_how as_node = {
+        .timeout = MS(JOIN_PROBE_MS), .say = say_hello, .done = on_hello};
     char error[ADDRESS_ERROR_SIZE];
     struct meeting *m;
 
@@ -161,11 +161,11 @@ enum status meet_begin(struct node *n, const struct map_node *who,
     m->visits[1] = (struct visit){.of = m, .address = m->who.peer_address,
                                   .kind = "other nodes",
                                   .option = "advertise-peer"};
-    as_client.tls = as_node.tls = security_dialling(n, who->name);
+    as_client.tls = as_node.tls = certificates_dialling(n, who->name);
     as_client.arg = &m->visits[0];
     as_node.arg = &m->visits[1];
-    m->visits[0].errand = errand_new(n->peer_conns, &as_client);
-    m->visits[1].errand = errand_new(n->peer_conns, &as_node);
+    m->visits[0].oneshot = oneshot_new(n->peer_conns, &as_client);
+    m->visits[1].oneshot = oneshot_new(n->peer_conns, &as_node);
     n->meetings++;
     return STATUS_OK;
 }

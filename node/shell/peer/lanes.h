@@ -23,7 +23,7 @@ struct lane {
     struct dialer *dialer;  /* NULL: the other side dials */
     struct conn *conn;      /* said hello; NULL: down */
     bool dialed;            /* conn is the dialer's */
-    struct crowding crowding; /* of the bulk channel */
+    struct send_limit crowding; /* of the bulk channel */
     enum status told;       /* the trouble that the log tells of; OK: none */
     unsigned shards;        /* of that node, as it said */
     uint64_t number;        /* of conn */

@@ -432,7 +432,7 @@ bool links_listen(struct node *n, char *error)
         .address = n->o.peer_listen,
         .conns_max = n->files.peers,
         .always_reads = true,
-        .tls = security_accepting(&n->loops[0], TLS_PORT_PEER),
+        .tls = certificates_accepting(&n->loops[0], TLS_PORT_PEER),
     };
 
     n->links->listener =
@@ -474,7 +474,7 @@ static void dial(struct links *l, struct lane *lane, const char *text,
     o = dialer_options_default(&address, (uint64_t)lane->link->node * 2 +
                                              lane->channel + node_wall_ms());
     o.backoff_max = MS(PEER_REDIAL_MS);
-    o.tls = security_dialling(l->n, "");
+    o.tls = certificates_dialling(l->n, "");
     lane->dialer =
         dialer_new(l->n->peer_conns, &o, &dialer_callbacks, lane);
     dialer_start(lane->dialer);

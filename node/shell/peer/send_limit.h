@@ -1,9 +1,9 @@
 /* send_limit.h - when the shards are told how much waits to be sent to a node
  * (EVENT_PEER_FULL).
  *
- * A bulk channel is full from CROWDING_FULL on, and until it is down to
- * CROWDING_EMPTY. The shards bound what they send from when they were told; but
- * snapshots and mail may keep it from ever getting empty. So they are told
+ * A bulk channel is full from SEND_LIMIT_FULL on, and until it is down to
+ * SEND_LIMIT_EMPTY. The shards bound what they send from when they were told;
+ * but snapshots and mail may keep it from ever getting empty. So they are told
  * again when much has been sent since, and no more waits than at first.
  * Pure. */
 #ifndef NODE_SHELL_PEER_SEND_LIMIT_H
@@ -13,26 +13,27 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { CROWDING_FULL = 16 << 20, CROWDING_EMPTY = 4 << 20 }; /* bytes */
+enum { SEND_LIMIT_FULL = 16 << 20, SEND_LIMIT_EMPTY = 4 << 20 }; /* bytes */
 
 /* Zero-initialised: it is not full. */
-struct crowding {
+struct send_limit {
     bool full;         /* as the shards know */
     uint64_t accepted; /* when they were told */
 };
 
 /* Of the bytes that the connection has `accepted`, `pending` wait. True: the
  * shards are to be told `c->full`. */
-static inline bool crowding_look(struct crowding *c, size_t pending,
+static inline bool send_limit_look(struct send_limit *c, size_t pending,
                                  uint64_t accepted)
 {
-    bool full = c->full ? pending >= CROWDING_EMPTY : pending > CROWDING_FULL;
-    bool again = full && pending < CROWDING_FULL &&
-                 accepted - c->accepted >= CROWDING_EMPTY;
+    bool full =
+        c->full ? pending >= SEND_LIMIT_EMPTY : pending > SEND_LIMIT_FULL;
+    bool again = full && pending < SEND_LIMIT_FULL &&
+                 accepted - c->accepted >= SEND_LIMIT_EMPTY;
 
     if (full == c->full && !again)
         return false;
-    *c = (struct crowding){.full = full, .accepted = accepted};
+    *c = (struct send_limit){.full = full, .accepted = accepted};
     return true;
 }
 

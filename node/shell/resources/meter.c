@@ -58,11 +58,11 @@ void meter_reply(struct meter *m, const struct effect *e, uint32_t self,
     m->in_flight--;
     door_of(m, e->reply.to)->forwarded += is_forwarded(r, self);
     if (op == OP_GET || op == OP_LOOK)
-        durations_add(&m->requests[METER_READ], took);
+        latency_buckets_add(&m->requests[METER_READ], took);
     else if (op == OP_SCAN)
-        durations_add(&m->requests[METER_SCAN], took);
+        latency_buckets_add(&m->requests[METER_SCAN], took);
     else if (operation_is_write(op))
-        durations_add(&m->requests[METER_WRITE], took);
+        latency_buckets_add(&m->requests[METER_WRITE], took);
 }
 
 void meter_cancelled(struct meter *m)
@@ -100,9 +100,9 @@ void meter_merge(struct meter *to, const struct meter *from)
     to->denied += from->denied;
     to->notifications_missing += from->notifications_missing;
     for (unsigned i = 0; i < METER_KINDS; i++)
-        durations_merge(&to->requests[i], &from->requests[i]);
-    durations_merge(&to->apply, &from->apply);
-    durations_merge(&to->sync, &from->sync);
+        latency_buckets_merge(&to->requests[i], &from->requests[i]);
+    latency_buckets_merge(&to->apply, &from->apply);
+    latency_buckets_merge(&to->sync, &from->sync);
 }
 
 void meter_synced(struct recent_syncs *r, instant now, uint64_t us)

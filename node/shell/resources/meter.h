@@ -30,9 +30,9 @@ struct meter {
     uint64_t logins[METER_LOGINS];
     uint64_t denied; /* for lack of a login or of a right */
     uint64_t notifications_missing; /* gaps in keyspace notifications */
-    struct durations requests[METER_KINDS];
-    struct durations apply; /* the writes of stores */
-    struct durations sync;  /* the log's; on the main loop */
+    struct latency_buckets requests[METER_KINDS];
+    struct latency_buckets apply; /* the writes of stores */
+    struct latency_buckets sync;  /* the log's; on the main loop */
 };
 
 /* Does a request that ends so count as failed? A key that is not there and a

@@ -55,7 +55,7 @@ static void add_node(const struct loop *main, struct vitals *v)
     v->uptime_ms = node_now().ms - n->started_ms;
     v->wall_ms = node_wall_ms();
     v->insecure = n->o.security.insecure;
-    security_state(n, &v->security);
+    certificates_state(n, &v->security);
     if (n->dir.map) {
         v->map_epoch = n->dir.map->epoch;
         v->map_level = MAX_OF(n->dir.map->level, 1u);

@@ -58,7 +58,7 @@ struct vitals {
     struct log_drops log_drops;
     unsigned syncs, slow_syncs;       /* meter_recent() */
     uint64_t unsynced_ms;             /* the log's oldest write that waits */
-    struct security_state security;
+    struct certificates_state security;
     bool insecure;                    /* the setting */
 
     /* From VITALS_METRICS on: */

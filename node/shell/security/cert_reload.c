@@ -1,33 +1,34 @@
 /* cert_reload.c - see cert_reload.h. */
 #include "node/shell/security/cert_reload.h"
 
-void renewal_init(struct renewal *r, uint32_t stamp, instant now)
+void cert_reload_init(struct cert_reload *r, uint32_t stamp, instant now)
 {
-    *r = (struct renewal){.seen = stamp, .failing = INSTANT_NEVER,
-                          .look_at = instant_add(now, MS(RENEWAL_LOOK_MS))};
+    *r = (struct cert_reload){.seen = stamp, .failing = INSTANT_NEVER,
+                          .look_at = instant_add(now, MS(CERT_RELOAD_LOOK_MS))};
 }
 
-bool renewal_wants(const struct renewal *r, uint32_t stamp)
+bool cert_reload_wants(const struct cert_reload *r, uint32_t stamp)
 {
     return r->pending && stamp == r->seen;
 }
 
-void renewal_saw(struct renewal *r, uint32_t stamp, instant now)
+void cert_reload_saw(struct cert_reload *r, uint32_t stamp, instant now)
 {
     r->pending = r->pending || stamp != r->seen;
     r->seen = stamp;
-    r->look_at =
-        instant_add(now, MS(r->pending ? RENEWAL_STILL_MS : RENEWAL_LOOK_MS));
+    r->look_at = instant_add(
+        now, MS(r->pending ? CERT_RELOAD_STILL_MS : CERT_RELOAD_LOOK_MS));
 }
 
-void renewal_failed(struct renewal *r, uint32_t stamp, bool asked, instant now)
+void cert_reload_failed(struct cert_reload *r, uint32_t stamp, bool asked,
+                        instant now)
 {
     if (r->failing.ms == INSTANT_NEVER.ms)
         r->failing = now;
     r->seen = stamp;
     r->pending = true;
     r->bad = r->bad || asked ||
-             instant_since(now, r->failing).ms >= RENEWAL_PATIENCE_MS;
-    r->look_at =
-        instant_add(now, MS(r->bad ? RENEWAL_LOOK_MS : RENEWAL_STILL_MS));
+             instant_since(now, r->failing).ms >= CERT_RELOAD_PATIENCE_MS;
+    r->look_at = instant_add(
+        now, MS(r->bad ? CERT_RELOAD_LOOK_MS : CERT_RELOAD_STILL_MS));
 }

@@ -13,12 +13,12 @@
 #include "proto/base/time.h"
 
 enum {
-    RENEWAL_LOOK_MS = 10000,
-    RENEWAL_STILL_MS = 2000,
-    RENEWAL_PATIENCE_MS = 60000,
+    CERT_RELOAD_LOOK_MS = 10000,
+    CERT_RELOAD_STILL_MS = 2000,
+    CERT_RELOAD_PATIENCE_MS = 60000,
 };
 
-struct renewal {
+struct cert_reload {
     uint32_t seen;   /* the stamp at the last look */
     bool pending;    /* what is in the files is not in use */
     bool bad;        /* ... and that is worth an alarm */
@@ -27,15 +27,16 @@ struct renewal {
 };
 
 /* Files with this stamp were read, and are in use. */
-void renewal_init(struct renewal *r, uint32_t stamp, instant now);
+void cert_reload_init(struct cert_reload *r, uint32_t stamp, instant now);
 
 /* A look finds this stamp: are they to be read? */
-bool renewal_wants(const struct renewal *r, uint32_t stamp);
+bool cert_reload_wants(const struct cert_reload *r, uint32_t stamp);
 
 /* They were not to be read. */
-void renewal_saw(struct renewal *r, uint32_t stamp, instant now);
+void cert_reload_saw(struct cert_reload *r, uint32_t stamp, instant now);
 
 /* They were, in vain. `asked`: by somebody who says that they are ready. */
-void renewal_failed(struct renewal *r, uint32_t stamp, bool asked, instant now);
+void cert_reload_failed(struct cert_reload *r, uint32_t stamp, bool asked,
+                        instant now);
 
 #endif

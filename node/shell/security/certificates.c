@@ -21,33 +21,33 @@ struct contexts {
 /* One look at the files; a worker has it meanwhile. */
 struct look {
     uv_work_t work;
-    const struct security_options *o;
-    struct renewal renewal;      /* as it stood */
+    const struct certificates_options *o;
+    struct cert_reload renewal;      /* as it stood */
     bool asked;                  /* by SIGHUP */
     char known[ADDRESS_MAX + 1]; /* our name in the map; "" */
 
     uint32_t stamp;
     bool read;
     struct contexts found; /* if `read`; without `node`: `error` */
-    char error[SECURITY_ERROR_SIZE];
+    char error[CERTIFICATES_ERROR_SIZE];
 };
 
-struct security {
+struct certificates {
     struct tls_hub *hubs[LOOPS_MAX]; /* each is its loop's */
     struct tls_hub *http_hub;        /* may be NULL */
     struct tls_expiry expiry;
     int64_t http_expiry;
-    struct renewal renewal;
+    struct cert_reload renewal;
     struct look look;
     bool looking, asked;
-    char why[SECURITY_ERROR_SIZE]; /* the last failure that was told */
+    char why[CERTIFICATES_ERROR_SIZE]; /* the last failure that was told */
     char flaw[TLS_ERROR_SIZE];
     instant warn_at;
 };
 
 /* ---- the files; any thread ---- */
 
-static uint32_t stamp_of(const struct security_options *o)
+static uint32_t stamp_of(const struct certificates_options *o)
 {
     const struct tls_files node = {o->cert, o->key, o->ca, o->peer_ca};
     const struct tls_files http = {.cert = o->http_cert, .key = o->http_key};
@@ -56,7 +56,7 @@ static uint32_t stamp_of(const struct security_options *o)
 }
 
 /* Gives it, or NULL. */
-static struct tls_context *read_node(const struct security_options *o,
+static struct tls_context *read_node(const struct certificates_options *o,
                                      const char *known, char *error)
 {
     const struct tls_files files = {o->cert, o->key, o->ca,
@@ -65,14 +65,14 @@ static struct tls_context *read_node(const struct security_options *o,
     struct tls_context *c = tls_context_node(&files, why);
 
     if (!c)
-        snprintf(error, SECURITY_ERROR_SIZE, "TLS: %s", why);
+        snprintf(error, CERTIFICATES_ERROR_SIZE, "TLS: %s", why);
     else if (!tls_context_is_for(c, o->name))
-        snprintf(error, SECURITY_ERROR_SIZE,
+        snprintf(error, CERTIFICATES_ERROR_SIZE,
                  "TLS: %.200s: the certificate is not for %.100s, this node's "
                  "name: `coatcheck cert show` tells what it is for; the "
                  "setting `name` chooses one", o->cert, o->name);
     else if (known[0] && !tls_context_is_for(c, known))
-        snprintf(error, SECURITY_ERROR_SIZE,
+        snprintf(error, CERTIFICATES_ERROR_SIZE,
                  "TLS: %.200s: the certificate is not for %.100s, by which the "
                  "cluster knows this node: to rename it, use one that has both "
                  "names", o->cert, known);
@@ -89,7 +89,7 @@ static void contexts_release(struct contexts c)
 }
 
 /* Gives all, or none. */
-static struct contexts read_files(const struct security_options *o,
+static struct contexts read_files(const struct certificates_options *o,
                                   const char *known, char *error)
 {
     const struct tls_files files = {.cert = o->http_cert, .key = o->http_key};
@@ -101,7 +101,7 @@ static struct contexts read_files(const struct security_options *o,
     c.http = tls_context_server(&files, why);
     if (c.http)
         return c;
-    snprintf(error, SECURITY_ERROR_SIZE, "TLS of the HTTP port: %s", why);
+    snprintf(error, CERTIFICATES_ERROR_SIZE, "TLS of the HTTP port: %s", why);
     contexts_release(c);
     return (struct contexts){0};
 }
@@ -113,14 +113,15 @@ static const char *flaw_of(struct contexts c)
     return flaw[0] || !c.http ? flaw : tls_context_flaw(c.http);
 }
 
-bool security_check(const struct security_options *o, bool strict, char *error)
+bool certificates_check(const struct certificates_options *o, bool strict,
+                        char *error)
 {
     struct contexts c =
         o->cert[0] ? read_files(o, "", error) : (struct contexts){0};
     bool good = c.node || !o->cert[0];
 
     if (strict && c.node && flaw_of(c)[0]) {
-        snprintf(error, SECURITY_ERROR_SIZE, "TLS: %s", flaw_of(c));
+        snprintf(error, CERTIFICATES_ERROR_SIZE, "TLS: %s", flaw_of(c));
         good = false;
     }
     contexts_release(c);
@@ -158,7 +159,7 @@ static int64_t days_until(int64_t when)
 
 static void note_in_use(struct node *n, struct contexts c)
 {
-    struct security *s = n->security;
+    struct certificates *s = n->security;
 
     s->expiry = tls_context_expiry(c.node);
     s->http_expiry = c.http ? tls_context_expiry(c.http).own : 0;
@@ -171,9 +172,9 @@ static void note_in_use(struct node *n, struct contexts c)
     warn_of_host(c.node, "advertise-redis", n->o.redis_advertise);
 }
 
-bool security_start(struct node *n, char *error)
+bool certificates_start(struct node *n, char *error)
 {
-    const struct security_options *o = &n->o.security;
+    const struct certificates_options *o = &n->o.security;
     struct contexts c;
     uint32_t stamp;
 
@@ -184,7 +185,7 @@ bool security_start(struct node *n, char *error)
     if (!c.node)
         return false;
     n->security = xcalloc(1, sizeof *n->security);
-    renewal_init(&n->security->renewal, stamp, node_now());
+    cert_reload_init(&n->security->renewal, stamp, node_now());
     for (unsigned i = 0; i < n->n_loops; i++)
         n->security->hubs[i] = tls_hub_new(n->loops[i].uv, c.node);
     if (c.http)
@@ -197,10 +198,10 @@ bool security_start(struct node *n, char *error)
     return true;
 }
 
-struct tls_accepting security_accepting(struct loop *l, enum tls_port port)
+struct tls_accepting certificates_accepting(struct loop *l, enum tls_port port)
 {
     const struct node *n = l->node;
-    const struct security *s = n->security;
+    const struct certificates *s = n->security;
     bool own = s && s->http_hub && port == TLS_PORT_HTTP && !l->index;
 
     return (struct tls_accepting){
@@ -209,7 +210,7 @@ struct tls_accepting security_accepting(struct loop *l, enum tls_port port)
         .plain_too = n->o.security.plain_too};
 }
 
-struct tls_dialling security_dialling(struct node *n, const char *name)
+struct tls_dialling certificates_dialling(struct node *n, const char *name)
 {
     struct tls_dialling how = {.hub = n->security ? n->security->hubs[0] : NULL,
                                .whom = TLS_A_NODE,
@@ -257,7 +258,8 @@ static void use(struct node *n, struct contexts c)
     post_to(&n->loops[0], &n->loops[n->n_loops - 1], &x->post);
 }
 
-static void tell_failure(struct security *s, const struct look *k, bool was_bad)
+static void tell_failure(struct certificates *s, const struct look *k,
+                         bool was_bad)
 {
     bool news = strcmp(s->why, k->error) != 0;
 
@@ -274,7 +276,7 @@ static void look_work(uv_work_t *work)
     struct look *k = CONTAINER_OF(work, struct look, work);
 
     k->stamp = stamp_of(k->o);
-    k->read = k->asked || renewal_wants(&k->renewal, k->stamp);
+    k->read = k->asked || cert_reload_wants(&k->renewal, k->stamp);
     if (k->read)
         k->found = read_files(k->o, k->known, k->error);
 }
@@ -282,7 +284,7 @@ static void look_work(uv_work_t *work)
 static void look_done(uv_work_t *work, int result UNUSED)
 {
     struct node *n = work->data;
-    struct security *s = n->security;
+    struct certificates *s = n->security;
     struct look *k = &s->look;
     bool was_bad = s->renewal.bad;
 
@@ -292,19 +294,19 @@ static void look_done(uv_work_t *work, int result UNUSED)
         return;
     }
     if (!k->read) {
-        renewal_saw(&s->renewal, k->stamp, node_now());
+        cert_reload_saw(&s->renewal, k->stamp, node_now());
     } else if (k->found.node) {
-        renewal_init(&s->renewal, k->stamp, node_now());
+        cert_reload_init(&s->renewal, k->stamp, node_now());
         use(n, k->found);
     } else {
-        renewal_failed(&s->renewal, k->stamp, k->asked, node_now());
+        cert_reload_failed(&s->renewal, k->stamp, k->asked, node_now());
         tell_failure(s, k, was_bad);
     }
 }
 
 static void look(struct node *n)
 {
-    struct security *s = n->security;
+    struct certificates *s = n->security;
     struct look *k = &s->look;
 
     if (s->looking || n->stopping)
@@ -318,7 +320,7 @@ static void look(struct node *n)
         abort(); /* only without a function */
 }
 
-void security_reload(struct node *n)
+void certificates_reload(struct node *n)
 {
     if (!n->security) {
         log_info("nothing_to_reload", "why=\"only the files of TLS are read "
@@ -333,14 +335,14 @@ static void warn_of_end(const char *what, int64_t when)
 {
     int64_t days = days_until(when);
 
-    if (days < SECURITY_WARN_DAYS)
+    if (days < CERTIFICATES_WARN_DAYS)
         log_warn("certificate_expiring", "of=%s days_left=%" PRId64
                  " help=\"docs/SECURITY.md, Renewing\"", what, days);
 }
 
-void security_tick(struct node *n)
+void certificates_tick(struct node *n)
 {
-    struct security *s = n->security;
+    struct certificates *s = n->security;
     instant now = node_now();
 
     if (!s)
@@ -356,11 +358,11 @@ void security_tick(struct node *n)
         warn_of_end("http", s->http_expiry);
 }
 
-void security_state(const struct node *n, struct security_state *out)
+void certificates_state(const struct node *n, struct certificates_state *out)
 {
-    const struct security *s = n->security;
+    const struct certificates *s = n->security;
 
-    *out = (struct security_state){.tls = s != NULL, .exposed = n->exposed};
+    *out = (struct certificates_state){.tls = s != NULL, .exposed = n->exposed};
     if (!s)
         return;
     memcpy(out->flaw, s->flaw, sizeof out->flaw);

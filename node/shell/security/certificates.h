@@ -14,16 +14,16 @@
 
 struct loop;
 struct node;
-struct security;
+struct certificates;
 
-enum { SECURITY_PATH_SIZE = 4001, SECURITY_ERROR_SIZE = 512 };
+enum { CERTIFICATES_PATH_SIZE = 4001, CERTIFICATES_ERROR_SIZE = 512 };
 
-struct security_options {
-    char cert[SECURITY_PATH_SIZE]; /* "": no TLS */
-    char key[SECURITY_PATH_SIZE], ca[SECURITY_PATH_SIZE];
-    char peer_ca[SECURITY_PATH_SIZE]; /* may be "" */
-    char http_cert[SECURITY_PATH_SIZE]; /* "": that port shows `cert` too */
-    char http_key[SECURITY_PATH_SIZE];
+struct certificates_options {
+    char cert[CERTIFICATES_PATH_SIZE]; /* "": no TLS */
+    char key[CERTIFICATES_PATH_SIZE], ca[CERTIFICATES_PATH_SIZE];
+    char peer_ca[CERTIFICATES_PATH_SIZE]; /* may be "" */
+    char http_cert[CERTIFICATES_PATH_SIZE]; /* "": that port shows `cert` too */
+    char http_key[CERTIFICATES_PATH_SIZE];
     char name[ADDRESS_MAX + 1];       /* a host name or an IP address */
     bool plain_too;                   /* tls-mode allow */
     bool insecure;                    /* plaintext_check.h */
@@ -31,46 +31,47 @@ struct security_options {
 
 /* The name that the node tells to the cluster: "" without TLS, as one that no
  * certificate was made for must not get into the map. */
-static inline const char *security_name(const struct security_options *o)
+static inline const char *
+certificates_name(const struct certificates_options *o)
 {
     return o->cert[0] ? o->name : "";
 }
 
 /* Can the files be used? `strict`: and have they no flaw (rpc/tls/tls_flaws.h)?
- * If not, a line in error[SECURITY_ERROR_SIZE]. */
-MUST_CHECK bool security_check(const struct security_options *o, bool strict,
-                               char *error);
+ * If not, a line in error[CERTIFICATES_ERROR_SIZE]. */
+MUST_CHECK bool certificates_check(const struct certificates_options *o,
+                                   bool strict, char *error);
 
 /* Read them, when the data directory is open and the loops are made but do not
  * run yet. The certificate has to have the name that the map knows, too. */
-MUST_CHECK bool security_start(struct node *n, char *error);
+MUST_CHECK bool certificates_start(struct node *n, char *error);
 
 /* All that a door has to do: give this to its listener. On `l`'s thread;
  * the HTTP port is the main loop's. */
-struct tls_accepting security_accepting(struct loop *l, enum tls_port port);
+struct tls_accepting certificates_accepting(struct loop *l, enum tls_port port);
 
 /* For dialling another node, at any of its ports; `name` may be "": any. */
-struct tls_dialling security_dialling(struct node *n, const char *name);
+struct tls_dialling certificates_dialling(struct node *n, const char *name);
 
 /* Read the files now. */
-void security_reload(struct node *n);
-void security_tick(struct node *n);
+void certificates_reload(struct node *n);
+void certificates_tick(struct node *n);
 
 /* From so long before a certificate ends the log warns, each hour. */
-enum { SECURITY_WARN_DAYS = 21 };
+enum { CERTIFICATES_WARN_DAYS = 21 };
 
-struct security_state {
+struct certificates_state {
     bool tls;                 /* else all but `exposed` is zero */
     bool exposed;             /* an address beyond loopback takes plain bytes */
     struct tls_expiry expiry; /* of what is in use */
     int64_t http_expiry;      /* of http_cert; 0: there is none */
     bool reload_failed;       /* what is in the files is not in use, ... */
-    char why[SECURITY_ERROR_SIZE];    /* ... for this reason */
+    char why[CERTIFICATES_ERROR_SIZE];    /* ... for this reason */
     char flaw[TLS_ERROR_SIZE];        /* of what is in use; "": none */
     uint64_t handshakes[TLS_RESULTS]; /* of all loops, since the start */
 };
 
 /* For alarms and metrics; costs next to nothing. */
-void security_state(const struct node *n, struct security_state *out);
+void certificates_state(const struct node *n, struct certificates_state *out);
 
 #endif

@@ -6,7 +6,7 @@
 #include "node/shell/node.h"
 #include "rpc/tls/secret.h"
 
-struct secrets {
+struct password_worker {
     uv_mutex_t lock;
     uv_cond_t more;
     uv_thread_t thread;
@@ -15,9 +15,9 @@ struct secrets {
     unsigned waiting;
 };
 
-struct secrets *secrets_new(void)
+struct password_worker *password_worker_new(void)
 {
-    struct secrets *s = xcalloc(1, sizeof *s);
+    struct password_worker *s = xcalloc(1, sizeof *s);
 
     if (uv_mutex_init(&s->lock) || uv_cond_init(&s->more))
         node_die("secrets", "cannot make a lock");
@@ -56,7 +56,7 @@ static void work(struct hashing *h)
 
 static void serve(void *arg)
 {
-    struct secrets *s = arg;
+    struct password_worker *s = arg;
 
     uv_mutex_lock(&s->lock);
     while (!s->stopped) {
@@ -77,9 +77,9 @@ static void serve(void *arg)
     uv_mutex_unlock(&s->lock);
 }
 
-enum status secrets_ask(struct loop *l, struct hashing *h)
+enum status password_worker_ask(struct loop *l, struct hashing *h)
 {
-    struct secrets *s = l->node->secrets;
+    struct password_worker *s = l->node->secrets;
     enum status st = STATUS_BUSY;
 
     h->from = l;
@@ -87,7 +87,7 @@ enum status secrets_ask(struct loop *l, struct hashing *h)
     uv_mutex_lock(&s->lock);
     if (!s->begun && !s->stopped)
         s->begun = !uv_thread_create(&s->thread, serve, s);
-    if (s->begun && !s->stopped && s->waiting < SECRETS_WAITING_MAX) {
+    if (s->begun && !s->stopped && s->waiting < PASSWORD_WORKER_WAITING_MAX) {
         *s->last = h;
         s->last = &h->next;
         s->waiting++;
@@ -98,7 +98,7 @@ enum status secrets_ask(struct loop *l, struct hashing *h)
     return st;
 }
 
-void secrets_stop(struct secrets *s)
+void password_worker_stop(struct password_worker *s)
 {
     bool begun;
 

@@ -9,9 +9,9 @@
 #include "node/shell/post.h"
 #include "proto/auth/access.h"
 
-struct secrets;
+struct password_worker;
 
-enum { SECRETS_WAITING_MAX = 128, HASHING_NO_MATCH = -1 };
+enum { PASSWORD_WORKER_WAITING_MAX = 128, HASHING_NO_MATCH = -1 };
 
 /* Which of these hashes is this password's? */
 struct hashing {
@@ -29,15 +29,15 @@ struct hashing {
     struct hashing *next;
 };
 
-struct secrets *secrets_new(void);
+struct password_worker *password_worker_new(void);
 /* Fill in the question: `u` (may be NULL) has the hashes. `password` is one
  * that access_password_fault() likes. Copies. */
 void hashing_init(struct hashing *h, struct slice password,
                   const struct access_user *u);
 /* From any loop; borrows `h` until it is answered.
- * BUSY  SECRETS_WAITING_MAX wait; there will be no answer */
-MUST_CHECK enum status secrets_ask(struct loop *l, struct hashing *h);
+ * BUSY  PASSWORD_WORKER_WAITING_MAX wait; there will be no answer */
+MUST_CHECK enum status password_worker_ask(struct loop *l, struct hashing *h);
 /* The loops have stopped: answer nothing more. Waits for one hash at most. */
-void secrets_stop(struct secrets *s);
+void password_worker_stop(struct password_worker *s);
 
 #endif

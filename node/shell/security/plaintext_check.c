@@ -45,7 +45,7 @@ static bool is_public(const char *host)
     return public;
 }
 
-static bool requires_tls(const struct security_options *s)
+static bool requires_tls(const struct certificates_options *s)
 {
     return s->cert[0] && !s->plain_too;
 }
@@ -75,7 +75,7 @@ static bool has(const char *data, const char *name)
     return !access(path, F_OK);
 }
 
-bool exposure_is_inherited(const char *data)
+bool plaintext_check_is_inherited(const char *data)
 {
     /* An identity that is lost comes back (datadir.h). */
     return !has(data, mark) &&
@@ -83,16 +83,16 @@ bool exposure_is_inherited(const char *data)
             has(data, "map"));
 }
 
-bool exposure_check(const struct node_options *o, char *error)
+bool plaintext_check_check(const struct node_options *o, char *error)
 {
     struct port p;
 
-    if (o->security.insecure || exposure_is_inherited(o->data))
+    if (o->security.insecure || plaintext_check_is_inherited(o->data))
         return true;
     p = exposed_port(o);
     if (!p.setting)
         return true;
-    snprintf(error, SECURITY_ERROR_SIZE,
+    snprintf(error, CERTIFICATES_ERROR_SIZE,
              "%s: %s can be reached by others: %s, or say insecure "
              "(docs/SECURITY.md)", p.setting, p.address->host,
              o->security.plain_too
@@ -101,7 +101,7 @@ bool exposure_check(const struct node_options *o, char *error)
     return false;
 }
 
-bool exposure_start(const struct node_options *o, bool inherited)
+bool plaintext_check_start(const struct node_options *o, bool inherited)
 {
     static const char text[] =
         "This node serves no address beyond loopback without TLS, unless its "

@@ -15,14 +15,15 @@
 struct node_options;
 
 /* To be asked before the directory is opened. */
-bool exposure_is_inherited(const char *data);
+bool plaintext_check_is_inherited(const char *data);
 
-/* May it start? If not, a line in error[SECURITY_ERROR_SIZE]. Changes
+/* May it start? If not, a line in error[CERTIFICATES_ERROR_SIZE]. Changes
  * nothing. */
-MUST_CHECK bool exposure_check(const struct node_options *o, char *error);
+MUST_CHECK bool plaintext_check_check(const struct node_options *o,
+                                      char *error);
 
 /* It starts, and its directory is open: mark that, and warn. True if it is
  * exposed. */
-bool exposure_start(const struct node_options *o, bool inherited);
+bool plaintext_check_start(const struct node_options *o, bool inherited);
 
 #endif

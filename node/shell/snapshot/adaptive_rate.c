@@ -11,9 +11,10 @@
 #define SHARE_FIRST (1.0 / 8) /* until it is known what that does */
 #define GROWS 1.5             /* while nobody writes */
 
-void heed_init(struct heed *h)
+void adaptive_rate_init(struct adaptive_rate *h)
 {
-    *h = (struct heed){.usual_ms = 2 * USUAL_MIN_MS, .share = SHARE_FIRST};
+    *h = (struct adaptive_rate){.usual_ms = 2 * USUAL_MIN_MS,
+                                .share = SHARE_FIRST};
 }
 
 static double within(double x, double min, double max)
@@ -35,7 +36,8 @@ static double too_many(const unsigned *by_ms, unsigned n, double limit,
     return above - ABOVE * *all;
 }
 
-void heed_hear(struct heed *h, const unsigned *by_ms, unsigned n, bool moves)
+void adaptive_rate_hear(struct adaptive_rate *h, const unsigned *by_ms,
+                        unsigned n, bool moves)
 {
     unsigned all;
     double many;
@@ -49,5 +51,5 @@ void heed_hear(struct heed *h, const unsigned *by_ms, unsigned n, bool moves)
     }
     many = too_many(by_ms, n, h->usual_ms * 3 / 2, &all);
     h->share *= all ? within(1 - many / 5, 0.5, 1.1) : GROWS;
-    h->share = within(h->share, HEED_SHARE_MIN, 1);
+    h->share = within(h->share, ADAPTIVE_RATE_SHARE_MIN, 1);
 }

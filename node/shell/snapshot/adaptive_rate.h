@@ -12,16 +12,18 @@
 
 #include <stdbool.h>
 
-struct heed {
+struct adaptive_rate {
     double usual_ms; /* one of 100 writes waits longer */
-    double share;    /* of the most that may be moved: HEED_SHARE_MIN to 1 */
+    double share;    /* of the most that may be moved: ADAPTIVE_RATE_SHARE_MIN
+                        to 1 */
 };
 
-#define HEED_SHARE_MIN (1.0 / 32)
+#define ADAPTIVE_RATE_SHARE_MIN (1.0 / 32)
 
-void heed_init(struct heed *h);
+void adaptive_rate_init(struct adaptive_rate *h);
 /* Ten times a second: so many writes took so many ms, by_ms[n - 1] of them that
  * long or longer. `moves`: is something being moved? */
-void heed_hear(struct heed *h, const unsigned *by_ms, unsigned n, bool moves);
+void adaptive_rate_hear(struct adaptive_rate *h, const unsigned *by_ms,
+                        unsigned n, bool moves);
 
 #endif

@@ -132,7 +132,7 @@ void checkpoints_discard(struct loop *l, struct store *store, const char *dir)
 
 struct make_job {
     uv_work_t work;
-    struct errand errand;      /* what does not fit into that */
+    struct oneshot oneshot;      /* what does not fit into that */
     struct loop *l;
     struct checkpoint *made;
     struct store *store;
@@ -200,9 +200,9 @@ static enum status scrub(struct store_scrub *s)
 
 /* The checkpoint is there if j->status is OK; it is INCOMPLETE until all is
  * read. */
-static void read_work(struct errand *e)
+static void read_work(struct oneshot *e)
 {
-    struct make_job *j = CONTAINER_OF(e, struct make_job, errand);
+    struct make_job *j = CONTAINER_OF(e, struct make_job, oneshot);
 
     if (j->scrub && j->status == STATUS_OK)
         j->status = scrub(j->scrub);
@@ -230,7 +230,7 @@ static void make_work(uv_work_t *w)
     if (j->status == STATUS_OK && FAILPOINT(CHECKPOINT_MADE))
         j->status = STATUS_IO_ERROR;
     j->halted = j->status == STATUS_IO_ERROR && store_is_halted(j->store);
-    read_work(&j->errand);
+    read_work(&j->oneshot);
 }
 
 static void checkpoint_free(struct checkpoint *c)
@@ -271,9 +271,9 @@ static void make_end(struct make_job *j)
     free(j);
 }
 
-static void read_done(struct errand *e)
+static void read_done(struct oneshot *e)
 {
-    struct make_job *j = CONTAINER_OF(e, struct make_job, errand);
+    struct make_job *j = CONTAINER_OF(e, struct make_job, oneshot);
     struct loop *l = j->l;
     bool wanted;
 
@@ -294,7 +294,7 @@ static void make_done(uv_work_t *w, int canceled)
 
     (void)canceled;
     store_unref(j->store);
-    read_done(&j->errand);
+    read_done(&j->oneshot);
 }
 
 void checkpoints_make(struct loop *l, const struct effect *e)
@@ -312,8 +312,8 @@ void checkpoints_make(struct loop *l, const struct effect *e)
     snprintf(j->made->dir, sizeof j->made->dir, "%s/send-%" PRIu64, dir,
              e->checkpoint.token);
     j->store = store_ref(store);
-    j->errand.run = read_work;
-    j->errand.done = read_done;
+    j->oneshot.run = read_work;
+    j->oneshot.done = read_done;
     if (!e->checkpoint.as_it_is)
         j->scrub = store_scrub_new(l->node->env, j->made->dir);
     if (uv_queue_work(l->uv, &j->work, make_work, make_done))
@@ -340,7 +340,7 @@ void checkpoints_drop(struct loop *l, const struct effect *e)
 /* ---- serving ---- */
 
 struct serve_job {
-    struct errand errand;
+    struct oneshot oneshot;
     struct loop *l;
     uint32_t node;
     unsigned shard;
@@ -368,9 +368,9 @@ static void answer(struct serve_job *j, enum status st, struct slice bytes)
     snapshot_chunk_encode(&j->items, &c);
 }
 
-static void serve_work(struct errand *e)
+static void serve_work(struct oneshot *e)
 {
-    struct serve_job *j = CONTAINER_OF(e, struct serve_job, errand);
+    struct serve_job *j = CONTAINER_OF(e, struct serve_job, oneshot);
     int fd = open(j->path, O_RDONLY | O_CLOEXEC);
     uint8_t *bytes = xmalloc(j->size);
     ssize_t got = fd < 0 ? -1 : pread(fd, bytes, j->size, (off_t)j->ask.offset);
@@ -391,9 +391,9 @@ static void serve_work(struct errand *e)
     free(bytes);
 }
 
-static void serve_done(struct errand *e)
+static void serve_done(struct oneshot *e)
 {
-    struct serve_job *j = CONTAINER_OF(e, struct serve_job, errand);
+    struct serve_job *j = CONTAINER_OF(e, struct serve_job, oneshot);
 
     links_send(j->l, j->node, j->shard, CHANNEL_BULK, 0,
                buf_slice(&j->items));
@@ -418,8 +418,8 @@ void checkpoints_serve(struct loop *l, const struct effect *e)
     if (background_full(&l->checkpoints->serving))
         return; /* whoever needs it asks again */
     j = xcalloc(1, sizeof *j);
-    j->errand.run = serve_work;
-    j->errand.done = serve_done;
+    j->oneshot.run = serve_work;
+    j->oneshot.done = serve_done;
     j->l = l;
     j->node = e->serve.node;
     j->shard = e->serve.shard;
@@ -430,13 +430,13 @@ void checkpoints_serve(struct loop *l, const struct effect *e)
     if (!c || ask->file >= c->n_files ||
         ask->offset >= c->files[ask->file].size) {
         answer(j, STATUS_NOT_FOUND, slice_of("", 0));
-        serve_done(&j->errand);
+        serve_done(&j->oneshot);
         return;
     }
     snprintf(j->path, sizeof j->path, "%s/%s", c->dir,
              c->files[ask->file].name);
     j->size = (uint32_t)MIN_OF((uint64_t)ask->size_max,
                                c->files[ask->file].size - ask->offset);
-    j->errand.bytes = j->size;
-    background_add(&l->checkpoints->serving, &j->errand);
+    j->oneshot.bytes = j->size;
+    background_add(&l->checkpoints->serving, &j->oneshot);
 }

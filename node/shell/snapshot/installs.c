@@ -66,7 +66,8 @@ struct install {
 struct installs {
     struct install *first;
     struct background writing; /* pieces */
-    struct heed heed;          /* of who writes to this loop's groups */
+    struct adaptive_rate adaptive_rate;          /* of who writes to this loop's
+                                                    groups */
     atomic_uint share;         /* of it, in thousandths; loop 0 reads all */
 };
 
@@ -75,7 +76,7 @@ struct installs *installs_new(struct loop *l)
     struct installs *i = xcalloc(1, sizeof *i);
 
     background_init(&i->writing, l->uv, &l->node->receiving);
-    heed_init(&i->heed);
+    adaptive_rate_init(&i->adaptive_rate);
     i->share = WHOLE;
     return i;
 }
@@ -83,32 +84,32 @@ struct installs *installs_new(struct loop *l)
 /* ---- what installs left behind ---- */
 
 struct tidy_job {
-    struct errand errand;
+    struct oneshot oneshot;
     char group[PATH_SIZE];  /* of this one, all of it; empty: ... */
     char groups[PATH_SIZE]; /* ... of all of them what is old */
 };
 
-static void tidy_work(struct errand *e)
+static void tidy_work(struct oneshot *e)
 {
-    struct tidy_job *j = CONTAINER_OF(e, struct tidy_job, errand);
+    struct tidy_job *j = CONTAINER_OF(e, struct tidy_job, oneshot);
 
     if (j->group[0])
-        halves_remove(j->group, 0);
+        partial_snapshot_remove(j->group, 0);
     else
-        halves_remove_all(j->groups, HALVES_STAY_MINUTES);
+        partial_snapshot_remove_all(j->groups, PARTIAL_SNAPSHOT_STAY_MINUTES);
 }
 
-static void tidy_done(struct errand *e)
+static void tidy_done(struct oneshot *e)
 {
-    free(CONTAINER_OF(e, struct tidy_job, errand));
+    free(CONTAINER_OF(e, struct tidy_job, oneshot));
 }
 
 static struct tidy_job *tidy_new(void)
 {
     struct tidy_job *j = xcalloc(1, sizeof *j);
 
-    j->errand.run = tidy_work;
-    j->errand.done = tidy_done;
+    j->oneshot.run = tidy_work;
+    j->oneshot.done = tidy_done;
     return j;
 }
 
@@ -118,7 +119,7 @@ static void tidy_group(struct loop *l, uint32_t group)
     struct tidy_job *j = tidy_new();
 
     stores_group_path(l->node, group, j->group, sizeof j->group);
-    background_add(&l->installs->writing, &j->errand);
+    background_add(&l->installs->writing, &j->oneshot);
 }
 
 static void hear_writes(struct loop *l)
@@ -130,10 +131,10 @@ static void hear_writes(struct loop *l)
     if (!l->shard)
         return;
     shard_take_waits(l->shard, &w);
-    heed_hear(&i->heed, w.by_ms, SHARD_WAITS_MS,
-              pace_moves(&l->node->sending, now) ||
-                  pace_moves(&l->node->receiving, now));
-    i->share = (unsigned)(i->heed.share * WHOLE);
+    adaptive_rate_hear(&i->adaptive_rate, w.by_ms, SHARD_WAITS_MS,
+              rate_limit_moves(&l->node->sending, now) ||
+                  rate_limit_moves(&l->node->receiving, now));
+    i->share = (unsigned)(i->adaptive_rate.share * WHOLE);
 }
 
 /* Whoever writes to this node, and its disk, have to bear it: what the slower
@@ -166,7 +167,7 @@ void installs_tick(struct loop *l)
         return;
     j = tidy_new();
     snprintf(j->groups, sizeof j->groups, "%s/groups", n->dir.path);
-    background_add(&l->installs->writing, &j->errand);
+    background_add(&l->installs->writing, &j->oneshot);
 }
 
 /* ---- installing ---- */
@@ -227,15 +228,15 @@ static void install_event(struct loop *l, uint32_t group, uint64_t token,
 }
 
 struct begin_job {
-    struct errand errand;
+    struct oneshot oneshot;
     struct loop *l;
     struct install *i;
     enum status status;
 };
 
-static void begin_work(struct errand *e)
+static void begin_work(struct oneshot *e)
 {
-    struct begin_job *j = CONTAINER_OF(e, struct begin_job, errand);
+    struct begin_job *j = CONTAINER_OF(e, struct begin_job, oneshot);
     struct install *i = j->i;
     char group[PATH_SIZE];
     unsigned taken;
@@ -246,15 +247,15 @@ static void begin_work(struct errand *e)
     if (j->status != STATUS_OK)
         return;
     stores_group_path(j->l->node, i->group, group, sizeof group);
-    taken = halves_take(group, i->dir, i->files, i->n_files, i->here);
+    taken = partial_snapshot_take(group, i->dir, i->files, i->n_files, i->here);
     if (taken)
         log_info("snapshot_goes_on", "group=%u files=%u there=%u", i->group,
                  i->n_files, taken);
 }
 
-static void begin_done(struct errand *e)
+static void begin_done(struct oneshot *e)
 {
-    struct begin_job *j = CONTAINER_OF(e, struct begin_job, errand);
+    struct begin_job *j = CONTAINER_OF(e, struct begin_job, oneshot);
     struct install *i = j->i;
     struct event done = {.type = EVENT_INSTALL, .now = node_now()};
 
@@ -301,16 +302,16 @@ static void install_begin(struct loop *l, const struct effect *e)
     i->next = l->installs->first;
     l->installs->first = i;
     j = xcalloc(1, sizeof *j);
-    j->errand.run = begin_work;
-    j->errand.done = begin_done;
+    j->oneshot.run = begin_work;
+    j->oneshot.done = begin_done;
     j->l = l;
     j->i = i;
     i->writing++;
-    background_add(&l->installs->writing, &j->errand);
+    background_add(&l->installs->writing, &j->oneshot);
 }
 
 struct piece_job {
-    struct errand errand;
+    struct oneshot oneshot;
     struct loop *l;
     struct install *i;
     unsigned file;
@@ -325,14 +326,14 @@ static void write_out(int fd, uint64_t from, uint64_t to, uint64_t size)
         (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
-static void piece_work(struct errand *e)
+static void piece_work(struct oneshot *e)
 {
-    struct piece_job *j = CONTAINER_OF(e, struct piece_job, errand);
+    struct piece_job *j = CONTAINER_OF(e, struct piece_job, oneshot);
     char path[PATH_SIZE + 70];
     size_t done = 0;
     int fd;
 
-    halves_path(j->i->dir, j->file, path, sizeof path);
+    partial_snapshot_path(j->i->dir, j->file, path, sizeof path);
     fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     j->status = fd < 0 || FAILPOINT(INSTALL_PIECE_BEFORE) ? STATUS_IO_ERROR
                                                           : STATUS_OK;
@@ -368,16 +369,17 @@ static void piece_event(struct loop *l, uint32_t group, uint64_t token,
     loop_step(l, &e);
 }
 
-static void seal_work(struct errand *e)
+static void seal_work(struct oneshot *e)
 {
-    struct piece_job *j = CONTAINER_OF(e, struct piece_job, errand);
+    struct piece_job *j = CONTAINER_OF(e, struct piece_job, oneshot);
 
-    j->status = halves_seal(j->i->dir, j->file, j->i->files[j->file].name);
+    j->status =
+        partial_snapshot_seal(j->i->dir, j->file, j->i->files[j->file].name);
 }
 
-static void seal_done(struct errand *e)
+static void seal_done(struct oneshot *e)
 {
-    struct piece_job *j = CONTAINER_OF(e, struct piece_job, errand);
+    struct piece_job *j = CONTAINER_OF(e, struct piece_job, oneshot);
     struct install *i = j->i;
 
     i->writing--;
@@ -390,9 +392,9 @@ static void seal_done(struct errand *e)
 }
 
 /* The last piece of a file is written when the file is lasting. */
-static void piece_done(struct errand *e)
+static void piece_done(struct oneshot *e)
 {
-    struct piece_job *j = CONTAINER_OF(e, struct piece_job, errand);
+    struct piece_job *j = CONTAINER_OF(e, struct piece_job, oneshot);
     struct install *i = j->i;
 
     if (j->status == STATUS_OK)
@@ -418,16 +420,16 @@ static void install_piece(struct loop *l, const struct effect *e)
         return;
     }
     j = xcalloc(1, sizeof *j);
-    j->errand.run = piece_work;
-    j->errand.done = piece_done;
+    j->oneshot.run = piece_work;
+    j->oneshot.done = piece_done;
     j->l = l;
     j->i = i;
     j->file = e->install.file;
     j->offset = e->install.offset;
     buf_append(&j->bytes, e->install.bytes.data, e->install.bytes.size);
-    j->errand.bytes = j->bytes.size;
+    j->oneshot.bytes = j->bytes.size;
     i->writing++;
-    background_add(&l->installs->writing, &j->errand);
+    background_add(&l->installs->writing, &j->oneshot);
 }
 
 struct commit_job {

@@ -21,17 +21,19 @@ enum { PATH_SIZE = 4800 };
 _Static_assert((int)SNAPSHOT_IDENTITY_BYTES == (int)STORE_IDENTITY_BYTES,
                "a file's identity travels as it is");
 
-void halves_path(const char *dir, unsigned file, char *out, size_t size)
+void partial_snapshot_path(const char *dir, unsigned file, char *out,
+                           size_t size)
 {
     snprintf(out, size, "%s/%06u.dbtmp", dir, file);
 }
 
-enum status halves_seal(const char *dir, unsigned file, const char *name)
+enum status partial_snapshot_seal(const char *dir, unsigned file,
+                                  const char *name)
 {
     char from[PATH_SIZE], to[PATH_SIZE];
     int fd, bad;
 
-    halves_path(dir, file, from, sizeof from);
+    partial_snapshot_path(dir, file, from, sizeof from);
     snprintf(to, sizeof to, "%s/%s", dir, name);
     fd = open(from, O_RDWR | O_CLOEXEC);
     if (fd < 0)
@@ -145,7 +147,7 @@ static void take_one(void *arg, const char *dir, time_t changed)
     t->changed = changed;
 }
 
-unsigned halves_take(const char *group, const char *into,
+unsigned partial_snapshot_take(const char *group, const char *into,
                     const struct snapshot_file *files, unsigned n, bool *here)
 {
     struct taking *t = xcalloc(1, sizeof *t);
@@ -169,12 +171,12 @@ static void remove_old(void *arg, const char *dir, time_t changed)
         remove_dir(dir);
 }
 
-void halves_remove(const char *group, unsigned minutes)
+void partial_snapshot_remove(const char *group, unsigned minutes)
 {
     each_left(group, remove_old, &minutes);
 }
 
-void halves_remove_all(const char *groups, unsigned minutes)
+void partial_snapshot_remove_all(const char *groups, unsigned minutes)
 {
     uv_fs_t list;
     uv_dirent_t e;
@@ -184,7 +186,7 @@ void halves_remove_all(const char *groups, unsigned minutes)
         char path[PATH_SIZE];
         snprintf(path, sizeof path, "%s/%.255s", groups, e.name);
         if (e.name[0] != '.')
-            halves_remove(path, minutes);
+            partial_snapshot_remove(path, minutes);
     }
     uv_fs_req_cleanup(&list);
 }

@@ -16,25 +16,27 @@
 
 #include "node/core/event.h"
 
-enum { HALVES_STAY_MINUTES = 15 }; /* without an install that goes on */
+enum { PARTIAL_SNAPSHOT_STAY_MINUTES = 15 }; /* without an install that goes
+                                                on */
 
 /* Where bytes of the install's file number `file` are written until it is
  * whole. */
-void halves_path(const char *dir, unsigned file, char *out, size_t size);
+void partial_snapshot_path(const char *dir, unsigned file, char *out,
+                           size_t size);
 /* It is: make it lasting under its own name.
  * STATUS_DISK_FULL, STATUS_IO_ERROR */
-MUST_CHECK enum status halves_seal(const char *dir, unsigned file,
+MUST_CHECK enum status partial_snapshot_seal(const char *dir, unsigned file,
                                   const char *name);
 /* Have files that earlier installs left in the folder `group` in its directory
  * `into` as well; here[k]: files[k] is there. What is of no more use goes; but
  * the youngest directory that has nothing in common with `files` stays: it is
  * of another sender, who may come back. Gives how many files it took. */
-unsigned halves_take(const char *group, const char *into,
+unsigned partial_snapshot_take(const char *group, const char *into,
                     const struct snapshot_file *files, unsigned n,
                     bool *here);
 /* Remove what is left in the folder `group` and has not changed for so long. */
-void halves_remove(const char *group, unsigned minutes);
+void partial_snapshot_remove(const char *group, unsigned minutes);
 /* The same for all groups' folders in `groups`. */
-void halves_remove_all(const char *groups, unsigned minutes);
+void partial_snapshot_remove_all(const char *groups, unsigned minutes);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "proto/base/macros.h"
 
-uint64_t pace_take(struct pace *p, uint64_t now_us, size_t bytes)
+uint64_t rate_limit_take(struct rate_limit *p, uint64_t now_us, size_t bytes)
 {
     uint64_t rate = atomic_load(&p->rate);
     uint_fast64_t free_us = atomic_load(&p->free_us);
@@ -14,8 +14,8 @@ uint64_t pace_take(struct pace *p, uint64_t now_us, size_t bytes)
         return 0;
     for (;;) {
         uint64_t from = MAX_OF(free_us, now_us);
-        if (from > now_us + PACE_AHEAD_US)
-            return from - now_us - PACE_AHEAD_US;
+        if (from > now_us + RATE_LIMIT_AHEAD_US)
+            return from - now_us - RATE_LIMIT_AHEAD_US;
         if (atomic_compare_exchange_weak(
                 &p->free_us, &free_us,
                 from + (uint64_t)bytes * 1000000 / rate))
@@ -23,12 +23,12 @@ uint64_t pace_take(struct pace *p, uint64_t now_us, size_t bytes)
     }
 }
 
-bool pace_moves(const struct pace *p, uint64_t now_us)
+bool rate_limit_moves(const struct rate_limit *p, uint64_t now_us)
 {
     return atomic_load(&p->free_us) + 500000 > now_us;
 }
 
-uint64_t pace_beside(uint64_t most, uint64_t usual_us, uint64_t now_us)
+uint64_t rate_limit_beside(uint64_t most, uint64_t usual_us, uint64_t now_us)
 {
     enum { FINE_US = 2000, SLOWEST = 8 };
     uint64_t fine = MAX_OF(2 * usual_us, (uint64_t)FINE_US);

@@ -1,7 +1,7 @@
 /* rate_limit.h - so many bytes a second and no more, shared by threads.
  *
  * Whoever wants to move bytes asks before each piece. What was not used is lost
- * but for PACE_AHEAD_US, so that a timer which comes a little late costs
+ * but for RATE_LIMIT_AHEAD_US, so that a timer which comes a little late costs
  * nothing, and there are no bursts. The time is given. Any thread. */
 #ifndef NODE_SHELL_SNAPSHOT_RATE_LIMIT_H
 #define NODE_SHELL_SNAPSHOT_RATE_LIMIT_H
@@ -11,24 +11,24 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { PACE_AHEAD_US = 5000 };
+enum { RATE_LIMIT_AHEAD_US = 5000 };
 
 /* Zero: as fast as it goes. */
-struct pace {
+struct rate_limit {
     atomic_uint_fast64_t rate;    /* bytes a second; 0: no limit */
     atomic_uint_fast64_t free_us; /* when what was let through is paid for */
 };
 
 /* 0: `bytes` may go now, and count. Else so many microseconds have to pass
  * before it is worth to ask again. A piece of any size gets through. */
-uint64_t pace_take(struct pace *p, uint64_t now_us, size_t bytes);
+uint64_t rate_limit_take(struct rate_limit *p, uint64_t now_us, size_t bytes);
 
 /* Has anything been let through in the last half of a second? */
-bool pace_moves(const struct pace *p, uint64_t now_us);
+bool rate_limit_moves(const struct rate_limit *p, uint64_t now_us);
 
 /* The rate that leaves the log its disk: `most` while its syncs take `usual_us`
  * or little more, less the longer they take, down to an eighth. `now_us`: how
  * long they take now. */
-uint64_t pace_beside(uint64_t most, uint64_t usual_us, uint64_t now_us);
+uint64_t rate_limit_beside(uint64_t most, uint64_t usual_us, uint64_t now_us);
 
 #endif

@@ -6,7 +6,7 @@
 #include "node/store/rocks/large_values.h"
 #include "proto/base/memory.h"
 
-_Static_assert((int)FETCH_SMALL_BYTES <= (int)APART_BYTES,
+_Static_assert((int)FETCH_SMALL_BYTES <= (int)LARGE_VALUES_BYTES,
                "small records are read whole");
 
 struct fetched_records fetched_of(const struct effect *e)
@@ -61,7 +61,8 @@ static void point(struct fetched_records *f)
 }
 
 enum status fetched_read(struct fetched_records *f, struct store *store,
-                         const struct store_view *view, struct near *near)
+                         const struct store_view *view,
+                         struct inline_reads *near)
 {
     size_t sum = 0;
     unsigned i;
@@ -71,7 +72,7 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
         size_t asked = f->want[i] & ~FETCH_SMALL;
         enum status st =
             view ? store_get_some(store, view, f->keys[i], asked, STORE_ANY, v)
-                 : near_get(near, store, f->keys[i], asked, v);
+                 : inline_reads_get(near, store, f->keys[i], asked, v);
         size_t size = v->size, want = fetch_wanted(size, f->want[i]);
         if (!view && i % EXPECT_MAX == 0 && i + 2 < f->n)
             store_expect(store, f->keys + i + 1, f->n - i - 1);

@@ -34,6 +34,6 @@ void fetched_free(struct fetched_records *f);
 MUST_CHECK enum status fetched_read(struct fetched_records *f,
                                     struct store *store,
                                     const struct store_view *view,
-                                    struct near *near);
+                                    struct inline_reads *near);
 
 #endif

@@ -5,16 +5,18 @@
 
 #include "node/shell/loop.h"
 
-bool near_may(const struct near *n, uint64_t now_us)
+bool inline_reads_may(const struct inline_reads *n, uint64_t now_us)
 {
-    return n->spent_us < NEAR_TURN_US && !near_is_far(n, now_us);
+    return n->spent_us < INLINE_READS_TURN_US &&
+           !inline_reads_is_far(n, now_us);
 }
 
-void near_did(struct near *n, uint64_t began_us, uint64_t now_us, bool slept)
+void inline_reads_did(struct inline_reads *n, uint64_t began_us,
+                      uint64_t now_us, bool slept)
 {
     n->spent_us += now_us - began_us;
     if (slept)
-        n->far_until_us = now_us + NEAR_AFTER_MS * UINT64_C(1000);
+        n->far_until_us = now_us + INLINE_READS_AFTER_MS * UINT64_C(1000);
 }
 
 /* How often this thread has waited; not how often others were let run. */
@@ -26,8 +28,9 @@ static long sleeps(void)
     return u.ru_nvcsw;
 }
 
-enum status near_get(struct near *n, struct store *s, struct slice key,
-                     size_t want, struct store_value *out)
+enum status inline_reads_get(struct inline_reads *n, struct store *s,
+                             struct slice key, size_t want,
+                             struct store_value *out)
 {
     enum status st = store_get_some(s, NULL, key, want, STORE_OWN, out);
     uint64_t began, now;
@@ -36,11 +39,12 @@ enum status near_get(struct near *n, struct store *s, struct slice key,
     if (st != STATUS_INCOMPLETE)
         return st;
     began = node_now_us().us;
-    if (!near_may(n, began))
+    if (!inline_reads_may(n, began))
         return store_get_some(s, NULL, key, want, STORE_CACHE_ONLY, out);
     before = sleeps();
     st = store_get_some(s, NULL, key, want, STORE_SMALL, out);
     now = node_now_us().us;
-    near_did(n, began, now, now - began > NEAR_SLOW_US && sleeps() != before);
+    inline_reads_did(n, began, now,
+                     now - began > INLINE_READS_SLOW_US && sleeps() != before);
     return st;
 }

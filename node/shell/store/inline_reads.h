@@ -4,8 +4,8 @@
  * A block that is in the kernel's cache is read in a third of the time that it
  * takes to hand the read to a worker and back. Nobody says beforehand whether
  * it is there. So the loop tries; once a read has made it sleep, workers read
- * for NEAR_AFTER_MS. A turn spends NEAR_TURN_US on it at most, and large values
- * are always the workers'. See docs/decisions/0043.
+ * for INLINE_READS_AFTER_MS. A turn spends INLINE_READS_TURN_US on it at most,
+ * and large values are always the workers'. See docs/decisions/0043.
  *
  * One for each loop, on its thread. Zero-initialised is ready. */
 #ifndef NODE_SHELL_STORE_INLINE_READS_H
@@ -14,35 +14,37 @@
 #include "node/store/store.h"
 
 enum {
-    NEAR_TURN_US = 10000,
-    NEAR_AFTER_MS = 1000,
-    NEAR_SLOW_US = 50, /* no disk answers sooner */
+    INLINE_READS_TURN_US = 10000,
+    INLINE_READS_AFTER_MS = 1000,
+    INLINE_READS_SLOW_US = 50, /* no disk answers sooner */
 };
 
-struct near {
+struct inline_reads {
     uint64_t spent_us;      /* in this turn */
     uint64_t far_until_us;  /* on the clock of node_now_us() */
 };
 
 /* A turn has ended. */
-static inline void near_turn(struct near *n)
+static inline void inline_reads_turn(struct inline_reads *n)
 {
     n->spent_us = 0;
 }
 
 /* Has a read had to wait for the disk lately? */
-static inline bool near_is_far(const struct near *n, uint64_t now_us)
+static inline bool inline_reads_is_far(const struct inline_reads *n,
+                                       uint64_t now_us)
 {
     return now_us < n->far_until_us;
 }
 
 /* May the loop read a file now? */
-bool near_may(const struct near *n, uint64_t now_us);
+bool inline_reads_may(const struct inline_reads *n, uint64_t now_us);
 /* It has, from `began_us` on; `slept`: the thread has waited for something. */
-void near_did(struct near *n, uint64_t began_us, uint64_t now_us, bool slept);
+void inline_reads_did(struct inline_reads *n, uint64_t began_us,
+                      uint64_t now_us, bool slept);
 
 /* As store_get_some() without a view. STATUS_INCOMPLETE: a worker has to. */
-MUST_CHECK enum status near_get(struct near *n, struct store *s,
+MUST_CHECK enum status inline_reads_get(struct inline_reads *n, struct store *s,
                                 struct slice key, size_t want,
                                 struct store_value *out);
 

@@ -169,7 +169,7 @@ static void copy_work(uv_work_t *w)
     bool patient = j->ask.pass <= 1 && patient_begin();
     enum status ran;
 
-    ran = j->waste ? waste_run(&from, j->ask.move, j->ask.at, &j->bytes,
+    ran = j->waste ? move_cleanup_run(&from, j->ask.move, j->ask.at, &j->bytes,
                                &j->next)
                    : copy_run(&from, &j->ask, &j->bytes);
     j->status = copy_walk_end(&walk, ran);
@@ -196,7 +196,7 @@ static void copy_done(uv_work_t *w, int canceled)
     free(j);
 }
 
-void copies_begin(struct loop *l, const struct effect *e)
+void move_reader_begin(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
     struct copy_job *j;

@@ -12,8 +12,9 @@ struct store_iter;
 struct store_value;
 struct store_view;
 
-/* A view as what copy_run() and waste_run() walk over, on a worker. Large
- * values are read when they are asked for, not when they are passed by. */
+/* A view as what copy_run() and move_cleanup_run() walk over, on a worker.
+ * Large values are read when they are asked for, not when they are passed
+ * by. */
 struct copy_walk {
     struct store_view *view; /* borrowed */
     bool heads;              /* the beginning of a value is enough */
@@ -29,6 +30,6 @@ struct copy_source copy_walk_begin(struct copy_walk *w);
 MUST_CHECK enum status copy_walk_end(struct copy_walk *w, enum status ran);
 
 /* EFFECT_COPY; answered by EVENT_COPIED. */
-void copies_begin(struct loop *l, const struct effect *e);
+void move_reader_begin(struct loop *l, const struct effect *e);
 
 #endif

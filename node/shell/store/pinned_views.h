@@ -2,11 +2,11 @@
  * (proto/call/pieces.h), and for how long.
  *
  * A view holds memory and old versions (store_view.h). So there are
- * BOOKMARKS_MAX at most, and each goes when it was not asked for in
- * BOOKMARK_IDLE_MS, or is BOOKMARK_LIFE_MS old. While all are taken, a new
- * reader gets the place of one that is SLOW: that has let the loop wait for
- * BOOKMARK_CREDIT_MS more than BOOKMARK_PIECE_MS a piece. Time in which its
- * pieces are made does not count, so a loop with much to do drops nobody.
+ * PINNED_VIEWS_MAX at most, and each goes when it was not asked for in
+ * PINNED_VIEW_IDLE_MS, or is PINNED_VIEW_LIFE_MS old. While all are taken, a
+ * new reader gets the place of one that is SLOW: that has let the loop wait for
+ * PINNED_VIEW_CREDIT_MS more than PINNED_VIEW_PIECE_MS a piece. Time in which
+ * its pieces are made does not count, so a loop with much to do drops nobody.
  *
  * Pure: `now` is an argument, and views are only held and handed back. */
 #ifndef NODE_SHELL_STORE_PINNED_VIEWS_H
@@ -20,14 +20,14 @@
 struct store_view;
 
 enum {
-    BOOKMARKS_MAX = 64,
-    BOOKMARK_CREDIT_MS = 5000,
-    BOOKMARK_PIECE_MS = 250,
-    BOOKMARK_IDLE_MS = 30000,
-    BOOKMARK_LIFE_MS = 600000,
+    PINNED_VIEWS_MAX = 64,
+    PINNED_VIEW_CREDIT_MS = 5000,
+    PINNED_VIEW_PIECE_MS = 250,
+    PINNED_VIEW_IDLE_MS = 30000,
+    PINNED_VIEW_LIFE_MS = 600000,
 };
 
-struct bookmark {
+struct pinned_view {
     struct store_view *view; /* NULL: the place is free */
     uint64_t reader;         /* a hash of all that it asked first */
     uint32_t number;         /* by chance; of this view of that reader's */
@@ -41,9 +41,9 @@ struct bookmark {
 };
 
 /* Zero-initialised but for `let_go` is empty. */
-struct bookmarks {
+struct pinned_views {
     void (*let_go)(struct store_view *view);
-    struct bookmark v[BOOKMARKS_MAX];
+    struct pinned_view v[PINNED_VIEWS_MAX];
 };
 
 /* The first piece was made. `m` is set up to `clock_ms`, with a number that
@@ -52,19 +52,20 @@ struct bookmarks {
  * What the reader has stays: of copies of a first question nobody here knows
  * which is the one whose answer it got. The others are never asked for, so they
  * are soon slow. */
-bool bookmarks_add(struct bookmarks *b, struct bookmark m, instant now);
+bool pinned_views_add(struct pinned_views *b, struct pinned_view m,
+                      instant now);
 /* NULL: there is none. Good until the next change. */
-struct bookmark *bookmarks_find(struct bookmarks *b, uint64_t reader,
+struct pinned_view *pinned_views_find(struct pinned_views *b, uint64_t reader,
                                 uint32_t number);
 /* A free place is legal. */
-void bookmarks_remove(struct bookmarks *b, struct bookmark *m);
-void bookmarks_remove_reader(struct bookmarks *b, uint64_t reader);
+void pinned_views_remove(struct pinned_views *b, struct pinned_view *m);
+void pinned_views_remove_reader(struct pinned_views *b, uint64_t reader);
 /* Remove those whose time is over. */
-void bookmarks_expire(struct bookmarks *b, instant now);
+void pinned_views_expire(struct pinned_views *b, instant now);
 
 /* A later piece is being made; it is done. Behind the `last` one the view stays
  * only for a question that is repeated. */
-void bookmark_asked(struct bookmark *m, instant now);
-void bookmark_answered(struct bookmark *m, bool last, instant now);
+void pinned_view_asked(struct pinned_view *m, instant now);
+void pinned_view_answered(struct pinned_view *m, bool last, instant now);
 
 #endif

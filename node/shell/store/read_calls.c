@@ -32,7 +32,7 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
     store_value_release(&r->value);
     st = r->view ? store_get_some(r->store, r->view, key, want, STORE_ANY,
                                   &r->value)
-                 : near_get(r->near, r->store, key, want, &r->value);
+                 : inline_reads_get(r->near, r->store, key, want, &r->value);
     *record = r->value.bytes;
     *size = r->value.size;
     r->failed |= st != STATUS_OK && st != STATUS_NOT_FOUND &&
@@ -63,12 +63,12 @@ static struct event answer_of(uint64_t token, enum status st,
 struct look_job {
     uv_work_t work;
     struct loop *l;
-    struct looks *looks;
+    struct read_calls *looks;
     struct store_view *view;
     uint32_t group;
     uint64_t token;
     struct origin from;
-    struct look look; /* the shard keeps its operation until EVENT_READ */
+    struct read_call look; /* the shard keeps its operation until EVENT_READ */
     uint8_t slots[SLOT_COUNT / 8], frozen[SLOT_COUNT / 8];
     struct call_piece piece;
     struct looker looker;
@@ -80,17 +80,17 @@ static void look_work(uv_work_t *w)
     struct look_job *j = w->data;
     struct store_reader r = store_reader_of(j->view);
 
-    j->status =
-        look_run(&j->looker, &j->look, LOOK_ON_WORKER, store_reader_read, &r);
+    j->status = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
+                              store_reader_read, &r);
     j->status = outcome(&r, j->status);
     store_reader_release(&r);
-    draft_free(j->looker.draft); /* here: it may be large */
+    scratch_host_free(j->looker.draft); /* here: it may be large */
     j->looker.draft = NULL;
 }
 
 /* Only who asks the very same, with the same random bits, is the same. */
-static uint64_t reader_of_look(const struct looks *k, uint32_t group,
-                               const struct look *look)
+static uint64_t reader_of_look(const struct read_calls *k, uint32_t group,
+                               const struct read_call *look)
 {
     const struct operation *o = &look->operation;
     const uint64_t parts[] = {
@@ -102,34 +102,34 @@ static uint64_t reader_of_look(const struct looks *k, uint32_t group,
 
 /* A cursor is a bookmark's number << 32 | the first element of a piece. NULL:
  * the view that it is of is gone. */
-static struct bookmark *bookmark_of(struct looks *k, uint32_t group,
-                                    const struct look *look)
+static struct pinned_view *bookmark_of(struct read_calls *k, uint32_t group,
+                                    const struct read_call *look)
 {
-    return bookmarks_find(&k->bookmarks, reader_of_look(k, group, look),
+    return pinned_views_find(&k->bookmarks, reader_of_look(k, group, look),
                           (uint32_t)(look->operation.if_version >> 32));
 }
 
 /* A piece was made, or not: tell its reader's bookmark, and give `e` cursors.*/
 static void piece_done(struct look_job *j, struct event *e)
 {
-    struct looks *k = j->looks;
+    struct read_calls *k = j->looks;
     uint32_t number = (uint32_t)(j->look.operation.if_version >> 32);
     uint64_t next = j->status == STATUS_OK ? j->piece.next : 0;
 
     e->read.asked = j->look.operation.if_version;
     if (pieces_goes_on(&j->look.operation)) {
-        struct bookmark *m = bookmark_of(k, j->group, &j->look);
+        struct pinned_view *m = bookmark_of(k, j->group, &j->look);
         if (m && m->making)
-            bookmark_answered(m, !next, e->now);
+            pinned_view_answered(m, !next, e->now);
     } else if (next) {
-        struct bookmark m = {
+        struct pinned_view m = {
             .view = store_view_ref(j->view), .group = j->group,
             .reader = reader_of_look(k, j->group, &j->look),
             .clock_ms = j->look.clock_ms};
         do
             number = m.number = (uint32_t)rng_next(&k->rng);
-        while (bookmarks_find(&k->bookmarks, m.reader, number));
-        if (!bookmarks_add(&k->bookmarks, m, e->now))
+        while (pinned_views_find(&k->bookmarks, m.reader, number));
+        if (!pinned_views_add(&k->bookmarks, m, e->now))
             e->read.status = STATUS_BUSY;
     }
     if (next > UINT32_MAX) /* of several streams */
@@ -154,9 +154,9 @@ static void look_done(uv_work_t *w, int canceled)
 }
 
 /* Takes the view. */
-static void look_on_worker(struct loop *l, struct looks *k,
-                           struct store_view *view, const struct look *look,
-                           const struct effect *e)
+static void look_on_worker(struct loop *l, struct read_calls *k,
+                           struct store_view *view,
+                           const struct read_call *look, const struct effect *e)
 {
     const struct operation *o = &look->operation;
     struct look_job *j = xcalloc(1, sizeof *j);
@@ -190,17 +190,17 @@ static struct blob *share_page(void *arg, struct slice key)
 }
 
 /* A later question of a reader of pieces. */
-static void go_on(struct loop *l, struct looks *k, struct look *look,
+static void go_on(struct loop *l, struct read_calls *k, struct read_call *look,
                   const struct effect *e)
 {
     struct event done = {.type = EVENT_READ};
-    struct bookmark *m;
+    struct pinned_view *m;
 
     if (!look->operation.if_version) {
-        bookmarks_remove_reader(&k->bookmarks,
+        pinned_views_remove_reader(&k->bookmarks,
                                 reader_of_look(k, e->group, look));
     } else if ((m = bookmark_of(k, e->group, look))) {
-        bookmark_asked(m, node_now());
+        pinned_view_asked(m, node_now());
         look->clock_ms = m->clock_ms;
         look_on_worker(l, k, store_view_ref(m->view), look, e);
         return;
@@ -212,33 +212,36 @@ static void go_on(struct loop *l, struct looks *k, struct look *look,
     loop_step_replies(l, &done);
 }
 
-unsigned looks_expect(struct loop *l, struct looks *k, const struct effect *e,
-                      unsigned n)
+unsigned read_calls_expect(struct loop *l, struct read_calls *k,
+                           const struct effect *e, unsigned n)
 {
     unsigned same = 1;
     struct operation o;
 
-    while (same < MIN_OF(n, (unsigned)SCOUT_CALLS) &&
+    while (same < MIN_OF(n, (unsigned)PAGE_PREFETCH_CALLS) &&
            e[same].type == EFFECT_READ && e[same].read.look &&
            e[same].group == e->group)
         same++;
-    scout_clear(&k->scout);
+    page_prefetch_clear(&k->prefetch);
     for (unsigned i = 0; same > 1 && i < same; i++) {
         struct reader r = reader_of(e[i].read.key);
         if (operation_decode(&r, &o) == STATUS_OK)
-            scout_note(&k->scout, e[i].read.keyspace, &o);
+            page_prefetch_note(&k->prefetch, e[i].read.keyspace, &o);
     }
-    scout_next(&k->scout, &(struct peek){.expect = stores_peek_expect, .arg = l,
-                                         .group = e->group});
+    page_prefetch_next(&k->prefetch,
+                       &(struct peek){.expect = stores_peek_expect,
+                                      .arg = l,
+                                      .group = e->group});
     return same;
 }
 
-void looks_run(struct loop *l, struct looks *k, struct near *near,
-               struct store *store, const struct effect *e)
+void read_calls_run(struct loop *l, struct read_calls *k,
+                    struct inline_reads *near, struct store *store,
+                    const struct effect *e)
 {
     struct store_reader r = {.store = store, .near = near};
     struct event done;
-    struct look look;
+    struct read_call look;
     enum status st = store ? shard_look(l->shard, e->read.token, &look)
                            : STATUS_UNAVAILABLE;
 
@@ -247,7 +250,8 @@ void looks_run(struct loop *l, struct looks *k, struct near *near,
         return;
     }
     if (st == STATUS_OK)
-        st = look_run(&k->looker, &look, LOOK_ON_LOOP, store_reader_read, &r);
+        st = read_call_run(&k->looker, &look, READ_CALL_ON_LOOP,
+                           store_reader_read, &r);
     store_reader_release(&r);
     st = outcome(&r, st);
     if (st == STATUS_INCOMPLETE) {
@@ -259,21 +263,21 @@ void looks_run(struct loop *l, struct looks *k, struct near *near,
     looker_rest(&k->looker);
 }
 
-void looks_tick(struct loop *l, struct looks *k)
+void read_calls_tick(struct loop *l, struct read_calls *k)
 {
-    struct bookmarks *b = &k->bookmarks;
+    struct pinned_views *b = &k->bookmarks;
 
-    bookmarks_expire(b, node_now());
-    for (struct bookmark *m = b->v; m < b->v + BOOKMARKS_MAX; m++)
+    pinned_views_expire(b, node_now());
+    for (struct pinned_view *m = b->v; m < b->v + PINNED_VIEWS_MAX; m++)
         if (m->view && stores_find(l, m->group) != store_view_store(m->view))
-            bookmarks_remove(b, m);
+            pinned_views_remove(b, m);
 }
 
-void looks_init(struct looks *k)
+void read_calls_init(struct read_calls *k)
 {
     uint64_t seeds[2] = {uv_hrtime() ^ (uintptr_t)k, node_wall_ms()};
 
-    *k = (struct looks){.looker.share = share_page,
+    *k = (struct read_calls){.looker.share = share_page,
                         .bookmarks.let_go = store_view_unref};
     if (getrandom(seeds, sizeof seeds, 0) != sizeof seeds)
         seeds[1] ^= seeds[0];
@@ -281,10 +285,10 @@ void looks_init(struct looks *k)
     rng_init(&k->rng, seeds[1]);
 }
 
-void looks_release(struct looks *k)
+void read_calls_release(struct read_calls *k)
 {
-    for (unsigned i = 0; i < BOOKMARKS_MAX; i++)
-        bookmarks_remove(&k->bookmarks, &k->bookmarks.v[i]);
+    for (unsigned i = 0; i < PINNED_VIEWS_MAX; i++)
+        pinned_views_remove(&k->bookmarks, &k->bookmarks.v[i]);
     looker_release(&k->looker);
-    scout_release(&k->scout);
+    page_prefetch_release(&k->prefetch);
 }

@@ -18,36 +18,37 @@ struct loop;
 struct store_reader {
     struct store *store;
     const struct store_view *view; /* borrowed; NULL: `near` is used */
-    struct near *near;
+    struct inline_reads *near;
     struct store_value value;      /* read last */
     bool failed;                   /* the store could not be read */
     bool stalled;                  /* ... or not just now */
 };
 
 struct store_reader store_reader_of(const struct store_view *view);
-/* A draft_read, whose `arg` is a struct store_reader. */
+/* A scratch_host_read, whose `arg` is a struct store_reader. */
 enum status store_reader_read(void *arg, struct slice key, uint32_t want,
                               struct slice *record, size_t *size);
 /* Before the view is given back. */
 void store_reader_release(struct store_reader *r);
 
 /* A loop's. */
-struct looks {
+struct read_calls {
     struct looker looker;
-    struct scout scout;
-    struct bookmarks bookmarks;
+    struct page_prefetch prefetch;
+    struct pinned_views bookmarks;
     struct rng rng;
 };
 
-void looks_init(struct looks *k);
-void looks_release(struct looks *k);
+void read_calls_init(struct read_calls *k);
+void read_calls_release(struct read_calls *k);
 /* As stores_expect() where the first READ is a look. */
-unsigned looks_expect(struct loop *l, struct looks *k, const struct effect *e,
-                      unsigned n);
+unsigned read_calls_expect(struct loop *l, struct read_calls *k,
+                           const struct effect *e, unsigned n);
 /* Carry out an EFFECT_READ that is a look; `store` may be NULL. */
-void looks_run(struct loop *l, struct looks *k, struct near *near,
-               struct store *store, const struct effect *e);
+void read_calls_run(struct loop *l, struct read_calls *k,
+                    struct inline_reads *near, struct store *store,
+                    const struct effect *e);
 /* Now and then: let go the views that are kept no longer. */
-void looks_tick(struct loop *l, struct looks *k);
+void read_calls_tick(struct loop *l, struct read_calls *k);
 
 #endif

@@ -9,16 +9,16 @@
 
 struct ahead_job {
     uv_work_t work;
-    struct ahead *ahead;
+    struct readahead *ahead;
     struct store *store;
     struct buf keys;
-    size_t ends[AHEAD_JOB_KEYS];
+    size_t ends[READAHEAD_JOB_KEYS];
     unsigned n;
 };
 
 /* What a command is handed, and what its keys go into. */
 struct naming {
-    struct ahead *ahead;
+    struct readahead *ahead;
     uv_loop_t *uv;
     struct store *store;
     struct ahead_job *job;
@@ -70,7 +70,7 @@ static void on_key(void *arg, struct slice key)
     struct naming *x = arg;
     struct store_value v;
 
-    if (x->ahead->jobs >= AHEAD_JOBS_MAX)
+    if (x->ahead->jobs >= READAHEAD_JOBS_MAX)
         return;
     if (store_get_some(x->store, NULL, key, 1, STORE_CACHE_ONLY, &v) !=
         STATUS_INCOMPLETE) {
@@ -81,11 +81,11 @@ static void on_key(void *arg, struct slice key)
         x->job = xcalloc(1, sizeof *x->job);
     buf_append(&x->job->keys, key.data, key.size);
     x->job->ends[x->job->n++] = x->job->keys.size;
-    if (x->job->n == AHEAD_JOB_KEYS)
+    if (x->job->n == READAHEAD_JOB_KEYS)
         start(x);
 }
 
-void ahead_read(struct ahead *a, uv_loop_t *uv, struct store *store,
+void readahead_read(struct readahead *a, uv_loop_t *uv, struct store *store,
                 struct slice entry)
 {
     struct naming x = {a, uv, store, NULL};
@@ -115,7 +115,7 @@ static void preload_done(uv_work_t *w, int canceled)
     queue(w->loop, j); /* with no keys: the reference may be the last one */
 }
 
-void ahead_preload(struct ahead *a, uv_loop_t *uv, struct store *store)
+void readahead_preload(struct readahead *a, uv_loop_t *uv, struct store *store)
 {
     struct ahead_job *j;
 

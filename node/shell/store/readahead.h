@@ -13,26 +13,26 @@
 #include "node/store/store.h"
 
 enum {
-    AHEAD_JOB_KEYS = 8,
-    AHEAD_JOBS_MAX = 32, /* of a loop: others want the workers too */
+    READAHEAD_JOB_KEYS = 8,
+    READAHEAD_JOBS_MAX = 32, /* of a loop: others want the workers too */
 };
 
 /* One for each loop, on its thread. Zero-initialised is ready; it has to stay
  * while there are jobs, or a piece is being read. */
-struct ahead {
+struct readahead {
     unsigned jobs;
     bool preloads; /* a piece is being read; */
-    bool loaded;   /* ... one has been since ahead_preload() was called */
+    bool loaded;   /* ... one has been since readahead_preload() was called */
 };
 
 /* `entry`: a payload of commands for the group of `store`, whose owner calls
  * this; borrowed. */
-void ahead_read(struct ahead *a, uv_loop_t *uv, struct store *store,
+void readahead_read(struct readahead *a, uv_loop_t *uv, struct store *store,
                 struct slice entry);
 
 /* Have the next piece of `store` read into memory, if it wants that
  * (store_preload_begin) and none is being read. From a timer, and when one is
  * `loaded`. */
-void ahead_preload(struct ahead *a, uv_loop_t *uv, struct store *store);
+void readahead_preload(struct readahead *a, uv_loop_t *uv, struct store *store);
 
 #endif

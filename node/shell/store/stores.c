@@ -40,9 +40,9 @@ struct stores {
     struct loop *l;
     struct slot *v; /* sorted by group */
     unsigned n_slots, cap;
-    struct near near;
-    struct ahead ahead;
-    struct looks looks;
+    struct inline_reads near;
+    struct readahead ahead;
+    struct read_calls looks;
 };
 
 struct stores *stores_new(struct loop *l)
@@ -50,7 +50,7 @@ struct stores *stores_new(struct loop *l)
     struct stores *s = xcalloc(1, sizeof *s);
 
     s->l = l;
-    looks_init(&s->looks);
+    read_calls_init(&s->looks);
     return s;
 }
 
@@ -254,7 +254,7 @@ void stores_apply(struct loop *l, const struct effect *e)
                               ? STATUS_IO_ERROR
                               : store_apply(store, e->apply.set);
     FAILPOINT_PASS(APPLY_AFTER);
-    durations_add(&l->meter.apply, (uint32_t)node_now_us().us - began);
+    latency_buckets_add(&l->meter.apply, (uint32_t)node_now_us().us - began);
     loop_step(l, &done);
     if (store && store_flush_wanted(store))
         want_flush(l, e->group);
@@ -333,14 +333,13 @@ void stores_read(struct loop *l, const struct effect *e)
     struct event done = {.type = EVENT_READ}; /* the time is as it was */
 
     if (e->read.look) {
-        looks_run(l, &l->stores->looks, &l->stores->near, store, e);
+        read_calls_run(l, &l->stores->looks, &l->stores->near, store, e);
         return;
     }
     done.read.token = e->read.token;
-    done.read.status =
-        store ? near_get(&l->stores->near, store, e->read.key, want_of(e),
-                         &value)
-              : STATUS_IO_ERROR;
+    done.read.status = store ? inline_reads_get(&l->stores->near, store,
+                                                e->read.key, want_of(e), &value)
+                             : STATUS_IO_ERROR;
     if (done.read.status == STATUS_INCOMPLETE) {
         read_on_worker(l, store, e);
         return;
@@ -358,7 +357,7 @@ unsigned stores_expect(struct loop *l, const struct effect *e, unsigned n)
     unsigned i = 0, gets = 0;
 
     if (e->read.look)
-        return looks_expect(l, &l->stores->looks, e, n);
+        return read_calls_expect(l, &l->stores->looks, e, n);
     n = MIN_OF(n, (unsigned)EXPECT_MAX);
     for (; i < n && e[i].type == EFFECT_READ && !e[i].read.look; i++) {
         keys[gets] = e[i].read.key;
@@ -455,7 +454,8 @@ void stores_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
               page);
     if (page || !store)
         return;
-    st = near_get(&l->stores->near, store, key, want & ~FETCH_SMALL, &v);
+    st =
+        inline_reads_get(&l->stores->near, store, key, want & ~FETCH_SMALL, &v);
     if (st == STATUS_OK || st == STATUS_NOT_FOUND)
         found(with, &(struct fetched){st == STATUS_OK, v.size, v.bytes},
               v.page);
@@ -479,14 +479,15 @@ void stores_ahead(struct loop *l, const struct effect *e)
     struct stores *s = l->stores;
     struct store *store;
 
-    if (!s->near.far_until_us || !near_is_far(&s->near, node_now_us().us))
+    if (!s->near.far_until_us ||
+        !inline_reads_is_far(&s->near, node_now_us().us))
         return;
     store = stores_find(l, e->group);
     for (unsigned i = 0; store && i < e->persist_entries.n; i++) {
         const struct group_entry *x = group_entry_at(
             e->persist_entries.raft, e->persist_entries.first + i);
         if (x && x->type == ENTRY_COMMAND)
-            ahead_read(&s->ahead, l->uv, store, blob_slice(x->payload));
+            readahead_read(&s->ahead, l->uv, store, blob_slice(x->payload));
     }
 }
 
@@ -496,12 +497,12 @@ static void preload(struct loop *l)
 
     for (unsigned i = 0; l->shard && !l->closing && i < s->n_slots; i++)
         if (s->v[i].store)
-            ahead_preload(&s->ahead, l->uv, s->v[i].store);
+            readahead_preload(&s->ahead, l->uv, s->v[i].store);
 }
 
 void stores_turn(struct loop *l)
 {
-    near_turn(&l->stores->near);
+    inline_reads_turn(&l->stores->near);
     if (l->stores->ahead.loaded)
         preload(l);
 }
@@ -614,7 +615,7 @@ void stores_tick(struct loop *l)
     enum { SECOND_TICKS = 10, PRELOAD_TICKS = 5, TIDY_TICKS = 5 };
     struct stores *s = l->stores;
 
-    looks_tick(l, &s->looks);
+    read_calls_tick(l, &s->looks);
     for (unsigned i = 0; l->ticks % SECOND_TICKS == 0 && i < s->n_slots; i++)
         reclaim(l, &s->v[i]);
     for (unsigned i = 0; i < s->n_slots; i++) {
@@ -675,7 +676,7 @@ void stores_close(struct loop *l)
 {
     struct stores *s = l->stores;
 
-    looks_release(&s->looks);
+    read_calls_release(&s->looks);
     stores_flush_all(l);
     for (unsigned i = 0; i < s->n_slots; i++) {
         reopen_cancel(s->v[i].reopening);

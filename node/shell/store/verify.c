@@ -110,7 +110,7 @@ static void aside_work(uv_work_t *w)
 {
     struct aside_job *j = w->data;
 
-    j->status = owner_set_aside(j->l->node, j->group);
+    j->status = replica_id_set_aside(j->l->node, j->group);
 }
 
 static void aside_done(uv_work_t *w, int canceled)
@@ -149,8 +149,8 @@ struct damage_job {
 static void damage_work(uv_work_t *w)
 {
     const struct damage_job *j = w->data;
-    enum status st = owner_note_damage(j->n, j->e.group, j->e.damage.replica,
-                                       j->e.damage.found);
+    enum status st = replica_id_note_damage(
+        j->n, j->e.group, j->e.damage.replica, j->e.damage.found);
 
     if (st != STATUS_OK)
         log_warn("damage_not_noted", "group=%u status=%s", j->e.group,

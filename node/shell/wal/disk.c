@@ -65,7 +65,7 @@ struct disk {
     atomic_uint_fast64_t position; /* in bytes of all segments; 0: unknown */
     double sync_us; /* how long syncs take, smoothed */
     uint64_t syncs;
-    struct gather gather;
+    struct group_commit gather;
     instant slow_told;   /* 0: never */
     unsigned slow;       /* slow syncs since then, */
     uint64_t slowest_us; /* ... and the worst of them */
@@ -205,7 +205,7 @@ static void written(struct node *n, const struct write_job *j)
 
     d->syncs++;
     tell_slow(d, j);
-    durations_add(&n->loops[0].meter.sync, (uint32_t)j->took_us);
+    latency_buckets_add(&n->loops[0].meter.sync, (uint32_t)j->took_us);
     meter_synced(&n->recent_syncs, node_now(), j->took_us);
     d->sync_us += ((double)j->took_us - d->sync_us) / 16;
     wal_on_written(n->journal.wal, j->status, node_now_us());
@@ -262,7 +262,7 @@ uint64_t disk_syncs(const struct disk *d)
 
 uint64_t disk_spares(const struct disk *d, uint64_t most)
 {
-    return pace_beside(most, (uint64_t)MAX_OF(d->n->dir.fsync_us, 0),
+    return rate_limit_beside(most, (uint64_t)MAX_OF(d->n->dir.fsync_us, 0),
                        (uint64_t)d->sync_us);
 }
 
@@ -285,10 +285,10 @@ bool disk_gathers(struct node *n)
         return false;
     }
     began = node_now_us().us;
-    if (!gather_try(&d->gather, began))
+    if (!group_commit_try(&d->gather, began))
         return false;
     sched_yield();
-    return gather_tried(&d->gather, began, node_now_us().us,
+    return group_commit_tried(&d->gather, began, node_now_us().us,
                         poll(&sockets, 1, 0) > 0);
 }
 

@@ -44,7 +44,7 @@ enum disk_pace disk_pace(const struct node *n, uint64_t segment,
 void disk_stop(struct node *n);
 uint64_t disk_syncs(const struct disk *d);
 /* Of `most` bytes a second that something else wants of the disk, those that
- * leave the log its speed; see pace_beside(). */
+ * leave the log its speed; see rate_limit_beside(). */
 uint64_t disk_spares(const struct disk *d, uint64_t most);
 
 /* From a loop, by letter if it is not the main one: */

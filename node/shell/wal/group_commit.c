@@ -3,7 +3,7 @@
 
 #include "proto/base/macros.h"
 
-bool gather_try(struct gather *g, uint64_t now_us)
+bool group_commit_try(struct group_commit *g, uint64_t now_us)
 {
     if (g->skip) {
         g->skip--;
@@ -11,18 +11,18 @@ bool gather_try(struct gather *g, uint64_t now_us)
     }
     if (!g->times)
         g->since_us = now_us;
-    if (now_us >= g->again_us && g->times < GATHER_TIMES &&
-        now_us - g->since_us < GATHER_US)
+    if (now_us >= g->again_us && g->times < GROUP_COMMIT_TIMES &&
+        now_us - g->since_us < GROUP_COMMIT_US)
         return true;
     g->times = 0;
     return false;
 }
 
-bool gather_tried(struct gather *g, uint64_t began_us, uint64_t now_us,
-                  bool came)
+bool group_commit_tried(struct group_commit *g, uint64_t began_us,
+                        uint64_t now_us, bool came)
 {
-    if (now_us - began_us >= GATHER_LONG_US)
-        g->again_us = now_us + (now_us - began_us) * GATHER_LONG_TIMES;
+    if (now_us - began_us >= GROUP_COMMIT_LONG_US)
+        g->again_us = now_us + (now_us - began_us) * GROUP_COMMIT_LONG_TIMES;
     if (came) {
         g->times++;
         g->skips = 0;
@@ -30,7 +30,7 @@ bool gather_tried(struct gather *g, uint64_t began_us, uint64_t now_us,
     }
     if (!g->times) {
         g->skip = g->skips / 4; /* the first few prove nothing */
-        g->skips = MIN_OF(2 * g->skips + 1, 4u * GATHER_SKIPS_MAX);
+        g->skips = MIN_OF(2 * g->skips + 1, 4u * GROUP_COMMIT_SKIPS_MAX);
     }
     g->times = 0;
     return false;

@@ -17,26 +17,26 @@
 #include <stdint.h>
 
 enum {
-    GATHER_TIMES = 4,
-    GATHER_US = 1000,      /* no further time begins later */
-    GATHER_SKIPS_MAX = 64, /* syncs between two tries in vain */
-    GATHER_LONG_US = 3000,
-    GATHER_LONG_TIMES = 200,
+    GROUP_COMMIT_TIMES = 4,
+    GROUP_COMMIT_US = 1000,      /* no further time begins later */
+    GROUP_COMMIT_SKIPS_MAX = 64, /* syncs between two tries in vain */
+    GROUP_COMMIT_LONG_US = 3000,
+    GROUP_COMMIT_LONG_TIMES = 200,
 };
 
-struct gather {
+struct group_commit {
     unsigned times;    /* that the next sync has waited, */
     uint64_t since_us; /* ... from then on */
     unsigned skips, skip; /* after the last try in vain; left of them */
     uint64_t again_us;
 };
 
-/* A sync is due. True: try, then gather_tried(). False: sync now. */
-bool gather_try(struct gather *g, uint64_t now_us);
+/* A sync is due. True: try, then group_commit_tried(). False: sync now. */
+bool group_commit_try(struct group_commit *g, uint64_t now_us);
 
 /* Others have had the processor from `began_us` until `now_us`; `came`: there
  * is something to read. True: the sync waits for that. False: sync now. */
-bool gather_tried(struct gather *g, uint64_t began_us, uint64_t now_us,
-                  bool came);
+bool group_commit_tried(struct group_commit *g, uint64_t began_us,
+                        uint64_t now_us, bool came);
 
 #endif

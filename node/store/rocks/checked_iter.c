@@ -24,22 +24,22 @@ static rocksdb_readoptions_t *options_of(struct slice lower, struct slice upper,
     return o;
 }
 
-void rocks_walk_open(struct rocks_walk *w, struct store *s,
+void checked_iter_open(struct checked_iter *w, struct store *s,
                      const struct store_base *base,
                      const struct store_iter_options *o, size_t ahead)
 {
-    *w = (struct rocks_walk){.store = s, .o = *o, .reads_ahead = ahead > 0,
+    *w = (struct checked_iter){.store = s, .o = *o, .reads_ahead = ahead > 0,
                              .options = options_of(o->lower, o->upper, o),
                              .counts = rocksdb_perfcontext_create()};
     rocksdb_readoptions_set_snapshot(w->options, base->snapshot);
     rocksdb_readoptions_set_readahead_size(w->options, ahead);
     w->it = rocksdb_create_iterator(w->store->db, w->options);
-    w->edges = edges_take(w->store);
+    w->edges = sst_bounds_take(w->store);
 }
 
-void rocks_walk_close(struct rocks_walk *w)
+void checked_iter_close(struct checked_iter *w)
 {
-    edges_unref(w->edges);
+    sst_bounds_unref(w->edges);
     rocksdb_iter_destroy(w->it);
     rocksdb_readoptions_destroy(w->options);
     rocksdb_perfcontext_destroy(w->counts);
@@ -62,7 +62,7 @@ static void step(rocksdb_iterator_t *it, bool back)
         rocksdb_iter_next(it);
 }
 
-static enum status status_of(const struct rocks_walk *w,
+static enum status status_of(const struct checked_iter *w,
                              const rocksdb_iterator_t *it)
 {
     char *err = NULL;
@@ -74,7 +74,7 @@ static enum status status_of(const struct rocks_walk *w,
 /* ---- what RocksDB may have dropped ---- */
 
 /* The blocks that the walk needs on its way between these two keys. */
-static enum status reread(const struct rocks_walk *w, struct slice from,
+static enum status reread(const struct checked_iter *w, struct slice from,
                           struct slice to)
 {
     const struct slice low = w->back ? to : from, high = w->back ? from : to;
@@ -103,7 +103,8 @@ static enum status reread(const struct rocks_walk *w, struct slice from,
 }
 
 /* The next edge on the way to `to`. False: there is none. */
-static bool pass_edge(struct rocks_walk *w, struct slice to, struct slice *edge)
+static bool pass_edge(struct checked_iter *w, struct slice to,
+                      struct slice *edge)
 {
     int order;
 
@@ -117,7 +118,7 @@ static bool pass_edge(struct rocks_walk *w, struct slice to, struct slice *edge)
     return true;
 }
 
-static uint64_t count(const struct rocks_walk *w, int metric)
+static uint64_t count(const struct checked_iter *w, int metric)
 {
     return rocksdb_perfcontext_metric(w->counts, metric);
 }
@@ -125,7 +126,7 @@ static uint64_t count(const struct rocks_walk *w, int metric)
 /* A jump is a seek inside, and a damaged block is never in the cache; what was
  * read ahead is not counted. Backwards RocksDB stands one key further than it
  * says, so that doubt lasts a move. */
-static enum status check(struct rocks_walk *w, int cause)
+static enum status check(struct checked_iter *w, int cause)
 {
     const bool doubt =
         count(w, rocksdb_seek_child_seek_count) != w->seeks &&
@@ -147,7 +148,7 @@ static enum status check(struct rocks_walk *w, int cause)
 
 /* ---- moves ---- */
 
-static void leave(struct rocks_walk *w, struct slice from)
+static void leave(struct checked_iter *w, struct slice from)
 {
     buf_clear(&w->from);
     buf_append(&w->from, from.data, from.size);
@@ -156,7 +157,7 @@ static void leave(struct rocks_walk *w, struct slice from)
     errno = 0;
 }
 
-static void arrive(struct rocks_walk *w)
+static void arrive(struct checked_iter *w)
 {
     const int cause = errno;
 
@@ -167,32 +168,32 @@ static void arrive(struct rocks_walk *w)
         w->status = check(w, cause);
 }
 
-void rocks_walk_seek(struct rocks_walk *w, struct slice key, bool back)
+void checked_iter_seek(struct checked_iter *w, struct slice key, bool back)
 {
     w->back = back;
-    w->edge = edges_before(w->edges, key, back);
+    w->edge = sst_bounds_before(w->edges, key, back);
     leave(w, key);
     seek(w->it, buf_slice(&w->from), back);
     arrive(w);
 }
 
-void rocks_walk_last(struct rocks_walk *w)
+void checked_iter_last(struct checked_iter *w)
 {
     w->back = true;
-    w->edge = edges_before(w->edges, w->o.upper, false);
+    w->edge = sst_bounds_before(w->edges, w->o.upper, false);
     leave(w, w->o.upper);
     rocksdb_iter_seek_to_last(w->it);
     arrive(w);
 }
 
-void rocks_walk_step(struct rocks_walk *w)
+void checked_iter_step(struct checked_iter *w)
 {
     leave(w, w->key);
     step(w->it, w->back);
     arrive(w);
 }
 
-struct slice rocks_walk_value(const struct rocks_walk *w)
+struct slice checked_iter_value(const struct checked_iter *w)
 {
     struct slice value;
 

@@ -18,7 +18,7 @@
 
 #include "node/store/store_iter.h"
 
-struct rocks_walk {
+struct checked_iter {
     struct slice key;   /* where it stands; no bytes: at a bound, or nowhere */
     enum status status; /* of the first error */
 
@@ -32,7 +32,7 @@ struct rocks_walk {
     struct buf from;               /* where this move began */
     bool back;                     /* ... and its direction */
     bool doubted;                  /* the move before has looked ahead so */
-    struct edges *edges;
+    struct sst_bounds *edges;
     size_t edge;                   /* so many lie below the position */
 };
 
@@ -40,19 +40,19 @@ struct rocks_walk {
  * borrowed until it is closed. `o->want` means nothing here. `ahead`: so many
  * bytes of a file are read at once; 0: as RocksDB likes. */
 struct store_base;
-void rocks_walk_open(struct rocks_walk *w, struct store *s,
+void checked_iter_open(struct checked_iter *w, struct store *s,
                      const struct store_base *base,
                      const struct store_iter_options *o, size_t ahead);
-void rocks_walk_close(struct rocks_walk *w);
+void checked_iter_close(struct checked_iter *w);
 
 /* To the first key >= `key`, or `back` to the last one <= it; within bounds. */
-void rocks_walk_seek(struct rocks_walk *w, struct slice key, bool back);
+void checked_iter_seek(struct checked_iter *w, struct slice key, bool back);
 /* To the last key. */
-void rocks_walk_last(struct rocks_walk *w);
+void checked_iter_last(struct checked_iter *w);
 /* It stands at a key: one further, in the direction of the last seek. */
-void rocks_walk_step(struct rocks_walk *w);
+void checked_iter_step(struct checked_iter *w);
 
 /* Of w->key; as that, borrowed until it moves. */
-struct slice rocks_walk_value(const struct rocks_walk *w);
+struct slice checked_iter_value(const struct checked_iter *w);
 
 #endif

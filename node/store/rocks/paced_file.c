@@ -24,11 +24,11 @@ static int memory_new(void)
                                       : memfd_create("flush", MFD_CLOEXEC);
 }
 
-bool piecewise_open(struct piecewise *p, const char *path)
+bool paced_file_open(struct paced_file *p, const char *path)
 {
     int error;
 
-    *p = (struct piecewise){0};
+    *p = (struct paced_file){0};
     p->memory = memory_new();
     if (p->memory < 0) {
         p->memory = 0;
@@ -44,12 +44,12 @@ bool piecewise_open(struct piecewise *p, const char *path)
         return true;
     error = errno;
     p->file = 0;
-    piecewise_close(p);
+    paced_file_close(p);
     errno = error;
     return false;
 }
 
-static bool copy(struct piecewise *p, off_t to)
+static bool copy(struct paced_file *p, off_t to)
 {
     char bytes[COPY_BYTES];
 
@@ -67,7 +67,7 @@ static bool copy(struct piecewise *p, off_t to)
     return true;
 }
 
-bool piecewise_send(struct piecewise *p, size_t bytes, bool *more)
+bool paced_file_send(struct paced_file *p, size_t bytes, bool *more)
 {
     struct stat st;
     off_t to;
@@ -90,12 +90,12 @@ bool piecewise_send(struct piecewise *p, size_t bytes, bool *more)
     return true;
 }
 
-bool piecewise_sync(struct piecewise *p)
+bool paced_file_sync(struct paced_file *p)
 {
     return !fsync(p->file);
 }
 
-void piecewise_close(struct piecewise *p)
+void paced_file_close(struct paced_file *p)
 {
     if (p->memory)
         close(p->memory);

@@ -16,24 +16,24 @@
 
 #include "proto/base/macros.h"
 
-enum { PIECEWISE_NAME_BYTES = 32 };
+enum { PACED_FILE_NAME_BYTES = 32 };
 
-struct piecewise {
+struct paced_file {
     int memory, file; /* descriptors; 0: not open */
     off_t sent;
-    char name[PIECEWISE_NAME_BYTES]; /* where to write it, from its beginning
+    char name[PACED_FILE_NAME_BYTES]; /* where to write it, from its beginning
                                         to its end, and nothing twice */
 };
 
 /* Make a new file `path`; one that has this name loses it, and is not written
  * to. False, here and below: errno says why. */
-MUST_CHECK bool piecewise_open(struct piecewise *p, const char *path);
+MUST_CHECK bool paced_file_open(struct paced_file *p, const char *path);
 /* Have at most `bytes` more of what is written sent to the disk; `*more`: there
  * is still some. */
-MUST_CHECK bool piecewise_send(struct piecewise *p, size_t bytes, bool *more);
+MUST_CHECK bool paced_file_send(struct paced_file *p, size_t bytes, bool *more);
 /* All is written and sent: make it lasting. */
-MUST_CHECK bool piecewise_sync(struct piecewise *p);
+MUST_CHECK bool paced_file_sync(struct paced_file *p);
 /* Legal at any time, also twice. The file stays. */
-void piecewise_close(struct piecewise *p);
+void paced_file_close(struct paced_file *p);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "node/store/store_private.h"
 
-void edges_unref(struct edges *e)
+void sst_bounds_unref(struct sst_bounds *e)
 {
     if (!e || atomic_fetch_sub(&e->refs, 1) > 1)
         return;
@@ -15,7 +15,7 @@ void edges_unref(struct edges *e)
 }
 
 /* It does not point to its bytes yet: those still move. */
-static void add(struct edges *e, const char *key, const size_t *size)
+static void add(struct sst_bounds *e, const char *key, const size_t *size)
 {
     buf_append(&e->bytes, key, *size);
     e->keys[e->n++].size = *size;
@@ -28,11 +28,11 @@ static int in_order(const void *a, const void *b)
 
 /* RocksDB lists level by level, each in the order of its keys. The tables of
  * L0 are walked one by one. */
-static struct edges *list(struct store *s, uint64_t version)
+static struct sst_bounds *list(struct store *s, uint64_t version)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(s->db);
     const int n = rocksdb_livefiles_count(files);
-    struct edges *e = xcalloc(1, sizeof *e);
+    struct sst_bounds *e = xcalloc(1, sizeof *e);
     size_t size, at = 0;
 
     atomic_init(&e->refs, 1);
@@ -52,11 +52,11 @@ static struct edges *list(struct store *s, uint64_t version)
     return e;
 }
 
-struct edges *edges_take(struct store *s)
+struct sst_bounds *sst_bounds_take(struct store *s)
 {
     const uint64_t version =
         store_property(s, "rocksdb.current-super-version-number");
-    struct edges *e, *old;
+    struct sst_bounds *e, *old;
 
     pthread_mutex_lock(&s->lock);
     e = s->edges && s->edges->version == version ? s->edges : NULL;
@@ -71,11 +71,12 @@ struct edges *edges_take(struct store *s)
     old = s->edges;
     s->edges = e;
     pthread_mutex_unlock(&s->lock);
-    edges_unref(old);
+    sst_bounds_unref(old);
     return e;
 }
 
-size_t edges_before(const struct edges *e, struct slice key, bool equal)
+size_t sst_bounds_before(const struct sst_bounds *e, struct slice key,
+                         bool equal)
 {
     size_t low = 0, high = e->n;
 

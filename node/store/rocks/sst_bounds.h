@@ -12,7 +12,7 @@
 
 /* First and last keys of the tables that have a neighbour there, in order; some
  * may be equal. Never changes. */
-struct edges {
+struct sst_bounds {
     atomic_uint refs;
     uint64_t version; /* of RocksDB's list of files */
     size_t n;
@@ -20,11 +20,13 @@ struct edges {
     struct buf bytes;
 };
 
-/* As they are now; MAY WAIT. Give them back with edges_unref (NULL is legal).*/
-struct edges *edges_take(struct store *s);
-void edges_unref(struct edges *e);
+/* As they are now; MAY WAIT. Give them back with sst_bounds_unref (NULL is
+ * legal).*/
+struct sst_bounds *sst_bounds_take(struct store *s);
+void sst_bounds_unref(struct sst_bounds *e);
 
 /* How many are below `key`, or with `equal` not above it. */
-size_t edges_before(const struct edges *e, struct slice key, bool equal);
+size_t sst_bounds_before(const struct sst_bounds *e, struct slice key,
+                         bool equal);
 
 #endif

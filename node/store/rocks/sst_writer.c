@@ -15,7 +15,7 @@ enum { NO_FILTER = 3 };
 static const char *const names[FLUSH_FILES] = {STORE_INGEST_FILE,
                                                STORE_LARGE_FILE};
 
-void flush_files_clean(const char *dir)
+void sst_writer_clean(const char *dir)
 {
     char path[FLUSH_PATH_BYTES];
 
@@ -27,7 +27,7 @@ void flush_files_clean(const char *dir)
 
 /* ---- writing ---- */
 
-static void note(struct flush_files *f, char *err)
+static void note(struct sst_writer *f, char *err)
 {
     if (err)
         f->status =
@@ -35,14 +35,14 @@ static void note(struct flush_files *f, char *err)
 }
 
 /* What the system refused, in the words that RocksDB has for it. */
-static void note_errno(struct flush_files *f)
+static void note_errno(struct sst_writer *f)
 {
     const char *text = strerrordesc_np(errno);
 
     note(f, xstrdup(text ? text : "unknown error"));
 }
 
-static void begin(struct flush_files *f, int which)
+static void begin(struct sst_writer *f, int which)
 {
     struct flush_file *x = &f->file[which];
     char *err = NULL;
@@ -50,7 +50,7 @@ static void begin(struct flush_files *f, int which)
     snprintf(x->path, sizeof x->path, "%s/%s", f->s->dir, names[which]);
     x->writer =
         rocksdb_sstfilewriter_create(f->s->env->files, f->s->env->flush);
-    if (!piecewise_open(&x->to, x->path)) {
+    if (!paced_file_open(&x->to, x->path)) {
         note_errno(f);
         return;
     }
@@ -58,7 +58,7 @@ static void begin(struct flush_files *f, int which)
     note(f, err);
 }
 
-static void put(struct flush_files *f, int which, struct slice key,
+static void put(struct sst_writer *f, int which, struct slice key,
                 struct slice value)
 {
     char *err = NULL;
@@ -71,7 +71,7 @@ static void put(struct flush_files *f, int which, struct slice key,
     note(f, err);
 }
 
-static void delete(struct flush_files *f, int which, struct slice key)
+static void delete(struct sst_writer *f, int which, struct slice key)
 {
     char *err = NULL;
 
@@ -82,7 +82,7 @@ static void delete(struct flush_files *f, int which, struct slice key)
     note(f, err);
 }
 
-static void delete_range(struct flush_files *f, int which, struct slice from,
+static void delete_range(struct sst_writer *f, int which, struct slice from,
                          struct slice to)
 {
     char *err = NULL;
@@ -97,7 +97,7 @@ static void delete_range(struct flush_files *f, int which, struct slice from,
 
 /* ---- bodies ---- */
 
-static void begin_large(struct flush_files *f)
+static void begin_large(struct sst_writer *f)
 {
     struct slice from, to;
     struct buf end = {0};
@@ -107,8 +107,8 @@ static void begin_large(struct flush_files *f)
     begin(f, LARGE);
     for (unsigned i = 0; f->bodies && table_view_range(f->view, i, &from, &to);
          i++) {
-        apart_key(&f->key, from);
-        apart_key(&end, to);
+        large_values_key(&f->key, from);
+        large_values_key(&end, to);
         delete_range(f, LARGE, buf_slice(&f->key), buf_slice(&end));
     }
     buf_release(&end);
@@ -117,8 +117,8 @@ static void begin_large(struct flush_files *f)
 /* Do RocksDB's files have bodies? Looks at indexes only. */
 static bool have_bodies(struct store *s)
 {
-    static const uint8_t first[1] = {APART_KIND};
-    struct slice end = apart_end();
+    static const uint8_t first[1] = {LARGE_VALUES_KIND};
+    struct slice end = large_values_end();
     const char *from = (const char *)first, *to = (const char *)end.data;
     size_t size = sizeof first;
     uint64_t bytes = 0;
@@ -173,7 +173,7 @@ static bool is_there(struct store *s, struct slice key, enum store_tier tier,
 /* Has the key a body in RocksDB's files? Mostly filters say no. A body is not
  * read to find it, nor a neighbour's to find none: there is one if, and only
  * if, there is a head. */
-static bool has_body(struct flush_files *f, struct slice key)
+static bool has_body(struct sst_writer *f, struct slice key)
 {
     struct slice begin;
     size_t size;
@@ -181,7 +181,7 @@ static bool has_body(struct flush_files *f, struct slice key)
     rocksdb_pinnableslice_t *pin;
     bool head;
 
-    apart_key(&f->key, key);
+    large_values_key(&f->key, key);
     head = is_there(f->s, buf_slice(&f->key), STORE_CACHE_ONLY, &status);
     if (status != STATUS_INCOMPLETE) {
         f->undecided = 0;
@@ -190,7 +190,7 @@ static bool has_body(struct flush_files *f, struct slice key)
     pin = read_file(f->s, key, STORE_ANY, &status);
     if (!pin && status != STATUS_NOT_FOUND)
         return true; /* nobody knows: to delete none does no harm */
-    head = pin && apart_head_parse(key, pinned(pin), &size, &begin);
+    head = pin && large_values_head_parse(key, pinned(pin), &size, &begin);
     if (pin)
         rocksdb_pinnableslice_destroy(pin);
     if (!head && ++f->undecided == NO_FILTER) {
@@ -202,37 +202,37 @@ static bool has_body(struct flush_files *f, struct slice key)
 }
 
 /* The key has no large value any more. */
-static void end_body(struct flush_files *f, struct slice key)
+static void end_body(struct sst_writer *f, struct slice key)
 {
     if (!f->bodies || key.data[0] != LAYOUT_DATA || !has_body(f, key))
         return;
     begin_large(f);
-    apart_key(&f->key, key);
+    large_values_key(&f->key, key);
     delete(f, LARGE, buf_slice(&f->key));
 }
 
 /* ---- entries ---- */
 
-static void put_head(struct flush_files *f, struct slice key, size_t size,
+static void put_head(struct sst_writer *f, struct slice key, size_t size,
                      struct slice first, struct slice patch)
 {
-    uint8_t begin[APART_BEGIN_BYTES], head[APART_HEAD_BYTES];
+    uint8_t begin[LARGE_VALUES_BEGIN_BYTES], head[LARGE_VALUES_HEAD_BYTES];
 
     memcpy(begin, first.data, sizeof begin);
     if (patch.size)
         memcpy(begin, patch.data, patch.size);
-    apart_head_write(head, size, slice_of(begin, sizeof begin));
+    large_values_head_write(head, size, slice_of(begin, sizeof begin));
     put(f, SMALL, key, slice_of(head, sizeof head));
 }
 
 /* A whole record; `patch`: what its first bytes have become, or nothing. */
-static void put_record(struct flush_files *f, struct slice key,
+static void put_record(struct sst_writer *f, struct slice key,
                        struct slice record, struct slice patch)
 {
-    if (apart_is_large(key, record)) {
+    if (large_values_is_large(key, record)) {
         put_head(f, key, record.size, record, patch);
         begin_large(f);
-        apart_key(&f->key, key);
+        large_values_key(&f->key, key);
         put(f, LARGE, buf_slice(&f->key), record);
         return;
     }
@@ -248,7 +248,7 @@ static void put_record(struct flush_files *f, struct slice key,
     end_body(f, key);
 }
 
-static void put_patched(struct flush_files *f, struct slice key,
+static void put_patched(struct sst_writer *f, struct slice key,
                         struct slice patch)
 {
     struct slice rest = table_patched(patch), begin;
@@ -265,7 +265,7 @@ static void put_patched(struct flush_files *f, struct slice key,
             f->status = STATUS_CORRUPT;
         return;
     }
-    if (apart_head_parse(key, pinned(pin), &size, &begin))
+    if (large_values_head_parse(key, pinned(pin), &size, &begin))
         put_head(f, key, size, begin, patch); /* its body stays */
     else
         put_record(f, key, pinned(pin), patch);
@@ -273,12 +273,12 @@ static void put_patched(struct flush_files *f, struct slice key,
     rocksdb_pinnableslice_destroy(pin);
 }
 
-void flush_files_begin(struct flush_files *f, struct store *s,
+void sst_writer_begin(struct sst_writer *f, struct store *s,
                        const struct table_view *v)
 {
     struct slice from, to;
 
-    *f = (struct flush_files){.s = s, .view = v, .bodies = have_bodies(s)};
+    *f = (struct sst_writer){.s = s, .view = v, .bodies = have_bodies(s)};
     begin(f, SMALL);
     for (unsigned i = 0; table_view_range(v, i, &from, &to); i++)
         delete_range(f, SMALL, from, to);
@@ -286,7 +286,7 @@ void flush_files_begin(struct flush_files *f, struct store *s,
         begin_large(f);
 }
 
-void flush_files_add(struct flush_files *f, struct slice key,
+void sst_writer_add(struct sst_writer *f, struct slice key,
                      enum table_answer answer, struct slice value)
 {
     if (f->status != STATUS_OK)
@@ -301,10 +301,11 @@ void flush_files_add(struct flush_files *f, struct slice key,
     }
 }
 
-void flush_files_complete(struct flush_files *f)
+void sst_writer_complete(struct sst_writer *f)
 {
-    if (f->s->immutable_census.size)
-        put(f, SMALL, store_census_key(), buf_slice(&f->s->immutable_census));
+    if (f->s->immutable_estimate.size)
+        put(f, SMALL, store_estimate_key(),
+            buf_slice(&f->s->immutable_estimate));
     for (int i = 0; i < FLUSH_FILES; i++) {
         struct flush_file *x = &f->file[i];
         char *err = NULL;
@@ -318,30 +319,30 @@ void flush_files_complete(struct flush_files *f)
     }
 }
 
-bool flush_files_send(struct flush_files *f, size_t bytes)
+bool sst_writer_send(struct sst_writer *f, size_t bytes)
 {
     bool waits = false;
 
     for (int i = 0; i < FLUSH_FILES && f->status == STATUS_OK; i++) {
-        struct piecewise *to = &f->file[i].to;
+        struct paced_file *to = &f->file[i].to;
         bool more = false;
-        if (to->file && !piecewise_send(to, bytes, &more))
+        if (to->file && !paced_file_send(to, bytes, &more))
             note_errno(f);
         waits |= more;
     }
     return waits && f->status == STATUS_OK;
 }
 
-enum status flush_files_end(struct flush_files *f)
+enum status sst_writer_end(struct sst_writer *f)
 {
     bool closing = atomic_load(&f->s->closing);
 
     for (int i = 0; i < FLUSH_FILES; i++) {
-        struct piecewise *to = &f->file[i].to;
+        struct paced_file *to = &f->file[i].to;
         if (to->file && f->status == STATUS_OK && !closing &&
-            !piecewise_sync(to))
+            !paced_file_sync(to))
             note_errno(f);
-        piecewise_close(to);
+        paced_file_close(to);
     }
     buf_release(&f->key);
     return f->status == STATUS_OK && closing ? STATUS_CLOSED : f->status;

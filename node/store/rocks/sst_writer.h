@@ -19,11 +19,11 @@ enum { FLUSH_FILES = 2, FLUSH_PATH_BYTES = 4200 };
 
 struct flush_file {
     rocksdb_sstfilewriter_t *writer; /* NULL: not begun, or complete */
-    struct piecewise to;
+    struct paced_file to;
     char path[FLUSH_PATH_BYTES];
 };
 
-struct flush_files {
+struct sst_writer {
     struct store *s;
     const struct table_view *view;
     struct flush_file file[FLUSH_FILES]; /* small records, bodies */
@@ -36,23 +36,23 @@ struct flush_files {
 };
 
 /* Remove what an interrupted flush left in `dir`. */
-void flush_files_clean(const char *dir);
+void sst_writer_clean(const char *dir);
 
 /* Begin with the ranges that `v` deletes. Errors are told at the end. */
-void flush_files_begin(struct flush_files *f, struct store *s,
+void sst_writer_begin(struct sst_writer *f, struct store *s,
                        const struct table_view *v);
 /* The view's next entry. */
-void flush_files_add(struct flush_files *f, struct slice key,
+void sst_writer_add(struct sst_writer *f, struct slice key,
                      enum table_answer answer, struct slice value);
 /* There are no more. */
-void flush_files_complete(struct flush_files *f);
+void sst_writer_complete(struct sst_writer *f);
 /* Have the next `bytes` of each file sent to the disk. False: nothing waits for
  * that, or something failed. Writing waits for no disk, so this is what paces a
  * flush; all of a completed file has to be sent. */
-bool flush_files_send(struct flush_files *f, size_t bytes);
+bool sst_writer_send(struct sst_writer *f, size_t bytes);
 /* Sync the files, unless something failed or the store is closing: CLOSED.
  * Frees all but the files and their paths: as many as have a path with bytes
  * are to be taken in, or removed. */
-MUST_CHECK enum status flush_files_end(struct flush_files *f);
+MUST_CHECK enum status sst_writer_end(struct sst_writer *f);
 
 #endif

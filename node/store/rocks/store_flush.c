@@ -189,11 +189,11 @@ static void freeze(struct store *s)
     s->tables_frozen++;
     s->immutable_view = table_view_take(s->immutable);
     s->active = table_new();
-    buf_clear(&s->immutable_census);
+    buf_clear(&s->immutable_estimate);
     /* RocksDB makes no file of nothing (table_delete_once). */
-    if (s->census.changed || !table_count(s->immutable))
-        census_encode(&s->census, &s->immutable_census);
-    s->census.changed = false;
+    if (s->estimate.changed || !table_count(s->immutable))
+        key_estimate_encode(&s->estimate, &s->immutable_estimate);
+    s->estimate.changed = false;
     atomic_store(&s->unflushed_bytes, 0);
     store_account(s);
 }
@@ -246,7 +246,7 @@ bool store_flush_busy(struct store *s)
     }
     pthread_mutex_unlock(&s->lock);
     store_view_unref(old);
-    store_census_look(s, false);
+    store_estimate_look(s, false);
     return false;
 }
 
@@ -372,9 +372,9 @@ void store_stats(struct store *s, struct store_stats *out)
     };
     pthread_mutex_lock(&s->lock);
     out->background_errors += s->flushes_failed;
-    partial = s->census.partial;
+    partial = s->estimate.partial;
     out->keys_estimate = partial ? table_count(store_table(s))
-                                 : census_keys(&s->census);
+                                 : key_estimate_keys(&s->estimate);
     if (partial && s->immutable)
         out->keys_estimate += table_count(s->immutable);
     pthread_mutex_unlock(&s->lock);

@@ -47,14 +47,14 @@ static void rest(struct store *s)
 }
 
 static enum status write_files(struct store *s, const struct table_view *v,
-                               struct flush_files *f)
+                               struct sst_writer *f)
 {
     struct table_iter it;
     struct slice value;
     unsigned n = 0;
     size_t piece = 0;
 
-    flush_files_begin(f, s, v);
+    sst_writer_begin(f, s, v);
     table_iter_init(&it, v);
     for (table_iter_first(&it); f->status == STATUS_OK && table_iter_valid(&it);
          table_iter_next(&it)) {
@@ -64,22 +64,22 @@ static enum status write_files(struct store *s, const struct table_view *v,
             break;
         value = (struct slice){0};
         answer = table_iter_value(&it, &value);
-        flush_files_add(f, key, answer, value);
+        sst_writer_add(f, key, answer, value);
         piece += RECORD_BYTES + key.size + value.size + f->anew;
         f->anew = 0;
         if (answer == TABLE_PATCHED)
             piece += table_patched(value).size;
         for (; piece >= PIECE_BYTES; piece -= PIECE_BYTES) {
-            (void)flush_files_send(f, PIECE_BYTES);
+            (void)sst_writer_send(f, PIECE_BYTES);
             rest(s);
         }
         if (n == 1)
             step(s, STORE_FLUSH_WRITING);
     }
-    flush_files_complete(f);
-    while (!atomic_load(&s->closing) && flush_files_send(f, PIECE_BYTES))
+    sst_writer_complete(f);
+    while (!atomic_load(&s->closing) && sst_writer_send(f, PIECE_BYTES))
         rest(s);
-    return flush_files_end(f);
+    return sst_writer_end(f);
 }
 
 static enum status check_headroom(const char *dir)
@@ -94,7 +94,7 @@ static enum status check_headroom(const char *dir)
 }
 
 /* Together or not at all: it is one record in the manifest. */
-static enum status take_in(struct store *s, const struct flush_files *f)
+static enum status take_in(struct store *s, const struct sst_writer *f)
 {
     const char *paths[FLUSH_FILES];
     char *err = NULL;
@@ -112,7 +112,7 @@ static enum status take_in(struct store *s, const struct flush_files *f)
 
 enum status store_ingest(struct store *s, const struct table_view *v)
 {
-    struct flush_files files;
+    struct sst_writer files;
     enum status status = write_files(s, v, &files);
 
     step(s, STORE_FLUSH_WRITTEN);
@@ -121,6 +121,6 @@ enum status store_ingest(struct store *s, const struct table_view *v)
     if (status == STATUS_OK)
         status = take_in(s, &files);
     if (status != STATUS_OK)
-        flush_files_clean(s->dir);
+        sst_writer_clean(s->dir);
     return status;
 }

@@ -107,7 +107,7 @@ static void recall_kind(struct store_reclaim *r, struct slice first,
 static void recall(struct store *s)
 {
     static const uint8_t kinds[] = {LAYOUT_DATA, LAYOUT_PART, LAYOUT_PAGE};
-    static const uint8_t bodies[] = {APART_KIND, LAYOUT_DATA};
+    static const uint8_t bodies[] = {LARGE_VALUES_KIND, LAYOUT_DATA};
     const rocksdb_livefiles_t *files = rocksdb_livefiles(s->db);
     int n = rocksdb_livefiles_count(files);
 
@@ -170,8 +170,8 @@ static void compact(struct store *s)
         struct store_range *x = &r->working[i];
         if (x->last.size) {
             compact_keys(s, o, &x->first, &x->last);
-            apart_key(&first, buf_slice(&x->first));
-            apart_key(&last, buf_slice(&x->last));
+            large_values_key(&first, buf_slice(&x->first));
+            large_values_key(&last, buf_slice(&x->last));
             compact_keys(s, o, &first, &last);
         }
         buf_clear(&x->first);

@@ -493,7 +493,7 @@ static void settings_of_tls_are_whole_or_named(void **state)
     struct config c = read_good("", "-c", file_with(*state,
         "data: /x\ntls-cert: c\ntls-key: k\ntls-ca: a\ntls-peer-ca: p\n"
         "tls-mode: allow\nname: db1\ninsecure: true\n"), NULL);
-    const struct security_options *s = &c.node.security;
+    const struct certificates_options *s = &c.node.security;
 
     assert_string_equal(s->cert, "c");
     assert_string_equal(s->key, "k");

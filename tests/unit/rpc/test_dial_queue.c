@@ -10,17 +10,17 @@
 
 enum { MANY = 5 * DIAL_PLACES_MAX, LIMIT_MS = 2000 };
 
-static struct dial_line line;
+static struct dial_queue line;
 static struct dial_ticket tickets[MANY];
 
 /* All have come; the first ones have a place. */
 static int setup(void **state)
 {
     (void)state;
-    dial_line_init(&line);
+    dial_queue_init(&line);
     for (unsigned i = 0; i < MANY; i++) {
         tickets[i] = (struct dial_ticket){0};
-        if (dial_line_enter(&line, &tickets[i]) != (i < DIAL_PLACES_MIN))
+        if (dial_queue_enter(&line, &tickets[i]) != (i < DIAL_PLACES_MIN))
             return 1;
     }
     return 0;
@@ -31,9 +31,9 @@ static void succeed(unsigned *at, unsigned n, uint64_t ms)
 {
     for (; n > 0; n--, ++*at) {
         assert_int_equal(tickets[*at].stage, DIAL_PLACED);
-        dial_line_succeeded(&line, MS(ms), MS(LIMIT_MS));
-        dial_line_leave(&line, &tickets[*at]);
-        while (dial_line_next(&line))
+        dial_queue_succeeded(&line, MS(ms), MS(LIMIT_MS));
+        dial_queue_leave(&line, &tickets[*at]);
+        while (dial_queue_next(&line))
             ;
     }
 }
@@ -44,17 +44,17 @@ static void places_go_in_the_order_of_coming(void **state)
     struct dial_ticket *first = &tickets[DIAL_PLACES_MIN], late = {0};
 
     (void)state;
-    assert_null(dial_line_next(&line));
-    assert_true(dial_line_enter(&line, &tickets[0]));
-    assert_false(dial_line_enter(&line, first + 1));
-    dial_line_leave(&line, first); /* it only waited */
-    assert_null(dial_line_next(&line));
-    dial_line_leave(&line, &tickets[0]);
-    dial_line_leave(&line, &tickets[0]);
-    assert_false(dial_line_enter(&line, &late));
-    assert_ptr_equal(dial_line_next(&line), first + 1);
-    assert_null(dial_line_next(&line));
-    assert_true(dial_line_enter(&line, first + 1));
+    assert_null(dial_queue_next(&line));
+    assert_true(dial_queue_enter(&line, &tickets[0]));
+    assert_false(dial_queue_enter(&line, first + 1));
+    dial_queue_leave(&line, first); /* it only waited */
+    assert_null(dial_queue_next(&line));
+    dial_queue_leave(&line, &tickets[0]);
+    dial_queue_leave(&line, &tickets[0]);
+    assert_false(dial_queue_enter(&line, &late));
+    assert_ptr_equal(dial_queue_next(&line), first + 1);
+    assert_null(dial_queue_next(&line));
+    assert_true(dial_queue_enter(&line, first + 1));
 }
 
 /* Broken: a pool far away takes minutes; or one near by floods its node. */
@@ -69,11 +69,11 @@ static void quick_tries_make_places_and_slow_ones_take_them(void **state)
     assert_int_equal(line.placed, 2 * DIAL_PLACES_MIN);
     succeed(&at, 2 * DIAL_PLACES_MAX, 1);
     assert_int_equal(line.placed, DIAL_PLACES_MAX);
-    dial_line_failed(&line);
+    dial_queue_failed(&line);
     assert_int_equal(line.places, DIAL_PLACES_MAX - 1);
     succeed(&at, DIAL_PLACES_MAX, LIMIT_MS / 2 + 1);
     assert_int_equal(line.placed, DIAL_PLACES_MIN);
-    dial_line_failed(&line);
+    dial_queue_failed(&line);
     assert_int_equal(line.places, DIAL_PLACES_MIN);
 }
 
@@ -83,11 +83,11 @@ static void places_that_nobody_wants_are_not_made(void **state)
     struct dial_ticket alone = {0};
 
     (void)state;
-    dial_line_init(&line);
+    dial_queue_init(&line);
     for (unsigned i = 0; i < MANY; i++) {
-        assert_true(dial_line_enter(&line, &alone));
-        dial_line_succeeded(&line, MS(1), MS(LIMIT_MS));
-        dial_line_leave(&line, &alone);
+        assert_true(dial_queue_enter(&line, &alone));
+        dial_queue_succeeded(&line, MS(1), MS(LIMIT_MS));
+        dial_queue_leave(&line, &alone);
     }
     assert_int_equal(line.places, DIAL_PLACES_MIN);
 }

@@ -545,7 +545,7 @@ static void dialers_of_a_line_take_turns(void **state UNUSED)
                                   .conns_max = N};
     char error[LISTENER_ERROR_SIZE];
     struct dialer *pool[N];
-    struct dial_line line;
+    struct dial_queue line;
     unsigned ups = 0;
     struct wire w;
     uint16_t port;
@@ -555,7 +555,7 @@ static void dialers_of_a_line_take_turns(void **state UNUSED)
     port = listener_address(w.l)->port;
     listener_free(w.l);
     w.l = NULL;
-    dial_line_init(&line);
+    dial_queue_init(&line);
     for (unsigned i = 0; i < N; i++) {
         struct address a = {.port = port};
         struct dialer_options o;

@@ -15,7 +15,7 @@ struct world {
     struct conn_set *set;
     struct listener *l;
     enum { ANSWERS, IS_SILENT, HANGS_UP } mode;
-    struct errand_how how;
+    struct oneshot_how how;
     unsigned asked, ends;
     enum status st;
     char detail[300];
@@ -109,7 +109,7 @@ static void end(struct world *w)
 
 static void run(struct world *w)
 {
-    errand_new(w->set, &w->how);
+    oneshot_new(w->set, &w->how);
     assert_int_equal(w->ends, 0); /* never from inside the call */
     while (!w->ends)
         uv_run(&w->loop, UV_RUN_ONCE);
@@ -168,16 +168,16 @@ static void nobody_there_is_told_by_address(void **state)
 static void who_gives_it_up_hears_nothing(void **state)
 {
     struct world w;
-    struct errand *e;
+    struct oneshot *e;
 
     (void)state;
     begin(&w);
     w.mode = IS_SILENT;
-    e = errand_new(w.set, &w.how);
+    e = oneshot_new(w.set, &w.how);
     while (!w.asked)
         uv_run(&w.loop, UV_RUN_ONCE);
-    errand_free(e);
-    errand_free(NULL);
+    oneshot_free(e);
+    oneshot_free(NULL);
     end(&w);
     assert_int_equal(w.ends, 0);
 }

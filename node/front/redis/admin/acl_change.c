@@ -125,7 +125,7 @@ static void propose(struct acl_job *j, enum access_change_kind kind,
         buf_clear(&value);
         access_change_encode(&change, &value);
         q.operation.value = buf_slice(&value);
-        st = guard_request(&c->pass, &q, now, &why);
+        st = authorize_request(&c->pass, &q, now, &why);
         if (st == STATUS_DENIED)
             fail(j, st, why);
         else if (st != STATUS_OK)
@@ -158,7 +158,7 @@ void redis_acl_answered(struct redis *d, const struct effect *e)
 
     if (!j)
         return;
-    guard_changed(&cmd->client->pass, e);
+    authorize_changed(&cmd->client->pass, e);
     if (r->status != STATUS_OK &&
         !(j->removes && r->status == STATUS_NOT_FOUND)) {
         refused(j, r->status);
@@ -244,7 +244,7 @@ static void hash(struct acl_job *j, struct slice word)
     x->hashing.make = word.data[0] == '>';
     x->hashing.post.run = run_hashed;
     x->cmd = redis_cmd_id(j->cmd);
-    if (secrets_ask(j->cmd->client->door->l, &x->hashing) == STATUS_OK)
+    if (password_worker_ask(j->cmd->client->door->l, &x->hashing) == STATUS_OK)
         return;
     explicit_bzero(x, sizeof *x);
     free(x);

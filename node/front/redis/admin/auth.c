@@ -57,7 +57,7 @@ uint64_t redis_keyspace_id(const struct redis_client *c)
 {
     char name[REDIS_KEYSPACE_SIZE];
 
-    return guard_keyspace(c->door->l, redis_keyspace(c->database, name));
+    return authorize_keyspace(c->door->l, redis_keyspace(c->database, name));
 }
 
 /* ---- before a command ---- */
@@ -96,10 +96,10 @@ static const char *stranger_refusal(struct redis_client *c,
     if (is_for_strangers(what) ||
         (c->door->l->rights_unknown && !c->pass.stranger && has_keys(what)))
         return NULL;
-    if (guard_deny(&c->pass, LACK_ADMIN, what->name, &why) ==
+    if (authorize_deny(&c->pass, LACK_ADMIN, what->name, &why) ==
         STATUS_UNAVAILABLE)
         snprintf(text, size, "LOADING %s", why);
-    else if (guard_has_users(c->pass.guard))
+    else if (authorize_has_users(c->pass.guard))
         return "NOAUTH Authentication required.";
     else
         snprintf(text, size, "NOAUTH %s", why);
@@ -120,7 +120,7 @@ const char *redis_refusal(struct redis_client *c,
     if (has_keys(what) && (h->rights & RIGHTS_OF_KEYS) == RIGHTS_OF_KEYS)
         return NULL;
     lack = redis_lack(h, redis_keyspace_id(c), what, a, &key);
-    if (!lack || guard_deny(&c->pass, lack, what->name, &why) == STATUS_OK)
+    if (!lack || authorize_deny(&c->pass, lack, what->name, &why) == STATUS_OK)
         return NULL;
     if (key && !has_keys(what) && !(what->flags & REDIS_SCRIPT))
         return "NOPERM this user has no permissions to access one of the "
@@ -165,7 +165,8 @@ bool redis_login_first(struct redis_client *c, const struct redis_command *what,
         conn_pause(c->conn);
         return false;
     }
-    if (!at || l->decided || (c->pass.who && !guard_has_users(c->pass.guard)))
+    if (!at || l->decided ||
+        (c->pass.who && !authorize_has_users(c->pass.guard)))
         return true;
     l->status = logins_try(&c->pass,
                            at > 1 ? redis_arg(a, at - 1) : slice_str("default"),

@@ -39,12 +39,12 @@ static const struct {
     {"hll-sparse-max-bytes", SPARSE_BYTES},
 };
 
-const char *redis_tuning_name(unsigned i)
+const char *redis_ignored_config_name(unsigned i)
 {
     return i < ARRAY_LEN(names) ? names[i].name : NULL;
 }
 
-bool redis_tuning_find(struct slice name, unsigned *i)
+bool redis_ignored_config_find(struct slice name, unsigned *i)
 {
     for (*i = 0; *i < ARRAY_LEN(names); ++*i)
         if (call_word_is(name, names[*i].name))
@@ -52,17 +52,17 @@ bool redis_tuning_find(struct slice name, unsigned *i)
     return false;
 }
 
-int64_t redis_tuning_get(unsigned i)
+int64_t redis_ignored_config_get(unsigned i)
 {
     return atomic_load(&values[names[i].value]);
 }
 
-void redis_tuning_set(unsigned i, int64_t value)
+void redis_ignored_config_set(unsigned i, int64_t value)
 {
     atomic_store(&values[names[i].value], value);
 }
 
-bool redis_tuning_parse(struct slice text, int64_t *out)
+bool redis_ignored_config_parse(struct slice text, int64_t *out)
 {
     static const struct {
         const char *name;

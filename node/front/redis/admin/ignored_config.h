@@ -8,12 +8,12 @@
 #include "proto/base/bytes.h"
 
 /* They are numbered from 0; some have two names. NULL: there are no more. */
-const char *redis_tuning_name(unsigned i);
+const char *redis_ignored_config_name(unsigned i);
 /* Its case does not count. False: it is none of them. */
-bool redis_tuning_find(struct slice name, unsigned *i);
-int64_t redis_tuning_get(unsigned i);
-void redis_tuning_set(unsigned i, int64_t value);
+bool redis_ignored_config_find(struct slice name, unsigned *i);
+int64_t redis_ignored_config_get(unsigned i);
+void redis_ignored_config_set(unsigned i, int64_t value);
 /* An integer, maybe with one of Redis' units of bytes behind it. */
-bool redis_tuning_parse(struct slice text, int64_t *out);
+bool redis_ignored_config_parse(struct slice text, int64_t *out);
 
 #endif

@@ -393,7 +393,8 @@ static void settings(const struct redis_client *c, setting_visit *visit,
                      void *arg)
 {
     const struct node_options *o = &c->door->l->node->o;
-    char port[8], clients[16], bulk[16], databases[8], notify[LETTERS_SIZE];
+    char port[8], clients[16], bulk[16], databases[8],
+        notify[NOTIFY_FLAGS_SIZE];
     const char *const pairs[][2] = {
         {"save", ""},
         {"appendonly", "yes"},
@@ -416,12 +417,12 @@ static void settings(const struct redis_client *c, setting_visit *visit,
              c->door->clients_max);
     snprintf(bulk, sizeof bulk, "%d", VALUE_BYTES_MAX);
     snprintf(databases, sizeof databases, "%d", REDIS_DATABASES);
-    letters_write(redis_notify_setting(c->door->l), notify);
+    notify_flags_write(redis_notify_setting(c->door->l), notify);
     for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)
         visit(arg, pairs[i][0], pairs[i][1]);
-    for (unsigned i = 0; redis_tuning_name(i); i++) {
-        number[resp_from_integer(number, redis_tuning_get(i))] = 0;
-        visit(arg, redis_tuning_name(i), number);
+    for (unsigned i = 0; redis_ignored_config_name(i); i++) {
+        number[resp_from_integer(number, redis_ignored_config_get(i))] = 0;
+        visit(arg, redis_ignored_config_name(i), number);
     }
 }
 
@@ -476,8 +477,8 @@ static const char *refusal_of(const struct redis_client *c,
     unsigned tuning;
     int64_t value;
 
-    if (redis_tuning_find(w.name, &tuning))
-        return redis_tuning_parse(w.value, &value)
+    if (redis_ignored_config_find(w.name, &tuning))
+        return redis_ignored_config_parse(w.value, &value)
                    ? NULL
                    : "argument couldn't be parsed into an integer";
     settings(c, compare_wish, &w);
@@ -507,9 +508,9 @@ static void config_set(struct redis_client *c, const struct redis_args *a,
         return;
     }
     for (uint32_t i = 2; i < a->n; i += 2)
-        if (redis_tuning_find(redis_arg(a, i), &tuning) &&
-            redis_tuning_parse(redis_arg(a, i + 1), &value))
-            redis_tuning_set(tuning, value);
+        if (redis_ignored_config_find(redis_arg(a, i), &tuning) &&
+            redis_ignored_config_parse(redis_arg(a, i + 1), &value))
+            redis_ignored_config_set(tuning, value);
     resp_simple(out, "OK");
 }
 

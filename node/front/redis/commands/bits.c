@@ -21,7 +21,7 @@ void redis_setbit(struct redis_cmd *cmd, const struct redis_args *a)
     int64_t at;
     bool bit;
 
-    if (redis_fails(cmd, words_bit(&w, &at, &bit)))
+    if (redis_fails(cmd, args_bit(&w, &at, &bit)))
         return;
     cmd->op = (struct operation){.op = OP_SET_BIT, .key = redis_arg(a, 1),
                                  .argument = (uint64_t)(2 * at + bit)};
@@ -40,7 +40,7 @@ static bool answer_bit(struct redis_cmd *cmd, const struct operation_reply *r,
 {
     if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
         return false;
-    resp_integer(out, words_bit_of(r->value, cmd->sum));
+    resp_integer(out, args_bit_of(r->value, cmd->sum));
     return true;
 }
 
@@ -49,7 +49,7 @@ void redis_getbit(struct redis_cmd *cmd, const struct redis_args *a)
     const struct call_words w = redis_words(cmd, a);
     bool unused;
 
-    if (!redis_fails(cmd, words_bit(&w, &cmd->sum, &unused)))
+    if (!redis_fails(cmd, args_bit(&w, &cmd->sum, &unused)))
         ask_value(cmd, a, answer_bit);
 }
 
@@ -57,7 +57,7 @@ void redis_getbit(struct redis_cmd *cmd, const struct redis_args *a)
 
 struct counting {
     const char *error; /* told only if the key is there, as Redis does */
-    struct words_range range;
+    struct args_range range;
 };
 
 static bool answer_bits(struct redis_cmd *cmd,
@@ -72,7 +72,7 @@ static bool answer_bits(struct redis_cmd *cmd,
     else if (x->error)
         redis_error(out, x->error);
     else
-        resp_integer(out, words_bits_in(&x->range, r->value));
+        resp_integer(out, args_bits_in(&x->range, r->value));
     return true;
 }
 
@@ -81,7 +81,7 @@ void redis_bitcount(struct redis_cmd *cmd, const struct redis_args *a)
     const struct call_words w = redis_words(cmd, a);
     struct counting *x = xmalloc(sizeof *x);
 
-    x->error = words_range(&w, &x->range);
+    x->error = args_range(&w, &x->range);
     cmd->state = x;
     ask_value(cmd, a, answer_bits);
 }

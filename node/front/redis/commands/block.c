@@ -47,7 +47,7 @@ struct redis_block {
 
     struct slice *words;       /* in the command's `keep`, and ids of keys */
     struct call_words call;
-    struct block_words plan;
+    struct block_args plan;
     struct operation op;       /* that is asked for; its value is ... */
     struct buf value;
     enum status status;        /* of the last one, and ... */
@@ -90,7 +90,7 @@ static void send_await(struct redis_block *b, const struct await *a,
         .deadline = instant_add(now, MS(AWAIT_MS))};
 
     redis_hurry(c->door);
-    guard_own(c->door->l, &q, now); /* it was allowed the call */
+    authorize_own(c->door->l, &q, now); /* it was allowed the call */
 }
 
 /* Nothing was ever written there: that shows in the map, and costs nothing. */
@@ -98,7 +98,7 @@ static bool lacks_database(const struct redis_block *b)
 {
     char name[REDIS_KEYSPACE_SIZE];
 
-    return guard_keyspace(door_of(b)->l,
+    return authorize_keyspace(door_of(b)->l,
                           redis_keyspace(b->cmd->database, name)) ==
            RIGHTS_NO_KEYSPACE;
 }
@@ -238,7 +238,7 @@ static void prepare(struct redis_block *b, const struct call_words *w)
 static void prepare_one(struct redis_block *b, uint32_t i)
 {
     struct slice room[BLOCK_ONE_WORDS_MAX];
-    const struct call_words w = block_words_one(&b->call, &b->plan, i, room);
+    const struct call_words w = block_args_one(&b->call, &b->plan, i, room);
 
     b->at = i;
     prepare(b, &w);
@@ -522,23 +522,23 @@ void redis_block_tick(struct redis *d)
 /* ---- the beginning ---- */
 
 static bool plan_of(struct redis *d, const struct redis_command *what,
-                    const struct redis_args *a, struct block_words *plan)
+                    const struct redis_args *a, struct block_args *plan)
 {
     const struct call_words w = redis_call_words(what->call, a, &d->words);
 
-    return redis_has_calls(d->l) && block_words_parse(&w, plan);
+    return redis_has_calls(d->l) && block_args_parse(&w, plan);
 }
 
 bool redis_would_block(struct redis *d, const struct redis_command *what,
                        const struct redis_args *a)
 {
-    struct block_words plan;
+    struct block_args plan;
 
     return plan_of(d, what, a, &plan);
 }
 
 static struct redis_block *block_new(struct redis_cmd *cmd,
-                                     const struct block_words *plan)
+                                     const struct block_args *plan)
 {
     struct redis_block *b = xcalloc(1, sizeof *b + plan->n * sizeof *b->keys);
 
@@ -569,7 +569,7 @@ static enum status check(struct redis_block *b)
 
 void redis_block(struct redis_cmd *cmd, const struct redis_args *a)
 {
-    struct block_words plan;
+    struct block_args plan;
     struct redis_block *b;
     enum status st;
 

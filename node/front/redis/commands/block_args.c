@@ -16,7 +16,7 @@ static bool seconds(struct slice word, uint64_t *ms)
 }
 
 /* timeout numkeys key... END [COUNT n] */
-static bool parse_many(const struct call_words *w, struct block_words *out)
+static bool parse_many(const struct call_words *w, struct block_args *out)
 {
     int64_t n, count = 1;
     uint32_t options;
@@ -37,7 +37,7 @@ static bool parse_many(const struct call_words *w, struct block_words *out)
 }
 
 /* [COUNT n] [BLOCK ms] STREAMS key... id... */
-static bool parse_read(const struct call_words *w, struct block_words *out)
+static bool parse_read(const struct call_words *w, struct block_args *out)
 {
     int64_t ms = -1;
     uint32_t i = 1;
@@ -57,11 +57,11 @@ static bool parse_read(const struct call_words *w, struct block_words *out)
     return true;
 }
 
-bool block_words_parse(const struct call_words *w, struct block_words *out)
+bool block_args_parse(const struct call_words *w, struct block_args *out)
 {
     unsigned number = w->kind->number;
 
-    *out = (struct block_words){
+    *out = (struct block_args){
         .type = w->kind->family == FAMILY_LIST   ? LAYOUT_TYPE_LIST
                 : w->kind->family == FAMILY_ZSET ? LAYOUT_TYPE_ZSET
                                                  : LAYOUT_TYPE_STREAM,
@@ -75,8 +75,8 @@ bool block_words_parse(const struct call_words *w, struct block_words *out)
     return seconds(w->words[w->n - 1], &out->timeout_ms);
 }
 
-struct call_words block_words_one(const struct call_words *w,
-                                  const struct block_words *b, uint32_t i,
+struct call_words block_args_one(const struct call_words *w,
+                                  const struct block_args *b, uint32_t i,
                                   struct slice room[BLOCK_ONE_WORDS_MAX])
 {
     const struct slice key = w->words[b->first + i];

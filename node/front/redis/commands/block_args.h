@@ -7,7 +7,7 @@
 
 enum { BLOCK_ONE_WORDS_MAX = 7 };
 
-struct block_words {
+struct block_args {
     uint8_t type;        /* enum layout_type: what it waits for */
     uint32_t first, n;   /* its keys that are waited for; of streams as many
                             ids follow */
@@ -19,11 +19,11 @@ struct block_words {
 
 /* Of a call with CALL_BLOCKS whose arity fits. False: it does not block, or its
  * words make no sense, which the call itself will say. */
-bool block_words_parse(const struct call_words *w, struct block_words *out);
+bool block_args_parse(const struct call_words *w, struct block_args *out);
 
 /* The call for its key `i` alone; borrows from `w` and `room`. */
-struct call_words block_words_one(const struct call_words *w,
-                                  const struct block_words *b, uint32_t i,
+struct call_words block_args_one(const struct call_words *w,
+                                  const struct block_args *b, uint32_t i,
                                   struct slice room[BLOCK_ONE_WORDS_MAX]);
 
 #endif

@@ -81,7 +81,7 @@ static bool answer_type(struct redis_cmd *cmd, const struct operation_reply *r,
     if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
         return false;
     resp_simple(out, r->status == STATUS_OK
-                         ? words_type(operation_reply_type(r))
+                         ? args_type(operation_reply_type(r))
                          : "none");
     return true;
 }
@@ -108,9 +108,9 @@ static bool answer_changed(struct redis_cmd *cmd,
 void redis_expire(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct call_words w = redis_words(cmd, a);
-    struct words_error room;
+    struct args_error room;
 
-    if (!redis_fails(cmd, words_expire(&w, &cmd->op, &room)))
+    if (!redis_fails(cmd, args_expire(&w, &cmd->op, &room)))
         redis_go(cmd, answer_changed);
 }
 
@@ -121,7 +121,7 @@ static bool answer_ttl(struct redis_cmd *cmd, const struct operation_reply *r,
         resp_integer(out, -2);
     else if (r->status == STATUS_OK)
         resp_integer(out,
-                     words_time_left(cmd->what->call, r->expire_at, r->clock));
+                     args_time_left(cmd->what->call, r->expire_at, r->clock));
     else
         return false;
     return true;

@@ -7,10 +7,10 @@
 
 enum { IN_VAIN_MAX = 200 }; /* times 50 ms */
 
-static void parts_free(struct walk *w)
+static void parts_free(struct key_walk *w)
 {
     for (uint32_t i = 0; i < w->n; i++) {
-        struct walk_part *p = &w->v[i];
+        struct key_walk_part *p = &w->v[i];
         buf_release(&p->next);
         buf_release(&p->begun);
         buf_release(&p->ask);
@@ -24,7 +24,7 @@ static void parts_free(struct walk *w)
 
 static void walk_release(struct redis_cmd *cmd)
 {
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
 
     parts_free(w);
     buf_release(&w->pattern);
@@ -45,9 +45,9 @@ const struct cluster_map *redis_walk_map(struct redis_cmd *cmd)
     return NULL;
 }
 
-struct walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n)
+struct key_walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n)
 {
-    struct walk *w = xcalloc(1, sizeof *w);
+    struct key_walk *w = xcalloc(1, sizeof *w);
 
     w->v = xcalloc(n + 1, sizeof *w->v); /* there may be none */
     w->n = n;
@@ -57,7 +57,7 @@ struct walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n)
 }
 
 /* All that a walk of these databases has to ask. */
-static void add_parts(const struct redis_cmd *cmd, struct walk *w,
+static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
                       const struct cluster_map *map)
 {
     const struct redis_client *c = cmd->client;
@@ -79,11 +79,11 @@ static void add_parts(const struct redis_cmd *cmd, struct walk *w,
     }
 }
 
-struct walk *redis_walk_all(struct redis_cmd *cmd,
+struct key_walk *redis_walk_all(struct redis_cmd *cmd,
                             const struct cluster_map *map, unsigned databases,
                             bool told)
 {
-    struct walk *w = redis_walk_new(cmd, 0);
+    struct key_walk *w = redis_walk_new(cmd, 0);
 
     w->databases = databases;
     w->told = told;
@@ -94,8 +94,8 @@ struct walk *redis_walk_all(struct redis_cmd *cmd,
 
 void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 {
-    struct walk *w = cmd->state;
-    struct walk_part *p = &w->v[i];
+    struct key_walk *w = cmd->state;
+    struct key_walk_part *p = &w->v[i];
     struct scan s = {
         .group = p->group,
         .key = slice_str(p->group ? "" : "-"),
@@ -123,8 +123,8 @@ void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
                      const struct operation_reply *r, struct scan_page *page)
 {
-    struct walk *w = cmd->state;
-    struct walk_part *p = &w->v[part];
+    struct key_walk *w = cmd->state;
+    struct key_walk_part *p = &w->v[part];
 
     if (r->status == STATUS_INVALID && p->group) {
         *page = (struct scan_page){0};
@@ -144,7 +144,7 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
 void redis_walk_on(struct redis_cmd *cmd, uint32_t part,
                    const struct scan_page *page)
 {
-    struct walk_part *p = &((struct walk *)cmd->state)->v[part];
+    struct key_walk_part *p = &((struct key_walk *)cmd->state)->v[part];
 
     p->more = page->flags & SCAN_PAGE_MORE;
     buf_clear(&p->next);
@@ -153,7 +153,7 @@ void redis_walk_on(struct redis_cmd *cmd, uint32_t part,
 }
 
 /* Of all databases that exist. */
-static bool is_whole(const struct walk *w)
+static bool is_whole(const struct key_walk *w)
 {
     for (unsigned i = 0; i < REDIS_DATABASES; i++)
         if (w->there >> i & 1 && !scan_cover_whole(&w->covers[i]))
@@ -163,7 +163,7 @@ static bool is_whole(const struct walk *w)
 
 bool redis_walk_is_in_vain(struct redis_cmd *cmd)
 {
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
 
     if (is_whole(w) || (w->told && redis_is_clustered(cmd->client)))
         return false;
@@ -179,7 +179,7 @@ bool redis_walk_is_in_vain(struct redis_cmd *cmd)
 
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
 
     if (!redis_walk_is_in_vain(cmd))
         return;
@@ -191,7 +191,7 @@ void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
     *more = REDIS_LATER;
 }
 
-void redis_walk_bound(const struct walk *w, struct scan *s)
+void redis_walk_bound(const struct key_walk *w, struct scan *s)
 {
     struct slice within = buf_slice(&w->within);
 
@@ -207,7 +207,7 @@ void redis_walk_bound(const struct walk *w, struct scan *s)
 void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
 {
     const struct holder *h = cmd->client->pass.who;
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
 
     if (h && !rights_cover(h, RIGHT_READ, redis_keyspace_id(cmd->client),
                            slice_of("", 0))) {

@@ -16,7 +16,7 @@
 #include "proto/op/scan_cover.h"
 
 /* How one group is walked. */
-struct walk_part {
+struct key_walk_part {
     uint32_t group;     /* 0: who has the database's keys */
     unsigned database;
     bool deleting;
@@ -29,7 +29,7 @@ struct walk_part {
     struct buf page;    /* of SCAN: what has come */
 };
 
-struct walk {
+struct key_walk {
     unsigned flags;     /* of scan.h */
     uint32_t keys_max;
     struct buf pattern;
@@ -54,17 +54,17 @@ struct walk {
     unsigned guess;     /* ... near so many places that are remembered */
     bool guessing;
     uint32_t type;      /* which argument names the wanted one; 0: all are */
-    struct walk_part *v;
+    struct key_walk_part *v;
 };
 
 /* The node's map, or NULL: the command has been ended. */
 const struct cluster_map *redis_walk_map(struct redis_cmd *cmd);
 /* Becomes the command's state; zeroed. */
-struct walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n);
+struct key_walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n);
 /* The same with one part for every group that has keys of the command's
  * database, or of all `databases`; with `told` for those of them that this
  * client is told of. */
-struct walk *redis_walk_all(struct redis_cmd *cmd,
+struct key_walk *redis_walk_all(struct redis_cmd *cmd,
                             const struct cluster_map *map, unsigned databases,
                             bool told);
 /* A redis_part_of: the next page, from v[i].next on. */
@@ -86,7 +86,7 @@ void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more);
  * only over those with the pattern's prefix. */
 void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern);
 /* Keep a page to that. */
-void redis_walk_bound(const struct walk *w, struct scan *s);
+void redis_walk_bound(const struct key_walk *w, struct scan *s);
 /* A redis_joined: the keys that were gathered, cmd->sum of them. */
 void redis_keys_joined(struct redis_cmd *cmd, struct buf *out);
 

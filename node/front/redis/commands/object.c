@@ -41,10 +41,10 @@ static void answer(struct redis_cmd *cmd, struct buf *out)
     case ENCODING:
         break; /* object_gather() says it */
     case FREQ:
-        redis_error(out, WORDS_NO_FREQUENCY);
+        redis_error(out, ARGS_NO_FREQUENCY);
         break;
     case IDLETIME:
-        redis_error(out, WORDS_NO_IDLE_TIME);
+        redis_error(out, ARGS_NO_IDLE_TIME);
         break;
     case REFCOUNT:
         resp_integer(out, 1);

@@ -23,7 +23,7 @@ static bool answer_renamed(struct redis_cmd *cmd,
 {
     (void)cmd;
     if (r->status == STATUS_NOT_FOUND)
-        redis_error(out, WORDS_NO_SUCH_KEY);
+        redis_error(out, ARGS_NO_SUCH_KEY);
     else if (r->status == STATUS_OK)
         resp_simple(out, "OK");
     else
@@ -52,7 +52,7 @@ static bool answer_renamed_nx(struct redis_cmd *cmd,
 {
     if (r->status != STATUS_NOT_FOUND)
         return answer_done(cmd, r, out);
-    redis_error(out, WORDS_NO_SUCH_KEY);
+    redis_error(out, ARGS_NO_SUCH_KEY);
     return true;
 }
 
@@ -76,12 +76,12 @@ void redis_copy(struct redis_cmd *cmd, const struct redis_args *a)
     int64_t database = cmd->database;
     bool replace;
 
-    if (redis_fails(cmd, words_copy(&w, &replace, &database)))
+    if (redis_fails(cmd, args_copy(&w, &replace, &database)))
         return;
     if (database != cmd->database)
-        redis_fail(cmd, WORDS_OTHER_DATABASE);
+        redis_fail(cmd, ARGS_OTHER_DATABASE);
     else if (slice_equal(w.words[1], w.words[2]))
-        redis_fail(cmd, WORDS_SAME_KEYS);
+        redis_fail(cmd, ARGS_SAME_KEYS);
     else
         move(cmd, a, OP_COPY, replace ? 0 : OPERATION_IF_ABSENT, answer_copied);
 }

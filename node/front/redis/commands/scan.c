@@ -42,7 +42,7 @@ static void sum_joined(struct redis_cmd *cmd, struct buf *out)
 void redis_dbsize(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct cluster_map *map = redis_walk_map(cmd);
-    struct walk *w;
+    struct key_walk *w;
 
     (void)a;
     if (!map)
@@ -58,7 +58,7 @@ void redis_dbsize(struct redis_cmd *cmd, const struct redis_args *a)
 static bool keys_gather(struct redis_cmd *cmd, uint32_t part,
                         const struct operation_reply *r)
 {
-    const struct walk *w = cmd->state;
+    const struct key_walk *w = cmd->state;
     struct scan_page page;
     struct scan_record k;
 
@@ -88,7 +88,7 @@ void redis_keys_joined(struct redis_cmd *cmd, struct buf *out)
 void redis_keys(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct cluster_map *map = redis_walk_map(cmd);
-    struct walk *w;
+    struct key_walk *w;
 
     if (!map)
         return;
@@ -140,7 +140,7 @@ static void between(struct rng *rng, struct slice low, struct slice high,
         buf_u8(to, (uint8_t)(from + rng_below(rng, until - from + 1u)));
 }
 
-static void random_next_group(struct redis_cmd *cmd, struct walk *w)
+static void random_next_group(struct redis_cmd *cmd, struct key_walk *w)
 {
     const struct cluster_map *map = shard_map(cmd->client->door->l->shard);
 
@@ -152,7 +152,7 @@ static void random_next_group(struct redis_cmd *cmd, struct walk *w)
     w->v[0].owner = (struct scan_owner){0};
 }
 
-static void random_begin(struct redis_cmd *cmd, struct walk *w)
+static void random_begin(struct redis_cmd *cmd, struct key_walk *w)
 {
     struct redis *d = cmd->client->door;
     const struct cluster_map *map = shard_map(d->l->shard);
@@ -172,7 +172,7 @@ static void random_begin(struct redis_cmd *cmd, struct walk *w)
 static bool random_gather(struct redis_cmd *cmd, uint32_t part,
                           const struct operation_reply *r)
 {
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
     struct scan_page page;
     struct scan_record k;
     bool found;
@@ -239,7 +239,7 @@ static void random_joined(struct redis_cmd *cmd, struct buf *out)
 void redis_randomkey(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct cluster_map *map = redis_walk_map(cmd);
-    struct walk *w;
+    struct key_walk *w;
 
     (void)a;
     if (!map)
@@ -256,7 +256,7 @@ void redis_randomkey(struct redis_cmd *cmd, const struct redis_args *a)
 /* ---- FLUSHDB, FLUSHALL ---- */
 
 /* The keys of a page as one transaction that deletes them. */
-static void delete_page(struct walk_part *p, struct scan_page *page)
+static void delete_page(struct key_walk_part *p, struct scan_page *page)
 {
     struct operation o = {.op = OP_DELETE};
     struct scan_record k;
@@ -273,7 +273,7 @@ static void delete_page(struct walk_part *p, struct scan_page *page)
 }
 
 /* Some of the page's keys have moved since it was made: it is read again. */
-static void read_again(struct redis_cmd *cmd, struct walk_part *p)
+static void read_again(struct redis_cmd *cmd, struct key_walk_part *p)
 {
     buf_clear(&p->next);
     buf_append(&p->next, p->begun.data, p->begun.size);
@@ -283,8 +283,8 @@ static void read_again(struct redis_cmd *cmd, struct walk_part *p)
 static bool flush_gather(struct redis_cmd *cmd, uint32_t part,
                          const struct operation_reply *r)
 {
-    struct walk *w = cmd->state;
-    struct walk_part *p = &w->v[part];
+    struct key_walk *w = cmd->state;
+    struct key_walk_part *p = &w->v[part];
     struct scan_page page;
 
     if (p->deleting) {
@@ -317,7 +317,7 @@ static void flush(struct redis_cmd *cmd, const struct redis_args *a,
                   unsigned databases)
 {
     const struct cluster_map *map;
-    struct walk *w;
+    struct key_walk *w;
 
     if (a->n > 2 || (a->n == 2 && !redis_arg_is(a, 1, "ASYNC") &&
                      !redis_arg_is(a, 1, "SYNC"))) {

@@ -25,7 +25,7 @@ static struct redis_cursors *cursors_of(const struct redis_cmd *cmd)
 }
 
 /* All parts go on there. */
-static void stand_at(struct walk *w, struct slice place)
+static void stand_at(struct key_walk *w, struct slice place)
 {
     buf_clear(&w->low);
     buf_append(&w->low, place.data, place.size);
@@ -39,7 +39,7 @@ static void stand_at(struct walk *w, struct slice place)
 
 /* The next stretch to search: behind a remembered place, or all there is.
  * Places that are near are those where this scan, or another, was lately. */
-static void search_on(struct redis_cmd *cmd, struct walk *w)
+static void search_on(struct redis_cmd *cmd, struct key_walk *w)
 {
     struct buf near = {0};
 
@@ -52,7 +52,7 @@ static void search_on(struct redis_cmd *cmd, struct walk *w)
 }
 
 /* It goes on at `place`; the page has another length than usual. */
-static void search_ends(struct redis_cmd *cmd, struct walk *w,
+static void search_ends(struct redis_cmd *cmd, struct key_walk *w,
                         struct slice place)
 {
     struct rng *rng = &cmd->client->door->rng;
@@ -63,7 +63,7 @@ static void search_ends(struct redis_cmd *cmd, struct walk *w,
 }
 
 /* Is it before what was found? */
-static bool comes_first(const struct walk *w, struct slice key)
+static bool comes_first(const struct key_walk *w, struct slice key)
 {
     return !w->high.size || slice_compare(key, buf_slice(&w->high)) < 0;
 }
@@ -72,7 +72,7 @@ static bool comes_first(const struct walk *w, struct slice key)
 static void search_page(struct redis_cmd *cmd, uint32_t part,
                         struct scan_page *page)
 {
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
     struct scan_record k;
 
     while (scan_page_record(page, &k) && comes_first(w, k.key))
@@ -85,7 +85,7 @@ static void search_page(struct redis_cmd *cmd, uint32_t part,
 }
 
 /* All have looked. */
-static void search_over(struct redis_cmd *cmd, struct walk *w)
+static void search_over(struct redis_cmd *cmd, struct key_walk *w)
 {
     if (w->high.size || !w->guessing) /* or it is not there any more */
         search_ends(cmd, w, buf_slice(&w->high));
@@ -97,15 +97,15 @@ static void search_over(struct redis_cmd *cmd, struct walk *w)
 
 /* How many keys to ask each group for: the page ends where the first of them
  * has told so many, and the others not as many. */
-static uint32_t keys_of_each(const struct walk *w)
+static uint32_t keys_of_each(const struct key_walk *w)
 {
     return w->n > 1 ? w->keys_max / w->n + 3 : w->keys_max;
 }
 
 static void page_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 {
-    struct walk *w = cmd->state;
-    struct walk_part *p = &w->v[i];
+    struct key_walk *w = cmd->state;
+    struct key_walk_part *p = &w->v[i];
     struct scan s = {
         .group = p->group,
         .key = slice_str(p->group ? "" : "-"),
@@ -130,7 +130,7 @@ static void page_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 static bool page_gather(struct redis_cmd *cmd, uint32_t part,
                         const struct operation_reply *r)
 {
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
     struct scan_page page;
 
     if (!redis_walk_page(cmd, part, r, &page))
@@ -146,7 +146,7 @@ static bool page_gather(struct redis_cmd *cmd, uint32_t part,
 
 /* The first place up to which some group has told its keys; empty: all have
  * told all. */
-static struct slice end_of_page(const struct walk *w)
+static struct slice end_of_page(const struct key_walk *w)
 {
     struct slice end = slice_of("", 0);
     struct scan_page page;
@@ -160,10 +160,10 @@ static struct slice end_of_page(const struct walk *w)
 }
 
 /* The keys before that. */
-static void take_keys(struct redis_cmd *cmd, const struct walk_part *p,
+static void take_keys(struct redis_cmd *cmd, const struct key_walk_part *p,
                       struct slice end)
 {
-    const struct walk *w = cmd->state;
+    const struct key_walk *w = cmd->state;
     struct scan_page page;
     struct scan_record k;
 
@@ -191,7 +191,7 @@ static uint32_t next_group(const struct redis_cmd *cmd,
     return place < map->n_groups ? map->groups[place].id : 0;
 }
 
-static uint64_t next_cursor(struct redis_cmd *cmd, const struct walk *w,
+static uint64_t next_cursor(struct redis_cmd *cmd, const struct key_walk *w,
                             struct slice end)
 {
     const struct cluster_map *map = shard_map(cmd->client->door->l->shard);
@@ -207,7 +207,7 @@ static uint64_t next_cursor(struct redis_cmd *cmd, const struct walk *w,
 
 static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
     struct slice end;
     struct buf place = {0};
 
@@ -232,7 +232,7 @@ static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
 
 static void page_joined(struct redis_cmd *cmd, struct buf *out)
 {
-    struct walk *w = cmd->state;
+    struct key_walk *w = cmd->state;
     char text[RESP_INTEGER_SIZE];
 
     resp_array(out, 2);
@@ -255,11 +255,11 @@ static const struct map_group *group_of(const struct cluster_map *map,
 }
 
 /* Which groups this page is of. NULL: no SCAN gave such a cursor. */
-static struct walk *begin(struct redis_cmd *cmd, const struct cluster_map *map,
-                          uint64_t cursor)
+static struct key_walk *begin(struct redis_cmd *cmd,
+                              const struct cluster_map *map, uint64_t cursor)
 {
     const struct map_group *g = NULL;
-    struct walk *w;
+    struct key_walk *w;
 
     if (cursor && !redis_cursor_of_all(cursor)) {
         g = group_of(map, cursor);
@@ -278,7 +278,7 @@ static struct walk *begin(struct redis_cmd *cmd, const struct cluster_map *map,
 
 /* MATCH, COUNT, TYPE. `cmd->flags`: which argument is the pattern. Gives an
  * error text or NULL. */
-static const char *scan_options(struct redis_cmd *cmd, struct walk *w,
+static const char *scan_options(struct redis_cmd *cmd, struct key_walk *w,
                                 const struct redis_args *a, bool *nothing)
 {
     int64_t n;
@@ -305,7 +305,8 @@ static const char *scan_options(struct redis_cmd *cmd, struct walk *w,
 }
 
 /* The place of a cursor, or what to do to find it. */
-static void find_place(struct redis_cmd *cmd, struct walk *w, uint64_t cursor)
+static void find_place(struct redis_cmd *cmd, struct key_walk *w,
+                       uint64_t cursor)
 {
     struct buf next = {0};
 
@@ -325,7 +326,7 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
     const char *error;
     bool nothing = false;
     int64_t cursor;
-    struct walk *w;
+    struct key_walk *w;
 
     if (!map)
         return;

@@ -237,24 +237,25 @@ void redis_eval_publish(struct loop *l, const struct effect *e)
 
 /* ---- what all nodes are asked ---- */
 
-uint32_t redis_script_asked(struct redis *d, enum question_kind kind)
+uint32_t redis_script_asked(struct redis *d, enum broadcast_message_kind kind)
 {
     if (d->l->index)
         return 0; /* once for the node */
-    if (kind == QUESTION_KILL)
+    if (kind == BROADCAST_MESSAGE_KILL)
         return scripts_kill(d->l->node->scripts);
     sources_clear(sources_of(d));
     return 0;
 }
 
-static void heard(struct redis *d, const struct question *asked,
-                  const struct question *answer, struct slice ids)
+static void heard(struct redis *d, const struct broadcast_message *asked,
+                  const struct broadcast_message *answer, struct slice ids)
 {
     struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
 
     if (!cmd)
         return;
-    if (asked->kind == QUESTION_KILL && !question_count(answer, 0)) {
+    if (asked->kind == BROADCAST_MESSAGE_KILL &&
+        !broadcast_message_count(answer, 0)) {
         redis_fail(cmd, "NOTBUSY No scripts in execution right now.");
         return;
     }
@@ -262,12 +263,12 @@ static void heard(struct redis *d, const struct question *asked,
     redis_end(cmd);
 }
 
-static void ask_all(struct redis_cmd *cmd, enum question_kind kind)
+static void ask_all(struct redis_cmd *cmd, enum broadcast_message_kind kind)
 {
     struct buf question = {0}, ids = {0};
 
-    question_begin(&question, kind);
-    question_add(&question, &(struct question_row){0});
+    broadcast_message_begin(&question, kind);
+    broadcast_message_add(&question, &(struct broadcast_message_row){0});
     buf_u64(&ids, redis_cmd_id(cmd));
     redis_ask_everywhere(cmd->client->door, &question, &ids, false, heard);
 }
@@ -276,7 +277,7 @@ bool redis_eval_goes_on(struct redis_cmd *cmd, const struct operation_reply *r)
 {
     if ((uint8_t)cmd->op.argument == EVAL_FLUSH && r->status == STATUS_OK) {
         redis_write_end(&cmd->write);
-        ask_all(cmd, QUESTION_FORGET);
+        ask_all(cmd, BROADCAST_MESSAGE_FORGET);
         return true;
     }
     if (r->status != STATUS_CROSS_GROUP || cmd->write.lost ||
@@ -360,7 +361,7 @@ static void kill_all(struct redis_cmd *cmd, const struct redis_args *a)
 {
     (void)a;
     if (!redis_fail_without_messages(cmd))
-        ask_all(cmd, QUESTION_KILL);
+        ask_all(cmd, BROADCAST_MESSAGE_KILL);
 }
 
 const struct redis_command *redis_script_row(const struct redis_command *what,

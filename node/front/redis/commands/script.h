@@ -38,7 +38,8 @@ bool redis_eval_goes_on(struct redis_cmd *cmd, const struct operation_reply *r);
 
 /* As struct door has it. */
 void redis_eval_publish(struct loop *l, const struct effect *e);
-/* What this loop answers to QUESTION_KILL or QUESTION_FORGET. */
-uint32_t redis_script_asked(struct redis *d, enum question_kind kind);
+/* What this loop answers to BROADCAST_MESSAGE_KILL or
+ * BROADCAST_MESSAGE_FORGET. */
+uint32_t redis_script_asked(struct redis *d, enum broadcast_message_kind kind);
 
 #endif

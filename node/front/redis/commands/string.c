@@ -131,9 +131,9 @@ static bool answer_done(struct redis_cmd *cmd, const struct operation_reply *r,
 void redis_set(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct call_words w = redis_words(cmd, a);
-    struct words_error room;
+    struct args_error room;
 
-    if (!redis_fails(cmd, words_set(&w, &cmd->op, &room)))
+    if (!redis_fails(cmd, args_set(&w, &cmd->op, &room)))
         redis_go(cmd, cmd->op.flags & OPERATION_PREVIOUS ? answer_value
                       : w.kind->number == CALL_SETNX     ? answer_done
                                                          : answer_set);
@@ -175,8 +175,8 @@ static void fail_if_string(struct redis_cmd *cmd, const struct redis_args *a,
 void redis_getex(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct call_words w = redis_words(cmd, a);
-    struct words_error room;
-    const char *error = words_getex(&w, &cmd->op, &room);
+    struct args_error room;
+    const char *error = args_getex(&w, &cmd->op, &room);
 
     cmd->flags = true;
     if (error == room.text)
@@ -309,7 +309,7 @@ void redis_incr(struct redis_cmd *cmd, const struct redis_args *a)
     const struct call_words w = redis_words(cmd, a);
     int64_t by;
 
-    if (redis_fails(cmd, words_increment(&w, &by)))
+    if (redis_fails(cmd, args_increment(&w, &by)))
         return;
     cmd->op = (struct operation){.op = OP_INCR, .key = redis_arg(a, 1),
                                  .argument = (uint64_t)by};
@@ -321,11 +321,11 @@ static bool answer_float(struct redis_cmd *cmd,
 {
     (void)cmd;
     if (r->status == STATUS_NOT_A_NUMBER) {
-        redis_error(out, WORDS_NOT_A_FLOAT);
+        redis_error(out, ARGS_NOT_A_FLOAT);
         return true;
     }
     if (r->status == STATUS_OVERFLOW) {
-        redis_error(out, WORDS_NOT_FINITE);
+        redis_error(out, ARGS_NOT_FINITE);
         return true;
     }
     if (r->status != STATUS_OK)
@@ -363,9 +363,9 @@ static bool answer_infinite(struct redis_cmd *cmd,
     if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
         return false;
     if (r->status == STATUS_OK && !to_float(r->value, &v))
-        redis_error(out, WORDS_NOT_A_FLOAT);
+        redis_error(out, ARGS_NOT_A_FLOAT);
     else
-        redis_error(out, WORDS_NOT_FINITE);
+        redis_error(out, ARGS_NOT_FINITE);
     return true;
 }
 
@@ -375,7 +375,7 @@ void redis_incrbyfloat(struct redis_cmd *cmd, const struct redis_args *a)
     uint64_t bits;
 
     if (!to_float(redis_arg(a, 2), &by)) {
-        fail_if_string(cmd, a, WORDS_NOT_A_FLOAT);
+        fail_if_string(cmd, a, ARGS_NOT_A_FLOAT);
         return;
     }
     if (by && by * 0.5 == by) {
@@ -408,20 +408,20 @@ void redis_strlen(struct redis_cmd *cmd, const struct redis_args *a)
 static bool answer_range(struct redis_cmd *cmd,
                          const struct operation_reply *r, struct buf *out)
 {
-    const struct words_range range = {cmd->sum, (int64_t)cmd->number, false};
+    const struct args_range range = {cmd->sum, (int64_t)cmd->number, false};
 
     if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
         return false;
-    resp_bulk(out, words_range_of(&range, r->value, r->value.size));
+    resp_bulk(out, args_range_of(&range, r->value, r->value.size));
     return true;
 }
 
 void redis_getrange(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct call_words w = redis_words(cmd, a);
-    struct words_range range;
+    struct args_range range;
 
-    if (redis_fails(cmd, words_range(&w, &range)))
+    if (redis_fails(cmd, args_range(&w, &range)))
         return;
     cmd->sum = range.from;
     cmd->number = (uint64_t)range.to;
@@ -435,12 +435,12 @@ void redis_setrange(struct redis_cmd *cmd, const struct redis_args *a)
     struct slice value = redis_arg(a, 3);
     int64_t at;
 
-    if (redis_fails(cmd, words_offset(&w, &at)))
+    if (redis_fails(cmd, args_offset(&w, &at)))
         return;
     if (!value.size) { /* changes nothing, makes nothing */
         redis_strlen(cmd, a);
     } else if (at > VALUE_BYTES_MAX - (int64_t)value.size) {
-        fail_if_string(cmd, a, WORDS_TOO_LONG);
+        fail_if_string(cmd, a, ARGS_TOO_LONG);
     } else {
         cmd->op = (struct operation){.op = OP_SET_RANGE, .key = redis_arg(a, 1),
                                      .value = value, .argument = (uint64_t)at};

@@ -5,8 +5,8 @@
  *                          +-> each other node: the same tour --+
  *
  * Every question of a loop takes the same way, so none overtakes another. While
- * an errand is on its tour the main loop touches only what is marked as its
- * own.
+ * an one-shot request is on its tour the main loop touches only what is marked
+ * as its own.
  *
  * Only so much is under way that the links have room for it: who publishes
  * faster than the slowest node takes it has to wait, and nothing is lost. Only
@@ -30,10 +30,10 @@ enum {
                                loop's own that are not answered */
 };
 
-struct errand {
+struct oneshot {
     struct post post;
     struct buf bytes;
-    struct question question; /* they say */
+    struct broadcast_message question; /* they say */
     struct buf tally;         /* of this node's loops */
     unsigned next;            /* the loop to ask */
     struct delivery delivery; /* there, and how far it is: */
@@ -46,7 +46,7 @@ struct errand {
     redis_heard *heard;
 
     /* The main loop's own. */
-    TAILQ_ENTRY(errand) in_open; /* or among the waiting */
+    TAILQ_ENTRY(oneshot) in_open; /* or among the waiting */
     struct buf others;        /* the tally of other nodes */
     bool toured;
     instant asked;
@@ -56,15 +56,15 @@ struct errand {
 
 struct everywhere {
     size_t asked_bytes; /* by this loop; the rest is the main loop's */
-    TAILQ_HEAD(, errand) waiting, open; /* oldest first */
+    TAILQ_HEAD(, oneshot) waiting, open; /* oldest first */
     size_t out_bytes;                   /* of the open ones */
     size_t kept_bytes;                  /* of those of other nodes */
     bool starting;
     uint64_t last_id;
-    struct lateness lateness;
+    struct slow_peers lateness;
 };
 
-struct everywhere *redis_everywhere_new(uint64_t seed)
+struct everywhere *redis_broadcast_new(uint64_t seed)
 {
     struct everywhere *e = xcalloc(1, sizeof *e);
 
@@ -74,7 +74,7 @@ struct everywhere *redis_everywhere_new(uint64_t seed)
     return e;
 }
 
-static void errand_free(struct errand *x)
+static void oneshot_free(struct oneshot *x)
 {
     buf_release(&x->bytes);
     buf_release(&x->tally);
@@ -87,7 +87,7 @@ static void errand_free(struct errand *x)
 /* What one holds for a question of this size; its tally is smaller. */
 static size_t cost_of(size_t size)
 {
-    return sizeof(struct errand) + size;
+    return sizeof(struct oneshot) + size;
 }
 
 static void take_out(uint32_t *nodes, unsigned *n, uint32_t node)
@@ -102,8 +102,8 @@ static void take_out(uint32_t *nodes, unsigned *n, uint32_t node)
 /* ---- what one loop says ---- */
 
 /* False: there may be more. */
-static bool list_channels(struct redis *d, struct errand *x,
-                          const struct question_row *row)
+static bool list_channels(struct redis *d, struct oneshot *x,
+                          const struct broadcast_message_row *row)
 {
     const struct topic *ch;
 
@@ -116,14 +116,14 @@ static bool list_channels(struct redis *d, struct errand *x,
     return !x->delivery.walks;
 }
 
-static uint32_t count_of(struct redis *d, enum question_kind kind,
-                         const struct question_row *row)
+static uint32_t count_of(struct redis *d, enum broadcast_message_kind kind,
+                         const struct broadcast_message_row *row)
 {
     const struct topic *ch;
 
-    if (kind == QUESTION_KILL || kind == QUESTION_FORGET)
+    if (kind == BROADCAST_MESSAGE_KILL || kind == BROADCAST_MESSAGE_FORGET)
         return redis_script_asked(d, kind);
-    if (kind == QUESTION_SETTLED)
+    if (kind == BROADCAST_MESSAGE_SETTLED)
         return redis_notify_setting(d->l) != get_u32(row->text.data) ||
                (d->channels.of_keys && !redis_notify_is_ready(d));
     ch = channels_find(&d->channels, row->space, row->name);
@@ -131,15 +131,15 @@ static uint32_t count_of(struct redis *d, enum question_kind kind,
 }
 
 /* False: not all of it yet. */
-static bool answer_row(struct redis *d, struct errand *x,
-                       const struct question_row *row)
+static bool answer_row(struct redis *d, struct oneshot *x,
+                       const struct broadcast_message_row *row)
 {
     uint32_t count = 0;
     bool whole = true;
 
-    if (x->question.kind == QUESTION_CHANNELS)
+    if (x->question.kind == BROADCAST_MESSAGE_CHANNELS)
         return list_channels(d, x, row);
-    if (x->question.kind == QUESTION_PUBLISH)
+    if (x->question.kind == BROADCAST_MESSAGE_PUBLISH)
         whole = redis_push(d, &x->delivery, row, row->name, &count);
     else
         count = count_of(d, x->question.kind, row);
@@ -149,11 +149,11 @@ static bool answer_row(struct redis *d, struct errand *x,
 
 static bool answer_here(struct redis *d, struct delivery *delivery)
 {
-    struct errand *x = CONTAINER_OF(delivery, struct errand, delivery);
+    struct oneshot *x = CONTAINER_OF(delivery, struct oneshot, delivery);
     struct reader r = x->rows;
-    struct question_row row;
+    struct broadcast_message_row row;
 
-    for (; question_next(&r, &row); x->row++) {
+    for (; broadcast_message_next(&r, &row); x->row++) {
         if (!answer_row(d, x, &row))
             return false;
         x->rows = r;
@@ -165,19 +165,19 @@ static bool answer_here(struct redis *d, struct delivery *delivery)
 
 static void run_heard(struct loop *to, struct post *p)
 {
-    struct errand *x = CONTAINER_OF(p, struct errand, post);
-    const struct question answer = tally_of(&x->tally);
+    struct oneshot *x = CONTAINER_OF(p, struct oneshot, post);
+    const struct broadcast_message answer = tally_of(&x->tally);
 
     redis_of(to)->everywhere->asked_bytes -= cost_of(x->bytes.size);
     x->heard(redis_of(to), &x->question, &answer, buf_slice(&x->ids));
-    errand_free(x);
+    oneshot_free(x);
 }
 
 static void start_waiting(struct redis *d);
 
-static void finish_if_whole(struct redis *d, struct errand *x)
+static void finish_if_whole(struct redis *d, struct oneshot *x)
 {
-    struct question others;
+    struct broadcast_message others;
 
     if (!x->toured || x->n_owing)
         return;
@@ -193,13 +193,13 @@ static void finish_if_whole(struct redis *d, struct errand *x)
 
 static void run_toured(struct loop *to, struct post *p)
 {
-    struct errand *x = CONTAINER_OF(p, struct errand, post);
+    struct oneshot *x = CONTAINER_OF(p, struct oneshot, post);
 
     if (x->from) {
         (void)links_mail(to->node, x->from, DOOR_REDIS, buf_slice(&x->tally),
                          LINK_BYTES);
         redis_of(to)->everywhere->kept_bytes -= cost_of(x->bytes.size);
-        errand_free(x);
+        oneshot_free(x);
         return;
     }
     x->toured = true;
@@ -210,7 +210,7 @@ static void run_toured(struct loop *to, struct post *p)
 
 static void travel_on(struct redis *d, struct delivery *delivery)
 {
-    struct errand *x = CONTAINER_OF(delivery, struct errand, delivery);
+    struct oneshot *x = CONTAINER_OF(delivery, struct oneshot, delivery);
     struct node *n = d->l->node;
 
     if (++x->next == n->n_loops)
@@ -220,13 +220,13 @@ static void travel_on(struct redis *d, struct delivery *delivery)
 
 static void run_tour(struct loop *to, struct post *p)
 {
-    struct errand *x = CONTAINER_OF(p, struct errand, post);
+    struct oneshot *x = CONTAINER_OF(p, struct oneshot, post);
 
     x->delivery = (struct delivery){.go_on = answer_here, .done = travel_on};
     x->rows = reader_of(x->question.body);
     x->row = 0;
-    if (x->question.kind != QUESTION_KILL &&
-        x->question.kind != QUESTION_FORGET) {
+    if (x->question.kind != BROADCAST_MESSAGE_KILL &&
+        x->question.kind != BROADCAST_MESSAGE_FORGET) {
         redis_deliver(redis_of(to), &x->delivery);
         return;
     }
@@ -236,14 +236,14 @@ static void run_tour(struct loop *to, struct post *p)
 }
 
 /* On the main loop. */
-static void begin_tour(struct loop *l, struct errand *x)
+static void begin_tour(struct loop *l, struct oneshot *x)
 {
     tally_begin(&x->tally, &x->question);
     x->post.run = run_tour;
     run_tour(l, &x->post);
 }
 
-static void send_to_others(struct redis *d, struct errand *x)
+static void send_to_others(struct redis *d, struct oneshot *x)
 {
     const struct cluster_map *map = shard_map(d->l->shard);
     struct node *n = d->l->node;
@@ -251,7 +251,7 @@ static void send_to_others(struct redis *d, struct errand *x)
     x->owing = xcalloc(map->n_nodes, sizeof *x->owing);
     for (unsigned i = 0; i < map->n_nodes; i++) {
         uint32_t node = map->nodes[i].id;
-        bool late = lateness_is_late(&d->everywhere->lateness, node);
+        bool late = slow_peers_is_late(&d->everywhere->lateness, node);
         if (links_mail(n, node, DOOR_REDIS, buf_slice(&x->bytes),
                        late ? LINK_LATE_BYTES : LINK_BYTES) && !late)
             x->owing[x->n_owing++] = node;
@@ -259,10 +259,11 @@ static void send_to_others(struct redis *d, struct errand *x)
     redis_hurry(d);
 }
 
-static void start(struct redis *d, struct errand *x)
+static void start(struct redis *d, struct oneshot *x)
 {
-    question_set_id(&x->bytes, ++d->everywhere->last_id);
-    if (question_decode(buf_slice(&x->bytes), &x->question) != STATUS_OK)
+    broadcast_message_set_id(&x->bytes, ++d->everywhere->last_id);
+    if (broadcast_message_decode(buf_slice(&x->bytes), &x->question) !=
+        STATUS_OK)
         assert(!"a question of our own");
     tally_begin(&x->others, &x->question);
     x->asked = node_now();
@@ -276,7 +277,7 @@ static void start(struct redis *d, struct errand *x)
 static void start_waiting(struct redis *d)
 {
     struct everywhere *e = d->everywhere;
-    struct errand *x;
+    struct oneshot *x;
 
     if (e->starting)
         return; /* one has ended at once */
@@ -291,7 +292,7 @@ static void start_waiting(struct redis *d)
 
 static void run_asked(struct loop *to, struct post *p)
 {
-    struct errand *x = CONTAINER_OF(p, struct errand, post);
+    struct oneshot *x = CONTAINER_OF(p, struct oneshot, post);
 
     TAILQ_INSERT_TAIL(&redis_of(to)->everywhere->waiting, x, in_open);
     start_waiting(redis_of(to));
@@ -300,9 +301,9 @@ static void run_asked(struct loop *to, struct post *p)
 void redis_ask_everywhere(struct redis *d, struct buf *question,
                           struct buf *ids, bool near, redis_heard *heard)
 {
-    struct errand *x = xmalloc(sizeof *x);
+    struct oneshot *x = xmalloc(sizeof *x);
 
-    *x = (struct errand){.post = {.run = run_asked, .bytes = question->size},
+    *x = (struct oneshot){.post = {.run = run_asked, .bytes = question->size},
                          .bytes = *question, .asker = d->l, .ids = *ids,
                          .near = near, .heard = heard};
     d->everywhere->asked_bytes += cost_of(question->size);
@@ -310,7 +311,7 @@ void redis_ask_everywhere(struct redis *d, struct buf *question,
     post_to(d->l, &d->l->node->loops[0], &x->post);
 }
 
-bool redis_everywhere_is_full(const struct redis *d)
+bool redis_broadcast_is_full(const struct redis *d)
 {
     return d->everywhere->asked_bytes > KEPT_BYTES;
 }
@@ -318,12 +319,12 @@ bool redis_everywhere_is_full(const struct redis *d)
 /* ---- other nodes ---- */
 
 static bool take_answer(struct redis *d, uint32_t node,
-                        const struct question *answer)
+                        const struct broadcast_message *answer)
 {
     struct everywhere *e = d->everywhere;
-    struct errand *x;
+    struct oneshot *x;
 
-    if (lateness_answered(&e->lateness, node, answer->id, node_now()))
+    if (slow_peers_answered(&e->lateness, node, answer->id, node_now()))
         log_info("messages_answered", "node=%u", node);
     TAILQ_FOREACH(x, &e->open, in_open)
         if (x->question.id == answer->id)
@@ -340,12 +341,12 @@ static bool take_answer(struct redis *d, uint32_t node,
 bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
 {
     struct everywhere *e = redis_of(l)->everywhere;
-    struct question q;
-    struct errand *x;
+    struct broadcast_message q;
+    struct oneshot *x;
 
-    if (question_decode(bytes, &q) != STATUS_OK)
+    if (broadcast_message_decode(bytes, &q) != STATUS_OK)
         return false;
-    if (question_is_answer(q.kind))
+    if (broadcast_message_is_answer(q.kind))
         return take_answer(redis_of(l), node, &q);
     if (post_behind(l->node) ||
         e->kept_bytes + cost_of(bytes.size) > KEPT_BYTES) {
@@ -359,15 +360,15 @@ bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
     x->from = node;
     buf_append(&x->bytes, bytes.data, bytes.size);
     x->question = q;
-    x->question.body.data = x->bytes.data + QUESTION_HEADER_BYTES;
+    x->question.body.data = x->bytes.data + BROADCAST_MESSAGE_HEADER_BYTES;
     begin_tour(l, x);
     return true;
 }
 
-void redis_everywhere_tick(struct redis *d)
+void redis_broadcast_tick(struct redis *d)
 {
     struct everywhere *e = d->everywhere;
-    struct lateness *l = &e->lateness;
+    struct slow_peers *l = &e->lateness;
     const struct node *n = d->l->node;
     instant now;
 
@@ -376,15 +377,16 @@ void redis_everywhere_tick(struct redis *d)
     now = node_now();
     for (unsigned i = l->n; i-- > 0;)
         if (!links_can_mail(n, l->v[i].node))
-            lateness_forget(l, l->v[i].node);
-    for (struct errand *x = TAILQ_FIRST(&e->open), *next; x; x = next) {
+            slow_peers_forget(l, l->v[i].node);
+    for (struct oneshot *x = TAILQ_FIRST(&e->open), *next; x; x = next) {
         next = TAILQ_NEXT(x, in_open);
         for (unsigned i = x->n_owing; i-- > 0;) {
             uint32_t node = x->owing[i];
             bool there = links_can_mail(n, node);
-            if (there && lateness_owes(l, node, x->question.id, x->asked, now))
+            if (there &&
+                slow_peers_owes(l, node, x->question.id, x->asked, now))
                 log_warn("messages_not_answered", "node=%u", node);
-            if (!there || lateness_is_late(l, node))
+            if (!there || slow_peers_is_late(l, node))
                 x->owing[i] = x->owing[--x->n_owing];
         }
         finish_if_whole(d, x);

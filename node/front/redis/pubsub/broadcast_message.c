@@ -5,14 +5,16 @@
 
 enum { AT_CUT = 1, AT_N = 4, AT_ID = 8 };
 
-void question_begin(struct buf *out, enum question_kind kind)
+void broadcast_message_begin(struct buf *out, enum broadcast_message_kind kind)
 {
     assert(!out->size);
-    memset(buf_grow(out, QUESTION_HEADER_BYTES), 0, QUESTION_HEADER_BYTES);
+    memset(buf_grow(out, BROADCAST_MESSAGE_HEADER_BYTES), 0,
+           BROADCAST_MESSAGE_HEADER_BYTES);
     out->data[0] = (uint8_t)kind;
 }
 
-void question_add(struct buf *out, const struct question_row *row)
+void broadcast_message_add(struct buf *out,
+                           const struct broadcast_message_row *row)
 {
     buf_u8(out, (uint8_t)row->space);
     buf_u8(out, (uint8_t)row->database);
@@ -24,12 +26,12 @@ void question_add(struct buf *out, const struct question_row *row)
     put_u32(out->data + AT_N, get_u32(out->data + AT_N) + 1);
 }
 
-void question_set_id(struct buf *out, uint64_t id)
+void broadcast_message_set_id(struct buf *out, uint64_t id)
 {
     put_u64(out->data + AT_ID, id);
 }
 
-bool question_next(struct reader *r, struct question_row *out)
+bool broadcast_message_next(struct reader *r, struct broadcast_message_row *out)
 {
     uint32_t name_size, text_size;
     uint8_t space;
@@ -38,7 +40,8 @@ bool question_next(struct reader *r, struct question_row *out)
         return false;
     space = reader_u8(r);
     out->database = reader_u8(r);
-    if (reader_u16(r) || space >= SPACES || out->database >= QUESTION_DATABASES)
+    if (reader_u16(r) || space >= SPACES ||
+        out->database >= BROADCAST_MESSAGE_DATABASES)
         r->failed = true;
     out->space = (enum space)space;
     name_size = reader_u32(r);
@@ -48,51 +51,56 @@ bool question_next(struct reader *r, struct question_row *out)
     return !r->failed;
 }
 
-static bool row_fits(enum question_kind kind, const struct question_row *row)
+static bool row_fits(enum broadcast_message_kind kind,
+                     const struct broadcast_message_row *row)
 {
-    if (kind == QUESTION_SETTLED)
+    if (kind == BROADCAST_MESSAGE_SETTLED)
         return row->text.size == sizeof(uint32_t);
-    if (kind == QUESTION_CHANNELS)
+    if (kind == BROADCAST_MESSAGE_CHANNELS)
         return row->name.size <= PATTERN_BYTES_MAX;
     return row->name.size <= CHANNEL_BYTES_MAX && row->space != SPACE_PATTERNS;
 }
 
-static bool rows_fit(const struct question *q)
+static bool rows_fit(const struct broadcast_message *q)
 {
     struct reader r = reader_of(q->body);
-    struct question_row row;
+    struct broadcast_message_row row;
     uint32_t n = 0;
 
-    for (; question_next(&r, &row); n++)
+    for (; broadcast_message_next(&r, &row); n++)
         if (!row_fits(q->kind, &row))
             return false;
-    if (q->kind == QUESTION_CHANNELS || q->kind == QUESTION_SETTLED ||
-        q->kind == QUESTION_KILL || q->kind == QUESTION_FORGET)
+    if (q->kind == BROADCAST_MESSAGE_CHANNELS ||
+        q->kind == BROADCAST_MESSAGE_SETTLED ||
+        q->kind == BROADCAST_MESSAGE_KILL ||
+        q->kind == BROADCAST_MESSAGE_FORGET)
         return !r.failed && n == 1 && q->n == 1;
     return !r.failed && n == q->n;
 }
 
-static struct question header_of(struct slice bytes)
+static struct broadcast_message header_of(struct slice bytes)
 {
-    return (struct question){
-        .kind = (enum question_kind)bytes.data[0],
+    return (struct broadcast_message){
+        .kind = (enum broadcast_message_kind)bytes.data[0],
         .cut = bytes.data[AT_CUT],
         .n = get_u32(bytes.data + AT_N),
         .id = get_u64(bytes.data + AT_ID),
-        .body = slice_of(bytes.data + QUESTION_HEADER_BYTES,
-                         bytes.size - QUESTION_HEADER_BYTES)};
+        .body = slice_of(bytes.data + BROADCAST_MESSAGE_HEADER_BYTES,
+                         bytes.size - BROADCAST_MESSAGE_HEADER_BYTES)};
 }
 
-enum status question_decode(struct slice bytes, struct question *out)
+enum status broadcast_message_decode(struct slice bytes,
+                                     struct broadcast_message *out)
 {
     bool fits;
 
-    if (bytes.size < QUESTION_HEADER_BYTES ||
-        bytes.data[0] < QUESTION_PUBLISH || bytes.data[0] > QUESTION_LAST ||
-        bytes.data[AT_CUT] > 1 || get_u16(bytes.data + 2))
+    if (bytes.size < BROADCAST_MESSAGE_HEADER_BYTES ||
+        bytes.data[0] < BROADCAST_MESSAGE_PUBLISH ||
+        bytes.data[0] > BROADCAST_MESSAGE_LAST || bytes.data[AT_CUT] > 1 ||
+        get_u16(bytes.data + 2))
         return STATUS_BAD_MESSAGE;
     *out = header_of(bytes);
-    fits = out->kind == QUESTION_COUNTS
+    fits = out->kind == BROADCAST_MESSAGE_COUNTS
                ? out->body.size == (uint64_t)out->n * sizeof(uint32_t)
                : rows_fit(out);
     return fits ? STATUS_OK : STATUS_BAD_MESSAGE;
@@ -100,18 +108,19 @@ enum status question_decode(struct slice bytes, struct question *out)
 
 /* ---- tallies ---- */
 
-struct question tally_of(const struct buf *tally)
+struct broadcast_message tally_of(const struct buf *tally)
 {
     return header_of(buf_slice(tally));
 }
 
-void tally_begin(struct buf *tally, const struct question *q)
+void tally_begin(struct buf *tally, const struct broadcast_message *q)
 {
-    bool names = q->kind == QUESTION_CHANNELS;
+    bool names = q->kind == BROADCAST_MESSAGE_CHANNELS;
     size_t size = (size_t)q->n * sizeof(uint32_t);
 
-    question_begin(tally, names ? QUESTION_NAMES : QUESTION_COUNTS);
-    question_set_id(tally, q->id);
+    broadcast_message_begin(tally, names ? BROADCAST_MESSAGE_NAMES
+                                         : BROADCAST_MESSAGE_COUNTS);
+    broadcast_message_set_id(tally, q->id);
     if (names)
         return;
     put_u32(tally->data + AT_N, q->n);
@@ -120,39 +129,40 @@ void tally_begin(struct buf *tally, const struct question *q)
 
 void tally_count(struct buf *tally, uint32_t row, uint32_t more)
 {
-    uint8_t *at =
-        tally->data + QUESTION_HEADER_BYTES + (size_t)row * sizeof more;
+    uint8_t *at = tally->data + BROADCAST_MESSAGE_HEADER_BYTES +
+                  (size_t)row * sizeof more;
 
-    assert(tally->data[0] == QUESTION_COUNTS);
+    assert(tally->data[0] == BROADCAST_MESSAGE_COUNTS);
     assert(row < get_u32(tally->data + AT_N));
     put_u32(at, get_u32(at) + more);
 }
 
 void tally_name(struct buf *tally, struct slice name)
 {
-    assert(tally->data[0] == QUESTION_NAMES);
+    assert(tally->data[0] == BROADCAST_MESSAGE_NAMES);
     if (tally->size + name.size > TALLY_BYTES_MAX)
         tally->data[AT_CUT] = 1;
     else
-        question_add(tally, &(struct question_row){.name = name});
+        broadcast_message_add(tally,
+                              &(struct broadcast_message_row){.name = name});
 }
 
-bool tally_merge(struct buf *tally, const struct question *answer)
+bool tally_merge(struct buf *tally, const struct broadcast_message *answer)
 {
-    const struct question own = tally_of(tally);
+    const struct broadcast_message own = tally_of(tally);
     struct reader r = reader_of(answer->body);
-    struct question_row row;
+    struct broadcast_message_row row;
 
     if (answer->kind != own.kind ||
-        (own.kind == QUESTION_COUNTS && answer->n != own.n))
+        (own.kind == BROADCAST_MESSAGE_COUNTS && answer->n != own.n))
         return false;
     tally->data[AT_CUT] |= answer->cut;
-    if (own.kind == QUESTION_NAMES) {
-        while (question_next(&r, &row))
+    if (own.kind == BROADCAST_MESSAGE_NAMES) {
+        while (broadcast_message_next(&r, &row))
             tally_name(tally, row.name);
         return true;
     }
     for (uint32_t i = 0; i < own.n; i++)
-        tally_count(tally, i, question_count(answer, i));
+        tally_count(tally, i, broadcast_message_count(answer, i));
     return true;
 }

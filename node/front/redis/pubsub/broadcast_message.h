@@ -24,69 +24,73 @@
 #include "node/front/redis/pubsub/channels.h"
 #include "proto/base/status.h"
 
-enum question_kind {
-    QUESTION_PUBLISH = 1,
-    QUESTION_LISTENERS = 2,
-    QUESTION_CHANNELS = 3,
-    QUESTION_SETTLED = 4,
+enum broadcast_message_kind {
+    BROADCAST_MESSAGE_PUBLISH = 1,
+    BROADCAST_MESSAGE_LISTENERS = 2,
+    BROADCAST_MESSAGE_CHANNELS = 3,
+    BROADCAST_MESSAGE_SETTLED = 4,
     /* Answers: */
-    QUESTION_COUNTS = 5,
-    QUESTION_NAMES = 6,
+    BROADCAST_MESSAGE_COUNTS = 5,
+    BROADCAST_MESSAGE_NAMES = 6,
     /* About scripts: */
-    QUESTION_KILL = 7,
-    QUESTION_FORGET = 8,
-    QUESTION_LAST = QUESTION_FORGET,
+    BROADCAST_MESSAGE_KILL = 7,
+    BROADCAST_MESSAGE_FORGET = 8,
+    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_FORGET,
 };
 
 enum {
-    QUESTION_HEADER_BYTES = 16,
-    QUESTION_ROW_BYTES = 12, /* before name and text */
-    QUESTION_DATABASES = 16,
+    BROADCAST_MESSAGE_HEADER_BYTES = 16,
+    BROADCAST_MESSAGE_ROW_BYTES = 12, /* before name and text */
+    BROADCAST_MESSAGE_DATABASES = 16,
     TALLY_BYTES_MAX = 8 << 20, /* of names */
 };
 
-struct question_row {
+struct broadcast_message_row {
     enum space space;
     unsigned database; /* that who publishes has selected */
     struct slice name, text;
 };
 
-struct question {
-    enum question_kind kind;
+struct broadcast_message {
+    enum broadcast_message_kind kind;
     bool cut;
     uint32_t n;
     uint64_t id;
     struct slice body;
 };
 
-static inline bool question_is_answer(enum question_kind kind)
+static inline bool broadcast_message_is_answer(enum broadcast_message_kind kind)
 {
-    return kind == QUESTION_COUNTS || kind == QUESTION_NAMES;
+    return kind == BROADCAST_MESSAGE_COUNTS || kind == BROADCAST_MESSAGE_NAMES;
 }
 
 /* `out`, which is empty, is one without rows; then it gets one more. */
-void question_begin(struct buf *out, enum question_kind kind);
-void question_add(struct buf *out, const struct question_row *row);
-void question_set_id(struct buf *out, uint64_t id);
+void broadcast_message_begin(struct buf *out, enum broadcast_message_kind kind);
+void broadcast_message_add(struct buf *out,
+                           const struct broadcast_message_row *row);
+void broadcast_message_set_id(struct buf *out, uint64_t id);
 
 /* All rows are looked at; slices borrow. BAD_MESSAGE */
-MUST_CHECK enum status question_decode(struct slice bytes,
-                                       struct question *out);
+MUST_CHECK enum status broadcast_message_decode(struct slice bytes,
+                                       struct broadcast_message *out);
 /* The next row of a body. False: that was all. */
-bool question_next(struct reader *r, struct question_row *out);
+bool broadcast_message_next(struct reader *r,
+                            struct broadcast_message_row *out);
 
 /* ---- a tally: an answer while it is being added up ---- */
 
 /* `tally`, which is empty, answers `q` with nothing. */
-void tally_begin(struct buf *tally, const struct question *q);
+void tally_begin(struct buf *tally, const struct broadcast_message *q);
 void tally_count(struct buf *tally, uint32_t row, uint32_t more);
 void tally_name(struct buf *tally, struct slice name);
 /* Add another one. False: it answers another question. */
-MUST_CHECK bool tally_merge(struct buf *tally, const struct question *answer);
+MUST_CHECK bool tally_merge(struct buf *tally,
+                            const struct broadcast_message *answer);
 /* What it says so far; borrows. */
-struct question tally_of(const struct buf *tally);
+struct broadcast_message tally_of(const struct buf *tally);
 
-static inline uint32_t question_count(const struct question *answer, uint32_t i)
+static inline uint32_t
+broadcast_message_count(const struct broadcast_message *answer, uint32_t i)
 {
     return get_u32(answer->body.data + (size_t)i * sizeof(uint32_t));
 }

@@ -131,11 +131,11 @@ static uint64_t name_hash(const struct channels *t, enum space space,
 struct topic *channels_find(const struct channels *t, enum space space,
                               struct slice name)
 {
-    struct hashed_item *x =
-        t->count[space] ? hashed_first(&t->names, name_hash(t, space, name))
+    struct hash_table_item *x =
+        t->count[space] ? hash_table_first(&t->names, name_hash(t, space, name))
                         : NULL;
 
-    for (; x; x = hashed_next(x)) {
+    for (; x; x = hash_table_next(x)) {
         struct topic *ch = CONTAINER_OF(x, struct topic, by_name);
         if (ch->space == space && slice_equal(channel_name(ch), name))
             return ch;
@@ -155,7 +155,7 @@ static struct topic *channel_new(struct channels *t, enum space space,
     ch->size = name.size;
     if (name.size)
         memcpy(ch->name, name.data, name.size);
-    hashed_add(&t->names, &ch->by_name, name_hash(t, space, name));
+    hash_table_add(&t->names, &ch->by_name, name_hash(t, space, name));
     TAILQ_INSERT_TAIL(&t->in[space], ch, in_space);
     t->count[space]++;
     t->of_keys += ch->of_keys;
@@ -167,7 +167,7 @@ static void channel_free(struct channels *t, struct topic *ch)
 {
     if (t->walk.topic == ch)
         walk_to_topic(&t->walk, TAILQ_NEXT(ch, in_space));
-    hashed_remove(&t->names, &ch->by_name);
+    hash_table_remove(&t->names, &ch->by_name);
     TAILQ_REMOVE(&t->in[ch->space], ch, in_space);
     t->count[ch->space]--;
     t->of_keys -= ch->of_keys;
@@ -189,9 +189,9 @@ static struct subscription *pair_find(const struct channels *t,
                                       const struct topic *ch,
                                       const struct subscriber *who)
 {
-    struct hashed_item *x = hashed_first(&t->pairs, pair_hash(ch, who));
+    struct hash_table_item *x = hash_table_first(&t->pairs, pair_hash(ch, who));
 
-    for (; x; x = hashed_next(x)) {
+    for (; x; x = hash_table_next(x)) {
         struct subscription *s = CONTAINER_OF(x, struct subscription, by_pair);
         if (s->channel == ch && s->subscriber == who)
             return s;
@@ -213,7 +213,7 @@ void channels_join(struct channels *t, struct subscriber *who, enum space space,
     s->channel = ch;
     s->subscriber = who;
     s->number = ++t->joined;
-    hashed_add(&t->pairs, &s->by_pair, pair_hash(ch, who));
+    hash_table_add(&t->pairs, &s->by_pair, pair_hash(ch, who));
     TAILQ_INSERT_TAIL(&ch->listeners, s, in_channel);
     LIST_INSERT_HEAD(&who->to[space], s, in_subscriber);
     ch->count++;
@@ -228,7 +228,7 @@ static void cancel(struct channels *t, struct subscription *s)
 
     if (t->walk.listener == s)
         channels_pass_listener(t);
-    hashed_remove(&t->pairs, &s->by_pair);
+    hash_table_remove(&t->pairs, &s->by_pair);
     TAILQ_REMOVE(&ch->listeners, s, in_channel);
     LIST_REMOVE(s, in_subscriber);
     s->subscriber->count[ch->space]--;

@@ -23,7 +23,7 @@ enum {
 };
 
 struct subscription {
-    struct hashed_item by_pair;
+    struct hash_table_item by_pair;
     TAILQ_ENTRY(subscription) in_channel;
     LIST_ENTRY(subscription) in_subscriber;
     struct topic *channel;
@@ -33,7 +33,7 @@ struct subscription {
 
 /* A name that somebody listens to. */
 struct topic {
-    struct hashed_item by_name;
+    struct hash_table_item by_name;
     TAILQ_ENTRY(topic) in_space;
     TAILQ_HEAD(, subscription) listeners; /* oldest first */
     uint32_t count;                       /* of them */
@@ -60,7 +60,7 @@ struct channels_walk {
 };
 
 struct channels {
-    struct hashed names, pairs;
+    struct hash_table names, pairs;
     TAILQ_HEAD(, topic) in[SPACES];   /* oldest first */
     uint32_t count[SPACES];
     uint32_t of_keys;                 /* names that are */

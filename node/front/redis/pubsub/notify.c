@@ -6,8 +6,8 @@
  * (AWAIT_DEEDS). The place moves only with an answer that is given out, so
  * whoever leads next goes on exactly there. Where a group has taken slots its
  * place waits until that of their former group has come to their end: a key's
- * deeds are told in their order. A group is asked for more when all of its last
- * answer has been told.
+ * key events are told in their order. A group is asked for more when all of its
+ * last answer has been told.
  *
  * Who subscribes is answered when all places are known. */
 #include "node/front/redis/pubsub/pubsub_private.h"
@@ -57,7 +57,7 @@ struct telling {
     uint32_t group;
     unsigned stops;    /* the notifier's: after one more nobody wants it */
     struct buf value;
-    struct deeds rest; /* of that */
+    struct key_events rest; /* of that */
     bool event;        /* the first has been told to its key's channel */
 };
 
@@ -100,7 +100,7 @@ bool redis_notify_is_ready(const struct redis *d)
 {
     const struct notifier *n = d->notifier;
 
-    return !letters_are_on(redis_notify_setting(d->l)) ||
+    return !notify_flags_are_on(redis_notify_setting(d->l)) ||
            (n->runs && (!n->unknown ||
                         instant_since(node_now(), n->begun).ms >= BEGIN_MS));
 }
@@ -194,7 +194,7 @@ static void ask(struct redis *d, struct place_in_group *p)
 
     p->asked = true;
     redis_hurry(d);
-    guard_own(d->l, &q, now);
+    authorize_own(d->l, &q, now);
 }
 
 void redis_notify_turn(struct redis *d)
@@ -203,7 +203,7 @@ void redis_notify_turn(struct redis *d)
 
     if (!n->runs && !n->holds && !d->channels.of_keys)
         return;
-    if (!letters_are_on(redis_notify_setting(d->l)) ||
+    if (!notify_flags_are_on(redis_notify_setting(d->l)) ||
         (!n->holds && !d->channels.of_keys &&
          instant_reached(node_now(), n->lingers)))
         stop(n);
@@ -252,11 +252,11 @@ static unsigned database_of(const struct cluster_map *map, uint32_t keyspace)
 /* The first write to a database may be heard of before the map that has it.
  * Databases that are made by hand have the next ids; the highest ones of that
  * kind are the node's own, and never in a map. */
-static bool knows_all(const struct cluster_map *map, struct deeds all)
+static bool knows_all(const struct cluster_map *map, struct key_events all)
 {
-    struct deed_row row;
+    struct key_event_row row;
 
-    while (deeds_next(&all, &row))
+    while (key_events_next(&all, &row))
         if (!map_keyspace_given(map, row.keyspace) &&
             (keyspace_is_together(row.keyspace) ||
              row.keyspace - map->next_keyspace < KEYSPACE_COUNT_MAX))
@@ -265,18 +265,19 @@ static bool knows_all(const struct cluster_map *map, struct deeds all)
 }
 
 /* To one of its two channels. False: not to all who listen yet. */
-static bool tell(struct redis *d, struct telling *t, const struct deed_row *row)
+static bool tell(struct redis *d, struct telling *t,
+                 const struct key_event_row *row)
 {
     const struct cluster_map *map = shard_map(d->l->shard);
-    const char *deed = letters_tell(map->notify, row->deed);
+    const char *key_event = notify_flags_tell(map->notify, row->key_event);
     struct buf *channel = &d->notifier->channel;
-    struct question_row m = {.space = SPACE_CHANNELS};
+    struct broadcast_message_row m = {.space = SPACE_CHANNELS};
     uint32_t count = 0;
     struct slice name;
     char prefix[24];
     int n;
 
-    if (!deed ||
+    if (!key_event ||
         !(map->notify & (t->event ? LETTER_KEYEVENT : LETTER_KEYSPACE)))
         return true;
     m.database = database_of(map, row->keyspace);
@@ -284,24 +285,24 @@ static bool tell(struct redis *d, struct telling *t, const struct deed_row *row)
         return true;
     n = snprintf(prefix, sizeof prefix, "__key%s@%u__:",
                  t->event ? "event" : "space", m.database);
-    name = t->event ? slice_str(deed) : row->key;
+    name = t->event ? slice_str(key_event) : row->key;
     buf_clear(channel);
     buf_append(channel, prefix, (size_t)n);
     buf_append(channel, name.data, name.size);
     m.name = buf_slice(channel);
-    m.text = t->event ? row->key : slice_str(deed);
+    m.text = t->event ? row->key : slice_str(key_event);
     return redis_push(d, &t->delivery, &m, row->key, &count);
 }
 
 static bool tell_all(struct redis *d, struct delivery *x)
 {
     struct telling *t = CONTAINER_OF(x, struct telling, delivery);
-    struct deeds behind = t->rest;
-    struct deed_row row;
+    struct key_events behind = t->rest;
+    struct key_event_row row;
 
     if (!d->l->shard)
         return true; /* the node stops */
-    while (t->stops == d->notifier->stops && deeds_next(&behind, &row)) {
+    while (t->stops == d->notifier->stops && key_events_next(&behind, &row)) {
         do {
             if (!tell(d, t, &row))
                 return false;
@@ -330,7 +331,7 @@ static void told(struct redis *d, struct delivery *x)
 
 /* `all` is what `value` says; copies. */
 static void begin_telling(struct redis *d, struct place_in_group *p,
-                          struct slice value, const struct deeds *all)
+                          struct slice value, const struct key_events *all)
 {
     struct telling *t = xmalloc(sizeof *t);
     size_t size = reader_left(&all->rows);
@@ -348,7 +349,7 @@ static bool take(struct redis *d, struct place_in_group *p,
                  const struct reply *r)
 {
     const struct cluster_map *map = shard_map(d->l->shard);
-    struct deeds all;
+    struct key_events all;
 
     if (p->after == AWAIT_FROM_NOW) {
         p->after = r->version;
@@ -358,7 +359,7 @@ static bool take(struct redis *d, struct place_in_group *p,
                                         "clients subscribed");
         return true;
     }
-    if (deeds_decode(r->value, &all) != STATUS_OK || !knows_all(map, all))
+    if (key_events_decode(r->value, &all) != STATUS_OK || !knows_all(map, all))
         return false;
     if (all.missing)
         report_missing(d, p->group, "its leader no longer has these changes");

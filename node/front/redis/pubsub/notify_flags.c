@@ -4,7 +4,7 @@
 /* By their bits. */
 static const char letters[] = "g$lshzxetdKE";
 
-const char *letters_parse(struct slice text, uint32_t *bits)
+const char *notify_flags_parse(struct slice text, uint32_t *bits)
 {
     *bits = 0;
     for (size_t i = 0; i < text.size; i++) {
@@ -18,7 +18,7 @@ const char *letters_parse(struct slice text, uint32_t *bits)
     return NULL;
 }
 
-void letters_write(uint32_t bits, char text[LETTERS_SIZE])
+void notify_flags_write(uint32_t bits, char text[NOTIFY_FLAGS_SIZE])
 {
     if ((bits & LETTER_ALL) == LETTER_ALL) {
         *text++ = 'A';
@@ -30,21 +30,22 @@ void letters_write(uint32_t bits, char text[LETTERS_SIZE])
     *text = 0;
 }
 
-const char *letters_tell(uint32_t bits, enum deed deed)
+const char *notify_flags_tell(uint32_t bits, enum key_event key_event)
 {
     enum { LETTER_KEY = LETTER_GENERIC };
     static const struct {
         const char *text;
         uint32_t bit;
-    } deeds[DEED_NEXT] = {
+    } key_events[KEY_EVENT_NEXT] = {
 #define X(name, number, text, family) [number] = {text, LETTER_##family},
-        DEED_TABLE(X)
+        KEY_EVENT_TABLE(X)
 #undef X
     };
 
-    if ((unsigned)deed >= DEED_NEXT)
+    if ((unsigned)key_event >= KEY_EVENT_NEXT)
         return NULL;
-    return bits & (deed == DEED_EXPIRED ? LETTER_EXPIRED : deeds[deed].bit)
-               ? deeds[deed].text
+    return bits & (key_event == KEY_EVENT_EXPIRED ? LETTER_EXPIRED
+                                                  : key_events[key_event].bit)
+               ? key_events[key_event].text
                : NULL;
 }

@@ -23,20 +23,20 @@ enum letter_bit {
     LETTER_KEYEVENT = 1 << 11, /* E */
 };
 
-enum { LETTERS_SIZE = 16 };
+enum { NOTIFY_FLAGS_SIZE = 16 };
 
 /* NULL, or what is wrong with them: static text. */
-const char *letters_parse(struct slice text, uint32_t *bits);
+const char *notify_flags_parse(struct slice text, uint32_t *bits);
 /* As CONFIG GET tells them; ends with a NUL. */
-void letters_write(uint32_t bits, char text[LETTERS_SIZE]);
+void notify_flags_write(uint32_t bits, char text[NOTIFY_FLAGS_SIZE]);
 
 /* Is anything told with this setting? */
-static inline bool letters_are_on(uint32_t bits)
+static inline bool notify_flags_are_on(uint32_t bits)
 {
     return bits & (LETTER_KEYSPACE | LETTER_KEYEVENT) && bits & LETTER_ALL;
 }
 
-/* What the deed is called; NULL: it is not told with this setting. */
-const char *letters_tell(uint32_t bits, enum deed deed);
+/* What the key event is called; NULL: it is not told with this setting. */
+const char *notify_flags_tell(uint32_t bits, enum key_event key_event);
 
 #endif

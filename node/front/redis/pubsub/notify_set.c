@@ -30,8 +30,8 @@ static void release(struct redis_cmd *cmd)
     LIST_REMOVE(j, next);
 }
 
-static void on_heard(struct redis *d, const struct question *asked,
-                     const struct question *answer, struct slice ids)
+static void on_heard(struct redis *d, const struct broadcast_message *asked,
+                     const struct broadcast_message *answer, struct slice ids)
 {
     struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
     struct notify_job *j = cmd ? cmd->state : NULL;
@@ -39,7 +39,7 @@ static void on_heard(struct redis *d, const struct question *asked,
     (void)asked;
     if (!j)
         return;
-    j->rests = question_count(answer, 0) &&
+    j->rests = broadcast_message_count(answer, 0) &&
                instant_since(node_now(), j->decided).ms < SETTLE_MS;
     if (j->rests)
         return;
@@ -53,9 +53,9 @@ static void ask_loops(struct notify_job *j)
     uint8_t bits[sizeof j->bits];
 
     put_u32(bits, j->bits);
-    question_begin(&question, QUESTION_SETTLED);
-    question_add(&question,
-                 &(struct question_row){.text = slice_of(bits, sizeof bits)});
+    broadcast_message_begin(&question, BROADCAST_MESSAGE_SETTLED);
+    broadcast_message_add(&question, &(struct broadcast_message_row){
+                                         .text = slice_of(bits, sizeof bits)});
     buf_u64(&id, redis_cmd_id(j->cmd));
     redis_ask_everywhere(j->cmd->client->door, &question, &id, false, on_heard);
 }
@@ -88,7 +88,7 @@ static void propose(struct notify_job *j)
         &(struct map_change){.kind = MAP_NOTIFY, .value = j->bits}, &value);
     q.operation.value = buf_slice(&value);
     redis_hurry(c->door);
-    st = guard_request(&c->pass, &q, now, &why);
+    st = authorize_request(&c->pass, &q, now, &why);
     buf_release(&value);
     if (st != STATUS_OK)
         refused(j, st);
@@ -101,7 +101,7 @@ void redis_notify_set_answered(struct redis *d, const struct effect *e)
 
     if (!j)
         return;
-    guard_changed(&cmd->client->pass, e);
+    authorize_changed(&cmd->client->pass, e);
     if (e->reply.reply.status != STATUS_OK) {
         refused(j, e->reply.reply.status);
         return;
@@ -136,7 +136,7 @@ void redis_notify_set(struct redis_cmd *cmd, const struct redis_args *a)
     struct notify_job *j;
     char text[200];
     uint32_t bits;
-    const char *fault = letters_parse(redis_arg(a, 3), &bits);
+    const char *fault = notify_flags_parse(redis_arg(a, 3), &bits);
 
     if (fault) {
         snprintf(text, sizeof text, "ERR CONFIG SET failed (possibly related "

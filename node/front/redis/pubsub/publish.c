@@ -34,12 +34,13 @@ struct publishing *redis_publishing_new(void)
     return p;
 }
 
-static size_t bytes_of(const struct question_row *row)
+static size_t bytes_of(const struct broadcast_message_row *row)
 {
-    return QUESTION_ROW_BYTES + row->name.size + row->text.size;
+    return BROADCAST_MESSAGE_ROW_BYTES + row->name.size + row->text.size;
 }
 
-static void add(struct redis *d, const struct question_row *row, uint64_t id)
+static void add(struct redis *d, const struct broadcast_message_row *row,
+                uint64_t id)
 {
     struct publishing *p = d->publishing;
     struct batch_of_messages *b = p->open;
@@ -47,10 +48,10 @@ static void add(struct redis *d, const struct question_row *row, uint64_t id)
     if (!b || b->question.size + bytes_of(row) > BATCH_BYTES ||
         b->ids.size == BATCH_ROWS * sizeof id) {
         b = p->open = xcalloc(1, sizeof *b);
-        question_begin(&b->question, QUESTION_PUBLISH);
+        broadcast_message_begin(&b->question, BROADCAST_MESSAGE_PUBLISH);
         STAILQ_INSERT_TAIL(&p->waiting, b, next);
     }
-    question_add(&b->question, row);
+    broadcast_message_add(&b->question, row);
     buf_u64(&b->ids, id);
     p->bytes += bytes_of(row);
     redis_hurry(d);
@@ -58,7 +59,7 @@ static void add(struct redis *d, const struct question_row *row, uint64_t id)
 
 /* NULL, or why it is not taken. */
 static const char *fault_of(const struct redis *d,
-                            const struct question_row *row)
+                            const struct broadcast_message_row *row)
 {
     if (row->name.size > CHANNEL_BYTES_MAX ||
         row->text.size > VALUE_BYTES_MAX)
@@ -72,8 +73,8 @@ static const char *fault_of(const struct redis *d,
 void redis_publish(struct redis *d, unsigned database, bool sharded,
                    struct slice channel, struct slice message)
 {
-    const struct question_row row = {sharded ? SPACE_SHARDS : SPACE_CHANNELS,
-                                     database, channel, message};
+    const struct broadcast_message_row row = {
+        sharded ? SPACE_SHARDS : SPACE_CHANNELS, database, channel, message};
     const char *fault = fault_of(d, &row);
 
     if (fault)
@@ -85,8 +86,8 @@ void redis_publish(struct redis *d, unsigned database, bool sharded,
 static void start(struct redis_cmd *cmd, const struct redis_args *a,
                   enum space space)
 {
-    const struct question_row row = {space, cmd->database, redis_arg(a, 1),
-                                     redis_arg(a, 2)};
+    const struct broadcast_message_row row = {space, cmd->database,
+                                              redis_arg(a, 1), redis_arg(a, 2)};
     struct redis *d = cmd->client->door;
     const char *fault = fault_of(d, &row);
 
@@ -110,8 +111,8 @@ void redis_spublish_command(struct redis_cmd *cmd, const struct redis_args *a)
     start(cmd, a, SPACE_SHARDS);
 }
 
-static void on_heard(struct redis *d, const struct question *asked,
-                     const struct question *answer, struct slice ids)
+static void on_heard(struct redis *d, const struct broadcast_message *asked,
+                     const struct broadcast_message *answer, struct slice ids)
 {
     struct reader r = reader_of(ids);
 
@@ -122,7 +123,7 @@ static void on_heard(struct redis *d, const struct question *asked,
         if (!cmd)
             continue;
         redis_takes(cmd, 0); /* small replies: more may be under way */
-        resp_integer(redis_begin(cmd), question_count(answer, i));
+        resp_integer(redis_begin(cmd), broadcast_message_count(answer, i));
         redis_end(cmd);
     }
 }

@@ -215,13 +215,14 @@ static int by_name(const void *a, const void *b)
 }
 
 /* Sorted, each once: several loops may have told it. Gives how many. */
-static uint32_t distinct(const struct question *answer, struct slice *names)
+static uint32_t distinct(const struct broadcast_message *answer,
+                         struct slice *names)
 {
     struct reader r = reader_of(answer->body);
-    struct question_row row;
+    struct broadcast_message_row row;
     uint32_t n = 0, kept = 0;
 
-    while (question_next(&r, &row))
+    while (broadcast_message_next(&r, &row))
         names[n++] = row.name;
     qsort(names, n, sizeof *names, by_name);
     for (uint32_t i = 0; i < n; i++)
@@ -230,7 +231,7 @@ static uint32_t distinct(const struct question *answer, struct slice *names)
     return kept;
 }
 
-static void write_names(const struct question *answer, bool only_count,
+static void write_names(const struct broadcast_message *answer, bool only_count,
                         struct buf *out)
 {
     struct slice *names = xcalloc(answer->n + 1, sizeof *names);
@@ -248,26 +249,26 @@ static void write_names(const struct question *answer, bool only_count,
     free(names);
 }
 
-static void on_heard(struct redis *d, const struct question *asked,
-                     const struct question *answer, struct slice ids)
+static void on_heard(struct redis *d, const struct broadcast_message *asked,
+                     const struct broadcast_message *answer, struct slice ids)
 {
     struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
     struct reader r = reader_of(asked->body);
-    struct question_row row;
+    struct broadcast_message_row row;
     struct buf *out;
 
     if (!cmd)
         return;
     out = redis_begin(cmd);
-    if (asked->kind == QUESTION_LISTENERS)
+    if (asked->kind == BROADCAST_MESSAGE_LISTENERS)
         resp_array(out, 2 * (size_t)asked->n);
-    for (uint32_t i = 0; question_next(&r, &row); i++) {
-        if (asked->kind == QUESTION_CHANNELS) {
+    for (uint32_t i = 0; broadcast_message_next(&r, &row); i++) {
+        if (asked->kind == BROADCAST_MESSAGE_CHANNELS) {
             write_names(answer, row.space == SPACE_PATTERNS, out);
             continue;
         }
         resp_bulk(out, row.name);
-        resp_integer(out, question_count(answer, i));
+        resp_integer(out, broadcast_message_count(answer, i));
     }
     redis_end(cmd);
 }
@@ -286,7 +287,7 @@ static void ask(struct redis_cmd *cmd, struct buf *question)
 static void ask_names(struct redis_cmd *cmd, const struct redis_args *a,
                       enum space space)
 {
-    const struct question_row row = {
+    const struct broadcast_message_row row = {
         .space = space, .name = a->n > 2 ? redis_arg(a, 2) : slice_str("*")};
     struct buf question = {0};
 
@@ -294,8 +295,8 @@ static void ask_names(struct redis_cmd *cmd, const struct redis_args *a,
         redis_fail(cmd, too_long);
         return;
     }
-    question_begin(&question, QUESTION_CHANNELS);
-    question_add(&question, &row);
+    broadcast_message_begin(&question, BROADCAST_MESSAGE_CHANNELS);
+    broadcast_message_add(&question, &row);
     ask(cmd, &question);
 }
 
@@ -304,9 +305,9 @@ static void ask_listeners(struct redis_cmd *cmd, const struct redis_args *a,
 {
     struct buf question = {0};
 
-    question_begin(&question, QUESTION_LISTENERS);
+    broadcast_message_begin(&question, BROADCAST_MESSAGE_LISTENERS);
     for (uint32_t i = 2; i < a->n; i++) {
-        const struct question_row row = {.space = space,
+        const struct broadcast_message_row row = {.space = space,
                                          .name = redis_arg(a, i)};
         bool many = question.size > NAMES_BYTES_MAX;
         if (many || row.name.size > CHANNEL_BYTES_MAX) {
@@ -315,7 +316,7 @@ static void ask_listeners(struct redis_cmd *cmd, const struct redis_args *a,
                                  : too_long);
             return;
         }
-        question_add(&question, &row);
+        broadcast_message_add(&question, &row);
     }
     ask(cmd, &question);
 }
@@ -347,7 +348,7 @@ void redis_pubsub(struct redis_cmd *cmd, const struct redis_args *a)
 
     if (redis_fail_without_messages(cmd))
         return;
-    if (redis_everywhere_is_full(cmd->client->door)) {
+    if (redis_broadcast_is_full(cmd->client->door)) {
         redis_fail(cmd, "TRYAGAIN not executed: too many questions wait");
     } else if (redis_arg_is(a, 1, "CHANNELS") && a->n <= 3) {
         ask_names(cmd, a, SPACE_CHANNELS);

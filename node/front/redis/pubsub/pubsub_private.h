@@ -56,10 +56,11 @@ void redis_publish_turn(struct redis *d);
 
 /* On the loop that has asked: the sum of all answers; borrowed, as are the
  * question and the ids. */
-typedef void redis_heard(struct redis *d, const struct question *asked,
-                         const struct question *answer, struct slice ids);
+typedef void redis_heard(struct redis *d, const struct broadcast_message *asked,
+                         const struct broadcast_message *answer,
+                         struct slice ids);
 
-struct everywhere *redis_everywhere_new(uint64_t seed);
+struct everywhere *redis_broadcast_new(uint64_t seed);
 /* Ask all loops of this node, and unless `near` those of the others; questions
  * of one loop arrive in their order. Takes both buffers; `ids` is the caller's
  * own. `heard` may be called before return. Not while a reply is being written.
@@ -68,10 +69,10 @@ void redis_ask_everywhere(struct redis *d, struct buf *question,
                           struct buf *ids, bool near, redis_heard *heard);
 /* So much that this loop has asked is not answered, also of clients that have
  * gone, that no large question should follow. */
-bool redis_everywhere_is_full(const struct redis *d);
+bool redis_broadcast_is_full(const struct redis *d);
 /* As struct door has them. */
 bool redis_mail(struct loop *l, uint32_t node, struct slice bytes);
-void redis_everywhere_tick(struct redis *d);
+void redis_broadcast_tick(struct redis *d);
 
 /* ---- push.c ---- */
 
@@ -83,8 +84,8 @@ void redis_push_begin(struct buf *out, unsigned protocol, unsigned n);
  * database; adds how many to `*count`. For the go_on() of `x`. False: not all
  * have it yet; call again with the same message. */
 bool redis_push(struct redis *d, struct delivery *x,
-                const struct question_row *message, struct slice secret,
-                uint32_t *count);
+                const struct broadcast_message_row *message,
+                struct slice secret, uint32_t *count);
 /* May so much more wait for the clients of this loop? */
 bool redis_push_has_room(const struct redis *d, size_t size);
 /* A command is over: what had to wait for that leaves. */

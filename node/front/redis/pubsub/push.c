@@ -20,7 +20,7 @@ enum {
 
 struct pushing {
     struct redis *door;
-    const struct question_row *message;
+    const struct broadcast_message_row *message;
     struct slice secret;
     bool known;        /* ... is: */
     uint64_t keyspace; /* as rights.h wants it */
@@ -96,7 +96,7 @@ static bool may_read(struct pushing *p, const struct holder *h)
     if (!h || h->rights & RIGHT_READ)
         return h;
     if (!p->known)
-        p->keyspace = guard_keyspace(
+        p->keyspace = authorize_keyspace(
             p->door->l, redis_keyspace(p->message->database, name));
     p->known = true;
     return rights_cover(h, RIGHT_READ, p->keyspace, p->secret);
@@ -155,7 +155,7 @@ static bool waits_for_room(struct redis *d, struct delivery *x, size_t size)
 
 static void write_message(struct buf *out, unsigned protocol,
                           const struct topic *by,
-                          const struct question_row *m)
+                          const struct broadcast_message_row *m)
 {
     static const char *const kinds[SPACES] = {"message", "pmessage",
                                               "smessage"};
@@ -196,8 +196,8 @@ static bool give(struct pushing *p, struct redis_client *c,
 }
 
 bool redis_push(struct redis *d, struct delivery *x,
-                const struct question_row *message, struct slice secret,
-                uint32_t *count)
+                const struct broadcast_message_row *message,
+                struct slice secret, uint32_t *count)
 {
     struct pushing p = {.door = d, .message = message, .secret = secret};
     int64_t *steps = &d->deliveries.steps;

@@ -4,7 +4,7 @@
 #include <stddef.h>
 
 /* l->n: it is not there. */
-static unsigned place_of(const struct lateness *l, uint32_t node)
+static unsigned place_of(const struct slow_peers *l, uint32_t node)
 {
     unsigned i = 0;
 
@@ -14,45 +14,45 @@ static unsigned place_of(const struct lateness *l, uint32_t node)
 }
 
 /* NULL: there is no room for it. */
-static struct lateness_node *find_or_add(struct lateness *l, uint32_t node)
+static struct slow_peers_node *find_or_add(struct slow_peers *l, uint32_t node)
 {
     unsigned i = place_of(l, node);
 
     if (i == NODE_COUNT_MAX)
         return NULL;
     if (i == l->n)
-        l->v[l->n++] = (struct lateness_node){.node = node};
+        l->v[l->n++] = (struct slow_peers_node){.node = node};
     return &l->v[i];
 }
 
-bool lateness_is_late(const struct lateness *l, uint32_t node)
+bool slow_peers_is_late(const struct slow_peers *l, uint32_t node)
 {
     unsigned i = l->n_late ? place_of(l, node) : l->n;
 
     return i < l->n && l->v[i].late;
 }
 
-bool lateness_answered(struct lateness *l, uint32_t node, uint64_t id,
+bool slow_peers_answered(struct slow_peers *l, uint32_t node, uint64_t id,
                        instant now)
 {
-    struct lateness_node *x = find_or_add(l, node);
+    struct slow_peers_node *x = find_or_add(l, node);
     bool was_late = x && x->late;
 
     l->n_late -= was_late;
     if (x)
-        *x = (struct lateness_node){.node = node, .id = id, .at = now};
+        *x = (struct slow_peers_node){.node = node, .id = id, .at = now};
     return was_late;
 }
 
 static bool is_recent(instant t, instant now)
 {
-    return instant_since(now, t).ms < LATENESS_ANSWER_MS;
+    return instant_since(now, t).ms < SLOW_PEERS_ANSWER_MS;
 }
 
-bool lateness_owes(struct lateness *l, uint32_t node, uint64_t id,
+bool slow_peers_owes(struct slow_peers *l, uint32_t node, uint64_t id,
                    instant asked, instant now)
 {
-    struct lateness_node *x = is_recent(asked, now) ? NULL
+    struct slow_peers_node *x = is_recent(asked, now) ? NULL
                                                     : find_or_add(l, node);
 
     if (!x || x->late || (is_recent(x->at, now) && (int64_t)(id - x->id) > 0))
@@ -62,7 +62,7 @@ bool lateness_owes(struct lateness *l, uint32_t node, uint64_t id,
     return true;
 }
 
-void lateness_forget(struct lateness *l, uint32_t node)
+void slow_peers_forget(struct slow_peers *l, uint32_t node)
 {
     unsigned i = place_of(l, node);
 

@@ -15,9 +15,9 @@
 #include "proto/base/time.h"
 #include "proto/limits.h"
 
-enum { LATENESS_ANSWER_MS = 1000 };
+enum { SLOW_PEERS_ANSWER_MS = 1000 };
 
-struct lateness_node {
+struct slow_peers_node {
     uint32_t node;
     bool late;
     uint64_t id; /* of the question that it has answered last, ... */
@@ -25,20 +25,20 @@ struct lateness_node {
 };
 
 /* Zero-initialised: nobody is late. */
-struct lateness {
+struct slow_peers {
     unsigned n, n_late;
-    struct lateness_node v[NODE_COUNT_MAX];
+    struct slow_peers_node v[NODE_COUNT_MAX];
 };
 
-bool lateness_is_late(const struct lateness *l, uint32_t node);
+bool slow_peers_is_late(const struct slow_peers *l, uint32_t node);
 /* It has answered the question `id`. True: it was late until now. */
-bool lateness_answered(struct lateness *l, uint32_t node, uint64_t id,
+bool slow_peers_answered(struct slow_peers *l, uint32_t node, uint64_t id,
                        instant now);
 /* It owes the answer to `id`, which was asked at `asked`; ids count upwards and
  * wrap. True: that has made it late now. */
-bool lateness_owes(struct lateness *l, uint32_t node, uint64_t id,
+bool slow_peers_owes(struct slow_peers *l, uint32_t node, uint64_t id,
                    instant asked, instant now);
 /* Its connection has ended: it begins anew. The last of `v` takes its place. */
-void lateness_forget(struct lateness *l, uint32_t node);
+void slow_peers_forget(struct slow_peers *l, uint32_t node);
 
 #endif

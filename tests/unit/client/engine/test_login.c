@@ -138,7 +138,7 @@ static enum coat_status ended(struct coat_session *s, const struct ending *e)
     return e->status;
 }
 
-enum deed {
+enum key_event {
     SCRIPT_THAT_READS, SCRIPT_OF_A_READ_KEY, SCRIPT_WITHOUT_KEYS, GETS,
     COMPARES_A_READ_KEY, STORES_A_READ_KEY, SETS_IF_ABSENT, DEEDS
 };
@@ -155,7 +155,8 @@ static enum coat_status run(struct coat_client *c, const char *const *texts,
 }
 
 /* Those that count do so in "a:{eval}". */
-static void submit(struct coat_client *c, enum deed deed, struct ending *e)
+static void submit(struct coat_client *c, enum key_event key_event,
+                   struct ending *e)
 {
     static const char count[] = "return redis.call('incr', 'a:{eval}')";
     static const char *const lines[DEEDS][4] = {
@@ -168,15 +169,15 @@ static void submit(struct coat_client *c, enum deed deed, struct ending *e)
     enum coat_status rv;
 
     *e = (struct ending){0};
-    if (deed == GETS) {
+    if (key_event == GETS) {
         coat_transaction_get(x, KEY("r"));
     } else {
         coat_transaction_if_version(x, KEY("r"), COAT_EQUAL, 0);
         coat_transaction_incr(x, KEY("a"), 1, NULL);
     }
-    if (lines[deed][0])
-        rv = run(c, lines[deed], e);
-    else if (deed == SETS_IF_ABSENT)
+    if (lines[key_event][0])
+        rv = run(c, lines[key_event], e);
+    else if (key_event == SETS_IF_ABSENT)
         rv = coat_set_with(c, KEY("w"), COAT_STR("v"), &absent, NULL, on_end,
                            e);
     else
@@ -185,12 +186,12 @@ static void submit(struct coat_client *c, enum deed deed, struct ending *e)
     coat_transaction_free(x);
 }
 
-static void give_up(struct coat_session *s, enum deed deed)
+static void give_up(struct coat_session *s, enum key_event key_event)
 {
     struct coat_client *c = session_client(s);
     struct ending e;
 
-    submit(c, deed, &e);
+    submit(c, key_event, &e);
     engine_finish(c, peer_up_link(c->peers)->sent.last,
                   &(struct outcome){.status = STATUS_UNKNOWN});
     assert_int_equal(e.status, COAT_UNKNOWN);
@@ -200,9 +201,9 @@ static void give_up(struct coat_session *s, enum deed deed)
  * minute, as the user may not send the void. */
 static void any_user_settles_what_he_gave_up(void **state UNUSED)
 {
-    for (enum deed deed = 0; deed < DEEDS; deed++) {
+    for (enum key_event key_event = 0; key_event < DEEDS; key_event++) {
         struct coat_session *s = connect_as("vera");
-        give_up(s, deed);
+        give_up(s, key_event);
         assert_int_equal(set(s, "w:{eval}"), COAT_OK);
         assert_int_equal(session_client(s)->given_ups.count, 0);
         coat_disconnect(s);
@@ -229,10 +230,11 @@ static void lose(struct coat_client *c, bool arrives)
     }
 }
 
-static void lose_a_pipeline(enum deed deed, bool arrives)
+static void lose_a_pipeline(enum key_event key_event, bool arrives)
 {
-    bool counts = deed == SCRIPT_OF_A_READ_KEY || deed == SCRIPT_WITHOUT_KEYS ||
-                  deed == COMPARES_A_READ_KEY;
+    bool counts = key_event == SCRIPT_OF_A_READ_KEY ||
+                  key_event == SCRIPT_WITHOUT_KEYS ||
+                  key_event == COMPARES_A_READ_KEY;
     struct coat_session *s = connect_as("vera");
     struct coat_value n = {0};
     struct ending e[3];
@@ -241,11 +243,12 @@ static void lose_a_pipeline(enum deed deed, bool arrives)
     assert_in_range(coat_delete_wait(s, KEY("w"), NULL, NULL), COAT_OK,
                     COAT_NOT_FOUND);
     for (unsigned i = 0; i < ARRAY_LEN(e); i++)
-        submit(session_client(s), deed, &e[i]);
+        submit(session_client(s), key_event, &e[i]);
     lose(session_client(s), arrives);
     for (unsigned i = 0; i < ARRAY_LEN(e); i++)
-        assert_int_equal(ended(s, &e[i]),
-                         i && deed == SETS_IF_ABSENT ? COAT_NOT_MET : COAT_OK);
+        assert_int_equal(ended(s, &e[i]), i && key_event == SETS_IF_ABSENT
+                                              ? COAT_NOT_MET
+                                              : COAT_OK);
     assert_int_equal(coat_get_wait(s, KEY("a"), NULL, &n), COAT_OK);
     assert_memory_equal(n.data, counts ? "3" : "0", 1);
     coat_value_release(&n);
@@ -255,9 +258,9 @@ static void lose_a_pipeline(enum deed deed, bool arrives)
 /* Broken: they would end UNKNOWN after each failover; or be executed twice. */
 static void any_user_learns_what_became_of_a_pipeline(void **state UNUSED)
 {
-    for (enum deed deed = 0; deed < DEEDS; deed++) {
-        lose_a_pipeline(deed, false);
-        lose_a_pipeline(deed, true);
+    for (enum key_event key_event = 0; key_event < DEEDS; key_event++) {
+        lose_a_pipeline(key_event, false);
+        lose_a_pipeline(key_event, true);
     }
 }
 

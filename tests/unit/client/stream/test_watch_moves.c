@@ -34,17 +34,17 @@ static int begin(void **state)
 static void the_new_group_waits_for_the_old_one(void **state)
 {
     (void)state;
-    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+    assert_int_equal(watch_moves_mark(places, 2, false, &new, &taken, &opened),
                      STATUS_OK);
     assert_true(new.anew);
     assert_int_equal(new.version, taken.at - 1); /* meets it again */
-    assert_false(follow_goes_on(places, 2, &new));
+    assert_false(watch_moves_goes_on(places, 2, &new));
     old.version = 99;
-    assert_false(follow_goes_on(places, 2, &new));
+    assert_false(watch_moves_goes_on(places, 2, &new));
     old.version = 100;
-    assert_true(follow_goes_on(places, 2, &new));
+    assert_true(watch_moves_goes_on(places, 2, &new));
     new.anew = false;
-    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+    assert_int_equal(watch_moves_mark(places, 2, false, &new, &taken, &opened),
                      STATUS_OK);
     assert_false(new.anew);
     assert_int_equal(new.version, taken.at);
@@ -53,12 +53,12 @@ static void the_new_group_waits_for_the_old_one(void **state)
 static void a_group_without_a_place_gets_one(void **state)
 {
     (void)state;
-    assert_int_equal(follow_mark(places, 1, false, &old, &given, &opened),
+    assert_int_equal(watch_moves_mark(places, 1, false, &old, &given, &opened),
                      STATUS_OK);
     assert_int_equal(opened.group, NEW);
     assert_int_equal(opened.version, given.first);
     assert_true(opened.known);
-    assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
+    assert_int_equal(watch_moves_mark(places, 2, false, &old, &given, &opened),
                      STATUS_OK);
     assert_int_equal(opened.group, 0);
     assert_int_equal(new.version, 60);
@@ -71,10 +71,10 @@ static void who_began_around_a_move_is_told(void **state)
     (void)state;
     old.began = 50;
     new.began = 130;
-    assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
+    assert_int_equal(watch_moves_mark(places, 2, false, &old, &given, &opened),
                      STATUS_COMPACTED);
     old.began = 100; /* behind the last change there */
-    assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
+    assert_int_equal(watch_moves_mark(places, 2, false, &old, &given, &opened),
                      STATUS_OK);
 }
 
@@ -90,22 +90,22 @@ static void a_place_that_was_made_too_late_goes_back(void **state)
     (void)state;
     third.anew = false;
     new.group = 9; /* there is none */
-    assert_int_equal(follow_mark(all, 3, false, &third, &later, &opened),
+    assert_int_equal(watch_moves_mark(all, 3, false, &third, &later, &opened),
                      STATUS_OK);
     assert_int_equal(opened.version, later.first);
     new = made = opened;
     new.anew = made.anew = false;
     new.version = 311; /* it has passed a mark */
-    assert_int_equal(follow_mark(all, 3, false, &old, &given, &opened),
+    assert_int_equal(watch_moves_mark(all, 3, false, &old, &given, &opened),
                      STATUS_OK);
     assert_true(new.anew);
     assert_int_equal(new.version, given.first);
     new = made;
     new.last = new.version = 315; /* it has told a change */
-    assert_int_equal(follow_mark(all, 3, false, &old, &given, &opened),
+    assert_int_equal(watch_moves_mark(all, 3, false, &old, &given, &opened),
                      STATUS_COMPACTED);
     /* Of a move behind that it has heard all. */
-    assert_int_equal(follow_mark(all, 3, false, &third, &later, &opened),
+    assert_int_equal(watch_moves_mark(all, 3, false, &third, &later, &opened),
                      STATUS_OK);
     assert_int_equal(new.version, 315);
 }
@@ -113,18 +113,18 @@ static void a_place_that_was_made_too_late_goes_back(void **state)
 static void a_watch_of_one_slot_goes_along(void **state)
 {
     (void)state;
-    assert_int_equal(follow_mark(places, 1, true, &old, &given, &opened),
+    assert_int_equal(watch_moves_mark(places, 1, true, &old, &given, &opened),
                      STATUS_OK);
     assert_true(old.anew);
     assert_int_equal(old.group, NEW);
     assert_int_equal(old.version, given.first);
     old.anew = false;
-    assert_int_equal(follow_mark(places, 1, true, &old, &taken, &opened),
+    assert_int_equal(watch_moves_mark(places, 1, true, &old, &taken, &opened),
                      STATUS_OK);
     assert_false(old.anew);
     assert_int_equal(old.group, NEW);
     /* Begun behind a version of the old group, it looks there first. */
-    assert_int_equal(follow_mark(places, 1, true, &new, &taken, &opened),
+    assert_int_equal(watch_moves_mark(places, 1, true, &new, &taken, &opened),
                      STATUS_OK);
     assert_true(new.anew);
     assert_int_equal(new.group, OLD);
@@ -134,11 +134,11 @@ static void a_watch_of_one_slot_goes_along(void **state)
 static void who_is_over_holds_nobody_up(void **state)
 {
     (void)state;
-    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+    assert_int_equal(watch_moves_mark(places, 2, false, &new, &taken, &opened),
                      STATUS_OK);
     old.over = true;
-    assert_true(follow_goes_on(places, 2, &new));
-    assert_false(follow_goes_on(places, 2, &old));
+    assert_true(watch_moves_goes_on(places, 2, &new));
+    assert_false(watch_moves_goes_on(places, 2, &old));
 }
 
 /* Would break: a group without slots gets some, changes them, gives them on and
@@ -150,20 +150,20 @@ static void a_group_that_has_had_slots_again_is_needed(void **state)
         begin(state);
         new.empty = true;
         new.over = over;
-        assert_int_equal(follow_mark(places, 2, false, &old, &given, &opened),
-                         want);
+        assert_int_equal(
+            watch_moves_mark(places, 2, false, &old, &given, &opened), want);
         assert_false(new.empty);
         begin(state);
         old.empty = true;
         old.over = over;
-        assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
-                         want);
+        assert_int_equal(
+            watch_moves_mark(places, 2, false, &new, &taken, &opened), want);
         assert_false(old.empty);
     }
     begin(state); /* these were its last ones, and it has told of that */
     old.version = given.at;
     old.empty = old.over = true;
-    assert_int_equal(follow_mark(places, 2, false, &new, &taken, &opened),
+    assert_int_equal(watch_moves_mark(places, 2, false, &new, &taken, &opened),
                      STATUS_OK);
     assert_true(old.empty);
 }

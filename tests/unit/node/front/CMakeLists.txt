@@ -50,8 +50,8 @@ target_link_options(unit_node_front_redis_admin_cluster PRIVATE
 foreach(t backpressure pubsub_deliveries database admin_cluster)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
-          shard_map guard_own links_mail)
+          shard_map authorize_own links_mail)
     target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
   endforeach()
 endforeach()
-target_link_options(unit_node_front_redis_void PRIVATE -Wl,--wrap=guard_own)
+target_link_options(unit_node_front_redis_void PRIVATE -Wl,--wrap=authorize_own)

@@ -125,13 +125,13 @@ static inline uint64_t rig_next_due(const struct rig *r)
                : UINT64_MAX;
 }
 
-/* The last step's changes: "kind:key:deed+then:type " each. */
-static inline const char *rig_deeds(struct rig *r)
+/* The last step's changes: "kind:key:key event+then:type " each. */
+static inline const char *rig_key_events(struct rig *r)
 {
-    static const char *const names[DEED_NEXT] = {
+    static const char *const names[KEY_EVENT_NEXT] = {
         "",
 #define X(name, number, text, family) [number] = (text),
-        DEED_TABLE(X)
+        KEY_EVENT_TABLE(X)
 #undef X
     };
     static char text[512];
@@ -144,7 +144,7 @@ static inline const char *rig_deeds(struct rig *r)
         at += (size_t)snprintf(text + at, sizeof text - at,
                                "%c:%.*s:%s%s%s:%u ",
                                ".PDX..-"[c->kind], (int)c->key.size,
-                               (const char *)c->key.data, names[c->deed],
+                               (const char *)c->key.data, names[c->key_event],
                                c->then ? "+" : "", names[c->then], c->type);
     return text;
 }

@@ -5,7 +5,7 @@
 #include "node/machine/apply_host.h"
 
 #define says(line, text) assert_string_equal(rig_says(r, line), text)
-#define deeds(text) assert_string_equal(rig_deeds(r), text)
+#define key_events(text) assert_string_equal(rig_key_events(r), text)
 
 static enum status does(struct rig *r, enum op op, const char *key,
                         const char *value, uint32_t flags)
@@ -86,9 +86,9 @@ static void values_of_a_collection_are_the_wrong_type(void **state)
     assert_int_equal(does(r, OP_SET, "k", "v", OPERATION_IF_ABSENT),
                      STATUS_NOT_MET);
     assert_int_equal(does(r, OP_EXPIRE, "k", "", OPERATION_TTL), STATUS_OK);
-    deeds("-:k:expire:4 ");
+    key_events("-:k:expire:4 ");
     assert_int_equal(does(r, OP_RENAME, "k", "to", 0), STATUS_OK);
-    deeds("D:k:rename_from:0 P:to:rename_to:4 ");
+    key_events("D:k:rename_from:0 P:to:rename_to:4 ");
     assert_int_equal(does(r, OP_COPY, "to", "copy", 0), STATUS_OK);
     says("LPOP to", "'00000000'");
     says("LLEN copy", "300");
@@ -103,16 +103,16 @@ static void changes_tell_their_deeds(void **state)
     struct change last;
 
     says("RPUSH k a", "1");
-    deeds("P:k:rpush:4 ");
+    key_events("P:k:rpush:4 ");
     says("LPOP k", "'a'");
-    deeds("D:k:lpop+del:0 ");
+    key_events("D:k:lpop+del:0 ");
     says("SET k v PX 10", "+OK");
-    deeds("P:k:set+expire:0 ");
+    key_events("P:k:set+expire:0 ");
     says("PEXPIRE k 20", "1");
-    deeds("-:k:expire:0 ");
+    key_events("-:k:expire:0 ");
     r->clock += 20;
     says("SADD k m", "1");
-    deeds("X:k:expired:0 P:k:sadd:2 ");
+    key_events("X:k:expired:0 P:k:sadd:2 ");
     rig_do(r, r->clock, (struct operation){.op = OP_REMEMBER, .argument = 99});
     says("SET k old", "+OK");
     rig_changes(r, &last);

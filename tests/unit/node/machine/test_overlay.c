@@ -5,58 +5,58 @@
 #include "node/machine/overlay.h"
 #include "proto/base/rng.h"
 
-static struct desk *d;
+static struct overlay *d;
 static struct write_set set;
 static struct view view;
 
 static int setup(void **state UNUSED)
 {
-    d = desk_new(1, &(struct peek){0});
+    d = overlay_new(1, &(struct peek){0});
     return 0;
 }
 
 static int teardown(void **state UNUSED)
 {
-    desk_free(d);
+    overlay_free(d);
     write_set_release(&set);
     return 0;
 }
 
-static void put(struct desk_row *page, const char *text)
+static void put(struct overlay_row *page, const char *text)
 {
     struct slice s = slice_str(text);
 
-    memcpy(desk_write(d, page, s.size, 0), s.data, s.size);
+    memcpy(overlay_write(d, page, s.size, 0), s.data, s.size);
 }
 
-static void assert_has(struct desk_row *page, const char *text)
+static void assert_has(struct overlay_row *page, const char *text)
 {
-    struct desk_record r;
+    struct overlay_record r;
 
-    assert_int_equal(desk_read(d, page, VIEW_WHOLE, &r), STATUS_OK);
+    assert_int_equal(overlay_read(d, page, VIEW_WHOLE, &r), STATUS_OK);
     assert_slice(r.bytes, text);
 }
 
 static void a_call_is_taken_back_inside_of_its_command(void **state UNUSED)
 {
-    struct desk_row *page = desk_row(d, slice_str("t1"));
+    struct overlay_row *page = overlay_row(d, slice_str("t1"));
     size_t command, call;
 
     write_set_put(&set, page->key, slice_str("old"));
-    desk_begin(d, &set);
-    command = desk_mark(d);
+    overlay_begin(d, &set);
+    command = overlay_mark(d);
     for (unsigned i = 0; i < 2; i++) {
-        call = desk_mark(d);
+        call = overlay_mark(d);
         put(page, i ? "second" : "first");
-        desk_keep(d, call);
+        overlay_keep(d, call);
     }
-    call = desk_mark(d);
-    desk_remove(d, page);
-    desk_take_back(d, call);
+    call = overlay_mark(d);
+    overlay_remove(d, page);
+    overlay_take_back(d, call);
     assert_has(page, "second");
-    desk_take_back(d, command);
+    overlay_take_back(d, command);
     assert_has(page, "old");
-    assert_null(desk_write(d, page, 9, 4)); /* it has three bytes to keep */
+    assert_null(overlay_write(d, page, 9, 4)); /* it has three bytes to keep */
 }
 
 /* Of a page, as text. */
@@ -64,14 +64,14 @@ struct model {
     char text[40];
 };
 
-static void change_somehow(struct desk_row *page, struct model *m,
+static void change_somehow(struct overlay_row *page, struct model *m,
                            struct rng *g)
 {
     size_t size = strlen(m->text), at = rng_below(g, size - 3);
     int letter = 'a' + (int)rng_below(g, 26);
 
     if (rng_below(g, 8)) {
-        memset(desk_patch(d, page, size, at) + at, letter, 4);
+        memset(overlay_patch(d, page, size, at) + at, letter, 4);
         memset(m->text + at, letter, 4);
     } else {
         *m = (struct model){0};
@@ -83,7 +83,7 @@ static void change_somehow(struct desk_row *page, struct model *m,
 /* Broken: a call that fails or waits leaves a count behind, on one replica. */
 static void patches_are_taken_back_like_writes(void **state UNUSED)
 {
-    struct desk_row *page = desk_row(d, slice_str("t1"));
+    struct overlay_row *page = overlay_row(d, slice_str("t1"));
     struct model m = {"stored"};
     struct rng g = {1};
 
@@ -91,29 +91,29 @@ static void patches_are_taken_back_like_writes(void **state UNUSED)
     for (unsigned i = 0; i < 5000; i++) {
         const struct model before_command = m;
         size_t command;
-        desk_begin(d, &set);
-        command = desk_mark(d);
+        overlay_begin(d, &set);
+        command = overlay_mark(d);
         for (uint64_t calls = rng_below(&g, 6); calls; calls--) {
             const struct model before_call = m;
-            size_t call = desk_mark(d);
+            size_t call = overlay_mark(d);
             assert_has(page, m.text);
             for (uint64_t n = rng_below(&g, 4); n; n--)
                 change_somehow(page, &m, &g);
             if (rng_below(&g, 3)) {
-                desk_keep(d, call);
+                overlay_keep(d, call);
             } else {
-                desk_take_back(d, call);
+                overlay_take_back(d, call);
                 m = before_call;
             }
         }
         if (!rng_below(&g, 3)) {
-            desk_take_back(d, command);
+            overlay_take_back(d, command);
             m = before_command;
         }
         assert_has(page, m.text);
-        desk_end(d);
+        overlay_end(d);
         if (!rng_below(&g, 10))
-            desk_write_out(d, &set, &view, true);
+            overlay_write_out(d, &set, &view, true);
     }
 }
 
@@ -121,57 +121,58 @@ static void patches_are_taken_back_like_writes(void **state UNUSED)
  * million counts. */
 static void a_patch_makes_no_copy_unless_it_is_one_of_many(void **state UNUSED)
 {
-    struct desk_row *page = desk_row(d, slice_str("t1"));
+    struct overlay_row *page = overlay_row(d, slice_str("t1"));
     const uint8_t *first;
 
-    desk_begin(d, &set);
+    overlay_begin(d, &set);
     put(page, "root");
     first = page->edit.data;
-    desk_end(d);
-    desk_begin(d, &set);
-    assert_ptr_equal(desk_patch(d, page, 4, 0), first);
+    overlay_end(d);
+    overlay_begin(d, &set);
+    assert_ptr_equal(overlay_patch(d, page, 4, 0), first);
     for (unsigned i = 0; i < 100000; i++)
-        put_u32(desk_patch(d, page, 4, 0), i);
-    assert_in_range(desk_mark(d), 1, 10000);
-    desk_take_back(d, 0);
+        put_u32(overlay_patch(d, page, 4, 0), i);
+    assert_in_range(overlay_mark(d), 1, 10000);
+    overlay_take_back(d, 0);
     assert_has(page, "root");
 }
 
 static void a_page_enters_the_set_once(void **state UNUSED)
 {
-    struct desk_row *page = desk_row(d, slice_str("t1"));
+    struct overlay_row *page = overlay_row(d, slice_str("t1"));
 
     for (unsigned i = 0; i < 500; i++) {
-        desk_begin(d, &set);
+        overlay_begin(d, &set);
         put(page, "root");
-        desk_end(d);
-        desk_write_out(d, &set, &view, false);
+        overlay_end(d);
+        overlay_write_out(d, &set, &view, false);
     }
-    desk_write_out(d, &set, &view, true);
+    overlay_write_out(d, &set, &view, true);
     assert_int_equal(write_set_count(&set), 1);
-    desk_begin(d, &set);
+    overlay_begin(d, &set);
     assert_has(page, "root");
 }
 
 static void what_is_cut_off_is_missed_again(void **state UNUSED)
 {
-    struct desk_row *page = desk_row(d, slice_str("t1"));
+    struct overlay_row *page = overlay_row(d, slice_str("t1"));
     struct fetched f = {true, 5, slice_str("wh")};
     const struct slice *keys;
     const uint32_t *wants;
-    struct desk_record r;
+    struct overlay_record r;
 
-    desk_begin(d, &set);
+    overlay_begin(d, &set);
     for (unsigned i = 0; i < 2; i++, f.record = slice_str("whole")) {
-        assert_int_equal(desk_read(d, page, VIEW_WHOLE, &r), STATUS_INCOMPLETE);
-        assert_int_equal(desk_missing(d, &keys, &wants), 1);
+        assert_int_equal(overlay_read(d, page, VIEW_WHOLE, &r),
+                         STATUS_INCOMPLETE);
+        assert_int_equal(overlay_missing(d, &keys, &wants), 1);
         assert_slice(keys[0], "t1");
-        assert_int_equal(desk_fill(d, &f), STATUS_OK);
+        assert_int_equal(overlay_fill(d, &f), STATUS_OK);
     }
     assert_has(page, "whole");
-    page = desk_row(d, slice_str("d0000key"));
-    assert_int_equal(desk_read(d, page, VIEW_WHOLE, &r), STATUS_INCOMPLETE);
-    assert_int_equal(desk_fill(d, &f), STATUS_CORRUPT);
+    page = overlay_row(d, slice_str("d0000key"));
+    assert_int_equal(overlay_read(d, page, VIEW_WHOLE, &r), STATUS_INCOMPLETE);
+    assert_int_equal(overlay_fill(d, &f), STATUS_CORRUPT);
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)

@@ -117,8 +117,8 @@ static void it_finds_what_calls_read(void **state)
     fill(r, "ZADD z", true, "");
     for (unsigned i = 0; i < ARRAY_LEN(calls); i++) {
         apply(r, calls[i].before, calls[i].scored, calls[i].behind,
-              MEMBERS + 100 * i, 2 * SCOUT_CALLS);
-        assert_in_range(seen.read, 2 * SCOUT_CALLS, PAGES_MAX);
+              MEMBERS + 100 * i, 2 * PAGE_PREFETCH_CALLS);
+        assert_in_range(seen.read, 2 * PAGE_PREFETCH_CALLS, PAGES_MAX);
         assert_int_equal(seen.surprises, 0);
         assert_int_equal(seen.expected, seen.read);
         assert_in_range(seen.rounds, 2, 2 * (1 + 3 + 3)); /* record, levels */
@@ -131,7 +131,7 @@ static void it_leaves_small_trees_and_single_calls(void **state)
     struct rig *r = *state;
 
     apply(r, "SADD s", false, "", 0, 50);
-    apply(r, "SREM s", false, "", 0, SCOUT_CALLS);
+    apply(r, "SREM s", false, "", 0, PAGE_PREFETCH_CALLS);
     assert_int_not_equal(seen.read, 0);
     assert_int_equal(seen.rounds, 1);
     fill(r, "SADD s", false, "");
@@ -149,8 +149,8 @@ static void damage_changes_no_answer(void **state)
     fill(r, "ZADD z", true, "");
     seen.spoils = &g;
     for (unsigned i = 0; i < 2000; i++) {
-        apply(r, "ZADD z CH", true, "", i, SCOUT_CALLS);
-        assert_string_equal(rig_said(r, i % SCOUT_CALLS), "0");
+        apply(r, "ZADD z CH", true, "", i, PAGE_PREFETCH_CALLS);
+        assert_string_equal(rig_said(r, i % PAGE_PREFETCH_CALLS), "0");
         assert_in_range(seen.rounds, 1, 1 + 2 * TREE_HEIGHT_MAX);
         expected += seen.expected;
     }
@@ -162,23 +162,23 @@ static void damage_changes_no_answer(void **state)
 static void words_may_be_cut_off_or_too_many(void **state)
 {
     struct rig *r = *state;
-    struct scout s = {0};
+    struct page_prefetch s = {0};
     struct buf room = {0};
     struct operation o = typed_call("ZADD z NX 1 a 2 b inf c 4 d x", &room);
 
     fill(r, "ZADD z", true, "");
     for (; o.value.size; o.value.size--) {
         seen.rounds = 0;
-        scout_clear(&s);
-        for (unsigned i = 0; i < SCOUT_CALLS; i++)
-            scout_note(&s, 0, &o);
-        for (unsigned i = 0; i < 2 * SCOUT_CALLS; i++)
-            scout_next(&s, &r->step.peek);
+        page_prefetch_clear(&s);
+        for (unsigned i = 0; i < PAGE_PREFETCH_CALLS; i++)
+            page_prefetch_note(&s, 0, &o);
+        for (unsigned i = 0; i < 2 * PAGE_PREFETCH_CALLS; i++)
+            page_prefetch_next(&s, &r->step.peek);
         /* "z NX 1 a" are 21 bytes. */
         assert_int_equal(seen.rounds > 1, o.value.size >= 21);
     }
     end_loans();
-    scout_release(&s);
+    page_prefetch_release(&s);
     buf_release(&room);
 }
 

@@ -240,7 +240,7 @@ static inline void side_discard(struct side *g, uint64_t now)
         uint64_t id = g->r.m.move.id;
         found &= next.size != 0;
         buf_clear(&value);
-        assert_int_equal(waste_run(&source, id, buf_slice(&next), &value,
+        assert_int_equal(move_cleanup_run(&source, id, buf_slice(&next), &value,
                                    &next),
                          STATUS_OK);
         if (!value.size)

@@ -51,10 +51,10 @@ static inline void is_ended(const char *source)
 {
     t->looks_per_ms = 1;
     theatre_clear(t);
-    t->rehearsal.slow = false;
+    t->script_run.slow = false;
     theatre_script(t, source, "0");
     assert_string_equal(theatre_play(t), "!INCOMPLETE");
-    assert_true(t->looks >= SCENE_QUICK_MS); /* not for its memory */
+    assert_true(t->looks >= SCRIPT_CONTEXT_QUICK_MS); /* not for its memory */
     t->looks_per_ms = 0;
 }
 

@@ -30,7 +30,7 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
 
     (void)want;
     if (t)
-        draft_each_written(t->records, find, &f);
+        scratch_host_each_written(t->records, find, &f);
     *record = f.record;
     *size = f.record.size;
     return f.found ? STATUS_OK : STATUS_NOT_FOUND;
@@ -38,7 +38,7 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
 
 struct walking {
     struct slice lower, upper;
-    draft_record *visit;
+    scratch_host_record *visit;
     void *arg;
     bool over;
 };
@@ -53,12 +53,12 @@ static void walk_by(void *arg, struct slice key, const struct slice *record)
 }
 
 static enum status walk(void *arg, struct slice lower, struct slice upper,
-                        draft_record *visit, void *visit_arg)
+                        scratch_host_record *visit, void *visit_arg)
 {
     const struct theatre *t = arg;
     struct walking w = {lower, upper, visit, visit_arg, false};
 
-    draft_each_written(t->records, walk_by, &w);
+    scratch_host_each_written(t->records, walk_by, &w);
     return t->walk_ends;
 }
 
@@ -85,11 +85,11 @@ struct theatre *theatre_new(void)
 
 void theatre_use(struct theatre *t, uint32_t keyspace)
 {
-    draft_free(t->records);
-    t->records = draft_new(&(struct draft_setup){
+    scratch_host_free(t->records);
+    t->records = scratch_host_new(&(struct scratch_host_setup){
         .read = read_record, .keyspace = keyspace, .bytes_max = 1u << 30,
         .pages_max = 8192});
-    t->rehearsal.keyspace = keyspace;
+    t->script_run.keyspace = keyspace;
     theatre_clear(t);
 }
 
@@ -99,26 +99,26 @@ void theatre_free(struct theatre *t)
     for (unsigned i = 0; i < THEATRE_TAKES; i++)
         buf_release(&t->values[i]);
     interpreter_free(t->lua);
-    draft_free(t->records);
+    scratch_host_free(t->records);
     buf_release(&t->text);
     free(t);
 }
 
 void theatre_clear(struct theatre *t)
 {
-    rehearsal_release(&t->rehearsal);
-    t->rehearsal = (struct rehearsal){
-        .keyspace = t->rehearsal.keyspace,
+    script_run_release(&t->script_run);
+    t->script_run = (struct script_run){
+        .keyspace = t->script_run.keyspace,
         .clock_ms = THEATRE_CLOCK_MS, .applied_clock_ms = THEATRE_CLOCK_MS,
-        .seed = t->rehearsal.seed + 1, .bytes_max = ENTRY_BYTES_MAX,
+        .seed = t->script_run.seed + 1, .bytes_max = ENTRY_BYTES_MAX,
         .slow = true, .takes = t->takes};
-    memset(t->rehearsal.slots, 0xff, sizeof t->rehearsal.slots);
+    memset(t->script_run.slots, 0xff, sizeof t->script_run.slots);
     t->looks = 0;
 }
 
 struct operation *theatre_take(struct theatre *t, struct buf **value)
 {
-    unsigned i = t->rehearsal.n++;
+    unsigned i = t->script_run.n++;
 
     assert(i < THEATRE_TAKES);
     t->takes[i] = (struct take){.operation = &t->operations[i]};
@@ -158,7 +158,7 @@ static void commit(struct theatre *t, const struct take *take)
         abort();
     for (r = reader_of(e.calls); operation_decode(&r, &call) == STATUS_OK;)
         if (operation_check(&call, NULL) || call_decode(&call, &room, &w) ||
-            draft_run(t->records, &w, call_chance_of(&call), e.clock_ms,
+            scratch_host_run(t->records, &w, call_chance_of(&call), e.clock_ms,
                       &answer))
             abort();
     buf_release(&room);
@@ -167,12 +167,15 @@ static void commit(struct theatre *t, const struct take *take)
 
 const char *theatre_play(struct theatre *t)
 {
-    struct scene_tools tools = {.read = read_record, .walk = walk, .arg = t,
-                                .spent_ms = spent_ms, .killed = killed};
-    struct rehearsal *r = &t->rehearsal;
+    struct script_context_tools tools = {.read = read_record,
+                                         .walk = walk,
+                                         .arg = t,
+                                         .spent_ms = spent_ms,
+                                         .killed = killed};
+    struct script_run *r = &t->script_run;
 
     interpreter_lend(t->lua, &tools);
-    rehearsal_run(r, &tools);
+    script_run_run(r, &tools);
     buf_clear(&t->text);
     for (unsigned i = 0; i < r->done; i++) {
         commit(t, &t->takes[i]);

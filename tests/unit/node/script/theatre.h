@@ -10,12 +10,12 @@ enum { THEATRE_TAKES = 8, THEATRE_CLOCK_MS = 1000000 };
 
 struct theatre {
     struct interpreter *lua;
-    struct draft *records;      /* what was committed */
+    struct scratch_host *records;      /* what was committed */
     uint64_t looks;             /* at the clock */
     uint64_t looks_per_ms;      /* 0: time stands still */
     bool killed;
     enum status walk_ends;      /* so, when it has visited all records */
-    struct rehearsal rehearsal; /* the next one, then the last one */
+    struct script_run script_run; /* the next one, then the last one */
     struct take takes[THEATRE_TAKES];
     struct operation operations[THEATRE_TAKES];
     struct buf values[THEATRE_TAKES];
@@ -27,7 +27,7 @@ void theatre_free(struct theatre *t);
 /* Go on in this keyspace, without records. At first it is 0. */
 void theatre_use(struct theatre *t, uint32_t keyspace);
 
-/* Begin another rehearsal: slow, of all slots, without takes. */
+/* Begin another script run: slow, of all slots, without takes. */
 void theatre_clear(struct theatre *t);
 /* One more take: its operation, with `*value` as room for it. */
 struct operation *theatre_take(struct theatre *t, struct buf **value);

@@ -13,14 +13,14 @@
 enum { MANY = 50 };
 
 struct job {
-    struct errand errand;
+    struct oneshot oneshot;
     unsigned number;
 };
 
 static atomic_uint at_once, most, ran;
 static unsigned over;
 
-static void run(struct errand *e UNUSED)
+static void run(struct oneshot *e UNUSED)
 {
     unsigned now = atomic_fetch_add(&at_once, 1) + 1;
     unsigned seen = atomic_load(&most);
@@ -31,7 +31,7 @@ static void run(struct errand *e UNUSED)
     atomic_fetch_sub(&at_once, 1);
 }
 
-static void done(struct errand *e UNUSED)
+static void done(struct oneshot *e UNUSED)
 {
     over++;
 }
@@ -41,16 +41,16 @@ static void done(struct errand *e UNUSED)
 static void few_run_at_once_and_none_is_forgotten(void **state UNUSED)
 {
     static struct job jobs[MANY];
-    struct pace pace = {0};
+    struct rate_limit pace = {0};
     struct background b;
     uv_loop_t uv;
 
     assert_int_equal(uv_loop_init(&uv), 0);
     background_init(&b, &uv, &pace);
     for (unsigned i = 0; i < MANY; i++) {
-        jobs[i].errand.run = run;
-        jobs[i].errand.done = done;
-        background_add(&b, &jobs[i].errand);
+        jobs[i].oneshot.run = run;
+        jobs[i].oneshot.done = done;
+        background_add(&b, &jobs[i].oneshot);
     }
     assert_int_equal(b.running, BACKGROUND_AT_ONCE);
     assert_int_equal(b.waiting, MANY - BACKGROUND_AT_ONCE);
@@ -69,7 +69,7 @@ static void few_run_at_once_and_none_is_forgotten(void **state UNUSED)
 static void who_is_too_early_goes_on_later(void **state UNUSED)
 {
     static struct job jobs[4];
-    struct pace pace = {.rate = 1000000};
+    struct rate_limit pace = {.rate = 1000000};
     struct background b;
     uv_loop_t uv;
     uint64_t start = uv_hrtime();
@@ -78,13 +78,13 @@ static void who_is_too_early_goes_on_later(void **state UNUSED)
     assert_int_equal(uv_loop_init(&uv), 0);
     background_init(&b, &uv, &pace);
     for (unsigned i = 0; i < 4; i++) {
-        jobs[i].errand.run = run;
-        jobs[i].errand.done = done;
-        jobs[i].errand.bytes = 20000; /* 20 ms */
-        background_add(&b, &jobs[i].errand);
+        jobs[i].oneshot.run = run;
+        jobs[i].oneshot.done = done;
+        jobs[i].oneshot.bytes = 20000; /* 20 ms */
+        background_add(&b, &jobs[i].oneshot);
     }
     /* Else we were held up until the second one's turn. */
-    if (uv_hrtime() / 1000 - start / 1000 < 20000 - PACE_AHEAD_US)
+    if (uv_hrtime() / 1000 - start / 1000 < 20000 - RATE_LIMIT_AHEAD_US)
         assert_int_equal(b.running, 1);
     uv_run(&uv, UV_RUN_DEFAULT);
     assert_int_equal(over, 4);

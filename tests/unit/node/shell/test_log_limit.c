@@ -10,12 +10,12 @@
 #include "node/shell/log_limit.h"
 
 static const instant start = {1000};
-static struct lines lines;
+static struct log_limit lines;
 
 static int setup(void **state)
 {
     (void)state;
-    lines = (struct lines){0};
+    lines = (struct log_limit){0};
     return 0;
 }
 
@@ -25,7 +25,7 @@ static unsigned say(const char *line, unsigned n, instant now)
     unsigned written = 0, left_out;
 
     for (unsigned i = 0; i < n; i++)
-        written += lines_pass(&lines, line, now, &left_out);
+        written += log_limit_pass(&lines, line, now, &left_out);
     return written;
 }
 
@@ -39,12 +39,12 @@ static void a_line_without_end_is_bounded(void **state)
     (void)state;
     for (unsigned s = 0; s < 24 * 3600; s++, now.ms += 1000)
         written += say("client_refused why=BAD_FRAME", 5, now);
-    assert_int_equal(written, LINES_AT_ONCE + 24 * 3600 / 10 - 1);
+    assert_int_equal(written, LOG_LIMIT_AT_ONCE + 24 * 3600 / 10 - 1);
     now.ms += 10000;
-    assert_true(lines_pass(&lines, "client_refused", now, &left_out));
+    assert_true(log_limit_pass(&lines, "client_refused", now, &left_out));
     assert_true(left_out > 0);
     now.ms += 3600000;
-    assert_true(lines_pass(&lines, "client_refused", now, &left_out));
+    assert_true(log_limit_pass(&lines, "client_refused", now, &left_out));
     assert_int_equal(left_out, 0); /* told already */
     assert_int_equal(say("client_refused", 1000, now), 360);
 }
@@ -53,7 +53,8 @@ static void a_line_without_end_is_bounded(void **state)
 static void events_do_not_take_each_others_room(void **state)
 {
     (void)state;
-    assert_int_equal(say("peer_refused node=3", 9999, start), LINES_AT_ONCE);
+    assert_int_equal(say("peer_refused node=3", 9999, start),
+                     LOG_LIMIT_AT_ONCE);
     assert_int_equal(say("peer_refused_us node=3", 1, start), 1);
     assert_int_equal(say("peer", 1, start), 1);
     assert_int_equal(say("node_dies what=disk", 1, start), 1);
@@ -81,7 +82,7 @@ static void events_beyond_the_table_are_written(void **state)
     }
     assert_int_equal(say("one_more", 9999, start), 9999);
     assert_int_equal(say("event_0_with_a_very_long_name_indeed", 9999, start),
-                     LINES_AT_ONCE - 1);
+                     LOG_LIMIT_AT_ONCE - 1);
 }
 
 int main(void)

@@ -96,22 +96,22 @@ static void a_start_asks_for_time_until_it_is_over(void **state)
     struct manager *m = *state;
     pthread_t hearer;
 
-    service_starting(MS(5));
+    systemd_starting(MS(5));
     must_say(hear(m), "STATUS=starting");
     for (unsigned i = 0; i < 3; i++) {
         must_say(hear(m), "STATUS=reading the stores and the log, for ");
         must_say(m->told, "\nEXTEND_TIMEOUT_USEC=30000");
     }
     assert_int_equal(pthread_create(&hearer, NULL, hear_until_ready, m), 0);
-    service_reloading(); /* too early */
-    service_ready();
+    systemd_reloading(); /* too early */
+    systemd_ready();
     pthread_join(hearer, NULL);
     must_say(m->told, "READY=1");
-    service_stopping();
+    systemd_stopping();
     must_say(hear(m), "STOPPING=1");
-    service_reloading();
-    service_ready();
-    service_stopping();
+    systemd_reloading();
+    systemd_ready();
+    systemd_stopping();
     assert_false(more_is_told(m, 0));
 }
 
@@ -122,7 +122,7 @@ static void a_drop_in_quotes_its_path(void **state)
     FILE *f = fmemopen(text, sizeof text, "w");
 
     (void)state;
-    service_write_drop_in("/a b/5%\"\\", f);
+    systemd_write_drop_in("/a b/5%\"\\", f);
     fclose(f);
     assert_string_equal(text, "[Unit]\n"
                               "RequiresMountsFor=\"/a b/5%%\\\"\\\\\"\n"
@@ -138,9 +138,9 @@ static void a_directory_that_can_be_written_needs_no_drop_in(void **state)
     char deep[SCRATCH_PATH + 16];
 
     snprintf(deep, sizeof deep, "%s/not/there/", m->d->root);
-    assert_false(service_lacks_directory(m->d->root, stderr));
-    assert_false(service_lacks_directory(deep, stderr));
-    assert_false(service_lacks_directory("/dev/null/below", stderr));
+    assert_false(systemd_lacks_directory(m->d->root, stderr));
+    assert_false(systemd_lacks_directory(deep, stderr));
+    assert_false(systemd_lacks_directory("/dev/null/below", stderr));
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)

@@ -21,19 +21,19 @@ static struct slice key_of(uint32_t keyspace, unsigned i)
     return slice_of(at, layout_data_key(at, keyspace, slice_of(number, 4)));
 }
 
-static void put_some(struct census *t, uint32_t keyspace, unsigned from,
+static void put_some(struct key_estimate *t, uint32_t keyspace, unsigned from,
                      unsigned to)
 {
     for (unsigned i = from; i < to; i++)
-        census_put(t, key_of(keyspace, i));
+        key_estimate_put(t, key_of(keyspace, i));
 }
 
-static void purge(struct census *t, uint32_t keyspace)
+static void purge(struct key_estimate *t, uint32_t keyspace)
 {
     struct buf end = {0};
 
     layout_keyspace_end(&end, keyspace);
-    census_delete_range(t, slice_of(key_of(keyspace, 0).data, 5),
+    key_estimate_delete_range(t, slice_of(key_of(keyspace, 0).data, 5),
                         buf_slice(&end));
     buf_release(&end);
 }
@@ -48,105 +48,105 @@ static void assert_about(uint64_t got, uint64_t want)
 /* Broken: 2,000 keys that were written again and again were 400,000. */
 static void few_keys_are_counted_exactly(void **state)
 {
-    struct census t;
+    struct key_estimate t;
 
     (void)state;
-    census_init(&t, 1, false);
+    key_estimate_init(&t, 1, false);
     for (int round = 0; round < 5; round++)
-        put_some(&t, FIRST, 0, CENSUS_MAX);
-    census_put(&t, slice_str("x not a key"));
-    census_delete(&t, slice_str("g"));
-    assert_int_equal(census_keys(&t), CENSUS_MAX);
+        put_some(&t, FIRST, 0, KEY_ESTIMATE_MAX);
+    key_estimate_put(&t, slice_str("x not a key"));
+    key_estimate_delete(&t, slice_str("g"));
+    assert_int_equal(key_estimate_keys(&t), KEY_ESTIMATE_MAX);
     for (unsigned i = 0; i < 2500; i += 2)
-        census_delete(&t, key_of(FIRST, i));
-    assert_int_equal(census_keys(&t), CENSUS_MAX / 2);
+        key_estimate_delete(&t, key_of(FIRST, i));
+    assert_int_equal(key_estimate_keys(&t), KEY_ESTIMATE_MAX / 2);
     put_some(&t, SECOND, 0, 10);
-    assert_int_equal(census_keys_in(&t, FIRST), CENSUS_MAX / 2);
-    assert_int_equal(census_keys_in(&t, SECOND), 10);
+    assert_int_equal(key_estimate_keys_in(&t, FIRST), KEY_ESTIMATE_MAX / 2);
+    assert_int_equal(key_estimate_keys_in(&t, SECOND), 10);
     purge(&t, FIRST);
-    assert_int_equal(census_keys(&t), 10);
-    assert_false(census_wants_walk(&t));
-    census_release(&t);
+    assert_int_equal(key_estimate_keys(&t), 10);
+    assert_false(key_estimate_wants_walk(&t));
+    key_estimate_release(&t);
 }
 
 static void many_keys_are_counted_about_right(void **state)
 {
-    struct census t;
+    struct key_estimate t;
 
     (void)state;
-    census_init(&t, 1, false);
+    key_estimate_init(&t, 1, false);
     put_some(&t, FIRST, 0, 300000);
     put_some(&t, SECOND, 0, 100000);
     put_some(&t, FIRST, 0, 300000);
-    assert_true(t.n <= CENSUS_MAX);
-    assert_about(census_keys(&t), 400000);
-    assert_about(census_keys_in(&t, FIRST), 300000);
+    assert_true(t.n <= KEY_ESTIMATE_MAX);
+    assert_about(key_estimate_keys(&t), 400000);
+    assert_about(key_estimate_keys_in(&t, FIRST), 300000);
     purge(&t, SECOND);
-    assert_about(census_keys(&t), 300000);
+    assert_about(key_estimate_keys(&t), 300000);
     /* What is left of the sample tells nothing any more: it says so. */
     for (unsigned i = 0; i < 299990; i++)
-        census_delete(&t, key_of(FIRST, i));
-    assert_true(census_wants_walk(&t));
-    census_release(&t);
+        key_estimate_delete(&t, key_of(FIRST, i));
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_release(&t);
 }
 
 /* A walk over a state, and what changed since then. */
 static void a_walk_makes_a_partial_census_whole(void **state)
 {
-    struct census t, walked;
+    struct key_estimate t, walked;
 
     (void)state;
-    census_init(&t, 1, true);
-    census_init(&walked, 1, false);
+    key_estimate_init(&t, 1, true);
+    key_estimate_init(&walked, 1, false);
     put_some(&walked, FIRST, 0, 1000);
     put_some(&t, FIRST, 900, 1100);
     for (unsigned i = 0; i < 50; i++)
-        census_delete(&t, key_of(FIRST, i));
-    census_delete(&t, key_of(FIRST, 5000));
-    assert_true(census_wants_walk(&t));
-    census_merge(&t, &walked);
-    assert_false(census_wants_walk(&t));
-    assert_int_equal(census_keys(&t), 1050);
+        key_estimate_delete(&t, key_of(FIRST, i));
+    key_estimate_delete(&t, key_of(FIRST, 5000));
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_merge(&t, &walked);
+    assert_false(key_estimate_wants_walk(&t));
+    assert_int_equal(key_estimate_keys(&t), 1050);
     /* Keys went of which nobody knows the hash: it is partial again. */
-    census_delete_range(&t, key_of(FIRST, 1), slice_str("e"));
-    assert_true(census_wants_walk(&t));
-    census_delete_range(&t, slice_str("d"), slice_str("e"));
-    census_merge(&t, &walked); /* which may have some of them */
-    assert_true(census_wants_walk(&t));
-    census_release(&t);
-    census_release(&walked);
+    key_estimate_delete_range(&t, key_of(FIRST, 1), slice_str("e"));
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_delete_range(&t, slice_str("d"), slice_str("e"));
+    key_estimate_merge(&t, &walked); /* which may have some of them */
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_release(&t);
+    key_estimate_release(&walked);
 }
 
 static void a_census_reads_back(void **state)
 {
-    struct census t, again;
+    struct key_estimate t, again;
     struct buf b = {0};
 
     (void)state;
-    census_init(&t, 5, false);
+    key_estimate_init(&t, 5, false);
     put_some(&t, FIRST, 0, 9000);
-    census_encode(&t, &b);
-    census_decode(&again, buf_slice(&b), 1);
-    assert_true(census_keys(&again) == census_keys(&t));
-    assert_false(census_wants_walk(&again));
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_true(key_estimate_keys(&again) == key_estimate_keys(&t));
+    assert_false(key_estimate_wants_walk(&again));
     assert_false(again.changed);
-    census_release(&again);
+    key_estimate_release(&again);
     /* Damage, a newer format, and a partial one: count again. */
-    census_decode(&again, slice_of(b.data, b.size - 1), 1);
-    assert_true(census_wants_walk(&again));
-    census_decode(&again, slice_of(b.data, 3), 1);
-    assert_true(census_wants_walk(&again));
+    key_estimate_decode(&again, slice_of(b.data, b.size - 1), 1);
+    assert_true(key_estimate_wants_walk(&again));
+    key_estimate_decode(&again, slice_of(b.data, 3), 1);
+    assert_true(key_estimate_wants_walk(&again));
     b.data[0]++;
-    census_decode(&again, buf_slice(&b), 1);
-    assert_true(census_wants_walk(&again));
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_true(key_estimate_wants_walk(&again));
     buf_clear(&b);
     t.partial = true;
-    census_encode(&t, &b);
-    census_decode(&again, buf_slice(&b), 1);
-    assert_true(census_wants_walk(&again));
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_true(key_estimate_wants_walk(&again));
     buf_release(&b);
-    census_release(&t);
-    census_release(&again);
+    key_estimate_release(&t);
+    key_estimate_release(&again);
 }
 
 int main(void)

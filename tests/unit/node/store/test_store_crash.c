@@ -15,7 +15,7 @@
 #include "node/store/store_iter.h"
 #include "proto/base/rng.h"
 
-enum { KEYS = 500, PUTS_PER_ENTRY = 8, LARGE_BYTES = APART_BYTES + 200 };
+enum { KEYS = 500, PUTS_PER_ENTRY = 8, LARGE_BYTES = LARGE_VALUES_BYTES + 200 };
 
 /* Small memtables: flushes run all the time. */
 static const struct store_env_options small = {.group_flush_bytes = 64 * 1024};

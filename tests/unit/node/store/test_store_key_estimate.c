@@ -43,11 +43,11 @@ static void only_keys_count(void **state)
     assert_int_equal(keys(f->store), 500);
 }
 
-/* Files of a program that kept no census, or a range that says little. */
+/* Files of a program that kept no key estimate, or a range that says little. */
 static void what_is_not_known_is_counted(void **state)
 {
     struct fixture *f = *state;
-    struct slice key = store_census_key();
+    struct slice key = store_estimate_key();
     rocksdb_flushoptions_t *o = rocksdb_flushoptions_create();
     char *err = NULL;
 
@@ -81,7 +81,7 @@ static void a_walk_that_is_stopped_leaves_no_old_number(void **state)
 
     put_keys(f->store, 5000);
     assert_int_equal(store_flush_wait(f->store), STATUS_OK);
-    atomic_store(&f->env->census_busy, true); /* it has to wait */
+    atomic_store(&f->env->estimate_busy, true); /* it has to wait */
     for (int i = 0; i < 5000; i++) {
         snprintf(key, sizeof key, "daaaak%04d", i);
         del(f->store, key);

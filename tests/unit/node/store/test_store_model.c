@@ -17,7 +17,7 @@
 enum {
     KEYS = 300,
     SMALL_MAX = 300,
-    VALUE_MAX = 3 * APART_BYTES,
+    VALUE_MAX = 3 * LARGE_VALUES_BYTES,
     ROUNDS = 400,
     PATCH = 20,
 };
@@ -120,7 +120,7 @@ static void check_beginning(const struct model *m, unsigned i,
                      STATUS_OK);
     assert_int_equal(some.size, value.size);
     assert_true(some.bytes.size == value.size ||
-                (some.bytes.size >= PATCH && value.size > APART_BYTES));
+                (some.bytes.size >= PATCH && value.size > LARGE_VALUES_BYTES));
     if (m->patch[i])
         memset(want, m->patch[i], PATCH);
     if (value.size)

@@ -17,7 +17,7 @@ enum {
     KEYS = 600,
     HOT = 20,
     ONCE = 4000, /* further keys, of which each is put once, as sessions do */
-    VALUE_MAX = 2 * APART_BYTES,
+    VALUE_MAX = 2 * LARGE_VALUES_BYTES,
     PATCH = 20,
     STEPS = 30000,
 };

@@ -10,7 +10,7 @@
 
 enum { ITEMS = 3000, HASHES = 1000 };
 
-static struct hashed_item items[ITEMS];
+static struct hash_table_item items[ITEMS];
 
 /* Few low bits differ: many share a bucket, three a hash. */
 static uint64_t hash_of(unsigned i)
@@ -18,11 +18,12 @@ static uint64_t hash_of(unsigned i)
     return (uint64_t)(i % HASHES) << 5;
 }
 
-static unsigned found(const struct hashed *h, uint64_t hash)
+static unsigned found(const struct hash_table *h, uint64_t hash)
 {
     unsigned n = 0;
 
-    for (struct hashed_item *x = hashed_first(h, hash); x; x = hashed_next(x)) {
+    for (struct hash_table_item *x = hash_table_first(h, hash); x;
+         x = hash_table_next(x)) {
         assert_int_equal(hash_of((unsigned)(x - items)), hash);
         n++;
     }
@@ -33,18 +34,18 @@ static unsigned found(const struct hashed *h, uint64_t hash)
  * large once keeps its memory. */
 static void all_are_found_while_it_grows_and_shrinks(void **state UNUSED)
 {
-    struct hashed h = {0};
+    struct hash_table h = {0};
 
     assert_int_equal(found(&h, 0), 0);
     for (unsigned i = 0; i < ITEMS; i++) {
-        hashed_add(&h, &items[i], hash_of(i));
+        hash_table_add(&h, &items[i], hash_of(i));
         assert_int_equal(found(&h, hash_of(i)), i / HASHES + 1);
     }
     assert_in_range(h.n_buckets, ITEMS, 2 * ITEMS);
     assert_int_equal(found(&h, 1), 0);
     for (unsigned i = 0; i < ITEMS; i++) {
         assert_int_equal(found(&h, hash_of(i)), 3 - i / HASHES);
-        hashed_remove(&h, &items[i]);
+        hash_table_remove(&h, &items[i]);
         assert_in_range(h.n_buckets, 0, 8 * h.count + 16);
     }
     assert_null(h.buckets);

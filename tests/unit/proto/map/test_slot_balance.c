@@ -24,12 +24,12 @@ static unsigned held(const uint32_t *by, uint32_t group)
 /* Places, and looks at what holds always. */
 static unsigned place(const struct ring_member *m, unsigned n)
 {
-    unsigned moved = place_slots(owner, m, n, wanted), differ = 0;
+    unsigned moved = slot_balance(owner, m, n, wanted), differ = 0;
 
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         differ += owner[s] != wanted[s];
     assert_int_equal(moved, differ);
-    assert_int_equal(place_slots(wanted, m, n, again), 0);
+    assert_int_equal(slot_balance(wanted, m, n, again), 0);
     assert_memory_equal(again, wanted, sizeof again);
     return moved;
 }

@@ -62,22 +62,24 @@ static void a_wait_names_a_key_or_a_group(void **state UNUSED)
 static void deeds_are_whole_or_refused(void **state UNUSED)
 {
     struct buf b = {0};
-    struct deed_row row;
-    struct deeds d;
+    struct key_event_row row;
+    struct key_events d;
 
-    deeds_header(buf_grow(&b, DEEDS_HEADER_BYTES),
-                 &(struct deeds){.missing = true, .former = 2, .until = 77});
-    deeds_append(&b, &(struct deed_row){7, DEED_LPOP, slice_str("jobs")});
+    key_events_header(
+        buf_grow(&b, DEEDS_HEADER_BYTES),
+        &(struct key_events){.missing = true, .former = 2, .until = 77});
+    key_events_append(
+        &b, &(struct key_event_row){7, KEY_EVENT_LPOP, slice_str("jobs")});
     for (size_t cut = 0; cut < b.size; cut++)
-        assert_int_equal(deeds_decode(slice_of(b.data, cut), &d),
+        assert_int_equal(key_events_decode(slice_of(b.data, cut), &d),
                          cut == DEEDS_HEADER_BYTES ? STATUS_OK
                                                    : STATUS_BAD_MESSAGE);
-    assert_int_equal(deeds_decode(buf_slice(&b), &d), STATUS_OK);
+    assert_int_equal(key_events_decode(buf_slice(&b), &d), STATUS_OK);
     assert_true(d.missing && d.former == 2 && d.until == 77);
-    assert_true(deeds_next(&d, &row));
-    assert_true(row.keyspace == 7 && row.deed == DEED_LPOP);
+    assert_true(key_events_next(&d, &row));
+    assert_true(row.keyspace == 7 && row.key_event == KEY_EVENT_LPOP);
     assert_true(slice_equal(row.key, slice_str("jobs")));
-    assert_false(deeds_next(&d, &row));
+    assert_false(key_events_next(&d, &row));
     buf_release(&b);
 }
 

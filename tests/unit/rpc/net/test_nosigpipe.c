@@ -18,7 +18,7 @@ struct wire {
     uv_loop_t loop;
     uv_tcp_t tcp;
     int peer;
-    struct quiet q;
+    struct nosigpipe q;
     unsigned sent, closed;
     int result;
 };
@@ -46,7 +46,7 @@ static void wire_open(struct wire *w)
     w->peer = pair[1];
 }
 
-static void on_sent(struct quiet *q, int result)
+static void on_sent(struct nosigpipe *q, int result)
 {
     struct wire *w = CONTAINER_OF(q, struct wire, q);
 
@@ -54,7 +54,7 @@ static void on_sent(struct quiet *q, int result)
     w->result = result;
 }
 
-static void on_closed(struct quiet *q)
+static void on_closed(struct nosigpipe *q)
 {
     CONTAINER_OF(q, struct wire, q)->closed++;
 }
@@ -63,7 +63,7 @@ static void wire_close(struct wire *w)
 {
     if (w->peer >= 0)
         close(w->peer);
-    quiet_close(&w->q, on_closed);
+    nosigpipe_close(&w->q, on_closed);
     uv_close((uv_handle_t *)&w->tcp, NULL);
     uv_run(&w->loop, UV_RUN_DEFAULT);
     assert_int_equal(w->closed, 1);
@@ -85,9 +85,9 @@ static void what_has_no_room_follows(void **state)
     wire_open(&w);
     for (unsigned round = 1; round <= 2; round++) { /* with one descriptor */
         read_so_far = 0;
-        assert_int_equal(quiet_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
+        assert_int_equal(nosigpipe_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
         assert_true(taken > 0 && taken < SIZE);
-        assert_int_equal(quiet_send(&w.q, &w.tcp,
+        assert_int_equal(nosigpipe_send(&w.q, &w.tcp,
                                     slice_of(all + taken, SIZE - taken),
                                     on_sent),
                          0);
@@ -117,15 +117,15 @@ static void a_peer_that_is_gone_is_an_error_and_no_signal(void **state)
 
     (void)state;
     wire_open(&w);
-    assert_int_equal(quiet_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
-    assert_int_equal(quiet_send(&w.q, &w.tcp, slice_of(all, SIZE), on_sent),
+    assert_int_equal(nosigpipe_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
+    assert_int_equal(nosigpipe_send(&w.q, &w.tcp, slice_of(all, SIZE), on_sent),
                      0);
     close(w.peer);
     w.peer = -1;
     while (!w.sent)
         uv_run(&w.loop, UV_RUN_ONCE);
     assert_true(w.result < 0);
-    assert_true(quiet_try(&w.tcp, slice_of(all, 1), &taken) < 0);
+    assert_true(nosigpipe_try(&w.tcp, slice_of(all, 1), &taken) < 0);
     free(all);
     wire_close(&w);
 }
@@ -138,11 +138,11 @@ static void stopping_ends_a_write_without_a_word(void **state)
 
     (void)state;
     wire_open(&w);
-    assert_false(quiet_stop(&w.q));
-    assert_int_equal(quiet_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
-    assert_int_equal(quiet_send(&w.q, &w.tcp, slice_of(all, SIZE), on_sent),
+    assert_false(nosigpipe_stop(&w.q));
+    assert_int_equal(nosigpipe_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
+    assert_int_equal(nosigpipe_send(&w.q, &w.tcp, slice_of(all, SIZE), on_sent),
                      0);
-    assert_true(quiet_stop(&w.q));
+    assert_true(nosigpipe_stop(&w.q));
     free(all);
     wire_close(&w);
     assert_int_equal(w.sent, 0);

@@ -11,7 +11,7 @@
 #include "rpc/tls/accept_queue.h"
 #include "tests/unit/rpc/pki.h"
 
-static struct scene {
+static struct context {
     uv_loop_t loop;
     struct pki ca;
     struct tls_hub *server, *client;
@@ -30,7 +30,7 @@ static int setup(void **state UNUSED)
     struct pki node;
 
     rules_begin();
-    s = (struct scene){.ca = pki_authority()};
+    s = (struct context){.ca = pki_authority()};
     node = pki_node(&s.ca, "n1");
     server = pki_node_context(&node, s.ca.cert);
     client = pki_client_context(NULL, s.ca.cert);
@@ -274,7 +274,7 @@ static void make_hello(struct buf *out)
 /* Else the loop does nothing else for seconds, for clients that have gone. */
 static void few_begin_in_a_turn_and_the_newest_first(void **state UNUSED)
 {
-    enum { N = 5 * HANDSHAKES_PER_TURN };
+    enum { N = 5 * ACCEPT_QUEUE_PER_TURN };
     uint16_t port = listen_with((struct tls_accepting){s.server}, N);
     struct buf hello = {0};
     bool answered[N] = {0};
@@ -297,7 +297,7 @@ static void few_begin_in_a_turn_and_the_newest_first(void **state UNUSED)
             n += answered[i];
         }
     }
-    assert_in_range(n, 1, HANDSHAKES_PER_TURN);
+    assert_in_range(n, 1, ACCEPT_QUEUE_PER_TURN);
     assert_false(answered[0]);
     for (unsigned i = 0; i < N; i++)
         close(fds[i]); /* the listener ends with some in each stage */
@@ -313,10 +313,10 @@ static void as_many_begin_as_there_is_time_for(void **state UNUSED)
     dialer_free(ask((struct tls_dialling){s.client}));
     assert_int_not_equal(tls_hub_handshake_us(s.server), 0);
     assert_int_equal(tls_hub_handshake_us(s.client), 0);
-    assert_int_equal(handshakes_per_turn(0), HANDSHAKES_PER_TURN);
-    assert_int_equal(handshakes_per_turn(1), HANDSHAKES_PER_TURN_MAX);
-    assert_int_equal(handshakes_per_turn(HANDSHAKES_TURN_US / 10), 10);
-    assert_int_equal(handshakes_per_turn(1000000), HANDSHAKES_PER_TURN);
+    assert_int_equal(accept_queue_per_turn(0), ACCEPT_QUEUE_PER_TURN);
+    assert_int_equal(accept_queue_per_turn(1), ACCEPT_QUEUE_PER_TURN_MAX);
+    assert_int_equal(accept_queue_per_turn(ACCEPT_QUEUE_TURN_US / 10), 10);
+    assert_int_equal(accept_queue_per_turn(1000000), ACCEPT_QUEUE_PER_TURN);
 }
 
 static void silence_and_half_a_hello_keep_nobody_out(void **state UNUSED)

@@ -3,10 +3,10 @@
 
 #include "client/cli/admin/copy_progress.h"
 
-static const char *after(struct copies *c, uint64_t now, uint64_t come,
+static const char *after(struct copy_progress *c, uint64_t now, uint64_t come,
                          unsigned replicas)
 {
-    static char text[COPIES_TEXT_SIZE];
+    static char text[COPY_PROGRESS_TEXT_SIZE];
     const struct replica_status r[] = {
         {.group = 4, .replica = 41, .install_bytes = come,
          .install_of = UINT64_C(2) << 30},
@@ -18,8 +18,8 @@ static const char *after(struct copies *c, uint64_t now, uint64_t come,
 
     node.status.replicas = r;
     node.status.n_replicas = replicas;
-    copies_look(c, &s, now);
-    copies_text(c, text);
+    copy_progress_look(c, &s, now);
+    copy_progress_text(c, text);
     return text;
 }
 
@@ -28,7 +28,7 @@ static const char *after(struct copies *c, uint64_t now, uint64_t come,
 static void rate_and_time_left_are_of_what_was_seen(void **state)
 {
     const uint64_t mib = 1 << 20;
-    struct copies c = {0};
+    struct copy_progress c = {0};
 
     (void)state;
     assert_string_equal(after(&c, 1000, 0, 0), "");
@@ -44,7 +44,7 @@ static void rate_and_time_left_are_of_what_was_seen(void **state)
     assert_true(c.rate > 0 && c.rate < 128.0 * (double)mib);
     assert_string_equal(after(&c, 6000, 0, 0), "");
     assert_true(c.rate == 0);
-    copies_release(&c);
+    copy_progress_release(&c);
 }
 
 int main(void)

@@ -10,7 +10,7 @@ static void the_next_one_is_asked_when_one_is_away(void **state)
     struct nodes *t = nodes_prepare(3);
     struct cli cli = {.endpoints = t->f.endpoints, .timeout = 1000,
                       .out = stdout, .err = stderr};
-    struct meta_answer a = {0};
+    struct meta_request_answer a = {0};
     struct survey s;
     unsigned away = t->f.leaders[0], answered = 0;
 
@@ -18,12 +18,12 @@ static void the_next_one_is_asked_when_one_is_away(void **state)
     fake_stop(&t->f.nodes[away - 1]);
     fake_thread_start(&t->f);
     assert_int_equal(survey_map(&cli, &s), 0);
-    meta_ask(&s, 0, OP_PLAN, slice_of("", 0), 1000, &a);
-    assert_true(meta_is_open(&a));
+    meta_request_ask(&s, 0, OP_PLAN, slice_of("", 0), 1000, &a);
+    assert_true(meta_request_is_open(&a));
     assert_true(a.why[0]);
     assert_int_equal(a.node, away);
     for (unsigned turn = 1; turn <= 3; turn++) {
-        meta_ask(&s, turn, OP_PLAN, slice_of("", 0), 1000, &a);
+        meta_request_ask(&s, turn, OP_PLAN, slice_of("", 0), 1000, &a);
         answered += a.status == STATUS_OK;
     }
     assert_true(answered || s.leaders[0] == away);

@@ -18,7 +18,7 @@ static struct tls_verdict judged(const struct cert_pair *by, X509 *cert,
 
     assert_true(X509_STORE_add_cert(trust.all, by->cert));
     X509_STORE_set_flags(trust.all, X509_V_FLAG_X509_STRICT);
-    good = tls_judge(&trust, cert, NULL, &demand, &v);
+    good = tls_verify(&trust, cert, NULL, &demand, &v);
     assert_int_equal(good, v.code == X509_V_OK);
     X509_STORE_free(trust.all);
     return v;
@@ -26,7 +26,7 @@ static struct tls_verdict judged(const struct cert_pair *by, X509 *cert,
 
 static int64_t days_of(const X509 *cert)
 {
-    return (tls_judge_seconds(X509_get0_notAfter(cert)) + 3600 - time(NULL)) /
+    return (tls_verify_seconds(X509_get0_notAfter(cert)) + 3600 - time(NULL)) /
            86400;
 }
 
@@ -40,7 +40,7 @@ static void nodes_and_users_are_told_apart(void **state UNUSED)
     assert_true(cert_node(&ca, hosts, 3, 5, &node, error));
     assert_true(cert_user(&ca, "a@b", 5, &user, error));
     for (unsigned i = 0; i < 3; i++)
-        assert_true(tls_judge_is_for(node.cert, hosts[i]));
+        assert_true(tls_verify_is_for(node.cert, hosts[i]));
     v = judged(&ca, node.cert, (struct tls_demand){true, true});
     assert_string_equal(v.who.name, "n1");
     v = judged(&ca, user.cert, (struct tls_demand){0});
@@ -48,7 +48,7 @@ static void nodes_and_users_are_told_apart(void **state UNUSED)
     assert_string_equal(v.who.name, "a@b");
     assert_true(judged(&ca, user.cert, (struct tls_demand){.node = true}).code);
     assert_int_equal(days_of(node.cert), 5);
-    assert_true(tls_judge_seconds(X509_get0_notBefore(node.cert)) <=
+    assert_true(tls_verify_seconds(X509_get0_notBefore(node.cert)) <=
                 time(NULL) - 300);
     cert_pair_release(&ca);
     cert_pair_release(&node);

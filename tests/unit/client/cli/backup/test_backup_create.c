@@ -4,7 +4,7 @@
 #include "client/cli/backup/backup_create.h"
 #include "tests/unit/client/cli/backup_rig.h"
 
-static int take(struct backup_take *t, struct cli *cli, struct backup_dir *d,
+static int take(struct backup_create *t, struct cli *cli, struct backup_dir *d,
                 const char *path)
 {
     static char endpoint[32];
@@ -16,14 +16,14 @@ static int take(struct backup_take *t, struct cli *cli, struct backup_dir *d,
     memset(d->m.id, 9, ID_BYTES);
     t->cli = cli;
     t->dir = d;
-    return backup_take(t);
+    return backup_create(t);
 }
 
 /* Broken: keys would be missing, or be there twice. */
 static void each_key_is_taken_once(void **state)
 {
     for (unsigned consistent = 0; consistent < 2; consistent++) {
-        struct backup_take t = {.consistent = consistent};
+        struct backup_create t = {.consistent = consistent};
         struct slot_set all = {0};
         struct backup_dir d;
         struct cli cli;
@@ -47,7 +47,7 @@ static void each_key_is_taken_once(void **state)
 /* Broken: a backup could not be made slowly, or views would end meanwhile. */
 static void a_rate_is_kept(void **state)
 {
-    struct backup_take t = {.rate = 100000};
+    struct backup_create t = {.rate = 100000};
     struct backup_dir d;
     struct cli cli;
 
@@ -58,7 +58,7 @@ static void a_rate_is_kept(void **state)
 
 static unsigned calls;
 
-static int again_once(struct backup_take *t, bool partly)
+static int again_once(struct backup_create *t, bool partly)
 {
     struct ask a;
 
@@ -69,13 +69,13 @@ static int again_once(struct backup_take *t, bool partly)
     ask_open(&a, shared->port);
     ask_must_set(&a, "later", "v");
     ask_close(&a);
-    return BACKUP_TAKE_AGAIN;
+    return BACKUP_CREATE_AGAIN;
 }
 
 /* Broken: views would be read that do not fit the list of keyspaces. */
 static void all_begin_again_if_asked(void **state)
 {
-    struct backup_take t = {.on_views = again_once};
+    struct backup_create t = {.on_views = again_once};
     struct backup_dir d;
     struct cli cli;
 

@@ -36,7 +36,7 @@ static void make(const char *path, uint8_t id)
     buf_release(&items);
 }
 
-static int give(struct daemon *to, const char *path, struct backup_give *g)
+static int give(struct daemon *to, const char *path, struct backup_restore *g)
 {
     static char endpoint[32];
     struct cli cli = {.endpoints = endpoint, .timeout = 30000, .out = stdout,
@@ -46,7 +46,7 @@ static int give(struct daemon *to, const char *path, struct backup_give *g)
 
     snprintf(endpoint, sizeof endpoint, "127.0.0.1:%u", to->port);
     assert_true(backup_chain_open(&c, path));
-    *g = (struct backup_give){.cli = &cli, .chain = &c};
+    *g = (struct backup_restore){.cli = &cli, .chain = &c};
     code = backup_give(g);
     backup_chain_close(&c);
     return code;
@@ -92,7 +92,7 @@ static void it_goes_on_where_it_was(void **state)
 {
     const char *path = path_of(*state, "b");
     struct daemon *d = rig_waiting("3");
-    struct backup_give g;
+    struct backup_restore g;
     pid_t child;
     int status;
 
@@ -121,7 +121,7 @@ static void backups_do_not_mix(void **state)
     const struct copy_item here = {.kind = COPY_HERE,
                                    .key = slice_of(place, sizeof place)};
     struct buf items = {0};
-    struct backup_give g;
+    struct backup_restore g;
     struct ask a;
 
     make(path, 1);

@@ -179,7 +179,7 @@ static void a_dump_of_nothing_leaves_the_file_alone(void **state)
 static void a_second_dump_to_a_file_is_refused(void **state)
 {
     struct nodes *t = nodes_start(1);
-    struct part_file first;
+    struct atomic_file first;
     char cursor[256];
     struct run *r;
     FILE *f;
@@ -190,7 +190,7 @@ static void a_second_dump_to_a_file_is_refused(void **state)
     r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
     assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
     free(r);
-    assert_true(part_file_new(&first, path));
+    assert_true(atomic_file_new(&first, path));
     fputs("first", first.f);
     fflush(first.f);
     snprintf(dumped, sizeof dumped, "%s.dumped", path);
@@ -204,7 +204,7 @@ static void a_second_dump_to_a_file_is_refused(void **state)
         assert_has(r->err, "another dump is being written to");
         free(r);
     }
-    assert_true(part_file_end(&first));
+    assert_true(atomic_file_end(&first));
     assert_file("first");
     assert_int_equal(unlink(dumped), 0);
     unlink(path);

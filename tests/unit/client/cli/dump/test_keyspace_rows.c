@@ -27,12 +27,12 @@ static void settings_read_back(void **state)
         struct rows rows;
         size_t size;
         FILE *f = open_memstream(&text, &size);
-        space_row_write(f, "carts.v2", &some[i]);
+        keyspace_row_write(f, "carts.v2", &some[i]);
         fclose(f);
         rows_of_text(&rows, text, size);
         assert_true(rows_next(&rows));
-        assert_true(space_row_is(&rows.fields));
-        assert_null(space_row_read(&rows.fields, name, &got));
+        assert_true(keyspace_row_is(&rows.fields));
+        assert_null(keyspace_row_read(&rows.fields, name, &got));
         assert_string_equal(name, "carts.v2");
         assert_int_equal(got.keys_max, some[i].keys_max);
         assert_int_equal(got.bytes_max, some[i].bytes_max);
@@ -54,9 +54,9 @@ static void must_be(const char *text, bool is, const char *why)
 
     rows_of_text(&rows, text, strlen(text));
     assert_true(rows_next(&rows));
-    assert_int_equal(space_row_is(&rows.fields), is);
+    assert_int_equal(keyspace_row_is(&rows.fields), is);
     if (is) {
-        got = space_row_read(&rows.fields, name, &k);
+        got = keyspace_row_read(&rows.fields, name, &k);
         assert_int_equal(!got, !why);
         if (why)
             assert_non_null(strstr(got, why));

@@ -38,7 +38,7 @@ static void the_deadline_follows_the_command(void **state)
     struct exec e;
 
     (void)state;
-    assert_true(load_until_encode(words, 3, 1700000000000, &value, &o));
+    assert_true(load_expiry_encode(words, 3, 1700000000000, &value, &o));
     assert_int_equal(o.op, OP_EXEC);
     assert_int_equal(operation_check(&o, NULL), STATUS_OK);
     assert_int_equal(exec_decode(o.value, &e), STATUS_OK);
@@ -59,7 +59,7 @@ static void a_command_that_is_too_large_is_refused(void **state)
     struct operation o;
 
     (void)state;
-    assert_false(load_until_encode(words, 3, 1700000000000, &value, &o));
+    assert_false(load_expiry_encode(words, 3, 1700000000000, &value, &o));
     buf_release(&value);
     free(large);
 }
@@ -73,12 +73,12 @@ static void an_error_of_either_is_found(void **state)
     struct coat_answer both = {.kind = COAT_ANSWER_ARRAY, .items = items};
 
     (void)state;
-    assert_null(load_until_error(&items[0]));
-    assert_string_equal(load_until_error(&items[1]), "ERR no");
+    assert_null(load_expiry_error(&items[0]));
+    assert_string_equal(load_expiry_error(&items[1]), "ERR no");
     both.n = 1;
-    assert_null(load_until_error(&both));
+    assert_null(load_expiry_error(&both));
     both.n = 2;
-    assert_string_equal(load_until_error(&both), "ERR no");
+    assert_string_equal(load_expiry_error(&both), "ERR no");
 }
 
 int main(void)

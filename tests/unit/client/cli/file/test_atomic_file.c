@@ -72,20 +72,20 @@ static struct part_place at(long long size, bool in_place)
 static void the_old_file_stays_until_the_new_one_is_whole(void **state)
 {
     struct fixture *f = *state;
-    struct part_file p;
+    struct atomic_file p;
     struct stat st;
 
     write_file(f->file, "old");
     assert_int_equal(chmod(f->file, 0600), 0);
-    assert_true(part_file_new(&p, f->file));
+    assert_true(atomic_file_new(&p, f->file));
     fputs("new", p.f);
     fflush(p.f);
     must_read(f->file, "old");
-    part_file_leave(&p);
+    atomic_file_leave(&p);
     must_read(f->file, "old");
-    assert_true(part_file_go_on(&p, f->file, at(2, false)));
+    assert_true(atomic_file_go_on(&p, f->file, at(2, false)));
     fputs("xt", p.f);
-    assert_true(part_file_end(&p));
+    assert_true(atomic_file_end(&p));
     must_read(f->file, "next");
     assert_int_equal(stat(f->file, &st), 0);
     assert_int_equal(st.st_mode & 07777, 0600); /* secrets stay secrets */
@@ -96,25 +96,25 @@ static void the_old_file_stays_until_the_new_one_is_whole(void **state)
 static void one_writes_at_a_time(void **state)
 {
     struct fixture *f = *state;
-    struct part_file p, second;
+    struct atomic_file p, second;
 
     write_file(f->file, "old");
     write_file(f->part, "what a longer one has left");
     for (unsigned way = 0; way < 3; way++) { /* anew; the part; in place */
         if (way == 1)
             write_file(f->part, "old");
-        assert_true(way ? part_file_go_on(&p, f->file, at(0, way == 2))
-                        : part_file_new(&p, f->file));
+        assert_true(way ? atomic_file_go_on(&p, f->file, at(0, way == 2))
+                        : atomic_file_new(&p, f->file));
         fputs("fir", p.f);
         fflush(p.f);
-        assert_false(part_file_new(&second, f->file));
+        assert_false(atomic_file_new(&second, f->file));
         assert_int_equal(errno, EWOULDBLOCK);
-        assert_false(part_file_go_on(&second, f->file, at(1, true)));
+        assert_false(atomic_file_go_on(&second, f->file, at(1, true)));
         assert_int_equal(errno, EWOULDBLOCK);
-        part_file_leave(&second);
+        atomic_file_leave(&second);
         must_read(f->part, "fir");
         fputs("st", p.f);
-        assert_true(part_file_end(&p));
+        assert_true(atomic_file_end(&p));
         must_read(f->file, "first");
     }
 }
@@ -123,16 +123,16 @@ static void one_writes_at_a_time(void **state)
 static void what_was_written_in_place_goes_on(void **state)
 {
     struct fixture *f = *state;
-    struct part_file p;
+    struct atomic_file p;
 
     write_file(f->file, "abcdef");
-    assert_false(part_file_go_on(&p, f->file, at(7, true)));
+    assert_false(atomic_file_go_on(&p, f->file, at(7, true)));
     assert_int_equal(errno, EINVAL);
     must_read(f->file, "abcdef");
     assert_int_equal(access(f->part, F_OK), -1);
-    assert_true(part_file_go_on(&p, f->file, at(3, true)));
+    assert_true(atomic_file_go_on(&p, f->file, at(3, true)));
     fputs("!", p.f);
-    assert_true(part_file_end(&p));
+    assert_true(atomic_file_end(&p));
     must_read(f->file, "abc!");
 }
 
@@ -141,10 +141,10 @@ static void what_was_written_in_place_goes_on(void **state)
 static void without_its_part_a_dump_does_not_go_on(void **state)
 {
     struct fixture *f = *state;
-    struct part_file p;
+    struct atomic_file p;
 
     write_file(f->file, "the one before");
-    assert_false(part_file_go_on(&p, f->file, at(3, false)));
+    assert_false(atomic_file_go_on(&p, f->file, at(3, false)));
     assert_int_equal(errno, EINVAL);
     must_read(f->file, "the one before");
 }
@@ -154,23 +154,23 @@ static void without_its_part_a_dump_does_not_go_on(void **state)
 static void links_are_followed_and_devices_written_to(void **state)
 {
     struct fixture *f = *state;
-    struct part_file p;
+    struct atomic_file p;
     struct stat st;
 
     assert_int_equal(symlink(f->file, f->link), 0);
-    assert_true(part_file_new(&p, f->link)); /* to nothing yet */
+    assert_true(atomic_file_new(&p, f->link)); /* to nothing yet */
     fputs("old", p.f);
-    assert_true(part_file_end(&p));
+    assert_true(atomic_file_end(&p));
     must_read(f->file, "old");
-    assert_true(part_file_new(&p, f->link));
+    assert_true(atomic_file_new(&p, f->link));
     fputs("new", p.f);
-    assert_true(part_file_end(&p));
+    assert_true(atomic_file_end(&p));
     must_read(f->file, "new");
     assert_int_equal(lstat(f->link, &st), 0);
     assert_true(S_ISLNK(st.st_mode));
-    assert_true(part_file_new(&p, "/dev/null"));
+    assert_true(atomic_file_new(&p, "/dev/null"));
     assert_null(p.part);
-    assert_true(part_file_end(&p));
+    assert_true(atomic_file_end(&p));
     assert_int_equal(stat("/dev/null", &st), 0);
     assert_true(S_ISCHR(st.st_mode));
 }
@@ -178,17 +178,17 @@ static void links_are_followed_and_devices_written_to(void **state)
 /* Broken: root's /dev/stdout would become a file. */
 static void what_has_no_name_is_written_to(void **state)
 {
-    struct part_file p;
+    struct atomic_file p;
     char path[40], got[8] = "";
     FILE *f = tmpfile();
 
     (void)state;
     assert_non_null(f);
     snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(f));
-    assert_true(part_file_new(&p, path));
+    assert_true(atomic_file_new(&p, path));
     assert_null(p.part);
     fputs("new", p.f);
-    assert_true(part_file_end(&p));
+    assert_true(atomic_file_end(&p));
     assert_int_equal(fread(got, 1, sizeof got - 1, f), 3);
     assert_string_equal(got, "new");
     fclose(f);
@@ -197,13 +197,13 @@ static void what_has_no_name_is_written_to(void **state)
 static void a_folder_that_is_not_there_is_an_error(void **state)
 {
     struct fixture *f = *state;
-    struct part_file p;
+    struct atomic_file p;
     char path[120];
 
     snprintf(path, sizeof path, "%s/none/keys", f->folder);
-    assert_false(part_file_new(&p, path));
+    assert_false(atomic_file_new(&p, path));
     assert_int_equal(errno, ENOENT);
-    part_file_leave(&p); /* harmless */
+    atomic_file_leave(&p); /* harmless */
 }
 
 enum { NOBODY = 65534 };
@@ -215,7 +215,7 @@ static int user_writes(const char *folder, const char *name, bool hidden,
                        bool whole)
 {
     pid_t pid = fork();
-    struct part_file p;
+    struct atomic_file p;
     int how, why = 0;
 
     assert_true(pid >= 0);
@@ -227,10 +227,10 @@ static int user_writes(const char *folder, const char *name, bool hidden,
     if (chdir(folder) || (hidden && chmod("..", 0)) ||
         (!geteuid() && (setgid(NOBODY) || setuid(NOBODY))))
         _exit(255);
-    if (!part_file_new(&p, name) || fputs("new", p.f) < 0 ||
-        (whole && !part_file_end(&p)))
+    if (!atomic_file_new(&p, name) || fputs("new", p.f) < 0 ||
+        (whole && !atomic_file_end(&p)))
         why = errno;
-    part_file_leave(&p);
+    atomic_file_leave(&p);
     _exit(why);
 }
 

@@ -8,22 +8,22 @@
 
 #define NOW UINT64_C(50000)
 
-struct scene {
+struct context {
     struct cluster_map *map;
     struct node_facts nodes[8];
     struct facts facts;
-    struct places places;
+    struct balance places;
 };
 
-static void count(struct scene *s)
+static void count(struct context *s)
 {
-    places_count(&s->places, s->map, &s->facts, NOW);
+    balance_count(&s->places, s->map, &s->facts, NOW);
 }
 
 /* `nodes` of which only the first three have anything. */
-static void begin(struct scene *s, unsigned nodes, unsigned groups)
+static void begin(struct context *s, unsigned nodes, unsigned groups)
 {
-    *s = (struct scene){.map = sample_map(3, groups, 3)};
+    *s = (struct context){.map = sample_map(3, groups, 3)};
     map_activate(s->map);
     for (unsigned id = 4; id <= nodes; id++) {
         struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(id)};
@@ -37,7 +37,7 @@ static void begin(struct scene *s, unsigned nodes, unsigned groups)
 
 static void an_heir_answers_serves_and_has_room(void **state)
 {
-    struct scene s;
+    struct context s;
     const struct map_group *g;
     struct group_facts f = {.group = 1, .told_ms = NOW, .bytes = 1000};
 
@@ -49,22 +49,22 @@ static void an_heir_answers_serves_and_has_room(void **state)
     s.nodes[3].heard_ms = NOW - FACTS_OLD_MS - 1;
     s.map->nodes[4].state = NODE_DRAINING;
     s.nodes[5].free_bytes = 1999; /* twice its bytes are wanted */
-    assert_int_equal(places_heir(&s.places, g, NULL), 7);
+    assert_int_equal(balance_heir(&s.places, g, NULL), 7);
     s.nodes[6].free_bytes = 0;
-    assert_int_equal(places_heir(&s.places, g, NULL), 0);
+    assert_int_equal(balance_heir(&s.places, g, NULL), 0);
     s.facts.n_groups = 0; /* how much it needs is not known */
-    assert_int_equal(places_heir(&s.places, g, NULL), 6);
+    assert_int_equal(balance_heir(&s.places, g, NULL), 6);
     s.nodes[5].hidden = true;
-    assert_int_equal(places_heir(&s.places, g, NULL), 0);
+    assert_int_equal(balance_heir(&s.places, g, NULL), 0);
     s.nodes[5].hidden = false;
     s.nodes[5].free_bytes = 0;
-    assert_int_equal(places_heir(&s.places, g, NULL), 0);
+    assert_int_equal(balance_heir(&s.places, g, NULL), 0);
     map_free(s.map);
 }
 
 static void a_heavier_node_gets_more(void **state)
 {
-    struct scene s;
+    struct context s;
     const struct map_replica *r;
     uint32_t heir;
 
@@ -72,7 +72,7 @@ static void a_heavier_node_gets_more(void **state)
     begin(&s, 5, 4);
     s.map->nodes[4].weight = 200;
     count(&s);
-    assert_true(places_better(&s.places, map_group_find(s.map, 1), &r,
+    assert_true(balance_better(&s.places, map_group_find(s.map, 1), &r,
                               &heir) > 0);
     assert_int_equal(heir, 5);
     map_free(s.map);
@@ -80,7 +80,7 @@ static void a_heavier_node_gets_more(void **state)
 
 static void who_leads_too_much_gives_some_away(void **state)
 {
-    struct scene s;
+    struct context s;
     struct map_group *g;
     const struct map_replica *r;
 
@@ -98,7 +98,7 @@ static void who_leads_too_much_gives_some_away(void **state)
             STATUS_OK);
     }
     count(&s);
-    r = places_leader(&s.places, &s.map->groups[1]);
+    r = balance_leader(&s.places, &s.map->groups[1]);
     assert_non_null(r);
     assert_int_not_equal(r->node, 1);
     map_free(s.map);
@@ -106,13 +106,13 @@ static void who_leads_too_much_gives_some_away(void **state)
 
 static void who_does_not_answer_is_missed_least(void **state)
 {
-    struct scene s;
+    struct context s;
 
     (void)state;
     begin(&s, 3, 3);
     s.map->nodes[1].silent_since = 1;
     count(&s);
-    assert_int_equal(places_spare(&s.places, map_group_find(s.map, 2))->node,
+    assert_int_equal(balance_spare(&s.places, map_group_find(s.map, 2))->node,
                      2);
     map_free(s.map);
 }

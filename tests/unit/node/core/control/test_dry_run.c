@@ -34,7 +34,7 @@ static void start(unsigned n_nodes, unsigned n_groups)
 static void ask(const struct map_change *c)
 {
     plan_reply_release(&got);
-    asked_steps(map, &facts, c, &got);
+    dry_run_steps(map, &facts, c, &got);
 }
 
 static void end(void)

@@ -136,7 +136,7 @@ static void a_group_says_for_whom_it_waits(void **state)
     start(4, 3);
     r = &map->groups[3].replicas[1];
     groups[3].awaited = r->id;
-    groups[3].why = ROSTER_SILENT;
+    groups[3].why = MEMBERS_NEXT_SILENT;
     look(NULL);
     snprintf(text, sizeof text, "group 3: waits for node %u, without which it "
              "would bear fewer failures", r->node);
@@ -144,12 +144,12 @@ static void a_group_says_for_whom_it_waits(void **state)
     assert_int_equal(got.lines[0].group, 3);
     assert_int_equal(got.lines[0].node, r->node);
     assert_int_equal(got.lines[0].replica, r->id);
-    for (groups[3].why = ROSTER_NO_REASON; groups[3].why <= ROSTER_REASON_LAST;
-         groups[3].why++) {
+    for (groups[3].why = MEMBERS_NEXT_NO_REASON;
+         groups[3].why <= MEMBERS_NEXT_REASON_LAST; groups[3].why++) {
         look(NULL);
-        assert_int_equal(got.n, groups[3].why > ROSTER_CATCHING_UP);
+        assert_int_equal(got.n, groups[3].why > MEMBERS_NEXT_CATCHING_UP);
     }
-    groups[3].why = ROSTER_SILENT;
+    groups[3].why = MEMBERS_NEXT_SILENT;
     groups[3].told_ms = NOW - FACTS_OLD_MS - 1;
     look(NULL);
     assert_line(0, PLAN_LINE_WAITING, "group 3 has no leader: see `coatcheck "

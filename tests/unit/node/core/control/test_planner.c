@@ -13,7 +13,7 @@ static void a_cluster_that_is_well_is_left_alone(void **state)
 {
     (void)state;
     for (unsigned nodes = 1; nodes <= 9; nodes++) {
-        struct scene *s = scene(nodes, 12);
+        struct context *s = context(nodes, 12);
         run(s);
         assert_in_range(copies(s), 0, 1);
         run(s);
@@ -28,7 +28,7 @@ static void so_many_are_made_at_a_time_as_the_map_says(void **state)
 {
     (void)state;
     for (unsigned most = 1; most <= 4; most++) {
-        struct scene *s = scene(3, 12);
+        struct context *s = context(3, 12);
         struct group_facts groups[13] = {0};
         unsigned creating = 0;
         for (unsigned i = 0; i < s->map->n_groups; i++) {
@@ -60,7 +60,7 @@ static void so_many_are_made_at_a_time_as_the_map_says(void **state)
 
 static void a_new_node_gets_its_share_and_no_more_is_moved(void **state)
 {
-    struct scene *s = scene(3, 12);
+    struct context *s = context(3, 12);
 
     (void)state;
     join(s, 4, "");
@@ -74,7 +74,7 @@ static void a_new_node_gets_its_share_and_no_more_is_moved(void **state)
  * one before. */
 static void a_single_node_becomes_three(void **state)
 {
-    struct scene *s = scene(1, 4);
+    struct context *s = context(1, 4);
     struct plan p;
 
     (void)state;
@@ -109,7 +109,7 @@ static void a_single_node_becomes_three(void **state)
  * with two voters: it stands still when either fails. */
 static void who_votes_alone_waits_for_both_others(void **state)
 {
-    struct scene *s = scene(1, 1);
+    struct context *s = context(1, 1);
     struct plan p;
 
     (void)state;
@@ -141,7 +141,7 @@ static void who_votes_alone_waits_for_both_others(void **state)
  * node never goes, and if it is stopped nobody is elected. */
 static void a_lone_replica_gets_others_before_it_goes(void **state)
 {
-    struct scene *s = scene(1, 1);
+    struct context *s = context(1, 1);
     struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1, .node = 2,
                            .replica = s->map->groups[1].replicas[0].id};
     struct group_facts f = {.group = 1, .told_ms = NOW, .n = 2,
@@ -159,7 +159,7 @@ static void a_lone_replica_gets_others_before_it_goes(void **state)
     assert_null(map_node_find(s->map, 1));
     release(s);
 
-    s = scene(1, 1); /* the same by an operator's command */
+    s = context(1, 1); /* the same by an operator's command */
     join(s, 2, "");
     join(s, 3, "");
     assert_int_equal(
@@ -179,7 +179,7 @@ static void a_lone_replica_gets_others_before_it_goes(void **state)
 /* Broken: as above, as one moves for the balance. */
 static void what_has_one_replica_on_purpose_stays_where_it_is(void **state)
 {
-    struct scene *s = scene(1, 6);
+    struct context *s = context(1, 6);
 
     (void)state;
     for (unsigned i = 1; i < s->map->n_groups; i++)
@@ -195,7 +195,7 @@ static void what_has_one_replica_on_purpose_stays_where_it_is(void **state)
 
 static void a_node_that_leaves_is_emptied_and_goes(void **state)
 {
-    struct scene *s = scene(5, 12);
+    struct context *s = context(5, 12);
     unsigned had = replicas_on(s, 2);
 
     (void)state;
@@ -211,7 +211,7 @@ static void a_node_that_leaves_is_emptied_and_goes(void **state)
  * failed the group stands still for good. */
 static void two_replicas_get_a_third_before_one_goes(void **state)
 {
-    struct scene *s = scene(3, 1);
+    struct context *s = context(3, 1);
     struct map_group *g;
     unsigned first = 0;
 
@@ -227,7 +227,7 @@ static void two_replicas_get_a_third_before_one_goes(void **state)
     assert_int_equal(s->map->n_nodes, 3);
     release(s);
 
-    s = scene(2, 1); /* but not on a node that an heir needs */
+    s = context(2, 1); /* but not on a node that an heir needs */
     join(s, 3, "");
     join(s, 4, "");
     node(s, 1)->state = node(s, 2)->state = NODE_LEAVING;
@@ -238,7 +238,7 @@ static void two_replicas_get_a_third_before_one_goes(void **state)
 
 static void the_heir_that_was_named_takes_over(void **state)
 {
-    struct scene *s = scene(4, 12);
+    struct context *s = context(4, 12);
     unsigned had = replicas_on(s, 2);
 
     (void)state;
@@ -253,7 +253,7 @@ static void the_heir_that_was_named_takes_over(void **state)
 
 static void a_silent_node_is_replaced_when_its_time_is_over(void **state)
 {
-    struct scene *s = scene(4, 12);
+    struct context *s = context(4, 12);
     struct plan p;
 
     (void)state;
@@ -281,7 +281,7 @@ static void a_silent_node_is_replaced_when_its_time_is_over(void **state)
 
 static void silence_of_many_replaces_nobody(void **state)
 {
-    struct scene *s = scene(6, 12);
+    struct context *s = context(6, 12);
 
     (void)state;
     for (uint32_t id = 1; id <= 2; id++) {
@@ -293,7 +293,7 @@ static void silence_of_many_replaces_nobody(void **state)
     release(s);
 }
 
-static void die(struct scene *s, uint32_t id)
+static void die(struct context *s, uint32_t id)
 {
     node(s, id)->silent_since = NOW - REPLACE_AFTER_MS;
     s->nodes[id - 1].heard_ms = 1;
@@ -303,7 +303,7 @@ static void die(struct scene *s, uint32_t id)
  * from being replaced: then a third failure stops the groups. */
 static void one_after_the_other_is_replaced(void **state)
 {
-    struct scene *s = scene(5, 12);
+    struct context *s = context(5, 12);
 
     (void)state;
     die(s, 2);
@@ -328,7 +328,7 @@ static void one_after_the_other_is_replaced(void **state)
 /* Broken: with three nodes a damaged replica would stay so for ever. */
 static void a_damaged_replica_is_made_anew_in_its_place(void **state)
 {
-    struct scene *s = scene(3, 1);
+    struct context *s = context(3, 1);
     uint64_t id = s->map->groups[1].replicas[1].id;
     struct group_facts f = {.group = 1, .told_ms = NOW, .n = 1,
                             .replicas = {{.replica = id, .broken = true}}};
@@ -349,7 +349,7 @@ static void a_damaged_replica_is_made_anew_in_its_place(void **state)
  * bears no failure until another copy is made. */
 static void an_heir_that_fails_gets_an_heir(void **state)
 {
-    struct scene *s = scene(5, 1);
+    struct context *s = context(5, 1);
     struct map_group *g = &s->map->groups[1];
     struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1,
                            .replica = g->replicas[0].id,
@@ -394,7 +394,7 @@ static void an_heir_that_fails_gets_an_heir(void **state)
  * replaced while somebody is to go: so it stays for ever. */
 static void who_holds_up_a_change_is_replaced(void **state)
 {
-    struct scene *s = scene(5, 1);
+    struct context *s = context(5, 1);
     struct map_group *meta = &s->map->groups[0];
     struct group_facts f = {.told_ms = NOW, .epoch = NOW};
     struct plan p;
@@ -412,7 +412,7 @@ static void who_holds_up_a_change_is_replaced(void **state)
     s->facts.n_groups = 1;
     p = planner_next(s->map, &s->facts, NOW);
     assert_true(p.verdict != PLAN_CHANGE || p.group);
-    f.why = ROSTER_SILENT;
+    f.why = MEMBERS_NEXT_SILENT;
     f.awaited = meta->replicas[2].id;
     p = planner_next(s->map, &s->facts, NOW);
     assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
@@ -423,7 +423,7 @@ static void who_holds_up_a_change_is_replaced(void **state)
 
 static void zones_share_the_replicas_of_a_group(void **state)
 {
-    struct scene *s = scene(3, 9);
+    struct context *s = context(3, 9);
 
     (void)state;
     for (uint32_t id = 1; id <= 3; id++)
@@ -443,7 +443,7 @@ static void zones_share_the_replicas_of_a_group(void **state)
 static void bytes_are_evened_out(void **state)
 {
     enum { GIB = 1 << 30, NODES = 8, GROUPS = 25 };
-    struct scene *s = scene(NODES, GROUPS - 1);
+    struct context *s = context(NODES, GROUPS - 1);
     struct group_facts f[GROUPS];
     uint32_t full = 1;
     unsigned had = 0, has = 0;
@@ -473,7 +473,7 @@ static void bytes_are_evened_out(void **state)
 
 static void paused_it_only_finishes(void **state)
 {
-    struct scene *s = scene(3, 12);
+    struct context *s = context(3, 12);
 
     (void)state;
     join(s, 4, "");
@@ -491,7 +491,7 @@ static void from_any_map_it_comes_to_an_end(void **state)
     (void)state;
     rng_init(&g, 5);
     for (unsigned i = 0; i < 60; i++) {
-        struct scene *s = scene(1 + (unsigned)rng_below(&g, 12),
+        struct context *s = context(1 + (unsigned)rng_below(&g, 12),
                                1 + (unsigned)rng_below(&g, 20));
         unsigned more = (unsigned)rng_below(&g, 4), gone = 0;
         struct group_facts f[21];
@@ -523,7 +523,7 @@ static void from_any_map_it_comes_to_an_end(void **state)
 static void one_lost_node_of_many_costs_few_copies(void **state)
 {
     static struct group_facts told[GROUP_COUNT_MAX + 1];
-    struct scene *s = scene(NODE_COUNT_MAX, GROUP_COUNT_MAX);
+    struct context *s = context(NODE_COUNT_MAX, GROUP_COUNT_MAX);
     unsigned had;
 
     (void)state;
@@ -547,7 +547,7 @@ static void one_lost_node_of_many_costs_few_copies(void **state)
  * heard of a new node yet; whoever waits for it to have its share goes on. */
 static void who_does_not_know_all_nodes_yet_is_not_done(void **state)
 {
-    struct scene *s = scene(3, 4);
+    struct context *s = context(3, 4);
     struct plan p;
 
     (void)state;
@@ -571,7 +571,7 @@ static void who_does_not_know_all_nodes_yet_is_not_done(void **state)
  * could be repaired are not. */
 static void a_group_without_a_leader_holds_up_no_other(void **state)
 {
-    struct scene *s = scene(3, 2);
+    struct context *s = context(3, 2);
     struct map_change c = {.kind = MAP_REPLICA_ADD, .group = 1, .node = 4};
     struct plan p;
 
@@ -601,7 +601,7 @@ static void a_group_without_a_leader_holds_up_no_other(void **state)
 /* Broken: a replica is begun on a disk that cannot hold it. */
 static void an_heir_that_was_named_needs_space_too(void **state)
 {
-    struct scene *s = scene(3, 1);
+    struct context *s = context(3, 1);
 
     (void)state;
     join(s, 4, "");

@@ -3,7 +3,7 @@
 
 static void a_node_that_is_needed_cannot_be_spared(void **state)
 {
-    struct scene *s = scene(3, 4);
+    struct context *s = context(3, 4);
 
     (void)state;
     assert_int_equal(can_spare(s, 2), STATUS_DENIED);
@@ -20,7 +20,7 @@ static void a_node_that_is_needed_cannot_be_spared(void **state)
 /* Broken: a node is to be emptied towards one that is down: it never ends. */
 static void who_is_silent_takes_nobodys_place(void **state)
 {
-    struct scene *s = scene(4, 4);
+    struct context *s = context(4, 4);
     const struct map_group *meta = &s->map->groups[0];
     uint32_t needed = meta->replicas[1].node, free_one = node_without(meta);
 
@@ -41,7 +41,7 @@ static void who_is_silent_takes_nobodys_place(void **state)
 static void who_has_no_space_takes_nobodys_place(void **state)
 {
     enum { GIB = 1 << 30, GROUPS = 9 };
-    struct scene *s = scene(4, GROUPS - 1);
+    struct context *s = context(4, GROUPS - 1);
     struct group_facts f[GROUPS] = {{0}};
     unsigned had = 0;
 
@@ -73,7 +73,7 @@ static void who_has_no_space_takes_nobodys_place(void **state)
  * all other disks are full, and a group has not told how large it is. */
 static void a_full_disk_is_no_place_for_a_group_of_unknown_size(void **state)
 {
-    struct scene *s = scene(4, 8);
+    struct context *s = context(4, 8);
 
     (void)state;
     for (unsigned i = 0; i < 4; i++)
@@ -87,7 +87,7 @@ static void a_full_disk_is_no_place_for_a_group_of_unknown_size(void **state)
  * else would find no other place. */
 static void what_is_taken_over_already_needs_no_place(void **state)
 {
-    struct scene *s = scene(4, 4);
+    struct context *s = context(4, 4);
     const struct map_group *meta = &s->map->groups[0];
     struct map_change c = {.kind = MAP_REPLICA_LEAVE,
                            .replica = meta->replicas[1].id,

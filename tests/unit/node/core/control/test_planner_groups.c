@@ -14,12 +14,12 @@ static uint64_t now;
 static uint64_t moved_slots;
 static unsigned moves;
 
-static void change(struct scene *s, struct map_change c)
+static void change(struct context *s, struct map_change c)
 {
     assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
 }
 
-static uint32_t add(struct scene *s)
+static uint32_t add(struct context *s)
 {
     const struct map_change c = {.kind = MAP_GROUP_ADD};
     uint64_t id;
@@ -29,7 +29,7 @@ static uint32_t add(struct scene *s)
 }
 
 /* Replicas that come vote, those that go are out, and their leaders say so. */
-static void all_tell(struct scene *s)
+static void all_tell(struct context *s)
 {
     const struct cluster_map *m = s->map;
 
@@ -51,7 +51,7 @@ static void all_tell(struct scene *s)
 }
 
 /* The two groups of a move have done their part. */
-static bool carry_on(struct scene *s)
+static bool carry_on(struct context *s)
 {
     for (unsigned i = 0; i < s->map->n_moves; i++) {
         const struct map_move *m = &s->map->moves[i];
@@ -70,7 +70,7 @@ static bool carry_on(struct scene *s)
 }
 
 /* Until nothing is left to do. Only slots of `one` may move (0: any). */
-static void settle(struct scene *s, uint32_t one)
+static void settle(struct context *s, uint32_t one)
 {
     unsigned steps = 0, idle = 0;
 
@@ -98,9 +98,9 @@ static void settle(struct scene *s, uint32_t one)
     }
 }
 
-static struct scene *begin(unsigned nodes, unsigned groups)
+static struct context *begin(unsigned nodes, unsigned groups)
 {
-    struct scene *s = scene(nodes, groups);
+    struct context *s = context(nodes, groups);
 
     now = NOW;
     settle(s, 0);
@@ -113,7 +113,7 @@ static void who_joins_gets_its_share_and_no_more(void **state)
 {
     (void)state;
     for (unsigned n = 1; n < 20; n = n * 2 + 1) {
-        struct scene *s = begin(3, n);
+        struct context *s = begin(3, n);
         for (unsigned k = 0; k < 2; k++) {
             uint32_t id = add(s);
             unsigned groups = s->map->n_groups - 1;
@@ -131,7 +131,7 @@ static void who_joins_gets_its_share_and_no_more(void **state)
 /* Broken: who is ready first takes a large share, and passes most of it on. */
 static void who_join_together_get_no_slot_twice(void **state)
 {
-    struct scene *s = begin(3, 6);
+    struct context *s = begin(3, 6);
     unsigned theirs = 0;
 
     (void)state;
@@ -150,7 +150,7 @@ static void who_goes_gives_all_away_first(void **state)
 {
     (void)state;
     for (unsigned n = 2; n < 20; n = n * 2 + 1) {
-        struct scene *s = begin(3, n);
+        struct context *s = begin(3, n);
         unsigned had = map_slots_of(s->map, 1);
         uint64_t began = now;
         change(s, (struct map_change){.kind = MAP_GROUP_LEAVE, .group = 1,
@@ -166,7 +166,7 @@ static void who_goes_gives_all_away_first(void **state)
 /* Broken: a weight is only a number. */
 static void a_weight_is_a_share(void **state)
 {
-    struct scene *s = begin(3, 4);
+    struct context *s = begin(3, 4);
 
     (void)state;
     change(s, (struct map_change){.kind = MAP_GROUP_WEIGHT, .group = 2,
@@ -185,7 +185,7 @@ static void a_weight_is_a_share(void **state)
  * first replica. */
 static void who_cannot_be_born_here_is_born_there(void **state)
 {
-    struct scene *s = begin(4, 2);
+    struct context *s = begin(4, 2);
     uint32_t id = add(s), on = map_group_find(s->map, id)->replicas[0].node;
     struct plan p;
 
@@ -209,7 +209,7 @@ static void who_cannot_be_born_here_is_born_there(void **state)
  * never has a leader: it holds up whoever asks all groups. */
 static void who_is_left_by_the_first_is_born_again(void **state)
 {
-    struct scene *s = begin(4, 2);
+    struct context *s = begin(4, 2);
     uint32_t id = add(s);
     const struct map_replica first = map_group_find(s->map, id)->replicas[0];
     struct plan p;
@@ -238,7 +238,7 @@ static void whatever_is_wished_it_ends(void **state)
     (void)state;
     for (unsigned seed = 0; seed < 8; seed++) {
         struct rng rng = {seed};
-        struct scene *s = begin(1 + seed % 6, 1 + seed % 9);
+        struct context *s = begin(1 + seed % 6, 1 + seed % 9);
         for (unsigned i = 0; i < 25; i++) {
             struct map_change c = {
                 .kind = MAP_GROUP_ADD +

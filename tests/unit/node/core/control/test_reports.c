@@ -18,9 +18,12 @@ static struct told_facts sample(void)
     t.groups = xcalloc(2, sizeof *t.groups);
     t.groups[0] = (struct group_facts){.group = 0, .term = 7, .epoch = 12,
                                        .bytes = 5, .changing = true};
-    t.groups[1] = (struct group_facts){.group = 9, .term = 1, .n = 2,
+    t.groups[1] = (struct group_facts){.group = 9,
+                                       .term = 1,
+                                       .n = 2,
                                        .bytes = 0x123456789a,
-                                       .why = ROSTER_SILENT, .awaited = 22,
+                                       .why = MEMBERS_NEXT_SILENT,
+                                       .awaited = 22,
                                        .move = {6, 2, 1234, MOVE_FULL}};
     t.groups[1].replicas[0] = (struct replica_facts){21, true, true, true,
                                                      false};
@@ -51,8 +54,8 @@ static void what_is_told_is_heard(void **state)
     assert_int_equal(got.groups[1].replicas[1].replica, 22);
     assert_false(got.groups[1].replicas[1].voter);
     assert_true(got.groups[1].replicas[1].broken);
-    assert_int_equal(got.groups[0].why, ROSTER_NO_REASON);
-    assert_int_equal(got.groups[1].why, ROSTER_SILENT);
+    assert_int_equal(got.groups[0].why, MEMBERS_NEXT_NO_REASON);
+    assert_int_equal(got.groups[1].why, MEMBERS_NEXT_SILENT);
     assert_int_equal(got.groups[1].awaited, 22);
     assert_int_equal(got.groups[0].move.id, 0);
     assert_int_equal(got.groups[1].move.id, 6);
@@ -74,10 +77,10 @@ static void reasons_that_are_not_known_are_passed_over(void **state)
 
     (void)state;
     told_facts_encode(&t, &b);
-    assert_int_equal(b.data[WHY], ROSTER_SILENT);
+    assert_int_equal(b.data[WHY], MEMBERS_NEXT_SILENT);
     b.data[WHY] = 200;
     assert_true(told_facts_decode(buf_slice(&b), &got));
-    assert_int_equal(got.groups[1].why, ROSTER_NO_REASON);
+    assert_int_equal(got.groups[1].why, MEMBERS_NEXT_NO_REASON);
     told_facts_release(&got);
     told_facts_release(&t);
     buf_release(&b);

@@ -5,9 +5,9 @@
 
 /* Nodes 1 to 3 have the meta group and group 1, whose leaders tell that all is
  * well; 4 and 5 have nothing. */
-static struct scene *five(void)
+static struct context *five(void)
 {
-    struct scene *s = scene(3, 1);
+    struct context *s = context(3, 1);
 
     join(s, 4, "");
     join(s, 5, "");
@@ -15,15 +15,15 @@ static struct scene *five(void)
     return s;
 }
 
-static void expect(const struct scene *s, struct map_change c,
+static void expect(const struct context *s, struct map_change c,
                    enum status status, const char *words)
 {
-    struct objection o = objection_to(&c, s->map, &s->facts, NOW);
+    struct safety_check o = safety_check_to(&c, s->map, &s->facts, NOW);
 
     if (o.status != status || !strstr(o.text, words))
         fail_msg("%s: '%s', not '%s'", status_name(o.status), o.text, words);
     c.forced = true;
-    assert_int_equal(objection_to(&c, s->map, &s->facts, NOW).status,
+    assert_int_equal(safety_check_to(&c, s->map, &s->facts, NOW).status,
                      STATUS_OK);
 }
 
@@ -34,7 +34,8 @@ static struct map_change state_of(uint32_t id, enum node_state to,
                                .heir = heir};
 }
 
-static struct map_change move(const struct scene *s, uint32_t from, uint32_t to)
+static struct map_change move(const struct context *s, uint32_t from,
+                              uint32_t to)
 {
     return (struct map_change){
         .kind = MAP_REPLICA_LEAVE, .group = 1, .node = to,
@@ -42,7 +43,7 @@ static struct map_change move(const struct scene *s, uint32_t from, uint32_t to)
 }
 
 /* A second ago. */
-static void kill_node(struct scene *s, uint32_t id)
+static void kill_node(struct context *s, uint32_t id)
 {
     s->nodes[id - 1].heard_ms = NOW - 1000;
     s->nodes[id - 1].alone = s->nodes[id - 1].hidden = true;
@@ -51,7 +52,7 @@ static void kill_node(struct scene *s, uint32_t id)
 /* Broken: a removal never ends; or an election has it refused for good. */
 static void only_a_majority_lets_a_replica_go(void **state)
 {
-    struct scene *s = five();
+    struct context *s = five();
     const struct map_change c = state_of(1, NODE_LEAVING, 0);
 
     (void)state;
@@ -74,7 +75,7 @@ static void only_a_majority_lets_a_replica_go(void **state)
 /* Broken: the restart that follows stops a group. */
 static void a_drain_leaves_a_majority(void **state)
 {
-    struct scene *s = five();
+    struct context *s = five();
     const struct map_replica *r = s->map->groups[1].replicas;
     const struct map_change c = state_of(r[0].node, NODE_DRAINING, 0);
 
@@ -92,7 +93,7 @@ static void a_drain_leaves_a_majority(void **state)
     release(s);
 }
 
-static void expect_of_heir(const struct scene *s, enum status status,
+static void expect_of_heir(const struct context *s, enum status status,
                            const char *words)
 {
     expect(s, move(s, 1, 5), status, words);
@@ -102,7 +103,7 @@ static void expect_of_heir(const struct scene *s, enum status status,
 /* Broken: a replica is begun where it is never finished. */
 static void an_heir_serves_answers_and_has_space(void **state)
 {
-    struct scene *s = five();
+    struct context *s = five();
 
     (void)state;
     expect_of_heir(s, STATUS_OK, "");
@@ -128,7 +129,7 @@ static void an_heir_serves_answers_and_has_space(void **state)
 /* Broken: one voter becomes two for ever; two replicas are replaced at once. */
 static void a_group_moves_one_of_several_at_a_time(void **state)
 {
-    struct scene *s = five();
+    struct context *s = five();
     struct map_change c = move(s, 1, 4);
 
     (void)state;
@@ -136,7 +137,7 @@ static void a_group_moves_one_of_several_at_a_time(void **state)
     expect(s, c, STATUS_OK, "");
     expect(s, move(s, 2, 5), STATUS_DENIED, "one replica at a time");
     release(s);
-    s = scene(1, 1);
+    s = context(1, 1);
     join(s, 2, "");
     all_told(s);
     expect(s, move(s, 1, 2), STATUS_DENIED, "group 1 has one replica");

@@ -6,9 +6,9 @@
 enum { MIB = 1 << 20 };
 
 /* Three nodes, each with all of two groups of 600 MiB; node 2 has this free. */
-static struct scene *begin(uint64_t free_mib)
+static struct context *begin(uint64_t free_mib)
 {
-    struct scene *s = scene(3, 2);
+    struct context *s = context(3, 2);
 
     all_told(s);
     s->groups[1].bytes = s->groups[2].bytes = 600 * MIB;
@@ -18,7 +18,7 @@ static struct scene *begin(uint64_t free_mib)
 
 static void needs(struct map_change c, uint64_t mib)
 {
-    struct scene *s = begin(1);
+    struct context *s = begin(1);
     struct space_shortage lack = space_for(&c, s->map, &s->facts);
 
     assert_int_equal(lack.node, 2);
@@ -31,7 +31,7 @@ static void needs(struct map_change c, uint64_t mib)
 static void every_change_that_moves_slots_needs_room(void **state UNUSED)
 {
     struct map_change move = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
-    struct scene *s = begin(0);
+    struct context *s = begin(0);
 
     for (unsigned slot = 0; slot < SLOT_COUNT; slot += 2)
         if (s->map->owner[slot] == 1)
@@ -47,7 +47,7 @@ static void every_change_that_moves_slots_needs_room(void **state UNUSED)
 static void new_groups_count_together(void **state UNUSED)
 {
     const struct map_change add = {.kind = MAP_GROUP_ADD};
-    struct scene *s = begin(1000);
+    struct context *s = begin(1000);
 
     assert_int_equal(space_for(&add, s->map, &s->facts).node, 0);
     assert_int_equal(map_change_apply(s->map, &add, NULL, NULL), STATUS_OK);
@@ -59,7 +59,7 @@ static void a_new_group_can_be_removed_on_a_full_disk(void **state UNUSED)
 {
     const struct map_change add = {.kind = MAP_GROUP_ADD};
     const struct map_change leave = {.kind = MAP_GROUP_LEAVE, .group = 3};
-    struct scene *s = begin(0);
+    struct context *s = begin(0);
 
     assert_int_equal(map_change_apply(s->map, &add, NULL, NULL), STATUS_OK);
     assert_int_equal(space_for(&leave, s->map, &s->facts).node, 0);

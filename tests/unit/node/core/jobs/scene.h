@@ -12,7 +12,7 @@
 enum { STEPS_MAX = 20000 };
 
 /* A cluster in which all is well and everybody tells so. */
-struct scene {
+struct context {
     struct cluster_map *map;
     struct node_facts nodes[NODE_COUNT_MAX];
     struct group_facts groups[5];
@@ -21,7 +21,7 @@ struct scene {
     unsigned n;
 };
 
-static inline void all_well(struct scene *s)
+static inline void all_well(struct context *s)
 {
     for (unsigned i = 0; i < s->map->n_nodes; i++)
         s->nodes[i] =
@@ -31,7 +31,7 @@ static inline void all_well(struct scene *s)
 }
 
 /* Each group's leader tells that all vote who are not being made. */
-static inline void all_told(struct scene *s)
+static inline void all_told(struct context *s)
 {
     assert_true(s->map->n_groups <= ARRAY_LEN(s->groups));
     for (unsigned i = 0; i < s->map->n_groups; i++) {
@@ -49,9 +49,9 @@ static inline void all_told(struct scene *s)
     s->facts.n_groups = s->map->n_groups;
 }
 
-static inline struct scene *scene(unsigned nodes, unsigned groups)
+static inline struct context *context(unsigned nodes, unsigned groups)
 {
-    struct scene *s = xcalloc(1, sizeof *s);
+    struct context *s = xcalloc(1, sizeof *s);
 
     s->map = sample_map(nodes, groups, 0);
     s->steps = xcalloc(STEPS_MAX, sizeof *s->steps);
@@ -60,14 +60,14 @@ static inline struct scene *scene(unsigned nodes, unsigned groups)
     return s;
 }
 
-static inline void release(struct scene *s)
+static inline void release(struct context *s)
 {
     map_free(s->map);
     free(s->steps);
     free(s);
 }
 
-static inline struct map_node *node(struct scene *s, uint32_t id)
+static inline struct map_node *node(struct context *s, uint32_t id)
 {
     const struct map_node *n = map_node_find(s->map, id);
 
@@ -75,7 +75,7 @@ static inline struct map_node *node(struct scene *s, uint32_t id)
     return &s->map->nodes[n - s->map->nodes];
 }
 
-static inline void join(struct scene *s, unsigned id, const char *zone)
+static inline void join(struct context *s, unsigned id, const char *zone)
 {
     struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(id)};
 
@@ -85,7 +85,7 @@ static inline void join(struct scene *s, unsigned id, const char *zone)
 }
 
 /* Everything that there is to do; the map is then as it was left. */
-static inline void run(struct scene *s)
+static inline void run(struct context *s)
 {
     struct cluster_map *end;
 
@@ -96,7 +96,7 @@ static inline void run(struct scene *s)
     s->map = end;
 }
 
-static inline unsigned replicas_on(const struct scene *s, uint32_t id)
+static inline unsigned replicas_on(const struct context *s, uint32_t id)
 {
     unsigned n = 0;
 
@@ -105,7 +105,7 @@ static inline unsigned replicas_on(const struct scene *s, uint32_t id)
     return n;
 }
 
-static inline unsigned copies(const struct scene *s)
+static inline unsigned copies(const struct context *s)
 {
     unsigned n = 0;
 
@@ -118,7 +118,7 @@ static inline unsigned copies(const struct scene *s)
 
 static struct plan_shortage why; /* can_spare() says no */
 
-static inline enum status can_spare(const struct scene *s, uint32_t id)
+static inline enum status can_spare(const struct context *s, uint32_t id)
 {
     return planner_can_spare(s->map, &s->facts, id, &why);
 }

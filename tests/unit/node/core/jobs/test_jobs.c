@@ -90,7 +90,7 @@ void mover_role(struct shard *x UNUSED, struct replica *its UNUSED)
 {
 }
 
-void leaders_map(struct shard *x UNUSED)
+void leader_transfer_map(struct shard *x UNUSED)
 {
 }
 

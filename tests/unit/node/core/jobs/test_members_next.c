@@ -8,44 +8,46 @@
 enum { ROWS_MAX = 9 };
 
 /* A group as its leader sees it. */
-struct scene {
+struct context {
     struct members list;
-    struct roster_row rows[ROWS_MAX];
+    struct members_next_row rows[ROWS_MAX];
     unsigned n;
     uint64_t self;
 };
 
-static struct roster_row *add(struct scene *s, uint64_t replica, bool voter)
+static struct members_next_row *add(struct context *s, uint64_t replica,
+                                    bool voter)
 {
-    struct roster_row *r = &s->rows[s->n++];
+    struct members_next_row *r = &s->rows[s->n++];
 
-    *r = (struct roster_row){.replica = replica, .heard = true, .ready = true};
+    *r = (struct members_next_row){
+        .replica = replica, .heard = true, .ready = true};
     if (voter)
         assert_true(members_add(&s->list, replica, MEMBER_VOTER));
     return r;
 }
 
 /* Three voters that are well; 1 leads. */
-static struct scene three(void)
+static struct context three(void)
 {
-    struct scene s = {.self = 1};
+    struct context s = {.self = 1};
 
     for (uint64_t r = 1; r <= 3; r++)
         add(&s, r, true);
     return s;
 }
 
-static struct roster_step next(const struct scene *s)
+static struct members_next_step next(const struct context *s)
 {
-    return roster_next(&s->list, s->rows, s->n, s->self);
+    return members_next_next(&s->list, s->rows, s->n, s->self);
 }
 
 /* The step is a change; take it. */
-static void step(struct scene *s, uint64_t replica)
+static void step(struct context *s, uint64_t replica)
 {
-    struct roster_step x = next(s);
+    struct members_next_step x = next(s);
 
-    assert_int_equal(x.verdict, ROSTER_CHANGE);
+    assert_int_equal(x.verdict, MEMBERS_NEXT_CHANGE);
     assert_int_equal(x.replica, replica);
     assert_int_equal(members_step(&s->list, &x.list), STATUS_OK);
     s->list = x.list;
@@ -53,54 +55,54 @@ static void step(struct scene *s, uint64_t replica)
 
 static void what_the_map_wants_is_left_alone(void **state)
 {
-    struct scene s = three();
+    struct context s = three();
 
     (void)state;
-    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+    assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
 static void a_living_voter_is_replaced_by_way_of_four(void **state)
 {
-    struct scene s = three();
+    struct context s = three();
 
     (void)state;
     s.rows[2].leaving = true;
     add(&s, 4, false)->ready = false;
     step(&s, 4);
-    assert_int_equal(next(&s).why, ROSTER_CATCHING_UP);
+    assert_int_equal(next(&s).why, MEMBERS_NEXT_CATCHING_UP);
     s.rows[3].ready = true;
     step(&s, 4);
     assert_int_equal(members_voters(&s.list), 4);
     step(&s, 3);
-    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+    assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
 static void a_dead_voter_is_replaced_by_way_of_two(void **state)
 {
-    struct scene s = three();
+    struct context s = three();
 
     (void)state;
-    s.rows[2] = (struct roster_row){.replica = 3, .leaving = true,
+    s.rows[2] = (struct members_next_row){.replica = 3, .leaving = true,
                                     .dead = true};
     add(&s, 4, false)->ready = false;
     step(&s, 4);
     /* Not before its heir could take its place. */
-    assert_int_equal(next(&s).why, ROSTER_CATCHING_UP);
+    assert_int_equal(next(&s).why, MEMBERS_NEXT_CATCHING_UP);
     s.rows[3].heard = false;
-    assert_int_equal(next(&s).why, ROSTER_ABSENT);
+    assert_int_equal(next(&s).why, MEMBERS_NEXT_ABSENT);
     assert_int_equal(next(&s).replica, 4);
     s.rows[3].heard = true;
     s.rows[3].ready = true;
     step(&s, 3);
     assert_int_equal(members_voters(&s.list), 2);
     step(&s, 4);
-    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+    assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
 static void a_leader_hands_over_before_it_goes(void **state)
 {
-    struct scene s = three();
-    struct roster_step x;
+    struct context s = three();
+    struct members_next_step x;
 
     (void)state;
     s.rows[0].leaving = true;
@@ -111,22 +113,22 @@ static void a_leader_hands_over_before_it_goes(void **state)
     assert_int_equal(next(&s).replica, 3);
     s.rows[1].ready = true;
     x = next(&s);
-    assert_int_equal(x.verdict, ROSTER_HAND_OVER);
+    assert_int_equal(x.verdict, MEMBERS_NEXT_HAND_OVER);
     assert_int_equal(x.replica, 2);
     s.self = 2;
     step(&s, 1);
-    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+    assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
 static void nobody_goes_while_another_is_silent(void **state)
 {
-    struct scene s = three();
+    struct context s = three();
 
     (void)state;
     s.rows[2].leaving = true;
     s.rows[1].heard = false;
-    assert_int_equal(next(&s).verdict, ROSTER_WAIT);
-    assert_int_equal(next(&s).why, ROSTER_SILENT);
+    assert_int_equal(next(&s).verdict, MEMBERS_NEXT_WAIT);
+    assert_int_equal(next(&s).why, MEMBERS_NEXT_SILENT);
     assert_int_equal(next(&s).replica, 2);
 }
 
@@ -134,7 +136,7 @@ static void nobody_goes_while_another_is_silent(void **state)
  * of two stops the group. */
 static void one_voter_becomes_three(void **state)
 {
-    struct scene s = {.self = 1};
+    struct context s = {.self = 1};
 
     (void)state;
     add(&s, 1, true);
@@ -142,28 +144,28 @@ static void one_voter_becomes_three(void **state)
     add(&s, 3, false)->ready = false;
     step(&s, 2);
     step(&s, 3);
-    assert_int_equal(next(&s).why, ROSTER_CATCHING_UP);
+    assert_int_equal(next(&s).why, MEMBERS_NEXT_CATCHING_UP);
     assert_int_equal(next(&s).replica, 3);
     s.rows[2].ready = true;
     step(&s, 2);
     step(&s, 3);
     assert_int_equal(members_voters(&s.list), 3);
-    assert_int_equal(next(&s).verdict, ROSTER_DONE);
+    assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
 static void two_voters_never_become_one(void **state)
 {
-    struct scene s = {.self = 1};
+    struct context s = {.self = 1};
 
     (void)state;
     add(&s, 1, true);
     add(&s, 2, true)->leaving = true;
-    assert_int_equal(next(&s).why, ROSTER_LAST_VOTERS);
+    assert_int_equal(next(&s).why, MEMBERS_NEXT_LAST_VOTERS);
 }
 
 static void a_damaged_voter_without_an_heir_makes_room_for_one(void **state)
 {
-    struct scene s = three();
+    struct context s = three();
 
     (void)state;
     s.rows[2].leaving = s.rows[2].broken = s.rows[2].dead = true;
@@ -171,7 +173,7 @@ static void a_damaged_voter_without_an_heir_makes_room_for_one(void **state)
     assert_int_equal(members_voters(&s.list), 2);
 }
 
-static int can_bear(const struct scene *s)
+static int can_bear(const struct context *s)
 {
     int heard = 0;
 
@@ -181,17 +183,17 @@ static int can_bear(const struct scene *s)
     return heard - (int)members_quorum(&s->list);
 }
 
-/* A scene by chance in which a majority of the voters answers. */
-static struct scene any(struct rng *g)
+/* A script context by chance in which a majority of the voters answers. */
+static struct context any(struct rng *g)
 {
-    struct scene s;
+    struct context s;
 
     do {
         unsigned voters = 3 + (unsigned)rng_below(g, 3);
         unsigned new = (unsigned)rng_below(g, 4);
-        s = (struct scene){.self = 1};
+        s = (struct context){.self = 1};
         for (uint64_t r = 1; r <= voters + new; r++) {
-            struct roster_row *row = add(&s, r, r <= voters);
+            struct members_next_row *row = add(&s, r, r <= voters);
             row->leaving = r <= voters && rng_below(g, 3) == 0;
             row->heard = r == 1 || rng_below(g, 5) != 0;
             row->dead = !row->heard;
@@ -210,9 +212,9 @@ static void any_list_gets_there_and_bears_enough(void **state)
     (void)state;
     rng_init(&g, 12);
     for (unsigned i = 0; i < 20000; i++) {
-        struct scene s = any(&g);
+        struct context s = any(&g);
         unsigned steps = 0, stay = 0, silent = 0;
-        struct roster_step x;
+        struct members_next_step x;
         for (unsigned k = 0; k < s.n; k++) {
             stay += !s.rows[k].leaving;
             silent += !s.rows[k].leaving && !s.rows[k].heard;
@@ -221,12 +223,12 @@ static void any_list_gets_there_and_bears_enough(void **state)
             int before = can_bear(&s);
             assert_true(steps < 30);
             x = next(&s);
-            if (x.verdict == ROSTER_HAND_OVER) {
+            if (x.verdict == MEMBERS_NEXT_HAND_OVER) {
                 assert_int_not_equal(x.replica, s.self);
                 s.self = x.replica;
                 continue;
             }
-            if (x.verdict != ROSTER_CHANGE)
+            if (x.verdict != MEMBERS_NEXT_CHANGE)
                 break;
             assert_int_equal(members_step(&s.list, &x.list), STATUS_OK);
             s.list = x.list;
@@ -236,8 +238,8 @@ static void any_list_gets_there_and_bears_enough(void **state)
                         can_bear(&s) >= (int)(stay - 1) / 2);
         }
         if (!silent && stay >= 2)
-            assert_int_equal(x.verdict, ROSTER_DONE);
-        if (x.verdict == ROSTER_DONE)
+            assert_int_equal(x.verdict, MEMBERS_NEXT_DONE);
+        if (x.verdict == MEMBERS_NEXT_DONE)
             assert_int_equal(members_voters(&s.list), stay);
     }
 }

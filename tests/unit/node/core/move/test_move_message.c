@@ -12,15 +12,15 @@
 
 static void what_is_said_is_heard(void **state)
 {
-    const struct move_item m = {.about = MOVE_ABOUT_PAGE, .answers = true,
+    const struct move_message m = {.about = MOVE_ABOUT_PAGE, .answers = true,
                                 .to = 7, .from = 70000, .status = STATUS_BUSY,
                                 .body = slice_str("a page")};
-    struct move_item got;
+    struct move_message got;
     struct buf b = {0};
 
     (void)state;
-    move_item_encode(&m, &b);
-    assert_true(move_item_decode(buf_slice(&b), &got));
+    move_message_encode(&m, &b);
+    assert_true(move_message_decode(buf_slice(&b), &got));
     assert_int_equal(got.about, m.about);
     assert_true(got.answers);
     assert_int_equal(got.to, 7);
@@ -34,21 +34,21 @@ static void what_is_said_is_heard(void **state)
  * that there is not. */
 static void nonsense_is_refused(void **state)
 {
-    const struct move_item m = {.about = MOVE_ABOUT_HALF};
-    struct move_item got;
+    const struct move_message m = {.about = MOVE_ABOUT_HALF};
+    struct move_message got;
     struct buf b = {0};
 
     (void)state;
-    move_item_encode(&m, &b);
+    move_message_encode(&m, &b);
     for (size_t n = 0; n < b.size; n++)
-        assert_false(move_item_decode(slice_of(b.data, n), &got));
+        assert_false(move_message_decode(slice_of(b.data, n), &got));
     b.data[8] = 0;
-    assert_false(move_item_decode(buf_slice(&b), &got));
+    assert_false(move_message_decode(buf_slice(&b), &got));
     b.data[8] = MOVE_ABOUT_LAST + 1;
-    assert_false(move_item_decode(buf_slice(&b), &got));
+    assert_false(move_message_decode(buf_slice(&b), &got));
     b.data[8] = MOVE_ABOUT_STEP;
     put_u32(b.data + 12, 4000); /* a later release's status */
-    assert_true(move_item_decode(buf_slice(&b), &got));
+    assert_true(move_message_decode(buf_slice(&b), &got));
     assert_int_equal(got.status, STATUS_INTERNAL);
     buf_release(&b);
 }

@@ -464,7 +464,7 @@ static unsigned asked_within(unsigned ms)
     struct buf *out = &peers_with(line.s, line.source, 1)->out[CHANNEL_CONTROL];
     unsigned asked = 0;
     enum item_type type;
-    struct move_item m;
+    struct move_message m;
     struct slice body;
     struct reader in;
 
@@ -473,7 +473,7 @@ static unsigned asked_within(unsigned ms)
         mover_turn(line.s, &line.fx);
     in = reader_of(buf_slice(out));
     while (item_next(&in, &type, &body))
-        asked += type == ITEM_MOVE && move_item_decode(body, &m) &&
+        asked += type == ITEM_MOVE && move_message_decode(body, &m) &&
                  m.about == MOVE_ABOUT_PAGE;
     return asked;
 }
@@ -490,7 +490,7 @@ static void source_says(enum status status)
         copy_head_write(&head, buf_grow(&page, COPY_HEAD_BYTES));
         copy_item_append(&here, &page);
     }
-    move_item_encode(&(struct move_item){.about = MOVE_ABOUT_PAGE,
+    move_message_encode(&(struct move_message){.about = MOVE_ABOUT_PAGE,
                                          .answers = true, .to = 2, .from = 1,
                                          .status = status,
                                          .body = buf_slice(&page)}, &item);

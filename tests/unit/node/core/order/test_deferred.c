@@ -13,7 +13,7 @@ static void a_held_request_is_a_copy(void **state)
     struct session session = {.sequence = 7};
     const struct routed q = {.operation = &o, .session = &session, .slot = 5,
                              .group = 2, .from = {.conn = 3, .id = 4}};
-    struct held_request *x = held_new(&q);
+    struct deferred_request *x = deferred_new(&q);
 
     (void)state;
     memset(key, 'x', 3);
@@ -26,8 +26,8 @@ static void a_held_request_is_a_copy(void **state)
     assert_int_equal(x->q.session->sequence, 7);
     assert_int_equal(x->q.slot, 5);
     assert_int_equal(x->q.from.id, 4);
-    x->next = held_new(&x->q); /* of its own as well */
-    held_free(x);
+    x->next = deferred_new(&x->q); /* of its own as well */
+    deferred_free(x);
 }
 
 /* Would break: each large value that waits is copied once more. */
@@ -40,15 +40,15 @@ static void memory_that_can_be_shared_is(void **state)
     const struct session none = {0};
     const struct routed q = {.operation = &o, .session = &none,
                              .memory = memory};
-    struct held_request *x;
+    struct deferred_request *x;
 
     (void)state;
     memcpy(memory->data, "keyvalue", 8);
-    x = held_new(&q);
+    x = deferred_new(&q);
     assert_ptr_equal(x->operation.value.data, memory->data + 3);
     blob_unref(memory);
     assert_slice(x->operation.value, "value");
-    held_free(x);
+    deferred_free(x);
 }
 
 int main(void)

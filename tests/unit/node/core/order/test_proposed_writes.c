@@ -67,13 +67,13 @@ static void a_place_stays_its_own_while_slots_move(void **state)
     r = trial_replica(&t.c.nodes[0], 1);
     while (s->map->owner[q.slot] != 1)
         q.slot++;
-    owners_told(s, q.slot, 2);
+    slot_hints_told(s, q.slot, 2);
     r->moved_seq = r->done_seq + 1; /* as if a batch were out */
-    sent_note(s, later, r, r->done_seq + 1);
-    assert_false(owners_overtakes(s, &q));
-    assert_int_equal(sent_last(s, later, r), r->done_seq + 1);
+    proposed_writes_note(s, later, r, r->done_seq + 1);
+    assert_false(slot_hints_overtakes(s, &q));
+    assert_int_equal(proposed_writes_last(s, later, r), r->done_seq + 1);
     q.from.conn = later;
-    assert_true(owners_overtakes(s, &q));
+    assert_true(slot_hints_overtakes(s, &q));
     trial_release(&t);
 }
 

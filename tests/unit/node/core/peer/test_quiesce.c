@@ -106,7 +106,7 @@ static void idle_groups_have_but_seldom_heartbeats(void **state)
         const struct replica *r = trial_replica(leader, 1);
         uint64_t other = trial_replica(trial_other(&t, leader), 1)->id;
 
-        for (unsigned ms = 0; ms < TIMES * REST_HEARTBEAT_MS; ms += 10) {
+        for (unsigned ms = 0; ms < TIMES * QUIESCE_HEARTBEAT_MS; ms += 10) {
             trial_run(&t, 10);
             assert_true(group_caught_up(r->raft, cluster_clock(&t.c, leader),
                                         other, 0));
@@ -130,7 +130,7 @@ static void a_write_wakes_its_group_alone(void **state)
     assert_true(trial_replica(trial_leader(&t, 2), 2)->rest.rests);
     assert_int_equal(trial_replica(trial_other(&t, leader), 1)->applied,
                      trial_replica(leader, 1)->applied);
-    trial_wait(&t, REST_AFTER_MS + 1000, all_rest, NULL, "rest again");
+    trial_wait(&t, QUIESCE_AFTER_MS + 1000, all_rest, NULL, "rest again");
     assert_int_equal(sent.votes, 0);
     end();
 }
@@ -343,7 +343,7 @@ static void who_has_not_asked_gets_no_pulses(void **state)
     struct shard *s = leader->loops[0].shard;
 
     (void)state;
-    rest_on_link(s, other->id);
+    quiesce_on_link(s, other->id);
     take_item(leader, other, ITEM_GOSSIP, slice_of(no_rows, sizeof no_rows));
     assert_false(peers_with(s, other->id, 1)->pulses.understood);
 

@@ -157,11 +157,11 @@ static void a_leader_that_is_leaving_sends_its_snapshot_first(void **state)
     assert_ptr_equal(sender_to(lost, 5000), sound);
     own = (struct map_node *)map_node_find(s->map, sound->id);
     own->state = NODE_LEAVING;
-    leaders_turn(s, &fx);
+    leader_transfer_turn(s, &fx);
     assert_int_equal(group_can_submit(trial_replica(sound, 1)->raft, 1),
                      STATUS_OK);
     own->state = NODE_DRAINING; /* somebody waits for that */
-    leaders_turn(s, &fx);
+    leader_transfer_turn(s, &fx);
     assert_int_not_equal(group_can_submit(trial_replica(sound, 1)->raft, 1),
                          STATUS_OK);
     effects_release(&fx);

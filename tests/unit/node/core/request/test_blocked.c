@@ -19,7 +19,7 @@ static struct {
     unsigned answers;
     enum status status;
     uint64_t version;
-    unsigned deeds;
+    unsigned key_events;
 } waits[WAITS + 1];
 static unsigned gaps;
 
@@ -27,8 +27,8 @@ static void replied(void *arg, struct sim_node *n, const struct effect *e)
 {
     const struct reply *r = &e->reply.reply;
     uint64_t i = e->reply.to.id;
-    struct deed_row row;
-    struct deeds d;
+    struct key_event_row row;
+    struct key_events d;
 
     if (e->reply.to.conn != WAIT_CONN) {
         asking_replied(arg, n, e);
@@ -39,10 +39,10 @@ static void replied(void *arg, struct sim_node *n, const struct effect *e)
     waits[i].version = r->version;
     if (!r->has_value || e->reply.op != OP_AWAIT)
         return;
-    assert_int_equal(deeds_decode(r->value, &d), STATUS_OK);
+    assert_int_equal(key_events_decode(r->value, &d), STATUS_OK);
     gaps += d.missing;
-    while (deeds_next(&d, &row))
-        waits[i].deeds++;
+    while (key_events_next(&d, &row))
+        waits[i].key_events++;
 }
 
 static uint32_t group(void)
@@ -280,7 +280,7 @@ static void deeds_go_on_at_the_next_leader(void **state UNUSED)
     call("set", "3");
     send_await(other, a, AWAIT_MS);
     they_are("w");
-    assert_int_equal(waits[0].deeds, 3);
+    assert_int_equal(waits[0].key_events, 3);
     end();
 }
 

@@ -410,7 +410,7 @@ static void a_read_that_was_held_over_a_reopening_is_refused(void **state)
     struct operation hlen;
     struct buf value = {0};
     struct sim_node *n;
-    struct look look;
+    struct read_call look;
     uint64_t token, get;
 
     (void)state;

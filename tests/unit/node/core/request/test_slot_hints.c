@@ -48,15 +48,15 @@ static void a_hint_counts_until_a_younger_map_comes(void **state)
     s = t.c.nodes[0].loops[0].shard;
     slot = slot_of_one(0);
     other = slot_of_one(1);
-    assert_int_equal(owners_group(s, slot), 1);
-    owners_told(s, slot, 2);
-    assert_int_equal(owners_group(s, slot), 2);
-    assert_int_equal(owners_group(s, other), 1);
-    owners_told(s, slot, 99); /* there is no such group */
-    assert_int_equal(owners_group(s, slot), 2);
+    assert_int_equal(slot_hints_group(s, slot), 1);
+    slot_hints_told(s, slot, 2);
+    assert_int_equal(slot_hints_group(s, slot), 2);
+    assert_int_equal(slot_hints_group(s, other), 1);
+    slot_hints_told(s, slot, 99); /* there is no such group */
+    assert_int_equal(slot_hints_group(s, slot), 2);
     map = map_copy(s->map);
-    owners_map(s, map); /* the younger one says 1 */
-    assert_int_equal(owners_group(s, slot), 1);
+    slot_hints_map(s, map); /* the younger one says 1 */
+    assert_int_equal(slot_hints_group(s, slot), 1);
     map_free(map);
     end();
 }
@@ -87,11 +87,11 @@ static void a_younger_map_that_does_not_know_yet_takes_nothing_back(
     trial_wait(&t, 60000, has_taken, trial_replica(n, 2), "a handover");
     assert_false(map_move_find(s->map, 1)->taken);
     map = map_copy(s->map);
-    owners_map(s, map);
-    assert_int_equal(owners_group(s, slot), 2);
+    slot_hints_map(s, map);
+    assert_int_equal(slot_hints_group(s, slot), 2);
     map_free(map);
     moves_wait(1);
-    assert_int_equal(owners_group(s, slot), 2);
+    assert_int_equal(slot_hints_group(s, slot), 2);
     end();
 }
 
@@ -107,14 +107,14 @@ static void what_is_older_than_the_last_change_is_no_hint(void **state)
     s = t.c.nodes[0].loops[0].shard;
     w.slot = slot_of_one(0);
     w.changes = s->owners.changes;
-    owners_heard(s, &w, 1); /* nothing new */
+    slot_hints_heard(s, &w, 1); /* nothing new */
     assert_int_equal(s->owners.changes, w.changes);
-    owners_told(s, slot_of_one(1), 2);
-    owners_heard(s, &w, 2);
-    assert_int_equal(owners_group(s, w.slot), 1);
+    slot_hints_told(s, slot_of_one(1), 2);
+    slot_hints_heard(s, &w, 2);
+    assert_int_equal(slot_hints_group(s, w.slot), 1);
     w.changes = s->owners.changes;
-    owners_heard(s, &w, 2);
-    assert_int_equal(owners_group(s, w.slot), 2);
+    slot_hints_heard(s, &w, 2);
+    assert_int_equal(slot_hints_group(s, w.slot), 2);
     end();
 }
 
@@ -134,22 +134,22 @@ static void what_is_out_to_any_former_group_is_not_overtaken(void **state)
     s = t.c.nodes[0].loops[0].shard;
     q.slot = w.slot = slot_of_one(0);
     q.group = 1;
-    assert_false(owners_overtakes(s, &q));
+    assert_false(slot_hints_overtakes(s, &q));
     chains_sent(&s->chains, ASKING_CONN, 1, 2);
     s->owners.writes_out++;
     w.changes = s->owners.changes;
-    owners_told(s, q.slot, 2);
+    slot_hints_told(s, q.slot, 2);
     q.group = 2;
-    assert_true(owners_overtakes(s, &q));
-    owners_told(s, q.slot, 1);
-    owners_told(s, q.slot, 2);
-    assert_true(owners_overtakes(s, &q));
+    assert_true(slot_hints_overtakes(s, &q));
+    slot_hints_told(s, q.slot, 1);
+    slot_hints_told(s, q.slot, 2);
+    assert_true(slot_hints_overtakes(s, &q));
     q.from.conn++; /* another connection */
-    assert_false(owners_overtakes(s, &q));
+    assert_false(slot_hints_overtakes(s, &q));
     q.from.conn--;
     chains_answered(&s->chains, ASKING_CONN, 1);
-    owners_answered(s, &w);
-    assert_false(owners_overtakes(s, &q));
+    slot_hints_answered(s, &w);
+    assert_false(slot_hints_overtakes(s, &q));
     end();
 }
 

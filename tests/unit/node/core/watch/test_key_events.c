@@ -17,16 +17,17 @@ static void add(struct recent *h, uint64_t version, uint32_t number)
     recent_add(h, &(struct change){.kind = CHANGE_PUT, .version = version,
                                    .key = slice_of(key, sizeof key),
                                    .value = slice_str("secret"),
-                                   .deed = DEED_SET}, KEPT);
+                                   .key_event = KEY_EVENT_SET}, KEPT);
 }
 
-static uint64_t tell(const struct recent *h, uint64_t after, struct deeds *d)
+static uint64_t tell(const struct recent *h, uint64_t after,
+                     struct key_events *d)
 {
     uint64_t through;
 
     buf_clear(&told);
-    through = deeds_tell(h, after, &told);
-    assert_int_equal(deeds_decode(buf_slice(&told), d), STATUS_OK);
+    through = key_events_tell(h, after, &told);
+    assert_int_equal(key_events_decode(buf_slice(&told), d), STATUS_OK);
     assert_in_range(through, after + 1, h->through);
     return through;
 }
@@ -38,15 +39,15 @@ static void answers_end_between_versions_and_add_up(void **state UNUSED)
     struct recent h = {0};
     unsigned answers = 0;
     uint32_t next = 0;
-    struct deed_row row;
-    struct deeds d;
+    struct key_event_row row;
+    struct key_events d;
 
     for (uint32_t i = 0; i < 30; i++)
         add(&h, 10 + i / 3, i);
     recent_reached(&h, 99);
     for (uint64_t after = 0; after < 99; answers++) {
         after = tell(&h, after, &d);
-        while (deeds_next(&d, &row))
+        while (key_events_next(&d, &row))
             assert_int_equal(get_u32(row.key.data), next++);
         assert_false(d.missing || d.former || next % 3);
         assert_null(memmem(told.data, told.size, "secret", 6));
@@ -61,28 +62,29 @@ static void answers_end_between_versions_and_add_up(void **state UNUSED)
 static void what_cannot_be_told_is_said_to_be_missing(void **state UNUSED)
 {
     struct recent h = {0};
-    struct deeds d;
+    struct key_events d;
 
     recent_reset(&h, 50);
     assert_int_equal(tell(&h, 49, &d), 50);
     assert_true(d.missing);
-    for (uint32_t i = 0; i < DEEDS_BYTES_MAX / KEY_BYTES + 9; i++)
+    for (uint32_t i = 0; i < KEY_EVENTS_BYTES_MAX / KEY_BYTES + 9; i++)
         add(&h, 60, i);
     assert_int_equal(tell(&h, 50, &d), 60);
     assert_true(d.missing);
-    assert_in_range(told.size, DEEDS_BYTES_MAX,
-                    DEEDS_BYTES_MAX + KEY_BYTES + 8);
+    assert_in_range(told.size, KEY_EVENTS_BYTES_MAX,
+                    KEY_EVENTS_BYTES_MAX + KEY_BYTES + 8);
     recent_release(&h);
     buf_release(&told);
 }
 
-/* Broken: a key's deeds in its new group overtake those in its former one. */
+/* Broken: a key's key events in its new group overtake those in its former
+ * one. */
 static void an_answer_ends_where_slots_have_come(void **state UNUSED)
 {
     struct buf mark = {0};
     struct recent h = {0};
-    struct deed_row row;
-    struct deeds d;
+    struct key_event_row row;
+    struct key_events d;
 
     watch_mark_encode(&(struct watch_mark){.last = 7, .other = 4}, &mark);
     buf_u64(&mark, 0); /* slots */
@@ -92,9 +94,10 @@ static void an_answer_ends_where_slots_have_come(void **state UNUSED)
                                     .value = buf_slice(&mark)}, KEPT);
     add(&h, 30, 1);
     assert_int_equal(tell(&h, 0, &d), 20);
-    assert_true(d.former == 4 && d.until == 7 && !deeds_next(&d, &row));
+    assert_true(d.former == 4 && d.until == 7 && !key_events_next(&d, &row));
     assert_int_equal(tell(&h, 20, &d), 30);
-    assert_true(!d.former && deeds_next(&d, &row) && row.deed == DEED_SET);
+    assert_true(!d.former && key_events_next(&d, &row) &&
+                row.key_event == KEY_EVENT_SET);
     recent_release(&h);
     buf_release(&mark);
     buf_release(&told);

@@ -138,7 +138,7 @@ static void ask(struct follower *f, struct watch_of *w)
     }
     n = trial_leader(&t, w->place.group);
     if (!n || n->paused_until > t.c.now ||
-        !follow_goes_on(f->places, f->n, &w->place))
+        !watch_moves_goes_on(f->places, f->n, &w->place))
         return;
     m.group = w->place.group;
     watch_encode(&m, &body);
@@ -177,7 +177,7 @@ static bool passes(struct follower *f, struct watch_of *w,
 
     marks++;
     assert_int_equal(watch_mark_decode(e, &m), STATUS_OK);
-    assert_int_equal(follow_mark(f->places, f->n, f->one, &w->place, &m,
+    assert_int_equal(watch_moves_mark(f->places, f->n, f->one, &w->place, &m,
                                  &opened),
                      STATUS_OK);
     if (opened.group)

@@ -50,12 +50,12 @@ static void a_histogram_counts_all_up_to_each_end(void **state)
 {
     struct buf out = {0};
     struct exposition x = {.out = &out, .name = "h"};
-    struct durations d = {0};
+    struct latency_buckets d = {0};
 
     (void)state;
-    durations_add(&d, 65);
-    durations_add(&d, 66);
-    durations_add(&d, 20000000);
+    latency_buckets_add(&d, 65);
+    latency_buckets_add(&d, 66);
+    latency_buckets_add(&d, 20000000);
     expose_durations(&x, NULL, &d);
     expose_durations(&x, LABELS("k", "v"), &d);
     buf_u8(&out, 0);

@@ -32,7 +32,7 @@ static unsigned ask(const char *peer, const char *line, const char *host)
 
     snprintf(text, sizeof text, "%s HTTP/1.1\r\nHost: %s\r\n\r\n", line, host);
     assert_int_equal(http_parse(slice_str(text), &r, &size), HTTP_REQUEST);
-    page = pages_find(&o, peer, &r, &refusal);
+    page = routes_find(&o, peer, &r, &refusal);
     return page ? page : refusal.code;
 }
 

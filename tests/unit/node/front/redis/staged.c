@@ -30,7 +30,7 @@ void resume_conn(struct conn *c) IN_PLACE_OF(conn_resume);
 instant now_staged(void) IN_PLACE_OF(node_now);
 const struct cluster_map *map_staged(const void *shard) IN_PLACE_OF(shard_map);
 void ask_shard(struct loop *l, const struct request *q, instant now)
-    IN_PLACE_OF(guard_own);
+    IN_PLACE_OF(authorize_own);
 bool mail(struct node *n, uint32_t node, unsigned door, struct slice bytes,
           size_t pending_max) IN_PLACE_OF(links_mail);
 

@@ -20,19 +20,19 @@ static enum status nothing(void *arg, struct slice key, uint32_t want,
     return STATUS_NOT_FOUND;
 }
 
-static void note(void *arg, struct slice key, enum deed deed)
+static void note(void *arg, struct slice key, enum key_event key_event)
 {
     static const char *const names[] = {
 #define X(name, number, text, family) [number] = (text),
-        DEED_TABLE(X)
+        KEY_EVENT_TABLE(X)
 #undef X
     };
     struct caller *c = arg;
 
-    add(&c->deeds, names[deed]);
-    add(&c->deeds, ":");
-    buf_append(&c->deeds, key.data, key.size);
-    add(&c->deeds, " ");
+    add(&c->key_events, names[key_event]);
+    add(&c->key_events, ":");
+    buf_append(&c->key_events, key.data, key.size);
+    add(&c->key_events, " ");
 }
 
 int caller_setup(void **state)
@@ -40,8 +40,8 @@ int caller_setup(void **state)
     struct caller *c = xcalloc(1, sizeof *c);
 
     c->clock_ms = 1000000;
-    c->draft = draft_new(&(struct draft_setup){
-        .read = nothing, .deed = note, .arg = c, .bytes_max = 2UL << 30,
+    c->draft = scratch_host_new(&(struct scratch_host_setup){
+        .read = nothing, .key_event = note, .arg = c, .bytes_max = 2UL << 30,
         .pages_max = 8192});
     *state = c;
     return 0;
@@ -51,10 +51,10 @@ int caller_teardown(void **state)
 {
     struct caller *c = *state;
 
-    draft_free(c->draft);
+    scratch_host_free(c->draft);
     buf_release(&c->answer);
     buf_release(&c->text);
-    buf_release(&c->deeds);
+    buf_release(&c->key_events);
     free(c);
     return 0;
 }
@@ -111,7 +111,7 @@ static void run(struct caller *c, const struct buf *words)
     assert(w.n);
     w.kind = call_kind_named(w.words[0]);
     assert(w.kind && call_arity_fits(w.kind, w.n));
-    st = draft_run(c->draft, &w, c->chance++, c->clock_ms, &c->answer);
+    st = scratch_host_run(c->draft, &w, c->chance++, c->clock_ms, &c->answer);
     if (st == STATUS_OK || st == STATUS_NOT_MET) {
         caller_text(buf_slice(&c->answer), &c->text);
     } else {
@@ -137,7 +137,7 @@ const char *caller_says(struct caller *c, const char *format, ...)
     }
     buf_clear(&c->answer);
     buf_clear(&c->text);
-    buf_clear(&c->deeds);
+    buf_clear(&c->key_events);
     run(c, &words);
     buf_release(&words);
     free(line);
@@ -145,8 +145,8 @@ const char *caller_says(struct caller *c, const char *format, ...)
     return (const char *)c->text.data;
 }
 
-const char *caller_deeds(struct caller *c)
+const char *caller_key_events(struct caller *c)
 {
-    *buf_reserve(&c->deeds, 1) = 0;
-    return (const char *)c->deeds.data;
+    *buf_reserve(&c->key_events, 1) = 0;
+    return (const char *)c->key_events.data;
 }

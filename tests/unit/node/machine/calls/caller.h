@@ -8,12 +8,12 @@
 #include "node/machine/calls/scratch_host.h"
 
 struct caller {
-    struct draft *draft;
+    struct scratch_host *draft;
     uint64_t clock_ms;
     uint32_t chance;    /* of the next call; counts up */
     struct buf answer;  /* the last one */
     struct buf text;
-    struct buf deeds;   /* of the last call: "hset:k del:k " */
+    struct buf key_events;   /* of the last call: "hset:k del:k " */
 };
 
 /* cmocka's setup and teardown: *state is a struct caller. */
@@ -26,8 +26,8 @@ int caller_teardown(void **state);
  * the answer as text, until the next call. */
 const char *caller_says(struct caller *c, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* What the last call told of its deeds. */
-const char *caller_deeds(struct caller *c);
+/* What the last call told of its key events. */
+const char *caller_key_events(struct caller *c);
 /* Append any answer as text, without a NUL. */
 void caller_text(struct slice answer, struct buf *out);
 

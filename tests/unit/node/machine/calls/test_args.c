@@ -8,7 +8,7 @@
 
 #include "node/machine/calls/args.h"
 
-static struct words_error room;
+static struct args_error room;
 static struct operation o;
 
 /* Words with one blank between. */
@@ -31,36 +31,36 @@ static void options_of_set_are_flags(void **state UNUSED)
         "set k v nx xx", "set k v ex", "set k v ex 1 px 1",
         "set k v keepttl ex 1", "set k v ex 1 keepttl", "set k v persist"};
 
-    assert_null(words_set(typed("set k v nx GET ex 1 Ex 2"), &o, &room));
+    assert_null(args_set(typed("set k v nx GET ex 1 Ex 2"), &o, &room));
     assert_int_equal(o.flags,
                      OPERATION_IF_ABSENT | OPERATION_PREVIOUS | OPERATION_TTL);
     assert_int_equal(o.expire, 2000);
-    assert_null(words_set(typed("psetex k 5 v"), &o, &room));
+    assert_null(args_set(typed("psetex k 5 v"), &o, &room));
     assert_true(o.expire == 5 && slice_equal(o.value, slice_str("v")));
     for (unsigned i = 0; i < ARRAY_LEN(wrong); i++)
-        assert_string_equal(words_set(typed(wrong[i]), &o, &room),
-                            WORDS_SYNTAX);
-    assert_string_equal(words_set(typed("setex k 0 v"), &o, &room),
+        assert_string_equal(args_set(typed(wrong[i]), &o, &room),
+                            ARGS_SYNTAX);
+    assert_string_equal(args_set(typed("setex k 0 v"), &o, &room),
                         "ERR invalid expire time in 'setex' command");
 }
 
 /* Broken: a deadline would overflow, and the key be gone at once. */
 static void times_have_bounds(void **state UNUSED)
 {
-    assert_null(words_expire(typed("expire k -5 lt"), &o, &room));
+    assert_null(args_expire(typed("expire k -5 lt"), &o, &room));
     assert_int_equal(o.flags, OPERATION_DEADLINE | OPERATION_EXPIRE_LT);
     assert_int_equal(o.expire, 1);
-    assert_non_null(words_expire(typed("expire k 1152921504606847"), &o,
+    assert_non_null(args_expire(typed("expire k 1152921504606847"), &o,
                                  &room));
-    assert_non_null(words_expire(typed("expire k -9223372036854776"), &o,
+    assert_non_null(args_expire(typed("expire k -9223372036854776"), &o,
                                  &room));
-    assert_non_null(words_expire(typed("expire k 1 nx gt"), &o, &room));
-    assert_ptr_equal(words_getex(typed("getex k px x"), &o, &room), room.text);
-    assert_ptr_not_equal(words_getex(typed("getex k px 1 persist"), &o, &room),
+    assert_non_null(args_expire(typed("expire k 1 nx gt"), &o, &room));
+    assert_ptr_equal(args_getex(typed("getex k px x"), &o, &room), room.text);
+    assert_ptr_not_equal(args_getex(typed("getex k px 1 persist"), &o, &room),
                          room.text);
-    assert_int_equal(words_time_left(call_kind(CALL_TTL), 2500, 1000), 2);
-    assert_int_equal(words_time_left(call_kind(CALL_PTTL), 500, 1000), 0);
-    assert_int_equal(words_time_left(call_kind(CALL_EXPIRETIME), 0, 1), -1);
+    assert_int_equal(args_time_left(call_kind(CALL_TTL), 2500, 1000), 2);
+    assert_int_equal(args_time_left(call_kind(CALL_PTTL), 500, 1000), 0);
+    assert_int_equal(args_time_left(call_kind(CALL_EXPIRETIME), 0, 1), -1);
 }
 
 /* Broken: bytes before or behind a value would be read. */
@@ -73,14 +73,14 @@ static void ranges_stay_within_the_value(void **state UNUSED)
             int64_t first = from < 0 ? from + 24 : from, n = 0;
             int64_t last = to < 0 ? MAX_OF(to + 24, 0) : to;
             for (int64_t i = MAX_OF(first, 0); i <= last; i++)
-                n += words_bit_of(value, i);
+                n += args_bit_of(value, i);
             assert_int_equal(
-                words_bits_in(&(struct words_range){from, to, true}, value),
+                args_bits_in(&(struct args_range){from, to, true}, value),
                 from < 0 && to < 0 && from > to ? 0 : n);
         }
-    assert_int_equal(words_range_of(&(struct words_range){INT64_MIN, INT64_MAX},
+    assert_int_equal(args_range_of(&(struct args_range){INT64_MIN, INT64_MAX},
                                     value, value.size).size, 3);
-    assert_int_equal(words_range_of(&(struct words_range){0, -1},
+    assert_int_equal(args_range_of(&(struct args_range){0, -1},
                                     (struct slice){0}, 0).size, 0);
 }
 

@@ -19,11 +19,14 @@ static void append(struct rig *r, const char *line, struct call_piece *piece,
 {
     struct looker k = {0};
     struct buf room = {0};
-    const struct look l = {.operation = typed_call(line, &room), .piece = piece,
-                           .slots = r->m.slots, .clock_ms = r->clock};
+    const struct read_call l = {.operation = typed_call(line, &room),
+                                .piece = piece,
+                                .slots = r->m.slots,
+                                .clock_ms = r->clock};
 
-    assert_int_equal(look_run(&k, &l, LOOK_ON_WORKER, read_row, &r->store),
-                     STATUS_OK);
+    assert_int_equal(
+        read_call_run(&k, &l, READ_CALL_ON_WORKER, read_row, &r->store),
+        STATUS_OK);
     assert_true(k.answer.size > 0);
     buf_append(out, k.answer.data, k.answer.size);
     buf_release(&room);

@@ -10,8 +10,8 @@ static enum status read_row(void *arg, struct slice key, uint32_t want UNUSED,
                                                    : STATUS_NOT_FOUND;
 }
 
-static const char *sees(struct rig *r, struct look l, enum look_where where,
-                        const char *line)
+static const char *sees(struct rig *r, struct read_call l,
+                        enum read_call_where where, const char *line)
 {
     static char text[64];
     struct looker k = {0};
@@ -21,7 +21,7 @@ static const char *sees(struct rig *r, struct look l, enum look_where where,
     l.operation = typed_call(line, &room);
     l.slots = r->m.slots;
     l.clock_ms = r->clock;
-    st = look_run(&k, &l, where, read_row, &r->store);
+    st = read_call_run(&k, &l, where, read_row, &r->store);
     buf_clear(&room);
     if (st == STATUS_OK)
         caller_text(buf_slice(&k.answer), &room);
@@ -36,12 +36,13 @@ static const char *sees(struct rig *r, struct look l, enum look_where where,
 static void many_pages_are_a_workers(void **state)
 {
     struct rig *r = *state;
-    const struct look l = {0};
+    const struct read_call l = {0};
 
     rig_many(r, "RPUSH k", 2000, 900);
-    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "LLEN k"), "2000");
-    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "LPOS k x"), "INCOMPLETE");
-    assert_string_equal(sees(r, l, LOOK_ON_WORKER, "LPOS k x"), "null");
+    assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "LLEN k"), "2000");
+    assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "LPOS k x"),
+                        "INCOMPLETE");
+    assert_string_equal(sees(r, l, READ_CALL_ON_WORKER, "LPOS k x"), "null");
 }
 
 static struct blob *cached; /* a cache with room for one page */
@@ -59,15 +60,16 @@ static void shared_pages_are_held_and_counted(void **state)
     struct rig *r = *state;
     struct looker k = {.share = share_page};
     struct buf room = {0}, text = {0};
-    const struct look l = {.operation = typed_call("LPOS k 1999", &room),
+    const struct read_call l = {.operation = typed_call("LPOS k 1999", &room),
                            .slots = r->m.slots};
 
     rig_many(r, "RPUSH k", 2000, 4);
-    assert_int_equal(look_run(&k, &l, LOOK_ON_LOOP, read_row, &r->store),
-                     STATUS_OK);
+    assert_int_equal(
+        read_call_run(&k, &l, READ_CALL_ON_LOOP, read_row, &r->store),
+        STATUS_OK);
     caller_text(buf_slice(&k.answer), &text);
     assert_slice(buf_slice(&text), "1999");
-    assert_in_range(draft_bytes(k.draft), 2000 * 8, 2000 * 10);
+    assert_in_range(scratch_host_bytes(k.draft), 2000 * 8, 2000 * 10);
     assert_int_equal(atomic_load(&cached->refs), 2);
     looker_release(&k);
     assert_int_equal(atomic_load(&cached->refs), 1);
@@ -81,26 +83,27 @@ static void every_key_is_the_groups(void **state)
     struct rig *r = *state;
     uint16_t slot = slot_of(slice_str("far"));
     uint8_t frozen[SLOT_TABLE_BYTES] = {0};
-    struct look l = {0};
+    struct read_call l = {0};
 
     frozen[slot / 8] = (uint8_t)(1u << slot % 8);
     r->m.slots[slot / 8] &= (uint8_t)~frozen[slot / 8];
-    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "MGET far k"), "MOVED");
-    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "MGET k far"), "CROSS_GROUP");
+    assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "MGET far k"), "MOVED");
+    assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "MGET k far"),
+                        "CROSS_GROUP");
     l.frozen = frozen;
-    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "MGET k far"), "BUSY");
+    assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "MGET k far"), "BUSY");
 }
 
 /* But only the group's clock lets a key expire. */
 static void time_left_is_told_as_of_now(void **state)
 {
     struct rig *r = *state;
-    struct look l = {.now_ms = 1400};
+    struct read_call l = {.now_ms = 1400};
 
     rig_says(r, "SET k v PX 500");
-    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "PTTL k"), "100");
+    assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "PTTL k"), "100");
     l.now_ms = 9000;
-    assert_string_equal(sees(r, l, LOOK_ON_LOOP, "PTTL k"), "1");
+    assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "PTTL k"), "1");
 }
 
 int main(void)

@@ -17,7 +17,7 @@ static void commands_without_keys_are_few(void **state UNUSED)
 static void messages_wait_for_the_log(void **state UNUSED)
 {
     SAYS("return redis.call('spublish', 'c', 'mm')", "0");
-    assert_true(t->rehearsal.logged);
+    assert_true(t->script_run.logged);
     assert_int_equal(t->takes[0].messages.size, 12);
     assert_memory_equal(t->takes[0].messages.data, "\1\1\0\0\0c\2\0\0\0mm", 12);
 }

@@ -21,7 +21,7 @@ static void each_checks_what_is_new_and_follows(void **state UNUSED)
     theatre_script(t, add, "1 a");
     theatre_script(t, add, "1 b");
     assert_string_equal(theatre_play(t), "1 2 1");
-    assert_true(t->rehearsal.logged);
+    assert_true(t->script_run.logged);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(exec_of(i).n_checks, i == 0 ? 2 : i - 1);
         assert_int_equal(exec_of(i).n_calls, 1);
@@ -36,7 +36,7 @@ static void none_runs_behind_one_that_was_broken_off(void **state UNUSED)
     theatre_script(t, add, "1 a");
     theatre_script(t, "redis.call('incr', 'a') string.rep('x', 1e9)", "0");
     theatre_script(t, add, "1 a");
-    t->rehearsal.slow = false;
+    t->script_run.slow = false;
     assert_string_equal(theatre_play(t), "1!INCOMPLETE");
     SAYS("return redis.call('get', 'a')", "'1'");
 }
@@ -55,17 +55,17 @@ static void who_is_first_to_see_an_expiry_is_logged(void **state UNUSED)
     SAYS("return redis.call('set', 'k', 'v', 'px', 10)", "+OK");
     for (unsigned later = 9; later <= 10; later++) {
         theatre_clear(t);
-        t->rehearsal.clock_ms += later;
+        t->script_run.clock_ms += later;
         theatre_script(t, "return redis.call('exists', 'k')", "0");
         assert_string_equal(theatre_play(t), later == 9 ? "1" : "0");
-        assert_int_equal(t->rehearsal.logged, later == 10);
+        assert_int_equal(t->script_run.logged, later == 10);
     }
 }
 
 /* Broken: its PERSIST seems to change nothing, and is left out. */
 static void a_script_sees_the_default_time_to_live(void **state UNUSED)
 {
-    t->rehearsal.default_ttl_ms = 5000;
+    t->script_run.default_ttl_ms = 5000;
     theatre_script(t, "local c = redis.call c('set', 'a', 1) c('sadd', 'b', 1) "
                       "return {c('ttl', 'b'), c('persist', 'a')}", "0");
     assert_string_equal(theatre_play(t), "[5 1]");
@@ -77,7 +77,7 @@ static const char *without_b(const char *rest, bool logged)
     uint16_t slot = slot_of(slice_str("b"));
 
     theatre_clear(t);
-    t->rehearsal.slots[slot / 8] ^= (uint8_t)(1u << slot % 8);
+    t->script_run.slots[slot / 8] ^= (uint8_t)(1u << slot % 8);
     theatre_script(t, "redis.call('incr', 'a') redis.pcall('get', 'b')", rest);
     t->takes[0].logged = logged;
     return theatre_play(t);
@@ -87,11 +87,11 @@ static void keys_of_another_group_end_it(void **state UNUSED)
 {
     assert_string_equal(without_b("1 b", false), "!MOVED");
     assert_string_equal(without_b("2 a b", false), "!CROSS_GROUP");
-    assert_int_equal(t->rehearsal.elsewhere.size, 0);
+    assert_int_equal(t->script_run.elsewhere.size, 0);
     assert_has(without_b("1 a", false), "-CROSSSLOT");
     assert_has(without_b("0", true), "-CROSSSLOT");
     assert_string_equal(without_b("0", false), "!CROSS_GROUP");
-    assert_memory_equal(t->rehearsal.elsewhere.data, "b", 1);
+    assert_memory_equal(t->script_run.elsewhere.data, "b", 1);
     SAYS("return redis.call('exists', 'a')", "0");
 }
 
@@ -100,7 +100,7 @@ static void a_full_disk_refuses_the_whole(void **state UNUSED)
 {
     SAYS("return redis.call('mset', 'a', 1, 'b', 2)", "+OK");
     theatre_clear(t);
-    t->rehearsal.disk_full = true;
+    t->script_run.disk_full = true;
     theatre_script(t, "return redis.call('del', 'a')", "0");
     theatre_script(t, "redis.call('del', 'b') redis.pcall('incr', 'c')", "0");
     assert_string_equal(theatre_play(t), "1!DISK_FULL");
@@ -141,7 +141,7 @@ static void a_multi_is_one_take(void **state UNUSED)
     /* What it watches may have been written by one before it. */
     theatre_clear(t);
     theatre_script(t, add, "1 a");
-    assert_string_equal(multi(DRAFT_VERSION), "3");
+    assert_string_equal(multi(SCRATCH_HOST_VERSION), "3");
 }
 
 int main(void)

@@ -18,7 +18,7 @@ static void keys_are_as_scripts_have_left_them(void **state UNUSED)
     together();
     SAYS(KEYS "return {keys('*'), keys('b*'), keys('?'), keys('b'), keys('')}",
          "['a b1 b2 c' 'b1 b2' 'a c' '' '']");
-    assert_false(t->rehearsal.logged);
+    assert_false(t->script_run.logged);
     SAYS(KEYS "return keys(('a'):rep(1e5))", "''");
     theatre_clear(t);
     theatre_script(t, "redis.call('del', 'b1') redis.call('get', 'b4') "
@@ -53,11 +53,11 @@ static void who_is_first_to_miss_an_expired_key_is_logged(void **state UNUSED)
     SAYS("return redis.call('pexpire', 'b1', 10)", "1");
     for (unsigned later = 9; later <= 11; later++) {
         theatre_clear(t);
-        t->rehearsal.clock_ms += later;
-        t->rehearsal.applied_clock_ms += later == 11 ? 10 : 0;
+        t->script_run.clock_ms += later;
+        t->script_run.applied_clock_ms += later == 11 ? 10 : 0;
         theatre_script(t, KEYS "return keys('b*')", "0");
         assert_string_equal(theatre_play(t), later == 9 ? "'b1 b2'" : "'b2'");
-        assert_int_equal(t->rehearsal.logged, later == 10);
+        assert_int_equal(t->script_run.logged, later == 10);
         assert_int_equal(t->takes[0].lists, later == 10);
     }
 }
@@ -74,7 +74,7 @@ static void where_keys_are_spread_a_pattern_needs_a_tag(void **state UNUSED)
     fails("redis.call('keys', '{}{a}*')", "a hash tag");
     fails("redis.call('scan', 0)", "a hash tag");
     theatre_clear(t);
-    t->rehearsal.slots[slot / 8] ^= (uint8_t)(1u << slot % 8);
+    t->script_run.slots[slot / 8] ^= (uint8_t)(1u << slot % 8);
     theatre_script(t, "redis.pcall('keys', '{b}*')", "1 a");
     assert_has(theatre_play(t), "-CROSSSLOT");
 }

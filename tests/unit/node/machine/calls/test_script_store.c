@@ -24,25 +24,25 @@ static void a_script_is_kept_under_its_sha(void **state UNUSED)
 {
     assert_string_equal(shelf(EVAL_SOURCE, SHA), "null");
     assert_string_equal(shelf(EVAL_LOAD, "return 1"), "'" SHA "'");
-    assert_true(t->rehearsal.logged);
+    assert_true(t->script_run.logged);
     assert_string_equal(shelf(EVAL_LOAD, "return 1"), "'" SHA "'");
-    assert_false(t->rehearsal.logged);
+    assert_false(t->script_run.logged);
     assert_string_equal(shelf(EVAL_SOURCE, SHA), "'return 1'");
     assert_string_equal(shelf(EVAL_SOURCE, "bytes"), "null");
     assert_string_equal(shelf(EVAL_EXISTS, SHA), "[1 0]");
     assert_string_equal(shelf(EVAL_FLUSH, ""), "+OK");
     assert_string_equal(shelf(EVAL_EXISTS, SHA), "[0 0]");
     assert_has(shelf(EVAL_LOAD, "return +"), "-ERR Error compiling");
-    assert_false(t->rehearsal.logged);
+    assert_false(t->script_run.logged);
 }
 
 static void a_full_shelf_makes_room(void **state UNUSED)
 {
-    char *source = xcalloc(1, SHELF_SOURCE_MAX + 2);
+    char *source = xcalloc(1, SCRIPT_STORE_SOURCE_MAX + 2);
 
-    memset(source, '-', SHELF_SOURCE_MAX + 1);
+    memset(source, '-', SCRIPT_STORE_SOURCE_MAX + 1);
     assert_has(shelf(EVAL_LOAD, source), "at most 1 MiB");
-    source[SHELF_SOURCE_MAX] = '\0';
+    source[SCRIPT_STORE_SOURCE_MAX] = '\0';
     for (unsigned i = 0; i < 36; i++) {
         source[2] = (char)('0' + i);
         assert_int_equal(shelf(EVAL_LOAD, source)[0], '\'');

@@ -295,12 +295,12 @@ static void act(struct call *c, void *arg)
         else
             step_remove(&s);
         if (!below(&s, 50))
-            collection_end(s.k, DEED_NONE);
+            collection_end(s.k, KEY_EVENT_NONE);
         expect(&s, collection_count(s.k) == h->n);
     }
     if (!h->steps)
         walk(&s, 0, h->n + 1);
-    collection_end(s.k, DEED_NONE);
+    collection_end(s.k, KEY_EVENT_NONE);
 }
 
 static void call(struct shelf *s, struct history *h, uint32_t steps)

@@ -54,7 +54,7 @@ static void put_twins(struct call *c, void *arg)
     for (unsigned i = t->from; i < t->to; i++)
         collection_put(k, &(struct element){twin(name, t->seed, i),
                                             slice_of(&i, sizeof i)});
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 static bool count(void *arg, const struct element *e)
@@ -83,7 +83,7 @@ static void find_and_remove_twins(struct call *c, void *arg)
         assert_true(collection_remove(k, slice_of(name, 32)));
         assert_false(collection_find(k, slice_of(name, 32), NULL));
     }
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 static void names_of_one_hash_are_told_apart_up_to_a_limit(void **state)
@@ -125,7 +125,7 @@ static void put_scores(struct call *c, void *arg)
     for (unsigned i = 0; i < *(unsigned *)arg; i++)
         collection_put(k, &(struct element){.name = slice_of(&i, sizeof i),
                                             .score = i});
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 static void cut_last(struct call *c, void *arg)
@@ -134,7 +134,7 @@ static void cut_last(struct call *c, void *arg)
     unsigned n = *(unsigned *)arg;
 
     collection_cut(k, collection_count(k) - n, n);
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 static void copy_to_and_fro(struct call *c, void *arg)
@@ -210,7 +210,7 @@ static void put_member(struct call *c, void *arg)
     struct collection *k = collection_open(c, key, LAYOUT_TYPE_ZSET);
 
     collection_put(k, &(struct element){slice_of(name, *(size_t *)arg)});
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 static void a_member_that_is_too_long_fails_the_call(void **state)
@@ -264,7 +264,7 @@ static void grow_and_empty(struct call *c, void *arg)
     for (unsigned i = 0; i < 3000; i++)
         collection_insert(k, 0, slice_str("value"));
     collection_cut(k, *(unsigned *)arg, UINT64_MAX);
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 static void what_grows_and_goes_in_one_call_leaves_no_page(void **state)

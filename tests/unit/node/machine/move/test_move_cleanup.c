@@ -30,17 +30,17 @@ static void waste_is_found_with_its_deadline_and_discarded(void **state)
     w.t = &a.r.store;
     source = table_source(&w);
     /* The slots are the group's. */
-    assert_int_equal(waste_run(&source, 3, slice_str(""), &value, &next),
+    assert_int_equal(move_cleanup_run(&source, 3, slice_str(""), &value, &next),
                      STATUS_NOT_MET);
     s = (struct move_step){.kind = MOVE_STEP_FREEZE, .id = 3, .pass = 2};
     assert_int_equal(side_step(&a, NOW, &s), STATUS_OK);
     s = (struct move_step){.kind = MOVE_STEP_GIVEN, .id = 3};
     assert_int_equal(side_step(&a, NOW, &s), STATUS_OK);
-    assert_int_equal(waste_run(&source, 3, slice_str(""), &value, &next),
+    assert_int_equal(move_cleanup_run(&source, 3, slice_str(""), &value, &next),
                      STATUS_OK);
     assert_int_equal(next.size, 0);
     r = reader_of(buf_slice(&value));
-    while (waste_next(&r, &key))
+    while (move_cleanup_next(&r, &key))
         n++;
     assert_false(r.failed);
     assert_int_equal(n, 2);

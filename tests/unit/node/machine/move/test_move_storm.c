@@ -421,8 +421,8 @@ static void propose_discard(struct storm *s, unsigned side,
     struct table_walk w = {.t = some_store(s, side)};
     struct copy_source source = table_source(&w);
     struct buf value = {0}, next = {0};
-    bool whole = w.t->n && waste_run(&source, step->id, slice_str(""), &value,
-                                     &next) == STATUS_OK;
+    bool whole = w.t->n && move_cleanup_run(&source, step->id, slice_str(""),
+                                            &value, &next) == STATUS_OK;
 
     if (value.size)
         propose(s, side, &(struct operation){.op = OP_DISCARD,

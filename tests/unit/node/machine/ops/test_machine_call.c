@@ -114,7 +114,7 @@ static void a_key_of_another_group_leaves_nothing(void **state)
     says("BLPOP k far 0", "!CROSS_GROUP"); /* though it would not come to it */
     rig_exec(r, (struct exec){0}, "RPUSH k b; SET far 1");
     assert_string_equal(rig_ends(r), "!CROSS_GROUP");
-    assert_string_equal(rig_deeds(r), "");
+    assert_string_equal(rig_key_events(r), "");
     says("LLEN k", "1");
 }
 
@@ -247,8 +247,8 @@ static uint64_t apply(struct rig *r)
 
     rig_apply(r);
     for (c = machine_changes(&r->step, &n); n--; c++) {
-        uint8_t what[] = {(uint8_t)c->kind, (uint8_t)c->flags, c->deed, c->then,
-                          c->type};
+        uint8_t what[] = {(uint8_t)c->kind, (uint8_t)c->flags, c->key_event,
+                          c->then, c->type};
         uint32_t crc = crc32c((uint32_t)c->version, what, sizeof what);
         crc = crc32c(crc, c->key.data, c->key.size);
         crc = crc32c(crc, c->value.data, c->value.size);

@@ -106,11 +106,11 @@ static void discard_some(struct side *g, unsigned n)
 
     if (!move_has_waste(&g->r.m.move))
         return;
-    assert_int_equal(waste_run(&source, o.argument, slice_str(""), &value,
-                               &next),
-                     STATUS_OK);
+    assert_int_equal(
+        move_cleanup_run(&source, o.argument, slice_str(""), &value, &next),
+        STATUS_OK);
     in = reader_of(buf_slice(&value));
-    while (n-- && waste_next(&in, &key))
+    while (n-- && move_cleanup_next(&in, &key))
         ;
     o.value = slice_of(value.data, value.size - reader_left(&in));
     for (unsigned twice = 0; o.value.size && twice < 2; twice++)

@@ -15,15 +15,15 @@
 
 static const char *sum(const char *a, const char *b)
 {
-    static char room[EXTENDED_TEXT_SIZE + 1];
-    struct extended x, y;
+    static char room[FLOAT80_TEXT_SIZE + 1];
+    struct float80 x, y;
 
-    if (!extended_parse(slice_str(a), &x) || !extended_parse(slice_str(b), &y))
+    if (!float80_parse(slice_str(a), &x) || !float80_parse(slice_str(b), &y))
         return "none";
-    x = extended_sum(x, y);
+    x = float80_sum(x, y);
     if (x.infinite)
         return "infinite";
-    struct slice text = extended_text(x, room);
+    struct slice text = float80_text(x, room);
     room[(const char *)text.data - room + text.size] = '\0';
     return (const char *)text.data;
 }
@@ -51,18 +51,18 @@ static void what_is_no_number_is_refused(void **state)
         "", " 1", "1 ", "-", ".", "e5", "1e", "1e+", "0x", "0xp1", "1..2",
         "nan", "infi", "--1", "1.2e4932", "1e-4951", "1e99999999999999999999",
         "0x1p16384", "0x1p-16447"};
-    static char digits[EXTENDED_TEXT_SIZE + 1];
+    static char digits[FLOAT80_TEXT_SIZE + 1];
 
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         assert_string_equal(sum(texts[i], "0"), "none");
     assert_string_equal(sum("0e99999999999999999999", "4e-4951"), "0");
-    memset(digits, '7', EXTENDED_TEXT_SIZE);
+    memset(digits, '7', FLOAT80_TEXT_SIZE);
     digits[1] = '.';
     assert_string_equal(sum(digits, "0"), "none");
-    memcpy(digits + EXTENDED_TEXT_SIZE - 7, "e-4950", 7); /* the most work */
+    memcpy(digits + FLOAT80_TEXT_SIZE - 7, "e-4950", 7); /* the most work */
     assert_string_equal(sum(digits, "1"), "1");
-    digits[EXTENDED_TEXT_SIZE - 7] = '\0';
+    digits[FLOAT80_TEXT_SIZE - 7] = '\0';
     assert_string_equal(sum(digits, "0"), "7.77777777777777778");
 }
 
@@ -81,7 +81,7 @@ static void any_number(struct rng *r, char *text, size_t size)
 /* Where long double is not the x87's (other CPUs, valgrind) it is only near. */
 static void any_sums_agree_with_long_double(void **state)
 {
-    static char expected[EXTENDED_TEXT_SIZE];
+    static char expected[FLOAT80_TEXT_SIZE];
     volatile long double one = 1;
     bool same = LDBL_MANT_DIG == 64 && one + LDBL_EPSILON > one;
     struct rng r = {1};

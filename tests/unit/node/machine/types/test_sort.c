@@ -57,11 +57,11 @@ static void the_result_replaces_what_is_stored(void **state)
         caller_says(c, "rpush l %u", i * 7 % 500);
     assert_says(c, "expire l 10", "1");
     assert_says(c, "sort l desc get # get none* store l", "1000");
-    assert_string_equal(caller_deeds(c), "sortstore:l ");
+    assert_string_equal(caller_key_events(c), "sortstore:l ");
     assert_says(c, "lrange l 0 2", "['499' '' '498']");
     assert_says(c, "ttl l", "-1");
     assert_says(c, "sort none store l", "0");
-    assert_string_equal(caller_deeds(c), "del:l ");
+    assert_string_equal(caller_key_events(c), "del:l ");
 }
 
 int main(void)

@@ -13,7 +13,7 @@ static void fields_are_set_read_and_removed(void **state)
     struct caller *c = *state;
 
     assert_says(c, "HSET h a 1 b 2 a 3", "2");
-    assert_string_equal(caller_deeds(c), "hset:h ");
+    assert_string_equal(caller_key_events(c), "hset:h ");
     assert_says(c, "HMSET h c \"\"", "+OK");
     assert_says(c, "HGET h a", "'3'");
     assert_says(c, "HMGET h b x c", "['2' null '']");
@@ -23,10 +23,10 @@ static void fields_are_set_read_and_removed(void **state)
     assert_says(c, "HKEYS h", "['a' 'b' 'c']");
     assert_says(c, "HVALS h", "['3' '2' '']");
     assert_says(c, "HDEL h a x a", "1");
-    assert_string_equal(caller_deeds(c), "hdel:h ");
+    assert_string_equal(caller_key_events(c), "hdel:h ");
     assert_says(c, "HGETALL h", "map['b' '2' 'c' '']");
     assert_says(c, "HDEL h b c", "2");
-    assert_string_equal(caller_deeds(c), "hdel:h del:h ");
+    assert_string_equal(caller_key_events(c), "hdel:h del:h ");
     assert_says(c, "RPUSH h gone", "1");
 }
 
@@ -40,7 +40,7 @@ static void a_hash_that_is_not_there_is_empty(void **state)
     assert_says(c, "HKEYS h", "[]");
     assert_says(c, "HSTRLEN h a", "0");
     assert_says(c, "HDEL h a", "0");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
 }
 
 /* WATCH and notifications go by it. */
@@ -50,9 +50,9 @@ static void setting_writes_even_what_was_there_but_not_with_nx(void **state)
 
     assert_says(c, "HSETNX h a 1", "1");
     assert_says(c, "HSETNX h a 2", "0");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
     assert_says(c, "HSET h a 1", "0");
-    assert_true(draft_wrote(c->draft));
+    assert_true(scratch_host_wrote(c->draft));
 }
 
 static void fields_count_in_integers(void **state)
@@ -60,7 +60,7 @@ static void fields_count_in_integers(void **state)
     struct caller *c = *state;
 
     assert_says(c, "HINCRBY h n -5", "-5");
-    assert_string_equal(caller_deeds(c), "hincrby:h ");
+    assert_string_equal(caller_key_events(c), "hincrby:h ");
     assert_says(c, "HINCRBY h n -9223372036854775803", "-9223372036854775808");
     assert_says(c, "HINCRBY h n -1",
                 "-ERR increment or decrement would overflow");
@@ -75,7 +75,7 @@ static void fields_count_in_floats(void **state)
     struct caller *c = *state;
 
     assert_says(c, "HINCRBYFLOAT h f 0.1", "'0.1'");
-    assert_string_equal(caller_deeds(c), "hincrbyfloat:h ");
+    assert_string_equal(caller_key_events(c), "hincrbyfloat:h ");
     assert_says(c, "HINCRBYFLOAT h f 2e-1", "'0.3'");
     assert_says(c, "HGET h f", "'0.3'");
     assert_says(c, "HINCRBYFLOAT h f nan", "-ERR value is not a valid float");

@@ -18,7 +18,7 @@ static void keys_of_any_type_are_counted_and_deleted(void **state)
     assert_says(c, "type s", "+string");
     assert_says(c, "exists s h s none", "3");
     assert_says(c, "del s h s none", "2");
-    assert_string_equal(caller_deeds(c), "del:s del:h ");
+    assert_string_equal(caller_key_events(c), "del:s del:h ");
     assert_says(c, "type h", "+none");
 }
 
@@ -33,17 +33,17 @@ static void deadlines_change_by_their_conditions(void **state)
     assert_says(c, "expire k 10 xx", "0");
     assert_says(c, "expire k 10 gt", "0");
     assert_says(c, "expire k 10 lt", "1");
-    assert_string_equal(caller_deeds(c), "expire:k ");
+    assert_string_equal(caller_key_events(c), "expire:k ");
     assert_says(c, "expire k 20 nx", "0");
     assert_says(c, "pexpire k 10000 lt", "0");
     assert_says(c, "pexpireat k 1020000 gt", "1");
     assert_says(c, "ttl k", "20");
     assert_says(c, "expiretime k", "1020");
     assert_says(c, "persist k", "1");
-    assert_string_equal(caller_deeds(c), "persist:k ");
+    assert_string_equal(caller_key_events(c), "persist:k ");
     assert_says(c, "pttl k", "-1");
     assert_says(c, "expireat k 1000", "1");
-    assert_string_equal(caller_deeds(c), "del:k ");
+    assert_string_equal(caller_key_events(c), "del:k ");
     assert_says(c, "exists k", "0");
 }
 
@@ -60,9 +60,9 @@ static void keys_are_renamed_and_copied(void **state)
     assert_says(c, "renamenx a b", "0");
     assert_says(c, "rename a a", "+OK");
     assert_says(c, "rename a b", "+OK");
-    assert_string_equal(caller_deeds(c), "rename_from:a rename_to:b ");
+    assert_string_equal(caller_key_events(c), "rename_from:a rename_to:b ");
     assert_says(c, "copy b a", "1");
-    assert_string_equal(caller_deeds(c), "copy_to:a ");
+    assert_string_equal(caller_key_events(c), "copy_to:a ");
     assert_says(c, "lset a 200 new", "+OK");
     assert_says(c, "lindex b 200", "'200'");
     assert_says(c, "ttl a", "5");

@@ -18,17 +18,17 @@ static void values_are_pushed_and_popped_at_both_ends(void **state)
     struct caller *c = *state;
 
     assert_says(c, "LPUSHX l a", "0");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
     assert_says(c, "LPUSH l b a", "2");
-    assert_string_equal(caller_deeds(c), "lpush:l ");
+    assert_string_equal(caller_key_events(c), "lpush:l ");
     assert_says(c, "RPUSHX l c d e", "5");
-    assert_string_equal(caller_deeds(c), "rpush:l ");
+    assert_string_equal(caller_key_events(c), "rpush:l ");
     assert_says(c, "LPOP l", "'a'");
     assert_says(c, "LPOP l 0", "[]");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
     assert_says(c, "RPOP l 2", "['e' 'd']");
     assert_says(c, "LPOP l 9", "['b' 'c']");
-    assert_string_equal(caller_deeds(c), "lpop:l del:l ");
+    assert_string_equal(caller_key_events(c), "lpop:l del:l ");
     assert_says(c, "RPOP l", "null");
     assert_says(c, "RPOP l 0", "noarray");
     assert_says(c, "RPOP l -1", "-ERR value is out of range, must be positive");
@@ -43,7 +43,7 @@ static void the_first_key_that_has_something_is_popped(void **state)
     assert_says(c, "RPUSH l a b c d", "4");
     assert_says(c, "SADD s a", "1");
     assert_says(c, "BRPOP none l s 0.5", "['l' 'd']");
-    assert_string_equal(caller_deeds(c), "rpop:l ");
+    assert_string_equal(caller_key_events(c), "rpop:l ");
     assert_says(c, "BLPOP s l 0", WRONG_TYPE);
     assert_says(c, "BLPOP l -1", "-ERR timeout is negative");
     assert_says(c, "LMPOP 2 none l left", "['l' ['a']]");
@@ -68,14 +68,14 @@ static void a_value_moves_to_another_list_or_around_its_own(void **state)
     assert_says(c, "RPOPLPUSH l s", WRONG_TYPE);
     assert_says(c, "LMOVE l m LEFT UP", "-ERR syntax error");
     assert_says(c, "BRPOPLPUSH l l 0", "'c'");
-    assert_string_equal(caller_deeds(c), "lpush:l rpop:l ");
+    assert_string_equal(caller_key_events(c), "lpush:l rpop:l ");
     assert_says(c, "LMOVE l l LEFT LEFT", "'c'");
     assert_says(c, "LMOVE l m LEFT RIGHT", "'c'");
     assert_says(c, "LRANGE l 0 -1", "['a' 'b']");
     assert_says(c, "LMOVE m m LEFT RIGHT", "'c'");
-    assert_string_equal(caller_deeds(c), "rpush:m lpop:m ");
+    assert_string_equal(caller_key_events(c), "rpush:m lpop:m ");
     assert_says(c, "LMOVE m l RIGHT RIGHT", "'c'");
-    assert_string_equal(caller_deeds(c), "rpush:l rpop:m del:m ");
+    assert_string_equal(caller_key_events(c), "rpush:l rpop:m del:m ");
 }
 
 static void places_count_from_both_ends(void **state)
@@ -91,17 +91,17 @@ static void places_count_from_both_ends(void **state)
     assert_says(c, "LINDEX l -5", "null");
     assert_says(c, "LSET l 4 x", "-ERR index out of range");
     assert_says(c, "LSET l -2 x", "+OK");
-    assert_string_equal(caller_deeds(c), "lset:l ");
+    assert_string_equal(caller_key_events(c), "lset:l ");
     assert_says(c, "LRANGE l -9223372036854775808 9223372036854775807",
                 "['a' 'b' 'x' 'd']");
     assert_says(c, "LRANGE l 0 -5", "[]");
     assert_says(c, "LRANGE l 4 9", "[]");
     assert_says(c, "LTRIM l 0 -1", "+OK");
-    assert_string_equal(caller_deeds(c), "ltrim:l ");
+    assert_string_equal(caller_key_events(c), "ltrim:l ");
     assert_says(c, "LTRIM l 1 -2", "+OK");
     assert_says(c, "LRANGE l 0 -1", "['b' 'x']");
     assert_says(c, "LTRIM l 2 1", "+OK");
-    assert_string_equal(caller_deeds(c), "ltrim:l del:l ");
+    assert_string_equal(caller_key_events(c), "ltrim:l del:l ");
     assert_says(c, "LLEN l", "0");
 }
 
@@ -132,15 +132,15 @@ static void values_are_inserted_and_removed_by_value(void **state)
     assert_says(c, "LINSERT l after z x", "-1");
     assert_says(c, "LINSERT l BESIDE a x", "-ERR syntax error");
     assert_says(c, "LINSERT l AFTER a x", "7");
-    assert_string_equal(caller_deeds(c), "linsert:l ");
+    assert_string_equal(caller_key_events(c), "linsert:l ");
     assert_says(c, "LINSERT l BEFORE c x", "8");
     assert_says(c, "LREM l -2 a", "2");
-    assert_string_equal(caller_deeds(c), "lrem:l ");
+    assert_string_equal(caller_key_events(c), "lrem:l ");
     assert_says(c, "LREM l 1 x", "1");
     assert_says(c, "LRANGE l 0 -1", "['a' 'b' 'a' 'x' 'c']");
     assert_says(c, "LREM l 0 a", "2");
     assert_says(c, "LREM l 0 a", "0");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
 }
 
 static void a_large_list_loses_values_all_over_in_few_rounds(void **state)

@@ -74,7 +74,7 @@ static void put_score(struct call *c, void *arg)
 
     (void)arg;
     collection_put(k, &(struct element){.name = slice_str("m"), .score = 1.5});
-    collection_end(k, DEED_NONE);
+    collection_end(k, KEY_EVENT_NONE);
 }
 
 static void scores_are_texts_in_scans_and_doubles_elsewhere(void **state)
@@ -160,9 +160,9 @@ static void a_pop_tells_what_it_did(void **state)
     assert_says(c, "SPOP s 1 1", "-ERR syntax error");
     assert_says(c, "SADD s a", "1");
     assert_says(c, "SPOP s 0", "set[]");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
     assert_says(c, "SPOP s", "'a'");
-    assert_string_equal(caller_deeds(c), "spop:s del:s ");
+    assert_string_equal(caller_key_events(c), "spop:s del:s ");
 }
 
 static void memory_usage_is_what_quotas_count(void **state)

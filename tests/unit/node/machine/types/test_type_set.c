@@ -18,13 +18,13 @@ static void members_are_added_once_and_removed(void **state)
     struct caller *c = *state;
 
     assert_says(c, "SADD s a b a", "2");
-    assert_string_equal(caller_deeds(c), "sadd:s ");
+    assert_string_equal(caller_key_events(c), "sadd:s ");
     assert_says(c, "SADD s b", "0");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
     assert_says(c, "SMISMEMBER s b c", "[1 0]");
     assert_says(c, "SCARD s", "2");
     assert_says(c, "SREM s a b c", "2");
-    assert_string_equal(caller_deeds(c), "srem:s del:s ");
+    assert_string_equal(caller_key_events(c), "srem:s del:s ");
     assert_says(c, "SMEMBERS s", "set[]");
 }
 
@@ -37,13 +37,13 @@ static void a_member_moves_from_set_to_set(void **state)
     assert_says(c, "SADD s a b", "2");
     assert_says(c, "SMOVE s l x", WRONG_TYPE);
     assert_says(c, "SMOVE s s a", "1");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
     assert_says(c, "SMOVE s t x", "0");
     assert_says(c, "SMOVE s t a", "1");
-    assert_string_equal(caller_deeds(c), "srem:s sadd:t ");
+    assert_string_equal(caller_key_events(c), "srem:s sadd:t ");
     assert_says(c, "SADD t b", "1");
     assert_says(c, "SMOVE s t b", "1");
-    assert_string_equal(caller_deeds(c), "srem:s del:s ");
+    assert_string_equal(caller_key_events(c), "srem:s del:s ");
 }
 
 static void sets_are_intersected_united_and_subtracted(void **state)
@@ -71,16 +71,16 @@ static void a_result_replaces_whatever_its_key_holds(void **state)
     assert_says(c, "SADD b y z", "2");
     assert_says(c, "RPUSH l x", "1");
     assert_says(c, "SUNIONSTORE l a b", "3");
-    assert_string_equal(caller_deeds(c), "sunionstore:l ");
+    assert_string_equal(caller_key_events(c), "sunionstore:l ");
     assert_says(c, "SINTERSTORE a a b", "1");
-    assert_string_equal(caller_deeds(c), "sinterstore:a ");
+    assert_string_equal(caller_key_events(c), "sinterstore:a ");
     assert_says(c, "SDIFFSTORE b b a", "1");
-    assert_string_equal(caller_deeds(c), "sdiffstore:b ");
+    assert_string_equal(caller_key_events(c), "sdiffstore:b ");
     assert_says(c, "SMEMBERS b", "set['z']");
     assert_says(c, "SINTERSTORE l a b", "0");
-    assert_string_equal(caller_deeds(c), "del:l ");
+    assert_string_equal(caller_key_events(c), "del:l ");
     assert_says(c, "SINTERSTORE l a b", "0");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
 }
 
 static void common_members_are_counted_up_to_a_limit(void **state)

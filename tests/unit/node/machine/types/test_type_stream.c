@@ -56,7 +56,7 @@ static void trimming_is_exact_or_by_hundreds(void **state)
     assert_says(c, "XTRIM s MINID 600", "99");
     assert_says(c, "XTRIM s MAXLEN ~ 0 LIMIT 150", "100");
     assert_says(c, "XADD s MAXLEN = 1 * f v", "'1000000-0'");
-    assert_string_equal(caller_deeds(c), "xadd:s xtrim:s ");
+    assert_string_equal(caller_key_events(c), "xadd:s xtrim:s ");
     assert_says(c, "XLEN s", "1");
 }
 

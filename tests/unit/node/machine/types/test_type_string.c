@@ -17,7 +17,7 @@ static void values_are_set_by_their_options(void **state)
 
     assert_says(c, "set k 1 xx", "null");
     assert_says(c, "set k 1 nx ex 10", "+OK");
-    assert_string_equal(caller_deeds(c), "set:k expire:k ");
+    assert_string_equal(caller_key_events(c), "set:k expire:k ");
     assert_says(c, "set k 2 nx get", "'1'");
     assert_says(c, "set k 2 keepttl get", "'1'");
     assert_says(c, "ttl k", "10");

@@ -15,16 +15,16 @@ static void options_decide_what_is_added(void **state)
     struct caller *c = *state;
 
     assert_says(c, "ZADD z 1 a 2 a", "1");
-    assert_string_equal(caller_deeds(c), "zadd:z ");
+    assert_string_equal(caller_key_events(c), "zadd:z ");
     assert_says(c, "ZADD z NX 5 a 3 b", "1");
     assert_says(c, "ZADD z XX CH 4 a 9 c", "1");
     assert_says(c, "ZADD z GT CH 3 a 5 b", "1");
     assert_says(c, "ZADD z LT INCR 1 a", "null");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
     assert_says(c, "ZINCRBY z -0.5 a", "3.5d");
     assert_says(c, "ZMSCORE z a b c", "[3.5d 5d null]");
     assert_says(c, "ZADD none XX 1 a", "0");
-    assert_false(draft_wrote(c->draft));
+    assert_false(scratch_host_wrote(c->draft));
 }
 
 /* Broken: half of a command stays although it failed. */
@@ -73,7 +73,7 @@ static void pops_take_from_either_end(void **state)
     assert_says(c, "BZPOPMIN none z 0.5", "['z' 'b' 2d]");
     assert_says(c, "BZPOPMIN z -1", "-ERR timeout is negative");
     assert_says(c, "ZMPOP 2 none z MAX COUNT 9", "['z' [['d' 4d] ['c' 3d]]]");
-    assert_string_equal(caller_deeds(c), "zpopmax:z del:z ");
+    assert_string_equal(caller_key_events(c), "zpopmax:z del:z ");
     assert_says(c, "BZMPOP 0 1 z MIN", "noarray");
     assert_says(c, "BZPOPMAX z 0", "noarray");
 }

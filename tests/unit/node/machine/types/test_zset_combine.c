@@ -40,7 +40,7 @@ static void the_target_may_be_a_source(void **state)
 
     fill(c);
     assert_says(c, "ZINTERSTORE s 2 s b", "2");
-    assert_string_equal(caller_deeds(c), "zinterstore:s ");
+    assert_string_equal(caller_key_events(c), "zinterstore:s ");
     assert_says(c, "ZRANGE s 0 -1 WITHSCORES", "pairs['w' 6d 'y' 11d]");
     assert_says(c, "ZINTERSTORE a 2 a none", "0");
     assert_says(c, "ZCARD a", "0");

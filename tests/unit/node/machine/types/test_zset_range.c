@@ -47,13 +47,13 @@ static void ranges_are_removed_and_stored(void **state)
     for (int i = 0; i < 1000; i++)
         caller_says(c, "ZADD z %d m%d", i, i);
     assert_says(c, "ZREMRANGEBYSCORE z -inf (500", "500");
-    assert_string_equal(caller_deeds(c), "zremrangebyscore:z ");
+    assert_string_equal(caller_key_events(c), "zremrangebyscore:z ");
     assert_says(c, "ZREMRANGEBYRANK z 300 -1", "200");
     assert_says(c, "ZRANGESTORE z z 700 600 BYSCORE REV LIMIT 1 2", "2");
     assert_says(c, "ZRANGE z 0 -1 WITHSCORES",
                 "pairs['m698' 698d 'm699' 699d]");
     assert_says(c, "ZRANGESTORE z none 0 -1", "0");
-    assert_string_equal(caller_deeds(c), "del:z ");
+    assert_string_equal(caller_key_events(c), "del:z ");
 }
 
 int main(void)

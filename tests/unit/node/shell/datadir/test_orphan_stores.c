@@ -49,7 +49,7 @@ static void room_is_made_beside_the_store_in_use(void **state)
 {
     struct bare *b = *state;
 
-    leftovers_make_room(&b->n);
+    orphan_stores_make_room(&b->n);
     must_have(b, "+---+");
 }
 
@@ -59,7 +59,7 @@ static void without_a_current_all_stores_stay(void **state)
     struct bare *b = *state;
 
     file_put(in_group(b, "CURRENT"), slice_str("damaged"));
-    leftovers_make_room(&b->n);
+    orphan_stores_make_room(&b->n);
     must_have(b, "+++-+");
 }
 
@@ -69,7 +69,7 @@ static void without_the_store_that_is_named_all_stay(void **state)
     struct bare *b = *state;
 
     assert_int_equal(unlink(in_group(b, "store-0/CURRENT")), 0);
-    leftovers_make_room(&b->n);
+    orphan_stores_make_room(&b->n);
     must_have(b, "+++-+");
 }
 
@@ -78,7 +78,7 @@ static void with_room_half_a_snapshot_stays(void **state)
 {
     struct bare *b = *state;
 
-    leftovers_remove(&b->n, 1, NULL);
+    orphan_stores_remove(&b->n, 1, NULL);
     must_have(b, "---++");
 }
 

@@ -33,7 +33,7 @@ static void must_be(struct bare *b, uint32_t group, uint64_t replica,
 {
     struct placed p;
 
-    assert_int_equal(owner_read(&b->n, group, &p), STATUS_OK);
+    assert_int_equal(replica_id_read(&b->n, group, &p), STATUS_OK);
     assert_int_equal(p.group, group);
     assert_int_equal(p.replica, replica);
     assert_int_equal(p.epoch, epoch);
@@ -51,13 +51,13 @@ static void the_id_lies_beside_the_data(void **state)
     uint32_t groups = 0;
 
     must_be(b, 3, 0, 0);
-    assert_int_equal(owner_list(&b->n, seen, &groups), STATUS_OK);
+    assert_int_equal(replica_id_list(&b->n, seen, &groups), STATUS_OK);
     assert_int_equal(groups, 0);
-    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
-    assert_int_equal(owner_write(&b->n, 5, 71, 10), STATUS_OK);
+    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(replica_id_write(&b->n, 5, 71, 10), STATUS_OK);
     must_be(b, 3, 70, 9);
     must_be(b, 5, 71, 10);
-    assert_int_equal(owner_list(&b->n, seen, &groups), STATUS_OK);
+    assert_int_equal(replica_id_list(&b->n, seen, &groups), STATUS_OK);
     assert_int_equal(groups, 1u << 3 | 1u << 5);
 }
 
@@ -68,16 +68,16 @@ static void who_differs_is_set_aside_for_good(void **state)
     struct bare *b = *state;
     struct placed p;
 
-    assert_int_equal(owner_set_aside(&b->n, 3), STATUS_NOT_FOUND);
-    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
-    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
+    assert_int_equal(replica_id_set_aside(&b->n, 3), STATUS_NOT_FOUND);
+    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(replica_id_read(&b->n, 3, &p), STATUS_OK);
     assert_false(p.differs);
-    assert_int_equal(owner_set_aside(&b->n, 3), STATUS_OK);
+    assert_int_equal(replica_id_set_aside(&b->n, 3), STATUS_OK);
     must_be(b, 3, 70, 9);
-    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
+    assert_int_equal(replica_id_read(&b->n, 3, &p), STATUS_OK);
     assert_true(p.differs);
-    assert_int_equal(owner_write(&b->n, 3, 71, 10), STATUS_OK);
-    assert_int_equal(owner_read(&b->n, 3, &p), STATUS_OK);
+    assert_int_equal(replica_id_write(&b->n, 3, 71, 10), STATUS_OK);
+    assert_int_equal(replica_id_read(&b->n, 3, &p), STATUS_OK);
     assert_false(p.differs);
 }
 
@@ -88,9 +88,9 @@ static void a_want_of_files_tells_nothing_of_the_owner(void **state)
     struct placed p;
     enum status st;
 
-    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
     no_files(true);
-    st = owner_read(&b->n, 3, &p);
+    st = replica_id_read(&b->n, 3, &p);
     no_files(false);
     assert_int_equal(st, STATUS_BUSY);
 }
@@ -100,7 +100,7 @@ static void a_damaged_id_is_none(void **state)
 {
     struct bare *b = *state;
 
-    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
     file_flip(path_of(b->n.dir.path, "groups/3/replica"), 14);
     must_be(b, 3, 0, 0);
 }
@@ -120,16 +120,16 @@ static void all_that_is_ours_goes(void **state)
 {
     struct bare *b = *state;
 
-    assert_int_equal(owner_remove(&b->n, 3), STATUS_OK); /* nothing */
-    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(replica_id_remove(&b->n, 3), STATUS_OK); /* nothing */
+    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
     make_store(b, 3);
-    assert_int_equal(owner_remove(&b->n, 3), STATUS_OK);
+    assert_int_equal(replica_id_remove(&b->n, 3), STATUS_OK);
     assert_false(file_exists(path_of(b->n.dir.path, "groups/3")));
 
-    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
     make_store(b, 3);
     file_put(path_of(b->n.dir.path, "groups/3/notes"), slice_str("mine"));
-    assert_int_equal(owner_remove(&b->n, 3), STATUS_OK);
+    assert_int_equal(replica_id_remove(&b->n, 3), STATUS_OK);
     assert_true(file_exists(path_of(b->n.dir.path, "groups/3/notes")));
     assert_false(file_exists(path_of(b->n.dir.path, "groups/3/store-0")));
     must_be(b, 3, 0, 0);
@@ -143,14 +143,14 @@ static void a_store_that_is_open_stays(void **state)
     struct store_options o = {.dir = dir, .mode = STORE_OPEN};
     struct store *s;
 
-    assert_int_equal(owner_write(&b->n, 3, 70, 9), STATUS_OK);
+    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
     make_store(b, 3);
     snprintf(dir, sizeof dir, "%.500s/groups/3/store-0", b->n.dir.path);
     assert_int_equal(store_open(b->n.env, &o, &s, NULL, 0), STATUS_OK);
-    assert_int_equal(owner_remove(&b->n, 3), STATUS_BUSY);
+    assert_int_equal(replica_id_remove(&b->n, 3), STATUS_BUSY);
     must_be(b, 3, 70, 9);
     store_close(s);
-    assert_int_equal(owner_remove(&b->n, 3), STATUS_OK);
+    assert_int_equal(replica_id_remove(&b->n, 3), STATUS_OK);
     must_be(b, 3, 0, 0);
 }
 
@@ -162,16 +162,16 @@ static void what_was_kept_goes_before_sets_are_refused(void **state)
     uv_loop_t *uv = b->n.loops[0].uv;
 
     b->n.o.disk_reserve_bytes = 100;
-    relics_add(&b->n, 1, 7);
+    damaged_data_add(&b->n, 1, 7);
     b->n.disk_free = 250;
-    relics_tick(&b->n);
+    damaged_data_tick(&b->n);
     assert_int_equal(uv->active_reqs.count, 0);
     b->n.disk_needs = 100;
-    relics_tick(&b->n);
+    damaged_data_tick(&b->n);
     while (uv->active_reqs.count)
         uv_run(uv, UV_RUN_ONCE);
-    assert_int_equal(relics_bytes(&b->n), 0);
-    relics_free(&b->n);
+    assert_int_equal(damaged_data_bytes(&b->n), 0);
+    damaged_data_free(&b->n);
 }
 
 /* Would break: a damaged store that was to be kept is removed, because the
@@ -183,11 +183,11 @@ static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
 
     make_store(b, 3);
     no_files(true);
-    st = owner_keep(&b->n, 3);
+    st = replica_id_keep(&b->n, 3);
     no_files(false);
     assert_int_equal(st, STATUS_IO_ERROR);
-    assert_int_equal(owner_keep(&b->n, 3), STATUS_OK);
-    assert_int_equal(owner_keep(&b->n, 3), STATUS_NOT_FOUND);
+    assert_int_equal(replica_id_keep(&b->n, 3), STATUS_OK);
+    assert_int_equal(replica_id_keep(&b->n, 3), STATUS_NOT_FOUND);
 }
 
 int main(void)

@@ -8,43 +8,43 @@
 
 #include "node/shell/peer/send_limit.h"
 
-enum { FULL = CROWDING_FULL, EMPTY = CROWDING_EMPTY };
+enum { FULL = SEND_LIMIT_FULL, EMPTY = SEND_LIMIT_EMPTY };
 
 static void it_is_full_from_much_on_and_until_little(void **state)
 {
-    struct crowding c = {0};
+    struct send_limit c = {0};
     (void)state;
 
-    assert_false(crowding_look(&c, FULL, FULL));
-    assert_true(crowding_look(&c, FULL + 1, FULL + 1) && c.full);
-    assert_false(crowding_look(&c, EMPTY, FULL + 1));
-    assert_true(crowding_look(&c, EMPTY - 1, FULL + 1) && !c.full);
-    assert_false(crowding_look(&c, FULL - 1, (uint64_t)9 * FULL));
+    assert_false(send_limit_look(&c, FULL, FULL));
+    assert_true(send_limit_look(&c, FULL + 1, FULL + 1) && c.full);
+    assert_false(send_limit_look(&c, EMPTY, FULL + 1));
+    assert_true(send_limit_look(&c, EMPTY - 1, FULL + 1) && !c.full);
+    assert_false(send_limit_look(&c, FULL - 1, (uint64_t)9 * FULL));
 }
 
 /* Broken: a node would get no entries as long as a snapshot or mail flows. */
 static void a_line_that_drains_is_told_again(void **state)
 {
     uint64_t accepted = FULL + 1;
-    struct crowding c = {0};
+    struct send_limit c = {0};
     (void)state;
 
-    assert_true(crowding_look(&c, FULL + 1, accepted));
+    assert_true(send_limit_look(&c, FULL + 1, accepted));
     for (unsigned i = 0; i < 3; i++) {
         accepted += EMPTY;
-        assert_false(crowding_look(&c, EMPTY, accepted - 1));
-        assert_true(crowding_look(&c, EMPTY, accepted) && c.full);
+        assert_false(send_limit_look(&c, EMPTY, accepted - 1));
+        assert_true(send_limit_look(&c, EMPTY, accepted) && c.full);
     }
 }
 
 /* Broken: entries would pile up until the connection is closed. */
 static void a_line_that_stands_still_is_not(void **state)
 {
-    struct crowding c = {0};
+    struct send_limit c = {0};
     (void)state;
 
-    assert_true(crowding_look(&c, FULL + 1, FULL + 1));
-    assert_false(crowding_look(&c, (size_t)2 * FULL, (uint64_t)2 * FULL));
+    assert_true(send_limit_look(&c, FULL + 1, FULL + 1));
+    assert_false(send_limit_look(&c, (size_t)2 * FULL, (uint64_t)2 * FULL));
     assert_true(c.full);
 }
 

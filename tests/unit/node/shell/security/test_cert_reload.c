@@ -4,55 +4,55 @@
 #include "node/shell/security/cert_reload.h"
 
 /* A look at its time that does not read. */
-static void look(struct renewal *r, uint32_t stamp)
+static void look(struct cert_reload *r, uint32_t stamp)
 {
-    assert_false(renewal_wants(r, stamp));
-    renewal_saw(r, stamp, r->look_at);
+    assert_false(cert_reload_wants(r, stamp));
+    cert_reload_saw(r, stamp, r->look_at);
 }
 
 /* Else a file would be read while it is being written. */
 static void files_are_read_when_they_have_stood_still(void **state UNUSED)
 {
-    struct renewal r;
+    struct cert_reload r;
 
-    renewal_init(&r, 1, (instant){0});
+    cert_reload_init(&r, 1, (instant){0});
     look(&r, 1);
     assert_int_equal(r.look_at.ms, 20000);
     look(&r, 2);
     assert_int_equal(r.look_at.ms, 22000);
     look(&r, 3);
-    assert_true(renewal_wants(&r, 3));
-    renewal_init(&r, 3, r.look_at);
+    assert_true(cert_reload_wants(&r, 3));
+    cert_reload_init(&r, 3, r.look_at);
     look(&r, 3);
     assert_false(r.bad);
 }
 
 static void a_half_replaced_pair_is_no_alarm_for_a_minute(void **state UNUSED)
 {
-    struct renewal r;
+    struct cert_reload r;
 
-    renewal_init(&r, 1, (instant){0});
+    cert_reload_init(&r, 1, (instant){0});
     look(&r, 2);
     while (!r.bad) {
-        assert_true(renewal_wants(&r, 2));
-        renewal_failed(&r, 2, false, r.look_at);
+        assert_true(cert_reload_wants(&r, 2));
+        cert_reload_failed(&r, 2, false, r.look_at);
     }
     assert_int_equal(r.look_at.ms, 12000 + 60000 + 10000);
-    assert_true(renewal_wants(&r, 2));
+    assert_true(cert_reload_wants(&r, 2));
     look(&r, 3);
     assert_true(r.bad);
-    renewal_init(&r, 3, r.look_at);
+    cert_reload_init(&r, 3, r.look_at);
     assert_false(r.bad);
 }
 
 static void who_asks_for_a_reload_is_told_at_once(void **state UNUSED)
 {
-    struct renewal r;
+    struct cert_reload r;
 
-    renewal_init(&r, 1, (instant){0});
-    renewal_failed(&r, 1, true, (instant){5});
+    cert_reload_init(&r, 1, (instant){0});
+    cert_reload_failed(&r, 1, true, (instant){5});
     assert_true(r.bad);
-    assert_true(renewal_wants(&r, 1));
+    assert_true(cert_reload_wants(&r, 1));
 }
 
 int main(void)

@@ -12,7 +12,7 @@ static uv_loop_t uv;
 static struct loop loop;
 static struct node n;
 static struct pki ca;
-static char error[SECURITY_ERROR_SIZE];
+static char error[CERTIFICATES_ERROR_SIZE];
 
 static void put(const char *path, const char *from)
 {
@@ -34,13 +34,13 @@ static struct pki install(const char *names, int days)
     return p;
 }
 
-static struct security_state reloaded(void)
+static struct certificates_state reloaded(void)
 {
-    struct security_state s;
+    struct certificates_state s;
 
-    security_reload(&n);
+    certificates_reload(&n);
     uv_run(&uv, UV_RUN_DEFAULT);
-    security_state(&n, &s);
+    certificates_state(&n, &s);
     return s;
 }
 
@@ -51,7 +51,7 @@ static int64_t days(int64_t when)
 
 static int setup(void **state)
 {
-    struct security_options *o = &n.o.security;
+    struct certificates_options *o = &n.o.security;
 
     scratch_setup(state);
     assert_int_equal(uv_loop_init(&uv), 0);
@@ -67,7 +67,7 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    tls_hub_free(security_accepting(&loop, TLS_PORT_NATIVE).hub);
+    tls_hub_free(certificates_accepting(&loop, TLS_PORT_NATIVE).hub);
     free(n.security);
     uv_run(&uv, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&uv), 0);
@@ -78,11 +78,11 @@ static int teardown(void **state)
 static void without_a_certificate_all_is_plain(void **state UNUSED)
 {
     n.o.security.cert[0] = 0;
-    assert_true(security_check(&n.o.security, true, error));
-    assert_true(security_start(&n, error));
-    assert_null(security_accepting(&loop, TLS_PORT_PEER).hub);
-    assert_null(security_dialling(&n, "n2").hub);
-    assert_string_equal(security_name(&n.o.security), "");
+    assert_true(certificates_check(&n.o.security, true, error));
+    assert_true(certificates_start(&n, error));
+    assert_null(certificates_accepting(&loop, TLS_PORT_PEER).hub);
+    assert_null(certificates_dialling(&n, "n2").hub);
+    assert_string_equal(certificates_name(&n.o.security), "");
     assert_false(reloaded().tls);
 }
 
@@ -93,26 +93,26 @@ static void the_certificate_has_the_node_s_names(void **state UNUSED)
     struct cluster_map *map = xcalloc(1, sizeof *map);
 
     install("DNS:n2,URI:coatcheck:node", 0);
-    assert_false(security_check(&n.o.security, true, error));
+    assert_false(certificates_check(&n.o.security, true, error));
     must_say(error, "is not for n1, this node's name");
     install("DNS:n1,URI:coatcheck:node", 0);
-    assert_true(security_check(&n.o.security, true, error));
+    assert_true(certificates_check(&n.o.security, true, error));
     map->nodes = &self;
     map->n_nodes = 1;
     n.dir.map = map;
-    assert_false(security_start(&n, error));
+    assert_false(certificates_start(&n, error));
     must_say(error, "not for old, by which the cluster knows this node");
     install("DNS:n1,DNS:old,URI:coatcheck:node", 0);
-    assert_true(security_start(&n, error));
+    assert_true(certificates_start(&n, error));
     free(map);
 }
 
 static void a_reload_that_fails_leaves_what_there_is(void **state UNUSED)
 {
     struct pki first = install("DNS:n1,URI:coatcheck:node", 10), second;
-    struct security_state s;
+    struct certificates_state s;
 
-    assert_true(security_start(&n, error));
+    assert_true(certificates_start(&n, error));
     second = install("DNS:n1,URI:coatcheck:node", 40);
     put(n.o.security.key, first.key);
     s = reloaded();
@@ -120,7 +120,7 @@ static void a_reload_that_fails_leaves_what_there_is(void **state UNUSED)
     must_say(s.why, "not the key of the certificate");
     assert_int_equal(days(s.expiry.own), 10);
     put(n.o.security.key, second.key);
-    tls_hub_count(security_dialling(&n, "").hub, TLS_LATE);
+    tls_hub_count(certificates_dialling(&n, "").hub, TLS_LATE);
     s = reloaded();
     assert_false(s.reload_failed);
     assert_string_equal(s.why, "");
@@ -141,27 +141,28 @@ static void install_for_http(struct pki_wish wish)
 /* It is no node's, and of no authority that the node knows. */
 static void the_http_port_may_have_its_own(void **state)
 {
-    struct security_options *o = &n.o.security;
+    struct certificates_options *o = &n.o.security;
     struct tls_hub *hub;
-    struct security_state s;
+    struct certificates_state s;
 
     snprintf(o->http_cert, sizeof o->http_cert, "%s", path_of(*state, "h.crt"));
     snprintf(o->http_key, sizeof o->http_key, "%s", path_of(*state, "h.key"));
     install("DNS:n1,URI:coatcheck:node", 10);
     install_for_http((struct pki_wish){.uses = "clientAuth"});
-    assert_false(security_check(o, true, error));
+    assert_false(certificates_check(o, true, error));
     must_say(error, "a server needs serverAuth");
     install_for_http((struct pki_wish){.begins = 2});
-    assert_false(security_check(o, true, error));
+    assert_false(certificates_check(o, true, error));
     must_say(error, "is not valid before");
     install_for_http((struct pki_wish){.ends = 50});
     assert_int_equal(chmod(o->http_key, 0644), 0);
-    assert_false(security_check(o, true, error));
+    assert_false(certificates_check(o, true, error));
     must_say(error, "h.key");
     assert_int_equal(chmod(o->http_key, 0600), 0);
-    assert_true(security_start(&n, error));
-    hub = security_accepting(&loop, TLS_PORT_HTTP).hub;
-    assert_ptr_not_equal(hub, security_accepting(&loop, TLS_PORT_REDIS).hub);
+    assert_true(certificates_start(&n, error));
+    hub = certificates_accepting(&loop, TLS_PORT_HTTP).hub;
+    assert_ptr_not_equal(hub,
+                         certificates_accepting(&loop, TLS_PORT_REDIS).hub);
     tls_hub_count(hub, TLS_LATE);
 
     install("DNS:n1,URI:coatcheck:node", 40);

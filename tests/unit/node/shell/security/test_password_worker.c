@@ -24,7 +24,7 @@ static void on_letters(struct mailbox *m UNUSED, struct letters *in,
 
 static void begin(void)
 {
-    node.secrets = secrets_new();
+    node.secrets = password_worker_new();
     loop = (struct loop){.node = &node, .uv = uv_default_loop()};
     loop.mailbox = mailbox_new(loop.uv, 1000, on_letters, NULL);
 }
@@ -33,7 +33,7 @@ static void answer(struct hashing *h)
 {
     unsigned before = answered;
 
-    assert_int_equal(secrets_ask(&loop, h), STATUS_OK);
+    assert_int_equal(password_worker_ask(&loop, h), STATUS_OK);
     while (answered == before)
         uv_run(loop.uv, UV_RUN_ONCE);
     assert_int_equal(h->status, STATUS_OK);
@@ -70,16 +70,16 @@ static void it_says_which_password_it_is(void **state UNUSED)
 /* Broken: what waits grows without bound, or keeps a node from ending. */
 static void only_so_many_wait(void **state UNUSED)
 {
-    static struct hashing many[8 * SECRETS_WAITING_MAX];
+    static struct hashing many[8 * PASSWORD_WORKER_WAITING_MAX];
     unsigned taken = 0;
 
     for (unsigned i = 0; i < ARRAY_LEN(many); i++)
         hashing_init(&many[i], slice_str("x"), NULL);
-    while (taken < ARRAY_LEN(many) && !secrets_ask(&loop, &many[taken]))
+    while (taken < ARRAY_LEN(many) && !password_worker_ask(&loop, &many[taken]))
         taken++;
-    assert_in_range(taken, SECRETS_WAITING_MAX, ARRAY_LEN(many) - 1);
-    secrets_stop(node.secrets);
-    assert_int_equal(secrets_ask(&loop, &many[taken]), STATUS_BUSY);
+    assert_in_range(taken, PASSWORD_WORKER_WAITING_MAX, ARRAY_LEN(many) - 1);
+    password_worker_stop(node.secrets);
+    assert_int_equal(password_worker_ask(&loop, &many[taken]), STATUS_BUSY);
 }
 
 int main(void)

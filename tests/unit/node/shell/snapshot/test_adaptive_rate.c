@@ -13,12 +13,13 @@
 enum { MS = 64, SECOND = 10 };
 
 /* Ten writes in each tick, every 50th of which takes `slow` ms. */
-static void hear(struct heed *h, unsigned slow, unsigned ticks, bool moves)
+static void hear(struct adaptive_rate *h, unsigned slow, unsigned ticks,
+                 bool moves)
 {
     for (unsigned i = 0; i < ticks; i++) {
         unsigned by_ms[MS] = {[1] = 10 - (i % 5 == 0)};
         by_ms[slow] += i % 5 == 0;
-        heed_hear(h, by_ms, MS, moves);
+        adaptive_rate_hear(h, by_ms, MS, moves);
     }
 }
 
@@ -26,11 +27,11 @@ static void hear(struct heed *h, unsigned slow, unsigned ticks, bool moves)
 static void all_is_there_for_it_when_nobody_writes(void **state UNUSED)
 {
     static const unsigned none[MS];
-    struct heed h;
+    struct adaptive_rate h;
 
-    heed_init(&h);
+    adaptive_rate_init(&h);
     for (unsigned i = 0; i < SECOND; i++)
-        heed_hear(&h, none, MS, true);
+        adaptive_rate_hear(&h, none, MS, true);
     assert_true(h.share >= 1);
 }
 
@@ -38,28 +39,28 @@ static void all_is_there_for_it_when_nobody_writes(void **state UNUSED)
 static void where_nobody_writes_it_begins_with_all(void **state UNUSED)
 {
     static const unsigned none[MS];
-    struct heed h;
+    struct adaptive_rate h;
 
-    heed_init(&h);
+    adaptive_rate_init(&h);
     hear(&h, 1, SECOND, false);
     assert_true(h.share < 0.2);
     for (unsigned i = 0; i < SECOND; i++)
-        heed_hear(&h, none, MS, false);
+        adaptive_rate_hear(&h, none, MS, false);
     assert_true(h.share >= 1);
 }
 
 /* Would break: others wait as long as the disk is busy with a store. */
 static void it_takes_less_while_writes_are_slow(void **state UNUSED)
 {
-    struct heed h;
+    struct adaptive_rate h;
 
-    heed_init(&h);
+    adaptive_rate_init(&h);
     hear(&h, 8, 60 * SECOND, false);
     assert_in_range((unsigned)h.usual_ms, 7, 9);
     hear(&h, 8, 30 * SECOND, true); /* as ever */
     assert_true(h.share >= 1);
     hear(&h, 40, 30 * SECOND, true);
-    assert_true(h.share < 2 * HEED_SHARE_MIN);
+    assert_true(h.share < 2 * ADAPTIVE_RATE_SHARE_MIN);
     hear(&h, 8, 60 * SECOND, true);
     assert_true(h.share >= 1);
     assert_in_range((unsigned)h.usual_ms, 7, 9); /* not learnt meanwhile */
@@ -68,9 +69,9 @@ static void it_takes_less_while_writes_are_slow(void **state UNUSED)
 /* Would break: a slow store that has just been sent is what is usual now. */
 static void each_time_it_begins_with_little(void **state UNUSED)
 {
-    struct heed h;
+    struct adaptive_rate h;
 
-    heed_init(&h);
+    adaptive_rate_init(&h);
     hear(&h, 1, 30 * SECOND, true);
     assert_true(h.share >= 1);
     hear(&h, 1, 1, false);

@@ -17,10 +17,10 @@ static void come(const char *dir, const char *file, const char *text)
     char path[PATH];
 
     assert_true(!mkdir(dir, 0700) || file_exists(dir));
-    halves_path(dir, 1, path, sizeof path);
+    partial_snapshot_path(dir, 1, path, sizeof path);
     file_put(path, slice_str(text));
     assert_false(file_exists(path_of(dir, file)));
-    assert_int_equal(halves_seal(dir, 1, file), STATUS_OK);
+    assert_int_equal(partial_snapshot_seal(dir, 1, file), STATUS_OK);
     assert_false(file_exists(path));
 }
 
@@ -58,14 +58,14 @@ static void files_are_taken_over_if_they_are_the_same(void **state)
     come(old, "000001.sst", "one");
     come(old, "000002.sst", "two");
     come(old, "CURRENT", "MANIFEST-000005");
-    halves_path(old, 7, half, sizeof half);
+    partial_snapshot_path(old, 7, half, sizeof half);
     file_put(half, slice_str("hal"));
     files[0] = file_of(old, "000001.sst");
     files[1] = file_of(old, "000002.sst");
     files[1].identity[3] ^= 1; /* another one's */
     files[2] = file_of(old, "CURRENT");
     assert_int_equal(mkdir(into, 0700), 0);
-    assert_int_equal(halves_take(group, into, files, FILES, here), 1);
+    assert_int_equal(partial_snapshot_take(group, into, files, FILES, here), 1);
     assert_true(here[0]);
     assert_false(here[1] || here[2]);
     assert_int_equal(file_size(path_of(into, "000001.sst")), 3);
@@ -91,7 +91,7 @@ static void what_another_sender_sent_stays_once(void **state)
     wanted = file_of(into, "000009.sst");
     age(older, 2);
     age(younger, 1);
-    assert_int_equal(halves_take(group, into, &wanted, 1, &here), 0);
+    assert_int_equal(partial_snapshot_take(group, into, &wanted, 1, &here), 0);
     assert_false(file_exists(older));
     assert_true(file_exists(younger));
     assert_true(file_exists(path_of(into, "000009.sst")));
@@ -113,15 +113,16 @@ static void what_nobody_uses_goes_in_time(void **state)
     come(old, "000001.sst", "one");
     come(young, "000001.sst", "two");
     age(store, 1000);
-    age(old, HALVES_STAY_MINUTES + 1);
-    age(young, HALVES_STAY_MINUTES - 1);
-    halves_remove_all(groups, HALVES_STAY_MINUTES);
+    age(old, PARTIAL_SNAPSHOT_STAY_MINUTES + 1);
+    age(young, PARTIAL_SNAPSHOT_STAY_MINUTES - 1);
+    partial_snapshot_remove_all(groups, PARTIAL_SNAPSHOT_STAY_MINUTES);
     assert_false(file_exists(old));
     assert_true(file_exists(young));
-    halves_remove(group, 0);
+    partial_snapshot_remove(group, 0);
     assert_false(file_exists(young));
     assert_true(file_exists(store));
-    halves_remove_all(path_of(groups, "none"), 0); /* it is not there */
+    partial_snapshot_remove_all(path_of(groups, "none"), 0); /* it is not
+                                                                there */
 }
 
 /* Would break: an install that still writes there begins a file anew, without
@@ -135,14 +136,15 @@ static void nobody_writes_on_in_what_goes(void **state)
     come(half, "000001.sst", "one");
     /* Like a piece that comes meanwhile: the directory cannot go. */
     file_put(path_of(half, "foreign"), slice_str("x"));
-    halves_remove(group, 0);
+    partial_snapshot_remove(group, 0);
     assert_false(file_exists(half));
 }
 
 /* Would break: a file that never came would count as whole. */
 static void what_is_missing_cannot_be_sealed(void **state)
 {
-    assert_int_equal(halves_seal(*state, 3, "000003.sst"), STATUS_IO_ERROR);
+    assert_int_equal(partial_snapshot_seal(*state, 3, "000003.sst"),
+                     STATUS_IO_ERROR);
 }
 
 int main(void)

@@ -16,11 +16,11 @@ enum { PIECE = 256 * 1024, RATE = 100 << 20 };
  * than it may. Whoever asks comes up to a millisecond late. */
 static void pieces_go_at_the_rate(void **state UNUSED)
 {
-    struct pace p = {.rate = RATE};
+    struct rate_limit p = {.rate = RATE};
     uint64_t now = 5000000, end = now + 2000000, bytes = 0;
 
     for (unsigned i = 0; now < end; i++) {
-        uint64_t wait = pace_take(&p, now, PIECE);
+        uint64_t wait = rate_limit_take(&p, now, PIECE);
         if (wait)
             now += wait + i % 1000;
         else
@@ -33,11 +33,11 @@ static void pieces_go_at_the_rate(void **state UNUSED)
 /* Would break: after a quiet hour everything leaves at once. */
 static void a_pause_is_not_saved_up(void **state UNUSED)
 {
-    struct pace p = {.rate = RATE};
+    struct rate_limit p = {.rate = RATE};
     unsigned at_once = 0;
 
-    assert_int_equal(pace_take(&p, 1, PIECE), 0);
-    while (!pace_take(&p, 3600000000u, PIECE))
+    assert_int_equal(rate_limit_take(&p, 1, PIECE), 0);
+    while (!rate_limit_take(&p, 3600000000u, PIECE))
         at_once++;
     assert_in_range(at_once, 1, 4);
 }
@@ -45,35 +45,35 @@ static void a_pause_is_not_saved_up(void **state UNUSED)
 /* Would break: what is larger than a second's bytes waits for ever. */
 static void without_a_limit_or_beyond_it_all_gets_through(void **state UNUSED)
 {
-    struct pace slow = {.rate = 1000}, none = {0};
+    struct rate_limit slow = {.rate = 1000}, none = {0};
 
-    assert_int_equal(pace_take(&slow, 1, PIECE), 0);
-    assert_int_equal(pace_take(&slow, 1 + 300000000, PIECE), 0);
+    assert_int_equal(rate_limit_take(&slow, 1, PIECE), 0);
+    assert_int_equal(rate_limit_take(&slow, 1 + 300000000, PIECE), 0);
     for (unsigned i = 0; i < 1000; i++)
-        assert_int_equal(pace_take(&none, 1, PIECE), 0);
+        assert_int_equal(rate_limit_take(&none, 1, PIECE), 0);
 }
 
 /* Would break: nobody knows whether writes are slow because of it. */
 static void it_moves_for_half_a_second(void **state UNUSED)
 {
-    struct pace p = {.rate = RATE};
+    struct rate_limit p = {.rate = RATE};
 
-    assert_false(pace_moves(&p, 10000000));
-    assert_int_equal(pace_take(&p, 10000000, PIECE), 0);
-    assert_true(pace_moves(&p, 10400000));
-    assert_false(pace_moves(&p, 10600000));
+    assert_false(rate_limit_moves(&p, 10000000));
+    assert_int_equal(rate_limit_take(&p, 10000000, PIECE), 0);
+    assert_true(rate_limit_moves(&p, 10400000));
+    assert_false(rate_limit_moves(&p, 10600000));
 }
 
 /* Would break: writes wait for a disk that a snapshot keeps busy; or a disk
  * that is slow by itself never gives a replica its store. */
 static void slow_syncs_make_it_slower(void **state UNUSED)
 {
-    assert_int_equal(pace_beside(RATE, 500, 500), RATE);
-    assert_int_equal(pace_beside(RATE, 500, 2000), RATE);
-    assert_int_equal(pace_beside(RATE, 500, 4000), RATE / 2);
-    assert_int_equal(pace_beside(RATE, 500, 1000000), RATE / 8);
-    assert_int_equal(pace_beside(RATE, 10000, 19000), RATE);
-    assert_int_equal(pace_beside(0, 500, 1000000), 0);
+    assert_int_equal(rate_limit_beside(RATE, 500, 500), RATE);
+    assert_int_equal(rate_limit_beside(RATE, 500, 2000), RATE);
+    assert_int_equal(rate_limit_beside(RATE, 500, 4000), RATE / 2);
+    assert_int_equal(rate_limit_beside(RATE, 500, 1000000), RATE / 8);
+    assert_int_equal(rate_limit_beside(RATE, 10000, 19000), RATE);
+    assert_int_equal(rate_limit_beside(0, 500, 1000000), 0);
 }
 
 int main(void)

@@ -66,7 +66,7 @@ static void a_little_of_a_large_value_holds_little(void **state)
     for (unsigned flushed = 0; flushed < 2; flushed++) {
         struct fetched_records f = fetched_of(&e);
         struct store_view *view = flushed ? store_view_take(s) : NULL;
-        struct near near = {0};
+        struct inline_reads near = {0};
         if (flushed) /* large values in files are not for a loop */
             assert_int_equal(fetched_read(&f, s, NULL, &near),
                              STATUS_INCOMPLETE);
@@ -97,7 +97,8 @@ static void what_exceeds_the_bound_is_cut(void **state)
     struct effect e = {.fetch = {keys, want, 4, LARGE}};
     struct fetched_records f = fetched_of(&e);
 
-    assert_int_equal(fetched_read(&f, s, NULL, &(struct near){0}), STATUS_OK);
+    assert_int_equal(fetched_read(&f, s, NULL, &(struct inline_reads){0}),
+                     STATUS_OK);
     assert_int_equal(f.records[0].record.size, LARGE);
     assert_int_equal(f.records[1].size, LARGE);
     assert_int_equal(f.records[1].record.size, FETCH_CUT_BYTES);
@@ -116,7 +117,8 @@ static void a_call_gets_nothing_beyond_the_bound(void **state)
     struct effect e = {.fetch = {keys, want, 4, LARGE, .some = true}};
     struct fetched_records f = fetched_of(&e);
 
-    assert_int_equal(fetched_read(&f, s, NULL, &(struct near){0}), STATUS_OK);
+    assert_int_equal(fetched_read(&f, s, NULL, &(struct inline_reads){0}),
+                     STATUS_OK);
     assert_int_equal(f.records[0].record.size, LARGE);
     for (unsigned i = 0; i < 4; i++)
         assert_int_equal(f.records[i].unread, i > 0);

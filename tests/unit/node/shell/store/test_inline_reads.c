@@ -4,11 +4,12 @@
 
 #include "node/shell/store/inline_reads.h"
 
-static enum status get(struct cold *c, struct near *n, unsigned i)
+static enum status get(struct cold *c, struct inline_reads *n, unsigned i)
 {
     struct store_value v;
     struct buf key = {0};
-    enum status st = near_get(n, c->store, cold_key(&key, i), SIZE_MAX, &v);
+    enum status st =
+        inline_reads_get(n, c->store, cold_key(&key, i), SIZE_MAX, &v);
 
     assert_int_equal(v.bytes.size, st == STATUS_OK ? COLD_VALUE_BYTES : 0);
     store_value_release(&v);
@@ -19,49 +20,50 @@ static enum status get(struct cold *c, struct near *n, unsigned i)
 /* Would break: heartbeats wait behind thousands of reads. */
 static void a_turn_spends_only_so_much(void **state)
 {
-    struct near n = {0};
+    struct inline_reads n = {0};
 
     (void)state;
-    near_did(&n, 0, NEAR_TURN_US - 1, false);
-    assert_true(near_may(&n, NEAR_TURN_US));
-    near_did(&n, NEAR_TURN_US, NEAR_TURN_US + 1, false);
-    assert_false(near_may(&n, NEAR_TURN_US + 1));
-    assert_false(near_is_far(&n, NEAR_TURN_US + 1));
-    near_turn(&n);
-    assert_true(near_may(&n, NEAR_TURN_US + 1));
+    inline_reads_did(&n, 0, INLINE_READS_TURN_US - 1, false);
+    assert_true(inline_reads_may(&n, INLINE_READS_TURN_US));
+    inline_reads_did(&n, INLINE_READS_TURN_US, INLINE_READS_TURN_US + 1, false);
+    assert_false(inline_reads_may(&n, INLINE_READS_TURN_US + 1));
+    assert_false(inline_reads_is_far(&n, INLINE_READS_TURN_US + 1));
+    inline_reads_turn(&n);
+    assert_true(inline_reads_may(&n, INLINE_READS_TURN_US + 1));
 }
 
 /* Would break: a loop waits for the disk in each turn, or never tries again. */
 static void after_a_sleep_workers_read_for_a_while(void **state)
 {
-    const uint64_t end = 300 + NEAR_AFTER_MS * UINT64_C(1000);
-    struct near n = {0};
+    const uint64_t end = 300 + INLINE_READS_AFTER_MS * UINT64_C(1000);
+    struct inline_reads n = {0};
 
     (void)state;
-    near_did(&n, 100, 300, true);
-    near_turn(&n);
-    assert_true(near_is_far(&n, end - 1));
-    assert_false(near_may(&n, end - 1));
-    assert_true(near_may(&n, end));
+    inline_reads_did(&n, 100, 300, true);
+    inline_reads_turn(&n);
+    assert_true(inline_reads_is_far(&n, end - 1));
+    assert_false(inline_reads_may(&n, end - 1));
+    assert_true(inline_reads_may(&n, end));
 }
 
 static void a_loop_reads_a_file_only_while_it_may(void **state)
 {
     struct cold *c = *state;
-    struct near far = {.far_until_us = UINT64_MAX};
-    struct near spent = {.spent_us = NEAR_TURN_US};
+    struct inline_reads far = {.far_until_us = UINT64_MAX};
+    struct inline_reads spent = {.spent_us = INLINE_READS_TURN_US};
 
     assert_int_equal(get(c, &far, 500), STATUS_INCOMPLETE);
     assert_int_equal(get(c, &spent, 500), STATUS_INCOMPLETE);
-    assert_int_equal(get(c, &(struct near){0}, 500), STATUS_OK);
-    assert_int_equal(get(c, &(struct near){0}, COLD_KEYS), STATUS_NOT_FOUND);
+    assert_int_equal(get(c, &(struct inline_reads){0}, 500), STATUS_OK);
+    assert_int_equal(get(c, &(struct inline_reads){0}, COLD_KEYS),
+                     STATUS_NOT_FOUND);
 }
 
 /* Would break: what workers have read ahead goes to a worker again. */
 static void what_is_in_memory_is_read_at_any_time(void **state)
 {
     struct cold *c = *state;
-    struct near far = {.far_until_us = UINT64_MAX};
+    struct inline_reads far = {.far_until_us = UINT64_MAX};
     struct buf key = {0};
 
     store_warm(c->store, cold_key(&key, 500));

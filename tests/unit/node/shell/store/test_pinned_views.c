@@ -17,62 +17,62 @@ static void let_go(struct store_view *view)
     held--;
 }
 
-static bool add(struct bookmarks *b, uint64_t reader, uint64_t ms)
+static bool add(struct pinned_views *b, uint64_t reader, uint64_t ms)
 {
     held++;
-    return bookmarks_add(
-        b, (struct bookmark){.view = (void *)&held, .reader = reader},
+    return pinned_views_add(
+        b, (struct pinned_view){.view = (void *)&held, .reader = reader},
         (instant){ms});
 }
 
-static struct bookmark *find(struct bookmarks *b, uint64_t reader)
+static struct pinned_view *find(struct pinned_views *b, uint64_t reader)
 {
-    return bookmarks_find(b, reader, 0);
+    return pinned_views_find(b, reader, 0);
 }
 
-static void fill(struct bookmarks *b, unsigned n)
+static void fill(struct pinned_views *b, unsigned n)
 {
-    *b = (struct bookmarks){.let_go = let_go};
+    *b = (struct pinned_views){.let_go = let_go};
     held = 0;
     for (unsigned i = 0; i < n; i++)
         assert_true(add(b, i, 0));
 }
 
-static void read_piece(struct bookmarks *b, uint64_t reader, uint64_t ms)
+static void read_piece(struct pinned_views *b, uint64_t reader, uint64_t ms)
 {
-    bookmark_asked(find(b, reader), (instant){ms});
-    bookmark_answered(find(b, reader), false, (instant){ms});
+    pinned_view_asked(find(b, reader), (instant){ms});
+    pinned_view_answered(find(b, reader), false, (instant){ms});
 }
 
 /* Broken: views without bound. */
 static void there_is_one_for_each_of_so_many_readers(void **state UNUSED)
 {
-    struct bookmarks b;
+    struct pinned_views b;
 
-    fill(&b, BOOKMARKS_MAX);
-    assert_false(add(&b, 100, BOOKMARK_CREDIT_MS - 1));
-    assert_int_equal(held, BOOKMARKS_MAX);
-    bookmarks_remove(&b, find(&b, 7));
+    fill(&b, PINNED_VIEWS_MAX);
+    assert_false(add(&b, 100, PINNED_VIEW_CREDIT_MS - 1));
+    assert_int_equal(held, PINNED_VIEWS_MAX);
+    pinned_views_remove(&b, find(&b, 7));
     assert_null(find(&b, 7));
     assert_true(add(&b, 100, 2));
-    assert_int_equal(held, BOOKMARKS_MAX);
+    assert_int_equal(held, PINNED_VIEWS_MAX);
 }
 
 /* Broken: a repeated first question replaces the view that is being read; its
  * own stays when the reader wants no more. */
 static void a_reader_may_have_several(void **state UNUSED)
 {
-    const struct bookmark copy = {
+    const struct pinned_view copy = {
         .view = (void *)&held, .reader = 1, .number = 9};
-    struct bookmarks b;
+    struct pinned_views b;
 
     fill(&b, 2);
     held++;
-    assert_true(bookmarks_add(&b, copy, (instant){1}));
-    assert_int_equal(bookmarks_find(&b, 1, 0)->born.ms, 0);
-    assert_int_equal(bookmarks_find(&b, 1, 9)->born.ms, 1);
-    assert_null(bookmarks_find(&b, 0, 9));
-    bookmarks_remove_reader(&b, 1);
+    assert_true(pinned_views_add(&b, copy, (instant){1}));
+    assert_int_equal(pinned_views_find(&b, 1, 0)->born.ms, 0);
+    assert_int_equal(pinned_views_find(&b, 1, 9)->born.ms, 1);
+    assert_null(pinned_views_find(&b, 0, 9));
+    pinned_views_remove_reader(&b, 1);
     assert_non_null(find(&b, 0));
     assert_int_equal(held, 1);
 }
@@ -82,36 +82,36 @@ static void a_reader_may_have_several(void **state UNUSED)
 static void only_the_slow_make_way(void **state UNUSED)
 {
     enum { SLOW = 5, WAITS = 6, END_MS = 20000 };
-    struct bookmarks b;
+    struct pinned_views b;
 
-    fill(&b, BOOKMARKS_MAX);
-    bookmark_asked(find(&b, WAITS), (instant){0});
-    for (uint64_t ms = 0; ms <= END_MS; ms += BOOKMARK_PIECE_MS)
-        for (unsigned i = 0; i < BOOKMARKS_MAX; i++)
+    fill(&b, PINNED_VIEWS_MAX);
+    pinned_view_asked(find(&b, WAITS), (instant){0});
+    for (uint64_t ms = 0; ms <= END_MS; ms += PINNED_VIEW_PIECE_MS)
+        for (unsigned i = 0; i < PINNED_VIEWS_MAX; i++)
             if (i != WAITS && (i != SLOW || ms % 1000 == 0))
                 read_piece(&b, i, ms);
-    assert_true(add(&b, 100, END_MS + 2 * BOOKMARK_PIECE_MS));
+    assert_true(add(&b, 100, END_MS + 2 * PINNED_VIEW_PIECE_MS));
     assert_null(find(&b, SLOW));
-    assert_false(add(&b, 101, END_MS + 2 * BOOKMARK_PIECE_MS));
-    assert_int_equal(held, BOOKMARKS_MAX);
+    assert_false(add(&b, 101, END_MS + 2 * PINNED_VIEW_PIECE_MS));
+    assert_int_equal(held, PINNED_VIEWS_MAX);
 }
 
 /* Broken: a reader that has gone, or never ends, holds a view for ever. */
 static void each_goes_in_its_time(void **state UNUSED)
 {
     enum { ENDED, SILENT, ENDLESS };
-    struct bookmarks b;
+    struct pinned_views b;
 
     fill(&b, 3);
-    bookmark_asked(find(&b, ENDED), (instant){0});
-    bookmark_answered(find(&b, ENDED), true, (instant){0});
-    for (uint64_t ms = 0; ms < BOOKMARK_LIFE_MS; ms += 1000) {
+    pinned_view_asked(find(&b, ENDED), (instant){0});
+    pinned_view_answered(find(&b, ENDED), true, (instant){0});
+    for (uint64_t ms = 0; ms < PINNED_VIEW_LIFE_MS; ms += 1000) {
         read_piece(&b, ENDLESS, ms);
-        bookmarks_expire(&b, (instant){ms});
-        assert_int_equal(!find(&b, ENDED), ms >= BOOKMARK_CREDIT_MS);
-        assert_int_equal(!find(&b, SILENT), ms >= BOOKMARK_IDLE_MS);
+        pinned_views_expire(&b, (instant){ms});
+        assert_int_equal(!find(&b, ENDED), ms >= PINNED_VIEW_CREDIT_MS);
+        assert_int_equal(!find(&b, SILENT), ms >= PINNED_VIEW_IDLE_MS);
     }
-    bookmarks_expire(&b, (instant){BOOKMARK_LIFE_MS});
+    pinned_views_expire(&b, (instant){PINNED_VIEW_LIFE_MS});
     assert_int_equal(held, 0);
 }
 

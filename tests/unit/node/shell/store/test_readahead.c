@@ -6,7 +6,7 @@
 
 enum { APART = 5 }; /* keys: no two of them share a block */
 
-static void finish(struct ahead *a)
+static void finish(struct readahead *a)
 {
     uv_run(uv_default_loop(), UV_RUN_DEFAULT);
     assert_int_equal(a->jobs, 0);
@@ -14,7 +14,7 @@ static void finish(struct ahead *a)
 }
 
 /* An entry with `n` commands is logged. */
-static void logged(struct cold *c, struct ahead *a, enum op op, unsigned n)
+static void logged(struct cold *c, struct readahead *a, enum op op, unsigned n)
 {
     struct entry_writer w = {0};
     struct buf entry = {0};
@@ -26,7 +26,7 @@ static void logged(struct cold *c, struct ahead *a, enum op op, unsigned n)
         assert_true(entry_writer_add(&w, &x));
     }
     entry_writer_write(&w, 1, buf_grow(&entry, entry_writer_size(&w)));
-    ahead_read(a, uv_default_loop(), c->store, buf_slice(&entry));
+    readahead_read(a, uv_default_loop(), c->store, buf_slice(&entry));
     entry_writer_release(&w);
     buf_release(&entry);
 }
@@ -41,18 +41,18 @@ static void miss(struct cold *c)
 static void applying_finds_what_was_read_ahead(void **state)
 {
     struct cold *c = *state;
-    struct ahead a = {0};
+    struct readahead a = {0};
 
     logged(c, &a, OP_SET, 10);
     assert_int_equal(a.jobs, 0);
-    logged(c, &a, OP_INCR, AHEAD_JOB_KEYS + 1);
+    logged(c, &a, OP_INCR, READAHEAD_JOB_KEYS + 1);
     assert_in_range(a.jobs, 1, 2); /* the first may have read the last key */
     finish(&a);
-    for (unsigned i = 0; i <= AHEAD_JOB_KEYS; i++)
+    for (unsigned i = 0; i <= READAHEAD_JOB_KEYS; i++)
         assert_int_equal(cold_get(c, i * APART, STORE_CACHE_ONLY), STATUS_OK);
     assert_int_equal(cold_get(c, COLD_KEYS - 1, STORE_CACHE_ONLY),
                      STATUS_INCOMPLETE);
-    logged(c, &a, OP_INCR, AHEAD_JOB_KEYS + 1);
+    logged(c, &a, OP_INCR, READAHEAD_JOB_KEYS + 1);
     assert_int_equal(a.jobs, 0);
 }
 
@@ -60,24 +60,24 @@ static void applying_finds_what_was_read_ahead(void **state)
 static void jobs_are_bounded(void **state)
 {
     struct cold *c = *state;
-    struct ahead a = {0};
+    struct readahead a = {0};
 
     logged(c, &a, OP_INCR, COLD_KEYS / APART);
-    assert_int_equal(a.jobs, AHEAD_JOBS_MAX);
+    assert_int_equal(a.jobs, READAHEAD_JOBS_MAX);
     finish(&a);
 }
 
 static void a_store_is_loaded_one_piece_at_a_time(void **state)
 {
     struct cold *c = *state;
-    struct ahead a = {0};
+    struct readahead a = {0};
 
-    ahead_preload(&a, uv_default_loop(), c->store);
+    readahead_preload(&a, uv_default_loop(), c->store);
     assert_false(a.preloads);
     miss(c);
     do {
-        ahead_preload(&a, uv_default_loop(), c->store);
-        ahead_preload(&a, uv_default_loop(), c->store);
+        readahead_preload(&a, uv_default_loop(), c->store);
+        readahead_preload(&a, uv_default_loop(), c->store);
         assert_int_equal(uv_default_loop()->active_reqs.count, a.preloads);
         finish(&a);
     } while (a.loaded);
@@ -90,10 +90,10 @@ static void a_store_is_loaded_one_piece_at_a_time(void **state)
 static void a_store_that_goes_meanwhile_is_closed_by_a_worker(void **state)
 {
     struct cold *c = *state;
-    struct ahead a = {0};
+    struct readahead a = {0};
 
     miss(c);
-    ahead_preload(&a, uv_default_loop(), c->store);
+    readahead_preload(&a, uv_default_loop(), c->store);
     assert_true(a.preloads);
     store_close(c->store);
     c->store = NULL;

@@ -9,15 +9,15 @@
 #include "node/shell/wal/group_commit.h"
 
 /* One sync; each try takes `took` and finds `came`. Gives the tries. */
-static unsigned one_sync(struct gather *g, uint64_t *now, uint64_t took,
+static unsigned one_sync(struct group_commit *g, uint64_t *now, uint64_t took,
                          bool came)
 {
     unsigned tries = 0;
 
-    while (gather_try(g, *now)) {
+    while (group_commit_try(g, *now)) {
         tries++;
         *now += took;
-        if (!gather_tried(g, *now - took, *now, came))
+        if (!group_commit_tried(g, *now - took, *now, came))
             break;
     }
     *now += 200;
@@ -27,45 +27,45 @@ static unsigned one_sync(struct gather *g, uint64_t *now, uint64_t took,
 /* Broken: under a load that never ends nothing is ever synced. */
 static void a_sync_waits_a_few_times_and_not_long(void **state)
 {
-    struct gather g = {0};
+    struct group_commit g = {0};
     uint64_t now = 1;
 
     (void)state;
     for (unsigned i = 0; i < 10; i++) {
-        assert_int_equal(one_sync(&g, &now, 10, true), GATHER_TIMES);
-        assert_int_equal(one_sync(&g, &now, GATHER_US / 2, true), 2);
+        assert_int_equal(one_sync(&g, &now, 10, true), GROUP_COMMIT_TIMES);
+        assert_int_equal(one_sync(&g, &now, GROUP_COMMIT_US / 2, true), 2);
     }
 }
 
 /* Broken: a lone client pays for it, or a load that comes later gets none. */
 static void in_vain_it_is_tried_seldom(void **state)
 {
-    struct gather g = {0};
+    struct group_commit g = {0};
     uint64_t now = 1;
     unsigned tries = 0, syncs = 0;
 
     (void)state;
-    for (unsigned i = 0; i < 100 * GATHER_SKIPS_MAX; i++)
+    for (unsigned i = 0; i < 100 * GROUP_COMMIT_SKIPS_MAX; i++)
         tries += one_sync(&g, &now, 1, false);
     assert_in_range(tries, 90, 110);
     while (!one_sync(&g, &now, 1, true))
-        assert_true(++syncs <= GATHER_SKIPS_MAX);
+        assert_true(++syncs <= GROUP_COMMIT_SKIPS_MAX);
     assert_int_equal(one_sync(&g, &now, 1, false), 1);
-    assert_int_equal(one_sync(&g, &now, 1, true), GATHER_TIMES);
+    assert_int_equal(one_sync(&g, &now, 1, true), GROUP_COMMIT_TIMES);
 }
 
 /* Broken: beside a compaction each write waits for a slice of it. */
 static void who_keeps_the_processor_ends_it_for_long(void **state)
 {
-    struct gather g = {0};
+    struct group_commit g = {0};
     uint64_t now = 1, took = 4000, until;
 
     (void)state;
     assert_int_equal(one_sync(&g, &now, took, true), 1);
-    until = 1 + took + took * GATHER_LONG_TIMES;
+    until = 1 + took + took * GROUP_COMMIT_LONG_TIMES;
     while (now < until)
         assert_int_equal(one_sync(&g, &now, 1, true), 0);
-    assert_int_equal(one_sync(&g, &now, 1, true), GATHER_TIMES);
+    assert_int_equal(one_sync(&g, &now, 1, true), GROUP_COMMIT_TIMES);
 }
 
 int main(void)

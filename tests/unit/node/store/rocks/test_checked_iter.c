@@ -33,9 +33,9 @@ static struct slice key_of(unsigned i, char room[KEY_SIZE])
 }
 
 /* What a layer has of a key. Each lies above the ones before. */
-enum deed { NOTHING, PUT, DELETED, IN_RANGE };
+enum key_event { NOTHING, PUT, DELETED, IN_RANGE };
 
-static enum deed deeds[LAYERS][KEYS];
+static enum key_event key_events[LAYERS][KEYS];
 
 static void add_key(rocksdb_sstfilewriter_t *w, unsigned layer, unsigned i,
                     char **error)
@@ -45,11 +45,11 @@ static void add_key(rocksdb_sstfilewriter_t *w, unsigned layer, unsigned i,
     size_t size = key_of(i, key).size;
 
     key_of(i + 1, end);
-    if (deeds[layer][i] == PUT)
+    if (key_events[layer][i] == PUT)
         rocksdb_sstfilewriter_put(w, key, size, value, sizeof value, error);
-    else if (deeds[layer][i] == DELETED)
+    else if (key_events[layer][i] == DELETED)
         rocksdb_sstfilewriter_delete(w, key, size, error);
-    else if (deeds[layer][i] == IN_RANGE)
+    else if (key_events[layer][i] == IN_RANGE)
         rocksdb_sstfilewriter_delete_range(w, key, size, end, size, error);
 }
 
@@ -109,7 +109,7 @@ static void make(unsigned layers)
 static int one_layer(void **state UNUSED)
 {
     for (unsigned i = 0; i < KEYS; i++)
-        deeds[0][i] = PUT;
+        key_events[0][i] = PUT;
     make(1);
     assert_int_equal(n_paths, TABLES);
     return 0;
@@ -240,9 +240,9 @@ static int layer_of(unsigned i)
 {
     int layer = LAYERS - 1;
 
-    while (layer >= 0 && deeds[layer][i] == NOTHING)
+    while (layer >= 0 && key_events[layer][i] == NOTHING)
         layer--;
-    return layer >= 0 && deeds[layer][i] == PUT ? layer : -1;
+    return layer >= 0 && key_events[layer][i] == PUT ? layer : -1;
 }
 
 /* From key `i` on: is all true that comes before an error? */
@@ -301,7 +301,8 @@ static void beside_deleted_ranges_nothing_untrue_is_told(void **state UNUSED)
     rng_init(&rng, 1);
     for (unsigned layer = 0; layer < LAYERS; layer++)
         for (unsigned i = 0; i < KEYS; i++)
-            deeds[layer][i] = layer ? (enum deed)rng_below(&rng, 4) : PUT;
+            key_events[layer][i] =
+                layer ? (enum key_event)rng_below(&rng, 4) : PUT;
     make(LAYERS);
     for (unsigned n = 0; n < n_paths; n++) {
         struct stat st;

@@ -13,36 +13,38 @@
  * small ones. */
 static void only_large_data_lies_apart(void **state)
 {
-    static uint8_t bytes[APART_BYTES + 1];
+    static uint8_t bytes[LARGE_VALUES_BYTES + 1];
 
     (void)state;
-    assert_true(apart_is_large(slice_str("d1"), slice_of(bytes, sizeof bytes)));
-    assert_false(apart_is_large(slice_str("d1"), slice_of(bytes, APART_BYTES)));
+    assert_true(
+        large_values_is_large(slice_str("d1"), slice_of(bytes, sizeof bytes)));
+    assert_false(large_values_is_large(slice_str("d1"),
+                                       slice_of(bytes, LARGE_VALUES_BYTES)));
     assert_false(
-        apart_is_large(slice_str("r1"), slice_of(bytes, sizeof bytes)));
+        large_values_is_large(slice_str("r1"), slice_of(bytes, sizeof bytes)));
 }
 
 static void a_head_reads_back(void **state)
 {
-    uint8_t begin[APART_BEGIN_BYTES], head[APART_HEAD_BYTES];
+    uint8_t begin[LARGE_VALUES_BEGIN_BYTES], head[LARGE_VALUES_HEAD_BYTES];
     struct slice key = slice_str("d1"), got;
     size_t size;
 
     (void)state;
     memset(begin, 7, sizeof begin);
-    apart_head_write(head, 16 << 20, slice_of(begin, sizeof begin));
+    large_values_head_write(head, 16 << 20, slice_of(begin, sizeof begin));
     assert_true(
-        apart_head_parse(key, slice_of(head, sizeof head), &size, &got));
+        large_values_head_parse(key, slice_of(head, sizeof head), &size, &got));
     assert_int_equal(size, 16 << 20);
     assert_true(slice_equal(got, slice_of(begin, sizeof begin)));
     /* A whole record of that size is none, nor is anything else. */
-    assert_false(
-        apart_head_parse(key, slice_of(head, sizeof head - 1), &size, &got));
-    assert_false(apart_head_parse(slice_str("f1"), slice_of(head, sizeof head),
-                                  &size, &got));
+    assert_false(large_values_head_parse(key, slice_of(head, sizeof head - 1),
+                                         &size, &got));
+    assert_false(large_values_head_parse(
+        slice_str("f1"), slice_of(head, sizeof head), &size, &got));
     head[0] = LAYOUT_VALUE_FORMAT;
     assert_false(
-        apart_head_parse(key, slice_of(head, sizeof head), &size, &got));
+        large_values_head_parse(key, slice_of(head, sizeof head), &size, &got));
 }
 
 /* Walks over records begin behind the bodies. */
@@ -51,11 +53,11 @@ static void bodies_lie_before_all_records(void **state)
     struct buf a = {0}, b = {0};
 
     (void)state;
-    apart_key(&a, slice_str("d1"));
-    apart_key(&b, slice_str("d2"));
+    large_values_key(&a, slice_str("d1"));
+    large_values_key(&b, slice_str("d2"));
     assert_true(slice_compare(buf_slice(&a), buf_slice(&b)) < 0);
-    assert_true(slice_compare(buf_slice(&b), apart_end()) < 0);
-    assert_true(slice_compare(apart_end(), slice_str("d1")) < 0);
+    assert_true(slice_compare(buf_slice(&b), large_values_end()) < 0);
+    assert_true(slice_compare(large_values_end(), slice_str("d1")) < 0);
     buf_release(&a);
     buf_release(&b);
 }

@@ -42,7 +42,7 @@ static off_t size_of(const char *path)
 static void what_is_written_comes_in_pieces_and_whole(void **state)
 {
     static uint8_t wrote[2 * SIZE], got[2 * SIZE];
-    struct piecewise p;
+    struct paced_file p;
     struct place at;
     bool more;
     int fd;
@@ -51,26 +51,26 @@ static void what_is_written_comes_in_pieces_and_whole(void **state)
     for (size_t i = 0; i < sizeof wrote; i++)
         wrote[i] = (uint8_t)(i * 7 + i / 251);
     place_make(&at);
-    assert_true(piecewise_open(&p, at.path));
+    assert_true(paced_file_open(&p, at.path));
     fd = open(p.name, O_WRONLY | O_CREAT | O_TRUNC, 0644);
     assert_true(fd >= 0);
     assert_int_equal(write(fd, wrote, SIZE), SIZE);
     for (off_t n = PIECE; n < SIZE; n += PIECE) {
-        assert_true(piecewise_send(&p, PIECE, &more));
+        assert_true(paced_file_send(&p, PIECE, &more));
         assert_true(more);
         assert_int_equal(size_of(at.path), n);
     }
-    assert_true(piecewise_send(&p, PIECE, &more));
+    assert_true(paced_file_send(&p, PIECE, &more));
     assert_false(more);
-    assert_true(piecewise_send(&p, PIECE, &more)); /* nothing is there */
+    assert_true(paced_file_send(&p, PIECE, &more)); /* nothing is there */
     assert_int_equal(size_of(at.path), SIZE);
     assert_int_equal(write(fd, wrote + SIZE, SIZE), SIZE);
-    assert_true(piecewise_send(&p, sizeof wrote, &more));
+    assert_true(paced_file_send(&p, sizeof wrote, &more));
     assert_false(more);
-    assert_true(piecewise_sync(&p));
+    assert_true(paced_file_sync(&p));
     close(fd);
-    piecewise_close(&p);
-    piecewise_close(&p);
+    paced_file_close(&p);
+    paced_file_close(&p);
     fd = open(at.path, O_RDONLY);
     assert_int_equal(read(fd, got, sizeof got), sizeof got);
     assert_memory_equal(got, wrote, sizeof got);
@@ -82,7 +82,7 @@ static void what_is_written_comes_in_pieces_and_whole(void **state)
 static void what_has_been_sent_leaves_memory(void **state)
 {
     static const uint8_t bytes[1 << 20] = {1};
-    struct piecewise p;
+    struct paced_file p;
     struct place at;
     struct stat st;
     bool more;
@@ -90,49 +90,49 @@ static void what_has_been_sent_leaves_memory(void **state)
 
     (void)state;
     place_make(&at);
-    assert_true(piecewise_open(&p, at.path));
+    assert_true(paced_file_open(&p, at.path));
     fd = open(p.name, O_WRONLY);
     assert_int_equal(write(fd, bytes, sizeof bytes), sizeof bytes);
     assert_int_equal(fstat(fd, &st), 0);
     assert_true(st.st_blocks > 0);
-    assert_true(piecewise_send(&p, sizeof bytes, &more));
+    assert_true(paced_file_send(&p, sizeof bytes, &more));
     assert_int_equal(fstat(fd, &st), 0);
     assert_int_equal(st.st_blocks, 0);
     close(fd);
-    piecewise_close(&p);
+    paced_file_close(&p);
     place_remove(&at);
 }
 
 static void a_file_that_cannot_be_made_is_told_by_its_error(void **state)
 {
-    struct piecewise p;
+    struct paced_file p;
 
     (void)state;
-    assert_false(piecewise_open(&p, "/var/tmp/coat-there-is-none/file"));
+    assert_false(paced_file_open(&p, "/var/tmp/coat-there-is-none/file"));
     assert_int_equal(errno, ENOENT);
-    piecewise_close(&p);
+    paced_file_close(&p);
 }
 
 /* Would break: a flush on a full disk takes its file for whole. */
 static void a_full_disk_is_told_by_its_error(void **state)
 {
-    struct piecewise p;
+    struct paced_file p;
     struct place at;
     bool more;
     int fd;
 
     (void)state;
     place_make(&at);
-    assert_true(piecewise_open(&p, at.path));
+    assert_true(paced_file_open(&p, at.path));
     fd = open("/dev/full", O_WRONLY); /* not as its path: that is removed */
     assert_int_equal(dup2(fd, p.file), p.file);
     close(fd);
     fd = open(p.name, O_WRONLY);
     assert_int_equal(write(fd, "value", 5), 5);
-    assert_false(piecewise_send(&p, SIZE, &more));
+    assert_false(paced_file_send(&p, SIZE, &more));
     assert_int_equal(errno, ENOSPC);
     close(fd);
-    piecewise_close(&p);
+    paced_file_close(&p);
     place_remove(&at);
 }
 

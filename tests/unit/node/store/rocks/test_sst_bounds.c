@@ -27,7 +27,7 @@ static void add_table(struct fixture *f, const char *first, const char *last)
 }
 
 /* Each letter is a key. */
-static void must_be(const struct edges *e, const char *letters)
+static void must_be(const struct sst_bounds *e, const char *letters)
 {
     assert_int_equal(e->n, strlen(letters));
     for (size_t i = 0; i < e->n; i++)
@@ -39,24 +39,24 @@ static void must_be(const struct edges *e, const char *letters)
 static void they_are_listed_anew_when_tables_have_changed(void **state)
 {
     struct fixture *f = *state;
-    struct edges *before, *again, *after;
+    struct sst_bounds *before, *again, *after;
 
     add_table(f, "m", "n");
-    before = edges_take(f->store);
-    again = edges_take(f->store);
+    before = sst_bounds_take(f->store);
+    again = sst_bounds_take(f->store);
     assert_ptr_equal(again, before);
     add_table(f, "u", "v");
     add_table(f, "c", "d");
-    after = edges_take(f->store);
+    after = sst_bounds_take(f->store);
     must_be(before, "");
     must_be(after, "dmnu");
-    assert_int_equal(edges_before(after, slice_str("a"), true), 0);
-    assert_int_equal(edges_before(after, slice_str("m"), false), 1);
-    assert_int_equal(edges_before(after, slice_str("m"), true), 2);
-    assert_int_equal(edges_before(after, slice_str("z"), false), 4);
-    edges_unref(before);
-    edges_unref(again);
-    edges_unref(after);
+    assert_int_equal(sst_bounds_before(after, slice_str("a"), true), 0);
+    assert_int_equal(sst_bounds_before(after, slice_str("m"), false), 1);
+    assert_int_equal(sst_bounds_before(after, slice_str("m"), true), 2);
+    assert_int_equal(sst_bounds_before(after, slice_str("z"), false), 4);
+    sst_bounds_unref(before);
+    sst_bounds_unref(again);
+    sst_bounds_unref(after);
 }
 
 int main(void)

@@ -64,7 +64,7 @@ static bool body_there(struct store *s, const char *key)
     size_t size = 0;
     char *err = NULL, *value;
 
-    apart_key(&k, slice_str(key));
+    large_values_key(&k, slice_str(key));
     value = rocksdb_get(s->db, s->env->read_any, (const char *)k.data, k.size,
                         &size, &err);
     assert_null(err);
@@ -89,7 +89,8 @@ static void small_records_do_not_lie_beside_large_ones(void **state)
     put_record(f->store, 1);
     flush(f);
     assert_true(bytes_of(f->store, 'd', 'z') < 10000);
-    assert_true(bytes_of(f->store, APART_KIND, APART_KIND + 1) > 1000);
+    assert_true(bytes_of(f->store, LARGE_VALUES_KIND, LARGE_VALUES_KIND + 1) >
+                1000);
     fixture_reopen(f);
     expect_sized(f->store, "d2", "", 'x', LARGE);
     expect(f->store, NULL, "d1", "small");
@@ -206,21 +207,21 @@ static void a_new_beginning_is_a_small_write(void **state)
 static size_t written_anew(struct store *s)
 {
     struct table_view *v = table_view_take(store_table(s));
-    struct flush_files files;
+    struct sst_writer files;
     struct table_iter it;
     size_t bytes;
 
-    flush_files_begin(&files, s, v);
+    sst_writer_begin(&files, s, v);
     table_iter_init(&it, v);
     for (table_iter_first(&it); table_iter_valid(&it); table_iter_next(&it)) {
         struct slice value = {0};
         enum table_answer answer = table_iter_value(&it, &value);
-        flush_files_add(&files, table_iter_key(&it), answer, value);
+        sst_writer_add(&files, table_iter_key(&it), answer, value);
     }
     bytes = files.anew;
-    flush_files_complete(&files);
-    assert_int_equal(flush_files_end(&files), STATUS_OK);
-    flush_files_clean(s->dir);
+    sst_writer_complete(&files);
+    assert_int_equal(sst_writer_end(&files), STATUS_OK);
+    sst_writer_clean(s->dir);
     table_view_unref(v);
     return bytes;
 }

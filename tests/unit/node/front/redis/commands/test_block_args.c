@@ -10,7 +10,7 @@
 
 static struct slice words[16];
 static struct call_words call;
-static struct block_words plan;
+static struct block_args plan;
 
 static bool blocks(const char *line)
 {
@@ -22,13 +22,13 @@ static bool blocks(const char *line)
     }
     call.kind = call_kind_named(words[0]);
     assert_true(call_arity_fits(call.kind, call.n));
-    return block_words_parse(&call, &plan);
+    return block_args_parse(&call, &plan);
 }
 
 static void alone_it_is(uint32_t key, const char *expected)
 {
     struct slice room[BLOCK_ONE_WORDS_MAX];
-    const struct call_words w = block_words_one(&call, &plan, key, room);
+    const struct call_words w = block_args_one(&call, &plan, key, room);
     struct buf line = {0};
 
     for (uint32_t i = 0; i < w.n; i++) {

@@ -15,14 +15,14 @@ static void connect_as(struct peer_test *f, struct ask *bulk, uint32_t knows)
     peer_must_accept(f, bulk, &h);
 }
 
-static struct question next_mail(struct ask *p)
+static struct broadcast_message next_mail(struct ask *p)
 {
-    struct question q;
+    struct broadcast_message q;
 
     do
         assert_true(ask_receive(p));
     while (p->h.type != MESSAGE_MAIL);
-    assert_int_equal(question_decode(p->payload, &q), STATUS_OK);
+    assert_int_equal(broadcast_message_decode(p->payload, &q), STATUS_OK);
     return q;
 }
 
@@ -32,7 +32,8 @@ static void send_mail(struct ask *p, struct buf *b)
     buf_release(b);
 }
 
-static void answer(struct ask *p, const struct question *q, uint32_t count)
+static void answer(struct ask *p, const struct broadcast_message *q,
+                   uint32_t count)
 {
     struct buf b = {0};
 
@@ -45,7 +46,7 @@ static void answer(struct ask *p, const struct question *q, uint32_t count)
 static void a_message_of_another_node_is_given_and_counted(void **state)
 {
     struct buf b = {0};
-    struct question q;
+    struct broadcast_message q;
     struct ask p;
     int fd;
 
@@ -53,16 +54,19 @@ static void a_message_of_another_node_is_given_and_counted(void **state)
     fd = talk_open();
     talk_send(fd, "subscribe c\r\n");
     hears(fd, "subscribe c :1");
-    question_begin(&b, QUESTION_PUBLISH);
-    question_add(&b, &(struct question_row){.name = slice_str("d")});
-    question_add(&b, &(struct question_row){.name = slice_str("c"),
+    broadcast_message_begin(&b, BROADCAST_MESSAGE_PUBLISH);
+    broadcast_message_add(
+        &b, &(struct broadcast_message_row){.name = slice_str("d")});
+    broadcast_message_add(
+        &b, &(struct broadcast_message_row){.name = slice_str("c"),
                                             .text = slice_str("hi")});
-    question_set_id(&b, 77);
+    broadcast_message_set_id(&b, 77);
     send_mail(&p, &b);
     hears(fd, "message c hi");
     q = next_mail(&p);
-    assert_true(q.kind == QUESTION_COUNTS && q.id == 77 && q.n == 2);
-    assert_true(question_count(&q, 0) == 0 && question_count(&q, 1) == 1);
+    assert_true(q.kind == BROADCAST_MESSAGE_COUNTS && q.id == 77 && q.n == 2);
+    assert_true(broadcast_message_count(&q, 0) == 0 &&
+                broadcast_message_count(&q, 1) == 1);
     talk_close(fd);
     ask_close(&p);
 }
@@ -71,7 +75,7 @@ static void a_message_of_another_node_is_given_and_counted(void **state)
 static void a_silent_node_is_not_waited_for_until_it_answers(void **state)
 {
     struct peer_test *f = *state;
-    struct question q;
+    struct broadcast_message q;
     struct ask p;
     int fd;
 

@@ -8,20 +8,20 @@
 
 #include "node/front/redis/pubsub/broadcast_message.h"
 
-static struct question decoded(const struct buf *b)
+static struct broadcast_message decoded(const struct buf *b)
 {
-    struct question q;
+    struct broadcast_message q;
 
-    assert_int_equal(question_decode(buf_slice(b), &q), STATUS_OK);
+    assert_int_equal(broadcast_message_decode(buf_slice(b), &q), STATUS_OK);
     return q;
 }
 
-static void one_row(struct buf *b, enum question_kind kind,
-                    struct question_row row)
+static void one_row(struct buf *b, enum broadcast_message_kind kind,
+                    struct broadcast_message_row row)
 {
     buf_clear(b);
-    question_begin(b, kind);
-    question_add(b, &row);
+    broadcast_message_begin(b, kind);
+    broadcast_message_add(b, &row);
 }
 
 /* Broken: nodes of two releases read each other's messages differently. */
@@ -29,21 +29,21 @@ static void a_message_has_its_bytes_and_no_part_is_one(void **state UNUSED)
 {
     static const char bytes[] = "\1\0\0\0\1\0\0\0\11\0\0\0\0\0\0\0"
                                 "\2\3\0\0\1\0\0\0\2\0\0\0chi";
-    struct question_row row;
+    struct broadcast_message_row row;
     struct buf b = {0};
-    struct question q;
+    struct broadcast_message q;
     struct reader r;
 
-    one_row(&b, QUESTION_PUBLISH, (struct question_row){
+    one_row(&b, BROADCAST_MESSAGE_PUBLISH, (struct broadcast_message_row){
         SPACE_SHARDS, 3, slice_str("c"), slice_str("hi")});
-    question_set_id(&b, 9);
+    broadcast_message_set_id(&b, 9);
     assert_true(slice_equal(buf_slice(&b), slice_of(bytes, sizeof bytes - 1)));
     r = reader_of(decoded(&b).body);
-    assert_true(question_next(&r, &row));
+    assert_true(broadcast_message_next(&r, &row));
     assert_true(row.space == SPACE_SHARDS && row.database == 3);
     assert_true(slice_equal(row.text, slice_str("hi")));
     for (size_t cut = 0; cut < b.size; cut++)
-        assert_int_equal(question_decode(slice_of(b.data, cut), &q),
+        assert_int_equal(broadcast_message_decode(slice_of(b.data, cut), &q),
                          STATUS_BAD_MESSAGE);
     buf_release(&b);
 }
@@ -53,23 +53,23 @@ static void rows_that_make_no_sense_are_refused(void **state UNUSED)
 {
     static const uint8_t filler[CHANNEL_BYTES_MAX + 1];
     const struct {
-        enum question_kind kind;
-        struct question_row row;
+        enum broadcast_message_kind kind;
+        struct broadcast_message_row row;
     } wrong[] = {
-        {QUESTION_PUBLISH, {.space = SPACES}},
-        {QUESTION_PUBLISH, {.space = SPACE_PATTERNS}},
-        {QUESTION_PUBLISH, {.database = QUESTION_DATABASES}},
-        {QUESTION_PUBLISH, {.name = {filler, sizeof filler}}},
-        {QUESTION_CHANNELS, {.name = {filler, PATTERN_BYTES_MAX + 1}}},
-        {QUESTION_SETTLED, {.text = {filler, 3}}},
-        {QUESTION_COUNTS, {0}},
+        {BROADCAST_MESSAGE_PUBLISH, {.space = SPACES}},
+        {BROADCAST_MESSAGE_PUBLISH, {.space = SPACE_PATTERNS}},
+        {BROADCAST_MESSAGE_PUBLISH, {.database = BROADCAST_MESSAGE_DATABASES}},
+        {BROADCAST_MESSAGE_PUBLISH, {.name = {filler, sizeof filler}}},
+        {BROADCAST_MESSAGE_CHANNELS, {.name = {filler, PATTERN_BYTES_MAX + 1}}},
+        {BROADCAST_MESSAGE_SETTLED, {.text = {filler, 3}}},
+        {BROADCAST_MESSAGE_COUNTS, {0}},
         {0, {0}}};
     struct buf b = {0};
-    struct question q;
+    struct broadcast_message q;
 
     for (unsigned i = 0; i < ARRAY_LEN(wrong); i++) {
         one_row(&b, wrong[i].kind, wrong[i].row);
-        assert_int_equal(question_decode(buf_slice(&b), &q),
+        assert_int_equal(broadcast_message_decode(buf_slice(&b), &q),
                          STATUS_BAD_MESSAGE);
     }
     buf_release(&b);
@@ -80,7 +80,8 @@ static void answers_add_up_to_a_bound(void **state UNUSED)
 {
     static const uint8_t name[CHANNEL_BYTES_MAX];
     struct buf a = {0}, b = {0}, names = {0}, all = {0};
-    struct question q = {.kind = QUESTION_PUBLISH, .n = 2}, sum;
+    struct broadcast_message q = {.kind = BROADCAST_MESSAGE_PUBLISH, .n = 2},
+                             sum;
 
     tally_begin(&a, &q);
     tally_begin(&b, &q);
@@ -89,11 +90,12 @@ static void answers_add_up_to_a_bound(void **state UNUSED)
     sum = decoded(&b);
     assert_true(tally_merge(&a, &sum));
     sum = decoded(&a);
-    assert_true(question_count(&sum, 0) == 0 && question_count(&sum, 1) == 5);
+    assert_true(broadcast_message_count(&sum, 0) == 0 &&
+                broadcast_message_count(&sum, 1) == 5);
     sum.n = 1;
     assert_false(tally_merge(&b, &sum));
 
-    q.kind = QUESTION_CHANNELS;
+    q.kind = BROADCAST_MESSAGE_CHANNELS;
     tally_begin(&names, &q);
     tally_begin(&all, &q);
     assert_false(tally_merge(&all, &sum));

@@ -118,9 +118,10 @@ static void tell_of(const char *const *keys, unsigned n)
     struct effect e = {.reply.to = staged.asker};
     struct buf value = {0};
 
-    deeds_header(buf_grow(&value, DEEDS_HEADER_BYTES), &(struct deeds){0});
+    key_events_header(buf_grow(&value, DEEDS_HEADER_BYTES),
+                      &(struct key_events){0});
     for (unsigned i = 0; i < n; i++)
-        deeds_append(&value, &(struct deed_row){0, DEED_SET,
+        key_events_append(&value, &(struct key_event_row){0, KEY_EVENT_SET,
                                                 slice_str(keys[i])});
     e.reply.reply.version = staged.asked;
     e.reply.reply.value = buf_slice(&value);
@@ -208,8 +209,9 @@ static void what_other_nodes_send_meanwhile_is_bounded(void **state UNUSED)
     says(staged_client(), padded("publish ", NAME, " x\r\n"));
     staged_turn();
     memset(buf_grow(&text, SIZE), 'x', SIZE);
-    question_begin(&b, QUESTION_PUBLISH);
-    question_add(&b, &(struct question_row){.text = buf_slice(&text)});
+    broadcast_message_begin(&b, BROADCAST_MESSAGE_PUBLISH);
+    broadcast_message_add(
+        &b, &(struct broadcast_message_row){.text = buf_slice(&text)});
     for (unsigned i = 0; i < MANY; i++)
         assert_true(redis_mail(&staged.loop, 2, buf_slice(&b)));
     turns_until_done();

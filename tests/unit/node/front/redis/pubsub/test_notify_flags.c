@@ -11,7 +11,7 @@ static uint32_t bits_of(const char *text)
 {
     uint32_t bits;
 
-    assert_null(letters_parse(slice_str(text), &bits));
+    assert_null(notify_flags_parse(slice_str(text), &bits));
     return bits;
 }
 
@@ -21,35 +21,39 @@ static void letters_come_back_in_the_order_of_redis(void **state UNUSED)
     static const char *const pairs[][2] = {
         {"", ""}, {"KEA", "AKE"}, {"xEg", "gxE"}, {"Kdtexzhsl$g", "AK"},
         {"Ktexzhsl$gE", "g$lshzxetKE"}};
-    char text[LETTERS_SIZE];
+    char text[NOTIFY_FLAGS_SIZE];
     uint32_t bits;
 
     for (unsigned i = 0; i < ARRAY_LEN(pairs); i++) {
-        letters_write(bits_of(pairs[i][0]), text);
+        notify_flags_write(bits_of(pairs[i][0]), text);
         assert_string_equal(text, pairs[i][1]);
     }
     assert_int_equal(bits_of("Ex"), 0x840); /* as maps keep it */
-    assert_non_null(letters_parse(slice_str("Kq"), &bits));
-    assert_non_null(letters_parse(slice_str("En"), &bits));
-    assert_non_null(letters_parse(slice_of("K", 2), &bits));
+    assert_non_null(notify_flags_parse(slice_str("Kq"), &bits));
+    assert_non_null(notify_flags_parse(slice_str("En"), &bits));
+    assert_non_null(notify_flags_parse(slice_of("K", 2), &bits));
 }
 
-/* Broken: a deed is told under the letter of another class. */
+/* Broken: a key event is told under the letter of another class. */
 static void each_deed_has_one_class(void **state UNUSED)
 {
-    for (unsigned deed = 1; deed < DEED_NEXT; deed++) {
+    for (unsigned key_event = 1; key_event < KEY_EVENT_NEXT; key_event++) {
         unsigned classes = 0;
         for (uint32_t bit = 1; bit <= LETTER_KEYEVENT; bit <<= 1)
-            classes += letters_tell(bit, deed) != NULL;
+            classes += notify_flags_tell(bit, key_event) != NULL;
         assert_int_equal(classes, 1);
     }
-    assert_string_equal(letters_tell(bits_of("x"), DEED_EXPIRED), "expired");
-    assert_string_equal(letters_tell(bits_of("g"), DEED_EXPIRE), "expire");
-    assert_string_equal(letters_tell(bits_of("z"), DEED_ZINCR), "zincr");
-    assert_null(letters_tell(LETTER_ALL, DEED_NONE));
-    assert_null(letters_tell(LETTER_ALL, DEED_NEXT));
-    assert_false(letters_are_on(bits_of("A")) || letters_are_on(bits_of("KE")));
-    assert_true(letters_are_on(bits_of("Ex")));
+    assert_string_equal(notify_flags_tell(bits_of("x"), KEY_EVENT_EXPIRED),
+                        "expired");
+    assert_string_equal(notify_flags_tell(bits_of("g"), KEY_EVENT_EXPIRE),
+                        "expire");
+    assert_string_equal(notify_flags_tell(bits_of("z"), KEY_EVENT_ZINCR),
+                        "zincr");
+    assert_null(notify_flags_tell(LETTER_ALL, KEY_EVENT_NONE));
+    assert_null(notify_flags_tell(LETTER_ALL, KEY_EVENT_NEXT));
+    assert_false(notify_flags_are_on(bits_of("A")) ||
+                 notify_flags_are_on(bits_of("KE")));
+    assert_true(notify_flags_are_on(bits_of("Ex")));
 }
 
 int main(void)

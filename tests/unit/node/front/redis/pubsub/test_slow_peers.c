@@ -20,59 +20,59 @@ static instant after(uint64_t ms)
 static void who_answers_in_turn_is_not_late(void **state UNUSED)
 {
     const uint64_t first = UINT64_MAX - 10, last = first + 32;
-    struct lateness l = {0};
+    struct slow_peers l = {0};
     uint64_t ms = 0;
 
     for (uint64_t id = first; id != last; id++) {
         ms += 999;
-        assert_false(lateness_owes(&l, 2, id, asked, after(ms)));
-        assert_false(lateness_owes(&l, 2, last, asked, after(ms)));
-        assert_false(lateness_answered(&l, 2, id, after(ms)));
+        assert_false(slow_peers_owes(&l, 2, id, asked, after(ms)));
+        assert_false(slow_peers_owes(&l, 2, last, asked, after(ms)));
+        assert_false(slow_peers_answered(&l, 2, id, after(ms)));
     }
-    assert_false(lateness_is_late(&l, 2));
-    assert_true(lateness_owes(&l, 2, last, asked, after(ms + 1000)));
+    assert_false(slow_peers_is_late(&l, 2));
+    assert_true(slow_peers_owes(&l, 2, last, asked, after(ms + 1000)));
 }
 
 /* Broken: a node that stands still holds up publishers for more than a second,
  * or more than once. */
 static void who_is_silent_is_late_until_it_answers(void **state UNUSED)
 {
-    struct lateness l = {0};
+    struct slow_peers l = {0};
 
-    lateness_answered(&l, 3, 6, after(900)); /* another one */
-    assert_false(lateness_owes(&l, 2, 7, asked, after(999)));
-    assert_true(lateness_owes(&l, 2, 7, asked, after(1000)));
-    assert_false(lateness_owes(&l, 2, 8, asked, after(1000)));
-    assert_true(lateness_is_late(&l, 2));
-    assert_false(lateness_is_late(&l, 3));
-    assert_true(lateness_answered(&l, 2, 7, after(3000)));
-    assert_false(lateness_is_late(&l, 2));
+    slow_peers_answered(&l, 3, 6, after(900)); /* another one */
+    assert_false(slow_peers_owes(&l, 2, 7, asked, after(999)));
+    assert_true(slow_peers_owes(&l, 2, 7, asked, after(1000)));
+    assert_false(slow_peers_owes(&l, 2, 8, asked, after(1000)));
+    assert_true(slow_peers_is_late(&l, 2));
+    assert_false(slow_peers_is_late(&l, 3));
+    assert_true(slow_peers_answered(&l, 2, 7, after(3000)));
+    assert_false(slow_peers_is_late(&l, 2));
 }
 
 /* Broken: who published what a node has dropped waits for as long as that
  * answers others. */
 static void later_answers_excuse_nothing(void **state UNUSED)
 {
-    struct lateness l = {0};
+    struct slow_peers l = {0};
 
-    lateness_answered(&l, 2, 8, after(900));
-    assert_true(lateness_owes(&l, 2, 7, asked, after(1000)));
+    slow_peers_answered(&l, 2, 8, after(900));
+    assert_true(slow_peers_owes(&l, 2, 7, asked, after(1000)));
 }
 
 /* Broken: nodes that have gone take the room of those that come. */
 static void who_is_forgotten_begins_anew(void **state UNUSED)
 {
     const uint32_t more = NODE_COUNT_MAX + 1;
-    struct lateness l = {0};
+    struct slow_peers l = {0};
 
     for (uint32_t node = 1; node <= more; node++)
-        assert_int_equal(lateness_owes(&l, node, 7, asked, after(1000)),
+        assert_int_equal(slow_peers_owes(&l, node, 7, asked, after(1000)),
                          node != more);
-    assert_false(lateness_answered(&l, more, 7, after(1000)));
-    lateness_forget(&l, 1);
-    assert_false(lateness_is_late(&l, 1));
-    assert_true(lateness_is_late(&l, NODE_COUNT_MAX));
-    assert_true(lateness_owes(&l, more, 7, asked, after(1000)));
+    assert_false(slow_peers_answered(&l, more, 7, after(1000)));
+    slow_peers_forget(&l, 1);
+    assert_false(slow_peers_is_late(&l, 1));
+    assert_true(slow_peers_is_late(&l, NODE_COUNT_MAX));
+    assert_true(slow_peers_owes(&l, more, 7, asked, after(1000)));
 }
 
 int main(void)
