@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(coatcheck VERSION 0.1.0 LANGUAGES C)
 
-# Options. Presets in CMakePresets.json set them; see README.md.
+# Options. CMakePresets.json sets them; see docs/internals/contributing.md.
 option(COAT_SERVER "Build the daemon" ${PROJECT_IS_TOP_LEVEL})
 option(COAT_CLI "Build the command line" ${PROJECT_IS_TOP_LEVEL})
 option(COAT_PACKAGES "Build for Debian packages (deploy/install)" OFF)

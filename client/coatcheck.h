@@ -639,7 +639,8 @@ enum coat_keyspace_set {
 };
 
 /* Writes beyond a limit end COAT_QUOTA. Limits are for the whole keyspace; near
- * the limit each group may still accept one write too many (docs/CLI.md). */
+ * the limit each group may still accept one write too many
+ * (docs/reference/cli.md). */
 struct coat_keyspace {
     unsigned set;         /* enum coat_keyspace_set; output: TOGETHER, and KEYS
                              and BYTES if its keys are counted */

@@ -6,7 +6,7 @@
  * alert rules: they never change.
  *
  * A new one: a row here, its cause in node/front/health.c, a row in
- * docs/ALARMS.md. Pure. */
+ * docs/reference/alarms.md. Pure. */
 #ifndef PROTO_ALARM_H
 #define PROTO_ALARM_H
 
@@ -49,7 +49,7 @@
       "mend them before this node is restarted: it would not start")           \
     X(INSECURE, insecure, warning,                                             \
       "other machines are served without TLS, or as if they were trusted",     \
-      "change over to TLS and take `insecure` out: see SECURITY.md")           \
+      "switch to TLS and remove `insecure`: see docs/how-to/tls.md")           \
     X(MIXED_VERSIONS, mixed_versions, warning,                                 \
       "nodes differ in feature level, or the cluster uses an older one",       \
       "bring all nodes to one release, then run `coatcheck upgrade`")          \
@@ -70,7 +70,7 @@
       "check NTP: once most clocks of a group are ahead, keys expire early")   \
     X(GROUP_CLOCK_AHEAD, group_clock_ahead, critical,                          \
       "the clock of a group led here is more than 5 s ahead of real time",     \
-      "correct the nodes' clocks; see ALARMS.md, A group clock that is ahead") \
+      "correct the clocks of all nodes, then follow docs/reference/alarms.md") \
     X(CERTIFICATE_EXPIRED, certificate_expired, critical,                      \
       "this node's certificate, or its authority's, has expired",              \
       "`coatcheck cert renew` it now: new connections fail")                   \

@@ -174,9 +174,13 @@ PLACES = [a + b for a, b in (
 
 # Libraries' sources without a unit test of their own, with the reason.
 UNTESTED = {
-    "node/core/move/move_cleanup.c": "part of mover.c: test_mover.c",
-    "node/core/move/move_source.c": "part of mover.c: test_mover.c",
-    "node/core/move/move_transport.c": "part of mover.c: test_mover.c",
-    "node/core/request/script_batch.c": "in test_script_queue.c",
-    "node/core/watch/watch_filter.c": "part of watches.c: test_watches.c",
+}
+
+# Parts of a module that are tested through it: the name of that test.
+TESTED_BY = {
+    "node/core/move/move_cleanup.c": "mover",
+    "node/core/move/move_source.c": "mover",
+    "node/core/move/move_transport.c": "mover",
+    "node/core/request/script_batch.c": "script_queue",
+    "node/core/watch/watch_filter.c": "watches",
 }

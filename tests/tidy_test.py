@@ -27,7 +27,7 @@ CLEAN = {
                   "#define PROTO_X_H\n\nint x_twice(int n);\n\n#endif\n"),
     "proto/x.c": ('/* x.c - see x.h. */\n#include "proto/x.h"\n\n'
                   "int x_twice(int n)\n{\n    return 2 * n;\n}\n"),
-    "docs/RULES.md": "# rules\n\n## Log\n\n## Two words\n",
+    "docs/internals/rules.md": "# rules\n\n## Log\n\n## Two words\n",
     "proto/y.h": ("/* y.h - see RULES, Log; and (RULES,\n"
                   " * Two words). */\n#ifndef PROTO_Y_H\n"
                   "#define PROTO_Y_H\n#endif\n"),
@@ -91,6 +91,11 @@ PLANTED = [
     ("a place", "docs/x.md", "see /ho" + "me/someone/x", "one machine"),
     ("a section that is missing", "proto/x.c", "/* x.c - see RULES, Lock. */",
      "no such section"),
+    ("a page that is missing", "proto/x.c", "/* x.c - see docs/gone.md. */",
+     "there is no page"),
+    ("a dead link", "docs/x.md", "[rules](rules.md)", "does not exist"),
+    ("a dead anchor", "docs/x.md", "[rules](internals/rules.md#lock)",
+     "no anchor #lock"),
     ("a stray folder", "misc/README.md", "# misc\n", "top level"),
     ("no README", "proto/README.md", None, "explains itself"),
     ("no unit test", "tests/unit/proto/test_x.c", None, "no unit test"),

@@ -182,7 +182,7 @@ int cli_fail_advising(struct cli *cli, const char *what,
     const char *hint = own ? own
                        : status == COAT_CONNECTION && strstr(detail, "TLS")
                            ? "check --ca, --cert and --key, or COATCHECK_CA "
-                             "and the like (docs/SECURITY.md)"
+                             "and the like (docs/how-to/tls.md)"
                            : advice(status);
     const char *text = coat_status_text(status);
     bool says_it, more;
@@ -566,10 +566,12 @@ static char *help_filter(int key, const char *text, void *input UNUSED)
     fprintf(f, "Commands:\n");
     for (size_t i = 0; i < ARRAY_LEN(commands); i++)
         fprintf(f, "  %-13s %s\n", commands[i].name, commands[i].summary);
-    fprintf(f, "\nExit codes: 0 done, 1 not found or condition not met, "
-               "2 usage,\n3 unavailable or timed out, 4 refused, 5 outcome "
-               "unknown.\n"
-               "For more, see `coatcheck COMMAND --help` and docs/CLI.md.");
+    fprintf(
+        f,
+        "\nExit codes: 0 done, 1 not found or condition not met, "
+        "2 usage,\n3 unavailable or timed out, 4 refused, 5 outcome "
+        "unknown.\n"
+        "For more, see `coatcheck COMMAND --help` and docs/reference/cli.md.");
     fclose(f);
     return list;
 }

@@ -5,4 +5,4 @@
 data: /var/lib/coatcheck
 
 # Without addresses a node serves only this machine, at 127.0.0.1:7410. For a
-# cluster of several see /usr/share/doc/coatcheck-server/INSTALL.md.
+# cluster of several see /usr/share/doc/coatcheck-server/how-to/install.md.

@@ -108,16 +108,15 @@ and its service.")
     DESTINATION /etc/needrestart/conf.d)
   install(FILES ${debian}/sysusers.conf RENAME coatcheck.conf
     DESTINATION lib/sysusers.d)
-  install(FILES ${debian}/lintian-overrides RENAME coatcheck-server
-    DESTINATION share/lintian/overrides)
   # Debian 12 has it below /lib, Debian 13 below /usr/lib.
   if(release VERSION_EQUAL 12)
     install(FILES ${debian}/coatcheckd.service DESTINATION /lib/systemd/system)
   else()
     install(FILES ${debian}/coatcheckd.service DESTINATION lib/systemd/system)
   endif()
-  file(GLOB pages CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/*.md)
-  install(FILES ${pages} DESTINATION share/doc/coatcheck-server)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/
+    DESTINATION share/doc/coatcheck-server FILES_MATCHING PATTERN *.md
+    PATTERN decisions EXCLUDE PATTERN examples EXCLUDE)
   # It is linked in (raft/CMakeLists.txt).
   install(FILES /usr/share/doc/libraft-dev/copyright RENAME copyright.libraft
     DESTINATION share/doc/coatcheck-server)

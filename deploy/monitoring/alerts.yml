@@ -1,4 +1,4 @@
-# Alert rules for Coatcheck; tested by alerts_test.yml. Alarms are explained in docs/ALARMS.md.
+# Alert rules for Coatcheck; tested by alerts_test.yml. Alarms are explained in docs/reference/alarms.md.
 groups:
   - name: coatcheck-alarms
     rules:
@@ -83,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: other machines are served without TLS, or as if they were trusted"
-          description: "change over to TLS and take `insecure` out: see SECURITY.md"
+          description: "switch to TLS and remove `insecure`: see docs/how-to/tls.md"
       - alert: CoatcheckMixedVersions
         expr: coatcheck_alarm{alarm="mixed_versions"} == 1
         for: 1h
@@ -132,7 +132,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the clock of a group led here is more than 5 s ahead of real time"
-          description: "correct the nodes' clocks; see ALARMS.md, A group clock that is ahead"
+          description: "correct the clocks of all nodes, then follow docs/reference/alarms.md"
       - alert: CoatcheckCertificateExpired
         expr: coatcheck_alarm{alarm="certificate_expired"} == 1
         for: 1m

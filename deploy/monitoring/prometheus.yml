@@ -1,6 +1,6 @@
 # Scrapes the three nodes of deploy/up. For nodes on other machines name their
 # http-listen addresses, and log in or start them with metrics-open
-# (docs/METRICS.md).
+# (docs/reference/metrics.md).
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -18,8 +18,8 @@ UPGRADE = ("apt-get install -qy -o Dpkg::Options::=--force-confold "
 
 
 def follow(w, machine, where):
-    """Do what docs/INSTALL.md says in the block that begins with `where`."""
-    with open(f"{w.root}/docs/INSTALL.md") as f:
+    """Run the block of docs/how-to/install.md that begins with `where`."""
+    with open(f"{w.root}/docs/how-to/install.md") as f:
         block = re.search(rf"^    # {where}\n(    .*\n)+", f.read(), re.M)[0]
     return machine.sh("cd /srv/packages\n" + textwrap.dedent(block).replace(
         "me=node1.example", f"me={machine.name}"))
@@ -85,7 +85,7 @@ def installing_starts_nothing(w):
 
 
 def three_nodes_run_as_the_manual_says(w):
-    """Breaks if docs/INSTALL.md is wrong, or the unit is too narrow."""
+    """Breaks if docs/how-to/install.md is wrong, or the unit is too narrow."""
     own = w.nodes[0]
     follow(w, own, "on your own machine, first")
     for m in w.nodes[1:]:

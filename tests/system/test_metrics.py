@@ -35,7 +35,7 @@ def compare_with_manual(text):
     manual = {name: (kind, dict(re.findall(r"`(\w+)` \((\d+)\)", labels)))
               for name, kind, labels in re.findall(
                   r"^\| `(\w+)` \| (gauge|counter|histogram) \|([^|]*)\|",
-                  text_of(ROOT, "docs", "METRICS.md"), flags=re.M)}
+                  text_of(ROOT, "docs/reference/metrics.md"), flags=re.M)}
     types = dict(re.findall(r"^# TYPE (\w+) (\w+)$", text, flags=re.M))
     differ = set(types.items()) ^ {(n, m[0]) for n, m in manual.items()}
     expect(not differ, f"only in the manual, or only served: {differ}")

@@ -15,7 +15,7 @@ from harness import test
 from resp import Error, Resp
 
 MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)),
-                      "../../docs/REDIS.md")
+                      "../../docs/reference/redis.md")
 ROW = re.compile(r"^\| (works|differs|not yet|never) \| (.*?) \| (.*?) \|\n",
                  re.M)
 MISSING = re.compile(r"unknown (sub)?command|are apart", re.I)
@@ -87,7 +87,7 @@ def the_manuals_table_of_commands_is_what_the_cluster_says():
     rows = table([row.groups() for row in found], groups, served)
     made = text[:found[0].start()] + "".join(
         f"| {' | '.join(row)} |\n" for row in rows) + text[found[-1].end():]
-    path = os.path.join(build_folder(), "REDIS.md")
+    path = os.path.join(build_folder(), "redis.md")
     with open(path, "w") as f:
         f.write(made)
     expect(made == text, f"the manual has to be as {path} is")

@@ -321,7 +321,7 @@ static const struct argp argp = {
     "and .key. renew signs a certificate anew, in its file, with the same key "
     "and names; by DIR's authority, whoever has signed it before.\n\n"
     "Whoever has ca.key can make nodes: keep it off them. See "
-    "docs/SECURITY.md.",
+    "docs/how-to/tls.md.",
     cli_common, NULL, NULL};
 
 int cmd_cert(struct cli *cli, int argc, char **argv)

@@ -1,8 +1,8 @@
 /* metrics.h - a node's figures as Prometheus reads them. Pure.
  *
- * The list is in metrics.c; docs/METRICS.md has the same, and a test compares
- * them. Names and labels are in other people's rules and dashboards: they never
- * change. */
+ * The list is in metrics.c; docs/reference/metrics.md has the same, and a test
+ * compares them. Names and labels are in other people's rules and dashboards:
+ * they never change. */
 #ifndef NODE_FRONT_HTTP_METRICS_H
 #define NODE_FRONT_HTTP_METRICS_H
 

@@ -137,7 +137,8 @@ static void add_node(struct loop *main, struct status_post *x)
     if (x->refused)
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
                  "its data directory is refused: others know boot %" PRIu64
-                 " of it, it does not (OPERATIONS.md, A refused directory)",
+                 " of it, it does not "
+                 "(docs/how-to/troubleshoot.md, A refused directory)",
                  n->dir.lineage.met.count);
     if (x->mapless)
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,

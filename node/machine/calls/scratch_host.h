@@ -39,7 +39,8 @@ struct scratch_host_setup {
     scratch_host_walk *walk;  /* only for scratch_host_list() */
     scratch_host_owns *owns;  /* NULL: all are */
     scratch_host_seen *seen;  /* may be NULL */
-    void (*key_event)(void *arg, struct slice key, enum key_event key_event); /* may be NULL */
+    void (*key_event)(void *arg, struct slice key,
+                      enum key_event event); /* may be NULL */
     void *arg;
     uint32_t keyspace;
     uint64_t default_ttl_ms; /* the keyspace's; 0: none */

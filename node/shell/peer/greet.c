@@ -83,7 +83,7 @@ static void refuse_ourselves(struct links *l, uint32_t told_by)
     log_error("data_refused",
               "path=%s boot=%" PRIu64 " met_by_node=%u met_boot=%" PRIu64
               " why=\"it is an older copy, or a copy runs beside it\" "
-              "help=\"docs/OPERATIONS.md, A refused directory\"",
+              "help=\"docs/how-to/troubleshoot.md, A refused directory\"",
               n->dir.path, n->dir.lineage.count, told_by,
               n->dir.lineage.met.count);
     if (datadir_save_lineage(&n->dir) != STATUS_OK)

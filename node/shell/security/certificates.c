@@ -337,7 +337,7 @@ static void warn_of_end(const char *what, int64_t when)
 
     if (days < CERTIFICATES_WARN_DAYS)
         log_warn("certificate_expiring", "of=%s days_left=%" PRId64
-                 " help=\"docs/SECURITY.md, Renewing\"", what, days);
+                 " help=\"docs/how-to/tls.md, Renewing\"", what, days);
 }
 
 void certificates_tick(struct node *n)

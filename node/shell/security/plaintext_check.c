@@ -94,7 +94,7 @@ bool plaintext_check_check(const struct node_options *o, char *error)
         return true;
     snprintf(error, CERTIFICATES_ERROR_SIZE,
              "%s: %s can be reached by others: %s, or say insecure "
-             "(docs/SECURITY.md)", p.setting, p.address->host,
+             "(docs/how-to/tls.md)", p.setting, p.address->host,
              o->security.plain_too
                  ? "tls-mode allow lets them in without TLS: use require"
                  : "give tls-cert, tls-key and tls-ca");
@@ -121,7 +121,7 @@ bool plaintext_check_start(const struct node_options *o, bool inherited)
         log_error("insecure", "setting=%s host=%s why=\"WHOEVER REACHES IT CAN "
                   "READ AND CHANGE ALL DATA, without TLS. This node starts "
                   "only because an earlier release made its data directory\" "
-                  "help=\"docs/SECURITY.md, Changing over; or say insecure\"",
+                  "help=\"docs/how-to/tls.md, Changing over; or say insecure\"",
                   p.setting, p.address->host);
     return true;
 }

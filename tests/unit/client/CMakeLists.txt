@@ -87,5 +87,6 @@ add_test(NAME unit_client_examples COMMAND
   ${CMAKE_SOURCE_DIR}/client/coatcheck.h
   ${CMAKE_SOURCE_DIR}/client/coatcheck_wait.h
   ${CMAKE_SOURCE_DIR}/client/coatcheck_run.h
-  ${CMAKE_SOURCE_DIR}/client/coatcheck_stream.h ${CMAKE_SOURCE_DIR}/README.md)
+  ${CMAKE_SOURCE_DIR}/client/coatcheck_stream.h
+  ${CMAKE_SOURCE_DIR}/docs/tutorial/c-client.md)
 set_tests_properties(unit_client_examples PROPERTIES TIMEOUT 600 LABELS unit)

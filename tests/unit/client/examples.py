@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""examples.py - do the examples in comments and in the README compile?
+"""examples.py - do the examples in comments and in the manual compile?
 
 usage: examples.py CC INCLUDE-DIR[:INCLUDE-DIR...] FILE...
 

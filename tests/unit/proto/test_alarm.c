@@ -30,7 +30,7 @@ static void the_manual_has_the_same_list(void **state)
     char row[600];
 
     (void)state;
-    read_text(ROOT "/docs/ALARMS.md");
+    read_text(ROOT "/docs/reference/alarms.md");
     for (unsigned i = 0; i < ALARMS; i++) {
         const struct alarm_kind *k = &alarm_kinds[i];
         assert_true(!strcmp(k->severity, "warning") ||
@@ -38,7 +38,7 @@ static void the_manual_has_the_same_list(void **state)
         snprintf(row, sizeof row, "\n| `%s` | %s | %s | %s |\n", k->name,
                  k->severity, k->meaning, k->advice);
         if (!strstr(text, row))
-            fail_msg("docs/ALARMS.md lacks%s", row);
+            fail_msg("docs/reference/alarms.md lacks%s", row);
     }
     for (const char *at = text; (at = strstr(at + 1, "\n| `"));)
         rows++;

@@ -37,7 +37,8 @@ static void reseal(uint8_t *f, size_t size)
     put_u32(f + 4, crc32c(crc, f + 8, size - 8));
 }
 
-/* Another implementation follows docs/PROTOCOL.md: offsets are a promise. */
+/* Another implementation follows docs/reference/protocol.md: offsets are a
+ * promise. */
 static void the_layout_is_the_documented_one(void **state)
 {
     uint8_t f[FRAME_HEADER_SIZE + 3];
@@ -200,7 +201,8 @@ static void an_unknown_kind_is_refused(void **state)
     assert_int_equal(frame_status(FRAME_DAMAGED), STATUS_BAD_FRAME);
 }
 
-/* The example in docs/PROTOCOL.md is what others check their code against. */
+/* The example in docs/reference/protocol.md is what others check their code
+ * against. */
 static void the_documented_example_is_right(void **state)
 {
     static const uint8_t expected[] = {
