@@ -13,7 +13,7 @@ enum {
 };
 
 static const struct call_kind kinds[CALL_NEXT] = {
-#define X(name, number, text, family, arity, traits, ...)                      \
+#define X(name, number, text, function, family, arity, traits, ...)            \
     [number] = {text, number, FAMILY_##family, traits, arity, __VA_ARGS__},
     CALL_TABLE(X)
 #undef X
