@@ -19,7 +19,7 @@ add_library(coat_core STATIC
   replica/prefetch.c replica/proposals.c replica/reads.c replica/replica.c
   replica/snapshots_receive.c replica/snapshots_send.c
   request/blocked.c request/forwards.c request/large_write.c request/propose.c
-  request/readpath.c request/replies.c request/requests.c request/rounds.c
+  request/readpath.c request/replies.c request/requests.c request/rounds.c request/routes.c
   request/script_batch.c request/script_queue.c request/slot_hints.c
   watch/key_events.c watch/move_marks.c watch/recent.c watch/remember.c
   watch/watch_filter.c watch/watch_index.c watch/watches.c)

@@ -9,9 +9,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/core/backup_barrier.h"
-#include "node/core/control/controller.h"
-#include "node/core/jobs/backup_marks.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/move/restore.h"
@@ -24,23 +21,23 @@
 #include "node/core/request/propose.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
-#include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/watches.h"
-#include "proto/backup/backup.h"
-#include "proto/backup/restore.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 #include "proto/call/eval.h"
-#include "proto/op/await.h"
 #include "proto/op/keyspace.h"
-#include "proto/op/scan.h"
-#include "proto/op/watch.h"
 #include "proto/slot.h"
+#include "node/core/request/routes.h"
 
 enum { FOLLOW_EVERY_MS = 200 };
 
 /* ---- to its group ---- */
+
+static bool leads(const struct replica *r)
+{
+    return r && r->raft && r->role == GROUP_LEADER;
+}
 
 /* They stay for long: room is left for what does not. */
 static bool awaits_crowd(const struct shard *s)
@@ -121,7 +118,7 @@ static void await_go(struct shard *s, const struct routed *q,
 {
     struct replica *r = shard_find(s, q->group);
 
-    if (r && r->raft && r->role == GROUP_LEADER)
+    if (leads(r))
         blocked_take(s, r, q, fx);
     else if (q->from.conn & ORIGIN_PEER)
         replies_refuse(s, q->from, OP_AWAIT, q->group, STATUS_NOT_LEADER, fx);
@@ -143,80 +140,90 @@ void requests_again(struct shard *s, const struct routed *q,
         requests_go(s, &there, fx);
 }
 
+static bool is_stale_read(const struct routed *q)
+{
+    return read_mode_of(q->operation) == READ_STALE && routed_op(q) != OP_WATCH;
+}
+
+/* Could it be executed before an earlier request of its connection? */
+static bool would_overtake(struct shard *s, const struct replica *r,
+                           const struct routed *q)
+{
+    enum op op = routed_op(q);
+    uint32_t away;
+
+    if (op == OP_WATCH || is_stale_read(q))
+        return false;
+    away = chains_node(&s->chains, q->from.conn, q->group);
+    return slot_hints_overtakes(s, q) ||
+           (away && (leads(r) || away != shard_leader_node(s, q->group))) ||
+           (operation_is_write(op) && op != OP_PART && r && r->raft &&
+            proposed_writes_overtakes(s, q->from.conn, q->seen, r));
+}
+
+/* OK, or why it must not be served now. */
+static enum status check(struct shard *s, struct replica *r,
+                         const struct routed *q)
+{
+    if (!is_stale_read(q) && r &&
+        (r->sealed || (leads(r) && recover_waits(s, r))))
+        return STATUS_UNAVAILABLE;
+    return would_overtake(s, r, q) ? STATUS_NOT_LEADER : STATUS_OK;
+}
+
+/* False: this node cannot serve it. */
+static bool serve(struct shard *s, struct replica *r, const struct routed *q,
+                  struct effects *fx)
+{
+    enum op op = routed_op(q);
+    route_serve *own = route_of(op)->serve;
+    struct request read = {.from = q->from, .operation = *q->operation,
+                           .deadline = q->deadline};
+
+    if (leads(r) && own && own(s, r, q, fx))
+        return true;
+    if (operation_is_write(op)) {
+        if (!leads(r) || s->stopping)
+            return false;
+        propose_write(s, r, q, fx);
+        return true;
+    }
+    /* A replica that has applied nothing cannot even answer a stale read. */
+    if (!leads(r) && !(r && r->raft && r->applied && is_stale_read(q)))
+        return false;
+    /* A watch's connection may be another shard's: its number means nothing
+     * here. */
+    readpath_take(s, r, &read, q->keyspace, q->slot,
+                  op == OP_WATCH ? 0 : proposed_writes_last(s, q->from.conn, r),
+                  fx);
+    return true;
+}
+
 void requests_go(struct shard *s, const struct routed *q, struct effects *fx)
 {
     struct replica *r = shard_find(s, q->group);
     enum op op = routed_op(q);
-    struct request as_read = {.from = q->from, .operation = *q->operation,
-                              .deadline = q->deadline};
+    enum status st;
 
-    bool stale = read_mode_of(q->operation) == READ_STALE && op != OP_WATCH;
-    bool write = operation_is_write(op);
-    bool leads = r && r->raft && r->role == GROUP_LEADER;
-    uint32_t away = op == OP_WATCH
-                        ? 0
-                        : chains_node(&s->chains, q->from.conn, q->group);
-
-    if (write && leads)
+    if (operation_is_write(op) && leads(r))
         prefetch_proposal(r);
     if (op != OP_WATCH && proposed_writes_is_gone(s, q->from.conn)) {
-        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
-        return;
-    }
-    if (op == OP_LEAVE &&
-        (leads || shard_leader_node(s, q->group) != s->o.node)) {
-        if (leads)
+        st = STATUS_NOT_LEADER;
+    } else if (op == OP_LEAVE &&
+               (leads(r) || shard_leader_node(s, q->group) != s->o.node)) {
+        if (leads(r)) /* it is not worth forwarding */
             leaving_take(s, r, q->operation->value);
-        replies_refuse(s, q->from, op, q->group,
-                       leads ? STATUS_OK : STATUS_NOT_LEADER, fx);
-        return; /* other nodes are not bothered with it */
+        st = leads(r) ? STATUS_OK : STATUS_NOT_LEADER;
+    } else if ((st = check(s, r, q)) == STATUS_OK) {
+        if (serve(s, r, q, fx))
+            return;
+        if (op != OP_WATCH && (!(q->from.conn & ORIGIN_PEER) || q->goes_on)) {
+            pass_on(s, q, fx);
+            return;
+        }
+        st = STATUS_NOT_LEADER;
     }
-    if (!stale && r && (r->sealed || (leads && recover_waits(s, r)))) {
-        replies_refuse(s, q->from, op, q->group, STATUS_UNAVAILABLE, fx);
-        return;
-    }
-    if (!stale && op != OP_WATCH && slot_hints_overtakes(s, q)) {
-        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
-        return;
-    }
-    if (!stale && away && (leads || away != shard_leader_node(s, q->group))) {
-        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
-        return;
-    }
-    if (write && op != OP_PART && r && r->raft &&
-        proposed_writes_overtakes(s, q->from.conn, q->seen, r)) {
-        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
-        return;
-    }
-    if (op == OP_PLAN && leads) {
-        controller_answer(s, r, q, fx);
-        return;
-    }
-    if (op == OP_BACKUP && leads &&
-        (backup_barrier_asked(s, r, q, fx) || backup_marks_asked(s, r, q, fx)))
-        return;
-    if (op == OP_RESTORE && leads) {
-        restore_asked(s, r, q, fx);
-        return;
-    }
-    /* Who has only joined knows nothing, not even what is stale. */
-    if (r && r->raft && !write && (leads || (stale && r->applied))) {
-        /* A watch's connection may be another shard's: its number means
-         * nothing here. */
-        readpath_take(
-            s, r, &as_read, q->keyspace, q->slot,
-            op == OP_WATCH ? 0 : proposed_writes_last(s, q->from.conn, r), fx);
-        return;
-    }
-    if (write && leads && !s->stopping) {
-        (op == OP_EVAL ? script_queue_take : propose_write)(s, r, q, fx);
-        return;
-    }
-    if ((q->from.conn & ORIGIN_PEER && !q->goes_on) || op == OP_WATCH) {
-        replies_refuse(s, q->from, op, q->group, STATUS_NOT_LEADER, fx);
-        return;
-    }
-    pass_on(s, q, fx);
+    replies_refuse(s, q->from, op, q->group, st, fx);
 }
 
 void requests_look(struct shard *s)
@@ -232,16 +239,12 @@ static bool asks_epoch(const struct operation *o)
     return o->op == OP_GET && !o->key.size;
 }
 
-/* Doors and other nodes have looked at keys; a scan may name its group. */
+/* Frontends and other nodes have checked the keys. */
 static enum status locate(struct shard *s, struct routed *q)
 {
     const struct operation *o = q->operation;
-    struct slice key = o->key;
-    struct watch_request watch;
-    struct restore_ask restore;
-    struct backup_ask backup;
-    struct await await;
-    struct scan scan;
+    route_locate *own = route_of(o->op)->locate;
+    struct route_target to = {.key = o->key};
     enum status st;
 
     if (operation_is(o->op, KIND_META) ||
@@ -249,49 +252,15 @@ static enum status locate(struct shard *s, struct routed *q)
         q->group = 0;
         return STATUS_OK;
     }
-    if (o->op == OP_WATCH) {
-        st = watch_decode(o->value, &watch);
-        q->group = watch.group;
-        return st != STATUS_OK || map_group_find(s->map, q->group)
-                   ? st
-                   : STATUS_INVALID;
+    if (own && (st = own(o, &to)) != STATUS_OK)
+        return st;
+    if (to.names_group) {
+        q->group = to.group;
+        return map_group_find(s->map, to.group) ? STATUS_OK : STATUS_INVALID;
     }
-    if (o->op == OP_RESTORE) {
-        st = restore_ask_decode(o->value, &restore);
-        q->group = restore.group;
-        return st != STATUS_OK || map_group_find(s->map, q->group)
-                   ? st
-                   : STATUS_INVALID;
-    }
-    if (o->op == OP_BACKUP) {
-        st = backup_ask_decode(o->value, &backup);
-        q->group = backup.group;
-        return st != STATUS_OK || map_group_find(s->map, q->group)
-                   ? st
-                   : STATUS_INVALID;
-    }
-    if (o->op == OP_AWAIT) {
-        st = await_decode(o, &await);
-        if (st != STATUS_OK)
-            return st;
-        q->group = await.group;
-        if (q->group)
-            return map_group_find(s->map, q->group) ? STATUS_OK
-                                                    : STATUS_INVALID;
-    }
-    if (o->op == OP_SCAN) {
-        st = scan_decode(o->value, &scan);
-        if (st != STATUS_OK)
-            return st;
-        q->group = scan.group;
-        if (q->group)
-            return map_group_find(s->map, q->group) ? STATUS_OK
-                                                    : STATUS_INVALID;
-        key = scan.key;
-    }
-    if (!key.size)
+    if (!to.key.size)
         return STATUS_KEY_EMPTY;
-    q->slot = slot_in(q->keyspace, key);
+    q->slot = slot_in(q->keyspace, to.key);
     q->group = slot_hints_group(s, q->slot);
     return STATUS_OK;
 }

@@ -1,0 +1,113 @@
+/* routes.c - see routes.h. */
+#include "node/core/request/routes.h"
+
+#include "node/core/backup_barrier.h"
+#include "node/core/control/controller.h"
+#include "node/core/jobs/backup_marks.h"
+#include "node/core/move/restore.h"
+#include "node/core/request/script_queue.h"
+#include "node/core/shard_state.h"
+#include "proto/backup/backup.h"
+#include "proto/backup/restore.h"
+#include "proto/op/await.h"
+#include "proto/op/scan.h"
+#include "proto/op/watch.h"
+
+static enum status locate_watch(const struct operation *o,
+                                struct route_target *to)
+{
+    struct watch_request watch = {0};
+    enum status st = watch_decode(o->value, &watch);
+
+    *to = (struct route_target){.names_group = true, .group = watch.group};
+    return st;
+}
+
+static enum status locate_backup(const struct operation *o,
+                                 struct route_target *to)
+{
+    struct backup_ask ask = {0};
+    enum status st = backup_ask_decode(o->value, &ask);
+
+    *to = (struct route_target){.names_group = true, .group = ask.group};
+    return st;
+}
+
+static enum status locate_restore(const struct operation *o,
+                                  struct route_target *to)
+{
+    struct restore_ask ask = {0};
+    enum status st = restore_ask_decode(o->value, &ask);
+
+    *to = (struct route_target){.names_group = true, .group = ask.group};
+    return st;
+}
+
+static enum status locate_await(const struct operation *o,
+                                struct route_target *to)
+{
+    struct await await;
+    enum status st = await_decode(o, &await);
+
+    if (st == STATUS_OK)
+        *to = (struct route_target){await.group != 0, await.group, o->key};
+    return st;
+}
+
+static enum status locate_scan(const struct operation *o,
+                               struct route_target *to)
+{
+    struct scan scan;
+    enum status st = scan_decode(o->value, &scan);
+
+    if (st == STATUS_OK)
+        *to = (struct route_target){scan.group != 0, scan.group, scan.key};
+    return st;
+}
+
+static bool serve_plan(struct shard *s, struct replica *r,
+                       const struct routed *q, struct effects *fx)
+{
+    controller_answer(s, r, q, fx);
+    return true;
+}
+
+/* Views and pages are reads. */
+static bool serve_backup(struct shard *s, struct replica *r,
+                         const struct routed *q, struct effects *fx)
+{
+    return backup_barrier_asked(s, r, q, fx) || backup_marks_asked(s, r, q, fx);
+}
+
+static bool serve_restore(struct shard *s, struct replica *r,
+                          const struct routed *q, struct effects *fx)
+{
+    restore_asked(s, r, q, fx);
+    return true;
+}
+
+static bool serve_script(struct shard *s, struct replica *r,
+                         const struct routed *q, struct effects *fx)
+{
+    if (s->stopping)
+        return false;
+    script_queue_take(s, r, q, fx);
+    return true;
+}
+
+static const struct route routes[] = {
+    [OP_AWAIT] = {locate_await, NULL},
+    [OP_BACKUP] = {locate_backup, serve_backup},
+    [OP_EVAL] = {NULL, serve_script},
+    [OP_PLAN] = {NULL, serve_plan},
+    [OP_RESTORE] = {locate_restore, serve_restore},
+    [OP_SCAN] = {locate_scan, NULL},
+    [OP_WATCH] = {locate_watch, NULL},
+};
+
+const struct route *route_of(enum op op)
+{
+    static const struct route usual;
+
+    return (size_t)op < ARRAY_LEN(routes) ? &routes[op] : &usual;
+}
