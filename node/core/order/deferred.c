@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
-struct deferred_request *deferred_new(const struct routed *q)
+void *deferred_new_in(size_t size, const struct routed *q)
 {
-    struct deferred_request *x = xcalloc(1, sizeof *x);
+    struct deferred_request *x = xcalloc(1, size);
     struct reader in;
 
     x->q = *q;
@@ -29,10 +29,33 @@ struct deferred_request *deferred_new(const struct routed *q)
 
 void deferred_free(struct deferred_request *x)
 {
-    while (x) {
-        struct deferred_request *next = x->next;
-        blob_unref(x->memory);
-        free(x);
-        x = next;
+    blob_unref(x->memory);
+    free(x);
+}
+
+void deferred_push(struct deferred_queue *queue, struct deferred_request *x)
+{
+    x->next = NULL;
+    *(queue->head ? &queue->last->next : &queue->head) = x;
+    queue->last = x;
+    queue->n++;
+    queue->bytes += x->bytes;
+}
+
+struct deferred_request *deferred_pop(struct deferred_queue *queue)
+{
+    struct deferred_request *x = queue->head;
+
+    if (x) {
+        queue->head = x->next;
+        queue->n--;
+        queue->bytes -= x->bytes;
     }
+    return x;
+}
+
+void deferred_clear(struct deferred_queue *queue)
+{
+    while (queue->head)
+        deferred_free(deferred_pop(queue));
 }

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/order/deferred.h"
 #include "node/core/shard_state.h"
 
 enum {
@@ -20,24 +21,26 @@ enum {
 };
 
 struct parked_request {
-    struct parked_request *next;
-    struct request q;
-    struct buf bytes;   /* of q */
-    instant until;
+    struct deferred_request deferred; /* first: it is freed through this */
+    struct request q;   /* points into `deferred` and `keyspace` */
     bool asked;         /* the question under way is for it, too */
     bool told;          /* ... and was answered: */
     uint64_t epoch;     /* with a map of this epoch it is decided */
+    uint8_t keyspace[];
 };
 
 struct parked {
-    struct parked_request *head, **tail;
-    struct parked_request *spent; /* answered in this turn */
-    unsigned n;
-    size_t bytes;
+    struct deferred_queue queue, spent;
+    struct deferred_queue passed; /* by parked_next(), until it reaches the
+                                     end */
     instant next;
     bool asking;                  /* a question is out */
-    struct parked_request **at;   /* where parked_next() goes on; NULL: begin */
 };
+
+static struct parked_request *parked_of(struct deferred_request *x)
+{
+    return (struct parked_request *)x;
+}
 
 struct parked *parked_new(void)
 {
@@ -47,35 +50,24 @@ struct parked *parked_new(void)
     return k;
 }
 
-static struct parked_request *copy(const struct request *q)
-{
-    struct parked_request *x = xcalloc(1, sizeof *x);
-    struct reader in;
-
-    x->q = *q;
-    x->q.memory = NULL; /* may go before it is taken up again */
-    buf_append(&x->bytes, q->keyspace.data, q->keyspace.size);
-    operation_encode(&q->operation, &x->bytes);
-    in = reader_of(buf_slice(&x->bytes));
-    x->q.keyspace = reader_bytes(&in, q->keyspace.size);
-    if (operation_decode(&in, &x->q.operation) != STATUS_OK)
-        abort(); /* it was encoded just now */
-    return x;
-}
-
 enum status parked_take(struct shard *s, const struct request *q)
 {
+    const struct routed routed = {.operation = &q->operation,
+                                  .session = &q->session};
     struct parked *k = s->parked;
     struct parked_request *x;
 
-    if (k->n >= PARKED_MAX || k->bytes >= PARKED_BYTES_MAX)
+    if (k->queue.n >= PARKED_MAX || k->queue.bytes >= PARKED_BYTES_MAX)
         return STATUS_BUSY;
-    x = copy(q);
-    x->until = instant_min(q->deadline, instant_add(s->now, MS(PARKED_MS)));
-    *(k->head ? k->tail : &k->head) = x;
-    k->tail = &x->next;
-    k->n++;
-    k->bytes += x->bytes.cap;
+    x = deferred_new_in(sizeof *x + q->keyspace.size, &routed);
+    x->q = *q;
+    x->q.memory = NULL; /* may go before it is taken up again */
+    x->q.operation = x->deferred.operation;
+    x->q.keyspace.data =
+        memcpy(x->keyspace, q->keyspace.data, q->keyspace.size);
+    x->deferred.until =
+        instant_min(q->deadline, instant_add(s->now, MS(PARKED_MS)));
+    deferred_push(&k->queue, &x->deferred);
     shard_wake_by(&k->next, s->now);
     return STATUS_OK;
 }
@@ -90,28 +82,23 @@ static bool is_settled(const struct shard *s, const struct parked_request *x,
     if (known || (x->told && x->epoch <= s->map->epoch))
         return true;
     *why = STATUS_UNAVAILABLE;
-    return instant_reached(s->now, x->until);
+    return instant_reached(s->now, x->deferred.until);
 }
 
 const struct request *parked_next(struct shard *s, enum status *why)
 {
     struct parked *k = s->parked;
-    struct parked_request **at = k->at ? k->at : &k->head, *x;
+    struct deferred_request *x;
 
-    while ((x = *at) && !is_settled(s, x, why))
-        at = &x->next;
+    while ((x = deferred_pop(&k->queue)) && !is_settled(s, parked_of(x), why))
+        deferred_push(&k->passed, x);
     if (!x) {
-        k->tail = at;
-        k->at = NULL;
+        k->queue = k->passed;
+        k->passed = (struct deferred_queue){0};
         return NULL;
     }
-    k->at = at;
-    *at = x->next;
-    k->n--;
-    k->bytes -= x->bytes.cap;
-    x->next = k->spent;
-    k->spent = x;
-    return &x->q;
+    deferred_push(&k->spent, x);
+    return &parked_of(x)->q;
 }
 
 bool parked_asks(struct shard *s)
@@ -119,17 +106,19 @@ bool parked_asks(struct shard *s)
     struct parked *k = s->parked;
     bool ask = false, younger = false;
 
-    for (struct parked_request *x = k->head; x; x = x->next) {
+    for (struct parked_request *x = parked_of(k->queue.head); x;
+         x = parked_of(x->deferred.next)) {
         ask |= !x->told;
         younger |= x->told;
     }
     ask &= !k->asking;
-    for (struct parked_request *x = k->head; ask && x; x = x->next)
+    for (struct parked_request *x = parked_of(k->queue.head); ask && x;
+         x = parked_of(x->deferred.next))
         x->asked = !x->told;
     k->asking |= ask;
     if (younger)
         peers_ask_map(s); /* we were told of one */
-    if (k->n)
+    if (k->queue.n)
         shard_wake_by(&k->next, instant_add(s->now, MS(ASK_AGAIN_MS)));
     return ask;
 }
@@ -140,7 +129,8 @@ void parked_told(struct shard *s, const struct reply *r)
     bool ok = r->status == STATUS_OK;
 
     k->asking = false;
-    for (struct parked_request *x = k->head; x; x = x->next) {
+    for (struct parked_request *x = parked_of(k->queue.head); x;
+         x = parked_of(x->deferred.next)) {
         x->told |= x->asked && ok;
         if (x->asked)
             x->epoch = r->version;
@@ -150,23 +140,12 @@ void parked_told(struct shard *s, const struct reply *r)
                   ok ? s->now : instant_add(s->now, MS(ASK_AGAIN_MS)));
 }
 
-static void list_free(struct parked_request *x)
-{
-    while (x) {
-        struct parked_request *next = x->next;
-        buf_release(&x->bytes);
-        free(x);
-        x = next;
-    }
-}
-
 bool parked_turn(struct shard *s)
 {
     struct parked *k = s->parked;
 
-    list_free(k->spent); /* of earlier turns */
-    k->spent = NULL;
-    if (!k->n || !instant_reached(s->now, k->next))
+    deferred_clear(&k->spent);
+    if (!k->queue.n || !instant_reached(s->now, k->next))
         return false;
     k->next = INSTANT_NEVER;
     return true;
@@ -181,7 +160,7 @@ void parked_free(struct parked *k)
 {
     if (!k)
         return;
-    list_free(k->head);
-    list_free(k->spent);
+    deferred_clear(&k->queue);
+    deferred_clear(&k->spent);
     free(k);
 }

@@ -17,8 +17,8 @@ struct lane {
     struct buf out;         /* the ids of those scripts, 8 bytes each */
     uint32_t group, node;   /* where they went, */
     uint32_t changes;       /* ... by owners as of then */
-    struct deferred_request *head, **tail;
-    unsigned n, refused;    /* that wait; the first so many are to be refused */
+    struct deferred_queue queue;
+    unsigned refused;       /* the first so many of it are to be refused */
     bool ready;             /* it is looked at when the turn ends */
 };
 
@@ -26,7 +26,7 @@ struct wait_script {
     struct lane *buckets[BUCKETS];
     unsigned n;
     struct lane *ready;
-    struct deferred_request *spent; /* of this turn; replies may borrow */
+    struct deferred_queue spent;
     size_t bytes;
 };
 
@@ -37,7 +37,7 @@ struct wait_script *wait_script_new(void)
 
 static void lane_free(struct lane *l)
 {
-    deferred_free(l->head);
+    deferred_clear(&l->queue);
     buf_release(&l->out);
     free(l);
 }
@@ -50,7 +50,7 @@ void wait_script_free(struct wait_script *o)
             o->buckets[i] = l->next;
             lane_free(l);
         }
-    deferred_free(o->spent);
+    deferred_clear(&o->spent);
     free(o);
 }
 
@@ -129,19 +129,17 @@ bool wait_script_takes(struct shard *s, const struct routed *q,
     if (!*at) {
         *at = xcalloc(1, sizeof **at);
         (*at)->conn = q->from.conn;
-        (*at)->tail = &(*at)->head;
         o->n++;
     }
     l = *at;
-    if (!l->n && !would_overtake(s, l, q)) {
+    if (!l->queue.n && !would_overtake(s, l, q)) {
         send_on(s, l, q, fx);
     } else if (o->bytes > s->o.pending_bytes_max) {
         replies_refuse(s, q->from, q->operation->op, q->group, STATUS_BUSY, fx);
     } else {
-        *l->tail = deferred_new(q);
-        o->bytes += sizeof **l->tail + (*l->tail)->bytes;
-        l->tail = &(*l->tail)->next;
-        l->n++;
+        struct deferred_request *x = deferred_new(q);
+        o->bytes += sizeof *x + x->bytes;
+        deferred_push(&l->queue, x);
     }
     return true;
 }
@@ -160,7 +158,7 @@ void wait_script_answered(struct shard *s, struct origin to,
     l->out.size -= 8;
     memmove(l->out.data + at, l->out.data + at + 8, l->out.size - at);
     if (status_retry(st) != RETRY_NO)
-        l->refused = l->n;
+        l->refused = l->queue.n;
     if (l->ready || (l->out.size && !l->refused))
         return;
     l->ready = true;
@@ -173,18 +171,15 @@ static void go_on(struct shard *s, struct lane *l, struct effects *fx)
     struct wait_script *o = s->evaluation_order;
     struct deferred_request *x;
 
-    while ((x = l->head)) {
+    while ((x = l->queue.head)) {
         bool refused = l->refused;
         if (x->operation.op != OP_SCAN) /* which may name its group */
             x->q.group = slot_hints_group(s, x->q.slot);
         if (!refused && would_overtake(s, l, &x->q))
             break;
-        l->head = x->next;
-        l->n--;
+        deferred_push(&o->spent, deferred_pop(&l->queue));
         l->refused -= refused;
         o->bytes -= sizeof *x + x->bytes;
-        x->next = o->spent;
-        o->spent = x;
         x->q.memory = x->memory;
         if (!refused && !instant_reached(s->now, x->q.deadline)) {
             send_on(s, l, &x->q, fx);
@@ -193,10 +188,8 @@ static void go_on(struct shard *s, struct lane *l, struct effects *fx)
         replies_refuse(s, x->q.from, x->operation.op, x->q.group,
                        refused ? STATUS_NOT_LEADER : STATUS_TIMEOUT, fx);
         if (!refused)
-            l->refused = l->n;
+            l->refused = l->queue.n;
     }
-    if (!l->head)
-        l->tail = &l->head;
 }
 
 void wait_script_turn(struct shard *s, struct effects *fx)
@@ -204,8 +197,7 @@ void wait_script_turn(struct shard *s, struct effects *fx)
     struct wait_script *o = s->evaluation_order;
     struct lane *l;
 
-    deferred_free(o->spent); /* of earlier turns */
-    o->spent = NULL;
+    deferred_clear(&o->spent);
     while ((l = o->ready)) {
         o->ready = l->next_ready;
         go_on(s, l, fx);

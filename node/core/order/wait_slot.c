@@ -21,10 +21,7 @@ enum {
 enum lane { LANE_FREE, LANE_WAITS, LANE_REFUSED };
 
 struct wait_slot {
-    struct deferred_request *head, **tail;
-    struct deferred_request *spent; /* of this turn; replies may borrow */
-    unsigned n;
-    size_t bytes;
+    struct deferred_queue queue, spent;
     uint16_t in_lane[LANES];
     uint8_t lanes[LANES]; /* enum lane, while looking */
     instant next;
@@ -34,15 +31,14 @@ struct wait_slot *wait_slot_new(void)
 {
     struct wait_slot *w = xcalloc(1, sizeof *w);
 
-    w->tail = &w->head;
     w->next = INSTANT_NEVER;
     return w;
 }
 
 void wait_slot_free(struct wait_slot *w)
 {
-    deferred_free(w->head);
-    deferred_free(w->spent);
+    deferred_clear(&w->queue);
+    deferred_clear(&w->spent);
     free(w);
 }
 
@@ -116,10 +112,7 @@ static void add(struct shard *s, const struct routed *q)
     struct deferred_request *x = deferred_new(q);
 
     x->until = instant_min(q->deadline, instant_add(s->now, MS(WAITING_MS)));
-    *w->tail = x;
-    w->tail = &x->next;
-    w->n++;
-    w->bytes += x->bytes;
+    deferred_push(&w->queue, x);
     w->in_lane[lane_of(q)]++;
     shard_wake_by(&w->next, x->until);
 }
@@ -130,9 +123,9 @@ bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx)
 
     if (!is_join(q) && !is_bound(q))
         return false;
-    if ((is_join(q) || find_group(s, q)) && !(w->n && w->in_lane[lane_of(q)]))
+    if ((is_join(q) || find_group(s, q)) && !w->in_lane[lane_of(q)])
         return false;
-    if (w->n < WAITING_MAX && w->bytes < WAITING_BYTES_MAX)
+    if (w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX)
         add(s, q);
     else
         replies_refuse(s, q->from, routed_op(q), q->group, STATUS_BUSY, fx);
@@ -143,7 +136,7 @@ bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx)
 
 void wait_slot_look(struct shard *s)
 {
-    if (s->waiting->n)
+    if (s->waiting->queue.n)
         shard_wake_by(&s->waiting->next, s->now);
 }
 
@@ -163,41 +156,31 @@ static enum lane decide(struct shard *s, struct deferred_request *x)
 void wait_slot_turn(struct shard *s, struct effects *fx)
 {
     struct wait_slot *w = s->waiting;
-    struct deferred_request *x, *all = w->head, *done = NULL, **end = &done;
 
-    deferred_free(w->spent); /* of earlier turns */
-    w->spent = NULL;
+    deferred_clear(&w->spent);
     if (!instant_reached(s->now, w->next))
         return;
     w->next = INSTANT_NEVER;
     memset(w->lanes, LANE_FREE, sizeof w->lanes);
-    w->head = NULL;
-    w->tail = &w->head;
-    while ((x = all)) {
+    for (unsigned left = w->queue.n; left; left--) {
+        struct deferred_request *x = deferred_pop(&w->queue);
         enum lane lane = decide(s, x);
-        all = x->next;
-        x->next = NULL;
         w->lanes[lane_of(&x->q)] = (uint8_t)lane;
         if (lane == LANE_WAITS) {
-            *w->tail = x;
-            w->tail = &x->next;
+            deferred_push(&w->queue, x);
             /* One that is late goes with those before it. */
             if (!instant_reached(s->now, x->until))
                 shard_wake_by(&w->next, x->until);
             continue;
         }
-        w->n--;
-        w->bytes -= x->bytes;
         w->in_lane[lane_of(&x->q)]--;
-        *end = x;
-        end = &x->next;
+        deferred_push(&w->spent, x);
         if (lane == LANE_FREE)
             requests_go(s, &x->q, fx);
         else
             replies_refuse(s, x->q.from, routed_op(&x->q), x->q.group,
                            STATUS_BUSY, fx);
     }
-    w->spent = done;
 }
 
 instant wait_slot_wake_at(const struct shard *s)

@@ -64,7 +64,7 @@ enum large_stage {
 struct large_write {
     struct large_write *next;
     struct deferred_request *write;
-    struct deferred_request *behind, **behind_end; /* of the same connection */
+    struct deferred_queue behind; /* of the same connection */
     enum large_stage stage;
     uint32_t first_group; /* where it began */
     uint64_t id;
@@ -83,7 +83,7 @@ struct large_write {
 
 struct larges {
     struct large_write *head;   /* the oldest first */
-    struct deferred_request *spent; /* of this turn; replies may borrow */
+    struct deferred_queue spent;
     unsigned n;
     size_t bytes;               /* of them and what waits behind them */
     struct buf part;            /* scratch */
@@ -102,8 +102,7 @@ struct larges *large_write_new(void)
 static void spend(struct shard *s, struct deferred_request *x)
 {
     s->larges->bytes -= x->bytes;
-    x->next = s->larges->spent;
-    s->larges->spent = x;
+    deferred_push(&s->larges->spent, x);
 }
 
 /* ---- what is taken ---- */
@@ -146,7 +145,7 @@ static bool has_leader(struct shard *s, uint32_t group)
 static bool has_slot(const struct shard *s, const struct large_write *x,
                      const struct routed *q)
 {
-    const struct deferred_request *b = x->behind;
+    const struct deferred_request *b = x->behind.head;
 
     if (!s->owners.former || !q->group)
         return false; /* none has moved; or it has none */
@@ -179,18 +178,15 @@ static bool waits_for_nobody(const struct operation *o)
            (!operation_is_write(o->op) && read_mode_of(o) == READ_STALE);
 }
 
-/* `behind`: what comes behind it already, or NULL. */
+/* `behind`: the requests that wait for it already. */
 static void begin(struct shard *s, struct deferred_request *write,
-                  struct deferred_request *behind)
+                  struct deferred_queue behind)
 {
     struct large_write *x = xcalloc(1, sizeof *x);
     struct large_write **end = &s->larges->head;
 
     x->write = write;
     x->behind = behind;
-    x->behind_end = &x->behind;
-    while (*x->behind_end)
-        x->behind_end = &(*x->behind_end)->next;
     x->first_group = write->q.group;
     x->begun = s->now;
     x->wait = MS(PART_MS);
@@ -221,12 +217,10 @@ bool large_write_takes(struct shard *s, const struct routed *q,
         return true;
     }
     l->bytes += bytes;
-    if (x) {
-        *x->behind_end = deferred_new(q);
-        x->behind_end = &(*x->behind_end)->next;
-    } else {
-        begin(s, deferred_new(q), NULL);
-    }
+    if (x)
+        deferred_push(&x->behind, deferred_new(q));
+    else
+        begin(s, deferred_new(q), (struct deferred_queue){0});
     return true;
 }
 
@@ -454,20 +448,18 @@ static void end(struct shard *s, struct large_write **at, struct effects *fx)
 {
     struct large_write *x = *at;
     bool whole = x->stage == JOINED;
-    struct deferred_request *next;
+    struct deferred_request *b;
 
     *at = x->next;
     s->larges->n--;
     if (x->stage == SENDING)
         refuse(s, x, fx);
-    for (struct deferred_request *b = x->behind; b; b = next) {
-        next = b->next;
+    while ((b = deferred_pop(&x->behind))) {
         if (b->operation.op != OP_SCAN) /* which may name its group */
             b->q.group = slot_hints_group(s, b->q.slot);
         if (whole && may_go_in_parts(s, &b->q) &&
             all_know_parts(s, b->q.group)) {
-            b->next = NULL;
-            begin(s, b, next); /* the rest waits for that one */
+            begin(s, b, x->behind); /* the rest waits for that one */
             break;
         }
         if (whole)
@@ -487,8 +479,7 @@ void large_write_turn(struct shard *s, struct effects *fx)
     struct large_write **at = &l->head, *x;
     unsigned active = 0;
 
-    deferred_free(l->spent); /* of earlier turns */
-    l->spent = NULL;
+    deferred_clear(&l->spent);
     if (!instant_reached(s->now, l->next))
         return;
     l->next = INSTANT_NEVER;
@@ -529,10 +520,10 @@ void large_write_free(struct larges *l)
     while ((x = l->head)) {
         l->head = x->next;
         deferred_free(x->write);
-        deferred_free(x->behind);
+        deferred_clear(&x->behind);
         free(x);
     }
-    deferred_free(l->spent);
+    deferred_clear(&l->spent);
     buf_release(&l->part);
     free(l);
 }

@@ -21,6 +21,7 @@
 #include "node/core/request/propose.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
+#include "node/core/request/routes.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/watches.h"
 #include "proto/base/log.h"
@@ -28,7 +29,6 @@
 #include "proto/call/eval.h"
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
-#include "node/core/request/routes.h"
 
 enum { FOLLOW_EVERY_MS = 200 };
 

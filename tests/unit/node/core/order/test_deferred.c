@@ -26,7 +26,6 @@ static void a_held_request_is_a_copy(void **state)
     assert_int_equal(x->q.session->sequence, 7);
     assert_int_equal(x->q.slot, 5);
     assert_int_equal(x->q.from.id, 4);
-    x->next = deferred_new(&x->q); /* of its own as well */
     deferred_free(x);
 }
 
@@ -51,11 +50,32 @@ static void memory_that_can_be_shared_is(void **state)
     deferred_free(x);
 }
 
+/* Would break: requests of one connection change places, or a limit drifts. */
+static void a_queue_keeps_order_and_counts(void **state UNUSED)
+{
+    const struct operation o = {.op = OP_GET, .key = slice_str("key")};
+    const struct session none = {0};
+    struct routed q = {.operation = &o, .session = &none};
+    struct deferred_queue queue = {0};
+
+    for (q.from.id = 1; q.from.id <= 3; q.from.id++)
+        deferred_push(&queue, deferred_new(&q));
+    deferred_push(&queue, deferred_pop(&queue));
+    assert_int_equal(queue.head->q.from.id, 2);
+    assert_int_equal(queue.last->q.from.id, 1);
+    assert_int_equal(queue.n, 3);
+    assert_int_equal(queue.bytes, 3 * operation_bytes(&o));
+    deferred_clear(&queue);
+    assert_null(deferred_pop(&queue));
+    assert_int_equal(queue.n + queue.bytes, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_held_request_is_a_copy),
         cmocka_unit_test(memory_that_can_be_shared_is),
+        cmocka_unit_test(a_queue_keeps_order_and_counts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
