@@ -184,4 +184,5 @@ TESTED_BY = {
     "node/core/request/routes.c": "requests",
     "node/core/request/script_batch.c": "script_queue",
     "node/core/watch/watch_filter.c": "watches",
+    "node/shell/store/view_job.c": "scans",
 }

@@ -8,7 +8,7 @@
 #include "node/shell/loop.h"
 #include "node/shell/store/move_reader.h"
 #include "node/shell/store/stores.h"
-#include "node/store/rocks/patient.h"
+#include "node/shell/store/view_job.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
 #include "proto/backup/backup.h"
@@ -30,14 +30,12 @@ struct backups {
 };
 
 struct backup_job {
-    uv_work_t work;
-    struct loop *l;
+    struct view_job job;
     struct kept_view *kept;
     uint64_t token, keys;
     struct backup_ask ask; /* the shard keeps `at` until EVENT_SCANNED */
     struct buf page;
     size_t begin;          /* of the answer in `page` */
-    enum status status;
 };
 
 struct backups *backups_new(void)
@@ -55,16 +53,16 @@ static void touch(struct kept_view *k)
 /* What the view is a view of. */
 static enum status describe(struct backup_job *j)
 {
-    struct store *store = store_view_store(j->kept->view);
+    struct store *store = store_view_store(j->job.view);
     struct backup_view v = {.id = j->kept->id, .keys = j->keys};
     struct store_value slots = {0};
     struct group_record record;
     struct buf bytes = {0};
     enum status st =
-        store_group_record(store, j->kept->view, &bytes, &record);
+        store_group_record(store, j->job.view, &bytes, &record);
 
     if (st == STATUS_OK)
-        st = store_get(store, j->kept->view, layout_single_key(LAYOUT_SLOTS),
+        st = store_get(store, j->job.view, layout_single_key(LAYOUT_SLOTS),
                        STORE_ANY, &slots);
     if (st == STATUS_OK)
         st = machine_load_slots(v.slots.bits, slots.bytes);
@@ -85,7 +83,7 @@ static enum status read_page(struct backup_job *j)
                                  .at = j->ask.at, .known = j->ask.known,
                                  .bytes = j->ask.bytes ? j->ask.bytes
                                                        : BACKUP_PAGE_BYTES};
-    struct copy_walk walk = {.view = j->kept->view};
+    struct copy_walk walk = {.view = j->job.view};
     const struct copy_source from = copy_walk_begin(&walk);
     enum status st = copy_walk_end(&walk, copy_run(&from, &ask, &j->page));
     struct copy_reader r;
@@ -99,14 +97,11 @@ static enum status read_page(struct backup_job *j)
     return r.status;
 }
 
-static void work(uv_work_t *w)
+static enum status work(void *job)
 {
-    struct backup_job *j = w->data;
-    bool patient = j->ask.what == BACKUP_PAGE && patient_begin();
+    struct backup_job *j = job;
 
-    j->status = j->ask.what == BACKUP_PAGE ? read_page(j) : describe(j);
-    if (patient)
-        patient_end();
+    return j->ask.what == BACKUP_PAGE ? read_page(j) : describe(j);
 }
 
 /* ---- answers ---- */
@@ -124,20 +119,18 @@ static void answer(struct loop *l, uint64_t token, enum status status,
     loop_step(l, &e);
 }
 
-static void done(uv_work_t *w, int canceled)
+static void done(void *job)
 {
-    struct backup_job *j = w->data;
+    struct backup_job *j = job;
 
-    (void)canceled;
     j->kept->jobs--;
     touch(j->kept);
-    answer(j->l, j->token, j->status,
-           j->status == STATUS_OK ? slice_of(j->page.data + j->begin,
+    answer(j->job.l, j->token, j->job.status,
+           j->job.status == STATUS_OK ? slice_of(j->page.data + j->begin,
                                              j->page.size - j->begin)
                                   : slice_of("", 0));
-    let_go(j->l);
+    let_go(j->job.l);
     buf_release(&j->page);
-    free(j);
 }
 
 static void begin(struct loop *l, const struct effect *e,
@@ -146,8 +139,9 @@ static void begin(struct loop *l, const struct effect *e,
     struct backup_job *j = xcalloc(1, sizeof *j);
     struct store_stats stats;
 
-    j->work.data = j;
-    j->l = l;
+    j->job = (struct view_job){.l = l, .view = store_view_ref(k->view),
+                               .background = ask->what == BACKUP_PAGE,
+                               .work = work, .done = done};
     j->kept = k;
     j->token = e->scan.token;
     j->ask = *ask;
@@ -157,8 +151,7 @@ static void begin(struct loop *l, const struct effect *e,
     }
     k->jobs++;
     touch(k);
-    if (uv_queue_work(l->uv, &j->work, work, done))
-        node_die("worker", "cannot queue");
+    view_job_start(&j->job);
 }
 
 /* ---- what is kept ---- */

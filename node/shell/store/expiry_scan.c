@@ -16,26 +16,24 @@
 #include "node/machine/state/expiry.h"
 #include "node/shell/loop.h"
 #include "node/shell/store/stores.h"
+#include "node/shell/store/view_job.h"
 #include "node/store/memory/row_cache.h"
-#include "node/store/rocks/patient.h"
 #include "node/store/store.h"
 #include "node/store/store_iter.h"
 #include "node/store/store_view.h"
 
 struct look_job {
-    uv_work_t work;
-    struct loop *l;
-    struct store_view *view;
+    struct view_job job;
     uint32_t group;
     struct buf from;
     uint64_t until;
     unsigned max;
     size_t bytes_max;
     bool keep;
+    bool malformed;       /* a key of the index */
     struct buf keys;      /* u32 size, key; each */
     unsigned n;
     struct buf next;
-    enum status status;
     uint64_t *held;       /* of each key */
     /* Of the records: */
     struct buf data_keys;
@@ -55,7 +53,7 @@ static bool take(struct look_job *j, struct slice key)
 
     /* What cannot be read is passed on: the shard says so. */
     if (layout_deadline_key_parse(key, &line) != STATUS_OK) {
-        j->status = STATUS_CORRUPT;
+        j->malformed = true;
         return false;
     }
     if (line.deadline > j->until || j->n == j->max ||
@@ -118,7 +116,7 @@ static size_t read_some(struct look_job *j, unsigned first, unsigned n)
     enum status statuses[READ_MAX];
     size_t bytes = 0;
 
-    if (store_multi_get_some(store_view_store(j->view), j->view,
+    if (store_multi_get_some(store_view_store(j->job.view), j->job.view,
                              j->key + first, n, LAYOUT_VALUE_HEADER_BYTES,
                              STORE_ANY, values, statuses) != STATUS_OK)
         j->keep = false;
@@ -153,7 +151,7 @@ static void records_free(struct look_job *j)
 
     while (reader_left(&in)) {
         struct slice key = j->key[reader_u32(&in)];
-        store_keep(store_view_store(j->view), j->view, key,
+        store_keep(store_view_store(j->job.view), j->job.view, key,
                    reader_bytes(&in, reader_u32(&in)));
     }
     free(j->held);
@@ -163,71 +161,57 @@ static void records_free(struct look_job *j)
     buf_release(&j->data_keys);
 }
 
-static void look_work(uv_work_t *w)
+static enum status look_work(void *job)
 {
     static const uint8_t behind[1] = {LAYOUT_DEADLINE + 1};
-    struct look_job *j = w->data;
+    struct look_job *j = job;
     struct store_iter_options o = {.lower = buf_slice(&j->from),
                                    .upper = slice_of(behind, 1),
                                    .tier = STORE_ANY};
-    bool patient = patient_begin();
-    struct store_iter *it = store_iter_new(j->view, &o);
+    struct store_iter *it = store_iter_new(j->job.view, &o);
+    enum status st;
 
     store_iter_first(it);
     while (store_iter_valid(it) && take(j, store_iter_key(it)))
         store_iter_next(it);
-    if (j->status == STATUS_OK)
-        j->status = store_iter_status(it);
+    st = j->malformed ? STATUS_CORRUPT : store_iter_status(it);
     store_iter_free(it);
     if (j->n)
         read_records(j);
-    if (patient)
-        patient_end();
+    return st;
 }
 
-static void look_done(uv_work_t *w, int canceled)
+static void look_done(void *job)
 {
-    struct look_job *j = w->data;
+    struct look_job *j = job;
     struct event e = {.type = EVENT_DUE, .now = node_now()};
 
-    (void)canceled;
     e.due.group = j->group;
-    e.due.status = j->status;
+    e.due.status = j->job.status;
     e.due.keys = buf_slice(&j->keys);
     e.due.held = j->held;
     e.due.n = j->n;
     e.due.next = buf_slice(&j->next);
-    loop_step(j->l, &e);
+    loop_step(j->job.l, &e);
     records_free(j);
-    store_view_unref(j->view);
     buf_release(&j->from);
     buf_release(&j->keys);
     buf_release(&j->next);
-    free(j);
 }
 
 void duelook_begin(struct loop *l, const struct effect *e)
 {
-    struct store *store = stores_find(l, e->group);
-    struct look_job *j;
+    struct look_job *j = xcalloc(1, sizeof *j);
 
-    if (!store) {
-        struct event done = {.type = EVENT_DUE, .now = node_now()};
-        done.due.group = e->group;
-        done.due.status = STATUS_IO_ERROR;
-        loop_step(l, &done);
-        return;
-    }
-    j = xcalloc(1, sizeof *j);
-    j->work.data = j;
-    j->l = l;
+    j->job = (struct view_job){.l = l, .view = view_job_view(l, e->group),
+                               .work = look_work, .done = look_done,
+                               .background = true,
+                               .status = STATUS_IO_ERROR};
     j->group = e->group;
     j->until = e->due.until;
     j->max = e->due.max;
     j->bytes_max = e->due.bytes_max;
     j->keep = e->due.keep;
     buf_append(&j->from, e->due.from.data, e->due.from.size);
-    j->view = store_view_take(store);
-    if (uv_queue_work(l->uv, &j->work, look_work, look_done))
-        node_die("worker", "cannot queue");
+    view_job_start(&j->job);
 }

@@ -11,7 +11,7 @@
 #include "node/machine/move/move_cleanup.h"
 #include "node/shell/loop.h"
 #include "node/shell/store/stores.h"
-#include "node/store/rocks/patient.h"
+#include "node/shell/store/view_job.h"
 #include "node/store/store.h"
 #include "node/store/store_iter.h"
 #include "node/store/store_view.h"
@@ -148,74 +148,56 @@ enum status copy_walk_end(struct copy_walk *w, enum status ran)
 /* ---- a move's pages ---- */
 
 struct copy_job {
-    uv_work_t work;
-    struct loop *l;
-    struct store_view *view;
+    struct view_job job;
     uint64_t token;
     bool waste;
     struct copy_ask ask; /* the shard keeps `at` until EVENT_COPIED */
     struct buf bytes, next;
-    enum status status;
 };
 
 /* Of waste the beginning of a value is enough, however large it is: there is
  * the deadline. */
-static void copy_work(uv_work_t *w)
+static enum status copy_work(void *job)
 {
-    struct copy_job *j = w->data;
-    struct copy_walk walk = {.view = j->view, .heads = j->waste};
+    struct copy_job *j = job;
+    struct copy_walk walk = {.view = j->job.view, .heads = j->waste};
     const struct copy_source from = copy_walk_begin(&walk);
-    /* Who waits for the last passes are clients. */
-    bool patient = j->ask.pass <= 1 && patient_begin();
     enum status ran;
 
     ran = j->waste ? move_cleanup_run(&from, j->ask.move, j->ask.at, &j->bytes,
                                &j->next)
                    : copy_run(&from, &j->ask, &j->bytes);
-    j->status = copy_walk_end(&walk, ran);
-    if (patient)
-        patient_end();
+    return copy_walk_end(&walk, ran);
 }
 
-static void copy_done(uv_work_t *w, int canceled)
+static void copy_done(void *job)
 {
-    struct copy_job *j = w->data;
+    struct copy_job *j = job;
     struct event e = {.type = EVENT_COPIED, .now = node_now()};
 
-    (void)canceled;
     e.copied.token = j->token;
-    e.copied.status = j->status;
-    if (j->status == STATUS_OK) {
+    e.copied.status = j->job.status;
+    if (j->job.status == STATUS_OK) {
         e.copied.bytes = buf_slice(&j->bytes);
         e.copied.next = buf_slice(&j->next);
     }
-    loop_step(j->l, &e);
-    store_view_unref(j->view);
+    loop_step(j->job.l, &e);
     buf_release(&j->bytes);
     buf_release(&j->next);
-    free(j);
 }
 
 void move_reader_begin(struct loop *l, const struct effect *e)
 {
-    struct store *store = stores_find(l, e->group);
-    struct copy_job *j;
+    struct copy_job *j = xcalloc(1, sizeof *j);
 
-    if (!store) {
-        struct event done = {.type = EVENT_COPIED, .now = node_now()};
-        done.copied.token = e->copy.token;
-        done.copied.status = STATUS_IO_ERROR;
-        loop_step(l, &done);
-        return;
-    }
-    j = xcalloc(1, sizeof *j);
-    j->work.data = j;
-    j->l = l;
+    /* Clients wait for the last passes. */
+    j->job = (struct view_job){.l = l, .view = view_job_view(l, e->group),
+                               .work = copy_work, .done = copy_done,
+                               .background = e->copy.pass <= 1,
+                               .status = STATUS_IO_ERROR};
     j->token = e->copy.token;
     j->waste = e->copy.waste;
     j->ask = (struct copy_ask){.move = e->copy.move, .pass = e->copy.pass,
                                .bytes = e->copy.bytes, .at = e->copy.at};
-    j->view = store_view_take(store);
-    if (uv_queue_work(l->uv, &j->work, copy_work, copy_done))
-        node_die("worker", "cannot queue");
+    view_job_start(&j->job);
 }

@@ -10,6 +10,7 @@
 #include "node/shell/doors.h"
 #include "node/shell/loop.h"
 #include "node/shell/store/stores.h"
+#include "node/shell/store/view_job.h"
 #include "node/store/store_view.h"
 #include "proto/call/pieces.h"
 
@@ -61,10 +62,8 @@ static struct event answer_of(uint64_t token, enum status st,
 /* ---- on a worker ---- */
 
 struct look_job {
-    uv_work_t work;
-    struct loop *l;
+    struct view_job job;
     struct read_calls *looks;
-    struct store_view *view;
     uint32_t group;
     uint64_t token;
     struct origin from;
@@ -72,20 +71,19 @@ struct look_job {
     uint8_t slots[SLOT_COUNT / 8], frozen[SLOT_COUNT / 8];
     struct call_piece piece;
     struct looker looker;
-    enum status status;
 };
 
-static void look_work(uv_work_t *w)
+static enum status look_work(void *job)
 {
-    struct look_job *j = w->data;
-    struct store_reader r = store_reader_of(j->view);
+    struct look_job *j = job;
+    struct store_reader r = store_reader_of(j->job.view);
+    enum status st = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
+                                   store_reader_read, &r);
 
-    j->status = read_call_run(&j->looker, &j->look, READ_CALL_ON_WORKER,
-                              store_reader_read, &r);
-    j->status = outcome(&r, j->status);
     store_reader_release(&r);
     scratch_host_free(j->looker.draft); /* here: it may be large */
     j->looker.draft = NULL;
+    return outcome(&r, st);
 }
 
 /* Only who asks the very same, with the same random bits, is the same. */
@@ -114,7 +112,7 @@ static void piece_done(struct look_job *j, struct event *e)
 {
     struct read_calls *k = j->looks;
     uint32_t number = (uint32_t)(j->look.operation.if_version >> 32);
-    uint64_t next = j->status == STATUS_OK ? j->piece.next : 0;
+    uint64_t next = j->job.status == STATUS_OK ? j->piece.next : 0;
 
     e->read.asked = j->look.operation.if_version;
     if (pieces_goes_on(&j->look.operation)) {
@@ -123,7 +121,7 @@ static void piece_done(struct look_job *j, struct event *e)
             pinned_view_answered(m, !next, e->now);
     } else if (next) {
         struct pinned_view m = {
-            .view = store_view_ref(j->view), .group = j->group,
+            .view = store_view_ref(j->job.view), .group = j->group,
             .reader = reader_of_look(k, j->group, &j->look),
             .clock_ms = j->look.clock_ms};
         do
@@ -137,20 +135,17 @@ static void piece_done(struct look_job *j, struct event *e)
     e->read.next = next ? (uint64_t)number << 32 | next : 0;
 }
 
-static void look_done(uv_work_t *w, int canceled)
+static void look_done(void *job)
 {
-    struct look_job *j = w->data;
-    struct event e = answer_of(j->token, j->status, &j->looker);
+    struct look_job *j = job;
+    struct event e = answer_of(j->token, j->job.status, &j->looker);
 
-    (void)canceled;
     e.now = node_now();
     if (j->look.piece)
         piece_done(j, &e);
-    doors_reading(j->l, j->from, false);
-    loop_step(j->l, &e);
+    doors_reading(j->job.l, j->from, false);
+    loop_step(j->job.l, &e);
     looker_release(&j->looker);
-    store_view_unref(j->view);
-    free(j);
 }
 
 /* Takes the view. */
@@ -161,10 +156,9 @@ static void look_on_worker(struct loop *l, struct read_calls *k,
     const struct operation *o = &look->operation;
     struct look_job *j = xcalloc(1, sizeof *j);
 
-    j->work.data = j;
-    j->l = l;
+    j->job = (struct view_job){.l = l, .view = view, .work = look_work,
+                               .done = look_done};
     j->looks = k;
-    j->view = view;
     j->group = e->group;
     j->token = e->read.token;
     j->from = e->read.from;
@@ -178,8 +172,7 @@ static void look_on_worker(struct loop *l, struct read_calls *k,
     if (o->flags & OPERATION_PIECES)
         j->look.piece = &j->piece;
     doors_reading(l, j->from, true);
-    if (uv_queue_work(l->uv, &j->work, look_work, look_done))
-        node_die("worker", "cannot queue");
+    view_job_start(&j->job);
 }
 
 /* ---- on the loop ---- */

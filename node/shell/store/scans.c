@@ -12,6 +12,7 @@
 #include "node/shell/failpoint.h"
 #include "node/shell/loop.h"
 #include "node/shell/store/stores.h"
+#include "node/shell/store/view_job.h"
 #include "node/store/store.h"
 #include "node/store/store_iter.h"
 #include "node/store/store_view.h"
@@ -22,27 +23,24 @@ enum {
 };
 
 struct scan_job {
-    uv_work_t work;
-    struct loop *l;
-    struct store_view *view;
+    struct view_job job;
     uint32_t group, keyspace;
     uint64_t token, gone_ms;
     struct slice request; /* the shard keeps it until EVENT_SCANNED */
     struct buf page;
-    enum status status;
 };
 
 /* What the page's moment is: the group record and the slots of the view. */
 static enum status state_of(struct scan_run *run, struct scan_job *j)
 {
-    struct store *store = store_view_store(j->view);
+    struct store *store = store_view_store(j->job.view);
     struct group_record record;
     struct store_value slots = {0};
     struct buf bytes = {0};
-    enum status st = store_group_record(store, j->view, &bytes, &record);
+    enum status st = store_group_record(store, j->job.view, &bytes, &record);
 
     if (st == STATUS_OK)
-        st = store_get(store, j->view, layout_single_key(LAYOUT_SLOTS),
+        st = store_get(store, j->job.view, layout_single_key(LAYOUT_SLOTS),
                        STORE_ANY, &slots);
     if (st == STATUS_OK)
         st = scan_run_state(run, &record, slots.bytes);
@@ -88,64 +86,49 @@ static enum status walk(struct scan_run *run, struct store_view *view)
     return st;
 }
 
-static void scan_work(uv_work_t *w)
+static enum status scan_work(void *job)
 {
-    struct scan_job *j = w->data;
+    struct scan_job *j = job;
     struct scan_run run;
-    enum status walked = STATUS_OK;
+    enum status st, walked = STATUS_OK;
 
     FAILPOINT_PASS(SCAN_READ);
-    j->status = scan_run_begin(&run, j->group, j->keyspace, j->request,
-                               &j->page);
-    if (j->status != STATUS_OK)
-        return;
+    st = scan_run_begin(&run, j->group, j->keyspace, j->request, &j->page);
+    if (st != STATUS_OK)
+        return st;
     run.gone_ms = j->gone_ms;
-    j->status = state_of(&run, j);
-    if (j->status == STATUS_OK)
-        walked = walk(&run, j->view);
+    st = state_of(&run, j);
+    if (st == STATUS_OK)
+        walked = walk(&run, j->job.view);
     else
-        run.status = j->status;
-    j->status = scan_run_end(&run);
-    if (walked != STATUS_OK)
-        j->status = walked;
+        run.status = st;
+    st = scan_run_end(&run);
+    return walked != STATUS_OK ? walked : st;
 }
 
-static void scan_done(uv_work_t *w, int canceled)
+static void scan_done(void *job)
 {
-    struct scan_job *j = w->data;
+    struct scan_job *j = job;
     struct event e = {.type = EVENT_SCANNED, .now = node_now()};
 
-    (void)canceled;
     e.scanned.token = j->token;
-    e.scanned.status = j->status;
+    e.scanned.status = j->job.status;
     e.scanned.page = buf_slice(&j->page);
-    loop_step(j->l, &e);
-    store_view_unref(j->view);
+    loop_step(j->job.l, &e);
     buf_release(&j->page);
-    free(j);
 }
 
 void scans_begin(struct loop *l, const struct effect *e)
 {
-    struct store *store = stores_find(l, e->group);
-    struct scan_job *j;
+    struct scan_job *j = xcalloc(1, sizeof *j);
 
-    if (!store) {
-        struct event done = {.type = EVENT_SCANNED, .now = node_now()};
-        done.scanned.token = e->scan.token;
-        done.scanned.status = STATUS_IO_ERROR;
-        loop_step(l, &done);
-        return;
-    }
-    j = xcalloc(1, sizeof *j);
-    j->work.data = j;
-    j->l = l;
+    j->job = (struct view_job){.l = l, .view = view_job_view(l, e->group),
+                               .work = scan_work, .done = scan_done,
+                               .status = STATUS_IO_ERROR};
     j->group = e->group;
     j->keyspace = e->scan.keyspace;
     j->token = e->scan.token;
     j->gone_ms = e->scan.gone_ms;
     j->request = e->scan.request;
-    j->view = store_view_take(store);
-    if (uv_queue_work(l->uv, &j->work, scan_work, scan_done))
-        node_die("worker", "cannot queue");
+    view_job_start(&j->job);
 }

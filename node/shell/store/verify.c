@@ -13,20 +13,17 @@
 #include "node/shell/loop.h"
 #include "node/shell/node.h"
 #include "node/shell/store/stores.h"
-#include "node/store/rocks/patient.h"
+#include "node/shell/store/view_job.h"
 #include "node/store/store.h"
 #include "node/store/store_iter.h"
 #include "node/store/store_view.h"
 #include "proto/base/log.h"
 
 struct verify_job {
-    uv_work_t work;
-    struct loop *l;
-    struct store_view *view;
+    struct view_job job;
     uint32_t group;
     struct buf from;
     struct digest digest;
-    enum status status;
 };
 
 enum status verify_walk(struct store_view *view, struct slice from,
@@ -46,55 +43,40 @@ enum status verify_walk(struct store_view *view, struct slice from,
     return st;
 }
 
-static void verify_work(uv_work_t *w)
+static enum status verify_work(void *job)
 {
-    struct verify_job *j = w->data;
-    bool patient = patient_begin();
+    struct verify_job *j = job;
 
-    j->status = verify_walk(j->view, buf_slice(&j->from), &j->digest);
-    if (patient)
-        patient_end();
+    return verify_walk(j->job.view, buf_slice(&j->from), &j->digest);
 }
 
-static void verify_done(uv_work_t *w, int canceled)
+static void verify_done(void *job)
 {
-    struct verify_job *j = w->data;
+    struct verify_job *j = job;
     struct event e = {.type = EVENT_DIGEST, .now = node_now()};
 
-    (void)canceled;
     e.digest.group = j->group;
-    e.digest.status = j->status;
+    e.digest.status = j->job.status;
     e.digest.records = j->digest.records;
     e.digest.sum = j->digest.sum;
     e.digest.next = buf_slice(&j->digest.next);
-    loop_step(j->l, &e);
-    store_view_unref(j->view);
+    loop_step(j->job.l, &e);
     digest_release(&j->digest);
     buf_release(&j->from);
-    free(j);
 }
 
 void verify_begin(struct loop *l, const struct effect *e)
 {
-    struct store *store = stores_find(l, e->group);
-    struct verify_job *j;
+    struct verify_job *j = xcalloc(1, sizeof *j);
 
-    if (!store) {
-        struct event done = {.type = EVENT_DIGEST, .now = node_now()};
-        done.digest.group = e->group;
-        done.digest.status = STATUS_UNAVAILABLE;
-        loop_step(l, &done);
-        return;
-    }
-    j = xcalloc(1, sizeof *j);
-    j->work.data = j;
-    j->l = l;
+    j->job = (struct view_job){.l = l, .view = view_job_view(l, e->group),
+                               .work = verify_work, .done = verify_done,
+                               .background = true,
+                               .status = STATUS_UNAVAILABLE};
     j->group = e->group;
     buf_append(&j->from, e->digest.from.data, e->digest.from.size);
     digest_begin(&j->digest, e->digest.bytes_max);
-    j->view = store_view_take(store);
-    if (uv_queue_work(l->uv, &j->work, verify_work, verify_done))
-        node_die("worker", "cannot queue");
+    view_job_start(&j->job);
 }
 
 /* ---- who differs ---- */
