@@ -8,15 +8,17 @@ find_program(PROTOC_C NAMES protoc-c REQUIRED)
 set(pb ${CMAKE_CURRENT_BINARY_DIR})
 add_custom_command(
   OUTPUT ${pb}/client.pb-c.c ${pb}/client.pb-c.h
+         ${pb}/envelope.pb-c.c ${pb}/envelope.pb-c.h
   COMMAND ${PROTOC_C} --c_out=${pb} --proto_path=${CMAKE_CURRENT_SOURCE_DIR}
           ${CMAKE_CURRENT_SOURCE_DIR}/client.proto
-  DEPENDS client.proto)
+          ${CMAKE_CURRENT_SOURCE_DIR}/envelope.proto
+  DEPENDS client.proto envelope.proto)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET libprotobuf-c)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
 # Generated code is not held to our warnings.
-add_library(coat_pb OBJECT ${pb}/client.pb-c.c)
+add_library(coat_pb OBJECT ${pb}/client.pb-c.c ${pb}/envelope.pb-c.c)
 target_compile_options(coat_pb PRIVATE -w)
 set_property(TARGET coat_pb PROPERTY POSITION_INDEPENDENT_CODE ON)
 
@@ -30,8 +32,9 @@ add_library(coat_proto STATIC
   base/crc.c base/decimal.c base/glob.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c
   call/exec.c
-  codec/codec.c codec/codec_fast.c codec/codec_map.c codec/codec_operate.c
-  codec/codec_plan.c codec/codec_stream.c codec/join.c codec/map_codec.c
+  codec/codec.c codec/codec_fast.c codec/codec_operate.c
+  codec/codec_plan.c codec/codec_stream.c codec/envelope.c codec/join.c
+  codec/map_codec.c
   map/claims.c map/map.c map/map_change.c map/map_group.c map/map_initial.c
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/scan.c

@@ -7,7 +7,7 @@
 #include "node/shell/node.h"
 #include "node/shell/store/stores.h"
 #include "node/store/rocks/patient.h"
-#include "node/store/store.h"
+#include "node/store/store_view.h"
 
 struct store_view *view_job_view(struct loop *l, uint32_t group)
 {

@@ -1,4 +1,4 @@
-/* test_codec_map.c - the envelopes of map and init. */
+/* test_envelope.c - the envelopes of map and init. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
