@@ -52,7 +52,8 @@ add_library(coat_front STATIC
   front/redis/cmd.c front/redis/database.c front/redis/dedup.c
   front/redis/errors.c front/redis/keys.c front/redis/pieces.c
   front/redis/redis.c front/redis/retry.c front/redis/retry_order.c
-  front/redis/stopping.c front/redis/table.c front/redis/void.c
+  front/redis/retry_queue.c front/redis/stopping.c front/redis/table.c
+  front/redis/void.c
   front/redis/admin/acl.c front/redis/admin/acl_change.c
   front/redis/admin/acl_rules.c front/redis/admin/auth.c
   front/redis/admin/client_list.c front/redis/admin/cluster.c

@@ -28,6 +28,7 @@ PURE = [
     "proto/", "raft/", "node/machine/", "node/core/",
     "rpc/frame.", "rpc/calls.", "rpc/types.", "rpc/dial_queue.", "rpc/text/",
     "rpc/net/address.",
+    "node/front/redis/keys.", "node/front/redis/retry_order.",
     "node/store/layout.", "node/store/write_set.", "node/store/memory/table",
     "node/store/memory/row_cache.",
 ]

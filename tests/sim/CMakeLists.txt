@@ -84,6 +84,8 @@ planted_tests(
 planted_tests(
   raft/wal/recovery_unread
   WITH tests/unit/raft/wal/disk.c tests/unit/raft/wal/story.c)
+planted_tests(node/front/redis/retry_cluster
+  WITH node/front/redis/keys.c node/front/redis/retry_order.c)
 target_link_libraries(planted_turns PRIVATE PkgConfig::LIBUV)
 
 # One with a libraft that has its assertions and sanitizers (raft/README.md).

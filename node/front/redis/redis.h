@@ -42,6 +42,7 @@
 #include "node/front/redis/keys.h"
 #include "node/front/redis/pubsub/channels.h"
 #include "node/front/redis/pubsub/deliveries.h"
+#include "node/front/redis/retry_order.h"
 #include "node/shell/node.h"
 #include "proto/base/rng.h"
 #include "proto/given_up.h"
@@ -340,7 +341,6 @@ struct redis_cmd {
     bool lost;                          /* an attempt had no answer */
     bool rerun;                         /* a script, once more: script.c */
     bool hurried;                       /* one before it waited in vain */
-    bool in_the_way;                    /* lost, and one before it waits */
     uint8_t verdict;                    /* on asking again; retry.c */
 
     /* What the answers are turned into. */
@@ -519,12 +519,6 @@ void redis_part_answered(struct redis_cmd *cmd, uint32_t part);
 /* The shard's answer to a part. `cmd` may be gone on return. */
 void redis_result(struct redis_cmd *cmd, uint32_t part,
                   const struct operation_reply *r);
-enum redis_verdict {
-    REDIS_RETRY_NOW,
-    REDIS_RETRY_WAIT,
-    REDIS_RETRY_NEVER,
-    REDIS_RETRY_VOID, /* only for what became of it */
-};
 bool redis_was_not_executed(enum status st);
 /* What the client is told of this answer. `w` NULL: it is no write. */
 enum status redis_outcome(const struct redis_write *w,

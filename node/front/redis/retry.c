@@ -278,14 +278,6 @@ struct leaving {
     unsigned n;
 };
 
-static void leaving_add(struct leaving *x, struct redis_cmd *cmd)
-{
-    if (x->n == REDIS_CMDS_MAX)
-        return;
-    x->generations[x->n] = cmd->generation;
-    x->cmds[x->n++] = cmd;
-}
-
 /* If one is refused again at once the rest stay. */
 static void leave(const struct leaving *x)
 {
@@ -338,30 +330,15 @@ static void hold_without_room(struct redis_client *c)
             hold(cmd);
 }
 
-/* All that is to be asked again of one client: a refused command and those
- * refused behind it leave in their order, up to one that waits or has a void,
- * and so may yet begin anew. Voids leave youngest first, so that no late copy
- * is executed behind one. */
 static void retry_client(struct redis_client *c)
 {
     struct leaving x;
-    struct redis_cmd *cmd;
 
-    x.n = 0;
     redis_look_behind(c);
     hold_without_room(c);
-    TAILQ_FOREACH(cmd, &c->cmds, next) {
-        if (cmd->is_retrying && (cmd->verdict == REDIS_RETRY_WAIT ||
-                                 cmd->verdict == REDIS_RETRY_VOID))
-            break;
-        if (cmd->is_retrying)
-            leaving_add(&x, cmd);
-        if (redis_is_voided(cmd))
-            break;
-    }
-    TAILQ_FOREACH_REVERSE(cmd, &c->cmds, redis_cmds, next)
-        if (cmd->is_retrying && cmd->verdict == REDIS_RETRY_VOID)
-            leaving_add(&x, cmd);
+    x.n = redis_retry_schedule(c, x.cmds);
+    for (unsigned i = 0; i < x.n; i++)
+        x.generations[i] = x.cmds[i]->generation;
     leave(&x);
 }
 

@@ -1,287 +1,158 @@
-/* retry_order.c - what keeps a command from being asked again: what the others
- * of its client, before and behind it, do with its keys. retry.c does the
- * asking.
- *
- * Invariant: a write is asked again only when no later write of the client to
- * one of its keys has been executed, and no copy of one still can be. */
-#include "node/front/redis/retry_private.h"
+/* retry_order.c - see retry_order.h. */
+#include "node/front/redis/retry_order.h"
 
-#include "proto/call/call_keys.h"
+#include "node/front/redis/keys.h"
+#include "proto/base/planted.h"
 
-/* Is it still being asked for, other than what is to be asked again? */
-static bool is_out(const struct redis_cmd *cmd)
-{
-    if (cmd->done || !cmd->part_of)
-        return !cmd->done && !cmd->is_retrying && !cmd->follows && !cmd->waits;
-    return cmd->issued - cmd->answered > cmd->n_again;
-}
-
-/* Of hashes of its keys: equal keys of two databases are two. */
-static uint64_t seed_of(const struct redis_cmd *cmd)
-{
-    return cmd->client->door->seed +
-           cmd->database * UINT64_C(0x9e3779b97f4a7c15);
-}
-
-/* Of a call also those that it only reads. */
-static bool visit_part(struct redis_cmd *cmd, uint32_t part,
-                       operation_key *visit, void *arg)
-{
-    struct operation o;
-
-    redis_part_operation(cmd, part, &o);
-    if (operation_has_calls(o.op))
-        return operation_named_keys(&o, visit, arg);
-    return operation_is_write(o.op) ? operation_written_keys(&o, visit, arg)
-                                    : visit(arg, o.key);
-}
-
-enum parts { PARTS_ALL, PARTS_OVER, PARTS_OPEN };
-
-static bool is_among(const struct redis_cmd *cmd, uint32_t part,
-                     enum parts which)
-{
-    uint32_t at = part % REDIS_WINDOW;
-    bool over = part < cmd->first || (part - cmd->first < REDIS_WINDOW &&
-                                      cmd->over[at / 64] >> at % 64 & 1);
-
-    return !cmd->part_of || which == PARTS_ALL || over == (which == PARTS_OVER);
-}
-
-/* Visit all keys of these of the first `n` parts: a part may write several. */
-static void visit_keys(struct redis_cmd *cmd, uint32_t n, enum parts which,
-                       operation_key *visit, void *arg)
-{
-    for (uint32_t i = 0; i < n; i++)
-        if (is_among(cmd, i, which) && !visit_part(cmd, i, visit, arg))
-            return;
-}
-
-/* What commands behind another one do with a key. */
-enum seen {
+/* What other commands do with a key. */
+enum use {
     READ_DONE = 1,
-    READ_OUT = 2,      /* nobody can tell yet */
+    READ_OUT = 2, /* not answered yet */
     WRITE_DONE = 4,
     WRITE_OUT = 8,
-    WRITE_LOST = 16,   /* nor will anybody, unless it is asked for */
+    WRITE_LOST = 16, /* it stays unknown unless it is asked for */
 };
 
-struct behind {
+struct uses {
+    retry_keys *keys_of;
     struct redis_keys keys;
-    uint32_t all;       /* seen of every key */
-    uint32_t any;       /* seen of some key */
-    uint64_t buckets;   /* of those keys: they tell quickly of the others */
+    uint32_t all;     /* of every key */
+    uint32_t any;     /* of some key */
+    uint64_t buckets; /* of those keys */
+    uint32_t current; /* being added, or found so far */
 };
 
-/* Adding a command to what is behind, or looking for it there. */
-struct comparing {
-    struct behind *b;
-    struct redis *door;
-    uint64_t seed;
-    uint32_t seen;
-};
-
-static bool add_key(void *arg, struct slice key)
+static bool add_key(void *arg, uint64_t hash)
 {
-    struct comparing *x = arg;
+    struct uses *u = arg;
 
-    *redis_keys_at(&x->b->keys, redis_key_hash(x->seed, key)) |= x->seen;
-    x->door->looked++;
+    *redis_keys_at(&u->keys, hash) |= u->current;
     return true;
 }
 
-static void behind_add(struct behind *b, struct redis_cmd *cmd, uint32_t n,
-                       enum parts which, uint32_t seen)
+static void add(struct uses *u, const struct retry_entry *e,
+                enum retry_parts which, uint32_t use)
 {
-    if (!seen)
+    if (!use)
         return;
-    b->any |= seen;
-    b->buckets |= cmd->buckets;
-    if (cmd->what->flags & REDIS_ALONE) {
-        b->all |= seen;
-        return;
-    }
-    visit_keys(cmd, cmd->part_of ? n : 1, which, add_key,
-               &(struct comparing){b, cmd->client->door, seed_of(cmd), seen});
+    u->any |= use;
+    u->buckets |= e->buckets;
+    u->current = use;
+    if (e->all_keys)
+        u->all |= use;
+    else
+        u->keys_of(e->command, which, add_key, u);
 }
 
-static bool find_key(void *arg, struct slice key)
+static bool find_key(void *arg, uint64_t hash)
 {
-    struct comparing *x = arg;
+    struct uses *u = arg;
 
-    x->seen |= redis_keys_get(&x->b->keys, redis_key_hash(x->seed, key));
-    x->door->looked++;
-    return x->seen != x->b->any;
+    u->current |= redis_keys_get(&u->keys, hash);
+    return u->current != u->any;
 }
 
-static uint32_t behind_find(struct behind *b, struct redis_cmd *cmd)
+static uint32_t find(struct uses *u, const struct retry_entry *e)
 {
-    struct comparing x = {b, cmd->client->door, seed_of(cmd), b->all};
-
-    if (!(cmd->buckets & b->buckets))
+    if (!(e->buckets & u->buckets))
         return 0;
-    if (cmd->what->flags & REDIS_ALONE)
-        return b->any;
-    if (x.seen != b->any)
-        visit_keys(cmd, cmd->part_of ? cmd->n_parts : 1, PARTS_OPEN, find_key,
-                   &x);
-    return x.seen;
+    u->current = e->all_keys ? u->any : u->all;
+    if (u->current != u->any)
+        u->keys_of(e->command, PARTS_UNFINISHED, find_key, u);
+    return u->current;
 }
 
-/* May a part of it have been executed? */
-static bool is_lost(const struct redis_cmd *cmd)
+static bool is_lost_write(const struct retry_entry *e)
 {
-    bool lost = status_retry(cmd->refused) == RETRY_UNSAFE || cmd->write.lost;
-
-    for (uint32_t i = 0; i < cmd->n_writes; i++)
-        lost |= cmd->writes[i].lost;
-    return lost;
+    return e->retrying && !e->is_read && e->lost;
 }
 
-static bool is_lost_write(const struct redis_cmd *cmd)
-{
-    return cmd->is_retrying && !cmd->is_read && is_lost(cmd);
-}
-
-bool redis_is_voided(const struct redis_cmd *cmd)
-{
-    bool voided = cmd->write.voided;
-
-    for (uint32_t i = 0; i < cmd->n_writes; i++)
-        voided |= cmd->writes[i].voided;
-    return voided;
-}
-
-/* What was refused may be asked for again unless a command behind it that
- * touches the same keys was executed meanwhile: it would be behind that. (The
- * core refuses those behind a refused write, so this is rare.) While the answer
- * to one of those is still out nobody can tell.
+/* A refused command may be retried unless a later one on the same keys has been
+ * executed; while such a one is unanswered it waits. (The core refuses those
+ * after a refused write, so this is rare.)
  *
- * What was lost is asked for all the same: a group's log has a connection's
- * writes in their order, so if it was executed it was before those, and its
- * first result comes back. It may also be nowhere: refused by its group (a full
- * table of first results, a full disk), the refusal lost, and the later one let
- * in. So a void goes in its place, under its session (proto/given_up.h): it has
- * the first result if there is one, and else makes sure that there never is.
- *
- * It may be the later one that is lost. Then that one's void goes first, and
- * this one waits for it: the rule of client/engine/order.h. */
-static enum redis_verdict verdict_of(const struct redis_cmd *cmd,
-                                     uint32_t seen)
+ * A lost command is asked for in any case: a group's log has a connection's
+ * writes in order, so if it was executed that was before the later ones, and
+ * its cached reply comes back. But its group may have refused it (a full disk,
+ * a full table of replies) and accepted the later one. So its void goes in its
+ * place. If the later one is lost too, that one's void goes first. */
+static enum redis_verdict verdict_of(const struct retry_entry *e,
+                                     uint32_t later)
 {
-    uint32_t done = cmd->is_read ? WRITE_DONE : WRITE_DONE | READ_DONE;
-    uint32_t out = cmd->is_read ? WRITE_OUT : WRITE_OUT | READ_OUT;
+    uint32_t done = e->is_read ? WRITE_DONE : WRITE_DONE | READ_DONE;
+    uint32_t out = e->is_read ? WRITE_OUT : WRITE_OUT | READ_OUT;
 
-    if (seen & done && !is_lost(cmd))
+    if (later & done && !e->lost)
         return REDIS_RETRY_NEVER;
-    if (seen & out)
+    if (later & out)
         return REDIS_RETRY_WAIT;
-    if (cmd->in_the_way)
+    if (e->in_the_way)
         return REDIS_RETRY_VOID;
-    if (seen & WRITE_LOST && !cmd->is_read)
+    if (later & WRITE_LOST && !e->is_read)
         return REDIS_RETRY_WAIT;
-    return seen & done ? REDIS_RETRY_VOID : REDIS_RETRY_NOW;
+    return later & done && !PLANTED(LOST_WRITE_RESENT) ? REDIS_RETRY_VOID
+                                                       : REDIS_RETRY_NOW;
 }
 
-/* Which lost writes have a key of a write before them that is to be asked
- * again? */
-static void look_before(struct redis_client *c)
+/* Which lost writes share a key with an earlier write that is retrying? */
+static void find_those_in_the_way(struct retry_entry *v, unsigned n,
+                                  retry_keys *keys)
 {
-    struct behind before = {0};
-    struct redis_cmd *cmd;
+    struct uses earlier = {.keys_of = keys};
     unsigned lost = 0;
 
-    TAILQ_FOREACH(cmd, &c->cmds, next) {
-        cmd->in_the_way = false;
-        lost += is_lost_write(cmd);
+    for (unsigned i = 0; i < n; i++) {
+        v[i].in_the_way = false;
+        lost += is_lost_write(&v[i]);
     }
-    for (cmd = TAILQ_FIRST(&c->cmds); lost; cmd = TAILQ_NEXT(cmd, next)) {
-        if (is_lost_write(cmd)) {
-            cmd->in_the_way = behind_find(&before, cmd);
+    for (struct retry_entry *e = v; lost; e++) {
+        if (is_lost_write(e)) {
+            e->in_the_way = find(&earlier, e);
             lost--;
         }
-        if (cmd->is_retrying && !cmd->is_read)
-            behind_add(&before, cmd, cmd->n_parts, PARTS_OPEN, WRITE_OUT);
+        if (e->retrying && !e->is_read)
+            add(&earlier, e, PARTS_UNFINISHED, WRITE_OUT);
     }
-    redis_keys_release(&before.keys);
+    redis_keys_release(&earlier.keys);
 }
 
-/* Once through the queue from its end, so that it costs as much as there are
- * keys. */
-void redis_look_behind(struct redis_client *c)
+void retry_order_judge(struct retry_entry *v, unsigned n, retry_keys *keys)
 {
-    struct behind b = {0};
-    struct redis_cmd *cmd;
+    struct uses later = {.keys_of = keys};
 
-    look_before(c);
-    TAILQ_FOREACH_REVERSE(cmd, &c->cmds, redis_cmds, next) {
-        uint32_t done = cmd->is_read ? READ_DONE : WRITE_DONE;
-        uint32_t out = cmd->is_read ? READ_OUT : WRITE_OUT;
-        if (cmd->is_retrying)
-            cmd->verdict = (uint8_t)verdict_of(cmd, behind_find(&b, cmd));
-        behind_add(&b, cmd, cmd->issued, PARTS_OVER, cmd->touched ? done : 0);
-        behind_add(&b, cmd, cmd->issued, PARTS_OPEN,
-                   (is_out(cmd) ? out : 0) |
-                       (is_lost_write(cmd) ? WRITE_LOST : 0));
+    find_those_in_the_way(v, n, keys);
+    while (n--) {
+        struct retry_entry *e = &v[n];
+        uint32_t done = e->is_read ? READ_DONE : WRITE_DONE;
+        uint32_t out = e->is_read ? READ_OUT : WRITE_OUT;
+        if (e->retrying)
+            e->verdict = verdict_of(e, find(&later, e));
+        add(&later, e, PARTS_ANSWERED, e->executed ? done : 0);
+        add(&later, e, PARTS_SENT,
+            (e->in_flight ? out : 0) | (is_lost_write(e) ? WRITE_LOST : 0));
     }
-    redis_keys_release(&b.keys);
+    redis_keys_release(&later.keys);
 }
 
-static bool is_unmarked(void *arg, struct slice key)
+/* Commands leave in their order, up to one that waits or has a void and so may
+ * yet start over. Voids leave youngest first, so that no late copy is executed
+ * after one. */
+unsigned retry_order_schedule(const struct retry_entry *v, unsigned n,
+                              unsigned *order)
 {
-    const struct redis_cmd *cmd = arg;
+    unsigned count = 0;
 
-    return !redis_keys_get(&cmd->client->again,
-                           redis_key_hash(seed_of(cmd), key));
-}
-
-/* A read that was answered although a write of its key before it is to be asked
- * again: it may not have seen that. (A write behind it has not begun.) */
-bool redis_is_early(struct redis_cmd *cmd, uint32_t part)
-{
-    const struct redis_client *c = cmd->client;
-
-    return cmd->is_read && c->retrying > cmd->is_retrying &&
-           !(cmd->what->flags & REDIS_ALONE) &&
-           !visit_part(cmd, part, is_unmarked, cmd);
-}
-
-static bool mark_key(void *arg, struct slice key)
-{
-    struct redis_cmd *cmd = arg;
-
-    ++*redis_keys_at(&cmd->client->again, redis_key_hash(seed_of(cmd), key));
-    return true;
-}
-
-static bool unmark_key(void *arg, struct slice key)
-{
-    struct redis_cmd *cmd = arg;
-
-    --*redis_keys_at(&cmd->client->again, redis_key_hash(seed_of(cmd), key));
-    return true;
-}
-
-/* For redis_is_early(). Who is alone has nobody behind it. */
-void redis_mark_keys(struct redis_cmd *cmd)
-{
-    struct redis_client *c = cmd->client;
-
-    cmd->marked = cmd->is_read || c->alone ? 0
-                  : cmd->part_of          ? cmd->issued
-                                          : 1;
-    visit_keys(cmd, cmd->marked, PARTS_ALL, mark_key, cmd);
-}
-
-void redis_retry_ends(struct redis_cmd *cmd)
-{
-    struct redis_client *c = cmd->client;
-
-    TAILQ_REMOVE(&c->door->retrying, cmd, in_retrying);
-    cmd->is_retrying = false;
-    if (!--c->retrying)
-        redis_keys_release(&c->again);
-    if (c->retrying)
-        visit_keys(cmd, cmd->marked, PARTS_ALL, unmark_key, cmd);
-    cmd->marked = 0;
+    for (unsigned i = 0; i < n; i++) {
+        if (v[i].retrying && (v[i].verdict == REDIS_RETRY_WAIT ||
+                              v[i].verdict == REDIS_RETRY_VOID))
+            break;
+        if (v[i].retrying)
+            order[count++] = i;
+        if (v[i].voided)
+            break;
+    }
+    while (n--)
+        if (v[n].retrying && v[n].verdict == REDIS_RETRY_VOID)
+            order[count++] = n;
+    return count;
 }

@@ -5,15 +5,15 @@
 
 #include "node/front/redis/redis.h"
 
-/* ---- retry_order.c: what keeps a command from being asked again ---- */
+/* ---- retry_queue.c: what keeps a command from being asked again ---- */
 
 /* May each of the client's commands that are to be asked again be asked, with
  * what is behind it? The answers are in their `verdict`. */
 void redis_look_behind(struct redis_client *c);
 /* Is it a read whose answer may have missed a write before it? */
 bool redis_is_early(struct redis_cmd *cmd, uint32_t part);
-/* Does a void stand in for a part of it? */
-bool redis_is_voided(const struct redis_cmd *cmd);
+/* Those to act on now, by their verdicts, into out[REDIS_CMDS_MAX]. */
+unsigned redis_retry_schedule(struct redis_client *c, struct redis_cmd **out);
 /* It has become one of those to be asked again; it is none any more. */
 void redis_mark_keys(struct redis_cmd *cmd);
 void redis_retry_ends(struct redis_cmd *cmd);

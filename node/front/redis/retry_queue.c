@@ -1,0 +1,205 @@
+/* retry_queue.c - a client's commands and their keys, as retry_order.h sees
+ * them; and reads that are answered ahead of a write that is retrying. */
+#include <stdlib.h>
+
+#include "node/front/redis/retry_private.h"
+#include "proto/call/call_keys.h"
+
+/* Is it still being asked for, other than what is to be asked again? */
+static bool is_out(const struct redis_cmd *cmd)
+{
+    if (cmd->done || !cmd->part_of)
+        return !cmd->done && !cmd->is_retrying && !cmd->follows && !cmd->waits;
+    return cmd->issued - cmd->answered > cmd->n_again;
+}
+
+/* Of hashes of its keys: equal keys of two databases are two. */
+static uint64_t seed_of(const struct redis_cmd *cmd)
+{
+    return cmd->client->door->seed +
+           cmd->database * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+/* Of a call also those that it only reads. */
+static bool visit_part(struct redis_cmd *cmd, uint32_t part,
+                       operation_key *visit, void *arg)
+{
+    struct operation o;
+
+    redis_part_operation(cmd, part, &o);
+    if (operation_has_calls(o.op))
+        return operation_named_keys(&o, visit, arg);
+    return operation_is_write(o.op) ? operation_written_keys(&o, visit, arg)
+                                    : visit(arg, o.key);
+}
+
+enum parts { PARTS_ALL, PARTS_OVER, PARTS_OPEN };
+
+static bool is_among(const struct redis_cmd *cmd, uint32_t part,
+                     enum parts which)
+{
+    uint32_t at = part % REDIS_WINDOW;
+    bool over = part < cmd->first || (part - cmd->first < REDIS_WINDOW &&
+                                      cmd->over[at / 64] >> at % 64 & 1);
+
+    return !cmd->part_of || which == PARTS_ALL || over == (which == PARTS_OVER);
+}
+
+/* Visit all keys of these of the first `n` parts: a part may write several. */
+static void visit_keys(struct redis_cmd *cmd, uint32_t n, enum parts which,
+                       operation_key *visit, void *arg)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (is_among(cmd, i, which) && !visit_part(cmd, i, visit, arg))
+            return;
+}
+
+struct hashing {
+    struct redis_cmd *cmd;
+    retry_visit *visit;
+    void *arg;
+};
+
+static bool visit_hash(void *arg, struct slice key)
+{
+    struct hashing *x = arg;
+
+    x->cmd->client->door->looked++;
+    return x->visit(x->arg, redis_key_hash(seed_of(x->cmd), key));
+}
+
+static void keys_of(void *command, enum retry_parts which, retry_visit *visit,
+                    void *arg)
+{
+    struct redis_cmd *cmd = command;
+    uint32_t n = which == PARTS_UNFINISHED ? cmd->n_parts : cmd->issued;
+
+    visit_keys(cmd, cmd->part_of ? n : 1,
+               which == PARTS_ANSWERED ? PARTS_OVER : PARTS_OPEN, visit_hash,
+               &(struct hashing){cmd, visit, arg});
+}
+
+/* May a part of it have been executed? */
+static bool is_lost(const struct redis_cmd *cmd)
+{
+    bool lost = status_retry(cmd->refused) == RETRY_UNSAFE || cmd->write.lost;
+
+    for (uint32_t i = 0; i < cmd->n_writes; i++)
+        lost |= cmd->writes[i].lost;
+    return lost;
+}
+
+static bool is_voided(const struct redis_cmd *cmd)
+{
+    bool voided = cmd->write.voided;
+
+    for (uint32_t i = 0; i < cmd->n_writes; i++)
+        voided |= cmd->writes[i].voided;
+    return voided;
+}
+
+/* The caller frees it. */
+static struct retry_entry *entries_of(struct redis_client *c, unsigned *n)
+{
+    struct retry_entry *v;
+    struct redis_cmd *cmd;
+
+    *n = 0;
+    TAILQ_FOREACH(cmd, &c->cmds, next)
+        ++*n;
+    v = xcalloc(*n + 1, sizeof *v);
+    *n = 0;
+    TAILQ_FOREACH(cmd, &c->cmds, next)
+        v[(*n)++] = (struct retry_entry){
+            .command = cmd, .buckets = cmd->buckets, .is_read = cmd->is_read,
+            .all_keys = cmd->what && cmd->what->flags & REDIS_ALONE,
+            .executed = cmd->touched, .in_flight = is_out(cmd),
+            .retrying = cmd->is_retrying, .lost = is_lost(cmd),
+            .voided = is_voided(cmd),
+            .verdict = (enum redis_verdict)cmd->verdict};
+    return v;
+}
+
+void redis_look_behind(struct redis_client *c)
+{
+    unsigned n;
+    struct retry_entry *v = entries_of(c, &n);
+
+    retry_order_judge(v, n, keys_of);
+    for (unsigned i = 0; i < n; i++)
+        ((struct redis_cmd *)v[i].command)->verdict = (uint8_t)v[i].verdict;
+    free(v);
+}
+
+unsigned redis_retry_schedule(struct redis_client *c, struct redis_cmd **out)
+{
+    unsigned n;
+    struct retry_entry *v = entries_of(c, &n);
+    unsigned *order = xcalloc(n + 1, sizeof *order);
+
+    n = MIN_OF(retry_order_schedule(v, n, order), (unsigned)REDIS_CMDS_MAX);
+    for (unsigned i = 0; i < n; i++)
+        out[i] = v[order[i]].command;
+    free(order);
+    free(v);
+    return n;
+}
+
+static bool is_unmarked(void *arg, struct slice key)
+{
+    const struct redis_cmd *cmd = arg;
+
+    return !redis_keys_get(&cmd->client->again,
+                           redis_key_hash(seed_of(cmd), key));
+}
+
+/* A read that was answered although a write of its key before it is to be asked
+ * again: it may not have seen that. (A write behind it has not begun.) */
+bool redis_is_early(struct redis_cmd *cmd, uint32_t part)
+{
+    const struct redis_client *c = cmd->client;
+
+    return cmd->is_read && c->retrying > cmd->is_retrying &&
+           !(cmd->what->flags & REDIS_ALONE) &&
+           !visit_part(cmd, part, is_unmarked, cmd);
+}
+
+static bool mark_key(void *arg, struct slice key)
+{
+    struct redis_cmd *cmd = arg;
+
+    ++*redis_keys_at(&cmd->client->again, redis_key_hash(seed_of(cmd), key));
+    return true;
+}
+
+static bool unmark_key(void *arg, struct slice key)
+{
+    struct redis_cmd *cmd = arg;
+
+    --*redis_keys_at(&cmd->client->again, redis_key_hash(seed_of(cmd), key));
+    return true;
+}
+
+/* For redis_is_early(). Who is alone has nobody behind it. */
+void redis_mark_keys(struct redis_cmd *cmd)
+{
+    struct redis_client *c = cmd->client;
+
+    cmd->marked = cmd->is_read || c->alone ? 0
+                  : cmd->part_of          ? cmd->issued
+                                          : 1;
+    visit_keys(cmd, cmd->marked, PARTS_ALL, mark_key, cmd);
+}
+
+void redis_retry_ends(struct redis_cmd *cmd)
+{
+    struct redis_client *c = cmd->client;
+
+    TAILQ_REMOVE(&c->door->retrying, cmd, in_retrying);
+    cmd->is_retrying = false;
+    if (!--c->retrying)
+        redis_keys_release(&c->again);
+    if (c->retrying)
+        visit_keys(cmd, cmd->marked, PARTS_ALL, unmark_key, cmd);
+    cmd->marked = 0;
+}
