@@ -9,7 +9,7 @@
  *   group_lead.c      submit, barrier, change, transfer
  *   group_snapshot.c  truncation, snapshots to and from others
  *   group_forgot.c    replicas that have lost what they had acknowledged
- *   group_quiesce.c      heartbeats that are left out
+ *   group_quiesce.c   heartbeats that are left out
  *   group_effects.c   the vector of effects
  *   group_check.c     what must hold between calls, for tests */
 #ifndef RAFT_GROUP_IMPL_H

@@ -1,8 +1,8 @@
-/* group_quiesce.c - heartbeats that are left out while others vouch; see
- * group.h.
+/* group_quiesce.c - omits the heartbeats of an idle group while node heartbeats
+ * stand in for them; see group.h.
  *
- * Only clocks of libraft are moved here, as a heartbeat and its answer would
- * move them: nothing that is safe depends on those. */
+ * This only advances libraft's timers, as a heartbeat and its reply would.
+ * Safety does not depend on those timers. */
 #include "raft/group_impl.h"
 
 instant group_heard(const struct group *g, uint64_t replica)

@@ -1,14 +1,15 @@
-/* conn_fairness.c - whose turn it is to be read; see conn_private.h.
+/* conn_fairness.c - decides which connection is read next; see conn_private.h.
  *
- * The system names the readable sockets in the same order each time, so without
- * a line the first ones could keep the last ones waiting for ever. Who finds no
- * time waits; a flush calls the next ones, when all that were called have read.
- * Who read just before that flush could not join yet. It is called when it
- * comes, or the last ones would be left out of every second round.
+ * The kernel reports readable sockets in the same order every time, so without
+ * a queue the first ones could starve the last ones. A connection that finds
+ * the reading time used up joins the queue. A flush calls the next connections
+ * once all those called earlier have read. A connection that read just before
+ * that flush could not join yet, so it is called when it arrives. Otherwise the
+ * last ones would miss every second round.
  *
- * Every poll looks at each socket that was left unread, and libuv polls up to
- * 48 times in a row while 1,024 are readable. So the end of a long line is
- * parked: taken out of the poll until it is called. */
+ * Every poll examines each socket that was left unread, and libuv polls up to
+ * 48 times in a row while 1,024 sockets are readable. So the tail of a long
+ * queue is parked: it is removed from the poll until it is called. */
 #include "rpc/conn_private.h"
 
 bool conn_line_is_over(const struct conn_set *set, uint64_t since)

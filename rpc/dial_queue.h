@@ -1,14 +1,14 @@
-/* dial_queue.h - dialers to one address that take turns.
+/* dial_queue.h - limits the number of simultaneous dials to one address.
  *
- * A TLS handshake costs both ends far more than a request. Begun all at once,
- * hundreds share the processors until the time of each is over, and all that
- * was spent on them is lost. So a line has a few places, and who finds none
- * waits, in the order of coming and without his time running. There are more
- * places while tries succeed quickly, which a long way needs, and fewer when
- * they are slow or fail.
+ * A TLS handshake costs both ends far more than a request. If hundreds start at
+ * once, they share the processors until all of them time out, and the work is
+ * wasted. So the queue has a few places for running attempts. A dialer that
+ * finds none waits in order of arrival, and its timeout does not run meanwhile.
+ * The number of places grows while attempts succeed quickly, which a link with
+ * high latency needs, and shrinks when they are slow or fail.
  *
- * Pure. Invariant: nobody waits unless somebody has a place, once the owner has
- * asked dial_queue_next() until it gives NULL. */
+ * Pure. Invariant: once the owner has called dial_queue_next() until it returns
+ * NULL, no dialer waits unless another one has a place. */
 #ifndef RPC_DIAL_QUEUE_H
 #define RPC_DIAL_QUEUE_H
 
@@ -35,12 +35,12 @@ struct dial_queue {
 
 void dial_queue_init(struct dial_queue *l);
 
-/* Has `t` a place? If not it waits, behind those who did before. */
+/* Does `t` have a place? If not, it waits at the end of the queue. */
 bool dial_queue_enter(struct dial_queue *l, struct dial_ticket *t);
 /* Wherever it is. */
 void dial_queue_leave(struct dial_queue *l, struct dial_ticket *t);
-/* Who has waited longest, and has a place now; NULL: nobody, or there is
- * none. */
+/* Give a place to the ticket that has waited longest, and return it. NULL: no
+ * ticket waits, or no place is free. */
 struct dial_ticket *dial_queue_next(struct dial_queue *l);
 
 /* How a try has ended, told before it leaves; it was given `limit`. */

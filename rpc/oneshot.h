@@ -1,7 +1,7 @@
-/* oneshot.h - one question to an address: dialled once, asked, answered, gone.
+/* oneshot.h - a single request to an address: dial, send, receive, close.
  *
- * For whom a lasting connection is not worth it: is somebody there, and who?
- * Everything on the loop's thread. */
+ * For callers that need no lasting connection, such as a probe of which server
+ * listens at an address. Everything runs on the loop's thread. */
 #ifndef RPC_ONESHOT_H
 #define RPC_ONESHOT_H
 
@@ -18,11 +18,11 @@ struct oneshot_how {
     struct tls_dialling tls;
     /* Connected: send one request. */
     void (*say)(struct conn *c, void *arg);
-    /* The end, exactly once, from the loop; the one-shot request is gone.
-     * OK           the first frame that came, borrowed
-     * CONNECTION   nobody is there, or he hung up; `detail` names the address
-     *              and the cause
-     * TIMEOUT      `detail` as well */
+    /* Called exactly once, from the loop; the request is gone by then.
+     *   OK          the first frame received, borrowed
+     *   CONNECTION  no server is there, or it hung up; `detail` names the
+     *               address and the cause
+     *   TIMEOUT     also with `detail` */
     void (*done)(void *arg, enum status st, const char *detail,
                  const struct frame_header *h, struct slice payload);
     void *arg;

@@ -1,4 +1,4 @@
-/* cert_reload.h - a client reads its TLS files again when they have changed. */
+/* cert_reload.h - reloads a client's TLS files when they change. */
 #ifndef CLIENT_ENGINE_CERT_RELOAD_H
 #define CLIENT_ENGINE_CERT_RELOAD_H
 

@@ -4,7 +4,7 @@
  * map_fetch.c  asks for the cluster map, keeps the nodes' peers up to date
  * engine.c     where a request goes next, and how it ends
  * settle.c     what was given up is decided before a later write goes out
- * fail_fast.c      ends what nobody is left to answer
+ * fail_fast.c  ends what nobody is left to answer
  * leave.c      groups need not remember a client that has ended
  * client.c     the public functions
  *

@@ -1,13 +1,14 @@
-/* fail_fast.c - ends what nobody is left to answer.
+/* fail_fast.c - ends requests that no node is left to answer.
  *
- * A node that cannot be reached may come back, so a request waits for that
- * until its time is over. Two things are known better: no node of Coatcheck
- * answers at any endpoint (an HTTP server does, or a Redis port), or the caller
- * wants to be told at once (fail_fast). Then a request ends when every node
- * that is known has failed since it was submitted.
+ * An unreachable node may come back, so a request normally waits until its
+ * timeout. There are two exceptions: no endpoint is a Coatcheck node (an HTTP
+ * server or a Redis port answers instead), or the caller has set fail_fast. A
+ * request then ends as soon as every known node has failed since it was
+ * submitted.
  *
- * Failures are counted, not timed: each has its number, a peer keeps that of
- * its last one, a request the number that was the last one before it. */
+ * Failures are numbered, not timed. A peer keeps the number of its latest
+ * failure, and a request keeps the number of the last failure before it was
+ * submitted. */
 #include "client/engine/engine.h"
 
 /* One connection may fail while another one stands. */

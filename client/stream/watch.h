@@ -13,9 +13,9 @@
  * a slot may have moved between two of these. So each group says what it has
  * where the watch begins; unless that is every slot once it begins anew.
  *
- *   watch.c         requests, parts, events
+ *   watch.c            requests, parts, events
  *   watch_positions.c  strands, where they begin, and where they go
- *   watch_tools.c   the public functions; cursors; waiting */
+ *   watch_tools.c      the public functions; cursors; waiting */
 #ifndef CLIENT_STREAM_WATCH_H
 #define CLIENT_STREAM_WATCH_H
 

@@ -12,7 +12,7 @@ static struct place *find(struct place *const *places, unsigned n,
     return NULL;
 }
 
-/* Is this place behind all that its group did up to `version`? */
+/* Is this position past all changes of its group up to `version`? */
 static bool has_come(const struct place *p, uint64_t version)
 {
     return !p || p->over || !p->known || p->version >= version;
@@ -66,8 +66,9 @@ static void taken(struct place *const *places, unsigned n, struct place *at,
     at->until = m->last;
 }
 
-/* The mark's other group has had these slots. If its place stands before that
- * it is needed, though the group had none there. False: it was let go. */
+/* The mark's other group has had these slots. If its position is before that
+ * time it is needed, although the group had no slots there. False: it was
+ * released. */
 static bool keep_other(struct place *const *places, unsigned n,
                        const struct watch_mark *m)
 {

@@ -1,27 +1,29 @@
-/* watch_moves.h - a watch goes with slots that move from group to group.
+/* watch_moves.h - lets a watch follow slots that move between groups.
  *
- * A watch stands somewhere in the changes of each group that it watches: these
- * are its PLACES. One that watches keys of one slot has one place, which goes
- * to another group with the slot; any other one has a place in each group that
- * has had slots. Marks among a group's changes (proto/op/watch.h) say where
- * slots went away (GIVEN) or came (TAKEN).
+ * A watch has a POSITION (struct place) in the changes of each group that it
+ * watches. A watch on the keys of one slot has one position, which moves to
+ * another group with the slot. Any other watch has a position in each group
+ * that has had slots. Marks among a group's changes (proto/op/watch.h) show
+ * where slots left (GIVEN) or arrived (TAKEN).
  *
- * Each change of a key is told once, and in order, because
- * - a place passes TAKEN only when the place in the former group is behind all
- *   changes that this one made of the slots. Until then it stands before the
- *   mark: wherever a watch is cut off and resumed, its places are one moment
- *   for each key;
- * - GIVEN makes a place in the new group, right where that took the slots, if
- *   there is none yet. That group may have taken others from a third one
- *   before, of which is heard later: then the place goes back to there, or, if
- *   it has told something, the watch ends (COMPACTED).
- * Nobody waits for ever: a place waits for an earlier moment of another group,
- * never for a later one.
+ * Each change of a key is reported once and in order, for two reasons:
+ * - A position passes TAKEN only when the position in the former group has
+ *   passed all changes that this group made to the slots. Until then it stays
+ *   before the mark. So wherever a watch is interrupted and resumed, its
+ *   positions describe one moment for each key.
+ * - GIVEN creates a position in the new group, exactly where that group took
+ *   the slots, unless there is one already. The watch may learn later that the
+ *   group had taken other slots from a third group before. The position then
+ *   moves back to that point or, if it has already reported a change, the watch
+ *   ends (COMPACTED).
  *
- * A group that is taken out of the cluster has given all its slots before. Who
- * has heard of that, or began there when it had none, needs it no more: its
- * place is `over`. If it has had slots again meanwhile, the marks of the other
- * groups say so.
+ * There is no deadlock: a position waits only for an earlier moment of another
+ * group, never for a later one.
+ *
+ * A group gives away all its slots before it is removed from the cluster. A
+ * watch that has seen this, or that began when the group had no slots, no
+ * longer needs the group: its position is `over`. If the group has had slots
+ * again meanwhile, the marks of the other groups show it.
  *
  * Pure. */
 #ifndef CLIENT_STREAM_WATCH_MOVES_H
@@ -45,23 +47,23 @@ struct place {
                          told; 0: not so */
     uint64_t last;    /* the version of its last change, or behind which it
                          began */
-    uint32_t behind;  /* 0, or it waits for the place in this group */
+    uint32_t behind;  /* 0, or the group whose position it waits for */
     uint64_t until;   /* ... to have come to this version */
 };
 
-/* Behind `version` of a group, to be asked for there. */
+/* The position after `version` of a group, to be requested there. */
 static inline struct place place_at(uint32_t group, uint64_t version)
 {
     return (struct place){.group = group, .known = true, .anew = true,
                           .version = version, .last = version};
 }
 
-/* The watch's place `at` has come to a mark. `one`: it watches one slot.
+/* The watch's position `at` has reached a mark. `one`: it watches one slot.
  *
- * If `opened->group` is set then, that is one more place of the watch.
- * COMPACTED: it began in one group before the slots moved and in the other one
- * behind that, or has a place there that was made too late or is over, and has
- * missed what was between. */
+ * If `opened->group` is set on return, the watch has one more position.
+ * COMPACTED: the watch has missed changes, because it began in one group before
+ * the slots moved and in the other group afterwards, or because its position
+ * there was created too late or is over. */
 MUST_CHECK enum status watch_moves_mark(struct place *const *places, unsigned n,
                                    bool one, struct place *at,
                                    const struct watch_mark *m,

@@ -1,5 +1,5 @@
-/* watch_positions.c - strands: where they begin, and where they go
- * (watch.h). */
+/* watch_positions.c - where the per-group streams of a watch (the strands of
+ * watch.h) start, and how they move. */
 #include <stdlib.h>
 
 #include "client/stream/watch.h"
@@ -77,7 +77,7 @@ static void strand_over(struct strand *x)
     x->heard = x->ready = true;
 }
 
-/* Nothing was promised yet: all strands begin again, by a newer map. */
+/* Nothing was promised yet: restart all streams with a newer map. */
 static void begin_anew(struct coat_watch *w)
 {
     watch_close_strands(w);
@@ -164,8 +164,8 @@ static struct strand *strand_in(const struct coat_watch *w, uint32_t group)
     return NULL;
 }
 
-/* Where the cursor stands. True: it has a place in each group that had slots
- * then, so there is nothing to begin from now on. */
+/* Start at the cursor. True: it has a position in each group that had slots
+ * then, so no stream has to start from now on. */
 static bool open_from_cursor(struct coat_watch *w)
 {
     bool whole = false;

@@ -1,13 +1,14 @@
-/* apply_host.h - what calls run on when an entry is applied (calls/call.h); for
- * machine_call.c.
+/* apply_host.h - the host (calls/call.h) on which calls run when an entry is
+ * applied; for machine_call.c.
  *
- * Records are the overlay's (overlay.h). All else that a write means is done
- * here: the index of deadlines, trees that are planted, renamed and buried,
- * what a keyspace grows by, changes for watches. All of it can be taken back.
+ * The overlay (overlay.h) holds the records. This module handles every other
+ * effect of a write: the index of deadlines, the creation, renaming and
+ * deletion of trees, the growth of a keyspace, and changes for watches. All of
+ * it can be rolled back.
  *
- * LIMITS count what a call touches, whether that had to be fetched or not, so
- * all replicas refuse the same. WORK is a page, 4 KiB of a large value, or
- * 256 looks at any keys or pages; an LCS is 1,024. */
+ * LIMITS count what a call touches, whether or not it had to be fetched, so all
+ * replicas reject the same calls. One unit of WORK is a page, 4 KiB of a large
+ * value, or 256 accesses to any keys or pages. An LCS counts as 1,024 units. */
 #ifndef NODE_MACHINE_APPLY_HOST_H
 #define NODE_MACHINE_APPLY_HOST_H
 

@@ -1,18 +1,21 @@
 /* overlay.h - the records that calls work on during one step.
  *
- * What a call reads depends on what it has read, so nobody names it beforehand
- * (as for view.h). A row has two layers:
+ * What a call reads depends on what it has read so far, so its keys cannot be
+ * listed in advance as they are for view.h. A row has two layers:
  *
- *   below  what the step's write set or the store has, as far as it is known:
- *          from a peek into the store's memory, or fetched. Never taken back
- *   edit   what calls made of it. It can be taken back, and enters the write
- *          set once, however often it changed
+ *   below  the record in the step's write set or in the store, as far as it is
+ *          known from a peek into the store's memory or from a fetch. Never
+ *          rolled back
+ *   edit   the changes that calls have made. It can be rolled back, and enters
+ *          the write set once, however often it changed
  *
- * The bytes of both lie in blobs. So a page is shared with the store when it is
- * read, and again when it is written: changing it is its only copy.
+ * Both layers keep their bytes in blobs. A page is therefore shared with the
+ * store when it is read and again when it is written. It is copied only to be
+ * changed.
  *
- * What the overlay knows is this replica's own affair: a read gives what is
- * true or INCOMPLETE, never less for knowing less. Pure, but for the peek. */
+ * What the overlay knows differs between replicas and must not affect results:
+ * a read returns the true record or INCOMPLETE, never a reduced result. Pure,
+ * except for the peek. */
 #ifndef NODE_MACHINE_OVERLAY_H
 #define NODE_MACHINE_OVERLAY_H
 

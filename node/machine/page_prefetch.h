@@ -1,13 +1,14 @@
-/* page_prefetch.h - having the records and pages of the next calls fetched from
- * memory.
+/* page_prefetch.h - prefetches the records and pages of upcoming calls into the
+ * processor's cache.
  *
- * A call on a large collection waits for memory at each page of its way, and
- * only that page names the next one. The scout goes the ways of several calls
- * side by side, a level at a time, so that they wait together (memory.h).
+ * A call on a large collection waits for memory at each page on its path, and
+ * only that page names the next one. The prefetcher follows the paths of
+ * several calls side by side, one level at a time, so that their waits overlap
+ * (memory.h).
  *
- * It is a hint: it changes nothing, and no call depends on it. It sees what the
- * store's caches have, not what the calls before have made of that, and gives a
- * way up where anything is missing or damaged. Pure, but for the peek. */
+ * It is only a hint: it changes nothing, and no call depends on it. It sees the
+ * store's caches but not the changes of earlier calls, and it abandons a path
+ * where anything is missing or damaged. Pure, except for the peek. */
 #ifndef NODE_MACHINE_PAGE_PREFETCH_H
 #define NODE_MACHINE_PAGE_PREFETCH_H
 
@@ -25,7 +26,7 @@ enum {
 struct page_prefetch {
     struct buf noted;
     size_t read;    /* of that */
-    unsigned ahead; /* calls that were scouted for and have not begun */
+    unsigned ahead; /* calls that were prefetched and have not begun */
 };
 
 void page_prefetch_release(struct page_prefetch *s);

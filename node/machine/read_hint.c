@@ -1,5 +1,6 @@
-/* read_hint.c - the records that an entry is likely to need, by itself
- * alone: machine_needs() knows better, but only when its turn has come. */
+/* read_hint.c - predicts from an entry alone which records it will need.
+ * machine_needs() is more exact, but can only run when the entry is next to be
+ * applied. */
 #include "node/machine/machine_state.h"
 #include "proto/call/call_keys.h"
 

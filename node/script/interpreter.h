@@ -1,4 +1,4 @@
-/* interpreter.h - Lua 5.1 as Redis 7.0 has it, for scenes.
+/* interpreter.h - Lua 5.1 as Redis 7.0 has it, for script contexts.
  *
  * One thread at a time. It keeps the scripts that it has compiled, within some
  * MiB; nothing else of one script stays for the next. */

@@ -1,8 +1,7 @@
 /* sandbox.h - the Lua state that scripts run in; for this folder only.
  *
- * A script ends when its script context stops: from then on every call of a
- * function, and every few instructions, raise an error, so that no pcall keeps
- * it alive.
+ * A script ends when its context stops: from then on every call of a function,
+ * and every few instructions, raise an error, so that no pcall keeps it alive.
  *
  * Stock Lua has no read-only tables. Scripts see empty stand-ins of the globals
  * and the libraries, whose metatables read from the real ones. The functions

@@ -1,21 +1,20 @@
-/* key_estimate.h - about how many keys a store has.
+/* key_estimate.h - estimates the number of keys in a store.
  *
- * RocksDB counts entries: old versions, marks of what was deleted, lines of the
- * index of deadlines. Nobody counts keys, as a plain set does not look whether
- * there is one. So a sample of them is kept: the keys whose hash is below a
- * bound. A key that comes twice is in it once, one that is deleted leaves it,
- * and the sample's size tells how many there are. While there are at most
- * KEY_ESTIMATE_MAX keys it has them all and the number is exact; beyond that
- * the bound is halved whenever the sample is full, and the number is right to
- * about 3 in 100.
+ * RocksDB counts entries, which include old versions, tombstones and lines of
+ * the index of deadlines. Keys cannot be counted as they are written, because a
+ * plain SET does not check whether its key exists. So the store keeps a sample:
+ * the keys whose hash is below a bound. A key that is written twice is in the
+ * sample once, a deleted key leaves it, and the sample's size gives the
+ * estimate. Up to KEY_ESTIMATE_MAX keys, the sample holds all of them and the
+ * number is exact. Beyond that, the bound is halved whenever the sample is
+ * full, and the error is about 3%.
  *
- * Only users' records count ('d'), also those that have expired and are not yet
- * swept.
+ * Only users' records ('d') count, including those that have expired but have
+ * not been swept yet.
  *
- * The sample goes with each flush into the files. One that lacks what was there
- * before (the files of an older program) is PARTIAL: it keeps what changes
- * meanwhile, also what is deleted, until a walk over all keys has been merged
- * into it.
+ * Each flush writes the sample to the files. A sample that lacks the earlier
+ * keys (in the files of an older release) is PARTIAL. It tracks new changes,
+ * including deletions, until a scan of all keys has been merged into it.
  *
  * Pure; not thread-safe. */
 #ifndef NODE_STORE_KEY_ESTIMATE_H
@@ -52,9 +51,9 @@ void key_estimate_expect(const struct key_estimate *t, struct slice key);
 /* A store key was written or deleted; others than data keys are passed over. */
 void key_estimate_put(struct key_estimate *t, struct slice key);
 void key_estimate_delete(struct key_estimate *t, struct slice key);
-/* All in [begin, end) were. Where that is not a number of whole keyspaces it is
- * not known which keys went: the key estimate becomes partial; and stays so
- * behind key_estimate_merge() if it was. */
+/* All keys in [begin, end) were deleted. Unless the range consists of whole
+ * keyspaces, it is unknown which keys it held: the sample becomes partial. If
+ * it was partial already, it stays so after key_estimate_merge(). */
 void key_estimate_delete_range(struct key_estimate *t, struct slice begin,
                          struct slice end);
 

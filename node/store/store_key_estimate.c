@@ -1,11 +1,11 @@
-/* store_key_estimate.c - a store's key estimate (key_estimate.h): kept,
- * written, taken anew.
+/* store_key_estimate.c - maintains, writes and rebuilds a store's key estimate
+ * (key_estimate.h).
  *
- * Guarded by the store's lock. A flush writes what it is when its table is
- * frozen, so that both are of one state. When it is not whole somebody walks
- * over all keys, once: who opens a small store, or else a thread that lets
- * everybody else go first. There is one such thread at work at a time in a
- * node. */
+ * Guarded by the store's lock. A flush writes the estimate as it was when the
+ * table was frozen, so that both describe the same state. A partial estimate is
+ * rebuilt by one scan of all keys: during opening for a small store, otherwise
+ * on a thread that yields to all others (rocks/patient.h). Only one such thread
+ * works at a time on a node. */
 #include <stdlib.h>
 #include <unistd.h>
 

@@ -254,8 +254,8 @@ void store_base_unref(struct store_base *b);
 void store_keep_from(struct store *s, const struct store_base *base,
                      struct slice key, struct slice value);
 
-/* The key estimate' record in the files lies behind all others; walks end
- * before. */
+/* The record of the key estimate sorts after all others in the files; walks end
+ * before it. */
 enum { STORE_CENSUS_KIND = 0xff };
 struct slice store_estimate_key(void);
 /* Read it; `fresh`: the store is new. */

@@ -1,4 +1,4 @@
-/* rights_required.c - which rights each operation needs; see rights.h. */
+/* rights_required.c - the rights that each operation requires; see rights.h. */
 #include "proto/auth/rights.h"
 
 #include "proto/base/glob.h"

@@ -1,8 +1,9 @@
-/* hash_table.h - things found by their hashes.
+/* hash_table.h - an intrusive hash table.
  *
- * Items are parts of their owner's structs, who also makes the hashes and
- * compares what has the same one. The table grows and shrinks with their
- * number, and holds no memory while it is empty. Zero-initialised is empty. */
+ * Items are embedded in the caller's structs. The caller computes the hashes
+ * and compares items that have the same hash. The table grows and shrinks with
+ * the number of items, and holds no memory while it is empty. Zero-initialised
+ * is empty. */
 #ifndef PROTO_BASE_HASH_TABLE_H
 #define PROTO_BASE_HASH_TABLE_H
 

@@ -1,10 +1,9 @@
-/* latency_buckets.h - how many things took how long: a histogram by powers of
- * two.
+/* latency_buckets.h - a latency histogram with power-of-two buckets.
  *
- * Pure. Small, and adding is a few instructions: it is kept for every request.
- * The upper ends of the buckets are 2^16 ns (65 us) to 2^34 ns (17 s); they are
- * the `le` of metrics, which rules and recorded data depend on. Zeroed is
- * empty. */
+ * Pure. It is small and an update takes a few instructions, because every
+ * request is counted. The upper bounds of the buckets run from 2^16 ns (65 us)
+ * to 2^34 ns (17 s). They are the `le` labels of metrics, on which rules and
+ * recorded data depend. Zeroed is empty. */
 #ifndef PROTO_BASE_LATENCY_BUCKETS_H
 #define PROTO_BASE_LATENCY_BUCKETS_H
 

@@ -49,7 +49,7 @@ enum eval_flag {
     EVAL_FLAGS_ALL = 0x1f00,
 };
 
-/* The shelf is this key in a keyspace that no map has, and no name. */
+/* The script store is this key in a keyspace that no map has, and no name. */
 #define EVAL_SHELF_KEY "scripts"
 #define EVAL_SHELF_KEYSPACE UINT32_C(0x7fffffff)
 

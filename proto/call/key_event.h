@@ -1,7 +1,8 @@
-/* key_event.h - what was done to a key, as Redis' notifications call it.
+/* key_event.h - what a command did to a key, as Redis' keyspace notifications
+ * name it.
  *
- * Changes carry it, and watches tell it. Columns: name, number on the wire,
- * name as told, family (calls.h). */
+ * Changes carry a key event, and watches report it. Columns: name, number on
+ * the wire, name in notifications, family (calls.h). */
 #ifndef PROTO_CALL_KEY_EVENT_H
 #define PROTO_CALL_KEY_EVENT_H
 

@@ -1,12 +1,13 @@
-/* slot_balance.h - which slots have to go where when groups come, go or weigh
- * something else.
+/* slot_balance.h - decides which slots move when groups are added, removed or
+ * given another weight.
  *
- * A slot goes from a group that has more than its share to one that has less,
- * and only where the hash ring (slot.h) would have it. But who has none, or
- * lacks more than a quarter, gets all of its share: a ring's shares differ by
- * as much. So a group that joins takes its share, all others only give, and the
- * ring and what is may differ for good. What a group has that is to go, goes
- * whole. Pure. */
+ * A slot moves from a group above its share to a group below its share, and
+ * only if the hash ring (slot.h) assigns it there. The exception is a group
+ * that has no slots or lacks more than a quarter of its share: it gets its full
+ * share, because the ring's own shares vary by that much. So a new group takes
+ * its share, all other groups only give, and the actual assignment may differ
+ * from the ring permanently. A group that is being removed gives away all its
+ * slots. Pure. */
 #ifndef PROTO_MAP_SLOT_BALANCE_H
 #define PROTO_MAP_SLOT_BALANCE_H
 

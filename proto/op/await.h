@@ -27,8 +27,8 @@
  * The value of a reply to DEEDS:
  *
  *   u8 missing | 3 x 0 | u32 former | u64 until | key events, in their order
- *   key event:  u32 keyspace | u8 key event (key_event.h) | u8 0 | u16 key size
- *               | key
+ *   key event:  u32 keyspace | u8 kind (key_event.h) | u8 0 | u16 key size |
+ *               key
  *
  * `missing`: some behind `after` are not kept any more, or the group's history
  * has gone back. `former`, unless 0: it ends where the group has taken slots

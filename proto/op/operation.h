@@ -51,7 +51,7 @@
  *
  *   KEYSPACE   create, change or drop the keyspace named `key`: keyspace.h
  *   PART, JOIN a command that is too large for one entry:
- *   node/machine/state/parts.h
+ *              node/machine/state/parts.h
  *
  *   GET        read. With META the value is left out, its size is in the
  *              reply's argument. Not a command: never in the log, but inside of

@@ -27,11 +27,11 @@
  * versions come again then (a transaction that did not fit), in the same
  * order.
  *
- * `deed` (key_event.h) is what was done, `then` a second one of the same moment
- * (lpop, then del), or 0. `type` (enum layout_type) is what the key holds then:
- * the PUT of a collection has no value, and what one held before is LARGE. Only
- * a watch with DEEDS is told what changes no value, as a new deadline: events
- * of the kind DEED, without value and without what was before.
+ * The key event (key_event.h) is what was done; `then` is a second one of the
+ * same moment (lpop, then del), or 0. `type` (enum layout_type) is what the key
+ * holds then: the PUT of a collection has no value, and what one held before is
+ * LARGE. Only a watch with DEEDS is told what changes no value, as a new
+ * deadline: events of the kind DEED, without value and without what was before.
  *
  * PREVIOUS: every event tells what was there before: a value of up to
  * WATCH_PREVIOUS_BYTES_MAX, nothing, or that it was LARGE: larger than that, or

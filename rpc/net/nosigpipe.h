@@ -1,13 +1,13 @@
-/* nosigpipe.h - writing to a TCP handle of libuv's without SIGPIPE.
+/* nosigpipe.h - writes to a libuv TCP handle without raising SIGPIPE.
  *
- * libuv writes by write(), which raises SIGPIPE when the peer is gone; a
- * library must not end its program by that, whatever the program does with its
- * signals. Linux has no such option of a socket, only MSG_NOSIGNAL of a send().
- * So this sends, and waits for room itself: on a second descriptor of the
- * socket, which is open from the first time that there is none, as the first
- * one is libuv's.
+ * libuv uses write(), which raises SIGPIPE when the peer is gone. A library
+ * must not kill its program that way, however the program handles signals.
+ * Linux has no socket option to prevent it, only the flag MSG_NOSIGNAL of
+ * send(). So this module calls send() and waits for buffer space itself.
+ * Because libuv owns the socket's descriptor, it polls a second one, which it
+ * opens the first time that the buffer is full.
  *
- * One write at a time. Callbacks come from the loop only. */
+ * One write at a time. Callbacks come only from the loop. */
 #ifndef RPC_NET_NOSIGPIPE_H
 #define RPC_NET_NOSIGPIPE_H
 

@@ -1,12 +1,13 @@
-/* accept_queue.h - between accepting a connection and serving it: who speaks
- * TLS, and whose handshake is next. For listener.c.
+/* accept_queue.h - holds connections between accepting and serving them. It
+ * detects which peers speak TLS and schedules their handshakes. For listener.c.
  *
  *   SILENT --> HEARD --> WAITING --> SHAKING --> handed over
  *
- * Nothing of TLS is spent on a peer before its first bytes are there. Each
- * handshake that begins costs a signature, so only a few begin in a turn, and
- * the newest first: after an outage the oldest are of clients that have given
- * up. Each listener has its own, so that clients cannot keep nodes waiting. */
+ * No TLS work is done for a peer before its first bytes arrive. Starting a
+ * handshake costs a signature, so only a few start in each loop iteration. The
+ * newest go first, because after an outage the oldest belong to clients that
+ * have given up. Each listener has its own queue, so that clients cannot delay
+ * nodes. */
 #ifndef RPC_TLS_ACCEPT_QUEUE_H
 #define RPC_TLS_ACCEPT_QUEUE_H
 

@@ -1,4 +1,4 @@
-/* tls_handshake.c - how a TLS stream begins, and why it does not; see tls.h. */
+/* tls_handshake.c - the TLS handshake, and why it fails; see tls.h. */
 #include <openssl/err.h>
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
-/* tls_verify.h - what a certificate proves.
+/* tls_verify.h - verifies a certificate and determines whose it is.
  *
- * A certificate says what it is for by a URI among its alternative names:
- * "coatcheck:node", or "coatcheck:user/NAME". If nodes have authorities of
- * their own, these make a node of whatever they sign, unless it says to be a
- * user's; and no others do. The names of a node are its DNS names and IP
- * addresses; the subject is never looked at. Any thread. */
+ * A certificate states its role by a URI among its alternative names:
+ * "coatcheck:node" or "coatcheck:user/NAME". If nodes have their own
+ * authorities, every certificate that these sign is a node's unless it claims
+ * to be a user's, and no other authority can certify a node. A node's names are
+ * its DNS names and IP addresses; the subject is ignored. Any thread. */
 #ifndef RPC_TLS_TLS_VERIFY_H
 #define RPC_TLS_TLS_VERIFY_H
 

@@ -1,10 +1,10 @@
-/* copy_progress.h - how far the replicas are that get their data from another
- * node, and how fast that is.
+/* copy_progress.h - progress and rate of the replicas that are receiving their
+ * data from another node.
  *
  *     struct copy_progress c = {0};
- *     copy_progress_look(&c, &survey, now);     // again and again
- *     copy_progress_text(&c, text);             // "group 4: 61% of 1.8 GiB,
- *     ..." copy_progress_release(&c); */
+ *     copy_progress_look(&c, &survey, now); // repeatedly
+ *     copy_progress_text(&c, text);         // "group 4: 61% of 1.8 GiB, ..."
+ *     copy_progress_release(&c); */
 #ifndef CLIENT_CLI_ADMIN_COPY_PROGRESS_H
 #define CLIENT_CLI_ADMIN_COPY_PROGRESS_H
 

@@ -1,5 +1,5 @@
-/* meta_request.h - questions to the group that keeps the cluster map, through
- * any node. Blocking. */
+/* meta_request.h - blocking requests to the meta group, which stores the
+ * cluster map. They can be sent through any node. */
 #ifndef CLIENT_CLI_ADMIN_META_REQUEST_H
 #define CLIENT_CLI_ADMIN_META_REQUEST_H
 
@@ -15,14 +15,15 @@ struct meta_request_answer {
     char why[1024];     /* of a refusal: the reason, may be empty */
 };
 
-/* Ask once, for at most `ms`. First (`turn` 0) the node that leads the group,
- * as far as is known, then the others in turn; none that is `mute`. `s` has a
- * map. Keeps the memory of `out->value`, which is the caller's. */
+/* Send the request once and wait at most `ms`. `turn` 0 asks the last known
+ * leader of the group; later turns ask the other nodes in order, skipping those
+ * that are `mute`. `s` must have a map. Reuses the memory of `out->value`,
+ * which belongs to the caller. */
 void meta_request_ask(const struct survey *s, unsigned turn, enum op op,
               struct slice value, uint64_t ms, struct meta_request_answer *out);
 
-/* Was nothing done, as far as is known, or does nobody know? Then a question
- * that may be repeated is. */
+/* Was the request not executed, or is its outcome unknown? Then a request that
+ * is safe to repeat is sent again. */
 static inline bool meta_request_is_open(const struct meta_request_answer *a)
 {
     return status_retry(a->status) != RETRY_NO;
@@ -34,7 +35,7 @@ int meta_request_fail(struct cli *cli, const char *what,
 
 /* ms of a clock that only grows. */
 uint64_t meta_request_now(void);
-/* Between two questions. */
+/* Between two requests. */
 void meta_request_pause(unsigned ms);
 
 #endif

@@ -1,11 +1,11 @@
-/* backup_create.h - all groups' records come into the folder of a backup.
+/* backup_create.h - copies the records of all groups into a backup's folder.
  *
- * Each group's leader keeps a view of its state (proto/backup/backup.h). When
- * these views together own every slot once they are read page by page, a few
- * groups at a time, so that memory is bounded however much there is. A group
- * whose leader is lost begins again; if the backup is to show one moment of all
- * groups, or a slot has moved meanwhile, or on_views() asks for it, all do.
- * Blocking. */
+ * Each group's leader pins a view of its state (proto/backup/backup.h). Once
+ * the views together own every slot exactly once, they are read page by page, a
+ * few groups at a time, so memory is bounded for any amount of data. A group
+ * that loses its leader starts again. All groups start again if the backup must
+ * show the same moment in every group, if a slot has moved meanwhile, or if
+ * on_views() asks for it. Blocking. */
 #ifndef CLIENT_CLI_BACKUP_BACKUP_CREATE_H
 #define CLIENT_CLI_BACKUP_BACKUP_CREATE_H
 

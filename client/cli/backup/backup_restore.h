@@ -1,9 +1,9 @@
-/* backup_restore.h - a cluster that was made for it gets what a backup has.
+/* backup_restore.h - loads a backup into a cluster that was created for it.
  *
- * Each group is told the records of its slots, page by page, and keeps in its
- * log how far it is: so a restore that was interrupted goes on there. Some
- * pages are on their way to each group at a time; memory is bounded by that and
- * by a chunk. Blocking. */
+ * Each group receives the records of its slots page by page and records its
+ * progress in its log, so an interrupted restore resumes where it stopped. A
+ * few pages are in flight to each group at a time. Memory is bounded by those
+ * pages and one chunk. Blocking. */
 #ifndef CLIENT_CLI_BACKUP_BACKUP_RESTORE_H
 #define CLIENT_CLI_BACKUP_BACKUP_RESTORE_H
 

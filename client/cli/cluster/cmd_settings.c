@@ -1,6 +1,7 @@
-/* cmd_settings.c - the commands pause, resume, replace-after, copies,
- * move-rate: may the cluster move replicas by itself, when does it give up a
- * silent node, how many are copied at once, and how fast are slots? */
+/* cmd_settings.c - the commands pause, resume, replace-after, copies and
+ * move-rate. They set whether the cluster moves replicas automatically, when it
+ * replaces a silent node, how many replicas are copied at once, and how fast
+ * slots move. */
 #include <argp.h>
 
 #include "client/cli/admin/change_map.h"

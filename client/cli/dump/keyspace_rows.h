@@ -1,10 +1,11 @@
-/* keyspace_rows.h - in a dump of all keyspaces, the rows that are no keys: each
- * says how a keyspace is made, in front of what is in it.
+/* keyspace_rows.h - the rows that describe keyspaces in a dump of all
+ * keyspaces. Each holds the settings of one keyspace and precedes its keys.
  *
  *   {"keyspace":"carts","keys_max":"1000","default_ttl_ms":"1800000"}
  *
- * What is missing is not set. The rows of its keys have the same "keyspace";
- * those of "default" have none. Pure. */
+ * A missing field means that the setting is unset. The rows of the keys have
+ * the same "keyspace" field, except in "default", where they have none.
+ * Pure. */
 #ifndef CLIENT_CLI_DUMP_KEYSPACE_ROWS_H
 #define CLIENT_CLI_DUMP_KEYSPACE_ROWS_H
 

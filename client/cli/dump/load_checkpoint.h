@@ -1,8 +1,9 @@
-/* load_checkpoint.h - how far a load came, of what and to where: FILE.loaded.
+/* load_checkpoint.h - FILE.loaded, which records the progress of a load, its
+ * input and its destination.
  *
  *   ROWS OFFSET SIZE SUM CLUSTER KEYSPACE
  *
- * Earlier releases wrote, and read, the first three alone. */
+ * Earlier releases wrote and read only the first three fields. */
 #ifndef CLIENT_CLI_DUMP_LOAD_CHECKPOINT_H
 #define CLIENT_CLI_DUMP_LOAD_CHECKPOINT_H
 
@@ -23,7 +24,8 @@ struct load_checkpoint {
 /* `offset`: how much of the file was read. A help, as beside_write() is. */
 void load_checkpoint_write(const char *file, const struct load_checkpoint *p,
                       uint64_t offset);
-/* False: what is there is none. If nothing is, it is the file's beginning. */
+/* False: the file is not a valid checkpoint. Without a file, the checkpoint is
+ * the start of the input. */
 MUST_CHECK bool load_checkpoint_read(const char *file,
                                      struct load_checkpoint *p);
 
@@ -31,8 +33,8 @@ MUST_CHECK bool load_checkpoint_read(const char *file,
 bool load_checkpoint_claim(struct load_checkpoint *p,
                            const uint8_t cluster[ID_BYTES]);
 
-/* Why who has passed over the rows of `was`, and is at `now`, cannot go on
- * there: a static text, or NULL. Clusters are not compared. */
+/* Why a load that has skipped the rows of `was` and is now at `now` cannot
+ * resume there: a static text, or NULL. Clusters are not compared. */
 const char *load_checkpoint_misfit(const struct load_checkpoint *was,
                               const struct load_checkpoint *now);
 

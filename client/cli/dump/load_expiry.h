@@ -1,7 +1,8 @@
 /* load_expiry.h - a command and its key's deadline, as one operation.
  *
- * HSET and its kin take no deadline. A PEXPIREAT behind them may never be sent,
- * and the key would stay for ever; so both go as one EXEC (proto/call/exec.h).
+ * HSET and similar commands take no deadline. If the load stopped before a
+ * separate PEXPIREAT, the key would never expire. Both are therefore sent as
+ * one EXEC (proto/call/exec.h).
  *
  * Pure. */
 #ifndef CLIENT_CLI_DUMP_LOAD_EXPIRY_H

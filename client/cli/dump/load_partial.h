@@ -1,8 +1,8 @@
-/* load_partial.h - a load that stops names the keys it has left incomplete.
+/* load_partial.h - reports the keys that a stopped load has left incomplete.
  *
- * A collection is replaced by several commands. If one fails, or the input or
- * the load ends before the last, the key has neither its old content nor its
- * new one. */
+ * Replacing a collection takes several commands. If one of them fails, or if
+ * the input or the load ends before the last one, the key has neither its old
+ * content nor its new content. */
 #ifndef CLIENT_CLI_DUMP_LOAD_PARTIAL_H
 #define CLIENT_CLI_DUMP_LOAD_PARTIAL_H
 

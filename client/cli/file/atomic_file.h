@@ -1,13 +1,14 @@
-/* atomic_file.h - a file that is replaced by another one only when that is
- * whole.
+/* atomic_file.h - replaces a file only when the new content is complete.
  *
- * What is written goes to FILE.part, which becomes FILE in the end. So a backup
- * that fails, or is interrupted, leaves the one before as it was; it can go on
- * later. What is no plain file (a pipe, a device) is written to at once; so is
- * a file whose folder takes no other one, and one that we were given open.
+ * Output goes to FILE.part, which is renamed to FILE at the end. A backup that
+ * fails or is interrupted therefore leaves the previous one intact, and can be
+ * resumed. Three kinds of output are written directly: anything but a regular
+ * file (a pipe, a device), a file in a folder where no other file can be
+ * created, and a file that was passed to us already open.
  *
- * One writes at a time: the part is locked (flock) until it has the file's
- * name, or is left. A second one gets EWOULDBLOCK and has changed nothing. */
+ * There is one writer at a time: FILE.part is locked (flock) until it is
+ * renamed or abandoned. A second writer gets EWOULDBLOCK and changes
+ * nothing. */
 #ifndef CLIENT_CLI_FILE_ATOMIC_FILE_H
 #define CLIENT_CLI_FILE_ATOMIC_FILE_H
 

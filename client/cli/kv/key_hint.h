@@ -1,8 +1,8 @@
-/* key_hint.h - what a key's name would have found, had it been meant as more.
+/* key_hint.h - what a key would have matched as a pattern or a prefix.
  *
- * `del 'session:*'` and `watch s:` are about one key. When there is none, and
- * others are near, that is what the message says. Asks the cluster, and looks
- * at a bounded number of keys. */
+ * `del 'session:*'` and `watch s:` each name a single key. If that key does not
+ * exist but others match it as a pattern or prefix, the message says so.
+ * Queries the cluster, and examines a bounded number of keys. */
 #ifndef CLIENT_CLI_KV_KEY_HINT_H
 #define CLIENT_CLI_KV_KEY_HINT_H
 

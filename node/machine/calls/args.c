@@ -37,8 +37,8 @@ static uint32_t flag_of(enum unit unit)
     return unit >= UNIT_EXAT ? OPERATION_DEADLINE : OPERATION_TTL;
 }
 
-/* Is word `i` a unit with its number behind? The same one twice is legal, and
- * the last one counts. */
+/* Is argument `i` a unit followed by its number? The same unit may appear
+ * twice; the last one counts. */
 static bool take_unit(const struct call_words *w, uint32_t i,
                       struct time_given *t)
 {

@@ -1,7 +1,8 @@
-/* args.h - the words of commands about keys and strings, taken apart.
+/* args.h - parses the arguments of commands on keys and strings.
  *
- * The Redis door makes operations of them, calls execute them: so both take the
- * same words and say the same of wrong ones. Pure; any thread. */
+ * The Redis frontend turns these commands into operations, and calls execute
+ * them directly. Both use this parser, so they accept the same arguments and
+ * return the same errors. Pure; any thread. */
 #ifndef NODE_MACHINE_CALLS_ARGS_H
 #define NODE_MACHINE_CALLS_ARGS_H
 
@@ -32,8 +33,8 @@ struct args_error {
     char text[120];
 };
 
-/* Each takes a call whose arity fits, and gives an error or NULL. Operations
- * borrow from the words. */
+/* Each takes a call with a valid arity and returns an error or NULL. Operations
+ * borrow from the arguments. */
 
 /* SET, SETEX, PSETEX, SETNX, GETSET as an OP_SET. */
 const char *args_set(const struct call_words *w, struct operation *o,

@@ -1,6 +1,7 @@
-/* read_call.h - a LOOK is run on one state of a group's store.
+/* read_call.h - runs a read-only call (OP_LOOK) on one state of a group's
+ * store.
  *
- * Pure, but for what `read` does; any thread. */
+ * Pure, except for what `read` does; any thread. */
 #ifndef NODE_MACHINE_CALLS_READ_CALL_H
 #define NODE_MACHINE_CALLS_READ_CALL_H
 
@@ -22,9 +23,9 @@ enum read_call_where {
     READ_CALL_ON_WORKER, /* what an answer of CALL_ANSWER_MAX can need */
 };
 
-/* What one thread keeps from look to look. Zero-initialised is ready. */
+/* State that a thread reuses between calls. Zero-initialised is ready. */
 struct looker {
-    uint64_t seed; /* as a draft's */
+    uint64_t seed; /* for the scratch host */
     scratch_host_share *share; /* is given the `arg` of read_call_run(); may be
                                   NULL */
     struct scratch_host *draft;

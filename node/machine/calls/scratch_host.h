@@ -1,22 +1,22 @@
-/* scratch_host.h - a host (call.h) whose records can be read at once.
+/* scratch_host.h - a host (call.h) that reads records synchronously.
  *
- * Reads run on one, on a store's memory or on a view of it; and scripts, whose
- * calls see what those before them wrote. That lies in the draft alone: nothing
- * reaches a store. Pure, but for what `read`, `share` and `walk` do; one thread
- * at a time. */
+ * Read-only calls run on it, over a store's memory or over a view. So do
+ * scripts, whose calls see the writes of earlier calls. Those writes stay in
+ * the scratch host and never reach a store. Pure, except for what `read`,
+ * `share` and `walk` do; one thread at a time. */
 #ifndef NODE_MACHINE_CALLS_SCRATCH_HOST_H
 #define NODE_MACHINE_CALLS_SCRATCH_HOST_H
 
 #include "node/machine/calls/call.h"
 #include "proto/base/blob.h"
 
-/* The record of a store key, good until `read` is called again: the draft
- * copies it. OK, NOT_FOUND, or why the call stops. Of a user's key it may give
- * only the first `want` bytes; `*size` is that of the whole. */
+/* The record of a store key, valid until `read` is called again: the host
+ * copies it. OK, NOT_FOUND, or why the call stops. For a user's key it may
+ * return only the first `want` bytes; `*size` is the full size. */
 typedef enum status scratch_host_read(void *arg, struct slice key,
                                       uint32_t want, struct slice *record,
                                       size_t *size);
-/* A page that is at hand, borrowed: the draft takes a reference instead of a
+/* A page that is in memory, borrowed: the host takes a reference instead of a
  * copy. NULL: it has to be read. */
 typedef struct blob *scratch_host_share(void *arg, struct slice key);
 /* Visit the records from `lower` to before `upper`, each with its header at

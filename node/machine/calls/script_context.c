@@ -18,7 +18,7 @@ void script_context_stop(struct script_context *c, enum status why,
     c->error = error;
 }
 
-/* A limit of a quick script context is none of the script. */
+/* The limits of a quick context are not limits of the script. */
 static void exceed(struct script_context *c, const char *error)
 {
     script_context_stop(c, c->slow ? STATUS_INVALID : STATUS_INCOMPLETE, error);

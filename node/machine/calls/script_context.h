@@ -1,10 +1,10 @@
-/* script_context.h - what a script sees while it runs: commands on a draft,
- * with its sender's rights, and its limits. A part of a script run
+/* script_context.h - what a running script sees: its commands, which run on a
+ * scratch host with the sender's rights, and its limits. Part of a script run
  * (script_run.h).
  *
- * A script context may STOP: its time is over, a key is another group's ...
- * Then the script has to end as soon as it can, and nothing of it counts.
- * Pure. */
+ * A context may STOP, for example when its time is up or a key belongs to
+ * another group. The script must then end as soon as possible, and none of its
+ * effects count. Pure. */
 #ifndef NODE_MACHINE_CALLS_SCRIPT_CONTEXT_H
 #define NODE_MACHINE_CALLS_SCRIPT_CONTEXT_H
 
@@ -26,7 +26,7 @@ struct script_context_tools {
     void *arg;
     /* Since the script run began. Asked very often. */
     uint64_t (*spent_ms)(void *arg);
-    /* Has SCRIPT KILL come? Asked in slow scenes, as often. */
+    /* Has SCRIPT KILL arrived? Asked as often, but only in slow contexts. */
     bool (*killed)(void *arg);
 
     void *interpreter;
@@ -93,7 +93,7 @@ void script_context_out_of_memory(struct script_context *c);
 /* It would read, write or answer more than an entry or a reply has room for. */
 void script_context_too_large(struct script_context *c);
 
-/* ---- for rehearsals ---- */
+/* ---- for script runs ---- */
 
 /* The error for keys that its sender may not use. */
 extern const char script_context_no_right[];

@@ -78,7 +78,7 @@ static void seen(void *arg, struct slice key, uint64_t version,
 
 /* ---- MULTI ---- */
 
-/* Is a watched key as it was? The draft has nothing written yet. */
+/* Is a watched key unchanged? The scratch host has no writes yet. */
 static bool holds(struct running *x, const struct exec_check *check)
 {
     struct buf key = {0};
@@ -254,7 +254,7 @@ static bool run_take(struct running *x, struct take *t)
         return false;
     scratch_host_turn(x->draft);
     play(x, t, &e);
-    /* What one wrote before it stopped is still in the draft. */
+    /* A stopped script's writes are still in the scratch host. */
     return (!c->stop || break_off(x, t)) && conclude(x, t) && !c->stop;
 }
 

@@ -1,16 +1,16 @@
-/* script_run.h - scripts run on a draft of a group's records; what comes of
- * each is an EXEC for the log, or only an answer.
+/* script_run.h - runs scripts on a scratch host over a group's records. Each
+ * script yields an EXEC for the log, or only a reply.
  *
- * The evaluations (proto/call/eval.h) of one script run run in turn, each
- * seeing what those before it wrote. Their EXECs are for ONE entry, in that
- * order: each checks the keys that nobody before it has looked at, and FOLLOWS.
- * So all of them are executed up to the first whose keys have changed
- * meanwhile.
+ * The evaluations (proto/call/eval.h) of one run execute in order, and each
+ * sees the writes of the earlier ones. Their EXECs go into ONE entry in the
+ * same order. Each EXEC checks the keys that no earlier one has read, and
+ * FOLLOWS its predecessor. So all of them are executed up to the first whose
+ * keys have changed meanwhile.
  *
- * Scripts change nothing here: one may be broken off, and run again.
+ * Scripts change nothing here, so a script can be aborted and run again.
  *
- * Pure but for what its tools do; on any thread, which has the struct for
- * itself meanwhile. */
+ * Pure, except for what its tools do. Any thread may run it, and needs
+ * exclusive use of the struct meanwhile. */
 #ifndef NODE_MACHINE_CALLS_SCRIPT_RUN_H
 #define NODE_MACHINE_CALLS_SCRIPT_RUN_H
 
@@ -18,7 +18,7 @@
 #include "proto/base/time.h"
 
 enum {
-    SCRIPT_RUN_QUICK_BYTES = 16 << 20, /* of a draft */
+    SCRIPT_RUN_QUICK_BYTES = 16 << 20, /* of the scratch host */
     SCRIPT_RUN_SLOW_BYTES = 128 << 20,
 };
 
@@ -56,8 +56,8 @@ struct script_run {
     /* What came of them. The first `done` have an EXEC. */
     unsigned done;
     bool logged;      /* those go to the log; else their answers are enough */
-    /* The one behind them: OK, it is for another script run; INCOMPLETE, for a
-     * slow one; else it is refused so. */
+    /* The status of the next one. OK: it is left for another run. INCOMPLETE:
+     * it needs a slow run. Otherwise it is rejected with this status. */
     enum status next;
     struct buf elsewhere; /* with CROSS_GROUP: see EVAL_ANYWHERE */
 };

@@ -1,18 +1,18 @@
-/* script_scan.h - KEYS and SCAN inside of a script.
+/* script_scan.h - KEYS and SCAN inside a script.
  *
- * They tell of keys as the script context has them: the group's records, with
- * what was written on its draft. All keys that can match have to be in one
- * slot, and the script's sender has to be allowed to read them all; the
- * pattern's beginning decides both, and only keys with that beginning are
- * walked.
+ * They report keys as the script's context sees them: the group's records plus
+ * the writes in its scratch host. All keys that can match must be in one slot,
+ * and the script's sender must be allowed to read all of them. The pattern's
+ * prefix decides both, and only keys with that prefix are visited.
  *
- * SCAN goes by the keys' hashes: a page has the lowest from its cursor on, and
- * the next cursor is one more than its last. So a cursor is a small number,
- * good in any script on any node, and each key that stays is told once. The
- * price: each page walks all keys with that beginning.
+ * SCAN orders keys by hash. A page holds the lowest hashes from its cursor on,
+ * and the next cursor is the page's last hash plus one. A cursor is therefore a
+ * small number that is valid in any script on any node, and each key that
+ * exists throughout the scan is returned once. The cost is that each page
+ * visits all keys with the prefix.
  *
- * No check can say that other keys have not come: see `lists` in script_run.h.
- * Pure. */
+ * No check can prove that no other keys have appeared: see `lists` in
+ * script_run.h. Pure. */
 #ifndef NODE_MACHINE_CALLS_SCRIPT_SCAN_H
 #define NODE_MACHINE_CALLS_SCRIPT_SCAN_H
 

@@ -6,8 +6,8 @@
 
 static const char sum_field[] = "bytes";
 
-/* A call about the shelf, with up to two more words. Gives the first item of
- * its answer, which borrows from `room`; NULL if the script context has
+/* Run a call on the script store, with up to two more arguments. Returns the
+ * first item of its reply, which borrows from `room`; NULL if the context has
  * stopped. */
 static struct answer_item ask(struct script_context *c, struct buf *room,
                               unsigned number, const struct slice *field,

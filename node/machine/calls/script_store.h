@@ -1,10 +1,11 @@
-/* script_store.h - the scripts that were loaded: one hash, EVAL_SHELF_KEY.
+/* script_store.h - the loaded scripts, stored in the hash EVAL_SHELF_KEY.
  *
- * A field is a SHA and its value the source. That is so because both are
- * written here alone, where the SHA is made of the source. The field "bytes" is
- * the sum of their sizes. When it is full, scripts that chance picks go.
+ * Each field is a SHA, and its value is the source. They always match, because
+ * only this module writes them and it computes the SHA from the source. The
+ * field "bytes" holds the total size of the sources. When the store is full,
+ * randomly chosen scripts are evicted.
  *
- * Pure; a part of a script run. */
+ * Pure; part of a script run. */
 #ifndef NODE_MACHINE_CALLS_SCRIPT_STORE_H
 #define NODE_MACHINE_CALLS_SCRIPT_STORE_H
 
@@ -17,8 +18,8 @@ enum {
                                         most */
 };
 
-/* Do what the script context's evaluation says, one of the shelf's, and append
- * the answer; unless the script context stops. */
+/* Execute the context's evaluation, which is a request to the script store, and
+ * append the reply, unless the context stops. */
 void script_store_serve(struct script_context *c, struct buf *answer);
 
 #endif

@@ -33,10 +33,10 @@ struct collection *collection_open(struct call *c, struct slice key,
  * NULL: it has stopped. */
 struct collection *collection_anew(struct call *c, struct slice key,
                                    enum layout_type type);
-/* If it has changed (a new one has): write its record and tell `deed`, unless
- * that is KEY_EVENT_NONE. One without elements goes, with KEY_EVENT_DEL behind
- * `deed` (a new one: only KEY_EVENT_DEL, and only if the key held something); a
- * stream stays. It may be used and ended again. */
+/* If it has changed (a new one has): write its record and report `key_event`,
+ * unless that is KEY_EVENT_NONE. One without elements is deleted, with
+ * KEY_EVENT_DEL after `key_event` (a new one: only KEY_EVENT_DEL, and only if
+ * the key held something); a stream stays. It may be used and ended again. */
 void collection_end(struct collection *k, enum key_event key_event);
 /* It counts as changed, as it does behind any put but that of a member which is
  * there, with that score. */

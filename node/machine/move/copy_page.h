@@ -8,10 +8,10 @@
  *         u64 clock | u64 version | u32 marked keys | u32 marked bytes | items
  *
  * Items: proto/backup/copy_item.h. Their `mark` is which pass left the mark
- * that brought the item; 0 in pass 1. A place
- * in a pass is that number, big-endian, and the key of the last item before it;
- * `after` is copy_place() of where the page begins (whole keys would leave no
- * room for the largest records). Pure. */
+ * that brought the item; 0 in pass 1. A place in a pass is that number,
+ * big-endian, and the key of the last item before it; `after` is copy_place()
+ * of where the page begins (whole keys would leave no room for the largest
+ * records). Pure. */
 #ifndef NODE_MACHINE_MOVE_COPY_PAGE_H
 #define NODE_MACHINE_MOVE_COPY_PAGE_H
 

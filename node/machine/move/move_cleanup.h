@@ -1,17 +1,19 @@
-/* move_cleanup.h - what a move has left in a group that does not own the slots.
+/* move_cleanup.h - deletes the keys that a slot move has left in a group that
+ * does not own their slots.
  *
- * Keys do not lie by slot, so somebody has to walk: a worker of the leader,
- * over a view whose record 'v' says that there is waste (move_has_waste()).
- * What it finds goes into the group's log as OP_DISCARD, page by page, and is
- * deleted there without being told. Of counted keyspaces the sizes are read: a
- * recovery may make what is left the group's again (move.h, `held`). A walk
- * from the first key to the last one that finds nothing is what CLEAN asks for.
+ * Keys are not ordered by slot, so they have to be searched for. A worker on
+ * the leader scans a view whose record 'v' says that there are leftover keys
+ * (move_has_waste()). The keys that it finds go into the group's log as
+ * OP_DISCARD, page by page, and are deleted without notification. In counted
+ * keyspaces their sizes are read, because a recovery may return the remaining
+ * keys to the group (move.h, `held`). CLEAN requires a scan from the first key
+ * to the last that finds nothing.
  *
- * An OP_DISCARD: `argument` is the move; `value` the store keys, of records 'd'
- * and 'f' and of their lines 'x', each as u32 size | key; in the place of a key
- * may stand 't' and lines about trees (reclaim.h). Of another move than the one
- * under way, or before that has waste: NOT_MET; so what is late does no harm to
- * slots that have come back. Pure. */
+ * In an OP_DISCARD, `argument` is the move. `value` lists the store keys of
+ * records 'd' and 'f' and of their index lines 'x', each as u32 size | key. In
+ * place of a key there may be 't' followed by lines about trees (reclaim.h).
+ * The result is NOT_MET if the move is not the current one or has no leftover
+ * keys yet, so a late command cannot harm slots that have come back. Pure. */
 #ifndef NODE_MACHINE_MOVE_MOVE_CLEANUP_H
 #define NODE_MACHINE_MOVE_MOVE_CLEANUP_H
 
@@ -19,11 +21,12 @@
 
 enum { MOVE_CLEANUP_BYTES = 32 * 1024 };
 
-/* Walk on from the store key `from` (empty: from the first one); append the
- * value of an OP_DISCARD to `out`, nothing if there is nothing to discard, and
- * clear and fill `next`: where to go on; empty: that was all.
- * Move 0: dead trees, as reclaim_run().
- * NOT_MET: this view has no waste of this move. CORRUPT, WRONG_VERSION */
+/* Continue the scan at the store key `from` (empty: at the first key). Append
+ * the value of an OP_DISCARD to `out`, or nothing if there is nothing to
+ * discard. Replace `next` with the key at which to continue; empty: the scan is
+ * complete. Move 0 searches for dead trees, as reclaim_run() does.
+ * NOT_MET: this view has no leftover keys of this move. CORRUPT,
+ * WRONG_VERSION */
 MUST_CHECK enum status move_cleanup_run(const struct copy_source *in,
                                         uint64_t move, struct slice from,
                                         struct buf *out, struct buf *next);

@@ -1,9 +1,9 @@
-/* float80.h - sums as Redis makes them on x86: with mantissas of 64 bits.
+/* float80.h - addition with 64-bit mantissas, as Redis does it on x86.
  *
- * HINCRBYFLOAT stores the text of a sum, so every replica must get the same
- * one, but `long double` differs from CPU to CPU. This is the x87's, rounded to
- * nearest even, in integers. Only numbers below 2^-16382, whose text is 0, are
- * more exact here.
+ * HINCRBYFLOAT stores the text of a sum, so every replica must compute the same
+ * text, but `long double` differs between CPUs. This module implements the x87
+ * format in integers, rounding to nearest even. It is more precise than the x87
+ * only for numbers below 2^-16382, whose text is 0.
  *
  * Pure; any thread. */
 #ifndef NODE_MACHINE_TYPES_FLOAT80_H

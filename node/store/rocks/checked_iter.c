@@ -102,7 +102,7 @@ static enum status reread(const struct checked_iter *w, struct slice from,
     return status;
 }
 
-/* The next edge on the way to `to`. False: there is none. */
+/* The next table boundary on the way to `to`. False: there is none. */
 static bool pass_edge(struct checked_iter *w, struct slice to,
                       struct slice *edge)
 {

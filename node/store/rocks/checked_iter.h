@@ -1,16 +1,18 @@
-/* checked_iter.h - an iterator of RocksDB whose errors are found, and stay.
+/* checked_iter.h - a RocksDB iterator that detects errors and keeps them.
  *
- * Its own forgets an error at the next seek. And releases before 8.7 drop one
- * that they meet between two tables of a level, or just before they jump over a
- * deleted range: the walk goes on without the rest of that level, and ends
- * well. So what it has passed in such places is read once more, by code that
- * knows no deleted ranges and drops nothing. What is damaged stays so, and in
- * its table: no compaction gets past it. Of errors that pass, errno tells.
+ * RocksDB's iterator forgets an error at the next seek. Releases before 8.7
+ * also drop an error that occurs between two tables of a level, or just before
+ * they skip a deleted range: the iteration continues without the rest of that
+ * level, and reports success. So this iterator reads such places a second time,
+ * with code that ignores deleted ranges and drops no errors. This works because
+ * damage is permanent and stays in its table: no compaction gets past it.
+ * Transient errors are detected through errno.
  *
- * Not seen with those releases: a damaged block among records that a range of
- * the same table deletes, or far from both ends of one jump.
+ * Still undetected with those releases: a damaged block among records that a
+ * range in the same table deletes, or far from both ends of one skip.
  *
- * Private to node/store. Used by the thread that opens it; all MAY WAIT. */
+ * Private to node/store. Used by the thread that opens it; all calls MAY
+ * WAIT. */
 #ifndef NODE_STORE_ROCKS_CHECKED_ITER_H
 #define NODE_STORE_ROCKS_CHECKED_ITER_H
 

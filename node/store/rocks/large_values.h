@@ -1,23 +1,23 @@
-/* large_values.h - large values lie apart from small records in RocksDB's
+/* large_values.h - keeps large values separate from small records in RocksDB's
  * files.
  *
- * RocksDB reads whole blocks, and a value lies in one: beside a small record it
- * would be read with it, by each scan that comes by, and written again with it,
- * by each compaction. So a data record above LARGE_VALUES_BYTES becomes two
- * when a flush writes it:
+ * RocksDB reads whole blocks, and a value is stored in a single block. A large
+ * value next to a small record would be read with it by every scan, and
+ * rewritten with it by every compaction. So a flush splits a data record above
+ * LARGE_VALUES_BYTES in two:
  *
- *   key              its HEAD: u8 format | u32 size | its first bytes
- *   LARGE_VALUES_KIND key   the whole record as it was put, its BODY
+ *   key                     its HEAD: u8 format | u32 size | its first bytes
+ *   LARGE_VALUES_KIND key   its BODY: the whole record as it was put
  *
- * Bodies stand in files of their own. In memory a record is one; and whoever
- * reads a store sees one record, whatever lies below (store_read.c).
+ * Bodies have their own files. In memory a record is not split, and readers of
+ * a store always see one record (store_read.c).
  *
- * The first bytes can change without the rest (WRITE_PATCH): then the head is
- * written again, and what it says counts. Whatever else becomes of the key ends
- * the body: a flush knows when there is one (sst_writer.c).
+ * The first bytes can change without the rest (WRITE_PATCH). Only the head is
+ * then rewritten, and it overrides the body. Any other change to the key ends
+ * the body; a flush knows whether there is one (sst_writer.c).
  *
- * Large records that a program before this one wrote are one in the files, too,
- * until they are written or patched.
+ * Large records that an earlier release wrote stay unsplit in the files until
+ * they are written or patched.
  *
  * Pure. */
 #ifndef NODE_STORE_ROCKS_LARGE_VALUES_H

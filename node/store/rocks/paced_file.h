@@ -1,10 +1,10 @@
-/* paced_file.h - a file that its writer writes as he likes, and that goes to
- * the disk piece by piece.
+/* paced_file.h - a file that can be written at any speed, but is sent to the
+ * disk in small pieces.
  *
- * RocksDB writes a value of 16 MiB in one go and has the kernel send all of it
- * at once: what the log syncs meanwhile waits for tens of milliseconds. So it
- * writes into memory, and we copy from there; what is copied leaves the memory.
- * And it stays in the page cache, for those who read it soon.
+ * RocksDB writes a 16 MiB value in one call and has the kernel send all of it
+ * at once, which delays the log's syncs by tens of milliseconds. So RocksDB
+ * writes into memory, and we copy from there, freeing the memory as we go. The
+ * copied data stays in the page cache for readers that need it soon.
  *
  * Private to node/store; used by one thread. WAITS for the disk. */
 #ifndef NODE_STORE_ROCKS_PACED_FILE_H

@@ -1,5 +1,5 @@
-/* sst_bounds.h - where a walk goes from one table of a level to the next: what
- * checked_iter.c has to read once more.
+/* sst_bounds.h - the keys at which an iterator crosses from one table of a
+ * level to the next. checked_iter.c reads these places a second time.
  *
  * Private to node/store. Any thread. */
 #ifndef NODE_STORE_ROCKS_SST_BOUNDS_H

@@ -1,12 +1,12 @@
-/* sst_writer.h - what a flush writes: small records, and large values apart.
+/* sst_writer.h - writes the files of a flush: small records and large values.
  *
- * Takes the entries of a table in key order and writes them into two files, of
- * which the second one is only there when it has something: large_values.h says
- * what goes where. It also knows what a table alone does not: the rest of a
- * value of which the table has a new beginning, and whether what is deleted or
- * became small has a body below. For that it reads RocksDB's files, which must
- * not change meanwhile but by compactions: one flush at a time. WAITS for the
- * disk.
+ * Takes the entries of a table in key order and writes them to two files;
+ * large_values.h says what goes where. The second file is created only if it
+ * has content. The writer also needs two things that the table does not have:
+ * the rest of a value whose first bytes were patched, and whether a deleted or
+ * shrunken value has a body in the files. It reads them from RocksDB's files,
+ * which only compactions may change meanwhile, so flushes must run one at a
+ * time. WAITS for the disk.
  *
  * Private to node/store; used by one thread. */
 #ifndef NODE_STORE_ROCKS_SST_WRITER_H
