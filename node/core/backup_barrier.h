@@ -1,14 +1,15 @@
-/* backup_barrier.h - a group executes nothing for a moment, so that a backup
- * can have the same moment of all groups.
+/* backup_barrier.h - pauses a group's writes briefly, so that a backup captures
+ * all groups at one point in time.
  *
- * Its leader submits nothing that comes after HOLD, has applied what came
- * before, pins a view and answers. When all leaders have answered each gets
- * RELEASE, which is a linearizable read: is the view still the group's state?
- * If all say so there was a moment at which each view was; else the backup
- * tries again. So holding only makes that likely: no clock is believed, and a
- * HOLD that comes late or twice does no harm. What is not released goes on
- * after BACKUP_HOLD_MS (proto/backup/backup.h); after a HOLD that fails, at
- * once. */
+ * After HOLD, the leader submits no new writes. It applies the earlier ones,
+ * pins a view and replies. When all leaders have replied, each gets RELEASE, a
+ * linearizable read that checks whether the view is still the group's state. If
+ * all confirm this, there was a moment at which all views were current.
+ * Otherwise the backup retries.
+ *
+ * The pause only makes success likely. No clock is trusted, and a late or
+ * duplicate HOLD is harmless. A group that is not released resumes after
+ * BACKUP_HOLD_MS (proto/backup/backup.h), or at once if the HOLD fails. */
 #ifndef NODE_CORE_BACKUP_BARRIER_H
 #define NODE_CORE_BACKUP_BARRIER_H
 
@@ -20,8 +21,8 @@ struct replica;
 struct routed;
 struct shard;
 
-/* A question of a backup, to the group's leader: HOLD and RELEASE are done
- * here. False: it is another one. */
+/* A backup request to the group's leader. Handles HOLD and RELEASE; returns
+ * false for any other. */
 bool backup_barrier_asked(struct shard *s, struct replica *r,
                           const struct routed *q, struct effects *fx);
 /* This read ends with another status than OK. If it is a HOLD's, nobody will
@@ -29,7 +30,7 @@ bool backup_barrier_asked(struct shard *s, struct replica *r,
 void backup_barrier_read_failed(struct shard *s, const struct read *x);
 /* Shall nothing be submitted? */
 bool backup_barrier_stands(struct shard *s, struct replica *r);
-/* Groups whose time to hold is over go on. */
+/* Resume the groups whose pause has timed out. */
 void backup_barrier_turn(struct shard *s);
 
 #endif

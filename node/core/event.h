@@ -229,8 +229,8 @@ struct event {
             size_t size;         /* ... and that of the whole one; 0: it is */
             /* Of a look: `record` is its answer; `status` is as of shard_look()
              * and read_call_run(), IO_ERROR if the store could not be read. */
-            uint64_t asked, next; /* of a piece of it: cursors,
-                                     proto/call/pieces.h*/
+            uint64_t asked, next; /* of a piece of it: cursors
+                                     (proto/call/pieces.h) */
         } read;
         struct {
             uint64_t token;
@@ -265,8 +265,7 @@ struct event {
             struct slice next; /* the key behind them; empty: none */
         } due;
         struct {
-            struct script_run *script_run; /* EVALUATE's, with what came of
-                                              it */
+            struct script_run *script_run; /* EVALUATE's, with its result */
         } evaluated;
         struct {
             uint32_t group;

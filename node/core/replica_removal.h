@@ -1,10 +1,10 @@
-/* replica_removal.h - a replica leaves its shard while that goes on.
+/* replica_removal.h - removes a replica from a running shard.
  *
- * shard_replica_drop() ends its part in everything and answers everybody. It is
- * gone when the shell has answered all that was asked for it: then
- * EFFECT_DROPPED says that nothing of it is used any more. Until then a new
- * replica of its group cannot begin, so that no late answer is taken for that
- * one's. Reads that are out have their own ways back. */
+ * shard_replica_drop() ends all activity of the replica and answers its pending
+ * requests. The replica is gone once the shell has completed all its effects.
+ * EFFECT_DROPPED then reports that nothing of it is in use. Until then, no new
+ * replica of that group can start, so it cannot receive a late completion meant
+ * for the old one. Outstanding reads have their own return path. */
 #ifndef NODE_CORE_REPLICA_REMOVAL_H
 #define NODE_CORE_REPLICA_REMOVAL_H
 

@@ -1,6 +1,6 @@
-/* shard_lookup.h - finding things in a shard, and asking for its attention.
+/* shard_lookup.h - looks up a shard's state and schedules its work.
  *
- * Nothing here changes what the shard has decided or emits effects. */
+ * Nothing here changes the shard's decisions or emits effects. */
 #ifndef NODE_CORE_SHARD_LOOKUP_H
 #define NODE_CORE_SHARD_LOOKUP_H
 

@@ -28,7 +28,7 @@ struct authorizer *authorize_new(struct loop *l)
     return g;
 }
 
-/* ---- who a pass is ---- */
+/* ---- login contexts ---- */
 
 static bool has_token(struct authorizer *g, const struct access_user *u,
                       const uint8_t *digest)
@@ -164,7 +164,7 @@ struct slice pass_name(const struct pass *p)
     return p->who && p->who->user ? p->who->user->name : slice_str(p->user);
 }
 
-/* Doors may close connections in their callbacks; those go later. */
+/* Frontends may close connections in their callbacks; those go later. */
 void authorize_rights_changed(struct loop *l)
 {
     struct authorizer *g = l->guard;

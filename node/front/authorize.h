@@ -1,14 +1,18 @@
-/* authorize.h - the one way from a door to the shard: who asks, and may he?
+/* authorize.h - checks rights. It is the only path from a frontend to the
+ * shard.
  *
- * Each connection has a PASS. A request becomes an event only here, with the
- * pass of who sent it (tests/tidy holds the doors to that). Rights are looked
- * at where a request comes in, by what this node knows then; other nodes and
- * the log trust that, so replicas never differ about them.
+ * Each connection has a login context, `struct pass`. A request becomes an
+ * event only here, together with its sender's login context; tests/tidy
+ * enforces this. The node that receives a request checks the rights, using what
+ * it knows at that time. Other nodes and the log trust the result, so replicas
+ * never disagree about rights.
  *
- * A connection that may do nothing yet is a STRANGER. Doors bound what it
- * sends and is sent by STRANGER_BYTES_MAX; of too many the oldest go.
+ * A connection that has no rights yet is a STRANGER. Frontends limit its input
+ * and output to STRANGER_BYTES_MAX. If there are too many, the oldest are
+ * closed.
  *
- * One for each loop, shared by its doors; everything on that loop. */
+ * Each event loop has one authorizer, which its frontends share. All functions
+ * run on that loop. */
 #ifndef NODE_FRONT_AUTHORIZE_H
 #define NODE_FRONT_AUTHORIZE_H
 
@@ -79,7 +83,7 @@ struct authorizer {
 
 /* For loop.guard; the main loop's first. */
 struct authorizer *authorize_new(struct loop *l);
-/* As struct door has them; one door passes them on. */
+/* Callbacks of struct door; one frontend forwards them. */
 void authorize_rights_changed(struct loop *l);
 void authorize_tick(struct loop *l);
 
@@ -89,7 +93,7 @@ static inline bool authorize_has_users(const struct authorizer *g)
     return rights_access(g->l->rights)->guarded;
 }
 
-/* ---- passes ---- */
+/* ---- login contexts ---- */
 
 enum pass_way { PASS_BY_NETWORK, PASS_BY_SOCKET, PASS_BY_SOCKET_AS_OWNER };
 

@@ -1,10 +1,9 @@
-/* log_limit.h - no kind of line fills the daemon's log.
+/* log_limit.h - rate-limits each kind of line in the daemon's log.
  *
- * What is tried again and again, by a peer, by a client that nobody knows or by
- * ourselves, could say the same without end. So each event has room for
- * LOG_LIMIT_AT_ONCE lines, which is more than one for every group, and gets
- * back the room of one every LINE_EVERY_MS. What finds none is counted; the
- * next line of that event tells how many there were.
+ * Retries by a peer, an unknown client or this node could repeat one message
+ * forever. Each event therefore has a budget of LOG_LIMIT_AT_ONCE lines, which
+ * is more than one per group, and regains one line every LINE_EVERY_MS. Lines
+ * over the budget are counted, and the event's next line reports the count.
  *
  * Threads: one at a time. */
 #ifndef NODE_SHELL_LOG_LIMIT_H

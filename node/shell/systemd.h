@@ -1,8 +1,8 @@
-/* systemd.h - the daemon as a service of systemd: what that is told.
+/* systemd.h - reports the daemon's state to systemd.
  *
- * Nothing is told where nobody listens ($NOTIFY_SOCKET is not set), nor in a
- * build without COAT_SYSTEMD. One state for the process; call from the main
- * thread. A call that the state does not allow does nothing.
+ * Nothing is sent if $NOTIFY_SOCKET is not set, or in a build without
+ * COAT_SYSTEMD. The process has one state; call these functions from the main
+ * thread. A call that the current state does not allow does nothing.
  *
  *     starting --> ready <--> reloading
  *         |          |            |

@@ -1,9 +1,9 @@
-/* balance.h - which node takes a replica, and which gives one away.
+/* balance.h - chooses the nodes that gain and lose replicas.
  *
- * A node's load is its replicas to its weight; a step towards balance lowers
- * the sum of replicas^2 / weight over all nodes, so there is an end to it. A
- * group's replicas are spread over the zones: no zone has more than its even
- * share, as long as there is another place. Pure. */
+ * A node's load is its replica count divided by its weight. Each balancing step
+ * lowers the sum of replicas^2 / weight over all nodes, so balancing
+ * terminates. A group's replicas are spread over the zones: no zone gets more
+ * than an even share while another placement exists. Pure. */
 #ifndef NODE_CORE_CONTROL_BALANCE_H
 #define NODE_CORE_CONTROL_BALANCE_H
 

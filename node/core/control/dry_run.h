@@ -1,5 +1,6 @@
-/* dry_run.h - the steps that an operator's change of the map is itself, for
- * --dry-run. What the cluster does by itself afterwards: plan_text.h. Pure. */
+/* dry_run.h - lists the direct steps of an operator's map change, for
+ * --dry-run. plan_text.h lists the steps that the cluster then takes
+ * automatically. Pure. */
 #ifndef NODE_CORE_CONTROL_DRY_RUN_H
 #define NODE_CORE_CONTROL_DRY_RUN_H
 
@@ -17,7 +18,7 @@ struct facts dry_run_facts(const struct facts *facts,
                          const struct map_change *change, uint64_t id,
                          uint64_t clock_ms, struct node_facts *nodes);
 
-/* How much the group's data is; 0: nobody has told. */
+/* The size of the group's data; 0: not reported. */
 uint64_t dry_run_bytes(const struct facts *facts, uint32_t group);
 
 #endif

@@ -77,7 +77,7 @@ static void row_under_way(const struct map_group *g,
                                     : "gets the data");
 }
 
-/* NULL: no leader of it has told anything lately. */
+/* NULL: no leader of the group has reported recently. */
 static const struct group_facts *told_lately(const struct facts *facts,
                                              uint32_t group, uint64_t clock_ms)
 {

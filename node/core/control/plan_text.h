@@ -1,5 +1,5 @@
-/* plan_text.h - what changes in the cluster, what waits and for what, and what
- * comes next, in words. For `coatcheck plan` and --dry-run. Pure. */
+/* plan_text.h - describes the changes that are running, waiting (and why) and
+ * planned, for `coatcheck plan` and --dry-run. Pure. */
 #ifndef NODE_CORE_CONTROL_PLAN_TEXT_H
 #define NODE_CORE_CONTROL_PLAN_TEXT_H
 

@@ -1,4 +1,5 @@
-/* planner_capacity.c - could the other nodes hold what one has? */
+/* planner_capacity.c - checks whether the other nodes can hold the replicas of
+ * one node. */
 #include "node/core/control/balance.h"
 #include "node/core/control/planner.h"
 #include "proto/base/sorted.h"

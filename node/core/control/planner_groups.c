@@ -24,7 +24,7 @@ static struct plan change(const struct balance *p, const struct map_group *g,
                                     .group = g->id}};
 }
 
-/* ---- birth ---- */
+/* ---- creation ---- */
 
 /* Who has least of those that answer and are not `but`; 0: nobody. */
 static uint32_t other_node(const struct balance *p, uint32_t but)

@@ -1,21 +1,23 @@
-/* planner_groups.h - what groups that come, go or weigh something else want
- * next.
+/* planner_groups.h - plans the next step for groups that are being added,
+ * removed or reweighted.
  *
- * A part of planner_next(): the leader of the meta group looks after each group
- * until it is as the map says.
- *   1. A new group whose first replica cannot be made, or that loses its
- *      majority before it serves, is created again under another id: nothing
- *      was in it.
- *   2. Who has as many voters as the cluster has room for SERVES.
- *   3. Slots go to or from a group while `placing` is set: slot_balance() says
- *      which, and those between two groups of which that is not said stay. Few
- *      moves are begun ahead, as a group takes part in one at a time. Who
- *      serves waits for those that are being born: no slot moves twice.
- *   4. A leaving one that is empty goes when its time is over, or when it has
- *      lost its majority.
+ * This is part of planner_next(). The meta group's leader drives each group
+ * until it matches the map:
  *
- * It ends: each move brings a group nearer to its share, or a leaving one
- * nearer to none. Pure. */
+ *   1. A new group is recreated under another ID if its first replica cannot
+ *      be created, or if it loses its majority before it serves. It held no
+ *      data.
+ *   2. A group SERVES once it has as many voters as the cluster has room for.
+ *   3. Slots move to or from a group while its `placing` is set.
+ *      slot_balance() selects them. No slots move between two groups without
+ *      that flag. Few moves are started in advance, because a group takes part
+ *      in one at a time. Serving groups wait for groups that are being
+ *      created, so that no slot moves twice.
+ *   4. A leaving group that is empty is removed when its waiting time ends, or
+ *      when it has lost its majority.
+ *
+ * This terminates: each move brings a group closer to its share, which is zero
+ * for a leaving group. Pure. */
 #ifndef NODE_CORE_CONTROL_PLANNER_GROUPS_H
 #define NODE_CORE_CONTROL_PLANNER_GROUPS_H
 

@@ -1,5 +1,5 @@
-/* planner_simulate.c - all steps that the planner would take if each went
- * well. */
+/* planner_simulate.c - lists all steps that the planner would take if each of
+ * them succeeded. */
 #include <stdlib.h>
 
 #include "node/core/control/planner.h"

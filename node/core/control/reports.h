@@ -1,18 +1,24 @@
-/* reports.h - what nodes tell the leader of the meta group, so that it can
- * plan.
+/* reports.h - the reports from which the meta group's leader plans.
  *
- * Twice a second each shard tells whom its node hears, which of its replicas
- * are damaged or lost, and how each group is that it leads. The leader of the
- * meta group keeps the last that each has said (controller.h); leaders of
- * groups are told of damaged replicas of theirs, too.
+ * Twice a second, each shard reports the nodes that its node hears, its damaged
+ * or lost replicas, and the state of each group that it leads. The meta group's
+ * leader keeps the latest report of each shard (controller.h). Group leaders
+ * also learn of the damaged replicas of their own groups.
  *
- * Item FACTS: u64 free bytes | u32 n | n x u32 node that is heard | u32 n | n x
- * {u32 group, u64 replica} damaged or lost | u32 n | n x group: u32 group |
- * u64 term | u64 epoch | u64 bytes | u8 changing | u8 replicas | u8 why members
- * wait | u8 has a move | each {u64 replica | u8 flags} | of a move that brings
- * it slots: u64 id | u32 pass | u64 bytes copied | u8 why it waits. Only to
- * nodes that know feature level 2, the first of which pass over the members'
- * reason, and over flags that they do not know; moves are of level 3. */
+ * The peer message FACTS:
+ *
+ *   u64 free bytes
+ *   u32 n | n x u32 node that is heard
+ *   u32 n | n x {u32 group | u64 replica} that is damaged or lost
+ *   u32 n | n x group:
+ *     u32 group | u64 term | u64 epoch | u64 bytes | u8 changing |
+ *     u8 replicas | u8 why members wait | u8 has a move
+ *     for each replica: u64 replica | u8 flags
+ *     for a move into the group: u64 id | u32 pass | u64 bytes copied |
+ *       u8 why it waits
+ *
+ * It is sent only to nodes that support feature level 2. The earliest such
+ * releases ignore "why members wait" and unknown flags. Moves need level 3. */
 #ifndef NODE_CORE_CONTROL_REPORTS_H
 #define NODE_CORE_CONTROL_REPORTS_H
 
@@ -27,7 +33,7 @@ struct broken_replica {
     uint64_t replica;
 };
 
-/* All that one shard tells. Zero-initialised is nothing. */
+/* One shard's report. Zero-initialised is empty. */
 struct told_facts {
     uint64_t free_bytes;            /* UINT64_MAX: unknown */
     uint32_t *hears;                /* nodes */
@@ -41,7 +47,7 @@ void told_facts_encode(const struct told_facts *t, struct buf *out);
 /* False: malformed; then `out` is empty. */
 MUST_CHECK bool told_facts_decode(struct slice body, struct told_facts *out);
 
-/* What this shard has to tell. */
+/* Build this shard's report. */
 void told_facts_collect(struct shard *s, struct told_facts *out);
 
 #endif

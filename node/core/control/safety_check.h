@@ -1,14 +1,15 @@
-/* safety_check.h - what speaks against an operator's change of a node or of a
- * replica, by who is alive and who has room.
+/* safety_check.h - rejects an operator's change to a node or replica if the
+ * live nodes and their free space cannot support it.
  *
- *   a node is removed  each of its groups has a majority: only a leader can
- *                      take a replica out. A named heir can take what it has
- *   a node is drained  each of its groups has a majority without it
- *   a replica moves    its group has a majority, other replicas and no change
- *                      under way, and the node that gets it can take it
+ *   remove a node   Each of its groups must have a majority, because only a
+ *                   leader can remove a replica. A named replacement must be
+ *                   able to take the node's replicas.
+ *   drain a node    Each of its groups must have a majority without it.
+ *   move a replica  Its group must have a majority, other replicas and no
+ *                   change in progress. The target must be able to take it.
  *
- * A change that is `forced` meets no objection; nor does a removal or a move
- * that the map has already. Pure. */
+ * A `forced` change always passes, as does a removal or move that is already in
+ * the map. Pure. */
 #ifndef NODE_CORE_CONTROL_SAFETY_CHECK_H
 #define NODE_CORE_CONTROL_SAFETY_CHECK_H
 

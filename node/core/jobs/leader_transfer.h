@@ -1,10 +1,10 @@
-/* leader_transfer.h - leadership goes where it belongs.
+/* leader_transfer.h - transfers leadership to the preferred replica.
  *
- * That is the first row of the group in the map that stays and whose node
- * serves. Away from a node that is being drained, and from one whose disk is
- * nearly full, anybody will do; nobody hands it to such a node but a leader
- * that is damaged (snapshots.h). Any other one, even if it is leaving, first
- * sends the snapshot that it has begun. */
+ * The preferred replica is the group's first row in the map that is not leaving
+ * and whose node serves. A leader whose node is being drained, or whose disk is
+ * nearly full, transfers to any replica. Only a damaged leader transfers to
+ * such a node (snapshots.h). Every other leader, even one that is leaving,
+ * first finishes sending the snapshot that it has started. */
 #ifndef NODE_CORE_JOBS_LEADER_TRANSFER_H
 #define NODE_CORE_JOBS_LEADER_TRANSFER_H
 

@@ -26,8 +26,7 @@ struct members_jobs {
 
 /* Of a replica that leads. */
 struct group_members_job {
-    struct members_next_step last; /* what was found when it was looked at
-                                      last */
+    struct members_next_step last; /* the result of the last check */
     instant tell_again;      /* OP_MEMBERS is not proposed before */
 };
 

@@ -1,26 +1,28 @@
-/* members_next.h - the next step from a group's members to what the map wants.
+/* members_next.h - chooses the next step from a group's member list toward the
+ * map.
  *
  * The cluster map has a row for each replica that a group should have, and for
- * each that is to go (LEAVING). The group's leader makes its member list say
- * the same, one server at a time, in the order that bears most failures on the
- * way: a replica that lives is replaced by way of four voters (3-4-3), a dead
- * one by way of two (3-2-3), as a third that cannot answer bears nothing.
+ * each that is being removed (LEAVING). The leader changes its member list to
+ * match, one server at a time, in the order that tolerates the most failures. A
+ * live replica is replaced via four voters (3-4-3). A dead one is replaced via
+ * two (3-2-3), because a voter that cannot answer adds no fault tolerance.
  *
- * Asked again after each step and whenever something has changed: nothing has
- * to be remembered, and whoever leads next goes on. Pure.
+ * The leader calls this after each step and after every change. No state is
+ * kept, so a new leader can continue. Pure.
  *
- *   1. a standby that is to go, or has no row, goes out;
- *   2. a row that is not in the list comes in, as a standby;
- *   3. a voter that is to go and is dead goes out, once its heir is ready (or
- *      if there is no heir);
- *   4. a standby that is ready becomes a voter; beside a single voter only when
- *      all others are ready, too, as two voters bear fewer failures than one;
- *   5. a voter that is to go goes out when all who stay are voters. A leader
- *      never takes itself out: it hands over first.
+ *   1. Remove a standby that is leaving or has no row.
+ *   2. Add a row that is not in the list, as a standby.
+ *   3. Remove a dead, leaving voter once its replacement is ready, or if it
+ *      has no replacement.
+ *   4. Promote a standby that is ready. If there is only one voter, wait until
+ *      all others are ready too: two voters are less available than one.
+ *   5. Remove a leaving voter once all remaining replicas are voters. A leader
+ *      never removes itself; it transfers leadership first.
  *
- * A step that changes who votes is only taken if the group then bears as many
- * failures as before (but need not bear more than one, nor more than those who
- * stay could). Otherwise there is a reason, and whom it is about. */
+ * A step that changes the voters is taken only if the group then tolerates as
+ * many failures as before. It need not tolerate more than one, nor more than
+ * the remaining replicas could. Otherwise the result names the reason for
+ * waiting and the replica concerned. */
 #ifndef NODE_CORE_JOBS_MEMBERS_NEXT_H
 #define NODE_CORE_JOBS_MEMBERS_NEXT_H
 
@@ -54,11 +56,9 @@ enum members_next_reason {
     MEMBERS_NEXT_CATCHING_UP,  /* `replica` gets what it lacks */
     MEMBERS_NEXT_ABSENT,       /* `replica` is to vote, and does not answer */
     MEMBERS_NEXT_SILENT,       /* `replica` does not answer, and without it the
-                                  group
-                            would bear fewer failures than before */
-    MEMBERS_NEXT_LAST_VOTERS,  /* two voters never become one: there is no
-                                  majority
-                            left that could take it back */
+                                  group would tolerate fewer failures */
+    MEMBERS_NEXT_LAST_VOTERS,  /* two voters never become one: no majority would
+                                  be left to undo that */
     MEMBERS_NEXT_NO_HEIR,      /* nobody who stays can lead yet */
     MEMBERS_NEXT_REASON_LAST = MEMBERS_NEXT_NO_HEIR,
 };

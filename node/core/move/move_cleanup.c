@@ -1,5 +1,5 @@
-/* move_cleanup.c - what a move has left in a group that does not have the slots
- * goes. See mover.h, and node/machine/move/move_cleanup.h. */
+/* move_cleanup.c - deletes the keys that a move has left in a group that does
+ * not own their slots. See mover.h and node/machine/move/move_cleanup.h. */
 #include "node/core/jobs/jobs.h"
 #include "node/core/request/propose.h"
 #include "node/core/shard_state.h"

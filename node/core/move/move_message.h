@@ -1,10 +1,14 @@
-/* move_message.h - what the leaders of a move's two groups say to each other.
+/* move_message.h - the messages between the two leaders of a slot move.
  *
- * The target asks, the source answers; and the target tells the meta group what
- * has come true. Nobody relies on an answer: who misses one asks again.
+ * The target asks and the source replies. The target also reports progress to
+ * the meta group. Replies may be lost: the sender then asks again.
  *
- * Item MOVE: u32 to group | u32 from group | u8 about | u8 answers | u16 0 |
- * u32 status | body. Only between nodes that know feature level 3. Pure. */
+ * The peer message MOVE, sent only between nodes that support feature level 3:
+ *
+ *   u32 to group | u32 from group | u8 about | u8 answers | u16 0 |
+ *   u32 status | body
+ *
+ * Pure. */
 #ifndef NODE_CORE_MOVE_MOVE_MESSAGE_H
 #define NODE_CORE_MOVE_MOVE_MESSAGE_H
 

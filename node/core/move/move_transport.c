@@ -1,5 +1,5 @@
-/* move_transport.c - ways between the groups of a move, and to the workers that
- * copy for them. See mover.h. */
+/* move_transport.c - carries messages between the groups of a move, and to the
+ * workers that copy for them. See mover.h. */
 #include "node/core/jobs/jobs.h"
 #include "node/core/move/move_message.h"
 #include "node/core/shard_state.h"

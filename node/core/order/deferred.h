@@ -1,4 +1,4 @@
-/* deferred.h - a request that waits in the shard: a copy that needs nobody. */
+/* deferred.h - a self-contained copy of a request that waits in the shard. */
 #ifndef NODE_CORE_ORDER_DEFERRED_H
 #define NODE_CORE_ORDER_DEFERRED_H
 
@@ -17,8 +17,8 @@ struct deferred_request {
 
 /* Copies the operation, unless its memory can be shared. */
 struct deferred_request *deferred_new(const struct routed *q);
-/* Free it and all behind it. A reply may borrow from it until it has been
- * carried out: not in the same turn. */
+/* Free it and all that follow. A reply may borrow from it until the reply has
+ * been sent, so not in the same loop iteration. */
 void deferred_free(struct deferred_request *x);
 
 #endif

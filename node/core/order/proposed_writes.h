@@ -1,13 +1,14 @@
-/* proposed_writes.h - what each connection has written, so that nothing
- * overtakes it.
+/* proposed_writes.h - tracks each connection's writes, so that later requests
+ * do not overtake them.
  *
- * Writes of one connection to one group are executed in their order, or not at
- * all. A write that was refused can be sent again, and one that was proposed in
- * an earlier leadership may yet be refused: what comes behind such a one is
- * refused too. A read waits for the writes that its connection sent before it.
+ * Writes from one connection to one group are executed in order or not at all.
+ * A rejected write may be sent again, and a write proposed under an earlier
+ * leadership may still be rejected. Writes that follow either kind are
+ * therefore rejected too. A read waits for its connection's earlier writes.
  *
- * Kept per connection of a door, and per shard of another node for all that it
- * passed on. chains.h has the same for what is passed on from here. */
+ * There is one record per frontend connection, and one per remote shard for all
+ * requests that it forwards. chains.h does the same for requests that this
+ * shard forwards. */
 #ifndef NODE_CORE_ORDER_PROPOSED_WRITES_H
 #define NODE_CORE_ORDER_PROPOSED_WRITES_H
 

@@ -1,13 +1,13 @@
-/* wait_script.h - nothing overtakes a connection's scripts.
+/* wait_script.h - keeps a connection's requests from overtaking its scripts.
  *
- * A script has its place in the log only when it has run. So what the same
- * connection asks of that group meanwhile waits, here, at the shard whose door
- * took it; it goes on when the scripts are answered, and is refused if one of
- * them may have to be sent again. Further scripts need not wait while they take
- * the same way: their leader keeps them in order, by who sends them.
+ * A script gets its position in the log only after it has run. Meanwhile, the
+ * connection's other requests to that group wait here, in the shard whose
+ * frontend received them. They continue when the scripts are answered, and are
+ * rejected if a script may have to be sent again. Further scripts need not wait
+ * if they take the same route, because the leader orders them by sender.
  *
- * What waits is bounded by the shard's pending_bytes_max. It may outlast its
- * deadline by as much as the script before it may take. */
+ * The shard's pending_bytes_max bounds the waiting requests. A request may
+ * outlast its deadline by as long as the script before it may take. */
 #ifndef NODE_CORE_ORDER_WAIT_SCRIPT_H
 #define NODE_CORE_ORDER_WAIT_SCRIPT_H
 
@@ -20,11 +20,11 @@ struct shard;
 struct wait_script *wait_script_new(void);
 void wait_script_free(struct wait_script *o);
 
-/* Is this request of a door's a script, or behind one? Then it has been sent on
- * its way, copied or refused. */
+/* Is this frontend request a script, or does it follow one? If so, it has been
+ * routed, copied or rejected. */
 bool wait_script_takes(struct shard *s, const struct routed *q,
                             struct effects *fx);
-/* A door is told how its script ended. */
+/* A frontend is given the outcome of its script. */
 void wait_script_answered(struct shard *s, struct origin to,
                                enum status st);
 void wait_script_turn(struct shard *s, struct effects *fx);

@@ -1,18 +1,18 @@
-/* wait_slot.h - requests for keys whose slot is on its way to another group.
+/* wait_slot.h - holds requests for keys whose slot is moving to another group.
  *
- * While a slot is frozen no group has it (node/machine/move/move.h). What is
- * asked of its leader then waits there, mostly some milliseconds, and goes on
- * to whoever has the slot next; so clients see a pause, and no refusal that
- * they would have to repeat, behind what they have sent meanwhile.
+ * No group owns a frozen slot (node/machine/move/move.h). Requests for it wait
+ * at the leader, usually for a few milliseconds, and then go to the slot's next
+ * owner. Clients see a pause instead of a rejection, which they would have to
+ * retry after the requests that they have sent in the meantime.
  *
- * The same is for what would overtake, on its way to the new group, something
- * that its connection has still out to the former one (slot_hints.h).
+ * A request for the new group also waits if it would overtake one that its
+ * connection still has outstanding at the former group (slot_hints.h).
  *
- * What waits keeps its order: no write and no linearizable read of a key passes
- * by one of its connection, whatever its slot, and if one is refused so are
- * those that wait behind it (large_write.c may begin its own anew). All that
- * another shard passes on is one connection here. Bounded in number, bytes and
- * time: beyond that the answer is BUSY. */
+ * Order is preserved: no write or linearizable read of a key passes a waiting
+ * request of its connection, whatever its slot. If a request is rejected, so
+ * are those that wait after it (large_write.c may restart its own). All
+ * requests that another shard forwards count as one connection. The queue is
+ * bounded in count, bytes and time; beyond a bound, the reply is BUSY. */
 #ifndef NODE_CORE_ORDER_WAIT_SLOT_H
 #define NODE_CORE_ORDER_WAIT_SLOT_H
 

@@ -57,8 +57,9 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body);
 
 /* FORWARD: u64 id | u32 remaining ms | u32 seen | u32 keyspace | u32 size of
  * the session, 0 or SESSION_BYTES | session | operation (both as in
- * proto/op/operation.h). FORWARD_REPLY: u64 id | u32 hint group | u32 hint node
- * | u32 refused | operation reply.
+ * proto/op/operation.h).
+ * FORWARD_REPLY: u64 id | u32 hint group | u32 hint node | u32 refused |
+ * operation reply.
  *
  * `refused` counts the writes of this connection that were refused so far
  * (they can be sent again), `seen` is the last count that the sender of a

@@ -1,21 +1,21 @@
-/* quiesce.h - groups to which nothing is written have no heartbeats of their
- * own.
+/* quiesce.h - replaces the heartbeats of idle groups with one node heartbeat.
  *
- * A shard sends each shard that it shares groups with a PULSE as often as a
- * leader sends heartbeats. It says: what my replicas have told you since this
- * SERIES of pulses began still holds; who led leads, who followed follows. When
- * that is no longer so for one of them, or a connection breaks, a new series
- * begins, and all groups speak for themselves again for a while.
+ * A shard sends a node heartbeat (PULSE) to each shard with which it shares
+ * groups, as often as a leader sends Raft heartbeats. A PULSE asserts that
+ * everything the sender's replicas have said since this SERIES of pulses began
+ * still holds: leaders still lead and followers still follow. When that stops
+ * being true for any replica, or a connection breaks, a new series begins and
+ * all groups send their own heartbeats for a while.
  *
- * So a follower takes a pulse for a heartbeat, if it has had a real one in that
- * series and the sender's gossip still names the group; and a leader whose
- * followers have had everything for a second, and send pulses, leaves its
- * heartbeats out, but for one in five seconds. Without pulses timers run as
- * ever: a failure is noticed as soon.
+ * A follower counts a pulse as a heartbeat if it has received a real one in
+ * that series and the sender's gossip still names the group. A leader sends
+ * only one heartbeat in five seconds if its followers have been up to date for
+ * a second and are sending pulses. Without pulses the timers run as usual, so a
+ * failure is detected just as quickly.
  *
- * Nothing that is safe depends on this. A pulse that is wrong delays an
- * election, by 15 s at most; reads are confirmed by rounds (rounds.h). Earlier
- * releases get no pulses and send none: their groups never rest. */
+ * Safety does not depend on this. A wrong pulse delays an election by at most
+ * 15 s, and reads are confirmed by rounds (rounds.h). Earlier releases neither
+ * receive nor send pulses, so their groups never quiesce. */
 #ifndef NODE_CORE_PEER_QUIESCE_H
 #define NODE_CORE_PEER_QUIESCE_H
 
@@ -32,7 +32,7 @@ enum {
     QUIESCE_TRUST_MS = 3 * QUIESCE_HEARTBEAT_MS,
 };
 
-/* The turn: pulses go out, if it is time. */
+/* Once per loop iteration: send pulses if they are due. */
 void quiesce_turn(struct shard *s);
 instant quiesce_wake_at(const struct shard *s);
 

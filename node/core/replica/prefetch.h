@@ -1,9 +1,9 @@
-/* prefetch.h - having a replica's memory come before it is looked at.
+/* prefetch.h - prefetches a replica's state into the processor's caches.
  *
- * Among many groups each has left the processor's caches when its next entry
- * comes, and would wait for some fifty lines, one after the other. Asked for
- * together they take much less (proto/base/memory.h). Nothing changes by these
- * calls, and nothing depends on them but time. */
+ * With many groups, a replica's state has left the caches by the time its next
+ * entry arrives, and about fifty cache lines would be missed one after another.
+ * Requesting them together is much faster (proto/base/memory.h). These calls
+ * change no state and affect only speed. */
 #ifndef NODE_CORE_REPLICA_PREFETCH_H
 #define NODE_CORE_REPLICA_PREFETCH_H
 
@@ -19,7 +19,8 @@ void prefetch_replica(const struct shard *s, uint32_t group);
 /* The same, and its Raft group is called next. */
 void prefetch_raft(const struct shard *s, uint32_t group);
 
-/* The same for the messages among these items (peer_item.h), of any bytes. */
+/* The same for the Raft messages among these peer messages (peer_item.h). The
+ * bytes need not be valid. */
 void prefetch_messages(const struct shard *s, struct slice items);
 
 /* A round of reads asks about these groups: items of `each` bytes, which begin

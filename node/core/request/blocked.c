@@ -20,8 +20,7 @@ enum {
     SWEEP_MS = 100,   /* between two looks at all deadlines */
     AGAIN_MS = 10,    /* there was no room for a read */
     SILENT_MS = 2000, /* four gossips are missing */
-    TOLD_TURN_BYTES = 4 << 20, /* of key events; the others wait for the next
-                                  turn */
+    TOLD_TURN_BYTES = 4 << 20, /* of key events; the rest wait a turn */
 };
 
 struct wait {

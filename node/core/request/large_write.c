@@ -1,32 +1,35 @@
-/* large_write.c - large writes of clients are sent in parts (parts.h).
+/* large_write.c - sends a client's large write in parts (parts.h).
  *
- * The shard whose door took such a write keeps it and sends its value to the
- * group, wherever that is led: each part is a write of its own, of which nobody
- * sees anything. They can be repeated, so neither a lost answer nor another
- * leader ends it. When the group has all, a JOIN goes there as the client's own
- * request, with its session; from then on all is as with a small write.
+ * The shard whose frontend received the write keeps it and sends its value to
+ * the group's leader, on whichever node. Each part is a separate write that is
+ * invisible to clients. Parts can be repeated, so the write survives lost
+ * replies and leader changes. When the group has all parts, a JOIN is sent as
+ * the client's own request, with its session. From then on it is handled like a
+ * small write.
  *
- *   taken -> parts: WINDOW under way -> all there: JOIN -> the group answers
- *                  \-> deadline, or a refusal that lasts (a full disk):
- *                      refused, certainly not executed
+ *   taken -> parts: WINDOW in flight -> all there: JOIN -> the group replies
+ *                  \-> deadline, or a lasting rejection (a full disk):
+ *                      rejected, certainly not executed
  *
- * Parts do not move with their slot: the write begins anew at its new group.
- * So that it can do that after a JOIN too, which may meet the handover, it is
- * kept until the JOIN is answered while its slot is to move.
+ * Parts do not move with their slot: the write restarts at the new group. A
+ * JOIN may also coincide with the handover, so while the slot is due to move,
+ * the write is kept until its JOIN is answered.
  *
- * Parts in a row keep logs and disks of three nodes busy, and each write of
- * others waits for some of them. So while there are others, large writes rest:
- * all together they take half of the time. Not one that would be late then.
+ * Consecutive parts keep the logs and disks of three nodes busy, and every
+ * other write waits for some of them. While there are other writers, large
+ * writes therefore pause, and together use half of the time. A write that would
+ * miss its deadline does not pause.
  *
- * What the same connection asks of the same group meanwhile must not overtake
- * it: it waits here and goes its way behind the JOIN, or is refused when the
- * large one was. Others do not wait.
+ * Later requests from the same connection to the same group must not overtake
+ * the write. They wait here and follow the JOIN, or are rejected if the large
+ * write was. Other requests do not wait.
  *
- * Who is not known to understand parts gets none: while a replica of the group
- * is of an earlier release, or has not been met since this process began, its
- * large writes are sent whole.
+ * Parts are sent only to replicas that are known to support them. While a
+ * replica of the group runs an earlier release, or has not been in contact
+ * since this process started, large writes are sent whole.
  *
- * Bounded: bytes by pending_bytes_max; ACTIVE writes at a time send parts. */
+ * Bounds: pending_bytes_max bytes, and ACTIVE writes sending parts at a
+ * time. */
 #include "node/core/request/large_write.h"
 
 #include <stdlib.h>
@@ -357,7 +360,7 @@ static void send_parts(struct shard *s, struct large_write *x,
         return;
     }
     if (x->under_way && others_write(s))
-        return; /* a rest comes first */
+        return; /* a pause comes first */
     if (!x->under_way) {
         x->sent = x->have; /* what got lost is sent again */
         x->sent_at = x->told_at = s->now;

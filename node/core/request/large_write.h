@@ -1,4 +1,4 @@
-/* large_write.h - large writes of clients are sent to their group in parts. */
+/* large_write.h - sends a client's large write to its group in parts. */
 #ifndef NODE_CORE_REQUEST_LARGE_WRITE_H
 #define NODE_CORE_REQUEST_LARGE_WRITE_H
 

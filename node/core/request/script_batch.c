@@ -1,5 +1,5 @@
-/* script_batch.c - a round runs, is proposed or confirmed, and ends. See
- * script_queue.h. */
+/* script_batch.c - runs a round of scripts, proposes or confirms it, and ends
+ * it. See script_queue.h. */
 #include "node/core/request/script_queue.h"
 
 #include "node/core/request/propose.h"
@@ -288,8 +288,9 @@ static void decided(struct shard *s, struct round *round, unsigned i,
 {
     struct evaluation *x = round->members[i];
     bool executed = r->status == STATUS_OK && r->version > round->version &&
-                    r->clock >= round->stamp; /* no first result of earlier */
-    bool unmet = r->status == STATUS_NOT_MET && r->argument; /* else a void's */
+                    r->clock >= round->stamp; /* no earlier cached reply */
+    bool unmet = r->status == STATUS_NOT_MET && r->argument; /* else a
+                                                                no-op's */
     struct reply told = *r;
     bool again = unmet || (i && r->status == STATUS_BUSY);
 

@@ -1,4 +1,4 @@
-/* script_private.h - what the two files of script_queue.h share. */
+/* script_private.h - shared by script_queue.c and script_batch.c. */
 #ifndef NODE_CORE_REQUEST_SCRIPT_PRIVATE_H
 #define NODE_CORE_REQUEST_SCRIPT_PRIVATE_H
 

@@ -1,4 +1,4 @@
-/* script_queue.c - scripts that wait, and which ones make a round. See
+/* script_queue.c - queues scripts and selects those of the next round. See
  * script_queue.h. */
 #include "node/core/request/script_queue.h"
 

@@ -1,33 +1,34 @@
-/* script_queue.h - scripts (proto/call/eval.h) at the leader of their group.
+/* script_queue.h - runs scripts (proto/call/eval.h) at their group's leader.
  *
- * They wait in the order of their coming and leave in ROUNDS. Those of a round
- * run one behind the other on a view of the store, on another thread
- * (node/machine/calls/script_run.h); what comes of them is one entry.
+ * Scripts wait in arrival order and run in batches called ROUNDS. The scripts
+ * of a round run one after another on a view of the store, on another thread
+ * (node/machine/calls/script_run.h). Their results become one entry.
  *
- *   DRAINING  until what their senders wrote before is applied
+ *   DRAINING  until their senders' earlier writes are applied
  *      |
  *   RUNNING   EFFECT_EVALUATE
  *      |------------------.
- *   READY -> PROPOSED   CONFIRMING   none wrote: a read round will do
+ *   READY -> PROPOSED   CONFIRMING   none wrote: a read round is enough
  *
- * A group has one round at a time, so that scripts do not disturb each other.
- * One that takes long is broken off, and runs again in a round of its own,
- * beside that; only what its own sender sent later waits for it.
+ * A group runs one round at a time, so that its scripts do not conflict. A slow
+ * script is interrupted and runs again in a separate, concurrent round. Only
+ * later requests from its own sender wait for it.
  *
- * The checks of its EXEC make a script atomic; one that has listed keys has to
- * be the very next entry behind its view, too. Else it runs again. From then
- * on, for a second, rounds HOLD the group's open batch from before their view
- * until their own entry has gone ahead of it. One that lists for longer than a
- * hold lasts is refused instead.
+ * The checks in its EXEC make a script atomic. A script that has listed keys
+ * must also be in the entry that immediately follows its view. If either
+ * condition fails, the script runs again. For the next second, each round then
+ * HOLDS the group's open batch, from before its view is taken until its own
+ * entry has been submitted. A script that lists keys for longer than a hold
+ * lasts is rejected instead.
  *
- * Sessions are not looked at here. A copy of a script that was executed runs
- * again, and its EXEC finds the first result in the log.
+ * Sessions are not checked here. A duplicate of an executed script runs again,
+ * and its EXEC finds the cached reply when it is applied.
  *
- * Evaluations of one sender are executed in their order; behind one that is
- * refused, or whose outcome is unknown, those that wait are refused. The order
- * with its other requests is wait_script.h's.
+ * Scripts from one sender are executed in order. If one is rejected or its
+ * outcome is unknown, those that wait after it are rejected. wait_script.h
+ * orders scripts with the sender's other requests.
  *
- * Bounded in number and bytes; beyond that the answer is BUSY. */
+ * The queue is bounded in count and bytes; beyond that, the reply is BUSY. */
 #ifndef NODE_CORE_REQUEST_SCRIPT_QUEUE_H
 #define NODE_CORE_REQUEST_SCRIPT_QUEUE_H
 

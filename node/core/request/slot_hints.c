@@ -169,8 +169,7 @@ bool slot_hints_overtakes(struct shard *s, const struct routed *q)
 
     if (!former || former == q->group ||
         q->from.conn & (ORIGIN_PEER | ORIGIN_SELF) ||
-        proposed_writes_is_gone(s, q->from.conn)) /* whose place is another
-                                                     one's */
+        proposed_writes_is_gone(s, q->from.conn)) /* its place was reused */
         return false;
     if (former != FORMER_ANY)
         return has_out(s, q->from.conn, former);

@@ -1,12 +1,12 @@
-/* slot_hints.h - which group has a slot now, as far as this shard has heard.
+/* slot_hints.h - the current owner of each slot, as far as this shard knows.
  *
- * The cluster map says it; but when a slot moves its groups know before the map
- * does. What they say counts until a younger map comes. So nobody's request has
- * to wait for the meta group.
+ * The cluster map names the owners, but the groups of a move learn its outcome
+ * before the map does. Their hints are used until a newer map arrives, so no
+ * request has to wait for the meta group.
  *
- * Whose slot has changed its group is not overtaken by what the same connection
- * sends to the new one: while it has something out to a former one, sent before
- * the change, later requests wait (wait_slot.h). */
+ * After a slot has moved, a request to the new group must not overtake one that
+ * the same connection sent to a former group before the move. While such a
+ * request is outstanding, later ones wait (wait_slot.h). */
 #ifndef NODE_CORE_REQUEST_SLOT_HINTS_H
 #define NODE_CORE_REQUEST_SLOT_HINTS_H
 

@@ -1,9 +1,9 @@
-/* key_events.h - what was done in a group, without values: its history
- * (recent.h) as the answer to AWAIT_DEEDS (proto/op/await.h).
+/* key_events.h - a group's history (recent.h) without values, as the reply to
+ * AWAIT_DEEDS (proto/op/await.h).
  *
- * All replicas keep the same history, and an answer never ends inside of a
- * version. So who asks for what is behind the last answer, whichever leader,
- * is told each key event once. Pure. */
+ * All replicas keep the same history, and a reply never ends within a version.
+ * A caller that continues after the last reply therefore gets each key event
+ * once, from whichever leader it asks. Pure. */
 #ifndef NODE_CORE_WATCH_KEY_EVENTS_H
 #define NODE_CORE_WATCH_KEY_EVENTS_H
 
@@ -14,8 +14,8 @@ enum {
     KEY_EVENTS_BYTES_MAX = 8 << 20, /* what one version has beyond is missing */
 };
 
-/* Append the answer for `after`, which is below h->through. Gives the version
- * up to which it tells. */
+/* Append the reply for `after`, which is below h->through. Returns the last
+ * version that it covers. */
 uint64_t key_events_tell(const struct recent *h, uint64_t after,
                          struct buf *out);
 

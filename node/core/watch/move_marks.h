@@ -1,8 +1,9 @@
-/* move_marks.h - where slots went away or came, among a group's changes.
+/* move_marks.h - marks the points in a group's history at which slots left or
+ * arrived.
  *
- * A mark stands in the history (recent.h) as a change without a key, whose
- * value is as proto/op/watch.h has it with the slots behind, a bit each. Every
- * replica adds it in the step that gave or took them. */
+ * A mark is stored in the history (recent.h) as a change without a key. Its
+ * value has the format in proto/op/watch.h, followed by a bitmap of the slots.
+ * Every replica adds it in the step that gave away or took over the slots. */
 #ifndef NODE_CORE_WATCH_MOVE_MARKS_H
 #define NODE_CORE_WATCH_MOVE_MARKS_H
 

@@ -1,4 +1,4 @@
-/* watch_filter.h - what one watch is to be told of an event. Pure. */
+/* watch_filter.h - selects what one watch receives of an event. Pure. */
 #ifndef NODE_CORE_WATCH_WATCH_FILTER_H
 #define NODE_CORE_WATCH_WATCH_FILTER_H
 

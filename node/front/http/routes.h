@@ -1,4 +1,4 @@
-/* routes.h - which page a request asks for, or why it gets none. Pure. */
+/* routes.h - maps an HTTP request to its endpoint, or to an error. Pure. */
 #ifndef NODE_FRONT_HTTP_ROUTES_H
 #define NODE_FRONT_HTTP_ROUTES_H
 
@@ -14,8 +14,8 @@ enum page {
     PAGE_GROUPS, /* the metrics, and those of each group */
 };
 
-/* Of PAGE_NONE `refusal` has code, fields and body, which are static. `peer`:
- * as conn_peer() gives it; NULL: the caller has him log in for metrics. */
+/* For PAGE_NONE, `refusal` has a static code, fields and body. `peer`: as
+ * conn_peer() returns it; NULL: the caller requires a login for metrics. */
 enum page routes_find(const struct node_options *o, const char *peer,
                      const struct http_request *r,
                      struct http_response *refusal);

@@ -1,9 +1,10 @@
-/* reserved_connections.c - when all places for clients are taken an operator
- * still gets in.
+/* reserved_connections.c - lets an operator connect when the limit on client
+ * connections has been reached.
  *
- * Some more connections are let in as GUESTS: they may ask for the node's
- * status and the map; a request about data is refused with the name of the
- * limit. There is always a place for a new guest: the oldest one goes. */
+ * A few extra connections are accepted as reserved connections (`guest` in the
+ * code). They may request the node's status and the map. A request for data is
+ * rejected with the name of the limit. A new reserved connection is always
+ * accepted: the oldest one is closed to make room. */
 #include "node/front/native/native.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* errors.c - words that are compared, errors that are told. */
+/* errors.c - compares arguments with keywords, and builds error replies. */
 #include "node/front/redis/redis.h"
 
 #include <stdio.h>

@@ -1,9 +1,9 @@
-/* retry_order.c - what keeps a command from being asked again: what the others
- * of its client, before and behind it, do with its keys. retry.c does the
- * asking.
+/* retry_order.c - decides whether a command may be retried, given what its
+ * client's earlier and later commands do with its keys. retry.c performs the
+ * retry.
  *
- * Invariant: a write is asked again only when no later write of the client to
- * one of its keys has been executed, and no copy of one still can be. */
+ * Invariant: a write is retried only if no later write from the client to one
+ * of its keys has been executed, and no copy of one can still be executed. */
 #include "node/front/redis/retry_private.h"
 
 #include "proto/call/call_keys.h"
@@ -57,7 +57,7 @@ static void visit_keys(struct redis_cmd *cmd, uint32_t n, enum parts which,
             return;
 }
 
-/* What commands behind another one do with a key. */
+/* What later commands do with a key. */
 enum seen {
     READ_DONE = 1,
     READ_OUT = 2,      /* nobody can tell yet */
@@ -73,7 +73,7 @@ struct behind {
     uint64_t buckets;   /* of those keys: they tell quickly of the others */
 };
 
-/* Adding a command to what is behind, or looking for it there. */
+/* Adds a command to the set of later commands, or looks it up there. */
 struct comparing {
     struct behind *b;
     struct redis *door;
@@ -152,20 +152,22 @@ bool redis_is_voided(const struct redis_cmd *cmd)
     return voided;
 }
 
-/* What was refused may be asked for again unless a command behind it that
- * touches the same keys was executed meanwhile: it would be behind that. (The
- * core refuses those behind a refused write, so this is rare.) While the answer
- * to one of those is still out nobody can tell.
+/* A rejected command may be retried unless a later command on the same keys was
+ * executed meanwhile, because the retry would run after it. (The core rejects
+ * the writes that follow a rejected write, so this is rare.) While such a
+ * command is unanswered, this cannot be decided.
  *
- * What was lost is asked for all the same: a group's log has a connection's
- * writes in their order, so if it was executed it was before those, and its
- * first result comes back. It may also be nowhere: refused by its group (a full
- * table of first results, a full disk), the refusal lost, and the later one let
- * in. So a void goes in its place, under its session (proto/given_up.h): it has
- * the first result if there is one, and else makes sure that there never is.
+ * A command whose reply was lost is retried regardless. A group's log has a
+ * connection's writes in order, so if the command was executed, it preceded the
+ * later ones, and its cached reply is returned. It may also never have been
+ * executed: its group rejected it (a full table of cached replies, a full
+ * disk), the rejection was lost, and the later write was accepted. A no-op is
+ * therefore sent in its place, under its session (proto/given_up.h). The no-op
+ * returns the cached reply if there is one, and otherwise ensures that there
+ * never will be.
  *
- * It may be the later one that is lost. Then that one's void goes first, and
- * this one waits for it: the rule of client/engine/order.h. */
+ * If it is the later write that was lost, that write's no-op goes first and
+ * this command waits for it. This is the rule of client/engine/order.h. */
 static enum redis_verdict verdict_of(const struct redis_cmd *cmd,
                                      uint32_t seen)
 {
@@ -183,8 +185,7 @@ static enum redis_verdict verdict_of(const struct redis_cmd *cmd,
     return seen & done ? REDIS_RETRY_VOID : REDIS_RETRY_NOW;
 }
 
-/* Which lost writes have a key of a write before them that is to be asked
- * again? */
+/* Which lost writes share a key with an earlier write that is to be retried? */
 static void look_before(struct redis_client *c)
 {
     struct behind before = {0};
@@ -235,8 +236,8 @@ static bool is_unmarked(void *arg, struct slice key)
                            redis_key_hash(seed_of(cmd), key));
 }
 
-/* A read that was answered although a write of its key before it is to be asked
- * again: it may not have seen that. (A write behind it has not begun.) */
+/* A read that was answered although an earlier write to its key is to be
+ * retried, so it may have missed that write. (No later write has begun.) */
 bool redis_is_early(struct redis_cmd *cmd, uint32_t part)
 {
     const struct redis_client *c = cmd->client;
@@ -262,7 +263,7 @@ static bool unmark_key(void *arg, struct slice key)
     return true;
 }
 
-/* For redis_is_early(). Who is alone has nobody behind it. */
+/* For redis_is_early(). A single command has no later ones. */
 void redis_mark_keys(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;

@@ -1,20 +1,20 @@
-/* retry_private.h - what lets a command be asked again (retry.c) without harm:
- * to those behind it, and to its own keys. */
+/* retry_private.h - the helpers that make a retry (retry.c) safe for the
+ * command's own keys and for later commands. */
 #ifndef NODE_FRONT_REDIS_RETRY_PRIVATE_H
 #define NODE_FRONT_REDIS_RETRY_PRIVATE_H
 
 #include "node/front/redis/redis.h"
 
-/* ---- retry_order.c: what keeps a command from being asked again ---- */
+/* ---- retry_order.c: whether a command may be retried ---- */
 
-/* May each of the client's commands that are to be asked again be asked, with
- * what is behind it? The answers are in their `verdict`. */
+/* For each of the client's commands that is to be retried, decide whether the
+ * later commands allow it. The result is in its `verdict`. */
 void redis_look_behind(struct redis_client *c);
 /* Is it a read whose answer may have missed a write before it? */
 bool redis_is_early(struct redis_cmd *cmd, uint32_t part);
-/* Does a void stand in for a part of it? */
+/* Has a no-op replaced one of its parts? */
 bool redis_is_voided(const struct redis_cmd *cmd);
-/* It has become one of those to be asked again; it is none any more. */
+/* The command is now to be retried; it no longer is. */
 void redis_mark_keys(struct redis_cmd *cmd);
 void redis_retry_ends(struct redis_cmd *cmd);
 
@@ -36,10 +36,9 @@ struct redis_write *redis_write_place(struct redis_cmd *cmd, uint32_t part);
 struct redis_write *redis_write_of(struct redis_cmd *cmd, uint32_t part);
 void redis_writes_forget(struct redis_cmd *cmd);
 
-/* ---- void.c: what was given up does not come behind a later write ----
- * */
+/* ---- void.c: an abandoned write never executes after a later write ---- */
 
-/* A part's outcome is unknown, and nobody will ask again. */
+/* A part's outcome is unknown, and it will not be retried. */
 void redis_gave_up(struct redis_cmd *cmd, uint32_t part,
                    const struct redis_write *w);
 /* Must this write of a command wait until something of its keys is settled? It

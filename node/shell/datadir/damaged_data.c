@@ -33,14 +33,13 @@ static void found(void *arg, uint32_t group)
     add(n->relics, group, replica_id_kept_bytes(n, group));
 }
 
-/* What earlier lives have left is found when somebody asks first. */
+/* Directories from earlier runs are found on first use. */
 static struct relics *relics_of(struct node *n)
 {
     if (n->relics)
         return n->relics;
     n->relics = xcalloc(1, sizeof *n->relics);
-    if (replica_id_list_kept(n, found, n) != STATUS_OK) /* the next start
-                                                           looks */
+    if (replica_id_list_kept(n, found, n) != STATUS_OK) /* retried at startup */
         log_warn("relics_unknown", "path=%s/groups", n->dir.path);
     return n->relics;
 }

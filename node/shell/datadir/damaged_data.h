@@ -1,12 +1,13 @@
-/* damaged_data.h - what a replica has left behind, for people to look into.
+/* damaged_data.h - keeps a damaged replica's data for inspection.
  *
- * A damaged replica may be made anew on the same node. What there is of its
- * data then becomes groups/N.damaged, and goes when the map says that the group
- * has all its replicas again (placement_lacks()); sooner if the disk becomes
- * nearly full. There is at most one of each group: what is given up while it is
- * there has never voted. The next start finds it again.
+ * A damaged replica may be rebuilt on the same node. Its remaining data then
+ * becomes groups/N.damaged. That directory is removed when the map shows that
+ * the group has all its replicas again (placement_lacks()), or earlier if the
+ * disk becomes nearly full. There is at most one per group: a replica that is
+ * discarded while the directory exists has never voted. The directory is found
+ * again after a restart.
  *
- * On the main loop. */
+ * Runs on the main loop. */
 #ifndef NODE_SHELL_DATADIR_DAMAGED_DATA_H
 #define NODE_SHELL_DATADIR_DAMAGED_DATA_H
 

@@ -1,8 +1,8 @@
-/* orphan_stores.h - stores in groups/N that no CURRENT names: of an install or
- * a checkpoint that a stop cut short.
+/* orphan_stores.h - removes the stores in groups/N that CURRENT does not name.
+ * They remain when a stop interrupts an installation or a checkpoint.
  *
- * For a start alone: while the node runs, such directories are in use. All of
- * it waits for the disk. */
+ * For startup only: while the node runs, such directories are in use. All
+ * functions block on the disk. */
 #ifndef NODE_SHELL_DATADIR_ORPHAN_STORES_H
 #define NODE_SHELL_DATADIR_ORPHAN_STORES_H
 
@@ -15,9 +15,10 @@ struct node;
 void orphan_stores_remove(const struct node *n, uint32_t group,
                           const char *kept);
 
-/* The start lacks space, before it knows which stores are whole: remove what
- * has come of snapshots (partial_snapshot.h), and the leftovers of each group
- * whose CURRENT names a store that is there. The data directory is locked. */
+/* Call this if startup runs out of space before it knows which stores are
+ * complete. Removes partial snapshots (partial_snapshot.h), and the orphan
+ * stores of each group whose CURRENT names an existing store. The data
+ * directory is locked. */
 void orphan_stores_make_room(struct node *n);
 
 #endif

@@ -1,9 +1,9 @@
-/* replica_create.h - the first replica of a new group is made.
+/* replica_create.h - creates the first replica of a new group.
  *
- * It begins as if from a snapshot, like those of `cluster init`: a store that
- * says "applied 1", here of a group without slots and with one member, and a
- * log that begins behind it. The log is there first (replicas.c), so a store
- * means that all is; what a stop leaves half done is made again. */
+ * Like the replicas of `cluster init`, it starts as if from a snapshot. Its
+ * store has applied index 1, no slots and one member, and its log begins after
+ * that index. The log is created first (replicas.c), so the replica is complete
+ * if the store exists. An interrupted creation is repeated. */
 #ifndef NODE_SHELL_DATADIR_REPLICA_CREATE_H
 #define NODE_SHELL_DATADIR_REPLICA_CREATE_H
 

@@ -1,16 +1,19 @@
-/* replica_id.h - whose data lies in groups/N.
+/* replica_id.h - records which replica owns the data in groups/N.
  *
- * A replica's id is given once (node/core/placement.h), a group's directory is
- * used by one replica after the other. The file groups/N/replica says whose it
- * is; it is written before anything else of a replica, and goes last. Sealed
- * (datadir.h) with "COATRE": u64 id | u64 epoch of the map by which it was
- * made | u64 1 if its data differs from that of its group (node/core/jobs/
- * verify.h), which may be missing.
+ * Replica IDs are never reused (node/core/placement.h), but successive replicas
+ * of a group use the same directory. The file groups/N/replica names the owner.
+ * It is written before the replica's other files and removed after them. It is
+ * sealed (datadir.h) with "COATRE" and contains:
  *
- * What a damaged replica has left may be kept as groups/N.damaged
- * (damaged_data.h).
+ *   u64 id
+ *   u64 epoch of the map under which the replica was created
+ *   u64 1 if its data differs from the group's (node/core/jobs/verify.h);
+ *       may be missing
+ *   u32 how a bad block of its store was found; may be missing
  *
- * Everything here waits for the disk; any thread. */
+ * A damaged replica's data may be kept as groups/N.damaged (damaged_data.h).
+ *
+ * All functions block on the disk. Any thread. */
 #ifndef NODE_SHELL_DATADIR_REPLICA_ID_H
 #define NODE_SHELL_DATADIR_REPLICA_ID_H
 

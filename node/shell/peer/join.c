@@ -15,7 +15,7 @@
 #include "rpc/types.h"
 
 enum {
-    ASK_MS = JOIN_PROBE_MS + 10000, /* it meets us, then the meta group
+    ASK_MS = JOIN_PROBE_MS + 10000, /* it probes us, then the meta group
                                        decides */
     AGAIN_MS = 200,           /* the map is on its way */
     PAUSE_MS = 1000,          /* nobody could help: what will is somewhere */

@@ -1,6 +1,6 @@
-/* join_probe.c - see join_probe.h. At the client address a STATUS is answered,
- * at the peer address a HELLO; a blank node refuses that, but says who it
- * is. */
+/* join_probe.c - see join_probe.h. The client address must answer a STATUS, and
+ * the peer address a HELLO. An uninitialized node rejects the HELLO, but
+ * identifies itself. */
 #include "node/shell/peer/join_probe.h"
 
 #include <stdio.h>

@@ -1,7 +1,8 @@
-/* join_probe.h - is a node really where it says to be?
+/* join_probe.h - checks that a joining node is reachable at the addresses that
+ * it gave.
  *
- * Asked before it is put into the map, where a mistyped address would stay, and
- * replicas would be sent to it. Main loop. */
+ * The check runs before the node is added to the map, where a mistyped address
+ * would persist and be sent replicas. Runs on the main loop. */
 #ifndef NODE_SHELL_PEER_JOIN_PROBE_H
 #define NODE_SHELL_PEER_JOIN_PROBE_H
 

@@ -1,11 +1,11 @@
-/* send_limit.h - when the shards are told how much waits to be sent to a node
- * (EVENT_PEER_FULL).
+/* send_limit.h - decides when to notify the shards of the send backlog to a
+ * node (EVENT_PEER_FULL).
  *
- * A bulk channel is full from SEND_LIMIT_FULL on, and until it is down to
- * SEND_LIMIT_EMPTY. The shards bound what they send from when they were told;
- * but snapshots and mail may keep it from ever getting empty. So they are told
- * again when much has been sent since, and no more waits than at first.
- * Pure. */
+ * A bulk channel is full from when it exceeds SEND_LIMIT_FULL until it drains
+ * to SEND_LIMIT_EMPTY. The shards limit what they send after each notification.
+ * Snapshots and broadcasts may keep the channel from ever draining, so the
+ * shards are notified again when much has been sent since and the backlog is no
+ * larger than at first. Pure. */
 #ifndef NODE_SHELL_PEER_SEND_LIMIT_H
 #define NODE_SHELL_PEER_SEND_LIMIT_H
 

@@ -1,9 +1,10 @@
-/* cert_reload.h - when the files of TLS are looked at, and when they are read.
+/* cert_reload.h - decides when to check the TLS files and when to reload them.
  *
- * A stamp is a number that changes with any of the files. They are read when it
- * has changed and then stood still; whoever replaces a certificate and its key
- * takes two steps, so a failure is first tried again quietly. It is tried again
- * for ever, also with the same stamp: a certificate may become valid. Pure. */
+ * A stamp is a number that changes whenever one of the files does. The files
+ * are read once the stamp has changed and then stayed the same. Replacing a
+ * certificate and its key takes two steps, so a failure is first retried
+ * silently. Retries continue indefinitely, even with the same stamp, because a
+ * certificate may become valid later. Pure. */
 #ifndef NODE_SHELL_SECURITY_CERT_RELOAD_H
 #define NODE_SHELL_SECURITY_CERT_RELOAD_H
 

@@ -1,9 +1,10 @@
-/* certificates.h - the node's certificates: for its doors and its links.
+/* certificates.h - the node's certificates, for its frontends and peer links.
  *
- * They are read at the start, on SIGHUP, and when the files have changed
- * (cert_reload.h); then by a worker. All of them are replaced at once, or none:
- * a failure leaves what there is. Each loop gets the new ones by letter.
- * Functions that take a struct node run on the main loop. */
+ * They are read at startup, on SIGHUP, and when the files change
+ * (cert_reload.h). Reloads run on a worker. All certificates are replaced
+ * together or not at all: a failure keeps the current ones. Each event loop
+ * receives the new ones in a message. Functions that take a struct node run on
+ * the main loop. */
 #ifndef NODE_SHELL_SECURITY_CERTIFICATES_H
 #define NODE_SHELL_SECURITY_CERTIFICATES_H
 
@@ -46,8 +47,8 @@ MUST_CHECK bool certificates_check(const struct certificates_options *o,
  * run yet. The certificate has to have the name that the map knows, too. */
 MUST_CHECK bool certificates_start(struct node *n, char *error);
 
-/* All that a door has to do: give this to its listener. On `l`'s thread;
- * the HTTP port is the main loop's. */
+/* A frontend only has to pass this to its listener. Call it on `l`'s thread;
+ * the HTTP port belongs to the main loop. */
 struct tls_accepting certificates_accepting(struct loop *l, enum tls_port port);
 
 /* For dialling another node, at any of its ports; `name` may be "": any. */

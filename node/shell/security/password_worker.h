@@ -1,8 +1,8 @@
-/* password_worker.h - passwords are hashed on a thread of their own.
+/* password_worker.h - hashes passwords on a dedicated thread.
  *
- * One for the node, begun when it is first needed: however many log in, they
- * take one core and 16 MiB at most, and none of libuv's workers, which read
- * values. */
+ * A node has one such thread, started on first use. However many clients log
+ * in, hashing uses at most one core and 16 MiB. It uses none of libuv's
+ * workers, which read values. */
 #ifndef NODE_SHELL_SECURITY_PASSWORD_WORKER_H
 #define NODE_SHELL_SECURITY_PASSWORD_WORKER_H
 

@@ -1,10 +1,12 @@
-/* plaintext_check.h - no node is open to a network by accident.
+/* plaintext_check.h - keeps a node from accepting plaintext connections from
+ * the network by accident.
  *
- * A node is EXPOSED if it takes plain connections at an address beyond
- * loopback. That is refused, unless its settings say `insecure`, or its data
- * directory is INHERITED: a release that knew no TLS has made it, and it has
- * never required TLS since. All other directories have the file `guarded`
- * (docs/decisions/0050). Names are looked up, and the disk is waited for. */
+ * A node is EXPOSED if it accepts plaintext connections on a non-loopback
+ * address. It then refuses to start, unless `insecure` is set or its data
+ * directory is INHERITED: created by a release without TLS, and never used with
+ * required TLS since. All other directories contain the file `guarded`
+ * (docs/decisions/0050). These functions block on name lookups and on the
+ * disk. */
 #ifndef NODE_SHELL_SECURITY_PLAINTEXT_CHECK_H
 #define NODE_SHELL_SECURITY_PLAINTEXT_CHECK_H
 

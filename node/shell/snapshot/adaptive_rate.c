@@ -1,6 +1,6 @@
-/* adaptive_rate.c - see adaptive_rate.h. Both quantiles are found by steps that
- * are in balance when one of 100 is above: no memory, no sorting, and old times
- * fade. */
+/* adaptive_rate.c - see adaptive_rate.h. Both quantiles are estimated by steps
+ * that cancel out when 1 sample in 100 is above the estimate. This needs no
+ * memory and no sorting, and old samples fade. */
 #include "node/shell/snapshot/adaptive_rate.h"
 
 #include "proto/base/macros.h"

@@ -1,12 +1,13 @@
-/* adaptive_rate.h - how much may be moved beside what others write, so that
- * they wait little longer than before.
+/* adaptive_rate.h - adapts the rate of background transfers so that they add
+ * little latency to writes.
  *
- * It hears how long writes took. While nothing is moved it learns what 99 of
- * 100 do not exceed. Meanwhile it takes as much of the disk, the network and
- * the processors as leaves one of 100 above half as much again: less after each
- * slow one, more with each that was not, and all there is when nobody writes.
+ * Its input is the latency of writes. While nothing is transferred, it learns
+ * their 99th percentile. During a transfer, it uses as much disk, network and
+ * processor time as keeps that percentile at 1.5 times the usual value. The
+ * rate falls after each slow write and rises after each other one. Without
+ * writes, the full rate is allowed.
  *
- * Pure; one for each thread that decides writes. */
+ * Pure. Each thread that decides writes has one. */
 #ifndef NODE_SHELL_SNAPSHOT_ADAPTIVE_RATE_H
 #define NODE_SHELL_SNAPSHOT_ADAPTIVE_RATE_H
 
@@ -14,8 +15,7 @@
 
 struct adaptive_rate {
     double usual_ms; /* one of 100 writes waits longer */
-    double share;    /* of the most that may be moved: ADAPTIVE_RATE_SHARE_MIN
-                        to 1 */
+    double share;    /* of the maximum rate: ADAPTIVE_RATE_SHARE_MIN to 1 */
 };
 
 #define ADAPTIVE_RATE_SHARE_MIN (1.0 / 32)

@@ -1,13 +1,13 @@
-/* partial_snapshot.h - what of a snapshot has come, kept until the next one can
- * use it.
+/* partial_snapshot.h - keeps a partly received snapshot, so that the next
+ * transfer can reuse its files.
  *
- * groups/N/half-XXXX is filled file by file. A file that is still coming has a
- * name that RocksDB takes for a temporary one; whole and synced it gets its
- * own. So whatever has its own name is whole, also after a power cut, and a
- * later install takes it over if the checkpoint that it gets has the same file
- * (snapshot_file_same()). A directory that is complete becomes store-XXXX.
+ * groups/N/half-XXXX is filled file by file. An incomplete file has a name that
+ * RocksDB treats as temporary. It gets its real name once it is complete and
+ * synced, so a file with its real name is complete even after a power failure.
+ * A later installation reuses it if the new checkpoint contains the same file
+ * (snapshot_file_same()). A complete directory becomes store-XXXX.
  *
- * Everything here WAITS for the disk: on workers. */
+ * All functions BLOCK on the disk: call them on workers. */
 #ifndef NODE_SHELL_SNAPSHOT_PARTIAL_SNAPSHOT_H
 #define NODE_SHELL_SNAPSHOT_PARTIAL_SNAPSHOT_H
 
@@ -16,8 +16,7 @@
 
 #include "node/core/event.h"
 
-enum { PARTIAL_SNAPSHOT_STAY_MINUTES = 15 }; /* without an install that goes
-                                                on */
+enum { PARTIAL_SNAPSHOT_STAY_MINUTES = 15 }; /* without progress */
 
 /* Where bytes of the install's file number `file` are written until it is
  * whole. */

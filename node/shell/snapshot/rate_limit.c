@@ -1,6 +1,6 @@
-/* rate_limit.c - see rate_limit.h. Each piece moves the moment at which the
- * next one may go ("generic cell rate algorithm": a bucket that needs no
- * timer). */
+/* rate_limit.c - see rate_limit.h. Each piece advances the time at which the
+ * next one may be sent. This is the generic cell rate algorithm, a token bucket
+ * that needs no timer. */
 #include "node/shell/snapshot/rate_limit.h"
 
 #include "proto/base/macros.h"

@@ -1,8 +1,8 @@
-/* rate_limit.h - so many bytes a second and no more, shared by threads.
+/* rate_limit.h - a limit in bytes per second, shared by threads.
  *
- * Whoever wants to move bytes asks before each piece. What was not used is lost
- * but for RATE_LIMIT_AHEAD_US, so that a timer which comes a little late costs
- * nothing, and there are no bursts. The time is given. Any thread. */
+ * The caller asks before it transfers each piece. At most RATE_LIMIT_AHEAD_US
+ * of unused time is carried over, so a slightly late timer costs nothing and
+ * there are no bursts. The caller supplies the time. Any thread. */
 #ifndef NODE_SHELL_SNAPSHOT_RATE_LIMIT_H
 #define NODE_SHELL_SNAPSHOT_RATE_LIMIT_H
 

@@ -1,13 +1,13 @@
-/* inline_reads.h - a loop reads its stores' files itself while the kernel has
- * them.
+/* inline_reads.h - lets an event loop read its stores' files directly while
+ * they are in the kernel's page cache.
  *
- * A block that is in the kernel's cache is read in a third of the time that it
- * takes to hand the read to a worker and back. Nobody says beforehand whether
- * it is there. So the loop tries; once a read has made it sleep, workers read
- * for INLINE_READS_AFTER_MS. A turn spends INLINE_READS_TURN_US on it at most,
- * and large values are always the workers'. See docs/decisions/0043.
+ * Reading a cached block takes a third of the time of a round trip to a worker.
+ * The loop cannot know in advance whether a block is cached, so it tries. Once
+ * a read has blocked, workers do the reading for INLINE_READS_AFTER_MS. A loop
+ * iteration spends at most INLINE_READS_TURN_US on such reads, and large values
+ * always go to the workers. See docs/decisions/0043.
  *
- * One for each loop, on its thread. Zero-initialised is ready. */
+ * Each loop has one, used on its thread. Zero-initialised is ready. */
 #ifndef NODE_SHELL_STORE_INLINE_READS_H
 #define NODE_SHELL_STORE_INLINE_READS_H
 
@@ -24,7 +24,7 @@ struct inline_reads {
     uint64_t far_until_us;  /* on the clock of node_now_us() */
 };
 
-/* A turn has ended. */
+/* A loop iteration has ended. */
 static inline void inline_reads_turn(struct inline_reads *n)
 {
     n->spent_us = 0;

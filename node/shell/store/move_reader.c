@@ -1,9 +1,9 @@
 /* move_reader.c - see move_reader.h.
  *
- * The view is taken when the effect is carried out: so it has all that was
- * applied before. What is wanted (copy_run.h, move_cleanup.h) decides where to
- * look; here is only how a store is looked at. Large values are read when they
- * are asked for, not when they are passed by. */
+ * The view is taken when the effect is performed, so it contains everything
+ * applied before. copy_run.h and move_cleanup.h decide which records to read;
+ * this file only provides access to the store. Large values are read on
+ * request, not when the iterator passes them. */
 #include "node/shell/store/move_reader.h"
 
 #include <stdlib.h>
@@ -158,8 +158,8 @@ struct copy_job {
     enum status status;
 };
 
-/* Of waste the beginning of a value is enough, however large it is: there is
- * the deadline. */
+/* For keys left by a move, the start of the value is enough, however large it
+ * is: it contains the deadline. */
 static void copy_work(uv_work_t *w)
 {
     struct copy_job *j = w->data;

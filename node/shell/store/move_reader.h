@@ -1,5 +1,5 @@
-/* move_reader.h - what a move of slots copies and leaves behind, read by
- * workers. */
+/* move_reader.h - reads, on workers, the records that a slot move copies or
+ * leaves behind. */
 #ifndef NODE_SHELL_STORE_MOVE_READER_H
 #define NODE_SHELL_STORE_MOVE_READER_H
 

@@ -1,12 +1,13 @@
-/* pinned_views.h - the views that a loop keeps for readers of long answers
- * (proto/call/pieces.h), and for how long.
+/* pinned_views.h - the store views that an event loop keeps for readers of long
+ * replies (proto/call/pieces.h).
  *
- * A view holds memory and old versions (store_view.h). So there are
- * PINNED_VIEWS_MAX at most, and each goes when it was not asked for in
- * PINNED_VIEW_IDLE_MS, or is PINNED_VIEW_LIFE_MS old. While all are taken, a
- * new reader gets the place of one that is SLOW: that has let the loop wait for
- * PINNED_VIEW_CREDIT_MS more than PINNED_VIEW_PIECE_MS a piece. Time in which
- * its pieces are made does not count, so a loop with much to do drops nobody.
+ * A view holds on to memory and old versions (store_view.h), so there are at
+ * most PINNED_VIEWS_MAX. A view is released when it has been unused for
+ * PINNED_VIEW_IDLE_MS or is PINNED_VIEW_LIFE_MS old. When all are in use, a new
+ * reader evicts a SLOW one: a reader that has kept the loop waiting for
+ * PINNED_VIEW_CREDIT_MS beyond its allowance of PINNED_VIEW_PIECE_MS per piece.
+ * The time spent producing its pieces does not count, so a busy loop does not
+ * cause evictions.
  *
  * Pure: `now` is an argument, and views are only held and handed back. */
 #ifndef NODE_SHELL_STORE_PINNED_VIEWS_H

@@ -41,7 +41,7 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
     return st;
 }
 
-/* What a look comes to that has ended with `st`. */
+/* The outcome of a read-only call that has ended with `st`. */
 static enum status outcome(const struct store_reader *r, enum status st)
 {
     return r->failed ? STATUS_IO_ERROR : r->stalled ? STATUS_STALLED : st;
@@ -100,8 +100,8 @@ static uint64_t reader_of_look(const struct read_calls *k, uint32_t group,
     return XXH3_64bits_withSeed(parts, sizeof parts, k->looker.seed);
 }
 
-/* A cursor is a bookmark's number << 32 | the first element of a piece. NULL:
- * the view that it is of is gone. */
+/* A cursor is a pinned view's number << 32 | the first element of a piece.
+ * NULL: its view is gone. */
 static struct pinned_view *bookmark_of(struct read_calls *k, uint32_t group,
                                     const struct read_call *look)
 {
@@ -109,7 +109,8 @@ static struct pinned_view *bookmark_of(struct read_calls *k, uint32_t group,
                           (uint32_t)(look->operation.if_version >> 32));
 }
 
-/* A piece was made, or not: tell its reader's bookmark, and give `e` cursors.*/
+/* A piece was made, or failed: update its reader's pinned view, and give `e`
+ * its cursors. */
 static void piece_done(struct look_job *j, struct event *e)
 {
     struct read_calls *k = j->looks;

@@ -1,6 +1,8 @@
-/* read_calls.h - calls that only read (node/machine/calls/read_call.h): on the
- * loop what is little and in memory, else by a worker on one view. That is kept
- * if the answer comes in pieces (proto/call/pieces.h). */
+/* read_calls.h - runs read-only calls (node/machine/calls/read_call.h).
+ *
+ * A call runs on the event loop if its data is small and in memory, and
+ * otherwise on a worker with one view. The view is kept if the reply is sent in
+ * pieces (proto/call/pieces.h). */
 #ifndef NODE_SHELL_STORE_READ_CALLS_H
 #define NODE_SHELL_STORE_READ_CALLS_H
 
@@ -13,8 +15,8 @@
 struct effect;
 struct loop;
 
-/* Reads a store for a draft (scratch_host.h): a view of it, on any one thread;
- * or, as its owner, what it has near. */
+/* Reads a store for a scratch host (scratch_host.h): either from a view, on any
+ * one thread, or inline, on the thread that owns the store. */
 struct store_reader {
     struct store *store;
     const struct store_view *view; /* borrowed; NULL: `near` is used */
@@ -41,10 +43,10 @@ struct read_calls {
 
 void read_calls_init(struct read_calls *k);
 void read_calls_release(struct read_calls *k);
-/* As stores_expect() where the first READ is a look. */
+/* As stores_expect(), when the first READ is a read-only call. */
 unsigned read_calls_expect(struct loop *l, struct read_calls *k,
                            const struct effect *e, unsigned n);
-/* Carry out an EFFECT_READ that is a look; `store` may be NULL. */
+/* Perform the EFFECT_READ of a read-only call; `store` may be NULL. */
 void read_calls_run(struct loop *l, struct read_calls *k,
                     struct inline_reads *near, struct store *store,
                     const struct effect *e);

@@ -1,10 +1,11 @@
-/* readahead.h - workers read what is likely to be asked for soon.
+/* readahead.h - has workers read the records that will probably be needed soon.
  *
- * Applying reads the records of a step one after the other, and only when its
- * entries are committed. Where that means to wait for a disk (inline_reads.h),
- * each replica has workers read them as soon as it logs the entry, many at a
- * time; applying then finds them in the cache. Nothing depends on it: what is
- * left out, or comes too late, is fetched as ever. */
+ * Applying reads the records of a step one after another, and only once the
+ * entries are committed. When such reads have to wait for the disk
+ * (inline_reads.h), each replica has workers read the records in parallel as
+ * soon as it logs the entry. Applying then finds them in the cache. This is
+ * only an optimization: a record that is skipped or read too late is fetched as
+ * usual. */
 #ifndef NODE_SHELL_STORE_READAHEAD_H
 #define NODE_SHELL_STORE_READAHEAD_H
 

@@ -1,13 +1,13 @@
-/* group_commit.h - does a sync wait for what is about to come?
+/* group_commit.h - decides whether a log sync waits for more entries.
  *
- * A sync costs the same for few entries as for many. So before one the main
- * loop lets whoever else is ready have its processor, which may be who is about
- * to send, and looks at its sockets. If something has come it takes that in
- * first, a few times at most. It never sleeps for this.
+ * A sync costs the same for few entries as for many. Before a sync, the main
+ * loop therefore yields the processor to other runnable threads, which may be
+ * about to send, and then polls its sockets. If input has arrived, it handles
+ * that first, at most a few times. It never sleeps for this.
  *
- * It is tried more and more seldom while nothing comes of it: a lone client
- * does not feel it. And after somebody has kept the processor for long it is
- * not tried for two hundred times as long. See docs/decisions/0041.
+ * Attempts become rarer while they find nothing, so a single client is not
+ * slowed down. If another thread keeps the processor for a long time, no
+ * attempt is made for 200 times that long. See docs/decisions/0041.
  *
  * Pure. Zero-initialised is ready. */
 #ifndef NODE_SHELL_WAL_GROUP_COMMIT_H

@@ -1,8 +1,8 @@
-/* client_list.c - what every loop of the node has to say: CLIENT LIST, and how
- * many keys there are, for INFO.
+/* client_list.c - collects data from every event loop of the node: the clients
+ * for CLIENT LIST, and the key counts for INFO.
  *
- * A letter goes from loop to loop and back to the one that was asked, as for
- * the status. The client may have gone by then. */
+ * As with a status request, a message visits each loop and returns to the one
+ * that received the command. The client may have disconnected by then. */
 #include "node/front/redis/redis.h"
 
 #include <stdio.h>

@@ -1,7 +1,8 @@
-/* ignored_config.h - settings that only say how Redis lays out its memory.
+/* ignored_config.h - Redis settings that only control Redis's memory layout.
  *
- * Programs set them when they begin, and must not fail. They have no effect
- * here; a node tells what it was told last, until it stops. Any thread. */
+ * Programs set them at startup, and that must not fail. They have no effect
+ * here. A node reports the last value that was set, until it stops. Any
+ * thread. */
 #ifndef NODE_FRONT_REDIS_ADMIN_IGNORED_CONFIG_H
 #define NODE_FRONT_REDIS_ADMIN_IGNORED_CONFIG_H
 

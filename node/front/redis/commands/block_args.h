@@ -1,5 +1,5 @@
-/* block_args.h - the words of a call that blocks: for which keys it waits and
- * how long, and the same call of only one of them. Pure. */
+/* block_args.h - parses the arguments of a blocking call for its keys and
+ * timeout, and builds the same call for just one of the keys. Pure. */
 #ifndef NODE_FRONT_REDIS_COMMANDS_BLOCK_ARGS_H
 #define NODE_FRONT_REDIS_COMMANDS_BLOCK_ARGS_H
 
@@ -17,8 +17,8 @@ struct block_args {
     uint64_t timeout_ms; /* 0: for ever */
 };
 
-/* Of a call with CALL_BLOCKS whose arity fits. False: it does not block, or its
- * words make no sense, which the call itself will say. */
+/* For a call with CALL_BLOCKS and a valid arity. False: it does not block, or
+ * its arguments are invalid, which the call itself will report. */
 bool block_args_parse(const struct call_words *w, struct block_args *out);
 
 /* The call for its key `i` alone; borrows from `w` and `room`. */

@@ -1,13 +1,14 @@
-/* key_walk.h - commands that walk over groups in pages: scan.c, and
- * scan_page.c for SCAN. A page is one part of a command, which is asked for
- * again with the next position. For these two only.
+/* key_walk.h - reads the keys of several groups page by page. Private to scan.c
+ * and scan_page.c (SCAN). A page is one part of a command, which is sent again
+ * with the next position.
  *
- * While slots go from group to group a walk may find a key in two of them, or
- * in none. So all pages of a walk have to be of one division of the slots
- * (proto/op/scan_cover.h), or it begins anew, by a newer map if there is one.
- * This does not hold for clients of Redis Cluster, who are told of some groups
- * only (redis_tells()). Where all keys of a database live together each page is
- * asked of whoever has them then, so that nothing can be between two pages. */
+ * While slots move, a walk may find a key in two groups or in none. All pages
+ * of a walk must therefore agree on the owners of the slots
+ * (proto/op/scan_cover.h). Otherwise the walk restarts, with a newer map if
+ * there is one. This does not apply to Redis Cluster clients, which see only
+ * some of the groups (redis_tells()). If a database keeps all its keys in one
+ * group, each page is requested from their current owner, so no key can be
+ * missed between two pages. */
 #ifndef NODE_FRONT_REDIS_COMMANDS_KEY_WALK_H
 #define NODE_FRONT_REDIS_COMMANDS_KEY_WALK_H
 

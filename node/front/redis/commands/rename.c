@@ -1,9 +1,11 @@
-/* rename.c - RENAME, RENAMENX, COPY, MSETNX: several keys in one step.
+/* rename.c - RENAME, RENAMENX, COPY and MSETNX: atomic commands on several
+ * keys.
  *
- * One group decides them, so their keys have to be in one; which is certain if
- * they share a hash tag. Else the answer is CROSSSLOT, as clients know it.
+ * One group executes the command, so all its keys must be in that group. A
+ * common hash tag guarantees this. Otherwise the reply is the usual CROSSSLOT.
  *
- * These are for a cluster that has no calls yet, and so only strings. */
+ * This file serves clusters that do not support calls yet, and therefore hold
+ * only strings. */
 #include "node/front/redis/redis.h"
 
 #include "node/front/redis/call.h"

@@ -1,11 +1,12 @@
-/* scan_page.c - SCAN: one page, and the cursor of the next.
+/* scan_page.c - SCAN: returns one page and the cursor of the next.
  *
- * All groups are asked for some keys from one place on. What goes out is what
- * comes before the first place up to which some group has told its keys: so a
- * cursor is one place in the order of all keys, whichever group has them then.
+ * Every group is asked for some keys, starting at the same position. The reply
+ * contains the keys before the lowest position at which a group stopped. A
+ * cursor is thus one position in the order of all keys, whichever groups own
+ * them at the time.
  *
- * A cursor that this node does not remember is looked for first, see
- * cursor.h: in pages of keys, which are asked for as any others. */
+ * If this node does not remember a cursor, it first searches for the position
+ * (cursor.h) by requesting ordinary pages of keys. */
 #include "node/front/redis/commands/cursor.h"
 #include "node/front/redis/commands/key_walk.h"
 #include "proto/base/glob.h"

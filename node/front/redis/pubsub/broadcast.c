@@ -1,16 +1,17 @@
-/* broadcast.c - a question goes to all loops of all nodes, and the sum of
- * their answers comes back.
+/* broadcast.c - sends a query to all event loops of all nodes, and returns the
+ * sum of their replies.
  *
- *   who asks -> main loop -+-> loop 0 -> 1 -> ... -> main loop -+-> who asks
- *                          +-> each other node: the same tour --+
+ *   sender -> main loop -+-> loop 0 -> 1 -> ... -> main loop -+-> sender
+ *                        +-> each other node: the same path --+
  *
- * Every question of a loop takes the same way, so none overtakes another. While
- * an one-shot request is on its tour the main loop touches only what is marked
- * as its own.
+ * All queries from one loop take the same path, so they stay in order. While a
+ * query is visiting the loops, the main loop touches only the fields that are
+ * marked as its own.
  *
- * Only so much is under way that the links have room for it: who publishes
- * faster than the slowest node takes it has to wait, and nothing is lost. Only
- * for a node that is late nobody waits: what it cannot keep is lost. */
+ * The data in flight is limited to what the links have room for. A client that
+ * publishes faster than the slowest node receives has to wait, and nothing is
+ * lost. The exception is a late node (slow_peers.h): it is not waited for, and
+ * messages that it cannot keep are lost. */
 #include "node/front/redis/pubsub/pubsub_private.h"
 
 #include <assert.h>
@@ -23,11 +24,11 @@
 #include "proto/base/log.h"
 
 enum {
-    OUT_BYTES = 8 << 20,   /* of questions under way; or one larger one */
+    OUT_BYTES = 8 << 20,   /* of queries in flight; or one larger one */
     LINK_BYTES = 44 << 20, /* wait for a node, with all else: it gets no more */
     LINK_LATE_BYTES = 16 << 20,
-    KEPT_BYTES = 256 << 20, /* of other nodes' questions on their tour; of a
-                               loop's own that are not answered */
+    KEPT_BYTES = 256 << 20, /* of other nodes' queries in progress; of a loop's
+                               own that are not answered */
 };
 
 struct oneshot {
@@ -84,7 +85,7 @@ static void oneshot_free(struct oneshot *x)
     free(x);
 }
 
-/* What one holds for a question of this size; its tally is smaller. */
+/* The memory held for a query of this size; its tally is smaller. */
 static size_t cost_of(size_t size)
 {
     return sizeof(struct oneshot) + size;

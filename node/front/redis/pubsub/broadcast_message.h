@@ -1,23 +1,23 @@
-/* broadcast_message.h - what one Redis door asks all others, and what they
- * answer.
+/* broadcast_message.h - the queries that one Redis frontend broadcasts to all
+ * others, and their replies.
  *
- * Between nodes each is a MAIL frame (feature level 5). Little-endian:
+ * Between nodes, each is a MAIL frame (feature level 5). Little-endian:
  *
  *   u8 kind | u8 cut | u16 0 | u32 n | u64 id | n rows, or n times u32
  *   row:  u8 space | u8 database | u16 0 | u32 name size | u32 text size |
  *         name | text
  *
- *   PUBLISH   give each row's text to who listens to its channel
- *             -> COUNTS: how many that were, for each row
- *   LISTENERS -> COUNTS: how many listen to each row's channel
+ *   PUBLISH   deliver each row's text to the subscribers of its channel
+ *             -> COUNTS: the number of receivers, for each row
+ *   LISTENERS -> COUNTS: the number of subscribers of each row's channel
  *   CHANNELS  one row -> NAMES: a row for each channel of its space that
- *             matches its name; `cut` if that would be too many
+ *             matches its name; `cut` if there are too many
  *   SETTLED   one row, whose text is u32 notify-keyspace-events
- *             -> COUNTS: how many loops do not go by that yet
+ *             -> COUNTS: the number of loops that do not use that value yet
  *   KILL      one empty row: end the slow scripts -> COUNTS: how many
  *   FORGET    one empty row: forget the sources of scripts -> COUNTS: 0
  *
- * An answer has its question's id. Pure; the decoder checks bounds. */
+ * A reply has the ID of its query. Pure; the decoder checks bounds. */
 #ifndef NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
 #define NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
 
@@ -83,7 +83,7 @@ bool broadcast_message_next(struct reader *r,
 void tally_begin(struct buf *tally, const struct broadcast_message *q);
 void tally_count(struct buf *tally, uint32_t row, uint32_t more);
 void tally_name(struct buf *tally, struct slice name);
-/* Add another one. False: it answers another question. */
+/* Add another reply. False: it belongs to another query. */
 MUST_CHECK bool tally_merge(struct buf *tally,
                             const struct broadcast_message *answer);
 /* What it says so far; borrows. */

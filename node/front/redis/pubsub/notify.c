@@ -6,7 +6,7 @@
  * (AWAIT_DEEDS). The place moves only with an answer that is given out, so
  * whoever leads next goes on exactly there. Where a group has taken slots its
  * place waits until that of their former group has come to their end: a key's
- * key events are told in their order. A group is asked for more when all of its
+ * events are told in their order. A group is asked for more when all of its
  * last answer has been told.
  *
  * Who subscribes is answered when all places are known. */

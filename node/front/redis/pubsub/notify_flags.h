@@ -1,5 +1,5 @@
-/* notify_flags.h - the setting notify-keyspace-events: Redis' letters, and the
- * bits that the cluster map keeps of them. Pure. */
+/* notify_flags.h - converts the setting notify-keyspace-events between Redis's
+ * flag characters and the bits in the cluster map. Pure. */
 #ifndef NODE_FRONT_REDIS_PUBSUB_NOTIFY_FLAGS_H
 #define NODE_FRONT_REDIS_PUBSUB_NOTIFY_FLAGS_H
 

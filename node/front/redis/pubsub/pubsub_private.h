@@ -1,21 +1,22 @@
-/* pubsub_private.h - PUBLISH and SUBSCRIBE, keyspace notifications: what their
- * files share.
+/* pubsub_private.h - shared by the files that implement PUBLISH, SUBSCRIBE and
+ * keyspace notifications.
  *
- *   pubsub.c      who subscribes; PUBSUB
- *   publish.c     what is published in one turn leaves as one question
- *   broadcast.c  a question (broadcast_message.h) goes to all loops of all
- *                nodes
- *   deliveries.c  each loop works on them in order, so much in one turn
- *   push.c        a message is given to those of this loop who listen
- *   notify.c      what groups have done becomes messages
+ *   pubsub.c      subscriptions; PUBSUB
+ *   publish.c     batches the messages of one loop iteration into one query
+ *   broadcast.c   sends a query (broadcast_message.h) to all loops of all nodes
+ *   deliveries.c  processes queries in order, a limited amount per iteration
+ *   push.c        delivers a message to this loop's subscribers
+ *   notify.c      turns the groups' key events into messages
  *   notify_set.c  CONFIG SET notify-keyspace-events
  *
- * Nothing is kept, and nodes do not know each other's subscribers: so who was
- * answered his SUBSCRIBE needs nobody's consent to get what comes next.
+ * Messages are not stored, and nodes do not know each other's subscribers. Once
+ * its SUBSCRIBE is acknowledged, a client therefore receives later messages
+ * without any coordination between nodes.
  *
- * RIGHTS. A message is as secret as the key of its channel's name, in the
- * database that its publisher has selected; a notification as its key. That is
- * looked at for each one that is given out (docs/decisions/0064). */
+ * RIGHTS. Receiving a message requires the right to read the key with the
+ * channel's name, in the database that the publisher has selected. A
+ * notification requires the right to read its key. This is checked on every
+ * delivery (docs/decisions/0064). */
 #ifndef NODE_FRONT_REDIS_PUBSUB_PUBSUB_PRIVATE_H
 #define NODE_FRONT_REDIS_PUBSUB_PUBSUB_PRIVATE_H
 
@@ -38,7 +39,7 @@ bool redis_pubsub_first(struct redis_client *c,
                         const struct redis_args *a);
 /* It listens to nothing any more, and is not told so. */
 void redis_pubsub_forget(struct redis_client *c);
-/* True: the cluster has no messages yet, and `cmd` has ended with an error. */
+/* True: the cluster does not support pub/sub yet, and `cmd` has failed. */
 bool redis_fail_without_messages(struct redis_cmd *cmd);
 
 /* ---- publish.c ---- */
@@ -54,21 +55,22 @@ void redis_publish_turn(struct redis *d);
 
 /* ---- broadcast.c ---- */
 
-/* On the loop that has asked: the sum of all answers; borrowed, as are the
- * question and the ids. */
+/* Called on the loop that sent the query, with the sum of all replies. The
+ * reply, the query and the ids are borrowed. */
 typedef void redis_heard(struct redis *d, const struct broadcast_message *asked,
                          const struct broadcast_message *answer,
                          struct slice ids);
 
 struct everywhere *redis_broadcast_new(uint64_t seed);
-/* Ask all loops of this node, and unless `near` those of the others; questions
- * of one loop arrive in their order. Takes both buffers; `ids` is the caller's
- * own. `heard` may be called before return. Not while a reply is being written.
- * Another node is waited for unless it is late (slow_peers.h). */
+/* Query all loops of this node and, unless `near`, those of the other nodes.
+ * Queries from one loop arrive in order. Takes both buffers; `ids` is the
+ * caller's own. `heard` may be called before return. Do not call this while a
+ * reply is being written. Another node is waited for unless it is late
+ * (slow_peers.h). */
 void redis_ask_everywhere(struct redis *d, struct buf *question,
                           struct buf *ids, bool near, redis_heard *heard);
-/* So much that this loop has asked is not answered, also of clients that have
- * gone, that no large question should follow. */
+/* True if this loop has so many unanswered queries, including those of
+ * disconnected clients, that no large one should follow. */
 bool redis_broadcast_is_full(const struct redis *d);
 /* As struct door has them. */
 bool redis_mail(struct loop *l, uint32_t node, struct slice bytes);

@@ -1,9 +1,9 @@
-/* slow_peers.h - which nodes' answers are not waited for (broadcast.c).
+/* slow_peers.h - tracks the nodes whose replies broadcast.c does not wait for.
  *
- * A node is late with a question that is a second old, unless it has answered
- * an earlier one within that time: then the question waits its turn, on a
- * narrow line or at a busy node. An answer to a later one excuses nothing: so
- * every wait ends. Who is late stays so until it answers anything.
+ * A node is late if it has not answered a query within one second, unless it
+ * has answered an earlier query in that time. In that case the query is merely
+ * queued, on a slow link or at a busy node. A reply to a later query does not
+ * count, so every wait ends. A late node stays late until it answers any query.
  *
  * Pure. Bounded by NODE_COUNT_MAX. */
 #ifndef NODE_FRONT_REDIS_PUBSUB_SLOW_PEERS_H
@@ -20,7 +20,7 @@ enum { SLOW_PEERS_ANSWER_MS = 1000 };
 struct slow_peers_node {
     uint32_t node;
     bool late;
-    uint64_t id; /* of the question that it has answered last, ... */
+    uint64_t id; /* of the last query that it answered, ... */
     instant at;  /* ... and when */
 };
 
@@ -31,7 +31,7 @@ struct slow_peers {
 };
 
 bool slow_peers_is_late(const struct slow_peers *l, uint32_t node);
-/* It has answered the question `id`. True: it was late until now. */
+/* It has answered the query `id`. True: it was late until now. */
 bool slow_peers_answered(struct slow_peers *l, uint32_t node, uint64_t id,
                        instant now);
 /* It owes the answer to `id`, which was asked at `asked`; ids count upwards and
