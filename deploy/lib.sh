@@ -93,7 +93,7 @@ trust_cluster() {
     export COATCHECK_CA=$run/ca/ca.crt
     [ -e "$COATCHECK_CA" ] ||
         "$cli" cert ca --dir "$run/ca" --force >/dev/null ||
-        die "no authority can be made in $run/ca"
+        die "cannot create a certificate authority in $run/ca"
     unset COATCHECK_PASSWORD
     export COATCHECK_USER=admin COATCHECK_PASSWORD_FILE=$run/admin.password
     [ -s "$COATCHECK_PASSWORD_FILE" ] ||
@@ -106,7 +106,7 @@ ensure_admin() {
     [ "$("$cli" user whoami)" = admin ] ||
         "$cli" --timeout 60000 user add admin --role admin \
             --new-password-file "$COATCHECK_PASSWORD_FILE" >/dev/null ||
-        die "the user admin cannot be made, or $run/admin.password is not its"
+        die "cannot create the user admin, or $run/admin.password is wrong"
 }
 
 # Sets `tls` to node N's options. Each start gets a year.
@@ -116,7 +116,7 @@ certify_node() { # N
     [ "$secure" = yes ] || return 0
     [ ! -e "$file.crt" ] || how=(renew "$file.crt")
     "$cli" cert "${how[@]}" --dir "$run/ca" >/dev/null ||
-        die "node $1 gets no certificate"
+        die "cannot issue a certificate for node $1"
     tls=(--name "n$1" --tls-cert "$file.crt" --tls-key "$file.key"
         --tls-ca "$run/ca/ca.crt")
 }
@@ -223,7 +223,7 @@ wait_node() { # N SECONDS
 ensure_node() { # N
     local pid
     if pid=$(node_pid "$1"); then
-        say "node $1 runs already (pid $pid)"
+        say "node $1 is already running (pid $pid)"
         return 0
     fi
     start_node "$1"
@@ -239,7 +239,7 @@ ensure_node() { # N
 end_node() { # PID N UNTIL
     while is_node "$1" "$2" && ((SECONDS < $3)); do sleep 0.05; done
     if is_node "$1" "$2"; then
-        say "node $2 (pid $1) does not stop: killing it"
+        say "node $2 (pid $1) did not stop: killing it"
         kill -KILL "$1" 2>/dev/null || true
         while is_node "$1" "$2"; do sleep 0.05; done
     else
@@ -278,7 +278,7 @@ wait_healthy() { # SECONDS
             "$cli" status >&2 || true
             die "not healthy after $1 s: see above, and $run/nN/log"
         fi
-        [ $shown = 1 ] || say "waiting until every group has its leader"
+        [ $shown = 1 ] || say "waiting until every group has a leader"
         shown=1
         sleep 0.2
     done

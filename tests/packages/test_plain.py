@@ -40,8 +40,8 @@ def the_server_installs_without_systemd_and_for_a_user_who_is_there(w):
     out = m.sh(f"{INSTALL} ./coatcheck-server_*.deb", network=True)
     expect(not m.has("/usr/bin/systemctl"), "it has brought systemd")
     expect(m.sh("id -u coatcheck") == before, "the user has changed")
-    expect("the user coatcheck was there before, and can log in" in out, out)
-    start = re.search(r"systemd does not run here.*: (runuser .*)", out)
+    expect("the user coatcheck already existed, and can log in" in out, out)
+    start = re.search(r"systemd is not running.*: (runuser .*)", out)
     expect(start, out)
     out = m.sh(f"""{start[1]} 2>/srv/log &
         until grep -q node_ready /srv/log; do

@@ -75,7 +75,7 @@ def up_starts_a_cluster_and_shows_the_tour():
                      f"127.0.0.1:{d.port + 10}"):
             expect(word in out, f"'{word}' is not shown: {out[-1500:]}")
         again = d.good("up", "--no-tour")
-        expect(again.count("runs already") == 3, f"repeated: {again}")
+        expect(again.count("is already running") == 3, f"repeated: {again}")
         expect(f"http://127.0.0.1:{d.port + 13}/metrics" in again, again)
         with socket.create_connection(("127.0.0.1", d.port + 33)) as s:
             s.sendall(b"GET /livez HTTP/1.0\r\n\r\n")
