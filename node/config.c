@@ -73,45 +73,47 @@ static const struct argp_option options[] = {
     {"config", 'c', "FILE", 0, "YAML file with any of the settings below", 0},
     {"data", OPT_DATA, "DIR", 0, "data directory (required)", 0},
     {"listen", OPT_LISTEN, "HOST:PORT", 0,
-     "where clients connect (127.0.0.1:7410)", 0},
+     "address for clients (default: 127.0.0.1:7410)", 0},
     {"peer-listen", OPT_PEER_LISTEN, "HOST:PORT", 0,
-     "where other nodes connect (127.0.0.1:7411)", 0},
+     "address for other nodes (default: 127.0.0.1:7411)", 0},
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
-     "where Redis clients connect (off unless given)", 0},
+     "address for Redis clients (default: off)", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
-     "where /livez, /readyz and /metrics are served (off unless given)", 0},
+     "address for /livez, /readyz and /metrics (default: off)", 0},
     {"http-names", OPT_HTTP_NAMES, "NAME,...", 0,
-     "host names by which the HTTP port may be asked, beside addresses, "
+     "host names that the HTTP port accepts, in addition to IP addresses, "
      "localhost and the advertised hosts", 0},
     {"metrics-open", OPT_METRICS_OPEN, NULL, 0,
-     "serve /metrics to everybody, not only to loopback", 0},
+     "serve /metrics to all hosts, not only to loopback", 0},
     {"advertise-client", OPT_ADVERTISE_CLIENT, "HOST:PORT", 0,
-     "address advertised to clients (same as --listen)", 0},
+     "address advertised to clients (default: --listen)", 0},
     {"advertise-peer", OPT_ADVERTISE_PEER, "HOST:PORT", 0,
-     "address advertised to other nodes (same as --peer-listen)", 0},
+     "address advertised to other nodes (default: --peer-listen)", 0},
     {"advertise-redis", OPT_ADVERTISE_REDIS, "HOST:PORT", 0,
-     "address advertised to Redis clients (same as --redis-listen)", 0},
+     "address advertised to Redis clients (default: --redis-listen)", 0},
     {"tls-cert", OPT_TLS_CERT, "FILE", 0,
-     "this node's certificate (PEM); turns TLS on for all ports", 0},
-    {"tls-key", OPT_TLS_KEY, "FILE", 0, "its key", 0},
+     "this node's certificate (PEM); enables TLS on all ports", 0},
+    {"tls-key", OPT_TLS_KEY, "FILE", 0, "private key of --tls-cert", 0},
     {"tls-ca", OPT_TLS_CA, "FILE", 0,
-     "authorities whose certificates are accepted, and their CRLs", 0},
+     "trusted certificate authorities, and their CRLs", 0},
     {"tls-peer-ca", OPT_TLS_PEER_CA, "FILE", 0,
-     "authorities that sign nodes only; then no other one can (none)", 0},
+     "authorities that sign only node certificates; if set, no other authority "
+     "may sign them (default: none)", 0},
     {"http-cert", OPT_HTTP_CERT, "FILE", 0,
-     "another certificate for the HTTP port, of any authority (--tls-cert)", 0},
-    {"http-key", OPT_HTTP_KEY, "FILE", 0, "its key", 0},
+     "separate certificate for the HTTP port, from any authority (default: "
+     "--tls-cert)", 0},
+    {"http-key", OPT_HTTP_KEY, "FILE", 0, "private key of --http-cert", 0},
     {"tls-mode", OPT_TLS_MODE, "HOW", 0,
-     "require (the default), or allow: plain connections too, while a cluster "
-     "changes over", 0},
+     "require (the default), or allow: also accept plain connections while a "
+     "cluster switches to TLS", 0},
     {"name", OPT_NAME, "NAME", 0,
-     "the name that this node's certificate proves to other nodes (host of "
-     "--advertise-peer)", 0},
+     "the name in this node's certificate that other nodes verify (default: "
+     "host of --advertise-peer)", 0},
     {"insecure", OPT_INSECURE, NULL, 0,
      "serve addresses beyond loopback without TLS", 0},
     {"admin-socket", OPT_ADMIN_SOCKET, "PATH", 0,
-     "a socket by which root and the daemon's user are admin (off unless "
-     "given)", 0},
+     "Unix socket on which root and the daemon's user have admin rights "
+     "(default: off)", 0},
     {"log-level", OPT_LOG_LEVEL, "LEVEL", 0, "debug, info, warn or error", 0},
     {"unsafe-disk", OPT_UNSAFE_DISK, NULL, 0,
      "accept a file system on which fsync does not make data durable", 0},
@@ -123,31 +125,41 @@ static const struct argp_option options[] = {
     {"skip-entry", OPT_SKIP_ENTRY, "GROUP:INDEX,...", 0,
      "skip log entries that no replica of their group can apply, as reported "
      "by status; give the same list to all nodes", 0},
-    {"segment-mib", OPT_SEGMENT_MIB, "N", 0, "size of a log segment (64)", 0},
+    {"segment-mib", OPT_SEGMENT_MIB, "N", 0,
+     "size of a log segment, in MiB (default: 64)", 0},
     {"segment-fill-mib", OPT_SEGMENT_FILL_MIB, "N", 0,
-     "how much of a new segment is written with zeros in advance (all)", 0},
+     "how much of a new segment is filled with zeros in advance, in MiB "
+     "(default: all)", 0},
     {"memory-mib", OPT_MEMORY_MIB, "N", 0,
-     "memory for caches and unflushed data (an eighth of the machine's)", 0},
+     "memory for caches and unflushed data, in MiB (default: one eighth of the "
+     "machine's memory)", 0},
     {"cache-mib", OPT_CACHE_MIB, "N", 0,
-     "the part of it for the block cache (about half)", 0},
+     "size of the block cache, in MiB; does not resize the other caches "
+     "(default: a share of --memory-mib)", 0},
     {"connections-max", OPT_CONNECTIONS_MAX, "N", 0,
-     "maximum of client connections (10000)", 0},
-    {"election-ms", OPT_ELECTION_MS, "N", 0, "election timeout (500)", 0},
+     "maximum number of client connections (default: 10000)", 0},
+    {"election-ms", OPT_ELECTION_MS, "N", 0,
+     "election timeout, in milliseconds (default: 500)", 0},
     {"disk-reserve-mib", OPT_DISK_RESERVE_MIB, "N", 0,
-     "refuse sets when free disk space is below this (256)", 0},
+     "reject writes that add data when less disk space than this is free, in "
+     "MiB (default: 256)", 0},
     {"disk-quota-mib", OPT_DISK_QUOTA_MIB, "N", 0,
-     "maximum size of the data directory (the whole disk)", 0},
+     "maximum size of the data directory, in MiB (default: the whole disk)", 0},
     {"snapshot-mib", OPT_SNAPSHOT_MIB, "N", 0,
-     "maximum rate of sending and receiving snapshots, in MiB/s (128)", 0},
+     "maximum rate for sending and receiving snapshots, in MiB/s (default: "
+     "128)", 0},
     {"threads", OPT_THREADS, "N", 0,
-     "event loop threads; each serves a share of the groups (1)", 0},
+     "number of event loop threads; each serves a share of the groups "
+     "(default: 1)", 0},
     {"join", OPT_JOIN, "HOST:PORT,...", 0,
      "if the data directory is empty, join the running cluster of these nodes; "
      "ignored by a node that already belongs to a cluster", 0},
     {"zone", OPT_ZONE, "NAME", 0,
-     "for a joining node: its failure domain, such as a rack (none)", 0},
+     "for a joining node: its failure domain, such as a rack (default: none)",
+     0},
     {"weight", OPT_WEIGHT, "N", 0,
-     "for a joining node: its share of the replicas (100)", 0},
+     "for a joining node: its relative share of the replicas (default: 100)",
+     0},
     {"check-config", OPT_CHECK, NULL, 0, "check the settings, then exit", 0},
     {NULL, 'h', NULL, 0, "same as --help", -1}, /* argp's own letter is '?' */
     {0},
@@ -260,11 +272,11 @@ static bool take_advertised(const char *name, const char *text,
     if (text && !take_address(name, text, &a))
         return false;
     if (!strcmp(a.host, "0.0.0.0") || !strcmp(a.host, "::"))
-        return bad(name, "listening on every address: say which one others "
-                         "shall use");
+        return bad(name, "the node listens on every address: set the one to "
+                         "advertise");
     if (!a.port)
-        return bad(name, "listening on any free port: say which one others "
-                         "shall use");
+        return bad(name, "the node listens on any free port: set the one to "
+                         "advertise");
     address_format(&a, out);
     return true;
 }
@@ -273,8 +285,7 @@ static bool take_redis(const struct file *f, struct node_options *o)
 {
     if (!f->redis_listen)
         return !f->advertise_redis ||
-               bad("advertise-redis", "there is no Redis door: redis-listen "
-                                      "says where it shall be");
+               bad("advertise-redis", "requires redis-listen to be set");
     return take_address("redis-listen", f->redis_listen, &o->redis_listen) &&
            take_advertised("advertise-redis", f->advertise_redis,
                            &o->redis_listen, o->redis_advertise);
@@ -284,8 +295,8 @@ static bool take_socket(const char *path, struct node_options *o)
 {
     if (path && (path[0] != '/' || strlen(path) >= sizeof o->admin_socket ||
                  strchr(path, ',')))
-        return bad("admin-socket", "give a path that begins with /, of up to "
-                                   "107 bytes and without a comma");
+        return bad("admin-socket",
+                   "use an absolute path of up to 107 bytes, without a comma");
     snprintf(o->admin_socket, sizeof o->admin_socket, "%s", path ? path : "");
     return true;
 }
@@ -334,7 +345,7 @@ static bool take_http_names(const char *text, char *out, size_t size)
             return bad("http-names", "use host names without ports, separated "
                                      "by commas");
         if (at + n >= size)
-            return bad("http-names", "that is too long");
+            return bad("http-names", "the value is too long");
         for (size_t i = 0; i < n; i++)
             out[at++] = (char)tolower((unsigned char)name[i]);
         out[at++] = *end;
@@ -353,7 +364,7 @@ static bool take_http(const struct file *f, struct node_options *o)
     return (!f->http_names && !f->http_cert && !o->metrics_open) ||
            bad(f->http_names  ? "http-names"
                : f->http_cert ? "http-cert" : "metrics-open",
-               "there is no HTTP port: http-listen says where it shall be");
+               "requires http-listen to be set");
 }
 
 static bool take_refused(const char *text, enum refused_data *out)
@@ -418,8 +429,8 @@ static bool quota_holds(const struct node_options *o)
 
     if (!o->disk_quota_bytes || o->disk_quota_bytes >= least)
         return true;
-    snprintf(why, sizeof why, "with segment-mib and disk-reserve-mib as they "
-             "are it is at least %" PRIu64, least >> 20);
+    snprintf(why, sizeof why, "with the current segment-mib and "
+             "disk-reserve-mib, it must be at least %" PRIu64, least >> 20);
     return bad("disk-quota-mib", why);
 }
 
@@ -459,7 +470,7 @@ static bool take_numbers(const struct file *f, struct node_options *o)
 static bool take_path(const char *name, const char *text, char *out)
 {
     if (text && (!*text || strlen(text) >= CERTIFICATES_PATH_SIZE))
-        return bad(name, "that is no file's name");
+        return bad(name, "not a valid file name");
     snprintf(out, CERTIFICATES_PATH_SIZE, "%s", text ? text : "");
     return true;
 }
@@ -474,10 +485,10 @@ static bool take_security(const struct file *f, struct node_options *o)
     if (any && !(f->tls_cert && f->tls_key && f->tls_ca))
         return bad(!f->tls_cert ? "tls-cert"
                    : f->tls_key ? "tls-ca" : "tls-key",
-                   "it is missing: TLS needs tls-cert, tls-key and tls-ca");
+                   "missing: TLS needs tls-cert, tls-key and tls-ca");
     if (!f->http_cert != !f->http_key)
         return bad(f->http_cert ? "http-key" : "http-cert",
-                   "it is missing: http-cert and http-key go together");
+                   "missing: http-cert and http-key must be set together");
     s->plain_too = f->tls_mode && !strcmp(f->tls_mode, "allow");
     if (f->tls_mode && !s->plain_too && strcmp(f->tls_mode, "require") != 0)
         return bad("tls-mode", "use require or allow");
@@ -511,11 +522,11 @@ static bool take_joining(const struct file *f, struct node_options *o)
         free(members);
         if (!good)
             return bad("join", strlen(f->join) < sizeof o->join
-                                   ? error : "that is too long");
+                                   ? error : "the value is too long");
         snprintf(o->join, sizeof o->join, "%s", f->join);
     }
     if (f->zone && !zone_name_fits(slice_str(f->zone)))
-        return bad("zone", "use up to 32 of A-Z a-z 0-9 . _ -");
+        return bad("zone", "use up to 32 characters from A-Z a-z 0-9 . _ -");
     snprintf(o->zone, sizeof o->zone, "%s", f->zone ? f->zone : "");
     return take_number("weight", f->weight, 1, MAP_WEIGHT_MAX, &o->weight);
 }

@@ -42,11 +42,11 @@ static bool fail_syntax(const yaml_parser_t *p, struct slice text, char *error)
     if (p->error == YAML_READER_ERROR) {
         for (size_t i = 0; i < MIN_OF(p->problem_offset, text.size); i++)
             line += text.data[i] == '\n';
-        return fail(error, line, "a byte that is not UTF-8 text");
+        return fail(error, line, "a byte that is not valid UTF-8");
     }
     if (p->error == YAML_COMPOSER_ERROR)
         return fail(error, p->problem_mark.line,
-                    "a wrong alias or anchor: put a value that begins with * "
+                    "invalid alias or anchor: put a value that begins with * "
                     "or & in quotes");
     /* An open quote or bracket is noticed only in a later line. */
     line = p->context && (p->error == YAML_SCANNER_ERROR ||

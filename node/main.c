@@ -45,7 +45,7 @@ int main(int argc, char **argv)
         return 2;
     }
     if (c.check_only) {
-        printf("the settings are good\n");
+        printf("the settings are valid\n");
         return 0;
     }
     if (systemd_lacks_directory(c.node.data, stderr))

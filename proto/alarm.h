@@ -15,73 +15,73 @@
  *      constant, name, severity, meaning, advice */
 #define ALARM_LIST(X)                                                          \
     X(NO_LEADER, no_leader, critical,                                          \
-      "a replica on this node knows no leader of its group",                   \
+      "a replica on this node has no known leader",                            \
       "start the nodes that are down, and check the network between them")     \
     X(LAGGING, lagging, warning,                                               \
       "a replica is more than 256 entries behind, or is being rebuilt",        \
-      "restart no other node; if it stays, look at that node's disk and CPU")  \
+      "do not restart other nodes; if it lasts, check its disk and CPU")       \
     X(QUARANTINED, quarantined, critical,                                      \
       "a replica on this node is damaged, has failed or is refused",           \
       "keep the other nodes up, check this disk, and see `coatcheck plan`")    \
     X(LOST, lost, critical,                                                    \
       "the data of a replica on this node is missing",                         \
-      "keep the other nodes up while it is made anew: see `coatcheck plan`")   \
+      "keep the other nodes up while it is rebuilt: see `coatcheck plan`")     \
     X(NODE_DOWN, node_down, warning,                                           \
-      "this node does not hear another one of the cluster",                    \
-      "start it, check the network, or `coatcheck node replace` it")           \
+      "this node cannot reach another node of the cluster",                    \
+      "start that node, check the network, or run `coatcheck node replace`")   \
     X(DISK_LOW, disk_low, critical,                                            \
-      "the disk is nearly full, and sets are refused",                         \
+      "the disk is nearly full, and writes that add data are refused",         \
       "free some space, delete keys, or raise disk-quota-mib")                 \
     X(LOG_DAMAGED, log_damaged, warning,                                       \
       "a segment of this node's log cannot be read",                           \
-      "check the disk; do not restart this node before the alarm is over")     \
+      "check the disk; do not restart this node until the alarm clears")       \
     X(CLOCK_JUMP, clock_jump, warning,                                         \
       "the wall clock has jumped forward by more than 10 s",                   \
-      "check NTP: a clock that is ahead lets keys and locks expire early")     \
+      "check NTP: a clock that is ahead makes keys and locks expire early")    \
     X(SYNC_SLOW, sync_slow, warning,                                           \
       "syncs of the log take longer than 100 ms",                              \
-      "see what else uses the disk, or give the node a faster one")            \
+      "check what else uses the disk, or give the node a faster one")          \
     X(CERTIFICATE_EXPIRING, certificate_expiring, warning,                     \
-      "this node's certificate, or its authority's, ends within 21 days",      \
-      "`coatcheck cert renew` it, and copy it over the old file")              \
+      "this node's certificate, or its authority's, expires within 21 days",   \
+      "run `coatcheck cert renew`, and copy the result over the old file")     \
     X(CERTIFICATE_BAD, certificate_bad, warning,                               \
-      "the files of TLS cannot be used; those from before still are",          \
-      "mend them before this node is restarted: it would not start")           \
+      "the TLS files are unusable; the previous ones are still in use",        \
+      "fix the TLS files before restarting this node, or it will not start")   \
     X(INSECURE, insecure, warning,                                             \
       "other machines are served without TLS, or as if they were trusted",     \
       "switch to TLS and remove `insecure`: see docs/how-to/tls.md")           \
     X(MIXED_VERSIONS, mixed_versions, warning,                                 \
       "nodes differ in feature level, or the cluster uses an older one",       \
-      "bring all nodes to one release, then run `coatcheck upgrade`")          \
+      "upgrade all nodes to one release, then run `coatcheck upgrade`")        \
     X(CONNECTIONS_FULL, connections_full, warning,                             \
-      "a listener has all the clients that it may have",                       \
-      "raise connections-max or the limit of open files, or find who leaks")   \
+      "a listener has reached its limit of clients",                           \
+      "raise connections-max or the open file limit, or find a client leak")   \
     X(STORE_DAMAGED, store_damaged, critical,                                  \
-      "a replica here serves, but its store is damaged or cannot be flushed",  \
+      "a running replica's store is damaged or cannot be flushed",             \
       "keep the other nodes up, check this disk, and see this node's log")     \
     X(REPLICAS_DIFFER, replicas_differ, critical,                              \
-      "the replicas of a group led here differ, and no majority agrees",       \
-      "start the nodes that are down; take none away, and keep your backups") \
+      "this node leads a group whose replicas differ; no majority agrees",     \
+      "start the nodes that are down; remove none, and keep your backups")     \
     X(UNDER_REPLICATED, under_replicated, critical,                            \
-      "a group led here has fewer replicas than it should",                    \
-      "add nodes or space; `coatcheck plan` says what the group waits for")    \
+      "this node leads a group that has too few replicas",                     \
+      "add nodes or disk space; `coatcheck plan` shows what is missing")       \
     X(CLOCK_SKEW, clock_skew, warning,                                         \
-      "this node's wall clock is more than 5 s from the others'",              \
-      "check NTP: once most clocks of a group are ahead, keys expire early")   \
+      "this node's wall clock differs from the others' by more than 5 s",      \
+      "check NTP: if most clocks of a group are ahead, keys expire early")     \
     X(GROUP_CLOCK_AHEAD, group_clock_ahead, critical,                          \
-      "the clock of a group led here is more than 5 s ahead of real time",     \
+      "this node leads a group whose clock is more than 5 s ahead",            \
       "correct the clocks of all nodes, then follow docs/reference/alarms.md") \
     X(CERTIFICATE_EXPIRED, certificate_expired, critical,                      \
       "this node's certificate, or its authority's, has expired",              \
-      "`coatcheck cert renew` it now: new connections fail")                   \
+      "run `coatcheck cert renew` now: new connections are failing")           \
     X(CERTIFICATE_FLAWED, certificate_flawed, warning,                         \
-      "a TLS file has a part that is ignored, or that fails every handshake",  \
-      "correct it: `coatcheckd --check-config` names the fault")               \
+      "part of a TLS file is ignored, or makes every handshake fail",          \
+      "run `coatcheckd --check-config` to find the fault, and correct it")     \
     X(NOT_A_MEMBER, not_a_member, critical,                                    \
       "this node has no data, and a running cluster refuses or expects it",    \
-      "if it has lost its data: `coatcheck node replace` with its former id")  \
+      "if its data is lost, run `coatcheck node replace` with its former id")  \
     X(LOG_DROPPED, log_dropped, warning,                                       \
-      "log lines were dropped in the last minute, as nobody reads them",       \
+      "log lines were dropped in the last minute: their reader is too slow",   \
       "check the program that reads this node's standard error")
 
 enum alarm {

@@ -319,15 +319,16 @@ static void refuse(struct conn *c, enum frame_result r, struct slice bytes)
     switch (r) {
     case FRAME_STRANGER:
         word = stranger_answer(frame_stranger(bytes));
-        snprintf(detail, sizeof detail, "%s spoke to the native port",
+        snprintf(detail, sizeof detail, "%s connected to the native port",
                  stranger_name(frame_stranger(bytes)));
         break;
     case FRAME_OTHER_VERSION:
-        snprintf(detail, sizeof detail, "protocol version %u, ours is %u",
+        snprintf(detail, sizeof detail, "protocol version %u, expected %u",
                  bytes.data[8], (unsigned)PROTOCOL_VERSION);
         break;
     case FRAME_TOO_LARGE:
-        snprintf(detail, sizeof detail, "a payload of %u bytes, at most %u",
+        snprintf(detail, sizeof detail,
+                 "a payload of %u bytes exceeds the limit of %u",
                  get_u32(bytes.data), c->payload_max);
         break;
     default:
@@ -511,7 +512,7 @@ static void bound_partial(struct conn_set *set)
     }
     frame_error(error, STATUS_BUSY);
     finish_with(worst, slice_of(error, sizeof error), STATUS_BUSY,
-                "too much of frames whose rest does not come");
+                "incomplete frames use too much memory");
     conn_drop_input(worst);
 }
 

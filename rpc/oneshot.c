@@ -60,7 +60,7 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
 
     (void)why;
     address_format(&e->how.to, at);
-    snprintf(text, sizeof text, "%s gives no answer: %.119s", at, detail);
+    snprintf(text, sizeof text, "%s does not answer: %.119s", at, detail);
     end(e, STATUS_CONNECTION, text, NULL, (struct slice){0});
 }
 
@@ -70,7 +70,7 @@ static void on_timer(uv_timer_t *timer)
     char at[ADDRESS_MAX + 1], text[ADDRESS_MAX + 40];
 
     address_format(&e->how.to, at);
-    snprintf(text, sizeof text, "%s gives no answer in time", at);
+    snprintf(text, sizeof text, "%s did not answer in time", at);
     end(e, STATUS_TIMEOUT, text, NULL, (struct slice){0});
 }
 

@@ -7,7 +7,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: a replica on this node knows no leader of its group"
+          summary: "{{ $labels.instance }}: a replica on this node has no known leader"
           description: "start the nodes that are down, and check the network between them"
       - alert: CoatcheckLagging
         expr: coatcheck_alarm{alarm="lagging"} == 1
@@ -15,7 +15,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: a replica is more than 256 entries behind, or is being rebuilt"
-          description: "restart no other node; if it stays, look at that node's disk and CPU"
+          description: "do not restart other nodes; if it lasts, check its disk and CPU"
       - alert: CoatcheckQuarantined
         expr: coatcheck_alarm{alarm="quarantined"} == 1
         for: 1m
@@ -29,54 +29,54 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the data of a replica on this node is missing"
-          description: "keep the other nodes up while it is made anew: see `coatcheck plan`"
+          description: "keep the other nodes up while it is rebuilt: see `coatcheck plan`"
       - alert: CoatcheckNodeDown
         expr: coatcheck_alarm{alarm="node_down"} == 1
         for: 3m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: this node does not hear another one of the cluster"
-          description: "start it, check the network, or `coatcheck node replace` it"
+          summary: "{{ $labels.instance }}: this node cannot reach another node of the cluster"
+          description: "start that node, check the network, or run `coatcheck node replace`"
       - alert: CoatcheckDiskLow
         expr: coatcheck_alarm{alarm="disk_low"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the disk is nearly full, and sets are refused"
+          summary: "{{ $labels.instance }}: the disk is nearly full, and writes that add data are refused"
           description: "free some space, delete keys, or raise disk-quota-mib"
       - alert: CoatcheckLogDamaged
         expr: coatcheck_alarm{alarm="log_damaged"} == 1
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: a segment of this node's log cannot be read"
-          description: "check the disk; do not restart this node before the alarm is over"
+          description: "check the disk; do not restart this node until the alarm clears"
       - alert: CoatcheckClockJump
         expr: coatcheck_alarm{alarm="clock_jump"} == 1
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the wall clock has jumped forward by more than 10 s"
-          description: "check NTP: a clock that is ahead lets keys and locks expire early"
+          description: "check NTP: a clock that is ahead makes keys and locks expire early"
       - alert: CoatcheckSyncSlow
         expr: coatcheck_alarm{alarm="sync_slow"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: syncs of the log take longer than 100 ms"
-          description: "see what else uses the disk, or give the node a faster one"
+          description: "check what else uses the disk, or give the node a faster one"
       - alert: CoatcheckCertificateExpiring
         expr: coatcheck_alarm{alarm="certificate_expiring"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: this node's certificate, or its authority's, ends within 21 days"
-          description: "`coatcheck cert renew` it, and copy it over the old file"
+          summary: "{{ $labels.instance }}: this node's certificate, or its authority's, expires within 21 days"
+          description: "run `coatcheck cert renew`, and copy the result over the old file"
       - alert: CoatcheckCertificateBad
         expr: coatcheck_alarm{alarm="certificate_bad"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the files of TLS cannot be used; those from before still are"
-          description: "mend them before this node is restarted: it would not start"
+          summary: "{{ $labels.instance }}: the TLS files are unusable; the previous ones are still in use"
+          description: "fix the TLS files before restarting this node, or it will not start"
       - alert: CoatcheckInsecure
         expr: coatcheck_alarm{alarm="insecure"} == 1
         for: 1h
@@ -90,48 +90,48 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: nodes differ in feature level, or the cluster uses an older one"
-          description: "bring all nodes to one release, then run `coatcheck upgrade`"
+          description: "upgrade all nodes to one release, then run `coatcheck upgrade`"
       - alert: CoatcheckConnectionsFull
         expr: coatcheck_alarm{alarm="connections_full"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: a listener has all the clients that it may have"
-          description: "raise connections-max or the limit of open files, or find who leaks"
+          summary: "{{ $labels.instance }}: a listener has reached its limit of clients"
+          description: "raise connections-max or the open file limit, or find a client leak"
       - alert: CoatcheckStoreDamaged
         expr: coatcheck_alarm{alarm="store_damaged"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: a replica here serves, but its store is damaged or cannot be flushed"
+          summary: "{{ $labels.instance }}: a running replica's store is damaged or cannot be flushed"
           description: "keep the other nodes up, check this disk, and see this node's log"
       - alert: CoatcheckReplicasDiffer
         expr: coatcheck_alarm{alarm="replicas_differ"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the replicas of a group led here differ, and no majority agrees"
-          description: "start the nodes that are down; take none away, and keep your backups"
+          summary: "{{ $labels.instance }}: this node leads a group whose replicas differ; no majority agrees"
+          description: "start the nodes that are down; remove none, and keep your backups"
       - alert: CoatcheckUnderReplicated
         expr: coatcheck_alarm{alarm="under_replicated"} == 1
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: a group led here has fewer replicas than it should"
-          description: "add nodes or space; `coatcheck plan` says what the group waits for"
+          summary: "{{ $labels.instance }}: this node leads a group that has too few replicas"
+          description: "add nodes or disk space; `coatcheck plan` shows what is missing"
       - alert: CoatcheckClockSkew
         expr: coatcheck_alarm{alarm="clock_skew"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: this node's wall clock is more than 5 s from the others'"
-          description: "check NTP: once most clocks of a group are ahead, keys expire early"
+          summary: "{{ $labels.instance }}: this node's wall clock differs from the others' by more than 5 s"
+          description: "check NTP: if most clocks of a group are ahead, keys expire early"
       - alert: CoatcheckGroupClockAhead
         expr: coatcheck_alarm{alarm="group_clock_ahead"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the clock of a group led here is more than 5 s ahead of real time"
+          summary: "{{ $labels.instance }}: this node leads a group whose clock is more than 5 s ahead"
           description: "correct the clocks of all nodes, then follow docs/reference/alarms.md"
       - alert: CoatcheckCertificateExpired
         expr: coatcheck_alarm{alarm="certificate_expired"} == 1
@@ -139,26 +139,26 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: this node's certificate, or its authority's, has expired"
-          description: "`coatcheck cert renew` it now: new connections fail"
+          description: "run `coatcheck cert renew` now: new connections are failing"
       - alert: CoatcheckCertificateFlawed
         expr: coatcheck_alarm{alarm="certificate_flawed"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: a TLS file has a part that is ignored, or that fails every handshake"
-          description: "correct it: `coatcheckd --check-config` names the fault"
+          summary: "{{ $labels.instance }}: part of a TLS file is ignored, or makes every handshake fail"
+          description: "run `coatcheckd --check-config` to find the fault, and correct it"
       - alert: CoatcheckNotAMember
         expr: coatcheck_alarm{alarm="not_a_member"} == 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: this node has no data, and a running cluster refuses or expects it"
-          description: "if it has lost its data: `coatcheck node replace` with its former id"
+          description: "if its data is lost, run `coatcheck node replace` with its former id"
       - alert: CoatcheckLogDropped
         expr: coatcheck_alarm{alarm="log_dropped"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: log lines were dropped in the last minute, as nobody reads them"
+          summary: "{{ $labels.instance }}: log lines were dropped in the last minute: their reader is too slow"
           description: "check the program that reads this node's standard error"
       # Those of a later release than this file.
       - alert: CoatcheckAlarm
@@ -166,8 +166,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the alarm {{ $labels.alarm }} is on"
-          description: "`coatcheck status` says what to do"
+          summary: "{{ $labels.instance }}: the alarm {{ $labels.alarm }} is active"
+          description: "run `coatcheck status` for advice"
 
   - name: coatcheck-trends
     rules:
@@ -177,21 +177,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the node does not answer Prometheus"
-          description: "start it; from another machine it is scraped only with a login or metrics-open, and by a name only if it knows that"
+          description: "start the node; scraping from another machine needs a login or metrics-open, and a host name must be one that the node accepts (http-names)"
       - alert: CoatcheckSyncLatencyHigh
         expr: histogram_quantile(0.99, rate(coatcheck_log_sync_duration_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: one sync of the log in a hundred takes {{ $value | humanizeDuration }} or longer"
-          description: "see what else uses the disk, or give the node a faster one"
+          summary: "{{ $labels.instance }}: 1% of the log's syncs take {{ $value | humanizeDuration }} or longer"
+          description: "check what else uses the disk, or give the node a faster one"
       # For each group: the restart of one node changes the leader of many, twice.
       - alert: CoatcheckLeadersChange
         expr: increase(coatcheck_leader_changes_total[15m]) / (sum without (role) (coatcheck_groups) > 0) >= 4
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: its groups have had {{ $value | humanize }} new leaders each within 15 minutes"
-          description: "look for nodes that restart or starve, slow disks and lost packets; raise election-ms if that is how it is"
+          description: "look for nodes that restart or lack CPU, slow disks and lost packets; raise election-ms if the cause cannot be removed"
       # Only what is the cluster's fault; clients repeat NOT_LEADER and MOVED at once.
       - alert: CoatcheckRequestsFail
         expr: >
@@ -207,18 +207,18 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: at this rate sets will be refused within 4 hours"
+          summary: "{{ $labels.instance }}: at this rate, writes that add data will be refused within 4 hours"
           description: "free some space, delete keys, raise disk-quota-mib, or add nodes"
       - alert: CoatcheckCertificateEnds
         expr: coatcheck_certificate_expiry_timestamp_seconds - time() < 3 * 86400
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the {{ $labels.use }} certificate ends in {{ $value | humanizeDuration }}"
-          description: "`coatcheck cert renew` it now: with an expired one a node makes no connections"
+          summary: "{{ $labels.instance }}: the {{ $labels.use }} certificate expires in {{ $value | humanizeDuration }}"
+          description: "run `coatcheck cert renew` now: a node with an expired certificate cannot make connections"
       - alert: CoatcheckLoginsFail
         expr: rate(coatcheck_logins_total{result="wrong"}[5m]) * 60 > 5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanize }} logins a minute are wrong"
-          description: "the lines audit_wrong in its log say whose, and from where"
+          summary: "{{ $labels.instance }}: {{ $value | humanize }} logins per minute fail"
+          description: "the audit_wrong lines in the node's log show the users and their addresses"

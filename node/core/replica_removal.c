@@ -17,7 +17,8 @@ void shard_replica_drop(struct shard *s, instant now, uint32_t group,
     s->now = now;
     if (!r || r->mode == REPLICA_DROPPED)
         return;
-    replica_stop(s, r, REPLICA_DROPPED, "the cluster map has it no more", fx);
+    replica_stop(s, r, REPLICA_DROPPED, "it is no longer in the cluster map",
+                 fx);
     if (place != NO_PLACE && s->hints[place].node == s->o.node)
         s->hints[place].node = 0;
     s->dropping++;

@@ -92,13 +92,13 @@ static const char *why_unready(const struct shard *s, const struct replica *r)
     static const char *const by_role[VITAL_ROLES] = {
         [VITAL_CANDIDATE] = "has no leader",
         [VITAL_LEARNER] = "does not vote yet",
-        [VITAL_INSTALLING] = "is getting its data",
+        [VITAL_INSTALLING] = "is receiving its data",
         [VITAL_QUARANTINED] = "is quarantined",
         [VITAL_LOST] = "is lost",
     };
 
     if (!r || r->mode == REPLICA_DROPPED)
-        return "is being made";
+        return "is being created";
     if (by_role[role_of(r)])
         return by_role[role_of(r)];
     if (!r->leader)

@@ -242,17 +242,17 @@ enum status authorize_deny(struct pass *p, enum lack lack, const char *what,
     const struct authorizer *g = p->guard;
 
     if (!p->who && g->l->rights_unknown) {
-        *why = "this node does not know the cluster's users yet";
+        *why = "this node has not received the cluster's users yet";
         return STATUS_UNAVAILABLE;
     }
     note_denial(p, lack, what);
     *why = p->who ? lack_text(lack)
            : !authorize_has_users(g)
-               ? "a cluster without users serves only its "
-                 "own machines, and the certificate of admin"
-           : p->user[0]      ? "the user or its token is gone"
-           : p->certified[0] ? "the certificate's user is not there, or "
-                               "is disabled"
+               ? "a cluster without users serves only its own machines and "
+                 "clients with the admin certificate"
+           : p->user[0]      ? "the user or its token no longer exists"
+           : p->certified[0] ? "the certificate's user does not exist or is "
+                               "disabled"
                              : "this cluster has users";
     return p->who ? STATUS_DENIED : STATUS_UNAUTHENTICATED;
 }
@@ -284,9 +284,9 @@ enum status authorize_allows_join(struct pass *p,
     if (st != STATUS_UNAUTHENTICATED)
         return st;
     /* It may be on its way here; the node asks again while it is invited. */
-    *why = ticket->given ? "the invitation is not known, or is too old"
-                         : "this cluster has users: a node joins by `coatcheck "
-                           "node add`, or with a certificate";
+    *why = ticket->given ? "the invitation is unknown or has expired"
+                         : "this cluster has users: add the node with "
+                           "`coatcheck node add`, or give it a certificate";
     return ticket->given ? STATUS_UNAVAILABLE : st;
 }
 

@@ -33,8 +33,8 @@ static void say_groups(char *to, struct troubled t, const char *what)
 static void judge_ready(const struct vitals *v, struct health *h)
 {
     static const char *const why[CONDITIONS] = {
-        [CONDITION_BLANK] = "it belongs to no cluster yet",
-        [CONDITION_INITIALISING] = "it is becoming a node of a cluster",
+        [CONDITION_BLANK] = "it does not belong to a cluster yet",
+        [CONDITION_INITIALISING] = "it is being initialized",
         [CONDITION_STOPPING] = "it is stopping",
         [CONDITION_REFUSED] = "its data directory is refused",
         [CONDITION_WITHOUT_MAP] = "its cluster map is lost",
@@ -98,22 +98,23 @@ static void judge_peers(const struct vitals *v, struct health *h)
     }
     if (v->expected_by[0])
         say(h->alarms[ALARM_NOT_A_MEMBER],
-            "it is blank, and has heard from a running cluster (%s)",
+            "it is uninitialized, but a running cluster has contacted it (%s)",
             v->expected_by);
     if (down && n_down == 1)
-        say(h->alarms[ALARM_NODE_DOWN], "node %" PRIu32 " is not heard",
+        say(h->alarms[ALARM_NODE_DOWN], "node %" PRIu32 " is unreachable",
             down->node);
     else if (down)
         say(h->alarms[ALARM_NODE_DOWN],
-            "node %" PRIu32 " is not heard (and %u more)", down->node,
+            "node %" PRIu32 " is unreachable (and %u more)", down->node,
             n_down - 1);
     if (other)
         say(h->alarms[ALARM_MIXED_VERSIONS],
-            "node %" PRIu32 " knows feature level %u, this one %d",
+            "node %" PRIu32 " supports feature level %u, but this node "
+                            "supports %d",
             other->node, other->level, FEATURE_LEVEL);
     else if (v->map_level && v->map_level < FEATURE_LEVEL)
         say(h->alarms[ALARM_MIXED_VERSIONS],
-            "the cluster uses feature level %u, this node knows %d",
+            "the cluster uses feature level %u, but this node supports %d",
             v->map_level, FEATURE_LEVEL);
 }
 
@@ -126,11 +127,11 @@ static void judge_machine(const struct vitals *v, struct health *h)
     say(h->alarms[ALARM_LOG_DAMAGED], "%s", v->log_damage);
     if (v->log_drops.lately)
         say(h->alarms[ALARM_LOG_DROPPED],
-            "%" PRIu64 " lines are lost, %" PRIu64 " of them audit lines",
+            "%" PRIu64 " lines were dropped, %" PRIu64 " of them audit lines",
             v->log_drops.lines, v->log_drops.audit_lines);
     if (v->unsynced_ms >= UNSYNCED_MS)
         say(h->alarms[ALARM_SYNC_SLOW],
-            "a write of the log has been waiting for %" PRIu64 " s",
+            "a write to the log has been waiting for %" PRIu64 " s",
             v->unsynced_ms / 1000);
     else if (v->slow_syncs >= SLOW_SYNCS_MIN &&
              v->slow_syncs >= v->syncs / SLOW_SYNCS_PART)
@@ -140,7 +141,7 @@ static void judge_machine(const struct vitals *v, struct health *h)
     for (unsigned i = DOORS_MAX; i-- > 0;)
         if (v->doors[i].look.full)
             say(h->alarms[ALARM_CONNECTIONS_FULL],
-                "the %s listener turns clients away", v->doors[i].name);
+                "the %s listener is rejecting new clients", v->doors[i].name);
 }
 
 static void judge_security(const struct vitals *v, struct health *h)
@@ -160,7 +161,7 @@ static void judge_security(const struct vitals *v, struct health *h)
             h->alarms[ALARM_CERTIFICATE_EXPIRED]);
     } else if (s->tls && left / DAY_SECONDS < CERTIFICATES_WARN_DAYS) {
         say(h->alarms[ALARM_CERTIFICATE_EXPIRING],
-            "the %s's certificate ends within %" PRId64 " days", whose,
+            "the %s's certificate expires within %" PRId64 " days", whose,
             left / DAY_SECONDS + 1);
     }
     say(h->alarms[ALARM_CERTIFICATE_FLAWED], "%s", s->flaw);
@@ -168,9 +169,9 @@ static void judge_security(const struct vitals *v, struct health *h)
         say(h->alarms[ALARM_CERTIFICATE_BAD], "%s", s->why);
     if (s->exposed)
         say(h->alarms[ALARM_INSECURE],
-            "an address beyond loopback takes plain connections");
+            "an address beyond loopback accepts plain connections");
     else if (s->tls && v->insecure)
-        say(h->alarms[ALARM_INSECURE], "the node is told `insecure`");
+        say(h->alarms[ALARM_INSECURE], "the setting `insecure` is enabled");
 }
 
 void health_judge(const struct vitals *v, struct health *out)

@@ -12,9 +12,10 @@
 enum { WAYS = 4, MAC_BYTES = ACCESS_DIGEST_BYTES };
 
 const char logins_wrong[] = "wrong user or password, or the user is disabled";
-const char logins_need_tls[] = "this node takes passwords from other machines "
-                               "only over TLS, unless it is told `insecure`";
-static const char too_many[] = "too many logins wait on this node";
+const char logins_need_tls[] =
+    "this node accepts passwords from other machines only over TLS, unless "
+    "`insecure` is set";
+static const char too_many[] = "too many logins are waiting on this node";
 
 /* One name with one password, and who has brought them. */
 struct attempt {

@@ -121,7 +121,7 @@ void post_from_afar(struct loop *to, struct post *p)
 {
     atomic_fetch_add(&to->waiting, cost(p));
     if (mailbox_post(to->mailbox, &p->letter) == STATUS_BUSY)
-        node_die("mailbox", "a loop does not keep up");
+        node_die("mailbox", "an event loop is overloaded");
 }
 
 void post_flush(struct loop *from)
@@ -134,7 +134,7 @@ void post_flush(struct loop *from)
         if (from->outbox[i].count &&
             mailbox_post_all(from->node->loops[i].mailbox,
                              &from->outbox[i]) == STATUS_BUSY)
-            node_die("mailbox", "a loop does not keep up");
+            node_die("mailbox", "an event loop is overloaded");
 }
 
 static void on_letters(struct mailbox *m, struct letters *in, void *user)

@@ -190,7 +190,7 @@ static void each_group(void *arg, const struct wal_recovered *log, unsigned i)
     }
     if (f->log.first > f->record.applied_index + 1 ||
         f->log.last < f->record.applied_index) {
-        f->broken = "its log does not reach its store";
+        f->broken = "there is a gap between its store and its log";
         return;
     }
     take_entries(log, f);
@@ -401,7 +401,7 @@ static void judge(struct starting *s, struct found *f, bool log_lost)
     if (f->placed.differs && !f->broken)
         f->broken = "its data differs from the other replicas'";
     if (f->what == PLACEMENT_LOST && !f->broken) {
-        f->broken = f->placed.store ? "nobody knows whose data it has"
+        f->broken = f->placed.store ? "its store cannot be matched to a replica"
                                     : "its store is missing";
         f->lost = !f->placed.store;
     } else if (f->what == PLACEMENT_READY && !f->in_log && !f->broken) {
@@ -580,7 +580,7 @@ bool start_again(struct loop *l, const struct log_copy *log)
     f.placed.store = stores_find(l, log->group) != NULL;
     f.what = f.placed.store ? PLACEMENT_READY : PLACEMENT_EMPTY;
     if (!m || m->id != f.replica) { /* it is on its way out */
-        f.broken = "the cluster map has it no more";
+        f.broken = "it is no longer in the cluster map";
     } else if (f.placed.store && read_records(l, &f) == STATUS_STALLED) {
         release_found(&f);
         return false;
@@ -595,7 +595,7 @@ bool start_again(struct loop *l, const struct log_copy *log)
     if (!f.broken && f.placed.store &&
         (f.log.first > f.record.applied_index + 1 ||
          f.log.last < f.record.applied_index))
-        f.broken = "its log does not reach its store";
+        f.broken = "there is a gap between its store and its log";
     f.entries = log->entries;
     f.sizes = log->sizes;
     f.n_entries = f.broken ? 0 : log->n;

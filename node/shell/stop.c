@@ -73,9 +73,9 @@ static void cut_short(void *node)
     while (!instant_reached(node_now(), end)) /* a signal ends a sleep */
         usleep(10000);
     log_warn("node_stop_cut_short",
-             "node=%u after_ms=%d why=\"not all is flushed yet; nothing "
-             "acknowledged is lost, the next start replays more of the log\"",
-             n->id, STOP_MS);
+             "node=%u after_ms=%d why=\"flushing has not finished; no "
+             "acknowledged write is lost, but the next start replays more of "
+             "the log\"", n->id, STOP_MS);
     _exit(0); /* without a flush: somebody may hold the lock of a stream */
 }
 
@@ -135,8 +135,8 @@ static void answer_clients(struct node *n)
     }
     run_until_none(&n->loops[0], owing, ANSWERS_MS);
     if (owing(&n->loops[0]))
-        log_warn("clients_not_answered", "after_ms=%d why=\"nobody knows yet "
-                 "what became of their requests\"", ANSWERS_MS);
+        log_warn("clients_not_answered", "after_ms=%d why=\"the outcome of "
+                 "their requests is still unknown\"", ANSWERS_MS);
 }
 
 void stop_loop(struct loop *l)

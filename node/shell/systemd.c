@@ -173,8 +173,8 @@ bool systemd_lacks_directory(const char *path, FILE *to)
         return false;
     systemd_write_drop_in(whole, to);
     fprintf(to, "coatcheckd: data directory %s is read-only for this service: "
-                "unless its disk is, make the directory, give it to the "
-                "service's user, and add the four lines above with "
-                "'systemctl edit coatcheckd'\n", whole);
+                "unless the disk itself is read-only, create the directory, "
+                "make the service's user its owner, and add the four lines "
+                "above with 'systemctl edit coatcheckd'\n", whole);
     return true;
 }

@@ -99,10 +99,10 @@ static enum status check_mode(const struct store_options *options,
         tables == STATUS_IO_ERROR) {
         /* Not the same as nothing: another one must not be made here. */
         status = STATUS_IO_ERROR;
-        text = "cannot be looked into";
+        text = "cannot be examined";
     } else if (exists && options->mode == STORE_CREATE) {
         status = STATUS_EXISTS;
-        text = "there is a store already";
+        text = "a store already exists";
     } else if (tables == STATUS_OK) {
         status = STATUS_CORRUPT;
         text = "tables, but no CURRENT file";
@@ -301,7 +301,7 @@ enum status store_destroy(const char *dir, char *error, size_t error_size)
     sst_writer_clean(dir);
     if (rmdir(dir) != 0 && errno != ENOENT) {
         if (error && error_size)
-            snprintf(error, error_size, "%s: other files are inside", dir);
+            snprintf(error, error_size, "%s: it contains other files", dir);
         return STATUS_IO_ERROR;
     }
     return store_sync_parent(dir);

@@ -69,7 +69,7 @@ enum status store_read_record(struct store_env *env, const char *dir,
         if (error && error_size)
             snprintf(error, error_size, "%s: %s", dir,
                      status == STATUS_NOT_FOUND ? "there is no store"
-                                                : "cannot be looked into");
+                                                : "cannot be examined");
         return status;
     }
     db = rocksdb_open_for_read_only(env->base, dir, 0, &err);

@@ -221,7 +221,7 @@ static enum status get_body(struct store *s, const struct store_view *view,
         if (v->size != head.size ||
             memcmp(v->bytes.data + fixed, begin.data + fixed,
                    begin.size - fixed) != 0)
-            status = damaged(s, "a large value is another one");
+            status = damaged(s, "a large value does not match its record");
         else if (memcmp(v->bytes.data, begin.data, fixed) != 0)
             begin_anew(v, begin, SIZE_MAX);
     }

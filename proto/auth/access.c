@@ -16,8 +16,9 @@ const struct access_role access_ready_roles[ACCESS_READY_ROLES] = {
     {TEXT("writer"), 0, {1, TEXT("\0\0\0\0\3\1\0")}},
 };
 
-const char access_name_rule[] = "a name has 1 to 64 of A-Z a-z 0-9 . _ - @";
-static const char cut_off[] = "it is cut off";
+const char access_name_rule[] =
+    "a name must have 1 to 64 characters from A-Z a-z 0-9 . _ - @";
+static const char cut_off[] = "it is truncated";
 
 static bool is_one_of(uint8_t c, const char *others)
 {
@@ -42,7 +43,7 @@ const char *access_password_fault(struct slice password)
     if (password.size > ACCESS_PASSWORD_MAX)
         return "the password is longer than 256 bytes";
     return memchr(password.data, 0, password.size)
-               ? "the password has a NUL byte in it"
+               ? "the password contains a NUL byte"
                : NULL;
 }
 
@@ -138,7 +139,7 @@ static const char *rule_read(struct reader *r, struct access_rule *out)
         return "a rule is for one keyspace or for all";
     return out->rights && !(out->rights & ~RIGHTS_OF_KEYS)
                ? NULL
-               : "a rule allows to read, to write, or both";
+               : "a rule must allow reading, writing or both";
 }
 
 bool access_rule_next(struct reader *r, struct access_rule *out)
@@ -174,9 +175,9 @@ const char *access_role_read(struct reader *r, struct access_role *out)
         return access_name_rule;
     for (unsigned i = 0; i < ACCESS_READY_ROLES; i++)
         if (slice_equal(out->name, access_ready_roles[i].name))
-            return "the roles admin, operator, reader and writer are "
-                   "ready-made, and do not change";
-    return out->rights & ~RIGHTS_OF_CLUSTER ? "a right is not known" : NULL;
+            return "the roles admin, operator, reader and writer are built in "
+                   "and cannot be changed";
+    return out->rights & ~RIGHTS_OF_CLUSTER ? "unknown right" : NULL;
 }
 
 static bool hash_fits(struct slice hash)
@@ -205,9 +206,10 @@ const char *access_secret_read(struct reader *r, struct access_secret *out)
     if (kind == SECRET_PASSWORD)
         return hash_fits(out->hash) && !out->expires && !out->label.size
                    ? NULL
-                   : "a password is kept as a hash of yescrypt, usual cost";
+                   : "a password must be stored as a yescrypt hash with the "
+                     "default cost";
     if (kind != SECRET_TOKEN || out->hash.size != ACCESS_DIGEST_BYTES)
-        return "a secret is a password or a token";
+        return "a secret must be a password or a token";
     return access_name_fits(out->label) ? NULL : access_name_rule;
 }
 
@@ -223,7 +225,7 @@ static const char *secrets_read(struct reader *r, struct access_user *u)
             return fault;
         for (unsigned k = 0; k < i && s->kind == SECRET_TOKEN; k++)
             if (slice_equal(s->label, u->secrets[k].label))
-                return "the user has a token with this label already";
+                return "the user already has a token with this label";
     }
     return r->failed ? cut_off : NULL;
 }
@@ -244,7 +246,7 @@ const char *access_user_read(struct reader *r, struct access_user *out)
     while (out->n_roles < n_roles && !r->failed) {
         struct slice role = take_text(r);
         if (access_user_has_role(out, role))
-            return "a user has each role once";
+            return "a user cannot have the same role twice";
         out->roles[out->n_roles++] = role;
     }
     fault = rules_read(r, &out->rules);
@@ -253,7 +255,7 @@ const char *access_user_read(struct reader *r, struct access_user *out)
     if (fault)
         return fault;
     if (disabled > 1 || out->own & ~(RIGHTS_OF_KEYS | RIGHT_ADMIN))
-        return "a right is not known";
+        return "unknown right";
     return access_name_fits(out->name) ? NULL : access_name_rule;
 }
 
@@ -267,7 +269,7 @@ static const char *user_fault(const struct access *a, unsigned at)
         return "users are not sorted by name";
     for (unsigned i = 0; i < u->n_roles; i++)
         if (!access_role_find(a, u->roles[i]))
-            return "a user has a role that is not there";
+            return "a user has a role that does not exist";
     return NULL;
 }
 
@@ -278,7 +280,7 @@ static const char *lists_read(struct reader *r, struct access *a)
     for (unsigned i = 0; i < a->n_tickets && !fault; i++) {
         fault = access_secret_read(r, &a->tickets[i]);
         if (!fault && !a->tickets[i].expires)
-            fault = "a ticket is a token that expires";
+            fault = "a ticket must have an expiry time";
     }
     for (unsigned i = 0; i < a->n_roles && !fault; i++) {
         fault = access_role_read(r, &a->roles[i]);
@@ -316,7 +318,7 @@ enum status access_decode(struct slice bytes, struct access *out,
     r = reader_of(bytes);
     if (reader_u8(&r) != ACCESS_FORMAT)
         return refuse(out, STATUS_WRONG_VERSION,
-                      "a newer program has written it", why);
+                      "it was written by a newer release", why);
     flags = reader_u8(&r);
     out->guarded = flags & FLAG_GUARDED;
     out->n_tickets = reader_u16(&r);
@@ -329,9 +331,9 @@ enum status access_decode(struct slice bytes, struct access *out,
         out->n_roles > ACCESS_ROLES_MAX || out->n_tickets > ACCESS_TICKETS_MAX)
         return refuse(out, STATUS_TOO_LARGE,
                       "a cluster has at most 4096 users and 1024 roles, of 1 "
-                      "MiB together", why);
+                      "MiB in total", why);
     if (flags > FLAG_GUARDED || (out->n_users && !out->guarded))
-        return refuse(out, STATUS_INVALID, "its flags make no sense", why);
+        return refuse(out, STATUS_INVALID, "its flags are invalid", why);
     out->users = xcalloc(out->n_users + 1, sizeof *out->users);
     out->roles = xcalloc(out->n_roles + 1, sizeof *out->roles);
     fault = lists_read(&r, out);
@@ -339,7 +341,7 @@ enum status access_decode(struct slice bytes, struct access *out,
         return refuse(out, r.failed ? STATUS_BAD_MESSAGE : STATUS_INVALID,
                       fault, why);
     return reader_left(&r) ? refuse(out, STATUS_BAD_MESSAGE,
-                                    "there are bytes behind its end", why)
+                                    "it has trailing bytes", why)
                            : STATUS_OK;
 }
 

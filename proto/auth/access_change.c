@@ -130,7 +130,7 @@ static enum status read_all(const struct reader *r, const char *fault,
                             const char **why)
 {
     if (!fault && reader_left(r))
-        fault = "there are bytes behind its end";
+        fault = "it has trailing bytes";
     return fault ? refuse(STATUS_INVALID, fault, why) : STATUS_OK;
 }
 
@@ -172,10 +172,12 @@ static enum status remove_role(struct access *a, struct slice name,
         return refuse(STATUS_NOT_FOUND, "there is no such role", why);
     for (unsigned i = 0; i < a->n_users; i++)
         if (access_user_has_role(&a->users[i], name))
-            return refuse(STATUS_INVALID, "users have this role", why);
+            return refuse(STATUS_INVALID, "the role is still assigned to users",
+                          why);
     return rows_remove(roles_of(a), name)
                ? STATUS_OK
-               : refuse(STATUS_INVALID, "a ready-made role stays", why);
+               : refuse(STATUS_INVALID, "a built-in role cannot be removed",
+                        why);
 }
 
 static enum status put_ticket(struct access *a, struct slice body,
@@ -276,7 +278,8 @@ enum status access_change_apply(struct slice before,
     why = why ? why : &unheard;
     buf_clear(after);
     if (c->epoch != access_epoch(before))
-        return refuse(STATUS_BUSY, "users have changed meanwhile", why);
+        return refuse(STATUS_BUSY, "the users have changed in the meantime",
+                      why);
     st = access_decode(before, &a, why);
     had_users = a.n_users;
     if (st == STATUS_OK)
@@ -284,8 +287,7 @@ enum status access_change_apply(struct slice before,
     if (st == STATUS_OK && (had_users || a.n_users) && !has_admin(&a))
         st = refuse(STATUS_INVALID,
                     had_users ? "no enabled admin would be left"
-                              : "the first user has to be an enabled admin",
-                    why);
+                              : "the first user must be an enabled admin", why);
     if (st == STATUS_OK)
         st = finish(&a, before, c->kind >= ACCESS_REPLACE, epoch, after, why);
     access_release(&a);

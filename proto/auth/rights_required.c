@@ -15,12 +15,12 @@ static const struct {
     [LACK_NOTHING] = {"nothing", ""},
     [LACK_READ] = {"read", "the user may not read this key"},
     [LACK_WRITE] = {"write", "the user may not write this key"},
-    [LACK_RANGE] = {"range", "scans and watches have to stay within one prefix "
-                             "that the user may read"},
+    [LACK_RANGE] = {"range", "a scan or watch must stay within one prefix that "
+                             "the user may read"},
     [LACK_OPERATE] = {"operate", "that needs the right `operate`"},
     [LACK_KEYSPACES] = {"keyspaces", "that needs the right `keyspaces`"},
-    [LACK_BACKUP] = {"backup", "that needs the right `operate`, and to read "
-                               "all keys"},
+    [LACK_BACKUP] = {"backup", "that needs the right `operate` and read access "
+                               "to all keys"},
     [LACK_ADMIN] = {"admin", "only an admin may do that"},
 };
 

@@ -110,8 +110,8 @@ const char *glob_check(struct slice p)
         uint8_t c = p.data[at++];
         at += c == '\\';
         if (c == '[' && !set_ends(p, &at))
-            return "a [ of the pattern has no ]: close the set, or write \\[ "
-                   "for the [ itself";
+            return "the pattern has a [ without a ]: close the set, or write "
+                   "\\[ for a literal [";
     }
     return NULL;
 }

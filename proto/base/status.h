@@ -31,7 +31,7 @@ enum retry { RETRY_NO, RETRY_SAFE, RETRY_UNSAFE };
     X(NO_KEYSPACE, 7, RETRY_NO, "no such keyspace")                            \
     X(NOT_LEADER, 8, RETRY_SAFE, "this node does not lead the group")          \
     X(MOVED, 9, RETRY_SAFE, "the slot belongs to another group")               \
-    X(BUSY, 10, RETRY_SAFE, "over a limit, try again later")                   \
+    X(BUSY, 10, RETRY_SAFE, "busy, try again later")                           \
     X(UNAVAILABLE, 11, RETRY_SAFE, "no leader can be reached")                 \
     X(TIMEOUT, 12, RETRY_SAFE, "timed out before it was executed")             \
     X(UNKNOWN, 13, RETRY_UNSAFE, "the outcome is unknown")                     \
@@ -48,14 +48,14 @@ enum retry { RETRY_NO, RETRY_SAFE, RETRY_UNSAFE };
     X(IO_ERROR, 24, RETRY_UNSAFE, "input/output error")                        \
     X(NO_MEMORY, 25, RETRY_SAFE, "out of memory")                              \
     X(QUARANTINED, 26, RETRY_SAFE, "the replica is quarantined")               \
-    X(EXISTS, 27, RETRY_NO, "exists already")                                  \
+    X(EXISTS, 27, RETRY_NO, "already exists")                                  \
     X(CLOSED, 28, RETRY_SAFE, "closed")                                        \
     X(CONNECTION, 29, RETRY_SAFE, "cannot connect")                            \
     X(INTERNAL, 30, RETRY_UNSAFE, "internal error")                            \
     X(INCOMPLETE, 31, RETRY_SAFE, "not in memory")                             \
     X(STALLED, 32, RETRY_SAFE, "the store is stalled")                         \
     X(EXPIRED, 33, RETRY_UNSAFE, "the request is too old to be executed")      \
-    X(STALE_REQUEST, 34, RETRY_UNSAFE, "a request acknowledged long ago")      \
+    X(STALE_REQUEST, 34, RETRY_UNSAFE, "the request was already acknowledged") \
     X(NOT_A_NUMBER, 35, RETRY_NO, "the value is not a number")                 \
     X(OVERFLOW, 36, RETRY_NO, "the number would overflow")                     \
     X(WRONG_TYPE, 37, RETRY_NO, "the key holds another type of value")         \

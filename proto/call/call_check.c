@@ -159,9 +159,9 @@ static enum status check_call(const struct operation *o, const char **why)
 
     if (st == STATUS_CANCELLED)
         st = j.status;
-    *why = st == STATUS_WRONG_VERSION ? "a call that this node does not know"
+    *why = st == STATUS_WRONG_VERSION ? "this node does not support the call"
            : st == STATUS_BAD_MESSAGE ? "a malformed call"
-           : st == STATUS_INVALID     ? "a call is routed by its first key"
+           : st == STATUS_INVALID     ? "a call must be routed by its first key"
            : st == STATUS_KEY_EMPTY   ? "the key is empty"
                                       : NULL;
     return st;
@@ -178,13 +178,14 @@ static enum status check_exec(const struct operation *o, const char **why)
         st = STATUS_BAD_MESSAGE;
     if (st != STATUS_OK) {
         *why = st == STATUS_TOO_LARGE
-                   ? "at most 16384 commands and 16384 watched keys go together"
+                   ? "a transaction has at most 16384 commands and 16384 "
+                     "watched keys"
                    : "a malformed list of calls";
         return st;
     }
     r = reader_of(e.calls);
     while (st == STATUS_OK && operation_decode(&r, &inside) == STATUS_OK) {
-        *why = "a flag that a call in a list does not take";
+        *why = "a flag is not allowed for a call in a list";
         st = inside.flags ? STATUS_INVALID : check_call(&inside, why);
     }
     return st;
@@ -194,7 +195,8 @@ enum status call_check(const struct operation *o, const char **why)
 {
     if (o->flags & OPERATION_PIECES ? o->flags & OPERATION_STALE
                                     : o->flags & OPERATION_IF_VERSION) {
-        *why = "stale pieces, or a cursor without pieces";
+        *why =
+            "a reply in pieces cannot be stale, and a cursor requires pieces";
         return STATUS_INVALID;
     }
     return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, why);

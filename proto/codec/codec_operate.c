@@ -37,7 +37,7 @@ static enum status decode_operation(struct slice bytes, struct operation *o,
         return st;
     }
     if (eval_is_of_shelf(o)) {
-        *why = "scripts are loaded through the Redis port";
+        *why = "scripts can be loaded only through the Redis port";
         return STATUS_INVALID;
     }
     return operation_check(o, why);
@@ -76,7 +76,7 @@ enum status operate_request_decode(struct slice bytes,
     if (st == STATUS_OK && m->session.sequence &&
         !operation_is_write(m->operation.op)) {
         st = STATUS_INVALID;
-        reason = "a session is for writes";
+        reason = "only writes can have a session";
     }
     if (why)
         *why = reason;

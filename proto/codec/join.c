@@ -187,9 +187,9 @@ static enum status taken(const struct map_node *n, const char *address,
                          char *why)
 {
     snprintf(why, JOIN_WHY_SIZE,
-             "%s is node %u's address, and its data directory is another one: "
-             "if node %u's data is gone, `coatcheck node replace %u` puts this "
-             "one in its place",
+             "%s is the address of node %u, which has a different data "
+             "directory: if node %u's data is lost, run `coatcheck node "
+             "replace %u` to replace it with this node",
              address, n->id, n->id, n->id);
     return STATUS_EXISTS;
 }
@@ -202,25 +202,25 @@ enum status join_check(const struct cluster_map *map,
 
     *why = 0;
     if (q->only && memcmp(q->cluster, map->cluster, ID_BYTES)) {
-        snprintf(why, JOIN_WHY_SIZE, "the node that was asked belongs to "
+        snprintf(why, JOIN_WHY_SIZE, "the node that was contacted belongs to "
                                      "another cluster: check the addresses");
         return STATUS_WRONG_CLUSTER;
     }
     if (map->level < LEVEL_OF_JOINING) {
         snprintf(why, JOIN_WHY_SIZE,
-                 "the cluster still works like the release before, which knows "
-                 "no joining: `coatcheck upgrade` first");
+                 "the cluster's feature level is too low for nodes to join: "
+                 "run `coatcheck upgrade` first");
         return STATUS_WRONG_VERSION;
     }
     if (outgrown) {
-        snprintf(why, JOIN_WHY_SIZE, "the joining node's program is too old "
+        snprintf(why, JOIN_WHY_SIZE, "the joining node's release is too old "
                                      "for this cluster: upgrade it");
         return STATUS_WRONG_VERSION;
     }
     if (known && !join_known(map, q)) {
         snprintf(why, JOIN_WHY_SIZE,
                  "its data directory is a copy of that of node %u (%.100s), "
-                 "made before that joined: start it with an empty one",
+                 "made before that node joined: start it with an empty one",
                  known->id, known->client_address);
         return STATUS_EXISTS;
     }

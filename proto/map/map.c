@@ -113,7 +113,7 @@ static const char *check_nodes(const struct cluster_map *m)
     for (unsigned i = 0; i < m->n_nodes; i++) {
         const struct map_node *a = &m->nodes[i];
         if (!a->id || (i && a->id <= m->nodes[i - 1].id))
-            return "node ids are zero, double or not sorted";
+            return "node ids are zero, duplicated or not sorted";
         if (a->id >= m->next_node)
             return "a node id is out of range";
         if (a->weight < 1 || a->weight > 1000 || a->state > NODE_LEAVING)
@@ -123,10 +123,10 @@ static const char *check_nodes(const struct cluster_map *m)
         for (unsigned j = 0; j < i; j++) {
             const struct map_node *b = &m->nodes[j];
             if (!memcmp(a->directory, b->directory, ID_BYTES))
-                return "two nodes have one data directory";
+                return "two nodes have the same data directory";
             if (!strcmp(a->client_address, b->client_address) ||
                 !strcmp(a->peer_address, b->peer_address))
-                return "two nodes have one address";
+                return "two nodes have the same address";
         }
     }
     return NULL;
@@ -155,7 +155,7 @@ static const char *check_group(const struct cluster_map *m,
             return "a replica's node is not in the map";
         for (unsigned j = 0; j < i; j++)
             if (g->replicas[j].node == r->node)
-                return "two replicas of a group are on one node";
+                return "two replicas of a group are on the same node";
     }
     return stay ? NULL : "all replicas of a group are leaving";
 }
@@ -180,7 +180,7 @@ static const char *check_replica_ids(const struct cluster_map *m)
     qsort(ids, n, sizeof *ids, compare_u64);
     for (size_t i = 1; i < n; i++)
         if (ids[i] == ids[i - 1])
-            why = "two replicas have one id";
+            why = "two replicas have the same id";
     free(ids);
     return why;
 }
@@ -196,7 +196,7 @@ static const char *check_groups(const struct cluster_map *m)
         if (why)
             return why;
         if (i && m->groups[i].id <= m->groups[i - 1].id)
-            return "group ids are double or not sorted";
+            return "group ids are duplicated or not sorted";
     }
     return check_replica_ids(m);
 }
@@ -226,18 +226,18 @@ static const char *check_keyspaces(const struct cluster_map *m)
         if (!name.size || keyspace_check(name))
             return "a keyspace's name is not allowed";
         if (i && m->keyspaces[i].id <= m->keyspaces[i - 1].id)
-            return "keyspace ids are double or not sorted";
+            return "keyspace ids are duplicated or not sorted";
         if (!map_keyspace_given(m, m->keyspaces[i].id))
             return "a keyspace id is out of range";
     }
     if (!names_differ(m))
-        return "two keyspaces have one name";
+        return "two keyspaces have the same name";
     for (unsigned i = 0; i < m->n_purged; i++) {
         const struct map_keyspace *k =
             map_keyspace_find(m, m->purged[i].keyspace);
         if (!k || k->state != KEYSPACE_DROPPING ||
             !map_group_find(m, m->purged[i].group))
-            return "a group purged what is not being dropped";
+            return "a group purged a keyspace that is not being dropped";
     }
     return NULL;
 }

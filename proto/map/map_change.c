@@ -80,11 +80,11 @@ static enum status node_add(struct cluster_map *map, const struct map_change *c,
     if (known)
         return update_known(map, known, row, o);
     if (map->n_nodes == NODE_COUNT_MAX)
-        return refuse(o, STATUS_TOO_LARGE, "there are 256 nodes already");
+        return refuse(o, STATUS_TOO_LARGE, "the cluster already has 256 nodes");
     if (!row->client_address[0] || !row->peer_address[0])
         return refuse(o, STATUS_INVALID, "the node has no address");
     if (row->weight > 1000)
-        return refuse(o, STATUS_INVALID, "a weight is 1 to 1000");
+        return refuse(o, STATUS_INVALID, "the weight must be 1 to 1000");
     if (c->node && !node_of(map, c->node))
         return refuse(o, STATUS_NOT_FOUND, "there is no such node");
     for (unsigned i = 0; i < map->n_nodes; i++)
@@ -132,17 +132,18 @@ static enum status node_change(struct cluster_map *map,
     switch (c->kind) {
     case MAP_NODE_PLACE:
         if (!c->row.weight || c->row.weight > 1000)
-            return refuse(o, STATUS_INVALID, "a weight is 1 to 1000");
+            return refuse(o, STATUS_INVALID, "the weight must be 1 to 1000");
         o->same = n->weight == c->row.weight && !strcmp(n->zone, c->row.zone);
         n->weight = c->row.weight;
         memcpy(n->zone, c->row.zone, sizeof n->zone);
         return STATUS_OK;
     case MAP_NODE_STATE:
         if (c->value > NODE_LEAVING)
-            return refuse(o, STATUS_INVALID, "no such state of a node");
+            return refuse(o, STATUS_INVALID, "unknown node state");
         if (c->heir && (c->heir == n->id || !node_of(map, c->heir) ||
                         c->value != NODE_LEAVING))
-            return refuse(o, STATUS_INVALID, "that node cannot be its heir");
+            return refuse(o, STATUS_INVALID,
+                          "that node cannot be its replacement");
         o->same = n->state == (enum node_state)c->value && n->heir == c->heir;
         n->state = (enum node_state)c->value;
         n->heir = c->heir;
@@ -177,10 +178,10 @@ static enum status replica_add(struct cluster_map *map, struct map_group *g,
         return refuse(o, STATUS_NOT_FOUND, "there is no such node");
     if (map_replica_on(g, node))
         return refuse(o, STATUS_EXISTS,
-                      "the group has a replica on that node");
+                      "the group already has a replica on that node");
     if (g->n_replicas == REPLICA_ROWS_MAX)
         return refuse(o, STATUS_TOO_LARGE,
-                      "the group has too many replicas under way");
+                      "the group has too many replica changes in progress");
     *r = (struct map_replica){.id = map->next_replica++, .node = node};
     memcpy(r->directory, n->directory, ID_BYTES);
     o->id = r->id;
@@ -201,7 +202,8 @@ static enum status replica_leave(struct cluster_map *map, struct map_group *g,
         return STATUS_OK;
     }
     if (c->value && (!stays || stays->state != REPLICA_LEAVING))
-        return refuse(o, STATUS_INVALID, "who is to stay is not leaving");
+        return refuse(o, STATUS_INVALID,
+                      "the replica to keep is not being removed");
     if (!heir && !stays && staying(g) == 1)
         return refuse(o, STATUS_INVALID, "it is the group's last replica");
     if (heir) {
@@ -251,12 +253,13 @@ static enum status replica_change(struct cluster_map *map, struct map_group *g,
         return STATUS_OK;
     case MAP_REPLICA_REMOVE:
         if (r->state != REPLICA_LEAVING)
-            return refuse(o, STATUS_INVALID, "the replica is not leaving");
+            return refuse(o, STATUS_INVALID,
+                          "the replica is not being removed");
         take_row(g, place);
         return STATUS_OK;
     default:
         if (r->state == REPLICA_LEAVING)
-            return refuse(o, STATUS_INVALID, "the replica is leaving");
+            return refuse(o, STATUS_INVALID, "the replica is being removed");
         o->same = !place;
         put_first(g, place);
         return STATUS_OK;
@@ -267,7 +270,7 @@ static enum status group_change_wanted(struct map_group *g, uint64_t wanted,
                                        struct outcome *o)
 {
     if (wanted < 3 || wanted > REPLICA_COUNT_MAX)
-        return refuse(o, STATUS_INVALID, "a group has 3 to 7 replicas");
+        return refuse(o, STATUS_INVALID, "a group must have 3 to 7 replicas");
     o->same = g->wanted == wanted;
     g->wanted = (uint32_t)wanted;
     return STATUS_OK;
@@ -296,34 +299,37 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
     case MAP_REPLACE_AFTER:
         if (c->value < REPLACE_AFTER_MIN_MS || c->value > REPLACE_AFTER_MAX_MS)
             return refuse(o, STATUS_INVALID,
-                          "nodes are replaced after 1 second to 1 year");
+                          "the delay before a node is replaced must be 1 "
+                          "second to 1 year");
         o->same = map->replace_after_ms == c->value;
         map->replace_after_ms = c->value;
         return STATUS_OK;
     case MAP_COPIES:
         if (!c->value || c->value > COPIES_MAX)
             return refuse(o, STATUS_INVALID,
-                          "1 to 64 replicas are made at a time");
+                          "the number of replicas created at a time must be 1 "
+                          "to 64");
         o->same = map->copies == c->value;
         map->copies = (uint32_t)c->value;
         return STATUS_OK;
     case MAP_MOVE_RATE:
         if (c->value < MOVE_RATE_MIN || c->value > MOVE_RATE_MAX)
             return refuse(o, STATUS_INVALID,
-                          "a move copies 64 KiB to 16 GiB a second");
+                          "the move rate must be 64 KiB to 16 GiB per second");
         o->same = map->move_rate == c->value;
         map->move_rate = c->value;
         return STATUS_OK;
     case MAP_NOTIFY:
         if (c->value > UINT32_MAX)
-            return refuse(o, STATUS_INVALID, "no such notifications");
+            return refuse(o, STATUS_INVALID, "unknown notification flags");
         o->same = map->notify == c->value;
         map->notify = (uint32_t)c->value;
         return STATUS_OK;
     default:
         if (c->value < map->level || c->value > FEATURE_LEVEL)
             return refuse(o, STATUS_INVALID,
-                          "a level only grows, up to this program's");
+                          "the feature level can only be raised, up to that of "
+                          "this release");
         o->same = map->level == c->value;
         if (map->level < 2 && !o->same)
             want_three(map);
@@ -341,13 +347,12 @@ static enum status restore(struct cluster_map *map, const struct map_change *c,
 
     if (!map->restoring)
         return refuse(o, STATUS_INVALID,
-                      "the cluster was not made with `cluster init "
-                      "--for-restore`, or has been restored");
+                      "the cluster was not created with `cluster init "
+                      "--for-restore`, or has already been restored");
     if (c->kind == MAP_RESTORE_BEGIN) {
         if (map->backup && map->backup != c->value)
-            return refuse(o, STATUS_EXISTS, "it has begun with another backup: "
-                                            "go on with that, or make the "
-                                            "cluster anew");
+            return refuse(o, STATUS_EXISTS, "a restore of another backup has "
+                          "begun: finish it, or create a new cluster");
         o->same = map->backup == c->value;
         map->backup = c->value;
         return STATUS_OK;
@@ -390,12 +395,12 @@ enum status map_change_apply(struct cluster_map *map,
     enum status rv;
 
     if (c->epoch && c->epoch != map->epoch)
-        rv = refuse(&o, STATUS_BUSY, "the map has changed meanwhile");
+        rv = refuse(&o, STATUS_BUSY, "the map has changed in the meantime");
     else if ((unsigned)c->kind >= MAP_NODE_LOST)
         rv = map_recover_change(map, c, &o.id, &o.same, &o.why);
     else if (map->restoring && moves_slots(c->kind))
         rv = refuse(&o, STATUS_INVALID,
-                    "this new cluster waits for `coatcheck restore`");
+                    "this new cluster is waiting for `coatcheck restore`");
     else if (c->kind <= MAP_NODE_REMOVE)
         rv = node_change(map, c, &o);
     else if (c->kind >= MAP_MOVE_BEGIN && c->kind <= MAP_MOVE_END)

@@ -130,16 +130,17 @@ static enum status add(struct cluster_map *map, const struct map_change *c,
                           .n_replicas = 1};
 
     if (failed && failed->state != GROUP_BORN)
-        return refuse(STATUS_INVALID, "the group may have slots", why);
+        return refuse(STATUS_INVALID, "the group may already have slots", why);
     if (!n)
-        return refuse(STATUS_NOT_FOUND, "there is no such node, or none that "
-                                        "serves", why);
+        return refuse(STATUS_NOT_FOUND,
+                      "there is no such node, or no node is serving", why);
     if (c->value > MAP_WEIGHT_MAX)
-        return refuse(STATUS_INVALID, "a weight is 1 to 1000", why);
+        return refuse(STATUS_INVALID, "the weight must be 1 to 1000", why);
     if (failed)
         take_row(map, failed);
     else if (map->n_groups > GROUP_COUNT_MAX)
-        return refuse(STATUS_TOO_LARGE, "there are 1024 groups already", why);
+        return refuse(STATUS_TOO_LARGE, "the cluster already has 1024 groups",
+                      why);
     while (!is_free(map, map->next_group))
         map->next_group++;
     *id = g.id = map->next_group++;
@@ -170,7 +171,7 @@ static enum status weigh(struct map_group *g, uint64_t weight, bool *same,
                          const char **why)
 {
     if (!weight || weight > MAP_WEIGHT_MAX)
-        return refuse(STATUS_INVALID, "a weight is 1 to 1000", why);
+        return refuse(STATUS_INVALID, "the weight must be 1 to 1000", why);
     *same = g->weight == weight;
     g->weight = (uint32_t)weight;
     g->placing |= !*same && g->state == GROUP_SERVING;
@@ -183,11 +184,12 @@ static enum status leave(struct cluster_map *map, struct map_group *g,
     unsigned others = 0;
 
     if (linger > GROUP_LINGER_MAX_MS)
-        return refuse(STATUS_INVALID, "a group stays for a day at most", why);
+        return refuse(STATUS_INVALID,
+                      "a removed group can linger for at most one day", why);
     for (unsigned i = 1; i < map->n_groups; i++)
         others += map->groups[i].state == GROUP_SERVING && &map->groups[i] != g;
     if (!others)
-        return refuse(STATUS_INVALID, "it is the last group that serves", why);
+        return refuse(STATUS_INVALID, "it is the last serving group", why);
     *same = g->state == GROUP_LEAVING && g->linger_ms == linger;
     g->linger_ms = linger;
     if (g->state == GROUP_LEAVING)
@@ -249,8 +251,8 @@ enum status map_group_change(struct cluster_map *map,
     if (c->kind == MAP_GROUP_ADD && !c->group)
         return add(map, c, NULL, id, why);
     if (found && !g)
-        return refuse(STATUS_INVALID, "the meta group has no slots, and stays",
-                      why);
+        return refuse(STATUS_INVALID,
+                      "the meta group has no slots and cannot be removed", why);
     if (!g)
         return refuse(STATUS_NOT_FOUND, "there is no such group", why);
     *id = g->id;

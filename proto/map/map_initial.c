@@ -88,7 +88,7 @@ static const char *plan_check(const struct map_plan *p)
     if (p->replicas > REPLICA_COUNT_MAX)
         return "the number of replicas is out of range (1 to 7)";
     if (p->replicas > p->n_nodes)
-        return "there are fewer nodes than replicas wanted";
+        return "there are fewer nodes than replicas requested";
     return NULL;
 }
 

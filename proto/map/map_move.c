@@ -68,26 +68,26 @@ static enum status begin(struct cluster_map *map, const struct map_change *c,
                 !memcmp(&m->slots, &c->slots, sizeof m->slots);
         return *same ? STATUS_OK
                      : refuse(STATUS_EXISTS,
-                              "one of the slots is moving already", why);
+                              "one of the slots is already moving", why);
     }
     if (!c->group || !c->to || !map_group_find(map, c->group) ||
         !map_group_find(map, c->to))
         return refuse(STATUS_NOT_FOUND, "there is no such data group", why);
     if (c->group == c->to)
-        return refuse(STATUS_INVALID, "the slots are that group's already",
+        return refuse(STATUS_INVALID, "the slots already belong to that group",
                       why);
     if (map_group_find(map, c->to)->state != GROUP_SERVING)
-        return refuse(STATUS_INVALID, "that group is to go, or not ready yet",
-                      why);
+        return refuse(STATUS_INVALID,
+                      "that group is being removed, or is not ready yet", why);
     if (map_is_recovering(map))
         return refuse(STATUS_INVALID, "a group is being recovered", why);
     if (!slot_set_count(&c->slots))
-        return refuse(STATUS_INVALID, "no slot is named", why);
+        return refuse(STATUS_INVALID, "no slots were given", why);
     if (!owns(map, c->group, &c->slots))
-        return refuse(STATUS_INVALID, "one of the slots is another group's",
-                      why);
+        return refuse(STATUS_INVALID,
+                      "one of the slots belongs to another group", why);
     if (map->n_moves == MOVE_COUNT_MAX)
-        return refuse(STATUS_TOO_LARGE, "too many moves are under way", why);
+        return refuse(STATUS_TOO_LARGE, "too many moves are in progress", why);
     map->moves = xrealloc(map->moves, (map->n_moves + 1) * sizeof *map->moves);
     m = &map->moves[map->n_moves++];
     *m = (struct map_move){.id = map->next_move++, .from = c->group,
@@ -108,7 +108,8 @@ static enum status cancel(struct cluster_map *map, struct map_move *m,
 {
     if (m->taken)
         return refuse(STATUS_INVALID,
-                      "it is too late: the slots have been taken over", why);
+                      "it is too late: the target group has already taken over "
+                      "the slots", why);
     *same = m->cancelled;
     m->cancelled = true;
     /* One that has only waited is known to no group. */
@@ -157,7 +158,7 @@ enum status map_move_change(struct cluster_map *map, const struct map_change *c,
         return STATUS_OK;
     }
     if (!m->taken && !m->cancelled)
-        return refuse(STATUS_INVALID, "the move is under way", why);
+        return refuse(STATUS_INVALID, "the move is in progress", why);
     take_row(map, m);
     return STATUS_OK;
 }
@@ -174,12 +175,12 @@ const char *map_moves_check(const struct cluster_map *map)
         const struct map_move *m = &map->moves[i];
         if (!m->id || m->id >= map->next_move ||
             (i && m->id <= map->moves[i - 1].id))
-            return "a move's id is out of range, double or not sorted";
+            return "a move's id is out of range, duplicated or not sorted";
         if (m->from == m->to || !m->from || !m->to ||
             !map_group_find(map, m->from) || !map_group_find(map, m->to))
             return "a move is not between two data groups";
         if (!slot_set_count(&m->slots) || slot_set_meets(&all, &m->slots))
-            return "a move has no slots, or those of another one";
+            return "a move has no slots, or shares slots with another move";
         if (!owns(map, m->taken ? m->to : m->from, &m->slots))
             return "a move's slots belong to another group";
         for (unsigned b = 0; b < SLOT_SET_BYTES; b++)

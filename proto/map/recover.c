@@ -60,23 +60,25 @@ static void check_left(const struct recover_ask *q, const struct map_node *n,
     const struct node_status *s = told_by(q, n);
 
     if (!s) {
-        add(why, "node %" PRIu32 " (%s) does not answer: start it, or call it "
-            "lost, too", n->id, n->client_address);
+        add(why, "node %" PRIu32 " (%s) does not answer: start it, or list it "
+            "as lost too", n->id, n->client_address);
         return;
     }
     if (s->level < LEVEL_THAT_TELLS)
-        add(why, "node %" PRIu32 " (%s) runs an earlier release: start it with "
-            "this one first", n->id, n->client_address);
+        add(why, "node %" PRIu32 " (%s) runs an earlier release: restart it "
+            "with this release first", n->id, n->client_address);
     if (!slice_equal(s->state, slice_str("serving")))
         add(why, "node %" PRIu32 " (%s) is not serving, but %.*s", n->id,
             n->client_address, (int)s->state.size,
             s->state.size ? (const char *)s->state.data : "");
     if (s->map_epoch > q->map->epoch)
-        add(why, "node %" PRIu32 " (%s) has a younger cluster map: ask it, too",
-            n->id, n->client_address);
+        add(why, "node %" PRIu32 " (%s) has a newer cluster map: include it in "
+                                 "the endpoints", n->id, n->client_address);
     for (unsigned i = 0; i < s->n_peers_up; i++)
         if (is_lost(q, s->peers_up[i]))
-            add(why, "node %" PRIu32 " is not lost: node %" PRIu32 " hears it",
+            add(why, "node %" PRIu32 " is not lost: node %" PRIu32 " is "
+                                                                   "connected "
+                                                                   "to it",
                 s->peers_up[i], n->id);
 }
 
@@ -314,13 +316,13 @@ struct recover_group recover_group(const struct recover_ask *q,
             if (!may_have_data(q, g, &g->replicas[i]))
                 continue;
             out.awaited = g->replicas[i].node;
-            out.not_yet = "a replica that does not run may have its data: see "
-                          "`coatcheck status`";
+            out.not_yet = "a replica that is not running may have its data: "
+                          "see `coatcheck status`";
         }
         return out;
     }
     if (most->leader && !g->sealed)
-        out.not_yet = "it may still have a leader: try again in some seconds";
+        out.not_yet = "it may still have a leader: try again in a few seconds";
     describe_heir(q, g, most, &out);
     return out;
 }

@@ -26,9 +26,9 @@ static const char *check_conditions(const struct operation *o)
                    (f & OPERATION_IF_VERSION && o->if_version);
 
     if (absent && present)
-        return "conditions that can never hold together";
+        return "the conditions can never be true together";
     if (f & OPERATION_IF_FENCE && !o->fence)
-        return "a fencing token is not 0";
+        return "a fencing token must not be 0";
     return NULL;
 }
 
@@ -40,7 +40,7 @@ static const char *check_times(const struct operation *o)
         return "only one of ttl, deadline and keep-ttl can be given";
     if (f & (OPERATION_TTL | OPERATION_DEADLINE) &&
         o->expire > OPERATION_EXPIRE_MAX)
-        return "a ttl or deadline beyond all bounds";
+        return "the ttl or deadline is out of range";
     return NULL;
 }
 
@@ -51,13 +51,13 @@ static const char *check_fields(const struct operation *o,
     const char *why = check_conditions(o);
 
     if (o->flags & ~kind->flags)
-        return "a flag that this operation does not take";
+        return "a flag is not allowed for this operation";
     if (!why)
         why = check_times(o);
     if (!why && o->argument && !(kind->traits & KIND_ARGUMENT))
-        why = "an argument that means nothing here";
+        why = "an argument is not allowed for this operation";
     if (!why && o->value.size && !(kind->traits & KIND_VALUE))
-        why = "a value that means nothing here";
+        why = "this operation takes no value";
     return why;
 }
 
@@ -76,7 +76,7 @@ static enum status check_one(const struct operation *o, const char **why)
     enum status st;
 
     if (!(kind->traits & KIND_CLIENT)) {
-        *why = "no operation that a client may ask for";
+        *why = "clients cannot request this operation";
         return STATUS_BAD_MESSAGE;
     }
     st = check_key(o->key, why);
@@ -107,7 +107,7 @@ static enum status check_incr(const struct operation *o, const char **why)
 {
     return invalid(o->flags & OPERATION_EXPIRE_NX &&
                            !(o->flags & (OPERATION_TTL | OPERATION_DEADLINE))
-                       ? "nx goes with a ttl or deadline"
+                       ? "nx requires a ttl or deadline"
                        : NULL,
                    why);
 }
@@ -132,9 +132,9 @@ static enum status check_expire(const struct operation *o, const char **why)
         return invalid("expire takes one of ttl, deadline and persist", why);
     if (f & OPERATION_EXPIRE_NX &&
         f & (OPERATION_EXPIRE_XX | OPERATION_EXPIRE_GT | OPERATION_EXPIRE_LT))
-        return invalid("nx goes with none of xx, gt and lt", why);
+        return invalid("nx cannot be combined with xx, gt or lt", why);
     if (f & OPERATION_EXPIRE_GT && f & OPERATION_EXPIRE_LT)
-        return invalid("gt and lt exclude each other", why);
+        return invalid("gt and lt cannot be combined", why);
     return STATUS_OK;
 }
 
@@ -155,7 +155,8 @@ static enum status check_set_bit(const struct operation *o, const char **why)
 
 static enum status check_copy(const struct operation *o, const char **why)
 {
-    return invalid(slice_equal(o->key, o->value) ? "a copy to the key itself"
+    return invalid(slice_equal(o->key, o->value) ? "a key cannot be copied to "
+                                                   "itself"
                                                  : NULL,
                    why);
 }
@@ -164,7 +165,7 @@ static enum status check_leave(const struct operation *o, const char **why)
 {
     return invalid(!o->value.size || o->value.size % LEAVE_ID_BYTES ||
                            o->value.size / LEAVE_ID_BYTES > LEAVE_IDS_MAX
-                       ? "no list of ids"
+                       ? "a malformed list of ids"
                        : NULL,
                    why);
 }
@@ -173,7 +174,7 @@ static enum status check_leave(const struct operation *o, const char **why)
 static enum status check_map(const struct operation *o, const char **why)
 {
     return invalid(o->value.size > MAP_CHANGE_BYTES_MAX
-                       ? "no change of the cluster map"
+                       ? "a malformed change of the cluster map"
                        : NULL,
                    why);
 }
@@ -182,7 +183,8 @@ static enum status check_access(const struct operation *o, const char **why)
 {
     struct access_change c;
 
-    return invalid(access_change_decode(o->value, &c) ? "no change of users"
+    return invalid(access_change_decode(o->value, &c) ? "a malformed change of "
+                                                        "users"
                                                       : NULL,
                    why);
 }
@@ -191,7 +193,8 @@ static enum status check_backup(const struct operation *o, const char **why)
 {
     struct backup_ask ask;
 
-    return invalid(backup_ask_decode(o->value, &ask) ? "no question of a backup"
+    return invalid(backup_ask_decode(o->value, &ask) ? "a malformed backup "
+                                                       "request"
                                                      : NULL,
                    why);
 }
@@ -200,7 +203,8 @@ static enum status check_restore(const struct operation *o, const char **why)
 {
     struct restore_ask ask;
 
-    return invalid(restore_ask_decode(o->value, &ask) ? "no step of a restore"
+    return invalid(restore_ask_decode(o->value, &ask) ? "a malformed restore "
+                                                        "step"
                                                       : NULL,
                    why);
 }
@@ -228,13 +232,13 @@ static enum status check_inside(const struct operation *o, const char **why)
     enum status st;
 
     if (operation_is(o->op, KIND_ALONE)) {
-        *why = "an operation that does not go into a transaction";
+        *why = "an operation is not allowed in a transaction";
         return STATUS_INVALID;
     }
     st = check_one(o, why);
     if (st == STATUS_OK &&
         o->flags & (OPERATION_IF_FENCE | OPERATION_STALE)) {
-        *why = "a fence or a stale read inside of a transaction";
+        *why = "a fence or a stale read is not allowed in a transaction";
         return STATUS_INVALID;
     }
     return st;
@@ -243,7 +247,7 @@ static enum status check_inside(const struct operation *o, const char **why)
 static enum status check_compare(const struct compare *c, const char **why)
 {
     if (c->what == COMPARE_NUMBER && !decimal_is(c->value)) {
-        *why = "a value is to be compared with a number that is none";
+        *why = "a numeric comparison has an operand that is not a number";
         return STATUS_INVALID;
     }
     return check_key(c->key, why);
@@ -281,7 +285,7 @@ static enum status check_transact(const struct operation *o, const char **why)
             return st;
     }
     if (reader_left(&t.operations)) {
-        *why = "bytes behind the transaction";
+        *why = "the transaction has trailing bytes";
         return STATUS_BAD_MESSAGE;
     }
     if (t.n_compares + t.n_then + t.n_else == 0) {

@@ -461,15 +461,15 @@ const char *wal_damage_text(enum wal_damage_kind kind)
 {
     switch (kind) {
     case WAL_DAMAGE_TORN:
-        return "an unfinished write at the end was cut";
+        return "an unfinished write at the end was discarded";
     case WAL_DAMAGE_BODY:
         return "a batch is damaged";
     case WAL_DAMAGE_HEADER:
         return "bytes of the log cannot be read";
     case WAL_DAMAGE_CUT:
-        return "a file is too short: the end of the log in it is cut off";
+        return "a file is too short: the end of its log is cut off";
     case WAL_DAMAGE_OPENING:
-        return "the opening of a segment is lost";
+        return "the opening batch of a segment is lost";
     case WAL_DAMAGE_SEGMENT:
         return "a segment is missing";
     case WAL_DAMAGE_ORDER:

@@ -427,7 +427,7 @@ void wal_replay_end(struct wal_replay *p)
         if (PLANTED(QUARANTINE_VOTES))
             g->gap = false;
         else if (g->gap)
-            quarantine(g, "records of it are lost or damaged");
+            quarantine(g, "some of its log records are lost or damaged");
         else if (g->verified < p->lost_to)
             quarantine(g, "a batch was lost that may have held its records");
         settle(p, g);

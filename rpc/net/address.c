@@ -48,7 +48,8 @@ static const char *check_name(struct slice host)
     for (size_t i = 0; i < host.size; i++) {
         uint8_t c = host.data[i];
         if (!is_digit(c) && !is_letter(c) && c != '-' && c != '.' && c != '_')
-            return "the host holds a character that no host name has";
+            return "the host contains a character that is not allowed in host "
+                   "names";
     }
     return NULL;
 }
@@ -66,12 +67,12 @@ static const char *check_v6(struct slice host)
     for (size_t i = 0; i < n; i++) {
         uint8_t c = host.data[i];
         if (!is_hex(c) && c != ':' && c != '.')
-            return "this is no IPv6 address";
+            return "this is not an IPv6 address";
     }
     if (!zone)
         return NULL;
     if (check_name(slice_of(zone + 1, host.size - n - 1)))
-        return "the zone behind '%' is malformed";
+        return "the zone after '%' is malformed";
     return NULL;
 }
 
@@ -80,7 +81,7 @@ static const char *read_port(struct slice digits, uint16_t *port)
     uint32_t value = 0;
 
     if (!digits.size)
-        return "the port behind ':' is missing";
+        return "the port after ':' is missing";
     for (size_t i = 0; i < digits.size; i++) {
         if (!is_digit(digits.data[i]))
             return "the port is not a number";
@@ -115,7 +116,7 @@ static const char *split(struct slice text, struct slice *host,
     *host = slice_of(text.data, (size_t)(at - text.data));
     *rest = slice_of(at, (size_t)(end - at));
     if (rest->size && find(slice_of(at + 1, rest->size - 1), ':'))
-        return "an IPv6 address must stand in brackets: [::1]:7410";
+        return "an IPv6 address must be in brackets: [::1]:7410";
     return check_name(*host);
 }
 
@@ -131,8 +132,7 @@ static const char *other_kind(struct slice text)
         return "this is a URL: write host:port";
     while (digits < text.size && is_digit(text.data[digits]))
         digits++;
-    return digits == text.size ? "this is a number and no host: write "
-                                 "host:port"
+    return digits == text.size ? "this is a number, not a host: write host:port"
                                : NULL;
 }
 
@@ -192,7 +192,7 @@ enum status address_parse_list(struct slice text, uint16_t port_default,
             return s;
         for (unsigned i = 0; i < count; i++) {
             if (address_equal(&out[i], &out[count]))
-                return refuse(error, one, "the address is there twice");
+                return refuse(error, one, "the address is listed twice");
         }
         count++;
         more = comma != NULL;
@@ -211,7 +211,7 @@ enum status address_parse_endpoints(struct slice text, struct address *out,
     if (text.size <= SCHEME || memcmp(text.data, "unix:/", SCHEME + 1) != 0)
         return address_parse_list(text, 7410, out, max, n, error);
     if (find(text, ',') || find(text, 0) || !max)
-        return refuse(error, text, "a socket is the only endpoint");
+        return refuse(error, text, "a socket must be the only endpoint");
     if (text.size - SCHEME > PATH_BYTES_MAX)
         return refuse(error, text, "a socket's path has at most 107 bytes");
     *out = (struct address){0};

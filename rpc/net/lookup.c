@@ -148,7 +148,7 @@ static struct job *job_for(const char *host, const char **why)
     LIST_INIT(&job->waiting);
     memcpy(job->host, host, size);
     if (!start(job)) {
-        *why = "no thread is to be had to look up the name";
+        *why = "cannot start a thread to look up the name";
         free(job);
         return NULL;
     }

@@ -57,7 +57,7 @@ struct stream *pipe_connect(uv_loop_t *loop, const char *path,
 
     if (!rv)
         rv = dial(&at);
-    *detail = rv < 0 ? uv_strerror(rv) : "no socket to be had";
+    *detail = rv < 0 ? uv_strerror(rv) : "cannot create a socket";
     return rv < 0 ? NULL : tcp_adopt(loop, rv, true);
 }
 
@@ -153,7 +153,7 @@ struct pipe_listener *pipe_listen(uv_loop_t *loop, const char *path,
         return l;
     pipe_listener_free(l);
     snprintf(error, LISTENER_ERROR_SIZE, "%s: %.200s",
-             rv == UV_EADDRINUSE ? "in use, or another file" : uv_strerror(rv),
+             rv == UV_EADDRINUSE ? "in use, or not a socket" : uv_strerror(rv),
              path);
     return NULL;
 }

@@ -432,7 +432,7 @@ struct stream *tcp_connect(uv_loop_t *loop, const struct sockaddr *to,
     int rv;
 
     if (!t) {
-        *detail = "no socket to be had";
+        *detail = "cannot create a socket";
         return NULL;
     }
     t->stream.ops = &dialled_ops;

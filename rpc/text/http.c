@@ -136,7 +136,7 @@ static bool read_path(struct http_request *r, struct slice path)
     }
     r->path[n] = 0;
     return !has_dots(slice_of(r->path, n)) ||
-           refuse(r, 400, "the path has a part . or ..");
+           refuse(r, 400, "the path has a . or .. segment");
 }
 
 static bool read_authority(struct http_request *r, struct slice text)
@@ -163,8 +163,8 @@ static bool read_target(struct http_request *r, struct slice target)
 
     for (size_t i = 0; i < target.size; i++)
         if (target.data[i] <= ' ' || target.data[i] >= 0x7f)
-            return refuse(r, 400, "the target has a byte that has to be "
-                                  "written with %");
+            return refuse(r, 400,
+                          "the target has a byte that must be percent-encoded");
     path = cut(&target, '?');
     r->query = target;
     if (skip(&path, "http://") || skip(&path, "https://")) { /* as to a proxy */
@@ -191,12 +191,12 @@ static bool read_request_line(struct http_request *r, struct slice line,
         return refuse(r, 400, "the first line is not METHOD TARGET HTTP/1.1");
     *old = slice_equal(line, slice_str("HTTP/1.0"));
     if (!*old && !slice_equal(line, slice_str("HTTP/1.1")))
-        return refuse(r, 505, "only HTTP/1.1 and HTTP/1.0 are spoken here");
+        return refuse(r, 505, "only HTTP/1.1 and HTTP/1.0 are supported");
     while (i < ARRAY_LEN(methods) &&
            !slice_equal(method, slice_str(methods[i])))
         i++;
     if (i == ARRAY_LEN(methods))
-        return refuse(r, 501, "only GET, HEAD and POST are known here");
+        return refuse(r, 501, "only GET, HEAD and POST are supported");
     r->method = (enum http_method)i;
     return read_target(r, target);
 }
@@ -211,7 +211,8 @@ static bool may_be_http(struct http_request *r, struct slice start)
         return true;
     return refuse(r, 400, start.data[0] == 0x16
                               ? "this is TLS, and this port speaks plain HTTP"
-                              : "this is the HTTP port, and that is not HTTP");
+                              : "this is the HTTP port, but the request is not "
+                                "HTTP");
 }
 
 /* ---- fields ---- */
@@ -271,8 +272,8 @@ static bool read_length(struct http_request *r, size_t *length)
 
     *length = 0;
     if (count_fields(r, "transfer-encoding"))
-        return refuse(r, 501, "Transfer-Encoding is not known here: a body "
-                              "has a Content-Length");
+        return refuse(r, 501, "Transfer-Encoding is not supported: send a "
+                              "Content-Length");
     if (count_fields(r, "content-length") > 1)
         return refuse(r, 400, "Content-Length is given twice");
     if (!http_field(r, "content-length", &value))
@@ -288,7 +289,7 @@ static bool read_length(struct http_request *r, size_t *length)
     if (*length > HTTP_BODY_MAX)
         return refuse(r, 413, "the body is larger than 16 KiB");
     return !count_fields(r, "expect") ||
-           refuse(r, 417, "Expect is not known here: send the body at once");
+           refuse(r, 417, "Expect is not supported: send the body at once");
 }
 
 static bool wants_close(const struct http_request *r)

@@ -134,7 +134,7 @@ static enum resp_result take_line(struct resp_parser *p, struct slice bytes,
     if (size && start[size - 1] == '\r')
         size--;
     else if (!bare)
-        return fail(p, "a line ends with CR LF");
+        return fail(p, "a line must end with CR LF");
     *line = slice_of(start, size);
     return RESP_COMMAND;
 }
@@ -249,8 +249,8 @@ static enum resp_result parse_count(struct resp_parser *p, struct slice bytes,
     p->wanted = n > 0 ? (uint32_t)n : 0;
     if (n > RESP_ARGS_MAX) {
         *size = next;
-        return refuse(p, IN_LENGTH, "a command of %u arguments, at most %u are "
-                                    "taken", p->wanted, RESP_ARGS_MAX);
+        return refuse(p, IN_LENGTH, "a command of %u arguments exceeds the "
+                                    "limit of %u", p->wanted, RESP_ARGS_MAX);
     }
     p->at = (uint32_t)next;
     p->state = AT_LENGTH;
@@ -292,8 +292,8 @@ static enum resp_result parse_length(struct resp_parser *p,
         return r;
     *size = next;
     if (p->bulk > RESP_BULK_MAX)
-        return refuse(p, IN_BULK, "an argument of %u bytes, at most %u are "
-                                  "taken", p->bulk, RESP_BULK_MAX);
+        return refuse(p, IN_BULK, "an argument of %u bytes exceeds the limit "
+                                  "of %u", p->bulk, RESP_BULK_MAX);
     if (next + p->bulk > RESP_COMMAND_MAX)
         return refuse(p, IN_BULK, "a command of more than %u bytes",
                       RESP_COMMAND_MAX);
@@ -312,7 +312,7 @@ static enum resp_result parse_bulk(struct resp_parser *p, struct slice bytes,
         return RESP_INCOMPLETE;
     }
     if (bytes.data[end] != '\r' || bytes.data[end + 1] != '\n')
-        return fail(p, "a bulk string ends with CR LF");
+        return fail(p, "a bulk string must end with CR LF");
     add_arg(p, p->at, p->bulk);
     p->at = (uint32_t)end + 2;
     p->wanted--;
@@ -346,7 +346,7 @@ static enum resp_result step_over(struct resp_parser *p, struct slice bytes)
         if (left < 2)
             return RESP_INCOMPLETE;
         if (at[0] != '\r' || at[1] != '\n')
-            return fail(p, "a bulk string ends with CR LF");
+            return fail(p, "a bulk string must end with CR LF");
         if (p->wanted == 1)
             return RESP_REFUSED;
         p->at += 2;

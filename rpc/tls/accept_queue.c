@@ -155,7 +155,7 @@ static void answer_plainly(struct comer *c, struct slice first)
         word = buf_slice(&frame);
     }
     tls_hub_count(c->of->how.hub, TLS_PLAIN);
-    tell(c, "it speaks no TLS");
+    tell(c, "it does not speak TLS");
     hand_over(c, false, word);
     buf_release(&frame);
 }
@@ -255,19 +255,19 @@ static struct comer *late_one(struct accept_queue *h, const char **why)
     uint64_t now = uv_now(h->idle.loop);
     struct comer *c = TAILQ_FIRST(&h->at[SILENT]);
 
-    *why = "it says nothing";
+    *why = "it sent nothing";
     if (c && now - c->came >= HANDSHAKE_MS)
         return c;
-    *why = "too many handshakes wait";
+    *why = "too many handshakes are waiting";
     c = TAILQ_FIRST(&h->at[WAITING]);
     if (c && now - c->moved >= HANDSHAKE_WAIT_MS)
         return c;
-    *why = "its handshake is slow, and others wait";
+    *why = "its handshake is slow, and others are waiting";
     c = TAILQ_FIRST(&h->at[SHAKING]);
     if (c && now - c->moved >= HANDSHAKE_CROWD_MS &&
         h->count[SHAKING] + h->count[WAITING] > ACCEPT_QUEUE_AT_ONCE)
         return c;
-    *why = "its handshake takes too long";
+    *why = "its handshake timed out";
     TAILQ_FOREACH(c, &h->at[SHAKING], link)
         if (now - c->came >= HANDSHAKE_MS)
             return c;

@@ -184,7 +184,7 @@ static bool own(struct tls_context *c, const struct tls_files *f,
     if (!key)
         goto out;
     if (X509_check_private_key(cert, key) != 1)
-        tls_pem_fail(error, f->key, "it is not the key of the certificate");
+        tls_pem_fail(error, f->key, "the key does not match the certificate");
     else if (EVP_PKEY_get_security_bits(key) < STRENGTH_BITS)
         tls_pem_fail(error, f->key, "a key of %d bits is too weak: RSA needs "
                                     "2048", EVP_PKEY_get_bits(key));

@@ -30,18 +30,18 @@ static bool uses_all(const char *path, int certs, int crls, int keys,
     if (!tls_pem_count(path, &has, flaw))
         return false;
     if (has.crls > crls)
-        return tls_pem_fail(flaw, path, "a CRL in it is ignored: CRLs count "
-                            "in tls-ca and tls-peer-ca, and begin on a line "
-                            "of their own");
+        return tls_pem_fail(flaw, path,
+                            "a CRL in it is ignored: CRLs belong in tls-ca or "
+                            "tls-peer-ca, and must begin on a new line");
     if (has.certs > certs)
-        return tls_pem_fail(flaw, path, "a certificate in it is ignored: it "
-                            "belongs into another file, or does not begin on "
-                            "a line of its own");
+        return tls_pem_fail(flaw, path,
+                            "a certificate in it is ignored: it belongs in "
+                            "another file, or does not begin on a new line");
     if (has.keys > keys)
         return tls_pem_fail(flaw, path, "a private key in it is ignored: "
                                         "remove it");
     return !has.others ||
-           tls_pem_fail(flaw, path, "a part of it is ignored: it is no "
+           tls_pem_fail(flaw, path, "part of it is ignored: it is not a "
                                     "certificate, CRL or key in PEM format");
 }
 
@@ -77,7 +77,7 @@ static bool authorities_count(const struct files *f, const char *path,
         X509_CRL *crl = sk_X509_CRL_value(pem->crls, i);
         if (!has_signer(crl, &f->authorities[0]) &&
             !has_signer(crl, &f->authorities[1]) && !has_signer(crl, &f->cert))
-            return tls_pem_fail(flaw, path, "the CRL of %s is signed by no "
+            return tls_pem_fail(flaw, path, "the CRL of %s is not signed by an "
                                 "authority in the file: add its certificate",
                                 name_of(X509_CRL_get_issuer(crl), name));
     }
@@ -99,8 +99,8 @@ static bool is_one_chain(const struct files *f, char *flaw)
             issues |= k != i && X509_check_issued(cert, sk_X509_value(
                                                   certs, k)) == X509_V_OK;
         if (!issues)
-            return tls_pem_fail(flaw, f->cert_path, "%s is ignored: it is no "
-                                "authority of the first certificate",
+            return tls_pem_fail(flaw, f->cert_path, "%s is ignored: it is not "
+                                "in the chain of the first certificate",
                                 name_of(X509_get_subject_name(cert), name));
     }
     return true;

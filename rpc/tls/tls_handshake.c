@@ -79,12 +79,12 @@ static enum tls_result explain_alert(struct tls *t, int alert)
     switch (alert) {
     case SSL_AD_PROTOCOL_VERSION: /* as our plain ports answer: frame.c */
         return say(t, t->demand.server ? TLS_PLAIN : TLS_REFUSED,
-                   "it speaks no TLS, or none from version 1.2 on", NULL);
+                   "it does not speak TLS 1.2 or later", NULL);
     case SSL_AD_NO_APPLICATION_PROTOCOL:
         return say(t, TLS_REFUSED, "that port is for another protocol", NULL);
     case SSL_AD_CERTIFICATE_REQUIRED:
-        return say(t, TLS_REFUSED, "it wants a node's certificate: on this "
-                                   "port nodes speak to each other", NULL);
+        return say(t, TLS_REFUSED, "it requires a node's certificate: this is "
+                                   "the peer port", NULL);
     case SSL_AD_BAD_CERTIFICATE:
     case SSL_AD_UNSUPPORTED_CERTIFICATE:
     case SSL_AD_CERTIFICATE_REVOKED:
@@ -94,7 +94,7 @@ static enum tls_result explain_alert(struct tls *t, int alert)
         return say(t, TLS_REFUSED, "it refuses our certificate: ",
                    SSL_alert_desc_string_long(alert));
     default:
-        return say(t, TLS_BROKEN, "it gave up: ",
+        return say(t, TLS_BROKEN, "it aborted the handshake: ",
                    SSL_alert_desc_string_long(alert));
     }
 }
@@ -110,13 +110,13 @@ enum tls_result tls_shake_explain(struct tls *t)
         return say(t, TLS_UNTRUSTED, "its certificate ", t->verdict.why);
     if (t->first >= 0 && t->first != RECORD_ALERT &&
         t->first != RECORD_HANDSHAKE)
-        return say(t, TLS_PLAIN, "it speaks no TLS", NULL);
+        return say(t, TLS_PLAIN, "it does not speak TLS", NULL);
     if (reason > SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256)
         return explain_alert(t, reason - SSL_AD_REASON_OFFSET);
     switch (reason) {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-        return say(t, TLS_UNTRUSTED, "it shows no certificate, and this port "
-                                     "is for nodes", NULL);
+        return say(t, TLS_UNTRUSTED, "it presented no certificate, and this "
+                                     "port is for nodes", NULL);
     case SSL_R_NO_APPLICATION_PROTOCOL:
         return say(t, TLS_REFUSED, "it asks for another protocol", NULL);
     case SSL_R_UNSUPPORTED_PROTOCOL:
@@ -153,7 +153,7 @@ void tls_shake(struct tls *t)
     int rv;
 
     if (!t->ssl) {
-        end(t, say(t, TLS_BROKEN, "there is no memory for it", NULL));
+        end(t, say(t, TLS_BROKEN, "out of memory", NULL));
         return;
     }
     if (t->first < 0 && t->in.size)
@@ -167,7 +167,8 @@ void tls_shake(struct tls *t)
     else if (!t->starved || !SSL_want_read(t->ssl))
         end(t, tls_shake_explain(t));
     else if (t->end != STATUS_OK)
-        end(t, say(t, TLS_BROKEN, "it hung up during the handshake", NULL));
+        end(t, say(t, TLS_BROKEN,
+                   "it closed the connection during the handshake", NULL));
 }
 
 bool tls_shake_again(struct tls *t)
@@ -178,12 +179,13 @@ bool tls_shake_again(struct tls *t)
     demand.anytime = true;
     if (!tls_verify(&t->hub->context->trust, SSL_get0_peer_certificate(t->ssl),
                    SSL_get_peer_cert_chain(t->ssl), &demand, &v)) {
-        say(t, TLS_UNTRUSTED, "by now its certificate ", v.why);
+        say(t, TLS_UNTRUSTED, "on a recheck, its certificate ", v.why);
         return false;
     }
     if (v.who.party == t->verdict.who.party)
         return true;
-    say(t, TLS_UNTRUSTED, "by now its certificate proves something else", NULL);
+    say(t, TLS_UNTRUSTED,
+        "on a recheck, its certificate proves a different identity", NULL);
     return false;
 }
 

@@ -45,12 +45,12 @@ static bool read_open(int fd, const char *path, bool secret, struct buf *out,
     if (fstat(fd, &st))
         return fail_by_errno(error, path);
     if (!S_ISREG(st.st_mode))
-        return tls_pem_fail(error, path, "it is no regular file");
+        return tls_pem_fail(error, path, "it is not a regular file");
     if (st.st_size > FILE_BYTES_MAX)
         return tls_pem_fail(error, path, "it is larger than 4 MiB");
     if (secret && st.st_mode & S_IROTH)
         return tls_pem_fail(error, path,
-                            "everybody may read this key: chmod o-r it");
+                            "this key is world-readable: run chmod o-r on it");
     /* Room is made once: moving it would leave a key behind. */
     buf_reserve(out, (size_t)st.st_size + 1);
     while (out->size < (size_t)st.st_size) {
@@ -81,7 +81,7 @@ static BIO *slurp(const char *path, bool secret, struct buf *text, char *error)
     close(fd);
     in = good ? BIO_new_mem_buf(text->data, (int)text->size) : NULL;
     if (good && !in)
-        tls_pem_fail(error, path, "there is no memory to read it");
+        tls_pem_fail(error, path, "out of memory");
     return in;
 }
 
@@ -135,9 +135,9 @@ bool tls_pem_read(const char *path, struct tls_pem *out, char *error)
         goto out;
     found = PEM_X509_INFO_read_bio(in, NULL, no_password, &asked);
     if (!found)
-        tls_pem_fail(error, path, "its PEM is cut short or damaged");
+        tls_pem_fail(error, path, "its PEM is truncated or damaged");
     else if (!sort_out(found, out))
-        tls_pem_fail(error, path, "there is no memory to read it");
+        tls_pem_fail(error, path, "out of memory");
     else if (sk_X509_num(out->certs) > 0)
         good = true;
     else if (has(&text, "PRIVATE KEY-----"))
@@ -203,9 +203,9 @@ static const char *why_no_key(const struct buf *text, bool asked)
 {
     if (asked)
         return "the key is encrypted: store it without a password, readable "
-               "by its owner alone";
+               "only by its owner";
     if (has(text, "PRIVATE KEY-----"))
-        return "its PEM is cut short or damaged";
+        return "its PEM is truncated or damaged";
     if (has(text, "CERTIFICATE-----"))
         return "it holds a certificate, and no key: are the files swapped?";
     return "it holds no key in PEM format";

@@ -77,13 +77,13 @@ static const char *take_uri(struct slice uri, struct stream_identity *who)
     if (!user && !slice_equal(uri, slice_str(TLS_URI_NODE)))
         return NULL;
     if (who->party != STREAM_NOBODY)
-        return "has more than one URI that says whose it is";
+        return "has more than one URI that identifies its owner";
     who->party = user ? STREAM_USER : STREAM_NODE;
     if (!user)
         return NULL;
     uri = slice_of(uri.data + n, uri.size - n);
     if (!tls_verify_user_fits(uri))
-        return "names a user by other than 1 to 64 of A-Z a-z 0-9 . _ - @";
+        return "has a user name that is not 1 to 64 of A-Z a-z 0-9 . _ - @";
     memcpy(who->name, uri.data, uri.size);
     who->name[uri.size] = 0;
     return NULL;
@@ -174,8 +174,7 @@ static bool explain(X509_STORE_CTX *check, struct tls_verdict *v)
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-        return refuse(v, code, "is not signed by an authority that is trusted "
-                               "here");
+        return refuse(v, code, "is not signed by a trusted authority");
     case X509_V_ERR_EE_KEY_TOO_SMALL:
     case X509_V_ERR_CA_KEY_TOO_SMALL:
         return refuse(v, code, "%shas a weak key: RSA needs 2048 bits", whose);
@@ -350,7 +349,7 @@ static bool judge(const struct tls_trust *trust, X509 *cert,
         return refuse(v, REJECTED, "has no DNS name or IP address among its "
                                    "alternative names");
     if (d->node && who.party != STREAM_NODE)
-        return refuse(v, REJECTED, "is no node's: it lacks the URI "
+        return refuse(v, REJECTED, "is not a node's: it lacks the URI "
                                    TLS_URI_NODE);
     if (d->name[0] && !tls_verify_is_for(cert, d->name))
         return refuse(v, X509_V_ERR_HOSTNAME_MISMATCH,

@@ -161,7 +161,7 @@ static void take_log(struct cluster *c, struct sim_node *n,
         if (!f->finish_install)
             f->broken = "its store is older than its log";
     } else if (g->first > applied + 1 || g->last < applied) {
-        f->broken = "its log does not reach its store";
+        f->broken = "there is a gap between its store and its log";
     }
     if (g)
         f->log = *g;

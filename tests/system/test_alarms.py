@@ -59,7 +59,7 @@ def alarms_tell_of_nodes_that_are_down_and_groups_without_leader():
         leader = c.nodes[c.wait_home(1)]
         one, two = (n for n in c.nodes.values() if n is not leader)
         one.kill()
-        wait_on(c, leader, "node_down", f"node {one.number} is not heard")
+        wait_on(c, leader, "node_down", f"node {one.number} is unreachable")
         expect("alarm node_down (warning)" in c.cli("status").text, "status")
         wait_ready(c, leader)
         Hammer(c, keys=300, concurrency=1).wait()
@@ -174,7 +174,8 @@ def a_node_with_a_loop_that_hangs_is_not_alive():
             return code != 200 and (code, text)
         try:
             code, text = wait_until(not_alive, 40, "/livez notices it")
-            stood = re.fullmatch(r"loop 1 has not turned for (\d+) s\n", text)
+            stood = re.fullmatch(
+                r"event loop 1 has been stalled for (\d+) s\n", text)
             expect(code == 503 and stood and int(stood[1]) >= 30,
                    f"/livez: {code} {text}")
         finally:
@@ -192,7 +193,7 @@ def alarms_tell_of_certificates_that_end_or_are_bad():
         cert = ca.node(node.name)[0]
         ca.run("renew", "--days", "5", cert)
         node.process.send_signal(signal.SIGHUP)
-        wait_on(c, node, "certificate_expiring", "ends within 5 days")
+        wait_on(c, node, "certificate_expiring", "expires within 5 days")
         os.rename(cert, cert + ".away")
         node.process.send_signal(signal.SIGHUP)
         wait_on(c, node, "certificate_bad", "No such file")

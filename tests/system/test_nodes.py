@@ -249,7 +249,7 @@ def a_node_that_answers_nothing_holds_up_no_command():
 
         def run(*command, timeout="8000"):
             return c.cli("--timeout", timeout, *command)
-        wait_until(lambda: "has not been heard" in run("plan").text or
+        wait_until(lambda: "has been unreachable" in run("plan").text or
                    "silent" in run("plan").text, 30, "it is missed")
         done = run("node", "drain", other)
         expect(done.code == 4 and f"node {asleep} does not answer" in done.err,
@@ -280,7 +280,7 @@ def who_cannot_leave_yet_says_for_whom_it_waits():
         wait_until(lambda: c.leader_of(0), 30, "the meta group has a leader")
         done = c.cli("node", "remove", "4")
         expect(done.code == 0, f"remove: {done.code} {done.err}")
-        why = "the meta group: waits for node 5, without which"
+        why = "the meta group: waits for node 5, because continuing"
 
         def told():
             done = c.cli("-o", "json", "plan", endpoint=first_three(c))

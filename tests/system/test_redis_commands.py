@@ -18,7 +18,7 @@ MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                       "../../docs/reference/redis.md")
 ROW = re.compile(r"^\| (works|differs|not yet|never) \| (.*?) \| (.*?) \|\n",
                  re.M)
-MISSING = re.compile(r"unknown (sub)?command|are apart", re.I)
+MISSING = re.compile(r"unknown (sub)?command|between databases", re.I)
 
 
 def of_redis():

@@ -123,8 +123,8 @@ def other_peoples_tools_speak_tls_to_a_node():
         eve = stranger.user("eve")
         for options, words in (
                 ((), "speaks TLS only"),
-                (("--ca", stranger.cert), "not signed by an authority"),
-                (("--tls",), "not signed by an authority"),
+                (("--ca", stranger.cert), "not signed by a trusted authority"),
+                (("--tls",), "not signed by a trusted authority"),
                 (("--ca", ca.cert, "--cert", eve[0], "--key", eve[1]),
                  "refuses our certificate: unknown CA")):
             c.clients_trust(False)
@@ -186,7 +186,7 @@ def certificates_and_their_authority_change_under_load():
         write(certs[0], good[:200])
         first.process.send_signal(signal.SIGHUP)
         wait_said(first, "certificate_bad")
-        says(first.said(), "cut short")
+        says(first.said(), "truncated")
         expect(shown_by(first.port) == good, "the old one is shown")
         write(certs[0], good)
         old.run("renew", *certs)
@@ -196,7 +196,8 @@ def certificates_and_their_authority_change_under_load():
             wait_said(node, "tls_reloaded")
             expect(all(shown_by(node.redis_port) == read(cert)
                        for _ in range(8)), "every loop has it")
-            expect("by now its certificate" not in node.said(), "links stay")
+            expect("on a recheck, its certificate" not in node.said(),
+                   "links stay")
 
         write(old.cert, read(both))
         reload(c)
@@ -208,7 +209,7 @@ def certificates_and_their_authority_change_under_load():
         reload(c)
         with alice, contextlib.suppress(OSError):
             expect(alice.recv(100) == b"", "she is not any more")
-        wait_said(first, "by now its certificate is not signed")
+        wait_said(first, "on a recheck, its certificate is not signed")
         c.wait_healthy()
         expect(redis.ask("SET", "k", "v") == "OK", "who showed none stays")
         redis.close()
@@ -288,7 +289,7 @@ def a_node_proves_the_name_that_the_map_knows():
         old = ca.node("old")
         expire(ca, old[0])
         for own, words in ((ca.user("alice"), "is user alice's, not a node's"),
-                           (None, "shows no certificate"),
+                           (None, "presented no certificate"),
                            (old, "its certificate expired on 2020-01-02")):
             with contextlib.suppress(OSError):
                 expect(not say_hello(own), f"{own} is answered")
@@ -302,7 +303,7 @@ def a_node_proves_the_name_that_the_map_knows():
         second.extra = ["--tls-cert", other[0], "--tls-key", other[1]]
         refused(second, 2, "is not for n2, this node's name")
         second.name, second.extra = "n9", []
-        refused(second, 1, "not for n2, by which the cluster knows this node")
+        refused(second, 1, "not for n2, this node's name in the cluster")
         second.name = "two"
         ca.node("two", "n2", HERE)
         second.start().wait_ready()
@@ -347,7 +348,7 @@ def silent_clients_and_crowds_keep_nobody_out():
         for s in silent[:300]:  # more than may be under way at once
             s.sendall(bytes.fromhex("1603010200010001fc0303"))
         wait_until(lambda: c.cli("set", "k", "v").code == 0, 30, "it is served")
-        wait_said(node, "its handshake is slow, and others wait")
+        wait_said(node, "its handshake is slow, and others are waiting")
         for s in silent:
             with contextlib.suppress(ConnectionResetError):
                 expect(s.recv(1) == b"", "it is closed, and told nothing")
@@ -371,14 +372,16 @@ def a_public_address_needs_tls_or_a_word():
         expect(node.stop() == 0, "it stops")
         for more in ([], ["--check-config"]):
             node.extra = public + more
-            refused(node, 2, "redis-listen: 192.0.2.1 can be reached by others")
+            refused(node, 2, "redis-listen: 192.0.2.1 can be reached from "
+                    "other machines")
         node.extra = public + ["--insecure"]
         refused(node, 1, as_far_as_binding)
         os.remove(os.path.join(node.data, "guarded"))  # as earlier releases'
         node.extra = public
         for _ in range(2):
             refused(node, 1, as_far_as_binding)
-            says(node.said(), "only because an earlier release made its data")
+            says(node.said(),
+                 "only because an earlier release created its data")
         fresh = Node(c.folder, 2, c.base_port, secure=True)
         fresh.move(node.port)
         fresh.extra = public

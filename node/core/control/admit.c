@@ -55,20 +55,19 @@ static enum status admit_level(struct shard *s, const struct cluster_map *map,
 
     if (c->value > FEATURE_LEVEL)
         return refuse(s, STATUS_WRONG_VERSION,
-                      "node %u's program knows levels up to %d only: upgrade "
+                      "node %u supports feature levels only up to %d: upgrade "
                       "it", s->o.node, (int)FEATURE_LEVEL);
     n = unready(s, map, c, &answers);
     if (!n)
         return STATUS_OK;
     return answers
                ? refuse(s, STATUS_DENIED,
-                        "node %u (%s) runs a program that is too old: start "
-                        "it again with this one", n->id, n->client_address)
+                        "node %u (%s) runs a release that is too old: restart "
+                        "it with this release", n->id, n->client_address)
                : refuse(s, STATUS_DENIED,
-                        "node %u (%s) does not answer, so its program may be "
-                        "too old: start it, or use --force and it has to be "
-                        "upgraded before it can take part again", n->id,
-                        n->client_address);
+                        "node %u (%s) does not answer, so its release may be "
+                        "too old: start it, or use --force and upgrade it "
+                        "before it takes part again", n->id, n->client_address);
 }
 
 /* ---- nodes and replicas ---- */
@@ -81,9 +80,9 @@ static enum status refuse_for_space(struct shard *s,
 
     return refuse(s, STATUS_DENIED,
                   "group %u has %lu %s, and no other node has space for %s: "
-                  "twice as much has to be free. Add a node, or space",
+                  "twice that amount must be free. Add a node or disk space",
                   why->group, large ? mib >> 10 : mib, large ? "GiB" : "MiB",
-                  why->groups == 1 ? "it" : "all that would move");
+                  why->groups == 1 ? "it" : "all the groups that would move");
 }
 
 static enum status admit_leaving(struct shard *s, const struct cluster_map *map,
@@ -100,15 +99,16 @@ static enum status admit_leaving(struct shard *s, const struct cluster_map *map,
         return refuse_for_space(s, &why);
     if (why.wanted <= why.nodes)
         return refuse(s, STATUS_DENIED,
-                      "group %u was made with one replica, which cannot move: "
-                      "`coatcheck group replicas %u 3` first",
+                      "group %u was created with one replica, which cannot "
+                      "move: run `coatcheck group replicas %u 3` first",
                       why.group, why.group);
     return refuse(s, STATUS_DENIED,
-                  "%u group%s want%s %u replicas, %u node%s would stay%s; add "
-                  "a node first", why.groups, why.groups == 1 ? "" : "s",
+                  "%u group%s need%s %u replicas, but only %u node%s would "
+                  "remain%s; add a node first",
+                  why.groups, why.groups == 1 ? "" : "s",
                   why.groups == 1 ? "s" : "", why.wanted, why.nodes,
                   why.nodes == 1 ? "" : "s",
-                  why.silent ? " beside those that do not answer" : "");
+                  why.silent ? ", not counting those that do not answer" : "");
 }
 
 /* A removal is not taken back. map_change_apply() allows that, as logs of
@@ -119,12 +119,12 @@ static enum status admit_staying(struct shard *s, const struct replica *r,
 {
     if (map_node_find(r->machine.map, c->node)->state == NODE_LEAVING)
         return refuse(s, STATUS_DENIED,
-                      "node %u is being removed; that is not taken back",
-                      c->node);
+                      "node %u is being removed, and a removal cannot be "
+                      "cancelled", c->node);
     if (!c->epoch &&
         (r->applied < r->lead_floor || proposals_in_flight(&r->proposals) ||
          !proposals_open_empty(&r->proposals)))
-        return refuse(s, STATUS_BUSY, "another change is under way");
+        return refuse(s, STATUS_BUSY, "another change is in progress");
     return STATUS_OK;
 }
 
@@ -138,7 +138,8 @@ static enum status admit_by_facts(struct shard *s,
 
     controller_facts_free(&facts);
     if (o.status && !clock_ms)
-        return refuse(s, STATUS_BUSY, "the meta group has just got a leader");
+        return refuse(s, STATUS_BUSY,
+                      "the meta group has only just elected a leader");
     return o.status ? refuse(s, o.status, "%s", o.text) : STATUS_OK;
 }
 
@@ -186,9 +187,9 @@ static enum status admit_space(struct shard *s, const struct cluster_map *map,
     return !lack.node
                ? STATUS_OK
                : refuse(s, STATUS_DENIED,
-                        "node %u would get %lu MiB more, and has no space for "
-                        "them: twice as much has to be free. Add a node, or "
-                        "space", lack.node,
+                        "node %u would receive %lu MiB more, and has no space "
+                        "for it: twice that amount must be free. Add a node or "
+                        "disk space", lack.node,
                         (unsigned long)(lack.bytes >> 20) + 1);
 }
 
@@ -224,19 +225,19 @@ static enum status admit(struct shard *s, const struct replica *r,
     enum status st;
 
     if (map_change_decode(value, &c) != STATUS_OK)
-        return refuse(s, STATUS_INVALID, "node %u's program does not know "
-                                         "that change: upgrade it", s->o.node);
+        return refuse(s, STATUS_INVALID, "node %u runs a release that does not "
+                      "support this change: upgrade it", s->o.node);
     if (map->level < map_change_level(c.kind))
         return refuse(s, STATUS_DENIED,
-                      "nodes of an earlier release may still take part: run "
-                      "`coatcheck upgrade` when all have been upgraded");
+                      "nodes of an earlier release may still take part: "
+                      "upgrade all nodes, then run `coatcheck upgrade`");
     if (is_finding(&c))
         return refuse(s, STATUS_DENIED,
-                      "only the cluster itself finds that out");
+                      "only the cluster itself can make this change");
     if (map->restoring && (unsigned)c.kind >= MAP_NODE_LOST)
         return refuse(s, STATUS_DENIED,
-                      "its groups may have only a part of their backup: make "
-                      "the cluster anew, and restore again");
+                      "its groups may hold only part of the backup: create a "
+                      "new cluster and restore again");
     st = c.kind == MAP_LEVEL      ? admit_level(s, map, &c)
          : c.kind == MAP_NODE_ADD ? admit_directory(s, map, &c.row)
                                   : STATUS_OK;

@@ -77,7 +77,8 @@ static void handed_over(const struct cluster_map *map,
                                      .group = g->id,
                                      .replica = r ? r->id : 0};
         if (heir)
-            plan_reply_add(out, &at, "%s: node %u leads instead of node %u",
+            plan_reply_add(out, &at,
+                           "%s: node %u becomes leader instead of node %u",
                            group_name(name, g->id), heir, node);
     }
 }
@@ -100,9 +101,9 @@ void dry_run_steps(const struct cluster_map *map, const struct facts *facts,
     group_name(name, g->id);
     if (change->kind == MAP_REPLICA_LEAVE && change->node) {
         at.bytes = dry_run_bytes(facts, g->id);
-        plan_reply_add(out, &at, "%s: new replica on node %u, then node %u's "
-                       "goes", name, change->node, r->node);
+        plan_reply_add(out, &at, "%s: add a replica on node %u, then remove "
+                       "the one on node %u", name, change->node, r->node);
     } else if (change->kind == MAP_REPLICA_FIRST) {
-        plan_reply_add(out, &at, "%s: node %u leads", name, r->node);
+        plan_reply_add(out, &at, "%s: node %u becomes leader", name, r->node);
     }
 }

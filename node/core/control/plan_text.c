@@ -64,17 +64,17 @@ static void row_under_way(const struct map_group *g,
 
     group_name(name, g->id);
     if (r->state == REPLICA_LEAVING)
-        plan_reply_add(out, &at, "%s: its replica on node %u goes", name,
+        plan_reply_add(out, &at, "%s: removing the replica on node %u", name,
                        r->node);
     else if (r->state == REPLICA_CREATING && (!x || !x->listed))
-        plan_reply_add(out, &at, "%s: its new replica on node %u begins", name,
-                       r->node);
+        plan_reply_add(out, &at, "%s: the new replica on node %u is starting",
+                       name, r->node);
     else if (r->state == REPLICA_CREATING)
-        plan_reply_add(out, &at, "%s: its new replica on node %u %s", name,
+        plan_reply_add(out, &at, "%s: the new replica on node %u %s", name,
                        r->node,
-                       x->voter     ? "votes"
-                       : x->in_step ? "is about to vote"
-                                    : "gets the data");
+                       x->voter     ? "is a voter"
+                       : x->in_step ? "is about to become a voter"
+                                    : "is receiving data");
 }
 
 /* NULL: no leader of it has told anything lately. */
@@ -105,13 +105,13 @@ static void moves(const struct cluster_map *map, const struct facts *facts,
             at.pass = f->move.pass;
             at.copied = f->move.copied;
         }
-        plan_reply_add(out, &at, "move %lu: %u slot%s of group %u to group "
+        plan_reply_add(out, &at, "move %lu: %u slot%s from group %u to group "
                        "%u%s", (unsigned long)m->id, slots,
                        slots == 1 ? "" : "s", m->from, m->to,
-                       m->taken       ? ": there, the rest is cleared up"
+                       m->taken       ? ": transferred, cleaning up"
                        : m->cancelled ? ": cancelled"
                        : now          ? ""
-                                      : " when another move is over");
+                                      : " after another move has finished");
     }
 }
 
@@ -130,9 +130,9 @@ static void under_way(const struct cluster_map *map, const struct facts *facts,
         const struct map_node *n = &map->nodes[i];
         const struct plan_line at = {.kind = PLAN_LINE_NOW, .node = n->id};
         if (n->state == NODE_DRAINING)
-            plan_reply_add(out, &at, "node %u is drained: it leads nothing "
-                           "until `coatcheck node undrain %u`, or until it is "
-                           "started again", n->id, n->id);
+            plan_reply_add(out, &at, "node %u is drained: it leads no groups "
+                           "until you run `coatcheck node undrain %u` or "
+                           "restart it", n->id, n->id);
     }
 }
 
@@ -185,12 +185,12 @@ static void silence(const struct cluster_map *map, const struct map_node *n,
 
     span(since, clock_ms - MIN_OF(clock_ms, n->silent_since));
     if (!has)
-        plan_reply_add(out, &line, "node %u has been silent for %s; it has no "
-                       "replicas: if it is gone for good, `coatcheck node "
-                       "remove %u`", n->id, since, n->id);
+        plan_reply_add(out, &line, "node %u has been silent for %s and has no "
+                       "replicas: if it is permanently gone, run `coatcheck "
+                       "node remove %u`", n->id, since, n->id);
     else if (many)
         plan_reply_add(out, &line, "node %u has been silent for %s; so many "
-                       "are at once that it looks like a network's fault, and "
+                       "nodes are silent that a network fault is likely, and "
                        "nothing is replaced", n->id, since);
     else if (homeless(map, n->id))
         plan_reply_add(out, &line, "node %u has been silent for %s; no other "
@@ -198,11 +198,11 @@ static void silence(const struct cluster_map *map, const struct map_node *n,
                        "add a node", n->id, since, homeless(map, n->id), has);
     else if (line.in_ms)
         plan_reply_add(out, &line, "node %u has been silent for %s: its %u "
-                       "replica%s replaced in %s", n->id, since, has,
+                       "replica%s due to be replaced in %s", n->id, since, has,
                        has == 1 ? " is" : "s are", span(in, line.in_ms));
     else
         plan_reply_add(out, &line, "node %u has been silent for %s: its %u "
-                       "replica%s replaced", n->id, since, has,
+                       "replica%s being replaced", n->id, since, has,
                        has == 1 ? " is" : "s are");
 }
 
@@ -220,19 +220,22 @@ static void reason(const struct plan *p, uint64_t clock_ms,
         return;
     group_name(name, p->group);
     if (p->why == PLAN_FACTS && !p->replica)
-        plan_reply_add(out, &at, "node %u has not told how it is", p->node);
+        plan_reply_add(out, &at, "node %u has not reported its state yet",
+                       p->node);
     else if (p->why == PLAN_FACTS)
-        plan_reply_add(out, &at, "%s: its leader has not told how it is", name);
+        plan_reply_add(out, &at, "%s: its leader has not reported the group's "
+                                 "state yet", name);
     if (p->why == PLAN_THIRD_NODE)
-        plan_reply_add(out, &at, "%s waits for a third node, and has one "
-                       "replica until then: two would bear fewer failures",
+        plan_reply_add(out, &at, "%s waits for a third node, and keeps one "
+                       "replica until then: two would be less fault-tolerant",
                        name);
     if (p->why == PLAN_LINGERS)
-        plan_reply_add(out, &at, "%s has no slots any more, and goes in %s",
+        plan_reply_add(out, &at,
+                       "%s has no slots left, and will be removed in %s",
                        name, span(in, at.in_ms));
     if (p->why == PLAN_NO_ROOM)
-        plan_reply_add(out, &at, "%s: no node can take over its replica of "
-                       "node %u: add a node, or space", name, p->node);
+        plan_reply_add(out, &at, "%s: no node can take over its replica on "
+                       "node %u: add a node or disk space", name, p->node);
 }
 
 static void hidden(const struct cluster_map *map, const struct facts *facts,
@@ -248,12 +251,12 @@ static void hidden(const struct cluster_map *map, const struct facts *facts,
             continue;
         span(since, clock_ms - MIN_OF(clock_ms, f->heard_ms));
         if (f->alone)
-            plan_reply_add(out, &at, "node %u has not been heard for %s: it "
+            plan_reply_add(out, &at, "node %u has been unreachable for %s: it "
                            "counts as silent after %u s", n->id, since,
                            SILENT_AFTER_MS / 1000);
         else
-            plan_reply_add(out, &at, "node %u gets no replicas, as most nodes "
-                           "do not reach it: look after the network between "
+            plan_reply_add(out, &at, "node %u gets no replicas, because most "
+                           "nodes cannot reach it: check the network between "
                            "them and %s", n->id, n->peer_address);
     }
 }
@@ -273,18 +276,19 @@ static void members_wait(const struct map_group *g,
     at.node = r->node;
     group_name(name, g->id);
     if (f->why == MEMBERS_NEXT_SILENT)
-        plan_reply_add(out, &at, "%s: waits for node %u, without which it "
-                       "would bear fewer failures", name, r->node);
+        plan_reply_add(out, &at, "%s: waits for node %u, because continuing "
+                       "without it would reduce fault tolerance",
+                       name, r->node);
     else if (f->why == MEMBERS_NEXT_ABSENT)
-        plan_reply_add(out, &at, "%s: waits for node %u, which is to vote and "
-                       "does not answer", name, r->node);
+        plan_reply_add(out, &at, "%s: waits for node %u, which should become a "
+                       "voter but does not answer", name, r->node);
     else if (f->why == MEMBERS_NEXT_LAST_VOTERS)
-        plan_reply_add(out, &at, "%s: node %u's replica stays until there is "
-                       "a third one: two voters never become one", name,
-                       r->node);
+        plan_reply_add(out, &at, "%s: the replica on node %u stays until there "
+                       "is a third one: a group never shrinks from two voters "
+                       "to one", name, r->node);
     else if (f->why == MEMBERS_NEXT_NO_HEIR)
-        plan_reply_add(out, &at, "%s: node %u leads until another one has all "
-                       "data", name, r->node);
+        plan_reply_add(out, &at, "%s: node %u remains leader until another "
+                       "replica has caught up", name, r->node);
 }
 
 static bool is_short_of_space(const struct facts *facts, uint32_t node)
@@ -325,7 +329,7 @@ static void lacks_node(const struct balance *p, const struct map_group *g,
     plan_reply_add(out, &at, "%s has %u of %u replicas: too few nodes are up, "
                    "undrained and have space. Start, replace or add a node, "
                    "or free space%s", group_name(name, g->id), has, wanted,
-                   g->state == GROUP_BORN ? "; or `coatcheck group remove` it"
+                   g->state == GROUP_BORN ? "; or run `coatcheck group remove`"
                                           : "");
 }
 
@@ -354,8 +358,8 @@ static void group_waits(const struct balance *p, const struct map_group *g,
         if (r->state == REPLICA_CREATING && !(x && x->in_step) &&
             is_short_of_space(p->facts, r->node))
             plan_reply_add(out, &at, "%s: node %u is short of disk space or "
-                           "of open files for its new replica: give it more, "
-                           "or `coatcheck node remove %u`",
+                           "open files for its new replica: provide more, or "
+                           "run `coatcheck node remove %u`",
                            group_name(name, g->id), r->node, r->node);
     }
 }
@@ -374,20 +378,21 @@ static void move_waits(const struct cluster_map *map, const struct map_move *m,
 
     if (!to || !told_lately(facts, m->from, clock_ms)) {
         if (facts->since_ms + FACTS_OLD_MS < clock_ms) /* else: not heard yet */
-            plan_reply_add(out, &at, "move %lu waits: group %u has no leader "
-                           "that is heard of", id, at.group);
+            plan_reply_add(out, &at, "move %lu waits: group %u has no known "
+                           "leader", id, at.group);
     } else if (why == MOVE_FULL) {
         at.group = m->to;
         at.node = full_node(map_group_find(map, m->to), facts, to->leader);
         plan_reply_add(out, &at, "move %lu waits: the disk of node %u, which "
-                       "has group %u, is nearly full: make space, or "
-                       "`coatcheck move cancel %lu`", id, at.node, m->to, id);
+                       "holds group %u, is nearly full: free some space, or "
+                       "run `coatcheck move cancel %lu`",
+                       id, at.node, m->to, id);
     } else if (why == MOVE_UNHEARD) {
         plan_reply_add(out, &at, "move %lu waits: the leader of group %u does "
                        "not answer node %u", id, m->from, to->leader);
     } else if (why == MOVE_EARLIER) {
-        plan_reply_add(out, &at, "move %lu waits: what an earlier one has left "
-                       "is deleted first", id);
+        plan_reply_add(out, &at, "move %lu waits: keys left by an earlier move "
+                       "must be deleted first", id);
     }
 }
 
@@ -405,11 +410,11 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
     moves(map, facts, PLAN_LINE_WAITING, out);
     if (map->level < 2)
         plan_reply_add(out, &all, "nodes of an earlier release may still take "
-                       "part, so nothing is moved or replaced: run `coatcheck "
-                       "upgrade` when all have been upgraded");
+                       "part, so nothing is moved or replaced: upgrade all "
+                       "nodes, then run `coatcheck upgrade`");
     if (map->paused)
         plan_reply_add(out, &all, "paused: nothing is moved or replaced until "
-                       "`coatcheck resume`");
+                       "you run `coatcheck resume`");
     for (unsigned i = 0; i < map->n_nodes; i++)
         if (map->nodes[i].silent_since)
             silence(map, &map->nodes[i], clock_ms, balance_many_silent(&places),
@@ -430,13 +435,13 @@ static const char *cause(enum plan_reason why)
     case PLAN_DEAD:
         return "the node is silent";
     case PLAN_LEAVING:
-        return "the node is to go";
+        return "the node is being removed";
     case PLAN_TOO_FEW:
-        return "it wants more";
+        return "it has too few replicas";
     case PLAN_TOO_MANY:
-        return "it has more than it wants";
+        return "it has too many replicas";
     case PLAN_ZONE:
-        return "too many are in one zone";
+        return "too many replicas are in one zone";
     default:
         return "nodes have unequal loads";
     }
@@ -481,16 +486,17 @@ static void step(const struct plan *p, const struct facts *facts,
 
     group_name(name, c->group);
     if (c->kind == MAP_REPLICA_LEAVE && c->node)
-        plan_reply_add(out, &at, "%s: new replica on node %u, then node %u's "
-                       "goes (%s)", name, c->node, from, cause(p->why));
+        plan_reply_add(out, &at, "%s: add a replica on node %u, then remove "
+                       "the one on node %u (%s)",
+                       name, c->node, from, cause(p->why));
     else if (c->kind == MAP_REPLICA_LEAVE)
-        plan_reply_add(out, &at, "%s: node %u's replica goes (%s)", name, from,
-                       cause(p->why));
+        plan_reply_add(out, &at, "%s: remove the replica on node %u (%s)",
+                       name, from, cause(p->why));
     else if (c->kind == MAP_REPLICA_ADD)
-        plan_reply_add(out, &at, "%s: new replica on node %u (%s)", name,
+        plan_reply_add(out, &at, "%s: add a replica on node %u (%s)", name,
                        c->node, cause(p->why));
     else if (c->kind == MAP_REPLICA_FIRST)
-        plan_reply_add(out, &at, "%s: node %u leads (%s)", name, from,
+        plan_reply_add(out, &at, "%s: node %u becomes leader (%s)", name, from,
                        cause(p->why));
     else if (c->kind == MAP_MOVE_BEGIN)
         slots(p, out);

@@ -114,16 +114,16 @@ static struct safety_check without_majority(const struct view *v,
     if (n.ill && 2 * n.well <= n.all)
         return object(told + ELECTION_MS < v->clock_ms ? STATUS_DENIED
                                                        : STATUS_BUSY,
-                      "%s has no majority: %u of its %u voters %s well, node "
-                      "%u %s. Start the nodes that are down; if their data is "
-                      "lost for good, see `coatcheck recover`",
+                      "%s has no majority: %u of its %u voters %s healthy, "
+                      "node %u %s. Start the nodes that are down; if their "
+                      "data is permanently lost, see `coatcheck recover`",
                       name_of(g, name), n.well, n.all,
                       n.well == 1 ? "is" : "are", n.ill, illness(&n));
     if (told + FACTS_OLD_MS < v->clock_ms)
         return object(STATUS_BUSY,
                       "%s has no leader: see `coatcheck status`; if most of "
-                      "its replicas are lost for good, `coatcheck recover`",
-                      name_of(g, name));
+                      "its replicas are permanently lost, see `coatcheck "
+                      "recover`", name_of(g, name));
     return (struct safety_check){0};
 }
 
@@ -146,25 +146,26 @@ static struct safety_check unfit(const struct view *v, uint32_t node,
     const struct node_facts *f = of_node(v, node);
 
     if (n->state == NODE_LEAVING)
-        return object(STATUS_DENIED, "node %u is being removed: name another "
-                                     "one", node);
+        return object(STATUS_DENIED,
+                      "node %u is being removed: choose another node", node);
     if (n->state == NODE_DRAINING)
-        return object(STATUS_DENIED, "node %u is drained: `coatcheck node "
-                      "undrain %u` first, or name another one", node, node);
+        return object(STATUS_DENIED, "node %u is drained: run `coatcheck node "
+                      "undrain %u` first, or choose another node", node, node);
     /* Of one that has just joined little is known yet. */
     if (!answers(v, node))
         return object(n->silent_since || (f && f->alone) ? STATUS_DENIED
                                                          : STATUS_BUSY,
-                      "node %u does not answer: start it, or name another one",
-                      node);
+                      "node %u does not answer: start it, or choose another "
+                      "node", node);
     if (f->hidden)
-        return object(STATUS_BUSY, "most nodes do not reach node %u: look "
-                      "after the network, or name another one", node);
+        return object(STATUS_BUSY, "most nodes cannot reach node %u: check the "
+                      "network, or choose another node", node);
     if (!balance_suffices(f->free_bytes, bytes))
         return object(STATUS_DENIED,
-                      "node %u would get %lu MiB, and has no space for them: "
-                      "twice as much has to be free. Add space, or name "
-                      "another one", node, (unsigned long)(bytes >> 20) + 1);
+                      "node %u would receive %lu MiB, and has no space for it: "
+                      "twice that amount must be free. Add disk space, or "
+                      "choose another node",
+                      node, (unsigned long)(bytes >> 20) + 1);
     return (struct safety_check){0};
 }
 
@@ -211,8 +212,8 @@ static struct safety_check to_drain(const struct view *v, uint32_t node)
         if (map_replica_on(g, node) && n.ill && 2 * n.well <= n.all)
             return object(STATUS_DENIED,
                           "%s would have no majority while node %u is stopped, "
-                          "as node %u %s: wait until `coatcheck status` shows "
-                          "it well again, or use --force",
+                          "because node %u %s: wait until `coatcheck status` "
+                          "shows it as healthy, or use --force",
                           name_of(g, name), node, n.ill, illness(&n));
     }
     return (struct safety_check){0};
@@ -229,17 +230,18 @@ static struct safety_check to_move(const struct view *v,
         return o;
     if (g->n_replicas == 1)
         return object(STATUS_DENIED,
-                      "%s has one replica, which cannot move: it needs three "
-                      "first (`coatcheck group replicas`, and three nodes)",
-                      name_of(g, name));
+                      "%s has one replica, which cannot move: give it three "
+                      "replicas first (this needs three nodes and `coatcheck "
+                      "group replicas`)", name_of(g, name));
     for (unsigned i = 0; i < g->n_replicas; i++)
         if (g->replicas[i].state != REPLICA_ACTIVE)
             return object(STATUS_DENIED,
-                          "%s changes one replica at a time, and that on node "
-                          "%u is %s: wait until `coatcheck plan` shows it no "
-                          "more", name_of(g, name), g->replicas[i].node,
-                          g->replicas[i].state == REPLICA_LEAVING ? "going"
-                                                                  : "coming");
+                          "%s changes one replica at a time, and the one on "
+                          "node %u is %s: wait until `coatcheck plan` no "
+                          "longer shows it",
+                          name_of(g, name), g->replicas[i].node,
+                          g->replicas[i].state == REPLICA_LEAVING
+                              ? "being removed" : "being added");
     if (c->node)
         o = unfit(v, c->node, bytes_of(v, g));
     return o.status ? o : without_majority(v, g);

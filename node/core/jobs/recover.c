@@ -15,8 +15,8 @@ enum {
 static void go_on_alone(struct shard *s, struct replica *r, struct effects *fx)
 {
     if (r->raft)
-        replica_stop(s, r, REPLICA_FAILED, "it goes on alone, from its disk",
-                     fx);
+        replica_stop(s, r, REPLICA_FAILED, "it restarts from its disk as the "
+                                           "only replica, for recovery", fx);
     if (r->mode != REPLICA_FAILED)
         return;
     r->restarts = 0;

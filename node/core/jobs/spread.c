@@ -249,8 +249,8 @@ static void answer(struct shard *s, struct effects *fx)
         if (!known)
             a.reply = (struct reply){
                 .status = STATUS_UNKNOWN,
-                .detail = "it is changed, but a group without a leader does "
-                          "not know it yet"};
+                .detail = "the change is made, but has not yet reached a group "
+                          "that has no leader"};
         replies_send(s, a.to, OP_KEYSPACE, &a.reply, fx);
     }
     h->n = left;

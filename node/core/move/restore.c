@@ -92,10 +92,11 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
     copy_head_write(&head, buf_grow(&value, COPY_HEAD_BYTES));
     buf_append(&value, ask->items.data, ask->items.size);
     if (copy_check(buf_slice(&value), &read) != STATUS_OK)
-        answer(s, q, STATUS_CORRUPT, "no records of a backup", fx);
+        answer(s, q, STATUS_CORRUPT, "not valid backup records", fx);
     else if (s->map->level < SINCE_5 && copy_has_types(buf_slice(&value)))
         answer(s, q, STATUS_WRONG_VERSION,
-               "the backup has Redis' data types: upgrade all nodes first", fx);
+               "the backup contains Redis data types: upgrade all nodes first",
+               fx);
     else
         propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
     buf_release(&value);
@@ -107,13 +108,13 @@ static const char *spoiled(const struct shard *s, const struct replica *r)
 {
     /* Who has settled owns its slots, with whatever had come of them. */
     if (s->map->recovered || r->machine.move.last > RESTORE_MOVE)
-        return "it was recovered before it had all of the backup: make the "
-               "cluster anew";
+        return "it was recovered before the restore had finished: create a new "
+               "cluster";
     for (unsigned i = 0; i < s->map->n_keyspaces; i++)
         if (s->map->keyspaces[i].state == KEYSPACE_ACTIVE &&
             keyspaces_is_purged(&r->machine.keyspaces, s->map->keyspaces[i].id))
-            return "a keyspace was dropped that had an id of the backup's: "
-                   "make the cluster anew";
+            return "a dropped keyspace had an id that the backup uses: create "
+                   "a new cluster";
     return NULL;
 }
 
@@ -127,9 +128,8 @@ void restore_asked(struct shard *s, struct replica *r, const struct routed *q,
     if (restore_ask_decode(q->operation->value, &ask) != STATUS_OK)
         answer(s, q, STATUS_INVALID, NULL, fx);
     else if (!s->map->restoring)
-        answer(s, q, STATUS_DENIED, "the cluster was not made with `cluster "
-                                    "init --for-restore`, or has been restored",
-               fx);
+        answer(s, q, STATUS_DENIED, "the cluster was not created with `cluster "
+               "init --for-restore`, or has already been restored", fx);
     else if (!mover_leads(r)) /* what earlier leaders did is not known yet */
         replies_refuse(s, q->from, OP_RESTORE, r->group, STATUS_UNAVAILABLE,
                        fx);
@@ -152,7 +152,7 @@ bool restore_refuses(struct shard *s, const struct request *q,
     enum op op = q->operation.op;
     const struct reply r = {
         .status = STATUS_UNAVAILABLE,
-        .detail = "this new cluster waits for `coatcheck restore`"};
+        .detail = "this new cluster is waiting for `coatcheck restore`"};
 
     /* The ids of keyspaces are the backup's to give, and one that was dropped
      * takes no records any more. */

@@ -73,19 +73,19 @@ static const struct {
     const char *outgrown;
 } levels[] = {
     [2] = {HELLO_KNOWS_ELASTIC,
-           "the peer's program is too old for this cluster, whose nodes come "
-           "and go: upgrade it"},
+           "the peer's release is too old for this cluster, which uses "
+           "membership changes: upgrade it"},
     [3] = {HELLO_KNOWS_MOVES,
-           "the peer's program is too old for this cluster, whose slots move: "
-           "upgrade it"},
+           "the peer's release is too old for this cluster, which uses slot "
+           "moves: upgrade it"},
     [4] = {HELLO_KNOWS_NAMES,
-           "the peer's program is too old for this cluster, whose nodes may "
-           "have names: upgrade it"},
+           "the peer's release is too old for this cluster, which uses node "
+           "names: upgrade it"},
     [5] = {HELLO_KNOWS_CALLS,
-           "the peer's program is too old for this cluster, whose values have "
+           "the peer's release is too old for this cluster, which uses data "
            "types: upgrade it"},
     [6] = {HELLO_KNOWS_LEVEL_6,
-           "the peer's program is too old for this cluster, which uses feature "
+           "the peer's release is too old for this cluster, which uses feature "
            "level 6: upgrade it"},
 };
 static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
@@ -104,8 +104,8 @@ const char *hello_is_outgrown(uint32_t knows, const struct cluster_map *map)
     unsigned level = hello_level(knows);
 
     if (map->next_together && !(knows & HELLO_KNOWS_TOGETHER))
-        return "the peer's program is too old for this cluster, which has "
-               "keyspaces whose keys live together: upgrade it";
+        return "the peer's release is too old for this cluster, which has "
+               "keyspaces kept in one group: upgrade it";
     return level < MIN_OF(map->level, (unsigned)FEATURE_LEVEL)
                ? levels[level + 1].outgrown
                : NULL;
@@ -119,7 +119,7 @@ enum status hello_check(const struct hello *h, const struct cluster_map *map,
 
     *why = "";
     if (!map) {
-        *why = "this node belongs to no cluster yet";
+        *why = "this node does not belong to a cluster yet";
         return STATUS_NOT_INITIALISED;
     }
     if (memcmp(h->cluster, map->cluster, ID_BYTES)) {
@@ -132,12 +132,12 @@ enum status hello_check(const struct hello *h, const struct cluster_map *map,
         return STATUS_NOT_FOUND;
     }
     if (node && node->lost) {
-        *why = "the peer was given up as lost, and the others went on without "
-               "it: what it has is kept, but is the cluster's no more";
+        *why = "the peer was declared lost and the cluster recovered without "
+               "it: its data is kept, but is no longer used";
         return STATUS_NOT_FOUND;
     }
     if (h->to != self) {
-        *why = "this is not the node that the peer wants: check addresses";
+        *why = "this is not the node that the peer expects: check addresses";
         return STATUS_WRONG_NODE;
     }
     if (!node || h->node == self) {
@@ -155,8 +155,8 @@ enum status hello_check(const struct hello *h, const struct cluster_map *map,
         return STATUS_WRONG_VERSION;
     *why = "";
     if (lineage_outdated(own, &h->known) || own->refused) {
-        *why = "our own data directory is refused: it is an older copy, or a "
-               "copy runs beside it";
+        *why = "this node's data directory is refused: it is an older copy, or "
+               "another copy is running";
         return STATUS_WRONG_NODE;
     }
     return boots_meet(boots, h->node, &h->lineage, why) ? STATUS_OK

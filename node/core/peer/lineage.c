@@ -271,22 +271,23 @@ bool boots_meet(struct boots *b, uint32_t node, const struct lineage *l,
     if (!m)
         m = add(b, node);
     if (l->decisions < m->last.decisions) {
-        *why = "somebody has decided for another copy of the peer's data "
-               "directory";
+        *why =
+            "an operator has chosen another copy of the peer's data directory";
         return false;
     }
     if (l->refused) {
         beside(b, m, l);
         *why = "the peer's data directory is refused: it is an older copy, or "
-               "a copy runs beside it";
+               "another copy is running";
         return false;
     }
     if (l->decisions == m->last.decisions &&
         (m->last.refused || !lineage_knows(l, &m->last))) {
         *why = m->last.refused
-                   ? "two copies of the peer's data directory run side by side"
-                   : "the peer's data directory is an older copy, or a copy "
-                     "beside its original: it does not know its last boot";
+                   ? "two copies of the peer's data directory are running at "
+                     "the same time"
+                   : "the peer's data directory is an older copy, or runs "
+                     "beside its original: it has no record of its last start";
         return false;
     }
     remember(b, m, l);

@@ -212,7 +212,7 @@ static void stop_at(struct shard *s, struct replica *r, uint64_t i,
 
     snprintf(reason, sizeof reason,
              why == STATUS_WRONG_VERSION
-                 ? "entry %lu is of a newer version: upgrade this node"
+                 ? "entry %lu was written by a newer version: upgrade this node"
                  : "entry %lu cannot be read (see --skip-entry)",
              (unsigned long)i);
     replica_stop(s, r, REPLICA_FAILED, reason, fx);

@@ -114,7 +114,7 @@ void replica_unwritable(struct shard *s, struct replica *r, struct effects *fx)
 }
 
 static const char refused_why[] =
-    "this node's data directory is an older copy, or has one beside it";
+    "this node's data directory is an older copy, or another copy is running";
 
 void replica_refuse_all(struct shard *s, bool removed, struct effects *fx)
 {
@@ -349,8 +349,8 @@ static void on_forgot(struct shard *s, struct replica *r,
     r->trouble[0] = 0;
     if (!back)
         snprintf(r->trouble, sizeof r->trouble,
-                 "node %u has lost entries that it had acknowledged, and gets "
-                 "them again", node);
+                 "node %u has lost entries that it had acknowledged, and is "
+                 "receiving them again", node);
 }
 
 static void carry_one(struct shard *s, struct replica *r,

@@ -207,7 +207,7 @@ static bool on_manifest(struct shard *s, struct replica *r,
     if (!manifest_decode(bytes, &index, &term, &members_index, &members,
                          in->files, SNAPSHOT_FILES_MAX, &in->n_files) ||
         index != in->index || term != in->term) {
-        give_up(s, r, "the manifest does not fit", fx);
+        give_up(s, r, "the manifest is invalid", fx);
         return false;
     }
     buf_clear(&in->members);
@@ -241,7 +241,7 @@ static bool on_piece(struct shard *s, struct replica *r,
     if (!piece || piece->state != PIECE_ASKED)
         return true;
     if (c->bytes.size != piece->size) {
-        give_up(s, r, "a piece does not fit", fx);
+        give_up(s, r, "a piece does not match the manifest", fx);
         return false;
     }
     piece->state = PIECE_WRITING;
@@ -275,7 +275,7 @@ bool snapshots_on_chunk(struct shard *s, const struct peer *p,
         return true;
     in->heard_at = s->now;
     if (c.status != STATUS_OK) {
-        give_up(s, r, "the sender dropped it", fx);
+        give_up(s, r, "the sender cancelled it", fx);
         return true;
     }
     return manifest ? on_manifest(s, r, c.bytes, fx)

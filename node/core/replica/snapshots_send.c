@@ -114,7 +114,7 @@ void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
     e->checkpoint.as_it_is = send->unread;
     if (r->damage.to)
         log_error("snapshot_damaged", "group=%u to_node=%u why=\"no other "
-                  "replica has sent a sound one\"", r->group,
+                  "replica has sent an intact snapshot\"", r->group,
                   shard_node_of(s, r->group, to));
     r->damage = (struct snapshot_damage){0};
 }

@@ -20,11 +20,11 @@ enum { VALUE_SMALL = 64 }; /* a value that is no burden to a peer */
 
 /* The limits of calls/read_call.c and apply_host.h. */
 static const char look_too_large[] =
-    "a reply that does not come in pieces has at most 16 MiB, made of at most "
-    "256 MiB: ask for ranges, or scan";
+    "a reply that is not sent in pieces is limited to 16 MiB, and to 256 MiB "
+    "read: request ranges, or scan";
 static const char call_too_large[] =
-    "a write touches at most 65536 pages of 1 KiB, a transaction 131072 and "
-    "128 MiB, and a reply has at most 16 MiB: do it in pieces";
+    "a write may touch at most 65536 pages of 1 KiB, a transaction 131072 "
+    "pages and 128 MiB, and a reply is limited to 16 MiB: split the request";
 
 /* A command of the shard's own is decided. */
 static void tell_self(struct shard *s, struct origin to, enum op op,

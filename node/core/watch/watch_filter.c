@@ -42,11 +42,12 @@ const char *watch_filter_untold(const struct watch *w, enum recent_read kind,
 {
     if (watch_is_mark(e->kind))
         return move_marks_for(w, e) == MARK_ENDS
-                   ? "slots have moved, which this library does not follow"
+                   ? "slots have moved, and this client library cannot follow "
+                     "them"
                    : NULL;
     if (kind == RECENT_LARGE)
         return "a value was too large for the history";
     return watch_filter_is_unlisted(w, e)
-               ? "what was before was not kept so far back"
+               ? "previous values are not kept that far back"
                : NULL;
 }

@@ -208,8 +208,8 @@ static void refuse_elsewhere(struct shard *s, struct origin from,
 {
     const struct reply reply = {
         .status = STATUS_WRONG_VERSION,
-        .detail = "the keys of this keyspace live together in another group, "
-                  "which this client's library does not know"};
+        .detail = "this keyspace is kept in another group, which this client "
+                  "library does not support"};
 
     replies_send(s, from, OP_WATCH, &reply, fx);
 }

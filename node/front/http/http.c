@@ -175,8 +175,8 @@ static void say_live(struct visitor *c)
         uint64_t ms = instant_since(node_now(), ticked).ms;
         if (ms <= LIVE_MS)
             continue;
-        snprintf(text, sizeof text, "loop %u has not turned for %u s", i,
-                 (unsigned)(ms / 1000));
+        snprintf(text, sizeof text, "event loop %u has been stalled for %u s",
+                 i, (unsigned)(ms / 1000));
         say(c, 503, text);
         return;
     }
@@ -306,8 +306,8 @@ static void log_in(struct visitor *c, const struct http_request *r)
     const char *why = "";
 
     if (!access_login(r, &b)) {
-        ask_for_login(c, "metrics need a user with the right operate: give "
-                         "its name and its token by HTTP Basic");
+        ask_for_login(c, "metrics need a user with the right operate: send its "
+                         "name and token with HTTP Basic authentication");
         return;
     }
     if (!c->pass.guard)
@@ -383,12 +383,12 @@ static size_t on_bytes(struct conn *conn, struct slice bytes, size_t *wanted)
 static void on_end(struct conn *conn)
 {
     move(conn_user(conn), ENDING);
-    conn_finish(conn, STATUS_CLOSED, "the client has ended");
+    conn_finish(conn, STATUS_CLOSED, "the client closed the connection");
 }
 
 static void on_overfull(struct conn *conn, bool one UNUSED)
 {
-    cut_off(conn_user(conn), "too much of requests whose rest does not come");
+    cut_off(conn_user(conn), "incomplete requests use too much memory");
 }
 
 static void on_close(struct conn *conn, enum status why UNUSED,
@@ -429,7 +429,7 @@ static void make_room(struct http *d)
     if (!c)
         return;
     d->displaced++;
-    cut_off(c, "its place is needed");
+    cut_off(c, "closed to make room for a new connection");
 }
 
 static void on_accept(struct listener *l, struct stream *stream, void *user)
@@ -459,9 +459,9 @@ static void end_if_late(struct visitor *c, void *arg UNUSED)
     if (c->state == READING)
         say_last(c, 408, "the request did not arrive within 10 s");
     else if (c->state == LOGIN)
-        say(c, 503, "the login was not decided within 10 s");
+        say(c, 503, "the login did not finish within 10 s");
     else if (c->state == WAITING || c->state == GATHERING)
-        say(c, 503, "a loop of the node has not answered for 10 s");
+        say(c, 503, "an event loop of the node has not answered for 10 s");
     else
         cut_off(c, "it has been silent for too long");
 }

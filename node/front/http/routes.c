@@ -33,7 +33,7 @@ static enum page find_metrics(const struct node_options *o, const char *peer,
     if (!http_parameter(r, "groups", &groups) || http_is(groups, "0"))
         return PAGE_METRICS;
     return http_is(groups, "1") ? PAGE_GROUPS
-                                : refuse(refusal, 400, "groups is 0 or 1");
+                                : refuse(refusal, 400, "groups must be 0 or 1");
 }
 
 enum page routes_find(const struct node_options *o, const char *peer,
@@ -46,14 +46,15 @@ enum page routes_find(const struct node_options *o, const char *peer,
         return refuse(refusal, 421, "this node is not known by that host name: "
                                     "use its address, or add it to http-names");
     if (!access_origin_is_ours(r))
-        return refuse(refusal, 403, "pages of another origin are not served");
+        return refuse(refusal, 403,
+                      "requests from another origin are not served");
     for (unsigned i = 0; i < ARRAY_LEN(pages); i++)
         if (!strcmp(r->path, pages[i].path))
             page = pages[i].page;
     if (page == PAGE_NONE)
-        return refuse(refusal, 404, "no such page: there are /livez, /readyz "
-                                    "and /metrics");
+        return refuse(refusal, 404,
+                      "no such page: use /livez, /readyz or /metrics");
     if (r->method == HTTP_POST)
-        return refuse(refusal, 405, "this page is read with GET or HEAD");
+        return refuse(refusal, 405, "this page supports only GET and HEAD");
     return page == PAGE_METRICS ? find_metrics(o, peer, r, refusal) : page;
 }

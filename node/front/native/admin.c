@@ -117,7 +117,7 @@ static enum status accept_map(struct node *n, const struct cluster_map *map,
     if (st == STATUS_OK)
         st = datadir_save_init(&n->dir, INIT_STATE_ACCEPTED);
     if (st != STATUS_OK)
-        snprintf(error, DATADIR_ERROR_SIZE, "cannot keep the map: %s",
+        snprintf(error, DATADIR_ERROR_SIZE, "cannot save the map: %s",
                  status_text(st));
     return st;
 }
@@ -148,14 +148,14 @@ static enum status recover_map_of(struct node *n, const struct cluster_map *map,
     if (map->epoch > n->dir.map->epoch && !meta->sealed &&
         map->epoch < n->dir.map->epoch + MAP_LEAP / 2) {
         snprintf(error, DATADIR_ERROR_SIZE,
-                 "the cluster's map has changed meanwhile: try again");
+                 "the cluster map has changed in the meantime: try again");
         return STATUS_DENIED;
     }
     log_warn("map_recovered", "epoch=%" PRIu64, map->epoch);
     node_save_map(n, map);
     if (!n->map_unsaved)
         return STATUS_OK;
-    snprintf(error, DATADIR_ERROR_SIZE, "cannot keep the map");
+    snprintf(error, DATADIR_ERROR_SIZE, "cannot save the map");
     return STATUS_IO_ERROR;
 }
 
@@ -170,8 +170,8 @@ static enum status init_step(struct node *n, enum init_step step,
         return STATUS_OK; /* done earlier */
     if (n->dir.init == INIT_STATE_BLANK && n->expected_by[0]) {
         snprintf(error, DATADIR_ERROR_SIZE,
-                 "it has heard from a running cluster (%.64s). Put it back "
-                 "with `coatcheck node replace`; if that cluster is gone, "
+                 "a running cluster has contacted it (%.64s). Add it back with "
+                 "`coatcheck node replace`; if that cluster no longer exists, "
                  "restart this node without `join`", n->expected_by);
         return STATUS_EXISTS;
     }
@@ -194,8 +194,8 @@ static enum status init_step(struct node *n, enum init_step step,
         return activate(n, error);
     if (step == INIT_CREATE)
         return STATUS_OK;
-    snprintf(error, DATADIR_ERROR_SIZE, "the steps come in order: this node "
-             "is only %s", init_state_name(n->dir.init));
+    snprintf(error, DATADIR_ERROR_SIZE, "initialization step out of order: "
+             "this node is only %s", init_state_name(n->dir.init));
     return STATUS_INVALID;
 }
 
@@ -246,7 +246,8 @@ void admin_init(struct loop *l, uint64_t conn, uint64_t id,
     struct init_post *x;
 
     if (post_behind(l->node)) {
-        admin_error(l, conn, id, STATUS_BUSY, "too much waits on this node");
+        admin_error(l, conn, id, STATUS_BUSY,
+                    "too many requests are waiting on this node");
         return;
     }
     x = xcalloc(1, sizeof *x);

@@ -52,7 +52,8 @@ static void on_news(struct pass *p, enum pass_news news)
     struct client *c = client_of(p);
 
     if (news == PASS_CROWDED)
-        conn_close(c->conn, STATUS_BUSY, "too many have not logged in");
+        conn_close(c->conn, STATUS_BUSY,
+                   "too many connections have not logged in");
     else if (news == PASS_ENDED || (news == PASS_READS_LESS && c->watches))
         native_dismiss(c);
     else
@@ -75,10 +76,10 @@ void auth_asked(struct client *c, uint64_t id, struct slice payload)
     enum status st = auth_request_decode(payload, &m);
 
     if (st == STATUS_OK && !m.user.size && !m.secret.size) {
-        why = "nobody has logged in";
+        why = "this connection has not logged in";
         st = c->pass.who ? STATUS_OK : STATUS_UNAUTHENTICATED;
     } else if (st == STATUS_OK && c->watches) {
-        why = "a connection with watches keeps its user";
+        why = "a connection with watches cannot change its user";
         st = STATUS_INVALID;
     } else if (st == STATUS_OK) {
         st = logins_try(&c->pass, m.user, m.secret, &why);

@@ -112,7 +112,8 @@ static void run_meet(struct loop *main, struct post *p)
 
     if (st != STATUS_OK)
         on_met(main->node, x, st,
-               st == STATUS_BUSY ? "many nodes join at once: try again"
+               st == STATUS_BUSY ? "too many nodes are joining at once: try "
+                                   "again"
                                  : "an address of the node cannot be read");
 }
 
@@ -120,7 +121,7 @@ void join_asked(struct client *c, uint64_t id, struct slice payload)
 {
     struct loop *l = c->native->l;
     uint64_t conn = native_number(c);
-    const char *denied = "its question to join cannot be read";
+    const char *denied = "its join request cannot be read";
     const struct cluster_map *map = l->shard ? shard_map(l->shard) : NULL;
     struct join_reply m = {.status = STATUS_OK};
     const struct map_node *known;
@@ -138,7 +139,7 @@ void join_asked(struct client *c, uint64_t id, struct slice payload)
     }
     if (!map) {
         refuse(l, conn, id, STATUS_NOT_INITIALISED,
-               "the node that was asked belongs to no cluster itself");
+               "the node that was contacted does not belong to a cluster");
         return;
     }
     st = join_check(map, &q, hello_is_outgrown(q.knows, map), why);
@@ -199,7 +200,8 @@ static enum status already(const struct node *n, const struct invite *i,
     if (n->dir.init == INIT_STATE_ACTIVE)
         return STATUS_OK;
     snprintf(error, DATADIR_ERROR_SIZE,
-             "`coatcheck cluster init` was begun with it: end that first");
+             "it is part of an unfinished `coatcheck cluster init`: finish "
+             "that first");
     return STATUS_INVALID;
 }
 

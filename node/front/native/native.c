@@ -73,7 +73,7 @@ static bool is_owed(const struct client *c)
 static void end_if_answered(struct client *c)
 {
     if (c->ending && !is_owed(c))
-        conn_finish(c->conn, STATUS_CLOSED, "the client has ended");
+        conn_finish(c->conn, STATUS_CLOSED, "the client closed the connection");
 }
 
 static void refuse(struct client *c, const struct request *q, enum status why,

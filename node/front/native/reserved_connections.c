@@ -73,15 +73,15 @@ unsigned native_places(const struct loop *l)
 
 void native_name_limit(struct native *d)
 {
-    static const char text[] = "the node has all the clients that it may have "
-                               "(connections-max)";
+    static const char text[] =
+        "the node has reached its limit of clients (connections-max)";
     struct error_reply m = {.status = STATUS_BUSY, .detail = slice_str(text)};
     struct frame_header h = {.kind = FRAME_REPLY, .type = MESSAGE_ERROR};
     struct buf payload = {0};
     struct slice part;
 
-    snprintf(d->full, sizeof d->full, "the node has its %u clients "
-             "(connections-max, or its limit of open files)",
+    snprintf(d->full, sizeof d->full, "the node has reached its limit of %u "
+             "clients (connections-max, or its limit of open files)",
              d->l->node->files.native);
     if (d->refusal.size)
         return; /* the listener has borrowed it */

@@ -136,34 +136,36 @@ static void add_node(struct loop *main, struct status_post *x)
         x->n_peers = shard_peers_up(main->shard, x->peers, NODE_COUNT_MAX);
     if (x->refused)
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
-                 "its data directory is refused: others know boot %" PRIu64
-                 " of it, it does not "
+                 "its data directory is refused: other nodes have seen start "
+                 "%" PRIu64
+                 " of it, but it has no record of that start "
                  "(docs/how-to/troubleshoot.md, A refused directory)",
                  n->dir.lineage.met.count);
     if (x->mapless)
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
-                 "its cluster map is lost: it waits for another node to bring "
-                 "it");
+                 "its cluster map is lost: it is waiting for a copy from "
+                 "another node");
     if (x->map_unsaved)
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
-                 "it cannot save the cluster map, and keeps trying: see its "
+                 "it cannot save the cluster map, and keeps trying: check its "
                  "log and its disk");
     if (join_trouble(n))
         snprintf(x->notes[x->n_notes++], NOTE_SIZE, "it cannot join: %s",
                  join_trouble(n));
     if (n->journal.wal && !wal_accepts_deletes(n->journal.wal))
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
-                 "the disk is nearly full: all writes are refused, until the "
+                 "the disk is nearly full: all writes are refused until the "
                  "log has space again");
     else if (n->disk_low && n->disk_by_quota)
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
-                 "the disk is nearly full: sets are refused, as disk-quota-mib "
-                 "allows %" PRIu64 " MiB and %" PRIu64 " are taken",
+                 "the disk is nearly full: writes that add data are refused, "
+                 "because disk-quota-mib allows "
+                 "%" PRIu64 " MiB and %" PRIu64 " are used",
                  n->usage.quota >> 20, n->usage.bytes >> 20);
     else if (n->disk_low ||
              (n->journal.wal && !wal_accepts_entries(n->journal.wal)))
         snprintf(x->notes[x->n_notes++], NOTE_SIZE,
-                 "the disk is nearly full: sets are refused");
+                 "the disk is nearly full: writes that add data are refused");
     if (main->shard && shard_clock_note(main->shard))
         snprintf(x->notes[x->n_notes++], NOTE_SIZE, "%s",
                  shard_clock_note(main->shard));
@@ -308,7 +310,8 @@ static void begin(struct loop *l, uint64_t conn, uint64_t id,
     if (l->statuses >=
         ASKED_BYTES_MAX /
             (size + list + groups * sizeof(struct replica_status))) {
-        admin_error(l, conn, id, STATUS_BUSY, "too many ask for the status");
+        admin_error(l, conn, id, STATUS_BUSY,
+                    "too many status requests are in progress");
         return;
     }
     l->statuses++;
@@ -338,6 +341,6 @@ void status_ask(struct loop *l, uint64_t conn, uint64_t id,
         begin(l, conn, id, &q);
     else
         admin_error(l, conn, id, st,
-                    "it is no StatusRequest, or names too many groups");
+                    "not a valid StatusRequest, or it names too many groups");
     arena_release(&arena);
 }

@@ -155,6 +155,6 @@ void redis_write_next_answer(struct buf *out, unsigned protocol,
         return;
     out->size = before;
     r->failed = true;
-    resp_error(out, slice_str("UNKNOWN its answer cannot be read: it may or "
-                              "may not have been executed"));
+    resp_error(out, slice_str("UNKNOWN the reply cannot be read: the command "
+                              "may or may not have been executed"));
 }

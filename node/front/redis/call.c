@@ -127,8 +127,8 @@ void redis_call_made(struct redis *d)
 const char *redis_call_too_large(const struct operation *o)
 {
     return o->value.size > VALUE_BYTES_MAX
-               ? "ERR not executed: the arguments of this command are more "
-                 "than 16 MiB together"
+               ? "ERR not executed: the arguments of this command exceed 16 "
+                 "MiB in total"
                : NULL;
 }
 
@@ -193,8 +193,8 @@ bool redis_answer_call(struct redis_cmd *cmd, const struct operation_reply *r,
                        struct buf *out)
 {
     if (r->status == STATUS_TOO_LARGE)
-        cmd->complaint = "not executed: it would read, write or answer too "
-                         "much at once; do it in pieces";
+        cmd->complaint = "not executed: it would read, write or return too "
+                         "much at once; split it into smaller commands";
     if (r->status != STATUS_OK)
         return false;
     redis_write_answer(out, cmd->protocol, r->value);

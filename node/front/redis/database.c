@@ -198,6 +198,6 @@ void redis_no_move(struct redis_client *c, const struct redis_args *a,
 {
     (void)c;
     (void)a;
-    redis_error(out, "ERR databases here are apart: keys cannot be moved or "
-                     "exchanged between them in one step; copy, then delete");
+    redis_error(out, "ERR keys cannot be moved or swapped between databases in "
+                     "one step; copy, then delete");
 }

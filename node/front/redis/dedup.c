@@ -17,7 +17,7 @@
 static void name_new(uint8_t *client)
 {
     if (getrandom(client, ID_BYTES, 0) != ID_BYTES) {
-        log_error("no_random_bytes", "for=\"the Redis door's sessions\"");
+        log_error("no_random_bytes", "for=\"the Redis frontend's sessions\"");
         abort();
     }
 }

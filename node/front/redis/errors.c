@@ -87,8 +87,8 @@ void redis_status_error(struct buf *out, enum status why)
         return;
     case STATUS_WRONG_VERSION:
         redis_error(out,
-        "ERR not executed: this command or database can be used when all nodes "
-        "of the cluster have been upgraded");
+        "ERR not executed: this command or database is available only after "
+        "all nodes of the cluster have been upgraded");
         return;
     case STATUS_CROSS_GROUP:
         redis_error(out,
@@ -114,7 +114,7 @@ void redis_status_error(struct buf *out, enum status why)
     case STATUS_DISK_FULL:
     case STATUS_QUOTA:
         snprintf(text, sizeof text,
-                 "OOM command not allowed: %s; deletes and reads go on",
+                 "OOM command not allowed: %s; deletes and reads still work",
                  status_text(why));
         break;
     default:

@@ -77,7 +77,7 @@ static void break_off(struct redis_cmd *cmd, enum status why)
         conn_peer(conn, peer);
         log_warn("redis_reply_broken_off", "client=%s command=%s status=%s",
                  peer, cmd->what->name, status_name(why));
-        conn_close(conn, why, "the rest of a long reply is not to be had");
+        conn_close(conn, why, "the rest of a long reply is unavailable");
     }
     end(cmd);
 }

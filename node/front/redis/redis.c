@@ -440,8 +440,8 @@ const char *redis_overfull_error(const struct redis_client *c, bool one)
                "transaction may have been executed";
     return one ? "ERR not executed: more than 128 MiB were sent while no reply "
                  "was read"
-               : "TRYAGAIN not executed: all clients have sent more that has "
-                 "to wait than the node keeps";
+               : "TRYAGAIN not executed: the node's limit for the waiting "
+                 "commands of all clients is reached";
 }
 
 static void on_overfull(struct conn *conn, bool one)

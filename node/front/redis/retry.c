@@ -112,8 +112,8 @@ void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
 
     if (cmd->changed && cmd->part_of && status_retry(why) != RETRY_UNSAFE) {
         snprintf(text, sizeof text,
-                 "UNKNOWN a part of it was, or may have been, executed; then: "
-                 "%s",
+                 "UNKNOWN part of the command was or may have been executed "
+                 "before this error: %s",
                  cmd->complaint ? cmd->complaint : status_text(why));
         redis_error(out, text);
     } else if (cmd->complaint && status_retry(why) != RETRY_UNSAFE) {
@@ -129,7 +129,8 @@ void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
 static void overtaken(struct redis_cmd *cmd)
 {
     if (!cmd->is_read)
-        cmd->complaint = "not executed: a later command with its key was";
+        cmd->complaint =
+            "not executed: a later command on the same key was executed first";
 }
 
 /* The answer to a part is what it is. */

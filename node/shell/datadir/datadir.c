@@ -210,8 +210,8 @@ static void explain_denied(const struct datadir *d, const char *what,
         user_name(st.st_uid, owner, sizeof owner);
     user_name(geteuid(), self, sizeof self);
     snprintf(error, DATADIR_ERROR_SIZE,
-             "data directory %.200s: %s belongs to %s, and this process runs "
-             "as %s: give it everything in there (chown -R %s)",
+             "data directory %.200s: %s belongs to %s, but this process runs "
+             "as %s: change the owner of all its files (chown -R %s)",
              d->path, what, owner, self, self);
 }
 
@@ -278,8 +278,8 @@ static enum status check_filesystem(struct datadir *d, bool unsafe_disk,
             continue;
         if (kinds[i].refused && !unsafe_disk) {
             snprintf(error, DATADIR_ERROR_SIZE,
-                     "data directory %s is on %s, which does not keep what is "
-                     "synced: use a local disk (or --unsafe-disk for a trial)",
+                     "data directory %s is on %s, where synced data is not "
+                     "durable: use a local disk (or --unsafe-disk for a trial)",
                      d->path, kinds[i].name);
             return STATUS_DENIED;
         }
@@ -354,14 +354,14 @@ void datadir_explain(const struct datadir *d, enum status st, const char *what,
                  d->path, what);
     else if (st != STATUS_CORRUPT)
         snprintf(error, DATADIR_ERROR_SIZE,
-                 "data directory %.200s: %s cannot be read: %s. Look after the "
-                 "disk; nothing here was changed",
+                 "data directory %.200s: %s cannot be read: %s. Check the "
+                 "disk; nothing was changed",
                  d->path, what, file_status_text(st));
     else
         snprintf(error, DATADIR_ERROR_SIZE,
                  "data directory %.200s: %s is damaged or missing, and so is "
-                 "its copy. The log and the replicas are not touched: keep "
-                 "them, and put back this one file from %s",
+                 "its copy. The log and the replicas are unchanged: keep them, "
+                 "and restore only this file from %s",
                  d->path, what,
                  strcmp(what, "map") ? "any backup of this directory, however "
                                        "old"
@@ -490,7 +490,7 @@ enum status datadir_open_at(struct datadir *d, const char *path,
     st = dir_make(path);
     if (st != STATUS_OK) {
         snprintf(error, DATADIR_ERROR_SIZE,
-                 "cannot make data directory %s: %s", path, strerror(errno));
+                 "cannot create data directory %s: %s", path, strerror(errno));
         return st;
     }
     st = datadir_lock(d, error);
@@ -512,8 +512,8 @@ enum status datadir_open_at(struct datadir *d, const char *path,
         if ((st == STATUS_CORRUPT || st == STATUS_IO_ERROR) &&
             d->init >= INIT_STATE_ACTIVE) {
             log_error("map_lost",
-                      "path=%s/map help=\"another node brings it, or copy the "
-                      "file from one: it is the same on all\"",
+                      "path=%s/map help=\"wait for another node to send it, or "
+                      "copy the file from any node: it is the same on all\"",
                       d->path);
             st = STATUS_OK;
         }

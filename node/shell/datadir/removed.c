@@ -22,9 +22,10 @@ static void tell(const struct node *n)
     if (self)
         snprintf(who, sizeof who, "node %u", self->id);
     snprintf(text, sizeof text,
-             "coatcheckd: %s was removed from its cluster, which goes on "
-             "without the data in %s: delete it if nothing is missed, and use "
-             "an empty directory to join again\n", who, n->dir.path);
+             "coatcheckd: %s was removed from its cluster, which no longer "
+             "uses the data in %s: delete it if no data is missing from the "
+             "cluster, and use an empty directory to join again\n",
+             who, n->dir.path);
     log_writer_text(text);
 }
 

@@ -332,7 +332,8 @@ static void come(struct node *n, const struct map_group *g,
     if (what == PLACEMENT_LOST) {
         begin(n, h, "its store is missing", true);
     } else if (!has_room(n, g->id)) {
-        begin(n, h, "too few files may be open for one more replica", false);
+        begin(n, h, "the limit of open files is too low for another replica",
+              false);
     } else {
         h->step = STEP_COMING;
         n->replicas->awaits = true;
@@ -432,7 +433,8 @@ void replicas_follow(struct node *n)
         if (what == PLACEMENT_OLD)
             go(n, h);
         else if (!h->runs && what != PLACEMENT_LATER)
-            begin(n, h, "its node's map was too old: start the node again",
+            begin(n, h,
+                  "this node's cluster map was out of date: restart the node",
                   false);
         if (h->renamed)
             write_new_id(n, h);

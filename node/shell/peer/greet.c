@@ -82,7 +82,7 @@ static void refuse_ourselves(struct links *l, uint32_t told_by)
 
     log_error("data_refused",
               "path=%s boot=%" PRIu64 " met_by_node=%u met_boot=%" PRIu64
-              " why=\"it is an older copy, or a copy runs beside it\" "
+              " why=\"it is an older copy, or another copy is running\" "
               "help=\"docs/how-to/troubleshoot.md, A refused directory\"",
               n->dir.path, n->dir.lineage.count, told_by,
               n->dir.lineage.met.count);
@@ -91,7 +91,7 @@ static void refuse_ourselves(struct links *l, uint32_t told_by)
     for (unsigned i = 0; i < n->n_loops; i++)
         loop_post_event(&n->loops[0], &n->loops[i], &e);
     for (unsigned i = 0; i < l->count; i++)
-        close_lanes(l->v[i], "our data directory is refused");
+        close_lanes(l->v[i], "this node's data directory is refused");
 }
 
 static enum status learn(struct links *l, const struct hello *h,
@@ -107,7 +107,8 @@ static enum status learn(struct links *l, const struct hello *h,
         refuse_ourselves(l, h->node);
     /* Its original has called: who is connected is a copy beside it. */
     if (boots_last(&l->boots, h->node).refused && link_of(l, h->node))
-        close_lanes(link_of(l, h->node), "two copies of it run side by side");
+        close_lanes(link_of(l, h->node),
+                    "two copies of it are running at the same time");
     return st;
 }
 
@@ -156,7 +157,7 @@ static bool still_lives(struct links *l, const struct hello *h)
         greet_say(l, lane->conn, MESSAGE_HELLO, 1, h->node, lane->channel,
                   STATUS_EXISTS, "");
     } else if (instant_since(node_now(), link->asked_at).ms > ANSWER_MS) {
-        close_lanes(link, "another process of this node calls");
+        close_lanes(link, "another process of this node is connecting");
     }
     return true;
 }
@@ -165,7 +166,8 @@ enum status greet_check(struct links *l, const struct hello *h,
                         const char **why)
 {
     if (still_lives(l, h)) {
-        *why = "another process of the peer is connected: does it live?";
+        *why = "another process of the peer is connected, and may still be "
+               "running";
         return STATUS_BUSY;
     }
     return learn(l, h, why);
@@ -200,7 +202,7 @@ void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
     hello_encode(&hello, &out);
     part = buf_slice(&out);
     if (conn_send(c, &h, &part, 1, CONN_CONTROL) != STATUS_OK)
-        conn_close(c, STATUS_BUSY, "no room for a hello");
+        conn_close(c, STATUS_BUSY, "the send queue is full");
     buf_release(&out);
 }
 

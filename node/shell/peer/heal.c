@@ -55,7 +55,7 @@ void heal_ask(struct accepted *a, uint32_t node)
     item_end(&items, item_begin(&items, ITEM_MAP_ASK));
     part = buf_slice(&items);
     if (conn_send(a->conn, &h, &part, 1, CONN_CONTROL) != STATUS_OK)
-        conn_close(a->conn, STATUS_BUSY, "no room for a question");
+        conn_close(a->conn, STATUS_BUSY, "the send queue is full");
     buf_release(&items);
 }
 
@@ -63,7 +63,7 @@ void heal_follow_map(struct links *l, const struct cluster_map *map)
 {
     for (struct accepted *a = l->accepted; a; a = a->next)
         if (a->heals && a->heals < map->next_node)
-            conn_close(a->conn, STATUS_CANCELLED, "the map is here");
+            conn_close(a->conn, STATUS_CANCELLED, "the map has arrived");
 }
 
 static void take_map(struct links *l, const struct cluster_map *map)

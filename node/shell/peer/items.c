@@ -81,14 +81,14 @@ void lane_items(struct lane *lane, const struct frame_header *h,
         log_warn("peer_frame_refused", "node=%u type=%s shard=%u", node,
                  message_name(h->type), to);
         conn_close(lane->conn, STATUS_BAD_MESSAGE,
-                   "what it says makes no sense");
+                   "it sent a malformed message");
         return;
     }
     if (to == 0)
         step_items(&n->loops[0], node, from, payload);
     else if (post_waiting(&n->loops[to]) > BEHIND_BYTES)
         conn_close(lane->conn, STATUS_BUSY,
-                   "a loop of this node does not keep up");
+                   "an event loop of this node is overloaded");
     else
         post_to(&n->loops[0], &n->loops[to],
                 &items_new(node, from, payload)->post);
@@ -153,7 +153,7 @@ static void send_items(struct node *n, uint32_t node, unsigned from,
     /* A peer that takes nothing any more: begin anew with it, so that both
      * sides know what is lost. */
     if (st != STATUS_OK && st != STATUS_CLOSED)
-        conn_close(c, st, "the peer does not take its messages");
+        conn_close(c, st, "the peer is not reading its messages");
     else if (c && channel == CHANNEL_BULK && !lane->crowding.full)
         look_at_crowding(lane);
 }
@@ -177,7 +177,7 @@ bool links_mail(struct node *n, uint32_t node, unsigned door,
     c = link_of(n->links, node)->lanes[CHANNEL_BULK].conn;
     if (conn_pending(c) <= pending_max)
         return conn_send(c, &h, &bytes, 1, CONN_NORMAL) == STATUS_OK;
-    log_warn("messages_lost", "node=%u why=\"it does not take them\"", node);
+    log_warn("messages_lost", "node=%u why=\"it is not reading them\"", node);
     return false;
 }
 
@@ -240,7 +240,7 @@ static void run_break(struct loop *to, struct post *p)
         struct lane *lane = &link->lanes[c];
         if (lane->conn && lane->number == x->effect.cut.number[c])
             conn_close(lane->conn, STATUS_BAD_MESSAGE,
-                       "what it says makes no sense");
+                       "it sent a malformed message");
     }
     free(x);
 }

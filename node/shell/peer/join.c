@@ -77,7 +77,7 @@ enum status join_take_map(struct node *n, const struct cluster_map *map,
     if (st == STATUS_OK)
         st = datadir_save_init(&n->dir, INIT_STATE_ACTIVE);
     if (st != STATUS_OK) {
-        snprintf(error, DATADIR_ERROR_SIZE, "cannot keep the map: %s",
+        snprintf(error, DATADIR_ERROR_SIZE, "cannot save the map: %s",
                  status_text(st));
         return st;
     }
@@ -185,13 +185,14 @@ static void on_reply(void *arg, enum status st, const char *detail,
     if (j->lasting && h->type == MESSAGE_JOIN_REPLY && is_a_members(m.status))
         address_format(&j->members[j->at], n->expected_by);
     if (m.status == STATUS_BAD_MESSAGE)
-        snprintf(text, sizeof text, "the member's program is too old to let "
-                                    "anybody join: upgrade the cluster");
+        snprintf(text, sizeof text, "the member's release is too old to accept "
+                                    "joining nodes: upgrade the cluster");
     if (m.status == STATUS_OK && map_decode(m.map, &map) == STATUS_OK &&
         map_node_of_directory(map, n->dir.directory))
         joined(n, map);
     else if (m.status == STATUS_OK)
-        in_trouble(n, STATUS_WRONG_NODE, "the map that came is another's");
+        in_trouble(n, STATUS_WRONG_NODE,
+                   "the map that was received does not match this node");
     else if (m.status == STATUS_BUSY && !m.detail.size)
         j->next = instant_add(node_now(), MS(AGAIN_MS));
     else
@@ -210,7 +211,7 @@ static void say(struct conn *c, void *arg)
     join_request_encode(&n->joining->request, &payload);
     part = buf_slice(&payload);
     if (conn_send(c, &h, &part, 1, CONN_NORMAL) != STATUS_OK)
-        conn_close(c, STATUS_BUSY, "no room for a question");
+        conn_close(c, STATUS_BUSY, "the send queue is full");
     buf_release(&payload);
 }
 
@@ -223,7 +224,8 @@ void join_tick(struct node *n)
     if (!j || n->stopping)
         return;
     if (n->dir.init != INIT_STATE_BLANK) { /* cluster init came first */
-        answer(n, STATUS_INVALID, "it is being made part of a new cluster");
+        answer(n, STATUS_INVALID,
+               "it is being initialized as part of a new cluster");
         forget(n);
         return;
     }
@@ -283,7 +285,7 @@ enum status join_invited(struct node *n, const struct invite *i, instant until,
 
     if (n->joining && n->joining->done) {
         snprintf(error, DATADIR_ERROR_SIZE,
-                 "it follows another invitation: try again in a moment");
+                 "it is handling another invitation: try again in a moment");
         return STATUS_BUSY;
     }
     j = joining_new(n);

@@ -50,7 +50,7 @@ static void visited(struct visit *v, const uint8_t *directory)
 
     if (!directory || memcmp(directory, m->who.directory, ID_BYTES)) {
         snprintf(why, sizeof why,
-                 "at %s, its address for %s, answers %s: check --%s of the "
+                 "at %s, its address for %s, %s answers: check --%s of the "
                  "joining node",
                  v->address, v->kind, directory ? "another node" : "no node",
                  v->option);
@@ -88,7 +88,7 @@ static void ask_status(struct conn *c, void *arg)
     map_request_encode(&line, &payload);
     part = buf_slice(&payload);
     if (conn_send(c, &h, &part, 1, CONN_NORMAL) != STATUS_OK)
-        conn_close(c, STATUS_BUSY, "no room for a question");
+        conn_close(c, STATUS_BUSY, "the send queue is full");
     buf_release(&payload);
 }
 

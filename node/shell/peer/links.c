@@ -237,7 +237,7 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
     st = h->type == MESSAGE_HELLO_REPLY ? hello_decode(payload, &hello)
                                         : STATUS_BAD_MESSAGE;
     if (st != STATUS_OK)
-        why = "its hello cannot be read: another version?";
+        why = "its hello cannot be read: it may run another version";
     else /* also of who refuses us: it may know better who we are */
         st = greet_check(l, &hello, &why);
     if (st == STATUS_OK && hello.node != lane->link->node)
@@ -266,7 +266,7 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
     lane->link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
     lane->link->knows = hello.knows;
     if (!lane_up(lane, c, hello.shards, true))
-        conn_close(c, STATUS_EXISTS, "the other side's connection stays");
+        conn_close(c, STATUS_EXISTS, "the peer's connection is kept instead");
 }
 
 static void tried(struct lane *lane)
@@ -316,7 +316,7 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
     struct links *l = a->links;
     struct hello hello = {0};
     struct link *link;
-    const char *why = "the first frame has to be a hello";
+    const char *why = "the first frame must be a hello";
     enum status st = h->type == MESSAGE_HELLO ? hello_decode(payload, &hello)
                                               : STATUS_BAD_MESSAGE;
 
@@ -365,7 +365,8 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
     if (lane_up(&link->lanes[hello.channel], a->conn, hello.shards, false))
         a->lane = &link->lanes[hello.channel];
     else
-        conn_close(a->conn, STATUS_EXISTS, "our own connection stays");
+        conn_close(a->conn, STATUS_EXISTS,
+                   "this node's connection is kept instead");
 }
 
 static void on_accepted_frame(struct conn *c, const struct frame_header *h,
@@ -586,8 +587,8 @@ void links_tick(struct node *n)
     for (struct accepted *a = n->links->accepted; a; a = a->next)
         if (!a->lane && instant_since(now, a->since).ms > HELLO_MS)
             conn_close(a->conn, STATUS_TIMEOUT,
-                       a->heals ? "no map came that is of use"
-                                : "no hello came");
+                       a->heals ? "no usable map was received"
+                                : "no hello was received");
 }
 
 void links_stop(struct node *n)

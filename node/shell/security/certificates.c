@@ -69,13 +69,13 @@ static struct tls_context *read_node(const struct certificates_options *o,
     else if (!tls_context_is_for(c, o->name))
         snprintf(error, CERTIFICATES_ERROR_SIZE,
                  "TLS: %.200s: the certificate is not for %.100s, this node's "
-                 "name: `coatcheck cert show` tells what it is for; the "
-                 "setting `name` chooses one", o->cert, o->name);
+                 "name: list its names with `coatcheck cert show`, and choose "
+                 "one with the setting `name`", o->cert, o->name);
     else if (known[0] && !tls_context_is_for(c, known))
         snprintf(error, CERTIFICATES_ERROR_SIZE,
-                 "TLS: %.200s: the certificate is not for %.100s, by which the "
-                 "cluster knows this node: to rename it, use one that has both "
-                 "names", o->cert, known);
+                 "TLS: %.200s: the certificate is not for %.100s, this node's "
+                 "name in the cluster: to rename the node, use a certificate "
+                 "that has both names", o->cert, known);
     else
         return c;
     tls_context_unref(c);
@@ -148,8 +148,8 @@ static void warn_of_host(const struct tls_context *c, const char *setting,
     if (address_parse(slice_str(advertised), 0, &a, error) == STATUS_OK &&
         !tls_context_is_for(c, a.host))
         log_warn("certificate_lacks_host",
-                 "host=%s setting=%s why=\"clients that dial it will refuse "
-                 "the certificate\"", a.host, setting);
+                 "host=%s setting=%s why=\"clients that connect to it will "
+                 "refuse the certificate\"", a.host, setting);
 }
 
 static int64_t days_until(int64_t when)
@@ -265,8 +265,8 @@ static void tell_failure(struct certificates *s, const struct look *k,
 
     memcpy(s->why, k->error, sizeof s->why);
     if (s->renewal.bad && (news || !was_bad || k->asked))
-        log_error("certificate_bad", "why=\"%s\" note=\"the certificates from "
-                  "before stay in use\"", s->why);
+        log_error("certificate_bad", "why=\"%s\" note=\"the previous "
+                  "certificates stay in use\"", s->why);
     else if (news)
         log_info("certificate_not_yet", "why=\"%s\"", s->why);
 }
@@ -323,8 +323,8 @@ static void look(struct node *n)
 void certificates_reload(struct node *n)
 {
     if (!n->security) {
-        log_info("nothing_to_reload", "why=\"only the files of TLS are read "
-                                      "again, and there are none\"");
+        log_info("nothing_to_reload", "why=\"only TLS files are reloaded, and "
+                                      "none are configured\"");
         return;
     }
     n->security->asked = true;

@@ -93,11 +93,11 @@ bool plaintext_check_check(const struct node_options *o, char *error)
     if (!p.setting)
         return true;
     snprintf(error, CERTIFICATES_ERROR_SIZE,
-             "%s: %s can be reached by others: %s, or say insecure "
+             "%s: %s can be reached from other machines: %s, or set insecure "
              "(docs/how-to/tls.md)", p.setting, p.address->host,
              o->security.plain_too
-                 ? "tls-mode allow lets them in without TLS: use require"
-                 : "give tls-cert, tls-key and tls-ca");
+                 ? "tls-mode allow accepts them without TLS: use require"
+                 : "set tls-cert, tls-key and tls-ca");
     return false;
 }
 
@@ -114,14 +114,15 @@ bool plaintext_check_start(const struct node_options *o, bool inherited)
     if (!p.setting)
         return false;
     if (o->security.insecure)
-        log_warn("insecure", "setting=%s host=%s why=\"whoever reaches it can "
-                 "read and change all data, without TLS\"", p.setting,
+        log_warn("insecure", "setting=%s host=%s why=\"anyone who can reach it "
+                 "can read and change all data, without TLS\"", p.setting,
                  p.address->host);
     else
-        log_error("insecure", "setting=%s host=%s why=\"WHOEVER REACHES IT CAN "
-                  "READ AND CHANGE ALL DATA, without TLS. This node starts "
-                  "only because an earlier release made its data directory\" "
-                  "help=\"docs/how-to/tls.md, Changing over; or say insecure\"",
+        log_error("insecure",
+                  "setting=%s host=%s why=\"ANYONE WHO CAN REACH IT CAN READ "
+                  "AND CHANGE ALL DATA, without TLS. This node starts only "
+                  "because an earlier release created its data directory\" "
+                  "help=\"docs/how-to/tls.md, Changing over; or set insecure\"",
                   p.setting, p.address->host);
     return true;
 }

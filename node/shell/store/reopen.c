@@ -36,8 +36,8 @@ static void work(uv_work_t *w)
     struct reopening *r = w->data;
 
     if (r->old && !r->closed && store_flush_wait(r->old) != STATUS_OK)
-        log_warn("store_not_flushed", "group=%u why=\"the log has the rest\"",
-                 r->group);
+        log_warn("store_not_flushed",
+                 "group=%u why=\"the remaining data is in the log\"", r->group);
     if (store_close_last(&r->old, &r->closed))
         open_anew(r);
 }

@@ -228,7 +228,7 @@ enum status stores_create(struct node *n, uint32_t group,
     if (st == STATUS_OK)
         st = stores_write_current(n, group, "store-0", none);
     if (st != STATUS_OK && !error[0])
-        snprintf(error, DATADIR_ERROR_SIZE, "cannot make %s: %s", path,
+        snprintf(error, DATADIR_ERROR_SIZE, "cannot create %s: %s", path,
                  status_text(st));
     return st;
 }

@@ -314,7 +314,7 @@ static void run_copy(struct loop *to, struct post *p)
     c->later = wal_durable(w) < c->ticket || replicas_renaming(n, c->group);
     if (!c->later && (!wal_group(w, c->group, &c->info) ||
                       c->info.quarantined))
-        c->broken = "its log is damaged or gone";
+        c->broken = "its log is damaged or missing";
     if (c->later || c->broken)
         c->info = (struct wal_group_info){.first = 1};
     if (c->info.last >= c->info.first)

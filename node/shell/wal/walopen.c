@@ -180,9 +180,9 @@ static enum status log_id(struct opening *o, uint8_t *id)
                    ? write_id(o, id)
                    : STATUS_IO_ERROR;
     snprintf(o->error, DATADIR_ERROR_SIZE,
-             "%s/ID is damaged or missing, and no segment tells what was in "
-             "it: the log cannot be read without. Put that file back from a "
-             "copy. The replicas on other nodes go on meanwhile; keep this "
+             "%s/ID is damaged or missing, and cannot be rebuilt from any "
+             "segment: the log cannot be read without it. Restore that file "
+             "from a copy. The replicas on other nodes keep running; keep this "
              "directory until all of them are healthy",
              o->dir);
     return STATUS_CORRUPT;

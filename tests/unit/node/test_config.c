@@ -504,12 +504,12 @@ static void settings_of_tls_are_whole_or_named(void **state)
     c = read_good("", "--data", "/x", "--advertise-peer", "[fd00::1]:1", NULL);
     assert_string_equal(s->name, "fd00::1");
     assert_false(s->cert[0] || s->plain_too || s->insecure);
-    read_bad("tls-cert: it is missing", "", "--data=/x", "--tls-mode=require",
+    read_bad("tls-cert: missing", "", "--data=/x", "--tls-mode=require",
              NULL);
-    read_bad("tls-key: it is missing", "", "--data=/x", "--tls-cert=c", NULL);
-    read_bad("tls-ca: it is missing", "", "--data=/x", "--tls-cert=c",
+    read_bad("tls-key: missing", "", "--data=/x", "--tls-cert=c", NULL);
+    read_bad("tls-ca: missing", "", "--data=/x", "--tls-cert=c",
              "--tls-key=k", NULL);
-    read_bad("tls-cert", "no file's name", "--data=/x", "--tls-cert=",
+    read_bad("tls-cert", "not a valid file name", "--data=/x", "--tls-cert=",
              "--tls-key=k", "--tls-ca=a", NULL);
     read_bad("tls-mode", "require or allow", "--data=/x", "--tls-cert=c",
              "--tls-key=k", "--tls-ca=a", "--tls-mode=on", NULL);
@@ -525,10 +525,10 @@ static void http_cert_is_used_or_named(void **state)
 
     assert_string_equal(c.node.security.http_cert, "hc");
     assert_string_equal(c.node.security.http_key, "hk");
-    read_bad("http-cert: it is missing", "", "--data=/x", "--http-key=k", NULL);
-    read_bad("tls-cert: it is missing", "", "--data=/x", "--http-cert=c",
+    read_bad("http-cert: missing", "", "--data=/x", "--http-key=k", NULL);
+    read_bad("tls-cert: missing", "", "--data=/x", "--http-cert=c",
              "--http-key=k", "--http-listen=127.0.0.1:1", NULL);
-    read_bad("http-cert", "there is no HTTP port", "-c", file_with(*state,
+    read_bad("http-cert", "requires http-listen", "-c", file_with(*state,
         "data: /x\ntls-cert: c\ntls-key: k\ntls-ca: a\nhttp-cert: hc\n"
         "http-key: hk\n"), NULL);
 }

@@ -587,10 +587,11 @@ static void damaged_frames_end_the_connection_with_a_reason(void **state)
     f.data[f.size - 1] ^= 1;
     f.data[8] = 9;
     n = nonsense(buf_slice(&f), STATUS_WRONG_VERSION,
-                 "protocol version 9, ours is 1", answer);
+                 "protocol version 9, expected 1", answer);
     expect_error_frame(slice_of(answer, n), STATUS_WRONG_VERSION);
     n = nonsense(slice_of("\xff\xff\xff\xff", 4), STATUS_BAD_FRAME,
-                 "a payload of 4294967295 bytes, at most 16912382", answer);
+                 "a payload of 4294967295 bytes exceeds the limit of 16912382",
+                 answer);
     expect_error_frame(slice_of(answer, n), STATUS_BAD_FRAME);
     buf_release(&f);
 }
@@ -603,15 +604,15 @@ static void strangers_get_a_clear_answer(void **state)
 
     (void)state;
     n = nonsense(slice_str("GET / HTTP/1.1\r\nHost: x\r\n\r\n"),
-                 STATUS_BAD_FRAME, "an HTTP client spoke to the native port",
-                 answer);
+                 STATUS_BAD_FRAME,
+                 "an HTTP client connected to the native port", answer);
     assert_true(n > 34);
     assert_memory_equal(answer, "HTTP/1.1 400 Bad Request\r\n", 26);
     n = nonsense(slice_str("*1\r\n$4\r\nPING\r\n"), STATUS_BAD_FRAME,
-                 "a Redis client spoke to the native port", answer);
+                 "a Redis client connected to the native port", answer);
     assert_memory_equal(answer, "-ERR coatcheck: this is the native port", 39);
     n = nonsense(slice_of(tls, sizeof tls), STATUS_BAD_FRAME,
-                 "a TLS client spoke to the native port", answer);
+                 "a TLS client connected to the native port", answer);
     assert_int_equal(n, 7);
     assert_int_equal(answer[0], 0x15);
 }

@@ -140,7 +140,7 @@ static void silence_and_hanging_up_end_it_once(void **state)
     w.how.timeout = MS(50);
     run(&w);
     assert_int_equal(w.st, STATUS_TIMEOUT);
-    assert_non_null(strstr(w.detail, "no answer in time"));
+    assert_non_null(strstr(w.detail, "did not answer in time"));
     w.ends = 0;
     w.mode = HANGS_UP;
     w.how.timeout = MS(20000);

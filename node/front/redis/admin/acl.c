@@ -199,7 +199,7 @@ static void cat(struct redis_client *c, const struct redis_args *a,
            : redis_arg_is(a, 2, "WRITE") ? REDIS_WRITE
                                          : 0;
     if (!flag || a->n > 3) {
-        redis_error(out, "ERR Unknown category: there are read and write");
+        redis_error(out, "ERR Unknown category: use read or write");
         return;
     }
     for (unsigned i = 0; i < redis_commands_count; i++)

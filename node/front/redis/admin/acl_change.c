@@ -268,8 +268,8 @@ static void edit_on(struct acl_job *j)
         }
     }
     if (!rights_access(j->base)->n_users && !j->edit.user.n_secrets) {
-        fail(j, STATUS_INVALID, "the first user has to be an enabled admin "
-                                "with a password: on >password ~* +@all");
+        fail(j, STATUS_INVALID, "the first user must be an enabled admin with "
+                                "a password: on >password ~* +@all");
         return;
     }
     access_user_encode(&j->edit.user, &row);

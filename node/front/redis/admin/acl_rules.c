@@ -6,7 +6,7 @@
 enum { OWN_ALL = RIGHTS_OF_KEYS | RIGHT_ADMIN };
 
 static const char has_roles[] =
-    "The user has roles, which would still give rights: use `coatcheck user`, "
+    "The user has roles, which would still grant rights: use `coatcheck user`, "
     "or begin with 'reset'";
 
 void acl_edit_init(struct acl_edit *e, struct slice name,
@@ -124,7 +124,7 @@ static const char *change_commands(struct acl_edit *e, struct slice word)
     if (add && is(name, "@connection"))
         return NULL; /* everybody has these */
     if (!rights)
-        return "Commands are given only as @read, @write and @all";
+        return "Commands can be granted only as @read, @write or @all";
     if (!add)
         return take_away(e, rights | RIGHT_ADMIN);
     e->user.own |= rights;
@@ -155,7 +155,7 @@ static const char *by_name(struct acl_edit *e, struct slice word)
         *u = (struct access_user){.name = u->name, .disabled = true};
         reset_keys(e);
     } else if (is(word, "nopass")) {
-        return "Every user logs in with a secret";
+        return "Every user needs a password or a token";
     } else if (!is(word, "allchannels") && !is(word, "resetchannels")) {
         return "Syntax error";
     }
@@ -178,7 +178,8 @@ const char *acl_edit_word(struct acl_edit *e, struct slice word)
         return NULL;
     case '#':
     case '!':
-        return "Passwords are kept by yescrypt, not SHA-256: use '>' and '<'";
+        return "Passwords are hashed with yescrypt, not SHA-256: use '>' and "
+               "'<'";
     case '(':
         return "Selectors are not supported";
     default:

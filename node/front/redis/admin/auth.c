@@ -31,7 +31,8 @@ static void on_news(struct pass *p, enum pass_news news)
     struct redis_client *c = client_of(p);
 
     if (news == PASS_CROWDED)
-        conn_close(c->conn, STATUS_BUSY, "too many have not logged in");
+        conn_close(c->conn, STATUS_BUSY,
+                   "too many connections have not logged in");
     /* Who only listens would never be told that he hears nothing any more. */
     else if (news == PASS_ENDED || (!p->who && c->subscriber.all))
         redis_farewell(c, NULL);

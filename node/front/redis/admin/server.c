@@ -205,8 +205,8 @@ void redis_hello(struct redis_client *c, const struct redis_args *a,
         struct slice word = redis_arg(a, i);
         if (redis_is(word, "AUTH") && i + 2 < a->n) {
             if (!redis_logged_in(c, "ERR HELLO AUTH is refused: this cluster "
-                                    "has no users and passwords; connect "
-                                    "without", out))
+                                    "has no users; connect without a password",
+                                 out))
                 return;
             i += 2;
             continue;
@@ -482,7 +482,8 @@ static const char *refusal_of(const struct redis_client *c,
                    ? NULL
                    : "argument couldn't be parsed into an integer";
     settings(c, compare_wish, &w);
-    return w.is_so ? NULL : "settings are in the configuration of coatcheckd";
+    return w.is_so ? NULL : "change settings in the configuration of "
+                            "coatcheckd";
 }
 
 static void config_set(struct redis_client *c, const struct redis_args *a,

@@ -578,8 +578,8 @@ void redis_block(struct redis_cmd *cmd, const struct redis_args *a)
         return;
     }
     if (plan.n > REDIS_BLOCK_KEYS_MAX) {
-        redis_fail(cmd, "ERR not executed: a command waits for at most 256 "
-                        "keys");
+        redis_fail(cmd,
+                   "ERR not executed: a command can wait for at most 256 keys");
         return;
     }
     redis_keep(cmd, a);

@@ -212,11 +212,11 @@ static const char *misfit(const struct redis_client *c,
         return "ERR Command not allowed inside a transaction";
     if (what->flags & REDIS_ALONE && !(what->flags & REDIS_HIDDEN) &&
         what->flags & (REDIS_READONLY | REDIS_WRITE))
-        return "ERR Command not allowed inside a transaction: it is about all "
-               "keys";
+        return "ERR Command not allowed inside a transaction: it operates on "
+               "all keys";
     return leaves_database(c, what, a)
                ? "ERR Command not allowed inside a transaction: a transaction "
-                 "stays in its database"
+                 "cannot change its database"
                : NULL;
 }
 
@@ -228,8 +228,9 @@ static const char *excess(struct redis_client *c)
         bytes_of(m) + EXEC_HEAD_BYTES > VALUE_BYTES_MAX)
         return "ERR a transaction has at most 16384 commands and 16 MiB";
     return redis_multi_count(c) ? NULL
-                                : "TRYAGAIN not executed: all clients together "
-                                  "have queued more than the node keeps";
+                                : "TRYAGAIN not executed: the node's limit for "
+                                  "the queued commands of all clients is "
+                                  "reached";
 }
 
 static bool add(struct redis_client *c, const struct redis_command *what,
@@ -512,7 +513,7 @@ static bool run_guest(struct redis_client *c)
     } else {
         ran = true;
         size = rest.size;
-        conn_close(c->conn, STATUS_INTERNAL, "a queued command is garbled");
+        conn_close(c->conn, STATUS_INTERNAL, "a queued command is malformed");
     }
     if (ran)
         m->guests_at = at + size;

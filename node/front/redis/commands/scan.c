@@ -72,7 +72,7 @@ static bool keys_gather(struct redis_cmd *cmd, uint32_t part,
     }
     if (cmd->gathered.size > KEYS_BYTES_MAX) {
         cmd->failed = STATUS_TOO_LARGE;
-        cmd->complaint = "the keys are more than 64 MiB together: use SCAN";
+        cmd->complaint = "the keys exceed 64 MiB in total: use SCAN";
         return true;
     }
     redis_walk_on(cmd, part, &page);

@@ -336,7 +336,8 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
     }
     w = begin(cmd, map, (uint64_t)cursor);
     error = w ? scan_options(cmd, w, a, &nothing)
-              : "ERR invalid cursor: no SCAN of this cluster gave it";
+              : "ERR invalid cursor: it was not returned by a SCAN of this "
+                "cluster";
     if (error) {
         redis_fail(cmd, error);
         return;

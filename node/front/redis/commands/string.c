@@ -204,8 +204,8 @@ static bool mget_gather(struct redis_cmd *cmd, uint32_t part,
         return false;
     if (cmd->gathered.size > RESP_COMMAND_MAX) {
         cmd->failed = STATUS_TOO_LARGE;
-        cmd->complaint = "the values are more than 32 MiB together: ask for "
-                         "fewer keys at once";
+        cmd->complaint =
+            "the values exceed 32 MiB in total: request fewer keys at once";
         return true;
     }
     p->at = (uint32_t)cmd->gathered.size;

@@ -65,7 +65,7 @@ static const char *add(struct redis_client *c, struct slice key)
         slice_equal(key_of(w, place - 1), key))
         return NULL;
     if (w->n == EXEC_ITEMS_MAX || w->keys.size + key.size > KEYS_BYTES_MAX)
-        return "ERR at most 16384 keys of 4 MiB together can be watched";
+        return "ERR at most 16384 keys, of 4 MiB in total, can be watched";
     if (w->n == w->cap) {
         w->cap = w->cap ? w->cap * 2 : 4;
         w->v = xrealloc(w->v, w->cap * sizeof *w->v);
@@ -118,8 +118,8 @@ void redis_watch(struct redis_cmd *cmd, const struct redis_args *a)
     for (uint32_t i = 1; i < a->n && !error; i++)
         error = add(c, redis_arg(a, i));
     if (!redis_multi_count(c)) {
-        error = "TRYAGAIN not executed: all clients together have queued and "
-                "watch more than the node keeps";
+        error = "TRYAGAIN not executed: the node's limit for the queued "
+                "commands and watched keys of all clients is reached";
         redis_multi_end(c);
         w->broken = true;
     }

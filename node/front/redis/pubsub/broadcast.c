@@ -350,8 +350,8 @@ bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
         return take_answer(redis_of(l), node, &q);
     if (post_behind(l->node) ||
         e->kept_bytes + cost_of(bytes.size) > KEPT_BYTES) {
-        log_warn("messages_lost", "node=%u why=\"a loop of this node does not "
-                 "keep up\"", node);
+        log_warn("messages_lost", "node=%u why=\"an event loop of this node is "
+                 "overloaded\"", node);
         return true;
     }
     e->kept_bytes += cost_of(bytes.size);

@@ -10,7 +10,7 @@ const char *notify_flags_parse(struct slice text, uint32_t *bits)
     for (size_t i = 0; i < text.size; i++) {
         const char *at = memchr(letters, text.data[i], sizeof letters - 1);
         if (text.data[i] == 'm' || text.data[i] == 'n')
-            return "Misses (m) and new keys (n) are not told here";
+            return "Key-miss (m) and new-key (n) events are not supported";
         if (!at && text.data[i] != 'A')
             return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
         *bits |= at ? 1u << (at - letters) : LETTER_ALL;

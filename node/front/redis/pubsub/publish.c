@@ -63,10 +63,11 @@ static const char *fault_of(const struct redis *d,
 {
     if (row->name.size > CHANNEL_BYTES_MAX ||
         row->text.size > VALUE_BYTES_MAX)
-        return "ERR not executed: a channel's name has at most 65551 bytes, a "
-               "message 16 MiB";
+        return "ERR not executed: a channel name is limited to 65551 bytes, "
+               "and a message to 16 MiB";
     return d->publishing->bytes > UNANSWERED_BYTES_MAX
-               ? "TRYAGAIN not executed: too many messages wait to be sent"
+               ? "TRYAGAIN not executed: too many messages are waiting to be "
+                 "sent"
                : NULL;
 }
 

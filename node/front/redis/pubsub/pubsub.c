@@ -8,8 +8,8 @@
 
 enum { NAMES_BYTES_MAX = 8 << 20 }; /* that PUBSUB NUMSUB asks about */
 
-static const char too_long[] = "ERR not executed: a channel's name has at most "
-                               "65551 bytes, a pattern 1024";
+static const char too_long[] = "ERR not executed: a channel name is limited to "
+                               "65551 bytes, and a pattern to 1024";
 
 static enum status lacks_messages(const struct loop *l)
 {
@@ -112,8 +112,8 @@ static const char *fault_of(const struct channels *t, enum space space,
     }
     return channels_have_room(t, space, a->n - 1, bytes)
                ? NULL
-               : "ERR not executed: this node has as many subscriptions as it "
-                 "keeps";
+               : "ERR not executed: this node has reached its limit of "
+                 "subscriptions";
 }
 
 static void join(struct redis_client *c, const struct redis_args *a,
@@ -238,7 +238,7 @@ static void write_names(const struct broadcast_message *answer, bool only_count,
     uint32_t n = distinct(answer, names);
 
     if (answer->cut) {
-        redis_error(out, "ERR the names are more than 8 MiB together");
+        redis_error(out, "ERR the names exceed 8 MiB in total");
     } else if (only_count) {
         resp_integer(out, n);
     } else {
@@ -312,7 +312,7 @@ static void ask_listeners(struct redis_cmd *cmd, const struct redis_args *a,
         bool many = question.size > NAMES_BYTES_MAX;
         if (many || row.name.size > CHANNEL_BYTES_MAX) {
             buf_release(&question);
-            redis_fail(cmd, many ? "ERR the names are more than 8 MiB together"
+            redis_fail(cmd, many ? "ERR the names exceed 8 MiB in total"
                                  : too_long);
             return;
         }
@@ -349,7 +349,8 @@ void redis_pubsub(struct redis_cmd *cmd, const struct redis_args *a)
     if (redis_fail_without_messages(cmd))
         return;
     if (redis_broadcast_is_full(cmd->client->door)) {
-        redis_fail(cmd, "TRYAGAIN not executed: too many questions wait");
+        redis_fail(cmd, "TRYAGAIN not executed: too many PUBSUB queries are "
+                        "waiting");
     } else if (redis_arg_is(a, 1, "CHANNELS") && a->n <= 3) {
         ask_names(cmd, a, SPACE_CHANNELS);
     } else if (redis_arg_is(a, 1, "SHARDCHANNELS") && a->n <= 3) {

@@ -61,9 +61,9 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
     v.shards.disputed = (struct troubled){1, 4};
     must_raise(ALARM_REPLICAS_DIFFER, "group 4 has no majority that agrees");
     v.peers[1] = (struct peer_vitals){.node = 3};
-    must_raise(ALARM_NODE_DOWN, "node 3 is not heard");
+    must_raise(ALARM_NODE_DOWN, "node 3 is unreachable");
     v.peers[0].up = v.peers[1].up = false;
-    must_raise(ALARM_NODE_DOWN, "node 2 is not heard (and 1 more)");
+    must_raise(ALARM_NODE_DOWN, "node 2 is unreachable (and 1 more)");
 }
 
 /* Would break: half an upgrade would go unnoticed. */
@@ -74,12 +74,13 @@ static void versions_are_mixed_by_a_node_or_by_the_map(void **state)
     (void)state;
     be_well();
     v.peers[1].level = 1;
-    snprintf(text, sizeof text, "node 3 knows feature level 1, this one %d",
+    snprintf(text, sizeof text,
+             "node 3 supports feature level 1, but this node supports %d",
              FEATURE_LEVEL);
     must_raise(ALARM_MIXED_VERSIONS, text);
     v.map_level = 2;
     snprintf(text, sizeof text,
-             "the cluster uses feature level 2, this node knows %d",
+             "the cluster uses feature level 2, but this node supports %d",
              FEATURE_LEVEL);
     must_raise(ALARM_MIXED_VERSIONS, text);
 }
@@ -102,9 +103,10 @@ static void alarms_of_the_machine_leave_the_node_ready(void **state)
     must_raise(ALARM_SYNC_SLOW,
                "10 of the last 100 syncs took longer than 100 ms");
     v.unsynced_ms = 4000;
-    must_raise(ALARM_SYNC_SLOW, "a write of the log has been waiting for 4 s");
+    must_raise(ALARM_SYNC_SLOW, "a write to the log has been waiting for 4 s");
     v.doors[1].look.full = true;
-    must_raise(ALARM_CONNECTIONS_FULL, "the redis listener turns clients away");
+    must_raise(ALARM_CONNECTIONS_FULL,
+               "the redis listener is rejecting new clients");
     v.syncs = v.slow_syncs = 2;
     health_judge(&v, &h);
     assert_string_equal(h.alarms[ALARM_SYNC_SLOW], "");
@@ -125,7 +127,7 @@ static void alarms_of_security_come_in_time(void **state)
     be_well();
     with_certificates(21, 3650);
     must_raise(ALARM_CERTIFICATE_EXPIRING,
-               "the node's certificate ends within 21 days");
+               "the node's certificate expires within 21 days");
     with_certificates(365, 0);
     health_judge(&v, &h);
     assert_string_equal(h.alarms[ALARM_CERTIFICATE_EXPIRED],
@@ -137,17 +139,17 @@ static void alarms_of_security_come_in_time(void **state)
     with_certificates(22, 22);
     v.security.http_expiry = (int64_t)2 * 86400;
     must_raise(ALARM_CERTIFICATE_EXPIRING,
-               "the HTTP port's certificate ends within 2 days");
+               "the HTTP port's certificate expires within 2 days");
     with_certificates(22, 22);
     v.security.reload_failed = true;
     snprintf(v.security.why, sizeof v.security.why, "tls-key: not its key");
     must_raise(ALARM_CERTIFICATE_BAD, "tls-key: not its key");
     v.security.exposed = true;
     must_raise(ALARM_INSECURE,
-               "an address beyond loopback takes plain connections");
+               "an address beyond loopback accepts plain connections");
     with_certificates(22, 22);
     v.insecure = true;
-    must_raise(ALARM_INSECURE, "the node is told `insecure`");
+    must_raise(ALARM_INSECURE, "the setting `insecure` is enabled");
 }
 
 /* Would break: a blank or a stopping node would be given clients. */
@@ -181,7 +183,8 @@ static void dangerous_states_raise_alarms(void **state UNUSED)
     must_raise(ALARM_GROUP_CLOCK_AHEAD,
                "group 2 has a clock that is up to 3600 s ahead");
     v.log_drops = (struct log_drops){9, 2, true};
-    must_raise(ALARM_LOG_DROPPED, "9 lines are lost, 2 of them audit lines");
+    must_raise(ALARM_LOG_DROPPED,
+               "9 lines were dropped, 2 of them audit lines");
     v.clock_skew_ms = VITALS_CLOCK_MS;
     v.log_drops.lines = 9;
     health_judge(&v, &h);

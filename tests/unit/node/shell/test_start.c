@@ -208,7 +208,7 @@ static void older_log_than_its_stores_stops_every_replica(void **state)
     }
     assert_int_equal(s.n_replicas, GROUPS + 1);
     assert_int_equal(s.n_notes, GROUPS + 1);
-    must_say(d->log, "its log does not reach its store");
+    must_say(d->log, "there is a gap between its store and its log");
 }
 
 /* Would break: a stop between a snapshot's CURRENT and the log's RESET. The

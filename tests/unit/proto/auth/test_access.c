@@ -100,7 +100,7 @@ static void secrets_are_of_the_known_kinds(void **state UNUSED)
     u.n_secrets = 1;
     u.secrets[0] = (struct access_secret){.kind = SECRET_PASSWORD,
                                           .hash = slice_str("$y$jFT$a$b")};
-    refused(sample_put_user(&d, u), STATUS_INVALID, "usual cost");
+    refused(sample_put_user(&d, u), STATUS_INVALID, "default cost");
     u.secrets[0].hash = slice_str("$y$j9T$a$b");
     u.secrets[u.n_secrets++] = token;
     assert_int_equal(sample_put_user(&d, u), STATUS_OK);
@@ -143,11 +143,11 @@ static void a_role_stays_while_it_is_used(void **state UNUSED)
     assert_int_equal(sample_put_role(&d, "r", 0, NULL, 0), STATUS_OK);
     assert_int_equal(sample_put_user(&d, sample_user("anna", "r")), STATUS_OK);
     refused(sample_change(&d, ACCESS_ROLE_REMOVE, slice_str("r")),
-            STATUS_INVALID, "users have");
+            STATUS_INVALID, "assigned to users");
     refused(sample_change(&d, ACCESS_ROLE_REMOVE, slice_str("reader")),
-            STATUS_INVALID, "ready-made");
+            STATUS_INVALID, "built-in");
     refused(sample_put_role(&d, "reader", RIGHT_ADMIN, NULL, 0), STATUS_INVALID,
-            "ready-made");
+            "built in");
     assert_int_equal(sample_put_user(&d, sample_user("anna", NULL)), STATUS_OK);
     assert_int_equal(sample_change(&d, ACCESS_ROLE_REMOVE, slice_str("r")),
                      STATUS_OK);

@@ -171,7 +171,7 @@ static void what_clients_may_not_ask_is_refused_with_a_reason(void **state)
     assert_int_equal(decode(&m, &why), STATUS_OK);
     m.session.sequence = 1;
     assert_int_equal(decode(&m, &why), STATUS_INVALID);
-    assert_string_equal(why, "a session is for writes");
+    assert_string_equal(why, "only writes can have a session");
     m.operation.op = OP_DELETE;
     assert_int_equal(decode(&m, &why), STATUS_OK);
     m.session.acknowledged = 2;

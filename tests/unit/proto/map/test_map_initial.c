@@ -123,7 +123,7 @@ static void impossible_plans_are_refused_with_a_reason(void **state)
     p = good;
     p.replicas = 3;
     assert_string_equal(refusal(&p),
-                        "there are fewer nodes than replicas wanted");
+                        "there are fewer nodes than replicas requested");
     p = good;
     p.n_nodes = 0;
     assert_non_null(refusal(&p));
@@ -135,10 +135,10 @@ static void impossible_plans_are_refused_with_a_reason(void **state)
     assert_non_null(refusal(&p));
     n[1] = sample_node(2);
     memcpy(n[1].directory, n[0].directory, ID_BYTES);
-    assert_string_equal(refusal(&p), "two nodes have one data directory");
+    assert_string_equal(refusal(&p), "two nodes have the same data directory");
     n[1] = sample_node(2);
     strcpy(n[1].client_address, n[0].client_address);
-    assert_string_equal(refusal(&p), "two nodes have one address");
+    assert_string_equal(refusal(&p), "two nodes have the same address");
 }
 
 int main(void)

@@ -189,7 +189,7 @@ static void who_is_heard_is_not_lost(void **state)
     assert_true(recover_possible(&c.q, &c.why));
     c.told[0].status.peers_up = peers;
     c.told[0].status.n_peers_up = 2;
-    assert_refused("node 3 is not lost: node 1 hears it");
+    assert_refused("node 3 is not lost: node 1 is connected to it");
     end();
 }
 
@@ -208,7 +208,7 @@ static void all_others_have_to_answer(void **state)
     assert_refused("runs an earlier release");
     c.told[0].status.level = 3;
     c.told[0].status.map_epoch = 7;
-    assert_refused("has a younger cluster map");
+    assert_refused("has a newer cluster map");
     c.told[0].status.map_epoch = 1;
     c.lost[0] = 9;
     assert_refused("there is no node 9");

@@ -44,25 +44,26 @@ static void mistakes_are_named(void **state)
     static const char *const cases[][2] = {
         {"", "'': the address is empty"},
         {":7410", "':7410': the host is missing"},
-        {"host:", "'host:': the port behind ':' is missing"},
+        {"host:", "'host:': the port after ':' is missing"},
         {"host:x1", "'host:x1': the port is not a number"},
         {"host:-1", "'host:-1': the port is not a number"},
         {"host:65536", "'host:65536': the port is above 65535"},
         {"host:99999999999999999999",
          "'host:99999999999999999999': the port is above 65535"},
-        {"a b:1", "'a b:1': the host holds a character that no host name has"},
+        {"a b:1", "'a b:1': the host contains a character that is not allowed "
+                  "in host names"},
         {"http://a:1", "'http://a:1': this is a URL: write host:port"},
         {"redis://a", "'redis://a': this is a URL: write host:port"},
-        {"18410", "'18410': this is a number and no host: write host:port"},
+        {"18410", "'18410': this is a number, not a host: write host:port"},
         {"::1:7410",
-         "'::1:7410': an IPv6 address must stand in brackets: [::1]:7410"},
+         "'::1:7410': an IPv6 address must be in brackets: [::1]:7410"},
         {"[::1:7410", "'[::1:7410': the bracket '[' is not closed"},
         {"[]:1", "'[]:1': there is nothing between the brackets"},
         {"[::1]7410",
          "'[::1]7410': only ':' and a port may follow the bracket ']'"},
         {"[host]:1", "'[host]:1': brackets are for IPv6 addresses only"},
-        {"[::g]:1", "'[::g]:1': this is no IPv6 address"},
-        {"[fe80::1%]:1", "'[fe80::1%]:1': the zone behind '%' is malformed"},
+        {"[::g]:1", "'[::g]:1': this is not an IPv6 address"},
+        {"[fe80::1%]:1", "'[fe80::1%]:1': the zone after '%' is malformed"},
     };
     char error[ADDRESS_ERROR_SIZE];
     struct address a = {.host = "untouched", .port = 5};
@@ -139,8 +140,8 @@ static void a_bad_list_says_which_part_is_bad(void **state)
         {"a:1,", "'': the address is empty"},
         {"a:1,,b:2", "'': the address is empty"},
         {"a:1,b:x", "'b:x': the port is not a number"},
-        {"a:1,b:2,a:1", "'a:1': the address is there twice"},
-        {"a,a:9", "'a:9': the address is there twice"},
+        {"a:1,b:2,a:1", "'a:1': the address is listed twice"},
+        {"a,a:9", "'a:9': the address is listed twice"},
         {"a,b,c,d", "'a,b,c,d': there are too many addresses"},
     };
     char error[ADDRESS_ERROR_SIZE];

@@ -119,7 +119,7 @@ static void bad_requests_are_refused_with_their_cause(void **state)
         {"GET /a%00 HTTP/1.1\r\n", 400, "control character"},
         {"GET /a%0 HTTP/1.1\r\n", 400, "hexadecimal"},
         {"GET /a%g0 HTTP/1.1\r\n", 400, "hexadecimal"},
-        {"GET /\xff HTTP/1.1\r\n", 400, "written with %"},
+        {"GET /\xff HTTP/1.1\r\n", 400, "percent-encoded"},
         {"GET a HTTP/1.1\r\n", 400, "begin with /"},
         {"GET  / HTTP/1.1\r\n", 400, "first line"},
         {"PING\r\n", 400, "not HTTP"},

@@ -197,9 +197,9 @@ static void what_is_malformed_is_named_as_redis_does(void **state)
     must_fail("*1\r\n$536870913\r\n", "Protocol error: invalid bulk length");
     must_fail("*1\r\n$99999999999999999999\r\n",
               "Protocol error: invalid bulk length");
-    must_fail("*1\n", "Protocol error: a line ends with CR LF");
+    must_fail("*1\n", "Protocol error: a line must end with CR LF");
     must_fail("*1\r\n$1\r\naXX",
-              "Protocol error: a bulk string ends with CR LF");
+              "Protocol error: a bulk string must end with CR LF");
     must_fail("a \"b\r\n", "Protocol error: unbalanced quotes in request");
     must_fail("a \"b\"c\r\n", "Protocol error: unbalanced quotes in request");
     must_fail("a 'b'c\r\n", "Protocol error: unbalanced quotes in request");
@@ -276,9 +276,11 @@ static void what_is_over_a_limit_is_stepped_over(void **state)
         size_t n; /* in between */
     } cases[] = {
         {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$16777217\r\n", "\r\n",
-         "an argument of 16777217 bytes, at most 16777216 are taken", 16777217},
+         "an argument of 16777217 bytes exceeds the limit of 16777216",
+         16777217},
         {"*3\r\n$3\r\nSET\r\n$16777300\r\n", "\r\n$1\r\nv\r\n",
-         "an argument of 16777300 bytes, at most 16777216 are taken", 16777300},
+         "an argument of 16777300 bytes exceeds the limit of 16777216",
+         16777300},
     };
     static const size_t cuts[] = {SIZE_MAX, 65536, 100003};
 
@@ -324,8 +326,8 @@ static void a_command_has_a_limit_in_all(void **state)
     for (unsigned i = 0; i < 1048577; i++)
         buf_append(&b, "$1\r\nk\r\n", 7);
     assert_int_equal(step_over(&p, buf_slice(&b), 65536,
-                               "a command of 1048577 arguments, at most "
-                               "1048576 are taken"), b.size);
+                               "a command of 1048577 arguments exceeds the "
+                               "limit of 1048576"), b.size);
     must_parse(&p, slice_str("PING\r\n"));
     resp_parser_release(&p);
     buf_release(&b);
@@ -344,7 +346,7 @@ static void a_refused_command_has_to_be_whole(void **state)
     assert_int_equal(resp_parse(&p, slice_str("$1\r\nkXX"), &size),
                      RESP_ERROR);
     assert_string_equal(p.error,
-                        "Protocol error: a bulk string ends with CR LF");
+                        "Protocol error: a bulk string must end with CR LF");
     resp_parser_release(&p);
     assert_int_equal(resp_parse(&p, slice_str("*1048577\r\n"), &size),
                      RESP_SKIPPED);

@@ -236,7 +236,7 @@ static void a_dialer_goes_without_tls_only_if_it_may(void **state UNUSED)
     dialer_free(ask((struct tls_dialling){s.client}));
     assert_int_equal(s.ups, 0);
     assert_int_equal(s.why, STATUS_DENIED);
-    assert_non_null(strstr(s.detail, "it speaks no TLS"));
+    assert_non_null(strstr(s.detail, "it does not speak TLS"));
     dialer_free(ask((struct tls_dialling){s.client, .plain_too = true}));
     assert_int_equal(s.answer, MESSAGE_GET + 1);
 }

@@ -309,11 +309,12 @@ static void the_peer_port_is_for_nodes_alone(void **state UNUSED)
 
     server_refuses(begin(TLS_PORT_PEER, &alice), "user alice's, not a node's",
                    "refuses our certificate");
-    server_refuses(begin(TLS_PORT_PEER, NULL), "shows no certificate",
-                   "wants a node's certificate");
+    server_refuses(begin(TLS_PORT_PEER, NULL), "presented no certificate",
+                   "requires a node's certificate");
     server_refuses(begin(TLS_PORT_PEER, &plain), "lacks the URI coatcheck:node",
                    "refuses our certificate");
-    server_refuses(begin(TLS_PORT_PEER, &foreign), "not signed by an authority",
+    server_refuses(begin(TLS_PORT_PEER, &foreign),
+                   "not signed by a trusted authority",
                    "unknown CA");
 }
 
@@ -325,8 +326,8 @@ static void a_bad_certificate_is_worse_than_none(void **state UNUSED)
     } cases[] = {
         {{.begins = 2, .names = "URI:coatcheck:user/a"}, "not valid before"},
         {{.uses = "serverAuth"}, "not for this use"},
-        {{.names = "URI:coatcheck:user/a b"}, "names a user by other than"},
-        {{.names = "URI:coatcheck:user/"}, "names a user by other than"},
+        {{.names = "URI:coatcheck:user/a b"}, "has a user name that is not"},
+        {{.names = "URI:coatcheck:user/"}, "has a user name that is not"},
         {{.names = "URI:coatcheck:user/a,URI:coatcheck:node"}, "more than one"},
     };
 
@@ -396,10 +397,10 @@ static void who_dials_demands_a_name(void **state UNUSED)
 
     client_refuses(&node, ca.cert, &n2, "is for n1, not for n2");
     client_refuses(&far, ca.cert, NULL, "is for far, not for 127.0.0.1");
-    client_refuses(&far, ca.cert, &any, "is no node's");
+    client_refuses(&far, ca.cert, &any, "is not a node's");
     client_refuses(&nameless, ca.cert, NULL, "no DNS name or IP address");
     client_refuses(&user, ca.cert, NULL, "is user eve's");
-    client_refuses(&node, old.cert, NULL, "not signed by an authority");
+    client_refuses(&node, old.cert, NULL, "not signed by a trusted authority");
     client_refuses(&orphan, old.cert, NULL, "an authority that expired on");
 }
 
@@ -439,7 +440,7 @@ static void streams_live_on_unless_their_peer_is_refused(void **state UNUSED)
     end_read(&d->server, false); /* it is told all the same */
     use(d, &renewed, next.cert);
     assert_int_equal(d->server.ended, STATUS_DENIED);
-    says(d->server.why, "by now its certificate is not signed");
+    says(d->server.why, "on a recheck, its certificate is not signed");
     duplex_free(d);
 
     use(nobody, &renewed, next.cert);

@@ -99,8 +99,9 @@ static void files_that_are_none_are_named(void **state UNUSED)
 
     assert_int_equal(truncate(large, 5 << 20), 0);
     refused("/no/such", node.key, ca.cert, "/no/such", "No such file");
-    refused(node.cert, "/", ca.cert, "/", "no regular file");
-    refused(node.cert, node.key, "/dev/null", "/dev/null", "no regular file");
+    refused(node.cert, "/", ca.cert, "/", "not a regular file");
+    refused(node.cert, node.key, "/dev/null", "/dev/null",
+            "not a regular file");
     refused(large, node.key, ca.cert, large, "larger than 4 MiB");
     refused(empty, node.key, ca.cert, empty, "no certificate in PEM");
     refused(node.cert, text, ca.cert, text, "no key in PEM");
@@ -116,9 +117,9 @@ static void truncated_pem_is_named(void **state UNUSED)
         const char *cert = first_bytes(node.cert, less);
         const char *key = first_bytes(node.key, less);
         const char *bundle = first_bytes(two, less);
-        refused(cert, node.key, ca.cert, cert, "cut short");
-        refused(node.cert, key, ca.cert, key, "cut short");
-        refused(node.cert, node.key, bundle, bundle, "cut short");
+        refused(cert, node.key, ca.cert, cert, "truncated");
+        refused(node.cert, key, ca.cert, key, "truncated");
+        refused(node.cert, node.key, bundle, bundle, "truncated");
     }
 }
 
@@ -129,7 +130,7 @@ static void swapped_files_are_named(void **state UNUSED)
     refused(node.key, node.cert, ca.cert, node.key, "swapped");
     refused(node.cert, node.cert, ca.cert, node.cert, "swapped");
     refused(ca.cert, node.key, node.cert, node.cert, "swapped");
-    refused(node.cert, other.key, ca.cert, other.key, "not the key of");
+    refused(node.cert, other.key, ca.cert, other.key, "key does not match");
 }
 
 static void keys_that_will_not_do_are_named(void **state UNUSED)
@@ -141,7 +142,7 @@ static void keys_that_will_not_do_are_named(void **state UNUSED)
     refused(node.cert, locked, ca.cert, locked, "the key is encrypted");
     refused(weak.cert, weak.key, ca.cert, weak.key, "1024 bits is too weak");
     assert_int_equal(chmod(node.key, 0644), 0);
-    refused(node.cert, node.key, ca.cert, node.key, "everybody may read");
+    refused(node.cert, node.key, ca.cert, node.key, "world-readable");
     assert_int_equal(chmod(node.key, 0640), 0);
     tls_context_unref(pki_node_context(&node, ca.cert));
 }
@@ -151,7 +152,8 @@ static void certificates_that_others_would_refuse_are_named(void **state UNUSED)
     struct pki other = pki_authority();
     struct buf many = {0};
 
-    refused_as((struct pki_wish){&other, .names = NODE}, "not signed by an");
+    refused_as((struct pki_wish){&other, .names = NODE},
+               "not signed by a trusted");
     refused_as((struct pki_wish){0}, "no DNS name or IP address");
     refused_as((struct pki_wish){.names = "DNS:n1"}, "lacks the URI");
     refused_as((struct pki_wish){.names = "URI:coatcheck:user/a"}, "user a's");

@@ -81,7 +81,7 @@ static void a_refusal_tells_its_reason_and_has_its_exit_code(void **state)
     assert_int_equal(change_map(&cli, &m), EXIT_REFUSED);
     fflush(cli.err);
     assert_non_null(strstr(said, "coatcheck: group replicas 1 2: refused: a "
-                                 "group has 3 to 7 replicas\n"));
+                                 "group must have 3 to 7 replicas\n"));
 }
 
 /* Broken: an endpoint that says nothing uses up the time, and the one try that

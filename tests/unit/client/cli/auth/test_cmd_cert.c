@@ -89,9 +89,11 @@ static void commands_that_ask_for_tls_get_it_or_fail(void **state UNUSED)
     RUN_CODE(0, "--ca", "certs/ca.crt", "cert", "ca"); /* not there yet */
     SAYS(2, "TLS: none: No such file", "-e", e, "get", "k", "--ca", "none");
     SAYS(2, "but not its key", "-e", e, "--cert", "certs/ca.crt", "status");
-    SAYS(3, "it speaks no TLS", "-e", e, "--ca", "certs/ca.crt", "get", "k");
-    SAYS(3, "it speaks no TLS", "-e", e, "status", "--ca", "certs/ca.crt");
-    SAYS(3, "it speaks no TLS", "-e", e, "lock", "--ca", "certs/ca.crt", "l");
+    SAYS(3, "it does not speak TLS",
+         "-e", e, "--ca", "certs/ca.crt", "get", "k");
+    SAYS(3, "it does not speak TLS", "-e", e, "status", "--ca", "certs/ca.crt");
+    SAYS(3, "it does not speak TLS",
+         "-e", e, "lock", "--ca", "certs/ca.crt", "l");
     nodes_stop(t);
 }
 

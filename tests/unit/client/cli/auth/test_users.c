@@ -49,7 +49,7 @@ static void roles_are_granted_and_revoked(void **state UNUSED)
     FAILS(1, "no such keyspace", ADMIN("role", "grant", "r", "--read", "k/"));
     FAILS(2, "KEYSPACE/PREFIX", ADMIN("role", "grant", "r", "--read", "a:*"));
     FAILS(4, "already", ADMIN("role", "add", "r"));
-    FAILS(4, "ready-made", ADMIN("role", "grant", "reader", "--operate"));
+    FAILS(4, "built in", ADMIN("role", "grant", "reader", "--operate"));
     FAILS(4, "the user anna has it", ADMIN("role", "remove", "a"));
     FAILS(1, "does not have", ADMIN("user", "revoke", "anna", "r"));
     FAILS(1, "no such role", ADMIN("user", "grant", "anna", "ghost"));

@@ -15,7 +15,7 @@ static void wait_for_reason(struct daemon *d)
     do
         assert_int_equal(daemon_cli(d, said, sizeof said, "--timeout", "1000",
                                     "get", "k1", NULL), 3);
-    while (!strstr(said, "waits for `coatcheck restore`"));
+    while (!strstr(said, "is waiting for `coatcheck restore`"));
 }
 
 /* Broken: a backup could not be brought back; or a cluster would serve before
@@ -31,7 +31,7 @@ static void a_new_cluster_gets_all(void **state)
     SAYS(shared, 0, NULL, "backup", path);
     d = rig_waiting("5");
     wait_for_reason(d);
-    SAYS(d, 4, "waits for `coatcheck restore`", "group", "remove", "5");
+    SAYS(d, 4, "is waiting for `coatcheck restore`", "group", "remove", "5");
     SAYS(d, 0, "301 keys are back in 5 groups", "restore", path);
     rig_has_all(d);
     SAYS(d, 0, "1", "-k", "limited", "get", "a");

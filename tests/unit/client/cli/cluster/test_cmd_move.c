@@ -46,7 +46,7 @@ static void slots_are_moved_by_their_numbers(void **state)
     EXPECT(1, "", "move", "slots", "group=99", "--to", "2");
     r = RUN("-e", e, "move", "slots", "1", "--to", "2");
     assert_int_equal(r->code, 4);
-    assert_has(r->err, "moving already");
+    assert_has(r->err, "already moving");
     assert_one_line(r->err);
     free(r);
     EXPECT(3, "move 3: 16372 slots of group 1 go to group 2\n", "move",

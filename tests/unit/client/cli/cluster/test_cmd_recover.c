@@ -46,7 +46,7 @@ static void it_says_what_is_left(void **state)
     r = RUN("-e", e, "recover", "--lost", "3");
     assert_int_equal(r->code, 4);
     assert_has(r->err, "recover: refused: node 2 (");
-    assert_has(r->err, ") does not answer: start it, or call it lost, too\n");
+    assert_has(r->err, ") does not answer: start it, or list it as lost too\n");
     assert_one_line(r->err);
     free(r);
     nodes_stop(t);

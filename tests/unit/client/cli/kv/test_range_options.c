@@ -77,7 +77,7 @@ static void a_set_that_is_not_closed_is_refused_by_name(void **state)
         struct run *r = RUN("-e", closed_port(), lines[i][0], lines[i][1],
                             lines[i][2]);
         assert_int_equal(r->code, 2);
-        assert_has(r->err, "'x[a': a [ of the pattern has no ]");
+        assert_has(r->err, "'x[a': the pattern has a [ without a ]");
         free(r);
     }
 }

@@ -99,8 +99,8 @@ static void a_node_that_is_needed_stays(void **state)
     (void)state;
     start(3, 0);
     assert_refused(c, STATUS_DENIED,
-                   "3 groups want 3 replicas, 2 nodes would stay; add a node "
-                   "first");
+                   "3 groups need 3 replicas, but only 2 nodes would remain; "
+                   "add a node first");
     c.node = 9;
     assert_refused(c, STATUS_NOT_FOUND, "there is no such node");
     c.node = 2;
@@ -185,7 +185,7 @@ static void what_the_cluster_finds_out_nobody_says(void **state)
                                        .value = 2},
                    STATUS_DENIED, "only the cluster itself");
     assert_refused((struct map_change){.kind = MAP_CHANGE_LAST + 1},
-                   STATUS_INVALID, "does not know that change");
+                   STATUS_INVALID, "does not support this change");
     end();
 }
 
@@ -206,7 +206,7 @@ static void raise_from(unsigned earlier)
     start_node(&t.c, old);
     trial_run(&t, 3000);
     level.forced = true;
-    assert_refused(level, STATUS_DENIED, "runs a program that is too old");
+    assert_refused(level, STATUS_DENIED, "runs a release that is too old");
     start_crash(&t.c, old);
     trial_run(&t, 3000);
     assert_int_equal(change(level), STATUS_OK);

@@ -204,7 +204,7 @@ static void who_is_to_go_waits_for_the_dead_and_says_so(void **state)
  * then wait. */
 static void who_is_hidden_from_most_is_found_out(void **state)
 {
-    static const char why[] = "most nodes do not reach it";
+    static const char why[] = "most nodes cannot reach it";
     struct sim_node *leader, *n;
 
     (void)state;
@@ -238,9 +238,9 @@ static void who_has_just_died_is_no_matter_of_the_network(void **state)
     start_crash(&t.c, n);
     for (unsigned i = 0; i < 50; i++) {
         trial_run(&t, 500);
-        assert_false(says(n->id, "most nodes do not reach it"));
+        assert_false(says(n->id, "most nodes cannot reach it"));
         if (i == 20)
-            assert_true(says(n->id, "has not been heard for "));
+            assert_true(says(n->id, "has been unreachable for "));
     }
     trial_run(&t, 20000);
     assert_true(says(n->id, "has been silent for "));

@@ -59,14 +59,14 @@ static void a_move_says_who_goes_and_how_much_is_copied(void **state)
     ask(&c);
     assert_int_equal(got.n, 1);
     snprintf(text, sizeof text,
-             "group 2: new replica on node %u, then node %u's goes", c.node,
-             r->node);
+             "group 2: add a replica on node %u, then remove the one on node "
+             "%u", c.node, r->node);
     assert_string_equal(got.lines[0].text, text);
     assert_int_equal(got.lines[0].bytes, 2000);
     c.kind = MAP_REPLICA_FIRST;
     c.node = 0;
     ask(&c);
-    snprintf(text, sizeof text, "group 2: node %u leads", r->node);
+    snprintf(text, sizeof text, "group 2: node %u becomes leader", r->node);
     assert_string_equal(got.lines[0].text, text);
     assert_int_equal(got.lines[0].bytes, 0);
     end();

@@ -70,12 +70,12 @@ static void a_silent_node_is_counted_down(void **state)
     nodes[1].heard_ms = map->nodes[1].silent_since = NOW - 40000;
     look(NULL);
     assert_line(0, PLAN_LINE_WAITING,
-                "node 2 has been silent for 40 s: its 3 replicas are replaced "
-                "in 9 min 20 s");
+                "node 2 has been silent for 40 s: its 3 replicas are due to be "
+                "replaced in 9 min 20 s");
     assert_int_equal(got.lines[0].in_ms, 560000);
     map->nodes[2].silent_since = NOW - 50000;
     look(NULL);
-    assert_non_null(strstr(got.lines[1].text, "a network's fault"));
+    assert_non_null(strstr(got.lines[1].text, "a network fault"));
     end();
     start(3, 2);
     nodes[1].heard_ms = map->nodes[1].silent_since = NOW - 40000;
@@ -97,8 +97,8 @@ static void a_silent_node_does_not_hide_that_there_is_no_room(void **state)
     look(NULL);
     assert_non_null(strstr(got.lines[0].text, "node 3 has been silent"));
     assert_line(1, PLAN_LINE_WAITING,
-                "the meta group: no node can take over its replica of node 2: "
-                "add a node, or space");
+                "the meta group: no node can take over its replica on node 2: "
+                "add a node or disk space");
     end();
 }
 
@@ -114,15 +114,15 @@ static void what_is_under_way_says_how_far_it_is(void **state)
     groups[1].replicas[1].listed = groups[1].replicas[1].voter = false;
     groups[1].replicas[1].in_step = false;
     look(NULL);
-    assert_non_null(strstr(got.lines[0].text, "group 1: its new replica on "));
-    assert_non_null(strstr(got.lines[0].text, " begins"));
+    assert_non_null(strstr(got.lines[0].text, "group 1: the new replica on "));
+    assert_non_null(strstr(got.lines[0].text, " is starting"));
     groups[1].replicas[1].listed = true;
     look(NULL);
-    assert_non_null(strstr(got.lines[0].text, " gets the data"));
+    assert_non_null(strstr(got.lines[0].text, " is receiving data"));
     assert_int_equal(got.lines[0].replica, r->id);
     r->state = REPLICA_LEAVING;
     look(NULL);
-    assert_non_null(strstr(got.lines[0].text, " goes"));
+    assert_non_null(strstr(got.lines[0].text, "removing the replica"));
     end();
 }
 
@@ -138,8 +138,8 @@ static void a_group_says_for_whom_it_waits(void **state)
     groups[3].awaited = r->id;
     groups[3].why = MEMBERS_NEXT_SILENT;
     look(NULL);
-    snprintf(text, sizeof text, "group 3: waits for node %u, without which it "
-             "would bear fewer failures", r->node);
+    snprintf(text, sizeof text, "group 3: waits for node %u, because "
+             "continuing without it would reduce fault tolerance", r->node);
     assert_line(0, PLAN_LINE_WAITING, text);
     assert_int_equal(got.lines[0].group, 3);
     assert_int_equal(got.lines[0].node, r->node);
@@ -152,9 +152,9 @@ static void a_group_says_for_whom_it_waits(void **state)
     groups[3].why = MEMBERS_NEXT_SILENT;
     groups[3].told_ms = NOW - FACTS_OLD_MS - 1;
     look(NULL);
-    assert_line(0, PLAN_LINE_WAITING, "group 3 has no leader: see `coatcheck "
-                "status`; if most of its replicas are lost for good, "
-                "`coatcheck recover`");
+    assert_line(0, PLAN_LINE_WAITING,
+                "group 3 has no leader: see `coatcheck status`; if most of its "
+                "replicas are permanently lost, see `coatcheck recover`");
     end();
 }
 
@@ -170,9 +170,10 @@ static void a_change_is_followed_to_its_end(void **state)
     start(4, 3);
     epoch = map->epoch;
     look(&c);
-    assert_non_null(strstr(got.lines[0].text, "new replica on node "));
+    assert_non_null(strstr(got.lines[0].text, "add a replica on node "));
     assert_non_null(strstr(got.lines[0].text,
-                           "then node 2's goes (the node is to go)"));
+                           "then remove the one on node 2 (the node is being "
+                           "removed)"));
     assert_line(got.n - 1, PLAN_LINE_NEXT, "node 2 leaves the cluster");
     assert_int_equal(map->epoch, epoch);
     assert_int_equal(map->nodes[1].state, NODE_SERVING);
@@ -187,7 +188,7 @@ static void who_has_paused_is_reminded(void **state)
     look(NULL);
     assert_true(got.paused);
     assert_line(0, PLAN_LINE_WAITING,
-                "paused: nothing is moved or replaced until `coatcheck "
+                "paused: nothing is moved or replaced until you run `coatcheck "
                 "resume`");
     map->paused = false;
     map->level = 1;
@@ -212,21 +213,22 @@ static void slots_that_move_are_told(void **state)
         assert_int_equal(map_change_apply(map, &c, NULL, NULL), STATUS_OK);
     }
     look(NULL);
-    assert_line(0, PLAN_LINE_NOW, "move 1: 1 slot of group 1 to group 2");
-    assert_line(1, PLAN_LINE_WAITING, "move 2: 1 slot of group 1 to group 2 "
-                                      "when another move is over");
+    assert_line(0, PLAN_LINE_NOW, "move 1: 1 slot from group 1 to group 2");
+    assert_line(1, PLAN_LINE_WAITING, "move 2: 1 slot from group 1 to group 2 "
+                                      "after another move has finished");
     groups[2].leader = 3;
     groups[2].move = (struct move_facts){1, 2, 5000, MOVE_FULL};
     look(NULL);
     assert_true(got.lines[0].move == 1 && got.lines[0].pass == 2 &&
                 got.lines[0].copied == 5000);
     assert_line(1, PLAN_LINE_WAITING,
-                "move 1 waits: the disk of node 3, which has group 2, is "
-                "nearly full: make space, or `coatcheck move cancel 1`");
+                "move 1 waits: the disk of node 3, which holds group 2, is "
+                "nearly full: free some space, or run `coatcheck move cancel "
+                "1`");
     groups[1].told_ms -= FACTS_OLD_MS + 1;
     look(NULL);
     assert_line(1, PLAN_LINE_WAITING,
-                "move 1 waits: group 1 has no leader that is heard of");
+                "move 1 waits: group 1 has no known leader");
     end();
 }
 

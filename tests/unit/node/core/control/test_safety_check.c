@@ -109,9 +109,9 @@ static void an_heir_serves_answers_and_has_space(void **state)
     expect_of_heir(s, STATUS_OK, "");
     s->groups[1].bytes = 100 << 20;
     s->nodes[4].free_bytes = 199 << 20;
-    expect_of_heir(s, STATUS_DENIED, "node 5 would get 101 MiB");
+    expect_of_heir(s, STATUS_DENIED, "node 5 would receive 101 MiB");
     s->nodes[4].hidden = true;
-    expect_of_heir(s, STATUS_BUSY, "most nodes do not reach node 5");
+    expect_of_heir(s, STATUS_BUSY, "most nodes cannot reach node 5");
     kill_node(s, 5);
     expect_of_heir(s, STATUS_DENIED, "node 5 does not answer");
     s->facts.n_nodes = 4; /* it has just joined */

@@ -109,7 +109,7 @@ static void a_blank_node_is_alive_and_becomes_ready(void **state)
     (void)state;
     assert_int_equal(get(REQUEST("GET /livez")), 200);
     assert_int_equal(get(REQUEST("GET /readyz")), 503);
-    assert_string_equal(body, "it belongs to no cluster yet\n");
+    assert_string_equal(body, "it does not belong to a cluster yet\n");
     assert_int_equal(scrape("coatcheck_node_state{state=\"blank\"}"), 1);
     must_say(head, "Content-Type: text/plain; version=0.0.4");
     daemon_init(redis_daemon, "3");
@@ -223,7 +223,7 @@ static void what_is_refused_is_told_why_and_ends(void **state)
     fd = open_at(port);
     talk_send_bytes(fd, slice_of(some, sizeof some));
     assert_int_equal(receive(fd, true), 400);
-    must_say(body, "that is not HTTP");
+    must_say(body, "the request is not HTTP");
     close(fd);
     wait_value("coatcheck_connections_refused_total{door=\"http\","
                "reason=\"protocol\"}", 1);

@@ -102,7 +102,7 @@ static void a_client_too_many_is_told_the_limit(void **state)
     assert_int_equal(got.status, STATUS_BUSY);
     snprintf(detail, sizeof detail, "%.*s", (int)got.detail.size,
              (const char *)got.detail.data);
-    must_say(detail, "has its 3 clients (connections-max");
+    must_say(detail, "has reached its limit of 3 clients (connections-max");
     assert_false(ask_receive(&a)); /* it shall go elsewhere */
     ask_close(&a);
 }

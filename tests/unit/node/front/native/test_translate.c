@@ -84,7 +84,7 @@ static void bad_requests_are_refused_with_a_reason(void **state)
     operate_request_encode(&operate, &b);
     assert_true(take(MESSAGE_OPERATE, &q, &st, &why));
     assert_int_equal(st, STATUS_INVALID);
-    assert_string_equal(why, "conditions that can never hold together");
+    assert_string_equal(why, "the conditions can never be true together");
 }
 
 /* Broken: a client could not read the answer to what it asked. */

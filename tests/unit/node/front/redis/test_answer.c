@@ -77,8 +77,8 @@ static void doubles_have_seventeen_digits(void **state UNUSED)
 /* Broken: half a reply would put all later ones out of step. */
 static void what_is_no_answer_is_one_error(void **state UNUSED)
 {
-    const char *error = "-UNKNOWN its answer cannot be read: it may or may not "
-                        "have been executed\r\n";
+    const char *error = "-UNKNOWN the reply cannot be read: the command may or "
+                        "may not have been executed\r\n";
     struct buf a = {0};
 
     answer_begin(&a, ANSWER_ARRAY, 2);

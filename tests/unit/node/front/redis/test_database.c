@@ -56,10 +56,10 @@ static void nothing_moves_between_them(void **state)
     int fd = talk_open();
 
     (void)state;
-    talk(fd, "set a 1\r\nmove a 1\r\n", "+OK\r\n-ERR databases here are ");
+    talk(fd, "set a 1\r\nmove a 1\r\n", "+OK\r\n-ERR keys cannot be moved ");
     talk_close(fd);
     fd = talk_open();
-    talk(fd, "swapdb 0 1\r\n", "-ERR databases here are ");
+    talk(fd, "swapdb 0 1\r\n", "-ERR keys cannot be moved ");
     talk_close(fd);
     fd = talk_open();
     talk(fd, "del a\r\n", ":1\r\n");

@@ -159,8 +159,8 @@ static void values_beyond_the_limit_are_named(void **state)
     int fd = *(int *)*state;
 
     talk(fd, "setrange large 12582911 x\r\nmget large large large large\r\n",
-         ":12582912\r\n-ERR the values are more than 32 MiB together: ask "
-         "for fewer keys at once\r\n");
+         ":12582912\r\n-ERR the values exceed 32 MiB in total: request fewer "
+         "keys at once\r\n");
     talk(fd, "del large\r\n", ":1\r\n");
 }
 
@@ -262,8 +262,8 @@ static void the_largest_value_passes_and_one_byte_more_does_not(void **state)
     memset(buf_grow(&b, VALUE_BYTES_MAX + 1), 'x', VALUE_BYTES_MAX + 1);
     buf_append(&b, "\r\nexists big\r\n", 14);
     talk_send_bytes(fd, buf_slice(&b));
-    talk_expect(fd, "-ERR not executed: an argument of 16777217 bytes, at most "
-                    "16777216 are taken\r\n:0\r\n");
+    talk_expect(fd, "-ERR not executed: an argument of 16777217 bytes exceeds "
+                    "the limit of 16777216\r\n:0\r\n");
     buf_release(&b);
     buf_release(&expect);
 }

@@ -55,7 +55,7 @@ static void a_malformed_item_ends_both_connections(void **state)
                      slice_str("\xff\0\0\0\1\0\0\0 cut"));
         must_close(&control);
         must_close(&bulk);
-        daemon_wait_said(f->d, "what it says makes no sense");
+        daemon_wait_said(f->d, "it sent a malformed message");
     }
     both_channels(f, &control, &bulk); /* and it may come again */
     ask_close(&control);
@@ -90,7 +90,8 @@ static void before_the_hello_frames_are_small(void **state)
     ask_open(&p, f->d->peer_port);
     ask_send_bytes(&p, slice_of(begun, sizeof begun));
     must_close(&p);
-    daemon_wait_said(f->d, "a payload of 1048576 bytes, at most 4096");
+    daemon_wait_said(f->d,
+                     "a payload of 1048576 bytes exceeds the limit of 4096");
 }
 
 static void say_leader(struct ask *control, uint32_t groups)

@@ -82,7 +82,7 @@ static void an_address_of_another_node_is_refused(void **state)
     struct join_request q = request();
 
     q.row.directory[4]++;
-    must_be_refused(*state, &q, "answers another node");
+    must_be_refused(*state, &q, "another node answers");
     q = request(); /* no node, but somebody who speaks to clients */
     snprintf(q.row.peer_address, ADDRESS_MAX, "127.0.0.1:%u", blank->port);
     must_be_refused(*state, &q, "--advertise-peer");

@@ -51,7 +51,7 @@ static void a_node_is_ready_when_all_its_loops_are(void **state)
     daemon_start(d);
     ask_open(&a, d->port);
     assert_true(slice_equal(ask_status(&a).health.unready,
-                            slice_str("it belongs to no cluster yet")));
+                            slice_str("it does not belong to a cluster yet")));
     daemon_init(d, "7");
     for (unsigned i = 0; (s = ask_status(&a)).health.unready.size; i++) {
         assert_true(i < LOOKS);

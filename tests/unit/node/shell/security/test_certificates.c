@@ -101,7 +101,7 @@ static void the_certificate_has_the_node_s_names(void **state UNUSED)
     map->n_nodes = 1;
     n.dir.map = map;
     assert_false(certificates_start(&n, error));
-    must_say(error, "not for old, by which the cluster knows this node");
+    must_say(error, "not for old, this node's name in the cluster");
     install("DNS:n1,DNS:old,URI:coatcheck:node", 0);
     assert_true(certificates_start(&n, error));
     free(map);
@@ -117,7 +117,7 @@ static void a_reload_that_fails_leaves_what_there_is(void **state UNUSED)
     put(n.o.security.key, first.key);
     s = reloaded();
     assert_true(s.tls && s.reload_failed);
-    must_say(s.why, "not the key of the certificate");
+    must_say(s.why, "key does not match the certificate");
     assert_int_equal(days(s.expiry.own), 10);
     put(n.o.security.key, second.key);
     tls_hub_count(certificates_dialling(&n, "").hub, TLS_LATE);

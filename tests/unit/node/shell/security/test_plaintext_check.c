@@ -42,7 +42,7 @@ static void only_loopback_is_served_plainly_unasked(void **state)
         begin(*state, open[i]);
         assert_false(plaintext_check_check(&o, error));
         must_say(error, open[i]);
-        must_say(error, "or say insecure");
+        must_say(error, "or set insecure");
         o.security.insecure = true;
         assert_true(start());
     }
@@ -53,7 +53,7 @@ static void each_port_counts_and_is_named(void **state)
     begin(*state, "127.0.0.1");
     o.redis_listen = (struct address){.host = "0.0.0.0"};
     assert_false(plaintext_check_check(&o, error));
-    must_say(error, "redis-listen: 0.0.0.0 can be reached by others");
+    must_say(error, "redis-listen: 0.0.0.0 can be reached from other machines");
     o.peer_listen = o.redis_listen;
     assert_false(plaintext_check_check(&o, error));
     must_say(error, "peer-listen: ");

@@ -25,7 +25,7 @@ static void all_else_is_refused_as_a_whole(void **state UNUSED)
     talk(fd, "config set list-compress-depth 3 maxmemory 1\r\n"
              "config set list-compress-depth 9999999999gb\r\n"
              "config get list-compress-depth\r\n",
-         FAILED "'maxmemory') - settings are in the configuration of "
+         FAILED "'maxmemory') - change settings in the configuration of "
                 "coatcheckd\r\n"
          FAILED "'list-compress-depth') - argument couldn't be parsed into an "
                 "integer\r\n"

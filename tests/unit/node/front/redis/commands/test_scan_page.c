@@ -72,8 +72,8 @@ static void a_scan_keeps_to_its_pattern(void **state)
          "-ERR invalid cursor\r\n-ERR syntax error\r\n"
          "-ERR value is not an integer or out of range\r\n"
          "-ERR syntax error\r\n-ERR syntax error\r\n");
-    talk(fd, "scan -1\r\n", "-ERR invalid cursor: no SCAN of this cluster gave "
-                             "it\r\n");
+    talk(fd, "scan -1\r\n", "-ERR invalid cursor: it was not returned by a "
+                             "SCAN of this cluster\r\n");
     free(seen);
     talk_close(fd);
 }

@@ -191,7 +191,8 @@ static void what_clients_ask_meanwhile_is_bounded(void **state UNUSED)
         redis_cmds_drop(c);
     }
     assert_in_range(n, 50, 59);
-    staged_hears(c, "-TRYAGAIN not executed: too many questions wait\r\n");
+    staged_hears(c, "-TRYAGAIN not executed: too many PUBSUB queries are "
+                    "waiting\r\n");
     turns_until_done();
     assert_true(staged_says(c, "pubsub numpat\r\n"));
     turns_until_done();

@@ -106,8 +106,8 @@ static void a_long_pattern_is_refused_with_those_beside_it(void **state UNUSED)
     char line[1100];
 
     snprintf(line, sizeof line, "psubscribe a %01025d\r\nping\r\n", 0);
-    talk(fd, line, "-ERR not executed: a channel's name has at most 65551 "
-                   "bytes, a pattern 1024\r\n+PONG\r\n");
+    talk(fd, line, "-ERR not executed: a channel name is limited to 65551 "
+                   "bytes, and a pattern to 1024\r\n+PONG\r\n");
     talk_close(fd);
 }
 
