@@ -270,7 +270,7 @@ static enum status admit(struct coat_client *c, const struct operation *o,
         return rv;
     if (how->timeout > COAT_TIMEOUT_MAX ||
         (unsigned)how->consistency > COAT_STALE) {
-        c->why = "a timeout or consistency out of range";
+        c->why = "the timeout or consistency is out of range";
         return STATUS_INVALID;
     }
     /* A single large request is always let in. */

@@ -51,14 +51,14 @@ static enum coat_status take_tls(struct coat_options *options, char *error,
     const char *why = NULL;
 
     if (tls && !on && strcmp(tls, "0") != 0)
-        why = "COATCHECK_TLS is 0 or 1";
+        why = "COATCHECK_TLS must be 0 or 1";
     else if (!on && !ca && !cert && !key)
         return COAT_OK;
     else if (!REACHES(options, tls)) /* it would speak plainly, and not say */
-        why = "the environment asks for TLS: build this program anew, with a "
-              "coatcheck.h that has it";
+        why = "the environment requests TLS: rebuild this program with a "
+              "coatcheck.h that supports it";
     else if (!cert != !key && !options->tls_cert && !options->tls_key)
-        why = "COATCHECK_CERT and COATCHECK_KEY go together";
+        why = "COATCHECK_CERT and COATCHECK_KEY must be set together";
     if (why) {
         snprintf(error, error_size, "%s", why);
         return COAT_INVALID;

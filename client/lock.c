@@ -27,8 +27,8 @@ static enum coat_status check(struct coat_session *s, uint64_t token,
                               uint64_t ttl)
 {
     if (ttl < TTL_MIN)
-        return refuse(s, "a lock's ttl is at least 10 ms");
-    return token ? COAT_OK : refuse(s, "a lock's token is not 0");
+        return refuse(s, "a lock's ttl must be at least 10 ms");
+    return token ? COAT_OK : refuse(s, "a lock's token must not be 0");
 }
 
 /* One try. `*taken` becomes the holder's token, `*left` its time. */
@@ -84,7 +84,7 @@ static enum coat_status keep_in_time(struct coat_session *s,
         if (rv || lease_now() < end)
             return rv;
     }
-    session_say(s, "answers take longer than the lock's ttl");
+    session_say(s, "replies take longer than the lock's ttl");
     return COAT_TIMEOUT;
 }
 
@@ -101,7 +101,7 @@ static enum coat_status have_in_time(struct coat_session *s,
     rv = keep_in_time(s, name, token, ttl);
     if (rv == COAT_TIMEOUT) {
         (void)coat_unlock(s, name, token);
-        session_say(s, "answers take longer than the lock's ttl");
+        session_say(s, "replies take longer than the lock's ttl");
     }
     return not_ours(rv);
 }

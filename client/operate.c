@@ -36,7 +36,8 @@ enum status operation_with(struct operation *o, const struct coat_write *with,
         return STATUS_OK;
     if (with->flags & ~(operation_kind(o->op)->flags & FLAGS) ||
         (with->ttl && with->deadline)) {
-        *why = "a flag that this operation does not take, or two times";
+        *why = "a flag does not apply to this operation, or both ttl and "
+               "deadline are set";
         return STATUS_INVALID;
     }
     o->flags |= with->flags;

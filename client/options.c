@@ -77,17 +77,17 @@ enum status settings_from(const struct coat_options *options,
         .tls_files = {.cert = o.tls_cert, .key = o.tls_key, .ca = o.tls_ca},
     };
     if (o.at_most_once > 1)
-        return refuse(error, "at_most_once is 0 or 1");
+        return refuse(error, "at_most_once must be 0 or 1");
     if (o.tls > 1)
-        return refuse(error, "tls is 0 or 1");
+        return refuse(error, "tls must be 0 or 1");
     if (o.fail_fast > 1)
-        return refuse(error, "fail_fast is 0 or 1");
+        return refuse(error, "fail_fast must be 0 or 1");
     if ((unsigned)o.consistency > COAT_STALE)
-        return refuse(error, "the consistency is none of the listed ones");
+        return refuse(error, "unknown consistency level");
     keyspace = slice_str(o.keyspace ? o.keyspace : "");
     if (keyspace_check(keyspace))
-        return refuse(error, "a keyspace is named by at most 64 of A-Z a-z "
-                             "0-9 . _ -");
+        return refuse(error, "a keyspace name must be at most 64 characters "
+                             "from A-Z a-z 0-9 . _ -");
     memcpy(out->keyspace, keyspace.data, keyspace.size);
     if (endpoints_read(o.endpoints, out, error))
         return STATUS_INVALID;

@@ -24,11 +24,12 @@ static bool waits(const struct call_words *w)
 static const char *refusal(const struct call_words *w)
 {
     if (!w->kind)
-        return "no such command about keys";
+        return "unknown command, or not a command on keys";
     if (!call_arity_fits(w->kind, w->n))
         return wrong_number;
     if (waits(w))
-        return "commands that wait are the Redis listener's alone";
+        return "blocking commands are available only through the Redis "
+               "protocol";
     return NULL;
 }
 
@@ -80,7 +81,8 @@ enum coat_status coat_run(struct coat_client *client,
 
     client->why = NULL;
     if (!n || n > CALL_WORDS_MAX) {
-        client->why = "a command has 1 to 1048576 words";
+        client->why = "a command must have 1 to 1048576 arguments, including "
+                      "its name";
         return COAT_INVALID;
     }
     slices = xcalloc(n, sizeof *slices);

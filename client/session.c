@@ -39,7 +39,7 @@ struct coat_session *session_new(const struct coat_options *options,
     int rv = uv_loop_init(&s->loop);
 
     if (rv) {
-        snprintf(error, error_size, "cannot make an event loop: %s",
+        snprintf(error, error_size, "cannot create an event loop: %s",
                  uv_strerror(rv));
         free(s);
         return NULL;

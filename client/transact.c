@@ -83,7 +83,7 @@ static void add_compare(struct coat_transaction *t, const struct compare *c)
 {
     if ((unsigned)c->relation < RELATION_EQUAL ||
         (unsigned)c->relation > RELATION_LAST) {
-        refuse(t, "a relation that is none");
+        refuse(t, "unknown relation");
         return;
     }
     transaction_compare_encode(&t->compares, c);
@@ -129,7 +129,7 @@ void coat_transaction_if_decimal(struct coat_transaction *t,
     if (decimal_is(c.value))
         add_compare(t, &c);
     else
-        refuse(t, "a decimal is a number such as 2.5 or -1e6");
+        refuse(t, "a decimal must be a number such as 2.5 or -1e6");
 }
 
 void coat_transaction_if_number(struct coat_transaction *t,
@@ -148,8 +148,8 @@ void coat_transaction_if_fence(struct coat_transaction *t,
     if (t->failed || !key_is_legal(t, key))
         return;
     if (t->fence || !fence) {
-        refuse(t, fence ? "a transaction presents one fencing token"
-                        : "a fencing token is not 0");
+        refuse(t, fence ? "a transaction can present only one fencing token"
+                        : "a fencing token must not be 0");
         return;
     }
     t->fence = fence;
@@ -172,7 +172,8 @@ static void add(struct coat_transaction *t, struct operation *o,
     o->key = slice_from(key);
     t->failed = operation_with(o, with, &t->why);
     if (!t->failed && o->flags & OPERATION_IF_FENCE)
-        refuse(t, "in a transaction coat_transaction_if_fence presents it");
+        refuse(t, "in a transaction, present the token with "
+               "coat_transaction_if_fence");
     if (t->failed)
         return;
     operation_encode(o, &t->lists[t->list]);
@@ -243,7 +244,7 @@ enum coat_status coat_transact(struct coat_client *client,
     if (t->failed)
         return (enum coat_status)t->failed;
     if (!t->n_compares && !t->n[0] && !t->n[1]) {
-        client->why = "a transaction without conditions and operations";
+        client->why = "the transaction has no conditions and no operations";
         return COAT_INVALID;
     }
     transaction_begin(&value, t->n_compares, t->n[0], t->n[1]);

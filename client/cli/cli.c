@@ -14,8 +14,10 @@
 #include "client/cli/words.h"
 #include "client/engine/detail.h"
 
+/* In the order of --help. */
 static const struct command commands[] = {
-    {"set", "write a value", cmd_set},
+    {"set", "write a value", cmd_set,
+     .heading = "Read and write keys"},
     {"get", "read a value", cmd_get},
     {"del", "delete keys", cmd_del},
     {"mget", "read many keys", cmd_mget},
@@ -25,41 +27,49 @@ static const struct command commands[] = {
     {"expire", "set when a key expires", cmd_expire},
     {"persist", "remove a key's expiry", cmd_persist},
     {"ttl", "show a key's remaining time to live", cmd_ttl},
-    {"scan", "list keys by prefix, pattern or range", cmd_scan},
-    {"count", "count keys", cmd_count},
-    {"watch", "print changes as they happen", cmd_watch},
-    {"load", "import JSON lines, CSV or TSV", cmd_load},
-    {"dump", "export keys as JSON lines", cmd_dump},
-    {"backup", "back up the cluster into a folder", cmd_backup},
-    {"restore", "restore a backup into a new cluster", cmd_restore},
     {"run", "run a Redis command: hashes, sets, lists ...", cmd_run},
     {"txn", "run an if-then-else transaction", cmd_txn},
-    {"lock", "take a lock, or run a command under one", cmd_lock},
+    {"scan", "list keys by prefix, pattern or range", cmd_scan,
+     .heading = "List and watch keys"},
+    {"count", "count keys", cmd_count},
+    {"watch", "print changes as they happen", cmd_watch},
+    {"lock", "take a lock, or run a command under one", cmd_lock,
+     .heading = "Locks and keyspaces"},
     {"unlock", "release a lock", cmd_unlock},
     {"keyspace", "create, alter, drop and list keyspaces", cmd_keyspace},
-    {"user", "add, change, remove and list users", cmd_user},
+    {"load", "import JSON lines, CSV or TSV", cmd_load,
+     .heading = "Import, export and backup"},
+    {"dump", "export keys as JSON lines", cmd_dump},
+    {"backup", "back up the cluster into a directory", cmd_backup},
+    {"restore", "restore a backup into a new cluster", cmd_restore},
+    {"user", "add, change, remove and list users", cmd_user,
+     .heading = "Users and security"},
     {"role", "define what users may do", cmd_role},
     {"token", "create and revoke tokens for programs", cmd_token},
-    {"status", "show the state of all nodes and groups", cmd_status},
-    {"health", "ask whether a node is alive, or ready", cmd_health},
+    {"cert", "create, show and renew TLS certificates", cmd_cert},
+    {"status", "show the state of all nodes and groups", cmd_status,
+     .heading = "Inspect the cluster"},
+    {"health", "check whether a node is alive or ready", cmd_health},
     {"map", "show the cluster map: nodes, groups and slots", cmd_map},
-    {"cluster", "cluster init: form a cluster of empty nodes", cmd_cluster},
-    {"cert", "make, show and renew certificates for TLS", cmd_cert},
-    {"group", "list, add, remove and configure groups", cmd_group},
+    {"plan", "show running, waiting and planned changes", cmd_plan},
+    {"cluster", "form a cluster from empty nodes (cluster init)", cmd_cluster,
+     .heading = "Change the cluster"},
     {"node", "list, add, drain, remove and replace nodes", cmd_node},
+    {"group", "list, add, remove and configure groups", cmd_group},
     {"replica", "move a group's replica to another node", cmd_replica},
     {"leader", "transfer a group's leadership", cmd_leader},
     {"move", "move slots to another group", cmd_move},
     {"rebalance", "give each group its share of the slots", cmd_rebalance},
-    {"plan", "show running, waiting and planned changes", cmd_plan},
-    {"pause", "pause automatic moves and replacements", cmd_pause},
+    {"upgrade", "enable the features of a new release", cmd_upgrade},
+    {"recover", "recover groups that lost their majority", cmd_recover},
+    {"pause", "pause automatic moves and replacements", cmd_pause,
+     .heading = "Control automatic changes"},
     {"resume", "resume automatic moves and replacements", cmd_resume},
     {"replace-after", "set when a silent node is replaced", cmd_replace_after},
     {"copies", "set how many replicas are copied at once", cmd_copies},
     {"move-rate", "set how fast slots are copied", cmd_move_rate},
-    {"upgrade", "enable the features of a new release", cmd_upgrade},
-    {"recover", "recover groups that lost their majority", cmd_recover},
-    {"bench", "measure throughput and latency", cmd_bench},
+    {"bench", "measure throughput and latency", cmd_bench,
+     .heading = "Tools"},
     {"shell", "run many commands, one per line", cmd_shell},
     {"help", "describe a command", cmd_help},
     {"completion", "print a shell completion script", cmd_completion},
@@ -108,17 +118,18 @@ enum exit_code exit_code_of(enum coat_status status)
 static const char *advice(enum coat_status status)
 {
     static const char look[] =
-        "it may have been done: read it back before repeating";
+        "the request may have been executed: check its effect before you retry";
     static const char reach[] =
-        "check -e and `coatcheck status`, or allow more --timeout";
+        "check -e and `coatcheck status`, or increase --timeout";
     static const char nobody[] =
-        "is coatcheckd running there? deploy/up starts a cluster on this "
-        "machine, -e or COATCHECK_ENDPOINTS names another one";
+        "check that coatcheckd is running there; use -e or COATCHECK_ENDPOINTS "
+        "for another cluster, or deploy/up to start one on this machine";
     static const char later[] =
         "nothing was done: see `coatcheck status`, then try again";
-    static const char less[] = "nothing was done: try again with less at once";
+    static const char less[] =
+        "nothing was done: try again with fewer requests at once";
     static const char sizes[] =
-        "keys have 1 to 65535 bytes, values up to 16 MiB";
+        "keys must have 1 to 65535 bytes, and values at most 16 MiB";
     static const char *const texts[] = {
         [COAT_UNKNOWN] = look,
         [COAT_IO_ERROR] = look,
@@ -137,32 +148,35 @@ static const char *advice(enum coat_status status)
         [COAT_KEY_EMPTY] = sizes,
         [COAT_KEY_TOO_LARGE] = sizes,
         [COAT_VALUE_TOO_LARGE] = sizes,
-        [COAT_NOT_INITIALISED] = "`coatcheck status` says whether it needs "
-                                 "`cluster init`, or has lost its data",
+        [COAT_NOT_INITIALISED] = "run `coatcheck status` to see whether the "
+                                 "node needs `cluster init` or has lost its "
+                                 "data",
         [COAT_WRONG_CLUSTER] = "check -e",
         [COAT_NO_KEYSPACE] = "check -k and `coatcheck keyspace list`",
         [COAT_UNAUTHENTICATED] = "check --user and --password-file, or --cert",
         [COAT_DISK_FULL] = "nothing was done: delete keys or add disk space",
         [COAT_NOT_A_NUMBER] =
-            "nothing was changed: `coatcheck get` shows what is there; with a "
-            "point in DELTA (1.0) fractions are numbers, too",
-        [COAT_OVERFLOW] = "nothing was changed: whole numbers have 64 bits, "
-                          "others stay finite",
+            "nothing was changed: check the value with `coatcheck get`; if it "
+            "is a fraction, write DELTA with a decimal point (1.0)",
+        [COAT_OVERFLOW] = "nothing was changed: an integer must fit in 64 "
+                          "bits, and any other number must stay finite",
         [COAT_WRONG_TYPE] = "nothing was changed: `coatcheck run TYPE KEY` "
-                            "tells its type, and run works on it",
-        [COAT_CROSS_GROUP] = "nothing was done: give all keys one hash tag, "
-                             "as {cart7}a {cart7}b",
-        [COAT_TOO_LARGE] = "nothing was done: make several of it",
+                            "shows the key's type; use `coatcheck run` for "
+                            "collections",
+        [COAT_CROSS_GROUP] = "nothing was done: give all keys the same hash "
+                             "tag, as in {cart7}a {cart7}b",
+        [COAT_TOO_LARGE] = "nothing was done: split it into smaller requests",
         [COAT_QUOTA] = "nothing was written: delete keys, or raise the limit "
                        "with `coatcheck keyspace alter`",
-        [COAT_EXISTS] = "see `coatcheck keyspace list`; alter changes it",
-        [COAT_BAD_CURSOR] = "a cursor goes on with the options it was told "
-                            "for; or begin anew without --cursor",
-        [COAT_COMPACTED] = "scan everything anew, then watch without --cursor",
-        [COAT_TOO_MANY] = "end other watches, or give a KEY or --tag: that is "
-                          "one of one group",
-        [COAT_FENCED] = "nothing was done: the lock has another holder; take "
-                        "it again for a new token",
+        [COAT_EXISTS] = "see `coatcheck keyspace list`, and use `keyspace "
+                        "alter` to change its settings",
+        [COAT_BAD_CURSOR] = "use the options that produced this cursor, or "
+                            "start again without --cursor",
+        [COAT_COMPACTED] = "scan the keys again, then watch without --cursor",
+        [COAT_TOO_MANY] = "stop other watches, or give a KEY or --tag to watch "
+                          "only one group",
+        [COAT_FENCED] = "nothing was done: the lock has another holder; "
+                        "acquire it again to get a new token",
     };
 
     return (size_t)status < ARRAY_LEN(texts) && texts[status] ? texts[status]
@@ -182,7 +196,7 @@ int cli_fail_advising(struct cli *cli, const char *what,
     const char *hint = own ? own
                        : status == COAT_CONNECTION && strstr(detail, "TLS")
                            ? "check --ca, --cert and --key, or COATCHECK_CA "
-                             "and the like (docs/how-to/tls.md)"
+                             "and the related variables (docs/how-to/tls.md)"
                            : advice(status);
     const char *text = coat_status_text(status);
     bool says_it, more;
@@ -308,26 +322,27 @@ static const struct argp_option options[] = {
      "Nodes to contact first (default: $COATCHECK_ENDPOINTS, else "
      "127.0.0.1:7410)", 0},
     {"ca", KEY_TLS_CA, "FILE", 0,
-     "Use TLS, and trust these authorities (default: $COATCHECK_CA)", 0},
+     "Use TLS, and trust these certificate authorities (default: "
+     "$COATCHECK_CA)", 0},
     {"cert", KEY_TLS_CERT, "FILE", 0,
-     "Use TLS, and show this certificate (default: $COATCHECK_CERT)", 0},
+     "Use TLS, and present this certificate (default: $COATCHECK_CERT)", 0},
     {"key", KEY_TLS_KEY, "FILE", 0,
-     "That certificate's key (default: $COATCHECK_KEY)", 0},
+     "Private key for --cert (default: $COATCHECK_KEY)", 0},
     {"tls-key", 0, NULL, OPTION_ALIAS, NULL, 0}, /* load has its own --key */
     {"tls", KEY_TLS, NULL, 0,
-     "Use TLS; without --ca the system's authorities are trusted (default: "
-     "$COATCHECK_TLS)", 0},
+     "Use TLS; without --ca, trust the system's certificate authorities "
+     "(default: $COATCHECK_TLS)", 0},
     {"keyspace", 'k', "NAME", 0, "Keyspace (default: default)", 0},
     {"user", KEY_USER, "NAME", 0, "Log in as NAME (default: $COATCHECK_USER)",
      0},
     {"password-file", KEY_PASSWORD_FILE, "FILE", 0,
-     "Its first line is the password or a token (default: $COATCHECK_PASSWORD, "
-     "$COATCHECK_PASSWORD_FILE, else ask at the terminal)", 0},
+     "Read the password or token from the first line of FILE (default: "
+     "$COATCHECK_PASSWORD, then $COATCHECK_PASSWORD_FILE, then a prompt)", 0},
     /* Or it would be short for the other, and an error would show it. */
     {"password", KEY_PASSWORD, "TEXT", OPTION_HIDDEN, NULL, 0},
     {"output", 'o', "table|json|raw", 0, "Output format", 0},
     {"timeout", KEY_TIMEOUT, "MS", 0,
-     "Timeout of each request (default: 5000)", 0},
+     "Timeout of each request in milliseconds (default: 5000)", 0},
     {0},
 };
 
@@ -347,7 +362,7 @@ static error_t take_output(struct cli *cli, const char *arg,
     else if (!strcmp(arg, "raw"))
         cli->output = OUTPUT_RAW;
     else
-        argp_error(state, "-o is table, json or raw, not '%s'", arg);
+        argp_error(state, "-o must be table, json or raw, not '%s'", arg);
     return 0;
 }
 
@@ -358,7 +373,7 @@ static error_t take_timeout(struct cli *cli, const char *arg,
     unsigned long ms = strtoul(arg, &end, 10);
 
     if (*end || end == arg || arg[0] == '-' || !ms || ms > COAT_TIMEOUT_MAX)
-        argp_error(state, "--timeout is 1 to %d milliseconds, not '%s'",
+        argp_error(state, "--timeout must be 1 to %d milliseconds, not '%s'",
                    (int)COAT_TIMEOUT_MAX, arg);
     cli->timeout = (unsigned)ms;
     cli->timeout_given = true;
@@ -381,9 +396,9 @@ static void refuse_command(const char *name, const struct argp_state *state)
         names[i] = commands[i].name;
     meant = suggest(name, names);
     if (meant)
-        argp_error(state, "there is no command '%s': did you mean %s?", name,
+        argp_error(state, "unknown command '%s': did you mean %s?", name,
                    meant);
-    argp_error(state, "there is no command '%s'", name);
+    argp_error(state, "unknown command '%s'", name);
 }
 
 static error_t take_common(struct cli *cli, int key, char *arg,
@@ -396,7 +411,7 @@ static error_t take_common(struct cli *cli, int key, char *arg,
     case 'k':
         /* An empty variable of a script: not the default one's keys. */
         if (!*arg)
-            argp_error(state, "-k is empty (leave it out for 'default')");
+            argp_error(state, "-k is empty (omit it to use 'default')");
         cli->keyspace = arg;
         return 0;
     case KEY_TLS:
@@ -418,8 +433,9 @@ static error_t take_common(struct cli *cli, int key, char *arg,
         cli->password_file = arg;
         return 0;
     case KEY_PASSWORD:
-        argp_error(state, "a password is never an argument, which `ps` shows: "
-                          "give --password-file, or COATCHECK_PASSWORD");
+        argp_error(state, "a password cannot be an argument, because `ps` "
+                          "would show it: use --password-file or "
+                          "COATCHECK_PASSWORD");
         return 0;
     case 'o':
         return take_output(cli, arg, state);
@@ -544,7 +560,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_NO_ARGS:
         p->command = command_named("shell");
         if (!p->cli->in_is_terminal)
-            argp_error(state, "which command?");
+            argp_error(state, "missing command");
         return 0;
     default:
         return take_common(p->cli, key, arg, state);
@@ -563,9 +579,11 @@ static char *help_filter(int key, const char *text, void *input UNUSED)
     f = open_memstream(&list, &size);
     if (!f)
         return (char *)(size_t)text;
-    fprintf(f, "Commands:\n");
-    for (size_t i = 0; i < ARRAY_LEN(commands); i++)
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
+        if (commands[i].heading)
+            fprintf(f, "%s%s:\n", i ? "\n" : "", commands[i].heading);
         fprintf(f, "  %-13s %s\n", commands[i].name, commands[i].summary);
+    }
     fprintf(
         f,
         "\nExit codes: 0 done, 1 not found or condition not met, "

@@ -74,6 +74,7 @@ struct command {
     const char *name;
     const char *summary;
     int (*run)(struct cli *cli, int argc, char **argv);
+    const char *heading; /* of the section of --help that starts here, if any */
 };
 
 int cmd_set(struct cli *cli, int argc, char **argv);

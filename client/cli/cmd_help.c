@@ -93,15 +93,25 @@ static bool print_man(FILE *f)
     fputs(".SH COMMANDS\n", f);
     for (unsigned i = 0; cli_command_name(i); i++)
         ok = roff_section(f, cli_command_name(i)) && ok;
-    fputs(".SH FILES\n.TP\n~/.coatcheck_history\nthe shell's history, or "
-          "$COATCHECK_HISTORY\n.SH ENVIRONMENT\n.TP\nCOATCHECK_ENDPOINTS\n"
-          "nodes to contact first, if \\-e is not given\n.TP\n"
+    fputs(".SH FILES\n"
+          ".TP\n"
+          "~/.coatcheck_history\n"
+          "the shell's history, or $COATCHECK_HISTORY\n"
+          ".SH ENVIRONMENT\n"
+          ".TP\n"
+          "COATCHECK_ENDPOINTS\n"
+          "nodes to contact first, if \\-e is not given\n"
+          ".TP\n"
           "COATCHECK_CA, COATCHECK_CERT, COATCHECK_KEY, COATCHECK_TLS\n"
-          "files of TLS, and 1 for TLS without any, if the options of these "
-          "names are not given\n"
-          ".TP\nCOATCHECK_USER\nwho logs in, if \\-\\-user is not given\n"
-          ".TP\nCOATCHECK_PASSWORD, COATCHECK_PASSWORD_FILE\n"
-          "that user's password or token, or a file that begins with it\n", f);
+          "defaults for \\-\\-ca, \\-\\-cert, \\-\\-key and \\-\\-tls (0 or "
+          "1)\n"
+          ".TP\n"
+          "COATCHECK_USER\n"
+          "the user to log in as, if \\-\\-user is not given\n"
+          ".TP\n"
+          "COATCHECK_PASSWORD, COATCHECK_PASSWORD_FILE\n"
+          "that user's password or token, or a file whose first line holds "
+          "it\n", f);
     return ok;
 }
 
@@ -126,7 +136,7 @@ static error_t help_take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1)
-            argp_error(state, "one command, please");
+            argp_error(state, "expected only one command");
         n = strlen(a->command);
         snprintf(a->command + n, sizeof a->command - n, "%s%s", n ? " " : "",
                  arg);
@@ -151,7 +161,8 @@ int cmd_help(struct cli *cli, int argc, char **argv)
     if (a.man)
         return print_man(cli->out) ? EXIT_DONE
                                    : cli_error(cli, EXIT_REFUSED,
-                                               "help: no text could be had");
+                                               "help: cannot generate the "
+                                               "manual page");
     ok = cli_help(a.command[0] ? a.command : NULL, &text);
     if (text.size)
         fwrite(text.data, 1, text.size, cli->out);
@@ -273,10 +284,10 @@ static error_t completion_take(int key, char *arg, struct argp_state *state)
                   : !strcmp(arg, "fish") ? fish_script
                                          : NULL;
         if (!*script)
-            argp_error(state, "bash, zsh or fish, not '%s'", arg);
+            argp_error(state, "expected bash, zsh or fish, not '%s'", arg);
         return 0;
     case ARGP_KEY_NO_ARGS:
-        argp_error(state, "for which shell: bash, zsh or fish?");
+        argp_error(state, "expected bash, zsh or fish");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -287,8 +298,9 @@ int cmd_completion(struct cli *cli, int argc, char **argv)
 {
     static const struct argp argp = {
         NULL, completion_take, "bash|zsh|fish",
-        "Write a completion script for that shell: source it, or put it where "
-        "the shell looks (for bash: eval \"$(coatcheck completion bash)\").",
+        "Print a completion script for the given shell. Source it, or install "
+        "it in the shell's completion directory (for bash: eval \"$(coatcheck "
+        "completion bash)\").",
         NULL, NULL, NULL};
     const char *script = NULL;
 

@@ -58,7 +58,7 @@ static bool find_secret(struct cli *cli, char *error)
         return login_read_file(path, cli->login.secret, error) == STATUS_OK;
     if (cli->in_is_terminal || cli->err_is_terminal)
         return type_in("Password", cli->login.user, cli->login.secret, error);
-    return refuse(error, "the user needs a password: give --password-file, or "
+    return refuse(error, "the user needs a password: use --password-file or "
                          "COATCHECK_PASSWORD");
 }
 
@@ -78,7 +78,7 @@ bool password_settle(struct cli *cli, char *error)
         snprintf(cli->login.user, sizeof cli->login.user, "%s", user);
     }
     if (!cli->login.user[0] && cli->password_file)
-        return refuse(error, "--password-file is for a --user");
+        return refuse(error, "--password-file requires --user");
     if (cli->login.user[0] && (!cli->login.secret[0] || cli->password_file))
         ok = find_secret(cli, error);
     cli->password_file = NULL; /* it may be a pipe */
@@ -95,11 +95,11 @@ bool password_new(const struct cli *cli, const char *user, const char *path,
     if (path)
         return login_read_file(path, out, error) == STATUS_OK;
     if (!cli->in_is_terminal && !cli->err_is_terminal)
-        return refuse(error, "there is no terminal to type the new password "
-                             "at: give --new-password-file (- is standard "
+        return refuse(error, "cannot prompt for the new password without a "
+                             "terminal: use --new-password-file (- is standard "
                              "input)");
     ok = type_in("New password", user, out, error) &&
-         type_in("Again, the new password", user, again, error) &&
+         type_in("Repeat the new password", user, again, error) &&
          (!strcmp(out, again) || refuse(error, "the two passwords differ"));
     explicit_bzero(again, sizeof again);
     return ok;

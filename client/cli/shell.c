@@ -111,8 +111,8 @@ static const char *line_split(struct words *w, struct slice line)
 
     for (unsigned i = 0; !why && i < w->n; i++)
         if (memchr(word(w, i).data, 0, word(w, i).size))
-            why = "no argument holds a NUL: a value with one comes from a "
-                  "--file, such keys by load";
+            why = "an argument cannot contain a NUL byte: use --file for such "
+                  "a value, or load for such a key";
     return why;
 }
 
@@ -123,12 +123,12 @@ static bool use(struct shell *sh, const char *why)
     const struct words *w = &sh->words;
 
     if (!why && w->n > 2)
-        why = "one keyspace, please";
+        why = "expected only one keyspace";
     else if (!why && w->n == 2 && word(w, 1).size >= sizeof sh->keyspace)
-        why = "the name is too long for a keyspace";
+        why = "the keyspace name is too long";
     if (why) {
         sh->code = cli_error(sh->cli, EXIT_USAGE, "use: %s%s", why,
-                             sh->typed ? "" : "; the script ends here");
+                             sh->typed ? "" : "; stopping the script");
         return sh->typed;
     }
     snprintf(sh->keyspace, sizeof sh->keyspace, "%s",
@@ -153,7 +153,7 @@ static bool line_run(struct shell *sh, struct slice line)
     if (word_is(w, 0, "exit") || word_is(w, 0, "quit"))
         return false;
     if (word_is(w, 0, "shell")) {
-        sh->code = cli_error(sh->cli, EXIT_USAGE, "this is the shell");
+        sh->code = cli_error(sh->cli, EXIT_USAGE, "already in the shell");
         return true;
     }
     run(sh);

@@ -86,7 +86,7 @@ static const char *read_word(struct words *w, struct slice line, size_t *i)
             quote = quote ? 0 : c;
         } else if (c == '\\' && quote != '\'') {
             if (!escape(line, i, &w->bytes))
-                return "an escape that is none: \\\\ stands for a backslash";
+                return "invalid escape sequence: write \\\\ for a backslash";
         } else if (!quote && blank(c)) {
             break;
         } else {
@@ -108,7 +108,7 @@ const char *words_split(struct words *w, struct slice line)
             continue;
         }
         if (w->n == WORDS_MAX)
-            return "more than 4096 words";
+            return "more than 4096 arguments";
         why = read_word(w, line, &i);
         if (why)
             return why;

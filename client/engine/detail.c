@@ -4,33 +4,36 @@
 #include "proto/base/macros.h"
 
 static const char *const usual[] = {
-    [STATUS_NOT_MET] = "the key is not as a condition requires",
-    [STATUS_INVALID] = "the arguments do not fit together or are out of range",
-    [STATUS_KEY_EMPTY] = "a key has 1 to 65535 bytes",
-    [STATUS_KEY_TOO_LARGE] = "a key has 1 to 65535 bytes",
-    [STATUS_VALUE_TOO_LARGE] = "a value, or a whole reply, has at most 16 MiB",
+    [STATUS_NOT_MET] = "the key does not meet a condition",
+    [STATUS_INVALID] = "the arguments conflict or are out of range",
+    [STATUS_KEY_EMPTY] = "a key must have 1 to 65535 bytes",
+    [STATUS_KEY_TOO_LARGE] = "a key must have 1 to 65535 bytes",
+    [STATUS_VALUE_TOO_LARGE] = "a value or a whole reply can have at most 16 "
+                               "MiB",
     [STATUS_NO_KEYSPACE] = "the keyspace was never created, or was dropped",
-    [STATUS_BUSY] = "too much is under way in this client or at the leader",
+    [STATUS_BUSY] = "too many requests are pending in this client or at the "
+                    "leader",
     [STATUS_UNAVAILABLE] = "the group has no leader: a majority may be down",
-    [STATUS_TIMEOUT] = "no answer came within the timeout",
-    [STATUS_UNKNOWN] = "the write was sent and not answered: read it back",
+    [STATUS_TIMEOUT] = "no reply within the timeout",
+    [STATUS_UNKNOWN] = "the write was sent but not answered: read it back",
     [STATUS_CANCELLED] = "the caller cancelled it; nothing was executed",
     [STATUS_DENIED] = "the user lacks the right for this request",
     [STATUS_DISK_FULL] = "the leader's disk is nearly full; deletes still work",
     [STATUS_NOT_INITIALISED] = "no endpoint belongs to a cluster",
     [STATUS_WRONG_VERSION] = "a node or the cluster's feature level is too old",
-    [STATUS_EXISTS] = "there is one of that name, with other settings",
-    [STATUS_CLOSED] = "the client is closed, or is the parent process's",
-    [STATUS_EXPIRED] = "its retries took too long: read it back",
+    [STATUS_EXISTS] = "it already exists with different settings",
+    [STATUS_CLOSED] = "the client is closed, or belongs to the parent process",
+    [STATUS_EXPIRED] = "retries took too long: read it back",
     [STATUS_NOT_A_NUMBER] = "the stored value cannot be incremented",
-    [STATUS_OVERFLOW] = "integers have 64 bits, and other numbers stay finite",
+    [STATUS_OVERFLOW] = "an integer must fit in 64 bits, and other numbers "
+                        "must stay finite",
     [STATUS_WRONG_TYPE] = "use coat_run() for hashes, lists, sets and streams",
-    [STATUS_CROSS_GROUP] = "give all keys one hash tag, as in {cart7}a",
+    [STATUS_CROSS_GROUP] = "give all keys the same hash tag, as in {cart7}a",
     [STATUS_TOO_LARGE] = "split it into several requests",
     [STATUS_QUOTA] = "delete keys, or raise the keyspace's limit",
-    [STATUS_BAD_CURSOR] = "a cursor goes on only with the options it was for",
-    [STATUS_COMPACTED] = "read the keys again, then watch from now on",
-    [STATUS_FENCED] = "the lock has another holder by now",
+    [STATUS_BAD_CURSOR] = "use the options that produced this cursor",
+    [STATUS_COMPACTED] = "read the keys again, then start a new watch",
+    [STATUS_FENCED] = "the lock now has another holder",
 };
 
 const char *detail_or_usual(enum status status, const char *detail)

@@ -143,8 +143,8 @@ static void finish_overtaken(struct coat_client *c, struct request *r,
 {
     if (!o.status)
         o.status = STATUS_TIMEOUT; /* its refusal was lost */
-    o.detail = slice_str("not executed: a later write to its key was, or may "
-                         "have been");
+    o.detail = slice_str("not executed: a later write to the same key was or "
+                         "may have been executed");
     engine_finish(c, r, &o);
 }
 

@@ -310,7 +310,7 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
     if (first && header->type == MESSAGE_HELLO_REPLY && dialer_conn(d)) {
         l->heard = false;
         conn_close(dialer_conn(d), STATUS_BAD_FRAME,
-                   "on this port nodes speak to each other");
+                   "this is a peer port, not a client port");
         return;
     }
     if (!l->up && header->id == LOGIN_ID) {
@@ -328,7 +328,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
         if (first && o.status == STATUS_DENIED && !c->tls && dialer_conn(d)) {
             l->heard = false;
             conn_close(dialer_conn(d), STATUS_DENIED,
-                       "it speaks TLS only, and this client is not set to");
+                       "the node requires TLS, but this client is not "
+                       "configured for it");
         }
         /* Said before it read anything: too many connections. */
         if (first && o.status == STATUS_BUSY)
@@ -396,7 +397,7 @@ static void on_down(struct dialer *d, enum status why, const char *detail)
         l->refused = STATUS_UNAVAILABLE;
     c->counters.disconnects++;
     snprintf(text, sizeof text,
-             stranger ? "%s is no node that this library can speak to: %s"
+             stranger ? "%s is not a node that this library can talk to: %s"
                       : "the connection to %s broke: %s",
              l->peer->text, detail ? detail : "");
     note_trouble(l, text);

@@ -75,12 +75,12 @@ enum status login_from(const struct coat_options *options, struct login *out,
     if (!o.user && !o.password && !o.password_file)
         return STATUS_OK;
     if (!o.user)
-        return refuse(error, "", "there is a password, and no user");
+        return refuse(error, "", "a password was given without a user");
     if (!access_name_fits(slice_str(o.user)))
         return refuse(error, "user", access_name_rule);
     if (!o.password == !o.password_file)
-        return refuse(error, "", "a user needs a password or a password file, "
-                                 "one of them");
+        return refuse(error, "", "a user needs either a password or a password "
+                                 "file");
     snprintf(out->user, sizeof out->user, "%s", o.user);
     return o.password
                ? take_secret(slice_str(o.password), "", out->secret, error)
@@ -98,7 +98,7 @@ void login_send(const struct login *l, struct conn *c)
     auth_request_encode(&m, &payload);
     part = buf_slice(&payload);
     if (conn_send(c, &h, &part, 1, CONN_CONTROL) != STATUS_OK)
-        conn_close(c, STATUS_BUSY, "no room for a login");
+        conn_close(c, STATUS_BUSY, "no buffer space for the login request");
     explicit_bzero(payload.data, payload.size);
     buf_release(&payload);
 }

@@ -49,8 +49,8 @@ static void begin_anew(struct pieces *p, const struct coat_reply *last)
 {
     if (++p->beginnings == BEGINNINGS_MAX) {
         fail(p, last, COAT_UNAVAILABLE,
-             "a long answer was broken off three times: its leader changed, "
-             "or it was taken too slowly");
+             "a long reply was interrupted three times: the leader changed, or "
+             "the reply was read too slowly");
         return;
     }
     buf_clear(&p->answer);
@@ -82,7 +82,7 @@ static void on_piece(const struct coat_reply *reply, void *user)
     if (reply->value.size > p->bytes_max - p->answer.size) {
         let_go(p);
         fail(p, reply, COAT_TOO_LARGE,
-             "an answer has at most 1 GiB: ask for ranges, or scan");
+             "a reply can have at most 1 GiB: request ranges, or use a scan");
         return;
     }
     buf_append(&p->answer, reply->value.data, reply->value.size);

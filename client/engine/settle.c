@@ -95,8 +95,9 @@ static void turn_away(struct coat_client *c, struct request_list *waiting,
     struct outcome end = {.status = o->status, .detail = o->detail};
 
     if (o->status == STATUS_DENIED)
-        end.detail = slice_str("an earlier write of unknown outcome comes "
-                               "first, and the user has lost the right to it");
+        end.detail = slice_str("an earlier write with an unknown outcome must "
+                               "be resolved first, and the user no longer has "
+                               "the right to make it");
     while (waiting && waiting->first)
         engine_finish(c, waiting->first, &end);
     free(waiting);

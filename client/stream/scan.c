@@ -66,16 +66,17 @@ static const char *check(const struct coat_scan_options *o)
         o->prefix.size > KEY_BYTES_MAX || o->tag.size > KEY_BYTES_MAX)
         return "a bound, prefix or tag is longer than a key";
     if (o->pattern.size > SCAN_PATTERN_BYTES_MAX)
-        return "a pattern has at most 256 bytes";
+        return "a pattern can have at most 256 bytes";
     if (o->flags & ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY))
-        return "a flag that is none of a scan";
+        return "a flag does not apply to a scan";
     if (o->page_bytes > SCAN_PAGE_BYTES_MAX)
-        return "a page has at most 1 MiB";
+        return "a page can have at most 1 MiB";
     if (o->timeout > COAT_TIMEOUT_MAX ||
         (unsigned)o->consistency > COAT_STALE)
-        return "a timeout or consistency out of range";
+        return "the timeout or consistency is out of range";
     if (o->keyspace && keyspace_check(slice_str(o->keyspace)))
-        return "a keyspace is named by at most 64 of A-Z a-z 0-9 . _ -";
+        return "a keyspace name must be at most 64 characters from A-Z a-z 0-9 "
+               ". _ -";
     return glob_check(slice_from(o->pattern));
 }
 
@@ -221,7 +222,7 @@ static void look_at_owners(struct source *x, uint64_t owns)
     s->in_vain += !s->moved;
     s->moved = true;
     if (s->in_vain > IN_VAIN_MAX)
-        fail(s, STATUS_UNAVAILABLE, "some slots are on their way for long");
+        fail(s, STATUS_UNAVAILABLE, "a slot move is taking too long");
 }
 
 static void take_page(struct source *x, struct slice bytes)
@@ -232,7 +233,7 @@ static void take_page(struct source *x, struct slice bytes)
     bool waited = is_waiting(x);
 
     if (scan_page_decode(bytes, &p)) {
-        fail(s, STATUS_BAD_MESSAGE, "an unreadable page");
+        fail(s, STATUS_BAD_MESSAGE, "unreadable page");
         return;
     }
     look_at_owners(x, p.ownership);
@@ -250,7 +251,7 @@ static void take_page(struct source *x, struct slice bytes)
         merge_add(&s->merge, x->entry.key, (uint32_t)(x - s->sources));
     s->waiting -= !is_waiting(x);
     if (x->page.rows.failed)
-        fail(s, STATUS_BAD_MESSAGE, "an unreadable page");
+        fail(s, STATUS_BAD_MESSAGE, "unreadable page");
 }
 
 static void pump(struct coat_scan *s);
@@ -409,7 +410,7 @@ static void move_on(struct coat_scan *s)
         merge_pop(&s->merge);
     s->waiting += is_waiting(x);
     if (x->page.rows.failed)
-        fail(s, STATUS_BAD_MESSAGE, "an unreadable page");
+        fail(s, STATUS_BAD_MESSAGE, "unreadable page");
 }
 
 static void remember(struct coat_scan *s, struct slice key)
@@ -515,7 +516,8 @@ static void on_other_cluster(struct flow *flow)
     struct coat_scan *s = CONTAINER_OF(flow, struct coat_scan, flow);
 
     if (s->delivered)
-        fail(s, STATUS_WRONG_CLUSTER, "another cluster has taken over");
+        fail(s, STATUS_WRONG_CLUSTER,
+             "the endpoints now belong to another cluster");
     else if (s->sources)
         s->moved = s->astray = true;
 }

@@ -174,7 +174,7 @@ enum coat_status coat_delete_range(struct coat_client *client,
     enum status rv;
 
     /* Deletes go to the client's keyspace. */
-    client->why = "deletes go to the client's keyspace";
+    client->why = "deletes apply only to the client's keyspace";
     if (o.keyspace && strcmp(o.keyspace, client->settings.keyspace) != 0)
         return COAT_INVALID;
     o.flags |= COAT_KEYS_ONLY;

@@ -36,19 +36,19 @@ static const char *check(const struct coat_watch_options *o)
                      (o->begin.size || o->end.size);
 
     if (kinds > 1)
-        return "a watch is for one of a key, a prefix and a range";
+        return "a watch takes only one of a key, a prefix and a range";
     if (o->flags & ~(unsigned)FLAGS)
-        return "a flag that is none of a watch";
+        return "a flag does not apply to a watch";
     if (o->progress && (o->progress < WATCH_PROGRESS_MIN_MS ||
                         o->progress > WATCH_PROGRESS_MAX_MS))
-        return "progress is told every 100 to 60000 ms";
+        return "the progress interval must be 100 to 60000 ms";
     if (o->tag.size > KEY_BYTES_MAX)
         return "a tag is longer than a key";
     if (o->after && (o->cursor || !(o->key.size || o->tag.size)))
-        return "a version to begin after goes with a key or tag, and without "
-               "a cursor";
+        return "starting after a version requires a key or tag, and no cursor";
     if (o->keyspace && keyspace_check(slice_str(o->keyspace)))
-        return "a keyspace is named by at most 64 of A-Z a-z 0-9 . _ -";
+        return "a keyspace name must be at most 64 characters from A-Z a-z 0-9 "
+               ". _ -";
     return NULL;
 }
 
@@ -231,7 +231,7 @@ static void on_end(const struct coat_reply *reply, void *user)
     else if (is_full(x, status))
         watch_fail(w, status,
                    reply->detail[0] ? reply->detail
-                                    : "its node serves no more watches");
+                                    : "the node cannot accept more watches");
     else if (!w->flow.client->closing)
         strand_later(x);
     watch_pump(w);
@@ -292,7 +292,7 @@ static void ask(struct strand *x)
                      x->failures, on_end, x, &x->asked);
     if (rv == STATUS_BUSY)
         watch_fail(w, STATUS_TOO_MANY,
-                   "a client has 1048576 watches of a group");
+                   "a client can have at most 1048576 watches per group");
     else if (rv)
         watch_fail(w, rv, status_text(rv));
     buf_release(&body);
@@ -325,7 +325,7 @@ void watch_on_part(void *strand, struct slice payload)
     memcpy(q->bytes, payload.data, payload.size);
     if (watch_part_decode(slice_of(q->bytes, q->size), &q->part)) {
         free(q);
-        watch_fail(w, STATUS_BAD_MESSAGE, "an unreadable part");
+        watch_fail(w, STATUS_BAD_MESSAGE, "unreadable part of a watch reply");
         watch_pump(w);
         return;
     }
@@ -450,7 +450,8 @@ bool watch_pull(struct coat_watch *w, struct coat_event *out)
             return true;
         }
         if (q->part.rows.failed) {
-            watch_fail(w, STATUS_BAD_MESSAGE, "an unreadable part");
+            watch_fail(w, STATUS_BAD_MESSAGE,
+                       "unreadable part of a watch reply");
             while (w->first)
                 drop(w, &w->first);
             return false;
@@ -555,7 +556,8 @@ static void on_other_cluster(struct flow *flow)
     struct coat_watch *w = CONTAINER_OF(flow, struct coat_watch, flow);
 
     if (w->n_heard)
-        watch_fail(w, STATUS_COMPACTED, "another cluster has taken over");
+        watch_fail(w, STATUS_COMPACTED,
+                   "the endpoints now belong to another cluster");
 }
 
 static void on_close(struct flow *flow)

@@ -117,7 +117,7 @@ bool strand_has_group(struct strand *x)
                            : GONE_FAILURES))
         strand_later(x);
     else
-        watch_fail(w, STATUS_COMPACTED, "a group that it watched is no more");
+        watch_fail(w, STATUS_COMPACTED, "a watched group no longer exists");
     return false;
 }
 

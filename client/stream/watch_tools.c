@@ -165,7 +165,7 @@ enum coat_status coat_watch_next(struct coat_watch *w, unsigned timeout,
                                w->detail);
         if (engine_now(c).ms >= end)
             return session_end(w->session, COAT_TIMEOUT,
-                               "no event came within the timeout");
+                               "no event arrived within the timeout");
         session_turn(w->session);
     }
 }

@@ -294,7 +294,7 @@ def a_backup_needs_no_leader_of_the_meta_group():
             c.nodes[number].kill()
         done = c.cli("--timeout", "3000", "backup", path, endpoint=home)
         expect(done.code == 0 and "did not confirm" in done.err, done.err)
-        expect("is whole" in ask(c, "backup", "verify", path), "whole")
+        expect("is intact" in ask(c, "backup", "verify", path), "whole")
 
 
 @test(full=True, plain="its proxies look into frames")

@@ -268,7 +268,8 @@ def keyspaces_are_not_listed_by_an_old_map():
             c.nodes[number].kill()
         done = c.cli("--timeout", "3000", "keyspace", "list", endpoint=3)
         expect(done.code == 0 and "default" in done.text and
-               "may be old" in done.err, f"{done.code} {done.text} {done.err}")
+               "may be out of date" in done.err,
+               f"{done.code} {done.text} {done.err}")
 
 
 @test(full=True, plain="its proxies look into frames")
@@ -281,5 +282,5 @@ def moves_do_not_go_by_an_old_map():
     with one_behind(known=[["group", "add", "--wait=2m"], ["pause"], move("1")],
                     missed=[move("2")], map_delay=0) as c:
         done = c.cli(*move("1"), endpoint=3, seconds=150)
-        expect(done.code == 0 and "100 slots of group 2 go to group 1" in
+        expect(done.code == 0 and "100 slots from group 2 to group 1" in
                done.text, f"{done.code} {done.text} {done.err}")

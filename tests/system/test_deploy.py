@@ -93,7 +93,7 @@ def up_secure_leaves_what_a_client_needs():
                "--groups", "1")
         d.good("down")
         d.good("up", "--nodes", "2", "--no-tour")
-        expect("TLS only" in d.cli("get", "k").stderr, "plain is refused")
+        expect("requires TLS" in d.cli("get", "k").stderr, "plain is refused")
         done = subprocess.run(
             ["sh", "-c", '. "$0"/env && coatcheck set k v && coatcheck get k',
              d.run], capture_output=True, text=True, timeout=300)

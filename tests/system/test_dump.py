@@ -107,7 +107,7 @@ def a_dump_of_one_keyspace_keeps_what_never_expires():
         def do(*words, **how):
             done = c.cli(*words, **how)
             expect(done.code == 0, f"{words}: {done.err}")
-            expect("no use" not in done.err, f"{words}: {done.err}")
+            expect("ignoring" not in done.err, f"{words}: {done.err}")
             return done.text
 
         do("keyspace", "create", "carts", "--default-ttl", "30m")
@@ -240,7 +240,7 @@ def interrupt(c, path, keyspace, *words):
 def goes_on_only_where_it_was(*words):
     def refused(c, why):
         done = c.cli(*words, path, "--resume")
-        expect(done.code == 2 and "does not fit" in done.err,
+        expect(done.code == 2 and "does not match" in done.err,
                f"{why}: {done.code} {done.err}")
     with Cluster(1, 1) as c:
         path = os.path.join(c.folder, "all")

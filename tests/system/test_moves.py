@@ -106,7 +106,7 @@ def a_slow_move_tells_how_far_it_is_and_how_it_ended():
             "who waits is told the pass")
         ask(c, "move", "cancel", str(move["move"]), "--wait=3m")
         done = waits.result()
-        expect(done.code == 4 and "was cancelled meanwhile" in done.err,
+        expect(done.code == 4 and "cancelled in the meantime" in done.err,
                f"{done.code} {done.err}")
         ask(c, "move-rate", "1G")
         ask(c, "move", "slots", "group=1", "--to", "2", "--wait=3m")

@@ -68,9 +68,12 @@ def a_fourth_node_joins_by_each_way():
         row = listed(c)[4]
         expect((row["zone"], row["weight"], row["state"]) ==
                ("b", 200, "serving"), f"as it was asked for: {row}")
-        add(c, n, words="node 4")  # again
+        said = add(c, n, words="node 4")  # again
+        expect("nothing was changed" in said, said)
         expect(listed(c)[4]["zone"] == "b", "that changes nothing")
-        add(c, c.nodes[1], "--zone", "a", words="node 1")
+        said = add(c, c.nodes[1], "--zone", "a", words="node 1")
+        expect("was updated: zone a, weight 100" in said, said)
+        add(c, c.nodes[1], "--zone", "a", words="nothing was changed")
         expect(listed(c)[1]["zone"] == "a", "an old node gets a zone")
         n5 = blank(c, "--join", first_three(c), "--zone", "c")
         c.nodes[5] = n5
@@ -125,7 +128,7 @@ def another_clusters_node_is_refused_and_a_wiped_one_replaced():
         expect("node replace 3" in json.dumps(status), f"status too: {status}")
         expect(sorted(listed(c)) == [1, 2, 3], "nothing has changed")
         done = c.cli("node", "replace", "3", endpoint=1)
-        expect(done.code == 0 and "takes the place of node 3" in done.text,
+        expect(done.code == 0 and "replaces node 3" in done.text,
                f"node replace: {done.code} {done.text}{done.err}")
         must_serve(c, gone, 4)
 
@@ -230,7 +233,7 @@ def a_drained_node_leads_nothing_until_it_starts_again():
             done = c.cli("node", "drain", str(other))
             if done.code:
                 break
-        expect(done.code == 4 and "nobody else could lead" in done.err,
+        expect(done.code == 4 and "no other node could lead" in done.err,
                f"the last one is not drained: {done.code} {done.err}")
         c.nodes[node].stop()
         c.nodes[node].start().wait_ready()
@@ -316,7 +319,7 @@ def a_node_that_is_not_ready_to_tell_is_asked_again():
         done = c.cli("--timeout", "8000", "node", "add",
                      "%s:%d" % server.server_address)
         server.shutdown()
-    expect(done.code == 3 and "no users yet; it may be repeated" in done.err,
+    expect(done.code == 3 and "no users yet; run the command" in done.err,
            f"{done.code} {done.err}")
     expect(len(asked) > 1, "it is asked again")
 
@@ -369,7 +372,7 @@ def who_moves_a_replica_sees_how_much_has_come():
         expect(done.code == 0 and "nothing was changed" in done.text,
                f"tried dry: {done.code} {done.text}{done.err}")
         done = c.cli(*move, "--wait=1s")
-        expect(done.code == 3 and "still under way" in done.err,
+        expect(done.code == 3 and "still in progress" in done.err,
                f"after a second: {done.code} {done.err}")
         seen = set()
 

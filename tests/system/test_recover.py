@@ -148,9 +148,9 @@ def slots_of_a_group_that_is_gone_are_served_again():
             return done.code == 0 and done.text
         text = wait_until(told, 60, "what is missing is told")
         for words in ("the meta group has its majority",
-                      f"group {gone} is gone", "takes it out of the cluster",
-                      f"{partly} slots: only a part of a move's copy is left",
-                      f"{had - partly} slots: no group that is left has"):
+                      f"group {gone} is gone", "removes it from the cluster",
+                      f"{partly} slots: only part of the copy made by a move",
+                      f"{had - partly} slots: no surviving group has"):
             expect(words in text, f"'{words}' is not in: {text}")
         wait_until(lambda: c.cli("recover", "--lost", "3", "--force",
                                  seconds=150).code == 0, 120, "it goes on")
@@ -187,7 +187,7 @@ def a_seal_counts_when_it_is_on_every_disk():
         def waits():
             done = force("1000")
             expect(done.code != 0, "it went on without node 2's disk")
-            return "still under way" in done.err
+            return "still in progress" in done.err
         wait_until(waits, 60, "it waits for the map to be saved")
         wait_until(lambda: "cannot save the cluster map" in
                    c.cli("status").text, 60, "status says why")
@@ -264,8 +264,8 @@ def a_sound_store_is_not_given_up_for_a_damaged_one():
         g = report_of(c, *lost, "--prefer", "latest")
         expect((g["node"], g["store"]) == (1, "damaged"), f"or not: {g}")
         text = ask(c, "recover", *lost)
-        expect("but its store is damaged\n  node 2 goes on with" in text, text)
-        wait_until(lambda: "then say --prefer" in c.cli(
+        expect("but its store is damaged\n  node 2 is used with" in text, text)
+        wait_until(lambda: "then add --prefer" in c.cli(
             "recover", *lost, "--force").err, 30, "the operator has to choose")
         # Whoever is interrupted, and in a hurry then, gets the same.
         c.cli("--timeout", "100", "recover", *lost, "--force", "--prefer",

@@ -256,7 +256,7 @@ def a_holder_that_slept_has_lost_its_lock(r):
     r.refused(4, "FENCED", "set", "work", "x", "--if-fence", first)
     sleeper.send_signal(signal.SIGCONT)
     _, said = sleeper.communicate(timeout=120)
-    expect(sleeper.returncode == 1 and "it was lost" in said,
+    expect(sleeper.returncode == 1 and "lock was lost" in said,
            f"who slept: {sleeper.returncode} {said}")
     r.run("unlock", "slept", second)
 

@@ -122,7 +122,7 @@ def other_peoples_tools_speak_tls_to_a_node():
             program("coatcheck"), os.path.join(c.folder, "other")).make()
         eve = stranger.user("eve")
         for options, words in (
-                ((), "speaks TLS only"),
+                ((), "requires TLS"),
                 (("--ca", stranger.cert), "not signed by an authority"),
                 (("--tls",), "not signed by an authority"),
                 (("--ca", ca.cert, "--cert", eve[0], "--key", eve[1]),
@@ -331,7 +331,7 @@ def a_running_cluster_changes_over_to_tls():
         restart_all()
         end(hammer)
         c.clients_trust(False)
-        says(c.cli("get", "k").err, "speaks TLS only")
+        says(c.cli("get", "k").err, "requires TLS")
 
 
 @test(full=True)

@@ -210,7 +210,8 @@ static void run(struct asking *s, struct ask *asks, unsigned n,
     while (s->left && !s->late)
         uv_run(&s->loop, UV_RUN_ONCE);
     for (unsigned i = 0; i < n; i++) {
-        done(&asks[i], STATUS_TIMEOUT, slice_str("no answer came in time"));
+        done(&asks[i], STATUS_TIMEOUT, slice_str("no reply within the "
+                                                 "timeout"));
         dialer_free(asks[i].dialer);
     }
     conn_set_free(s->set);

@@ -134,7 +134,7 @@ struct cluster_map *current_map_await(struct cli *cli,
 void current_map_warn(const struct cli *cli, const char *what)
 {
     fprintf(cli->err, "coatcheck: %s: the meta group did not confirm the "
-            "cluster map: what is said of keyspaces may be old\n", what);
+            "cluster map: keyspace information may be out of date\n", what);
 }
 
 bool current_map_try(struct cli *cli, struct survey *s, uint64_t ms)

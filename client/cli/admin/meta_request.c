@@ -90,18 +90,24 @@ int meta_request_fail(struct cli *cli, const char *what,
     if (a->status == STATUS_BAD_MESSAGE ||
         (a->status == STATUS_WRONG_VERSION && !a->why[0])) {
         /* It may have been asked to pass it on: leaders change. */
-        snprintf(old, sizeof old, "node %u's program is too old for that, or "
-                 "that of the meta group's leader: upgrade it", a->node);
+        snprintf(old, sizeof old, "node %u or the meta group's leader runs a "
+                 "release that is too old for this command: upgrade it",
+                 a->node);
         why = old;
     } else if (a->status == STATUS_CONNECTION ||
                a->status == STATUS_UNAVAILABLE ||
                a->status == STATUS_NOT_LEADER) {
         /* An endpoint has given the map: it is not the one to blame. */
         return cli_error(cli, EXIT_UNAVAILABLE,
-                         "%s: the meta group has no leader that can be "
-                         "reached; nothing was done. It needs a majority of "
-                         "its nodes: see `coatcheck status`, and start those "
-                         "that are down", what);
+                         "%s: the meta group has no reachable leader; nothing "
+                         "was done. It needs a majority of its nodes: see "
+                         "`coatcheck status`, and start the nodes that are "
+                         "down", what);
+    } else if (a->status == STATUS_BUSY) {
+        /* The usual advice is about load; this is about the cluster's state. */
+        return cli_fail_advising(cli, what, COAT_BUSY, a->why,
+                                 "nothing was done: see `coatcheck status`, "
+                                 "then try again");
     } else if (meta_request_is_open(a)) {
         return cli_fail(cli, what, (enum coat_status)a->status, a->why);
     }

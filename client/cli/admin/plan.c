@@ -211,11 +211,11 @@ void plan_print(struct cli *cli, const struct plan_reply *m, bool dry_run)
         else
             print_line(cli, &m->lines[i]);
     if (m->cut)
-        fprintf(cli->out, "... and so on\n");
+        fprintf(cli->out, "... and more\n");
     if (dry_run)
         print_sum(cli, m);
     else if (!m->n)
-        fprintf(cli->out, "nothing is under way, nothing has to be\n");
+        fprintf(cli->out, "no changes are running or planned\n");
 }
 
 int plan_show(struct cli *cli, const char *what, struct slice reply)
@@ -223,8 +223,8 @@ int plan_show(struct cli *cli, const char *what, struct slice reply)
     struct plan_reply m;
 
     if (plan_reply_decode(reply, &m))
-        return cli_error(cli, EXIT_REFUSED, "%s: the plan cannot be read; is "
-                         "the cluster of another version?", what);
+        return cli_error(cli, EXIT_REFUSED, "%s: cannot read the plan; the "
+                         "cluster may run a different release", what);
     plan_measure(cli, &m);
     plan_print(cli, &m, true);
     plan_reply_release(&m);

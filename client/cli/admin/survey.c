@@ -112,7 +112,7 @@ static int refuse_mixed(struct cli *cli, const struct address *a,
     address_format(b, y);
     return cli_error(cli, EXIT_REFUSED, "the endpoints %s and %s belong to "
                      "different clusters: see `coatcheck -e ENDPOINT status` "
-                     "for each, and name the nodes of one", x, y);
+                     "for each, and list the nodes of only one cluster", x, y);
 }
 
 int survey_map(struct cli *cli, struct survey *s)
@@ -151,7 +151,7 @@ int survey_map(struct cli *cli, struct survey *s)
         for (unsigned i = 0; i < n; i++)
             a = is_denied(&asks[i]) ? &asks[i] : a;
         snprintf(what, sizeof what, "%s %s",
-                 is_denied(a) ? "refused at" : "nobody answers at",
+                 is_denied(a) ? "refused at" : "no answer from",
                  cli->endpoints);
         code = cli_fail(cli, what, (enum coat_status)a->status, a->detail);
     }
@@ -263,7 +263,8 @@ void survey_nodes(struct cli *cli, struct survey *s)
     for (unsigned i = 0; i < s->n_nodes && !cli->denied; i++) {
         cli->denied = is_denied(&asks[i]);
         if (cli->denied)
-            cli_fail(cli, "the nodes' status", (enum coat_status)asks[i].status,
+            cli_fail(cli, "reading node status",
+                     (enum coat_status)asks[i].status,
                      asks[i].detail);
     }
     ask_release(asks, s->n_nodes);

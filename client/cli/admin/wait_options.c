@@ -8,10 +8,11 @@ enum { KEY_WAIT = 800, KEY_DRY_RUN };
 
 static const struct argp_option options[] = {
     {"wait", KEY_WAIT, "TIME", OPTION_ARG_OPTIONAL,
-     "Wait until the change is complete, at most for TIME (such as 90s or "
-     "10m), and show its progress. Ctrl-C ends the waiting, not the work", 0},
+     "Wait until the change is complete and show its progress, for at most "
+     "TIME (such as 90s or 10m). Ctrl-C stops waiting but does not cancel the "
+     "change", 0},
     {"dry-run", KEY_DRY_RUN, 0, 0,
-     "Change nothing, show the steps that it would take", 0},
+     "Show the steps that the command would take, and change nothing", 0},
     {0},
 };
 
@@ -23,7 +24,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_WAIT:
         o->wait = true;
         if (arg && !parse_duration(arg, &o->ms))
-            argp_error(state, "--wait is for a time such as 90s, not '%.50s'",
+            argp_error(state, "--wait must be a time such as 90s, not '%.50s'",
                        arg);
         return 0;
     case KEY_DRY_RUN:

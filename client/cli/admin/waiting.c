@@ -53,8 +53,8 @@ static void farewell_begin(struct cli *cli, const struct waiting *w,
         if (cli->err_is_terminal)
             fputc('\n', to.err);
         (void)cli_error(&to, EXIT_UNAVAILABLE,
-                        "%s: the waiting has ended, the work goes on: see "
-                        "`coatcheck plan`",
+                        "%s: stopped waiting; the change continues in the "
+                        "background: see `coatcheck plan`",
                         w->what);
         fclose(to.err);
     }
@@ -270,7 +270,8 @@ static int wait_on(struct cli *cli, struct cli *quiet, const struct waiting *w,
         if (w->ms && now - began >= w->ms) {
             progress_clear(&st->progress);
             return cli_error(cli, EXIT_UNAVAILABLE,
-                             "%s: still under way, and goes on%s%s", w->what,
+                             "%s: stopped waiting; the change is still in "
+                             "progress%s%s", w->what,
                              st->text[0] ? ": " : "", st->text);
         }
         if (now - heard > SILENCE_MS) {

@@ -24,8 +24,8 @@ struct waiting {
     uint64_t ms;       /* at most; 0: as long as it takes */
     uint64_t epoch;    /* of the change: older maps are not judged by */
     /* The cluster does it by itself: ask for its plan, which says what is in
-     * the way. This is what waits if it is paused: "its replicas move"; NULL:
-     * the plan does not matter. */
+     * the way. This is what waits if it is paused: "its replicas will move";
+     * NULL: the plan does not matter. */
     const char *by_plan;
     bool of_moves;     /* if it takes long, tell what the plan says of moves of
                           slots; they go on in a paused cluster */

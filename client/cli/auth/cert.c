@@ -27,8 +27,8 @@ static bool fail(char *error)
 {
     const char *why = ERR_reason_error_string(ERR_peek_last_error());
 
-    snprintf(error, TLS_ERROR_SIZE, "OpenSSL cannot make the certificate: %s",
-             why ? why : "no memory");
+    snprintf(error, TLS_ERROR_SIZE, "OpenSSL cannot create the certificate: %s",
+             why ? why : "out of memory");
     ERR_clear_error();
     return false;
 }
@@ -184,7 +184,7 @@ X509 *cert_renew(const struct cert_pair *by, X509 *old, unsigned days,
     X509 *cert;
 
     if (!why && !own && (!w.key || who.party == STREAM_NOBODY))
-        why = "is neither a node's, nor a user's, nor this authority's own";
+        why = "does not belong to a node, a user or this authority";
     if (why) {
         snprintf(error, TLS_ERROR_SIZE, "the certificate %s", why);
         return NULL;

@@ -27,9 +27,9 @@ bool cert_read_authority(const char *cert_path, const char *key_path,
             out->cert = sk_X509_delete(pem.certs, i);
     good = out->cert && X509_check_ca(out->cert);
     if (out->key && !out->cert)
-        tls_pem_fail(error, key_path, "it is not the key of the authority");
+        tls_pem_fail(error, key_path, "this is not the authority's key");
     else if (out->key && !good)
-        tls_pem_fail(error, cert_path, "it is no authority's certificate");
+        tls_pem_fail(error, cert_path, "this is not a CA certificate");
     tls_pem_release(&pem);
     if (!good)
         cert_pair_release(out);
@@ -99,7 +99,7 @@ static bool write_pem(const char *path, BIO *pem, bool made, bool secret,
     good = size > 0 && put(real ? real : path, slice_of(text, (size_t)size),
                            secret, replace);
     if (!good)
-        tls_pem_fail(error, path, "it cannot be written: %s",
+        tls_pem_fail(error, path, "cannot write the file: %s",
                      strerror_r(errno, why, sizeof why));
     BIO_free(pem);
     free(real);

@@ -59,8 +59,9 @@ static bool is_free(struct job *j, const char *kind, const char *name)
     paths_of(j, kind, name, &p);
     there = access(p.key, F_OK) ? p.cert : p.key;
     return j->force || access(there, F_OK) ||
-           tls_pem_fail(j->error, there, "it exists: `cert renew` prolongs a "
-                                         "certificate, --force replaces both");
+           tls_pem_fail(j->error, there, "the file already exists: use `cert "
+                                         "renew` to extend the certificate, or "
+                                         "--force to replace it and its key");
 }
 
 static bool keep(struct job *j, const struct paths *p,
@@ -78,16 +79,17 @@ static bool read_authority(struct job *j, bool may_have_ended)
 
     paths_of(j, "", "ca", &p);
     if (access(p.cert, F_OK) && errno == ENOENT)
-        return tls_pem_fail(j->error, p.cert, "there is no authority: `cert "
-                            "ca` makes one, --dir says where one is");
+        return tls_pem_fail(j->error, p.cert, "no certificate authority found: "
+                            "create one with `cert ca`, or give its directory "
+                            "with --dir");
     if (!cert_read_authority(p.cert, p.key, &j->authority, j->error))
         return false;
     ends = X509_get0_notAfter(j->authority.cert);
     if (may_have_ended || X509_cmp_current_time(ends) > 0)
         return true;
     tls_verify_date(tls_verify_seconds(ends), date);
-    return tls_pem_fail(j->error, p.cert, "the authority expired on %s: `cert "
-                                          "renew` it first", date);
+    return tls_pem_fail(j->error, p.cert, "the authority expired on %s: renew "
+                                          "it first with `cert renew`", date);
 }
 
 /* ---- verbs ---- */
@@ -119,7 +121,7 @@ static int run_ca(struct job *j)
     for (unsigned i = 0; good && i < j->n; i++)
         good = is_free(j, "node-", j->operands[i]);
     if (good && mkdir(j->dir, 0700) && errno != EEXIST)
-        good = tls_pem_fail(j->error, j->dir, "it cannot be made: %s",
+        good = tls_pem_fail(j->error, j->dir, "cannot create the directory: %s",
                             strerror_r(errno, why, sizeof why));
     if (!good)
         return fail(j, EXIT_REFUSED);
@@ -170,8 +172,9 @@ static bool holds_key(const char *path)
 static X509 *renewed(struct job *j, const char *path)
 {
     const ASN1_TIME *ends = X509_get0_notAfter(j->authority.cert);
-    char why[TLS_ERROR_SIZE] = "it holds more than a certificate, and the rest "
-                               "would be lost: renew a file with only that";
+    char why[TLS_ERROR_SIZE] = "the file contains more than one certificate or "
+                               "key, and renewing would discard the rest: put "
+                               "the certificate in a file of its own";
     struct tls_pem pem;
     X509 *cert = NULL;
 
@@ -222,10 +225,11 @@ static const struct verb verbs[] = {
 
 static const struct argp_option options[] = {
     {"dir", KEY_DIR, "DIR", 0,
-     "Where the authority is, and new files go (default: certs)", 0},
+     "Directory that holds the authority and receives new files (default: "
+     "certs)", 0},
     {"days", KEY_DAYS, "N", 0,
-     "Days of validity (default: 365; 3650 for an authority)", 0},
-    {"force", KEY_FORCE, 0, 0, "Replace files that exist", 0},
+     "Validity in days (default: 365; 3650 for an authority)", 0},
+    {"force", KEY_FORCE, 0, 0, "Overwrite existing files", 0},
     {0},
 };
 
@@ -237,11 +241,11 @@ static void check_host(const struct job *j, unsigned i,
 
     if (!address_is_host(wild ? host + 2 : host) ||
         (strchr(host, ':') && !tls_verify_is_address(host)))
-        argp_error(state, "'%.100s' is no host name or IP address (leave a "
-                          "port out)", host);
+        argp_error(state, "'%.100s' is not a host name or IP address (omit the "
+                          "port)", host);
     for (unsigned k = 0; k < i; k++)
         if (!strcmp(host, j->operands[k]))
-            argp_error(state, "'%.100s' is named twice", host);
+            argp_error(state, "'%.100s' is listed twice", host);
 }
 
 static void check(const struct job *j, struct argp_state *state)
@@ -249,20 +253,21 @@ static void check(const struct job *j, struct argp_state *state)
     const struct verb *v = j->verb;
 
     if (!v) {
-        argp_error(state, "ca, node, user, show or renew?");
+        argp_error(state, "expected ca, node, user, show or renew");
         return;
     }
     if (j->n < v->least)
         argp_error(state, "cert %s %s", v->name, v->operands);
     if (v->run == run_show && j->days)
-        argp_error(state, "show changes nothing: leave --days out");
+        argp_error(state, "--days does not apply to show");
     if (v->run == run_show || v->run == run_renew)
         return;
     if (v->most > 1)
         for (unsigned i = 0; i < j->n; i++)
             check_host(j, i, state);
     else if (!tls_verify_user_fits(slice_str(j->operands[0])))
-        argp_error(state, "a user is named by 1 to 64 of A-Z a-z 0-9 . _ - @");
+        argp_error(state, "a user name must be 1 to 64 characters from A-Z a-z "
+                   "0-9 . _ - @");
 }
 
 static void take_word(struct job *j, const char *arg, struct argp_state *state)
@@ -272,13 +277,15 @@ static void take_word(struct job *j, const char *arg, struct argp_state *state)
         return;
     }
     if (j->verb)
-        argp_error(state, "too many: cert %s %s", j->verb->name,
+        argp_error(state, "too many arguments: expected cert %s %s",
+                   j->verb->name,
                    j->verb->operands);
     for (unsigned i = 0; i < ARRAY_LEN(verbs); i++)
         if (!strcmp(verbs[i].name, arg))
             j->verb = &verbs[i];
     if (!j->verb)
-        argp_error(state, "ca, node, user, show or renew, not '%.50s'", arg);
+        argp_error(state, "expected ca, node, user, show or renew, not '%.50s'",
+                   arg);
 }
 
 static error_t take(int key, char *arg, struct argp_state *state)
@@ -289,12 +296,12 @@ static error_t take(int key, char *arg, struct argp_state *state)
     switch (key) {
     case KEY_DIR:
         if (!*arg || strlen(arg) > DIR_SIZE_MAX)
-            argp_error(state, "--dir names no folder");
+            argp_error(state, "--dir must not be empty");
         j->dir = arg;
         return 0;
     case KEY_DAYS:
         if (!parse_u64(arg, &days) || !days || days > CERT_DAYS_MAX)
-            argp_error(state, "--days is 1 to 36500, not '%.50s'", arg);
+            argp_error(state, "--days must be 1 to 36500, not '%.50s'", arg);
         j->days = (unsigned)days;
         return 0;
     case KEY_FORCE:
@@ -314,14 +321,16 @@ static error_t take(int key, char *arg, struct argp_state *state)
 static const struct argp argp = {
     options, take,
     "ca [NODE...]\nnode NAME [HOST...]\nuser NAME\nshow FILE...\nrenew FILE...",
-    "Make a private authority and certificates for TLS. No node is asked.\v"
-    "ca makes DIR/ca.crt and ca.key, and a certificate for each NODE, a host "
-    "name or an IP address. node makes DIR/node-NAME.crt and .key for the node "
-    "NAME, which clients may also dial as HOST. user makes DIR/user-NAME.crt "
-    "and .key. renew signs a certificate anew, in its file, with the same key "
-    "and names; by DIR's authority, whoever has signed it before.\n\n"
-    "Whoever has ca.key can make nodes: keep it off them. See "
-    "docs/how-to/tls.md.",
+    "Create a private certificate authority and TLS certificates. This command "
+    "contacts no node.\v"
+    "ca creates DIR/ca.crt and ca.key, and a certificate for each NODE (a host "
+    "name or an IP address). node creates DIR/node-NAME.crt and .key for the "
+    "node NAME; each HOST is another name by which clients may reach it. user "
+    "creates DIR/user-NAME.crt and .key. renew reissues a certificate in "
+    "place, keeping its key and names. The authority in DIR signs it, even if "
+    "another authority signed it before.\n\n"
+    "Anyone who has ca.key can issue node certificates, so do not keep it on "
+    "the nodes. See docs/how-to/tls.md.",
     cli_common, NULL, NULL};
 
 int cmd_cert(struct cli *cli, int argc, char **argv)

@@ -35,9 +35,10 @@ static const struct argp_option options[] = {
     {"read", KEY + RIGHT_READ, "KEYS", 0, "Get, scan and watch these keys", 0},
     {"write", KEY + RIGHT_WRITE, "KEYS", 0, "Set and delete these keys", 0},
     {"read-write", KEY + RIGHTS_OF_KEYS, "KEYS", 0,
-     "Both; counters, locks and conditions on values need both", 0},
+     "Read and write these keys; counters, locks and conditions on values need "
+     "both rights", 0},
     {"operate", KEY + RIGHT_OPERATE, 0, 0,
-     "See status and plan; drain nodes, transfer leaders, pause", 0},
+     "View status and plan; drain nodes, transfer leaders, pause", 0},
     {"keyspaces", KEY + RIGHT_KEYSPACES, 0, 0,
      "Create, alter and drop keyspaces, with all their keys", 0},
     {0},
@@ -54,12 +55,12 @@ static void take_rule(struct role_args *a, struct argp_state *state,
         g.prefix.size--;
     if (!slice_equal(g.keyspace, slice_str("*")) &&
         (!n || keyspace_check(g.keyspace)))
-        argp_error(state, "keys are given as KEYSPACE/PREFIX, such as "
+        argp_error(state, "keys must be given as KEYSPACE/PREFIX, such as "
                           "default/cart: or '*/cart:', not '%.100s'", text);
     else if (g.prefix.size > ACCESS_PREFIX_MAX)
-        argp_error(state, "a prefix has at most 255 bytes");
+        argp_error(state, "a prefix can have at most 255 bytes");
     else if (a->n_rules == ACCESS_RULES_MAX)
-        argp_error(state, "a role has at most 64 rules");
+        argp_error(state, "a role can have at most 64 rules");
     else
         a->rules[a->n_rules++] = g;
 }
@@ -71,10 +72,12 @@ static void take_word(struct role_args *a, struct argp_state *state,
         while (a->verb < LIST && strcmp(verbs[a->verb], text) != 0)
             a->verb++;
         if (strcmp(verbs[a->verb], text) != 0)
-            argp_error(state, "add, grant, revoke, remove or list, not '%.50s'",
+            argp_error(state, "expected add, grant, revoke, remove or list, "
+                       "not '%.50s'",
                        text);
     } else if (a->name || a->verb == LIST) {
-        argp_error(state, a->name ? "one role, please" : "list takes no name");
+        argp_error(state, a->name ? "expected only one role"
+                                  : "list takes no name");
     } else if (!access_name_fits(slice_str(text))) {
         argp_error(state, "%s", access_name_rule);
     } else {
@@ -94,11 +97,11 @@ static error_t take(int key, char *arg, struct argp_state *state)
     else if (key == ARGP_KEY_ARG)
         take_word(a, state, arg);
     else if (key == ARGP_KEY_NO_ARGS)
-        argp_error(state, "add, grant, revoke, remove or list?");
+        argp_error(state, "expected add, grant, revoke, remove or list");
     else if (key != ARGP_KEY_END)
         return ARGP_ERR_UNKNOWN;
     else if (!a->name && a->verb != LIST)
-        argp_error(state, "which role?");
+        argp_error(state, "missing role name");
     else if (any && a->verb >= REMOVE)
         argp_error(state, "%s takes no rights", verbs[a->verb]);
     else if (!any && (a->verb == GRANT || a->verb == REVOKE))
@@ -181,8 +184,9 @@ static int plan_removal(struct cli *cli, const struct access *all,
 
     for (unsigned i = 0; i < all->n_users; i++)
         if (access_user_has_role(&all->users[i], name))
-            return cli_error(cli, EXIT_REFUSED, "%s: refused: the user %.*s "
-                             "has it: `coatcheck user revoke` first", c->what,
+            return cli_error(cli, EXIT_REFUSED, "%s: refused: user %.*s has "
+                             "this role: run `coatcheck user revoke` first",
+                             c->what,
                              (int)all->users[i].name.size,
                              (const char *)all->users[i].name.data);
     c->kind = ACCESS_ROLE_REMOVE;
@@ -202,8 +206,8 @@ static int plan(struct cli *cli, const struct users *all,
     struct rules rules = {0};
 
     if (a->verb == ADD && before)
-        return cli_error(cli, EXIT_REFUSED, "%s: refused: there is such a role "
-                         "already", c->what);
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: the role already "
+                         "exists", c->what);
     if (a->verb == REMOVE)
         return plan_removal(cli, &all->access, c, body);
     if (before) {
@@ -227,13 +231,14 @@ int cmd_role(struct cli *cli, int argc, char **argv)
 {
     static const struct argp argp = {
         options, take, "add|grant|revoke NAME\nremove NAME\nlist",
-        "A role is a set of rights that users can be given. add makes one with "
-        "the rights of the options, grant and revoke change them. The roles "
-        "admin, operator, reader and writer are ready-made.\v"
-        "KEYS is KEYSPACE/PREFIX: `default/cart:` are the keys of that "
-        "keyspace that begin so, `carts` all its keys, `*/cart:` those in "
-        "every keyspace. A rule ends with its keyspace: it does not hold for a "
-        "later one of that name.",
+        "A role is a set of rights that can be granted to users. add creates a "
+        "role with the rights given as options; grant and revoke change its "
+        "rights. The roles admin, operator, reader and writer are built in.\v"
+        "KEYS is KEYSPACE/PREFIX: `default/cart:` means the keys in keyspace "
+        "default that begin with cart:, `carts` means all keys in keyspace "
+        "carts, and `*/cart:` means that prefix in every keyspace. A rule ends "
+        "when its keyspace is dropped: it does not apply to a new keyspace "
+        "with the same name.",
         cli_common, NULL, NULL};
     struct role_args a = {0};
     char what[ACCESS_NAME_MAX + 32];

@@ -23,7 +23,8 @@ static const struct {
 } verbs[VERBS] = {
     [ADD] = {"add", 1, 1, "NAME"},
     [REMOVE] = {"remove", 1, 1, "NAME"},
-    [PASSWORD] = {"password", 1, 1, "NAME, and never the password itself"},
+    [PASSWORD] = {"password", 1, 1,
+                  "only NAME; never pass the password as an argument"},
     [ENABLE] = {"enable", 1, 1, "NAME"},
     [DISABLE] = {"disable", 1, 1, "NAME"},
     [GRANT] = {"grant", 2, 1 + ACCESS_USER_ROLES_MAX, "NAME ROLE..."},
@@ -32,7 +33,7 @@ static const struct {
     [WHOAMI] = {"whoami", 0, 0, "nothing"},
     [TOKEN_CREATE] = {"create", 2, 2, "USER LABEL"},
     [TOKEN_REVOKE] = {"revoke", 2, 2, "USER LABEL"},
-    [TOKEN_LIST] = {"list", 0, 1, "at most a USER"},
+    [TOKEN_LIST] = {"list", 0, 1, "at most one USER"},
 };
 
 struct user_args {
@@ -60,7 +61,7 @@ static void take_role(struct user_args *a, struct argp_state *state,
 {
     take_name(state, text);
     if (a->n_roles == ACCESS_USER_ROLES_MAX)
-        argp_error(state, "a user has at most 16 roles");
+        argp_error(state, "a user can have at most 16 roles");
     else
         a->roles[a->n_roles++] = text;
 }
@@ -75,7 +76,7 @@ static void take_word(struct user_args *a, struct argp_state *state,
         while (verb + 1 < end && strcmp(verbs[verb].name, text) != 0)
             verb++;
         if (strcmp(verbs[verb].name, text) != 0)
-            argp_error(state, "'%.50s'? see --help for what it does", text);
+            argp_error(state, "unknown subcommand '%.50s'", text);
         a->verb = (enum verb)verb;
     } else if (++a->n_words > verbs[a->verb].most) {
         argp_error(state, "%s takes %s", verbs[a->verb].name,
@@ -98,9 +99,11 @@ static void check_args(const struct user_args *a, struct argp_state *state)
     if ((a->role_given && a->verb != ADD) || (a->keep && a->verb != PASSWORD) ||
         ((a->new_file || a->no_password) && !sets) ||
         (a->ttl && a->verb != TOKEN_CREATE))
-        argp_error(state, "an option does not go with %s", verbs[a->verb].name);
+        argp_error(state, "one of the options does not apply to %s",
+                   verbs[a->verb].name);
     if (a->no_password && (a->new_file || a->keep))
-        argp_error(state, "--no-password goes with no other password");
+        argp_error(state, "--no-password cannot be combined with other "
+                   "password options");
 }
 
 static error_t take(int key, char *arg, struct argp_state *state)
@@ -123,13 +126,14 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_TTL:
         if (!parse_duration(arg, &a->ttl))
-            argp_error(state, "--ttl is a time such as 90d, not '%.50s'", arg);
+            argp_error(state, "--ttl must be a time such as 90d, not '%.50s'",
+                       arg);
         return 0;
     case ARGP_KEY_ARG:
         take_word(a, state, arg);
         return 0;
     case ARGP_KEY_NO_ARGS:
-        argp_error(state, "what shall be done? see --help");
+        argp_error(state, "missing subcommand");
         return 0;
     case ARGP_KEY_END:
         check_args(a, state);
@@ -144,7 +148,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
 static const char *add_secret(struct access_user *u, struct access_secret s)
 {
     if (u->n_secrets == ACCESS_SECRETS_MAX)
-        return "a user has at most 4 passwords and tokens";
+        return "a user can have at most 4 passwords and tokens";
     u->secrets[u->n_secrets++] = s;
     return NULL;
 }
@@ -188,7 +192,7 @@ static const char *grant(struct access_user *u, const struct user_args *a)
         if (access_user_has_role(u, slice_str(a->roles[i])))
             continue;
         if (u->n_roles == ACCESS_USER_ROLES_MAX)
-            return "a user has at most 16 roles";
+            return "a user can have at most 16 roles";
         u->roles[u->n_roles++] = slice_str(a->roles[i]);
     }
     return NULL;
@@ -248,8 +252,8 @@ static int plan(struct cli *cli, const struct users *all,
     const char *fault;
 
     if (a->verb == ADD && before)
-        return cli_error(cli, EXIT_REFUSED, "%s: refused: there is such a user "
-                         "already", c->what);
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: the user already "
+                         "exists", c->what);
     if (a->verb != ADD && !before)
         return cli_error(cli, EXIT_NOT_FOUND, "%s: there is no such user",
                          c->what);
@@ -343,7 +347,7 @@ static int tell_who(struct cli *cli, const struct ask *a)
         fprintf(cli->out, "%.*s\n", (int)m.user.size,
                 (const char *)m.user.data);
     } else {
-        fprintf(cli->out, "nobody: no login is needed\n");
+        fprintf(cli->out, "not logged in: no login is needed\n");
     }
     return EXIT_DONE;
 }
@@ -368,15 +372,16 @@ static int whoami(struct cli *cli)
 }
 
 static const struct argp_option user_options[] = {
-    {"role", KEY_ROLE, "ROLE", 0, "With add: a role; may be repeated", 0},
+    {"role", KEY_ROLE, "ROLE", 0, "With add: a role to grant; may be repeated",
+     0},
     {"new-password-file", KEY_NEW_FILE, "FILE", 0,
-     "With add and password: its first line is the new password; - is "
-     "standard input (default: ask at the terminal)", 0},
+     "With add and password: read the new password from the first line of "
+     "FILE; - is standard input (default: prompt)", 0},
     {"no-password", KEY_NO_PASSWORD, 0, 0,
-     "With add and password: none; the user logs in with tokens or a "
-     "certificate", 0},
+     "With add and password: set no password; the user logs in with a token or "
+     "a certificate", 0},
     {"keep", KEY_KEEP, 0, 0,
-     "With password: the old ones stay valid beside the new one", 0},
+     "With password: keep the old passwords valid as well", 0},
     {0},
 };
 
@@ -386,13 +391,13 @@ int cmd_user(struct cli *cli, int argc, char **argv)
         user_options, take,
         "add|remove|password|enable|disable NAME\ngrant|revoke NAME ROLE...\n"
         "list|whoami",
-        "Manage the users of the cluster. From the first one on every client "
-        "has to log in, so the first one is an admin: coatcheck user add NAME "
+        "Manage the cluster's users. Once a user exists, every client must log "
+        "in, so the first user must be an admin: coatcheck user add NAME "
         "--role admin\v"
-        "A user may do what any of its roles allows; see `coatcheck role "
-        "--help`. A change returns when every node that answers goes by it. "
-        "Connections of a user who is removed or disabled are closed. The last "
-        "enabled admin stays.",
+        "A user may do anything that one of their roles allows; see `coatcheck "
+        "role --help`. The command returns after every reachable node has "
+        "applied the change. Removing or disabling a user closes their "
+        "connections. The last enabled admin cannot be removed or disabled.",
         cli_common, NULL, NULL};
     struct user_args a = {0};
 
@@ -405,7 +410,8 @@ int cmd_user(struct cli *cli, int argc, char **argv)
 
 static const struct argp_option token_options[] = {
     {"ttl", KEY_TTL, "TIME", 0,
-     "With create: it expires after 12h, 90d ... (default: never)", 0},
+     "With create: expire the token after this time, such as 12h or 90d "
+     "(default: never)", 0},
     {0},
 };
 
@@ -413,11 +419,11 @@ int cmd_token(struct cli *cli, int argc, char **argv)
 {
     static const struct argp argp = {
         token_options, take, "create|revoke USER LABEL\nlist [USER]",
-        "A token is a random secret for a program, which logs in with it in "
-        "place of the user's password. create prints it, once: the cluster "
-        "keeps only its hash.\v"
-        "Connections that have logged in with a token are closed when it "
-        "expires or is revoked. A user has at most 4 passwords and tokens.",
+        "A token is a random secret that a program uses to log in instead of "
+        "the user's password. create prints the token only once: the cluster "
+        "stores only its hash.\v"
+        "Connections that logged in with a token are closed when it expires or "
+        "is revoked. A user can have at most 4 passwords and tokens.",
         cli_common, NULL, NULL};
     struct user_args a = {.tokens = true};
 

@@ -45,8 +45,8 @@ static int fetch(struct cli *cli, const char *what, struct users *u)
         return meta_request_fail(cli, what, &a);
     return access_decode(buf_slice(&u->bytes), &u->access, &why) == STATUS_OK
                ? 0
-               : cli_error(cli, EXIT_REFUSED, "%s: the users cannot be read: "
-                           "%s", what, why);
+               : cli_error(cli, EXIT_REFUSED, "%s: cannot read the users: %s",
+                           what, why);
 }
 
 int users_read(struct cli *cli, const char *what, struct users *u)
@@ -60,9 +60,9 @@ int users_read(struct cli *cli, const char *what, struct users *u)
     if (!u->survey.map)
         return cli_fail(cli, what, COAT_NOT_INITIALISED, "");
     if (u->survey.map->level < ACCESS_LEVEL)
-        return cli_error(cli, EXIT_REFUSED, "%s: refused: nodes of an earlier "
-                         "release may still take part: run `coatcheck upgrade` "
-                         "when all have been upgraded", what);
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: the cluster still "
+                         "allows nodes of an earlier release: upgrade all "
+                         "nodes, then run `coatcheck upgrade`", what);
     return fetch(cli, what, u);
 }
 
@@ -95,9 +95,9 @@ static unsigned look(struct cli *cli, const struct users_change *c,
         if (answers && !last)
             asks[behind++] = asks[i];
         else
-            fprintf(cli->err, "coatcheck: %s: the node at %s may not go by "
-                    "this change yet (%s)\n", c->what, at,
-                    answers ? "it is behind" : asks[i].detail);
+            fprintf(cli->err, "coatcheck: %s: the node at %s may not have "
+                    "applied this change yet (%s)\n", c->what, at,
+                    answers ? "it is still catching up" : asks[i].detail);
     }
     return behind;
 }

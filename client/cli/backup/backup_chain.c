@@ -72,17 +72,19 @@ bool backup_chain_open(struct backup_chain *c, const char *path)
     while (backup_has_base(&c->dirs[c->n - 1].m)) {
         const struct backup_dir *d = &c->dirs[c->n - 1];
         if (!d->m.base)
-            return fail(c, "%s does not say where its base is", d->path);
+            return fail(c, "%s does not record the path of its base backup",
+                        d->path);
         if (c->n == BACKUP_CHAIN_MAX)
-            return fail(c, "%s has too many backups before it", path);
+            return fail(c, "%s depends on too many base backups", path);
         find_base(d, at);
         if (access(at, F_OK))
-            return fail(c, "%s has only what is younger than %s, which is not "
-                        "there: put that one beside it", d->path, d->m.base);
+            return fail(c, "%s is incremental, and its base backup %s is "
+                        "missing: put both in the same parent directory",
+                        d->path, d->m.base);
         if (!open_one(c, at))
             return false;
         if (memcmp(c->dirs[c->n - 1].m.id, d->m.base_id, ID_BYTES) != 0)
-            return fail(c, "%s is not the backup that %s was made from", at,
+            return fail(c, "%s is not the base backup of %s", at,
                         d->path);
     }
     return true;
@@ -125,8 +127,8 @@ static void count_unlisted(struct backup_chain *c, struct slice items)
 bool backup_chain_lists_all(struct backup_chain *c)
 {
     return !c->unlisted_records ||
-           fail(c, "%s has %" PRIu64 " key%s of keyspaces that its manifest "
-                "does not list, which cannot be restored", c->dirs[0].path,
+           fail(c, "%s has %" PRIu64 " key%s in keyspaces that its manifest "
+                "does not list; such keys cannot be restored", c->dirs[0].path,
                 c->unlisted_keys, c->unlisted_keys == 1 ? "" : "s");
 }
 
@@ -274,7 +276,7 @@ static bool cursor_next(struct backup_walk *w, struct cursor *k)
     items = backup_reader_items(&k->r);
     r = reader_of(slice_of(items.data + k->at, items.size - k->at));
     if (copy_item_read(&r, &k->item) != STATUS_OK)
-        return fail(w->c, "%s", "an item that was not checked");
+        return fail(w->c, "%s", "the backup contains an invalid item");
     k->at = (size_t)(r.at - items.data);
     k->has = true;
     return true;
@@ -295,7 +297,8 @@ static bool look_up(struct backup_walk *w, struct file *f, unsigned level,
     int order = -1;
 
     if (level == w->c->n)
-        return fail(w->c, "%s lacks a value that no earlier backup has",
+        return fail(w->c,
+                    "%s needs a value that none of its base backups contains",
                     w->c->dirs[0].path);
     k = cursor_of(w, f, level, w->owner[level][slot]);
     if (k->has)
@@ -307,7 +310,7 @@ static bool look_up(struct backup_walk *w, struct file *f, unsigned level,
     }
     if (order || (copy_item_is_data(same) &&
                   version_of(&k->item) != version_of(same)))
-        return fail(w->c, "%s does not have a value that %s needs",
+        return fail(w->c, "%s does not contain a value that %s needs",
                     w->c->dirs[level].path, w->c->dirs[0].path);
     if (k->item.kind == COPY_SAME)
         return look_up(w, f, level + 1, same, slot, found);
@@ -327,7 +330,7 @@ static bool complete(struct backup_walk *w, struct copy_item *i)
 
     if (copy_item_owner(i, &owner, &slot, &keyspace) != STATUS_OK ||
         !(copy_item_is_data(i) || copy_item_is_tree(i)))
-        return fail(w->c, "%s", "an item that was not checked");
+        return fail(w->c, "%s", "the backup contains an invalid item");
     if (!look_up(w, f, 1, i, slot, &k) || !k)
         return false;
     if (copy_item_is_tree(i)) {
@@ -425,7 +428,7 @@ bool backup_walk_next(struct backup_walk *w, struct copy_item *item,
         if (!next_chunk(w))
             return false;
     if (copy_item_read(&w->items, item) != STATUS_OK)
-        return fail(w->c, "%s", "an item that was not checked");
+        return fail(w->c, "%s", "the backup contains an invalid item");
     *place = w->place;
     w->place.item++;
     return item->kind != COPY_SAME || complete(w, item);

@@ -83,7 +83,8 @@ static void fail(struct taking *x, enum coat_status status, const char *detail,
     if (s)
         snprintf(what, sizeof what, "backup: group %u", s->file.row.group);
     if (status == COAT_BUSY && s && s->state == NO_VIEW)
-        detail = "other backups of it run, or died less than a minute ago";
+        detail = "other backups of this group are running, or failed less than "
+                 "a minute ago";
     x->code = cli_fail(x->t->cli, what, status, detail);
     x->over = true;
 }
@@ -186,11 +187,11 @@ static void lost(struct source *s)
     struct taking *x = s->of;
 
     if (x->t->consistent || !x->all) {
-        all_again(x, "leaders change all the time");
+        all_again(x, "leaders keep changing");
         return;
     }
     forget(s);
-    count_again(x, s, "its leader changes all the time");
+    count_again(x, s, "its leader keeps changing");
 }
 
 /* ---- answers ---- */
@@ -201,13 +202,13 @@ static void take_view(struct source *s, struct slice bytes)
     struct backup_view v;
 
     if (backup_view_decode(bytes, &v) != STATUS_OK) {
-        fail(x, COAT_BAD_MESSAGE, "an unreadable answer", s);
+        fail(x, COAT_BAD_MESSAGE, "unreadable reply", s);
         return;
     }
     if (x->all && memcmp(&v.slots, &s->file.row.slots, sizeof v.slots) != 0) {
         s->view = v;
         s->state = PINNED;
-        all_again(x, "slots move all the time");
+        all_again(x, "slots keep moving");
         return;
     }
     s->view = v;
@@ -261,7 +262,7 @@ static void take_page(struct source *s, struct slice bytes)
 
     if (backup_page_decode(bytes, &flags, &items) != STATUS_OK ||
         !look_through(x->t, &items, &keys, &s->at)) {
-        fail(x, COAT_BAD_MESSAGE, "an unreadable page", s);
+        fail(x, COAT_BAD_MESSAGE, "unreadable page", s);
         return;
     }
     if (x->t->rate) {
@@ -303,9 +304,9 @@ static void on_answer(const struct coat_reply *reply, void *user)
     if (reply->status == COAT_NOT_FOUND)
         lost(s);
     else if (reply->status == COAT_INVALID) /* it was removed */
-        all_again(x, "groups come and go all the time");
+        all_again(x, "groups keep being added or removed");
     else if (reply->status == COAT_NOT_MET)
-        all_again(x, "the groups did not hold still at the same time");
+        all_again(x, "the groups could not all be paused at the same time");
     else if (reply->status)
         fail(x, reply->status, reply->detail, s);
     else if (s->what == BACKUP_PIN || s->what == BACKUP_HOLD)
@@ -394,7 +395,7 @@ static void gather(struct taking *x)
         if (is_covered(x))
             x->all = true;
         else
-            all_again(x, "some slots are on their way for long");
+            all_again(x, "a slot move is taking too long");
         return;
     }
     if (count_in(x, NO_VIEW) == x->n && !find_sources(x))
@@ -539,7 +540,7 @@ static void tell_views(struct taking *x)
     x->fresh = false;
     x->heard = true;
     if (code == BACKUP_CREATE_AGAIN)
-        all_again(x, "keyspaces are dropped all the time");
+        all_again(x, "keyspaces keep being dropped");
     else
         x->code = code;
     x->over |= x->code != 0;

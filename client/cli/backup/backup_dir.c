@@ -87,10 +87,11 @@ static bool make_empty(struct backup_dir *d)
         if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, ".."))
             continue;
         if (!strcmp(e->d_name, manifest))
-            good = fail(d, "%s has a backup already: choose another folder",
+            good = fail(d, "%s already contains a backup: choose another "
+                        "directory",
                         d->path);
         else if (!is_ours(e->d_name))
-            good = fail(d, "%s is not empty: choose a new folder", d->path);
+            good = fail(d, "%s is not empty: choose a new directory", d->path);
     }
     rewinddir(list);
     while (good && (e = next_entry(d, list, &good)))
@@ -208,7 +209,7 @@ static bool read_manifest(struct backup_dir *d, int fd, struct buf *bytes)
     if (fstat(fd, &st))
         return fail_at(d, "read", manifest);
     if (st.st_size > BACKUP_MANIFEST_BYTES_MAX)
-        return fail(d, "%s/%s is no manifest of a backup", d->path, manifest);
+        return fail(d, "%s/%s is not a backup manifest", d->path, manifest);
     if (!read_at(fd, 0, buf_grow(bytes, (size_t)st.st_size),
                  (size_t)st.st_size))
         return fail_at(d, "read", manifest);
@@ -216,8 +217,8 @@ static bool read_manifest(struct backup_dir *d, int fd, struct buf *bytes)
     case STATUS_OK:
         return true;
     case STATUS_WRONG_VERSION:
-        return fail(d, "%s was written in backup format %u, and this program "
-                    "knows %d: use a newer coatcheck", d->path, format,
+        return fail(d, "%s uses backup format %u, but this program supports "
+                    "format %d: use a newer coatcheck", d->path, format,
                     (int)BACKUP_FORMAT);
     default:
         return fail(d, "%s/%s is damaged", d->path, manifest);
@@ -234,8 +235,8 @@ bool backup_dir_open(struct backup_dir *d, const char *path)
         return false;
     fd = openat(d->fd, manifest, O_RDONLY | O_CLOEXEC);
     if (fd < 0 && errno == ENOENT)
-        return fail(d, "%s has no manifest: it is no backup, or one that was "
-                    "not finished", path);
+        return fail(d, "%s has no manifest: it is not a backup, or the backup "
+                    "did not finish", path);
     if (fd < 0)
         return fail_at(d, "open", manifest);
     good = read_manifest(d, fd, &bytes);
@@ -377,12 +378,12 @@ enum backup_read backup_reader_next(struct backup_reader *r)
                        errno ? strerror(errno) : "is missing");
     if (backup_chunk_decode(buf_slice(&r->chunk), &c) != STATUS_OK ||
         r->at + BACKUP_CHUNK_HEAD_BYTES + c.size > r->group->bytes)
-        return damaged(r, BACKUP_READ_LOST, "is damaged, and what follows "
-                                            "cannot be read");
+        return damaged(r, BACKUP_READ_LOST, "is damaged, and the chunks after "
+                                            "it cannot be read");
     if (!read_at(r->fd, r->at + BACKUP_CHUNK_HEAD_BYTES,
                  buf_grow(&r->chunk, c.size), c.size))
         return damaged(r, BACKUP_READ_LOST,
-                       errno ? strerror(errno) : "is cut off");
+                       errno ? strerror(errno) : "is truncated");
     r->at += r->chunk.size;
     r->next++;
     if (backup_chunk_check(slice_of(r->chunk.data, BACKUP_CHUNK_HEAD_BYTES),
@@ -391,7 +392,8 @@ enum backup_read backup_reader_next(struct backup_reader *r)
     if (memcmp(c.id, r->dir->m.id, ID_BYTES) != 0 ||
         c.group != r->group->group || c.number != r->next - 1 ||
         (c.flags & BACKUP_CHUNK_LAST) != (last ? BACKUP_CHUNK_LAST : 0))
-        return damaged(r, BACKUP_READ_DAMAGED, "is another one's");
+        return damaged(r, BACKUP_READ_DAMAGED,
+                       "belongs to another backup, group or position");
     return BACKUP_READ_CHUNK;
 }
 

@@ -221,7 +221,7 @@ static void settle(struct target *t, const struct restore_state *s)
             come = i + 1;
     if (!come && t->n &&
         !slice_equal(buf_slice(&page_at(t, 0)->before), s->at)) {
-        fail(t->of, t, COAT_DENIED, "somebody else restores it as well");
+        fail(t->of, t, COAT_DENIED, "another restore is writing to this group");
         return;
     }
     while (come--)
@@ -251,7 +251,7 @@ static void on_state(const struct coat_reply *reply, void *user)
     }
     if (restore_state_decode(slice_of(reply->value.data, reply->value.size),
                              &s) != STATUS_OK) {
-        fail(x, t, COAT_BAD_MESSAGE, "an unreadable answer");
+        fail(x, t, COAT_BAD_MESSAGE, "unreadable reply");
         return;
     }
     t->phase = s.phase;
@@ -265,8 +265,8 @@ static void on_state(const struct coat_reply *reply, void *user)
         buf_clear(&t->at);
         buf_append(&t->at, s.at.data, s.at.size);
         if (!place_read(x, s.at, &t->from))
-            fail(x, t, COAT_DENIED, "it has begun with another backup: make "
-                                    "the cluster anew");
+            fail(x, t, COAT_DENIED, "a restore of another backup was started "
+                                    "here: create a new cluster");
     }
 }
 
@@ -294,7 +294,8 @@ static bool bring_all(struct giving *x, enum restore_phase phase,
             if (t->asked)
                 continue;
             if (t->tries++ > TRIES_MAX)
-                fail(x, t, COAT_UNAVAILABLE, "it does not go on");
+                fail(x, t, COAT_UNAVAILABLE,
+                     "the restore is making no progress");
             else
                 ask(t, t->knows ? what : RESTORE_STATE);
         }
@@ -465,7 +466,8 @@ int backup_restore_unlisted(struct cli *cli, const char *what,
         return 0;
     if (!wanted && !c->dirs[0].m.recovered)
         return cli_error(cli, EXIT_REFUSED, "%s: %s: use another backup, or "
-                         "`restore --skip-unlisted` for the rest", what,
+                         "`restore --skip-unlisted` to restore the other keys",
+                         what,
                          c->why);
     fprintf(cli->err, "coatcheck: %s: warning: %s%s\n", what, c->why,
             wanted ? "" : "; an earlier `recover` may have left them behind");

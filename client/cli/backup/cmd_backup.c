@@ -30,8 +30,8 @@ struct backup_args {
 
 static const struct argp_option options[] = {
     {"base", KEY_BASE, "OLD", 0,
-     "Incremental: only values written since the backup in OLD; a restore "
-     "needs both", 0},
+     "Make an incremental backup of the values written since the backup in "
+     "OLD; a restore needs both", 0},
     {"consistent", KEY_CONSISTENT, NULL, 0,
      "Capture all groups at one point in time: if a write is in the backup, so "
      "is every write acknowledged before it began. Writes pause for a few "
@@ -54,20 +54,20 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_RATE:
         if (!parse_size(arg, &a->rate) || a->rate < 1024)
-            argp_error(state, "--rate is at least 1K a second, as 20M, not "
-                              "'%.50s'", arg);
+            argp_error(state, "--rate must be a size of at least 1K, such as "
+                              "20M, not '%.50s'", arg);
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1 || (state->arg_num && strcmp(a->path, "verify")))
-            argp_error(state, "one folder, please");
+            argp_error(state, "expected only one directory");
         a->verify = state->arg_num;
         a->path = arg;
         return 0;
     case ARGP_KEY_END:
         if (!a->path || (!a->verify && !strcmp(a->path, "verify")))
-            argp_error(state, "which folder?");
+            argp_error(state, "missing backup directory");
         if (a->verify && (a->base || a->consistent || a->rate))
-            argp_error(state, "verify takes nothing but a folder");
+            argp_error(state, "verify takes only a directory");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -76,15 +76,15 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "DIR\nverify DIR",
-    "Write a backup of the whole cluster into the new folder DIR, from which "
-    "restore makes a cluster of any size. `verify` reads a backup and names "
-    "what is damaged.\v"
+    "Back up the whole cluster into the new directory DIR. The backup can be "
+    "restored into a cluster of any size. `verify` reads a backup and reports "
+    "any damage.\v"
     "A backup contains all keyspaces with their settings, all keys with "
-    "deadlines and versions, fencing tokens, what clients need to repeat a "
-    "write safely, loaded scripts, notify-keyspace-events, and the users with "
-    "the hashes of their secrets. "
-    "Only the owner of DIR can read it. The backup is complete "
-    "once the file `manifest` exists, which is written last.",
+    "deadlines and versions, fencing tokens, the sessions that let clients "
+    "retry writes safely, loaded scripts, notify-keyspace-events, and the "
+    "users with the hashes of their secrets. Only the owner of DIR can read "
+    "it. The backup is complete once the file `manifest` exists, which is "
+    "written last.",
     cli_common, NULL, NULL};
 
 /* ---- a new one ---- */
@@ -216,11 +216,12 @@ static int keep_keyspaces(struct backup_create *t, bool partly)
             code = renew_map(k);
     }
     if (!code && memcmp(m->cluster, k->map->cluster, ID_BYTES) != 0)
-        code = cli_error(cli, EXIT_REFUSED, "backup: another cluster answers "
-                         "at %s than before", to_all(k).endpoints);
+        code = cli_error(cli, EXIT_REFUSED, "backup: a different cluster now "
+                         "answers at %s: check the endpoints, and run the "
+                         "backup again", to_all(k).endpoints);
     if (!code && m->recovered != k->map->recovered)
         code = cli_error(cli, EXIT_REFUSED, "backup: groups were recovered "
-                         "meanwhile: begin again");
+                         "during the backup: run it again");
     if (!code && partly && !has_all_listed(k->map, m))
         code = BACKUP_CREATE_AGAIN;
     if (!code) {
@@ -247,13 +248,14 @@ static int check_list(const struct making *k)
     if (!(k->confirmed && m->recovered) &&
         (backup_is_unlisted(m, t->last_keyspace) ||
          backup_is_unlisted(m, t->last_together)))
-        return cli_error(t->cli, EXIT_UNAVAILABLE, "backup: there are keys of "
-                         "a keyspace that the nodes which answered do not know "
-                         "yet: see `coatcheck status`, and begin again");
+        return cli_error(t->cli, EXIT_UNAVAILABLE, "backup: some keys belong "
+                         "to a keyspace that the reachable nodes do not know "
+                         "yet: see `coatcheck status`, and run the backup "
+                         "again");
     if (!k->confirmed)
         fputs("coatcheck: backup: the meta group did not confirm the list of "
-              "keyspaces: all keys are in the backup, but the latest changes "
-              "of keyspaces may not be\n", t->cli->err);
+              "keyspaces: all keys are in the backup, but the latest keyspace "
+              "changes may not be\n", t->cli->err);
     return 0;
 }
 
@@ -285,20 +287,22 @@ static int open_base(struct cli *cli, const char *path,
     base = &bases->dirs[0].m;
     if (memcmp(base->cluster, m->cluster, ID_BYTES) != 0)
         return cli_error(cli, EXIT_REFUSED, "backup: %s is a backup of another "
-                         "cluster, or from before this one was restored: make "
-                         "one without --base", path);
+                         "cluster, or was taken before this cluster was "
+                         "restored: take a full backup without --base", path);
     if (base->recovered != m->recovered)
-        return cli_error(cli, EXIT_REFUSED, "backup: %s is from before groups "
-                         "were recovered: make one without --base", path);
+        return cli_error(cli, EXIT_REFUSED, "backup: %s was taken before "
+                         "groups were recovered: take a full backup without "
+                         "--base", path);
     if (bases->n == BACKUP_CHAIN_MAX)
-        return cli_error(cli, EXIT_REFUSED, "backup: at most %d backups build "
-                         "on each other: name an earlier one as --base, or "
-                         "none", BACKUP_CHAIN_MAX);
+        return cli_error(cli, EXIT_REFUSED, "backup: a chain can have at most "
+                         "%d backups: use an earlier one as --base, or take a "
+                         "full backup", BACKUP_CHAIN_MAX);
     memcpy(m->base_id, base->id, ID_BYTES);
     m->base = realpath(path, NULL);
     if (!m->base)
-        return cli_error(cli, EXIT_USAGE, "backup: cannot find the full path "
-                         "of the base, by which a restore looks for it: %s: %s",
+        return cli_error(cli, EXIT_USAGE, "backup: cannot resolve the full "
+                         "path of the base backup, which a restore needs: %s: "
+                         "%s",
                          strerror(errno), path);
     return 0;
 }
@@ -311,7 +315,7 @@ static void tell_taken(struct cli *cli, const struct backup_create *t)
 
     if (cli->output != OUTPUT_JSON) {
         size_format(t->bytes, size);
-        fprintf(cli->out, "%s: %" PRIu64 " keys of %u group%s, %s\n",
+        fprintf(cli->out, "%s: %" PRIu64 " keys from %u group%s, %s\n",
                 t->dir->path, t->keys, m->n_groups, m->n_groups == 1 ? "" : "s",
                 size);
         return;
@@ -350,9 +354,10 @@ static int write_to(struct making *k, const struct backup_args *a,
     if (!code && !backup_dir_finish(&d))
         code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
     if (!code && t->unproven)
-        fputs("coatcheck: backup: some groups could not prove that they "
-              "continue the base (a rollback, a base of an earlier release, or "
-              "one unused for 100 days): their values were copied in full\n",
+        fputs("coatcheck: backup: some groups could not confirm that their "
+              "data continues from the base backup (after a rollback, or if "
+              "the base is from an earlier release or was unused for 100 "
+              "days): their values were copied in full\n",
               cli->err);
     if (!code)
         tell_taken(cli, t);
@@ -417,11 +422,11 @@ static void tell_whole(struct cli *cli, const struct backup_chain *c)
         strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &utc);
     size_format(bytes, size);
     if (cli->output != OUTPUT_JSON) {
-        fprintf(cli->out, "%s is whole: %" PRIu64 " keys of %u group%s, %s, "
-                "made %s%s%s\n", c->dirs[0].path, keys, m->n_groups,
+        fprintf(cli->out, "%s is intact: %" PRIu64 " keys from %u group%s, %s, "
+                "taken %s%s%s\n", c->dirs[0].path, keys, m->n_groups,
                 m->n_groups == 1 ? "" : "s", size, when,
-                m->flags & BACKUP_CONSISTENT ? ", of one moment" : "",
-                c->n > 1 ? "; so are those that it needs" : "");
+                m->flags & BACKUP_CONSISTENT ? ", at one point in time" : "",
+                c->n > 1 ? "; its base backups are intact too" : "");
         return;
     }
     j = json_object();
@@ -473,7 +478,7 @@ int cmd_backup(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;
     if (cli->keyspace)
-        return cli_error(cli, EXIT_USAGE, "backup: -k does not go with it: all "
-                         "keyspaces are in a backup; see dump for one");
+        return cli_error(cli, EXIT_USAGE, "backup: -k does not apply: a backup "
+                         "contains all keyspaces; use dump to export one");
     return a.verify ? verify(cli, a.path) : make(cli, &a);
 }

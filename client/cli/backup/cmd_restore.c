@@ -19,7 +19,8 @@ struct restore_args {
 
 static const struct argp_option options[] = {
     {"skip-unlisted", KEY_SKIP_UNLISTED, NULL, 0,
-     "Restore a backup whose manifest lacks some keyspaces, without their keys",
+     "Restore a backup whose manifest lacks some keyspaces, and skip their "
+     "keys",
      0},
     {0},
 };
@@ -34,12 +35,12 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
-            argp_error(state, "one folder, please");
+            argp_error(state, "expected only one directory");
         a->path = arg;
         return 0;
     case ARGP_KEY_END:
         if (!a->path)
-            argp_error(state, "which backup?");
+            argp_error(state, "missing backup directory");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -48,12 +49,12 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "DIR",
-    "Restore the backup in the folder DIR into a new cluster, made with "
-    "`coatcheck cluster init --for-restore`, of any number of nodes and "
-    "groups. The cluster serves no clients until the restore is complete.\v"
-    "The backup and its base backups are verified first; any damage is "
-    "reported, and then nothing is restored. Run the command again to continue "
-    "an interrupted restore.",
+    "Restore the backup in the directory DIR into a new cluster created with "
+    "`coatcheck cluster init --for-restore`. The cluster can have any number "
+    "of nodes and groups. It serves no clients until the restore is complete.\v"
+    "The backup and its base backups are verified first. If any of them is "
+    "damaged, the damage is reported and nothing is restored. Run the command "
+    "again to continue an interrupted restore.",
     cli_common, NULL, NULL};
 
 /* As the cluster map knows it. */
@@ -70,16 +71,16 @@ static int refuse_spoiled(struct cli *cli, const struct cluster_map *map,
 {
     if (map->recovered)
         return cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster "
-                         "was recovered before it had all of a backup: make "
-                         "the cluster anew");
+                         "was recovered before its restore finished: create a "
+                         "new cluster");
     for (unsigned i = 0; i < m->n_keyspaces; i++) {
         const struct map_keyspace *k = &m->keyspaces[i];
         const struct map_keyspace *has =
             map_keyspace_named(map, slice_str(k->name));
         if (has ? has->id != k->id : map_keyspace_given(map, k->id))
             return cli_error(cli, EXIT_REFUSED, "restore: refused: this "
-                             "cluster has or had another keyspace in the place "
-                             "of the backup's '%s': make the cluster anew",
+                             "cluster has or had a keyspace that conflicts "
+                             "with the backup's '%s': create a new cluster",
                              k->name);
     }
     return 0;
@@ -98,7 +99,7 @@ static int look_at_cluster(struct cli *cli, struct backup_restore *g)
         code = CHANGED_ALREADY;
     else if (!code && !s.map->restoring)
         code = cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster is "
-                         "in use; a backup goes into a new one, made with "
+                         "in use; restore into a new one, created with "
                          "`coatcheck cluster init --for-restore`");
     else if (!code)
         code = refuse_spoiled(cli, s.map, &g->chain->dirs[0].m);
@@ -133,11 +134,11 @@ static int check(struct cli *cli, struct backup_chain *chain)
     damaged = backup_chain_check(chain, tell, &c);
     progress_clear(&c.progress);
     if (!damaged && !backup_chain_fits(chain))
-        return cli_error(cli, EXIT_REFUSED, "restore: nothing was brought in: "
-                         "%s", chain->why);
+        return cli_error(cli, EXIT_REFUSED, "restore: nothing was restored: %s",
+                         chain->why);
     return damaged ? cli_error(cli, EXIT_REFUSED, "restore: nothing was "
-                               "brought in: %u chunk%s of the backup %s "
-                               "damaged", damaged, damaged == 1 ? "" : "s",
+                               "restored: %u chunk%s of the backup %s damaged",
+                               damaged, damaged == 1 ? "" : "s",
                                damaged == 1 ? "is" : "are")
                    : 0;
 }
@@ -200,8 +201,8 @@ static void tell_done(struct cli *cli, const struct backup_restore *g)
     json_t *j;
 
     if (cli->output != OUTPUT_JSON) {
-        fprintf(cli->out, "%" PRIu64 " keys are back in %u group%s; the "
-                "cluster serves\n", g->keys, g->groups,
+        fprintf(cli->out, "%" PRIu64 " keys restored into %u group%s; the "
+                "cluster is serving\n", g->keys, g->groups,
                 g->groups == 1 ? "" : "s");
         return;
     }
@@ -219,7 +220,8 @@ static void tell_already(struct cli *cli)
     if (cli->output == OUTPUT_JSON)
         json_print(json_pack("{sb}", "changed", false), cli->out);
     else
-        fputs("the cluster has got this backup before; nothing was changed\n",
+        fputs("this backup has already been restored into the cluster; nothing "
+              "was changed\n",
               cli->out);
 }
 
@@ -233,8 +235,9 @@ int cmd_restore(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;
     if (cli->keyspace)
-        return cli_error(cli, EXIT_USAGE, "restore: -k does not go with it: a "
-                         "backup has all keyspaces; see load for one");
+        return cli_error(cli, EXIT_USAGE, "restore: -k does not apply: a "
+                         "backup contains all keyspaces; use load to import "
+                         "one");
     code = backup_chain_open(&chain, a.path)
                ? look_at_cluster(cli, &g)
                : cli_error(cli, EXIT_REFUSED, "restore: %s", chain.why);

@@ -33,7 +33,7 @@ enum { KEY_FOR_RESTORE = 300 };
 
 static const struct argp_option init_options[] = {
     {"groups", 'g', "N", 0,
-     "Data groups, 1 to 1024 (default: two per node)", 0},
+     "Number of data groups, 1 to 1024 (default: two per node)", 0},
     {"replicas", 'r', "R", 0,
      "Replicas of each group, at most one per node (default: 3, or as many as "
      "there are nodes)", 0},
@@ -50,7 +50,7 @@ static unsigned number(const char *arg, unsigned max, const char *name,
     unsigned long n = strtoul(arg, &end, 10);
 
     if (*end || end == arg || arg[0] == '-' || !n || n > max)
-        argp_error(state, "--%s is 1 to %u, not '%s'", name, max, arg);
+        argp_error(state, "--%s must be 1 to %u, not '%s'", name, max, arg);
     return (unsigned)n;
 }
 
@@ -69,7 +69,8 @@ static error_t init_take(int key, char *arg, struct argp_state *state)
         a->for_restore = true;
         return 0;
     case ARGP_KEY_ARG:
-        argp_error(state, "'%s'? The nodes are given with -e", arg);
+        argp_error(state, "unexpected argument '%s': list the nodes with -e",
+                   arg);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -78,7 +79,7 @@ static error_t init_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp init_argp = {
     init_options, init_take, "",
-    "Form one cluster of all the nodes given with -e. Safe to repeat, also "
+    "Form a cluster from all the nodes given with -e. Safe to repeat, even "
     "after an interruption.", cli_common, NULL,
     NULL};
 
@@ -179,8 +180,8 @@ static int read_status(struct init *in, unsigned i, const struct ask *a)
          !copy_address(m.node.redis_address, n->node.redis_address)) ||
         (m.node.name.size && !copy_address(m.node.name, n->node.name))) {
         code = cli_error(in->cli, EXIT_REFUSED,
-                         "%s: its status cannot be read; is it another "
-                         "version?", n->text);
+                         "%s: cannot read its status; it may run a different "
+                         "release", n->text);
     } else {
         n->node.id = i + 1;
         memcpy(n->node.directory, m.node.directory.data, ID_BYTES);
@@ -210,7 +211,7 @@ static int ask_nodes(struct init *in)
         asks[i].tls = in->cli->secure;
     }
     in->groups = in->args.groups ? in->args.groups : 2 * in->n;
-    in->doing = "asking the nodes";
+    in->doing = "contacting the nodes";
     in->began = now_ms();
     ask_all_telling(asks, in->n, patience(in), tell_nodes, in);
     told(in);
@@ -230,11 +231,12 @@ static int refuse_twins(struct init *in, const struct init_node *a,
 {
     if (!strcmp(a->node.peer_address, b->node.peer_address))
         return cli_error(in->cli, EXIT_USAGE,
-                         "%s and %s are the same node: name each once", a->text,
+                         "%s and %s are the same node: list each node once",
+                         a->text,
                          b->text);
     return cli_error(in->cli, EXIT_REFUSED,
-                     "the data directory of %s is a copy of that of %s: stop "
-                     "one of them, and start it with an empty directory",
+                     "the data directory of %s is a copy of that of %s: "
+                     "restart one of them with an empty directory",
                      b->text, a->text);
 }
 
@@ -258,8 +260,9 @@ static int check_nodes(struct init *in)
         id_format(first->cluster, x);
         id_format(a->cluster, y);
         return cli_error(in->cli, EXIT_REFUSED,
-                         "%s belongs to cluster %s and %s to cluster %s: they "
-                         "cannot be made one", first->text, x, a->text, y);
+                         "%s belongs to cluster %s and %s to cluster %s: "
+                         "clusters cannot be merged",
+                         first->text, x, a->text, y);
     }
     return 0;
 }
@@ -284,11 +287,11 @@ static int new_map(struct init *in, struct buf *out)
         plan.level = MIN_OF(plan.level, in->nodes[i].level);
         if (plan.restoring && plan.level < 3)
             return cli_error(in->cli, EXIT_REFUSED,
-                             "cluster init: --for-restore: %s runs a program "
+                             "cluster init: --for-restore: %s runs a release "
                              "that is too old: upgrade it", in->nodes[i].text);
     }
     if (getrandom(plan.cluster, ID_BYTES, 0) != ID_BYTES)
-        return cli_error(in->cli, EXIT_REFUSED, "no random bytes: %s",
+        return cli_error(in->cli, EXIT_REFUSED, "cannot get random bytes: %s",
                          strerror(errno));
     if (map_initial(&plan, &map, &why))
         return cli_error(in->cli, EXIT_USAGE, "cluster init: %s", why);
@@ -337,7 +340,8 @@ static int accepted_map(struct init *in, struct init_node *n,
     else if (init_reply_decode(buf_slice(&a.reply), &reply) ||
              !reply.map.size)
         code = cli_error(in->cli, EXIT_REFUSED,
-                         "%s does not say which map it has accepted", n->text);
+                         "%s did not report which cluster map it has accepted",
+                         n->text);
     else
         buf_append(&n->map, reply.map.data, reply.map.size);
     ask_release(&a, 1);
@@ -363,8 +367,8 @@ static int take_up(struct init *in, const struct buf *initial)
             continue;
         if (!initial->size)
             return cli_error(in->cli, EXIT_REFUSED,
-                             "%s is blank, but the other nodes run as a "
-                             "cluster already: leave it out", n->text);
+                             "%s is uninitialized, but the other nodes already "
+                             "form a cluster: remove it from -e", n->text);
         buf_append(&n->map, initial->data, initial->size);
     }
     return 0;
@@ -376,8 +380,8 @@ static int check_members(struct init *in, const struct cluster_map *map)
     for (unsigned i = 0; i < in->n; i++)
         if (!map_node_of_directory(map, in->nodes[i].node.directory))
             return cli_error(in->cli, EXIT_REFUSED,
-                             "%s is not part of the cluster that was begun "
-                             "with the other nodes: leave it out",
+                             "%s is not part of the cluster that the other "
+                             "nodes began to form: remove it from -e",
                              in->nodes[i].text);
     for (unsigned k = 0; k < map->n_nodes; k++) {
         unsigned i = 0;
@@ -386,7 +390,7 @@ static int check_members(struct init *in, const struct cluster_map *map)
             i++;
         if (i == in->n)
             return cli_error(in->cli, EXIT_USAGE,
-                             "%s belongs to this cluster, too: add it to -e",
+                             "%s also belongs to this cluster: add it to -e",
                              map->nodes[k].client_address);
     }
     return 0;
@@ -407,7 +411,7 @@ static int choose_maps(struct init *in)
         code = accepted_map(in, n, buf_slice(&fresh));
         if (!code && map_decode(buf_slice(&n->map), &map))
             code = cli_error(in->cli, EXIT_REFUSED,
-                             "%s has a map that cannot be read", n->text);
+                             "%s has an unreadable cluster map", n->text);
         if (!code)
             in->groups = map->n_groups;
         if (!code)
@@ -454,7 +458,7 @@ static int run_step(struct init *in, enum init_step step, const char *verb,
         struct init_reply m = {0};
         char detail[240] = "";
         enum status rv = asks[i].status;
-        snprintf(what, sizeof what, "cluster init: %s does not %s",
+        snprintf(what, sizeof what, "cluster init: %s did not %s",
                  in->nodes[i].text, verb);
         if (!rv && (rv = init_reply_decode(buf_slice(&asks[i].reply), &m)))
             m = (struct init_reply){0};
@@ -469,9 +473,9 @@ static int run_step(struct init *in, enum init_step step, const char *verb,
             code = cli_error(in->cli, EXIT_REFUSED, "%s: %s", what, detail);
         else if (is_open(step, rv))
             code = cli_error(in->cli, EXIT_UNAVAILABLE,
-                             "%s: %s; it may still be at it, and what is done "
-                             "stays: see its log, then run the same command "
-                             "again, which goes on", what,
+                             "%s: %s; the node may still be working, and "
+                             "completed steps are kept: check its log, then "
+                             "run the same command again to continue", what,
                              asks[i].detail);
         else if (rv && !is_unknown(step, rv))
             code = cli_fail(in->cli, what, (enum coat_status)rv,
@@ -516,8 +520,8 @@ static int wait_for_leaders(struct init *in, struct survey *s)
 /* The map that was accepted first stays: say so to whom wishes another. */
 static void note_wishes(const struct init *in, const struct cluster_map *map)
 {
-    static const char note[] = "coatcheck: cluster init: --%s %u changes "
-                               "nothing: the cluster was made with %u\n";
+    static const char note[] = "coatcheck: cluster init: --%s %u has no "
+                               "effect: the cluster was created with %u\n";
     unsigned groups = map->n_groups - 1; /* but for the meta group */
     unsigned replicas = map->groups[groups].n_replicas;
 
@@ -526,8 +530,8 @@ static void note_wishes(const struct init *in, const struct cluster_map *map)
     if (in->args.replicas && in->args.replicas != replicas)
         fprintf(in->cli->err, note, "replicas", in->args.replicas, replicas);
     if (in->args.for_restore && !map->restoring)
-        fputs("coatcheck: cluster init: --for-restore changes nothing: the "
-              "cluster serves already\n", in->cli->err);
+        fputs("coatcheck: cluster init: --for-restore has no effect: the "
+              "cluster is already serving\n", in->cli->err);
 }
 
 static void announce(struct init *in, const struct survey *s)
@@ -545,7 +549,8 @@ static void announce(struct init *in, const struct survey *s)
         return;
     }
     fprintf(in->cli->out, "cluster %s %s: %u nodes, %u groups\n", id,
-            s->map->restoring ? "waits for `coatcheck restore`" : "serves",
+            s->map->restoring ? "is waiting for `coatcheck restore`"
+                              : "is serving",
             s->map->n_nodes, s->map->n_groups - 1);
 }
 
@@ -564,7 +569,7 @@ static int init_run(struct cli *cli, int argc, char **argv)
         code = choose_maps(in);
     if (!code)
         code = run_step(in, INIT_CHECK, "have room for its replicas",
-                        "asking for room");
+                        "checking capacity");
     if (!code)
         code = run_step(in, INIT_ACCEPT, "accept the map", "sending the map");
     if (!code)
@@ -595,12 +600,12 @@ static error_t cluster_take(int key, char *arg, struct argp_state *state)
     switch (key) {
     case ARGP_KEY_ARG:
         if (strcmp(arg, "init") != 0)
-            argp_error(state, "there is no command 'cluster %s'", arg);
+            argp_error(state, "unknown command 'cluster %s'", arg);
         *at = state->next - 1;
         state->next = state->argc;
         return 0;
     case ARGP_KEY_NO_ARGS:
-        argp_error(state, "cluster init?");
+        argp_error(state, "expected init");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -609,9 +614,9 @@ static error_t cluster_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp cluster_argp = {
     NULL, cluster_take, "init [ARGUMENTS...]",
-    "Commands about the whole cluster.\v"
+    "Commands for the whole cluster.\v"
     "Commands:\n"
-    "  init       form a cluster of empty nodes", NULL, NULL, NULL};
+    "  init       form a cluster from empty nodes", NULL, NULL, NULL};
 
 int cmd_cluster(struct cli *cli, int argc, char **argv)
 {

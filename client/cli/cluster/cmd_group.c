@@ -10,10 +10,12 @@ enum { KEY_WEIGHT = 300, KEY_LINGER };
 
 static const struct argp_option options[] = {
     {"weight", KEY_WEIGHT, "N", 0,
-     "With add: its share of the slots, 1 to 1000 (default: 100)", 0},
+     "With add: the group's relative share of the slots, 1 to 1000 (default: "
+     "100)", 0},
     {"linger", KEY_LINGER, "TIME", 0,
-     "With remove: how long the group's replicas stay after its slots have "
-     "moved, to redirect clients with an old map (default: 5m)", 0},
+     "With remove: how long to keep the group's replicas after its slots have "
+     "moved, so that they can redirect clients with an old map (default: 5m)",
+     0},
     {0},
 };
 
@@ -55,8 +57,8 @@ static void find_verb(struct parsing *p, const char *name,
         if (!strcmp(verbs[i].name, name))
             p->verb = &verbs[i];
     if (!p->verb)
-        argp_error(state, "list, add, remove, keep, weight or replicas, not "
-                          "'%.50s'", name);
+        argp_error(state, "expected list, add, remove, keep, weight or "
+                          "replicas, not '%.50s'", name);
     p->a.verb = name;
 }
 
@@ -66,28 +68,32 @@ static void check(struct parsing *p, struct argp_state *state)
     const char *last = p->n ? p->operands[p->n - 1] : NULL;
 
     if (!p->verb)
-        argp_error(state, "list, add, remove, keep, weight or replicas?");
+        argp_error(state,
+                   "expected list, add, remove, keep, weight or replicas");
     if (p->n < p->verb->least)
         argp_error(state, "group %s %s", a->verb, p->verb->operands);
     if (p->verb->run == group_list && (a->how.wait || a->how.dry_run))
-        argp_error(state, "list has nothing to wait for, nor steps to show");
+        argp_error(state, "--wait and --dry-run do not apply to list");
     if (a->weight && strcmp(a->verb, "add") != 0)
-        argp_error(state, "--weight belongs to add");
+        argp_error(state, "--weight applies only to add");
     if (p->linger && strcmp(a->verb, "remove") != 0)
-        argp_error(state, "--linger belongs to remove");
+        argp_error(state, "--linger applies only to remove");
     if (!strcmp(a->verb, "add"))
         a->value = last ? number(last, 1, GROUP_COUNT_MAX,
-                                 "1 to 1024 groups can be added", state)
+                                 "the number of groups to add must be 1 to "
+                                 "1024", state)
                         : 1;
     else if (p->n)
         a->group = (uint32_t)number(p->operands[0], 1, UINT32_MAX,
-                                    "a group is a number from 1 on", state);
+                                    "GROUP must be a group number, 1 or higher",
+                                    state);
     if (!strcmp(a->verb, "weight"))
-        a->value = number(last, 1, MAP_WEIGHT_MAX, "a weight is 1 to 1000",
+        a->value = number(last, 1, MAP_WEIGHT_MAX,
+                          "the weight must be 1 to 1000",
                           state);
     if (!strcmp(a->verb, "replicas"))
         a->value = number(last, 3, REPLICA_COUNT_MAX,
-                          "a group has 3 to 7 replicas", state);
+                          "the number of replicas must be 3 to 7", state);
 }
 
 static error_t take(int key, char *arg, struct argp_state *state)
@@ -100,12 +106,13 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_WEIGHT:
         p->a.weight = (uint32_t)number(arg, 1, MAP_WEIGHT_MAX,
-                                       "--weight is 1 to 1000", state);
+                                       "--weight must be 1 to 1000", state);
         return 0;
     case KEY_LINGER:
         if (strcmp(arg, "0") != 0 && (!parse_duration(arg, &p->a.linger_ms) ||
                                       p->a.linger_ms > GROUP_LINGER_MAX_MS))
-            argp_error(state, "--linger is 0 to 1d, as 90s, not '%.50s'", arg);
+            argp_error(state, "--linger must be a time from 0 to 1d, such as "
+                       "90s, not '%.50s'", arg);
         if (!strcmp(arg, "0"))
             p->a.linger_ms = 0;
         p->linger = true;
@@ -130,10 +137,10 @@ static error_t take(int key, char *arg, struct argp_state *state)
 static const struct argp argp = {
     options, take,
     "list\nadd [N]\nremove|keep GROUP\nweight GROUP N\nreplicas GROUP N",
-    "Keys are spread over groups, each of which has replicas on several nodes; "
-    "a group executes its writes in sequence, so more groups give more write "
-    "throughput. add makes N new ones (default: 1), which get their share of "
-    "the slots from all others; remove moves a group's slots to the others and "
+    "Keys are spread over groups, each of which has replicas on several nodes. "
+    "A group executes its writes in sequence, so more groups give more write "
+    "throughput. add creates N groups (default: 1), which take their share of "
+    "the slots from the others. remove moves a group's slots to the others and "
     "deletes its data a few minutes later; until then, keep cancels the "
     "removal. weight gives a group a larger or smaller share (default: 100). "
     "replicas sets a group's number of replicas, 3 to 7: 3 tolerate one failed "

@@ -217,7 +217,7 @@ static int wait_for(struct cli *cli, struct wish *w, uint64_t epoch)
 {
     const struct waiting wait = {.what = w->what, .unit = "slots", .bar = true,
                                  .ms = w->a->how.ms, .done = are_placed,
-                                 .by_plan = "replicas and slots move",
+                                 .by_plan = "replicas and slots will move",
                                  .epoch = epoch, .user = w};
 
     return wait_until(cli, &wait);
@@ -236,23 +236,24 @@ static void say(struct cli *cli, const struct wish *w, uint32_t group,
     case MAP_GROUP_ADD:
         state = waited ? "serving" : "born";
         text = waited ? "group %u has its share of the slots\n"
-                      : "group %u comes, and gets its share of the slots when "
-                        "its replicas are there\n";
+                      : "group %u is being added; it gets its share of the "
+                        "slots once its replicas are ready\n";
         break;
     case MAP_GROUP_LEAVE:
         state = "leaving";
-        text = waited ? "group %u has no slots any more, and goes\n"
-                      : "group %u goes when the others have its slots\n";
+        text = waited ? "group %u has no slots left and is being removed\n"
+                      : "group %u will be removed after its slots have moved "
+                        "to other groups\n";
         break;
     case MAP_GROUP_KEEP:
         state = "serving";
-        text = "group %u stays\n";
+        text = "group %u will be kept\n";
         break;
     default:
         state = "serving";
         text = waited ? "group %u has its share of the slots\n"
-                      : "group %u gets, or gives, what its share has changed "
-                        "by\n";
+                      : "group %u will gain or lose slots to match its "
+                        "weight\n";
         break;
     }
     if (cli->output == OUTPUT_JSON) {

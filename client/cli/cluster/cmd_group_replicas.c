@@ -59,7 +59,7 @@ int group_replicas(struct cli *cli, const struct group_args *a)
     struct change_map m = {.what = what, .plan = plan, .user = &w,
                            .change = {.kind = MAP_GROUP_WANTED}};
     struct waiting wait = {.what = what, .unit = "new replicas",
-                           .by_plan = "its replicas come and go",
+                           .by_plan = "its replicas will be added or removed",
                            .done = has_them, .user = &w};
     json_t *j;
     int code;
@@ -81,7 +81,7 @@ int group_replicas(struct cli *cli, const struct group_args *a)
         json_print(j, cli->out);
     } else {
         fprintf(cli->out, "group %u %s %u replicas\n", w.group,
-                a->how.wait ? "has" : "is to have", w.wanted);
+                a->how.wait ? "has" : "will have", w.wanted);
     }
     return EXIT_DONE;
 }

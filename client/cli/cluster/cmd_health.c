@@ -10,8 +10,8 @@ enum { KEY_READY = 300 };
 
 static const struct argp_option options[] = {
     {"ready", KEY_READY, NULL, 0,
-     "Ask whether the node is ready: it has joined, is not stopping, and each "
-     "of its replicas follows a leader closely", 0},
+     "Check whether the node is ready: it has joined, is not stopping, and "
+     "each of its replicas is up to date with a leader", 0},
     {0},
 };
 
@@ -22,7 +22,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     if (key == KEY_READY)
         *ready = true;
     else if (key == ARGP_KEY_ARG)
-        argp_error(state, "'%s'? -e names the nodes that are asked", arg);
+        argp_error(state,
+                   "unexpected argument '%s': list the nodes to check with -e",
+                   arg);
     else
         return ARGP_ERR_UNKNOWN;
     return 0;
@@ -30,9 +32,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "",
-    "Ask each of the endpoints, and no other node, whether it is alive.\v"
-    "Exits with 0 if all of them are, else with 3; with 4 if a node's release "
-    "cannot tell whether it is ready.",
+    "Check whether each endpoint is alive. No other node is contacted.\v"
+    "Exits with 0 if all endpoints pass the check, otherwise with 3. Exits "
+    "with 4 if a node's release is too old to report readiness.",
     cli_common, NULL, NULL};
 
 /* The exit code for this node; unless that is 0, why. */
@@ -46,8 +48,8 @@ static enum exit_code judge(const struct survey_node *n, bool ready, char *why,
         return EXIT_UNAVAILABLE;
     }
     if (ready && !n->status.has_health) {
-        snprintf(why, size, "is too old to tell whether it is ready: see "
-                            "`healthy` of `coatcheck -o json status`");
+        snprintf(why, size, "is too old to report readiness: see `healthy` in "
+                            "`coatcheck -o json status`");
         return EXIT_REFUSED;
     }
     if (!ready || !unready.size)

@@ -12,7 +12,7 @@ static const struct argp map_argp = {
     .children = cli_common,
     .doc =
     "Print the cluster map: nodes, groups, replicas and the slots of each "
-    "group. A * marks the leader as the answering node knows it.",
+    "group. A * marks the leader, as known to the node that answered.",
 };
 
 static const char *state_text(const struct map_replica *r)

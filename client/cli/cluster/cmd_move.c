@@ -66,7 +66,7 @@ static uint32_t group_number(const char *text, const char *what,
     uint64_t n;
 
     if (!parse_u64(text, &n) || !n || n > UINT32_MAX)
-        argp_error(state, "%s is the number of a group, not '%.50s'", what,
+        argp_error(state, "%s must be a group number, not '%.50s'", what,
                    text);
     return (uint32_t)n;
 }
@@ -77,33 +77,34 @@ static void check(struct move_args *a, struct argp_state *state)
 
     if (!a->verb || (!slots && strcmp(a->verb, "list") &&
                      strcmp(a->verb, "cancel")))
-        argp_error(state, "slots, list or cancel%s%.50s%s",
-                   a->verb ? ", not '" : "?", a->verb ? a->verb : "",
+        argp_error(state, "expected slots, list or cancel%s%.50s%s",
+                   a->verb ? ", not '" : "", a->verb ? a->verb : "",
                    a->verb ? "'" : "");
     if (!strcmp(a->verb, "list")) {
         if (a->operand || a->to || a->how.wait || a->how.dry_run)
-            argp_error(state, "list takes nothing else");
+            argp_error(state, "list takes no other arguments");
         return;
     }
     if (!a->operand)
-        argp_error(state, slots ? "which slots? As 0-99,500 or group=2"
-                                : "which move? See `coatcheck move list`");
+        argp_error(state, slots ? "missing slots, such as 0-99,500 or group=2"
+                                : "missing move number: see `coatcheck move "
+                                  "list`");
     if (!slots) {
         if (!parse_u64(a->operand, &a->id) || !a->id)
-            argp_error(state, "a move is a number of `coatcheck move list`, "
-                              "not '%.50s'", a->operand);
+            argp_error(state, "MOVE must be a number from `coatcheck move "
+                              "list`, not '%.50s'", a->operand);
         if (a->to || a->how.dry_run)
-            argp_error(state, "--to and --dry-run belong to slots");
+            argp_error(state, "--to and --dry-run apply only to slots");
         return;
     }
     if (!a->to)
-        argp_error(state, "where to? --to=GROUP");
+        argp_error(state, "missing --to=GROUP");
     a->all_of = !strncmp(a->operand, "group=", 6);
     if (a->all_of)
         a->group = group_number(a->operand + 6, "group=", state);
     else if (!read_slots(a->operand, &a->slots))
-        argp_error(state, "slots are 0 to 16383, as 0-99,500, or group=2, not "
-                          "'%.50s'", a->operand);
+        argp_error(state, "SLOTS must be numbers from 0 to 16383, such as "
+                          "0-99,500, or group=2, not '%.50s'", a->operand);
 }
 
 static error_t take(int key, char *arg, struct argp_state *state)
@@ -166,10 +167,11 @@ static int judge(struct cli *cli, const struct move_args *a)
     if (!a->astray)
         return EXIT_DONE;
     if (a->id)
-        return cli_error(cli, EXIT_REFUSED, "%s: it was too late: the slots "
-                         "have been taken over", a->what);
+        return cli_error(cli, EXIT_REFUSED, "%s: too late to cancel: the "
+                         "target group has already taken over the slots",
+                         a->what);
     return cli_error(cli, EXIT_REFUSED, "%s: %u slot%s not moved: a move was "
-                     "cancelled meanwhile", a->what, a->astray,
+                     "cancelled in the meantime", a->what, a->astray,
                      a->astray == 1 ? " has" : "s have");
 }
 
@@ -262,9 +264,9 @@ static void say_begun(struct cli *cli, const struct map_change *c, uint64_t id)
     unsigned n = slot_set_count(&c->slots);
 
     if (cli->output != OUTPUT_JSON)
-        fprintf(cli->out, "move %lu: %u slot%s of group %u go%s to group %u\n",
-                (unsigned long)id, n, n == 1 ? "" : "s", c->group,
-                n == 1 ? "es" : "", c->to);
+        fprintf(cli->out,
+                "move %lu: moving %u slot%s from group %u to group %u\n",
+                (unsigned long)id, n, n == 1 ? "" : "s", c->group, c->to);
 }
 
 static void say_all(struct cli *cli, json_t *list)
@@ -276,7 +278,8 @@ static void say_all(struct cli *cli, json_t *list)
         json_object_set(j, "moves", list);
         json_print(j, cli->out);
     } else if (!json_array_size(list)) {
-        fprintf(cli->out, "the slots are, or go, where they belong\n");
+        fprintf(cli->out, "no new moves are needed: the slots are already in "
+                "place or being moved\n");
     }
 }
 
@@ -476,18 +479,18 @@ static int cancel(struct cli *cli, struct move_args *a)
 /* ---- the commands ---- */
 
 static const struct argp_option move_options[] = {
-    {"to", KEY_TO, "GROUP", 0, "The group that gets the slots", 0},
+    {"to", KEY_TO, "GROUP", 0, "The group that receives the slots", 0},
     {0},
 };
 
 static const struct argp move_argp = {
     move_options, take, "slots SLOTS --to=GROUP\nlist\ncancel MOVE",
-    "Move slots, and the keys in them, from the groups that have them to "
-    "another one, while they are in use. SLOTS are numbers and ranges, such as "
-    "0-99,500, or group=2 for all slots of group 2.\v"
-    "Clients are served throughout. A group takes part in one move at a time, "
-    "the others wait for their turn. A move can be cancelled until the target "
-    "has taken over; the slots then stay where they are. All of these commands "
+    "Move slots and their keys to another group while they are in use. SLOTS "
+    "is a list of numbers and ranges, such as 0-99,500, or group=2 for all "
+    "slots of group 2.\v"
+    "Clients are served throughout. A group takes part in one move at a time; "
+    "its other moves wait. You can cancel a move until the target group has "
+    "taken over, and the slots then stay where they are. All of these commands "
     "are safe to repeat.",
     wait_children, NULL, NULL};
 
@@ -517,10 +520,10 @@ static error_t take_balance(int key, char *arg, struct argp_state *state)
 
 static const struct argp balance_argp = {
     NULL, take_balance, "",
-    "Give each group its share of the slots, by its weight. Moves as few slots "
-    "as possible; `coatcheck move list` shows the moves.\v"
-    "Shares that differ by up to a quarter stay as they are, unless a slot is "
-    "not in the group that the hash ring assigns it to.",
+    "Give each group its share of the slots, according to its weight. Moves as "
+    "few slots as possible; `coatcheck move list` shows the moves.\v"
+    "Shares that are off by at most a quarter are left unchanged, unless a "
+    "slot is not in the group that the hash ring assigns it to.",
     wait_children, NULL, NULL};
 
 int cmd_rebalance(struct cli *cli, int argc, char **argv)

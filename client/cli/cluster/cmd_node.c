@@ -12,16 +12,18 @@ enum { KEY_ZONE = 300, KEY_WEIGHT, KEY_WITH, KEY_FORCE };
 
 static const struct argp_option options[] = {
     {"zone", KEY_ZONE, "NAME", 0,
-     "With add: its failure domain, such as a rack; replicas are spread over "
-     "zones", 0},
+     "With add: the node's failure domain, such as a rack; replicas are spread "
+     "over zones", 0},
     {"weight", KEY_WEIGHT, "N", 0,
-     "With add: its share of the replicas, 1 to 1000 (default: 100)", 0},
+     "With add: the node's relative share of the replicas, 1 to 1000 (default: "
+     "100)", 0},
     {"with", KEY_WITH, "NODE", 0,
-     "With replace: the node that gets its replicas (default: the nodes with "
-     "the fewest)", 0},
+     "With replace: the node that receives the replicas (default: the nodes "
+     "with the fewest)", 0},
     {"force", KEY_FORCE, 0, 0,
-     "With drain, remove, replace: even if a group has no majority, or would "
-     "have none while the node is stopped, or the node of --with is unfit", 0},
+     "With drain, remove, replace: proceed even if a group has no majority or "
+     "would have none while the node is stopped, or if the --with node is "
+     "unsuitable", 0},
     {0},
 };
 
@@ -62,27 +64,28 @@ static void check(struct node_args *a, struct argp_state *state)
     const struct verb *v = a->verb ? verb_of(a->verb) : NULL;
 
     if (!v)
-        argp_error(state, "list, add, drain, undrain, remove or replace%s%.50s"
-                          "%s", a->verb ? ", not '" : "?",
+        argp_error(state, "expected list, add, drain, undrain, remove or "
+                          "replace%s%.50s%s", a->verb ? ", not '" : "",
                    a->verb ? a->verb : "", a->verb ? "'" : "");
     if (!v->run && a->whom)
         argp_error(state, "list takes no node");
     if (v->run && !a->whom)
         argp_error(state, v->run == node_add
-                              ? "which one? HOST:PORT, where clients reach it"
-                              : "which node? See `coatcheck node list`");
+                              ? "missing HOST:PORT, the node's client address"
+                              : "missing node number: see `coatcheck node "
+                                "list`");
     if ((a->zone || a->weight) && !v->zone)
-        argp_error(state, "--zone and --weight belong to add");
+        argp_error(state, "--zone and --weight apply only to add");
     if (a->with && !v->with)
-        argp_error(state, "--with belongs to replace");
+        argp_error(state, "--with applies only to replace");
     if (a->force && !v->force)
-        argp_error(state, "--force belongs to drain, remove and replace");
+        argp_error(state, "--force applies only to drain, remove and replace");
     if (a->how.wait && !v->later)
-        argp_error(state, "list and undrain have nothing to wait for");
+        argp_error(state, "--wait does not apply to list and undrain");
     if (a->how.dry_run && !v->later)
-        argp_error(state, "list and undrain take no steps to show");
+        argp_error(state, "--dry-run does not apply to list and undrain");
     if (v->run && v->run != node_add)
-        a->node = number(a->whom, UINT32_MAX, "a node is a number of "
+        a->node = number(a->whom, UINT32_MAX, "NODE must be a number from "
                          "`coatcheck node list`", state);
     if (a->with && a->with == a->node)
         argp_error(state, "a node cannot replace itself");
@@ -98,15 +101,16 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_ZONE:
         if (!*arg || !zone_name_fits(slice_str(arg)))
-            argp_error(state, "a zone is named by 1 to 32 of A-Z a-z 0-9 . _ "
-                              "-, not '%.100s'", arg);
+            argp_error(state, "a zone name must be 1 to 32 characters from A-Z "
+                              "a-z 0-9 . _ -, not '%.100s'", arg);
         a->zone = arg;
         return 0;
     case KEY_WEIGHT:
-        a->weight = number(arg, MAP_WEIGHT_MAX, "--weight is 1 to 1000", state);
+        a->weight = number(arg, MAP_WEIGHT_MAX, "--weight must be 1 to 1000",
+                           state);
         return 0;
     case KEY_WITH:
-        a->with = number(arg, UINT32_MAX, "--with is the number of a node",
+        a->with = number(arg, UINT32_MAX, "--with must be a node number",
                          state);
         return 0;
     case KEY_FORCE:
@@ -114,7 +118,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1)
-            argp_error(state, "one node, please");
+            argp_error(state, "expected only one node");
         *(state->arg_num ? &a->whom : &a->verb) = arg;
         return 0;
     case ARGP_KEY_END:
@@ -127,14 +131,15 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "list\nadd HOST:PORT\ndrain|undrain|remove|replace NODE",
-    "Manage the nodes of a running cluster. add admits a node that runs with "
-    "an empty data directory; drain moves all leaderships off a node, so that "
-    "it can be restarted without interruption, and lasts until that restart or "
-    "undrain; remove moves a node's replicas to others, then the node exits; "
-    "replace is the same, also for a node whose data is gone.\v"
-    "A node that does not answer can be removed and replaced, too. All of "
-    "these commands are safe to repeat. A change that cannot be completed "
-    "safely is refused before anything is changed: exit code 4.",
+    "Manage the nodes of a running cluster. add admits a node that is running "
+    "with an empty data directory, or changes the zone or weight of a member. "
+    "drain moves all leaderships off a node so that it can restart without "
+    "interrupting clients; it lasts until that restart or undrain. remove "
+    "moves a node's replicas to other nodes, and then the node exits. replace "
+    "does the same, and also works for a node that has lost its data.\v"
+    "You can also remove or replace a node that does not answer. All of these "
+    "commands are safe to repeat. A change that cannot be completed safely is "
+    "refused before anything is changed: exit code 4.",
     wait_children, NULL, NULL};
 
 void node_say(struct cli *cli, uint32_t node, const char *state,

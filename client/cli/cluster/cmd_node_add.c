@@ -54,12 +54,12 @@ static int read_status(struct cli *cli, const struct cluster_map *map,
 
     if (a->status == STATUS_BAD_MESSAGE)
         return cli_error(cli, EXIT_REFUSED,
-                         "node add %s: whoever answers there does not talk to "
-                         "clients: a node has another address for those",
+                         "node add %s: this is not a client port; use the "
+                         "node's client address",
                          g->text);
     if (says_later(a))
         return cli_error(cli, EXIT_UNAVAILABLE,
-                         "node add %s: not done yet: %s; it may be repeated",
+                         "node add %s: not finished: %s; run the command again",
                          g->text, a->detail[0] ? a->detail
                                                : status_text(a->status));
     if (a->status)
@@ -71,8 +71,8 @@ static int read_status(struct cli *cli, const struct cluster_map *map,
     arena_init(&arena, NULL, 0, ARENA_STATUS_MAX);
     if (status_reply_decode(buf_slice(&a->reply), &arena, &m) || m.status ||
         !m.has_node) {
-        code = cli_error(cli, EXIT_REFUSED, "node add %s: its status cannot be "
-                         "read: is it another version?", g->text);
+        code = cli_error(cli, EXIT_REFUSED, "node add %s: cannot read its "
+                         "status; it may run a different release", g->text);
     } else {
         snprintf(g->version, sizeof g->version, "%.*s",
                  (int)m.node.version.size,
@@ -125,11 +125,11 @@ static int refused(struct cli *cli, const struct guest *g, enum status st,
 {
     if (st == STATUS_BAD_MESSAGE)
         return cli_error(cli, EXIT_REFUSED,
-                         "%s: refused: its program (%s) is too old to join: "
+                         "%s: refused: its release (%s) is too old to join: "
                          "upgrade it", g->what, g->version);
     if (status_retry(st) != RETRY_NO)
         return cli_error(cli, EXIT_UNAVAILABLE,
-                         "%s: not done yet: %.*s; it may be repeated",
+                         "%s: not finished: %.*s; run the command again",
                          g->what, detail.size ? (int)detail.size : 100,
                          detail.size ? (const char *)detail.data
                                      : status_text(st));
@@ -207,6 +207,7 @@ static int plan_place(const struct cluster_map *map, struct map_change *c,
     return EXIT_DONE;
 }
 
+/* `node add` of a member: set its zone or weight, and say what came of it. */
 static int place(struct cli *cli, const struct node_args *a,
                  const struct guest *g)
 {
@@ -215,8 +216,23 @@ static int place(struct cli *cli, const struct node_args *a,
                            .dry_run = a->how.dry_run,
                            .change = {.kind = MAP_NODE_PLACE,
                                       .node = g->node}};
+    const struct map_node *row = &m.change.row;
+    bool asks = a->zone || a->weight;
+    int code = asks || m.dry_run ? change_map(cli, &m) : EXIT_DONE;
 
-    return a->zone || a->weight || m.dry_run ? change_map(cli, &m) : EXIT_DONE;
+    if (code || m.dry_run)
+        return code;
+    /* After a lost reply, the retry finds what the first try has changed. */
+    if (asks && (!m.same || m.doubted))
+        node_say(cli, g->node, "member",
+                 "node %u (%s) was updated: %s%s, weight %u", g->node, g->text,
+                 row->zone[0] ? "zone " : "no zone", row->zone, row->weight);
+    else
+        node_say(cli, g->node, "member",
+                 "node %u (%s) is already in the cluster%s; nothing was "
+                 "changed", g->node, g->text,
+                 asks ? " with these settings" : "");
+    return EXIT_DONE;
 }
 
 /* What it has got in the end. */
@@ -229,7 +245,7 @@ static void say_share(struct cli *cli, const struct guest *g)
         survey_nodes(cli, &s);
         replicas = node_replicas(&s, g->node);
         leads = node_leads(&s, g->node);
-        fprintf(cli->out, "it has %u replica%s, and leads %u group%s\n",
+        fprintf(cli->out, "it has %u replica%s and leads %u group%s\n",
                 replicas, replicas == 1 ? "" : "s", leads,
                 leads == 1 ? "" : "s");
     }
@@ -270,16 +286,12 @@ static int add(struct cli *cli, const struct node_args *a, struct survey *s)
         return code;
     if (g.node && is_copy(cli, s, &g))
         return cli_error(cli, EXIT_REFUSED, "%s: refused: its data directory "
-                         "is a copy of that of node %u: stop it, and start it "
-                         "with an empty one", g.what, g.node);
+                         "is a copy of node %u's: restart it with an empty "
+                         "directory", g.what, g.node);
     if (!g.node && a->how.dry_run)
         return rehearse(cli, a, &g);
     if (g.node) {
         code = place(cli, a, &g);
-        if (!code && !a->how.dry_run)
-            node_say(cli, g.node, "member",
-                     "node %u (%s) is in the cluster already%s", g.node, g.text,
-                     a->zone || a->weight ? ", with that zone and weight" : "");
     } else {
         code = invite(cli, s, a, &g);
         if (!code)
@@ -352,8 +364,8 @@ int node_replace(struct cli *cli, const struct node_args *a)
         return node_change(cli, a);
     code = node_wait_gone(cli, a, epoch, g.what);
     if (!code)
-        node_say(cli, g.node, "joined", "node %u (%s) takes the place of node "
-                 "%u", g.node, g.text, a->node);
+        node_say(cli, g.node, "joined", "node %u (%s) replaces node %u",
+                 g.node, g.text, a->node);
     return code;
 }
 

@@ -5,7 +5,7 @@
 #include "client/cli/admin/change_map.h"
 #include "client/cli/cluster/cmd_node.h"
 
-#define GONE_TEXT "node %u is no part of the cluster any more"
+#define GONE_TEXT "node %u is no longer part of the cluster"
 
 struct wish {
     struct cli *cli;
@@ -46,15 +46,16 @@ static int plan_drain(const struct cluster_map *map, const struct wish *w,
     c->value = NODE_DRAINING;
     if (n->state == NODE_LEAVING)
         return cli_error(w->cli, EXIT_REFUSED,
-                         "%s: refused: it is being removed, which hands over "
-                         "all it leads", w->what);
+                         "%s: refused: the node is being removed, which "
+                         "already transfers its leaderships", w->what);
     if (n->silent_since)
         return cli_error(w->cli, EXIT_REFUSED,
-                         "%s: refused: it does not answer, so it leads nothing",
+                         "%s: refused: the node does not answer, so it has no "
+                         "leaderships to transfer",
                          w->what);
     if (n->state == NODE_SERVING && g)
         return cli_error(w->cli, EXIT_REFUSED,
-                         "%s: refused: nobody else could lead group %u: its "
+                         "%s: refused: no other node could lead group %u: its "
                          "other nodes are silent, draining or leaving (see "
                          "`coatcheck node list`)", w->what, g->id);
     return 0;
@@ -92,8 +93,8 @@ static int plan(const struct cluster_map *map, struct map_change *c,
             c->heir = 0; /* it has gone since */
     } else if (n->state == NODE_LEAVING) {
         return cli_error(w->cli, EXIT_REFUSED,
-                         "%s: refused: it is being removed; that is not taken "
-                         "back", w->what);
+                         "%s: refused: the node is being removed, and that "
+                         "cannot be undone", w->what);
     } else {
         c->value = NODE_SERVING;
     }
@@ -108,23 +109,26 @@ static int finish(struct cli *cli, const struct node_args *a, uint64_t epoch,
     int code;
 
     if (!strcmp(a->verb, "undrain")) {
-        node_say(cli, a->node, "serving", "node %u leads again", a->node);
+        node_say(cli, a->node, "serving", "node %u can lead groups again",
+                 a->node);
         return EXIT_DONE;
     }
     if (!strcmp(a->verb, "drain")) {
         code = node_wait_drained(cli, a, epoch, what);
         if (!code)
             node_say(cli, a->node, "draining",
-                     waits ? "node %u leads nothing: after its next start it "
-                             "leads again"
-                           : "node %u hands over what it leads", a->node);
+                     waits ? "node %u is drained: it leads no group until its "
+                             "next start"
+                           : "node %u is transferring its leaderships",
+                     a->node);
         return code;
     }
     code = node_wait_gone(cli, a, epoch, what);
     if (!code)
         node_say(cli, a->node, waits ? "removed" : "leaving",
                  waits ? GONE_TEXT
-                       : "node %u goes when others have its replicas",
+                       : "node %u will be removed after its replicas have "
+                         "moved to other nodes",
                  a->node);
     return code;
 }

@@ -59,7 +59,7 @@ static const char *illness(const struct survey *s, uint32_t node,
                !slice_equal(r->role, slice_str("follower")) &&
                !slice_equal(r->role, slice_str("candidate"))))
         return "has a replica that cannot vote";
-    return r->leader ? NULL : "follows no leader";
+    return r->leader ? NULL : "has a replica without a leader";
 }
 
 /* Would the group with this index stand still without the node? Then says why.
@@ -86,8 +86,8 @@ static bool needs_it(const struct survey *s, unsigned index, struct draining *d)
     if (!map_replica_on(g, d->node) || all < 3 || 2 * well > all)
         return false;
     snprintf(d->why, sizeof d->why,
-             "group %u would have no majority while node %u is stopped, as "
-             "node %u %s", g->id, d->node, ill, illness(s, ill, g->id));
+             "group %u would have no majority while node %u is stopped, "
+             "because node %u %s", g->id, d->node, ill, illness(s, ill, g->id));
     return true;
 }
 
@@ -134,7 +134,8 @@ int node_wait_gone(struct cli *cli, const struct node_args *a,
 {
     uint32_t node = a->node;
     const struct waiting w = {.what = what, .unit = "replicas",
-                              .ms = a->how.ms, .by_plan = "its replicas move",
+                              .ms = a->how.ms, .by_plan =
+                                  "its replicas will move",
                               .done = has_gone, .epoch = epoch, .user = &node};
 
     return a->how.wait ? wait_until(cli, &w) : EXIT_DONE;
@@ -177,7 +178,8 @@ int node_wait_filled(struct cli *cli, const struct node_args *a,
 {
     struct filling f = {.node = node, .began = meta_request_now()};
     const struct waiting w = {.what = what, .unit = "replicas",
-                              .ms = a->how.ms, .by_plan = "it gets replicas",
+                              .ms = a->how.ms, .by_plan =
+                                  "it will get replicas",
                               .done = is_filled, .user = &f};
 
     return wait_until(cli, &w);

@@ -31,14 +31,14 @@ static const char *take_lost(struct args *a, const char *text)
         node = strtoul(text, &end, 10);
         if (errno || end == text || *text < '0' || *text > '9' || !node ||
             node > UINT32_MAX)
-            return "needs numbers of nodes, as 2,3";
+            return "must be a list of node numbers, such as 2,3";
         if (a->n_lost == NODE_COUNT_MAX)
-            return "names more nodes than a cluster can have";
+            return "lists more nodes than a cluster can have";
         a->lost[a->n_lost++] = (uint32_t)node;
         if (!*end)
             return NULL;
         if (*end != ',')
-            return "needs numbers of nodes, as 2,3";
+            return "must be a list of node numbers, such as 2,3";
         text = end + 1;
     }
 }
@@ -62,17 +62,20 @@ static error_t take(int key, char *arg, struct argp_state *state)
                     : !strcmp(arg, "latest") ? PREFER_LATEST
                                              : PREFER_UNSAID;
         if (a->prefer == PREFER_UNSAID)
-            argp_error(state, "--prefer is sound or latest");
+            argp_error(state, "--prefer must be sound or latest");
         return 0;
     case KEY_NO_READ:
         a->no_read = true;
         return 0;
     case ARGP_KEY_ARG:
-        argp_error(state, "'%s'? name the nodes with --lost", arg);
+        argp_error(state,
+                   "unexpected argument '%s': list the lost nodes with --lost",
+                   arg);
         return 0;
     case ARGP_KEY_END:
         if (!a->n_lost)
-            argp_error(state, "which nodes are lost? --lost 2,3");
+            argp_error(state,
+                       "missing --lost: list the lost nodes, as in --lost 2,3");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -81,28 +84,29 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp_option options[] = {
     {"lost", KEY_LOST, "NODE,...", 0,
-     "The nodes that will never come back, by number", 0},
+     "The numbers of the nodes that are permanently lost", 0},
     {"force", KEY_FORCE, 0, 0,
      "Restart the affected groups from their surviving replicas; writes that "
-     "those lack are lost", 0},
+     "those replicas lack are lost", 0},
     {"prefer", KEY_PREFER, "WHICH", 0,
-     "Where the replica with the latest writes has a damaged store and another "
-     "has not: go on with the 'sound' or with the 'latest' one", 0},
+     "If the replica with the latest writes has a damaged store and another "
+     "replica does not: continue from the 'sound' or the 'latest' one", 0},
     {"no-read", KEY_NO_READ, 0, 0,
-     "Do not read the surviving stores through first: faster, but a damaged "
-     "one may be chosen", 0},
+     "Do not verify the surviving stores first; this is faster, but a damaged "
+     "store may be chosen", 0},
     {0},
 };
 
 static const struct argp argp = {
     options, take, "",
-    "After machines were lost permanently: show which groups have lost the "
-    "majority of their replicas, which replicas survive, and from what time on "
-    "acknowledged writes may be missing. Changes nothing without --force.\v"
-    "Refused while a node named in --lost answers or is in contact with "
-    "another node, and while any other node does not answer. After --force, "
-    "keep the lost nodes switched off. Safe to repeat: it continues where it "
-    "stopped.",
+    "Use this after machines are lost permanently. It shows which groups have "
+    "lost the majority of their replicas, which replicas survive, and the time "
+    "after which acknowledged writes may be missing. It changes nothing "
+    "without --force.\v"
+    "The command is refused if a node listed in --lost answers or is in "
+    "contact with another node, or if any other node does not answer. After "
+    "--force, keep the lost nodes switched off. Safe to repeat: it continues "
+    "where it stopped.",
     cli_common, NULL, NULL};
 
 /* ---- what is told ---- */
@@ -130,20 +134,21 @@ static void name_group(uint32_t group, char *text, size_t size)
 static const char *flaw_of(enum inspection store)
 {
     return store == INSPECTION_DAMAGED  ? "is damaged"
-           : store == INSPECTION_FAILED ? "could not be read through"
-                                        : "was not read through";
+           : store == INSPECTION_FAILED ? "could not be verified"
+                                        : "was not verified";
 }
 
 static void say_heir(const struct cli *cli, const struct recover_group *g)
 {
     if (g->ahead.node)
-        fprintf(cli->out, "  node %" PRIu32 " has most of it, up to entry %"
-                PRIu64 " of term %" PRIu64 ", but its store %s\n",
+        fprintf(cli->out, "  node %" PRIu32 " has the latest data, up to entry "
+                "%" PRIu64 " of term %" PRIu64 ", but its store %s\n",
                 g->ahead.node, g->ahead.last_index, g->ahead.last_term,
                 flaw_of(g->ahead.store));
     fprintf(cli->out, "  node %" PRIu32 " %s, up to entry %" PRIu64 " of term %"
             PRIu64 "\n", g->node,
-            g->ahead.node ? "goes on with --prefer sound" : "has most of it",
+            g->ahead.node ? "is used with --prefer sound"
+                          : "has the latest data",
             g->last_index, g->last_term);
 }
 
@@ -173,11 +178,10 @@ static void say_lost(const struct cli *cli, const struct recover_group *g,
             g->left, g->voters, g->left == 1 ? "is" : "are");
     say_heir(cli, g);
     fprintf(cli->out, "  %s acknowledged %s may be missing\n",
-            g->group ? "writes" : "changes of the cluster map", since);
+            g->group ? "writes" : "cluster map changes", since);
     if (open)
-        fprintf(cli->out, "  of its last %" PRIu64 " %s nobody knows whether "
-                "%s acknowledged\n", open, open == 1 ? "entry" : "entries",
-                open == 1 ? "it was" : "they were");
+        fprintf(cli->out, "  its last %" PRIu64 " %s may or may not have been "
+                "acknowledged\n", open, open == 1 ? "entry" : "entries");
     say_store(cli, g);
     if (g->group)
         fprintf(cli->out, "  it has %u of %d slots\n", slots, SLOT_COUNT);
@@ -186,14 +190,14 @@ static void say_lost(const struct cli *cli, const struct recover_group *g,
 static void say_gone(const struct cli *cli, const struct recover_group *g,
                      const char *name, unsigned slots)
 {
-    fprintf(cli->out, "%s is gone: nobody who is left has its data (%u of %d "
+    fprintf(cli->out, "%s is gone: no surviving node has its data (%u of %d "
             "slots)\n", name, slots, SLOT_COUNT);
     if (g->not_yet)
-        fprintf(cli->out, "  but look at node %" PRIu32 ": %s\n", g->awaited,
+        fprintf(cli->out, "  but check node %" PRIu32 ": %s\n", g->awaited,
                 g->not_yet);
     else if (g->group)
-        fprintf(cli->out, "  --force takes it out of the cluster, and gives "
-                "its slots to the others without their keys\n");
+        fprintf(cli->out, "  --force removes it from the cluster and gives its "
+                "slots, without their keys, to the other groups\n");
 }
 
 static void say_of_slots(const struct cli *cli, unsigned n, const char *text)
@@ -205,17 +209,17 @@ static void say_of_slots(const struct cli *cli, unsigned n, const char *text)
 /* What is missing beyond the last writes of each group. */
 static void say_slots(const struct cli *cli, const struct claims_said *said)
 {
-    say_of_slots(cli, said->disputed, "two groups claim them; they belong to "
-                 "the one that had them last");
-    say_of_slots(cli, said->sent, "only a move's copy is left; whatever was "
-                 "written since that move began may be missing");
-    say_of_slots(cli, said->partly, "only a part of a move's copy is left; any "
-                 "of their keys may be missing, however old");
-    say_of_slots(cli, said->empty, "no group that is left has them; their keys "
-                 "are gone, however old");
-    say_of_slots(cli, said->unsure, "they were moving, and entries that are "
-                 "not applied yet decide; any of their keys may be missing, "
-                 "however old");
+    say_of_slots(cli, said->disputed, "two groups claim them; they go to the "
+                 "group that owned them last");
+    say_of_slots(cli, said->sent, "only the copy made by a move survives; "
+                 "writes since that move began may be missing");
+    say_of_slots(cli, said->partly, "only part of the copy made by a move "
+                 "survives; any of their keys may be missing, however old");
+    say_of_slots(cli, said->empty, "no surviving group has them; all their "
+                 "keys are lost, however old");
+    say_of_slots(cli, said->unsure, "they were being moved, and the outcome "
+                 "depends on entries that are not applied yet; any of their "
+                 "keys may be missing, however old");
 }
 
 /* Moves that --force ends: all, unless only the meta group needs it. */
@@ -250,15 +254,15 @@ static void say(const struct cli *cli, const struct cluster_map *map,
     for (unsigned i = 0; i < map->n_groups; i++) {
         name_group(all[i].group, name, sizeof name);
         if (all[i].state == RECOVER_FINE)
-            fprintf(cli->out, "%s has its majority, and all its data\n", name);
+            fprintf(cli->out, "%s has its majority and all its data\n", name);
     }
     if (moves)
-        fprintf(cli->out, "--force ends all moves of slots (%u)\n", moves);
+        fprintf(cli->out, "--force ends all slot moves (%u)\n", moves);
     if (said)
         say_slots(cli, said);
     else
-        fprintf(cli->out, "not all groups tell which slots they have: of slots "
-                "that have moved any key may be missing, however old\n");
+        fprintf(cli->out, "some groups did not report their slots: in slots "
+                "that have moved, any key may be missing, however old\n");
     fprintf(cli->out, "%u of %u groups have their majority, %u have lost it, "
             "%u are gone%s\n", fine, map->n_groups, lost,
             map->n_groups - fine - lost,
@@ -359,21 +363,22 @@ static int check(struct cli *cli, const struct recover_ask *q,
                  q->map->groups[i].state == GROUP_SERVING;
         name_group(all[i].group, name, sizeof name);
         if (all[i].state == RECOVER_GONE && !all[i].group)
-            return cli_error(cli, EXIT_REFUSED, "recover: refused: nobody who "
-                             "is left has the meta group's data");
+            return cli_error(cli, EXIT_REFUSED, "recover: refused: no "
+                             "surviving node has the meta group's data");
         if (all[i].not_yet)
             return cli_error(cli, EXIT_REFUSED, "recover: refused: %s cannot "
-                             "go on yet: %s", name, all[i].not_yet);
+                             "be recovered yet: %s", name, all[i].not_yet);
         if (all[i].ahead.node && a->prefer == PREFER_UNSAID)
-            return cli_error(cli, EXIT_REFUSED, "recover: refused: node %"
-                             PRIu32 " has the latest of %s, but its store %s: "
-                             "look without --force, then say --prefer "
-                             "sound or --prefer latest", all[i].ahead.node,
-                             name, flaw_of(all[i].ahead.store));
+            return cli_error(cli, EXIT_REFUSED, "recover: refused: node "
+                             "%" PRIu32 " has the latest data of %s, but its "
+                             "store %s: review the report without --force, "
+                             "then add --prefer sound or --prefer latest",
+                             all[i].ahead.node, name,
+                             flaw_of(all[i].ahead.store));
     }
     if (gone && !heirs)
-        return cli_error(cli, EXIT_REFUSED, "recover: refused: no group that "
-                         "serves is left to take the slots: restore a backup "
+        return cli_error(cli, EXIT_REFUSED, "recover: refused: no serving "
+                         "group is left to take the slots: restore a backup "
                          "into a new cluster");
     return 0;
 }
@@ -398,15 +403,15 @@ static int force(struct cli *cli, const struct survey *s,
         return 0;
     }
     if (said.disputed || said.sent || said.partly || said.empty)
-        fprintf(cli->out, "This has come of the slots:\n");
+        fprintf(cli->out, "Outcome for the affected slots:\n");
     say_slots(cli, &said);
     fprintf(cli->out,
-            "All slots are served again. Groups that had lost their majority "
-            "have one replica each until there are nodes for others "
-            "(`coatcheck plan`).\n"
-            "Keep the lost nodes off. Each is refused when it comes back, and "
-            "its data is kept; but several of them together, cut off from the "
-            "others, would serve what there was.\n");
+            "All slots are served again. Each group that lost its majority has "
+            "one replica until nodes are available for more (see `coatcheck "
+            "plan`).\n"
+            "Keep the lost nodes off. A lost node that returns is refused and "
+            "keeps its data. But if several return and cannot reach the other "
+            "nodes, they could serve their old data.\n");
     return 0;
 }
 
@@ -446,16 +451,16 @@ static int judge(struct cli *cli, const struct survey *s,
     needed = fine < map->n_groups || is_begun(map);
     if (needed && map->restoring)
         code = cli_error(cli, EXIT_REFUSED,
-                         "recover: refused: its groups may have only a part of "
-                         "their backup: make the cluster anew, and restore "
-                         "again");
+                         "recover: refused: the restore did not finish, so "
+                         "groups may hold only part of the backup: create a "
+                         "new cluster and restore again");
     else if (needed && a->force)
         code = force(cli, s, q, all, foreseen, a);
     else if (fine == map->n_groups)
         code = cli_error(cli, EXIT_REFUSED,
                          "recover: refused: there is nothing to do: every "
-                         "group has its majority; `coatcheck node replace` or "
-                         "`node remove` deals with nodes that are lost");
+                         "group has its majority; use `coatcheck node replace` "
+                         "or `node remove` for lost nodes");
     else if (cli->output == OUTPUT_JSON)
         say_json(cli, map, all, foreseen, false);
     else

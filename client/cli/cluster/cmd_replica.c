@@ -47,13 +47,13 @@ static error_t take(int key, char *arg, struct argp_state *state,
         if (a->n == n)
             return ARGP_ERR_UNKNOWN;
         if (!parse_u64(arg, &number) || number > UINT32_MAX)
-            argp_error(state, "%s is a number, not '%.100s'", names[a->n],
+            argp_error(state, "%s must be a number, not '%.100s'", names[a->n],
                        arg);
         a->operand[a->n++] = (uint32_t)number;
         return 0;
     case ARGP_KEY_END:
         if (!a->verb)
-            argp_error(state, "%s?", verb);
+            argp_error(state, "expected %s", verb);
         if (a->n < n)
             argp_error(state, "%s is missing", names[a->n]);
         return 0;
@@ -65,7 +65,7 @@ static error_t take(int key, char *arg, struct argp_state *state,
 static error_t take_move(int key, char *arg, struct argp_state *state)
 {
     static const char *const names[] = {
-        "the group", "the node that has the replica", "the node that gets it"};
+        "the group", "the source node", "the target node"};
 
     return take(key, arg, state, "move", names, 3);
 }
@@ -73,7 +73,7 @@ static error_t take_move(int key, char *arg, struct argp_state *state)
 static error_t take_transfer(int key, char *arg, struct argp_state *state)
 {
     static const char *const names[] = {"the group",
-                                        "the node that is to lead"};
+                                        "the new leader's node"};
 
     return take(key, arg, state, "transfer", names, 2);
 }
@@ -117,8 +117,8 @@ static int plan_move(const struct cluster_map *map, struct map_change *c,
     if (r->state == REPLICA_LEAVING)
         return there ? CHANGED_ALREADY
                      : cli_error(w->cli, EXIT_REFUSED,
-                                 "%s: refused: that replica is being replaced "
-                                 "by another node's: see `coatcheck plan`",
+                                 "%s: refused: that replica is already being "
+                                 "moved to another node: see `coatcheck plan`",
                                  w->what);
     c->group = w->group;
     c->node = w->to;
@@ -137,7 +137,7 @@ static int plan_transfer(const struct cluster_map *map, struct map_change *c,
     r = find(map, w, w->to, &code);
     if (r && n->state != NODE_SERVING)
         return cli_error(w->cli, EXIT_REFUSED,
-                         "%s: refused: node %u is %s, and leads nothing",
+                         "%s: refused: node %u is %s and cannot lead a group",
                          w->what, n->id,
                          n->state == NODE_DRAINING ? "being drained"
                                                    : "being removed");
@@ -193,9 +193,9 @@ static int ask(struct cli *cli, struct wish *w, struct change_map *m,
     code = how->wait ? wait_until(cli, &wait) : EXIT_DONE;
     if (!code && w->undone)
         return cli_error(cli, EXIT_REFUSED,
-                         "%s: the cluster has decided otherwise since: see "
-                         "`coatcheck map`; after `coatcheck pause` it spreads "
-                         "nothing by itself", w->what);
+                         "%s: the cluster has since chosen a different "
+                         "placement: see `coatcheck map`; `coatcheck pause` "
+                         "stops automatic balancing", w->what);
     if (!code)
         say(cli, w, how->wait || w->over ? t->over : t->begun);
     return code;
@@ -206,11 +206,11 @@ static const struct argp move_argp = {
     .args_doc = "move GROUP FROM TO",
     .children = wait_children,
     .doc =
-    "Move a group's replica from node FROM to node TO. The new replica gets "
-    "all data and becomes a voter before the old one is removed; `coatcheck "
-    "plan` shows the progress. Safe to repeat.\v"
-    "The cluster spreads replicas by itself and may move it again; `coatcheck "
-    "pause` prevents that.",
+    "Move a group's replica from node FROM to node TO. The new replica "
+    "receives all data and becomes a voter before the old one is removed; "
+    "`coatcheck plan` shows the progress. Safe to repeat.\v"
+    "The cluster balances replicas automatically and may move this one again; "
+    "`coatcheck pause` prevents that.",
 };
 
 /* The old one goes when the new one votes, and stays if that fails. Its node
@@ -231,8 +231,9 @@ static bool has_moved(const struct waiting_look *l, void *user, unsigned *left)
 int cmd_replica(struct cli *cli, int argc, char **argv)
 {
     static const struct task task = {
-        "group %u gets a replica on node %u\n",
-        "group %u has its replica on node %u\n", "it moves", has_moved};
+        "group %u is moving a replica to node %u\n",
+        "group %u has a replica on node %u\n", "the replica will "
+                                                 "move", has_moved};
     struct replica_args a = {0};
     char what[64];
     struct wish w = {.cli = cli, .what = what};
@@ -246,7 +247,8 @@ int cmd_replica(struct cli *cli, int argc, char **argv)
     w.to = a.operand[2];
     snprintf(what, sizeof what, "replica move %u %u %u", w.group, w.from, w.to);
     if (w.from == w.to)
-        return cli_error(cli, EXIT_USAGE, "%s: that is the same node", what);
+        return cli_error(cli, EXIT_USAGE, "%s: FROM and TO are the same node",
+                         what);
     return ask(cli, &w, &m, &a.how, &task);
 }
 
@@ -255,11 +257,12 @@ static const struct argp transfer_argp = {
     .args_doc = "transfer GROUP NODE",
     .children = wait_children,
     .doc =
-    "Transfer a group's leadership to NODE and make that its preferred leader. "
-    "Takes a few seconds, after any snapshot that the group's leader is "
-    "sending; writes wait for some milliseconds meanwhile.\v"
-    "The node needs a replica of the group. The cluster spreads leaders by "
-    "itself and may change that again; `coatcheck pause` prevents that.",
+    "Transfer a group's leadership to NODE and make it the group's preferred "
+    "leader. Takes a few seconds, after any snapshot that the group's leader "
+    "is sending; writes pause for a few milliseconds.\v"
+    "The node must have a replica of the group. The cluster balances leaders "
+    "automatically and may move this one again; `coatcheck pause` prevents "
+    "that.",
 };
 
 static bool leads(const struct waiting_look *l, void *user, unsigned *left)
@@ -279,7 +282,7 @@ static bool leads(const struct waiting_look *l, void *user, unsigned *left)
 int cmd_leader(struct cli *cli, int argc, char **argv)
 {
     static const struct task task = {
-        "group %u is to be led by node %u\n",
+        "group %u will be led by node %u\n",
         "group %u is led by node %u\n", NULL, leads};
     struct replica_args a = {0};
     char what[64];

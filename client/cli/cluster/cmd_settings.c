@@ -66,10 +66,12 @@ static error_t take_after(int key, char *arg, struct argp_state *state)
     switch (key) {
     case ARGP_KEY_ARG:
         if (c->value)
-            argp_error(state, "one time, please");
+            argp_error(state, "expected only one TIME");
         if (!parse_duration(arg, &c->value) ||
             c->value < REPLACE_AFTER_MIN_MS || c->value > REPLACE_AFTER_MAX_MS)
-            argp_error(state, "a time of 1s to 365d, as 30m, not '%.50s'", arg);
+            argp_error(state,
+                       "TIME must be 1s to 365d, such as 30m, not '%.50s'",
+                       arg);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -160,9 +162,9 @@ static error_t take_copies(int key, char *arg, struct argp_state *state)
     switch (key) {
     case ARGP_KEY_ARG:
         if (c->value)
-            argp_error(state, "one number, please");
+            argp_error(state, "expected only one number");
         if (!parse_u64(arg, &c->value) || !c->value || c->value > COPIES_MAX)
-            argp_error(state, "a number of 1 to 64, not '%.50s'", arg);
+            argp_error(state, "N must be 1 to 64, not '%.50s'", arg);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -176,9 +178,9 @@ static const struct argp copies_argp = {
     .doc =
     "Let the cluster copy N replicas at a time to other nodes, 1 to 64 "
     "(default: 2). Without N, print the current setting.\v"
-    "A higher N finishes sooner, but loads disks and network more. A node "
-    "receives one replica at a time, so N beyond the number of nodes changes "
-    "nothing.",
+    "A higher N finishes sooner, but puts more load on disks and network. A "
+    "node receives one replica at a time, so raising N above the number of "
+    "nodes has no effect.",
 };
 
 static uint64_t read_copies(const struct cluster_map *map)
@@ -214,10 +216,11 @@ static error_t take_rate(int key, char *arg, struct argp_state *state)
     if (key != ARGP_KEY_ARG)
         return ARGP_ERR_UNKNOWN;
     if (c->value)
-        argp_error(state, "one size, please");
+        argp_error(state, "expected only one SIZE");
     if (!parse_size(arg, &c->value) || c->value < MOVE_RATE_MIN ||
         c->value > MOVE_RATE_MAX)
-        argp_error(state, "a size of 64K to 16G, as 8M, not '%.50s'", arg);
+        argp_error(state, "SIZE must be 64K to 16G, such as 8M, not '%.50s'",
+                   arg);
     return 0;
 }
 
@@ -226,10 +229,10 @@ static const struct argp rate_argp = {
     .args_doc = "[SIZE]",
     .children = cli_common,
     .doc =
-    "Limit each move of slots to SIZE bytes a second, 64K to 16G (default: "
-    "64M). Without SIZE, print the limit.\v"
-    "It also applies to moves that are under way. The last pass of a move, "
-    "during which its slots wait, is not limited.",
+    "Limit each slot move to SIZE bytes per second, 64K to 16G (default: 64M). "
+    "Without SIZE, print the limit.\v"
+    "The limit also applies to moves in progress. It does not apply to the "
+    "last pass of a move, during which requests for its slots wait.",
 };
 
 static uint64_t read_rate(const struct cluster_map *map)
@@ -245,7 +248,7 @@ static void print_rate(struct cli *cli, uint64_t bytes)
     if (cli->output == OUTPUT_JSON)
         print_number(cli, "move_rate", bytes);
     else
-        fprintf(cli->out, "a move of slots copies at most %s a second\n", text);
+        fprintf(cli->out, "a slot move copies at most %s per second\n", text);
 }
 
 int cmd_move_rate(struct cli *cli, int argc, char **argv)

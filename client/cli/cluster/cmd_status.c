@@ -16,8 +16,8 @@ enum { KEY_MEMORY = 300 };
 
 static const struct argp_option status_options[] = {
     {"memory", KEY_MEMORY, NULL, 0,
-     "Show what each node's memory is made of, instead of nodes and groups "
-     "(-o json always has it)", 0},
+     "Show a breakdown of each node's memory instead of nodes and groups (-o "
+     "json always includes it)", 0},
     {0},
 };
 
@@ -37,11 +37,10 @@ static const struct argp status_argp = {
     .args_doc = "",
     .children = cli_common,
     .doc =
-    "Show the state of all nodes and groups, and the alarms that are on. "
-    "Exits with 3 if no node answers; "
-    "\"healthy\" of -o json is true if every node answers and is ready, and "
-    "every group has a leader and all of its replicas, none of them far "
-    "behind.",
+    "Show the state of all nodes and groups, and the active alarms. Exits with "
+    "3 if no node answers. With -o json, \"healthy\" is true if every node "
+    "answers and is ready, and every group has a leader and all of its "
+    "replicas, none of them far behind.",
 };
 
 static const char *text_of(struct slice s, char *to, size_t size)
@@ -257,7 +256,7 @@ static void note_node(json_t *notes, const struct survey_node *n)
     if (m->lost)
         note(notes, "node %u: it was declared lost", m->id);
     else if (m->state == NODE_DRAINING)
-        note(notes, "node %u: it is drained, and leads no group until "
+        note(notes, "node %u: it is drained and leads no group until "
              "`coatcheck node undrain %u` or its next start", m->id, m->id);
     else if (m->state == NODE_LEAVING)
         note(notes, "node %u: it is being removed: see `coatcheck plan`",
@@ -272,8 +271,8 @@ static json_t *cluster_notes(const struct survey *s)
     if (!s->map)
         return notes;
     if (s->map->restoring)
-        note(notes, "the cluster serves no clients: it waits for `coatcheck "
-                    "restore`");
+        note(notes, "the cluster serves no clients: it is waiting for "
+                    "`coatcheck restore`");
     if (map_is_recovering(s->map))
         note(notes, "a recovery is not finished: run `coatcheck recover` "
                     "again");
@@ -338,7 +337,7 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
                 s->map->epoch);
     } else if (has_alarm(s, ALARM_NOT_A_MEMBER)) {
         fprintf(cli->out, "no endpoint is a member of the running cluster: "
-                          "name one of its nodes with -e\n\n");
+                          "give one of its nodes with -e\n\n");
     } else {
         fprintf(cli->out, "no cluster yet: run `coatcheck cluster init`\n\n");
     }

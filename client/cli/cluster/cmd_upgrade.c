@@ -9,7 +9,7 @@ enum { KEY_FORCE = 300, KEY_DRY_RUN };
 
 static const struct argp_option options[] = {
     {"force", KEY_FORCE, 0, 0,
-     "Proceed even if a node does not answer; it has to be upgraded before it "
+     "Proceed even if a node does not answer; it must be upgraded before it "
      "can take part again", 0},
     {"dry-run", KEY_DRY_RUN, 0, 0,
      "Change nothing; report whether any node prevents the upgrade", 0},
@@ -28,7 +28,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
         m->dry_run = true;
         return 0;
     case ARGP_KEY_ARG:
-        argp_error(state, "'%s'? upgrade is about the whole cluster", arg);
+        argp_error(state, "unexpected argument '%s': upgrade applies to the "
+                   "whole cluster", arg);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -37,9 +38,11 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "",
-    "Enable the features of a new release, once it runs on every node. Until "
-    "then any node may go back to the previous release; afterwards none can.\v"
-    "Refused while a node runs an older release; the error names that node.",
+    "Enable the features of a new release after it is running on every node. "
+    "Before this command, any node can be rolled back to the previous release; "
+    "afterwards, none can.\v"
+    "The command is refused while a node runs an older release; the error "
+    "names that node.",
     cli_common, NULL, NULL};
 
 int cmd_upgrade(struct cli *cli, int argc, char **argv)
@@ -62,11 +65,13 @@ int cmd_upgrade(struct cli *cli, int argc, char **argv)
                             json_boolean(!m.same && !m.dry_run));
         json_print(j, cli->out);
     } else if (m.dry_run) {
-        fprintf(cli->out, "no node is in the way; nothing was changed\n");
+        fprintf(cli->out,
+                "no node prevents the upgrade; nothing was changed\n");
     } else {
-        fprintf(cli->out, m.same ? "the cluster uses all of this release "
-                                   "already\n"
-                                 : "the cluster uses all of this release\n");
+        fprintf(cli->out, m.same ? "all features of this release are already "
+                                   "enabled\n"
+                                 : "all features of this release are now "
+                                   "enabled\n");
     }
     return 0;
 }

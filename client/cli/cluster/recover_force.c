@@ -71,7 +71,7 @@ static int read_answer(const struct forcing *f, const struct survey_node *n,
         return cli_fail(f->cli, n->text, (enum coat_status)a->status,
                         a->detail);
     if (init_reply_decode(buf_slice(&a->reply), &m))
-        return cli_error(f->cli, EXIT_REFUSED, "%s: its answer cannot be read",
+        return cli_error(f->cli, EXIT_REFUSED, "%s: unreadable reply",
                          n->text);
     if (!m.status)
         return 0;
@@ -201,8 +201,8 @@ static int choose(struct forcing *f, const struct recover_ask *before,
     survey_nodes(f->cli, s);
     if (!have_map(&look, f, &silent))
         return cli_error(f->cli, EXIT_UNAVAILABLE,
-                         "recover: not all nodes that are left answer any "
-                         "more: run it again");
+                         "recover: a surviving node has stopped answering: run "
+                         "the command again");
     told = recover_answers(s);
     q.map = s->map;
     q.told = told;
@@ -220,8 +220,9 @@ static int choose(struct forcing *f, const struct recover_ask *before,
             continue; /* it stays sealed until it is dropped */
         if (r.state != RECOVER_LOST || recover_is_worse(&r, &had)) {
             code = cli_error(f->cli, EXIT_UNAVAILABLE,
-                             "recover: what is left of group %u is not as was "
-                             "told: look at the nodes, then run it again",
+                             "recover: the surviving data of group %u differs "
+                             "from the earlier report: check the nodes, then "
+                             "run the command again",
                              g->id);
             break;
         }
@@ -374,8 +375,8 @@ static int settle(struct forcing *f, struct claims_said *said)
         forget(&c);
         if (meta_request_now() >= end)
             return cli_error(f->cli, EXIT_UNAVAILABLE,
-                             "recover: not all groups have a leader yet: run "
-                             "it again");
+                             "recover: some groups have no leader yet: run the "
+                             "command again");
         meta_request_pause(LOOK_MS);
     }
     highest = claims_settle(c.s.map, c.v, c.n, c.owner, said);
@@ -408,7 +409,7 @@ int recover_force(struct cli *cli, const struct survey *found,
     if (!code)
         code = give(&f, found);
     if (!code)
-        code = wait_for(&f, "nodes that know", have_map);
+        code = wait_for(&f, "nodes informed", have_map);
     if (!code)
         code = choose(&f, q, &s);
     if (!code)
@@ -416,7 +417,7 @@ int recover_force(struct cli *cli, const struct survey *found,
     if (!code)
         code = settle(&f, said);
     if (!code)
-        code = wait_for(&f, "groups that serve", serve);
+        code = wait_for(&f, "groups serving", serve);
     survey_release(&s);
     map_free(f.map);
     return code;

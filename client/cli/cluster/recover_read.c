@@ -64,8 +64,9 @@ static int take_answer(struct reading *r, const struct ask *a)
         return 0;
     progress_clear(&r->progress);
     return cli_error(r->cli, EXIT_UNAVAILABLE,
-                     "recover: node %" PRIu32 " (%s) does not tell whether its "
-                     "stores are whole (%s): run it again", n->in_map->id,
+                     "recover: node %" PRIu32 " (%s) did not report whether "
+                     "its stores are intact (%s): run the command again",
+                     n->in_map->id,
                      n->text,
                      a->status ? status_text(a->status) : "unreadable status");
 }
@@ -117,7 +118,7 @@ int recover_read(struct cli *cli, const struct survey *s,
     while (!(code = look(&r, s)) && recover_unread(stores, n)) {
         char text[100];
         snprintf(text, sizeof text,
-                 "%u of %u stores are read through (--no-read does without)",
+                 "%u of %u stores verified (--no-read skips this)",
                  n - recover_unread(stores, n), n);
         if (cli->output != OUTPUT_JSON)
             progress_text(&r.progress, "recover", text);

@@ -68,14 +68,14 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
-            argp_error(state, "one file, please");
+            argp_error(state, "expected only one file");
         a->path = arg;
         return 0;
     case ARGP_KEY_END:
         if (!a->path)
-            argp_error(state, "to which file? (- for standard output)");
+            argp_error(state, "missing output file (- for standard output)");
         if (a->resume && !strcmp(a->path, "-"))
-            argp_error(state, "standard output cannot be resumed");
+            argp_error(state, "--resume does not work with standard output");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -176,16 +176,17 @@ static void state_save(struct dump *d, const struct coat_scan *scan)
 static int misfit(const struct dump *d)
 {
     return cli_error(d->cli, EXIT_USAGE,
-                     "dump: %s.dumped does not fit %s, or was of other keys: "
-                     "delete it to begin anew", d->args->path, d->args->path);
+                     "dump: %s.dumped does not match %s, or is from a dump of "
+                     "other keys: delete it to start again",
+                     d->args->path, d->args->path);
 }
 
 static int unwritten(const struct dump *d, int code)
 {
     if (errno == EEXIST)
-        return cli_error(d->cli, code, "dump: the .part file of %s is there "
-                         "and cannot be written: delete it, or choose another "
-                         "file", d->args->path);
+        return cli_error(d->cli, code, "dump: the .part file of %s exists and "
+                         "cannot be written: delete it, or choose another file",
+                         d->args->path);
     return cli_error(d->cli, code, "dump: cannot write %s: %s", d->args->path,
                      strerror(errno));
 }
@@ -200,7 +201,8 @@ static int in_use(const struct dump *d)
 static int outdated(const struct dump *d)
 {
     return cli_error(d->cli, EXIT_REFUSED, "dump: another dump has written to "
-                     "%s meanwhile: run it again, or choose another file",
+                     "%s in the meantime: run the command again, or choose "
+                     "another file",
                      d->args->path);
 }
 
@@ -265,7 +267,7 @@ static int nothing(struct dump *d)
         atomic_file_is_given(d->args->path))
         return EXIT_DONE;
     return cli_error(d->cli, EXIT_NOT_FOUND,
-                     "dump: there are no keys; %s is left as it was",
+                     "dump: there are no keys; %s is unchanged",
                      d->args->path);
 }
 
@@ -337,12 +339,12 @@ static int collection_write(struct dump *d, const char *keyspace,
     rv = collection_rows_write(&c, d->out);
     if (rv == COAT_BUSY)
         return keys_fail_with(&d->runs, "dump", c.key, rv,
-                              "a long list that changes all the time cannot be "
-                              "dumped: take a `coatcheck backup`");
+                              "cannot dump a long list that keeps changing: "
+                              "use `coatcheck backup`");
     if (rv == COAT_WRONG_TYPE)
         return keys_fail_with(&d->runs, "dump", c.key, rv,
-                              "a key whose type changes all the time cannot be "
-                              "dumped: take a `coatcheck backup`");
+                              "cannot dump a key whose type keeps changing: "
+                              "use `coatcheck backup`");
     return rv ? keys_fail(&d->runs, "dump", c.key, rv) : EXIT_DONE;
 }
 
@@ -476,8 +478,8 @@ static int spaces_confirm(struct dump *d)
         return EXIT_DONE;
     if (!map)
         return cli_error(d->cli, EXIT_UNAVAILABLE, "dump: the meta group did "
-                         "not confirm which keyspaces there are: see "
-                         "`coatcheck status`; one can be dumped without it");
+                         "not confirm the list of keyspaces: see `coatcheck "
+                         "status`, or dump a single keyspace with -k");
     return map_fetch_offer(c, map) ? spaces_list(d) : EXIT_DONE;
 }
 
@@ -535,8 +537,8 @@ static int file_end(struct dump *d, int code)
     if (!code)
         beside_drop(d->args->path, "dumped");
     else if (keeps)
-        fprintf(d->cli->err, "coatcheck: dump: %s is as it was; --resume goes "
-                "on\n", d->args->path);
+        fprintf(d->cli->err, "coatcheck: dump: %s is unchanged; continue with "
+                "--resume\n", d->args->path);
     atomic_file_leave(&d->file);
     return code;
 }
@@ -551,7 +553,7 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
         return EXIT_USAGE;
     if (a.all && cli->keyspace)
         return cli_error(cli, EXIT_USAGE,
-                         "dump: --all-keyspaces or -k, not both");
+                         "dump: use --all-keyspaces or -k, not both");
     code = a.resume ? state_load(&d) : EXIT_DONE;
     if (!code && !keys_open_lasting(&d.keys, cli))
         code = EXIT_USAGE;

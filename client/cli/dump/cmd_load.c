@@ -146,8 +146,8 @@ static bool row_pass(struct load *l)
 static int misfit(const struct load *l, const char *why)
 {
     return cli_error(l->cli, EXIT_USAGE,
-                     "load: %s.loaded does not fit %s: %s; delete it to begin "
-                     "anew", l->args->path, l->args->path, why);
+                     "load: %s.loaded does not match %s: %s; delete it to "
+                     "start again", l->args->path, l->args->path, why);
 }
 
 static int state_load(struct load *l)
@@ -186,7 +186,7 @@ static int state_check_cluster(struct load *l)
     }
     return load_checkpoint_claim(&l->whole, c->routes.map->cluster)
                ? EXIT_DONE
-               : misfit(l, "its rows went to another cluster");
+               : misfit(l, "its rows were loaded into another cluster");
 }
 
 /* ---- rows ---- */
@@ -351,8 +351,9 @@ static int row_write(struct load *l, bool collection)
         l->passed = r->deadline && !l->args->past && r->deadline <= wall_ms();
     if (l->passed) {
         if (r->deadline < DEADLINE_IS_SECONDS)
-            return row_error(l, "deadline_ms is over since 1970: are these "
-                                "seconds? (--past takes it as it is)");
+            return row_error(l, "deadline_ms is a time in 1970: it must be in "
+                                "milliseconds, not seconds (--past accepts it "
+                                "as it is)");
         l->over += first;
         l->count++;
         row_done(l, s);
@@ -434,8 +435,8 @@ static int space_write(struct load *l)
     if (l->failed)
         return EXIT_DONE;
     why = l->columns.one_keyspace
-              ? "this row makes a keyspace: leave out -k, the rows say where "
-                "they go"
+              ? "this row creates a keyspace: omit -k, because the rows name "
+                "their own keyspaces"
               : space_enter(l, &k, name);
     if (why)
         return row_error(l, why);
@@ -452,8 +453,8 @@ static int space_write(struct load *l)
              l->rows.line, name);
     return cli_fail(l->cli, what, m.status,
                     m.status == COAT_EXISTS
-                        ? "it has other settings than in the file: change "
-                          "them, or drop it, first"
+                        ? "its settings differ from those in the file: alter "
+                          "or drop the keyspace first"
                         : m.detail);
 }
 
@@ -462,7 +463,7 @@ static void name_unused(struct load *l)
     const char *name;
 
     while ((name = columns_unused(&l->columns, &l->rows.fields))) {
-        fprintf(l->cli->err, "coatcheck: load: no use is made of the field \"");
+        fprintf(l->cli->err, "coatcheck: load: ignoring the field \"");
         text_escape(slice_str(name), l->cli->err);
         fprintf(l->cli->err, "\"\n");
     }
@@ -520,7 +521,7 @@ static bool await_input(void *arg, int fd)
 static const char *partly_loaded(const struct load *l)
 {
     return strcmp(l->args->path, "-") != 0
-               ? "some rows were written: go on with --resume"
+               ? "some rows were written: continue with --resume"
                : "some rows were written: load the input again";
 }
 
@@ -635,7 +636,8 @@ static int finish(struct load *l, int code)
                                         l->over + l->made + l->further));
     if (l->over)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
-                "and were not written (--past removes them)\n", l->over);
+                "and were not written (with --past, such rows delete their "
+                "keys)\n", l->over);
     if (!code && !l->failed) {
         state_drop(l);
         return EXIT_DONE;

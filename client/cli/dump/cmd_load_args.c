@@ -22,13 +22,13 @@ static const struct argp_option options[] = {
      "FILE.loaded)",
      0},
     {"window", KEY_WINDOW, "N", 0,
-     "Maximum of outstanding writes (default: 2048)",
+     "Maximum number of outstanding writes (default: 2048)",
      0},
     {"key", KEY_KEY, "FIELD", 0,
-     "The field that is the key (default: key)", 1},
+     "The field that holds the key (default: key)", 1},
     {"value", KEY_VALUE, "FIELD", 0,
-     "The field that is the value (default: value; with --key the whole row "
-     "as a JSON object)", 1},
+     "The field that holds the value (default: value; with --key, the whole "
+     "row as a JSON object)", 1},
     {"encoding", KEY_ENCODING, "NAME", 0,
      "The file's encoding, if it is not Unicode: windows-1252, latin1, ...", 1},
     {"past", KEY_PAST, NULL, 0,
@@ -47,7 +47,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_WINDOW:
         if (!parse_u64(arg, &a->window) || !a->window ||
             a->window > WINDOW_MAX)
-            argp_error(state, "--window is 1 to %d, not '%s'", WINDOW_MAX,
+            argp_error(state, "--window must be 1 to %d, not '%s'", WINDOW_MAX,
                        arg);
         return 0;
     case KEY_KEY:
@@ -64,14 +64,14 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
-            argp_error(state, "one file, please");
+            argp_error(state, "expected only one file");
         a->path = arg;
         return 0;
     case ARGP_KEY_END:
         if (!a->path)
-            argp_error(state, "which file?");
+            argp_error(state, "missing input file (- for standard input)");
         if (a->resume && !strcmp(a->path, "-"))
-            argp_error(state, "standard input cannot be resumed");
+            argp_error(state, "--resume does not work with standard input");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;

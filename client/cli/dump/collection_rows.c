@@ -432,10 +432,10 @@ static const char *elements_read(struct collection_load *l,
     l->elements += json_array_size(all);
     json_decref(all);
     return fits ? NULL
-                : "the elements are an array: of texts in a set or list, of "
-                  "[field, value] in a hash, of [member, score] in a zset, of "
-                  "[id, field, value, ...] in a stream, all texts; scores and "
-                  "ids are numbers";
+                : "the elements must be an array of strings for a set or list, "
+                  "of [field, value] for a hash, of [member, score] for a "
+                  "zset, or of [id, field, value, ...] for a stream; write "
+                  "scores and ids as numbers inside strings";
 }
 
 const char *collection_row_read(struct collection_load *l,
@@ -446,10 +446,10 @@ const char *collection_row_read(struct collection_load *l,
     char expected[PLACE_BYTES];
 
     if (type == TYPES)
-        return "\"type\" is hash, set, zset, list or stream";
+        return "\"type\" must be hash, set, zset, list or stream";
     if (more.size && !slice_equal(more, slice_str("true")) &&
         !slice_equal(more, slice_str("false")))
-        return "\"more\" is true or false";
+        return "\"more\" must be true or false";
     l->first = !l->more;
     if (l->first) {
         l->elements = 0;
@@ -460,8 +460,8 @@ const char *collection_row_read(struct collection_load *l,
     snprintf(expected, sizeof expected, "%" PRIu64, l->elements);
     if (type != l->type || !slice_equal(key, buf_slice(&l->key)) ||
         !slice_equal(from.size ? from : slice_str("0"), slice_str(expected)))
-        return "the rows of a collection have to follow each other, all of "
-               "them, as dump wrote them";
+        return "the rows of a collection must be complete and consecutive, as "
+               "dump wrote them";
     l->more = slice_equal(more, slice_str("true"));
     return elements_read(l, f);
 }

@@ -61,13 +61,14 @@ const char *keyspace_row_read(const struct fields *f,
 
     *k = (struct coat_keyspace){0};
     if (keyspace_check(s))
-        return "a keyspace is named by 1 to 64 of A-Z a-z 0-9 . _ -";
+        return "a keyspace name must be 1 to 64 characters from A-Z a-z 0-9 . "
+               "_ -";
     memcpy(name, s.data, s.size);
     name[s.size] = 0;
     if (!number(f, "keys_max", COAT_KEYSPACE_KEYS, k, &k->keys_max) ||
         !number(f, "bytes_max", COAT_KEYSPACE_BYTES, k, &k->bytes_max) ||
         !number(f, "default_ttl_ms", COAT_KEYSPACE_TTL, k, &k->default_ttl))
-        return "the settings of a keyspace are whole numbers";
+        return "keyspace settings must be integers";
     if (together >= 0 && slice_equal(field_value(f, (unsigned)together),
                                      slice_str("true")))
         k->set |= COAT_KEYSPACE_TOGETHER;

@@ -65,12 +65,12 @@ const char *load_checkpoint_misfit(const struct load_checkpoint *was,
     if (!was->rows)
         return NULL; /* nothing is left out */
     if (now->rows < was->rows || (!was->summed && now->size < was->size))
-        return "the file was longer";
+        return "the file has become shorter";
     if (!was->summed)
         return NULL;
     if (now->sum != was->sum)
-        return "other rows were loaded, or other fields of them";
+        return "the earlier load used different rows or fields";
     return strcmp(keyspace_of(now), keyspace_of(was)) != 0
-               ? "its rows went to another keyspace (-k)"
+               ? "its rows were loaded into another keyspace (-k)"
                : NULL;
 }

@@ -25,7 +25,7 @@ void load_partial_report(const struct load_partial *p, struct cli *cli,
     while (reader_left(&r)) {
         struct slice key = reader_bytes(&r, reader_u32(&r));
         (void)cli_error(cli, code, "load: the key \"%.*s\" may be incomplete, "
-                        "and its old content gone: load it again",
+                        "and its old content may be lost: load it again",
                         (int)key.size, (const char *)key.data);
     }
 }

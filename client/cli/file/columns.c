@@ -87,8 +87,8 @@ static bool fail_missing(struct columns *c, const struct fields *f,
     char one[40];
     size_t n;
 
-    (void)fail(c, "there is no field \"%s\"; --key FIELD and --value FIELD "
-                  "name others", name);
+    (void)fail(c, "there is no field \"%s\"; choose others with --key FIELD "
+                  "and --value FIELD", name);
     for (unsigned i = 0; i < f->n; i++) {
         name_print(field_name(f, i), one, sizeof one);
         n = strlen(c->why);
@@ -107,13 +107,13 @@ static bool bytes_read(struct columns *c, const struct fields *f,
 
     buf_clear(out);
     if (i >= 0 && packed >= 0)
-        return fail(c, "\"%s\" is there as a text and in base64", name);
+        return fail(c, "\"%s\" is given both as text and in base64", name);
     if (i < 0 && packed < 0)
         return fail_missing(c, f, name);
     if (packed >= 0)
         return (f->v[packed].kind == FIELD_TEXT &&
                 columns_base64(field_value(f, (unsigned)packed), out)) ||
-               fail(c, "\"%s\" is no base64", base64_name);
+               fail(c, "\"%s\" is not valid base64", base64_name);
     if (f->v[i].kind == FIELD_NULL)
         return fail(c, "\"%s\" is null", name);
     buf_append(out, field_value(f, (unsigned)i).data, f->v[i].value_size);
@@ -139,7 +139,7 @@ static bool time_read(struct columns *c, const struct fields *f,
     if (point && !point[1 + strspn(point + 1, "0")])
         *point = 0;
     return parse_u64(text, out) ||
-           fail(c, "\"%s\" is a whole number of milliseconds", name);
+           fail(c, "\"%s\" must be a whole number of milliseconds", name);
 }
 
 /* "expires_at", "TTL", "deadline": it will not have meant nothing. */
@@ -172,7 +172,7 @@ static bool keyspace_read(struct columns *c, const struct fields *f,
     struct slice name = i < 0 ? slice_str("") : field_value(f, (unsigned)i);
 
     if (keyspace_check(name))
-        return fail(c, "\"%s\" is no keyspace's name", "keyspace");
+        return fail(c, "\"%s\" is not a valid keyspace name", "keyspace");
     if (slice_equal(name, slice_str("default")))
         name.size = 0;
     memcpy(out->keyspace, name.data, name.size);
@@ -216,19 +216,19 @@ static bool times_read(struct columns *c, const struct fields *f,
         if (is_taken(c, f, i) || !is_time(s))
             continue;
         name_print(s, name, sizeof name);
-        return fail(c, "what does \"%s\" mean? A key expires by ttl_ms, "
-                       "milliseconds from now, or deadline_ms, milliseconds "
-                       "since 1970", name);
+        return fail(c, "the field \"%s\" is ambiguous: set an expiry with "
+                       "ttl_ms (milliseconds from now) or deadline_ms "
+                       "(milliseconds since 1970)", name);
     }
     if (!time_read(c, f, "deadline_ms", &out->deadline) ||
         !time_read(c, f, "ttl_ms", &out->ttl))
         return false;
     out->persist = persist_field(c, f) >= 0;
     if (out->persist && (out->deadline || out->ttl))
-        return fail(c, "\"%s\" says that it never expires, and a time that it "
-                       "does", "persist");
+        return fail(c, "\"%s\" cannot be combined with an expiry time",
+                    "persist");
     return !out->deadline || !out->ttl ||
-           fail(c, "deadline_ms or ttl_ms, not both%s", "");
+           fail(c, "use deadline_ms or ttl_ms, not both%s", "");
 }
 
 bool columns_read(struct columns *c, const struct fields *f,

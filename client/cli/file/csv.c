@@ -69,13 +69,13 @@ size_t csv_read(struct csv_row *r, struct slice text, char separator,
             return at + 1 + (text.data[at] == '\r' &&
                              text.data[at + 1] == '\n');
         if (text.data[at] != (uint8_t)separator) {
-            *why = "text follows a closing quote: a quote in a field is "
-                   "written twice";
+            *why = "text follows a closing quote: write a quote inside a field "
+                   "twice";
             return 0;
         }
         at++;
     }
-    *why = "it has more than 4096 fields";
+    *why = "the row has more than 4096 fields";
     return 0;
 }
 

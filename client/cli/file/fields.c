@@ -49,7 +49,7 @@ const char *fields_of_object(struct fields *f, struct slice object)
         struct field *x = field_add(f);
         x->name = f->bytes.size;
         if (!json_unquote(name, &f->bytes))
-            return "a field's name is malformed";
+            return "a field name is malformed";
         x->name_size = f->bytes.size - x->name;
         x->value = f->bytes.size;
         x->kind = value.data[0] == '"'   ? FIELD_TEXT
@@ -58,10 +58,10 @@ const char *fields_of_object(struct fields *f, struct slice object)
         if (x->kind != FIELD_TEXT)
             buf_append(&f->bytes, value.data, value.size);
         else if (!json_unquote(value, &f->bytes))
-            return "a text in it is malformed";
+            return "a string is malformed";
         x->value_size = f->bytes.size - x->value;
         if (is_there(f, field_name(f, f->n - 1)))
-            return "a field is there twice";
+            return "a field appears twice";
     }
     return NULL;
 }
@@ -71,9 +71,9 @@ const char *fields_of_csv(struct fields *f, const struct csv_row *header,
 {
     clear(f);
     if (row->n > header->n)
-        return "it has more fields than the first line";
+        return "the row has more fields than the first line";
     if (row->n < header->n)
-        return "it has fewer fields than the first line";
+        return "the row has fewer fields than the first line";
     for (unsigned i = 0; i < row->n; i++) {
         struct slice name = csv_field(header, i), value = csv_field(row, i);
         if (!name.size && !value.size)

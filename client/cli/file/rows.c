@@ -103,9 +103,9 @@ static bool fail_json(struct rows *r, enum json_end end, struct slice text,
                       size_t at)
 {
     if (end == JSON_CUT)
-        return fail(r, "it is not whole: is the end of the file missing?");
+        return fail(r, "the row is incomplete: the file may be truncated");
     keep_place(r, slice_of(text.data + at, text.size - at));
-    return fail(r, "it is no JSON object");
+    return fail(r, "the row is not a JSON object");
 }
 
 /* The object that begins here, over as many lines as it wants. */
@@ -140,10 +140,10 @@ static bool next_of_array(struct rows *r, struct slice *object)
     if (c < 0)
         return r->kind == ROWS_STREAM || r->closed
                    ? false
-                   : fail(r, "the array is not closed: is the end of the file "
-                             "missing?");
+                   : fail(r, "the array is not closed: the file may be "
+                             "truncated");
     if (r->closed)
-        return fail(r, "something follows the array's end");
+        return fail(r, "unexpected text after the end of the array");
     return next_object(r, object);
 }
 
@@ -254,7 +254,7 @@ static bool header_read(struct rows *r)
         return false;
     csv_trim(r->header);
     return !begins_json(r) ||
-           fail(r, "before the JSON there is a line that is none: delete it");
+           fail(r, "the line before the JSON is not JSON: delete it");
 }
 
 /* ---- which of them ---- */

@@ -42,9 +42,9 @@ static const char *other_kind(struct slice s)
         const char *begins, *why;
     } kinds[] = {
         {"PK\3\4", "it is a zip archive or a spreadsheet: save it as CSV"},
-        {"\x28\xb5\x2f\xfd", "it is packed with zstd: unpack it first"},
-        {"\xfd" "7zX", "it is packed with xz: unpack it first"},
-        {"BZh", "it is packed with bzip2: unpack it first"},
+        {"\x28\xb5\x2f\xfd", "it is compressed with zstd: decompress it first"},
+        {"\xfd" "7zX", "it is compressed with xz: decompress it first"},
+        {"BZh", "it is compressed with bzip2: decompress it first"},
         {"\xd0\xcf\x11\xe0", "it is a spreadsheet: save it as CSV"},
         {"SQLite format 3", "it is a database: export its table as CSV"},
     };
@@ -103,7 +103,7 @@ static bool choose_decoder(struct text_in *t)
     t->decodes = t->decoder != (iconv_t)-1;
     if (!t->decodes) {
         snprintf(t->why, sizeof t->why,
-                 "no encoding is called '%.60s' (iconv --list names all)",
+                 "unknown encoding '%.60s' (see iconv --list)",
                  t->encoding);
         return false;
     }
@@ -119,7 +119,7 @@ static bool read_piece(struct text_in *t, struct buf *to)
     ssize_t n;
 
     if (t->await && !t->await(t->arg, t->fd))
-        return fail(t, "it is not read to its end");
+        return fail(t, "reading stopped before the end of the input");
     do
         n = read(t->fd, buf_reserve(to, TEXT_IN_PIECE), TEXT_IN_PIECE);
     while (n < 0 && errno == EINTR);
@@ -154,7 +154,7 @@ static bool unpack_piece(struct text_in *t)
     while (!t->packed.size)
         if (!read_piece(t, &t->packed))
             return t->member && !t->why[0]
-                       ? fail(t, "the packed file is cut off")
+                       ? fail(t, "the compressed file is truncated")
                        : false;
     t->gzip->next_in = t->packed.data;
     t->gzip->avail_in = (unsigned)t->packed.size;
@@ -167,7 +167,7 @@ static bool unpack_piece(struct text_in *t)
     if (rv == Z_STREAM_END)
         rv = inflateReset(t->gzip);
     return rv == Z_OK || rv == Z_BUF_ERROR ||
-           fail(t, "the packed file is damaged");
+           fail(t, "the compressed file is damaged");
 }
 
 /* Read into t->raw; at its beginning as much as tells what it is. */
@@ -197,12 +197,14 @@ static bool undecodable(struct text_in *t, uint8_t byte)
 {
     if (t->encoding)
         snprintf(t->why, sizeof t->why,
-                 "line %" PRIu64 ": byte 0x%02x is no %.40s", last_line(t),
+                 "line %" PRIu64 ": byte 0x%02x is not valid %.40s",
+                 last_line(t),
                  byte, t->encoding);
     else
         snprintf(t->why, sizeof t->why,
-                 "line %" PRIu64 ": byte 0x%02x is no UTF-8: save the file as "
-                 "UTF-8, or say what it is (--encoding windows-1252)",
+                 "line %" PRIu64 ": byte 0x%02x is not valid UTF-8: save the "
+                 "file as UTF-8, or give its encoding (--encoding "
+                 "windows-1252)",
                  last_line(t), byte);
     return false;
 }
@@ -257,7 +259,7 @@ bool text_in_more(struct text_in *t)
     }
     if (had > TEXT_IN_MAX) {
         snprintf(t->why, sizeof t->why,
-                 "line %" PRIu64 ": what begins there does not end within "
+                 "line %" PRIu64 ": the row that starts here is longer than "
                  "160 MiB", t->line);
         return false;
     }

@@ -15,10 +15,11 @@ enum { KEY_VALUE = 300, KEY_KEYS, KEY_CONSISTENCY, KEY_LOAD, KEY_SEED,
 
 static const struct argp_option options[] = {
     {"op", 't', "get|set|mixed|incr|setif|txn", 0,
-     "Operation (default: set); setif sets a key if it exists, txn does that "
-     "in a transaction", 0},
+     "Operation (default: set); setif sets a key if it exists, and txn does "
+     "the same in a transaction", 0},
     {"at-most-once", KEY_AT_MOST_ONCE, NULL, 0,
-     "Writes without ids: not repeated when their outcome is unknown", 0},
+     "Send writes without request IDs, and do not retry them when their "
+     "outcome is unknown", 0},
     {"clients", 'c', "N", 0, "Number of independent clients (default: 50)", 0},
     {"pipeline", 'P', "N", 0,
      "Outstanding requests per client (default: 1)", 0},
@@ -28,10 +29,12 @@ static const struct argp_option options[] = {
     {"value-size", KEY_VALUE, "BYTES", 0, "Size of values (default: 128)", 0},
     {"keys", KEY_KEYS, "N", 0, "Number of distinct keys (default: 1000000)", 0},
     {"duration", 'd', "SECONDS", 0,
-     "Length of the run (default: 10; 0 with --load: only load)", 0},
+     "Duration of the run in seconds (default: 10; 0 with --load only loads "
+     "the keys)", 0},
     {"consistency", KEY_CONSISTENCY, "linearizable|stale", 0,
      "Consistency of reads (default: linearizable)", 0},
-    {"reads", KEY_READS, "PERCENT", 0, "Share of gets in mixed (default: 90)",
+    {"reads", KEY_READS, "PERCENT", 0,
+     "Percentage of gets in the mixed workload (default: 90)",
      0},
     {"rate", 'r', "N", 0,
      "Total requests per second (default: as fast as they are answered). "
@@ -59,7 +62,8 @@ static double number(const char *arg, double min, double max, const char *name,
     double v = strtod(arg, &end);
 
     if (*end || end == arg || !(v >= min && v <= max))
-        argp_error(state, "--%s is %.10g to %.10g, not '%s'", name, min, max,
+        argp_error(state, "--%s must be %.10g to %.10g, not '%s'",
+                   name, min, max,
                    arg);
     return v;
 }
@@ -70,7 +74,7 @@ static unsigned whole(const char *arg, double min, double max,
     double v = number(arg, min, max, name, state);
 
     if (v != floor(v))
-        argp_error(state, "--%s is a whole number, not '%s'", name, arg);
+        argp_error(state, "--%s must be a whole number, not '%s'", name, arg);
     return (unsigned)v;
 }
 
@@ -80,7 +84,7 @@ static unsigned one_of(const char *arg, const char *const *names, unsigned n,
     for (unsigned i = 0; i < n; i++)
         if (!strcmp(arg, names[i]))
             return i;
-    argp_error(state, "--%s knows no '%s'", option, arg);
+    argp_error(state, "--%s does not accept '%s'", option, arg);
     return 0;
 }
 
@@ -136,7 +140,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         p->seed = strtoull(arg, NULL, 10);
         return 0;
     case ARGP_KEY_ARG:
-        argp_error(state, "'%s'?", arg);
+        argp_error(state, "unexpected argument '%s'", arg);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -145,12 +149,12 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "",
-    "Load the cluster and measure it: throughput, and how long requests take "
-    "from being sent to being answered. It reads and writes keys named "
-    "key:000000000000 and so on; -k puts them into a keyspace of their own.\v"
-    "Without --rate every client waits for answers before it asks again, so a "
-    "stall of the cluster stalls the load, too, and is counted only once per "
-    "client: use --rate for latencies that users would see.",
+    "Put load on the cluster and measure throughput and latency. The benchmark "
+    "reads and writes keys named key:000000000000 and so on; use -k to keep "
+    "them in a separate keyspace.\v"
+    "Without --rate, each client waits for replies before it sends more. A "
+    "stall in the cluster then also stalls the load and is counted only once "
+    "per client. Use --rate to measure the latency that users would see.",
     cli_common, NULL,
     NULL};
 
@@ -278,8 +282,8 @@ static bool run(struct bench_args *a, const struct bench_plan *plan,
     }
     /* Whoever loads nothing, or gets no answer at all, has not measured. */
     if (ok && !r->operations && plan->seconds > 0) {
-        (void)cli_error(cli, EXIT_UNAVAILABLE, "bench: nothing succeeded: see "
-                                               "`coatcheck status`");
+        (void)cli_error(cli, EXIT_UNAVAILABLE, "bench: no request succeeded: "
+                                               "see `coatcheck status`");
         ok = false;
     }
     free(r);

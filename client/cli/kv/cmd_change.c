@@ -21,12 +21,12 @@ static error_t take_words(int key, char *arg, struct argp_state *state,
     switch (key) {
     case ARGP_KEY_ARG:
         if (a->n == ARRAY_LEN(a->words))
-            argp_error(state, "%s, please", usage);
+            argp_error(state, "expected %s", usage);
         a->words[a->n++] = arg;
         return 0;
     case ARGP_KEY_END:
         if (a->n < least)
-            argp_error(state, "%s, please", usage);
+            argp_error(state, "expected %s", usage);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -61,11 +61,11 @@ static error_t incr_take(int key, char *arg, struct argp_state *state)
     }
     if (key == ARGP_KEY_END && a->with.flags & COAT_EXPIRE_NX &&
         !a->with.ttl && !a->with.deadline)
-        argp_error(state, "--nx goes with a --ttl or --deadline");
+        argp_error(state, "--nx requires --ttl or --deadline");
     if (key == ARGP_KEY_END && a->n > 1 && !is_delta(a->words[1]))
-        argp_error(state, "DELTA is a whole number of 64 bits, or one with a "
-                          "point or exponent; not '%s'", a->words[1]);
-    return take_words(key, arg, state, a, 1, "a key and an amount");
+        argp_error(state, "DELTA must be a 64-bit integer or a number with a "
+                          "decimal point or exponent, not '%s'", a->words[1]);
+    return take_words(key, arg, state, a, 1, "a key and an optional amount");
 }
 
 static const struct argp_option incr_options[] = {
@@ -77,10 +77,10 @@ static const struct argp_option incr_options[] = {
 
 static const struct argp incr_argp = {
     incr_options, incr_take, "KEY [DELTA]",
-    "Add DELTA (default: 1) to the number under KEY and print the new one; a "
-    "missing key counts as 0. Uses floating point if DELTA has a decimal point "
-    "or an exponent, otherwise 64-bit integers. KEY keeps its deadline unless "
-    "one is given.",
+    "Add DELTA (default: 1) to the number stored at KEY and print the result; "
+    "a missing key counts as 0. Uses floating point if DELTA has a decimal "
+    "point or an exponent, otherwise 64-bit integers. KEY keeps its deadline "
+    "unless one is given.",
     set_children, NULL, NULL};
 
 static enum coat_status incr_submit(struct keys *k, const char *key,
@@ -152,7 +152,8 @@ static error_t append_take(int key, char *arg, struct argp_state *state)
         return 0;
     }
     if (key == ARGP_KEY_END && a->n == 2 && a->file)
-        argp_error(state, "the value is an argument, - or a --file");
+        argp_error(state, "give the value as an argument, as -, or with "
+                   "--file, but only once");
     return take_words(key, arg, state, a, a->file ? 1 : 2,
                       "a key and a value");
 }
@@ -164,8 +165,8 @@ static const struct argp_option append_options[] = {
 
 static const struct argp append_argp = {
     append_options, append_take, "KEY VALUE|-",
-    "Append VALUE, or what comes on standard input, to KEY's value and print "
-    "the new length in bytes.",
+    "Append VALUE (or standard input, with -) to KEY's value and print the new "
+    "length in bytes.",
     write_children, NULL, NULL};
 
 int cmd_append(struct cli *cli, int argc, char **argv)
@@ -237,14 +238,15 @@ static error_t expire_take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_END:
         if (a->n == 2 && !parse_duration(a->words[1], &a->with.ttl))
-            argp_error(state, "TIME is such as 1500 or 90s, not '%s'",
+            argp_error(state,
+                       "TIME must be a time such as 1500 or 90s, not '%s'",
                        a->words[1]);
         if (a->n == 2)
             duration_note(state->err_stream, a->words[1], a->with.ttl);
         if (!a->with.ttl && !a->with.deadline)
-            argp_error(state, "when: a TIME, or a --deadline");
+            argp_error(state, "missing TIME or --deadline");
         if (a->with.ttl && a->with.deadline)
-            argp_error(state, "a TIME or a --deadline, not both");
+            argp_error(state, "use TIME or --deadline, not both");
         return take_words(key, arg, state, a, 1, "a key and a time");
     default:
         return take_words(key, arg, state, a, 1, "a key and a time");
@@ -253,7 +255,7 @@ static error_t expire_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp expire_argp = {
     expire_options, expire_take, "KEY [TIME]",
-    "Let KEY expire after TIME (1500 or 1500ms, 90s, 30m, 12h, 7d).",
+    "Set KEY to expire after TIME (1500 or 1500ms, 90s, 30m, 12h, 7d).",
     set_children, NULL, NULL};
 
 static error_t persist_take(int key, char *arg, struct argp_state *state)
@@ -265,7 +267,7 @@ static error_t persist_take(int key, char *arg, struct argp_state *state)
         return 0;
     }
     if (key == ARGP_KEY_END && a->n > 1)
-        argp_error(state, "one key, please");
+        argp_error(state, "expected only one key");
     return take_words(key, arg, state, a, 1, "one key");
 }
 
@@ -323,7 +325,7 @@ static error_t ttl_take(int key, char *arg, struct argp_state *state)
     struct change_args *a = state->input;
 
     if (key == ARGP_KEY_END && a->n > 1)
-        argp_error(state, "one key, please");
+        argp_error(state, "expected only one key");
     return take_words(key, arg, state, a, 1, "one key");
 }
 

@@ -58,15 +58,17 @@ static error_t set_take(int key, char *arg, struct argp_state *state)
         else if (state->arg_num == 1)
             a->value = arg;
         else
-            argp_error(state, "one key and one value, please");
+            argp_error(state, "expected one key and one value");
         return 0;
     case ARGP_KEY_END:
         if (!a->key)
-            argp_error(state, "which key?");
+            argp_error(state, "missing key");
         if (!a->value == !a->file)
-            argp_error(state, "the value is an argument, - or a --file");
+            argp_error(state, "give the value as an argument, as -, or with "
+                       "--file, but only once");
         if (a->with.flags & COAT_KEEP_TTL && (a->with.ttl || a->with.deadline))
-            argp_error(state, "--keep-ttl contradicts --ttl and --deadline");
+            argp_error(state, "--keep-ttl cannot be combined with --ttl or "
+                       "--deadline");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -75,8 +77,8 @@ static error_t set_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp set_argp = {
     set_options, set_take, "KEY VALUE|-",
-    "Write VALUE, or what comes on standard input, under KEY. (Put -- before a "
-    "VALUE that begins with - and is not a number.)", children_of_set,
+    "Set KEY to VALUE (or to standard input, with -). Put -- before a VALUE "
+    "that begins with - and is not a number.", children_of_set,
     NULL, NULL};
 
 /* What a write answered; with --previous the old value. */
@@ -135,7 +137,7 @@ struct get_args {
 };
 
 static const struct argp_option get_options[] = {
-    {"file", 'f', "PATH", 0, "Write the value into this file", 0},
+    {"file", 'f', "PATH", 0, "Write the value to this file", 0},
     {"stale", 's', NULL, 0,
      "Read from any replica; cheaper, but may be out of date", 0},
     {0},
@@ -154,11 +156,11 @@ static error_t get_take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
-            argp_error(state, "one key, please");
+            argp_error(state, "expected only one key");
         a->key = arg;
         return 0;
     case ARGP_KEY_NO_ARGS:
-        argp_error(state, "which key?");
+        argp_error(state, "missing key");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -167,8 +169,8 @@ static error_t get_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp get_argp = {
     get_options, get_take, "KEY",
-    "Print KEY's value unchanged; on a terminal a newline follows unless -o "
-    "raw.", cli_common, NULL,
+    "Print KEY's value unchanged. On a terminal, a newline is added unless you "
+    "use -o raw.", cli_common, NULL,
     NULL};
 
 static void get_print(struct cli *cli, const char *key,
@@ -298,7 +300,7 @@ static const struct argp_option del_options[] = {
 static const struct argp_child del_children[] = {
     {&write_previous, 0, NULL, 0},
     {&write_conditions, 0, "Conditions, for single keys:", 5},
-    {&range_argp, 0, "Or all keys of a range:", 6},
+    {&range_argp, 0, "Or all keys in a range:", 6},
     {&cli_common_argp, 0, CLI_COMMON_TITLE, 10},
     {0},
 };
@@ -329,11 +331,11 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
         return 0;
     case ARGP_KEY_END:
         if (!a->n && !range_given(&a->range))
-            argp_error(state, "which keys?");
+            argp_error(state, "missing keys");
         if (a->n && (range_given(&a->range) || a->dry_run))
-            argp_error(state, "keys or a range, not both");
+            argp_error(state, "give keys or a range, not both");
         if (!a->n && a->with.flags)
-            argp_error(state, "conditions are for single keys");
+            argp_error(state, "conditions apply only to single keys");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -343,8 +345,9 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
 static const struct argp del_argp = {
     del_options, del_take, "[KEY...]",
     "Delete each KEY; exits with 1 if one of them did not exist. With a "
-    "condition, keys are deleted one by one. Or delete all keys of a prefix, "
-    "pattern or range: key by key, not atomically.", del_children, NULL, NULL};
+    "condition, keys are deleted one by one. You can also delete all keys that "
+    "match a prefix, pattern or range; this is not "
+    "atomic.", del_children, NULL, NULL};
 
 static int delete_range(struct keys *k, const struct del_args *a)
 {

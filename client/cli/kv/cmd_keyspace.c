@@ -42,18 +42,20 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_KEYS:
         k->set |= COAT_KEYSPACE_KEYS;
         if (!parse_u64(arg, &k->keys_max))
-            argp_error(state, "--keys-max is a number, not '%s'", arg);
+            argp_error(state, "--keys-max must be a number, not '%s'", arg);
         return 0;
     case KEY_BYTES:
         k->set |= COAT_KEYSPACE_BYTES;
         if (!parse_size(arg, &k->bytes_max))
-            argp_error(state, "--bytes-max is a size such as 20M, not '%s'",
+            argp_error(state,
+                       "--bytes-max must be a size such as 20M, not '%s'",
                        arg);
         return 0;
     case KEY_TTL:
         k->set |= COAT_KEYSPACE_TTL;
         if (strcmp(arg, "0") != 0 && !parse_duration(arg, &k->default_ttl))
-            argp_error(state, "--default-ttl is a time such as 30m, not '%s'",
+            argp_error(state,
+                       "--default-ttl must be a time such as 30m, not '%s'",
                        arg);
         return 0;
     case KEY_TOGETHER:
@@ -61,29 +63,30 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1)
-            argp_error(state, "one keyspace, please");
+            argp_error(state, "expected only one keyspace");
         *(state->arg_num ? &a->name : &a->verb) = arg;
         return 0;
     case ARGP_KEY_END:
         if (!a->verb)
-            argp_error(state, "create, alter, drop or list?");
+            argp_error(state, "expected create, alter, drop or list");
         list = !strcmp(a->verb, "list");
         if (!list && strcmp(a->verb, "create") != 0 &&
             strcmp(a->verb, "alter") != 0 && strcmp(a->verb, "drop") != 0)
-            argp_error(state, "create, alter, drop or list, not '%s'",
+            argp_error(state, "expected create, alter, drop or list, not '%s'",
                        a->verb);
         if (list == (a->name != NULL))
-            argp_error(state, list ? "list takes no name" : "which keyspace?");
+            argp_error(state, list ? "list takes no name"
+                                   : "missing keyspace name");
         if (a->name && keyspace_check(slice_str(a->name)))
-            argp_error(state, "a keyspace is named by 1 to 64 of A-Z a-z 0-9 "
-                              ". _ -, not '%.100s'", a->name);
+            argp_error(state, "a keyspace name must be 1 to 64 characters from "
+                              "A-Z a-z 0-9 . _ -, not '%.100s'", a->name);
         if (k->set && (list || !strcmp(a->verb, "drop")))
             argp_error(state, "%s takes no settings", a->verb);
         if (!k->set && !strcmp(a->verb, "alter"))
-            argp_error(state, "alter what?");
+            argp_error(state, "alter needs at least one setting to change");
         if (k->set & COAT_KEYSPACE_TOGETHER && !strcmp(a->verb, "alter"))
-            argp_error(state, "whether keys live together is decided when a "
-                              "keyspace is created");
+            argp_error(state, "--together can only be set when a keyspace is "
+                              "created");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -93,8 +96,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
 static const struct argp argp = {
     options, take, "create|alter|drop NAME\nlist",
     "A keyspace is a separate namespace of keys; -k NAME selects one for any "
-    "command. create makes one, alter changes its limits and default ttl, drop "
-    "removes it with all its data, list shows all.\v"
+    "command. create adds a keyspace, alter changes its limits and default "
+    "ttl, drop removes it with all its data, and list shows all keyspaces.\v"
     "Only a keyspace that was created with --keys-max or --bytes-max (even 0) "
     "can be limited later. Keys are spread over all groups; with --together "
     "they always share one group, so a transaction can use any of them, but "
@@ -106,15 +109,15 @@ static const char *meaning(const struct keys *k, const struct keyspace_args *a,
                            enum coat_status rv)
 {
     if (rv == COAT_WRONG_VERSION)
-        return "a node does not know --together yet: upgrade all of them";
+        return "a node does not support --together yet: upgrade all nodes";
     if (rv != COAT_INVALID)
         return coat_session_detail(k->session);
     if (!strcmp(a->verb, "drop"))
-        return "this keyspace stays";
+        return "this keyspace cannot be dropped";
     if (!strcmp(a->verb, "create"))
-        return "the cluster does not know --together: upgrade its nodes";
-    return "its keys were never counted: only a keyspace that was created "
-           "with --keys-max or --bytes-max (0 will do) can be limited";
+        return "the cluster does not support --together: upgrade its nodes";
+    return "its keys were never counted: only a keyspace that was created with "
+           "--keys-max or --bytes-max (even 0) can be limited";
 }
 
 static int change(struct keys *k, const struct keyspace_args *a)

@@ -36,7 +36,8 @@ static const struct argp_option options[] = {
     {"wait", KEY_WAIT, "TIME", 0,
      "Wait up to this time if the lock is held (default: do not wait)", 0},
     {"owner", KEY_OWNER, "TEXT", 0,
-     "The holder's name, as others see it (default: host and process)", 0},
+     "The holder's name, shown to other clients (default: host and process)",
+     0},
     {0},
 };
 
@@ -47,12 +48,13 @@ static error_t take(int key, char *arg, struct argp_state *state)
     switch (key) {
     case KEY_TTL:
         if (!parse_duration(arg, &a->ttl) || a->ttl < 10)
-            argp_error(state, "--ttl is a time of at least 10ms, not '%s'",
+            argp_error(state, "--ttl must be a time of at least 10ms, not '%s'",
                        arg);
         return 0;
     case KEY_WAIT:
         if (strcmp(arg, "0") != 0 && !parse_duration(arg, &a->wait))
-            argp_error(state, "--wait is a time such as 500 or 10s, not '%s'",
+            argp_error(state,
+                       "--wait must be a time such as 500 or 10s, not '%s'",
                        arg);
         return 0;
     case KEY_OWNER:
@@ -67,7 +69,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         a->name = arg;
         return 0;
     case ARGP_KEY_NO_ARGS:
-        argp_error(state, "which lock?");
+        argp_error(state, "missing lock name");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -76,8 +78,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "NAME [COMMAND [ARGUMENT...]]",
-    "Take the lock NAME and print its fencing token; exits with 1 if somebody "
-    "else has it. With a COMMAND the lock is held and renewed while the "
+    "Take the lock NAME and print its fencing token; exits with 1 if another "
+    "client holds it. With a COMMAND, the lock is held and renewed while the "
     "command runs (the token is in $COATCHECK_TOKEN), then released; the exit "
     "code is the command's.\v"
     "A lock is a key with a deadline: `get NAME` shows its holder. Present the "
@@ -222,7 +224,8 @@ static int hold(struct keys *k, const struct lock_args *a, uint64_t token,
     /* Taking it may have taken long: from here on the time is known. */
     if (!keep(k, a, token, &until))
         return cli_error(k->cli, EXIT_NOT_FOUND,
-                         "lock %s: it was lost at once; allow more --ttl",
+                         "lock %s: the lock was lost before the command "
+                         "started; increase --ttl",
                          a->name);
     signals_catch(start.before);
     pid = keeper_start(become_command, &start);
@@ -235,7 +238,7 @@ static int hold(struct keys *k, const struct lock_args *a, uint64_t token,
             continue;
         keeper_end(pid);
         code = cli_error(k->cli, EXIT_NOT_FOUND,
-                         "lock %s: it was lost; the command is ended",
+                         "lock %s: the lock was lost; terminating the command",
                          a->name);
         (void)wait_child(pid, UINT64_MAX, &status);
     }
@@ -264,8 +267,8 @@ int cmd_lock(struct cli *cli, int argc, char **argv)
                         &token);
     if (rv == COAT_NOT_MET) {
         code = not_met(cli, "lock", a.name,
-                       "somebody else has it; get tells who, --wait waits; "
-                       "their token is", token);
+                       "another client holds it (use get to see which, or "
+                       "--wait to wait); its token is", token);
     } else if (rv) {
         code = keys_fail(&k, "lock", slice_str(a.name), rv);
     } else if (a.command) {
@@ -296,11 +299,11 @@ static error_t unlock_take(int key, char *arg, struct argp_state *state)
         if (state->arg_num == 0)
             a->name = arg;
         else if (state->arg_num > 1 || !parse_u64(arg, &a->token))
-            argp_error(state, "a lock and its token, please");
+            argp_error(state, "expected a lock name and its token");
         return 0;
     case ARGP_KEY_END:
         if (!a->token)
-            argp_error(state, "a lock and its token, please");
+            argp_error(state, "expected a lock name and its token");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -309,8 +312,8 @@ static error_t unlock_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp unlock_argp = {
     NULL, unlock_take, "NAME TOKEN",
-    "Release the lock NAME; exits with 1 if it is not held with that token any "
-    "more.", cli_common, NULL, NULL};
+    "Release the lock NAME; exits with 1 if it is no longer held with that "
+    "token.", cli_common, NULL, NULL};
 
 int cmd_unlock(struct cli *cli, int argc, char **argv)
 {
@@ -325,7 +328,7 @@ int cmd_unlock(struct cli *cli, int argc, char **argv)
     rv = coat_unlock(k.session, COAT_STR(a.name), a.token);
     if (rv == COAT_NOT_MET)
         code = not_met(cli, "unlock", a.name,
-                       "it is not held any more with token", a.token);
+                       "it is no longer held with token", a.token);
     else if (rv)
         code = keys_fail(&k, "unlock", slice_str(a.name), rv);
     else if (cli->output == OUTPUT_JSON)

@@ -141,8 +141,8 @@ static void end_all(struct keeper *k)
     signal_all(k, SIGTERM);
     while (reap(k)) {
         if (!k->command && lease_now() >= patience + GRACE_MS) {
-            fputs("coatcheck: lock: not all that the command has started can "
-                  "be ended\n", stderr);
+            fputs("coatcheck: lock: could not terminate all processes that the "
+                  "command started\n", stderr);
             return;
         }
         if (lease_now() >= patience) /* each time: they may fork meanwhile */

@@ -33,7 +33,7 @@ static error_t take(int key, struct many_args *a, struct argp_state *state,
 
 static error_t mget_take(int key, char *arg UNUSED, struct argp_state *state)
 {
-    return take(key, state->input, state, "which keys?");
+    return take(key, state->input, state, "missing keys");
 }
 
 static const struct argp mget_argp = {
@@ -109,13 +109,14 @@ static error_t mset_take(int key, char *arg UNUSED, struct argp_state *state)
     }
     if (key == ARGP_KEY_END && a->n % 2)
         argp_error(state, "a value is missing: KEY VALUE KEY VALUE ...");
-    return take(key, a, state, "which keys and values?");
+    return take(key, a, state, "missing keys and values");
 }
 
 static const struct argp mset_argp = {
     NULL, mset_take, "KEY VALUE [KEY VALUE]...",
-    "Write each VALUE under its KEY, in parallel: not atomic, each key has its "
-    "own outcome (coatcheck txn is atomic, within a group).", set_children,
+    "Set each KEY to its VALUE, in parallel. This is not atomic: each key has "
+    "its own outcome. For atomic writes within a group, use coatcheck "
+    "txn.", set_children,
     NULL, NULL};
 
 static int mset_some(struct keys *k, const struct many_args *a, size_t from,

@@ -24,7 +24,7 @@ static error_t take(int key, char *arg UNUSED, struct argp_state *state)
         state->next = state->argc;
         return 0;
     case ARGP_KEY_NO_ARGS:
-        argp_error(state, "which command? See --help");
+        argp_error(state, "missing Redis command");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -32,12 +32,13 @@ static error_t take(int key, char *arg UNUSED, struct argp_state *state)
 }
 
 static const struct argp argp = {
-    NULL, take, "COMMAND [WORD...]",
-    "Run one of Redis' commands about hashes, sets, sorted sets, lists, "
-    "streams, strings or keys. It is atomic; its keys have to be in one group. "
-    "Options stand before COMMAND: all behind it are its words.\v"
-    "Prints an element a line, and pairs with a tab between them. Exits with 1 "
-    "if the answer is null, and with 4 if it is an error.\n"
+    NULL, take, "COMMAND [ARGUMENT...]",
+    "Run a Redis command on hashes, sets, sorted sets, lists, streams, strings "
+    "or keys. The command is atomic, and its keys must be in one group. "
+    "Options must precede COMMAND. Everything after COMMAND is passed as its "
+    "arguments.\v"
+    "Prints one element per line, or one pair separated by a tab. Exits with 1 "
+    "if the reply is null, and with 4 if it is an error.\n"
     "Examples:\n"
     "  coatcheck run ZADD board 10 ann\n"
     "  coatcheck run -o json ZRANGE board 0 9 REV WITHSCORES",

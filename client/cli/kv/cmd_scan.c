@@ -22,8 +22,8 @@ static const struct argp_option scan_options[] = {
     {"limit", KEY_LIMIT, "N", 0, "Print at most N keys", 0},
     {"limit-bytes", KEY_LIMIT_BYTES, "SIZE", 0,
      "Stop once keys and values add up to SIZE, such as 64K or 20M", 0},
-    {"reverse", 'r', NULL, 0, "From the last key to the first", 0},
-    {"keys", KEY_KEYS, NULL, 0, "Only the keys, no values", 0},
+    {"reverse", 'r', NULL, 0, "List keys in reverse order", 0},
+    {"keys", KEY_KEYS, NULL, 0, "Print only keys, without values", 0},
     {"cursor", KEY_CURSOR, "TEXT", 0,
      "Continue an earlier scan of the same keys", 0},
     {"show-cursor", KEY_SHOW, NULL, 0,
@@ -46,9 +46,10 @@ static error_t take_keys(int key, char *arg, struct argp_state *state,
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
-            argp_error(state, "one prefix or pattern, please");
+            argp_error(state, "expected only one prefix or pattern");
         if (range->prefix || range->match)
-            argp_error(state, "'%s', or --prefix or --match, not both", arg);
+            argp_error(state,
+                       "'%s' cannot be combined with --prefix or --match", arg);
         range_take(range, arg);
         return 0;
     default:
@@ -63,11 +64,13 @@ static error_t scan_take(int key, char *arg, struct argp_state *state)
     switch (key) {
     case KEY_LIMIT:
         if (!parse_u64(arg, &a->limit) || !a->limit)
-            argp_error(state, "--limit is a number above 0, not '%s'", arg);
+            argp_error(state, "--limit must be a number above 0, not '%s'",
+                       arg);
         return 0;
     case KEY_LIMIT_BYTES:
         if (!parse_size(arg, &a->limit_bytes) || !a->limit_bytes)
-            argp_error(state, "--limit-bytes is a size such as 20M, not '%s'",
+            argp_error(state,
+                       "--limit-bytes must be a size such as 20M, not '%s'",
                        arg);
         return 0;
     case 'r':
@@ -89,12 +92,12 @@ static error_t scan_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp scan_argp = {
     scan_options, scan_take, "[PREFIX|PATTERN]",
-    "Print KEY TAB VALUE for all keys in their order, or for those that begin "
-    "with PREFIX, or match PATTERN (an argument with * ? or [ in it). Tabs, "
-    "line ends and binary bytes are escaped unless -o raw; -o json writes one "
-    "object per line. Hashes, lists and the other collections have no value, "
-    "and their type in a third column.\v"
-    "Keys come page by page: each page is linearizable, but the scan as a "
+    "Print KEY TAB VALUE for all keys in order, or for those that begin with "
+    "PREFIX or match PATTERN (an argument that contains * ? or [). Tabs, line "
+    "ends and binary bytes are escaped unless you use -o raw; -o json writes "
+    "one object per line. Hashes, lists and the other collections are printed "
+    "without a value, with their type in a third column.\v"
+    "Keys are read page by page: each page is linearizable, but the scan as a "
     "whole is not a snapshot. If it fails or is interrupted by Ctrl-C, it "
     "prints a cursor on standard error; pass that to --cursor to continue.",
     children, NULL, NULL};
@@ -211,9 +214,9 @@ static error_t count_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp count_argp = {
     NULL, count_take, "[PREFIX|PATTERN]",
-    "Print how many keys there are, or how many begin with PREFIX, or match "
-    "PATTERN (an argument with * ? or [ in it). The nodes do the counting; no "
-    "keys are transferred.",
+    "Print how many keys there are, or how many begin with PREFIX or match "
+    "PATTERN (an argument that contains * ? or [). The nodes do the counting; "
+    "no keys are transferred.",
     children, NULL, NULL};
 
 int cmd_count(struct cli *cli, int argc, char **argv)

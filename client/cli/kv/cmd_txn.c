@@ -25,7 +25,7 @@ static error_t take(int key, char *arg UNUSED, struct argp_state *state)
         a->n = (unsigned)(state->argc - state->next);
         return 0;
     case ARGP_KEY_NO_ARGS:
-        argp_error(state, "which clauses? See --help");
+        argp_error(state, "missing clauses");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -35,10 +35,10 @@ static error_t take(int key, char *arg UNUSED, struct argp_state *state)
 static const struct argp argp = {
     NULL, take, "CLAUSE...|-",
     "Execute a transaction atomically: if all conditions hold, the `then` "
-    "operations run, otherwise the `else` operations. Its keys have to be in "
-    "one group. That is true of keys that share a hash tag, such as {cart7}a "
-    "and {cart7}b, and of all keys of a keyspace created with --together. Each "
-    "CLAUSE is one argument, or with - one line of standard input.\v"
+    "operations run, otherwise the `else` operations. Its keys must be in one "
+    "group. That is true of keys that share a hash tag, such as {cart7}a and "
+    "{cart7}b, and of all keys of a keyspace created with --together. Each "
+    "CLAUSE is one argument, or, with -, one line of standard input.\v"
     "Clauses:\n"
     "  if [value] KEY =|!= VALUE        byte by byte\n"
     "  if [value] KEY <|>|<=|>= VALUE   as numbers if VALUE is one, else as "
@@ -60,7 +60,7 @@ static const struct argp argp = {
     "did. A RELATION is one of = != < > <= >=. Comparing a non-numeric value "
     "as a number is an error, and nothing is done. `if fence` presents a "
     "lock's TOKEN for KEY: if a newer token was presented before, nothing is "
-    "done and it exits with 4.\n"
+    "done and the command exits with 4.\n"
     "Example:\n"
     "  coatcheck txn 'if value {a}x = 5' 'then incr {a}x -1' 'then incr {a}y' "
     "'else get {a}x'",
@@ -108,7 +108,8 @@ static const char *add_fence(struct building *b)
     uint64_t token;
 
     if (!parse_u64(word_text(w, 3), &token) || !token)
-        return "if fence KEY TOKEN: a token is what `coatcheck lock` printed";
+        return "if fence KEY TOKEN: TOKEN must be a number printed by "
+               "`coatcheck lock`";
     coat_transaction_if_fence(b->t, bytes_at(w, 2), token);
     return NULL;
 }
@@ -124,8 +125,8 @@ static const char *add_value(struct building *b, const char *kind, unsigned at,
     bool by_order = relation != COAT_EQUAL && relation != COAT_NOT_EQUAL;
 
     if (!strcmp(kind, "number") && !is_number)
-        return "if number KEY RELATION NUMBER: a number is such as -5, 2.5 or "
-               "1e6";
+        return "if number KEY RELATION NUMBER: NUMBER must be a number such as "
+               "-5, 2.5 or 1e6";
     if (!strcmp(kind, "number") ||
         (!strcmp(kind, "value") && by_order && is_number))
         coat_transaction_if_decimal(b->t, key, relation, what);
@@ -141,7 +142,7 @@ static const char *add_condition(struct building *b)
     uint64_t version;
 
     if (b->n)
-        return "conditions come before then and else";
+        return "conditions must come before then and else";
     if (w->n == 3 && word_is(w, 1, "absent")) {
         coat_transaction_if_version(b->t, bytes_at(w, 2), COAT_EQUAL, 0);
         return NULL;
@@ -155,13 +156,13 @@ static const char *add_condition(struct building *b)
     if (w->n == 4 && relation_of(w, 2, &relation))
         return add_value(b, "value", 1, relation);
     if (w->n != 5 || !relation_of(w, 3, &relation))
-        return "if [value|number|text|version] KEY =|!=|<|>|<=|>= WHAT, if "
-               "absent KEY, if present KEY, or if fence KEY TOKEN";
+        return "expected if [value|number|text|version] KEY =|!=|<|>|<=|>= "
+               "VALUE, if absent KEY, if present KEY, or if fence KEY TOKEN";
     if (word_is(w, 1, "value") || word_is(w, 1, "number") ||
         word_is(w, 1, "text"))
         return add_value(b, word_text(w, 1), 2, relation);
     if (!word_is(w, 1, "version") || !parse_u64(word_text(w, 4), &version))
-        return "a version is a number";
+        return "a version must be a number";
     coat_transaction_if_version(b->t, bytes_at(w, 2), relation, version);
     return NULL;
 }
@@ -173,9 +174,9 @@ static const char *add_set(struct building *b)
 
     if (w->n == 6 && word_is(w, 4, "ttl")) {
         if (!parse_duration(word_text(w, 5), &with.ttl))
-            return "a ttl is a time such as 1500 or 90s";
+            return "a ttl must be a time such as 1500 or 90s";
     } else if (w->n != 4) {
-        return "set KEY VALUE [ttl TIME]";
+        return "expected set KEY VALUE [ttl TIME]";
     }
     coat_transaction_set(b->t, bytes_at(w, 2), bytes_at(w, 3), &with);
     return NULL;
@@ -188,7 +189,7 @@ static const char *add_operation(struct building *b)
     int64_t delta = 1;
 
     if (w->n < 3)
-        return "then|else get|set|del|incr|append|expire KEY ...";
+        return "expected then|else get|set|del|incr|append|expire KEY ...";
     if (word_is(w, 1, "set"))
         return add_set(b);
     if (word_is(w, 1, "get") && w->n == 3) {
@@ -197,17 +198,17 @@ static const char *add_operation(struct building *b)
         coat_transaction_delete(b->t, bytes_at(w, 2), NULL);
     } else if (word_is(w, 1, "incr") && w->n <= 4) {
         if (w->n == 4 && !parse_i64(word_text(w, 3), &delta))
-            return "incr adds a whole number";
+            return "the DELTA of incr must be an integer";
         coat_transaction_incr(b->t, bytes_at(w, 2), delta, NULL);
     } else if (word_is(w, 1, "append") && w->n == 4) {
         coat_transaction_append(b->t, bytes_at(w, 2), bytes_at(w, 3), NULL);
     } else if (word_is(w, 1, "expire") && w->n == 4) {
         if (!parse_duration(word_text(w, 3), &with.ttl))
-            return "a time is such as 1500 or 90s";
+            return "TIME must be a time such as 1500 or 90s";
         coat_transaction_expire(b->t, bytes_at(w, 2), &with);
     } else {
-        return "get KEY, set KEY VALUE, del KEY, incr KEY [DELTA], append KEY "
-               "VALUE or expire KEY TIME";
+        return "expected get KEY, set KEY VALUE, del KEY, incr KEY [DELTA], "
+               "append KEY VALUE or expire KEY TIME";
     }
     return NULL;
 }
@@ -231,7 +232,7 @@ static const char *add_clause(struct building *b, struct slice clause)
         b->in_else = true;
         coat_transaction_else(b->t);
     } else if (!word_is(&b->words, 0, b->in_else ? "else" : "then")) {
-        return "a clause begins with if, then or else, in this order";
+        return "clauses must begin with if, then or else, in that order";
     }
     why = add_operation(b);
     if (why || b->n >= ARRAY_LEN(b->verbs))
@@ -352,7 +353,7 @@ static int failed(struct cli *cli, const struct building *b,
                  (int)MIN_OF(clause.size, (size_t)100),
                  (const char *)clause.data);
         if (status == COAT_NOT_A_NUMBER)
-            detail = "'if text' compares texts";
+            detail = "use 'if text' to compare as text";
     }
     return cli_fail(cli, what, status, detail);
 }

@@ -26,8 +26,8 @@ static const struct argp_option options[] = {
     {"tag", KEY_TAG, "KEY", 0,
      "Only in the group of this key, such as {cart7}", 0},
     {"cursor", KEY_CURSOR, "TEXT", 0, "Continue an earlier watch", 0},
-    {"after", KEY_AFTER, "VERSION", 0, "Changes after this version, from "
-     "get -o json or an event; needs a KEY or --tag", 0},
+    {"after", KEY_AFTER, "VERSION", 0, "Start after this version, taken from "
+     "get -o json or an event; requires a KEY or --tag", 0},
     {"previous", KEY_PREVIOUS, NULL, 0, "Print the previous value, too", 0},
     {"count", 'n', "N", 0, "Exit after N events", 0},
     {0},
@@ -52,10 +52,10 @@ static void take_key(struct watch_args *a, char *arg,
     char *to = arg;
 
     if (!*arg)
-        argp_error(state, "the key is empty; '*' is all keys");
+        argp_error(state, "the key is empty; use '*' for all keys");
     if (prefix && strcmp(wild, "*") != 0)
         argp_error(state, "'%s': only a KEY or PREFIX* can be watched, no "
-                          "other pattern; \\%c is the %c itself",
+                          "other pattern; write \\%c for a literal %c",
                    arg, *wild, *wild);
     for (const char *at = arg; at < wild; at++) {
         if (escapes && *at == '\\' && at + 1 < wild)
@@ -92,31 +92,32 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_AFTER:
         if (!parse_u64(arg, &a->after) || !a->after)
-            argp_error(state, "--after is a version, not '%s'", arg);
+            argp_error(state, "--after must be a version, not '%s'", arg);
         return 0;
     case KEY_PREVIOUS:
         a->previous = true;
         return 0;
     case 'n':
         if (!parse_u64(arg, &a->count) || !a->count)
-            argp_error(state, "--count is a number above 0, not '%s'", arg);
+            argp_error(state, "--count must be a number above 0, not '%s'",
+                       arg);
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
-            argp_error(state, "one key, or a prefix with * after it, please");
+            argp_error(state, "expected only one KEY or PREFIX*");
         if (a->prefix)
-            argp_error(state, "'%s' or --prefix, not both", arg);
+            argp_error(state, "use '%s' or --prefix, not both", arg);
         take_key(a, arg, state);
         return 0;
     case ARGP_KEY_END:
         if ((a->key && (a->prefix || a->from || a->to)) ||
             (a->prefix && (a->from || a->to)))
-            argp_error(state, "a key, a prefix or a range, not several");
+            argp_error(state, "give only one of a key, a prefix and a range");
         if (a->after && a->cursor)
-            argp_error(state, "--after or --cursor, not both");
+            argp_error(state, "use --after or --cursor, not both");
         if (a->after && !a->key && !a->tag)
-            argp_error(state, "versions count in one group: --after needs a "
-                              "KEY or --tag");
+            argp_error(state, "--after requires a KEY or --tag, because each "
+                              "group has its own versions");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -128,11 +129,12 @@ static const struct argp argp = {
     "Print each change of KEY, of the keys that begin with PREFIX, or of all "
     "keys, from now on: EVENT TAB KEY TAB VERSION TAB VALUE, where EVENT is "
     "put, delete or expire. \\* stands for a literal * in a key. With "
-    "--previous the previous value is the last column, unless there was none; "
+    "--previous, the last column is the previous value, if there was one, or "
     "\\... if it is larger than 1 MiB. -o json writes one object per line.\v"
-    "When it ends, also by Ctrl-C, it prints a cursor on standard error; pass "
-    "that to --cursor to continue. Changes of one group come in order and none "
-    "is skipped: if they are no longer kept, the watch ends with an error.",
+    "When the watch ends, even by Ctrl-C, it prints a cursor on standard "
+    "error; pass that to --cursor to continue. Changes within a group arrive "
+    "in order and none is skipped: if they are no longer kept, the watch ends "
+    "with an error.",
     cli_common, NULL, NULL};
 
 static volatile sig_atomic_t stopped;
@@ -241,10 +243,10 @@ static void note_prefix(struct keys *k, const char *key)
 
     if (n && !there)
         fprintf(k->cli->err,
-                "coatcheck: watch: there is no key '%s' yet, but "
-                "%s%u that begin%s so: '%s*' watches them\n",
+                "coatcheck: watch: there is no key '%s' yet, but %s%u key%s "
+                "with that prefix: use '%s*' to watch them\n",
                 key, n == KEY_HINT_LOOKED_AT ? "at least " : "", n,
-                n == 1 ? "s" : "", key);
+                n == 1 ? "" : "s", key);
 }
 
 static void cursor_show(struct cli *cli, const struct coat_watch *watch)

@@ -53,9 +53,10 @@ void key_hint_pattern(struct keys *k, struct slice key, const char *advice,
     n = matching(k, buf_slice(&prefix), key, NULL);
     if (n)
         snprintf(text, size,
-                 "this is one key's name; as a pattern %s%u key%s match%s it: "
-                 "%s", n == KEY_HINT_LOOKED_AT ? "at least " : "", n,
-                 n == 1 ? "" : "s", n == 1 ? "es" : "", advice);
+                 "this was taken as a literal key; as a pattern it matches "
+                 "%s%u key%s: use %s",
+                 n == KEY_HINT_LOOKED_AT ? "at least " : "", n,
+                 n == 1 ? "" : "s", advice);
     buf_release(&prefix);
 }
 

@@ -27,7 +27,8 @@ void range_refuse_empty(const struct argp_option *list, const char *all,
 {
     for (unsigned i = 0; list[i].name; i++)
         if (list[i].key == key && list[i].arg && !*arg)
-            argp_error(state, "--%s is empty (all keys are %s)", list[i].name,
+            argp_error(state, "--%s is empty (use %s for all keys)",
+                       list[i].name,
                        all);
 }
 

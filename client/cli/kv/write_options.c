@@ -28,7 +28,7 @@ static const struct argp_option condition_options[] = {
      "Only if the key has this version; 0: only if it does not exist", 0},
     {"if-value", KEY_VALUE, "VALUE", 0, "Only if the key has this value", 0},
     {"if-fence", KEY_FENCE, "TOKEN", 0,
-     "Only if no higher fencing token was presented for the key before (see "
+     "Only if no higher fencing token has been presented for the key (see "
      "coatcheck lock)", 0},
     {0},
 };
@@ -48,7 +48,7 @@ static error_t take_condition(int key, char *arg, struct argp_state *state)
     case KEY_VERSION:
         w->flags |= COAT_IF_VERSION;
         if (!parse_u64(arg, &w->if_version))
-            argp_error(state, "--if-version is a number, not '%s'", arg);
+            argp_error(state, "--if-version must be a number, not '%s'", arg);
         return 0;
     case KEY_VALUE:
         w->flags |= COAT_IF_VALUE;
@@ -57,7 +57,8 @@ static error_t take_condition(int key, char *arg, struct argp_state *state)
     case KEY_FENCE:
         w->flags |= COAT_IF_FENCE;
         if (!parse_u64(arg, &w->fence) || !w->fence)
-            argp_error(state, "--if-fence is a lock's token, not '%s'", arg);
+            argp_error(state, "--if-fence must be a lock's token, not '%s'",
+                       arg);
         return 0;
     case ARGP_KEY_END:
         absent = w->flags & COAT_IF_ABSENT ||
@@ -65,7 +66,7 @@ static error_t take_condition(int key, char *arg, struct argp_state *state)
         present = w->flags & (COAT_IF_PRESENT | COAT_IF_VALUE) ||
                   (w->flags & COAT_IF_VERSION && w->if_version);
         if (absent && present)
-            argp_error(state, "these conditions can never hold together");
+            argp_error(state, "these conditions contradict each other");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -111,8 +112,8 @@ void duration_note(FILE *err, const char *text, uint64_t ms)
 {
     if (ms < 1000 && text[strspn(text, "0123456789")] == 0 &&
         isatty(fileno(err)))
-        fprintf(err, "coatcheck: note: %s is %" PRIu64 " milliseconds; %ss "
-                     "would be seconds\n", text, ms, text);
+        fprintf(err, "coatcheck: note: %s means %" PRIu64 " milliseconds; "
+                     "write %ss for seconds\n", text, ms, text);
 }
 
 static error_t take_deadline(int key, char *arg, struct argp_state *state)
@@ -122,7 +123,8 @@ static error_t take_deadline(int key, char *arg, struct argp_state *state)
     switch (key) {
     case KEY_TTL:
         if (!parse_duration(arg, &w->ttl))
-            argp_error(state, "--ttl is a time such as 1500 or 90s, not '%s'",
+            argp_error(state,
+                       "--ttl must be a time such as 1500 or 90s, not '%s'",
                        arg);
         duration_note(state->err_stream, arg, w->ttl);
         return 0;
@@ -131,17 +133,18 @@ static error_t take_deadline(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_DEADLINE:
         if (!parse_moment(arg, &w->deadline))
-            argp_error(state, "--deadline is milliseconds since 1970 or "
-                              "2030-01-31T12:00:00Z, not '%s'", arg);
+            argp_error(state, "--deadline must be milliseconds since 1970 or a "
+                              "time such as 2030-01-31T12:00:00Z, not '%s'",
+                       arg);
         return 0;
     case ARGP_KEY_END:
         if (w->ttl && w->deadline)
-            argp_error(state, "--ttl or --deadline, not both");
+            argp_error(state, "use --ttl or --deadline, not both");
         if (w->deadline && !state->hook && w->deadline <= wall_ms())
-            argp_error(state, "this --deadline is over%s; it would remove the "
-                              "key, which --past allows",
+            argp_error(state, "--deadline is in the past%s and would delete "
+                              "the key; add --past to allow that",
                        w->deadline < UINT64_C(100000000000)
-                           ? " since 1970: it is in milliseconds, not seconds"
+                           ? " (in 1970: it is in milliseconds, not seconds)"
                            : "");
         return 0;
     default:

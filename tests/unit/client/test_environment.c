@@ -58,7 +58,7 @@ static void tls_is_taken_or_refused_but_never_dropped(void **state)
     unsetenv("COATCHECK_ENDPOINTS");
     setenv("COATCHECK_TLS", "yes", 1);
     assert_true(coat_options_from_env(&o, error, sizeof error));
-    assert_string_equal(error, "COATCHECK_TLS is 0 or 1");
+    assert_string_equal(error, "COATCHECK_TLS must be 0 or 1");
     setenv("COATCHECK_TLS", "1", 1);
     setenv("COATCHECK_CA", "ca", 1);
     setenv("COATCHECK_CERT", "crt", 1);
@@ -78,7 +78,7 @@ static void tls_is_taken_or_refused_but_never_dropped(void **state)
     assert_null(o.tls_key);
     o.size = offsetof(struct coat_options, tls_ca);
     assert_true(coat_options_from_env(&o, error, sizeof error));
-    assert_non_null(strstr(error, "build this program anew"));
+    assert_non_null(strstr(error, "rebuild this program"));
 }
 
 int main(void)

@@ -97,7 +97,8 @@ static void what_cannot_be_run_is_refused(void **state UNUSED)
         coat_run_wait(s, WORDS(W("BLPOP"), W("l"), W("0")), NULL, &a),
         COAT_INVALID);
     assert_string_equal(coat_session_detail(s),
-                        "commands that wait are the Redis listener's alone");
+                        "blocking commands are available only through the "
+                        "Redis protocol");
     assert_int_equal(coat_run_wait(s, WORDS(W("LLEN"), W("")), NULL, &a),
                      COAT_KEY_EMPTY);
     assert_int_equal(coat_run_wait(s, WORDS(W("SUNION"), W("a"), W("b"), W("c"),

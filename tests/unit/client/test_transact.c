@@ -199,7 +199,7 @@ static void a_transaction_has_one_fence(void **state)
 
     (void)state;
     check_fences(t, 1, 2, "one fencing token");
-    check_fences(t, 0, 2, "not 0");
+    check_fences(t, 0, 2, "must not be 0");
     coat_transaction_if_fence(x, COAT_STR("k"), 1);
     assert_int_equal(coat_transact(t->c, x, NULL, take, NULL), COAT_INVALID);
     coat_transaction_if_fence(x, COAT_STR(""), 1);

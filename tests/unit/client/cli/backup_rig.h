@@ -51,7 +51,7 @@ static inline struct daemon *rig_waiting(const char *groups)
     struct daemon *d = daemon_new();
 
     daemon_start(d);
-    SAYS(d, 0, "waits for", "cluster", "init", "--for-restore", "--groups",
+    SAYS(d, 0, "is waiting for", "cluster", "init", "--for-restore", "--groups",
          groups);
     return d;
 }

@@ -57,7 +57,7 @@ static void a_command_that_is_none_is_told_which_was_meant(void **state)
     struct run *r = RUN("put", "a", "b");
 
     (void)state;
-    assert_has(r->err, "there is no command 'put': did you mean set?");
+    assert_has(r->err, "unknown command 'put': did you mean set?");
     free(r);
     r = RUN("GET", "--help");
     assert_int_equal(r->code, 0);
@@ -184,12 +184,14 @@ static void errors_are_one_line_that_says_what_to_do(void **state)
     assert_int_equal(cli_fail(&cli, "set k", COAT_UNKNOWN, "broke"), 5);
     fflush(f);
     assert_one_line(text);
-    assert_has(text, "set k: the outcome is unknown (broke); it may have");
+    assert_has(text,
+               "set k: the outcome is unknown (broke); the request may have");
     rewind(f);
     assert_int_equal(cli_fail(&cli, "k", COAT_CONNECTION,
                               "cannot connect to h:1"), 3);
     fflush(f);
-    assert_has(text, "coatcheck: k: cannot connect to h:1; is coatcheckd");
+    assert_has(text,
+               "coatcheck: k: cannot connect to h:1; check that coatcheckd");
     fclose(f);
     free(text);
 }

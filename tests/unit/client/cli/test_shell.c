@@ -36,7 +36,7 @@ static void lines_are_commands(void **state)
     assert_string_equal(r->out, "1\n");
     assert_has(r->err, "quote");
     assert_has(r->err, "fly");
-    assert_has(r->err, "this is the shell");
+    assert_has(r->err, "already in the shell");
     free(r);
     nodes_stop(t);
 }
@@ -189,7 +189,7 @@ static void letters_beyond_ascii_are_kept(void **state)
         int status;
         pid_t child = shell_start(&s, locales[i]);
         type_at_prompt(&s, "Tsch\xc3\xbc\xc3\x9f\n");
-        wait_shown(&s, "no command 'Tsch\xc3\xbc\xc3\x9f'");
+        wait_shown(&s, "unknown command 'Tsch\xc3\xbc\xc3\x9f'");
         type_at_prompt(&s, "exit\n");
         assert_int_equal(waitpid(child, &status, 0), child);
         close(s.terminal);
@@ -208,7 +208,7 @@ static void an_interrupt_at_the_prompt_drops_the_line_only(void **state)
     wait_shown(&s, "everything");
     assert_int_equal(write(s.terminal, "\003", 1), 1);
     type_at_prompt(&s, "fly\n");
-    wait_shown(&s, "no command 'fly'");
+    wait_shown(&s, "unknown command 'fly'");
     type_at_prompt(&s, "exit\n");
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status));

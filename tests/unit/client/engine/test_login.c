@@ -34,10 +34,10 @@ static void what_is_wrong_is_said_at_once(void **state UNUSED)
 {
     struct coat_options o = options_of("anna", NULL);
 
-    is_refused(o, "needs a password");
+    is_refused(o, "needs either a password");
     o.password_file = path_of(socket_folder, "none");
     is_refused(o, "none: No such file");
-    is_refused(options_of(NULL, "sesame"), "no user");
+    is_refused(options_of(NULL, "sesame"), "without a user");
     is_refused(options_of("an na", "sesame"), "1 to 64");
     is_refused(options_of("anna", ""), "empty");
     is_refused(options_of(NULL, NULL), "not logged in: this cluster has users");

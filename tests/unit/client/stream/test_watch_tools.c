@@ -164,7 +164,7 @@ static void a_cursor_survives_its_session(void **state)
     o.cursor = cursor;
     o.after = 1;
     assert_int_equal(coat_watch_open(r->s, &o, &w), COAT_INVALID);
-    assert_non_null(strstr(coat_session_detail(r->s), "without a cursor"));
+    assert_non_null(strstr(coat_session_detail(r->s), "and no cursor"));
     o.after = 0;
     assert_int_equal(coat_watch_open(r->s, &o, &w), COAT_OK);
     assert_int_equal(coat_watch_next(w, 10000, &e), COAT_OK);

@@ -145,7 +145,7 @@ static void end_after_a_lost_answer(struct change_map *m)
     fake_thread_start(&t->f);
     assert_int_equal(change_map(&cli, m), EXIT_UNKNOWN);
     fflush(cli.err);
-    assert_has(said, "it may have been done");
+    assert_has(said, "may have been executed");
     assert_null(strstr(said, "nothing was done"));
 }
 

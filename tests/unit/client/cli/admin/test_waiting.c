@@ -73,15 +73,15 @@ static void the_time_ends_it_and_what_is_left_is_said(void **state)
     struct nodes *t = nodes_start(3);
     struct seen seen = {.of = 1000000};
     struct waiting w = {.what = "node remove 3", .unit = "replicas", .ms = 2500,
-                        .by_plan = "its replicas move", .done = counts,
+                        .by_plan = "its replicas will move", .done = counts,
                         .user = &seen};
     struct said s;
 
     (void)state;
     s = wait_at(t, &w, false, OUTPUT_TABLE);
     assert_int_equal(s.code, EXIT_UNAVAILABLE);
-    assert_has(s.err, "coatcheck: node remove 3: still under way, and goes on: "
-                      "replicas ");
+    assert_has(s.err, "coatcheck: node remove 3: stopped waiting; the change "
+                      "is still in progress: replicas ");
     assert_has(s.err, "/1000000, group 1: its new replica on node 5 gets the "
                       "data\n");
     free(s.err);
@@ -124,7 +124,7 @@ static void a_paused_cluster_is_not_waited_for(void **state)
     struct nodes *t = nodes_prepare(3);
     struct seen seen = {.of = 1000000};
     struct waiting w = {.what = "node add db4:7410", .unit = "replicas",
-                        .by_plan = "it gets replicas", .done = counts,
+                        .by_plan = "it will get replicas", .done = counts,
                         .user = &seen};
     struct said s;
 
@@ -134,7 +134,7 @@ static void a_paused_cluster_is_not_waited_for(void **state)
     s = wait_at(t, &w, false, OUTPUT_TABLE);
     assert_int_equal(s.code, EXIT_UNAVAILABLE);
     assert_string_equal(s.err, "coatcheck: node add db4:7410: the cluster is "
-                               "paused: it gets replicas after `coatcheck "
+                               "paused: it will get replicas after `coatcheck "
                                "resume`\n");
     free(s.err);
     nodes_stop(t);
@@ -174,8 +174,9 @@ static void an_interrupt_ends_the_waiting_and_says_so(void **state)
     close(pipes[0]);
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGINT);
-    assert_has(text, "\ncoatcheck: node remove 3: the waiting has ended, the "
-                     "work goes on: see `coatcheck plan`\n");
+    assert_has(text, "\n"
+                     "coatcheck: node remove 3: stopped waiting; the change "
+                     "continues in the background: see `coatcheck plan`\n");
     nodes_stop(t);
 }
 

@@ -75,7 +75,7 @@ static void a_renewal_keeps_key_and_names(void **state UNUSED)
     assert_int_equal(days_of(longer.cert), 3650);
     assert_int_equal(judged(&longer, node.cert, demand).code, X509_V_OK);
     assert_null(cert_renew(&next, ca.cert, 0, error));
-    must_say(error, "nor this authority's own");
+    must_say(error, "a user or this authority");
     X509_free(again);
     cert_pair_release(&ca);
     cert_pair_release(&next);
@@ -112,7 +112,7 @@ static void files_are_private_whole_and_not_overwritten(void **state)
     assert_true(cert_write_key(link, other.key, true, error));
     assert_int_equal(mode_of(key), 0640);
     assert_false(cert_read_authority(crt, key, &back, error));
-    must_say(error, "not the key of the authority");
+    must_say(error, "not the authority's key");
     assert_int_equal(dir_count(*state, "key"), 1);
     cert_pair_release(&ca);
     cert_pair_release(&other);

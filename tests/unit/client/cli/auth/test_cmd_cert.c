@@ -58,24 +58,24 @@ static void nothing_is_overwritten_without_force(void **state UNUSED)
     file_get("certs/node-a.crt", &before);
     buf_append(&after, before.data, before.size);
     file_put("both", buf_slice(&after));
-    SAYS(2, "both: it holds more than", "cert", "renew", "both");
+    SAYS(2, "both: the file contains more than", "cert", "renew", "both");
     buf_release(&before);
     buf_release(&after);
 }
 
 static void mistakes_are_named(void **state UNUSED)
 {
-    SAYS(2, "ca, node, user, show or renew?", "cert");
+    SAYS(2, "expected ca, node, user, show or renew\n", "cert");
     SAYS(2, "not 'make'", "cert", "make");
     SAYS(2, "cert node NAME [HOST...]", "cert", "node");
-    SAYS(2, "there is no authority", "cert", "node", "a");
-    SAYS(2, "'../a' is no host name", "cert", "node", "../a");
-    SAYS(2, "leave a port out", "cert", "node", "a", "b:7410");
-    SAYS(2, "'a' is named twice", "cert", "ca", "a", "a");
-    SAYS(2, "a user is named by", "cert", "user", "a/b");
+    SAYS(2, "no certificate authority found", "cert", "node", "a");
+    SAYS(2, "'../a' is not a host name", "cert", "node", "../a");
+    SAYS(2, "omit the port", "cert", "node", "a", "b:7410");
+    SAYS(2, "'a' is listed twice", "cert", "ca", "a", "a");
+    SAYS(2, "a user name must be", "cert", "user", "a/b");
     SAYS(2, "too many", "cert", "user", "a", "b");
-    SAYS(2, "--days is 1 to 36500", "cert", "ca", "--days", "0");
-    SAYS(4, "x/y: it cannot be made", "cert", "ca", "--dir", "x/y");
+    SAYS(2, "--days must be 1 to 36500", "cert", "ca", "--days", "0");
+    SAYS(4, "x/y: cannot create the directory", "cert", "ca", "--dir", "x/y");
     SAYS(2, "none: No such file", "cert", "show", "none");
     assert_false(file_exists("certs"));
 }

@@ -18,11 +18,12 @@ static void fails(int got, int code, const char *words)
 static void a_password_is_never_an_argument(void **state UNUSED)
 {
     assert_true(dup2(open("/dev/null", O_RDONLY), STDIN_FILENO) >= 0);
-    FAILS(2, "never an argument", CLI("--password", "sesame", "status"));
-    FAILS(2, "never the password", ADMIN("user", "password", "anna", "sesame"));
+    FAILS(2, "cannot be an argument", CLI("--password", "sesame", "status"));
+    FAILS(2, "never pass the password",
+          ADMIN("user", "password", "anna", "sesame"));
     assert_null(strstr(said, "sesame"));
     FAILS(2, "needs a password", CLI("--user", "anna", "get", "a:1"));
-    FAILS(2, "for a --user", CLI("get", "k", "--password-file", sesame));
+    FAILS(2, "requires --user", CLI("get", "k", "--password-file", sesame));
     FAILS(2, "--new-password-file", ADMIN("user", "add", "x"));
     FAILS(2, "empty", ADMIN("user", "add", "x", "--new-password-file", "-"));
     FAILS(4, "not logged in", CLI("get", "k"));
@@ -50,7 +51,7 @@ static void roles_are_granted_and_revoked(void **state UNUSED)
     FAILS(2, "KEYSPACE/PREFIX", ADMIN("role", "grant", "r", "--read", "a:*"));
     FAILS(4, "already", ADMIN("role", "add", "r"));
     FAILS(4, "ready-made", ADMIN("role", "grant", "reader", "--operate"));
-    FAILS(4, "the user anna has it", ADMIN("role", "remove", "a"));
+    FAILS(4, "user anna has this role", ADMIN("role", "remove", "a"));
     FAILS(1, "does not have", ADMIN("user", "revoke", "anna", "r"));
     FAILS(1, "no such role", ADMIN("user", "grant", "anna", "ghost"));
     MUST(ADMIN("role", "remove", "r"));

@@ -149,11 +149,11 @@ static void the_base_is_found_and_known(void **state)
     assert_int_equal(chdir(here), 0);
     assert_int_equal(rename(old, moved), 0);
     assert_false(backup_chain_open(&c, new));
-    must_say(c.why, "/no/such/folder/old, which is not there");
+    must_say(c.why, "/no/such/folder/old is missing");
     backup_chain_close(&c);
     make(old, 7, 1, NULL, 0, 0);
     assert_false(backup_chain_open(&c, new));
-    must_say(c.why, "is not the backup that");
+    must_say(c.why, "is not the base backup of");
     backup_chain_close(&c);
     /* The right name, and yet a value is missing. */
     versions[9] = 11;
@@ -167,7 +167,7 @@ static void the_base_is_found_and_known(void **state)
             ;
         backup_walk_free(w);
     }
-    must_say(c.why, "does not have a value");
+    must_say(c.why, "does not contain a value");
     backup_chain_close(&c);
 }
 

@@ -78,11 +78,11 @@ static void what_is_there_stays(void **state)
 
     make(path);
     assert_false(backup_dir_make(&d, path));
-    must_say(d.why, "has a backup already");
+    must_say(d.why, "already contains a backup");
     backup_dir_close(&d);
     assert_int_equal(unlink(path_of(path, "manifest")), 0);
     assert_false(backup_dir_open(&d, path));
-    must_say(d.why, "not finished");
+    must_say(d.why, "did not finish");
     backup_dir_close(&d);
     /* What is left of an unfinished one goes. */
     assert_true(backup_dir_make(&d, path));
@@ -132,11 +132,11 @@ static void damage_is_named(void **state)
     must_say(why, "is damaged");
     assert_int_equal(truncate(file, file_size(file) - 1), 0);
     assert_int_equal(read_first(path, &good, why), BACKUP_READ_LOST);
-    must_say(why, "is cut off");
+    must_say(why, "is truncated");
     file_copy(path_of(path, "group-2"), file);
     assert_int_equal(read_first(path, &good, why), BACKUP_READ_DAMAGED);
     assert_int_equal(good, 0);
-    must_say(why, "another one's");
+    must_say(why, "belongs to another backup");
     file_flip(file, 0);
     assert_int_equal(read_first(path, &good, why), BACKUP_READ_LOST);
     must_say(why, "group 1, chunk 1 of");

@@ -12,13 +12,15 @@ static void a_backup_is_made_and_verified(void **state)
 {
     const char *path = path_of(*state, "b"), *more = path_of(*state, "more");
 
-    SAYS(shared, 0, "300 keys of 2 groups", "backup", path);
-    SAYS(shared, 4, "has a backup already", "backup", path);
-    SAYS(shared, 0, "is whole: 300 keys of 2 groups", "backup", "verify", path);
+    SAYS(shared, 0, "300 keys from 2 groups", "backup", path);
+    SAYS(shared, 4, "already contains a backup", "backup", path);
+    SAYS(shared, 0, "is intact: 300 keys from 2 groups",
+         "backup", "verify", path);
     SAYS(shared, 0, "\"whole\": true", "-o", "json", "backup", "verify", path);
     SAYS(shared, 0, "\"keys\": \"300\"", "-o", "json", "backup", more,
          "--base", path, "--consistent");
-    SAYS(shared, 0, "so are those that it needs", "backup", "verify", more);
+    SAYS(shared, 0, "its base backups are intact too",
+         "backup", "verify", more);
     file_flip(path_of(path, "group-2"), (size_t)file_size(
                                             path_of(path, "group-2")) / 2);
     SAYS(shared, 4, "group-2: group 2, chunk 1 of 1 is damaged", "backup",
@@ -39,10 +41,10 @@ static void what_could_not_be_restored_is_not_made(void **state)
         if (i <= BACKUP_CHAIN_MAX)
             SAYS(shared, 0, NULL, "backup", next, "--base", base);
     }
-    SAYS(shared, 0, "is whole", "backup", "verify", base);
+    SAYS(shared, 0, "is intact", "backup", "verify", base);
     SAYS(shared, 4, "at most 64 backups", "backup", next, "--base", base);
     assert_int_equal(rename(path_of(*state, "1"), path_of(*state, "gone")), 0);
-    SAYS(shared, 2, "which is not there", "backup", next, "--base",
+    SAYS(shared, 2, "is missing: put both", "backup", next, "--base",
          path_of(*state, "2"));
 }
 
@@ -58,7 +60,7 @@ static void a_base_is_found_beside_it(void **state)
     assert_int_equal(rename(full, path_of(old, "full")), 0);
     assert_int_equal(rename(more, path_of(old, "more")), 0);
     SAYS(shared, 0, NULL, "backup", full);
-    SAYS(shared, 0, "is whole", "backup", "verify", path_of(old, "more"));
+    SAYS(shared, 0, "is intact", "backup", "verify", path_of(old, "more"));
 }
 
 /* Broken: a backup ends well and can never be opened. Here the base's whole
@@ -81,7 +83,7 @@ static void a_base_without_a_path_is_refused(void **state)
             memcpy(link, deep, sizeof link);
     }
     SAYS(shared, 0, NULL, "backup", deep);
-    SAYS(shared, 2, "cannot find the full path", "backup", more, "--base",
+    SAYS(shared, 2, "cannot resolve the full path", "backup", more, "--base",
          deep);
     assert_false(file_exists(more));
     /* Short enough to be removed. */
@@ -93,11 +95,12 @@ static void what_is_wrong_is_said(void **state)
 {
     const char *path = path_of(*state, "b");
 
-    SAYS(shared, 2, "which folder?", "backup");
-    SAYS(shared, 2, "one folder", "backup", path, path);
-    SAYS(shared, 2, "verify takes nothing", "backup", "verify", path,
+    SAYS(shared, 2, "missing backup directory", "backup");
+    SAYS(shared, 2, "only one directory", "backup", path, path);
+    SAYS(shared, 2, "verify takes only", "backup", "verify", path,
          "--consistent");
-    SAYS(shared, 2, "--rate is at least", "backup", path, "--rate", "fast");
+    SAYS(shared, 2, "--rate must be a size of at least",
+         "backup", path, "--rate", "fast");
     SAYS(shared, 2, "all keyspaces", "-k", "carts", "backup", path);
     SAYS(shared, 4, "No such file", "backup", "verify", path);
     SAYS(shared, 4, "cannot make", "backup", path_of(path, "deeper"));

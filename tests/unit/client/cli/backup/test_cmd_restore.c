@@ -15,7 +15,7 @@ static void wait_for_reason(struct daemon *d)
     do
         assert_int_equal(daemon_cli(d, said, sizeof said, "--timeout", "1000",
                                     "get", "k1", NULL), 3);
-    while (!strstr(said, "waits for `coatcheck restore`"));
+    while (!strstr(said, "is waiting for `coatcheck restore`"));
 }
 
 /* Broken: a backup could not be brought back; or a cluster would serve before
@@ -31,8 +31,8 @@ static void a_new_cluster_gets_all(void **state)
     SAYS(shared, 0, NULL, "backup", path);
     d = rig_waiting("5");
     wait_for_reason(d);
-    SAYS(d, 4, "waits for `coatcheck restore`", "group", "remove", "5");
-    SAYS(d, 0, "301 keys are back in 5 groups", "restore", path);
+    SAYS(d, 4, "is waiting for `coatcheck restore`", "group", "remove", "5");
+    SAYS(d, 0, "301 keys restored into 5 groups", "restore", path);
     rig_has_all(d);
     SAYS(d, 0, "1", "-k", "limited", "get", "a");
     SAYS(d, 0, "limited", "keyspace", "list");
@@ -55,9 +55,9 @@ static void a_damaged_one_changes_nothing(void **state)
     file_flip(file, (size_t)file_size(file) / 2);
     d = rig_waiting("1");
     SAYS(d, 4, "group 1, chunk 1 of 1 is damaged", "restore", path);
-    SAYS(d, 4, "nothing was brought in", "restore", path);
+    SAYS(d, 4, "nothing was restored", "restore", path);
     file_flip(file, (size_t)file_size(file) / 2);
-    SAYS(d, 0, "keys are back", "restore", path);
+    SAYS(d, 0, "keys restored", "restore", path);
     rig_has_all(d);
     rig_end(d);
     SAYS(shared, 4, "this cluster is in use", "restore", path);
@@ -83,7 +83,7 @@ static void must_refuse(struct nodes *t, const char *path, const char *words)
     r = RUN("-e", t->f.endpoints, "restore", path);
     fake_thread_pause(&t->f);
     assert_has(r->err, words);
-    assert_has(r->err, "make the cluster anew");
+    assert_has(r->err, "create a new cluster");
     assert_int_equal(r->code, 4);
     assert_int_equal(t->f.map->epoch, epoch);
     free(r);
@@ -153,19 +153,19 @@ static void keys_of_an_unlisted_keyspace_are_not_passed_over(void **state)
     SAYS(shared, 0, NULL, "-k", "young", "mset", "a", "1", "b", "2");
     SAYS(shared, 0, NULL, "-k", "one", "set", "a", "1");
     SAYS(shared, 0, NULL, "backup", path);
-    SAYS(shared, 0, "is whole", "backup", "verify", path);
+    SAYS(shared, 0, "is intact", "backup", "verify", path);
     unlist(path, "young", 0);
-    SAYS(shared, 4, "2 keys of keyspaces that", "backup", "verify", path);
+    SAYS(shared, 4, "2 keys in keyspaces that", "backup", "verify", path);
     unlist(path, "one", 0);
-    SAYS(d, 4, "3 keys of keyspaces that", "restore", path);
-    SAYS(d, 0, "3 keys of keyspaces that", "restore", path, "--skip-unlisted");
+    SAYS(d, 4, "3 keys in keyspaces that", "restore", path);
+    SAYS(d, 0, "3 keys in keyspaces that", "restore", path, "--skip-unlisted");
     rig_has_all(d);
     rig_end(d);
     /* `recover` may leave such records behind. */
     snprintf(path, sizeof path, "%s/recovered", (const char *)*state);
     SAYS(shared, 0, NULL, "backup", path);
     unlist(path, "one", 7);
-    SAYS(shared, 0, "1 key of keyspaces that", "backup", "verify", path);
+    SAYS(shared, 0, "1 key in keyspaces that", "backup", "verify", path);
 }
 
 int main(void)

@@ -108,7 +108,7 @@ static void an_interrupted_init_is_taken_up_again(void **state)
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "cluster", "init", "--groups", "9");
     assert_int_equal(r->code, 0);
-    assert_has(r->err, "--groups 9 changes nothing");
+    assert_has(r->err, "--groups 9 has no effect");
     assert_one_line(r->err);
     free(r);
     fake_thread_pause(&t->f);

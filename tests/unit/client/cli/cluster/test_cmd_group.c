@@ -14,10 +14,10 @@ static void a_group_gets_more_replicas_if_there_are_nodes(void **state)
     t->f.map->groups[1].wanted = 1;
     fake_thread_start(&t->f);
     e = t->f.endpoints;
-    EXPECT(0, "group 1 is to have 3 replicas\n", "group", "replicas", "1", "3");
+    EXPECT(0, "group 1 will have 3 replicas\n", "group", "replicas", "1", "3");
     EXPECT(0, "{\n  \"group\": 1,\n  \"replicas\": 3,\n  \"changed\": false\n"
               "}\n", "-o", "json", "group", "replicas", "1", "3");
-    EXPECT(0, "group 1 is to have 5 replicas\n", "group", "replicas", "1", "5");
+    EXPECT(0, "group 1 will have 5 replicas\n", "group", "replicas", "1", "5");
     EXPECT(3, "", "group", "replicas", "1", "5", "--wait=300ms");
     EXPECT(1, "", "group", "replicas", "99", "3");
     r = RUN("-e", e, "group", "replicas", "1", "7");
@@ -45,19 +45,20 @@ static void groups_are_added_and_go(void **state)
     free(r);
     r = RUN("-e", e, "group", "add", "2");
     assert_int_equal(r->code, 0);
-    assert_has(r->out, "comes, and gets its share of the slots when");
+    assert_has(r->out, "is being added; it gets its share of the slots once");
     free(r);
     r = RUN("-e", e, "group", "list");
     assert_int_equal(r->code, 0);
     assert_has(r->out, "born");
     free(r);
-    EXPECT(0, "group 1 goes when the others have its slots\n", "group",
+    EXPECT(0, "group 1 will be removed after its slots have moved to other "
+           "groups\n", "group",
            "remove", "1");
     EXPECT(0, "{\n  \"group\": 1,\n  \"state\": \"leaving\"\n}\n", "-o",
            "json", "group", "remove", "1");
     EXPECT(3, "", "group", "remove", "1", "--wait=300ms");
-    EXPECT(0, "group 1 stays\n", "group", "keep", "1");
-    EXPECT(0, "group 1 gets, or gives, what its share has changed by\n",
+    EXPECT(0, "group 1 will be kept\n", "group", "keep", "1");
+    EXPECT(0, "group 1 will gain or lose slots to match its weight\n",
            "group", "weight", "1", "200");
     EXPECT(1, "", "group", "remove", "99");
     nodes_stop(t);
@@ -91,8 +92,8 @@ static void a_map_from_before_the_change_ends_no_waiting(void **state)
 }
 
 #define COMES(id)                                                              \
-    "group " #id " comes, and gets its share of the slots when its replicas "  \
-    "are there\n"
+    "group " #id " is being added; it gets its share of the slots once its "   \
+    "replicas are ready\n"
 
 static void add_group(struct cluster_map *map)
 {

@@ -25,16 +25,19 @@ static void slots_are_moved_by_their_numbers(void **state)
 
     (void)state;
     for (unsigned i = 0; i < 2; i++)
-        EXPECT(0, "move 1: 12 slots of group 1 go to group 2\n", "move",
+        EXPECT(0, "move 1: moving 12 slots from group 1 to group 2\n", "move",
                "slots", "0-9,500,16383", "--to", "2",
                i ? "--timeout=9000" : "--dry-run");
-    EXPECT(0, "the slots are, or go, where they belong\n", "move", "slots",
+    EXPECT(0, "no new moves are needed: the slots are already in place or "
+           "being moved\n", "move", "slots",
            "0-9,500,16383", "--to", "2");
-    EXPECT(3, "the slots are, or go, where they belong\n", "move", "slots",
+    EXPECT(3, "no new moves are needed: the slots are already in place or "
+           "being moved\n", "move", "slots",
            "0-9", "--to", "2", "--wait=300"); /* whoever has begun it */
     EXPECT(0, "{\n  \"moves\": []\n}\n", "-o", "json", "move", "slots", "0-9",
            "--to", "2", "--dry-run");
-    EXPECT(0, "move 2: 100 slots of group 1 go to group 2\n", "move", "slots",
+    EXPECT(0, "move 2: moving 100 slots from group 1 to group 2\n",
+           "move", "slots",
            "0-109", "--to", "2");
     EXPECT(0, "move 1: 12 slots of group 1 to group 2: copying\n"
               "move 2: 100 slots of group 1 to group 2: waiting\n",
@@ -49,7 +52,7 @@ static void slots_are_moved_by_their_numbers(void **state)
     assert_has(r->err, "moving already");
     assert_one_line(r->err);
     free(r);
-    EXPECT(3, "move 3: 16372 slots of group 1 go to group 2\n", "move",
+    EXPECT(3, "move 3: moving 16372 slots from group 1 to group 2\n", "move",
            "slots", "100-499,501-16382,10-99", "--to", "2", "--wait=300");
     nodes_stop(t);
 }
@@ -66,12 +69,13 @@ static void a_cancel_that_comes_too_late_is_an_error(void **state)
     t->f.cancels_too_late = true;
     fake_thread_start(&t->f);
     e = t->f.endpoints;
-    EXPECT(0, "move 1: 1 slot of group 1 goes to group 2\n", "move", "slots",
+    EXPECT(0, "move 1: moving 1 slot from group 1 to group 2\n",
+           "move", "slots",
            "7", "--to", "2");
     r = RUN("-e", e, "move", "cancel", "1", "--wait");
     assert_int_equal(r->code, 4);
     assert_string_equal(r->out, "");
-    assert_has(r->err, "it was too late");
+    assert_has(r->err, "too late to cancel");
     free(r);
     nodes_stop(t);
 }
@@ -86,7 +90,7 @@ static void a_rebalance_moves_what_is_missing_once(void **state)
     (void)state;
     r = RUN("-e", e, "rebalance");
     assert_int_equal(r->code, 0);
-    assert_has(r->out, "of group 1 go to group 2");
+    assert_has(r->out, "from group 1 to group 2");
     free(r);
     fake_thread_pause(&t->f);
     for (unsigned i = 0; i < t->f.map->n_moves; i++)
@@ -96,7 +100,8 @@ static void a_rebalance_moves_what_is_missing_once(void **state)
                     SLOT_COUNT - SLOT_COUNT / (t->f.map->n_groups - 1) - 1,
                     SLOT_COUNT - SLOT_COUNT / (t->f.map->n_groups - 1));
     fake_thread_start(&t->f);
-    EXPECT(0, "the slots are, or go, where they belong\n", "rebalance");
+    EXPECT(0, "no new moves are needed: the slots are already in place or "
+           "being moved\n", "rebalance");
     EXPECT(0, "{\n  \"moves\": []\n}\n", "-o", "json", "rebalance");
     nodes_stop(t);
 }
@@ -163,11 +168,14 @@ static void an_old_map_does_not_say_that_it_is_done(void **state)
     t->f.map->owner[8] = 4;
     e = old->nodes[2].client_address;
     fake_thread_start(&t->f);
-    EXPECT(0, "move 1: 1 slot of group 2 goes to group 1\n", "move", "slots",
+    EXPECT(0, "move 1: moving 1 slot from group 2 to group 1\n",
+           "move", "slots",
            "7", "--to", "1", "--dry-run");
-    EXPECT(0, "move 1: 1 slot of group 2 goes to group 1\n", "move", "slots",
+    EXPECT(0, "move 1: moving 1 slot from group 2 to group 1\n",
+           "move", "slots",
            "7", "--to", "1");
-    EXPECT(0, "the slots are, or go, where they belong\n", "move", "slots", "8",
+    EXPECT(0, "no new moves are needed: the slots are already in place or "
+           "being moved\n", "move", "slots", "8",
            "--to", "4");
     fake_thread_pause(&t->f);
     t->f.nodes[0].map = t->f.nodes[1].map = old;

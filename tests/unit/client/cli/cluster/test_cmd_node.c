@@ -41,15 +41,15 @@ static void what_makes_no_sense_is_refused_by_name(void **state)
     } bad[] = {
         {{"node"}, "list, add, drain"},
         {{"node", "kill", "3"}, "not 'kill'"},
-        {{"node", "drain"}, "which node?"},
+        {{"node", "drain"}, "missing node number"},
         {{"node", "drain", "db4:7410"}, "not 'db4:7410'"},
         {{"node", "list", "3"}, "takes no node"},
         {{"node", "add"}, "HOST:PORT"},
-        {{"node", "add", "a:1", "--zone=rack 7"}, "a zone is named"},
+        {{"node", "add", "a:1", "--zone=rack 7"}, "a zone name must be"},
         {{"node", "add", "a:1", "--weight=0"}, "1 to 1000"},
-        {{"node", "add", "a:1", "--with=3"}, "belongs to replace"},
-        {{"node", "undrain", "3", "--force"}, "belongs to drain"},
-        {{"node", "undrain", "3", "--wait"}, "nothing to wait for"},
+        {{"node", "add", "a:1", "--with=3"}, "applies only to replace"},
+        {{"node", "undrain", "3", "--force"}, "applies only to drain"},
+        {{"node", "undrain", "3", "--wait"}, "--wait does not apply"},
         {{"node", "replace", "3", "--with=3"}, "replace itself"},
         {{"node", "drain", "3", "--wait=soon"}, "90s"},
     };
@@ -76,9 +76,9 @@ static void who_has_gone_may_be_removed_again(void **state)
     t->f.map->nodes[2].state = NODE_LEAVING;
     t->f.map->nodes[2].heir = 7;
     fake_thread_start(&t->f);
-    EXPECT(0, "node 7 is no part of the cluster any more\n", "node", "remove",
+    EXPECT(0, "node 7 is no longer part of the cluster\n", "node", "remove",
            "7", "--wait");
-    EXPECT(0, "node 7 is no part of the cluster any more\n", "node", "replace",
+    EXPECT(0, "node 7 is no longer part of the cluster\n", "node", "replace",
            "7", "--with", "2");
     RUN_CODE(0, "-e", e, "node", "remove", "3"); /* its heir has gone */
     RUN_CODE(0, "-e", e, "node", "replace", "3", "--with", "7");
@@ -102,13 +102,14 @@ static void what_could_not_end_well_is_refused(void **state)
     RUN_CODE(1, "-e", t->f.endpoints, "node", "drain", "9");
     r = RUN("-e", t->f.endpoints, "node", "drain", "2");
     assert_int_equal(r->code, 4);
-    assert_has(r->err, "nobody else could lead group 0");
+    assert_has(r->err, "no other node could lead group 0");
     assert_one_line(r->err);
     free(r);
     r = RUN("-e", t->f.endpoints, "-o", "json", "node", "drain", "2");
     assert_int_equal(r->code, 4);
-    assert_has(r->err, "{\"error\":\"node drain 2\",\"status\":\"DENIED\","
-                       "\"text\":\"refused: nobody else could lead");
+    assert_has(r->err, "{\"error\":\"node drain "
+                       "2\",\"status\":\"DENIED\",\"text\":\"refused: no other "
+                       "node could lead");
     assert_one_line(r->err);
     free(r);
     r = RUN("-e", t->f.endpoints, "node", "drain", "3");
@@ -156,7 +157,7 @@ static void a_replacement_that_was_interrupted_is_finished(void **state)
     RUN_CODE(0, "-e", e, "node", "replace", "3", "--dry-run");
     r = RUN("-e", e, "node", "replace", "3");
     assert_int_equal(r->code, 0);
-    assert_has(r->out, "takes the place of node 3");
+    assert_has(r->out, "replaces node 3");
     free(r);
     RUN_CODE(0, "-e", e, "node", "replace", "3");
     fake_thread_pause(&t->f);
@@ -190,8 +191,10 @@ static void a_blank_node_is_not_invited_if_that_is_refused(void **state)
 static void a_drain_waits_for_a_majority_of_the_others(void **state)
 {
     static const char *const why[] = {
-        "as node 3 does not answer", "as node 3 follows no leader",
-        "as node 3 has a replica that cannot vote", "as node 3 is stopping"};
+        "because node 3 does not answer",
+        "because node 3 has a replica without a leader",
+        "because node 3 has a replica that cannot vote",
+        "because node 3 is stopping"};
 
     (void)state;
     for (unsigned i = 0; i <= ARRAY_LEN(why); i++) {

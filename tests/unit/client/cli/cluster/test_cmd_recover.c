@@ -29,11 +29,10 @@ static void it_says_what_is_left(void **state)
     assert_int_equal(r->code, 0);
     assert_has(r->out,
                "group 1 has lost its majority: 1 of 3 voters is left\n"
-               "  node 1 has most of it, up to entry 12 of term 3\n"
+               "  node 1 has the latest data, up to entry 12 of term 3\n"
                "  writes acknowledged after 1970-01-01 00:16:40.000 UTC may be "
                "missing\n"
-               "  of its last 2 entries nobody knows whether they were "
-               "acknowledged\n");
+               "  its last 2 entries may or may not have been acknowledged\n");
     assert_has(r->out, "0 of 5 groups have their majority, 5 have lost it, 0 "
                        "are gone; nothing was changed\n");
     free(r);
@@ -83,7 +82,7 @@ static void a_cluster_that_is_being_restored_is_refused(void **state)
         struct run *r =
             RUN("-e", e, "recover", "--lost=2,3", forced ? "--force" : NULL);
         assert_int_equal(r->code, 4);
-        assert_has(r->err, "make the cluster anew");
+        assert_has(r->err, "create a new cluster");
         free(r);
     }
     nodes_stop(t);

@@ -22,9 +22,9 @@ static void a_replica_and_a_leader_move(void **state)
     char f[8], h[8], said[64];
     snprintf(f, sizeof f, "%u", from);
     snprintf(h, sizeof h, "%u", to);
-    snprintf(said, sizeof said, "group 1 is to be led by node %u\n", from);
+    snprintf(said, sizeof said, "group 1 will be led by node %u\n", from);
     EXPECT(0, said, "leader", "transfer", "1", f);
-    snprintf(said, sizeof said, "group 1 gets a replica on node %u\n", to);
+    snprintf(said, sizeof said, "group 1 is moving a replica to node %u\n", to);
     EXPECT(0, said, "replica", "move", "1", f, h);
     EXPECT(0, said, "replica", "move", "1", f, h);
     EXPECT(1, "", "replica", "move", "99", f, h);

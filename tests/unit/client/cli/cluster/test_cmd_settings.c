@@ -54,7 +54,7 @@ static void as_many_are_copied_as_was_said(void **state)
     EXPECT(2, "", "copies", "all");
     EXPECT(2, "", "copies", "1", "2");
     EXPECT(0, "{\n  \"move_rate\": 67108864\n}\n", "-o", "json", "move-rate");
-    EXPECT(0, "a move of slots copies at most 8.0 MiB a second\n", "move-rate",
+    EXPECT(0, "a slot move copies at most 8.0 MiB per second\n", "move-rate",
            "8M");
     EXPECT(0, "{\n  \"move_rate\": 8388608\n}\n", "-o", "json", "move-rate");
     EXPECT(2, "", "move-rate", "1K");

@@ -12,10 +12,10 @@ static void it_may_be_repeated(void **state)
     t->f.map->level = 1;
     fake_thread_start(&t->f);
     e = t->f.endpoints;
-    EXPECT(0, "no node is in the way; nothing was changed\n", "upgrade",
+    EXPECT(0, "no node prevents the upgrade; nothing was changed\n", "upgrade",
            "--dry-run");
-    EXPECT(0, "the cluster uses all of this release\n", "upgrade");
-    EXPECT(0, "the cluster uses all of this release already\n", "upgrade");
+    EXPECT(0, "all features of this release are now enabled\n", "upgrade");
+    EXPECT(0, "all features of this release are already enabled\n", "upgrade");
     EXPECT(0, "{\n  \"level\": 6,\n  \"changed\": false\n}\n", "-o", "json",
            "upgrade", "--force");
     nodes_stop(t);

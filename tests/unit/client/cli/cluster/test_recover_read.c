@@ -26,9 +26,9 @@ static void what_was_found_is_said(void **state UNUSED)
         {INSPECTION_SOUND, "acknowledged\n  it has", "\"store\": \"sound\""},
         {INSPECTION_DAMAGED, "node 1 is damaged: records of any age",
          "\"store\": \"damaged\""},
-        {INSPECTION_FAILED, "node 1 could not be read through",
+        {INSPECTION_FAILED, "node 1 could not be verified",
          "\"store\": \"unreadable\""},
-        {INSPECTION_NONE, "node 1 was not read through",
+        {INSPECTION_NONE, "node 1 was not verified",
          "\"store\": \"unread\""},
     };
 
@@ -53,7 +53,7 @@ static void it_can_be_done_without(void **state UNUSED)
     struct run *r = RUN("-e", e, "recover", "--lost=2,3", "--no-read");
 
     assert_int_equal(r->code, 0);
-    assert_has(r->out, "node 1 was not read through");
+    assert_has(r->out, "node 1 was not verified");
     free(r);
     RUN_CODE(4, "-e", e, "recover", "--lost=3"); /* refused: nothing is read */
     RUN_CODE(2, "-e", e, "recover", "--lost=2,3", "--prefer=both");

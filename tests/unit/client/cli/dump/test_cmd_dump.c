@@ -164,7 +164,7 @@ static void a_dump_of_nothing_leaves_the_file_alone(void **state)
     e = t->f.endpoints;
     r = RUN("-e", e, "dump", path);
     assert_int_equal(r->code, 1);
-    assert_has(r->err, "left as it was");
+    assert_has(r->err, "is unchanged");
     free(r);
     assert_file("kept");
     unlink(path);

@@ -60,7 +60,7 @@ static void a_load_goes_on_where_it_stopped(void **state)
     fclose(f);
     r = RUN("-e", e, "load", path, "--resume");
     assert_int_equal(r->code, 2);
-    assert_has(r->err, "does not fit");
+    assert_has(r->err, "does not match");
     free(r);
     unlink(loaded);
     unlink(path);
@@ -121,7 +121,8 @@ static void tables_are_loaded_by_the_names_of_their_fields(void **state)
            "-o", "raw", "get", "7");
     r = load(table, NULL, NULL);
     assert_int_equal(r->code, 2);
-    assert_has(r->err, "line 2: there is no field \"key\"; --key FIELD");
+    assert_has(r->err, "line 2: there is no field \"key\"; choose others with "
+               "--key FIELD");
     free(r);
     nodes_stop(t);
 }
@@ -138,8 +139,8 @@ static void a_deadline_that_is_over_removes_nothing(void **state)
     r = load("{\"key\":\"k\",\"value\":\"v\",\"deadline_ms\":1700000000}",
              NULL, NULL);
     assert_int_equal(r->code, 2);
-    assert_has(r->err, "line 1: deadline_ms is over since 1970: are these "
-                       "seconds?");
+    assert_has(r->err, "line 1: deadline_ms is a time in 1970: it must be in "
+                       "milliseconds");
     free(r);
     r = load("{\"key\":\"k\",\"value\":\"v\",\"deadline_ms\":1700000000000}\n"
              "{\"key\":\"l\",\"value\":\"w\"}", NULL, NULL);
@@ -196,7 +197,7 @@ static void a_write_that_runs_out_of_time_ends_the_load(void **state)
 static void assert_misfit(struct run *r, const char *why)
 {
     assert_int_equal(r->code, 2);
-    assert_has(r->err, "does not fit");
+    assert_has(r->err, "does not match");
     assert_has(r->err, why);
     free(r);
 }
@@ -221,10 +222,10 @@ static void a_load_goes_on_only_with_the_same_rows_and_place(void **state)
         file_write(files[i][0]);
         EXPECT(2, "", "load", path);
         file_write(files[i][1]);
-        assert_misfit(RUN("-e", e, "load", path, "--resume"), "other rows");
+        assert_misfit(RUN("-e", e, "load", path, "--resume"), "different rows");
         file_write(files[i][2]); /* corrected, and shorter than it was */
         assert_misfit(RUN("-e", e, "load", path, "--resume", "--key=value"),
-                      "other rows");
+                      "different rows");
         assert_misfit(RUN("-e", e, "-k", "carts", "load", path, "--resume"),
                       "keyspace");
         assert_misfit(RUN("-e", other->f.endpoints, "load", path, "--resume"),

@@ -75,9 +75,9 @@ static void other_rows_are_none(void **state)
     must_be("{\"key\":\"k\",\"value\":\"v\"}\n", false, NULL);
     must_be("{\"keyspace\":null}\n", false, NULL);
     must_be("{\"keyspace\":\"a\"}\n", true, NULL);
-    must_be("{\"keyspace\":\"a b\"}\n", true, "is named by");
+    must_be("{\"keyspace\":\"a b\"}\n", true, "name must be");
     must_be("{\"keyspace\":\"a\",\"keys_max\":\"many\"}\n", true,
-            "whole numbers");
+            "must be integers");
 }
 
 int main(void)

@@ -68,7 +68,7 @@ static void what_is_wrong_is_said(void **state)
     assert_non_null(strstr(why, "not closed"));
     assert_int_equal(csv_read(&row, slice_str("\"a\"b,c\n"), ',', true, &why),
                      0);
-    assert_non_null(strstr(why, "written twice"));
+    assert_non_null(strstr(why, "inside a field twice"));
 }
 
 static void the_separator_is_what_is_there_most(void **state)

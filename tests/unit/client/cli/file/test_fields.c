@@ -29,7 +29,7 @@ static void an_object_comes_back_as_it_was_typed(void **state)
     fields_write(&f, &out);
     assert_true(slice_equal(buf_slice(&out), slice_str(text)));
     assert_string_equal(of_object(&f, "{\"a\":1,\"a\":2}"),
-                        "a field is there twice");
+                        "a field appears twice");
     assert_non_null(of_object(&f, "{\"a\":\"\\ud800\"}"));
     buf_release(&out);
     fields_release(&f);

@@ -73,22 +73,28 @@ static void what_is_wrong_is_said_with_its_line(void **state)
 {
     (void)state;
     EXPECT_ROWS("{\"a\":1}\nnonsense\n",
-                "1: a=1\nline 2: it is no JSON object: 'nonsense'");
+                "1: a=1\n"
+                "line 2: the row is not a JSON object: 'nonsense'");
     EXPECT_ROWS("{\"a\":1}\n{\"a\":NaN, \"b\":\"\"}\n",
-                "1: a=1\nline 2: it is no JSON object: 'NaN, \"b\":\"\"}'");
+                "1: a=1\n"
+                "line 2: the row is not a JSON object: 'NaN, \"b\":\"\"}'");
     EXPECT_ROWS("```json\n{\"a\":1}\n",
-                "line 1: before the JSON there is a line that is none: delete "
-                "it");
-    EXPECT_ROWS("{\"a\":1}\n{\"a\":", "1: a=1\nline 2: it is not whole: is the "
-                                      "end of the file missing?");
+                "line 1: the line before the JSON is not JSON: delete it");
+    EXPECT_ROWS("{\"a\":1}\n{\"a\":", "1: a=1\n"
+                                      "line 2: the row is incomplete: the file "
+                                      "may be truncated");
     EXPECT_ROWS("{\"a\":1}\n[]\n",
-                "1: a=1\nline 2: it is no JSON object: '[]'");
-    EXPECT_ROWS("[{\"a\":1},\n", "1: a=1\nline 2: the array is not closed: is "
-                                 "the end of the file missing?");
-    EXPECT_ROWS("[{\"a\":1}]\n{}", "1: a=1\nline 2: something follows the "
-                                   "array's end");
-    EXPECT_ROWS("[1]", "line 1: it is no JSON object: '1]'");
-    EXPECT_ROWS("a,b\n1\n", "line 2: it has fewer fields than the first line");
+                "1: a=1\n"
+                "line 2: the row is not a JSON object: '[]'");
+    EXPECT_ROWS("[{\"a\":1},\n", "1: a=1\n"
+                                 "line 2: the array is not closed: the file "
+                                 "may be truncated");
+    EXPECT_ROWS("[{\"a\":1}]\n{}", "1: a=1\n"
+                                   "line 2: unexpected text after the end of "
+                                   "the array");
+    EXPECT_ROWS("[1]", "line 1: the row is not a JSON object: '1]'");
+    EXPECT_ROWS("a,b\n1\n",
+                "line 2: the row has fewer fields than the first line");
     EXPECT_ROWS("a,b\n1,\"2\n3,4\n", "line 2: a quote is not closed");
 }
 

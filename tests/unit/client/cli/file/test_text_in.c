@@ -84,7 +84,7 @@ static void a_code_page_has_to_be_named(void **state)
 
     (void)state;
     read_all(&t, latin, sizeof latin - 1, NULL);
-    assert_non_null(strstr(t.why, "line 2: byte 0xfc is no UTF-8"));
+    assert_non_null(strstr(t.why, "line 2: byte 0xfc is not valid UTF-8"));
     text_in_close(&t);
     read_all(&t, latin, sizeof latin - 1, "windows-1252");
     assert_string_equal(t.why, "");
@@ -134,7 +134,7 @@ static void gzip_is_unpacked_and_its_end_missed(void **state)
     assert_memory_equal(t.text.data + SIZE, text, sizeof text - 1);
     text_in_close(&t);
     read_all(&t, packed, one / 2, NULL);
-    assert_non_null(strstr(t.why, "cut off"));
+    assert_non_null(strstr(t.why, "truncated"));
     text_in_close(&t);
     packed[one / 2] ^= 0xff;
     packed[one / 2 + 1] ^= 0xff;

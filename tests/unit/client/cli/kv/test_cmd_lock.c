@@ -88,7 +88,7 @@ static struct run *run_until_lost(struct run *(*run)(unsigned ttl),
         fake_thread_start(&t->f);
         r = run(*ttl);
         nodes_stop(t);
-        if (strstr(r->err, "the command is ended") || *ttl >= TTL_MAX)
+        if (strstr(r->err, "terminating the command") || *ttl >= TTL_MAX)
             return r;
         free(r);
     }
@@ -116,7 +116,7 @@ static void a_command_ends_with_the_lock(void **state)
 
     (void)state;
     assert_int_equal(r->code, 1);
-    assert_has(r->err, "the command is ended");
+    assert_has(r->err, "terminating the command");
     assert_true(strtol(r->out, NULL, 10) * 100 < 3L * ttl);
     free(r);
 }
@@ -185,7 +185,7 @@ static void all_of_it_ends_when_the_lock_is_lost(void **state)
     (void)state;
     assert_int_equal(r->code, 0);
     assert_string_equal(r->out, "");
-    assert_has(r->err, "the command is ended");
+    assert_has(r->err, "terminating the command");
     free(r);
 }
 

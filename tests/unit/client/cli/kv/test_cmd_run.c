@@ -47,7 +47,7 @@ static void answers_are_lines(void **state UNUSED)
     assert_int_equal(RUN("LLEN", "z"), 4);
     assert_non_null(strstr(said, "run LLEN: WRONGTYPE"));
     assert_int_equal(RUN("NOTHING", "z"), 2);
-    assert_non_null(strstr(said, "no such command"));
+    assert_non_null(strstr(said, "unknown command"));
 }
 
 /* Broken: JSON has bytes that are no text, or a number that it has not. */

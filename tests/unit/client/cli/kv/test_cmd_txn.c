@@ -90,10 +90,10 @@ static void clauses_that_are_none_are_refused(void **state)
         free(r);
     }
     r = RUN("-e", e, "txn", "then get k", "if absent k");
-    assert_has(r->err, "conditions come before");
+    assert_has(r->err, "conditions must come before");
     free(r);
     r = RUN("-e", e, "txn", "else get k", "then get k");
-    assert_has(r->err, "in this order");
+    assert_has(r->err, "in that order");
     free(r);
 }
 

@@ -238,7 +238,7 @@ static void a_key_that_is_only_a_prefix_gets_a_hint(void **state)
     assert_int_equal(waitpid(child, NULL, 0), child);
     fclose(said);
     assert_has(text, "there is no key 's:' yet, but 2 ");
-    assert_has(text, "'s:*' watches them");
+    assert_has(text, "use 's:*' to watch them");
     nodes_stop(t);
 }
 

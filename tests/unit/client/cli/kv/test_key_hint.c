@@ -21,11 +21,11 @@ static void a_pattern_that_is_no_key_is_told_what_matches(void **state)
     r = RUN("-e", e, "del", "s:*", "s:?");
     assert_int_equal(r->code, 1);
     assert_string_equal(r->out, "0 deleted\n");
-    assert_has(r->err, "as a pattern 2 keys match it: del --match");
+    assert_has(r->err, "as a pattern it matches 2 keys: use del --match");
     assert_has(r->err, "del s:?: not found\n"); /* one hint is enough */
     free(r);
     r = RUN("-e", e, "get", "s:[1]");
-    assert_has(r->err, "as a pattern 1 key matches it: coatcheck scan");
+    assert_has(r->err, "as a pattern it matches 1 key: use coatcheck scan");
     free(r);
     r = RUN("-e", e, "get", "x*");
     assert_has(r->err, "get x*: not found\n");

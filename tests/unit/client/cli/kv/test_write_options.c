@@ -120,7 +120,8 @@ static void a_short_plain_ttl_gets_a_note_on_a_terminal(void **state)
     for (unsigned i = 0; i < sizeof ways / sizeof *ways; i++) {
         r = on_a_terminal(ways[i].words);
         if (ways[i].noted)
-            assert_has(r->out, "60 is 60 milliseconds; 60s would be seconds");
+            assert_has(r->out,
+                       "60 means 60 milliseconds; write 60s for seconds");
         else
             assert_string_equal(r->out, "ok\r\n");
         free(r);
