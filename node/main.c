@@ -39,7 +39,7 @@ int main(int argc, char **argv)
     rv = config_read(argc, argv, &c);
     if (rv)
         return rv;
-    if (!plaintext_check_check(&c.node, error) ||
+    if (!plaintext_check(&c.node, error) ||
         !certificates_check(&c.node.security, c.check_only, error)) {
         fprintf(stderr, "coatcheckd: %s\n", error);
         return 2;

@@ -83,8 +83,8 @@ static bool keep_other(struct place *const *places, unsigned n,
 }
 
 enum status watch_moves_mark(struct place *const *places, unsigned n, bool one,
-                        struct place *at, const struct watch_mark *m,
-                        struct place *opened)
+                             struct place *at, const struct watch_mark *m,
+                             struct place *opened)
 {
     enum status st = STATUS_OK;
 

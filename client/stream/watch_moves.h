@@ -65,9 +65,9 @@ static inline struct place place_at(uint32_t group, uint64_t version)
  * the slots moved and in the other group afterwards, or because its position
  * there was created too late or is over. */
 MUST_CHECK enum status watch_moves_mark(struct place *const *places, unsigned n,
-                                   bool one, struct place *at,
-                                   const struct watch_mark *m,
-                                   struct place *opened);
+                                        bool one, struct place *at,
+                                        const struct watch_mark *m,
+                                        struct place *opened);
 
 /* May the group be asked for what comes next there? */
 bool watch_moves_goes_on(struct place *const *places, unsigned n,

@@ -250,7 +250,7 @@ void strand_on_mark(struct strand *x, const struct watch_event *e)
     x->in_progress = x->count = 0; /* all before it is complete */
     if (st == STATUS_OK)
         st = watch_moves_mark(w->places, w->n_strands, w->one, &x->place, &m,
-                         &opened);
+                              &opened);
     if (st != STATUS_OK) {
         watch_fail(w, st, "slots moved, and some of their changes were missed");
         strand_stop(x);

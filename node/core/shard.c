@@ -177,7 +177,7 @@ struct shard *shard_new(const struct shard_options *o,
     s->parked = parked_new();
     s->waiting = wait_slot_new();
     s->blocked = blocked_new();
-    s->larges = large_write_new();
+    s->large_writes = large_write_new();
     s->evaluations = script_queue_new();
     s->evaluation_order = wait_script_new();
     read_pool_init(&s->read_pool, s->o.reads_max, s->o.read_key_bytes_max);
@@ -209,7 +209,7 @@ void shard_free(struct shard *s)
     forwards_release(&s->forwards);
     jobs_free(s->jobs);
     parked_free(s->parked);
-    large_write_free(s->larges);
+    large_write_free(s->large_writes);
     script_queue_free(s->evaluations);
     wait_script_free(s->evaluation_order);
     chains_release(&s->chains);

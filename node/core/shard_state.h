@@ -55,7 +55,7 @@ struct shard {
 
     struct peer *peers;        /* shards of nodes seen up, and siblings */
     unsigned n_peers;
-    struct proposed_writes_writes *conns; /* by the low half of the door's
+    struct proposed_writes *conns; /* by the low half of the door's
                                              number */
     unsigned n_conns;
     struct read_pool read_pool;
@@ -92,7 +92,7 @@ struct shard {
     struct watches *watches;   /* watch/watches.h */
     struct jobs *jobs;         /* jobs/jobs.h */
     struct parked *parked;     /* parked.h */
-    struct larges *larges;     /* large_write.h */
+    struct large_writes *large_writes;     /* large_write.h */
     struct wait_slot *waiting;   /* wait_slot.h */
     struct blocked *blocked;   /* blocked.h */
     struct script_queue *evaluations; /* script_queue.h */

@@ -237,7 +237,7 @@ static void note_denial(const struct pass *p, enum lack lack, const char *what)
 }
 
 enum status authorize_deny(struct pass *p, enum lack lack, const char *what,
-                       const char **why)
+                           const char **why)
 {
     const struct authorizer *g = p->guard;
 
@@ -258,7 +258,7 @@ enum status authorize_deny(struct pass *p, enum lack lack, const char *what,
 }
 
 enum status authorize_allows(struct pass *p, unsigned right, const char *what,
-                         const char **why)
+                             const char **why)
 {
     enum lack lack =
         p->who && right ? rights_lack(p->who, (enum right)right) : LACK_NOTHING;
@@ -420,7 +420,7 @@ static void run_watch(struct loop *to, struct post *p)
 }
 
 enum status authorize_watch(struct pass *p, const struct request *q,
-                        struct loop *to, const char **why)
+                            struct loop *to, const char **why)
 {
     struct slice name = q->keyspace, value = q->operation.value;
     enum status st = check(p, q, why);

@@ -117,14 +117,14 @@ struct slice pass_name(const struct pass *p);
 
 /* Is it no stranger; has it this right of the cluster, if that is not 0? */
 MUST_CHECK enum status authorize_allows(struct pass *p, unsigned right,
-                                    const char *what, const char **why);
+                                        const char *what, const char **why);
 /* Refuse it for this lack; or as a stranger, if it is one. */
 MUST_CHECK enum status authorize_deny(struct pass *p, enum lack lack,
-                                  const char *what, const char **why);
+                                      const char *what, const char **why);
 /* May the node that this is, or that it has a ticket for, join? */
 MUST_CHECK enum status authorize_allows_join(struct pass *p,
-                                         const struct join_ticket *ticket,
-                                         const char **why);
+                                             const struct join_ticket *ticket,
+                                             const char **why);
 /* A keyspace as rights.h wants it. */
 uint64_t authorize_keyspace(const struct loop *l, struct slice name);
 
@@ -136,7 +136,7 @@ MUST_CHECK enum status authorize_request(struct pass *p,
                                          const char **why);
 /* The same for a watch, whose group is on the loop `to`. Copies. */
 MUST_CHECK enum status authorize_watch(struct pass *p, const struct request *q,
-                                   struct loop *to, const char **why);
+                                       struct loop *to, const char **why);
 /* What the node asks by itself, as part of something that was allowed. */
 void authorize_own(struct loop *l, const struct request *q, instant now);
 /* The REPLY to a change of the cluster that `p` had asked for. */

@@ -571,7 +571,7 @@ static bool owns(void *arg, uint32_t place, unsigned use)
 }
 
 enum status apply_host_run(struct apply_host *h, const struct call_words *w,
-                     uint32_t chance, uint64_t clock_ms, struct buf *out)
+                           uint32_t chance, uint64_t clock_ms, struct buf *out)
 {
     static const struct call_host host = {
         read_key, write_key, remove_key, expire_key,  rename_key,

@@ -68,6 +68,6 @@ MUST_CHECK enum status apply_host_run(struct apply_host *h,
 /* A key's version and deadline by the group's clock; absent: 0 and 0. OK, or as
  * a call would stop. */
 MUST_CHECK enum status apply_host_header(struct apply_host *h, struct slice key,
-                                   uint64_t *version, uint64_t *deadline);
+                                         uint64_t *version, uint64_t *deadline);
 
 #endif

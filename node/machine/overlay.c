@@ -381,7 +381,7 @@ enum status overlay_read(struct overlay *d, struct overlay_row *row,
 }
 
 unsigned overlay_missing(struct overlay *d, const struct slice **keys,
-                      const uint32_t **wants)
+                         const uint32_t **wants)
 {
     struct overlay_row **rows = (void *)d->missing.data;
     unsigned n = (unsigned)(d->missing.size / sizeof(struct overlay_row *));
@@ -535,7 +535,7 @@ static void save(struct overlay *d, struct overlay_row *row, bool owns)
 }
 
 uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
-                    size_t kept)
+                       size_t kept)
 {
     struct overlay_edit *e = &row->edit;
     bool written = e->kind == OVERLAY_WRITTEN, first = row->saved != d->stamp;
@@ -564,7 +564,7 @@ uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
 }
 
 uint8_t *overlay_patch(struct overlay *d, struct overlay_row *row, size_t size,
-                    size_t offset)
+                       size_t offset)
 {
     struct overlay_edit *e = &row->edit;
     struct undo *u;

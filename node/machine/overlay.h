@@ -103,21 +103,21 @@ struct overlay_row *overlay_page_row(struct overlay *d, uint32_t keyspace,
 /* At least `want` bytes of a string's record, all of any other; lent until it
  * is written. INCOMPLETE: that has to be fetched. */
 MUST_CHECK enum status overlay_read(struct overlay *d, struct overlay_row *row,
-                                 uint32_t want, struct overlay_record *out);
+                                    uint32_t want, struct overlay_record *out);
 /* It has `size` bytes from now on, the first `kept` as they were read. Gives
  * their place; NULL: it has not so many. What was lent of it may be
  * overwritten, but is not freed. */
 uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
-                    size_t kept);
+                       size_t kept);
 /* As overlay_write() of a page whose bytes are all kept; the caller changes
  * only the four at `offset`. What earlier calls have written is not copied
  * again. */
 uint8_t *overlay_patch(struct overlay *d, struct overlay_row *row, size_t size,
-                    size_t offset);
+                       size_t offset);
 void overlay_remove(struct overlay *d, struct overlay_row *row);
 /* Only the deadline of a user's key changes, which was read and is there. */
 void overlay_move_deadline(struct overlay *d, struct overlay_row *row,
-                        uint64_t deadline);
+                           uint64_t deadline);
 /* Has this command given it its deadline or its bytes? */
 bool overlay_is_fresh(const struct overlay *d, const struct overlay_row *row);
 
@@ -126,7 +126,7 @@ bool overlay_is_fresh(const struct overlay *d, const struct overlay_row *row);
 /* What to fetch for the reads that were INCOMPLETE, the first one at least.
  * Good until overlay_fill(). */
 unsigned overlay_missing(struct overlay *d, const struct slice **keys,
-                      const uint32_t **wants);
+                         const uint32_t **wants);
 /* What came of that. Copies. CORRUPT, WRONG_VERSION: damage in the store. */
 MUST_CHECK enum status overlay_fill(struct overlay *d,
                                     const struct fetched *records);

@@ -59,7 +59,8 @@ static bool command(lua_State *L)
     }
     buf_clear(&s->text);
     if (!script_context_command(s->context, (const void *)s->words.data,
-                       (uint32_t)lua_gettop(L), s->read_only, &s->text))
+                                (uint32_t)lua_gettop(L), s->read_only,
+                                &s->text))
         sandbox_check(L);
     lua_settop(L, 0);
     sandbox_expect(L, s->text.size);
@@ -88,7 +89,7 @@ static int check_rights(lua_State *L)
     if (error)
         return raise_error(L, error);
     leave = script_context_allows(s->context, (const void *)s->words.data,
-                         (uint32_t)lua_gettop(L));
+                                  (uint32_t)lua_gettop(L));
     if (leave == SCRIPT_CONTEXT_NO_COMMAND)
         return raise_error(L, "ERR Invalid command passed to "
                               "redis.acl_check_cmd()");

@@ -24,7 +24,7 @@ static struct lines_event *event_of(struct log_limit *l, const char *line,
 }
 
 bool log_limit_pass(struct log_limit *l, const char *line, instant now,
-                unsigned *left_out)
+                    unsigned *left_out)
 {
     struct lines_event *e = event_of(l, line, now);
     uint64_t back;

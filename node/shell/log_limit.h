@@ -34,6 +34,6 @@ struct log_limit {
 /* May `line`, whose first word names its event, be written? Then *left_out is
  * how many of that event were not since the one before. */
 bool log_limit_pass(struct log_limit *l, const char *line, instant now,
-                unsigned *left_out);
+                    unsigned *left_out);
 
 #endif

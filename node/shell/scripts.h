@@ -1,6 +1,6 @@
 /* scripts.h - the threads that run scripts: EFFECT_EVALUATE.
  *
- * Quick rehearsals and slow ones have threads of their own, so that scripts
+ * Quick script runs and slow ones have threads of their own, so that scripts
  * which never end hold up only their like. Threads are made when they are
  * needed; each has an interpreter. How much may wait is bounded by the shards.
  *

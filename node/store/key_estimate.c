@@ -161,7 +161,7 @@ static bool keyspace_bound(struct slice key, uint64_t *keyspace)
 }
 
 void key_estimate_delete_range(struct key_estimate *t, struct slice begin,
-                         struct slice end)
+                               struct slice end)
 {
     uint64_t from, to;
 

@@ -55,7 +55,7 @@ void key_estimate_delete(struct key_estimate *t, struct slice key);
  * keyspaces, it is unknown which keys it held: the sample becomes partial. If
  * it was partial already, it stays so after key_estimate_merge(). */
 void key_estimate_delete_range(struct key_estimate *t, struct slice begin,
-                         struct slice end);
+                               struct slice end);
 
 /* How many there are; of one keyspace. Not of a partial one. */
 uint64_t key_estimate_keys(const struct key_estimate *t);

@@ -21,7 +21,7 @@ enum {
 
 struct slice store_estimate_key(void)
 {
-    static const uint8_t key[1] = {STORE_CENSUS_KIND};
+    static const uint8_t key[1] = {STORE_KEY_ESTIMATE_KIND};
 
     return slice_of(key, sizeof key);
 }

@@ -256,7 +256,7 @@ void store_keep_from(struct store *s, const struct store_base *base,
 
 /* The record of the key estimate sorts after all others in the files; walks end
  * before it. */
-enum { STORE_CENSUS_KIND = 0xff };
+enum { STORE_KEY_ESTIMATE_KIND = 0xff };
 struct slice store_estimate_key(void);
 /* Read it; `fresh`: the store is new. */
 void store_estimate_open(struct store *s, bool fresh);

@@ -32,7 +32,7 @@ static inline void latency_buckets_add(struct latency_buckets *d, uint32_t us)
 }
 
 static inline void latency_buckets_merge(struct latency_buckets *to,
-                                   const struct latency_buckets *from)
+                                         const struct latency_buckets *from)
 {
     to->sum_us += from->sum_us;
     for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)

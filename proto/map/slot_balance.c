@@ -87,7 +87,7 @@ static unsigned fill_up(struct placing *p, uint32_t *wanted)
 }
 
 unsigned slot_balance(const uint32_t *owner, const struct ring_member *members,
-                     unsigned n, uint32_t *wanted)
+                      unsigned n, uint32_t *wanted)
 {
     struct placing p = {members, n, xcalloc(n, sizeof(uint32_t)),
                         xcalloc(n + 1, sizeof(uint32_t)),

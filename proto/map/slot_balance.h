@@ -23,6 +23,6 @@ void place_shares(const struct ring_member *members, unsigned n,
  * which are sorted by group, are to go. Gives how many slots move. Needs
  * n > 0. Asked again about what it said, it moves nothing. */
 unsigned slot_balance(const uint32_t *owner, const struct ring_member *members,
-                     unsigned n, uint32_t *wanted);
+                      unsigned n, uint32_t *wanted);
 
 #endif

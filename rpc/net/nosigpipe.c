@@ -67,7 +67,7 @@ static int open_second(struct nosigpipe *q, uv_tcp_t *to)
 }
 
 int nosigpipe_send(struct nosigpipe *q, uv_tcp_t *to, struct slice bytes,
-               nosigpipe_on_sent *on_sent)
+                   nosigpipe_on_sent *on_sent)
 {
     int rv = q->open ? 0 : open_second(q, to);
 

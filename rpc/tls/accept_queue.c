@@ -297,8 +297,8 @@ static void on_timer(uv_timer_t *timer)
 /* ---- what the owner calls ---- */
 
 struct accept_queue *accept_queue_new(uv_loop_t *loop,
-                                  const struct tls_accepting *how,
-                                  accept_queue_on_end *on_end, void *user)
+                                      const struct tls_accepting *how,
+                                      accept_queue_on_end *on_end, void *user)
 {
     struct accept_queue *h = xcalloc(1, sizeof *h);
 

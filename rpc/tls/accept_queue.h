@@ -45,8 +45,8 @@ struct handshake_end {
 typedef void accept_queue_on_end(void *user, const struct handshake_end *end);
 
 struct accept_queue *accept_queue_new(uv_loop_t *loop,
-                                  const struct tls_accepting *how,
-                                  accept_queue_on_end *on_end, void *user);
+                                      const struct tls_accepting *how,
+                                      accept_queue_on_end *on_end, void *user);
 
 /* Takes a stream of tcp_accept(). `extra` is the caller's own. */
 void accept_queue_add(struct accept_queue *h, struct stream *s, bool extra);

@@ -24,8 +24,8 @@ static int on_certificate(X509_STORE_CTX *check, void *arg UNUSED)
         check, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls *t = SSL_get_app_data(ssl);
     bool good = tls_verify(&t->context->trust, X509_STORE_CTX_get0_cert(check),
-                          X509_STORE_CTX_get0_untrusted(check), &t->demand,
-                          &t->verdict);
+                           X509_STORE_CTX_get0_untrusted(check), &t->demand,
+                           &t->verdict);
 
     X509_STORE_CTX_set_error(check, t->verdict.code);
     return good;
@@ -178,7 +178,7 @@ bool tls_shake_again(struct tls *t)
 
     demand.anytime = true;
     if (!tls_verify(&t->hub->context->trust, SSL_get0_peer_certificate(t->ssl),
-                   SSL_get_peer_cert_chain(t->ssl), &demand, &v)) {
+                    SSL_get_peer_cert_chain(t->ssl), &demand, &v)) {
         say(t, TLS_UNTRUSTED, "on a recheck, its certificate ", v.why);
         return false;
     }

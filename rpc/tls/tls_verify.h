@@ -47,9 +47,9 @@ struct tls_verdict {
 /* `chain` (may be NULL) are certificates that may lead to an authority. True if
  * it is good. */
 MUST_CHECK bool tls_verify(const struct tls_trust *trust, X509 *cert,
-                          STACK_OF(X509) *chain,
-                          const struct tls_demand *demand,
-                          struct tls_verdict *out);
+                           STACK_OF(X509) *chain,
+                           const struct tls_demand *demand,
+                           struct tls_verdict *out);
 
 /* Who it says to be, true or not. NULL, or why that cannot be told: static text
  * that goes on after "the certificate". */

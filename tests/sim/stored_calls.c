@@ -26,9 +26,9 @@ void stored_calls_begin(struct stored_calls *s, struct rows *r,
                         uint32_t keyspace, struct slice key)
 {
     const struct scratch_host_setup setup = {.read = read_record, .arg = s,
-                                      .keyspace = keyspace,
-                                      .bytes_max = 64 << 20,
-                                      .pages_max = 1 << 20};
+                                             .keyspace = keyspace,
+                                             .bytes_max = 64 << 20,
+                                             .pages_max = 1 << 20};
 
     *s = (struct stored_calls){
         .of = r, .t = homes_table(r->c, rows_owner(r, keyspace, key)),

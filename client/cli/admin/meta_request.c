@@ -59,7 +59,8 @@ static void read_answer(const struct ask *a, struct meta_request_answer *out)
 }
 
 void meta_request_ask(const struct survey *s, unsigned turn, enum op op,
-              struct slice value, uint64_t ms, struct meta_request_answer *out)
+                      struct slice value, uint64_t ms,
+                      struct meta_request_answer *out)
 {
     struct buf payload = {0};
     struct operate_request q = {

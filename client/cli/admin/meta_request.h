@@ -20,7 +20,8 @@ struct meta_request_answer {
  * that are `mute`. `s` must have a map. Reuses the memory of `out->value`,
  * which belongs to the caller. */
 void meta_request_ask(const struct survey *s, unsigned turn, enum op op,
-              struct slice value, uint64_t ms, struct meta_request_answer *out);
+                      struct slice value, uint64_t ms,
+                      struct meta_request_answer *out);
 
 /* Was the request not executed, or is its outcome unknown? Then a request that
  * is safe to repeat is sent again. */

@@ -460,7 +460,7 @@ static void release(struct giving *x)
 }
 
 int backup_restore_unlisted(struct cli *cli, const char *what,
-                         struct backup_chain *c, bool wanted)
+                            struct backup_chain *c, bool wanted)
 {
     if (backup_chain_lists_all(c))
         return 0;

@@ -23,7 +23,7 @@ struct backup_restore {
 /* Of a checked chain: say so if a restore would leave out keys. 0 if that is
  * `wanted`, or if `recover` may have left them behind; else the exit code. */
 MUST_CHECK int backup_restore_unlisted(struct cli *cli, const char *what,
-                                    struct backup_chain *c, bool wanted);
+                                       struct backup_chain *c, bool wanted);
 
 /* All groups have all, and own their slots. 0, or the exit code: it was said
  * why; the same again goes on. */

@@ -53,8 +53,8 @@ static bool number(const struct fields *f, const char *name, unsigned flag,
 }
 
 const char *keyspace_row_read(const struct fields *f,
-                           char name[KEYSPACE_NAME_MAX + 1],
-                           struct coat_keyspace *k)
+                              char name[KEYSPACE_NAME_MAX + 1],
+                              struct coat_keyspace *k)
 {
     struct slice s = field_value(f, (unsigned)find(f, "keyspace"));
     int together = find(f, "together");

@@ -24,7 +24,7 @@ bool keyspace_row_is(const struct fields *f);
 /* Read it: `k` as coat_keyspace_create() takes it. NULL, or a static text: what
  * is wrong with it. */
 const char *keyspace_row_read(const struct fields *f,
-                           char name[KEYSPACE_NAME_MAX + 1],
-                           struct coat_keyspace *k);
+                              char name[KEYSPACE_NAME_MAX + 1],
+                              struct coat_keyspace *k);
 
 #endif

@@ -11,7 +11,7 @@
 static const char none[] = "*";
 
 void load_checkpoint_write(const char *file, const struct load_checkpoint *p,
-                      uint64_t offset)
+                           uint64_t offset)
 {
     beside_write(file, "loaded",
                  "%" PRIu64 " %" PRIu64 " %" PRIu64 " %08" PRIx32 " %s %s\n",
@@ -60,7 +60,7 @@ static const char *keyspace_of(const struct load_checkpoint *p)
 }
 
 const char *load_checkpoint_misfit(const struct load_checkpoint *was,
-                              const struct load_checkpoint *now)
+                                   const struct load_checkpoint *now)
 {
     if (!was->rows)
         return NULL; /* nothing is left out */

@@ -23,7 +23,7 @@ struct load_checkpoint {
 
 /* `offset`: how much of the file was read. A help, as beside_write() is. */
 void load_checkpoint_write(const char *file, const struct load_checkpoint *p,
-                      uint64_t offset);
+                           uint64_t offset);
 /* False: the file is not a valid checkpoint. Without a file, the checkpoint is
  * the start of the input. */
 MUST_CHECK bool load_checkpoint_read(const char *file,
@@ -36,6 +36,6 @@ bool load_checkpoint_claim(struct load_checkpoint *p,
 /* Why a load that has skipped the rows of `was` and is now at `now` cannot
  * resume there: a static text, or NULL. Clusters are not compared. */
 const char *load_checkpoint_misfit(const struct load_checkpoint *was,
-                              const struct load_checkpoint *now);
+                                   const struct load_checkpoint *now);
 
 #endif

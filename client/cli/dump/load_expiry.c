@@ -28,8 +28,8 @@ static bool call_append(const struct slice *words, size_t n, struct buf *calls)
 }
 
 bool load_expiry_encode(const struct coat_bytes *words, size_t n,
-                       uint64_t deadline, struct buf *value,
-                       struct operation *out)
+                        uint64_t deadline, struct buf *value,
+                        struct operation *out)
 {
     char time[24];
     int size = snprintf(time, sizeof time, "%" PRIu64, deadline);

@@ -15,8 +15,8 @@
  * since 1970. It borrows from that key, and from `value`, which is empty.
  * False: the command alone is too large for an operation. */
 MUST_CHECK bool load_expiry_encode(const struct coat_bytes *words, size_t n,
-                                  uint64_t deadline, struct buf *value,
-                                  struct operation *out);
+                                   uint64_t deadline, struct buf *value,
+                                   struct operation *out);
 
 /* The error that is the answer to a command, or the first in the answer to such
  * an operation; NULL: none. Borrows from `a`. */

@@ -269,7 +269,7 @@ static int make_part(const struct atomic_file *p, const struct part_place *at)
 }
 
 bool atomic_file_go_on(struct atomic_file *p, const char *path,
-                     struct part_place at)
+                       struct part_place at)
 {
     struct stat st;
     bool there;

@@ -47,7 +47,7 @@ struct part_place {
  * What is behind them is cut off. False with EINVAL: there are not as many;
  * with ESTALE: `at` holds no more. */
 MUST_CHECK bool atomic_file_go_on(struct atomic_file *p, const char *path,
-                                struct part_place at);
+                                  struct part_place at);
 
 /* It is whole: make it lasting, under its own name. False: errno says why; the
  * part stays. Releases `p`. */

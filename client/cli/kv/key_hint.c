@@ -41,7 +41,7 @@ static bool has_wildcard(struct slice key)
 }
 
 void key_hint_pattern(struct keys *k, struct slice key, const char *advice,
-                  char *text, size_t size)
+                      char *text, size_t size)
 {
     struct buf prefix = {0};
     unsigned n;

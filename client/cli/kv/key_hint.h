@@ -13,7 +13,7 @@ enum { KEY_HINT_LOOKED_AT = 1000, KEY_HINT_TEXT = 200 };
 /* Into `text` "this is one key's name; as a pattern 12 keys match it: ADVICE";
  * empty if the key has none of * ? [ in it, or matches nothing. */
 void key_hint_pattern(struct keys *k, struct slice key, const char *advice,
-                  char *text, size_t size);
+                      char *text, size_t size);
 
 /* How many keys begin so (of KEY_HINT_LOOKED_AT); with `itself` also that
  * one. */

@@ -107,7 +107,7 @@ static bool stands_still(const struct balance *p, const struct map_group *g)
 }
 
 void balance_count(struct balance *p, const struct cluster_map *map,
-                  const struct facts *facts, uint64_t clock_ms)
+                   const struct facts *facts, uint64_t clock_ms)
 {
     *p = (struct balance){.map = map, .facts = facts, .clock_ms = clock_ms};
     for (unsigned i = 0; i < map->n_groups; i++) {
@@ -153,7 +153,7 @@ bool balance_well(const struct balance *p, unsigned place)
 }
 
 bool balance_fit(const struct balance *p, unsigned place,
-                const struct map_group *g)
+                 const struct map_group *g)
 {
     const struct node_facts *n = SORTED_FIND(
         p->facts->nodes, p->facts->n_nodes, node, p->map->nodes[place].id);
@@ -194,7 +194,7 @@ static bool can_take(const struct balance *p, unsigned place,
 }
 
 uint32_t balance_heir(const struct balance *p, const struct map_group *g,
-                     const struct map_replica *out)
+                      const struct map_replica *out)
 {
     unsigned least = UINT32_MAX;
     uint32_t best = 0;
@@ -216,7 +216,7 @@ uint32_t balance_heir(const struct balance *p, const struct map_group *g,
 }
 
 unsigned balance_others(const struct balance *p, const struct map_group *g,
-                       unsigned *now)
+                        unsigned *now)
 {
     unsigned n = 0;
 
@@ -252,7 +252,7 @@ static bool suits_zones(const struct balance *p, const struct map_group *g,
 }
 
 double balance_better(const struct balance *p, const struct map_group *g,
-                     const struct map_replica **out, uint32_t *heir)
+                      const struct map_replica **out, uint32_t *heir)
 {
     double best = 0;
 
@@ -276,7 +276,7 @@ double balance_better(const struct balance *p, const struct map_group *g,
 }
 
 bool balance_better_zone(const struct balance *p, const struct map_group *g,
-                        const struct map_replica **out, uint32_t *heir)
+                         const struct map_replica **out, uint32_t *heir)
 {
     for (unsigned k = 0; k < g->n_replicas; k++) {
         const struct map_replica *r = &g->replicas[k];
@@ -312,7 +312,7 @@ static double fewer(const struct balance *p, unsigned from, unsigned to,
 }
 
 bool balance_better_bytes(const struct balance *p, const struct map_group *g,
-                         const struct map_replica **out, uint32_t *heir)
+                          const struct map_replica **out, uint32_t *heir)
 {
     const struct group_facts *f = facts_of(p, g->id);
     double best = 0;
@@ -337,7 +337,7 @@ bool balance_better_bytes(const struct balance *p, const struct map_group *g,
 }
 
 const struct map_replica *balance_leader(const struct balance *p,
-                                        const struct map_group *g)
+                                         const struct map_group *g)
 {
     const struct map_replica *first = balance_preferred(g);
     unsigned from = place_of(p, first->node);
@@ -370,7 +370,7 @@ static bool missed_less(const struct balance *p, const struct map_group *g,
 }
 
 const struct map_replica *balance_spare(const struct balance *p,
-                                       const struct map_group *g)
+                                        const struct map_group *g)
 {
     const struct map_replica *spare = NULL;
 

@@ -25,12 +25,12 @@ struct balance {
 };
 
 void balance_count(struct balance *p, const struct cluster_map *map,
-                  const struct facts *facts, uint64_t clock_ms);
+                   const struct facts *facts, uint64_t clock_ms);
 
 /* How many voters the group shall have: of the meta group 5 from five nodes on,
  * else 3; of others what the map says. */
 unsigned balance_wanted(const struct cluster_map *map,
-                       const struct map_group *g);
+                        const struct map_group *g);
 
 /* How many of its replicas are not to go. */
 unsigned balance_staying(const struct map_group *g);
@@ -48,40 +48,40 @@ bool balance_well(const struct balance *p, unsigned place);
 
 /* Do most others reach it, and is there room for a replica of `g`? */
 bool balance_fit(const struct balance *p, unsigned place,
-                const struct map_group *g);
+                 const struct map_group *g);
 
 /* The node that shall get a replica of `g`, in exchange for its row `out`
  * (NULL: for none): who has least of those that can, spread over zones; 0:
  * none. */
 uint32_t balance_heir(const struct balance *p, const struct map_group *g,
-                     const struct map_replica *out);
+                      const struct map_replica *out);
 
 /* How many nodes serve, answer and have nothing of `g`; `*now` of them could
  * get a replica at once. */
 unsigned balance_others(const struct balance *p, const struct map_group *g,
-                       unsigned *now);
+                        unsigned *now);
 
 /* A row of `g` and a node that may have it instead, so that the load is more
  * even than before: by how much; 0: there is none. */
 double balance_better(const struct balance *p, const struct map_group *g,
-                     const struct map_replica **out, uint32_t *heir);
+                      const struct map_replica **out, uint32_t *heir);
 /* The same for the zones. */
 bool balance_better_zone(const struct balance *p, const struct map_group *g,
-                        const struct map_replica **out, uint32_t *heir);
+                         const struct map_replica **out, uint32_t *heir);
 
 /* The same for bytes, where it leaves the number of replicas as even as it is,
  * and is worth the copying. The sum of bytes^2 / weight falls. */
 bool balance_better_bytes(const struct balance *p, const struct map_group *g,
-                         const struct map_replica **out, uint32_t *heir);
+                          const struct map_replica **out, uint32_t *heir);
 
 /* A row of `g` that should be its preferred leader instead of the one that is;
  * NULL: none. */
 const struct map_replica *balance_leader(const struct balance *p,
-                                        const struct map_group *g);
+                                         const struct map_group *g);
 
 /* The row that is missed least if one has to go. */
 const struct map_replica *balance_spare(const struct balance *p,
-                                       const struct map_group *g);
+                                        const struct map_group *g);
 
 /* The preferred leader of a group; NULL: all are leaving. */
 const struct map_replica *balance_preferred(const struct map_group *g);

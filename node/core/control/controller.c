@@ -469,7 +469,7 @@ void controller_answer(struct shard *s, struct replica *r,
     if (asks && map_change_decode(q->operation->value, &change))
         abort(); /* it was admitted */
     facts = controller_facts(s, clock_ms);
-    outlook(r->machine.map, &facts, clock_ms, asks ? &change : NULL, &m);
+    plan_text(r->machine.map, &facts, clock_ms, asks ? &change : NULL, &m);
     controller_facts_free(&facts);
     plan_reply_encode(&m, controller_text(s));
     plan_reply_release(&m);

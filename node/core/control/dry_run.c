@@ -21,8 +21,8 @@ uint64_t dry_run_bytes(const struct facts *facts, uint32_t group)
 }
 
 struct facts dry_run_facts(const struct facts *facts,
-                         const struct map_change *change, uint64_t id,
-                         uint64_t clock_ms, struct node_facts *nodes)
+                           const struct map_change *change, uint64_t id,
+                           uint64_t clock_ms, struct node_facts *nodes)
 {
     struct facts then = *facts;
 
@@ -84,7 +84,7 @@ static void handed_over(const struct cluster_map *map,
 }
 
 void dry_run_steps(const struct cluster_map *map, const struct facts *facts,
-                 const struct map_change *change, struct plan_reply *out)
+                   const struct map_change *change, struct plan_reply *out)
 {
     const struct map_group *g = map_group_find(map, change->group);
     const struct map_replica *r =

@@ -10,13 +10,13 @@
 /* Append to `out` what `change` does to replicas and leaders of `map`, which
  * does not have it yet. */
 void dry_run_steps(const struct cluster_map *map, const struct facts *facts,
-                 const struct map_change *change, struct plan_reply *out);
+                   const struct map_change *change, struct plan_reply *out);
 
 /* What is known once `change` has been carried out, which gave `id`: a new node
  * answers, and has room. Copies into `nodes`, of facts->n_nodes + 1. */
 struct facts dry_run_facts(const struct facts *facts,
-                         const struct map_change *change, uint64_t id,
-                         uint64_t clock_ms, struct node_facts *nodes);
+                           const struct map_change *change, uint64_t id,
+                           uint64_t clock_ms, struct node_facts *nodes);
 
 /* The size of the group's data; 0: not reported. */
 uint64_t dry_run_bytes(const struct facts *facts, uint32_t group);

@@ -525,9 +525,9 @@ static void ahead(const struct cluster_map *map, const struct facts *facts,
     free(steps);
 }
 
-void outlook(const struct cluster_map *map, const struct facts *facts,
-             uint64_t clock_ms, const struct map_change *change,
-             struct plan_reply *out)
+void plan_text(const struct cluster_map *map, const struct facts *facts,
+               uint64_t clock_ms, const struct map_change *change,
+               struct plan_reply *out)
 {
     struct cluster_map *then;
     struct node_facts *nodes;

@@ -9,8 +9,8 @@
 /* Append to `out`. `change` (NULL: none): not what is, but the steps that this
  * change of the map, which is legal, would lead to. Of long plans only the
  * beginning, as the answer must not keep a leader from its work. */
-void outlook(const struct cluster_map *map, const struct facts *facts,
-             uint64_t clock_ms, const struct map_change *change,
-             struct plan_reply *out);
+void plan_text(const struct cluster_map *map, const struct facts *facts,
+               uint64_t clock_ms, const struct map_change *change,
+               struct plan_reply *out);
 
 #endif

@@ -50,8 +50,8 @@ static uint32_t failed_node(const struct balance *p, const struct map_group *g)
         for (unsigned k = 0; f && k < f->n; k++)
             broken |= f->replicas[k].replica == r->id && f->replicas[k].broken;
         if (broken || !balance_well(p, SORTED_PLACE(p->map->nodes,
-                                                   p->map->n_nodes, id,
-                                                   r->node)))
+                                                    p->map->n_nodes, id,
+                                                    r->node)))
             return r->node;
     }
     return 0;

@@ -19,7 +19,7 @@ struct view {
 };
 
 static PRINTF(2, 3) struct safety_check object(enum status status,
-                                            const char *fmt, ...)
+                                               const char *fmt, ...)
 {
     struct safety_check o = {.status = status};
     va_list ap;
@@ -100,7 +100,7 @@ static const char *illness(const struct voters *n)
 }
 
 static struct safety_check without_majority(const struct view *v,
-                                         const struct map_group *g)
+                                            const struct map_group *g)
 {
     const struct group_facts *f = of_group(v, g);
     uint64_t told = MAX_OF(f ? f->told_ms : 0, v->facts->since_ms);
@@ -128,9 +128,9 @@ static struct safety_check without_majority(const struct view *v,
 }
 
 struct safety_check safety_check_leaderless(const struct map_group *g,
-                                      const struct cluster_map *map,
-                                      const struct facts *facts,
-                                      uint64_t clock_ms)
+                                            const struct cluster_map *map,
+                                            const struct facts *facts,
+                                            uint64_t clock_ms)
 {
     const struct view v = {map, facts, clock_ms};
 
@@ -140,7 +140,7 @@ struct safety_check safety_check_leaderless(const struct map_group *g,
 /* ---- who gets replicas ---- */
 
 static struct safety_check unfit(const struct view *v, uint32_t node,
-                              uint64_t bytes)
+                                 uint64_t bytes)
 {
     const struct map_node *n = map_node_find(v->map, node);
     const struct node_facts *f = of_node(v, node);
@@ -179,7 +179,7 @@ static uint64_t bytes_of(const struct view *v, const struct map_group *g)
 /* ---- the changes ---- */
 
 static struct safety_check to_removal(const struct view *v,
-                                   const struct map_change *c)
+                                      const struct map_change *c)
 {
     const struct map_node *n = map_node_find(v->map, c->node);
     bool begun = n->state == NODE_LEAVING;
@@ -220,7 +220,7 @@ static struct safety_check to_drain(const struct view *v, uint32_t node)
 }
 
 static struct safety_check to_move(const struct view *v,
-                                const struct map_change *c)
+                                   const struct map_change *c)
 {
     const struct map_group *g = map_group_find(v->map, c->group);
     struct safety_check o = {0};
@@ -248,8 +248,9 @@ static struct safety_check to_move(const struct view *v,
 }
 
 struct safety_check safety_check_to(const struct map_change *c,
-                              const struct cluster_map *map,
-                              const struct facts *facts, uint64_t clock_ms)
+                                    const struct cluster_map *map,
+                                    const struct facts *facts,
+                                    uint64_t clock_ms)
 {
     const struct view v = {map, facts, clock_ms};
 

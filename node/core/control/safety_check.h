@@ -22,13 +22,14 @@ struct safety_check {
 
 /* `c` is legal for `map` (map_change_apply()). */
 struct safety_check safety_check_to(const struct map_change *c,
-                              const struct cluster_map *map,
-                              const struct facts *facts, uint64_t clock_ms);
+                                    const struct cluster_map *map,
+                                    const struct facts *facts,
+                                    uint64_t clock_ms);
 
 /* Why `g` cannot change just now: it has no majority, or no leader. */
 struct safety_check safety_check_leaderless(const struct map_group *g,
-                                      const struct cluster_map *map,
-                                      const struct facts *facts,
-                                      uint64_t clock_ms);
+                                            const struct cluster_map *map,
+                                            const struct facts *facts,
+                                            uint64_t clock_ms);
 
 #endif

@@ -41,8 +41,8 @@ static bool change_under_way(const struct replica *r)
 }
 
 static struct members_next_step next_of(const struct shard *s,
-                                  const struct replica *r,
-                                  const struct map_group *g)
+                                        const struct replica *r,
+                                        const struct map_group *g)
 {
     struct members_next_row rows[REPLICA_ROWS_MAX + 1];
     unsigned n = g->n_replicas;
@@ -51,7 +51,7 @@ static struct members_next_step next_of(const struct shard *s,
         rows[i] = row_of(s, r, &g->replicas[i]);
     if (PLANTED(ROW_AFTER_LIST) && g->changed)
         rows[n++] = (struct members_next_row){.replica = s->map->next_replica};
-    return members_next_next(group_members(r->raft), rows, n, r->id);
+    return members_next(group_members(r->raft), rows, n, r->id);
 }
 
 /* The group's log has to say which map its list follows. True: it does. */

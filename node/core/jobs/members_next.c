@@ -95,7 +95,7 @@ static uint64_t silent_voter(const struct view *v, const struct members *to)
 
 /* `replica` votes and shall go. */
 static struct members_next_step take_out(const struct view *v, uint64_t replica,
-                                   uint64_t self)
+                                         uint64_t self)
 {
     struct members to = *v->list;
 
@@ -152,9 +152,9 @@ static struct members_next_step promote(const struct view *v, unsigned place)
     return change(&to, to.v[place].replica);
 }
 
-struct members_next_step members_next_next(const struct members *list,
-                               const struct members_next_row *rows, unsigned n,
-                               uint64_t self)
+struct members_next_step members_next(const struct members *list,
+                                      const struct members_next_row *rows,
+                                      unsigned n, uint64_t self)
 {
     const struct view v = {list, rows, n};
     struct members_next_step step = {0}, first_wait = {0};

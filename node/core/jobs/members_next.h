@@ -72,8 +72,8 @@ struct members_next_step {
 
 /* `list` is committed, and no change is under way. `rows`: all that the map has
  * for the group, and at most MEMBERS_MAX; `self` leads. */
-struct members_next_step members_next_next(const struct members *list,
-                               const struct members_next_row *rows, unsigned n,
-                               uint64_t self);
+struct members_next_step members_next(const struct members *list,
+                                      const struct members_next_row *rows,
+                                      unsigned n, uint64_t self);
 
 #endif

@@ -17,9 +17,9 @@ static void tell_half(struct shard *s, const struct replica *r,
     move_encode(&r->machine.move, &half);
     mover_send(s, to,
                &(struct move_message){.about = MOVE_ABOUT_HALF, .answers = true,
-                                   .to = asker, .from = r->group,
-                                   .status = status,
-                                   .body = buf_slice(&half)});
+                                      .to = asker, .from = r->group,
+                                      .status = status,
+                                      .body = buf_slice(&half)});
     buf_release(&half);
 }
 
@@ -87,9 +87,9 @@ static bool take_page(struct shard *s, struct replica *r, struct move_way from,
     if (!mover_copy(s, &what, ask.move, ask.pass, ask.at, fx))
         mover_send(s, from,
                    &(struct move_message){.about = MOVE_ABOUT_PAGE,
-                                       .answers = true, .to = m->from,
-                                       .from = r->group,
-                                       .status = STATUS_BUSY});
+                                          .answers = true, .to = m->from,
+                                          .from = r->group,
+                                          .status = STATUS_BUSY});
     return true;
 }
 

@@ -194,10 +194,10 @@ void mover_on_copied(struct shard *s, const struct event *e, struct effects *fx)
     if (!c->waste)
         mover_send(s, c->way,
                    &(struct move_message){.about = MOVE_ABOUT_PAGE,
-                                       .answers = true, .to = c->asker,
-                                       .from = c->group,
-                                       .status = e->copied.status,
-                                       .body = e->copied.bytes});
+                                          .answers = true, .to = c->asker,
+                                          .from = c->group,
+                                          .status = e->copied.status,
+                                          .body = e->copied.bytes});
     else if (is_wanted(s, c))
         move_waste_found(s, shard_find(s, copy.group), e, fx);
     if (is_unread(e->copied.status) && is_wanted(s, &copy))

@@ -90,8 +90,8 @@ static void ask(struct shard *s, struct replica *r, uint32_t source,
 
     if (mover_way(s, source, &way))
         mover_send(s, way, &(struct move_message){.about = about, .to = source,
-                                               .from = r->group,
-                                               .body = body});
+                                                  .from = r->group,
+                                                  .body = body});
     if (!g->unheard)
         g->asked_at = s->now;
     g->unheard = true;
@@ -234,8 +234,8 @@ static void tell_map(struct shard *s, const struct replica *r,
     map_change_encode(&c, &value);
     if (mover_way(s, 0, &way))
         mover_send(s, way, &(struct move_message){.about = MOVE_ABOUT_MAP,
-                                               .from = r->group,
-                                               .body = buf_slice(&value)});
+                                                  .from = r->group,
+                                                  .body = buf_slice(&value)});
     buf_release(&value);
 }
 

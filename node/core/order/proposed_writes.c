@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-static struct proposed_writes_writes *sent_of(struct shard *s, uint64_t conn)
+static struct proposed_writes *sent_of(struct shard *s, uint64_t conn)
 {
     uint32_t at = (uint32_t)conn;
-    struct proposed_writes_writes *w;
+    struct proposed_writes *w;
 
     if (conn & ORIGIN_SELF)
         return NULL;
@@ -35,7 +35,7 @@ static struct proposed_writes_writes *sent_of(struct shard *s, uint64_t conn)
 uint64_t proposed_writes_last(struct shard *s, uint64_t conn,
                               const struct replica *r)
 {
-    struct proposed_writes_writes *w = sent_of(s, conn);
+    struct proposed_writes *w = sent_of(s, conn);
 
     return w && r->number < w->n ? w->seq[r->number] : 0;
 }
@@ -43,7 +43,7 @@ uint64_t proposed_writes_last(struct shard *s, uint64_t conn,
 void proposed_writes_note(struct shard *s, uint64_t conn,
                           const struct replica *r, uint64_t seq)
 {
-    struct proposed_writes_writes *w = sent_of(s, conn);
+    struct proposed_writes *w = sent_of(s, conn);
 
     if (!w)
         return;
@@ -68,7 +68,7 @@ static bool is_undecided(struct shard *s, uint64_t conn,
 }
 
 bool proposed_writes_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
-                    const struct replica *r)
+                               const struct replica *r)
 {
     const struct peer *p =
         conn & ORIGIN_PEER ? peers_of_origin(s, conn) : NULL;
@@ -92,7 +92,7 @@ bool proposed_writes_is_gone(const struct shard *s, uint64_t conn)
 }
 
 void proposed_writes_refused(struct shard *s, struct origin to, enum op op,
-                  uint32_t group, enum status why)
+                             uint32_t group, enum status why)
 {
     const struct replica *r = shard_find(s, group);
     struct peer *p =
@@ -119,7 +119,7 @@ static bool is_taken(const struct shard *s, unsigned number)
     return false;
 }
 
-static void forget(struct proposed_writes_writes *w, unsigned number)
+static void forget(struct proposed_writes *w, unsigned number)
 {
     if (number < w->n)
         w->seq[number] = 0;

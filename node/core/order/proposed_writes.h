@@ -21,7 +21,7 @@ struct replica;
 struct shard;
 
 /* The last batch in which an origin has a write, per group. */
-struct proposed_writes_writes {
+struct proposed_writes {
     uint64_t conn;             /* whose; 0 free */
     uint64_t *seq;             /* by replica.number */
     unsigned n;
@@ -38,7 +38,7 @@ void proposed_writes_note(struct shard *s, uint64_t conn,
 /* Would a write of this connection overtake one that may have to be sent again?
  * `seen`: of one that was passed on, see FORWARD in peer_item.h. */
 bool proposed_writes_overtakes(struct shard *s, uint64_t conn, uint32_t seen,
-                    const struct replica *r);
+                               const struct replica *r);
 
 /* Has a later connection its place by now? What it left here, a large write
  * mostly, must not be taken for that one's. */
@@ -48,7 +48,7 @@ bool proposed_writes_is_gone(const struct shard *s, uint64_t conn);
  * another shard passed on and that is refused: it can be sent again, so what
  * was sent behind it must not be executed before. */
 void proposed_writes_refused(struct shard *s, struct origin to, enum op op,
-                  uint32_t group, enum status why);
+                             uint32_t group, enum status why);
 
 /* A number for a new replica (replica.number): the lowest that is free. What
  * was kept by it is forgotten. */

@@ -115,7 +115,7 @@ static void send_on(struct shard *s, struct lane *l, const struct routed *q,
 }
 
 bool wait_script_takes(struct shard *s, const struct routed *q,
-                            struct effects *fx)
+                       struct effects *fx)
 {
     struct wait_script *o = s->evaluation_order;
     bool script = q->operation->op == OP_EVAL;
@@ -145,7 +145,7 @@ bool wait_script_takes(struct shard *s, const struct routed *q,
 }
 
 void wait_script_answered(struct shard *s, struct origin to,
-                               enum status st)
+                          enum status st)
 {
     struct wait_script *o = s->evaluation_order;
     struct lane *l = *place_of(o, to.conn);

@@ -23,10 +23,10 @@ void wait_script_free(struct wait_script *o);
 /* Is this frontend request a script, or does it follow one? If so, it has been
  * routed, copied or rejected. */
 bool wait_script_takes(struct shard *s, const struct routed *q,
-                            struct effects *fx);
+                       struct effects *fx);
 /* A frontend is given the outcome of its script. */
 void wait_script_answered(struct shard *s, struct origin to,
-                               enum status st);
+                          enum status st);
 void wait_script_turn(struct shard *s, struct effects *fx);
 instant wait_script_wake_at(const struct shard *s);
 

@@ -47,7 +47,7 @@ struct peer {
     struct buf sending[3];     /* emitted, maybe not carried out yet */
     instant bulk_until;
     struct rounds rounds;
-    struct proposed_writes_writes sent;
+    struct proposed_writes sent;
     uint32_t refused;          /* its writes that were refused here ... */
     uint32_t *refused_at;      /* ... and the last one, by replica.number */
     unsigned n_refused_at;

@@ -96,7 +96,7 @@ void quiesce_on_link(struct shard *s, uint32_t node)
 }
 
 void quiesce_received(struct shard *s, struct replica *r, struct peer *p,
-                   const struct message *m)
+                      const struct message *m)
 {
     p->pulses.shares = s->now;
     if (m->type != MESSAGE_APPEND_RESULT)

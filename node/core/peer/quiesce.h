@@ -48,7 +48,7 @@ void quiesce_on_link(struct shard *s, uint32_t node);
 void quiesce_vouch(struct shard *s, struct replica *r);
 /* The group has got `m` from `p`. */
 void quiesce_received(struct shard *s, struct replica *r, struct peer *p,
-                   const struct message *m);
+                      const struct message *m);
 /* r->deadline has come. True: pulses stand in, and it is a later one now. */
 bool quiesce_timer(struct shard *s, struct replica *r);
 

@@ -104,7 +104,7 @@ static struct queue *queue_for(struct shard *s, const struct routed *r)
     if (key.size)
         memcpy(q->key, key.data, key.size);
     hash_table_add(&s->blocked->queues, &q->by_key,
-               hash_of(s, r->group, keyspace, key));
+                   hash_of(s, r->group, keyspace, key));
     s->blocked->bytes += key.size;
     return q;
 }

@@ -84,7 +84,7 @@ struct large_write {
     bool refused;      /* ... which lasts */
 };
 
-struct larges {
+struct large_writes {
     struct large_write *head;   /* the oldest first */
     struct deferred_queue spent;
     unsigned n;
@@ -93,9 +93,9 @@ struct larges {
     instant next;
 };
 
-struct larges *large_write_new(void)
+struct large_writes *large_write_new(void)
 {
-    struct larges *l = xcalloc(1, sizeof *l);
+    struct large_writes *l = xcalloc(1, sizeof *l);
 
     l->next = INSTANT_NEVER;
     return l;
@@ -104,8 +104,8 @@ struct larges *large_write_new(void)
 /* A reply may borrow from it until it has been carried out. */
 static void spend(struct shard *s, struct deferred_request *x)
 {
-    s->larges->bytes -= x->bytes;
-    deferred_push(&s->larges->spent, x);
+    s->large_writes->bytes -= x->bytes;
+    deferred_push(&s->large_writes->spent, x);
 }
 
 /* ---- what is taken ---- */
@@ -163,7 +163,7 @@ static struct large_write *before(const struct shard *s,
 {
     struct large_write *of_group = NULL;
 
-    for (struct large_write *x = s->larges->head; x; x = x->next) {
+    for (struct large_write *x = s->large_writes->head; x; x = x->next) {
         if (x->write->q.from.conn != q->from.conn)
             continue;
         if (has_slot(s, x, q))
@@ -186,7 +186,7 @@ static void begin(struct shard *s, struct deferred_request *write,
                   struct deferred_queue behind)
 {
     struct large_write *x = xcalloc(1, sizeof *x);
-    struct large_write **end = &s->larges->head;
+    struct large_write **end = &s->large_writes->head;
 
     x->write = write;
     x->behind = behind;
@@ -198,14 +198,14 @@ static void begin(struct shard *s, struct deferred_request *write,
     while (*end)
         end = &(*end)->next;
     *end = x;
-    s->larges->n++;
-    shard_wake_by(&s->larges->next, s->now);
+    s->large_writes->n++;
+    shard_wake_by(&s->large_writes->next, s->now);
 }
 
 bool large_write_takes(struct shard *s, const struct routed *q,
                        struct effects *fx)
 {
-    struct larges *l = s->larges;
+    struct large_writes *l = s->large_writes;
     const struct operation *o = q->operation;
     struct large_write *x = l->n ? before(s, q) : NULL;
     size_t bytes;
@@ -264,7 +264,7 @@ static bool others_write(const struct shard *s)
 /* Its parts were answered. */
 static void rest(const struct shard *s, struct large_write *x)
 {
-    unsigned together = MIN_OF(s->larges->n, (unsigned)ACTIVE);
+    unsigned together = MIN_OF(s->large_writes->n, (unsigned)ACTIVE);
     uint64_t took = instant_since(s->now, x->sent_at).ms;
     uint64_t gone = instant_since(s->now, x->begun).ms;
     uint64_t all = instant_since(x->write->q.deadline, x->begun).ms;
@@ -285,7 +285,7 @@ static void wait_longer_if_late(const struct shard *s, struct large_write *x)
 
 void large_write_told(struct shard *s, uint64_t id, const struct reply *r)
 {
-    struct large_write *x = s->larges->head;
+    struct large_write *x = s->large_writes->head;
 
     while (x && x->id != id)
         x = x->next;
@@ -302,7 +302,7 @@ void large_write_told(struct shard *s, uint64_t id, const struct reply *r)
         x->refused |= lasts(r->status);
         pause_after(s, x, r);
     }
-    shard_wake_by(&s->larges->next, s->now);
+    shard_wake_by(&s->large_writes->next, s->now);
 }
 
 static bool has_moved(const struct shard *s, const struct large_write *x)
@@ -325,7 +325,7 @@ static void send_part(struct shard *s, struct large_write *x,
     static const struct session none;
     struct slice all = value_of(x);
     size_t size = MIN_OF(s->o.part_bytes, all.size - x->sent);
-    struct buf *value = &s->larges->part;
+    struct buf *value = &s->large_writes->part;
     struct operation part = {.op = OP_PART, .argument = x->id,
                              .key = x->write->operation.key};
     struct routed q = x->write->q;
@@ -350,7 +350,7 @@ static void send_parts(struct shard *s, struct large_write *x,
     instant from = x->again.ms > x->rested.ms ? x->again : x->rested;
 
     if (!instant_reached(s->now, from)) {
-        shard_wake_by(&s->larges->next, from);
+        shard_wake_by(&s->large_writes->next, from);
         return;
     }
     if (x->under_way && others_write(s))
@@ -363,11 +363,11 @@ static void send_parts(struct shard *s, struct large_write *x,
            instant_reached(s->now, x->again))
         send_part(s, x, fx);
     if (!instant_reached(s->now, x->again))
-        shard_wake_by(&s->larges->next, x->again);
+        shard_wake_by(&s->large_writes->next, x->again);
 }
 
 void large_write_make_room(struct shard *s, struct replica *r,
-                     const struct operation *part, struct effects *fx)
+                           const struct operation *part, struct effects *fx)
 {
     uint64_t left[PARTS_VALUES_MAX];
     unsigned n = 0;
@@ -403,9 +403,9 @@ static void join(struct shard *s, struct large_write *x, struct effects *fx)
     struct routed q = x->write->q;
 
     rest.value = slice_of(NULL, 0);
-    buf_clear(&s->larges->part);
-    operation_encode(&rest, &s->larges->part);
-    o.value = buf_slice(&s->larges->part);
+    buf_clear(&s->large_writes->part);
+    operation_encode(&rest, &s->large_writes->part);
+    o.value = buf_slice(&s->large_writes->part);
     q.operation = &o;
     q.asked = x->write->operation.op;
     x->refused = false; /* a part that was there already */
@@ -428,14 +428,14 @@ static void refuse(struct shard *s, const struct large_write *x,
 
 bool large_write_keeps(struct shard *s, struct origin to, const struct reply *r)
 {
-    struct large_write *x = s->larges->head;
+    struct large_write *x = s->large_writes->head;
 
     while (x && !(x->stage == JOINING &&
                   !memcmp(&x->write->q.from, &to, sizeof to)))
         x = x->next;
     if (!x)
         return false;
-    shard_wake_by(&s->larges->next, s->now);
+    shard_wake_by(&s->large_writes->next, s->now);
     if (r->status == STATUS_MOVED || group_is_busy(r) ||
         (status_retry(r->status) == RETRY_SAFE && has_moved(s, x))) {
         begin_anew(s, x);
@@ -454,7 +454,7 @@ static void end(struct shard *s, struct large_write **at, struct effects *fx)
     struct deferred_request *b;
 
     *at = x->next;
-    s->larges->n--;
+    s->large_writes->n--;
     if (x->stage == SENDING)
         refuse(s, x, fx);
     while ((b = deferred_pop(&x->behind))) {
@@ -478,7 +478,7 @@ static void end(struct shard *s, struct large_write **at, struct effects *fx)
 
 void large_write_turn(struct shard *s, struct effects *fx)
 {
-    struct larges *l = s->larges;
+    struct large_writes *l = s->large_writes;
     struct large_write **at = &l->head, *x;
     unsigned active = 0;
 
@@ -508,15 +508,15 @@ void large_write_turn(struct shard *s, struct effects *fx)
 
 instant large_write_wake_at(const struct shard *s)
 {
-    return s->larges->next;
+    return s->large_writes->next;
 }
 
 unsigned large_write_count(const struct shard *s)
 {
-    return s->larges->n;
+    return s->large_writes->n;
 }
 
-void large_write_free(struct larges *l)
+void large_write_free(struct large_writes *l)
 {
     struct large_write *x;
 

@@ -8,15 +8,15 @@
 #include "node/core/event.h"
 
 struct effects;
-struct larges;
+struct large_writes;
 struct operation;
 struct replica;
 struct reply;
 struct routed;
 struct shard;
 
-struct larges *large_write_new(void);
-void large_write_free(struct larges *l);
+struct large_writes *large_write_new(void);
+void large_write_free(struct large_writes *l);
 
 /* Is this one of a client's that goes in parts, or comes behind such a one?
  * Then it is copied, and is answered later. */
@@ -31,7 +31,7 @@ bool large_write_keeps(struct shard *s, struct origin to,
 /* A part is about to be proposed here. If values that their senders have left
  * take its room, they are dropped before it. */
 void large_write_make_room(struct shard *s, struct replica *r,
-                     const struct operation *part, struct effects *fx);
+                           const struct operation *part, struct effects *fx);
 void large_write_turn(struct shard *s, struct effects *fx);
 /* When it wants a turn. */
 instant large_write_wake_at(const struct shard *s);

@@ -226,7 +226,7 @@ bool round_is_spoiled(struct round *round)
 }
 
 void script_queue_on_evaluated(struct shard *s, const struct event *e,
-                              struct effects *fx)
+                               struct effects *fx)
 {
     struct round *round =
         CONTAINER_OF(e->evaluated.script_run, struct round, script_run);
@@ -314,7 +314,7 @@ static void decided(struct shard *s, struct round *round, unsigned i,
 }
 
 void script_queue_told(struct shard *s, struct origin to, const struct reply *r,
-                      struct effects *fx)
+                       struct effects *fx)
 {
     unsigned i = to.id % ROUND_MAX;
     struct round *round = NULL;

@@ -166,7 +166,7 @@ static enum status admit(struct shard *s, struct replica *r,
 }
 
 void script_queue_take(struct shard *s, struct replica *r,
-                      const struct routed *q, struct effects *fx)
+                       const struct routed *q, struct effects *fx)
 {
     struct script_queue *e = s->evaluations;
     size_t waiting = r->proposals.waiting;
@@ -265,7 +265,7 @@ static void choose(struct shard *s, struct stage *g, const struct replica *r)
 /* ---- the turn ---- */
 
 bool script_queue_hold(const struct shard *s, const struct replica *r,
-                      bool urgent)
+                       bool urgent)
 {
     const struct stage *g = stage_of(s, r->group);
 

@@ -52,21 +52,21 @@ void script_queue_write_refused(struct shard *s, uint32_t group, uint64_t conn);
 
 /* An OP_EVAL for a group that is led here: copied, or refused. */
 void script_queue_take(struct shard *s, struct replica *r,
-                      const struct routed *q, struct effects *fx);
+                       const struct routed *q, struct effects *fx);
 void script_queue_on_evaluated(struct shard *s, const struct event *e,
-                              struct effects *fx);
+                               struct effects *fx);
 /* The answer to the shard's own origin with SCRIPT_QUEUE_TAG. */
 void script_queue_told(struct shard *s, struct origin to, const struct reply *r,
-                      struct effects *fx);
+                       struct effects *fx);
 
 /* Shall the open batch wait? `urgent`: it has no room left. */
 bool script_queue_hold(const struct shard *s, const struct replica *r,
-                      bool urgent);
+                       bool urgent);
 /* Something was applied: rounds may have waited for that. */
 void script_queue_applied(struct shard *s, const struct replica *r);
 /* Leadership was lost: what is not proposed is refused. */
 void script_queue_deposed(struct shard *s, struct replica *r,
-                         struct effects *fx);
+                          struct effects *fx);
 
 void script_queue_turn(struct shard *s, struct effects *fx);
 instant script_queue_wake_at(const struct shard *s);

@@ -16,7 +16,7 @@ uint32_t move_marks_slots_owned(const uint8_t *slots)
 }
 
 struct change move_marks_change(const struct replica *r, uint64_t version,
-                           struct buf *value)
+                                struct buf *value)
 {
     const struct machine_step *step = &r->apply.steps[r->apply.step];
     const struct move *move = &r->machine.move;
@@ -57,7 +57,7 @@ struct watch_event move_marks_view(const struct watch_event *e)
 }
 
 enum status move_marks_refuse(const struct replica *r, uint32_t keyspace,
-                         const struct watch_request *m)
+                              const struct watch_request *m)
 {
     bool known = m->kind == WATCH_KEY || keyspace_is_together(keyspace);
     uint16_t slot = slot_in(keyspace, m->begin);

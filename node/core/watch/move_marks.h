@@ -11,7 +11,7 @@
 
 /* Of the step that was just applied; it borrows from `value`. */
 struct change move_marks_change(const struct replica *r, uint64_t version,
-                           struct buf *value);
+                                struct buf *value);
 
 enum mark_for {
     MARK_OF_OTHERS, /* none of the watch's keys are in those slots */

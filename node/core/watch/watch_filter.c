@@ -28,7 +28,7 @@ bool watch_filter_is_unlisted(const struct watch *w,
 }
 
 bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
-                   const struct watch_event *e)
+                           const struct watch_event *e)
 {
     if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->key_events))
         return false;
@@ -38,7 +38,7 @@ bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
 }
 
 const char *watch_filter_untold(const struct watch *w, enum recent_read kind,
-                        const struct watch_event *e)
+                                const struct watch_event *e)
 {
     if (watch_is_mark(e->kind))
         return move_marks_for(w, e) == MARK_ENDS

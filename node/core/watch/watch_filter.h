@@ -14,10 +14,10 @@ bool watch_filter_is_unlisted(const struct watch *w,
 
 /* Is this event of the history the watch's affair? */
 bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
-                   const struct watch_event *e);
+                           const struct watch_event *e);
 
 /* Why this event of the history cannot be told, or NULL. */
 const char *watch_filter_untold(const struct watch *w, enum recent_read kind,
-                        const struct watch_event *e);
+                                const struct watch_event *e);
 
 #endif

@@ -37,8 +37,8 @@ static enum page find_metrics(const struct node_options *o, const char *peer,
 }
 
 enum page routes_find(const struct node_options *o, const char *peer,
-                     const struct http_request *r,
-                     struct http_response *refusal)
+                      const struct http_request *r,
+                      struct http_response *refusal)
 {
     enum page page = PAGE_NONE;
 

@@ -17,7 +17,7 @@ enum page {
 /* For PAGE_NONE, `refusal` has a static code, fields and body. `peer`: as
  * conn_peer() returns it; NULL: the caller requires a login for metrics. */
 enum page routes_find(const struct node_options *o, const char *peer,
-                     const struct http_request *r,
-                     struct http_response *refusal);
+                      const struct http_request *r,
+                      struct http_response *refusal);
 
 #endif

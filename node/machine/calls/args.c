@@ -91,7 +91,7 @@ static bool set_options(const struct call_words *w, uint32_t *flags,
 }
 
 const char *args_set(const struct call_words *w, struct operation *o,
-                      struct args_error *room)
+                     struct args_error *room)
 {
     struct time_given t = {UNIT_NONE, 0};
     unsigned call = w->kind->number;
@@ -111,7 +111,7 @@ const char *args_set(const struct call_words *w, struct operation *o,
 }
 
 const char *args_getex(const struct call_words *w, struct operation *o,
-                        struct args_error *room)
+                       struct args_error *room)
 {
     struct time_given t = {UNIT_NONE, 0};
 
@@ -158,7 +158,7 @@ static const char *expire_options(const struct call_words *w, uint32_t *flags,
 }
 
 const char *args_expire(const struct call_words *w, struct operation *o,
-                         struct args_error *room)
+                        struct args_error *room)
 {
     unsigned call = w->kind->number;
     enum unit unit = call == CALL_EXPIRE     ? UNIT_EX
@@ -187,7 +187,7 @@ const char *args_expire(const struct call_words *w, struct operation *o,
 }
 
 int64_t args_time_left(const struct call_kind *kind, uint64_t deadline,
-                        uint64_t clock_ms)
+                       uint64_t clock_ms)
 {
     unsigned call = kind->number;
 
@@ -218,7 +218,7 @@ const char *args_increment(const struct call_words *w, int64_t *by)
 }
 
 const char *args_copy(const struct call_words *w, bool *replace,
-                       int64_t *database)
+                      int64_t *database)
 {
     *replace = false;
     for (uint32_t i = 3; i < w->n; i++) {
@@ -307,7 +307,7 @@ static bool clip(const struct args_range *range, int64_t all, int64_t *from,
 }
 
 struct slice args_range_of(const struct args_range *range, struct slice value,
-                            size_t size)
+                           size_t size)
 {
     int64_t from, to;
 

@@ -38,19 +38,19 @@ struct args_error {
 
 /* SET, SETEX, PSETEX, SETNX, GETSET as an OP_SET. */
 const char *args_set(const struct call_words *w, struct operation *o,
-                      struct args_error *room);
+                     struct args_error *room);
 /* EXPIRE and its kin, PERSIST as an OP_EXPIRE. */
 const char *args_expire(const struct call_words *w, struct operation *o,
-                         struct args_error *room);
+                        struct args_error *room);
 /* GETEX as an OP_GET or an OP_EXPIRE. An error that lies in `room` is about its
  * time: Redis tells it only if the key holds a string. */
 const char *args_getex(const struct call_words *w, struct operation *o,
-                        struct args_error *room);
+                       struct args_error *room);
 /* INCR, DECR, INCRBY, DECRBY: what is added. */
 const char *args_increment(const struct call_words *w, int64_t *by);
 /* COPY. `*database` stays as it is unless one is named. */
 const char *args_copy(const struct call_words *w, bool *replace,
-                       int64_t *database);
+                      int64_t *database);
 /* SETRANGE: where it begins. */
 const char *args_offset(const struct call_words *w, int64_t *at);
 /* GETBIT, SETBIT: which bit, within the largest value; and what it becomes. */
@@ -69,13 +69,13 @@ const char *args_range(const struct call_words *w, struct args_range *out);
 /* Those bytes of a value of `size` bytes that begins with `value`; it has all
  * of them. */
 struct slice args_range_of(const struct args_range *range, struct slice value,
-                            size_t size);
+                           size_t size);
 /* How many bits of it are set there. The first is the highest of a byte. */
 int64_t args_bits_in(const struct args_range *range, struct slice value);
 bool args_bit_of(struct slice value, int64_t at);
 /* What TTL, PTTL, EXPIRETIME or PEXPIRETIME says of a key that is there. */
 int64_t args_time_left(const struct call_kind *kind, uint64_t deadline,
-                        uint64_t clock_ms);
+                       uint64_t clock_ms);
 /* As TYPE calls an enum layout_type. */
 const char *args_type(unsigned type);
 

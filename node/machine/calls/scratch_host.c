@@ -455,7 +455,8 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
 /* ---- calls ---- */
 
 enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
-                      uint32_t chance, uint64_t clock_ms, struct buf *out)
+                             uint32_t chance, uint64_t clock_ms,
+                             struct buf *out)
 {
     static const struct call_host host = {
         read_key, write_meant, remove_key, expire_key, rename_key,

@@ -24,14 +24,15 @@ typedef struct blob *scratch_host_share(void *arg, struct slice key);
 typedef bool scratch_host_record(void *arg, struct slice key,
                                  struct slice record);
 typedef enum status scratch_host_walk(void *arg, struct slice lower,
-                               struct slice upper, scratch_host_record *visit,
-                               void *visit_arg);
+                                      struct slice upper,
+                                      scratch_host_record *visit,
+                                      void *visit_arg);
 /* Is this user's key the group's? OK, or why the call stops. */
 typedef enum status scratch_host_owns(void *arg, struct slice key);
 /* A user's key is looked at for the first time, and the store has this of it
  * (absent: 0 and 0). */
 typedef void scratch_host_seen(void *arg, struct slice key, uint64_t version,
-                        uint64_t deadline);
+                               uint64_t deadline);
 
 struct scratch_host_setup {
     scratch_host_read *read;
@@ -76,7 +77,7 @@ size_t scratch_host_bytes(const struct scratch_host *d);
 
 /* Visit the records that were written, in no order; `record` NULL: removed. */
 typedef void scratch_host_written(void *arg, struct slice key,
-                           const struct slice *record);
+                                  const struct slice *record);
 void scratch_host_each_written(const struct scratch_host *d,
                                scratch_host_written *visit, void *arg);
 
@@ -85,7 +86,7 @@ void scratch_host_each_written(const struct scratch_host *d,
  * the slot of `prefix`, and are not `seen`. A visit that gives false is the
  * last. OK, or why the call stops. */
 typedef bool scratch_host_key(void *arg, struct slice key,
-                       const struct layout_value *v);
+                              const struct layout_value *v);
 MUST_CHECK enum status scratch_host_list(struct scratch_host *d,
                                          struct slice prefix,
                                          scratch_host_key *visit, void *arg);

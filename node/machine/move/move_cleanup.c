@@ -150,7 +150,8 @@ static enum status walk_all(const struct copy_source *in,
 }
 
 enum status move_cleanup_run(const struct copy_source *in, uint64_t id,
-                      struct slice from, struct buf *out, struct buf *next)
+                             struct slice from, struct buf *out,
+                             struct buf *next)
 {
     struct move move = {0};
     size_t begun = out->size;

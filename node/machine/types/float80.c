@@ -109,7 +109,7 @@ static uint64_t power(uint64_t base, int n)
 
 /* x * 2^exponent. With `more`, x has more than 64 bits. */
 static struct float80 rounded(struct natural *x, int exponent, bool more,
-                               bool minus)
+                              bool minus)
 {
     if (!x->n)
         return (struct float80){0};
@@ -122,7 +122,7 @@ static struct float80 rounded(struct natural *x, int exponent, bool more,
         exponent += over;
     }
     return (struct float80){x->limbs[0], exponent, minus,
-                             exponent > EXPONENT_MAX};
+                            exponent > EXPONENT_MAX};
 }
 
 /* ---- reading ---- */

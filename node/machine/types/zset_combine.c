@@ -252,8 +252,8 @@ static bool combine(struct combining *m)
 static void store(const struct combining *m)
 {
     static const enum key_event key_events[] = {[UNION] = KEY_EVENT_ZUNIONSTORE,
-                                      [INTER] = KEY_EVENT_ZINTERSTORE,
-                                      [DIFF] = KEY_EVENT_ZDIFFSTORE};
+                                                [INTER] = KEY_EVENT_ZINTERSTORE,
+                                                [DIFF] = KEY_EVENT_ZDIFFSTORE};
     struct collection *to =
         collection_anew(m->c, m->c->words[1], LAYOUT_TYPE_ZSET);
 

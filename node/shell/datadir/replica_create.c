@@ -69,7 +69,8 @@ static void made(uv_work_t *w, int canceled)
 }
 
 void replica_create_begin(struct node *n, uint32_t group,
-                 void (*done)(struct node *n, uint32_t group, bool made_it))
+                          void (*done)(struct node *n, uint32_t group,
+                                       bool made_it))
 {
     const struct cluster_map *map = n->dir.map;
     const struct map_group *g = map_group_find(map, group);

@@ -16,6 +16,7 @@ struct node;
  * begins in its loop's shard, and `done` hears of it, on the main loop. Not
  * made: why is told in the log. */
 void replica_create_begin(struct node *n, uint32_t group,
-                 void (*done)(struct node *n, uint32_t group, bool made));
+                          void (*done)(struct node *n, uint32_t group,
+                                       bool made));
 
 #endif

@@ -76,7 +76,7 @@ static enum status write_id(const struct node *n, const struct placed *p)
 }
 
 enum status replica_id_write(const struct node *n, uint32_t group,
-                        uint64_t replica, uint64_t epoch)
+                             uint64_t replica, uint64_t epoch)
 {
     return write_id(n, &(struct placed){.group = group, .replica = replica,
                                         .epoch = epoch});
@@ -102,7 +102,7 @@ static enum status end_change(const struct node *n, const struct placed *p,
 }
 
 enum status replica_id_rename(const struct node *n, uint32_t group,
-                         uint64_t replica, uint64_t epoch)
+                              uint64_t replica, uint64_t epoch)
 {
     struct placed p;
     enum status st = begin_change(n, group, &p);
@@ -122,7 +122,7 @@ enum status replica_id_set_aside(const struct node *n, uint32_t group)
 }
 
 enum status replica_id_note_damage(const struct node *n, uint32_t group,
-                              uint64_t replica, unsigned found)
+                                   uint64_t replica, unsigned found)
 {
     struct placed p;
     enum status st = begin_change(n, group, &p);

@@ -29,14 +29,14 @@ struct node;
  * if the file is not there or damaged, which is told in the log.
  * BUSY, DENIED  it may be whole, and cannot be read: nothing is known */
 MUST_CHECK enum status replica_id_read(const struct node *n, uint32_t group,
-                                  struct placed *out);
+                                       struct placed *out);
 
 /* Make it durable, and the directory if it is not there. */
 MUST_CHECK enum status replica_id_write(const struct node *n, uint32_t group,
-                                   uint64_t replica, uint64_t epoch);
+                                        uint64_t replica, uint64_t epoch);
 /* The same for data that is there: if it differs, it still does. */
 MUST_CHECK enum status replica_id_rename(const struct node *n, uint32_t group,
-                                    uint64_t replica, uint64_t epoch);
+                                         uint64_t replica, uint64_t epoch);
 
 /* Write there that its data differs from the group's: so no later start lets it
  * take part. NOT_FOUND: nobody knows whose it is. */

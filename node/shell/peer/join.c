@@ -219,7 +219,7 @@ void join_tick(struct node *n)
 {
     struct joining *j = n->joining;
     struct oneshot_how how = {.timeout = MS(ASK_MS), .say = say,
-                             .done = on_reply, .arg = n};
+                              .done = on_reply, .arg = n};
 
     if (!j || n->stopping)
         return;

@@ -138,7 +138,7 @@ static void on_hello(void *arg, enum status st, const char *detail,
 }
 
 enum status join_probe_begin(struct node *n, const struct map_node *who,
-                       join_probe_done *done, void *arg)
+                             join_probe_done *done, void *arg)
 {
     struct oneshot_how as_client = {
         .timeout = MS(JOIN_PROBE_MS), .say = ask_status, .done = on_status};

@@ -17,7 +17,7 @@ enum { MEETINGS_MAX = 16, JOIN_PROBE_MS = 4000 };
 /* OK; WRONG_NODE: at one of its addresses nobody answers, or somebody else.
  * `why` names the address, the cause and what to look after; borrowed. */
 typedef void join_probe_done(struct node *n, void *arg, enum status st,
-                       const char *why);
+                             const char *why);
 
 /* Dial both addresses of `who`: each has to answer with its directory id, and
  * with TLS by a node's certificate that has its name. Then `done` is called,

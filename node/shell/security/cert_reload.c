@@ -3,8 +3,10 @@
 
 void cert_reload_init(struct cert_reload *r, uint32_t stamp, instant now)
 {
-    *r = (struct cert_reload){.seen = stamp, .failing = INSTANT_NEVER,
-                          .look_at = instant_add(now, MS(CERT_RELOAD_LOOK_MS))};
+    *r = (struct cert_reload){.seen = stamp,
+                              .failing = INSTANT_NEVER,
+                              .look_at =
+                                  instant_add(now, MS(CERT_RELOAD_LOOK_MS))};
 }
 
 bool cert_reload_wants(const struct cert_reload *r, uint32_t stamp)

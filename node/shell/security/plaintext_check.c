@@ -83,7 +83,7 @@ bool plaintext_check_is_inherited(const char *data)
             has(data, "map"));
 }
 
-bool plaintext_check_check(const struct node_options *o, char *error)
+bool plaintext_check(const struct node_options *o, char *error)
 {
     struct port p;
 

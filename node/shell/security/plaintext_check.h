@@ -21,7 +21,7 @@ bool plaintext_check_is_inherited(const char *data);
 
 /* May it start? If not, a line in error[CERTIFICATES_ERROR_SIZE]. Changes
  * nothing. */
-MUST_CHECK bool plaintext_check_check(const struct node_options *o,
+MUST_CHECK bool plaintext_check(const struct node_options *o,
                                       char *error);
 
 /* It starts, and its directory is open: mark that, and warn. True if it is

@@ -132,7 +132,7 @@ static void hear_writes(struct loop *l)
         return;
     shard_take_waits(l->shard, &w);
     adaptive_rate_hear(&i->adaptive_rate, w.by_ms, SHARD_WAITS_MS,
-              rate_limit_moves(&l->node->sending, now) ||
+                       rate_limit_moves(&l->node->sending, now) ||
                   rate_limit_moves(&l->node->receiving, now));
     i->share = (unsigned)(i->adaptive_rate.share * WHOLE);
 }

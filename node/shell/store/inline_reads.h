@@ -45,7 +45,7 @@ void inline_reads_did(struct inline_reads *n, uint64_t began_us,
 
 /* As store_get_some() without a view. STATUS_INCOMPLETE: a worker has to. */
 MUST_CHECK enum status inline_reads_get(struct inline_reads *n, struct store *s,
-                                struct slice key, size_t want,
-                                struct store_value *out);
+                                        struct slice key, size_t want,
+                                        struct store_value *out);
 
 #endif

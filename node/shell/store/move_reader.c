@@ -165,7 +165,7 @@ static enum status copy_work(void *job)
     enum status ran;
 
     ran = j->waste ? move_cleanup_run(&from, j->ask.move, j->ask.at, &j->bytes,
-                               &j->next)
+                                      &j->next)
                    : copy_run(&from, &j->ask, &j->bytes);
     return copy_walk_end(&walk, ran);
 }

@@ -7,7 +7,7 @@
 #include "proto/base/macros.h"
 
 struct pinned_view *pinned_views_find(struct pinned_views *b, uint64_t reader,
-                                uint32_t number)
+                                      uint32_t number)
 {
     for (struct pinned_view *m = b->v; m < b->v + PINNED_VIEWS_MAX; m++)
         if (m->view && m->reader == reader && m->number == number)

@@ -57,7 +57,7 @@ bool pinned_views_add(struct pinned_views *b, struct pinned_view m,
                       instant now);
 /* NULL: there is none. Good until the next change. */
 struct pinned_view *pinned_views_find(struct pinned_views *b, uint64_t reader,
-                                uint32_t number);
+                                      uint32_t number);
 /* A free place is legal. */
 void pinned_views_remove(struct pinned_views *b, struct pinned_view *m);
 void pinned_views_remove_reader(struct pinned_views *b, uint64_t reader);

@@ -101,10 +101,10 @@ static uint64_t reader_of_look(const struct read_calls *k, uint32_t group,
 /* A cursor is a pinned view's number << 32 | the first element of a piece.
  * NULL: its view is gone. */
 static struct pinned_view *bookmark_of(struct read_calls *k, uint32_t group,
-                                    const struct read_call *look)
+                                       const struct read_call *look)
 {
     return pinned_views_find(&k->bookmarks, reader_of_look(k, group, look),
-                          (uint32_t)(look->operation.if_version >> 32));
+                             (uint32_t)(look->operation.if_version >> 32));
 }
 
 /* A piece was made, or failed: update its reader's pinned view, and give `e`
@@ -192,7 +192,7 @@ static void go_on(struct loop *l, struct read_calls *k, struct read_call *look,
 
     if (!look->operation.if_version) {
         pinned_views_remove_reader(&k->bookmarks,
-                                reader_of_look(k, e->group, look));
+                                   reader_of_look(k, e->group, look));
     } else if ((m = bookmark_of(k, e->group, look))) {
         pinned_view_asked(m, node_now());
         look->clock_ms = m->clock_ms;
@@ -272,7 +272,7 @@ void read_calls_init(struct read_calls *k)
     uint64_t seeds[2] = {uv_hrtime() ^ (uintptr_t)k, node_wall_ms()};
 
     *k = (struct read_calls){.looker.share = share_page,
-                        .bookmarks.let_go = store_view_unref};
+                             .bookmarks.let_go = store_view_unref};
     if (getrandom(seeds, sizeof seeds, 0) != sizeof seeds)
         seeds[1] ^= seeds[0];
     k->looker.seed = seeds[0];

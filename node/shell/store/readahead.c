@@ -86,7 +86,7 @@ static void on_key(void *arg, struct slice key)
 }
 
 void readahead_read(struct readahead *a, uv_loop_t *uv, struct store *store,
-                struct slice entry)
+                    struct slice entry)
 {
     struct naming x = {a, uv, store, NULL};
 

@@ -29,7 +29,7 @@ struct readahead {
 /* `entry`: a payload of commands for the group of `store`, whose owner calls
  * this; borrowed. */
 void readahead_read(struct readahead *a, uv_loop_t *uv, struct store *store,
-                struct slice entry);
+                    struct slice entry);
 
 /* Have the next piece of `store` read into memory, if it wants that
  * (store_preload_begin) and none is being read. From a timer, and when one is

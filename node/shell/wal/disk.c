@@ -263,7 +263,7 @@ uint64_t disk_syncs(const struct disk *d)
 uint64_t disk_spares(const struct disk *d, uint64_t most)
 {
     return rate_limit_beside(most, (uint64_t)MAX_OF(d->n->dir.fsync_us, 0),
-                       (uint64_t)d->sync_us);
+                             (uint64_t)d->sync_us);
 }
 
 static bool inline_now(const struct disk *d, uint32_t size)
@@ -289,7 +289,7 @@ bool disk_gathers(struct node *n)
         return false;
     sched_yield();
     return group_commit_tried(&d->gather, began, node_now_us().us,
-                        poll(&sockets, 1, 0) > 0);
+                              poll(&sockets, 1, 0) > 0);
 }
 
 static uint32_t segment_bytes(const struct node *n)

@@ -25,12 +25,12 @@ static rocksdb_readoptions_t *options_of(struct slice lower, struct slice upper,
 }
 
 void checked_iter_open(struct checked_iter *w, struct store *s,
-                     const struct store_base *base,
-                     const struct store_iter_options *o, size_t ahead)
+                       const struct store_base *base,
+                       const struct store_iter_options *o, size_t ahead)
 {
     *w = (struct checked_iter){.store = s, .o = *o, .reads_ahead = ahead > 0,
-                             .options = options_of(o->lower, o->upper, o),
-                             .counts = rocksdb_perfcontext_create()};
+                               .options = options_of(o->lower, o->upper, o),
+                               .counts = rocksdb_perfcontext_create()};
     rocksdb_readoptions_set_snapshot(w->options, base->snapshot);
     rocksdb_readoptions_set_readahead_size(w->options, ahead);
     w->it = rocksdb_create_iterator(w->store->db, w->options);

@@ -43,8 +43,8 @@ struct checked_iter {
  * bytes of a file are read at once; 0: as RocksDB likes. */
 struct store_base;
 void checked_iter_open(struct checked_iter *w, struct store *s,
-                     const struct store_base *base,
-                     const struct store_iter_options *o, size_t ahead);
+                       const struct store_base *base,
+                       const struct store_iter_options *o, size_t ahead);
 void checked_iter_close(struct checked_iter *w);
 
 /* To the first key >= `key`, or `back` to the last one <= it; within bounds. */

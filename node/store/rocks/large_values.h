@@ -54,7 +54,7 @@ void large_values_head_write(uint8_t *at, size_t size, struct slice begin);
  * and `*begin` its first LARGE_VALUES_BEGIN_BYTES, borrowed. No other data
  * record begins like one. */
 static inline bool large_values_head_parse(struct slice key, struct slice value,
-                                    size_t *size, struct slice *begin)
+                                           size_t *size, struct slice *begin)
 {
     if (value.size != LARGE_VALUES_HEAD_BYTES || key.data[0] != LAYOUT_DATA ||
         value.data[0] != LAYOUT_VALUE_APART)

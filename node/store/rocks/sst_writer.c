@@ -274,7 +274,7 @@ static void put_patched(struct sst_writer *f, struct slice key,
 }
 
 void sst_writer_begin(struct sst_writer *f, struct store *s,
-                       const struct table_view *v)
+                      const struct table_view *v)
 {
     struct slice from, to;
 
@@ -287,7 +287,7 @@ void sst_writer_begin(struct sst_writer *f, struct store *s,
 }
 
 void sst_writer_add(struct sst_writer *f, struct slice key,
-                     enum table_answer answer, struct slice value)
+                    enum table_answer answer, struct slice value)
 {
     if (f->status != STATUS_OK)
         return;

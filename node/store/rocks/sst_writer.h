@@ -40,10 +40,10 @@ void sst_writer_clean(const char *dir);
 
 /* Begin with the ranges that `v` deletes. Errors are told at the end. */
 void sst_writer_begin(struct sst_writer *f, struct store *s,
-                       const struct table_view *v);
+                      const struct table_view *v);
 /* The view's next entry. */
 void sst_writer_add(struct sst_writer *f, struct slice key,
-                     enum table_answer answer, struct slice value);
+                    enum table_answer answer, struct slice value);
 /* There are no more. */
 void sst_writer_complete(struct sst_writer *f);
 /* Have the next `bytes` of each file sent to the disk. False: nothing waits for

@@ -99,7 +99,7 @@ static bool lacks_database(const struct redis_block *b)
     char name[REDIS_KEYSPACE_SIZE];
 
     return authorize_keyspace(door_of(b)->l,
-                          redis_keyspace(b->cmd->database, name)) ==
+                              redis_keyspace(b->cmd->database, name)) ==
            RIGHTS_NO_KEYSPACE;
 }
 

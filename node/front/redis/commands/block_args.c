@@ -76,8 +76,8 @@ bool block_args_parse(const struct call_words *w, struct block_args *out)
 }
 
 struct call_words block_args_one(const struct call_words *w,
-                                  const struct block_args *b, uint32_t i,
-                                  struct slice room[BLOCK_ONE_WORDS_MAX])
+                                 const struct block_args *b, uint32_t i,
+                                 struct slice room[BLOCK_ONE_WORDS_MAX])
 {
     const struct slice key = w->words[b->first + i];
     uint32_t n = 1;

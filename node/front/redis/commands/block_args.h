@@ -23,7 +23,7 @@ bool block_args_parse(const struct call_words *w, struct block_args *out);
 
 /* The call for its key `i` alone; borrows from `w` and `room`. */
 struct call_words block_args_one(const struct call_words *w,
-                                  const struct block_args *b, uint32_t i,
-                                  struct slice room[BLOCK_ONE_WORDS_MAX]);
+                                 const struct block_args *b, uint32_t i,
+                                 struct slice room[BLOCK_ONE_WORDS_MAX]);
 
 #endif

@@ -80,8 +80,8 @@ static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
 }
 
 struct key_walk *redis_walk_all(struct redis_cmd *cmd,
-                            const struct cluster_map *map, unsigned databases,
-                            bool told)
+                                const struct cluster_map *map,
+                                unsigned databases, bool told)
 {
     struct key_walk *w = redis_walk_new(cmd, 0);
 

@@ -66,8 +66,8 @@ struct key_walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n);
  * database, or of all `databases`; with `told` for those of them that this
  * client is told of. */
 struct key_walk *redis_walk_all(struct redis_cmd *cmd,
-                            const struct cluster_map *map, unsigned databases,
-                            bool told);
+                                const struct cluster_map *map,
+                                unsigned databases, bool told);
 /* A redis_part_of: the next page, from v[i].next on. */
 void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o);
 /* A page has come; an empty one of a group that is not known. False: it has

@@ -31,7 +31,7 @@ enum {
                                own that are not answered */
 };
 
-struct oneshot {
+struct broadcast_job {
     struct post post;
     struct buf bytes;
     struct broadcast_message question; /* they say */
@@ -47,7 +47,7 @@ struct oneshot {
     redis_heard *heard;
 
     /* The main loop's own. */
-    TAILQ_ENTRY(oneshot) in_open; /* or among the waiting */
+    TAILQ_ENTRY(broadcast_job) in_open; /* or among the waiting */
     struct buf others;        /* the tally of other nodes */
     bool toured;
     instant asked;
@@ -57,7 +57,7 @@ struct oneshot {
 
 struct everywhere {
     size_t asked_bytes; /* by this loop; the rest is the main loop's */
-    TAILQ_HEAD(, oneshot) waiting, open; /* oldest first */
+    TAILQ_HEAD(, broadcast_job) waiting, open; /* oldest first */
     size_t out_bytes;                   /* of the open ones */
     size_t kept_bytes;                  /* of those of other nodes */
     bool starting;
@@ -75,7 +75,7 @@ struct everywhere *redis_broadcast_new(uint64_t seed)
     return e;
 }
 
-static void oneshot_free(struct oneshot *x)
+static void oneshot_free(struct broadcast_job *x)
 {
     buf_release(&x->bytes);
     buf_release(&x->tally);
@@ -88,7 +88,7 @@ static void oneshot_free(struct oneshot *x)
 /* The memory held for a query of this size; its tally is smaller. */
 static size_t cost_of(size_t size)
 {
-    return sizeof(struct oneshot) + size;
+    return sizeof(struct broadcast_job) + size;
 }
 
 static void take_out(uint32_t *nodes, unsigned *n, uint32_t node)
@@ -103,7 +103,7 @@ static void take_out(uint32_t *nodes, unsigned *n, uint32_t node)
 /* ---- what one loop says ---- */
 
 /* False: there may be more. */
-static bool list_channels(struct redis *d, struct oneshot *x,
+static bool list_channels(struct redis *d, struct broadcast_job *x,
                           const struct broadcast_message_row *row)
 {
     const struct topic *ch;
@@ -132,7 +132,7 @@ static uint32_t count_of(struct redis *d, enum broadcast_message_kind kind,
 }
 
 /* False: not all of it yet. */
-static bool answer_row(struct redis *d, struct oneshot *x,
+static bool answer_row(struct redis *d, struct broadcast_job *x,
                        const struct broadcast_message_row *row)
 {
     uint32_t count = 0;
@@ -150,7 +150,8 @@ static bool answer_row(struct redis *d, struct oneshot *x,
 
 static bool answer_here(struct redis *d, struct delivery *delivery)
 {
-    struct oneshot *x = CONTAINER_OF(delivery, struct oneshot, delivery);
+    struct broadcast_job *x =
+        CONTAINER_OF(delivery, struct broadcast_job, delivery);
     struct reader r = x->rows;
     struct broadcast_message_row row;
 
@@ -166,7 +167,7 @@ static bool answer_here(struct redis *d, struct delivery *delivery)
 
 static void run_heard(struct loop *to, struct post *p)
 {
-    struct oneshot *x = CONTAINER_OF(p, struct oneshot, post);
+    struct broadcast_job *x = CONTAINER_OF(p, struct broadcast_job, post);
     const struct broadcast_message answer = tally_of(&x->tally);
 
     redis_of(to)->everywhere->asked_bytes -= cost_of(x->bytes.size);
@@ -176,7 +177,7 @@ static void run_heard(struct loop *to, struct post *p)
 
 static void start_waiting(struct redis *d);
 
-static void finish_if_whole(struct redis *d, struct oneshot *x)
+static void finish_if_whole(struct redis *d, struct broadcast_job *x)
 {
     struct broadcast_message others;
 
@@ -194,7 +195,7 @@ static void finish_if_whole(struct redis *d, struct oneshot *x)
 
 static void run_toured(struct loop *to, struct post *p)
 {
-    struct oneshot *x = CONTAINER_OF(p, struct oneshot, post);
+    struct broadcast_job *x = CONTAINER_OF(p, struct broadcast_job, post);
 
     if (x->from) {
         (void)links_mail(to->node, x->from, DOOR_REDIS, buf_slice(&x->tally),
@@ -211,7 +212,8 @@ static void run_toured(struct loop *to, struct post *p)
 
 static void travel_on(struct redis *d, struct delivery *delivery)
 {
-    struct oneshot *x = CONTAINER_OF(delivery, struct oneshot, delivery);
+    struct broadcast_job *x =
+        CONTAINER_OF(delivery, struct broadcast_job, delivery);
     struct node *n = d->l->node;
 
     if (++x->next == n->n_loops)
@@ -221,7 +223,7 @@ static void travel_on(struct redis *d, struct delivery *delivery)
 
 static void run_tour(struct loop *to, struct post *p)
 {
-    struct oneshot *x = CONTAINER_OF(p, struct oneshot, post);
+    struct broadcast_job *x = CONTAINER_OF(p, struct broadcast_job, post);
 
     x->delivery = (struct delivery){.go_on = answer_here, .done = travel_on};
     x->rows = reader_of(x->question.body);
@@ -237,14 +239,14 @@ static void run_tour(struct loop *to, struct post *p)
 }
 
 /* On the main loop. */
-static void begin_tour(struct loop *l, struct oneshot *x)
+static void begin_tour(struct loop *l, struct broadcast_job *x)
 {
     tally_begin(&x->tally, &x->question);
     x->post.run = run_tour;
     run_tour(l, &x->post);
 }
 
-static void send_to_others(struct redis *d, struct oneshot *x)
+static void send_to_others(struct redis *d, struct broadcast_job *x)
 {
     const struct cluster_map *map = shard_map(d->l->shard);
     struct node *n = d->l->node;
@@ -260,7 +262,7 @@ static void send_to_others(struct redis *d, struct oneshot *x)
     redis_hurry(d);
 }
 
-static void start(struct redis *d, struct oneshot *x)
+static void start(struct redis *d, struct broadcast_job *x)
 {
     broadcast_message_set_id(&x->bytes, ++d->everywhere->last_id);
     if (broadcast_message_decode(buf_slice(&x->bytes), &x->question) !=
@@ -278,7 +280,7 @@ static void start(struct redis *d, struct oneshot *x)
 static void start_waiting(struct redis *d)
 {
     struct everywhere *e = d->everywhere;
-    struct oneshot *x;
+    struct broadcast_job *x;
 
     if (e->starting)
         return; /* one has ended at once */
@@ -293,7 +295,7 @@ static void start_waiting(struct redis *d)
 
 static void run_asked(struct loop *to, struct post *p)
 {
-    struct oneshot *x = CONTAINER_OF(p, struct oneshot, post);
+    struct broadcast_job *x = CONTAINER_OF(p, struct broadcast_job, post);
 
     TAILQ_INSERT_TAIL(&redis_of(to)->everywhere->waiting, x, in_open);
     start_waiting(redis_of(to));
@@ -302,11 +304,15 @@ static void run_asked(struct loop *to, struct post *p)
 void redis_ask_everywhere(struct redis *d, struct buf *question,
                           struct buf *ids, bool near, redis_heard *heard)
 {
-    struct oneshot *x = xmalloc(sizeof *x);
+    struct broadcast_job *x = xmalloc(sizeof *x);
 
-    *x = (struct oneshot){.post = {.run = run_asked, .bytes = question->size},
-                         .bytes = *question, .asker = d->l, .ids = *ids,
-                         .near = near, .heard = heard};
+    *x = (struct broadcast_job){
+        .post = {.run = run_asked, .bytes = question->size},
+        .bytes = *question,
+        .asker = d->l,
+        .ids = *ids,
+        .near = near,
+        .heard = heard};
     d->everywhere->asked_bytes += cost_of(question->size);
     *question = *ids = (struct buf){0};
     post_to(d->l, &d->l->node->loops[0], &x->post);
@@ -323,7 +329,7 @@ static bool take_answer(struct redis *d, uint32_t node,
                         const struct broadcast_message *answer)
 {
     struct everywhere *e = d->everywhere;
-    struct oneshot *x;
+    struct broadcast_job *x;
 
     if (slow_peers_answered(&e->lateness, node, answer->id, node_now()))
         log_info("messages_answered", "node=%u", node);
@@ -343,7 +349,7 @@ bool redis_mail(struct loop *l, uint32_t node, struct slice bytes)
 {
     struct everywhere *e = redis_of(l)->everywhere;
     struct broadcast_message q;
-    struct oneshot *x;
+    struct broadcast_job *x;
 
     if (broadcast_message_decode(bytes, &q) != STATUS_OK)
         return false;
@@ -379,7 +385,7 @@ void redis_broadcast_tick(struct redis *d)
     for (unsigned i = l->n; i-- > 0;)
         if (!links_can_mail(n, l->v[i].node))
             slow_peers_forget(l, l->v[i].node);
-    for (struct oneshot *x = TAILQ_FIRST(&e->open), *next; x; x = next) {
+    for (struct broadcast_job *x = TAILQ_FIRST(&e->open), *next; x; x = next) {
         next = TAILQ_NEXT(x, in_open);
         for (unsigned i = x->n_owing; i-- > 0;) {
             uint32_t node = x->owing[i];

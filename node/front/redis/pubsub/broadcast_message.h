@@ -72,7 +72,7 @@ void broadcast_message_set_id(struct buf *out, uint64_t id);
 
 /* All rows are looked at; slices borrow. BAD_MESSAGE */
 MUST_CHECK enum status broadcast_message_decode(struct slice bytes,
-                                       struct broadcast_message *out);
+                                                struct broadcast_message *out);
 /* The next row of a body. False: that was all. */
 bool broadcast_message_next(struct reader *r,
                             struct broadcast_message_row *out);

@@ -308,7 +308,7 @@ static void ask_listeners(struct redis_cmd *cmd, const struct redis_args *a,
     broadcast_message_begin(&question, BROADCAST_MESSAGE_LISTENERS);
     for (uint32_t i = 2; i < a->n; i++) {
         const struct broadcast_message_row row = {.space = space,
-                                         .name = redis_arg(a, i)};
+                                                  .name = redis_arg(a, i)};
         bool many = question.size > NAMES_BYTES_MAX;
         if (many || row.name.size > CHANNEL_BYTES_MAX) {
             buf_release(&question);

@@ -33,7 +33,7 @@ bool slow_peers_is_late(const struct slow_peers *l, uint32_t node)
 }
 
 bool slow_peers_answered(struct slow_peers *l, uint32_t node, uint64_t id,
-                       instant now)
+                         instant now)
 {
     struct slow_peers_node *x = find_or_add(l, node);
     bool was_late = x && x->late;
@@ -50,7 +50,7 @@ static bool is_recent(instant t, instant now)
 }
 
 bool slow_peers_owes(struct slow_peers *l, uint32_t node, uint64_t id,
-                   instant asked, instant now)
+                     instant asked, instant now)
 {
     struct slow_peers_node *x = is_recent(asked, now) ? NULL
                                                     : find_or_add(l, node);

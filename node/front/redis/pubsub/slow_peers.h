@@ -33,11 +33,11 @@ struct slow_peers {
 bool slow_peers_is_late(const struct slow_peers *l, uint32_t node);
 /* It has answered the query `id`. True: it was late until now. */
 bool slow_peers_answered(struct slow_peers *l, uint32_t node, uint64_t id,
-                       instant now);
+                         instant now);
 /* It owes the answer to `id`, which was asked at `asked`; ids count upwards and
  * wrap. True: that has made it late now. */
 bool slow_peers_owes(struct slow_peers *l, uint32_t node, uint64_t id,
-                   instant asked, instant now);
+                     instant asked, instant now);
 /* Its connection has ended: it begins anew. The last of `v` takes its place. */
 void slow_peers_forget(struct slow_peers *l, uint32_t node);
 

@@ -241,7 +241,7 @@ static inline void side_discard(struct side *g, uint64_t now)
         found &= next.size != 0;
         buf_clear(&value);
         assert_int_equal(move_cleanup_run(&source, id, buf_slice(&next), &value,
-                                   &next),
+                                          &next),
                          STATUS_OK);
         if (!value.size)
             continue;

@@ -159,7 +159,7 @@ static void commit(struct theatre *t, const struct take *take)
     for (r = reader_of(e.calls); operation_decode(&r, &call) == STATUS_OK;)
         if (operation_check(&call, NULL) || call_decode(&call, &room, &w) ||
             scratch_host_run(t->records, &w, call_chance_of(&call), e.clock_ms,
-                      &answer))
+                             &answer))
             abort();
     buf_release(&room);
     buf_release(&answer);

@@ -34,7 +34,7 @@ static void purge(struct key_estimate *t, uint32_t keyspace)
 
     layout_keyspace_end(&end, keyspace);
     key_estimate_delete_range(t, slice_of(key_of(keyspace, 0).data, 5),
-                        buf_slice(&end));
+                              buf_slice(&end));
     buf_release(&end);
 }
 

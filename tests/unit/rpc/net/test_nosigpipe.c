@@ -88,8 +88,8 @@ static void what_has_no_room_follows(void **state)
         assert_int_equal(nosigpipe_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
         assert_true(taken > 0 && taken < SIZE);
         assert_int_equal(nosigpipe_send(&w.q, &w.tcp,
-                                    slice_of(all + taken, SIZE - taken),
-                                    on_sent),
+                                        slice_of(all + taken, SIZE - taken),
+                                        on_sent),
                          0);
         while (read_so_far < SIZE) {
             ssize_t n = recv(w.peer, got + read_so_far, SIZE - read_so_far,

@@ -73,7 +73,7 @@ static void a_heavier_node_gets_more(void **state)
     s.map->nodes[4].weight = 200;
     count(&s);
     assert_true(balance_better(&s.places, map_group_find(s.map, 1), &r,
-                              &heir) > 0);
+                               &heir) > 0);
     assert_int_equal(heir, 5);
     map_free(s.map);
 }

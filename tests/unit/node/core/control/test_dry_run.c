@@ -109,7 +109,7 @@ static void a_new_node_is_taken_for_one_that_answers(void **state)
                 map->groups[i].replicas[k].id, true, true, true, false};
     memset(c.row.directory, 9, ID_BYTES);
     plan_reply_release(&got);
-    outlook(map, &facts, NOW, &c, &got);
+    plan_text(map, &facts, NOW, &c, &got);
     assert_true(got.n > 0);
     assert_int_equal(got.lines[0].node, 4);
     assert_int_equal(map->n_nodes, 3);

@@ -35,7 +35,7 @@ static void start(unsigned n_nodes, unsigned n_groups)
 static void look(const struct map_change *change)
 {
     plan_reply_release(&got);
-    outlook(map, &facts, NOW, change, &got);
+    plan_text(map, &facts, NOW, change, &got);
 }
 
 static void end(void)

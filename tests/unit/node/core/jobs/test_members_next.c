@@ -39,7 +39,7 @@ static struct context three(void)
 
 static struct members_next_step next(const struct context *s)
 {
-    return members_next_next(&s->list, s->rows, s->n, s->self);
+    return members_next(&s->list, s->rows, s->n, s->self);
 }
 
 /* The step is a change; take it. */
@@ -83,7 +83,7 @@ static void a_dead_voter_is_replaced_by_way_of_two(void **state)
 
     (void)state;
     s.rows[2] = (struct members_next_row){.replica = 3, .leaving = true,
-                                    .dead = true};
+                                          .dead = true};
     add(&s, 4, false)->ready = false;
     step(&s, 4);
     /* Not before its heir could take its place. */

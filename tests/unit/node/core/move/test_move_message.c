@@ -12,9 +12,12 @@
 
 static void what_is_said_is_heard(void **state)
 {
-    const struct move_message m = {.about = MOVE_ABOUT_PAGE, .answers = true,
-                                .to = 7, .from = 70000, .status = STATUS_BUSY,
-                                .body = slice_str("a page")};
+    const struct move_message m = {.about = MOVE_ABOUT_PAGE,
+                                   .answers = true,
+                                   .to = 7,
+                                   .from = 70000,
+                                   .status = STATUS_BUSY,
+                                   .body = slice_str("a page")};
     struct move_message got;
     struct buf b = {0};
 

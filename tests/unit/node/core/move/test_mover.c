@@ -491,9 +491,12 @@ static void source_says(enum status status)
         copy_item_append(&here, &page);
     }
     move_message_encode(&(struct move_message){.about = MOVE_ABOUT_PAGE,
-                                         .answers = true, .to = 2, .from = 1,
-                                         .status = status,
-                                         .body = buf_slice(&page)}, &item);
+                                               .answers = true,
+                                               .to = 2,
+                                               .from = 1,
+                                               .status = status,
+                                               .body = buf_slice(&page)},
+                        &item);
     assert_true(mover_on_item(line.s, peers_with(line.s, line.source, 1),
                               buf_slice(&item), &line.fx));
     buf_release(&page);

@@ -112,7 +112,7 @@ static void a_crowded_peer_is_not_asked_by_half(void **state)
     static const uint8_t at[MOVE_CONTROL_BYTES + 1];
     struct cluster_options o = trial_three();
     struct move_message m = {.about = MOVE_ABOUT_PAGE, .to = 1, .from = 2,
-                          .body = slice_of(at, sizeof at)};
+                             .body = slice_of(at, sizeof at)};
     struct sim_node *leader, *other;
     struct shard *s;
     struct peer *p;

@@ -178,7 +178,7 @@ static bool passes(struct follower *f, struct watch_of *w,
     marks++;
     assert_int_equal(watch_mark_decode(e, &m), STATUS_OK);
     assert_int_equal(watch_moves_mark(f->places, f->n, f->one, &w->place, &m,
-                                 &opened),
+                                      &opened),
                      STATUS_OK);
     if (opened.group)
         add(f, opened);

@@ -51,9 +51,9 @@ static void times_have_bounds(void **state UNUSED)
     assert_int_equal(o.flags, OPERATION_DEADLINE | OPERATION_EXPIRE_LT);
     assert_int_equal(o.expire, 1);
     assert_non_null(args_expire(typed("expire k 1152921504606847"), &o,
-                                 &room));
+                                &room));
     assert_non_null(args_expire(typed("expire k -9223372036854776"), &o,
-                                 &room));
+                                &room));
     assert_non_null(args_expire(typed("expire k 1 nx gt"), &o, &room));
     assert_ptr_equal(args_getex(typed("getex k px x"), &o, &room), room.text);
     assert_ptr_not_equal(args_getex(typed("getex k px 1 persist"), &o, &room),
@@ -79,9 +79,9 @@ static void ranges_stay_within_the_value(void **state UNUSED)
                 from < 0 && to < 0 && from > to ? 0 : n);
         }
     assert_int_equal(args_range_of(&(struct args_range){INT64_MIN, INT64_MAX},
-                                    value, value.size).size, 3);
+                                   value, value.size).size, 3);
     assert_int_equal(args_range_of(&(struct args_range){0, -1},
-                                    (struct slice){0}, 0).size, 0);
+                                   (struct slice){0}, 0).size, 0);
 }
 
 int main(void)

@@ -61,7 +61,7 @@ static void shared_pages_are_held_and_counted(void **state)
     struct looker k = {.share = share_page};
     struct buf room = {0}, text = {0};
     const struct read_call l = {.operation = typed_call("LPOS k 1999", &room),
-                           .slots = r->m.slots};
+                                .slots = r->m.slots};
 
     rig_many(r, "RPUSH k", 2000, 4);
     assert_int_equal(

@@ -22,7 +22,7 @@ static bool start(void)
 {
     bool inherited = plaintext_check_is_inherited(o.data);
 
-    assert_true(plaintext_check_check(&o, error));
+    assert_true(plaintext_check(&o, error));
     file_put(path_of(o.data, "identity"), slice_str("x"));
     return plaintext_check_start(&o, inherited);
 }
@@ -40,7 +40,7 @@ static void only_loopback_is_served_plainly_unasked(void **state)
     }
     for (unsigned i = 0; i < ARRAY_LEN(open); i++) {
         begin(*state, open[i]);
-        assert_false(plaintext_check_check(&o, error));
+        assert_false(plaintext_check(&o, error));
         must_say(error, open[i]);
         must_say(error, "or set insecure");
         o.security.insecure = true;
@@ -52,10 +52,10 @@ static void each_port_counts_and_is_named(void **state)
 {
     begin(*state, "127.0.0.1");
     o.redis_listen = (struct address){.host = "0.0.0.0"};
-    assert_false(plaintext_check_check(&o, error));
+    assert_false(plaintext_check(&o, error));
     must_say(error, "redis-listen: 0.0.0.0 can be reached from other machines");
     o.peer_listen = o.redis_listen;
-    assert_false(plaintext_check_check(&o, error));
+    assert_false(plaintext_check(&o, error));
     must_say(error, "peer-listen: ");
 }
 
@@ -65,7 +65,7 @@ static void tls_protects_only_when_it_is_required(void **state)
     o.security.cert[0] = 'c';
     assert_false(start());
     o.security.plain_too = true;
-    assert_false(plaintext_check_check(&o, error));
+    assert_false(plaintext_check(&o, error));
     must_say(error, "tls-mode allow");
 }
 
@@ -82,7 +82,7 @@ static void an_earlier_release_s_node_starts_until_it_had_tls(void **state)
     o.security.plain_too = false;
     assert_false(start());
     o.security.cert[0] = 0;
-    assert_false(plaintext_check_check(&o, error));
+    assert_false(plaintext_check(&o, error));
 }
 
 int main(void)
