@@ -78,13 +78,12 @@ static bool is_swept_for(const struct replica *r, const struct read *x)
 }
 
 /* Deadlines up to this one have passed. A stale read may reach a replica that
- * hears nothing, and a full log takes no sweep: time goes on there, too. */
+ * hears nothing: time goes on there, too. Any other read goes by the log, even
+ * by one too full for a sweep: a later entry could bring the key back. */
 static uint64_t expired_up_to(struct shard *s, const struct replica *r,
                               const struct read *x)
 {
-    return x->stale || (s->log_full && !is_swept_for(r, x))
-               ? timekeeper_reached(s, r)
-               : r->applied_clock_ms;
+    return x->stale ? timekeeper_reached(s, r) : r->applied_clock_ms;
 }
 
 /* The group clock is that of a state which the store is not behind; and so is
