@@ -117,7 +117,7 @@ static bool is_tls(struct slice first)
                FRAME_INCOMPLETE;
 }
 
-#define TOLD "this port speaks TLS only"
+#define TOLD "this port requires TLS"
 
 static void error_frame(struct buf *out)
 {

@@ -110,7 +110,7 @@ def other_peoples_tools_speak_tls_to_a_node():
         says(tool(*redis, "--tls", "--cacert", ca.cert, "set", "k", "v"), "OK")
         says(tool(*redis, "--tls", "--cacert", ca.cert, "--cert", alice[0],
                   "--key", alice[1], "strlen", "k"), "1")
-        says(tool(*redis, "ping"), "this port speaks TLS only")
+        says(tool(*redis, "ping"), "this port requires TLS")
         large = os.urandom(5 << 20)
         c.set("large", large)
         with contextlib.closing(Resp(node.redis_port)) as r:

@@ -135,7 +135,7 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
         if (error_reply_decode(payload, &error))
             done(a, STATUS_BAD_MESSAGE, slice_str("unreadable reply"));
         else if (!header->id && error.status == STATUS_DENIED && !a->tls)
-            done(a, STATUS_CONNECTION, error.detail); /* it speaks TLS only */
+            done(a, STATUS_CONNECTION, error.detail); /* it requires TLS */
         else
             done(a, error.status, error.detail);
         return;

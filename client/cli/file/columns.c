@@ -87,8 +87,8 @@ static bool fail_missing(struct columns *c, const struct fields *f,
     char one[40];
     size_t n;
 
-    (void)fail(c, "there is no field \"%s\"; choose others with --key FIELD "
-                  "and --value FIELD", name);
+    (void)fail(c, "there is no field \"%s\"; use --key FIELD and --value "
+                  "FIELD to choose others", name);
     for (unsigned i = 0; i < f->n; i++) {
         name_print(field_name(f, i), one, sizeof one);
         n = strlen(c->why);

@@ -188,8 +188,8 @@ static void plain_bytes_get_a_plain_answer(void **state UNUSED)
 {
     static const char *const talks[][2] = {
         {"GET / HTTP/1.1\r\n\r\n", "HTTP/1.1 400 "},
-        {"*1\r\n$4\r\nPING\r\n", "-ERR this port speaks TLS only\r\n"},
-        {"hello there\n", "-ERR this port speaks TLS only\r\n"},
+        {"*1\r\n$4\r\nPING\r\n", "-ERR this port requires TLS\r\n"},
+        {"hello there\n", "-ERR this port requires TLS\r\n"},
     };
     uint16_t port = listen_with((struct tls_accepting){s.server}, 10);
     char said[64];
@@ -204,7 +204,7 @@ static void plain_bytes_get_a_plain_answer(void **state UNUSED)
     }
     dialer_free(ask((struct tls_dialling){0}));
     assert_int_equal(s.why, STATUS_DENIED);
-    assert_string_equal(s.detail, "this port speaks TLS only");
+    assert_string_equal(s.detail, "this port requires TLS");
     assert_int_equal(s.accepted, 0);
     assert_int_equal(listener_count(s.listener), 0);
 }

@@ -43,8 +43,8 @@ static void nothing_is_overwritten_without_force(void **state UNUSED)
 
     RUN_CODE(0, "cert", "ca", "a");
     file_get("certs/node-a.key", &before);
-    SAYS(4, "certs/ca.key: it exists", "cert", "ca");
-    SAYS(4, "certs/node-a.key: it exists", "cert", "node", "a");
+    SAYS(4, "certs/ca.key: the file already exists", "cert", "ca");
+    SAYS(4, "certs/node-a.key: the file already exists", "cert", "node", "a");
     SAYS(0, "valid      until", "cert", "renew", "certs/node-a.crt",
          "certs/ca.crt");
     file_get("certs/node-a.key", &after);

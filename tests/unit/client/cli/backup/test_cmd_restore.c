@@ -104,10 +104,10 @@ static void a_cluster_that_has_given_an_id_is_refused(void **state)
     t = waiting_nodes();
     assert_int_equal(keyspace_apply(t->f.map, slice_str("foo"), &create, &id),
                      STATUS_OK);
-    must_refuse(t, path, "has or had another keyspace");
+    must_refuse(t, path, "a keyspace that conflicts");
     t = waiting_nodes();
     t->f.map->next_keyspace = 2; /* dropped, purged and forgotten */
-    must_refuse(t, path, "has or had another keyspace");
+    must_refuse(t, path, "a keyspace that conflicts");
 }
 
 /* Broken: groups that have a part say that they are done, and it serves. */
