@@ -180,8 +180,7 @@ bool config_file_read(const char *path, struct config_key *keys, unsigned n,
     bool good = false;
 
     if (!f || ferror(f))
-        snprintf(error, CONFIG_ERROR_SIZE, "cannot be read: %s",
-                 strerror(errno));
+        snprintf(error, CONFIG_ERROR_SIZE, "cannot be read: %m");
     else if (size > FILE_BYTES_MAX)
         snprintf(error, CONFIG_ERROR_SIZE, "is larger than 256 KiB");
     else

@@ -8,8 +8,7 @@ static const char *const usual[] = {
     [STATUS_INVALID] = "the arguments conflict or are out of range",
     [STATUS_KEY_EMPTY] = "a key must have 1 to 65535 bytes",
     [STATUS_KEY_TOO_LARGE] = "a key must have 1 to 65535 bytes",
-    [STATUS_VALUE_TOO_LARGE] = "a value or a whole reply can have at most 16 "
-                               "MiB",
+    [STATUS_VALUE_TOO_LARGE] = "a value or a whole reply is limited to 16 MiB",
     [STATUS_NO_KEYSPACE] = "the keyspace was never created, or was dropped",
     [STATUS_BUSY] = "too many requests are pending in this client or at the "
                     "leader",

@@ -11,7 +11,7 @@ static struct context *begin(uint64_t free_mib)
     struct context *s = context(3, 2);
 
     all_told(s);
-    s->groups[1].bytes = s->groups[2].bytes = 600 * MIB;
+    s->groups[1].bytes = s->groups[2].bytes = UINT64_C(600) * MIB;
     s->nodes[1].free_bytes = free_mib * MIB;
     return s;
 }
@@ -41,7 +41,7 @@ static void every_change_that_moves_slots_needs_room(void **state UNUSED)
     needs((struct map_change){.kind = MAP_GROUP_ADD}, 400);
     needs((struct map_change){.kind = MAP_GROUP_LEAVE, .group = 1}, 600);
     needs((struct map_change){.kind = MAP_GROUP_WEIGHT, .group = 1,
-                              .value = 3 * MAP_WEIGHT_USUAL}, 300);
+                              .value = UINT64_C(3) * MAP_WEIGHT_USUAL}, 300);
 }
 
 static void new_groups_count_together(void **state UNUSED)

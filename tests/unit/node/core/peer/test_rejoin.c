@@ -84,7 +84,7 @@ static void the_end_of_a_partition_is_like_a_start(void **state UNUSED)
     struct sim_node *n = begin();
 
     trial_isolate(&t, n, true);
-    trial_run(&t, 2 * REJOIN_AFTER_MS);
+    trial_run(&t, UINT64_C(2) * REJOIN_AFTER_MS);
     assert_int_equal(stale_read(n), STATUS_NOT_FOUND);
     dials_take(n, 1500);
     trial_run(&t, 100);
