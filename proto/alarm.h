@@ -5,8 +5,7 @@
  * so an older command line shows a newer node's. Names are in scripts and in
  * alert rules: they never change.
  *
- * A new one: a row here, its cause in node/front/health.c, a row in
- * docs/reference/alarms.md. Pure. */
+ * To add one, see docs/internals/contributing.md, Add an alarm. Pure. */
 #ifndef PROTO_ALARM_H
 #define PROTO_ALARM_H
 
@@ -16,10 +15,10 @@
 #define ALARM_LIST(X)                                                          \
     X(NO_LEADER, no_leader, critical,                                          \
       "a replica on this node has no known leader",                            \
-      "start the nodes that are down, and check the network between them")     \
+      "start stopped nodes, check the network, or see `coatcheck recover`")    \
     X(LAGGING, lagging, warning,                                               \
       "a replica is more than 256 entries behind, or is being rebuilt",        \
-      "do not restart other nodes; if it lasts, check its disk and CPU")       \
+      "restart no other node; if it lasts, check the lagging node's disk")     \
     X(QUARANTINED, quarantined, critical,                                      \
       "a replica on this node is damaged, has failed or is refused",           \
       "keep the other nodes up, check this disk, and see `coatcheck plan`")    \
@@ -69,7 +68,7 @@
       "this node's wall clock differs from the others' by more than 5 s",      \
       "check NTP: if most clocks of a group are ahead, keys expire early")     \
     X(GROUP_CLOCK_AHEAD, group_clock_ahead, critical,                          \
-      "this node leads a group whose clock is more than 5 s ahead",            \
+      "a group led by this node has a clock over 5 s ahead of real time",      \
       "correct the clocks of all nodes, then follow docs/reference/alarms.md") \
     X(CERTIFICATE_EXPIRED, certificate_expired, critical,                      \
       "this node's certificate, or its authority's, has expired",              \
@@ -79,7 +78,7 @@
       "run `coatcheckd --check-config` to find the fault, and correct it")     \
     X(NOT_A_MEMBER, not_a_member, critical,                                    \
       "this node has no data, and a running cluster refuses or expects it",    \
-      "if its data is lost, run `coatcheck node replace` with its former id")  \
+      "if its data is lost, run `coatcheck node replace` with its old number") \
     X(LOG_DROPPED, log_dropped, warning,                                       \
       "log lines were dropped in the last minute: their reader is too slow",   \
       "check the program that reads this node's standard error")

@@ -10,8 +10,7 @@ static const char *const usual[] = {
     [STATUS_KEY_TOO_LARGE] = "a key must have 1 to 65535 bytes",
     [STATUS_VALUE_TOO_LARGE] = "a value or a whole reply is limited to 16 MiB",
     [STATUS_NO_KEYSPACE] = "the keyspace was never created, or was dropped",
-    [STATUS_BUSY] = "too many requests are pending in this client or at the "
-                    "leader",
+    [STATUS_BUSY] = "this client or the leader has too many requests pending",
     [STATUS_UNAVAILABLE] = "the group has no leader: a majority may be down",
     [STATUS_TIMEOUT] = "no reply within the timeout",
     [STATUS_UNKNOWN] = "the write was sent but not answered: read it back",
@@ -24,8 +23,7 @@ static const char *const usual[] = {
     [STATUS_CLOSED] = "the client is closed, or belongs to the parent process",
     [STATUS_EXPIRED] = "retries took too long: read it back",
     [STATUS_NOT_A_NUMBER] = "the stored value cannot be incremented",
-    [STATUS_OVERFLOW] = "an integer must fit in 64 bits, and other numbers "
-                        "must stay finite",
+    [STATUS_OVERFLOW] = "integers must fit in 64 bits, and floats be finite",
     [STATUS_WRONG_TYPE] = "use coat_run() for hashes, lists, sets and streams",
     [STATUS_CROSS_GROUP] = "give all keys the same hash tag, as in {cart7}a",
     [STATUS_TOO_LARGE] = "split it into several requests",

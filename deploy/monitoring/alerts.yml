@@ -8,14 +8,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: a replica on this node has no known leader"
-          description: "start the nodes that are down, and check the network between them"
+          description: "start stopped nodes, check the network, or see `coatcheck recover`"
       - alert: CoatcheckLagging
         expr: coatcheck_alarm{alarm="lagging"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: a replica is more than 256 entries behind, or is being rebuilt"
-          description: "do not restart other nodes; if it lasts, check its disk and CPU"
+          description: "restart no other node; if it lasts, check the lagging node's disk"
       - alert: CoatcheckQuarantined
         expr: coatcheck_alarm{alarm="quarantined"} == 1
         for: 1m
@@ -131,7 +131,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: this node leads a group whose clock is more than 5 s ahead"
+          summary: "{{ $labels.instance }}: a group led by this node has a clock over 5 s ahead of real time"
           description: "correct the clocks of all nodes, then follow docs/reference/alarms.md"
       - alert: CoatcheckCertificateExpired
         expr: coatcheck_alarm{alarm="certificate_expired"} == 1
@@ -153,7 +153,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: this node has no data, and a running cluster refuses or expects it"
-          description: "if its data is lost, run `coatcheck node replace` with its former id"
+          description: "if its data is lost, run `coatcheck node replace` with its old number"
       - alert: CoatcheckLogDropped
         expr: coatcheck_alarm{alarm="log_dropped"} == 1
         labels: {severity: warning}

@@ -98,7 +98,7 @@ static void judge_peers(const struct vitals *v, struct health *h)
     }
     if (v->expected_by[0])
         say(h->alarms[ALARM_NOT_A_MEMBER],
-            "it is uninitialized, but a running cluster has contacted it (%s)",
+            "it is uninitialized, but a running cluster knows it (via %s)",
             v->expected_by);
     if (down && n_down == 1)
         say(h->alarms[ALARM_NODE_DOWN], "node %" PRIu32 " is unreachable",

@@ -179,9 +179,12 @@ static void say_lost(const struct cli *cli, const struct recover_group *g,
     say_heir(cli, g);
     fprintf(cli->out, "  %s acknowledged %s may be missing\n",
             g->group ? "writes" : "cluster map changes", since);
-    if (open)
-        fprintf(cli->out, "  its last %" PRIu64 " %s may or may not have been "
-                "acknowledged\n", open, open == 1 ? "entry" : "entries");
+    if (open == 1)
+        fputs("  its last entry may or may not have been acknowledged\n",
+              cli->out);
+    else if (open)
+        fprintf(cli->out, "  its last %" PRIu64 " entries may or may not have "
+                "been acknowledged\n", open);
     say_store(cli, g);
     if (g->group)
         fprintf(cli->out, "  it has %u of %d slots\n", slots, SLOT_COUNT);

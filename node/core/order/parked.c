@@ -67,6 +67,7 @@ enum status parked_take(struct shard *s, const struct request *q)
         memcpy(x->keyspace, q->keyspace.data, q->keyspace.size);
     x->deferred.until =
         instant_min(q->deadline, instant_add(s->now, MS(PARKED_MS)));
+    x->deferred.bytes += q->keyspace.size;
     deferred_push(&k->queue, &x->deferred);
     shard_wake_by(&k->next, s->now);
     return STATUS_OK;

@@ -275,7 +275,7 @@ bool snapshots_on_chunk(struct shard *s, const struct peer *p,
         return true;
     in->heard_at = s->now;
     if (c.status != STATUS_OK) {
-        give_up(s, r, "the sender cancelled it", fx);
+        give_up(s, r, "the sender could not continue", fx);
         return true;
     }
     return manifest ? on_manifest(s, r, c.bytes, fx)

@@ -23,8 +23,8 @@ static void tell(const struct node *n)
         snprintf(who, sizeof who, "node %u", self->id);
     snprintf(text, sizeof text,
              "coatcheckd: %s was removed from its cluster, which no longer "
-             "uses the data in %s: delete it if no data is missing from the "
-             "cluster, and use an empty directory to join again\n",
+             "uses the data in %s: check that the cluster has all your data, "
+             "then delete it. Use an empty directory to join again\n",
              who, n->dir.path);
     log_writer_text(text);
 }
