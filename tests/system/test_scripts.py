@@ -113,9 +113,9 @@ def loaded_scripts_are_known_everywhere_until_they_are_flushed():
 
 
 @test(full=True)
-def loaded_scripts_move_with_their_slots_and_stay_out_of_backups():
+def loaded_scripts_move_with_their_slots_and_come_back_from_backups():
     """Breaks if a move takes the scripts' keyspace for one that was dropped,
-    or if a restore stumbles over it."""
+    or if a restore leaves it out."""
     sources = [f"return {i} -- {'.' * 300}" for i in range(300)]
     shas = [sha_of(source) for source in sources]
     with Cluster(groups=2) as c:
@@ -138,7 +138,8 @@ def loaded_scripts_move_with_their_slots_and_stay_out_of_backups():
                 "--timeout", "500", "get", "a").err, 60, "it waits")
             ask(c, "restore", path)
             r = Resp(c.nodes[1].redis_port)
-            fails(r.ask("EVALSHA", shas[0], 0), "NOSCRIPT")
+            same(r.pipeline([("EVALSHA", sha, 0) for sha in shas]),
+                 list(range(300)))
             same(r.ask("EVAL", ADD, 1, "a"), 2)
     finally:
         remove(path)
