@@ -160,7 +160,17 @@ static uint64_t bound_of_clocks(const struct rows *r)
             second = MAX_OF(second, wall);
         first = MAX_OF(first, wall);
     }
-    return r->c->o.nodes < 3 ? first : second;
+    return r->c->o.nodes < 3 || r->had_few_nodes ? first : second;
+}
+
+/* Then a new group serves with one voter, and has only that one's clock. */
+static bool has_few_nodes(const struct cluster_map *map)
+{
+    unsigned staying = 0;
+
+    for (unsigned i = 0; i < map->n_nodes; i++)
+        staying += map->nodes[i].state != NODE_LEAVING;
+    return staying < 3;
 }
 
 void rows_applying(struct rows *r, struct sim_node *n, struct sim_replica *x)
@@ -179,6 +189,7 @@ void rows_applied(struct rows *r, struct sim_node *n, struct sim_replica *x)
         return;
     clock = mem_table_record(&x->open->live).clock_ms;
     r->clock[x->group] = MAX_OF(r->clock[x->group], clock);
+    r->had_few_nodes |= n->map && has_few_nodes(n->map);
     bound = bound_of_clocks(r);
     if (clock > bound + TICK_MS)
         cluster_fail(r->c, "node %u group %u: its clock is %" PRIu64

@@ -118,6 +118,7 @@ struct rows {
         uint64_t row[ROW_KINDS]; /* outcomes */
         uint64_t retries, lost, repeated, restamped, expired;
     } count;
+    bool had_few_nodes; /* fewer than three were staying at some time */
 };
 
 /* `askers`: of each row. */

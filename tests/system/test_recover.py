@@ -140,7 +140,7 @@ def slots_of_a_group_that_is_gone_are_served_again():
         partly = copying(c)["slots"]
         c.nodes[3].kill()
         shutil.rmtree(c.nodes.pop(3).data)
-        wait_until(lambda: f"group {gone} has no leader" in
+        wait_until(lambda: f"group {gone} has no known leader" in
                    ask(c, "move", "list"), 60, "the move says why it waits")
 
         def told():
