@@ -40,7 +40,7 @@ def follow(page):
             os.makedirs(f"{c.folder}/run/n{node.number}")
             with open(f"{c.folder}/run/n{node.number}/pid", "w") as f:
                 f.write(f"{node.process.pid}\n")
-        tools = os.path.dirname(program("coatcheck"))
+        tools = os.path.dirname(os.path.abspath(program("coatcheck")))
         environment = {**os.environ, "COATCHECK_ENDPOINTS": c.endpoints,
                        "PATH": f"{tools}:{os.environ['PATH']}"}
         c.wait_homes()
