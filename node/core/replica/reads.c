@@ -39,6 +39,8 @@ struct read *read_new(struct read_pool *p, size_t key_size)
         r = xmalloc(sizeof *r);
     }
     r->next = NULL;
+    r->stale = r->meta = r->backup = false;
+    r->after = r->index = r->due_ms = 0;
     r->out_next = p->first_out;
     r->out_slot = &p->first_out;
     if (r->out_next)

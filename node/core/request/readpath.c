@@ -195,7 +195,6 @@ bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
     x->deadline = q->deadline;
     x->after =
         after > r->done_seq && !PLANTED(READ_OWN_WRITES) ? after : 0;
-    x->index = x->due_ms = 0;
     if ((read_mode_of(o) == READ_STALE && o->op != OP_WATCH) ||
         (scan && PLANTED(SCAN_UNCONFIRMED))) {
         apply_for_reader(s, r, fx);
@@ -226,7 +225,6 @@ void readpath_confirm(struct shard *s, struct replica *r,
     x->from = q->from;
     x->group = r->group;
     x->deadline = q->deadline;
-    x->after = x->index = x->due_ms = 0;
     shard_wake_by(&s->earliest, q->deadline);
     read_list_add(&r->reads.next, x);
     shard_mark(s, r);
