@@ -121,7 +121,7 @@ static void tables_are_loaded_by_the_names_of_their_fields(void **state)
            "-o", "raw", "get", "7");
     r = load(table, NULL, NULL);
     assert_int_equal(r->code, 2);
-    assert_has(r->err, "line 2: there is no field \"key\"; choose others with "
+    assert_has(r->err, "line 2: there is no field \"key\"; use "
                "--key FIELD");
     free(r);
     nodes_stop(t);
