@@ -625,8 +625,7 @@ enum coat_status coat_mdelete(struct coat_client *client,
 
 /* ---- keyspaces ---- */
 
-/* A keyspace is a namespace of keys. A client works in the one that its options
- * name. */
+/* A keyspace is a namespace of keys. A client's options select one. */
 enum coat_keyspace_set {
     COAT_KEYSPACE_KEYS = 1 << 0,  /* keys_max is given, */
     COAT_KEYSPACE_BYTES = 1 << 1, /* ... bytes_max, */
@@ -636,14 +635,16 @@ enum coat_keyspace_set {
      * (Libraries older than this flag cannot watch a single key there:
      * COAT_WRONG_VERSION, nor scan or watch by a tag.) */
     COAT_KEYSPACE_TOGETHER = 1 << 3,
+    /* Redis' MSET, MGET, DEL, UNLINK, EXISTS and TOUCH across groups are: */
+    COAT_KEYSPACE_ATOMIC = 1 << 4,  /* atomic (the default for a new one), */
+    COAT_KEYSPACE_PER_KEY = 1 << 5, /* ... or executed key by key */
 };
 
-/* Writes beyond a limit end COAT_QUOTA. Limits are for the whole keyspace; near
- * the limit each group may still accept one write too many
- * (docs/reference/cli.md). */
+/* Writes beyond a limit end COAT_QUOTA. Limits are for the whole keyspace; each
+ * group may still accept one write too many (docs/reference/cli.md). */
 struct coat_keyspace {
-    unsigned set;         /* enum coat_keyspace_set; output: TOGETHER, and KEYS
-                             and BYTES if its keys are counted */
+    unsigned set;         /* enum coat_keyspace_set; output: TOGETHER, ATOMIC,
+                             and KEYS and BYTES if its keys are counted */
     uint64_t keys_max;    /* 0: no limit */
     uint64_t bytes_max;   /* of keys and values; 0: no limit */
     uint64_t default_ttl; /* for sets without a ttl, ms; 0: none */
@@ -660,17 +661,16 @@ struct coat_keyspace {
  *   COAT_EXISTS         it exists with other settings (with the same: COAT_OK)
  *   COAT_INVALID        a name is at most 64 of A-Z a-z 0-9 . _ -
  *   COAT_TOO_LARGE      there are already 1,024 keyspaces
- *   COAT_WRONG_VERSION  TOGETHER needs all nodes to be upgraded */
+ *   COAT_WRONG_VERSION  TOGETHER, ATOMIC or PER_KEY needs a cluster upgrade */
 enum coat_status coat_keyspace_create(struct coat_client *client,
                                       const char *name,
                                       const struct coat_keyspace *settings,
                                       const struct coat_call *how,
                                       coat_on_reply *on_reply, void *user);
 
-/* Change the settings that `set` names.
- *
- *   COAT_NO_KEYSPACE  there is none of this name
- *   COAT_INVALID      a limit is given, but it was created without one */
+/* Change the settings that `set` names. COAT_NO_KEYSPACE: there is none of this
+ * name. COAT_INVALID: a limit is given, but it was created without one; or
+ * ATOMIC or PER_KEY is given, but it was created with TOGETHER. */
 enum coat_status coat_keyspace_alter(struct coat_client *client,
                                      const char *name,
                                      const struct coat_keyspace *settings,

@@ -5,11 +5,14 @@
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
-_Static_assert((int)COAT_KEYSPACE_KEYS == (int)KEYSPACE_SET_KEYS &&
-                   (int)COAT_KEYSPACE_BYTES == (int)KEYSPACE_SET_BYTES &&
-                   (int)COAT_KEYSPACE_TTL == (int)KEYSPACE_SET_TTL &&
-                   (int)COAT_KEYSPACE_TOGETHER == (int)KEYSPACE_SET_TOGETHER,
-               "one number each");
+_Static_assert(
+    (int)COAT_KEYSPACE_KEYS == (int)KEYSPACE_SET_KEYS &&
+        (int)COAT_KEYSPACE_BYTES == (int)KEYSPACE_SET_BYTES &&
+        (int)COAT_KEYSPACE_TTL == (int)KEYSPACE_SET_TTL &&
+        (int)COAT_KEYSPACE_TOGETHER == (int)KEYSPACE_SET_TOGETHER &&
+        (int)COAT_KEYSPACE_ATOMIC == (int)KEYSPACE_SET_ATOMIC &&
+        (int)COAT_KEYSPACE_PER_KEY == (int)KEYSPACE_SET_PER_KEY,
+    "one number each");
 
 static enum coat_status submit(struct coat_client *c,
                                enum keyspace_action action, const char *name,
@@ -67,6 +70,7 @@ static void tell(const struct map_keyspace *k, coat_on_keyspace *on_keyspace,
 {
     struct coat_keyspace out = {
         .set = (keyspace_is_together(k->id) ? COAT_KEYSPACE_TOGETHER : 0) |
+               (k->atomic ? COAT_KEYSPACE_ATOMIC : 0) |
                (k->counted ? COAT_KEYSPACE_KEYS | COAT_KEYSPACE_BYTES : 0),
         .id = k->id,
         .dropping = k->state == KEYSPACE_DROPPING,

@@ -14,7 +14,8 @@ static const char manifest_name[] = "coatcheck backup";
 enum {
     NAME_BYTES = sizeof manifest_name - 1,
     CRC_AT = BACKUP_CHUNK_HEAD_BYTES - 4,
-    ROW_COUNTED = 1, /* flag of a keyspace */
+    ROW_COUNTED = 1, /* flags of a keyspace */
+    ROW_ATOMIC = 2,
 };
 
 /* ---- chunks ---- */
@@ -106,7 +107,7 @@ static void put_text(const char *text, struct buf *out)
 static void put_keyspace(const struct map_keyspace *k, struct buf *out)
 {
     buf_u32(out, k->id);
-    buf_u32(out, k->counted ? ROW_COUNTED : 0);
+    buf_u32(out, (k->counted ? ROW_COUNTED : 0) | (k->atomic ? ROW_ATOMIC : 0));
     buf_u64(out, k->keys_max);
     buf_u64(out, k->bytes_max);
     buf_u64(out, k->default_ttl_ms);
@@ -183,11 +184,13 @@ static bool take_keyspace(struct reader *r, struct map_keyspace *k)
     k->id = reader_u32(r);
     flags = reader_u32(r);
     k->counted = flags & ROW_COUNTED;
+    k->atomic = flags & ROW_ATOMIC;
     k->keys_max = reader_u64(r);
     k->bytes_max = reader_u64(r);
     k->default_ttl_ms = reader_u64(r);
     name = take_text(r, KEYSPACE_NAME_MAX);
-    if (r->failed || !name.size || flags & ~(unsigned)ROW_COUNTED ||
+    if (r->failed || !name.size ||
+        flags & ~(unsigned)(ROW_COUNTED | ROW_ATOMIC) ||
         keyspace_check(name) != STATUS_OK)
         return false;
     memcpy(k->name, name.data, name.size);

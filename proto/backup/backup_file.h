@@ -14,7 +14,7 @@
  *             with the flag 2: u32 size, users and roles (access.h) |
  *             with the flag 4: u32 notify-keyspace-events
  *   keyspace  u32 id | u32 flags | u64 keys | u64 bytes | u64 ttl |
- *             u32 size, name
+ *             u32 size, name; flags: 1 counted, 2 atomic (feature level 6)
  *   group     u32 group | u32 chunks | u64 keys | u64 bytes | u64 version |
  *             u64 clock | u32 size, slots (slot_set.h)
  *

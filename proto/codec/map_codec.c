@@ -154,6 +154,7 @@ static void keyspace_fill(const struct map_keyspace *k,
     row->name = text_of(k->name);
     row->has_dropping = row->dropping = k->state == KEYSPACE_DROPPING;
     row->has_counted = row->counted = k->counted;
+    row->has_atomic = row->atomic = k->atomic;
     row->has_keys_max = (row->keys_max = k->keys_max) != 0;
     row->has_bytes_max = (row->bytes_max = k->bytes_max) != 0;
     row->has_default_ttl = (row->default_ttl = k->default_ttl_ms) != 0;
@@ -380,6 +381,7 @@ static bool keyspace_read(const Coat__Wire__MapKeyspace *k,
         .id = k->id,
         .state = k->dropping ? KEYSPACE_DROPPING : KEYSPACE_ACTIVE,
         .counted = k->counted,
+        .atomic = k->atomic,
         .keys_max = k->keys_max,
         .bytes_max = k->bytes_max,
         .default_ttl_ms = k->default_ttl,

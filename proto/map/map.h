@@ -37,7 +37,10 @@ enum node_state {
     NODE_LEAVING = 2,  /* its replicas go elsewhere, then it goes */
 };
 
-enum { LEVEL_OF_NAMES = 4 }; /* limits.h */
+enum { /* limits.h */
+    LEVEL_OF_NAMES = 4,
+    LEVEL_OF_ATOMIC_KEYSPACES = 6,
+};
 
 struct map_node {
     uint32_t id;                          /* 1..., never reused */
@@ -107,6 +110,10 @@ struct map_keyspace {
     char name[KEYSPACE_NAME_MAX + 1];
     enum keyspace_state state;
     bool counted;            /* created with limits: its keys are counted */
+    bool atomic;             /* MSET, DEL, UNLINK, MGET, EXISTS and TOUCH across
+                                groups are atomic; false: they work key by key.
+                                Never set below LEVEL_OF_ATOMIC_KEYSPACES, or if
+                                its keys live together */
     uint64_t keys_max, bytes_max; /* 0: no limit */
     uint64_t default_ttl_ms; /* 0: none */
     uint64_t changed;        /* the epoch of its last change */

@@ -117,6 +117,7 @@ static struct cluster_map *build(const struct map_plan *p)
     m->restoring = p->restoring;
     m->next_move = p->restoring ? 2 : 1;
     m->level = p->level ? p->level : FEATURE_LEVEL;
+    m->keyspaces[0].atomic = m->level >= LEVEL_OF_ATOMIC_KEYSPACES;
     for (unsigned i = 0; m->level < LEVEL_OF_NAMES && i < n; i++)
         memset(m->nodes[i].name, 0, sizeof m->nodes[i].name);
     m->replace_after_ms = REPLACE_AFTER_MS;

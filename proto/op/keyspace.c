@@ -44,7 +44,9 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
     if (r.failed || reader_left(&r))
         return STATUS_BAD_MESSAGE;
     if (out->action < KEYSPACE_CREATE || out->action > KEYSPACE_PURGED ||
-        (client && out->action == KEYSPACE_PURGED) || out->set > 15 ||
+        (client && out->action == KEYSPACE_PURGED) ||
+        out->set > KEYSPACE_SET_ALL ||
+        (out->set & KEYSPACE_SET_MULTI_KEY) == KEYSPACE_SET_MULTI_KEY ||
         (out->set & KEYSPACE_SET_TOGETHER && out->action != KEYSPACE_CREATE) ||
         out->default_ttl_ms > OPERATION_EXPIRE_MAX)
         return STATUS_INVALID;
@@ -52,6 +54,13 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
 }
 
 /* ---- on the map ---- */
+
+bool keyspace_change_fits_level(const struct cluster_map *map,
+                                const struct keyspace_change *c)
+{
+    return !(c->set & KEYSPACE_SET_MULTI_KEY) ||
+           map->level >= LEVEL_OF_ATOMIC_KEYSPACES;
+}
 
 /* Its place among those that are not being dropped; -1: there is none. */
 static long find(const struct cluster_map *m, struct slice name)
@@ -70,13 +79,15 @@ static void set_fields(struct map_keyspace *k, const struct keyspace_change *c)
         k->bytes_max = c->bytes_max;
     if (c->set & KEYSPACE_SET_TTL)
         k->default_ttl_ms = c->default_ttl_ms;
+    if (c->set & KEYSPACE_SET_MULTI_KEY)
+        k->atomic = c->set & KEYSPACE_SET_ATOMIC;
 }
 
 static bool same_settings(const struct map_keyspace *a,
                           const struct map_keyspace *b)
 {
     return a->keys_max == b->keys_max && a->bytes_max == b->bytes_max &&
-           a->default_ttl_ms == b->default_ttl_ms;
+           a->default_ttl_ms == b->default_ttl_ms && a->atomic == b->atomic;
 }
 
 /* ---- creating ---- */
@@ -146,8 +157,11 @@ static enum status create(struct cluster_map *m, struct slice name,
     struct map_keyspace k = {.id = m->next_keyspace};
 
     if (!name.size || name.size > KEYSPACE_NAME_MAX ||
-        keyspace_check(name) != STATUS_OK)
+        keyspace_check(name) != STATUS_OK ||
+        (together && c->set & KEYSPACE_SET_MULTI_KEY))
         return STATUS_INVALID;
+    k.atomic = at >= 0 ? m->keyspaces[at].atomic
+                       : !together && m->level >= LEVEL_OF_ATOMIC_KEYSPACES;
     set_fields(&k, c);
     if (at >= 0) {
         *id = m->keyspaces[at].id;
@@ -180,6 +194,8 @@ static enum status alter(struct cluster_map *m, long at,
 {
     struct map_keyspace *k = &m->keyspaces[at], before = *k;
 
+    if (keyspace_is_together(k->id) && c->set & KEYSPACE_SET_MULTI_KEY)
+        return STATUS_INVALID;
     set_fields(k, c);
     if (!k->counted && (k->keys_max || k->bytes_max)) {
         *k = before;
@@ -273,6 +289,8 @@ enum status keyspace_apply(struct cluster_map *map, struct slice name,
 
     map_names_forget(map);
     *id = at >= 0 ? map->keyspaces[at].id : 0;
+    if (!keyspace_change_fits_level(map, c))
+        return STATUS_WRONG_VERSION;
     switch (c->action) {
     case KEYSPACE_CREATE:
         return create(map, name, c, id);
@@ -297,9 +315,11 @@ enum status keyspace_restore(struct cluster_map *map,
     if (at >= 0 && map->keyspaces[at].id != k->id)
         return STATUS_EXISTS;
     row.state = KEYSPACE_ACTIVE;
+    row.atomic = k->atomic && !keyspace_is_together(k->id) &&
+                 map->level >= LEVEL_OF_ATOMIC_KEYSPACES;
     row.changed = row.altered = map->epoch + 1;
     if (at >= 0) {
-        *same = same_settings(&map->keyspaces[at], k) &&
+        *same = same_settings(&map->keyspaces[at], &row) &&
                 map->keyspaces[at].counted == k->counted;
         if (!*same)
             map->keyspaces[at] = row;

@@ -10,6 +10,11 @@
  * keys shall live TOGETHER, in one slot (slot.h). Its reply's argument is the
  * keyspace's id; its version the map's epoch. All actions may be repeated.
  *
+ * The MULTI-KEY setting (map_keyspace.atomic) is given by one of the bits
+ * ATOMIC and PER_KEY. Without either, a new keyspace is atomic if the map's
+ * level allows it, and an existing one keeps its setting. WRONG_VERSION: given
+ * below LEVEL_OF_ATOMIC_KEYSPACES. INVALID: given for a TOGETHER keyspace.
+ *
  * An answer is given when it holds at every node and in every group; UNKNOWN:
  * it was done, but a group has no leader who could know it
  * (node/core/jobs/spread.c).
@@ -63,6 +68,10 @@ enum keyspace_set {
     KEYSPACE_SET_BYTES = 2,
     KEYSPACE_SET_TTL = 4,
     KEYSPACE_SET_TOGETHER = 8, /* of CREATE; it stays so */
+    KEYSPACE_SET_ATOMIC = 16,
+    KEYSPACE_SET_PER_KEY = 32,
+    KEYSPACE_SET_MULTI_KEY = KEYSPACE_SET_ATOMIC | KEYSPACE_SET_PER_KEY,
+    KEYSPACE_SET_ALL = 63,
 };
 
 struct keyspace_change {
@@ -79,6 +88,10 @@ void keyspace_change_encode(const struct keyspace_change *c, struct buf *out);
 MUST_CHECK enum status keyspace_change_decode(struct slice bytes, bool client,
                                               struct keyspace_change *out);
 
+/* Does the map's feature level allow this change? */
+bool keyspace_change_fits_level(const struct cluster_map *map,
+                                const struct keyspace_change *c);
+
 /* Change `map`, its epoch by one if anything changed. Statuses as above;
  * `*id` is the keyspace's. */
 MUST_CHECK enum status keyspace_apply(struct cluster_map *map,
@@ -91,7 +104,7 @@ void keyspace_group_gone(struct cluster_map *map);
 
 /* A keyspace of a backup is there again, with the id that it had; `*same`: it
  * was already. EXISTS: another one has its name; TOO_LARGE. The epoch is the
- * caller's to change. */
+ * caller's to change. It is atomic only if the map's level allows it. */
 MUST_CHECK enum status keyspace_restore(struct cluster_map *map,
                                         const struct map_keyspace *k,
                                         bool *same);

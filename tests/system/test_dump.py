@@ -33,7 +33,8 @@ def all_keyspaces_come_back_as_they_were():
         for more in (["carts", "--default-ttl", "30m"],
                      ["limited", "--keys-max", "40", "--bytes-max", "1M"],
                      ["counted", "--keys-max", "0"],
-                     ["one", "--together"], ["empty"]):
+                     ["one", "--together"],
+                     ["empty", "--multi-key", "per-key"]):
             done = c.cli("keyspace", "create", *more)
             expect(done.code == 0, f"create {more}: {done.err}")
         for k in spaces[:-1]:

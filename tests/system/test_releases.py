@@ -45,6 +45,12 @@ def run_script(c, folder, name, *arguments, when=""):
            f"{name} {when}: {done.stdout[-800:]}{done.stderr[-800:]}")
 
 
+def none_is_atomic(c):
+    """Keyspaces from before feature level 6 keep working key by key."""
+    listed = c.cli("keyspace", "list").text
+    expect("per-key" in listed and "atomic" not in listed, listed)
+
+
 class Released(NetCluster):
     """Three nodes on the data of a release. Their addresses are in it, so they
     get a loopback of their own."""
@@ -116,8 +122,11 @@ def data_of_release_2_opens_whole():
     login = ("COATCHECK_USER=admin", "COATCHECK_PASSWORD=sample-password")
     with Released("2", login, groups=7) as c:
         c.check("at the first start")
+        done = c.cli("keyspace", "alter", "default", "--multi-key", "atomic")
+        expect(done.code and "needs feature level 6" in done.err, done.err)
         done = c.cli("upgrade")
         expect(done.code == 0, f"upgrade: {done.code} {done.err}")
+        none_is_atomic(c)
         c.kill_all_and_start()
         c.wait_healthy()
         c.check("after upgrade, when all were killed")
@@ -132,6 +141,7 @@ def copy_of_release_2_is_whole(command, name, **how):
         done = c.cli(command, os.path.join(c.folder, name))
         expect(done.code == 0, f"{command}: {done.code} {done.err}")
         run_script(c, release, "check.sh", "copy", when=f"after {command}")
+        none_is_atomic(c)
 
 
 @test

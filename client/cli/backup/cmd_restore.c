@@ -86,6 +86,16 @@ static int refuse_spoiled(struct cli *cli, const struct cluster_map *map,
     return 0;
 }
 
+static void warn_of_level(struct cli *cli, const struct cluster_map *map,
+                          const struct backup_manifest *m)
+{
+    for (unsigned i = 0; i < m->n_keyspaces; i++)
+        if (m->keyspaces[i].atomic && map->level < LEVEL_OF_ATOMIC_KEYSPACES)
+            fprintf(cli->err, "coatcheck: restore: keyspace %s: it is atomic "
+                    "in the backup, but per-key in this cluster, which is "
+                    "below feature level 6\n", m->keyspaces[i].name);
+}
+
 /* Is it a cluster that waits for a backup? CHANGED_ALREADY: it has got this
  * one. */
 static int look_at_cluster(struct cli *cli, struct backup_restore *g)
@@ -103,6 +113,8 @@ static int look_at_cluster(struct cli *cli, struct backup_restore *g)
                          "`coatcheck cluster init --for-restore`");
     else if (!code)
         code = refuse_spoiled(cli, s.map, &g->chain->dirs[0].m);
+    if (!code)
+        warn_of_level(cli, s.map, &g->chain->dirs[0].m);
     g->clock_ms = code ? 0 : s.clock_ms;
     survey_release(&s);
     return code;

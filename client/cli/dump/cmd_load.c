@@ -379,6 +379,7 @@ static int row_write(struct load *l, bool collection)
 
 struct made {
     struct load *load;
+    const char *name;
     enum coat_status status;
     bool done;
     char detail[COAT_ERROR_MAX];
@@ -394,42 +395,28 @@ static void on_made(const struct coat_reply *r, void *user)
     snprintf(m->detail, sizeof m->detail, "%s", r->detail);
 }
 
-static enum coat_status space_do(struct load *l, bool alter, const char *name,
-                                 const struct coat_keyspace *k, struct made *m)
+static enum coat_status space_send(void *user, bool alter,
+                                   const struct coat_keyspace *k)
 {
-    *m = (struct made){.load = l};
+    struct made *m = user;
+    struct load *l = m->load;
+
+    *m = (struct made){.load = l, .name = m->name};
     m->status =
-        alter ? coat_keyspace_alter(l->client, name, k, NULL, on_made, m)
-              : coat_keyspace_create(l->client, name, k, NULL, on_made, m);
+        alter ? coat_keyspace_alter(l->client, m->name, k, NULL, on_made, m)
+              : coat_keyspace_create(l->client, m->name, k, NULL, on_made, m);
     while (!m->status && !m->done)
         uv_run(&l->loop, UV_RUN_ONCE);
     return m->status;
-}
-
-/* "default" is there always, and its keys are not counted. It gets the file's
- * default ttl if it has none, as in a new cluster; another one is an error, as
- * of any keyspace: keys would expire that never did, or the other way. */
-static void space_make(struct load *l, const char *name,
-                       struct coat_keyspace *k, struct made *m)
-{
-    const struct coat_keyspace none = {0};
-    bool is_default = !strcmp(name, "default");
-
-    if (is_default)
-        k->set &= COAT_KEYSPACE_TTL;
-    if (space_do(l, false, name, k, m) == COAT_EXISTS &&
-        is_default && k->set &&
-        space_do(l, false, name, &none, m) == COAT_OK)
-        (void)space_do(l, true, name, k, m);
 }
 
 /* The row makes a keyspace. */
 static int space_write(struct load *l)
 {
     char name[KEYSPACE_NAME_MAX + 1], what[160];
-    struct made m = {0};
+    struct made m = {.load = l, .name = name};
     struct coat_keyspace k;
-    const char *why;
+    const char *why, *note;
 
     drain(l);
     if (l->failed)
@@ -440,8 +427,10 @@ static int space_write(struct load *l)
               : space_enter(l, &k, name);
     if (why)
         return row_error(l, why);
-    space_make(l, name, &k, &m);
-    if (!m.status) {
+    if (keyspace_row_apply(name, k, space_send, &m, &note) == COAT_OK) {
+        if (note)
+            fprintf(l->cli->err, "coatcheck: load: keyspace %s: %s\n", name,
+                    note);
         l->ring[l->count % l->args->window] =
             (struct slot){.load = l, .row = l->count, .done = true};
         l->first_open = l->whole.rows = ++l->count;

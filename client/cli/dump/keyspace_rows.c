@@ -6,6 +6,7 @@
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
 #include "proto/codec/codec.h"
+#include "proto/op/keyspace.h"
 
 void keyspace_row_write(FILE *f, const char *name,
                         const struct coat_keyspace *k)
@@ -21,6 +22,10 @@ void keyspace_row_write(FILE *f, const char *name,
         json_object_set_new(j, "default_ttl_ms", json_u64(k->default_ttl));
     if (k->set & COAT_KEYSPACE_TOGETHER)
         json_object_set_new(j, "together", json_true());
+    else
+        json_object_set_new(
+            j, "multi_key",
+            json_string(k->set & COAT_KEYSPACE_ATOMIC ? "atomic" : "per-key"));
     json_print_line(j, f);
 }
 
@@ -52,6 +57,23 @@ static bool number(const struct fields *f, const char *name, unsigned flag,
     return parse_u64(text, out);
 }
 
+static const char *multi_key(const struct fields *f, struct coat_keyspace *k)
+{
+    int i = find(f, "multi_key");
+
+    if (i < 0)
+        return NULL;
+    if (k->set & COAT_KEYSPACE_TOGETHER)
+        return "multi_key does not apply to a keyspace with \"together\"";
+    if (slice_equal(field_value(f, (unsigned)i), slice_str("atomic")))
+        k->set |= COAT_KEYSPACE_ATOMIC;
+    else if (slice_equal(field_value(f, (unsigned)i), slice_str("per-key")))
+        k->set |= COAT_KEYSPACE_PER_KEY;
+    else
+        return "multi_key must be \"atomic\" or \"per-key\"";
+    return NULL;
+}
+
 const char *keyspace_row_read(const struct fields *f,
                               char name[KEYSPACE_NAME_MAX + 1],
                               struct coat_keyspace *k)
@@ -72,5 +94,59 @@ const char *keyspace_row_read(const struct fields *f,
     if (together >= 0 && slice_equal(field_value(f, (unsigned)together),
                                      slice_str("true")))
         k->set |= COAT_KEYSPACE_TOGETHER;
-    return NULL;
+    return multi_key(f, k);
+}
+
+/* "default" always exists, and its keys are not counted. It gets the file's
+ * settings if it has no default ttl, as in a new cluster. Another ttl is an
+ * error, as for any keyspace: keys would expire that never did, or the other
+ * way round. */
+static enum coat_status alter_default(const struct coat_keyspace *k,
+                                      keyspace_row_send *send, void *user,
+                                      const char **note)
+{
+    const struct coat_keyspace no_ttl = {0};
+    const struct coat_keyspace same = {.set = k->set & KEYSPACE_SET_MULTI_KEY};
+    enum coat_status rv = send(user, false, &no_ttl);
+
+    if (rv)
+        return rv;
+    if (same.set && send(user, false, &same) == COAT_EXISTS)
+        *note = same.set & COAT_KEYSPACE_ATOMIC
+                    ? "its multi-key setting is now atomic, as in the file"
+                    : "its multi-key setting is now per-key, as in the file";
+    return send(user, true, k);
+}
+
+enum coat_status keyspace_row_apply(const char *name, struct coat_keyspace k,
+                                    keyspace_row_send *send, void *user,
+                                    const char **note)
+{
+    bool is_default = !strcmp(name, "default");
+    bool implied;
+    enum coat_status rv;
+
+    *note = NULL;
+    if (is_default)
+        k.set &= COAT_KEYSPACE_TTL | KEYSPACE_SET_MULTI_KEY;
+    /* Dumps from before feature level 6 lack the field. */
+    implied = !(k.set & (KEYSPACE_SET_MULTI_KEY | COAT_KEYSPACE_TOGETHER));
+    if (implied)
+        k.set |= COAT_KEYSPACE_PER_KEY;
+    rv = send(user, false, &k);
+    if (k.set & KEYSPACE_SET_MULTI_KEY &&
+        (rv == COAT_WRONG_VERSION || rv == COAT_INVALID)) {
+        if (k.set & COAT_KEYSPACE_ATOMIC)
+            *note = "it is atomic in the file, but per-key in this cluster, "
+                    "which is below feature level 6";
+        k.set &= ~(unsigned)KEYSPACE_SET_MULTI_KEY;
+        rv = send(user, false, &k);
+    }
+    if (rv == COAT_EXISTS && is_default && k.set)
+        rv = alter_default(&k, send, user, note);
+    if (rv == COAT_EXISTS && implied) { /* it keeps its own setting */
+        k.set &= ~(unsigned)KEYSPACE_SET_MULTI_KEY;
+        rv = send(user, false, &k);
+    }
+    return rv;
 }

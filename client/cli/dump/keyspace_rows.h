@@ -1,7 +1,7 @@
 /* keyspace_rows.h - the rows that describe keyspaces in a dump of all
  * keyspaces. Each holds the settings of one keyspace and precedes its keys.
  *
- *   {"keyspace":"carts","keys_max":"1000","default_ttl_ms":"1800000"}
+ *   {"keyspace":"carts","keys_max":"1000","multi_key":"atomic"}
  *
  * A missing field means that the setting is unset. The rows of the keys have
  * the same "keyspace" field, except in "default", where they have none.
@@ -26,5 +26,15 @@ bool keyspace_row_is(const struct fields *f);
 const char *keyspace_row_read(const struct fields *f,
                               char name[KEYSPACE_NAME_MAX + 1],
                               struct coat_keyspace *k);
+
+/* Create the row's keyspace with these settings, or alter it, and wait. */
+typedef enum coat_status keyspace_row_send(void *user, bool alter,
+                                           const struct coat_keyspace *k);
+/* Create the keyspace of a row that was read; the status is that of the last
+ * request. COAT_EXISTS: it exists with other settings. `*note` is NULL, or a
+ * static text for the user. */
+enum coat_status keyspace_row_apply(const char *name, struct coat_keyspace k,
+                                    keyspace_row_send *send, void *user,
+                                    const char **note);
 
 #endif

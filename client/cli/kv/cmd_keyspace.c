@@ -10,8 +10,10 @@
 #include "client/engine/engine.h"
 #include "client/session.h"
 #include "proto/codec/codec.h"
+#include "proto/op/keyspace.h"
+#include "proto/slot.h"
 
-enum { KEY_KEYS = 300, KEY_BYTES, KEY_TTL, KEY_TOGETHER };
+enum { KEY_KEYS = 300, KEY_BYTES, KEY_TTL, KEY_TOGETHER, KEY_MULTI_KEY };
 
 struct keyspace_args {
     const char *verb, *name;
@@ -29,8 +31,25 @@ static const struct argp_option options[] = {
     {"together", KEY_TOGETHER, 0, 0,
      "With create: keep all keys in one group, so that a transaction may name "
      "any of them", 0},
+    {"multi-key", KEY_MULTI_KEY, "HOW", 0,
+     "How the Redis commands MSET, MGET, DEL, UNLINK, EXISTS and TOUCH treat "
+     "keys in several groups: atomic (the default for a new keyspace), or "
+     "per-key, which is faster", 0},
     {0},
 };
+
+static void take_multi_key(const char *arg, struct argp_state *state,
+                           struct coat_keyspace *k)
+{
+    k->set &= ~(unsigned)KEYSPACE_SET_MULTI_KEY;
+    if (!strcmp(arg, "atomic"))
+        k->set |= COAT_KEYSPACE_ATOMIC;
+    else if (!strcmp(arg, "per-key"))
+        k->set |= COAT_KEYSPACE_PER_KEY;
+    else
+        argp_error(state, "--multi-key must be atomic or per-key, not '%s'",
+                   arg);
+}
 
 static error_t take(int key, char *arg, struct argp_state *state)
 {
@@ -61,6 +80,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_TOGETHER:
         k->set |= COAT_KEYSPACE_TOGETHER;
         return 0;
+    case KEY_MULTI_KEY:
+        take_multi_key(arg, state, k);
+        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1)
             argp_error(state, "expected only one keyspace");
@@ -87,6 +109,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
         if (k->set & COAT_KEYSPACE_TOGETHER && !strcmp(a->verb, "alter"))
             argp_error(state, "--together can only be set when a keyspace is "
                               "created");
+        if (k->set & COAT_KEYSPACE_TOGETHER && k->set & KEYSPACE_SET_MULTI_KEY)
+            argp_error(state, "--multi-key does not apply with --together, "
+                              "which keeps all keys in one group");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -96,18 +121,43 @@ static error_t take(int key, char *arg, struct argp_state *state)
 static const struct argp argp = {
     options, take, "create|alter|drop NAME\nlist",
     "A keyspace is a separate namespace of keys; -k NAME selects one for any "
-    "command. create adds a keyspace, alter changes its limits and default "
-    "ttl, drop removes it with all its data, and list shows all keyspaces.\v"
+    "command. create adds a keyspace, alter changes its settings, drop "
+    "removes it with all its data, and list shows all keyspaces.\v"
     "Only a keyspace that was created with --keys-max or --bytes-max (even 0) "
     "can be limited later. Keys are spread over all groups; with --together "
     "they always share one group, so a transaction can use any of them, but "
     "throughput is limited to that of one group.",
     cli_common, NULL, NULL};
 
+/* Why --multi-key was refused; NULL if the reason is another. A node of an
+ * earlier release answers COAT_INVALID. */
+static const char *multi_key_refusal(const struct keys *k, const char *name,
+                                     enum coat_status rv)
+{
+    const struct cluster_map *map = session_client(k->session)->routes.map;
+    const struct map_keyspace *known =
+        map ? map_keyspace_named(map, slice_str(name)) : NULL;
+
+    if (rv == COAT_WRONG_VERSION ||
+        (rv == COAT_INVALID && map && map->level < LEVEL_OF_ATOMIC_KEYSPACES))
+        return "--multi-key needs feature level 6: upgrade all nodes, then run "
+               "`coatcheck upgrade`";
+    if (rv == COAT_INVALID && known && keyspace_is_together(known->id))
+        return "--multi-key does not apply to this keyspace, which keeps all "
+               "keys in one group";
+    return NULL;
+}
+
 /* What the cluster means by its refusal. */
 static const char *meaning(const struct keys *k, const struct keyspace_args *a,
                            enum coat_status rv)
 {
+    const char *why = a->settings.set & KEYSPACE_SET_MULTI_KEY
+                          ? multi_key_refusal(k, a->name, rv)
+                          : NULL;
+
+    if (why)
+        return why;
     if (rv == COAT_WRONG_VERSION)
         return "a node does not support --together yet: upgrade all nodes";
     if (rv != COAT_INVALID)
@@ -164,6 +214,7 @@ static void list_one(const char *name, const struct coat_keyspace *k,
     json_t *j = json_object();
     char keys[24] = "", bytes[24] = "", ttl[32] = "";
     bool together = k->set & COAT_KEYSPACE_TOGETHER;
+    const char *multi = k->set & COAT_KEYSPACE_ATOMIC ? "atomic" : "per-key";
 
     if (k->keys_max)
         snprintf(keys, sizeof keys, "%" PRIu64, k->keys_max);
@@ -172,7 +223,7 @@ static void list_one(const char *name, const struct coat_keyspace *k,
     if (k->default_ttl)
         duration_format(k->default_ttl, ttl);
     report_row(&l->report, (const char *const[]){
-                               name, keys, bytes, ttl,
+                               name, keys, bytes, ttl, together ? "" : multi,
                                k->dropping ? "being removed"
                                : together  ? "together"
                                            : ""});
@@ -183,6 +234,8 @@ static void list_one(const char *name, const struct coat_keyspace *k,
     json_object_set_new(j, "default_ttl_ms", json_u64(k->default_ttl));
     json_object_set_new(j, "dropping", json_boolean(k->dropping));
     json_object_set_new(j, "together", json_boolean(together));
+    json_object_set_new(j, "multi_key",
+                        together ? json_null() : json_string(multi));
     json_array_append_new(l->json, j);
 }
 
@@ -210,6 +263,7 @@ static int list(struct keys *k)
                                                    {"KEYS MAX", true},
                                                    {"BYTES MAX", true},
                                                    {"DEFAULT TTL", true},
+                                                   {"MULTI-KEY", false},
                                                    {"", false}};
     struct listing l = {.json = json_array()};
     enum coat_status rv;

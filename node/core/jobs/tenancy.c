@@ -405,7 +405,8 @@ enum status tenancy_change(const struct shard *s, const struct operation *o)
     /* Nodes of earlier releases pass on what restore_refuses(). */
     if (s->map->restoring && c.action != KEYSPACE_PURGED)
         return STATUS_UNAVAILABLE;
-    return c.set & KEYSPACE_SET_TOGETHER && peers_older(s)
+    return (c.set & KEYSPACE_SET_TOGETHER && peers_older(s)) ||
+                   !keyspace_change_fits_level(s->map, &c)
                ? STATUS_WRONG_VERSION
                : STATUS_OK;
 }

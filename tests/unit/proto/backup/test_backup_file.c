@@ -65,6 +65,7 @@ static struct backup_manifest sample(void)
     m.base = xstrdup("/backups/monday");
     m.keyspaces = xcalloc(2, sizeof *m.keyspaces);
     memcpy(m.keyspaces[0].name, "default", 8);
+    m.keyspaces[0].atomic = true;
     m.keyspaces[1] = (struct map_keyspace){.id = 4, .name = "carts",
                                            .counted = true, .keys_max = 6,
                                            .bytes_max = 7,

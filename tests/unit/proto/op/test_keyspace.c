@@ -218,6 +218,74 @@ static void default_stays(void **state)
                             60000), STATUS_OK);
 }
 
+static bool is_atomic(const char *name)
+{
+    return map_keyspace_named(m, slice_str(name))->atomic;
+}
+
+static enum status with(const char *name, enum keyspace_action action,
+                        uint32_t set)
+{
+    return change(name, action, set, 0, 0, 0);
+}
+
+/* Broken: a script that creates its keyspace at every start fails, or resets
+ * the operator's choice. */
+static void new_keyspaces_are_atomic_until_altered(void **state UNUSED)
+{
+    uint64_t epoch;
+
+    assert_int_equal(with("a", KEYSPACE_CREATE, 0), STATUS_OK);
+    assert_int_equal(with("b", KEYSPACE_CREATE, KEYSPACE_SET_PER_KEY),
+                     STATUS_OK);
+    assert_true(is_atomic("default") && is_atomic("a") && !is_atomic("b"));
+    epoch = m->epoch;
+    assert_int_equal(with("b", KEYSPACE_CREATE, 0), STATUS_OK);
+    assert_int_equal(with("b", KEYSPACE_CREATE, KEYSPACE_SET_ATOMIC),
+                     STATUS_EXISTS);
+    assert_int_equal(with("a", KEYSPACE_ALTER, KEYSPACE_SET_TTL), STATUS_OK);
+    assert_int_equal(m->epoch, epoch);
+    assert_int_equal(with("default", KEYSPACE_ALTER, KEYSPACE_SET_PER_KEY),
+                     STATUS_OK);
+    assert_int_equal(m->epoch, epoch + 1);
+    assert_true(!is_atomic("default") && is_atomic("a") && !is_atomic("b"));
+
+    assert_int_equal(with("t", KEYSPACE_CREATE,
+                          KEYSPACE_SET_TOGETHER | KEYSPACE_SET_ATOMIC),
+                     STATUS_INVALID);
+    assert_int_equal(with("t", KEYSPACE_CREATE, KEYSPACE_SET_TOGETHER),
+                     STATUS_OK);
+    assert_int_equal(with("t", KEYSPACE_ALTER, KEYSPACE_SET_ATOMIC),
+                     STATUS_INVALID);
+    assert_false(is_atomic("t"));
+}
+
+/* Broken: replicas of two releases have different maps, or an upgrade slows a
+ * running program down. */
+static void below_its_level_nothing_is_atomic(void **state UNUSED)
+{
+    const struct map_keyspace saved = {.id = 7, .name = "r", .atomic = true};
+    bool same;
+
+    m->level = LEVEL_OF_ATOMIC_KEYSPACES - 1;
+    assert_int_equal(with("old", KEYSPACE_CREATE, KEYSPACE_SET_PER_KEY),
+                     STATUS_WRONG_VERSION);
+    assert_int_equal(with("old", KEYSPACE_CREATE, 0), STATUS_OK);
+    assert_int_equal(with("old", KEYSPACE_ALTER, KEYSPACE_SET_ATOMIC),
+                     STATUS_WRONG_VERSION);
+    for (unsigned again = 0; again < 2; again++) {
+        assert_int_equal(keyspace_restore(m, &saved, &same), STATUS_OK);
+        assert_int_equal(same, again);
+    }
+    m->level++;
+    assert_int_equal(with("old", KEYSPACE_CREATE, 0), STATUS_OK);
+    assert_true(!is_atomic("old") && !is_atomic("r"));
+    assert_int_equal(with("old", KEYSPACE_ALTER, KEYSPACE_SET_ATOMIC),
+                     STATUS_OK);
+    assert_int_equal(keyspace_restore(m, &saved, &same), STATUS_OK);
+    assert_true(is_atomic("old") && is_atomic("r") && !same);
+}
+
 static void only_some_are_dropped_at_the_same_time(void **state)
 {
     char name[16];
@@ -268,7 +336,10 @@ static void changes_read_back_as_written(void **state)
     b.data[2] |= KEYSPACE_SET_TOGETHER; /* it is too late for that */
     assert_int_equal(keyspace_change_decode(buf_slice(&b), false, &got),
                      STATUS_INVALID);
-    b.data[2] &= (uint8_t)~KEYSPACE_SET_TOGETHER;
+    b.data[2] = KEYSPACE_SET_ATOMIC | KEYSPACE_SET_PER_KEY;
+    assert_int_equal(keyspace_change_decode(buf_slice(&b), false, &got),
+                     STATUS_INVALID);
+    b.data[2] = KEYSPACE_SET_ATOMIC;
     assert_int_equal(keyspace_change_decode(buf_slice(&b), true, &got),
                      STATUS_INVALID); /* no client says so */
     for (size_t n = 0; n < b.size; n++)
@@ -294,6 +365,8 @@ int main(void)
         CASE(keys_live_together_or_not_for_ever),
         CASE(those_that_live_together_are_in_different_groups),
         CASE(default_stays),
+        CASE(new_keyspaces_are_atomic_until_altered),
+        CASE(below_its_level_nothing_is_atomic),
         CASE(only_some_are_dropped_at_the_same_time),
         CASE(who_leaves_the_map_holds_up_no_drop),
         CASE(changes_read_back_as_written),

@@ -26,7 +26,7 @@ static void a_new_cluster_gets_all(void **state)
     struct daemon *d;
 
     SAYS(shared, 0, NULL, "keyspace", "create", "limited",
-         "--keys-max", "10");
+         "--keys-max", "10", "--multi-key", "per-key");
     SAYS(shared, 0, NULL, "-k", "limited", "set", "a", "1");
     SAYS(shared, 0, NULL, "backup", path);
     d = rig_waiting("5");
@@ -36,6 +36,8 @@ static void a_new_cluster_gets_all(void **state)
     rig_has_all(d);
     SAYS(d, 0, "1", "-k", "limited", "get", "a");
     SAYS(d, 0, "limited", "keyspace", "list");
+    SAYS(d, 0, "per-key", "keyspace", "list");
+    SAYS(d, 0, "atomic", "keyspace", "list"); /* "default" */
     SAYS(d, 0, NULL, "set", "k1", "another");
     SAYS(d, 0, "nothing was changed", "restore", path);
     SAYS(d, 0, "another", "get", "k1");

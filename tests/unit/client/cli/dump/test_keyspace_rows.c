@@ -7,15 +7,18 @@
 #include <cmocka.h>
 
 #include "client/cli/dump/keyspace_rows.h"
+#include "proto/op/keyspace.h"
 #include "tests/unit/client/cli/read_text.h"
+#include "tests/unit/proto/map_sample.h"
 
 /* Broken: a keyspace would come back with other limits, or none. */
 static void settings_read_back(void **state)
 {
+    enum { COUNTED = COAT_KEYSPACE_KEYS | COAT_KEYSPACE_BYTES };
     static const struct coat_keyspace some[] = {
-        {0},
-        {.set = COAT_KEYSPACE_KEYS | COAT_KEYSPACE_BYTES},
-        {.set = COAT_KEYSPACE_KEYS | COAT_KEYSPACE_BYTES, .keys_max = 5,
+        {.set = COAT_KEYSPACE_PER_KEY},
+        {.set = COUNTED | COAT_KEYSPACE_ATOMIC},
+        {.set = COUNTED | COAT_KEYSPACE_PER_KEY, .keys_max = 5,
          .bytes_max = UINT64_C(1) << 60},
         {.set = COAT_KEYSPACE_TOGETHER, .default_ttl = 90000},
     };
@@ -78,6 +81,68 @@ static void other_rows_are_none(void **state)
     must_be("{\"keyspace\":\"a b\"}\n", true, "name must be");
     must_be("{\"keyspace\":\"a\",\"keys_max\":\"many\"}\n", true,
             "must be integers");
+    must_be("{\"keyspace\":\"a\",\"multi_key\":true}\n", true, "must be");
+    must_be("{\"keyspace\":\"a\",\"together\":true,\"multi_key\":\"atomic\"}\n",
+            true, "does not apply");
+}
+
+struct target {
+    struct cluster_map *map;
+    const char *name, *note;
+};
+
+static enum coat_status change_map(void *user, bool alter,
+                                   const struct coat_keyspace *k)
+{
+    const struct keyspace_change c = {
+        .action = alter ? KEYSPACE_ALTER : KEYSPACE_CREATE,
+        .set = k->set, .default_ttl_ms = k->default_ttl};
+    struct target *t = user;
+    uint32_t id;
+
+    return (enum coat_status)keyspace_apply(t->map, slice_str(t->name), &c,
+                                            &id);
+}
+
+static void must_load(struct target *t, const char *name, unsigned set,
+                      enum coat_status status, bool atomic)
+{
+    t->name = name;
+    assert_int_equal(keyspace_row_apply(name,
+                                        (struct coat_keyspace){.set = set},
+                                        change_map, t, &t->note),
+                     status);
+    assert_int_equal(map_keyspace_named(t->map, slice_str(name))->atomic,
+                     atomic);
+}
+
+/* Broken: an older dump cannot be loaded, or its keyspaces become atomic. */
+static void a_row_without_the_setting_is_per_key(void **state UNUSED)
+{
+    struct target t = {.map = sample_map(3, 4, 3)};
+
+    must_load(&t, "old", 0, COAT_OK, false);
+    must_load(&t, "new", COAT_KEYSPACE_ATOMIC, COAT_OK, true);
+    must_load(&t, "new", 0, COAT_OK, true);
+    must_load(&t, "new", COAT_KEYSPACE_PER_KEY, COAT_EXISTS, true);
+    must_load(&t, "default", COAT_KEYSPACE_ATOMIC, COAT_OK, true);
+    assert_null(t.note);
+    must_load(&t, "default", 0, COAT_OK, false);
+    assert_non_null(strstr(t.note, "is now per-key"));
+    map_free(t.map);
+}
+
+/* Broken: no dump can be loaded before `coatcheck upgrade`. */
+static void below_level_6_the_setting_is_left_out(void **state UNUSED)
+{
+    struct target t = {.map = sample_map(3, 4, 3)};
+
+    t.map->level = 5;
+    must_load(&t, "old", 0, COAT_OK, false);
+    assert_null(t.note);
+    must_load(&t, "new", COAT_KEYSPACE_ATOMIC, COAT_OK, false);
+    assert_non_null(strstr(t.note, "below feature level 6"));
+    map_free(t.map);
 }
 
 int main(void)
@@ -85,6 +150,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(settings_read_back),
         cmocka_unit_test(other_rows_are_none),
+        cmocka_unit_test(a_row_without_the_setting_is_per_key),
+        cmocka_unit_test(below_level_6_the_setting_is_left_out),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

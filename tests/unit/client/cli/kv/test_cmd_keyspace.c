@@ -36,6 +36,30 @@ static void keyspaces_come_and_go(void **state)
     nodes_stop(t);
 }
 
+static void says(struct run *r, int code, const char *text)
+{
+    assert_int_equal(r->code, code);
+    assert_has(code ? r->err : r->out, text);
+    free(r);
+}
+
+static void the_multi_key_setting_is_set_and_listed(void **state UNUSED)
+{
+    struct nodes *t = nodes_start(3);
+
+    e = t->f.endpoints;
+    says(RUN("-e", e, "keyspace", "list"), 0, "atomic");
+    EXPECT(0, "ok\n", "keyspace", "alter", "default", "--multi-key=per-key");
+    says(RUN("-e", e, "-o", "json", "keyspace", "list"), 0,
+         "\"multi_key\": \"per-key\"");
+    EXPECT(0, "ok\n", "keyspace", "create", "one", "--together");
+    says(RUN("-e", e, "-o", "json", "keyspace", "list"), 0,
+         "\"multi_key\": null");
+    says(RUN("-e", e, "keyspace", "alter", "one", "--multi-key=atomic"), 2,
+         "does not apply to this keyspace");
+    nodes_stop(t);
+}
+
 static void nonsense_is_a_usage_error(void **state)
 {
     (void)state;
@@ -50,12 +74,16 @@ static void nonsense_is_a_usage_error(void **state)
     EXPECT(2, "", "keyspace", "create", "x", "--bytes-max", "9999999999999G");
     EXPECT(2, "", "keyspace", "create", "x", "--keys-max", "-1");
     EXPECT(2, "", "keyspace", "create", "x", "--default-ttl", "soon");
+    EXPECT(2, "", "keyspace", "create", "x", "--multi-key", "yes");
+    EXPECT(2, "", "keyspace", "create", "x", "--multi-key=atomic",
+           "--together");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keyspaces_come_and_go),
+        cmocka_unit_test(the_multi_key_setting_is_set_and_listed),
         cmocka_unit_test(nonsense_is_a_usage_error),
     };
 
