@@ -50,7 +50,8 @@ add_library(coat_front STATIC
   front/native/status.c front/native/translate.c front/native/watch.c
   front/redis/answer.c front/redis/backpressure.c front/redis/call.c
   front/redis/cmd.c front/redis/database.c front/redis/dedup.c
-  front/redis/errors.c front/redis/keys.c front/redis/pieces.c
+  front/redis/errors.c front/redis/keys.c front/redis/listen.c
+  front/redis/pieces.c
   front/redis/redis.c front/redis/retry.c front/redis/retry_order.c
   front/redis/retry_queue.c front/redis/stopping.c front/redis/table.c
   front/redis/void.c

@@ -21,6 +21,8 @@
     X(LISTEN, listen, "listen", false)                                         \
     X(PEER_LISTEN, peer_listen, "peer-listen", false)                          \
     X(REDIS_LISTEN, redis_listen, "redis-listen", false)                       \
+    X(REDIS_CLUSTER_LISTEN, redis_cluster_listen, "redis-cluster-listen",      \
+      false)                                                                   \
     X(HTTP_LISTEN, http_listen, "http-listen", false)                          \
     X(ADMIN_SOCKET, admin_socket, "admin-socket", false)                       \
     X(HTTP_NAMES, http_names, "http-names", true)                              \
@@ -30,6 +32,8 @@
     X(ADVERTISE_CLIENT, advertise_client, "advertise-client", false)           \
     X(ADVERTISE_PEER, advertise_peer, "advertise-peer", false)                 \
     X(ADVERTISE_REDIS, advertise_redis, "advertise-redis", false)              \
+    X(ADVERTISE_REDIS_CLUSTER, advertise_redis_cluster,                        \
+      "advertise-redis-cluster", false)                                        \
     X(TLS_CERT, tls_cert, "tls-cert", false)                                   \
     X(TLS_KEY, tls_key, "tls-key", false)                                      \
     X(TLS_CA, tls_ca, "tls-ca", false)                                         \
@@ -78,6 +82,10 @@ static const struct argp_option options[] = {
      "address for other nodes (default: 127.0.0.1:7411)", 0},
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
      "address for Redis clients (default: off)", 0},
+    {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
+     "address for Redis Cluster clients, at which the node reports only its "
+     "own slots; --redis-listen then always reports the whole cluster "
+     "(default: off)", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
      "address for /livez, /readyz and /metrics (default: off)", 0},
     {"http-names", OPT_HTTP_NAMES, "NAME,...", 0,
@@ -91,6 +99,9 @@ static const struct argp_option options[] = {
      "address advertised to other nodes (default: --peer-listen)", 0},
     {"advertise-redis", OPT_ADVERTISE_REDIS, "HOST:PORT", 0,
      "address advertised to Redis clients (default: --redis-listen)", 0},
+    {"advertise-redis-cluster", OPT_ADVERTISE_REDIS_CLUSTER, "HOST:PORT", 0,
+     "address advertised to Redis Cluster clients (default: "
+     "--redis-cluster-listen)", 0},
     {"tls-cert", OPT_TLS_CERT, "FILE", 0,
      "this node's certificate (PEM); enables TLS on all ports", 0},
     {"tls-key", OPT_TLS_KEY, "FILE", 0, "private key of --tls-cert", 0},
@@ -289,6 +300,26 @@ static bool take_redis(const struct file *f, struct node_options *o)
     return take_address("redis-listen", f->redis_listen, &o->redis_listen) &&
            take_advertised("advertise-redis", f->advertise_redis,
                            &o->redis_listen, o->redis_advertise);
+}
+
+static bool take_redis_cluster(const struct file *f, struct node_options *o)
+{
+    static const char listen[] = "redis-cluster-listen";
+    static const char advertise[] = "advertise-redis-cluster";
+
+    if (!f->redis_cluster_listen)
+        return !f->advertise_redis_cluster ||
+               bad(advertise, "requires redis-cluster-listen to be set");
+    if (!f->redis_listen)
+        return bad(listen, "requires redis-listen to be set");
+    if (!take_address(listen, f->redis_cluster_listen,
+                      &o->redis_cluster_listen) ||
+        !take_advertised(advertise, f->advertise_redis_cluster,
+                         &o->redis_cluster_listen, o->redis_cluster_advertise))
+        return false;
+    return strcmp(o->redis_cluster_advertise, o->redis_advertise) != 0 ||
+           bad(f->advertise_redis_cluster ? advertise : listen,
+               "must differ from the address for other Redis clients");
 }
 
 static bool take_socket(const char *path, struct node_options *o)
@@ -546,6 +577,7 @@ static bool take(const struct file *f, struct config *c)
                       f->peer_listen ? f->peer_listen : "127.0.0.1:7411",
                       &o->peer_listen) ||
         !take_redis(f, o) ||
+        !take_redis_cluster(f, o) ||
         !take_http(f, o) ||
         !take_advertised("advertise-client", f->advertise_client,
                          &o->client_listen, o->client_advertise) ||

@@ -38,7 +38,8 @@ enum { PROTOCOL_VERSION = 1 };
  *   3  slots move from group to group
  *   4  nodes have names, which their certificates prove; users and roles
  *   5  values have types: calls (calls.h), scripts, messages
- *   6  backups leave marks (backup.h); replies tell what a script was denied */
+ *   6  backups leave marks (backup.h); replies tell what a script was denied;
+ *      keyspaces may be atomic; nodes have a port for Redis Cluster clients */
 enum { FEATURE_LEVEL = 6 };
 
 #endif

@@ -33,6 +33,7 @@ struct listener {
     unsigned conns_max;
     bool always_reads;
     unsigned count;
+    struct listener *partner; /* shares the limit; NULL: none does */
     struct slice refusal;
     listener_on_accept *on_accept;
     void *user;
@@ -169,7 +170,7 @@ static void refuse(struct listener *l, struct stream *s)
 
 static void take(struct listener *l, struct stream *s)
 {
-    if (l->count >= l->conns_max) {
+    if (l->count + (l->partner ? l->partner->count : 0) >= l->conns_max) {
         refuse(l, s);
         return;
     }
@@ -348,6 +349,8 @@ void listener_free(struct listener *l)
         return;
     assert(!l->freeing);
     l->freeing = true;
+    if (l->partner)
+        l->partner->partner = NULL;
     accept_queue_free(l->handshakes);
     while (!TAILQ_EMPTY(&l->refused))
         dismiss(TAILQ_FIRST(&l->refused));
@@ -357,6 +360,13 @@ void listener_free(struct listener *l)
 void listener_limit(struct listener *l, unsigned conns_max)
 {
     l->conns_max = conns_max;
+}
+
+void listener_share_limit(struct listener *a, struct listener *b)
+{
+    assert(!a->partner && !b->partner);
+    a->partner = b;
+    b->partner = a;
 }
 
 void listener_left(struct listener *l)

@@ -54,6 +54,10 @@ void listener_free(struct listener *l);
 /* Accept this many at once from now on; those that are there stay. */
 void listener_limit(struct listener *l, unsigned conns_max);
 
+/* From now on the connections of each count toward the other's limit too. Both
+ * are of one loop, and neither has a partner yet. */
+void listener_share_limit(struct listener *a, struct listener *b);
+
 /* The owner's connection from on_accept is gone: its place is free again. */
 void listener_left(struct listener *l);
 

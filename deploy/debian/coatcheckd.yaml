@@ -6,3 +6,7 @@ data: /var/lib/coatcheck
 
 # Without addresses a node serves only this machine, at 127.0.0.1:7410. For a
 # cluster of several see /usr/share/doc/coatcheck-server/how-to/install.md.
+
+# For Redis clients, and for Redis Cluster clients, which discover the second:
+#redis-listen: 127.0.0.1:7412
+#redis-cluster-listen: 127.0.0.1:7414

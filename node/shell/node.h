@@ -60,6 +60,8 @@ struct node_options {
     char client_advertise[ADDRESS_MAX + 1], peer_advertise[ADDRESS_MAX + 1];
     struct address redis_listen;  /* no host: no Redis door */
     char redis_advertise[ADDRESS_MAX + 1];
+    struct address redis_cluster_listen; /* no host: no cluster port */
+    char redis_cluster_advertise[ADDRESS_MAX + 1];
     struct address http_listen;   /* no host: no HTTP door */
     char http_names[1024];        /* that requests may name as Host: in small
                                      letters, with commas */

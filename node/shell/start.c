@@ -323,6 +323,8 @@ static void make_shard(struct loop *l)
              n->o.peer_advertise);
     snprintf(o.self.redis_address, sizeof o.self.redis_address, "%s",
              n->o.redis_advertise);
+    memcpy(o.self.redis_cluster_address, n->o.redis_cluster_advertise,
+           sizeof o.self.redis_cluster_address);
     snprintf(o.self.name, sizeof o.self.name, "%s",
              certificates_name(&n->o.security));
     l->refused = n->dir.lineage.refused;

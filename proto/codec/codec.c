@@ -206,6 +206,8 @@ static void node_fill(struct arena *a, const struct node_status *from,
     to->map_epoch = from->map_epoch;
     to->redis_address =
         from->redis_address.size ? text(a, from->redis_address) : NULL;
+    if (from->redis_cluster_address.size)
+        to->redis_cluster_address = text(a, from->redis_cluster_address);
     to->has_map_unsaved = to->map_unsaved = from->map_unsaved;
     to->has_wal_bytes = to->has_wal_syncs = 1;
     to->wal_bytes = from->wal_bytes;
@@ -357,6 +359,7 @@ static enum status node_read(const Coat__Wire__NodeStatus *from,
         .name = of_text(from->name),
         .map_epoch = from->map_epoch,
         .redis_address = of_text(from->redis_address),
+        .redis_cluster_address = of_text(from->redis_cluster_address),
         .map_unsaved = from->map_unsaved,
         .wal_bytes = from->wal_bytes,
         .wal_syncs = from->wal_syncs,

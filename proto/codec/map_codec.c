@@ -51,6 +51,8 @@ static void node_fill(const struct map_node *from, Coat__Wire__MapNode *to)
     to->peer_address = text_of(from->peer_address);
     if (from->redis_address[0])
         to->redis_address = text_of(from->redis_address);
+    if (from->redis_cluster_address[0])
+        to->redis_cluster_address = text_of(from->redis_cluster_address);
     if (from->name[0])
         to->name = text_of(from->name);
     if (from->zone[0])
@@ -311,6 +313,8 @@ static bool text_read(const char *from, char *to, size_t max)
 
 static bool node_read(const Coat__Wire__MapNode *from, struct map_node *to)
 {
+    const char *cluster = from->redis_cluster_address;
+
     to->id = from->id;
     to->weight = from->weight;
     to->state = (enum node_state)from->state;
@@ -323,7 +327,9 @@ static bool node_read(const Coat__Wire__MapNode *from, struct map_node *to)
            text_read(from->client_address, to->client_address, ADDRESS_MAX) &&
            text_read(from->peer_address, to->peer_address, ADDRESS_MAX) &&
            text_read(from->redis_address ? from->redis_address : "",
-                     to->redis_address, ADDRESS_MAX);
+                     to->redis_address, ADDRESS_MAX) &&
+           text_read(cluster ? cluster : "", to->redis_cluster_address,
+                     ADDRESS_MAX);
 }
 
 static bool group_read(const Coat__Wire__MapGroup *from, struct map_group *to)

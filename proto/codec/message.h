@@ -195,6 +195,7 @@ struct node_status {
     struct slice peer_address;
     struct slice name; /* that its certificate has; empty: no TLS */
     struct slice redis_address; /* empty: none, or an earlier program */
+    struct slice redis_cluster_address; /* the same */
     uint64_t map_epoch;
     bool map_unsaved; /* that map is not on its disk; earlier programs do not
                          tell it */

@@ -386,12 +386,33 @@ void map_activate(struct cluster_map *map)
     map->epoch += changed;
 }
 
-bool map_node_is_renamed(const struct cluster_map *map,
-                         const struct map_node *known,
-                         const struct map_node *told)
+void map_node_fit_level(const struct cluster_map *map, struct map_node *node)
+{
+    if (map->level < LEVEL_OF_NAMES)
+        memset(node->name, 0, sizeof node->name);
+    if (map->level < LEVEL_OF_CLUSTER_PORT)
+        memset(node->redis_cluster_address, 0,
+               sizeof node->redis_cluster_address);
+}
+
+static bool is_renamed(const struct cluster_map *map,
+                       const struct map_node *known,
+                       const struct map_node *told)
 {
     return map->level >= LEVEL_OF_NAMES && told->name[0] &&
            strcmp(known->name, told->name) != 0;
+}
+
+bool map_node_is_outdated(const struct cluster_map *map,
+                          const struct map_node *known,
+                          const struct map_node *told)
+{
+    return is_renamed(map, known, told) ||
+           strcmp(known->client_address, told->client_address) ||
+           strcmp(known->peer_address, told->peer_address) ||
+           strcmp(known->redis_address, told->redis_address) ||
+           (map->level >= LEVEL_OF_CLUSTER_PORT &&
+            strcmp(known->redis_cluster_address, told->redis_cluster_address));
 }
 
 enum status map_node_update(struct cluster_map *map,
@@ -413,17 +434,17 @@ enum status map_node_update(struct cluster_map *map,
                          !strcmp(o->peer_address, node->peer_address)))
             return STATUS_INVALID;
     }
-    if (map_node_is_renamed(map, own, node) ||
-        strcmp(own->client_address, node->client_address) ||
-        strcmp(own->peer_address, node->peer_address) ||
-        strcmp(own->redis_address, node->redis_address)) {
+    if (map_node_is_outdated(map, own, node)) {
         memcpy(own->client_address, node->client_address,
                sizeof own->client_address);
         memcpy(own->peer_address, node->peer_address,
                sizeof own->peer_address);
         memcpy(own->redis_address, node->redis_address,
                sizeof own->redis_address);
-        if (map_node_is_renamed(map, own, node))
+        if (map->level >= LEVEL_OF_CLUSTER_PORT)
+            memcpy(own->redis_cluster_address, node->redis_cluster_address,
+                   sizeof own->redis_cluster_address);
+        if (is_renamed(map, own, node))
             memcpy(own->name, node->name, sizeof own->name);
         map->epoch++;
     }

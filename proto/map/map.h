@@ -40,6 +40,7 @@ enum node_state {
 enum { /* limits.h */
     LEVEL_OF_NAMES = 4,
     LEVEL_OF_ATOMIC_KEYSPACES = 6,
+    LEVEL_OF_CLUSTER_PORT = 6,
 };
 
 struct map_node {
@@ -48,6 +49,8 @@ struct map_node {
     char client_address[ADDRESS_MAX + 1]; /* "host:port" */
     char peer_address[ADDRESS_MAX + 1];
     char redis_address[ADDRESS_MAX + 1];  /* empty: no Redis door */
+    char redis_cluster_address[ADDRESS_MAX + 1]; /* for Redis Cluster clients;
+                                     empty: none. From LEVEL_OF_CLUSTER_PORT */
     char name[ADDRESS_MAX + 1];   /* that its certificate has to have; empty: it
                                      has not told one. From LEVEL_OF_NAMES on */
     char zone[ZONE_NAME_MAX + 1]; /* what fails together; empty: none */
@@ -256,17 +259,20 @@ MUST_CHECK enum status map_initial(const struct map_plan *plan,
 void map_activate(struct cluster_map *map);
 
 /* A node has new addresses: change them, and the epoch by one if they differ.
- * So with its name, if it tells one and the map's level has names.
+ * So with its name, if it tells one and the map's level has names. The address
+ * for Redis Cluster clients also waits for its level.
  *
  * NOT_FOUND   no such node
  * WRONG_NODE  its directory id is another
  * INVALID     an address is empty or another node's */
 MUST_CHECK enum status map_node_update(struct cluster_map *map,
                                        const struct map_node *node);
-/* Would that give `known` another name? */
-bool map_node_is_renamed(const struct cluster_map *map,
-                         const struct map_node *known,
-                         const struct map_node *told);
+/* Would that change `known`? */
+bool map_node_is_outdated(const struct cluster_map *map,
+                          const struct map_node *known,
+                          const struct map_node *told);
+/* Clear the fields of a new row that the map's level does not have. */
+void map_node_fit_level(const struct cluster_map *map, struct map_node *node);
 
 /* One MapNode message, the payload of a command that updates a node.
  * BAD_MESSAGE as above. */

@@ -67,7 +67,7 @@ static void make_way(struct map_node *gone, const struct map_node *heir)
              gone->id);
     memcpy(gone->peer_address, gone->client_address,
            sizeof gone->peer_address);
-    gone->redis_address[0] = 0;
+    gone->redis_address[0] = gone->redis_cluster_address[0] = 0;
 }
 
 static enum status node_add(struct cluster_map *map, const struct map_change *c,
@@ -96,8 +96,7 @@ static enum status node_add(struct cluster_map *map, const struct map_change *c,
     n.state = NODE_SERVING;
     n.silent_since = 0;
     n.heir = 0;
-    if (map->level < LEVEL_OF_NAMES)
-        memset(n.name, 0, sizeof n.name);
+    map_node_fit_level(map, &n);
     if (c->node)
         make_way(node_of(map, c->node), &n);
     map->nodes = xrealloc(map->nodes, (map->n_nodes + 1) * sizeof *map->nodes);

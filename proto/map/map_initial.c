@@ -118,8 +118,8 @@ static struct cluster_map *build(const struct map_plan *p)
     m->next_move = p->restoring ? 2 : 1;
     m->level = p->level ? p->level : FEATURE_LEVEL;
     m->keyspaces[0].atomic = m->level >= LEVEL_OF_ATOMIC_KEYSPACES;
-    for (unsigned i = 0; m->level < LEVEL_OF_NAMES && i < n; i++)
-        memset(m->nodes[i].name, 0, sizeof m->nodes[i].name);
+    for (unsigned i = 0; i < n; i++)
+        map_node_fit_level(m, &m->nodes[i]);
     m->replace_after_ms = REPLACE_AFTER_MS;
     m->copies = COPIES_USUAL;
     m->move_rate = MOVE_RATE_USUAL;

@@ -168,7 +168,7 @@ def free_base_port(nodes):
     for _ in range(200):
         base = random.randrange(1100, 3100) * 10
         if all(_port_own(base + 10 * n + o) and _port_free(base + 10 * n + o)
-               for n in range(1, nodes + 1) for o in range(4)):
+               for n in range(1, nodes + 1) for o in range(5)):
             return base
     raise SystemExit("no free block of ports between 11000 and 31000")
 
@@ -190,6 +190,7 @@ class Node:
         self.log = os.path.join(self.folder, "log")
         self.process = None
         self.extra = []
+        self.has_cluster_port = True  # unless its daemon is an earlier one
         self.daemon = "coatcheckd"
         self.host = "127.0.0.1"
         self.public = False  # its host is: it says insecure, and has no users
@@ -199,24 +200,31 @@ class Node:
         os.makedirs(self.data)
 
     def move(self, port):
-        """Listen on this port and the next three from the next start on."""
+        """Listen on this port and the next four from the next start on."""
         self.port, self.peer_port = port, port + 1
         self.redis_port = port + 2
         self.http_port = port + 3
+        self.cluster_port = port + 4  # for Redis Cluster clients
         self.endpoint = f"{self.host}:{port}"
 
     def arguments(self):
+        cluster_port = ("--redis-cluster-listen",
+                        f"{self.host}:{self.cluster_port}")
+        if not self.has_cluster_port or self.daemon in _own_options:
+            cluster_port = ()
         return [*self.prefix, program(self.daemon), "--data", self.data,
                 "--listen", self.endpoint,
                 "--peer-listen", f"{self.host}:{self.peer_port}",
                 "--redis-listen", f"{self.host}:{self.redis_port}",
                 "--http-listen", f"{self.host}:{self.http_port}",
+                *cluster_port,
                 *self.tls_options(), *_own_options.get(self.daemon, _options),
                 *self.extra]
 
     def tls_options(self):
         """Its certificate is made when it is first needed."""
-        ports = (self.port, self.peer_port, self.redis_port, self.http_port)
+        ports = (self.port, self.peer_port, self.redis_port, self.http_port,
+                 self.cluster_port)
         login.belong(ports, os.path.dirname(self.folder))
         if not self.secure:
             certificates.speak(ports, None)

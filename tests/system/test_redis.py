@@ -485,7 +485,7 @@ def redis_cli_works():
             expect("errors: 0, replies: 500" in out, out)
             run([*at, "flushall"])
     out = run(["redis-cli", *tool_options(redis_port(c)), "--cluster", "info",
-               f"127.0.0.1:{redis_port(c)}"])
+               f"127.0.0.1:{c.nodes[1].cluster_port}"])
     expect("[OK] 0 keys in 3 masters." in out, out)
 
 

@@ -44,8 +44,8 @@ def messages_come_to_all_nodes_in_order_and_a_slow_listener_is_cut_off():
                        list(range(500)), "each once, in order")
         for p in publishers:
             p.join()
-        doors[2].ask("READONLY")  # as a client of Redis Cluster
-        counts(doors[2], ("PUBSUB", "NUMSUB", "news"), [b"news", 3])
+        counts(Resp(c.nodes[3].cluster_port), ("PUBSUB", "NUMSUB", "news"),
+               [b"news", 3])
 
         large = b"x" * (12 << 20)  # together more than a link may hold
         r = listener(c.nodes[2], "SUBSCRIBE", "other")

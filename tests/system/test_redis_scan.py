@@ -3,7 +3,7 @@ cluster: cursors hold everywhere, clients of Redis Cluster count once."""
 import re
 import subprocess
 
-from cluster import expect
+from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
 from resp import Resp, tool_options
 
@@ -60,35 +60,89 @@ def a_cursor_holds_whatever_others_scan():
         r.close()
 
 
-@test
-def clients_of_redis_cluster_count_each_key_once():
-    """Breaks if those who ask every master and add up get multiples, or others
-    a part."""
-    nodes, keys = fill(shared_cluster(), 600)
-    for r in nodes:
-        expect(r.ask("DBSIZE") == 600, "a plain client counts everything")
-        expect(sorted(r.ask("KEYS", "*")) == keys, "... and sees it")
-    asks = (("CLUSTER", "SLOTS"), ("CLUSTER", "NODES"),
+def act_like_cluster_clients(nodes):
+    asks = (("CLUSTER", "SLOTS"), ("READONLY",),
             ("CLIENT", "SETNAME", "cluster-backup"))
     for r, words in zip(nodes, asks):
         r.ask(*words)
+
+
+def each_sees_all(nodes, keys):
+    for r in nodes:
+        expect(r.ask("DBSIZE") == len(keys), "DBSIZE counts everything")
+        expect(sorted(r.ask("KEYS", "*")) == keys, "KEYS lists everything")
+        expect(sorted(scan([r], 200)) == keys, "SCAN lists everything")
+
+
+def each_sees_a_share(nodes, keys):
     sizes = [r.ask("DBSIZE") for r in nodes]
-    expect(sum(sizes) == 600 and all(sizes), f"DBSIZE: {sizes}")
+    expect(sum(sizes) == len(keys) and all(sizes), f"DBSIZE: {sizes}")
     expect(sorted(k for r in nodes for k in r.ask("KEYS", "*")) == keys,
            "KEYS of all nodes are all keys")
     expect(sorted(k for r in nodes for k in scan([r], 50)) == keys,
            "SCANs of all nodes are all keys")
-    for r, size in zip(nodes, sizes):
-        expect(re.search(rb"db0:keys=\d+", r.ask("INFO", "keyspace")),
-               "INFO estimates")
-        r.ask("RESET")
-        r.log_in()
-        expect(r.ask("DBSIZE") == 600, "a connection can be plain again")
+
+
+def estimate(r):
+    found = re.search(rb"db0:keys=(\d+)", r.ask("INFO", "keyspace"))
+    return int(found[1]) if found else 0
+
+
+@test
+def clients_of_redis_cluster_count_each_key_once():
+    """Breaks if those who ask every master and add up get multiples, or others
+    a part."""
+    c = shared_cluster()
+    c.wait_homes()
+    nodes, keys = fill(c, 600)
+    act_like_cluster_clients(nodes)
+    each_sees_all(nodes, keys)
+    ports = {owner[1] for _, _, owner in nodes[0].ask("CLUSTER", "SLOTS")}
+    expect(ports == {n.cluster_port for n in c.nodes.values()}, f"{ports}")
+    shares = [Resp(port) for port in ports]
+    each_sees_a_share(shares, keys)
     out = subprocess.run(
-        ["redis-cli", *tool_options(nodes[0].port), "--cluster", "info",
-         f"127.0.0.1:{nodes[0].port}"],
+        ["redis-cli", *tool_options(shares[0].port), "--cluster", "info",
+         f"127.0.0.1:{shares[0].port}"],
         capture_output=True, timeout=60, check=True).stdout
     expect(b"[OK] 600 keys in 3 masters." in out, out)
     expect(nodes[0].ask("FLUSHALL") == "OK", "FLUSHALL")
-    for r in nodes:
+    for r in nodes + shares:
         r.close()
+
+
+@test(full=True)
+def without_a_cluster_port_the_commands_decide():
+    """Breaks if nodes without redis-cluster-listen stop recognizing cluster
+    clients, or if a node that gets the setting does not advertise it."""
+    with Cluster(groups=3, start=False) as c:
+        for node in c.nodes.values():
+            node.has_cluster_port = False
+        c.start()
+        c.wait_homes()
+        nodes, keys = fill(c, 600)
+        each_sees_all(nodes, keys)
+        act_like_cluster_clients(nodes)
+        each_sees_a_share(nodes, keys)
+        for r in nodes:
+            r.ask("RESET")
+            r.log_in()
+        each_sees_all(nodes, keys)
+        expect(nodes[0].ask("CLIENT", "LIST").count(b"\n") == 1, "its own")
+        third = c.nodes[3]
+        third.has_cluster_port = True
+        expect(third.stop() == 0, "it stops")
+        third.start().wait_ready()
+        wait_until(lambda: b":%d@" % third.cluster_port in
+                   nodes[0].ask("CLUSTER", "NODES"), 30, "it is advertised")
+
+
+@test(full=True)
+def info_counts_the_keys_of_groups_on_other_nodes():
+    """Breaks if a node without a replica of every group reports a part of the
+    keys on its ordinary port, or a key twice."""
+    with Cluster(groups=3, replicas=2, options=("--threads", "2")) as c:
+        nodes, _ = fill(c, 600)
+        shares = [Resp(n.cluster_port) for n in c.nodes.values()]
+        wait_until(lambda: [estimate(r) for r in nodes] == [600] * 3 and
+                   sum(map(estimate, shares)) == 600, 30, "600 keys")

@@ -5,6 +5,7 @@ it was written (write.sh) and what must be in it (check.sh)."""
 import collections
 import glob
 import os
+import re
 import shutil
 import subprocess
 import tarfile
@@ -49,6 +50,16 @@ def none_is_atomic(c):
     """Keyspaces from before feature level 6 keep working key by key."""
     listed = c.cli("keyspace", "list").text
     expect("per-key" in listed and "atomic" not in listed, listed)
+
+
+def advertised(c):
+    """The ports in CLUSTER NODES of release 2's cluster."""
+    said = subprocess.check_output(
+        [*c.prefix, "redis-cli", "-h", "127.0.0.1",
+         "-p", str(c.nodes[1].redis_port), "--no-auth-warning",
+         "--user", "admin", "-a", "sample-password", "cluster", "nodes"],
+        text=True, timeout=60)
+    return set(map(int, re.findall(r":(\d+)@", said)))
 
 
 class Released(NetCluster):
@@ -124,9 +135,14 @@ def data_of_release_2_opens_whole():
         c.check("at the first start")
         done = c.cli("keyspace", "alter", "default", "--multi-key", "atomic")
         expect(done.code and "needs feature level 6" in done.err, done.err)
+        expect(advertised(c) == {n.redis_port for n in c.nodes.values()},
+               "before the upgrade the map has no cluster ports")
         done = c.cli("upgrade")
         expect(done.code == 0, f"upgrade: {done.code} {done.err}")
         none_is_atomic(c)
+        wait_until(lambda: advertised(c) == {n.cluster_port for n in
+                                             c.nodes.values()},
+                   30, "the cluster ports are advertised")
         c.kill_all_and_start()
         c.wait_healthy()
         c.check("after upgrade, when all were killed")

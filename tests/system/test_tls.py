@@ -111,6 +111,9 @@ def other_peoples_tools_speak_tls_to_a_node():
         says(tool(*redis, "--tls", "--cacert", ca.cert, "--cert", alice[0],
                   "--key", alice[1], "strlen", "k"), "1")
         says(tool(*redis, "ping"), "this port requires TLS")
+        redis = (*redis[:-1], str(node.cluster_port))
+        says(tool(*redis, "--tls", "--cacert", ca.cert, "strlen", "k"), "1")
+        says(tool(*redis, "ping"), "this port requires TLS")
         large = os.urandom(5 << 20)
         c.set("large", large)
         with contextlib.closing(Resp(node.redis_port)) as r:

@@ -178,6 +178,9 @@ static int read_status(struct init *in, unsigned i, const struct ask *a)
         !copy_address(m.node.peer_address, n->node.peer_address) ||
         (m.node.redis_address.size &&
          !copy_address(m.node.redis_address, n->node.redis_address)) ||
+        (m.node.redis_cluster_address.size &&
+         !copy_address(m.node.redis_cluster_address,
+                       n->node.redis_cluster_address)) ||
         (m.node.name.size && !copy_address(m.node.name, n->node.name))) {
         code = cli_error(in->cli, EXIT_REFUSED,
                          "%s: cannot read its status; it may run a different "

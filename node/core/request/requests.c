@@ -523,10 +523,7 @@ void requests_publish_self(struct shard *s, struct effects *fx)
     struct operation update = {.op = OP_NODE_UPDATE};
 
     if (!known || !self->id || s->stopping || s->o.shard ||
-        (!map_node_is_renamed(s->map, known, self) &&
-         !strcmp(known->client_address, self->client_address) &&
-         !strcmp(known->peer_address, self->peer_address) &&
-         !strcmp(known->redis_address, self->redis_address)))
+        !map_node_is_outdated(s->map, known, self))
         return;
     map_node_encode(self, &value);
     update.value = buf_slice(&value);

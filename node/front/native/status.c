@@ -220,6 +220,7 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     s->client_address = slice_str(n->o.client_advertise);
     s->peer_address = slice_str(n->o.peer_advertise);
     s->redis_address = slice_str(n->o.redis_advertise);
+    s->redis_cluster_address = slice_str(n->o.redis_cluster_advertise);
     s->name = slice_str(certificates_name(&n->o.security));
     s->map_epoch = x->map_epoch;
     s->map_unsaved = x->map_unsaved;

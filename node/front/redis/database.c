@@ -17,6 +17,7 @@
 #include <stdio.h>
 
 #include "node/front/audit.h"
+#include "node/front/redis/admin/cluster.h"
 #include "proto/base/log.h"
 #include "proto/map/map_group.h"
 #include "proto/op/keyspace.h"

@@ -6,12 +6,14 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "node/front/redis/admin/clients.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/cursor.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/commands/script.h"
+#include "node/front/redis/listen.h"
 #include "node/front/redis/pieces.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/retry_private.h"
@@ -482,8 +484,8 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->next_free = d->free_client;
     d->free_client = c->place + 1;
     d->open--;
-    if (d->listener)
-        listener_left(d->listener);
+    if (d->listeners[c->port])
+        listener_left(d->listeners[c->port]);
 }
 
 static const struct conn_events callbacks = {
@@ -494,14 +496,12 @@ static const struct conn_events callbacks = {
     .on_overfull = on_overfull,
 };
 
-static void on_accept(struct listener *l, struct stream *stream, void *user)
+void redis_accept(struct redis *d, struct stream *stream, enum redis_port port)
 {
-    struct redis *d = user;
     struct redis_client *c = client_add(d);
 
-    (void)l;
-    /* Unique on this node: each loop has its own residue. */
-    c->id = ++d->accepted * d->l->node->n_loops + d->l->index;
+    c->id = redis_client_next_id(d);
+    c->port = port;
     c->protocol = 2;
     c->database = 0;
     c->since_ms = node_now().ms;
@@ -539,40 +539,6 @@ static void *make(struct loop *l)
     uv_timer_init(l->uv, &d->retry);
     d->retry.data = d;
     return d;
-}
-
-static unsigned clients_max(struct loop *l)
-{
-    const struct node *n = l->node;
-
-    redis_of(l)->clients_max = n->files.redis;
-    return (n->files.redis + n->n_loops - 1) / n->n_loops;
-}
-
-static void files_changed(struct loop *l)
-{
-    if (redis_of(l)->listener)
-        listener_limit(redis_of(l)->listener, clients_max(l));
-}
-
-static bool start_listening(struct loop *l, char *error)
-{
-    const struct node *n = l->node;
-    struct listener_options o = {
-        .address = n->o.redis_listen,
-        .conns_max = clients_max(l),
-        .share = n->n_loops == 1 ? LISTENER_ALONE
-                 : l->index      ? LISTENER_NEXT
-                                 : LISTENER_FIRST,
-        .tls = certificates_accepting(l, TLS_PORT_REDIS),
-        .refusal = slice_str("-ERR max number of clients reached\r\n"),
-    };
-
-    if (!n->o.redis_listen.host[0])
-        return true; /* no Redis door is wanted */
-    redis_of(l)->listener =
-        listener_new(l->uv, &o, on_accept, redis_of(l), error);
-    return redis_of(l)->listener != NULL;
 }
 
 static void turn(struct loop *l)
@@ -614,8 +580,7 @@ static void tick(struct loop *l)
 static void stop(struct loop *l)
 {
     redis_stops(redis_of(l));
-    listener_free(redis_of(l)->listener);
-    redis_of(l)->listener = NULL;
+    redis_listen_stop(redis_of(l));
 }
 
 static bool owes(const struct loop *l)
@@ -638,22 +603,12 @@ static void release(struct loop *l)
     buf_release(&redis_of(l)->value);
 }
 
-static void look(const struct loop *l, struct door_look *sum)
-{
-    const struct redis *d = redis_of(l);
-
-    if (!d->listener)
-        return;
-    sum->full |= d->open * l->node->n_loops >= d->clients_max;
-    sum->turned_away += listener_refused(d->listener);
-}
-
 const struct door redis_door = {
     .name = "redis",
-    .look = look,
+    .look = redis_listen_look,
     .make = make,
-    .listen = start_listening,
-    .files_changed = files_changed,
+    .listen = redis_listen,
+    .files_changed = redis_listen_limit,
     .rights_changed = redis_acl_tick,
     .reply = redis_reply,
     .hold_read = redis_hold_read,

@@ -66,8 +66,10 @@ enum {
     REDIS_NAME_MAX = 256,   /* of CLIENT SETNAME, SETINFO */
     REDIS_DATABASES = 16,
     REDIS_TICKS = 10,       /* of the loop, in a second */
-    REDIS_PORT_OFFSET = 2,  /* from the clients' port, unless told otherwise */
 };
+
+/* Where a client has connected: listen.h. */
+enum redis_port { REDIS_PORT_ORDINARY, REDIS_PORT_CLUSTER, REDIS_PORTS };
 
 /* The arguments of a command; [0] is its name. */
 struct redis_args {
@@ -205,7 +207,8 @@ struct redis_client {
         enum status found;  /* OK: the shelf has answered */
     } script;
 
-    uint64_t id;            /* as CLIENT ID tells */
+    uint64_t id;            /* on this node: redis_client_id() */
+    enum redis_port port;
     unsigned protocol;      /* 2 or 3 */
     unsigned database;
     uint64_t since_ms;
@@ -237,7 +240,7 @@ struct redis_client {
     bool listens_soon;      /* paused until notifications are ready */
     bool muted;             /* CLIENT REPLY OFF; */
     uint8_t skips;          /* SKIP: so many commands, the one at hand too */
-    bool clustered;         /* it puts nodes' answers together: redis_tells() */
+    bool clustered;         /* it acts like a Redis Cluster client */
     unsigned heard;         /* loop->ticks when it last said something */
     const struct redis_command *last; /* NULL: nothing yet */
     unsigned retrying;
@@ -397,12 +400,12 @@ struct redis_database {
 
 struct redis {
     struct loop *l;
-    struct listener *listener;
+    struct listener *listeners[REDIS_PORTS]; /* NULL: it does not listen */
     struct redis_client **clients;
     uint32_t n_clients, cap_clients, free_client; /* index + 1 */
     unsigned open;
     unsigned clients_max;   /* of all loops' */
-    uint64_t accepted, commands;
+    uint64_t accepted, commands, boot;
 
     struct redis_cmd **cmds;
     uint32_t n_cmds, cap_cmds;
@@ -461,6 +464,8 @@ void redis_tick(struct loop *l);
 
 /* ---- redis.c; false: the client is stalled, and nothing was done ---- */
 
+/* Make a client of a connection. */
+void redis_accept(struct redis *d, struct stream *stream, enum redis_port port);
 bool redis_run(struct redis_client *c, const struct redis_args *a);
 /* Begin one that asks the shard; its keys are in these buckets. */
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
@@ -658,32 +663,6 @@ redis_now redis_ping, redis_echo, redis_time, redis_hello, redis_select,
     redis_client_command, redis_readonly, redis_auth, redis_multi, redis_exec,
     redis_discard, redis_unwatch, redis_function;
 redis_now redis_cluster, redis_acl;
-redis_start redis_client_list, redis_acl_setuser, redis_acl_deluser;
-
-/* ---- client_list.c: what all loops of the node have to say ---- */
-
-/* Ask for an estimate of the keys there are; the answer is redis_info_keys(),
- * with those of the groups that the node leads if the client is one of Redis
- * Cluster, else with all that it keeps. */
-void redis_count_keys(struct redis_cmd *cmd);
-/* info.c: the rest of INFO, and its end. */
-void redis_info_keys(struct redis_cmd *cmd,
-                     const uint64_t keys[REDIS_DATABASES]);
-/* server.c: its line in CLIENT LIST. */
-void redis_client_line(const struct redis_client *c, struct buf *out);
-
-/* ---- the slot table and who leads: cluster.c ---- */
-
-/* Do KEYS, SCAN and DBSIZE tell this client of that group? Clients of Redis
- * Cluster ask every node and put the answers together, so they are told of the
- * slots that CLUSTER SLOTS says this node has; all others of everything. A
- * connection is one of theirs if it has asked for CLUSTER SLOTS, SHARDS or
- * NODES, or sent READONLY or READWRITE, or if its name begins with "cluster":
- * libraries ask on a connection of their own, but can name them all. */
-bool redis_is_clustered(const struct redis_client *c);
-bool redis_tells(const struct redis_client *c, const struct map_group *g);
-/* A node's id as Redis has them: 40 hexadecimal digits and a NUL. */
-enum { REDIS_NODE_ID_SIZE = 41 };
-void redis_node_id(const struct map_node *m, char *text);
+redis_start redis_acl_setuser, redis_acl_deluser;
 
 #endif

@@ -8,6 +8,7 @@
 
 #include <assert.h>
 
+#include "node/front/redis/admin/clients.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/script.h"

@@ -255,6 +255,8 @@ static struct joining *joining_new(const struct node *n)
     memcpy(row->peer_address, n->o.peer_advertise, sizeof row->peer_address);
     memcpy(row->redis_address, n->o.redis_advertise,
            sizeof row->redis_address);
+    memcpy(row->redis_cluster_address, n->o.redis_cluster_advertise,
+           sizeof row->redis_cluster_address);
     snprintf(row->name, sizeof row->name, "%s",
              certificates_name(&n->o.security));
     memcpy(row->zone, n->o.zone, sizeof row->zone);

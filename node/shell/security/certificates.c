@@ -170,6 +170,8 @@ static void note_in_use(struct node *n, struct contexts c)
         log_warn("certificate_flawed", "why=\"%s\"", s->flaw);
     warn_of_host(c.node, "advertise-client", n->o.client_advertise);
     warn_of_host(c.node, "advertise-redis", n->o.redis_advertise);
+    warn_of_host(c.node, "advertise-redis-cluster",
+                 n->o.redis_cluster_advertise);
 }
 
 bool certificates_start(struct node *n, char *error)

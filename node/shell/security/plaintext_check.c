@@ -57,6 +57,7 @@ static struct port exposed_port(const struct node_options *o)
         {"listen", &o->client_listen},
         {"peer-listen", &o->peer_listen},
         {"redis-listen", &o->redis_listen},
+        {"redis-cluster-listen", &o->redis_cluster_listen},
         {"http-listen", &o->http_listen},
     };
 

@@ -85,10 +85,9 @@ async function cluster() {
   await r.quit();
 }
 
-// It asks for the slots on a connection of its own: the name tells the others.
+// It starts at an ordinary port, and is sent to the cluster ports.
 async function countsOnce() {
-  const r = new Redis.Cluster([{ host: '127.0.0.1', port }],
-    { redisOptions: { connectionName: 'cluster' } });
+  const r = new Redis.Cluster([{ host: '127.0.0.1', port }]);
   await Promise.all(Array.from({ length: 90 }, (_, i) => r.set(`io${i}`, i)));
   const nodes = r.nodes('master');
   const sizes = await Promise.all(nodes.map((n) => n.dbsize()));

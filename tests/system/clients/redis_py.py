@@ -108,8 +108,8 @@ def cluster(port):
 
 
 def counts_once(port):
-    """It asks one node for the slots: the name tells the others."""
-    r = RedisCluster(host="127.0.0.1", port=port, client_name="cluster")
+    """It starts at an ordinary port, and is sent to the cluster ports."""
+    r = RedisCluster(host="127.0.0.1", port=port)
     assert r.flushall()
     for i in range(90):
         assert r.set(f"pc{i}", i)

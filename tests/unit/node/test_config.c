@@ -414,6 +414,29 @@ static void bad_addresses_and_levels_are_named(void **state)
              "--log-level", "loud", NULL);
 }
 
+/* Would break: Redis Cluster clients would be sent to no port, or to the one
+ * that reports all keys. */
+static void the_cluster_port_is_a_second_redis_address(void **state)
+{
+    static const char redis[] = "--redis-listen=127.0.0.1:2";
+    struct config c = read_good("", "--data", *state, redis,
+                                "--redis-cluster-listen=127.0.0.1:4", NULL);
+
+    assert_string_equal(c.node.redis_cluster_advertise, "127.0.0.1:4");
+    c = read_good("", "--data", *state, redis, "--redis-cluster-listen=[::]:4",
+                  "--advertise-redis-cluster=a.example:5", NULL);
+    must_be(&c.node.redis_cluster_listen, "[::]:4");
+    assert_string_equal(c.node.redis_cluster_advertise, "a.example:5");
+    read_bad("advertise-redis-cluster", "every address", "--data", *state,
+             redis, "--redis-cluster-listen=[::]:4", NULL);
+    read_bad("redis-cluster-listen", "must differ", "--data", *state, redis,
+             "--redis-cluster-listen=127.0.0.1:2", NULL);
+    read_bad("redis-cluster-listen", "requires redis-listen", "--data", *state,
+             "--redis-cluster-listen=127.0.0.1:4", NULL);
+    read_bad("advertise-redis-cluster", "requires redis-cluster-listen",
+             "--data", *state, redis, "--advertise-redis-cluster=a:5", NULL);
+}
+
 /* Would break: other nodes and clients would be told "any address", or a port
  * that the node does not have. */
 static void advertised_address_must_be_one_that_others_can_use(void **state)
@@ -554,6 +577,7 @@ int main(void)
         T(bad_addresses_and_levels_are_named),
         T(http_is_off_unless_it_is_given_an_address),
         T(advertised_address_must_be_one_that_others_can_use),
+        T(the_cluster_port_is_a_second_redis_address),
         T(settings_of_tls_are_whole_or_named),
         T(http_cert_is_used_or_named),
         T(data_directory_has_to_be_given),

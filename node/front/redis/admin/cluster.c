@@ -9,7 +9,7 @@
  *
  * A node that is away is told in Redis' words, but only once it is told without
  * slots: clients drop such a node, and refuse a map with gaps. */
-#include "node/front/redis/redis.h"
+#include "node/front/redis/admin/cluster.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +17,10 @@
 
 #include "proto/slot.h"
 
-void redis_node_id(const struct map_node *m, char *text)
+enum { REDIS_NODE_ID_SIZE = 41 };
+
+/* As Redis has them: 40 hexadecimal digits and a NUL. */
+static void redis_node_id(const struct map_node *m, char *text)
 {
     for (unsigned i = 0; i < ID_BYTES; i++)
         snprintf(text + 2 * i, 3, "%02x", m->directory[i]);
@@ -93,11 +96,14 @@ static void look(const struct loop *l, struct view *v)
     free(led);
 }
 
+/* Where Redis Cluster clients shall connect. */
 static void address_of(const struct map_node *m, struct address *a)
 {
+    const char *text = m->redis_cluster_address[0] ? m->redis_cluster_address
+                                                   : m->redis_address;
     char error[ADDRESS_ERROR_SIZE];
 
-    if (address_parse(slice_str(m->redis_address), 0, a, error) != STATUS_OK)
+    if (address_parse(slice_str(text), 0, a, error) != STATUS_OK)
         *a = (struct address){.host = ""};
 }
 
@@ -125,11 +131,22 @@ static struct health health_of(const struct redis_client *c,
     return needed ? (struct health){0} : h;
 }
 
+bool redis_sees_all_nodes(const struct redis_client *c)
+{
+    const struct loop *l = c->door->l;
+
+    return c->port == REDIS_PORT_ORDINARY &&
+           l->node->o.redis_cluster_advertise[0] && l->shard &&
+           shard_map(l->shard)->level >= LEVEL_OF_CLUSTER_PORT;
+}
+
 bool redis_is_clustered(const struct redis_client *c)
 {
     static const char word[] = "cluster";
 
-    return c->clustered ||
+    if (redis_sees_all_nodes(c))
+        return false;
+    return c->port == REDIS_PORT_CLUSTER || c->clustered ||
            (c->name && !strncmp(c->name, word, sizeof word - 1));
 }
 

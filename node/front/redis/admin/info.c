@@ -1,5 +1,5 @@
 /* info.c - INFO. */
-#include "node/front/redis/redis.h"
+#include "node/front/redis/admin/info.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -7,8 +7,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "node/front/redis/admin/cluster.h"
+#include "node/front/redis/listen.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/script/sources.h"
 #include "node/shell/scripts.h"
+#include "node/shell/store/stores.h"
+#include "node/store/store.h"
 
 static void line(struct buf *b, const char *fmt, ...) PRINTF(2, 3);
 static void line(struct buf *b, const char *fmt, ...)
@@ -29,12 +34,13 @@ static void info_server(struct redis_client *c, struct buf *b)
     uint64_t up = (node_now().ms - n->started_ms) / 1000;
 
     line(b, "redis_version:%s", REDIS_VERSION);
-    line(b, "redis_mode:cluster");
+    line(b, "redis_mode:%s",
+         redis_claims_cluster(c) ? "cluster" : "standalone");
     line(b, "server_name:coatcheck");
     line(b, "coatcheck_version:%s", COAT_VERSION);
     line(b, "arch_bits:%u", (unsigned)sizeof(void *) * 8);
     line(b, "process_id:%ld", (long)getpid());
-    line(b, "tcp_port:%u", n->o.redis_listen.port);
+    line(b, "tcp_port:%u", redis_listen_address(c->door->l, c->port)->port);
     line(b, "uptime_in_seconds:%" PRIu64, up);
     line(b, "uptime_in_days:%" PRIu64, up / 86400);
 }
@@ -101,8 +107,7 @@ static void info_replication(struct redis_client *c, struct buf *b)
 
 static void info_cluster(struct redis_client *c, struct buf *b)
 {
-    (void)c;
-    line(b, "cluster_enabled:1");
+    line(b, "cluster_enabled:%d", redis_claims_cluster(c));
 }
 
 /* Is the section one of those asked for? */
@@ -130,10 +135,59 @@ static void info_end(struct redis_cmd *cmd)
     redis_end(cmd);
 }
 
-/* Databases without keys are left out, as Redis does. */
-void redis_info_keys(struct redis_cmd *cmd,
-                     const uint64_t keys[REDIS_DATABASES])
+/* ---- the section Keyspace ---- */
+
+/* Of the estimate that `status` has, what each database holds. */
+static void add_keys(const struct cluster_map *map, struct store *store,
+                     uint64_t keys[REDIS_DATABASES])
 {
+    char name[REDIS_KEYSPACE_SIZE];
+
+    for (unsigned n = 0; n < REDIS_DATABASES; n++) {
+        const struct map_keyspace *k =
+            map_keyspace_named(map, redis_keyspace(n, name));
+        if (k)
+            keys[n] += store_keys(store, k->id);
+    }
+}
+
+void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally)
+{
+    const struct cluster_map *map = l->shard ? shard_map(l->shard) : NULL;
+    uint64_t keys[REDIS_DATABASES] = {0};
+    uint8_t row[sizeof keys];
+
+    for (unsigned i = 0; map && i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        struct store *store = g->id ? stores_find(l, g->id) : NULL;
+        if (store && (asker == l->node->id ||
+                      (shard_leader_node(l->shard, g->id) == l->node->id &&
+                       !map_replica_on(g, asker))))
+            add_keys(map, store, keys);
+    }
+    for (unsigned n = 0; n < REDIS_DATABASES; n++)
+        put_u64(row + n * sizeof *keys, keys[n]);
+    tally_name(tally, slice_of(row, sizeof row));
+}
+
+/* Databases without keys are left out, as Redis does. */
+static void on_key_counts(struct redis *d,
+                          const struct broadcast_message *asked UNUSED,
+                          const struct broadcast_message *answer,
+                          struct slice ids)
+{
+    struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
+    struct reader rows = reader_of(answer->body);
+    uint64_t keys[REDIS_DATABASES] = {0};
+    struct broadcast_message_row row;
+
+    if (!cmd)
+        return;
+    while (broadcast_message_next(&rows, &row)) {
+        struct reader r = reader_of(row.name);
+        for (unsigned n = 0; n < REDIS_DATABASES; n++)
+            keys[n] += reader_u64(&r);
+    }
     begin_section(&cmd->gathered, "Keyspace");
     for (unsigned n = 0; n < REDIS_DATABASES; n++)
         if (keys[n])
@@ -141,6 +195,33 @@ void redis_info_keys(struct redis_cmd *cmd,
                  n, keys[n]);
     info_end(cmd);
 }
+
+static bool lacks_a_group(const struct loop *l)
+{
+    const struct cluster_map *map = shard_map(l->shard);
+
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (!map_replica_on(&map->groups[i], l->node->id))
+            return true;
+    return false;
+}
+
+/* Clients send INFO when they connect, so it asks other nodes only if it must,
+ * and never fails. */
+static void ask_key_counts(struct redis_cmd *cmd)
+{
+    const struct redis_client *c = cmd->client;
+    const struct loop *l = c->door->l;
+    bool others = redis_sees_all_nodes(c) && lacks_a_group(l) &&
+                  !redis_broadcast_is_full(c->door);
+    uint8_t asker[sizeof(uint32_t)];
+
+    put_u32(asker, !l->shard || redis_is_clustered(c) ? 0 : l->node->id);
+    redis_ask_for(cmd, BROADCAST_MESSAGE_KEY_COUNTS,
+                  slice_of(asker, sizeof asker), !others, on_key_counts);
+}
+
+/* ---- the command ---- */
 
 void redis_info(struct redis_cmd *cmd, const struct redis_args *a)
 {
@@ -164,7 +245,7 @@ void redis_info(struct redis_cmd *cmd, const struct redis_args *a)
             sections[i].write(cmd->client, b);
         }
     if (wants(a, "KEYSPACE"))
-        redis_count_keys(cmd);
+        ask_key_counts(cmd);
     else
         info_end(cmd);
 }

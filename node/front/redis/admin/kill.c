@@ -1,158 +1,67 @@
-/* kill.c - CLIENT KILL, CLIENT UNBLOCK: done to clients of this node, on
- * whichever loop. A letter goes round, as in client_list.c. */
-#include "node/front/redis/commands/block.h"
+/* kill.c - CLIENT KILL and CLIENT UNBLOCK; see clients.h. */
+#include "node/front/redis/admin/clients.h"
 
-#include <stdio.h>
-#include <stdlib.h>
+enum { OLD_FORM = 1 }; /* in cmd->flags: CLIENT KILL ADDRESS */
 
-#include "node/shell/post.h"
-
-enum order { ORDER_KILL, ORDER_TIMEOUT, ORDER_ERROR };
-enum kind { KIND_ANY, KIND_NORMAL, KIND_LISTENER, KIND_NONE };
-
-struct round_of_clients {
-    struct post post;
-    struct loop *asked;
-    uint64_t cmd, asker;  /* ids */
-    unsigned next;        /* the loop to ask */
-    enum order order;
-    bool old_form;        /* CLIENT KILL ADDRESS */
-
-    /* Who is meant; 0 and empty: anybody. */
-    uint64_t id;
-    enum kind kind;
-    char address[ADDRESS_MAX + 1], user[ACCESS_NAME_MAX + 1];
-    bool asker_too;
-
-    int64_t count;
-    bool has_asker;
-};
-
-static bool is_meant(const struct round_of_clients *x,
-                     const struct redis_client *c)
+static void on_ended(struct redis *d,
+                     const struct broadcast_message *asked UNUSED,
+                     const struct broadcast_message *answer, struct slice ids)
 {
-    char peer[ADDRESS_MAX + 1];
-
-    if (!c->conn || conn_closing(c->conn) || (x->id && c->id != x->id) ||
-        (c->id == x->asker && !x->asker_too) ||
-        (x->kind && x->kind != (c->subscriber.all ? KIND_LISTENER
-                                                  : KIND_NORMAL)) ||
-        (x->user[0] && !slice_equal(redis_user(c), slice_str(x->user))))
-        return false;
-    if (!x->address[0])
-        return true;
-    conn_peer(c->conn, peer);
-    return !strcmp(peer, x->address);
-}
-
-static void carry_out(struct round_of_clients *x, struct redis_client *c)
-{
-    if (x->order != ORDER_KILL) {
-        x->count += redis_block_end(c, x->order == ORDER_ERROR);
-        return;
-    }
-    x->count++;
-    if (c->id == x->asker)
-        x->has_asker = true;
-    else
-        conn_close(c->conn, STATUS_CLOSED, "CLIENT KILL");
-}
-
-static void finish(struct loop *l, const struct round_of_clients *x)
-{
-    struct redis_cmd *cmd = redis_cmd_of(redis_of(l), x->cmd);
+    struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
+    uint32_t count = broadcast_message_count(answer, 0);
     struct buf *out;
 
     if (!cmd)
         return;
-    if (x->has_asker)
-        redis_farewell(cmd->client, NULL);
     out = redis_begin(cmd);
-    if (!x->old_form)
-        resp_integer(out, x->count);
-    else if (x->count)
+    if (cmd->flags != OLD_FORM)
+        resp_integer(out, count);
+    else if (count)
         resp_simple(out, "OK");
     else
         redis_error(out, "ERR No such client");
     redis_end(cmd);
 }
 
-static void run(struct loop *to, struct post *p)
-{
-    struct round_of_clients *x = CONTAINER_OF(p, struct round_of_clients, post);
-    struct node *n = to->node;
-    struct redis *d = redis_of(to);
+struct selection {
+    struct client_filter filter;
+    uint8_t id[sizeof(uint64_t)];
+    bool impossible; /* a name was given that no client can have */
+};
 
-    if (x->next == n->n_loops) {
-        finish(to, x);
-        free(x);
-        return;
-    }
-    for (uint32_t i = 0; i < d->n_clients; i++)
-        if (is_meant(x, d->clients[i]))
-            carry_out(x, d->clients[i]);
-    x->next++;
-    post_to(to, x->next == n->n_loops ? x->asked : &n->loops[x->next], p);
+static void take_id(struct selection *s, int64_t id)
+{
+    put_u64(s->id, (uint64_t)id);
+    s->filter.ids = slice_of(s->id, sizeof s->id);
 }
 
-static void set_out(struct redis_cmd *cmd, const struct round_of_clients *what)
+static void take_name(struct selection *s, struct slice word, struct slice *to)
 {
-    struct round_of_clients *x = xmalloc(sizeof *x);
-    struct loop *l = cmd->client->door->l;
-
-    *x = *what;
-    x->post = (struct post){.run = run, .bytes = sizeof *x};
-    x->asked = l;
-    x->cmd = redis_cmd_id(cmd);
-    x->asker = cmd->client->id;
-    post_to(l, &l->node->loops[0], &x->post);
-}
-
-/* What cannot be a name is nobody's. */
-static void take_name(struct round_of_clients *x, struct slice word, char *to,
-                      size_t size)
-{
-    if (!word.size || word.size >= size || memchr(word.data, 0, word.size)) {
-        x->id = UINT64_MAX;
-        return;
-    }
-    memcpy(to, word.data, word.size);
-    to[word.size] = 0;
-}
-
-static const char *take_kind(struct round_of_clients *x, struct slice word,
-                             char *text, size_t size)
-{
-    x->kind = redis_is(word, "NORMAL")   ? KIND_NORMAL
-              : redis_is(word, "PUBSUB") ? KIND_LISTENER
-                                         : KIND_NONE;
-    if (x->kind != KIND_NONE || redis_is(word, "MASTER") ||
-        redis_is(word, "REPLICA") || redis_is(word, "SLAVE"))
-        return NULL;
-    snprintf(text, size, "ERR Unknown client type '%.*s'",
-             (int)MIN_OF(word.size, (size_t)64), (const char *)word.data);
-    return text;
+    if (!word.size || word.size > ADDRESS_MAX)
+        s->impossible = true;
+    else
+        *to = word;
 }
 
 /* NULL, or an error, maybe in `text`. */
-static const char *take_filter(struct round_of_clients *x, struct slice name,
+static const char *take_filter(struct selection *s, struct slice name,
                                struct slice word, char *text, size_t size)
 {
     int64_t id;
 
     if (redis_is(name, "TYPE"))
-        return take_kind(x, word, text, size);
+        return redis_client_type(word, &s->filter.type, text, size);
     if (redis_is(name, "ID")) {
         if (!resp_to_integer(word, &id) || id < 1)
             return "ERR client-id should be greater than 0";
-        x->id = MAX_OF(x->id == UINT64_MAX ? x->id : 0, (uint64_t)id);
+        take_id(s, id);
     } else if (redis_is(name, "ADDR")) {
-        take_name(x, word, x->address, sizeof x->address);
+        take_name(s, word, &s->filter.address);
     } else if (redis_is(name, "USER")) {
-        take_name(x, word, x->user, sizeof x->user);
+        take_name(s, word, &s->filter.user);
     } else if (redis_is(name, "SKIPME") &&
                (redis_is(word, "YES") || redis_is(word, "NO"))) {
-        x->asker_too = redis_is(word, "NO");
+        s->filter.skips_asker = redis_is(word, "YES");
     } else {
         return "ERR syntax error";
     }
@@ -161,35 +70,43 @@ static const char *take_filter(struct round_of_clients *x, struct slice name,
 
 void redis_client_kill(struct redis_cmd *cmd, const struct redis_args *a)
 {
-    struct round_of_clients x = {.old_form = a->n == 3, .asker_too = a->n == 3};
-    const char *error = a->n % 2 && !x.old_form ? "ERR syntax error" : NULL;
+    bool old_form = a->n == 3;
+    struct selection s = {
+        .filter = {.action = CLIENT_ACTION_KILL, .skips_asker = !old_form}};
+    const char *error = a->n % 2 && !old_form ? "ERR syntax error" : NULL;
     char text[120];
 
-    if (x.old_form)
-        take_name(&x, redis_arg(a, 2), x.address, sizeof x.address);
+    if (old_form) {
+        cmd->flags = OLD_FORM;
+        take_name(&s, redis_arg(a, 2), &s.filter.address);
+    }
     for (uint32_t i = 2; i + 1 < a->n && !error; i += 2)
-        error = take_filter(&x, redis_arg(a, i), redis_arg(a, i + 1), text,
+        error = take_filter(&s, redis_arg(a, i), redis_arg(a, i + 1), text,
                             sizeof text);
+    if (s.impossible)
+        s.filter.type = CLIENT_TYPE_NONE;
     if (error)
         redis_fail(cmd, error);
     else
-        set_out(cmd, &x);
+        redis_clients_ask(cmd, &s.filter, on_ended);
 }
 
 void redis_client_unblock(struct redis_cmd *cmd, const struct redis_args *a)
 {
     bool error = a->n == 4 && redis_arg_is(a, 3, "ERROR");
+    struct selection s = {
+        .filter.action = error ? CLIENT_ACTION_ERROR : CLIENT_ACTION_TIMEOUT};
     int64_t id;
 
-    if (a->n > 4)
+    if (a->n > 4) {
         redis_fail(cmd, "ERR unknown subcommand or wrong number of arguments "
                         "for 'unblock'. Try CLIENT HELP.");
-    else if (a->n == 4 && !error && !redis_arg_is(a, 3, "TIMEOUT"))
+    } else if (a->n == 4 && !error && !redis_arg_is(a, 3, "TIMEOUT")) {
         redis_fail(cmd, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
-    else if (!resp_to_integer(redis_arg(a, 2), &id))
+    } else if (!resp_to_integer(redis_arg(a, 2), &id)) {
         redis_fail(cmd, "ERR value is not an integer or out of range");
-    else
-        set_out(cmd, &(struct round_of_clients){
-                         .order = error ? ORDER_ERROR : ORDER_TIMEOUT,
-                         .id = id > 0 ? (uint64_t)id : UINT64_MAX});
+    } else {
+        take_id(&s, id);
+        redis_clients_ask(cmd, &s.filter, on_ended);
+    }
 }

@@ -6,9 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/admin/clients.h"
+#include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/ignored_config.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
+#include "node/front/redis/listen.h"
 #include "node/front/redis/pubsub/notify_flags.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "proto/call/calls.h"
@@ -176,9 +179,9 @@ static void hello_reply(const struct redis_client *c, struct buf *out)
     resp_bulk_text(out, "proto");
     resp_integer(out, c->protocol);
     resp_bulk_text(out, "id");
-    resp_integer(out, (int64_t)c->id);
+    resp_integer(out, (int64_t)redis_client_id(c));
     resp_bulk_text(out, "mode");
-    resp_bulk_text(out, "cluster");
+    resp_bulk_text(out, redis_claims_cluster(c) ? "cluster" : "standalone");
     resp_bulk_text(out, "role");
     resp_bulk_text(out, "master");
     resp_bulk_text(out, "modules");
@@ -244,7 +247,7 @@ static void client_id(struct redis_client *c, const struct redis_args *a,
                       struct buf *out)
 {
     (void)a;
-    resp_integer(out, (int64_t)c->id);
+    resp_integer(out, (int64_t)redis_client_id(c));
 }
 
 static void client_setname(struct redis_client *c, const struct redis_args *a,
@@ -313,7 +316,7 @@ void redis_client_line(const struct redis_client *c, struct buf *out)
                  " qbuf=0 qbuf-free=0 argv-mem=%zu obl=0 oll=0 omem=%zu"
                  " tot-mem=%zu events=r cmd=%s user=%.*s redir=-1"
                  " resp=%u lib-name=%s lib-ver=%s\n",
-                 c->id, peer, c->name ? c->name : "",
+                 redis_client_id(c), peer, c->name ? c->name : "",
                  (node_now().ms - c->since_ms) / 1000, idle, flags_of(c),
                  c->database, c->subscriber.count[SPACE_CHANNELS],
                  c->subscriber.count[SPACE_PATTERNS],
@@ -392,7 +395,7 @@ typedef void setting_visit(void *arg, const char *name, const char *value);
 static void settings(const struct redis_client *c, setting_visit *visit,
                      void *arg)
 {
-    const struct node_options *o = &c->door->l->node->o;
+    const struct address *at = redis_listen_address(c->door->l, c->port);
     char port[8], clients[16], bulk[16], databases[8],
         notify[NOTIFY_FLAGS_SIZE];
     const char *const pairs[][2] = {
@@ -403,16 +406,16 @@ static void settings(const struct redis_client *c, setting_visit *visit,
         {"maxmemory-policy", "noeviction"},
         {"databases", databases},
         {"timeout", "0"},
-        {"cluster-enabled", "yes"},
+        {"cluster-enabled", redis_claims_cluster(c) ? "yes" : "no"},
         {"port", port},
-        {"bind", o->redis_listen.host},
+        {"bind", at->host},
         {"maxclients", clients},
         {"proto-max-bulk-len", bulk},
         {"notify-keyspace-events", notify},
     };
     char number[RESP_INTEGER_SIZE + 1];
 
-    snprintf(port, sizeof port, "%u", o->redis_listen.port);
+    snprintf(port, sizeof port, "%u", at->port);
     snprintf(clients, sizeof clients, "%u",
              c->door->clients_max);
     snprintf(bulk, sizeof bulk, "%d", VALUE_BYTES_MAX);

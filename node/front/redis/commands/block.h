@@ -43,7 +43,4 @@ void redis_block_answered(struct redis *d, const struct effect *e);
 void redis_block_turn(struct redis *d);
 void redis_block_tick(struct redis *d);
 
-/* CLIENT KILL, CLIENT UNBLOCK: kill.c. */
-redis_start redis_client_kill, redis_client_unblock;
-
 #endif

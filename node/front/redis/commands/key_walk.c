@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/front/redis/admin/cluster.h"
 #include "proto/base/glob.h"
 
 enum { IN_VAIN_MAX = 200 }; /* times 50 ms */

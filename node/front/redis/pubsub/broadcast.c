@@ -17,6 +17,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/front/redis/admin/clients.h"
+#include "node/front/redis/admin/info.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/slow_peers.h"
 #include "node/shell/peer/links.h"
@@ -138,12 +140,24 @@ static bool answer_row(struct redis *d, struct broadcast_job *x,
     uint32_t count = 0;
     bool whole = true;
 
-    if (x->question.kind == BROADCAST_MESSAGE_CHANNELS)
+    switch (x->question.kind) {
+    case BROADCAST_MESSAGE_CHANNELS:
         return list_channels(d, x, row);
-    if (x->question.kind == BROADCAST_MESSAGE_PUBLISH)
+    case BROADCAST_MESSAGE_CLIENT_LIST:
+        redis_clients_list(d, row->text, &x->tally);
+        return true;
+    case BROADCAST_MESSAGE_KEY_COUNTS:
+        redis_info_count_keys(d->l, get_u32(row->text.data), &x->tally);
+        return true;
+    case BROADCAST_MESSAGE_CLIENT_END:
+        count = redis_clients_end(d, row->text);
+        break;
+    case BROADCAST_MESSAGE_PUBLISH:
         whole = redis_push(d, &x->delivery, row, row->name, &count);
-    else
+        break;
+    default:
         count = count_of(d, x->question.kind, row);
+    }
     tally_count(&x->tally, x->row, count);
     return whole;
 }
@@ -228,12 +242,11 @@ static void run_tour(struct loop *to, struct post *p)
     x->delivery = (struct delivery){.go_on = answer_here, .done = travel_on};
     x->rows = reader_of(x->question.body);
     x->row = 0;
-    if (x->question.kind != BROADCAST_MESSAGE_KILL &&
-        x->question.kind != BROADCAST_MESSAGE_FORGET) {
+    if (x->question.kind < BROADCAST_MESSAGE_KILL) {
         redis_deliver(redis_of(to), &x->delivery);
         return;
     }
-    /* Behind messages they could meet scripts of later. */
+    /* Queued after messages, they could hit later scripts or clients. */
     (void)answer_here(redis_of(to), &x->delivery);
     travel_on(redis_of(to), &x->delivery);
 }
@@ -297,6 +310,11 @@ static void run_asked(struct loop *to, struct post *p)
 {
     struct broadcast_job *x = CONTAINER_OF(p, struct broadcast_job, post);
 
+    /* INFO and CLIENT on this node alone need no room on the links. */
+    if (x->near && x->bytes.data[0] >= BROADCAST_MESSAGE_CLIENT_LIST) {
+        start(redis_of(to), x);
+        return;
+    }
     TAILQ_INSERT_TAIL(&redis_of(to)->everywhere->waiting, x, in_open);
     start_waiting(redis_of(to));
 }
@@ -316,6 +334,18 @@ void redis_ask_everywhere(struct redis *d, struct buf *question,
     d->everywhere->asked_bytes += cost_of(question->size);
     *question = *ids = (struct buf){0};
     post_to(d->l, &d->l->node->loops[0], &x->post);
+}
+
+void redis_ask_for(struct redis_cmd *cmd, enum broadcast_message_kind kind,
+                   struct slice text, bool near, redis_heard *heard)
+{
+    struct buf question = {0}, id = {0};
+
+    broadcast_message_begin(&question, kind);
+    broadcast_message_add(&question,
+                          &(struct broadcast_message_row){.text = text});
+    buf_u64(&id, redis_cmd_id(cmd));
+    redis_ask_everywhere(cmd->client->door, &question, &id, near, heard);
 }
 
 bool redis_broadcast_is_full(const struct redis *d)

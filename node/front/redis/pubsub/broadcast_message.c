@@ -54,7 +54,8 @@ bool broadcast_message_next(struct reader *r, struct broadcast_message_row *out)
 static bool row_fits(enum broadcast_message_kind kind,
                      const struct broadcast_message_row *row)
 {
-    if (kind == BROADCAST_MESSAGE_SETTLED)
+    if (kind == BROADCAST_MESSAGE_SETTLED ||
+        kind == BROADCAST_MESSAGE_KEY_COUNTS)
         return row->text.size == sizeof(uint32_t);
     if (kind == BROADCAST_MESSAGE_CHANNELS)
         return row->name.size <= PATTERN_BYTES_MAX;
@@ -72,8 +73,7 @@ static bool rows_fit(const struct broadcast_message *q)
             return false;
     if (q->kind == BROADCAST_MESSAGE_CHANNELS ||
         q->kind == BROADCAST_MESSAGE_SETTLED ||
-        q->kind == BROADCAST_MESSAGE_KILL ||
-        q->kind == BROADCAST_MESSAGE_FORGET)
+        q->kind >= BROADCAST_MESSAGE_KILL)
         return !r.failed && n == 1 && q->n == 1;
     return !r.failed && n == q->n;
 }
@@ -115,7 +115,7 @@ struct broadcast_message tally_of(const struct buf *tally)
 
 void tally_begin(struct buf *tally, const struct broadcast_message *q)
 {
-    bool names = q->kind == BROADCAST_MESSAGE_CHANNELS;
+    bool names = broadcast_message_lists(q->kind);
     size_t size = (size_t)q->n * sizeof(uint32_t);
 
     broadcast_message_begin(tally, names ? BROADCAST_MESSAGE_NAMES

@@ -17,6 +17,14 @@
  *   KILL      one empty row: end the slow scripts -> COUNTS: how many
  *   FORGET    one empty row: forget the sources of scripts -> COUNTS: 0
  *
+ * From feature level 6 on, each with one row:
+ *
+ *   CLIENT_LIST  its text is a filter (admin/client_list.c) -> NAMES: the line
+ *                of each client that matches; `cut` if there are too many
+ *   CLIENT_END   the same: disconnect or unblock them -> COUNTS: how many
+ *   KEY_COUNTS   its text is u32 node (admin/info.c) -> NAMES: a row from each
+ *                loop, whose name is a u64 for each database
+ *
  * A reply has the ID of its query. Pure; the decoder checks bounds. */
 #ifndef NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
 #define NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
@@ -35,7 +43,11 @@ enum broadcast_message_kind {
     /* About scripts: */
     BROADCAST_MESSAGE_KILL = 7,
     BROADCAST_MESSAGE_FORGET = 8,
-    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_FORGET,
+    /* About the server: */
+    BROADCAST_MESSAGE_CLIENT_LIST = 9,
+    BROADCAST_MESSAGE_CLIENT_END = 10,
+    BROADCAST_MESSAGE_KEY_COUNTS = 11,
+    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_KEY_COUNTS,
 };
 
 enum {
@@ -62,6 +74,14 @@ struct broadcast_message {
 static inline bool broadcast_message_is_answer(enum broadcast_message_kind kind)
 {
     return kind == BROADCAST_MESSAGE_COUNTS || kind == BROADCAST_MESSAGE_NAMES;
+}
+
+/* Is its reply NAMES? */
+static inline bool broadcast_message_lists(enum broadcast_message_kind kind)
+{
+    return kind == BROADCAST_MESSAGE_CHANNELS ||
+           kind == BROADCAST_MESSAGE_CLIENT_LIST ||
+           kind == BROADCAST_MESSAGE_KEY_COUNTS;
 }
 
 /* `out`, which is empty, is one without rows; then it gets one more. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/call.h"
 
 enum { NAMES_BYTES_MAX = 8 << 20 }; /* that PUBSUB NUMSUB asks about */

@@ -69,6 +69,10 @@ struct everywhere *redis_broadcast_new(uint64_t seed);
  * (slow_peers.h). */
 void redis_ask_everywhere(struct redis *d, struct buf *question,
                           struct buf *ids, bool near, redis_heard *heard);
+/* The same for a query of one row with this text. `ids` is the u64
+ * redis_cmd_id() of `cmd`, which may be gone on return. */
+void redis_ask_for(struct redis_cmd *cmd, enum broadcast_message_kind kind,
+                   struct slice text, bool near, redis_heard *heard);
 /* True if this loop has so many unanswered queries, including those of
  * disconnected clients, that no large one should follow. */
 bool redis_broadcast_is_full(const struct redis *d);

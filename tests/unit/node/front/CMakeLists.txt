@@ -3,7 +3,7 @@
 # into the test's own process.
 coat_unit_tests(
   http/http
-  redis/call redis/pieces redis/redis redis/stopping
+  redis/call redis/listen redis/pieces redis/redis redis/stopping
   redis/admin/auth redis/admin/client_list redis/admin/ignored_config
   redis/admin/kill redis/admin/server
   redis/commands/bits redis/commands/block redis/commands/key

@@ -393,11 +393,43 @@ static void names_wait_for_their_level_and_then_stay(void **state)
     map_free(m);
 }
 
+/* Broken: replicas of two releases have different maps; or a node asks for an
+ * update for ever, or not after the upgrade. */
+static void the_cluster_port_waits_for_its_level(void **state UNUSED)
+{
+    struct cluster_map *m = sample_map(3, 4, 3), *back;
+    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
+    struct map_node second = *map_node_find(m, 2);
+    struct buf bytes = {0};
+
+    m->level = LEVEL_OF_CLUSTER_PORT - 1;
+    memcpy(c.row.redis_cluster_address, "n4:4", 5);
+    memcpy(second.redis_cluster_address, "n2:4", 5);
+    assert_int_equal(apply(m, c), STATUS_OK);
+    assert_false(map_node_is_outdated(m, map_node_find(m, 2), &second));
+    memcpy(second.peer_address, "new:1", 6);
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_string_equal(map_node_find(m, 2)->redis_cluster_address, "");
+    assert_string_equal(map_node_find(m, 4)->redis_cluster_address, "");
+    m->level = LEVEL_OF_CLUSTER_PORT;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_string_equal(map_node_find(back, 2)->redis_cluster_address, "n2:4");
+    second.redis_cluster_address[0] = 0; /* started without it */
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_string_equal(map_node_find(m, 2)->redis_cluster_address, "");
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_node_joins_once_and_gets_its_id_again),
         cmocka_unit_test(names_wait_for_their_level_and_then_stay),
+        cmocka_unit_test(the_cluster_port_waits_for_its_level),
         cmocka_unit_test(who_comes_for_a_node_without_data_gets_its_address),
         cmocka_unit_test(a_change_planned_for_another_map_is_refused),
         cmocka_unit_test(a_replica_leaves_before_its_row_goes),

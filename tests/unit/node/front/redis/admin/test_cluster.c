@@ -1,4 +1,5 @@
-/* test_cluster.c - how CLUSTER tells of nodes that are away. */
+/* test_cluster.c - how CLUSTER tells of nodes that are away, and how much a
+ * connection sees. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <setjmp.h>
@@ -6,6 +7,8 @@
 #include <stdio.h>
 #include <cmocka.h>
 
+#include "node/front/redis/admin/clients.h"
+#include "node/front/redis/admin/cluster.h"
 #include "tests/unit/node/front/redis/staged.h"
 
 /* This is node 1; node 2 leads all slots. */
@@ -91,13 +94,60 @@ static void a_node_that_the_cluster_misses_has_failed(void **state UNUSED)
     third_is(":3@0 master,fail - 0 0 1 disconnected\n", "\nfail\r");
 }
 
+static void each_node_is_advertised_at_its_cluster_port(void **state UNUSED)
+{
+    memcpy(nodes[1].redis_cluster_address, "n2:4", 5);
+    answer_has("cluster nodes\r\n",
+               (const char *[]){" 127.0.0.1:1@", " n2:4@", " 127.0.0.1:3@"});
+    answer_has("cluster slots\r\n",
+               (const char *[]){":16383\r", "\nn2\r", "\n:4\r"});
+    answer_has("cluster shards\r\n",
+               (const char *[]){"\n:1\r", "\n:4\r", "\nn2\r"});
+}
+
+/* Broken: a tool that sends READONLY misses keys; or, before the upgrade, a
+ * cluster client sees them several times. */
+static void the_port_decides_once_it_is_advertised(void **state UNUSED)
+{
+    struct redis_client *tool = staged_client(), *library = staged_client();
+    const struct map_group *elsewhere = &staged.groups[1];
+
+    library->port = REDIS_PORT_CLUSTER;
+    assert_true(redis_tells(tool, elsewhere));
+    assert_true(staged_says(tool, "readonly\r\n"));
+    for (unsigned i = 0; i < 4; i++) {
+        bool listens = i & 1, upgraded = i & 2;
+        staged.node.o.redis_cluster_advertise[0] = listens ? 'n' : 0;
+        staged.map.level = upgraded ? 6 : 5;
+        assert_int_equal(redis_tells(tool, elsewhere), listens && upgraded);
+        assert_int_equal(redis_sees_all_nodes(tool), listens && upgraded);
+        assert_false(redis_tells(library, elsewhere));
+        assert_false(redis_sees_all_nodes(library));
+    }
+}
+
+/* Broken: a peer's truncated filter disconnects every client. */
+static void a_malformed_filter_matches_no_client(void **state UNUSED)
+{
+    static const uint8_t kill_all[14] = {CLIENT_ACTION_KILL, [3] = 9};
+    struct redis_client *c = staged_client();
+
+    for (size_t n = 0; n <= sizeof kill_all; n++)
+        assert_int_equal(redis_clients_end(staged.door, slice_of(kill_all, n)),
+                         n == 13);
+    assert_true(c->conn->closed);
+}
+
+#define CASE(f) cmocka_unit_test_setup_teardown(f, begin, staged_end)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_node_without_a_link_is_doubted, begin,
-                                        staged_end),
-        cmocka_unit_test_setup_teardown(
-            a_node_that_the_cluster_misses_has_failed, begin, staged_end),
+        CASE(a_node_without_a_link_is_doubted),
+        CASE(a_node_that_the_cluster_misses_has_failed),
+        CASE(each_node_is_advertised_at_its_cluster_port),
+        CASE(the_port_decides_once_it_is_advertised),
+        CASE(a_malformed_filter_matches_no_client),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

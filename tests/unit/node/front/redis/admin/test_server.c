@@ -124,6 +124,11 @@ static void the_questions_of_tools_are_answered(void **state)
     talk_read_reply(fd, reply, sizeof reply);
     must_contain(reply, "\r\nrole:master\r\n");
     assert_null(strstr(reply, "redis_version"));
+    talk(fd, "select 1\r\n", "+OK\r\n");
+    talk_send(fd, "info server cluster\r\n");
+    talk_read_reply(fd, reply, sizeof reply);
+    must_contain(reply, "\r\nredis_mode:standalone\r\n");
+    must_contain(reply, "\r\ncluster_enabled:0\r\n");
     talk(fd, "select 0\r\n", "+OK\r\n");
     talk(fd, "select 99\r\n", "-ERR DB index is out of range\r\n");
     talk(fd, "select -1\r\n", "-ERR DB index is out of range\r\n");

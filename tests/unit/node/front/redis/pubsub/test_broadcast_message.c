@@ -62,6 +62,8 @@ static void rows_that_make_no_sense_are_refused(void **state UNUSED)
         {BROADCAST_MESSAGE_PUBLISH, {.name = {filler, sizeof filler}}},
         {BROADCAST_MESSAGE_CHANNELS, {.name = {filler, PATTERN_BYTES_MAX + 1}}},
         {BROADCAST_MESSAGE_SETTLED, {.text = {filler, 3}}},
+        {BROADCAST_MESSAGE_KEY_COUNTS, {.text = {filler, 3}}},
+        {BROADCAST_MESSAGE_LAST + 1, {0}},
         {BROADCAST_MESSAGE_COUNTS, {0}},
         {0, {0}}};
     struct buf b = {0};

@@ -1,0 +1,87 @@
+/* listen.c - see listen.h. */
+#include "node/front/redis/listen.h"
+
+#include "rpc/listener.h"
+
+const struct address *redis_listen_address(const struct loop *l,
+                                           enum redis_port port)
+{
+    const struct node_options *o = &l->node->o;
+
+    return port == REDIS_PORT_CLUSTER ? &o->redis_cluster_listen
+                                      : &o->redis_listen;
+}
+
+static void on_accept(struct listener *l, struct stream *stream, void *user)
+{
+    struct redis *d = user;
+
+    redis_accept(d, stream, l == d->listeners[REDIS_PORT_CLUSTER]
+                                ? REDIS_PORT_CLUSTER
+                                : REDIS_PORT_ORDINARY);
+}
+
+static bool listen_at(struct loop *l, enum redis_port port, char *error)
+{
+    struct redis *d = redis_of(l);
+    const struct listener_options o = {
+        .address = *redis_listen_address(l, port),
+        .share = l->node->n_loops == 1 ? LISTENER_ALONE
+                 : l->index            ? LISTENER_NEXT
+                                       : LISTENER_FIRST,
+        .tls = certificates_accepting(l, TLS_PORT_REDIS),
+        .refusal = slice_str("-ERR max number of clients reached\r\n"),
+    };
+
+    if (!o.address.host[0])
+        return true;
+    d->listeners[port] = listener_new(l->uv, &o, on_accept, d, error);
+    return d->listeners[port] != NULL;
+}
+
+bool redis_listen(struct loop *l, char *error)
+{
+    struct redis *d = redis_of(l);
+
+    d->boot = l->node->dir.lineage.starts;
+    if (!listen_at(l, REDIS_PORT_ORDINARY, error) ||
+        !listen_at(l, REDIS_PORT_CLUSTER, error))
+        return false;
+    if (d->listeners[REDIS_PORT_CLUSTER]) /* it requires the other */
+        listener_share_limit(d->listeners[REDIS_PORT_ORDINARY],
+                             d->listeners[REDIS_PORT_CLUSTER]);
+    redis_listen_limit(l);
+    return true;
+}
+
+void redis_listen_limit(struct loop *l)
+{
+    const struct node *n = l->node;
+    struct redis *d = redis_of(l);
+
+    d->clients_max = n->files.redis;
+    for (unsigned port = 0; port < REDIS_PORTS; port++)
+        if (d->listeners[port])
+            listener_limit(d->listeners[port],
+                           (d->clients_max + n->n_loops - 1) / n->n_loops);
+}
+
+void redis_listen_look(const struct loop *l, struct door_look *sum)
+{
+    const struct redis *d = redis_of(l);
+
+    for (unsigned port = 0; port < REDIS_PORTS; port++) {
+        if (!d->listeners[port])
+            continue;
+        sum->full |= d->open * l->node->n_loops >= d->clients_max;
+        sum->turned_away += listener_refused(d->listeners[port]);
+    }
+}
+
+void redis_listen_stop(struct redis *d)
+{
+    for (unsigned port = 0; port < REDIS_PORTS; port++) {
+        listener_free(d->listeners[port]);
+        d->listeners[port] = NULL;
+    }
+}

@@ -1,0 +1,23 @@
+/* listen.h - the two ports of the Redis frontend: the ordinary one
+ * (redis-listen) and the cluster port (redis-cluster-listen).
+ *
+ * They accept the same commands and share TLS and one connection limit. They
+ * differ in how much of the cluster they report: admin/cluster.h. */
+#ifndef NODE_FRONT_REDIS_LISTEN_H
+#define NODE_FRONT_REDIS_LISTEN_H
+
+#include "node/front/redis/redis.h"
+
+/* As configured; it has no host if the port is off. */
+const struct address *redis_listen_address(const struct loop *l,
+                                           enum redis_port port);
+
+/* As struct door has them: listen, files_changed and look. */
+bool redis_listen(struct loop *l, char *error);
+void redis_listen_limit(struct loop *l);
+void redis_listen_look(const struct loop *l, struct door_look *sum);
+
+/* Accept no more clients; those that are connected stay. */
+void redis_listen_stop(struct redis *d);
+
+#endif
