@@ -83,8 +83,7 @@ static const struct argp_option options[] = {
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
      "address for Redis clients (default: off)", 0},
     {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
-     "address for Redis Cluster clients, at which the node reports only its "
-     "own slots; --redis-listen then always reports the whole cluster "
+     "address for Redis Cluster clients; reports only this node's slots "
      "(default: off)", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
      "address for /livez, /readyz and /metrics (default: off)", 0},
