@@ -22,8 +22,11 @@ def context(trusted, own=None):
     return c
 
 
-def connect(host, port, seconds, own=None):
-    s = socket.create_connection((host, port), seconds)
+def connect(host, port, seconds, own=None, over=None):
+    s = over or socket.create_connection((host, port), seconds)
+    if over:
+        s.settimeout(seconds)
+        s.connect((host, port))
     if not _trusted.get(port):
         return s
     return context(_trusted[port], own).wrap_socket(s, server_hostname=host)

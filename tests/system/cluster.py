@@ -420,6 +420,10 @@ class Cluster:
     def endpoints(self):
         return ",".join(n.endpoint for n in self.nodes.values())
 
+    def socket(self):
+        """A TCP socket that can reach the nodes, not yet connected."""
+        return socket.socket()
+
     def cli(self, *arguments, endpoint=None, stdin=b"", seconds=60):
         """Run the command line; endpoint: only through that node. It waits
         long for each answer unless told otherwise: on a busy machine a group

@@ -9,9 +9,14 @@ without root in a user namespace too.
 
 Only packets between nodes are cut; clients reach every node."""
 import os
+import socket
 import subprocess
+import sys
 
 from cluster import Cluster, Skipped, die_with_parent
+
+SEND_SOCKET = ("import socket; s = socket.socket(); "
+               "socket.send_fds(socket.socket(fileno=0), [b'.'], [s.fileno()])")
 
 
 class NetCluster(Cluster):
@@ -81,6 +86,15 @@ class NetCluster(Cluster):
         finally:
             if self.holder:
                 self.holder.communicate()
+
+    def socket(self):
+        """A process in the clients' namespace makes it and passes it to us; a
+        socket stays in the namespace in which it was made."""
+        ours, theirs = socket.socketpair()
+        with ours, theirs:
+            subprocess.run([*self.inside, sys.executable, "-S", "-c",
+                            SEND_SOCKET], stdin=theirs, check=True)
+            return socket.socket(fileno=socket.recv_fds(ours, 1, 1)[1][0])
 
     def cut(self, source, target):
         """Lose what source sends to target; the other way stays open."""

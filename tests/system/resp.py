@@ -14,8 +14,9 @@ class Error(str):
 class Resp:
     """One connection."""
 
-    def __init__(self, port, host="127.0.0.1", seconds=60):
-        self.socket = certificates.connect(host, port, seconds)
+    def __init__(self, port, host="127.0.0.1", seconds=60, over=None):
+        """over: a socket to use, from Cluster.socket()."""
+        self.socket = certificates.connect(host, port, seconds, over=over)
         self.file = self.socket.makefile("rb")
         self.port = port
         self.log_in()

@@ -1,5 +1,6 @@
 """test_redis_types.py - every call, at random, beside a real redis-server:
-alone, in pipelines, in MULTI and in scripts; in RESP2 and RESP3."""
+alone, in pipelines, in MULTI and in scripts; in RESP2 and RESP3. The keys have
+no hash tags, so in database 0 they are in different groups."""
 import os
 import random
 import re
@@ -12,7 +13,7 @@ from test_redis import RealRedis
 
 TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                      "../../proto/call/call_table.h")
-DATABASE = 11
+SPREAD, ONE_GROUP = 0, 11  # databases
 SCRIPT = "return redis.pcall(unpack(ARGV))"
 NO_ORDER = {"HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP"}
 BY_CHANCE = {"HRANDFIELD", "SRANDMEMBER", "ZRANDMEMBER"}
@@ -79,30 +80,31 @@ def difference(ours, real, commands, sent):
     return None
 
 
-def contents(real):
+def contents(real, keys=ALL_KEYS):
     """Commands that read all of every key."""
     reads = {"string": ["GET"], "hash": ["HGETALL"], "set": ["SMEMBERS"],
              "zset": ["ZRANGE", 0, -1, "WITHSCORES"], "none": ["EXISTS"],
              "list": ["LRANGE", 0, -1], "stream": ["XRANGE", "-", "+"]}
-    found = [(key, reads[real.ask("TYPE", key)[1]]) for key in ALL_KEYS]
+    found = [(key, reads[real.ask("TYPE", key)[1]]) for key in keys]
     return [words for key, (name, *more) in found
             for words in ([name, key, *more], ["PEXPIRETIME", key])]
 
 
-def compare(seeds, rounds):
+def compare(database, seeds, rounds):
     c = shared_cluster()
     with RealRedis() as server:
         for seed in seeds:
             ours = Kinds(c.nodes[1 + seed % 3].redis_port)
             real, grammar = Kinds(server.port), Grammar(seed)
             for r in ours, real:
-                r.pipeline([["HELLO", 2 + seed % 2], ["SELECT", DATABASE],
+                r.pipeline([["HELLO", 2 + seed % 2], ["SELECT", database],
                             ["FLUSHDB"]])
             for i in range(rounds):
                 what = difference(ours, real, *batch(grammar))
                 if not what and i % 20 == 19:
                     what = difference(ours, real, *[contents(real)] * 2)
-                expect(what is None, f"seed {seed}, round {i}: {what}")
+                expect(what is None,
+                       f"database {database}, seed {seed}, round {i}: {what}")
             ours.ask("FLUSHDB")
             ours.close()
             real.close()
@@ -115,10 +117,12 @@ def every_call_is_answered_as_a_real_redis_does():
     with open(TABLE) as f:
         rows = set(re.findall(r"^    X\((\w+),", f.read(), re.M))
     expect(rows == NAMES, f"in the table or the grammar alone: {rows ^ NAMES}")
-    compare([1, 2], 400)
+    compare(SPREAD, [1, 2], 300)
+    compare(ONE_GROUP, [3], 200)
 
 
 @test(long=True)
 def many_calls_are_answered_as_a_real_redis_does():
     """The same for longer, with other seeds each time."""
-    compare([random.randrange(1 << 30) for _ in range(20)], 1500)
+    for database in (SPREAD, ONE_GROUP):
+        compare(database, [random.randrange(1 << 30) for _ in range(10)], 1500)

@@ -1,0 +1,155 @@
+"""faults.py - Redis clients at every node, and the kills, slot moves and
+partitions that they work through."""
+import collections
+import contextlib
+import itertools
+import random
+import threading
+import time
+
+from cluster import Failure, wait_until
+from resp import Error
+from spread import connect
+from test_moves import ask, over
+
+GROUPS = 4    # of a cluster for moves()
+PAUSE = 0.01  # seconds between two steps, to leave room for the nodes
+NOT_EXECUTED = ("CLUSTERDOWN", "TRYAGAIN", "ERR not executed")
+
+
+class Refused(Exception):
+    """The request was certainly not executed."""
+
+
+class Unknown(Exception):
+    """The request may have been executed."""
+
+
+def request(r, *commands):
+    """Send a pipeline and give its last reply, which decides the outcome."""
+    try:
+        *first, last = r.pipeline(commands)
+    except OSError as e:
+        raise Unknown from e
+    if isinstance(last, Error) and last.startswith(NOT_EXECUTED):
+        raise Refused(last)
+    if isinstance(last, Error) and last.startswith("UNKNOWN"):
+        raise Unknown(last)
+    if any(isinstance(reply, Error) for reply in (*first, last)):
+        raise Failure(f"{commands}: {[*first, last]}")
+    return last
+
+
+class Clients:
+    """While the `with` block runs, each step(connection, random) is repeated by
+    one thread for each node. A step may raise Refused or Unknown; its thread
+    then connects again. Any other exception fails the test."""
+
+    def __init__(self, c, database, steps):
+        self.c, self.database, self.steps = c, database, steps
+        self.done, self.refused, self.unknown = (
+            collections.Counter() for _ in range(3))
+        self.lock = threading.Lock()
+        self.failure = None
+        self.stopping = False
+        self.threads = [
+            threading.Thread(target=self._run, args=pair, daemon=True)
+            for pair in itertools.product(c.nodes.values(), steps)]
+
+    def __enter__(self):
+        for t in self.threads:
+            t.start()
+        return self
+
+    def __exit__(self, kind, *_):
+        self.stopping = True
+        if kind:
+            return  # a node may be paused or cut off, and answer no client
+        for t in self.threads:
+            t.join()
+        print("    done/refused/unknown:", *(
+            f"{s.__name__} {self.done[s]}/{self.refused[s]}/{self.unknown[s]}"
+            for s in self.steps))
+        if self.failure:
+            raise self.failure
+
+    def connect(self, node):
+        return connect(node, self.database, over=self.c.socket())
+
+    def _count(self, counter, step):
+        with self.lock:
+            counter[step] += 1
+
+    def _run(self, node, step):
+        rng = random.Random()
+        while not self.stopping and not self.failure:
+            try:
+                with contextlib.closing(self.connect(node)) as r:
+                    while not self.stopping:
+                        step(r, rng)
+                        self._count(self.done, step)
+                        time.sleep(PAUSE)
+            except Refused:
+                self._count(self.refused, step)
+            except Unknown:
+                self._count(self.unknown, step)
+            except OSError:
+                time.sleep(10 * PAUSE)  # its node is down
+            except Exception as e:
+                self.failure = self.failure or e
+
+    def wait_more(self, count=20):
+        goals = {step: self.done[step] + count for step in self.steps}
+        wait_until(lambda: self.failure or
+                   all(self.done[step] >= n for step, n in goals.items()),
+                   60, f"{count} more steps of each kind")
+        if self.failure:
+            raise self.failure
+
+
+def kills(c, clients):
+    """Each node is killed while it leads its groups, so the coordinator's
+    leader is, too. Then each is paused, and then all are killed at once."""
+    for asleep, number in itertools.product((False, True), c.nodes):
+        c.wait_homes()
+        clients.wait_more()
+        with c.without(number, asleep):
+            clients.wait_more()
+    c.kill_all_and_start()
+    c.wait_healthy()
+    clients.wait_more()
+
+
+def moves(c, clients):
+    """Every slot moves, the coordinator's too, and a leader of one of the two
+    groups is killed meanwhile. At least three groups always have slots."""
+    for i, pair in enumerate(((1, 2), (3, 1), (4, 3), (2, 4))):
+        ask(c, "move", "slots", f"group={pair[0]}", "--to", str(pair[1]))
+        with c.without(c.wait_leader(pair[i % 2]), asleep=False):
+            clients.wait_more()
+        wait_until(lambda: over(c), 60, f"group {pair[0]} is empty")
+        clients.wait_more()
+
+
+def partitions(c, clients):
+    """Of a NetCluster: each node is cut off while it leads its groups, and its
+    clients still reach it. Then one link is cut, while slots move."""
+    for number in c.nodes:
+        c.wait_homes()
+        clients.wait_more()
+        c.isolate(number)
+        wait_until(lambda: len(
+            {g for (g, n), r in c.replicas_seen().items()
+             if n != number and r["role"] == "leader"}) == c.groups + 1,
+            30, "the other nodes lead all groups")
+        clients.wait_more()
+        c.heal()
+        c.wait_healthy()
+    c.wait_homes()
+    ask(c, "move", "slots", "group=1", "--to", "2")
+    c.cut(1, 2)
+    time.sleep(3)  # no progress to wait for: a request may need this link
+    c.heal()
+    c.wait_healthy()
+    wait_until(lambda: over(c), 60, "group 1 is empty")
+    clients.wait_more()
