@@ -19,7 +19,9 @@ TEST_PACKAGES=(
     libcmocka-dev clang clang-format libclang-rt-dev python3 git strace
     debootstrap procps curl psmisc iproute2 libfaketime valgrind openssl
     redis-server redis-tools libhiredis-dev python3-redis nodejs tcl
-    python3-celery python3-django-redis ruby-sidekiq
+    python3-celery python3-django-redis ruby-sidekiq python3-rq
+    php-cli php-redis php-illuminate-queue php-illuminate-redis
+    php-illuminate-events
     clang-tidy shellcheck pyflakes3
     autoconf automake libtool liblz4-dev dpkg-dev zsh fish
 )

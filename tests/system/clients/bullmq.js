@@ -1,14 +1,17 @@
 // bullmq.js - BullMQ, unmodified: jobs, priorities, delays, retries, events.
+// Then a job for each line of input.
 'use strict';
 const assert = require('assert');
+const readline = require('readline');
 const { FlowProducer, Queue, QueueEvents, Worker } = require('bullmq');
 
-const connection = { host: '127.0.0.1', port: Number(process.argv[2]), db: 1 };
+const connection = { url: process.env.URL };
 
 async function main() {
   const queue = new Queue('mail', { connection });
   const events = new QueueEvents('mail', { connection, lastEventId: '0' });
   const flows = new FlowProducer({ connection });
+  const redis = await queue.client;
   const order = [];
   const jobs = [
     await queue.add('late', { n: 1 }, { delay: 300 }),
@@ -22,6 +25,7 @@ async function main() {
   ];
   const worker = new Worker('mail', async (job) => {
     order.push(job.name);
+    if (job.name === 'note') await redis.rpush('done', job.data.line);
     if (job.name === 'shaky' && job.attemptsMade < 2) throw new Error('again');
     return job.data.n * 2;
   }, { connection, concurrency: 8 });
@@ -37,7 +41,12 @@ async function main() {
   // One that comes while the worker waits.
   const last = await queue.add('last', { n: 7 });
   assert.strictEqual(await last.waitUntilFinished(events), 14);
-  assert.strictEqual((await queue.getJobCounts()).completed, 207);
+  const notes = [];
+  for await (const line of readline.createInterface({ input: process.stdin }))
+    notes.push(await queue.add('note', { line, n: 0 }));
+  for (const job of notes) await job.waitUntilFinished(events);
+  assert.strictEqual((await queue.getJobCounts()).completed,
+    207 + notes.length);
   await worker.close();
   await queue.obliterate();
   assert.strictEqual((await queue.getJobCounts()).completed, 0);

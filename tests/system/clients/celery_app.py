@@ -1,5 +1,6 @@
 """celery_app.py - Celery, unmodified, with the Redis broker and results: a
-worker in a process of its own, tasks, a chord, a retry, remote control."""
+worker in a process of its own, tasks, a chord, a retry, remote control. Then a
+task for each line of input."""
 import os
 import subprocess
 import sys
@@ -27,6 +28,11 @@ def shaky(task):
     return task.request.retries
 
 
+@app.task(name="note")
+def note(line):
+    app.backend.client.rpush("done", line)
+
+
 def main():
     worker = subprocess.Popen(
         [sys.executable, "-m", "celery", "-q", "-A", "celery_app", "worker",
@@ -38,6 +44,8 @@ def main():
         assert shaky.delay().get(timeout=120) == 2
         assert chord(add.s(n, 1) for n in range(10))(total.s()).get(120) == 55
         assert app.control.ping(timeout=120, limit=1)
+        for result in [note.delay(line.strip()) for line in sys.stdin]:
+            result.get(timeout=120)
     finally:
         worker.terminate()
         worker.wait()

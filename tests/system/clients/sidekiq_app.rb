@@ -1,12 +1,13 @@
 # sidekiq_app.rb - Sidekiq, unmodified: a server in a process of its own does
-# jobs, one of them scheduled. It finds the cluster by REDIS_URL.
+# jobs, one of them scheduled. Then a job for each line of input. It finds the
+# cluster by REDIS_URL.
 require 'sidekiq'
 require 'sidekiq/api'
 
 class Note
   include Sidekiq::Worker
-  def perform(number)
-    Sidekiq.redis { |r| r.rpush('notes', number) }
+  def perform(list, text)
+    Sidekiq.redis { |r| r.rpush(list, text) }
   end
 end
 
@@ -14,26 +15,30 @@ Sidekiq.configure_server do |config|
   (config.respond_to?(:[]=) ? config : config.options)[:poll_interval_average] = 1
 end
 
+def wait_for(list, size)
+  limit = Time.now + 200
+  sleep 0.05 while Sidekiq.redis { |r| r.llen(list) } < size && Time.now < limit
+  Sidekiq.redis { |r| r.lrange(list, 0, -1) }
+end
+
 unless Sidekiq.server?
   Sidekiq.logger.level = Logger::WARN # Sidekiq 7 tells that it connects
-  Note.perform_in(0.2, 50)
-  50.times { |n| Note.perform_async(n) }
+  Note.perform_in(0.2, 'notes', 50)
+  50.times { |n| Note.perform_async('notes', n) }
   raise 'not queued' unless Sidekiq::Queue.new.size == 50
 
   server = spawn('sidekiq', '-r', File.expand_path(__FILE__), '-c', '4', out: :err)
   begin
-    notes = []
-    limit = Time.now + 200
-    while notes.size < 51 && Time.now < limit
-      sleep 0.05
-      notes = Sidekiq.redis { |r| r.lrange('notes', 0, -1) }
-    end
+    notes = wait_for('notes', 51)
     raise "done: #{notes}" unless notes.map(&:to_i).sort == (0..50).to_a
+
+    lines = $stdin.each_line.count { |line| Note.perform_async('done', line.strip) }
+    wait_for('done', lines)
   ensure
     Process.kill('TERM', server)
     Process.wait(server)
   end
-  raise 'not counted' unless Sidekiq::Stats.new.processed == 51
+  raise 'not counted' unless Sidekiq::Stats.new.processed == 51 + lines
 
   puts 'sidekiq: ok'
 end
