@@ -130,14 +130,23 @@ def _choose_parts(folder, unit):
         path.write_bytes(text.replace(*PARTS[unit], 1))
 
 
+def _remove_hash_tags(folder, unit):
+    """The suite ends keys that it uses together with {t}. The replacement has
+    the same length, which a test that writes the protocol itself relies on."""
+    path = pathlib.Path(folder, "tests", "unit", unit + ".tcl")
+    path.write_bytes(path.read_bytes().replace(b"{t}", b"-t-"))
+
+
 def run(build, port, unit, options=(), seconds=2400):
     """One unit ("type/hash") against the server on that port of loopback, whose
-    data it deletes."""
+    data it deletes. Its keys have no hash tags. It uses database 9, or with the
+    option --singledb database 0."""
     listed = skips(unit)
     with tempfile.TemporaryDirectory(prefix="coatcheck-suite-") as folder:
         shutil.copytree(os.path.join(fetch(build), "tests"),
                         os.path.join(folder, "tests"))
         _choose_parts(folder, unit)
+        _remove_hash_tags(folder, unit)
         with open(os.path.join(folder, "skips"), "w") as f:
             f.write("\n".join(s.name for s in listed))
         done = subprocess.run(

@@ -61,7 +61,7 @@ def empty(c):
 # ---- random commands, compared ----
 
 KEYS = [b"a", b"b", b"c", b"{t}1", b"{t}2", b"\x00\xff", b"n1", b"n2"]
-TOGETHER = [b"{t}1", b"{t}2", b"{t}3"]
+PAIRED = [b"b", b"{t}1", b"p1", b"p2"]  # in several groups
 FLOATS = [b"f1", b"f2", b"{t}f"]
 
 
@@ -131,9 +131,9 @@ class Generator:
             [[], ["PERSIST"], self.expiry(), self.expiry(), ["foo"], ["EX"]])]
 
     def several(self):
-        """Commands whose keys have to live together, and of bits."""
+        """Commands of two keys, and of bits."""
         r, k, v = self.r, self.key(), self.value()
-        a, b = r.choice(TOGETHER), r.choice(TOGETHER)
+        a, b = r.choice(PAIRED), r.choice(PAIRED)
         at = r.choice([r.randrange(60), r.randrange(60), -1, "x", 2 ** 32])
         return r.choice([
             ("RENAME", a, b), ("RENAMENX", a, b), ("TOUCH", *self.keys()),
@@ -199,7 +199,7 @@ def alike(command, ours, real):
         return True  # a page is of one group: see the test of scans
     if name == "RANDOMKEY":
         return (ours is None) == (real is None) and \
-            (ours is None or ours in KEYS + FLOATS + TOGETHER)
+            (ours is None or ours in KEYS + FLOATS + PAIRED)
     return ours == real and isinstance(ours, Error) == isinstance(real, Error)
 
 

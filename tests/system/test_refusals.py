@@ -175,10 +175,12 @@ def sizes_beyond_the_limits_are_refused(r):
 
 @refusals
 def transactions_that_cannot_be_are_refused(r):
-    """Breaks if a transaction is done in part, or one over several groups is
-    not refused as such."""
-    r.refused(4, "CROSS_GROUP", "txn",
-              *(f"then set k{i} v" for i in range(100)), names=["hash tag"])
+    """Breaks if a transaction is done in part, within one group or across
+    groups."""
+    spread = [f"then set k{i} v" for i in range(100)]
+    r.refused(4, "NOT_A_NUMBER", "txn", *spread, "then incr text")
+    r.run("txn", *spread)
+    expect(r.run("count", "k").text.strip() == "100", "all keys are set")
     r.refused(4, "TOO_LARGE", "txn",
               *("then set {t}%d v" % i for i in range(129)), names=["128"])
     r.refused(4, "TOO_LARGE", "txn", "-", names=["4 MiB"], stdin=b"\n".join(

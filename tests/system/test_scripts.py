@@ -107,9 +107,10 @@ def loaded_scripts_are_known_everywhere_until_they_are_flushed():
         for key in "abcdefgh":
             same(doors[0].ask("EVAL", "return redis.call('incr', ARGV[1])", 0,
                               key), 1)
-        fails(doors[0].ask("EVAL", "for k in ('abcdefgh'):gmatch('.') do "
-                           "redis.call('del', k) end", 0), "CROSSSLOT")
         same(doors[0].ask("DBSIZE"), 8)
+        same(doors[0].ask("EVAL", "for k in ('abcdefgh'):gmatch('.') do "
+                          "redis.call('del', k) end", 0), None)
+        same(doors[0].ask("DBSIZE"), 0)
 
 
 @test(full=True)
