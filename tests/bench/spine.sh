@@ -4,7 +4,8 @@
 #
 # usage: tests/bench/spine.sh [figures|operations|data|failover|members|restart|
 #                             redis|data_types|large|snapshot|scale|moves|
-#                             backup|idle|secure|versus|all] [OPTION...]
+#                             backup|idle|secure|transactions|versus|all]
+#                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
 #   operations what operations cost, as ratios to a plain set
@@ -21,6 +22,7 @@
 #   backup     keys a second into a backup, and back into a new cluster
 #   idle       what idle nodes cost, and reads in the minutes after a bulk load
 #   secure     what TLS, logins and a scrape cost
+#   transactions  work across groups, as a ratio to the same within a group
 #   versus     beside one redis-server and etcd, as Markdown; not part of all
 #
 # Builds a release into build-bench and runs the Python script of that name
@@ -32,7 +34,7 @@ root=$(cd "$here/../.." && pwd)
 what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | redis | \
-    data_types | \
+    data_types | transactions | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
     ;;
@@ -61,7 +63,7 @@ fi
 list=("$what")
 [ "$what" != all ] ||
     list=(figures operations data failover members restart redis data_types
-        large snapshot scale moves backup idle secure)
+        large snapshot scale moves backup idle secure transactions)
 for one in "${list[@]}"; do
     python3 -B "$here/$one.py" --build "$build" "$@"
 done
