@@ -48,10 +48,11 @@ add_library(coat_front STATIC
   front/native/admin.c front/native/auth.c front/native/backpressure.c
   front/native/join.c front/native/native.c front/native/reserved_connections.c
   front/native/status.c front/native/translate.c front/native/watch.c
-  front/redis/answer.c front/redis/backpressure.c front/redis/call.c
+  front/redis/across.c front/redis/answer.c
+  front/redis/backpressure.c front/redis/call.c
   front/redis/cmd.c front/redis/database.c front/redis/dedup.c
   front/redis/errors.c front/redis/keys.c front/redis/listen.c
-  front/redis/pieces.c
+  front/redis/pieces.c front/redis/reread.c front/redis/results.c
   front/redis/redis.c front/redis/retry.c front/redis/retry_order.c
   front/redis/retry_queue.c front/redis/stopping.c front/redis/table.c
   front/redis/void.c
@@ -63,6 +64,7 @@ add_library(coat_front STATIC
   front/redis/admin/server.c
   front/redis/commands/bits.c front/redis/commands/block.c
   front/redis/commands/block_args.c front/redis/commands/cursor.c
+  front/redis/commands/exec.c front/redis/commands/several.c
   front/redis/commands/key.c front/redis/commands/key_walk.c
   front/redis/commands/multi.c front/redis/commands/object.c
   front/redis/commands/rename.c front/redis/commands/scan.c

@@ -37,7 +37,7 @@ add_library(coat_proto STATIC
   codec/map_codec.c
   map/claims.c map/map.c map/map_change.c map/map_group.c map/map_initial.c
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
-  op/await.c op/keyspace.c op/operation.c op/operation_check.c op/scan.c
+  op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/watch.c
   $<TARGET_OBJECTS:coat_pb>)
 add_dependencies(coat_proto coat_pb)

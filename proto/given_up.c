@@ -12,12 +12,27 @@
 /* LEEWAY: our idea of the cluster's time may be wrong by so much. */
 enum { BUCKETS = 1024, ASKED_MAX = 64, LEEWAY_MS = 30000 };
 
+enum { ANY_SLOT = SLOT_COUNT }; /* that of all writes across groups */
+
 /* No key ever has that version. */
 struct operation given_up_void(struct slice key)
 {
     return (struct operation){.op = OP_DELETE, .key = key,
                               .flags = OPERATION_IF_VERSION,
                               .if_version = UINT64_MAX};
+}
+
+static struct operation void_at(struct slice key, bool any_group)
+{
+    struct operation o = given_up_void(key);
+
+    o.flags |= any_group ? OPERATION_ANY_GROUP : 0;
+    return o;
+}
+
+struct operation given_up_void_for(const struct given_up *e)
+{
+    return void_at(buf_slice(&e->key), e->any_group);
 }
 
 /* Where the void of `o` fails; 0: it is a plain one. */
@@ -30,6 +45,8 @@ static unsigned place_of_void(const struct operation *o)
     struct transaction t;
     unsigned n;
 
+    if (o->flags & OPERATION_ANY_GROUP)
+        return 0; /* what fails at its first operation has changed nothing */
     if (o->op != OP_TRANSACT)
         return o->flags & conditions ? 1 : 0;
     if (transaction_decode(o->value, &t) != STATUS_OK)
@@ -50,7 +67,7 @@ struct operation given_up_void_of(const struct operation *o, struct buf *room)
 
     assert(!operation_is(o->op, KIND_META));
     if (!place)
-        return last;
+        return void_at(o->key, o->flags & OPERATION_ANY_GROUP);
     buf_clear(room);
     transaction_begin(room, 0, place + 1, 0);
     for (unsigned i = 0; i < place; i++)
@@ -111,6 +128,8 @@ struct operation given_up_modest(const struct given_up *e, uint64_t sequence,
     while (at < e->n && e->writes[at].sequence != sequence)
         at++;
     assert(at < e->n);
+    if (e->any_group)
+        return given_up_void_for(e);
     return e->writes[at].script
                ? modest_script(buf_slice(&e->key), e->by, room)
                : modest_compare(buf_slice(&e->key), true, room);
@@ -133,6 +152,8 @@ bool given_up_has_modest(const struct operation *o)
 {
     struct transaction t = transaction_of(o);
 
+    if (o->flags & OPERATION_ANY_GROUP)
+        return false;
     if (o->op == OP_TRANSACT && o->flags & OPERATION_IF_FENCE)
         return t.n_then + t.n_else;
     return !(o->flags & OPERATION_PREVIOUS);
@@ -199,17 +220,19 @@ void given_ups_release(struct given_ups *g)
 }
 
 static struct given_up *entry_of(struct given_ups *g, struct identity *by,
-                                 uint16_t slot, struct slice key)
+                                 uint16_t slot, bool any_group,
+                                 struct slice key)
 {
     struct given_up *e = *bucket_of(g, slot);
 
-    while (e && (e->slot != slot || e->by != by))
+    while (e && (e->slot != slot || e->by != by || e->any_group != any_group))
         e = e->next;
     if (e)
         return e;
     e = xcalloc(1, sizeof *e);
     e->by = by;
     e->slot = slot;
+    e->any_group = any_group;
     buf_append(&e->key, key.data, key.size);
     e->next = *bucket_of(g, slot);
     *bucket_of(g, slot) = e;
@@ -217,9 +240,9 @@ static struct given_up *entry_of(struct given_ups *g, struct identity *by,
     return e;
 }
 
-struct given_up *given_up_add(struct given_ups *g, struct identity *by,
-                              const struct request_id *id, uint16_t slot,
-                              struct slice key, instant now)
+static struct given_up *add(struct given_ups *g, struct identity *by,
+                            const struct request_id *id, uint16_t slot,
+                            bool any_group, struct slice key, instant now)
 {
     uint64_t clock = now.ms + (uint64_t)by->ahead;
     uint64_t left = id->not_after > clock ? id->not_after - clock : 0;
@@ -229,7 +252,9 @@ struct given_up *given_up_add(struct given_ups *g, struct identity *by,
     if (!g->buckets)
         g->buckets = xcalloc(BUCKETS, sizeof *g->buckets);
     identity_gave_up(by, id);
-    e = entry_of(g, by, slot, key);
+    e = entry_of(g, by, slot, any_group, key);
+    if (e->n && e->writes[e->n - 1].sequence == id->sequence)
+        return e; /* by another of its keys */
     if (e->n == e->cap) {
         g->bytes -= bytes_of(e);
         e->cap = e->cap ? e->cap * 2 : 2;
@@ -245,6 +270,13 @@ struct given_up *given_up_add(struct given_ups *g, struct identity *by,
     if (e->until.ms < now.ms + left)
         e->until = instant_add(now, MS(left));
     return e;
+}
+
+struct given_up *given_up_add(struct given_ups *g, struct identity *by,
+                              const struct request_id *id, uint16_t slot,
+                              struct slice key, instant now)
+{
+    return add(g, by, id, slot, false, key, now);
 }
 
 /* Strike out those with a lower number. */
@@ -294,7 +326,7 @@ struct looking {
     struct identity *by;
     const struct request_id *id;
     instant now;
-    bool script;
+    bool script, any_group;
     int last;               /* slot; neighbours are mostly of the same one */
     struct given_up *found;
 };
@@ -308,7 +340,7 @@ static bool add_key(void *arg, struct slice key)
     if (slot == x->last)
         return true;
     x->last = slot;
-    e = given_up_add(x->g, x->by, x->id, slot, key, x->now);
+    e = add(x->g, x->by, x->id, slot, x->any_group, key, x->now);
     e->writes[e->n - 1].script = x->script;
     /* A script may have named a key to which its sender has no right. */
     if (!x->script) {
@@ -343,11 +375,15 @@ void given_up_add_operation(struct given_ups *g, struct identity *by,
                             const struct operation *o, instant now)
 {
     struct looking x = {.g = g, .by = by, .id = id, .now = now,
-                        .script = o->op == OP_EVAL, .last = -1};
+                        .script = o->op == OP_EVAL, .last = -1,
+                        .any_group = o->flags & OPERATION_ANY_GROUP};
 
     identity_gave_up(by, id);
-    if (may_write_a_key(o))
-        (void)operation_written_keys(o, add_key, &x);
+    if (!may_write_a_key(o))
+        return;
+    if (x.any_group)
+        add(g, by, id, ANY_SLOT, true, o->key, now);
+    (void)operation_written_keys(o, add_key, &x);
 }
 
 static bool find_key(void *arg, struct slice key)
@@ -367,7 +403,9 @@ struct given_up *given_up_find_operation(struct given_ups *g,
 {
     struct looking x = {.g = g, .now = now, .last = -1};
 
-    if (g->count)
+    if (o->flags & OPERATION_ANY_GROUP)
+        x.found = given_up_find(g, ANY_SLOT, now);
+    if (g->count && !x.found)
         (void)operation_written_keys(o, find_key, &x);
     return x.found;
 }

@@ -14,6 +14,10 @@
  * below N as well (proto/identity.h), so one void mostly settles its slot. But
  * no other: that may be another group's by now, which has heard nothing.
  *
+ * A write with OPERATION_ANY_GROUP has its result in the coordinator's group,
+ * so its void goes there. It is also found by all later such writes, as a
+ * script may use keys that it does not name.
+ *
  * Pure. Entries are by slot, so that a search takes one look however many there
  * are. */
 #ifndef PROTO_GIVEN_UP_H
@@ -33,6 +37,7 @@ struct given_up {
     struct given_up *next;  /* in its bucket */
     struct identity *by;
     uint16_t slot;
+    bool any_group;         /* they went to the coordinator */
     struct given_up_write *writes; /* in no order */
     unsigned n, cap;
     uint64_t newest;        /* the highest there was */
@@ -58,14 +63,18 @@ void given_ups_release(struct given_ups *g);
  * a nearly full disk takes it. */
 struct operation given_up_void(struct slice key);
 
+/* That of the writes of `e`. */
+struct operation given_up_void_for(const struct given_up *e);
+
 /* The void of a write `o` that is not given up, but whose answer is lost, for
  * who has to know: was it executed? The answer is its first result, or one that
  * `o` cannot have: then it was not, and no copy of it ever will be.
  *
- * That is given_up_void() unless `o` has conditions. Then it is a transaction,
- * in `room`, that fails at a place where `o` does not; a nearly full disk
- * refuses that. (A transaction may be too large to be outdone so. If that fails
- * at its first operation it has changed nothing, and counts as not executed.)
+ * That is given_up_void() unless `o` has conditions, and goes to one group.
+ * Then it is a transaction, in `room`, that fails at a place where `o` does
+ * not; a nearly full disk refuses that. (A transaction may be too large to be
+ * outdone so. If that fails at its first operation it has changed nothing, and
+ * counts as not executed.)
  *
  * `o` is one that operation_check() likes, and not KIND_META. */
 struct operation given_up_void_of(const struct operation *o, struct buf *room);

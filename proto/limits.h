@@ -22,6 +22,11 @@ enum {
     FRAME_PAYLOAD_MAX = VALUE_BYTES_MAX + 2 * KEY_BYTES_MAX + 4096,
     PEER_REDIAL_MS = 500, /* the longest pause between calls to a peer */
 
+    /* A transaction that its coordinator runs (proto/op/round.h): its commands
+     * and watched keys; its request, and its writes as they are logged. */
+    TRANSACTION_ITEMS_MAX = 1 << 20,
+    TRANSACTION_BYTES_MAX = 192 * 1024 * 1024,
+
     /* One Raft entry holds at most this much, or one larger command. */
     ENTRY_BYTES_MAX = 256 * 1024,
     ENTRY_COMMANDS_MAX = 512,
@@ -38,8 +43,9 @@ enum { PROTOCOL_VERSION = 1 };
  *   3  slots move from group to group
  *   4  nodes have names, which their certificates prove; users and roles
  *   5  values have types: calls (calls.h), scripts, messages
- *   6  backups leave marks (backup.h); replies tell what a script was denied;
- *      keyspaces may be atomic; nodes have a port for Redis Cluster clients */
+ *   6  transactions across groups (round.h); backups leave marks (backup.h);
+ *      replies tell what a script was denied; keyspaces may be atomic; nodes
+ *      have a port for Redis Cluster clients */
 enum { FEATURE_LEVEL = 6 };
 
 #endif

@@ -3,12 +3,18 @@
 
 enum { RUN_BYTES = 4 };
 
+static uint64_t word_at(const struct slot_set *s, unsigned slot)
+{
+    return get_u64(s->bits + (size_t)slot / 64 * 8);
+}
+
 unsigned slot_set_count(const struct slot_set *s)
 {
     unsigned n = 0;
 
-    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
-        n += (unsigned)__builtin_popcount(s->bits[i]);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += 64)
+        if (word_at(s, slot))
+            n += (unsigned)__builtin_popcountll(word_at(s, slot));
     return n;
 }
 
@@ -24,8 +30,10 @@ bool slot_set_meets(const struct slot_set *a, const struct slot_set *b)
 static bool next_run(const struct slot_set *s, unsigned slot, unsigned *first,
                      unsigned *last)
 {
-    while (slot < SLOT_COUNT && !slot_set_has(s, slot))
-        slot++;
+    while (slot < SLOT_COUNT && !(word_at(s, slot) >> slot % 64))
+        slot += 64 - slot % 64;
+    if (slot < SLOT_COUNT)
+        slot += (unsigned)__builtin_ctzll(word_at(s, slot) >> slot % 64);
     *first = slot;
     while (slot < SLOT_COUNT && slot_set_has(s, slot))
         slot++;

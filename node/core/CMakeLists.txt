@@ -1,7 +1,7 @@
 # core: what a node decides, as a function of events. No clock, no I/O.
 add_library(coat_core STATIC
   backup_barrier.c effects.c placement.c replica_removal.c shard.c
-  shard_lookup.c shard_status.c timekeeper.c vitals.c
+  shard_lookup.c shard_options.c shard_status.c timekeeper.c vitals.c
   control/admit.c control/balance.c control/controller.c control/dry_run.c
   control/plan_text.c control/planner.c control/planner_capacity.c
   control/planner_groups.c control/planner_simulate.c control/reports.c
@@ -21,6 +21,8 @@ add_library(coat_core STATIC
   request/blocked.c request/forwards.c request/large_write.c request/propose.c
   request/readpath.c request/replies.c request/requests.c request/rounds.c request/routes.c
   request/script_batch.c request/script_queue.c request/slot_hints.c
+  txn/commit.c txn/coordinator.c txn/decide.c txn/gather.c txn/participant.c
+  txn/removals.c txn/upload.c
   watch/key_events.c watch/move_marks.c watch/recent.c watch/remember.c
   watch/watch_filter.c watch/watch_index.c watch/watches.c)
 target_link_libraries(coat_core PUBLIC coat_machine coat_raft coat_wal coat_proto)

@@ -5,6 +5,8 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
+#include "node/core/txn/participant.h"
 #include "proto/backup/backup.h"
 #include "proto/base/planted.h"
 
@@ -72,7 +74,8 @@ static void release(struct shard *s, struct replica *r, const struct request *q,
                     const struct backup_ask *ask, struct effects *fx)
 {
     end(s, r, ask->view);
-    if (!stands_at(r, ask->known) && !PLANTED(HOLD_EXPIRED_UNSEEN))
+    if ((!stands_at(r, ask->known) && !PLANTED(HOLD_EXPIRED_UNSEEN)) ||
+        (locks_meet(&r->machine.locks, NULL) && !PLANTED(BACKUP_WITH_LOCK)))
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_NOT_MET, fx);
     else if (PLANTED(HOLD_UNCONFIRMED))
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_OK, fx);
@@ -92,6 +95,11 @@ bool backup_barrier_asked(struct shard *s, struct replica *r,
         return false;
     if (ask.what == BACKUP_RELEASE) {
         release(s, r, &read, &ask, fx);
+        return true;
+    }
+    if ((!coordinator_pause(s, r) || participant_is_locked(r)) &&
+        !PLANTED(BACKUP_WITH_LOCK)) {
+        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_NOT_MET, fx);
         return true;
     }
     r->hold.id = ask.view;

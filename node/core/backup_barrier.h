@@ -7,6 +7,10 @@
  * all confirm this, there was a moment at which all views were current.
  * Otherwise the backup retries.
  *
+ * A view with locks (txn/participant.h) may show half a transaction, so both
+ * are NOT_MET then. A HOLD also pauses the group's coordinators for a moment.
+ * The backup's next try therefore finds no locks.
+ *
  * The pause only makes success likely. No clock is trusted, and a late or
  * duplicate HOLD is harmless. A group that is not released resumes after
  * BACKUP_HOLD_MS (proto/backup/backup.h), or at once if the HOLD fails. */

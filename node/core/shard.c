@@ -24,64 +24,23 @@
 #include "node/core/request/requests.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
+#include "node/core/txn/participant.h"
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watches.h"
+#include "node/machine/calls/script_run.h"
 #include "proto/base/log.h"
 
 enum {
     /* Of all shards together: entries kept for replicas that get a snapshot. At
      * 256 B at least for each they are far fewer than WAL_REWRITE_MAX. */
     HELD_BYTES_MAX = 1 << 30,
-    LOG_TRAILING = 4096,        /* flushed entries kept for slow followers */
     APPLY_TURN_BYTES = 1 << 20, /* about 2 ms of applying */
     GOSSIP_EVERY_MS = 500,
     SWEEP_EVERY_MS = 50,
     CHORES_AT_ONCE = 128,
     STOP_AT_MOST_MS = 3000,
-    VERIFY_EVERY_MS = 24 * 3600 * 1000,
-    VERIFY_PIECE_BYTES = 4 << 20, /* read within some 10 ms */
-    VERIFY_LEVEL = 2,
 };
-
-static void defaults(struct shard_options *o)
-{
-    if (!o->shards)
-        o->shards = 1;
-    if (!o->election.ms)
-        o->election = MS(500);
-    if (!o->heartbeat.ms)
-        o->heartbeat = MS(100);
-    if (!o->pending_bytes_max)
-        o->pending_bytes_max = 64u << 20;
-    if (!o->entry_bytes_max)
-        o->entry_bytes_max = ENTRY_BYTES_MAX;
-    if (!o->part_bytes)
-        o->part_bytes = 120u << 10;
-    if (!o->view_bytes_max)
-        o->view_bytes_max = VIEW_BYTES_MAX;
-    if (!o->reads_max)
-        o->reads_max = 65536;
-    if (!o->forwards_max)
-        o->forwards_max = 65536;
-    if (!o->read_key_bytes_max)
-        o->read_key_bytes_max = 32u << 20;
-    if (!o->forwards_bytes_max)
-        o->forwards_bytes_max = 32u << 20;
-    if (!o->tail_bytes_max)
-        o->tail_bytes_max = 64u << 20;
-    if (!o->group_flush_bytes)
-        o->group_flush_bytes = 32u << 20;
-    if (!o->node_flush_bytes)
-        o->node_flush_bytes = 128u << 20;
-    if (!o->log_trailing)
-        o->log_trailing = LOG_TRAILING;
-    if (!o->verify_every.ms)
-        o->verify_every = MS(VERIFY_EVERY_MS);
-    if (!o->verify_bytes)
-        o->verify_bytes = VERIFY_PIECE_BYTES;
-    if (!o->verify_level)
-        o->verify_level = VERIFY_LEVEL;
-}
 
 /* ---- what replicas tell ---- */
 
@@ -90,12 +49,15 @@ static void on_changed(struct shard *s, struct replica *r,
 {
     watches_changed(s, r, changes, n);
     blocked_changed(s, r, changes, n);
+    removals_changed(s, r, changes, n);
 }
 
 static void on_applied(struct shard *s, struct replica *r, struct effects *fx)
 {
+    participant_applied(s, r, fx);
     readpath_run(s, r, fx);
     jobs_applied(s, r);
+    move_source_applied(s, r, fx);
     verify_applied(s, r, fx);
     script_queue_applied(s, r);
     wait_slot_look(s);
@@ -107,17 +69,23 @@ static void on_anew(struct shard *s, struct replica *r, struct effects *fx)
     watches_end_all(s, r, STATUS_COMPACTED, fx);
     blocked_deposed(s, r, fx);
     watches_reset(r);
+    removals_forget(s, r);
+    coordinator_look(s);
 }
 
 static void on_moved(struct shard *s, struct replica *r, struct effects *fx)
 {
     slot_hints_moved(s, r);
     watches_moved(s, r, fx);
+    removals_forget(s, r);
+    coordinator_look(s);
 }
 
 static void on_role(struct shard *s, struct replica *r)
 {
     jobs_role(s, r);
+    participant_role(s, r);
+    removals_forget(s, r);
     slot_hints_moved(s, r); /* before it began, perhaps */
 }
 
@@ -130,6 +98,7 @@ static void on_deposed(struct shard *s, struct replica *r, struct effects *fx)
     reads_fail(&r->reads, STATUS_NOT_LEADER, replies_on_read_ended, &a);
     watches_end_all(s, r, STATUS_NOT_LEADER, fx);
     blocked_deposed(s, r, fx);
+    coordinator_look(s);
     wait_slot_look(s);
 }
 
@@ -137,6 +106,7 @@ static void on_released(struct shard *s, struct replica *r)
 {
     watches_release(s, r);
     group_jobs_free(r->jobs);
+    participant_release(&r->participant);
 }
 
 static const struct replica_events replica_events = {
@@ -160,7 +130,7 @@ struct shard *shard_new(const struct shard_options *o,
 
     s->o = *o;
     s->events = &replica_events;
-    defaults(&s->o);
+    shard_options_complete(&s->o);
     rng_init(&s->rng, o->seed);
     s->map = map_copy(map);
     s->free_bytes = UINT64_MAX;
@@ -171,7 +141,8 @@ struct shard *shard_new(const struct shard_options *o,
     s->next_hedge = INSTANT_NEVER;
     s->next_stall = INSTANT_NEVER;
     s->next_release = INSTANT_NEVER;
-    s->next_apply = INSTANT_NEVER;
+    s->next_apply = s->next_resolve = INSTANT_NEVER;
+    s->coordinators = coordinators_new();
     s->watches = watches_new();
     s->jobs = jobs_new();
     s->parked = parked_new();
@@ -212,6 +183,8 @@ void shard_free(struct shard *s)
     large_write_free(s->large_writes);
     script_queue_free(s->evaluations);
     wait_script_free(s->evaluation_order);
+    coordinators_free(s->coordinators);
+    removals_release(&s->removals);
     chains_release(&s->chains);
     backlog_expire(&s->backlog, INSTANT_NEVER);
     wait_slot_free(s->waiting);
@@ -404,6 +377,8 @@ static void turn(struct shard *s, struct effects *fx)
     large_write_turn(s, fx);
     backup_barrier_turn(s);
     script_queue_turn(s, fx);
+    participant_turn(s, fx);
+    coordinator_turn(s, fx); /* behind all that has waited for its locks */
     prefetch_submits(s);
     while (s->dirty) {
         struct replica *r = s->dirty;
@@ -443,6 +418,8 @@ instant shard_wake_at(const struct shard *s)
     t = instant_min(t, large_write_wake_at(s));
     t = instant_min(t, script_queue_wake_at(s));
     t = instant_min(t, wait_script_wake_at(s));
+    t = instant_min(t, coordinator_wake_at(s));
+    t = instant_min(t, s->next_resolve);
     t = instant_min(t, s->next_update);
     /* Sweeping is coarse; it must not wake an idle node for nothing. */
     if (s->earliest.ms != UINT64_MAX || s->stopping)
@@ -522,6 +499,7 @@ static void adopt_map(struct shard *s, const struct cluster_map *map)
     shard_hints_follow(s, before);
     recover_forget(s, before);
     slot_hints_map(s, before);
+    removals_map(s, before);
     wait_slot_look(s);
     map_free(before);
     for (unsigned i = 0; i < s->n_peers; i++)
@@ -591,6 +569,8 @@ static void on_job(struct shard *s, const struct event *e, struct effects *fx)
         return;
     if (e->type == EVENT_COPIED)
         mover_on_copied(s, e, fx);
+    else if (e->type == EVENT_EVALUATED && e->evaluated.script_run->remote)
+        coordinator_on_evaluated(s, e);
     else if (e->type == EVENT_EVALUATED)
         script_queue_on_evaluated(s, e, fx);
     else if (e->type == EVENT_DUE)

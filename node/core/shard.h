@@ -35,6 +35,8 @@ struct shard_options {
     size_t view_bytes_max;    /* of records that an entry may look at, behind
                                  which they are cut off: equal on all replicas.
                                  0: VIEW_BYTES_MAX, always but in tests */
+    size_t transaction_bytes_max; /* of a request to a coordinator, and of its
+                                     writes; 0: TRANSACTION_BYTES_MAX */
     unsigned reads_max;       /* 0: 65,536 */
     unsigned forwards_max;    /* 0: 65,536 */
     size_t read_key_bytes_max; /* of keys that are being read; 0: 32 MiB */
@@ -57,6 +59,9 @@ struct shard_options {
     struct map_node self;     /* our addresses, as configured */
     struct skipped_entry skipped[SKIPPED_ENTRIES_MAX]; /* index 0: none */
 };
+
+/* Give each option that is 0 its default. */
+void shard_options_complete(struct shard_options *o);
 
 /* `map` (copied) has this node in it. */
 struct shard *shard_new(const struct shard_options *o,

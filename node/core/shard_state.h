@@ -12,6 +12,7 @@
 #include "node/core/shard.h"
 #include "node/core/shard_lookup.h"
 #include "node/core/timekeeper.h"
+#include "node/core/txn/removals.h"
 #include "node/core/vitals.h"
 #include "proto/base/rng.h"
 
@@ -76,6 +77,7 @@ struct shard {
     uint64_t series;
     instant stirred;           /* when that began */
     instant next_release;      /* a group that holds goes on by then */
+    instant next_resolve;      /* txn/participant.h */
     instant earliest;          /* the earliest deadline of any request */
     bool gossip_now;
     bool disk_hangs, nearly_full, log_full;
@@ -97,6 +99,8 @@ struct shard {
     struct blocked *blocked;   /* blocked.h */
     struct script_queue *evaluations; /* script_queue.h */
     struct wait_script *evaluation_order; /* wait_script.h */
+    struct coordinators *coordinators; /* txn/coordinator.h */
+    struct removals removals;
     struct slot_hints owners;      /* of slots */
     struct backlog backlog;
     struct rejoin rejoin;

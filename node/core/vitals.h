@@ -26,6 +26,7 @@ struct shard_counts {
     struct latency_buckets read_round; /* from asking the voters to a
                                           majority */
     uint64_t leader_changes;     /* that replicas here have seen */
+    uint64_t rounds, transactions; /* across groups, that were decided here */
 };
 
 /* Replicas by what they do; the roles of status, made fewer. */

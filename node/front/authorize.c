@@ -383,7 +383,8 @@ enum status authorize_request(struct pass *p, const struct request *q,
 
 void authorize_evaluated(struct pass *p, const struct operation_reply *r)
 {
-    if (r->status == STATUS_OK && r->argument && p->who)
+    if (r->status == STATUS_OK && r->argument & (USE_READ | USE_WRITE) &&
+        p->who)
         note_denial(p, r->argument & USE_WRITE ? LACK_WRITE : LACK_READ,
                     "script");
 }

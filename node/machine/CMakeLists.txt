@@ -4,8 +4,8 @@ add_library(coat_machine STATIC
   overlay.c page_prefetch.c read_hint.c scan_run.c view.c
   ../store/layout.c ../store/write_set.c
   calls/args.c calls/call.c calls/dispatch.c calls/piece.c calls/read_call.c
-  calls/scratch_host.c calls/script_context.c calls/script_run.c
-  calls/script_scan.c calls/script_store.c
+  calls/scratch_host.c calls/scratch_rows.c calls/script_context.c
+  calls/script_run.c calls/script_scan.c calls/script_store.c
   collection/collection.c collection/packed.c collection/page.c
   collection/paged.c collection/pager.c collection/tree.c
   collection/tree_change.c
@@ -15,13 +15,14 @@ add_library(coat_machine STATIC
   ops/machine_copy.c ops/machine_expire.c ops/machine_import.c
   ops/machine_keyspace.c ops/machine_map.c ops/machine_move.c
   ops/machine_number.c ops/machine_part.c ops/machine_reclaim.c
-  ops/machine_recover.c ops/machine_remember.c ops/machine_session.c
-  ops/machine_sweep.c ops/machine_transact.c ops/machine_tree.c
+  ops/machine_recover.c ops/machine_remember.c ops/machine_round.c
+  ops/machine_session.c ops/machine_sweep.c ops/machine_transact.c ops/machine_tree.c
   ops/machine_verify.c ops/machine_write.c
-  state/expiry.c state/keyspaces.c state/parts.c state/reclaim.c
+  state/expiry.c state/keyspaces.c state/locks.c state/parts.c state/reclaim.c
   state/sessions.c state/sessions_import.c state/sessions_index.c
   state/tree_owner.c state/written.c
-  types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c
+  txn/lock_read.c txn/remote.c txn/split.c txn/transact.c txn/txn_run.c
+  types/assign.c types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
   types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c
   types/zset_combine.c types/zset_range.c)

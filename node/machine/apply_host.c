@@ -26,8 +26,9 @@ struct host_charge {
 
 static bool is_over(const struct apply_host *h)
 {
-    return h->sum.work > APPLY_HOST_WORK_MAX ||
-           h->sum.bytes > (h->trial ? TRIAL_BYTES : APPLY_HOST_BYTES_MAX);
+    return (h->sum.work > APPLY_HOST_WORK_MAX ||
+            h->sum.bytes > (h->trial ? TRIAL_BYTES : APPLY_HOST_BYTES_MAX)) &&
+           (h->trial || !h->doing->commit);
 }
 
 /* A key or page is looked at, for the first time or again. */
@@ -96,10 +97,11 @@ static enum status key_row(struct apply_host *h, struct slice key,
     const struct doing *d = h->doing;
 
     if (!h->last || !slice_equal(user_key(h->last), key)) {
-        if (!key.size || key.size > KEY_BYTES_MAX)
-            return STATUS_KEY_TOO_LARGE;
-        if (!machine_owns_key(d->m, d->keyspace, h->route, key))
-            return machine_elsewhere(d->m, d->keyspace, key);
+        enum status st = key.size && key.size <= KEY_BYTES_MAX
+                             ? machine_may_use(d, h->route, key)
+                             : STATUS_KEY_TOO_LARGE;
+        if (st != STATUS_OK)
+            return st;
         buf_clear(&h->key);
         layout_data_key_append(&h->key, d->keyspace, key);
         h->last = overlay_row(h->overlay, buf_slice(&h->key));
@@ -130,8 +132,10 @@ static enum status look(struct apply_host *h, struct overlay_row *row,
         .present = true, .type = v.type, .flags = v.flags, .version = v.version,
         .deadline = r.moved ? r.deadline : v.expire_at_ms,
         .size = r.size - HEADER, .body = v.bytes};
-    /* A script's time may be behind the group's: only for what it wrote. */
-    if (!overlay_is_fresh(h->overlay, row))
+    /* A script's time may be behind the group's: only for what it wrote. A
+     * commit's holds for all its keys, which nobody has seen since. */
+    if (!overlay_is_fresh(h->overlay, row) &&
+        (!h->doing->commit || PLANTED(COMMIT_BY_OWN_CLOCK)))
         clock_ms = h->doing->s->clock_ms;
     out->expired = !machine_live(out->held.deadline, clock_ms);
     return STATUS_OK;
@@ -182,7 +186,8 @@ static enum status read_key(struct call *c, struct slice key, uint32_t want,
 }
 
 enum status apply_host_header(struct apply_host *h, struct slice key,
-                              uint64_t *version, uint64_t *deadline)
+                              uint64_t *version, uint64_t *deadline,
+                              bool *stored)
 {
     struct overlay_row *row = NULL;
     struct found f = {0};
@@ -192,6 +197,7 @@ enum status apply_host_header(struct apply_host *h, struct slice key,
     st = key_row(h, key, &row);
     if (st == STATUS_OK)
         st = look(h, row, 0, h->doing->s->clock_ms, &f);
+    *stored = f.held.present;
     *version = is_there(&f) ? f.held.version : 0;
     *deadline = is_there(&f) ? f.held.deadline : 0;
     return st;
@@ -454,7 +460,9 @@ static inline enum status page_row(struct call *c, uint64_t tree, uint32_t page,
         return STATUS_OK;
     (*out)->note.call = h->call;
     h->sum.work++;
-    return ++h->pages > (h->trial ? TRIAL_PAGES : CALL_PAGES_MAX)
+    return ++h->pages > (h->trial           ? TRIAL_PAGES
+                         : h->doing->commit ? UINT32_MAX
+                                            : CALL_PAGES_MAX)
                ? STATUS_TOO_LARGE
                : STATUS_OK;
 }
@@ -565,8 +573,7 @@ static bool owns(void *arg, uint32_t place, unsigned use)
     const struct doing *d = o->h->doing;
 
     (void)use;
-    if (!machine_owns_key(d->m, d->keyspace, o->h->route, o->w->words[place]))
-        o->status = machine_elsewhere(d->m, d->keyspace, o->w->words[place]);
+    o->status = machine_may_use(d, o->h->route, o->w->words[place]);
     return o->status == STATUS_OK;
 }
 

@@ -8,7 +8,8 @@
  *
  * LIMITS count what a call touches, whether or not it had to be fetched, so all
  * replicas reject the same calls. One unit of WORK is a page, 4 KiB of a large
- * value, or 256 accesses to any keys or pages. An LCS counts as 1,024 units. */
+ * value, or 256 accesses to any keys or pages. An LCS counts as 1,024 units.
+ * A COMMIT has no limits here: its coordinator has bounded its work. */
 #ifndef NODE_MACHINE_APPLY_HOST_H
 #define NODE_MACHINE_APPLY_HOST_H
 
@@ -65,9 +66,11 @@ MUST_CHECK enum status apply_host_run(struct apply_host *h,
                                       const struct call_words *w,
                                       uint32_t chance, uint64_t clock_ms,
                                       struct buf *out);
-/* A key's version and deadline by the group's clock; absent: 0 and 0. OK, or as
- * a call would stop. */
+/* A key's version and deadline by the group's clock; absent: 0 and 0.
+ * `*stored`: it has a record, which may have expired. OK, or as a call would
+ * stop. */
 MUST_CHECK enum status apply_host_header(struct apply_host *h, struct slice key,
-                                         uint64_t *version, uint64_t *deadline);
+                                         uint64_t *version, uint64_t *deadline,
+                                         bool *stored);
 
 #endif

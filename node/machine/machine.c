@@ -25,6 +25,7 @@ void machine_release(struct machine *m)
     expiry_release(&m->expiry);
     written_release(&m->written);
     parts_clear(&m->parts);
+    locks_release(&m->locks);
     move_release(&m->move);
     buf_release(&m->verify.from);
 }
@@ -142,6 +143,7 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
     sessions_clear(&m->sessions);
     keyspaces_clear(&m->keyspaces);
     parts_clear(&m->parts);
+    locks_release(&m->locks);
     move_release(&m->move);
     buf_clear(&m->access);
     m->remember_until = m->members_epoch = m->trees = 0;
@@ -159,6 +161,9 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
             break;
         case LAYOUT_KEYSPACE:
             st = keyspaces_load(&m->keyspaces, r.key, r.value);
+            break;
+        case LAYOUT_LOCK:
+            st = locks_load(&m->locks, r.key, r.value);
             break;
         case LAYOUT_NEXT_TREE:
             st = machine_trees_load(m, r.value);
@@ -569,6 +574,9 @@ void machine_run(struct doing *d, const struct operation *o, struct result *r)
         if (r->status == STATUS_OK &&
             keyspaces_is_purged(&d->m->keyspaces, d->keyspace))
             r->status = STATUS_NO_KEYSPACE; /* an old map let it in */
+        if (r->status == STATUS_OK && d->m->locks.n &&
+            row->need != machine_call_need)
+            r->status = machine_may_use(d, o->key, o->key);
         if (r->status == STATUS_OK)
             r->status = machine_fence(d, o);
         if (r->status != STATUS_OK)
@@ -600,7 +608,8 @@ static void apply_once(struct machine *m, struct machine_step *s,
 
     s->waits = false;
     if (machine_operation(c->operation.op)->scope != OF_GROUP &&
-        !machine_owns(m, c->slot)) {
+        !machine_owns(m, c->slot) &&
+        !(PLANTED(ROUND_OUTLIVES_SLOT) && c->operation.op >= OP_OUTCOME)) {
         *r = (struct result){.status = STATUS_MOVED};
     } else if (!c->session.sequence) {
         apply_command(m, s, c, version, r);

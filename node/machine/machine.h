@@ -38,6 +38,8 @@
  *   machine_tree.c       ids of trees, whose they are, which are dead
  *   machine_reclaim.c    RECLAIM: the pages of dead trees go
  *   machine_part.c       PART, JOIN: large commands
+ *   machine_round.c      PREPARE, COMMIT, OUTCOME, DECIDE: transactions across
+ *                        groups
  *   machine_session.c    commands with a session: at most once
  *   machine_sweep.c      SWEEP: what is due goes
  *   machine_remember.c   REMEMBER: changes are listed with what was before
@@ -55,6 +57,7 @@
 #include "node/machine/result.h"
 #include "node/machine/state/expiry.h"
 #include "node/machine/state/keyspaces.h"
+#include "node/machine/state/locks.h"
 #include "node/machine/state/parts.h"
 #include "node/machine/state/sessions.h"
 #include "node/machine/state/written.h"
@@ -87,6 +90,7 @@ struct machine {
     struct sessions sessions;         /* first results */
     struct keyspaces keyspaces;       /* counted and purged ones */
     struct parts parts;               /* of large commands */
+    struct locks locks;               /* of transactions across groups */
     struct move move;                 /* of slots to or from another group */
     uint64_t members_epoch;           /* no leader whose map is older than that
                                          may change the group's members */
@@ -152,7 +156,8 @@ struct machine_step {
     struct entry_reader entry; /* behind its command that is being executed, */
     struct command command;
     bool waits;                /* ... which waits for records */
-    uint64_t executed;         /* the version of its last EXEC that was */
+    uint64_t executed;         /* the version of its last EXEC or OUTCOME that
+                                  was */
     size_t entry_records;      /* where it begins in `set` */
     uint32_t entry_pass;       /* move.pass then */
     bool previous;             /* it lists what was before */
@@ -196,6 +201,9 @@ static inline bool machine_owns(const struct machine *m, uint16_t slot)
     return slots_own(m->slots, slot) || PLANTED(OWNED_AT_DOOR);
 }
 
+/* Is a slot of the move under way locked? Then FREEZE is NOT_MET. */
+bool machine_moves_locks(const struct machine *m);
+
 /* Is a record with this deadline still there? */
 static inline bool machine_live(uint64_t expire_at_ms, uint64_t clock_ms)
 {
@@ -224,8 +232,8 @@ static inline uint64_t machine_version(const struct machine *m, uint64_t index)
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: `slots` is as it was. */
 MUST_CHECK enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
                                           struct slice record);
-/* The rest: the records of kinds 'a', 'e', 'h', 'k', 'n', 'p', 'r' and 'v' as
- * puts, in the order of their keys; NULL: there are none. */
+/* The rest: the records of kinds 'a', 'e', 'h', 'k', 'l', 'n', 'p', 'r' and 'v'
+ * as puts, in the order of their keys; NULL: there are none. */
 MUST_CHECK enum status machine_load_kept(struct machine *m,
                                          const struct write_set *kept);
 

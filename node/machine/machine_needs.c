@@ -178,6 +178,8 @@ enum status machine_asked(const struct machine *m, const struct operation *o)
     enum status st = operation_check_logged(o);
 
     (void)m;
+    if (o->flags & OPERATION_ANY_GROUP) /* never in a log */
+        return STATUS_WRONG_VERSION;
     /* An op that is not for clients, or what a newer program may allow. */
     return st == STATUS_BAD_MESSAGE || st == STATUS_INVALID
                ? STATUS_WRONG_VERSION

@@ -12,6 +12,7 @@ struct doing {
     struct machine_step *s;
     uint32_t keyspace;
     uint64_t version;
+    const struct commit *commit; /* it is this one, and holds the locks */
     struct blob *joined;     /* a SET's value came in parts, and lies here */
 };
 
@@ -80,9 +81,10 @@ bool machine_room(struct machine_step *s, size_t size);
  * is. */
 bool machine_owns_key(const struct machine *m, uint32_t keyspace,
                       struct slice route, struct slice key);
-/* What to say of a key that is not: CROSS_GROUP; BUSY while it may be soon. */
-enum status machine_elsewhere(const struct machine *m, uint32_t keyspace,
-                              struct slice key);
+/* May the command use it? CROSS_GROUP: it is another group's. BUSY: it is
+ * locked, or may be this group's soon. */
+enum status machine_may_use(const struct doing *d, struct slice route,
+                            struct slice key);
 /* May this entry's replies hold `size` more bytes? */
 bool machine_reply_room(const struct machine_step *s, size_t size);
 /* One command: as its row says (operations.h). */
@@ -191,12 +193,15 @@ void machine_due_move(struct doing *d, struct slice key, uint64_t from,
 
 enum status machine_call_need(struct machine *m, struct machine_step *s,
                               uint32_t keyspace, const struct operation *o);
-/* These three may end with step.waits, and are called again then. */
+/* These four may end with step.waits, and are called again then. */
 void machine_call(struct doing *d, const struct operation *o, struct result *r);
 void machine_exec(struct doing *d, const struct operation *o, struct result *r);
 /* An OP_COPY of a tree, whose conditions hold. */
 void machine_copy_tree(struct doing *d, const struct operation *o,
                        struct result *r);
+/* The operations of a COMMIT that is due. Nothing refuses them. */
+void machine_commit_calls(struct doing *d, const struct commit *c);
+
 /* What calls have made of users' keys, with `all` of pages too, enters the
  * step's set and its view. */
 void machine_calls_write(struct machine_step *s, bool all);
@@ -246,6 +251,22 @@ void machine_join(struct doing *d, const struct operation *o,
                   struct result *r);
 /* A JOIN of the command with this number is over, whatever came of it. */
 void machine_joined(struct machine *m, struct machine_step *s, uint64_t id);
+
+/* ---- machine_round.c ---- */
+
+/* WRONG_VERSION */
+enum status machine_round_known(const struct machine *m,
+                                const struct operation *o);
+bool machine_is_locked(const struct machine *m, uint32_t keyspace,
+                       struct slice key);
+void machine_prepare(struct doing *d, const struct operation *o,
+                     struct result *r);
+void machine_commit(struct doing *d, const struct operation *o,
+                    struct result *r);
+void machine_outcome(struct doing *d, const struct operation *o,
+                     struct result *r);
+void machine_decide(struct doing *d, const struct operation *o,
+                    struct result *r);
 
 /* ---- machine_session.c ---- */
 

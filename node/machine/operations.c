@@ -28,6 +28,16 @@ const struct machine_operation machine_operations[OP_LAST + 1] = {
     [OP_EXEC] = {OF_KEY, LOG_DATA, 0, machine_asked, machine_call_need,
                  machine_exec},
 
+    /* Transactions across groups. */
+    [OP_PREPARE] = {OF_GROUP, LOG_DATA, 0, machine_round_known, NULL,
+                    machine_prepare},
+    [OP_COMMIT] = {OF_GROUP, LOG_DATA, 0, machine_round_known,
+                   machine_call_need, machine_commit},
+    [OP_OUTCOME] = {OF_SLOT, LOG_DATA, 0, machine_round_known, NULL,
+                    machine_outcome},
+    [OP_DECIDE] = {OF_SLOT, LOG_DATA, 0, machine_round_known, NULL,
+                   machine_decide},
+
     /* Large commands. What a JOIN joins has its own row. */
     [OP_PART] = {OF_SLOT, LOG_DATA, 0, NULL, NULL, machine_part},
     [OP_JOIN] = {OF_SLOT, LOG_DATA, 0, NULL, NULL, machine_join},

@@ -34,6 +34,8 @@ struct result {
     uint64_t expire_at;
     uint64_t clock;
     uint64_t argument;
+    struct piece messages; /* of an EXEC that was executed just now, as struct
+                              take has them */
     bool open; /* no first result: sent again it may end otherwise */
 };
 

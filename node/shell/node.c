@@ -314,6 +314,8 @@ static void make_loops(struct node *n)
     if (FAILPOINT_SCALE > 1)
         o.group_flush_bytes = (16u << 20) / FAILPOINT_SCALE;
     n->env = store_env_new(&o);
+    n->transaction_bytes_max =
+        memory_for_transaction(n->o.memory_bytes, machine_memory());
     n->n_loops = n->o.threads ? n->o.threads : 1;
     n->loops = xcalloc(n->n_loops, sizeof *n->loops);
     for (unsigned i = 0; i < n->n_loops; i++)

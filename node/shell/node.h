@@ -123,6 +123,7 @@ struct node {
     bool disk_short;         /* no room for background copies */
     bool disk_near;          /* to it: looked at with each tick */
     bool disk_by_quota;      /* which leaves less than the disk has */
+    size_t transaction_bytes_max;
     bool map_unsaved;        /* the map in memory is younger than the file */
     bool users_unsaved;      /* so are the users */
     uint64_t disk_free;      /* bytes; 0: nobody has looked yet */

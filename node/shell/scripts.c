@@ -12,7 +12,6 @@
 #include "node/shell/post.h"
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/stores.h"
-#include "node/store/store_iter.h"
 #include "node/store/store_view.h"
 
 enum { SLOW_NICENESS = 10 };
@@ -83,20 +82,9 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
 static enum status walk(void *arg, struct slice lower, struct slice upper,
                         scratch_host_record *visit, void *visit_arg)
 {
-    const struct job *j = arg;
-    const struct store_iter_options o = {.lower = lower, .upper = upper,
-                                         .tier = STORE_ANY,
-                                         .want = LAYOUT_VALUE_HEADER_BYTES};
-    struct store_iter *it = store_iter_new(j->view, &o);
-    enum status st;
+    struct job *j = arg;
 
-    store_iter_first(it);
-    while (store_iter_valid(it) &&
-           visit(visit_arg, store_iter_key(it), store_iter_value(it)))
-        store_iter_next(it);
-    st = store_iter_status(it);
-    store_iter_free(it);
-    return st;
+    return store_reader_walk(&j->reader, lower, upper, visit, visit_arg);
 }
 
 static uint64_t spent_ms(void *arg)

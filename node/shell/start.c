@@ -311,6 +311,7 @@ static void make_shard(struct loop *l)
         .election = MS(n->o.election_ms),
         .peek = stores_peek, .peek_expect = stores_peek_expect, .peek_arg = l,
         .self = *self,
+        .transaction_bytes_max = n->transaction_bytes_max,
         .verify_every = MS(FAILPOINT_SCALE > 1 ? 3000 : 0),
     };
 

@@ -41,6 +41,7 @@ struct slice layout_single_key(enum layout_kind kind)
     case LAYOUT_DEADLINE:
     case LAYOUT_FENCE:
     case LAYOUT_KEYSPACE:
+    case LAYOUT_LOCK:
     case LAYOUT_PART:
     case LAYOUT_SESSION:
         break;

@@ -17,6 +17,8 @@
  *   'h'                            until when changes are listed with what was
  *                                  before (at most one)
  *   'k' keyspace:u32be             a keyspace's limits and what it holds here
+ *   'l' keyspace:u32be             the slots that a transaction has locked
+ *                                  (node/machine/state/locks.h)
  *   'n'                            the number of the group's last tree
  *   'p' id:u64be [number:u32be]    parts of large values
  *                                  (node/machine/state/parts.h)
@@ -60,6 +62,7 @@ enum layout_kind {
     LAYOUT_GROUP = 'g',
     LAYOUT_REMEMBER = 'h',
     LAYOUT_KEYSPACE = 'k',
+    LAYOUT_LOCK = 'l',
     LAYOUT_MAP = 'm',
     LAYOUT_NEXT_TREE = 'n',
     LAYOUT_PART = 'p',

@@ -33,6 +33,8 @@ enum status store_kept(struct store *s, struct write_set *out)
     if (st == STATUS_OK)
         st = read_kind(view, LAYOUT_KEYSPACE, out);
     if (st == STATUS_OK)
+        st = read_kind(view, LAYOUT_LOCK, out);
+    if (st == STATUS_OK)
         st = read_kind(view, LAYOUT_NEXT_TREE, out);
     if (st == STATUS_OK)
         st = read_kind(view, LAYOUT_PART, out);

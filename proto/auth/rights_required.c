@@ -5,6 +5,7 @@
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
 #include "proto/call/exec.h"
+#include "proto/call/key_event.h"
 #include "proto/map/map_change.h"
 #include "proto/op/scan.h"
 #include "proto/op/watch.h"
@@ -173,10 +174,14 @@ enum lack rights_lack_for_call(const struct holder *h, uint64_t keyspace,
 
 static void ask_for_call(struct asking *x, const struct operation *o)
 {
-    if (call_decode(o, &x->room, &x->w) == STATUS_OK)
-        ask_for_words(x);
-    else
+    if (call_decode(o, &x->room, &x->w) != STATUS_OK)
         x->lack = LACK_ADMIN;
+    else if (x->w.kind->number != CALL_MESSAGE)
+        ask_for_words(x);
+    else if (channel_is_notification(x->w.words[2]))
+        x->lack = LACK_WRITE; /* it has not all keys */
+    else
+        x->lack = for_key(x->h, RIGHT_WRITE, x->keyspace, x->w.words[2]);
 }
 
 static void ask_for_exec(struct asking *x, struct slice value)
@@ -284,6 +289,9 @@ enum lack rights_lack_for(const struct holder *h, uint64_t keyspace,
         return (uint8_t)o->argument == EVAL_FLUSH
                    ? rights_lack(h, RIGHT_OPERATE)
                    : rights_lack_for_scripts(h);
+    case OP_DELETE: /* the coordinator's is a void, which touches no key */
+        return o->flags & OPERATION_ANY_GROUP ? rights_lack_for_scripts(h)
+                                              : for_keys(h, keyspace, o);
     case OP_SCAN:
     case OP_WATCH:
         return for_range(h, keyspace, o);

@@ -36,6 +36,12 @@ static void resize(struct hash_table *h, size_t n_buckets)
     free(old.buckets);
 }
 
+void hash_table_release(struct hash_table *h)
+{
+    free(h->buckets);
+    *h = (struct hash_table){0};
+}
+
 void hash_table_add(struct hash_table *h, struct hash_table_item *item,
                     uint64_t hash)
 {

@@ -21,6 +21,9 @@ struct hash_table {
     size_t count;
 };
 
+/* Forget all items. */
+void hash_table_release(struct hash_table *h);
+
 /* Borrows `item` until it is removed. */
 void hash_table_add(struct hash_table *h, struct hash_table_item *item,
                     uint64_t hash);

@@ -172,6 +172,24 @@
     X(HOLD_EXPIRED_UNSEEN, "a group that went on says that it held still")     \
     X(HOLD_UNCONFIRMED, "who may lead no more says that his group held still") \
     X(LEVEL_BY_CONSTANT, "a replica stores the level that its program knows")  \
+    /* transactions across groups */                                           \
+    X(LOCKED_READ, "a read does not wait for a locked slot")                   \
+    X(LOCKED_WRITE, "a write does not wait for a locked slot")                 \
+    X(LOCKED_SWEPT, "a locked key expires")                                    \
+    X(LOCKED_FROZEN, "a locked slot is frozen")                                \
+    X(LOCKS_FORGOTTEN, "a restart forgets the locks")                          \
+    X(RELEASED_BEFORE_STORED, "reads go on before the commit is in the store") \
+    X(FINISHED_LOCKS_AGAIN, "a round that has finished locks again")           \
+    X(ABORT_UNCONFIRMED, "a round is aborted without asking the log")          \
+    X(GUESS_COUNTS, "a transaction counts that took a record for absent")      \
+    X(READS_UNDECIDED, "a round without writes is answered without the log")   \
+    X(ROUND_OUTLIVES_SLOT, "a round is decided after its slot has moved")      \
+    X(COMMIT_BY_OWN_CLOCK, "a commit judges deadlines by its group's clock")   \
+    X(COMMIT_REFUSED, "a commit over a keyspace's limit is refused")           \
+    X(SPLIT_NOT_REPLAYED, "the coordinator keeps a value as it was made")      \
+    X(ABSENT_TWICE, "a key that is absent twice was absent between")           \
+    X(BACKUP_WITH_LOCK, "a consistent backup takes a view with locks")         \
+    X(SCRIPT_OVERTAKEN, "what follows a script to another group goes on")      \
     /* who waits for elements */                                               \
     X(WOKEN_TOO_EARLY, "one is woken for what is kept for another")            \
     X(WAITER_FORGOTTEN, "a deposed leader does not tell who waits")            \

@@ -3,7 +3,9 @@
 
 #include "proto/call/answer.h"
 #include "proto/call/calls.h"
+#include "proto/call/eval.h"
 #include "proto/call/exec.h"
+#include "proto/op/round.h"
 
 /* ---- keys ---- */
 
@@ -152,7 +154,7 @@ static bool judge_key(void *arg, struct slice key)
     return j->status == STATUS_OK;
 }
 
-static enum status check_call(const struct operation *o, const char **why)
+enum status call_check_logged(const struct operation *o, const char **why)
 {
     struct judging j = {.first = o->key};
     enum status st = keys_of(o, judge_key, &j);
@@ -167,6 +169,18 @@ static enum status check_call(const struct operation *o, const char **why)
     return st;
 }
 
+/* `allowed`: the internal call that it may be. */
+static enum status check_call(const struct operation *o, unsigned allowed,
+                              const char **why)
+{
+    const struct call_kind *kind = call_kind_of(o);
+
+    if (!kind || !(kind->traits & CALL_INTERNAL) || kind->number == allowed)
+        return call_check_logged(o, why);
+    *why = "clients cannot request this call";
+    return STATUS_INVALID;
+}
+
 static enum status check_exec(const struct operation *o, const char **why)
 {
     struct operation inside;
@@ -174,19 +188,21 @@ static enum status check_exec(const struct operation *o, const char **why)
     struct exec e;
     enum status st = exec_decode(o->value, &e);
 
+    if (st == STATUS_OK && MAX_OF(e.n_checks, e.n_calls) > exec_items_max(o))
+        st = STATUS_TOO_LARGE;
     if (st == STATUS_OK && e.answer.size && !answer_is_whole(e.answer))
         st = STATUS_BAD_MESSAGE;
     if (st != STATUS_OK) {
         *why = st == STATUS_TOO_LARGE
-                   ? "a transaction has at most 16384 commands and 16384 "
-                     "watched keys"
+                   ? "the transaction has too many commands or watched keys"
                    : "a malformed list of calls";
         return st;
     }
     r = reader_of(e.calls);
     while (st == STATUS_OK && operation_decode(&r, &inside) == STATUS_OK) {
         *why = "a flag is not allowed for a call in a list";
-        st = inside.flags ? STATUS_INVALID : check_call(&inside, why);
+        st = inside.flags ? STATUS_INVALID
+                          : check_call(&inside, CALL_MESSAGE, why);
     }
     return st;
 }
@@ -199,5 +215,41 @@ enum status call_check(const struct operation *o, const char **why)
             "a reply in pieces cannot be stale, and a cursor requires pieces";
         return STATUS_INVALID;
     }
-    return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, why);
+    if (o->flags & OPERATION_ANY_GROUP && o->flags != OPERATION_ANY_GROUP) {
+        *why = "a read across groups cannot be stale or come in pieces";
+        return STATUS_INVALID;
+    }
+    return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, 0, why);
+}
+
+static unsigned level_of_list(struct slice checks, struct slice calls)
+{
+    struct reader r = reader_of(checks);
+    unsigned level = LEVEL_OF_CALLS;
+    struct exec_check check;
+    struct operation inside;
+
+    while (exec_check_decode(&r, &check) == STATUS_OK)
+        if (exec_check_has_token(&check))
+            level = LEVEL_OF_ROUNDS;
+    r = reader_of(calls);
+    while (operation_decode(&r, &inside) == STATUS_OK)
+        if (inside.op != OP_EVAL && call_kind_of(&inside))
+            level = MAX_OF(level, call_kind_level(call_kind_of(&inside)));
+    return level;
+}
+
+unsigned call_level(const struct operation *o)
+{
+    struct exec list;
+    struct eval e;
+
+    if (o->op == OP_EXEC && exec_decode(o->value, &list) == STATUS_OK)
+        return level_of_list(list.checks, list.calls);
+    if (o->op == OP_EVAL && eval_decode(o, &e) == STATUS_OK)
+        return e.flags & EVAL_MAY_CROSS ? LEVEL_OF_ROUNDS
+                                        : level_of_list(e.checks, e.steps);
+    return o->op != OP_EXEC && o->op != OP_EVAL && call_kind_of(o)
+               ? call_kind_level(call_kind_of(o))
+               : LEVEL_OF_CALLS;
 }

@@ -19,4 +19,11 @@ bool call_may_be_long(const struct operation *o);
  * disk is nearly full. */
 bool operation_adds(const struct operation *o);
 
+/* The same of a call that a coordinator has made, which may be internal. */
+MUST_CHECK enum status call_check_logged(const struct operation *o,
+                                         const char **why);
+
+/* The feature level that a CALL, LOOK, EXEC or EVAL needs. */
+unsigned call_level(const struct operation *o);
+
 #endif

@@ -171,6 +171,10 @@
     X(XRANGE, 140, "xrange", xrange, STREAM, -4, 0, 1, 1, 1, 0)                \
     X(XREVRANGE, 141, "xrevrange", xrange, STREAM, -4, 0, 1, 1, 1, 0)          \
     X(XREAD, 142, "xread", xread, STREAM, -4, B | O, 0, 0, 0, 0)               \
-    X(MEMORY, 143, "memory", members_memory, KEY, -2, 0, 2, 2, 1, 0)
+    X(MEMORY, 143, "memory", members_memory, KEY, -2, 0, 2, 2, 1, 0)           \
+    /* from feature level 6 on */                                              \
+    X(ASSIGN, 144, "assign", assign, KEY, 4, W | A | I, 1, 1, 1, 0)            \
+    X(EXTRACT, 145, "extract", extract, KEY, 2, I, 1, 1, 1, 0)                 \
+    X(MESSAGE, 146, "message", message, KEY, 4, I, 0, 0, 0, 0)
 
 #endif

@@ -10,6 +10,7 @@ enum {
     B = CALL_BLOCKS,
     O = CALL_OPTIONS,
     F = CALL_FAST,
+    I = CALL_INTERNAL,
 };
 
 static const struct call_kind kinds[CALL_NEXT] = {
@@ -44,7 +45,7 @@ const struct call_kind *call_kind_named(struct slice name)
     uint8_t first = name.size ? small(name.data[0]) : 0;
 
     for (const struct call_kind *k = kinds; k < kinds + CALL_NEXT; k++)
-        if (k->name && (uint8_t)k->name[0] == first &&
+        if (k->name && (uint8_t)k->name[0] == first && !(k->traits & I) &&
             call_word_is(name, k->name))
             return k;
     return NULL;

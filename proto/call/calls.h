@@ -47,6 +47,7 @@ enum call_trait {
     CALL_BLOCKS = 1 << 5, /* B: doors let it wait until there is something */
     CALL_OPTIONS = 1 << 6, /* O: options name keys, or make it tell */
     CALL_FAST = 1 << 7,   /* F: as COMMAND tells */
+    CALL_INTERNAL = 1 << 8, /* I: no command of Redis; it has no name */
 };
 
 enum call_number {
@@ -60,7 +61,7 @@ struct call_kind {
     const char *name; /* small letters */
     uint16_t number;
     uint8_t family;   /* enum call_family */
-    uint8_t traits;   /* enum call_trait */
+    uint16_t traits;  /* enum call_trait */
     int8_t arity;
     int8_t first, last, step, counted;
 };
@@ -68,6 +69,12 @@ struct call_kind {
 /* NULL: there is none. The name's case does not count. */
 const struct call_kind *call_kind(unsigned number);
 const struct call_kind *call_kind_named(struct slice name);
+
+/* The feature level that it came with. */
+static inline unsigned call_kind_level(const struct call_kind *k)
+{
+    return k->number <= CALL_MEMORY ? LEVEL_OF_CALLS : LEVEL_OF_CALLS + 1;
+}
 
 /* A call as typed: words[0] is its name. */
 struct call_words {

@@ -84,6 +84,7 @@ void eval_encode_limited(const struct operation *o, struct slice grants,
     buf_append(value, grants.data, grants.size);
     buf_append(value, o->value.data + own, o->value.size - own);
     *out = made(o->argument | EVAL_LIMITED, o->key, from(value, at));
+    out->flags = o->flags;
 }
 
 /* ---- reading ---- */
@@ -105,14 +106,15 @@ static bool grants_are_whole(struct slice grants)
     return !r.failed;
 }
 
-static enum status decode_multi(struct reader *r, struct eval *out)
+static enum status decode_multi(struct reader *r, uint32_t items_max,
+                                struct eval *out)
 {
     struct exec_check check;
     struct operation step;
 
     out->n_checks = reader_u32(r);
     out->n_steps = reader_u32(r);
-    if (out->n_checks > EXEC_ITEMS_MAX || out->n_steps > EXEC_ITEMS_MAX)
+    if (out->n_checks > items_max || out->n_steps > items_max)
         return STATUS_TOO_LARGE;
     out->checks = rest_of(r);
     for (uint32_t i = 0; i < out->n_checks; i++)
@@ -150,7 +152,7 @@ enum status eval_decode(const struct operation *o, struct eval *out)
          !slice_equal(o->key, slice_str(EVAL_SHELF_KEY))))
         return STATUS_BAD_MESSAGE;
     if (out->kind == EVAL_MULTI)
-        return decode_multi(&r, out);
+        return decode_multi(&r, exec_items_max(o), out);
     out->n_keys = reader_u32(&r);
     out->words = rest_of(&r);
     for (; reader_left(&r) && !r.failed; out->n_words++)
@@ -208,13 +210,17 @@ static bool keys_of_script(const struct eval *e, operation_key *visit,
 
 static bool keys_of_steps(const struct eval *e, operation_key *visit, void *arg)
 {
-    struct reader r = reader_of(e->steps);
+    struct reader r = reader_of(e->checks);
     struct buf room = {0};
+    struct exec_check check;
     struct operation step;
     struct call_words w;
     struct eval script;
     bool on = true;
 
+    while (on && exec_check_decode(&r, &check) == STATUS_OK)
+        on = visit(arg, check.key);
+    r = reader_of(e->steps);
     while (on && reader_left(&r) && operation_decode(&r, &step) == STATUS_OK) {
         if (step.op == OP_EVAL && eval_decode(&step, &script) == STATUS_OK)
             on = keys_of_script(&script, visit, arg);

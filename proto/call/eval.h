@@ -46,7 +46,10 @@ enum eval_flag {
      * group's: CROSS_GROUP, and that key is the reply's value. */
     EVAL_ANYWHERE = 1 << 11,
     EVAL_UNKNOWN = 1 << 12, /* a step whose source nobody has: NOSCRIPT */
-    EVAL_FLAGS_ALL = 0x1f00,
+    /* If one group cannot run it, for its keys or its size, it ends with
+     * CROSS_GROUP. Its sender then asks the coordinator (proto/op/round.h). */
+    EVAL_MAY_CROSS = 1 << 13,
+    EVAL_FLAGS_ALL = 0x3f00,
 };
 
 /* The script store is this key in a keyspace that no map has, and no name. */
@@ -107,8 +110,8 @@ MUST_CHECK enum status eval_decode(const struct operation *o, struct eval *out);
 /* May it use all keys that begin so? `use`: enum call_use. */
 bool eval_may(const struct eval *e, unsigned use, struct slice key);
 
-/* Visit the keys that it names, of all steps, but no empty ones. False: a visit
- * was the last. */
+/* Visit the keys that it names, of all checks and steps, but no empty ones.
+ * False: a visit was the last. */
 bool eval_keys(const struct operation *o, operation_key *visit, void *arg);
 
 #endif

@@ -53,7 +53,7 @@ enum status exec_decode(struct slice value, struct exec *out)
     out->clock_ms = reader_u64(&r);
     if (r.failed || out->flags & ~(uint32_t)EXEC_FLAGS_ALL)
         return STATUS_BAD_MESSAGE;
-    if (out->n_checks > EXEC_ITEMS_MAX || out->n_calls > EXEC_ITEMS_MAX)
+    if (MAX_OF(out->n_checks, out->n_calls) > TRANSACTION_ITEMS_MAX)
         return STATUS_TOO_LARGE;
     left = reader_left(&r);
     for (uint32_t i = 0; i < out->n_checks; i++)
@@ -68,4 +68,13 @@ enum status exec_decode(struct slice value, struct exec *out)
     out->calls = since(value, left, &r);
     out->answer = reader_bytes(&r, answer);
     return r.failed || reader_left(&r) ? STATUS_BAD_MESSAGE : STATUS_OK;
+}
+
+void exec_message_append(const struct slice words[4], struct buf *out)
+{
+    buf_u8(out, slice_equal(words[1], slice_str("1")));
+    for (unsigned i = 2; i < 4; i++) {
+        buf_u32(out, (uint32_t)words[i].size);
+        buf_append(out, words[i].data, words[i].size);
+    }
 }

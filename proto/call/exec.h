@@ -18,6 +18,13 @@
  * `clock`, unless 0, is the calls' time, and not after the group's: a script's
  * calls do what they did when it ran.
  *
+ * A check of version 0 with another deadline holds if the key has no record at
+ * all. Its leader has checked the rest of what it means: proto/op/absence.h.
+ *
+ * The call MESSAGE (1 if sharded, channel, text) answers 0. The leader
+ * publishes such messages in the order of its log, and says so in the reply's
+ * argument: EXEC_PUBLISHED. A cached reply does not.
+ *
  * NOT_MET has 1 in its reply's argument. With a `clock` it is no first result:
  * the script runs again under the same session.
  *
@@ -30,7 +37,10 @@
 
 #include "proto/op/operation.h"
 
-enum { EXEC_ITEMS_MAX = 16384 }; /* of checks, and of calls */
+enum {
+    EXEC_ITEMS_MAX = 16384, /* of checks, and of calls, within one group */
+    EXEC_PUBLISHED = 4,     /* beside the bits of enum call_use */
+};
 
 enum exec_flag {
     /* NOT_MET unless the command before it in its entry is an EXEC that was
@@ -61,7 +71,23 @@ MUST_CHECK enum status exec_check_decode(struct reader *r,
 /* Append the operation's value. */
 void exec_encode(const struct exec *e, struct buf *out);
 /* Take it apart; slices borrow. Of the calls only the layout is looked at.
- * BAD_MESSAGE; TOO_LARGE: too many items. */
+ * BAD_MESSAGE; TOO_LARGE: over TRANSACTION_ITEMS_MAX items. */
 MUST_CHECK enum status exec_decode(struct slice value, struct exec *out);
+
+/* Append the message of a MESSAGE with these words: u8 1 if it is sharded, then
+ * its channel and its text, each as u32 size | bytes. */
+void exec_message_append(const struct slice words[4], struct buf *out);
+
+/* The most checks, and calls, that `o` may have. */
+static inline uint32_t exec_items_max(const struct operation *o)
+{
+    return o->flags & OPERATION_ANY_GROUP ? TRANSACTION_ITEMS_MAX
+                                          : EXEC_ITEMS_MAX;
+}
+
+static inline bool exec_check_has_token(const struct exec_check *c)
+{
+    return !c->version && c->deadline;
+}
 
 #endif

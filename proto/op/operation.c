@@ -43,15 +43,19 @@ static uint8_t *put_number(uint8_t *at, uint64_t v)
     return at + 8;
 }
 
-static size_t value_max(enum op op)
+size_t operation_value_max(const struct operation *o)
 {
-    return op == OP_IMPORT || op == OP_RESTORE ? OPERATION_PAGE_BYTES_MAX
-                                               : VALUE_BYTES_MAX;
+    if (o->flags & OPERATION_ANY_GROUP)
+        return TRANSACTION_BYTES_MAX; /* between nodes it goes in parts */
+    return o->op == OP_IMPORT || o->op == OP_RESTORE || o->op == OP_OUTCOME
+               ? OPERATION_PAGE_BYTES_MAX
+               : VALUE_BYTES_MAX;
 }
 
 uint8_t *operation_write(const struct operation *o, uint8_t *at)
 {
-    assert(o->key.size <= KEY_BYTES_MAX && o->value.size <= value_max(o->op));
+    assert(o->key.size <= KEY_BYTES_MAX &&
+           o->value.size <= operation_value_max(o));
     at[0] = (uint8_t)o->op;
     at[1] = 0;
     put_u16(at + 2, (uint16_t)o->key.size);
@@ -111,8 +115,8 @@ enum status operation_decode(struct reader *r, struct operation *out)
         out->if_value = reader_bytes(r, reader_u32(r));
     if (r->failed || zero || out->flags & ~(uint32_t)OPERATION_FLAGS_ALL ||
         out->op < OP_GET || out->op > OP_LAST ||
-        value_size > value_max(out->op) ||
-        out->if_value.size > value_max(out->op) - value_size) {
+        value_size > operation_value_max(out) ||
+        out->if_value.size > operation_value_max(out) - value_size) {
         r->failed = true;
         return STATUS_BAD_MESSAGE;
     }
@@ -217,6 +221,36 @@ bool operation_written_keys(const struct operation *o, operation_key *visit,
         if (!visit_one(&inside, visit, arg))
             return false;
     }
+    return true;
+}
+
+static bool visit_own(const struct operation *o, operation_key *visit,
+                      void *arg)
+{
+    return visit(arg, o->key) &&
+           (!operation_has_target(o->op) || visit(arg, o->value));
+}
+
+bool operation_keys(const struct operation *o, operation_key *visit, void *arg)
+{
+    struct transaction t;
+    struct operation inside;
+    struct compare c;
+
+    if (operation_has_calls(o->op))
+        return operation_named_keys(o, visit, arg);
+    if (o->op == OP_EVAL)
+        return eval_keys(o, visit, arg);
+    if (!visit_own(o, visit, arg))
+        return false;
+    if (o->op != OP_TRANSACT || transaction_decode(o->value, &t) != STATUS_OK)
+        return true;
+    while (t.n_compares-- && transaction_compare(&t.compares, &c) == STATUS_OK)
+        if (!visit(arg, c.key))
+            return false;
+    while (operation_decode(&t.operations, &inside) == STATUS_OK)
+        if (!visit_own(&inside, visit, arg))
+            return false;
     return true;
 }
 

@@ -161,6 +161,13 @@ MUST_CHECK enum status operation_check_logged(const struct operation *o);
  * operation_check(). */
 bool operation_is_new(const struct operation *o);
 
+/* The feature level that it needs, if that is 5 or more. Of what passes
+ * operation_check(). */
+unsigned operation_level(const struct operation *o);
+
+/* The most bytes that its value may have. */
+size_t operation_value_max(const struct operation *o);
+
 /* An IMPORT's value may be larger than a client's: the largest record. So may
  * that of a RESTORE, which becomes one. */
 enum { OPERATION_PAGE_BYTES_MAX = VALUE_BYTES_MAX + KEY_BYTES_MAX + 512 };
@@ -205,6 +212,9 @@ typedef bool operation_key(void *arg, struct slice key);
  * last. */
 bool operation_written_keys(const struct operation *o, operation_key *visit,
                             void *arg);
+
+/* Visit all keys that `o` names, also those that it only reads or compares. */
+bool operation_keys(const struct operation *o, operation_key *visit, void *arg);
 
 /* ---- what comes back ---- */
 

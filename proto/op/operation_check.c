@@ -8,9 +8,11 @@
 #include "proto/backup/restore.h"
 #include "proto/base/decimal.h"
 #include "proto/call/call_check.h"
+#include "proto/call/call_keys.h"
 #include "proto/call/eval.h"
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
+#include "proto/op/round.h"
 
 static bool several(uint32_t flags)
 {
@@ -85,10 +87,8 @@ static enum status check_one(const struct operation *o, const char **why)
     *why = check_fields(o, kind);
     if (*why)
         return STATUS_INVALID;
-    /* A page of a restore has as much as an IMPORT may have. */
-    if (o->value.size > (o->op == OP_RESTORE ? (size_t)OPERATION_PAGE_BYTES_MAX
-                                             : (size_t)VALUE_BYTES_MAX) ||
-        o->if_value.size > VALUE_BYTES_MAX - o->value.size)
+    if (o->value.size > operation_value_max(o) ||
+        o->if_value.size > operation_value_max(o) - o->value.size)
         return STATUS_VALUE_TOO_LARGE;
     if (kind->traits & KIND_TARGET)
         st = check_key(o->value, why);
@@ -108,6 +108,18 @@ static enum status check_incr(const struct operation *o, const char **why)
     return invalid(o->flags & OPERATION_EXPIRE_NX &&
                            !(o->flags & (OPERATION_TTL | OPERATION_DEADLINE))
                        ? "nx requires a ttl or deadline"
+                       : NULL,
+                   why);
+}
+
+/* The coordinator takes only the void (proto/given_up.h). */
+static enum status check_delete(const struct operation *o, const char **why)
+{
+    return invalid(o->flags & OPERATION_ANY_GROUP &&
+                           (o->flags != (OPERATION_ANY_GROUP |
+                                         OPERATION_IF_VERSION) ||
+                            o->if_version != UINT64_MAX)
+                       ? "a flag is not allowed for this operation"
                        : NULL,
                    why);
 }
@@ -217,6 +229,20 @@ static enum status check_eval(const struct operation *o, const char **why)
     return eval_decode(o, &e);
 }
 
+static enum status check_lock(const struct operation *o, const char **why)
+{
+    struct lock_request request;
+
+    *why = "a malformed lock request";
+    return lock_request_decode(o->value, &request);
+}
+
+static enum status check_resolve(const struct operation *o, const char **why)
+{
+    return invalid(o->value.size != ROUND_ID_BYTES ? "a malformed round" : NULL,
+                   why);
+}
+
 static enum status check_keyspace(const struct operation *o, const char **why)
 {
     struct keyspace_change change;
@@ -237,7 +263,8 @@ static enum status check_inside(const struct operation *o, const char **why)
     }
     st = check_one(o, why);
     if (st == STATUS_OK &&
-        o->flags & (OPERATION_IF_FENCE | OPERATION_STALE)) {
+        o->flags & (OPERATION_IF_FENCE | OPERATION_STALE |
+                    OPERATION_ANY_GROUP | OPERATION_ABSENCE)) {
         *why = "a fence or a stale read is not allowed in a transaction";
         return STATUS_INVALID;
     }
@@ -347,4 +374,15 @@ bool operation_is_new(const struct operation *o)
            ((o->op == OP_INCR || o->op == OP_INCR_FLOAT) &&
             o->flags & OPERATION_EXPIRE_NX) ||
            (o->op == OP_TRANSACT && transaction_is_new(o->value));
+}
+
+unsigned operation_level(const struct operation *o)
+{
+    unsigned level = operation_kind(o->op)->since;
+
+    if (o->flags & (OPERATION_ANY_GROUP | OPERATION_ABSENCE))
+        return LEVEL_OF_ROUNDS;
+    return operation_has_calls(o->op) || o->op == OP_EVAL
+               ? MAX_OF(level, call_level(o))
+               : level;
 }

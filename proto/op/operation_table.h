@@ -31,8 +31,10 @@ enum operation_flag {
     OPERATION_META = 1u << 14,       /* GET: without the value */
     OPERATION_STALE = 1u << 15,      /* GET, SCAN, LOOK: any replica's state*/
     OPERATION_PIECES = 1u << 16,     /* LOOK: pieces.h */
+    OPERATION_ANY_GROUP = 1u << 17,  /* the coordinator runs it: round.h */
+    OPERATION_ABSENCE = 1u << 18,    /* GET: absence.h */
 };
-enum { OPERATION_FLAGS_ALL = (1u << 17) - 1 };
+enum { OPERATION_FLAGS_ALL = (1u << 19) - 1 };
 
 /* Sets of them that operations take. */
 enum {
@@ -57,6 +59,8 @@ enum operation_trait {
     KIND_PARTS = 1 << 7,    /* a large one goes in parts (PART, JOIN) */
     KIND_META = 1 << 8,     /* about the cluster: the meta group's, whatever its
                                key is */
+    KIND_UNORDERED = 1 << 9, /* a node's own, and may be repeated: it has no
+                                order with other requests */
 };
 
 /* Who knows it. */
@@ -69,16 +73,18 @@ enum operation_since {
     SINCE_3 = 3,
     SINCE_4 = 4,
     SINCE_5 = 5,
+    SINCE_6 = 6,
 };
 
 /* In the order of their numbers: name, number on the wire and in logs, since,
  * traits, flags that it takes, its own rules (of operation_check.c, or NULL) */
 #define OPERATION_TABLE(X)                                                     \
     X(GET, 1, SINCE_1, KIND_CLIENT | KIND_READ,                                \
-      OPERATION_META | OPERATION_STALE, NULL)                                  \
+      OPERATION_META | OPERATION_STALE | OPERATION_ABSENCE, NULL)              \
     X(SET, 2, SINCE_1, KIND_CLIENT | KIND_VALUE | KIND_ADDS | KIND_PARTS,      \
       TAKES_IF | TAKES_TIMES | OPERATION_PREVIOUS, NULL)                       \
-    X(DELETE, 3, SINCE_1, KIND_CLIENT, TAKES_IF | OPERATION_PREVIOUS, NULL)    \
+    X(DELETE, 3, SINCE_1, KIND_CLIENT,                                         \
+      TAKES_IF | OPERATION_PREVIOUS | OPERATION_ANY_GROUP, check_delete)       \
     /* a node's addresses */                                                   \
     X(NODE_UPDATE, 4, SINCE_1, KIND_META, 0, NULL)                             \
     X(INCR, 5, SINCE_1, KIND_CLIENT | KIND_ARGUMENT | KIND_ADDS,               \
@@ -94,7 +100,7 @@ enum operation_since {
       TAKES_IF | TAKES_EXPIRE | OPERATION_PREVIOUS, check_expire)              \
     X(TRANSACT, 10, SINCE_1,                                                   \
       KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_ADDS | KIND_PARTS,          \
-      OPERATION_IF_FENCE, check_transact)                                      \
+      OPERATION_IF_FENCE | OPERATION_ANY_GROUP, check_transact)                \
     /* the leader's: keys that are due are removed */                          \
     X(SWEEP, 11, SINCE_1, 0, 0, NULL)                                          \
     /* create, change or drop one: keyspace.h */                               \
@@ -120,7 +126,7 @@ enum operation_since {
     X(SET_BIT, 20, SINCE_1_LATER, KIND_CLIENT | KIND_ARGUMENT | KIND_ADDS,     \
       TAKES_IF | TAKES_TIMES, check_set_bit)                                   \
     /* some bytes of a large command; all have come, do it: parts.h */         \
-    X(PART, 21, SINCE_1_LATER, KIND_ADDS, 0, NULL)                             \
+    X(PART, 21, SINCE_1_LATER, KIND_ADDS | KIND_UNORDERED, 0, NULL)            \
     X(JOIN, 22, SINCE_1_LATER, KIND_ADDS, 0, NULL)                             \
     /* one change of the cluster map: map_change.h */                          \
     X(MAP, 23, SINCE_2, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_META, 0,  \
@@ -162,21 +168,31 @@ enum operation_since {
       KIND_CLIENT | KIND_READ | KIND_ALONE | KIND_META, 0, NULL)               \
     /* one of Redis' commands that may write; one that reads: calls.h */       \
     X(CALL, 35, SINCE_5,                                                       \
-      KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE | KIND_PARTS, 0,   \
-      call_check)                                                              \
+      KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE | KIND_PARTS,      \
+      OPERATION_ANY_GROUP, call_check)                                         \
     X(LOOK, 36, SINCE_5,                                                       \
       KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,       \
-      OPERATION_STALE | OPERATION_PIECES | OPERATION_IF_VERSION, call_check)   \
+      OPERATION_STALE | OPERATION_PIECES | OPERATION_IF_VERSION |              \
+          OPERATION_ANY_GROUP,                                                 \
+      call_check)                                                              \
     /* several of them at one moment: exec.h */                                \
     X(EXEC, 37, SINCE_5, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_PARTS,   \
-      0, call_check)                                                           \
+      OPERATION_ANY_GROUP, call_check)                                         \
     /* the leader's: pages of dead trees are removed */                        \
     X(RECLAIM, 38, SINCE_5, 0, 0, NULL)                                        \
     /* asks a leader to say when there is something: await.h; in no log */     \
     X(AWAIT, 39, SINCE_5, KIND_READ, 0, NULL)                                  \
     /* a script, which the leader runs: eval.h; never in a log */              \
     X(EVAL, 40, SINCE_5,                                                       \
-      KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE, 0, check_eval)
+      KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,                   \
+      OPERATION_ANY_GROUP, check_eval)                                         \
+    /* transactions across groups: round.h */                                  \
+    X(LOCK, 41, SINCE_6, KIND_READ | KIND_UNORDERED, 0, check_lock)            \
+    X(PREPARE, 42, SINCE_6, 0, 0, NULL)                                        \
+    X(COMMIT, 43, SINCE_6, KIND_UNORDERED, 0, commit_check)                    \
+    X(RESOLVE, 44, SINCE_6, KIND_READ | KIND_UNORDERED, 0, check_resolve)      \
+    X(OUTCOME, 45, SINCE_6, 0, 0, NULL)                                        \
+    X(DECIDE, 46, SINCE_6, 0, 0, NULL)
 
 enum op {
 #define X(name, number, since, traits, flags, rules) OP_##name = number,

@@ -486,6 +486,9 @@ void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
                peek_found *found, void *with);
 void look_expect(void *arg, uint32_t group, const struct slice *keys,
                  unsigned n, struct slice *seen);
+enum status look_walk(void *table, struct slice lower, struct slice upper,
+                      bool (*visit)(void *, struct slice, struct slice),
+                      void *visit_arg);
 void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
                 const struct effect *e);
 

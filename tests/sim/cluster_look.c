@@ -65,6 +65,18 @@ static enum status read_row(void *arg, struct slice key, uint32_t want,
     return STATUS_OK;
 }
 
+enum status look_walk(void *table, struct slice lower, struct slice upper,
+                      scratch_host_record *visit, void *visit_arg)
+{
+    const struct mem_table *t = table;
+    unsigned i = mem_table_lower(t, lower), end = mem_table_lower(t, upper);
+
+    while (i < end &&
+           visit(visit_arg, mem_row_key(&t->v[i]), mem_row_value(&t->v[i])))
+        i++;
+    return STATUS_OK;
+}
+
 bool read_stalls(struct cluster *c, const struct sim_replica *r)
 {
     return r->short_of_files ||
@@ -97,7 +109,7 @@ void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
                 const struct effect *e)
 {
     struct looked *x = xcalloc(1, sizeof *x);
-    struct looker k = {0};
+    struct looker k = {.walk = look_walk};
     struct read_call look;
 
     x->token = e->read.token;

@@ -35,13 +35,8 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
 static enum status walk(void *arg, struct slice lower, struct slice upper,
                         scratch_host_record *visit, void *visit_arg)
 {
-    const struct mem_table *t = ((const struct playing *)arg)->table;
-    unsigned i = mem_table_lower(t, lower), end = mem_table_lower(t, upper);
-
-    while (i < end &&
-           visit(visit_arg, mem_row_key(&t->v[i]), mem_row_value(&t->v[i])))
-        i++;
-    return STATUS_OK;
+    return look_walk((void *)((const struct playing *)arg)->table, lower, upper,
+                     visit, visit_arg);
 }
 
 static uint64_t spent_ms(void *arg)

@@ -175,7 +175,8 @@ void mem_table_kept(const struct mem_table *t, struct write_set *out)
         if (key.data[0] == LAYOUT_KEYSPACE || key.data[0] == LAYOUT_NEXT_TREE ||
             key.data[0] == LAYOUT_PART || key.data[0] == LAYOUT_SESSION ||
             key.data[0] == LAYOUT_REMEMBER || key.data[0] == LAYOUT_MEMBERS ||
-            key.data[0] == LAYOUT_MOVE || key.data[0] == LAYOUT_ACCESS)
+            key.data[0] == LAYOUT_MOVE || key.data[0] == LAYOUT_ACCESS ||
+            key.data[0] == LAYOUT_LOCK)
             write_set_put(out, key, mem_row_value(&t->v[i]));
     }
 }

@@ -30,7 +30,7 @@ struct pairs {
     size_t n, cap;
 };
 
-struct lock {
+struct mutex {
     struct taken *taken;
     size_t n, cap;
     uint64_t highest;      /* token anybody was told */
@@ -47,8 +47,8 @@ struct holder {
     uint64_t floor;        /* highest token when it was asked */
 };
 
-struct locks {
-    struct lock of_group[CLUSTER_GROUPS_MAX];
+struct mutexes {
+    struct mutex of_group[CLUSTER_GROUPS_MAX];
     struct holder of[ASKERS_OF_ROW_MAX];
 };
 
@@ -69,9 +69,9 @@ static void add_pair(struct pairs *p, uint64_t version, uint64_t token)
 
 static void next(struct asker *x)
 {
-    struct locks *s = x->row;
+    struct mutexes *s = x->row;
     struct holder *k = &s->of[x->number];
-    struct lock *l;
+    struct mutex *l;
     struct operation o = {.op = OP_SET, .value = slice_str("holder")};
     uint64_t token;
 
@@ -115,7 +115,7 @@ static void next(struct asker *x)
 
 /* ---- what comes of it ---- */
 
-static void told_take(struct asker *x, struct holder *k, struct lock *l,
+static void told_take(struct asker *x, struct holder *k, struct mutex *l,
                       const struct reply *r)
 {
     if (r->status == STATUS_EXPIRED) {
@@ -143,7 +143,7 @@ static void told_take(struct asker *x, struct holder *k, struct lock *l,
     l->highest = MAX_OF(l->highest, r->version);
 }
 
-static void told_held(struct asker *x, struct holder *k, struct lock *l,
+static void told_held(struct asker *x, struct holder *k, struct mutex *l,
                       const struct reply *r)
 {
     struct taken *t = &l->taken[k->at];
@@ -188,9 +188,9 @@ static void told_held(struct asker *x, struct holder *k, struct lock *l,
 
 static void told(struct asker *x, const struct reply *r)
 {
-    struct locks *s = x->row;
+    struct mutexes *s = x->row;
     struct holder *k = &s->of[x->number];
-    struct lock *l = &s->of_group[x->group];
+    struct mutex *l = &s->of_group[x->group];
 
     if (k->step == LOCK_TAKE)
         told_take(x, k, l, r);
@@ -217,7 +217,7 @@ static int by_version(const void *a, const void *b)
 }
 
 static void one_holder_at_a_time(struct rows *r, uint32_t group,
-                                 const struct lock *l)
+                                 const struct mutex *l)
 {
     for (size_t i = 1; i < l->n; i++) {
         const struct taken *a = &l->taken[i - 1], *b = &l->taken[i];
@@ -243,7 +243,7 @@ static void fences_hold(struct rows *r, uint32_t group,
 
 /* Whoever had it was told so. */
 static void found_was_taken(struct rows *r, uint32_t group,
-                            const struct lock *l)
+                            const struct mutex *l)
 {
     for (size_t i = 0; i < l->found.n && !l->unsure; i++) {
         struct taken key = {.token = l->found.v[i].version};
@@ -255,12 +255,12 @@ static void found_was_taken(struct rows *r, uint32_t group,
 
 static void quiet(struct rows *r, void *row)
 {
-    struct locks *s = row;
+    struct mutexes *s = row;
 
     for (unsigned i = 0; i < ASKERS_OF_ROW_MAX; i++)
         s->of[i].holds = false; /* `at` is about to move */
     for (uint32_t g = 1; g <= r->c->o.groups; g++) {
-        struct lock *l = &s->of_group[g];
+        struct mutex *l = &s->of_group[g];
         if (l->n)
             qsort(l->taken, l->n, sizeof *l->taken, by_token);
         if (l->written.n)
@@ -274,7 +274,7 @@ static void quiet(struct rows *r, void *row)
 
 static void release(void *row)
 {
-    struct locks *s = row;
+    struct mutexes *s = row;
 
     for (unsigned g = 0; g < CLUSTER_GROUPS_MAX; g++) {
         free(s->of_group[g].taken);
@@ -284,5 +284,5 @@ static void release(void *row)
 }
 
 const struct row_kind row_locks = {
-    {next, told}, sizeof(struct locks), init, quiet, release,
+    {next, told}, sizeof(struct mutexes), init, quiet, release,
 };

@@ -34,7 +34,7 @@ static struct move_held came(const struct replica *r, uint32_t keyspace)
 }
 
 /* What a group that is led here holds. */
-static struct quota_use use_of(struct shard *s, const struct replica *r,
+static struct quota_use use_of(const struct shard *s, const struct replica *r,
                                uint32_t keyspace)
 {
     const struct group_keyspace *g =
@@ -424,4 +424,22 @@ enum status tenancy_admit(struct shard *s, struct replica *r,
         keyspaces_is_purged(&r->machine.keyspaces, keyspace))
         return STATUS_NO_KEYSPACE;
     return tenancy_tell(s, r, k, fx);
+}
+
+void tenancy_room(const struct shard *s, const struct replica *r,
+                  uint32_t keyspace, uint64_t *keys, uint64_t *bytes)
+{
+    const struct map_keyspace *k = map_keyspace_find(s->map, keyspace);
+    const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, keyspace);
+    const struct quota_use *was = q ? quota_of(q, r->group) : NULL;
+    struct quota_use all = use_of(s, r, keyspace);
+
+    if (q) {
+        all.keys += q->keys - (was ? was->keys : 0);
+        all.bytes += q->bytes - (was ? was->bytes : 0);
+    }
+    if (k && k->keys_max)
+        *keys = MIN_OF(*keys, k->keys_max - MIN_OF(all.keys, k->keys_max));
+    if (k && k->bytes_max)
+        *bytes = MIN_OF(*bytes, k->bytes_max - MIN_OF(all.bytes, k->bytes_max));
 }

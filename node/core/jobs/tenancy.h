@@ -24,6 +24,11 @@ struct tenancy {
  */
 enum status tenancy_admit(struct shard *s, struct replica *r,
                           uint32_t keyspace, struct effects *fx);
+/* How many keys and bytes the keyspace's limits have left, as far as is known.
+ * Without a limit, that number stays as it is. */
+void tenancy_room(const struct shard *s, const struct replica *r,
+                  uint32_t keyspace, uint64_t *keys, uint64_t *bytes);
+
 /* May the meta group be asked for this? WRONG_VERSION: a change of a keyspace
  * that a node which is connected would not understand. UNAVAILABLE: the cluster
  * waits for a backup. */

@@ -9,6 +9,8 @@
 #include "node/core/shard_state.h"
 #include "node/machine/move/copy_page.h"
 
+enum { FREEZE_WAITS_MS = 500 }; /* then its target asks again */
+
 static void tell_half(struct shard *s, const struct replica *r,
                       struct move_way to, uint32_t asker, enum status status)
 {
@@ -70,9 +72,41 @@ static bool take_step(struct shard *s, struct replica *r, struct move_way from,
         g->given = step.id;
         requests_look(s);
     }
-    if (propose_own(s, r, &o, fx) && step.kind == MOVE_STEP_FREEZE)
-        g->freezing = step.id;
+    buf_clear(&g->freeze);
+    if (step.kind != MOVE_STEP_FREEZE) {
+        propose_own(s, r, &o, fx);
+        return true;
+    }
+    buf_append(&g->freeze, m->body.data, m->body.size);
+    g->freeze_until = instant_add(s->now, MS(FREEZE_WAITS_MS));
+    move_source_applied(s, r, fx);
     return true;
+}
+
+const uint8_t *mover_wants_freeze(const struct shard *s,
+                                  const struct replica *r)
+{
+    const struct group_mover *g = &r->jobs->mover;
+
+    return g->freeze.size && !instant_reached(s->now, g->freeze_until)
+               ? r->machine.move.slots
+               : NULL;
+}
+
+/* Locked slots cannot be frozen, so that is done between two rounds. */
+void move_source_applied(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct group_mover *g = &r->jobs->mover;
+    struct buf step = g->freeze;
+    const struct operation o = {.op = OP_MOVE, .value = buf_slice(&step)};
+
+    if (!mover_wants_freeze(s, r) ||
+        (machine_moves_locks(&r->machine) && !PLANTED(LOCKED_FROZEN)))
+        return;
+    g->freeze = (struct buf){0};
+    if (propose_own(s, r, &o, fx))
+        g->freezing = r->machine.move.id;
+    buf_release(&step);
 }
 
 static bool take_page(struct shard *s, struct replica *r, struct move_way from,

@@ -37,6 +37,7 @@ void group_mover_release(struct group_mover *g)
     move_release(&g->source);
     move_pages_release(&g->pages);
     buf_release(&g->from);
+    buf_release(&g->freeze);
     *g = (struct group_mover){0};
 }
 

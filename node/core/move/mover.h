@@ -93,6 +93,8 @@ struct group_mover {
     struct move_way way;     /* ... and the shard that asked last */
     uint64_t freezing;       /* this move's slots are about to be frozen; */
     uint64_t given;          /* ... the target has taken them */
+    struct buf freeze;       /* ... a FREEZE that waits for locks, */
+    instant freeze_until;    /* ... so long */
     /* Of one that has waste, of the move `waste`. */
     uint64_t waste;
     struct buf from;         /* where the walk goes on ... */
@@ -109,6 +111,15 @@ void mover_turn(struct shard *s, struct effects *fx);
 /* As its leader: how far the move is that brings the group slots. */
 void mover_facts(const struct shard *s, const struct replica *r,
                  struct move_facts *out);
+
+/* A FREEZE waits for locks on these slots: no new round may take them. NULL:
+ * none does. */
+const uint8_t *mover_wants_freeze(const struct shard *s,
+                                  const struct replica *r);
+
+/* Something was applied: the locks may have gone. */
+void move_source_applied(struct shard *s, struct replica *r,
+                         struct effects *fx);
 
 /* ---- between its files ---- */
 

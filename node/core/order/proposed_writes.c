@@ -99,7 +99,7 @@ void proposed_writes_refused(struct shard *s, struct origin to, enum op op,
         to.conn & ORIGIN_PEER ? peers_of_origin(s, to.conn) : NULL;
 
     if (!p || !r || to.conn != peers_origin(p) || !operation_is_write(op) ||
-        status_retry(why) != RETRY_SAFE || op == OP_PART)
+        status_retry(why) != RETRY_SAFE || operation_is(op, KIND_UNORDERED))
         return;
     if (r->number >= p->n_refused_at) {
         unsigned n = s->n_replicas > r->number ? s->n_replicas : r->number + 1;

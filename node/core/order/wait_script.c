@@ -7,6 +7,9 @@
 #include "node/core/request/large_write.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
+#include "proto/base/planted.h"
+#include "proto/call/eval.h"
+#include "proto/slot.h"
 
 enum { BUCKETS = 1024 };
 
@@ -15,6 +18,8 @@ struct lane {
     struct lane *next, *next_ready;
     uint64_t conn;
     struct buf out;         /* the ids of those scripts, 8 bytes each */
+    bool any_group;         /* they went to the coordinator, */
+    bool may_cross;         /* ... or may have to */
     uint32_t group, node;   /* where they went, */
     uint32_t changes;       /* ... by owners as of then */
     struct deferred_queue queue;
@@ -72,6 +77,13 @@ static bool waits_for_nobody(const struct routed *q)
            op == OP_RESTORE || read_mode_of(q->operation) == READ_STALE;
 }
 
+/* A void is proposed at once, as any write is. */
+static bool is_script(const struct operation *o)
+{
+    return o->op == OP_EVAL ||
+           (o->flags & OPERATION_ANY_GROUP && o->op != OP_DELETE);
+}
+
 /* Then a script may be refused where the one behind it is passed on. */
 static bool gives_slots(const struct shard *s, uint32_t group)
 {
@@ -89,10 +101,18 @@ static bool would_overtake(const struct shard *s, const struct lane *l,
         return false;
     if (l->changes != s->owners.changes)
         return true;
-    if (q->operation->op != OP_EVAL)
-        return q->group == l->group;
-    return q->group != l->group || gives_slots(s, q->group) ||
+    if (!is_script(q->operation))
+        return q->group == l->group ||
+               (l->may_cross && !PLANTED(SCRIPT_OVERTAKEN));
+    return l->any_group != !!(q->operation->flags & OPERATION_ANY_GROUP) ||
+           q->group != l->group || gives_slots(s, q->group) ||
            shard_leader_node(s, q->group) != l->node;
+}
+
+/* Frontends use one id with several tags. */
+static uint64_t id_of(struct origin from)
+{
+    return from.id + from.tag * UINT64_C(0x9e3779b97f4a7c15);
 }
 
 static void send_on(struct shard *s, struct lane *l, const struct routed *q,
@@ -105,10 +125,15 @@ static void send_on(struct shard *s, struct lane *l, const struct routed *q,
         uint32_t sender = (uint32_t)l->conn ^ (uint32_t)(l->conn >> 32) << 20;
         o.argument = (uint32_t)o.argument | (uint64_t)sender << 32;
         named.operation = &o;
+    }
+    if (is_script(&o)) {
+        l->any_group = o.flags & OPERATION_ANY_GROUP;
+        l->may_cross = o.op == OP_EVAL && o.argument & EVAL_MAY_CROSS &&
+                       !keyspace_is_together(q->keyspace);
         l->group = q->group;
         l->node = shard_leader_node(s, q->group);
         l->changes = s->owners.changes;
-        buf_u64(&l->out, q->from.id);
+        buf_u64(&l->out, id_of(q->from));
     }
     if (!large_write_takes(s, &named, fx))
         requests_route(s, &named, fx);
@@ -118,7 +143,7 @@ bool wait_script_takes(struct shard *s, const struct routed *q,
                        struct effects *fx)
 {
     struct wait_script *o = s->evaluation_order;
-    bool script = q->operation->op == OP_EVAL;
+    bool script = is_script(q->operation);
     struct lane **at, *l;
 
     if ((!script && !o->n) || waits_for_nobody(q))
@@ -148,16 +173,16 @@ void wait_script_answered(struct shard *s, struct origin to,
                           enum status st)
 {
     struct wait_script *o = s->evaluation_order;
-    struct lane *l = *place_of(o, to.conn);
+    struct lane *l = o->n ? *place_of(o, to.conn) : NULL;
     size_t at = 0;
 
-    while (l && at < l->out.size && get_u64(l->out.data + at) != to.id)
+    while (l && at < l->out.size && get_u64(l->out.data + at) != id_of(to))
         at += 8;
     if (!l || at == l->out.size)
         return; /* it was refused before it went out */
     l->out.size -= 8;
     memmove(l->out.data + at, l->out.data + at + 8, l->out.size - at);
-    if (status_retry(st) != RETRY_NO)
+    if (status_retry(st) != RETRY_NO || st == STATUS_CROSS_GROUP)
         l->refused = l->queue.n;
     if (l->ready || (l->out.size && !l->refused))
         return;

@@ -6,6 +6,9 @@
  * rejected if a script may have to be sent again. Further scripts need not wait
  * if they take the same route, because the leader orders them by sender.
  *
+ * A transaction for the coordinator (txn/coordinator.h) counts as a script. A
+ * script that may turn out to be one holds back requests to any group.
+ *
  * The shard's pending_bytes_max bounds the waiting requests. A request may
  * outlast its deadline by as long as the script before it may take. */
 #ifndef NODE_CORE_ORDER_WAIT_SCRIPT_H
@@ -24,7 +27,7 @@ void wait_script_free(struct wait_script *o);
  * routed, copied or rejected. */
 bool wait_script_takes(struct shard *s, const struct routed *q,
                        struct effects *fx);
-/* A frontend is given the outcome of its script. */
+/* A frontend is given the outcome of a request, which may be a script. */
 void wait_script_answered(struct shard *s, struct origin to,
                           enum status st);
 void wait_script_turn(struct shard *s, struct effects *fx);

@@ -7,6 +7,7 @@
 #include "node/core/order/deferred.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/participant.h"
 #include "proto/base/planted.h"
 
 enum {
@@ -45,7 +46,8 @@ void wait_slot_free(struct wait_slot *w)
 /* Not by slot: a transaction is known by only one of its keys. */
 static unsigned lane_of(const struct routed *q)
 {
-    uint64_t h = q->from.conn * 0x9e3779b97f4a7c15u;
+    uint64_t h =
+        (q->from.conn * 31 + origin_sender(q->from)) * 0x9e3779b97f4a7c15u;
 
     return (unsigned)(h >> 32) % LANES;
 }
@@ -87,6 +89,14 @@ static bool was_ours(const struct shard *s, const struct routed *q)
     return false;
 }
 
+static bool is_locked(const struct shard *s, const struct routed *q)
+{
+    const struct replica *r = shard_find(s, q->group);
+
+    return r && r->role == GROUP_LEADER && !PLANTED(LOCKED_WRITE) &&
+           participant_blocks(r, q);
+}
+
 /* Whose is the slot, as things are? False: nobody's, or its connection has
  * something out to who had it. */
 static bool find_group(struct shard *s, struct routed *q)
@@ -123,7 +133,8 @@ bool wait_slot_takes(struct shard *s, struct routed *q, struct effects *fx)
 
     if (!is_join(q) && !is_bound(q))
         return false;
-    if ((is_join(q) || find_group(s, q)) && !w->in_lane[lane_of(q)])
+    if ((is_join(q) || find_group(s, q)) && !w->in_lane[lane_of(q)] &&
+        !is_locked(s, q))
         return false;
     if (w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX)
         add(s, q);
@@ -145,10 +156,11 @@ static enum lane decide(struct shard *s, struct deferred_request *x)
 {
     enum lane before = s->waiting->lanes[lane_of(&x->q)];
 
-    if (before != LANE_FREE || is_join(&x->q))
+    if (before != LANE_FREE)
         return before;
-    x->q.group = slot_hints_group(s, x->q.slot);
-    if (find_group(s, &x->q))
+    if (!is_join(&x->q))
+        x->q.group = slot_hints_group(s, x->q.slot);
+    if ((is_join(&x->q) || find_group(s, &x->q)) && !is_locked(s, &x->q))
         return LANE_FREE;
     return instant_reached(s->now, x->until) ? LANE_REFUSED : LANE_WAITS;
 }

@@ -1,4 +1,5 @@
-/* wait_slot.h - holds requests for keys whose slot is moving to another group.
+/* wait_slot.h - holds requests for keys whose slot is moving to another group,
+ * and writes to keys that a transaction has locked (txn/participant.h).
  *
  * No group owns a frozen slot (node/machine/move/move.h). Requests for it wait
  * at the leader, usually for a few milliseconds, and then go to the slot's next
@@ -11,8 +12,9 @@
  * Order is preserved: no write or linearizable read of a key passes a waiting
  * request of its connection, whatever its slot. If a request is rejected, so
  * are those that wait after it (large_write.c may restart its own). All
- * requests that another shard forwards count as one connection. The queue is
- * bounded in count, bytes and time; beyond a bound, the reply is BUSY. */
+ * requests that a node of an earlier release forwards count as one connection.
+ * The queue is bounded in count, bytes and time; beyond a bound, the reply is
+ * BUSY. */
 #ifndef NODE_CORE_ORDER_WAIT_SLOT_H
 #define NODE_CORE_ORDER_WAIT_SLOT_H
 

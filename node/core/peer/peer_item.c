@@ -47,6 +47,8 @@ void forward_encode(struct buf *out, const struct forward *f)
     if (f->session.sequence)
         session_encode(&f->session, out);
     operation_encode(&f->operation, out);
+    if (f->sender)
+        buf_u32(out, f->sender);
     item_end(out, begun);
 }
 
@@ -60,9 +62,11 @@ bool forward_decode(struct slice body, struct forward *out)
     out->seen = reader_u32(&r);
     out->keyspace = reader_u32(&r);
     session = reader_bytes(&r, reader_u32(&r));
-    return !r.failed && session_decode(session, &out->session) == STATUS_OK &&
-           operation_decode(&r, &out->operation) == STATUS_OK &&
-           !reader_left(&r);
+    if (r.failed || session_decode(session, &out->session) != STATUS_OK ||
+        operation_decode(&r, &out->operation) != STATUS_OK)
+        return false;
+    out->sender = reader_left(&r) ? reader_u32(&r) : 0;
+    return !r.failed && !reader_left(&r);
 }
 
 void forward_reply_encode(struct buf *out, uint64_t id, uint32_t refused,

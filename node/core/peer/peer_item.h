@@ -57,7 +57,8 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body);
 
 /* FORWARD: u64 id | u32 remaining ms | u32 seen | u32 keyspace | u32 size of
  * the session, 0 or SESSION_BYTES | session | operation (both as in
- * proto/op/operation.h).
+ * proto/op/operation.h) | to programs of level 6: u32 sender, a hash of the
+ * client's connection.
  * FORWARD_REPLY: u64 id | u32 hint group | u32 hint node | u32 refused |
  * operation reply.
  *
@@ -71,6 +72,7 @@ struct forward {
     uint32_t remaining_ms;
     uint32_t seen;
     uint32_t keyspace;
+    uint32_t sender; /* 0: it is left out */
     struct operation operation;
     struct session session;
 };

@@ -24,6 +24,13 @@ struct shard;
 #define ORIGIN_PEER (UINT64_C(1) << 63)
 #define ORIGIN_SELF (UINT64_C(1) << 62) /* the shard's own requests */
 
+/* Tells apart the connections whose requests a shard has passed on: their
+ * origin's `tag` is FORWARD's `sender`. 0 for all others. */
+static inline uint32_t origin_sender(struct origin from)
+{
+    return from.conn & ORIGIN_PEER ? from.tag : 0;
+}
+
 /* A shard of another node, or a sibling. */
 struct peer {
     uint32_t node;

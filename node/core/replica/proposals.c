@@ -42,6 +42,9 @@ uint64_t proposals_add(struct proposals *p, const struct command *c,
         b->waiters = xrealloc(b->waiters, b->cap * sizeof *b->waiters);
     }
     b->waiters[b->n++] = *w;
+    p->has_checks |= c->operation.op == OP_EXEC &&
+                     c->operation.value.size >= sizeof(uint32_t) &&
+                     get_u32(c->operation.value.data);
     p->waiting++;
     return b->seq;
 }
@@ -60,6 +63,7 @@ static void open_next(struct proposals *p)
 {
     entry_writer_clear(&p->entry);
     p->open.n = 0;
+    p->has_checks = false;
     p->open.index = p->open.term = 0;
     p->open.seq++;
 }

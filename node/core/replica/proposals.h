@@ -48,6 +48,7 @@ struct proposals {
     struct batch flight[BATCHES_IN_FLIGHT_MAX]; /* a ring */
     unsigned head, count;
     uint64_t done;       /* all batches up to this one are decided */
+    bool has_checks;     /* the open batch has an EXEC with some */
     size_t waiting;      /* waiters in all batches */
     size_t bytes_max;    /* of a batch with several commands */
 };

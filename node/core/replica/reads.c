@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/store/layout.h"
+
 enum { POOL_KEEP = 4096 };
 
 void read_pool_init(struct read_pool *p, unsigned max, size_t key_bytes_max)
@@ -39,7 +41,7 @@ struct read *read_new(struct read_pool *p, size_t key_size)
         r = xmalloc(sizeof *r);
     }
     r->next = NULL;
-    r->stale = r->meta = r->backup = false;
+    r->stale = r->meta = r->backup = r->absence = r->wide = false;
     r->after = r->index = r->due_ms = 0;
     r->out_next = p->first_out;
     r->out_slot = &p->first_out;
@@ -69,6 +71,21 @@ void read_free(struct read_pool *p, struct read *r)
     r->next = p->free;
     p->free = r;
     p->kept++;
+}
+
+struct operation read_operation(const struct read *x)
+{
+    struct reader in = reader_of(slice_of(x->key, x->key_size));
+    struct operation o = {.op = OP_GET,
+                          .flags = (x->meta ? OPERATION_META : 0) |
+                                   (x->absence ? OPERATION_ABSENCE : 0)};
+
+    if (x->op == OP_GET)
+        o.key = slice_of(x->key + LAYOUT_DATA_PREFIX_BYTES,
+                         x->key_size - LAYOUT_DATA_PREFIX_BYTES);
+    else if (operation_decode(&in, &o) != STATUS_OK)
+        assert(!"it was encoded here");
+    return o;
 }
 
 void read_list_init(struct read_list *l)
@@ -113,6 +130,8 @@ void reads_init(struct reads *r)
     read_list_init(&r->next);
     read_list_init(&r->asking);
     read_list_init(&r->ready);
+    read_list_init(&r->locked);
+    read_list_init(&r->locking);
 }
 
 void reads_start(struct reads *r, instant now, uint64_t index, uint64_t term,
@@ -167,6 +186,8 @@ void reads_fail(struct reads *r, enum status why, reads_answer *a, void *arg)
     fail_list(&r->next, why, a, arg);
     fail_list(&r->asking, why, a, arg);
     fail_list(&r->ready, why, a, arg);
+    fail_list(&r->locked, why, a, arg);
+    fail_list(&r->locking, why, a, arg);
 }
 
 static instant expire_list(struct read_list *l, instant now, instant earliest,
@@ -194,5 +215,7 @@ instant reads_expire(struct reads *r, instant now, reads_answer *a, void *arg)
 
     earliest = expire_list(&r->next, now, earliest, a, arg);
     earliest = expire_list(&r->asking, now, earliest, a, arg);
+    earliest = expire_list(&r->locked, now, earliest, a, arg);
+    earliest = expire_list(&r->locking, now, earliest, a, arg);
     return expire_list(&r->ready, now, earliest, a, arg);
 }

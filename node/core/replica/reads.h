@@ -4,6 +4,8 @@
  * ASKING   a majority is being asked whether the term still holds
  * READY    confirmed; waits until `index` is applied and the writes that its
  *          connection sent before it are decided
+ * LOCKED   ready, but a transaction across groups has locked its key
+ * LOCKING  an OP_LOCK, until its locks are applied (txn/participant.h)
  *
  * A read's index is the highest commit index known when its round started,
  * which is not before it arrived. Reads leave READY in order. Memory comes from
@@ -23,7 +25,7 @@ struct read {
     struct read *next;
     struct read *out_next, **out_slot; /* the pool's list of all that are out */
     struct origin from;
-    enum op op;          /* GET, LOOK, SCAN, WATCH, AWAIT; else a round */
+    enum op op;          /* GET, LOOK, LOCK, SCAN, WATCH, AWAIT; else a round */
     bool backup;         /* OP_SCAN: it is an OP_BACKUP */
     instant deadline;
     uint32_t group;
@@ -34,7 +36,11 @@ struct read {
     uint32_t given;      /* replica.given when the store was asked, */
     uint32_t era;        /* ... and replica.era */
     bool meta;           /* only what is known of the value */
+    bool absence;        /* OPERATION_ABSENCE */
     bool stale;
+    bool wide;           /* it waits for a lock, and has several keys */
+    uint16_t locked;     /* of OP_LOCK: slots that its round held */
+    uint32_t partial;    /* locks.partial when the store was asked */
     uint64_t clock_ms;   /* the group clock when the store was asked */
     uint64_t gone_ms;    /* what has a deadline up to here has expired */
     uint64_t due_ms;     /* what is due by then must be expired first */
@@ -43,6 +49,9 @@ struct read {
     uint8_t *key;        /* the store key; the encoded LOOK; the request */
     uint8_t inlined[READ_KEY_INLINE];
 };
+
+/* What a GET, a LOOK or a LOCK was asked as; borrows from `x`. */
+struct operation read_operation(const struct read *x);
 
 struct read_list {
     struct read *head, **tail;
@@ -71,7 +80,7 @@ struct read *read_list_pop(struct read_list *l); /* NULL when empty */
 void read_list_move(struct read_list *to, struct read_list *from);
 
 struct reads {
-    struct read_list next, asking, ready;
+    struct read_list next, asking, ready, locked, locking;
     uint64_t asking_seq;     /* the asking set's number, grows */
     uint64_t asking_term;
     uint32_t confirmed;      /* bit per voter position */
@@ -86,7 +95,7 @@ void reads_init(struct reads *r);
 
 static inline unsigned reads_count(const struct reads *r)
 {
-    return r->next.n + r->asking.n + r->ready.n;
+    return r->next.n + r->asking.n + r->ready.n + r->locked.n + r->locking.n;
 }
 
 /* NEXT becomes ASKING (which is empty) at `index`. */

@@ -33,6 +33,14 @@ enum replica_mode {
     REPLICA_DROPPED,     /* the map has it no more: see replica_removal.c */
 };
 
+/* A replica's part in transactions across groups: txn/participant.h. */
+struct participant {
+    struct pending_lock *pending; /* PREPAREs that are not applied */
+    unsigned n_pending;
+    uint32_t releases; /* locks.releases, when reads were last looked at */
+    unsigned wide;     /* reads that wait and have several keys, at most */
+};
+
 struct replica {
     uint32_t group;
     uint64_t id;               /* the Raft server id */
@@ -114,6 +122,9 @@ struct replica {
         uint64_t last;         /* the batch behind which nothing is submitted */
         instant until;
     } hold;                    /* backup_barrier.h */
+    struct participant participant;
+    instant rounds_paused;     /* its coordinators begin none before */
+    uint64_t removals_from;    /* txn/removals.h: earlier tokens do not hold */
     struct watched *watched;   /* see watch/watches.h */
     struct group_jobs *jobs;   /* see jobs/jobs.h */
     struct snapshot_send send;

@@ -110,11 +110,17 @@ static void spend(struct shard *s, struct deferred_request *x)
 
 /* ---- what is taken ---- */
 
+/* Its parts go to the coordinator's memory: txn/upload.c. */
+static uint32_t any_group(const struct operation *o)
+{
+    return o->flags & OPERATION_ANY_GROUP;
+}
+
 static bool may_go_in_parts(const struct shard *s, const struct routed *q)
 {
     const struct operation *o = q->operation;
 
-    return operation_is(o->op, KIND_PARTS) && q->group &&
+    return (operation_is(o->op, KIND_PARTS) || any_group(o)) && q->group &&
            o->value.size > 2 * s->o.part_bytes &&
            o->if_value.size <= s->o.part_bytes;
 }
@@ -327,6 +333,7 @@ static void send_part(struct shard *s, struct large_write *x,
     size_t size = MIN_OF(s->o.part_bytes, all.size - x->sent);
     struct buf *value = &s->large_writes->part;
     struct operation part = {.op = OP_PART, .argument = x->id,
+                             .flags = any_group(&x->write->operation),
                              .key = x->write->operation.key};
     struct routed q = x->write->q;
 
@@ -399,7 +406,8 @@ static bool is_to_move(const struct shard *s, uint16_t slot)
 static void join(struct shard *s, struct large_write *x, struct effects *fx)
 {
     struct operation rest = x->write->operation;
-    struct operation o = {.op = OP_JOIN, .argument = x->id, .key = rest.key};
+    struct operation o = {.op = OP_JOIN, .argument = x->id, .key = rest.key,
+                          .flags = any_group(&rest)};
     struct routed q = x->write->q;
 
     rest.value = slice_of(NULL, 0);
@@ -409,7 +417,7 @@ static void join(struct shard *s, struct large_write *x, struct effects *fx)
     q.operation = &o;
     q.asked = x->write->operation.op;
     x->refused = false; /* a part that was there already */
-    x->stage = is_to_move(s, q.slot) ? JOINING : JOINED;
+    x->stage = is_to_move(s, q.slot) && !o.flags ? JOINING : JOINED;
     requests_route(s, &q, fx);
 }
 

@@ -56,6 +56,8 @@ static void submit(struct shard *s, struct replica *r, unsigned limit,
         !may_submit(s, r, limit, proposals_open_bytes(p), &offset))
         return;
     payload = proposals_payload(p, clock_stamp(&r->clock, s->now, offset));
+    if (p->has_checks)
+        removals_check(s, r, payload);
     s->pending_bytes -= proposals_open_bytes(p);
     st = group_submit(r->raft, s->now, &payload, 1, &index, &term,
                       &s->raft_fx);
@@ -109,8 +111,8 @@ static void note_begin(struct batch *open, const struct waiter *last,
 {
     if (open->n == 1)
         open->begun = (instant){0};
-    if (last->from.conn != ORIGIN_SELF && last->op != OP_PART &&
-        !open->begun.ms)
+    if (last->from.conn != ORIGIN_SELF &&
+        !operation_is(last->op, KIND_UNORDERED) && !open->begun.ms)
         open->begun = now;
 }
 
@@ -136,7 +138,7 @@ static enum status add_here(struct shard *s, struct replica *r,
         return STATUS_STALE_REQUEST;
     s->pending_bytes += proposals_open_bytes(&r->proposals) - before;
     note_begin(&r->proposals.open, w, s->now);
-    if (w->op != OP_PART) /* which by itself does nothing */
+    if (!operation_is(w->op, KIND_UNORDERED))
         proposed_writes_note(s, w->from.conn, r, seq);
     shard_wake_by(&s->earliest, w->deadline);
     shard_mark(s, r);

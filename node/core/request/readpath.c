@@ -12,6 +12,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/participant.h"
 #include "node/core/watch/watches.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/base/planted.h"
@@ -36,27 +37,13 @@ static void refuse(struct shard *s, struct read *x, enum status why,
     read_free(&s->read_pool, x);
 }
 
-/* What a GET or a LOOK was asked as. */
-static struct operation operation_of(const struct read *x)
-{
-    struct reader in = reader_of(slice_of(x->key, x->key_size));
-    struct operation o = {.op = OP_GET, .flags = x->meta ? OPERATION_META : 0};
-
-    if (x->op == OP_GET)
-        o.key = slice_of(x->key + LAYOUT_DATA_PREFIX_BYTES,
-                         x->key_size - LAYOUT_DATA_PREFIX_BYTES);
-    else if (operation_decode(&in, &o) != STATUS_OK)
-        assert(!"it was encoded here");
-    return o;
-}
-
 /* Its slot has gone since it came: where that is, or will be, it is read.
  * False: nobody here knows. */
 static bool follow(struct shard *s, const struct replica *r, struct read *x,
                    struct effects *fx)
 {
     static const struct session none;
-    const struct operation o = operation_of(x);
+    const struct operation o = read_operation(x);
     const struct routed q = {.from = x->from, .keyspace = x->keyspace,
                              .operation = &o, .session = &none,
                              .deadline = x->deadline, .slot = x->slot,
@@ -86,13 +73,27 @@ static uint64_t expired_up_to(struct shard *s, const struct replica *r,
     return x->stale ? timekeeper_reached(s, r) : r->applied_clock_ms;
 }
 
+void readpath_ask_store(const struct replica *r, struct read *x,
+                        struct effects *fx)
+{
+    struct effect *e = effects_add(fx, EFFECT_READ, x->group);
+
+    x->given = r->given;
+    x->era = r->era;
+    e->read.token = (uint64_t)(uintptr_t)x;
+    e->read.key = slice_of(x->key, x->key_size);
+    e->read.from = x->from;
+    e->read.want =
+        x->meta ? LAYOUT_VALUE_HEADER_BYTES + LAYOUT_TREE_HEAD_BYTES : 0;
+    e->read.look = x->op != OP_GET;
+    e->read.keyspace = x->keyspace;
+}
+
 /* The group clock is that of a state which the store is not behind; and so is
  * whether the key's slot is the group's. */
-static void read_store(struct shard *s, const struct replica *r,
-                       struct read *x, bool stale, struct effects *fx)
+void readpath_read(struct shard *s, struct replica *r, struct read *x,
+                   struct effects *fx)
 {
-    struct effect *e;
-
     x->clock_ms = r->applied_clock_ms;
     x->gone_ms = expired_up_to(s, r, x);
     if (!r->group) {
@@ -105,25 +106,20 @@ static void read_store(struct shard *s, const struct replica *r,
         refuse(s, x, replies_no_keyspace(s, x->from.conn, x->keyspace), fx);
         return;
     }
+    if (participant_keeps(r, x)) {
+        shard_wake_by(&s->earliest, x->deadline);
+        return;
+    }
     if (x->op == OP_SCAN) {
         scan_store(x, fx);
         return;
     }
     if (!slots_own(r->slots, x->slot) && !PLANTED(READ_NOT_OWNED)) {
-        if (stale || !follow(s, r, x, fx))
+        if (x->stale || !follow(s, r, x, fx))
             refuse(s, x, STATUS_MOVED, fx);
         return;
     }
-    x->given = r->given;
-    x->era = r->era;
-    e = effects_add(fx, EFFECT_READ, x->group);
-    e->read.token = (uint64_t)(uintptr_t)x;
-    e->read.key = slice_of(x->key, x->key_size);
-    e->read.from = x->from;
-    e->read.want =
-        x->meta ? LAYOUT_VALUE_HEADER_BYTES + LAYOUT_TREE_HEAD_BYTES : 0;
-    e->read.look = x->op == OP_LOOK;
-    e->read.keyspace = x->keyspace;
+    readpath_ask_store(r, x, fx);
 }
 
 /* Than when `x` was to be read: it may lack what that was confirmed for, or the
@@ -148,38 +144,39 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
     move = &r->machine.move;
     x->clock_ms = r->applied_clock_ms;
     *out = (struct read_call){
-        .operation = operation_of(x),
+        .operation = read_operation(x),
         .keyspace = x->keyspace,
         .clock_ms = expired_up_to(s, r, x),
         .slots = r->slots,
         .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
-    if (call_kind_of(&out->operation)->family == FAMILY_KEY)
+    if (x->op == OP_LOOK && call_kind_of(&out->operation)->family == FAMILY_KEY)
         out->now_ms = shard_clock(s);
-    return STATUS_OK;
+    return participant_look(r, x, out);
 }
 
-bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
-                   uint32_t keyspace, uint16_t slot, uint64_t after,
-                   struct effects *fx)
+struct read *readpath_new(struct shard *s, const struct replica *r,
+                          const struct request *q, uint32_t keyspace,
+                          struct effects *fx)
 {
     const struct operation *o = &q->operation;
+    bool whole = o->op == OP_LOOK || o->op == OP_LOCK;
     bool backup = o->op == OP_BACKUP;
     bool scan = o->op == OP_SCAN || backup, key = o->op == OP_GET;
     struct read *x = NULL;
 
     if (!scan || s->scans < SCANS_MAX)
         x = read_new(&s->read_pool,
-                     key                ? LAYOUT_DATA_PREFIX_BYTES + o->key.size
-                     : o->op == OP_LOOK ? operation_bytes(o)
-                                        : o->value.size);
+                     key     ? LAYOUT_DATA_PREFIX_BYTES + o->key.size
+                     : whole ? operation_bytes(o)
+                             : o->value.size);
     if (!x) {
         replies_refuse(s, q->from, o->op, r->group, STATUS_BUSY, fx);
-        return false;
+        return NULL;
     }
     s->scans += scan;
     if (key)
         layout_data_key(x->key, keyspace, o->key);
-    else if (o->op == OP_LOOK)
+    else if (whole)
         operation_write(o, x->key);
     else if (o->value.size)
         memcpy(x->key, o->value.data, o->value.size);
@@ -189,16 +186,29 @@ bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
     x->from = q->from;
     x->group = r->group;
     x->replica = r->id;
-    x->slot = slot;
     x->meta = o->flags & OPERATION_META;
     x->stale = read_mode_of(o) == READ_STALE;
+    x->absence = o->flags & OPERATION_ABSENCE;
     x->deadline = q->deadline;
+    return x;
+}
+
+bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
+                   uint32_t keyspace, uint16_t slot, uint64_t after,
+                   struct effects *fx)
+{
+    const struct operation *o = &q->operation;
+    struct read *x = readpath_new(s, r, q, keyspace, fx);
+
+    if (!x)
+        return false;
+    x->slot = slot;
     x->after =
         after > r->done_seq && !PLANTED(READ_OWN_WRITES) ? after : 0;
     if ((read_mode_of(o) == READ_STALE && o->op != OP_WATCH) ||
-        (scan && PLANTED(SCAN_UNCONFIRMED))) {
+        (x->op == OP_SCAN && PLANTED(SCAN_UNCONFIRMED))) {
         apply_for_reader(s, r, fx);
-        read_store(s, r, x, true, fx);
+        readpath_read(s, r, x, fx);
         return true;
     }
     shard_wake_by(&s->earliest, q->deadline);
@@ -405,7 +415,7 @@ void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
     while (!waits_for_sweep(s, r) &&
            (x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
         if (x->op == OP_GET || x->op == OP_LOOK || x->op == OP_SCAN) {
-            read_store(s, r, x, false, fx);
+            readpath_read(s, r, x, fx);
             continue;
         }
         if (x->op == OP_WATCH)
@@ -438,19 +448,21 @@ static void store_failed(struct shard *s, const struct read *x, enum status st,
 static void on_looked(struct shard *s, struct read *x, const struct event *e,
                       struct effects *fx)
 {
-    const struct reply reply = {.has_value = true, .value = e->read.record,
-                                .clock = x->clock_ms, .version = e->read.next,
-                                .argument = e->read.asked};
+    struct reply reply = {.has_value = true, .value = e->read.record,
+                          .clock = x->clock_ms, .version = e->read.next,
+                          .argument = e->read.asked};
     enum status st = e->read.status;
 
+    if (x->op == OP_LOCK)
+        participant_grant(s, x, &reply);
     if (st == STATUS_NO_KEYSPACE)
         st = replies_no_keyspace(s, x->from.conn, x->keyspace);
     if (st == STATUS_OK)
-        replies_send(s, x->from, OP_LOOK, &reply, fx);
+        replies_send(s, x->from, x->op, &reply, fx);
     else if (st == STATUS_IO_ERROR || st == STATUS_STALLED)
         store_failed(s, x, st, fx);
     else if (st != STATUS_CANCELLED)
-        replies_refuse(s, x->from, OP_LOOK, x->group, st, fx);
+        replies_refuse(s, x->from, x->op, x->group, st, fx);
     read_free(&s->read_pool, x);
 }
 
@@ -476,7 +488,7 @@ void readpath_on_read(struct shard *s, const struct event *e,
                       struct effects *fx)
 {
     struct read *x = (struct read *)(uintptr_t)e->read.token;
-    const struct replica *r = shard_find(s, x->group);
+    struct replica *r = shard_find(s, x->group);
     struct reply reply = {.status = e->read.status, .clock = x->clock_ms};
     struct layout_value v;
     uint64_t clock_ms =
@@ -486,13 +498,19 @@ void readpath_on_read(struct shard *s, const struct event *e,
         blocked_on_read(s, x, e, fx);
         return;
     }
-    if (x->op == OP_LOOK) {
+    if (x->op != OP_GET) {
         on_looked(s, x, e, fx);
         return;
     }
     /* A door may have held it back until its client had room. */
     if (reply.status != STATUS_CANCELLED && r && has_other_store(r, x)) {
         refuse(s, x, STATUS_UNAVAILABLE, fx);
+        return;
+    }
+    /* It may have found half of a large transaction. */
+    if (reply.status != STATUS_CANCELLED && r && !x->stale &&
+        x->partial != r->machine.locks.partial) {
+        readpath_read(s, r, x, fx);
         return;
     }
     /* What slots that have gone meanwhile have left behind is discarded. */
@@ -507,6 +525,13 @@ void readpath_on_read(struct shard *s, const struct event *e,
         reply.status = STATUS_NOT_FOUND; /* not swept yet */
     if (reply.status == STATUS_OK)
         give_value(x, e, &v, &reply);
+    if (reply.status == STATUS_NOT_FOUND && x->absence && r) {
+        reply.argument = removals_now(s);
+        reply.expire_at =
+            e->read.status == STATUS_OK /* its removal is yet to come */
+                ? reply.argument + 1
+                : removals_last(s, r, x->keyspace, read_operation(x).key);
+    }
     if (reply.status == STATUS_CANCELLED) {
         read_free(&s->read_pool, x);
         return;

@@ -13,6 +13,7 @@ enum {
 };
 
 struct peer;
+struct read;
 struct replica;
 struct shard;
 
@@ -22,6 +23,18 @@ struct shard;
 bool readpath_take(struct shard *s, struct replica *r, const struct request *q,
                    uint32_t keyspace, uint16_t slot, uint64_t after,
                    struct effects *fx);
+/* For those that wait elsewhere (txn/participant.h). The copy of a request;
+ * NULL: it was refused with BUSY. */
+struct read *readpath_new(struct shard *s, const struct replica *r,
+                          const struct request *q, uint32_t keyspace,
+                          struct effects *fx);
+/* One that is confirmed is read, unless its slot has gone or is locked. */
+void readpath_read(struct shard *s, struct replica *r, struct read *x,
+                   struct effects *fx);
+/* ... whatever its slot is. */
+void readpath_ask_store(const struct replica *r, struct read *x,
+                        struct effects *fx);
+
 /* Answer `q` with OK when a round has confirmed that this replica still led
  * after it came. Nothing is read. BUSY if too many wait. */
 void readpath_confirm(struct shard *s, struct replica *r,

@@ -12,9 +12,11 @@
 #include "node/core/request/large_write.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
 #include "node/core/watch/remember.h"
 #include "proto/base/log.h"
 #include "proto/call/call_keys.h"
+#include "proto/call/exec.h"
 
 enum { VALUE_SMALL = 64 }; /* a value that is no burden to a peer */
 
@@ -59,6 +61,10 @@ void replies_send(struct shard *s, struct origin to, enum op op,
         script_queue_told(s, to, r, fx);
         return;
     }
+    if (to.conn & ORIGIN_SELF && to.tag == COORDINATOR_TAG) {
+        coordinator_told(s, to, r, fx);
+        return;
+    }
     if (to.conn & ORIGIN_SELF) {
         tell_self(s, to, op, r);
         return;
@@ -79,8 +85,7 @@ void replies_send(struct shard *s, struct origin to, enum op op,
     }
     if (operation_is(op, KIND_PARTS) && large_write_keeps(s, to, r))
         return;
-    if (op == OP_EVAL)
-        wait_script_answered(s, to, r->status);
+    wait_script_answered(s, to, r->status);
     e = effects_add(fx, EFFECT_REPLY, r->hint_group);
     e->reply.to = to;
     e->reply.op = op;
@@ -121,8 +126,17 @@ void replies_on_result(void *arg, const struct waiter *w,
         r.status = replies_no_keyspace(a->shard, w->from.conn, w->keyspace);
     if (spread_holds(a->shard, a->replica, w, &r))
         return;
+    if (result.messages.size) {
+        struct effect *e =
+            effects_add(a->fx, EFFECT_PUBLISH, a->replica->group);
+        e->publish.keyspace = w->keyspace;
+        e->publish.messages =
+            machine_bytes(applying_step(&a->replica->apply), result.messages);
+        r.argument |= EXEC_PUBLISHED;
+    }
     add_hint(a->shard, a->replica->group, &r);
-    if (status_retry(r.status) == RETRY_SAFE && !(w->from.conn & ORIGIN_SELF))
+    if (status_retry(r.status) == RETRY_SAFE && !(w->from.conn & ORIGIN_SELF) &&
+        !operation_is(w->op, KIND_UNORDERED))
         script_queue_write_refused(a->shard, a->replica->group, w->from.conn);
     proposed_writes_refused(a->shard, w->from, w->op, a->replica->group,
                             r.status);

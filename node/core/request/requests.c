@@ -23,11 +23,13 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/routes.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
 #include "node/core/watch/watches.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 #include "proto/call/eval.h"
 #include "proto/op/keyspace.h"
+#include "proto/op/round.h"
 #include "proto/slot.h"
 
 enum { FOLLOW_EVERY_MS = 200 };
@@ -63,7 +65,8 @@ static void pass_on(struct shard *s, const struct routed *q,
 
     if (PLANTED(SESSION_LEFT_BEHIND))
         f.session = (struct session){0};
-    if (!p || !p->up[CHANNEL_BULK]) {
+    if (!p || !p->up[CHANNEL_BULK] ||
+        q->operation->value.size > OPERATION_PAGE_BYTES_MAX) { /* in parts */
         replies_refuse(s, q->from, op, q->group, STATUS_UNAVAILABLE, fx);
         return;
     }
@@ -88,6 +91,10 @@ static void pass_on(struct shard *s, const struct routed *q,
     s->scans_passed_on += op == OP_SCAN;
     s->awaits_passed_on += op == OP_AWAIT;
     f.seen = p->seen;
+    if (p->level >= LEVEL_OF_ROUNDS)
+        f.sender = (uint32_t)q->from.conn ^
+                   (uint32_t)(q->from.conn >> 32) << 20 ^
+                   origin_sender(q->from) * 31;
     f.remaining_ms =
         (uint32_t)MIN_OF(instant_since(q->deadline, s->now).ms, 3600000u);
     shard_wake_by(&s->earliest, q->deadline);
@@ -152,12 +159,12 @@ static bool would_overtake(struct shard *s, const struct replica *r,
     enum op op = routed_op(q);
     uint32_t away;
 
-    if (op == OP_WATCH || is_stale_read(q))
+    if (op == OP_WATCH || is_stale_read(q) || operation_is(op, KIND_UNORDERED))
         return false;
     away = chains_node(&s->chains, q->from.conn, q->group);
     return slot_hints_overtakes(s, q) ||
            (away && (leads(r) || away != shard_leader_node(s, q->group))) ||
-           (operation_is_write(op) && op != OP_PART && r && r->raft &&
+           (operation_is_write(op) && r && r->raft &&
             proposed_writes_overtakes(s, q->from.conn, q->seen, r));
 }
 
@@ -176,7 +183,9 @@ static bool serve(struct shard *s, struct replica *r, const struct routed *q,
                   struct effects *fx)
 {
     enum op op = routed_op(q);
-    route_serve *own = route_of(op)->serve;
+    route_serve *own = q->operation->flags & OPERATION_ANY_GROUP
+                           ? coordinator_take
+                           : route_of(op)->serve;
     struct request read = {.from = q->from, .operation = *q->operation,
                            .deadline = q->deadline};
 
@@ -252,6 +261,11 @@ static enum status locate(struct shard *s, struct routed *q)
         q->group = 0;
         return STATUS_OK;
     }
+    if (o->flags & OPERATION_ANY_GROUP || o->op == OP_RESOLVE) {
+        q->slot = round_slot(q->keyspace);
+        q->group = slot_hints_group(s, q->slot);
+        return STATUS_OK;
+    }
     if (own && (st = own(o, &to)) != STATUS_OK)
         return st;
     if (to.names_group) {
@@ -307,13 +321,16 @@ static void take(struct shard *s, const struct request *q, bool waited,
 static bool level_refuses(struct shard *s, const struct request *q,
                           struct effects *fx)
 {
+    unsigned level =
+        s->map->level < FEATURE_LEVEL ? operation_level(&q->operation) : 0;
     const struct reply reply = {
         .status = STATUS_WRONG_VERSION,
-        .detail = "this needs feature level 5: upgrade all nodes, then run "
-                  "`coatcheck upgrade`"};
-    unsigned since = operation_kind(q->operation.op)->since;
+        .detail = level == SINCE_5 ? "this needs feature level 5: upgrade all "
+                                     "nodes, then run `coatcheck upgrade`"
+                                   : "this needs feature level 6: upgrade all "
+                                     "nodes, then run `coatcheck upgrade`"};
 
-    if (since < SINCE_5 || since <= s->map->level)
+    if (level < SINCE_5 || level <= s->map->level)
         return false;
     replies_send(s, q->from, q->operation.op, &reply, fx);
     return true;
@@ -356,7 +373,7 @@ void requests_forwarded(struct shard *s, struct peer *p,
                         const struct forward *f, struct effects *fx)
 {
     struct routed q = {
-        .from = {.conn = peers_origin(p), .id = f->id},
+        .from = {.conn = peers_origin(p), .id = f->id, .tag = f->sender},
         .keyspace = f->keyspace,
         .operation = &f->operation,
         .session = &f->session,
@@ -368,6 +385,7 @@ void requests_forwarded(struct shard *s, struct peer *p,
      * doors have looked, but not this node. */
     struct keyspace_change change;
     struct part part;
+    const char *why;
     enum status st =
         op == OP_NODE_UPDATE || op == OP_SCAN || asks_epoch(&f->operation)
             ? STATUS_OK
@@ -376,6 +394,8 @@ void requests_forwarded(struct shard *s, struct peer *p,
         : op == OP_JOIN || op == OP_AWAIT ? STATUS_OK
         : op == OP_PART
             ? part_decode(&f->operation, &part) ? STATUS_OK : STATUS_INVALID
+        : operation_is(op, KIND_UNORDERED)
+            ? operation_kind(op)->rules(&f->operation, &why)
             : operation_check(&f->operation, NULL);
 
     if (op == OP_WATCH) /* its parts have no way back */
@@ -418,7 +438,7 @@ bool requests_forward_reply(struct shard *s, struct peer *p,
     if (r.status == STATUS_NOT_LEADER && place != NO_PLACE &&
         r.hint_group == w.group)
         s->hints[place].node = r.hint_node;
-    if (w.group)
+    if (w.group && w.op != OP_LOCK && w.op != OP_COMMIT) /* of no slot */
         slot_hints_heard(s, &w,
                          r.status == STATUS_MOVED && r.hint_group == w.group
                              ? s->map->owner[w.slot]
@@ -477,7 +497,7 @@ static bool follows(const struct shard *s, const struct forwarded *w)
 
     if (!w->used ||
         (w->op != OP_AWAIT &&
-         (w->op != OP_PART || w->from.conn != ORIGIN_SELF)))
+         (!operation_is(w->op, KIND_UNORDERED) || w->from.conn != ORIGIN_SELF)))
         return false;
     leader = shard_leader_node(s, w->group);
     return leader != w->node && (leader || w->op == OP_AWAIT);
@@ -487,7 +507,8 @@ void requests_follow(struct shard *s, struct effects *fx)
 {
     struct answering a = {s, NULL, fx};
 
-    if ((!s->awaits_passed_on && !large_write_count(s)) ||
+    if ((!s->awaits_passed_on && !large_write_count(s) &&
+         !coordinator_is_busy(s)) ||
         !instant_reached(s->now, s->next_follow))
         return;
     s->next_follow = instant_add(s->now, MS(FOLLOW_EVERY_MS));

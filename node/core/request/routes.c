@@ -7,6 +7,8 @@
 #include "node/core/move/restore.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
+#include "node/core/txn/participant.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/restore.h"
 #include "proto/op/await.h"
@@ -65,6 +67,14 @@ static enum status locate_scan(const struct operation *o,
     return st;
 }
 
+static enum status locate_participant(const struct operation *o,
+                                      struct route_target *to)
+{
+    *to = (struct route_target){.names_group = true,
+                                .group = (uint32_t)o->argument};
+    return to->group ? STATUS_OK : STATUS_INVALID;
+}
+
 static bool serve_plan(struct shard *s, struct replica *r,
                        const struct routed *q, struct effects *fx)
 {
@@ -98,8 +108,11 @@ static bool serve_script(struct shard *s, struct replica *r,
 static const struct route routes[] = {
     [OP_AWAIT] = {locate_await, NULL},
     [OP_BACKUP] = {locate_backup, serve_backup},
+    [OP_COMMIT] = {locate_participant, participant_commit},
     [OP_EVAL] = {NULL, serve_script},
+    [OP_LOCK] = {locate_participant, participant_lock},
     [OP_PLAN] = {NULL, serve_plan},
+    [OP_RESOLVE] = {NULL, coordinator_resolve},
     [OP_RESTORE] = {locate_restore, serve_restore},
     [OP_SCAN] = {locate_scan, NULL},
     [OP_WATCH] = {locate_watch, NULL},

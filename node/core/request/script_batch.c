@@ -52,6 +52,21 @@ static void answer(struct shard *s, struct evaluation *x, const struct reply *r,
     x->answered = true;
 }
 
+static void note_locks(const struct replica *r, struct round *round)
+{
+    struct script_run *h = &round->script_run;
+    const struct lock *k = locks_find(&r->machine.locks, h->keyspace);
+
+    round->releases = r->participant.releases;
+    h->has_locks = k && (k->round.number || k->released > r->applied) &&
+                   !PLANTED(LOCKED_READ);
+    if (h->has_locks && k->released > r->applied) /* its writes are not
+                                                     stored */
+        memset(h->locked.bits, UINT8_MAX, sizeof h->locked.bits);
+    else if (h->has_locks)
+        h->locked = k->slots;
+}
+
 void round_run(struct shard *s, struct replica *r, struct round *round,
                struct effects *fx)
 {
@@ -80,6 +95,7 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
         .deadline = first->held->q.deadline, .n = round->n,
         .takes = xcalloc(round->n, sizeof(struct take))};
     memcpy(h->slots, r->slots, sizeof h->slots);
+    note_locks(r, round);
     for (unsigned i = 0; i < round->n; i++) {
         const struct deferred_request *x = round->members[i]->held;
         h->takes[i].operation = &x->operation;
@@ -173,10 +189,11 @@ void round_propose(struct shard *s, struct replica *r, struct round *round,
         return;
     for (unsigned i = 0; i < round->n && !round->spoiled; i++) {
         const struct deferred_request *x = round->members[i]->held;
+        const struct take *t = &round->script_run.takes[i];
         const struct command c = {
             x->q.slot, x->q.keyspace,
-            {.op = OP_EXEC, .key = x->operation.key,
-             .value = buf_slice(&round->script_run.takes[i].exec)},
+            {.op = t->crosses ? OP_OUTCOME : OP_EXEC, .key = x->operation.key,
+             .value = buf_slice(&t->exec)},
             x->session};
         waiters[i] = (struct waiter){.from = origin_of(round, i), .op = OP_EXEC,
                                      .deadline = INSTANT_NEVER};
@@ -203,13 +220,18 @@ void round_propose(struct shard *s, struct replica *r, struct round *round,
 
 /* The one behind those that are done. */
 static void settle_next(struct shard *s, struct evaluation *x,
-                        const struct script_run *h, struct effects *fx)
+                        const struct script_run *h, uint32_t releases,
+                        struct effects *fx)
 {
     const struct reply elsewhere = {.status = h->next, .has_value = true,
                                     .value = buf_slice(&h->elsewhere)};
 
     if (h->next == STATUS_INCOMPLETE) {
         x->slow = true;
+    } else if (h->next == STATUS_BUSY) {
+        x->locked = true;
+        x->releases = releases;
+        x->tries = MAX_OF(x->tries, 1u);
     } else if (h->elsewhere.size) {
         answer(s, x, &elsewhere, fx);
         evaluation_forget(s, x);
@@ -240,7 +262,7 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
     if (r && !round_is_spoiled(round) && h->done < round->n) {
         struct evaluation *next = round->members[h->done];
         dismiss(s, round, h->done);
-        settle_next(s, next, h, fx);
+        settle_next(s, next, h, round->releases, fx);
     }
     if (!r || round->spoiled || !round->n) {
         round_end(s, round);
@@ -306,8 +328,10 @@ static void decided(struct shard *s, struct round *round, unsigned i,
         evaluation_refuse(s, x, again ? STATUS_BUSY : r->status, fx);
         return;
     }
-    if (r->status == STATUS_EXPIRED || r->status == STATUS_INVALID)
-        evaluation_dooms(s, x); /* its sender's clock may be wrong */
+    /* Its sender's clock may be wrong; or it goes to the coordinator. */
+    if (r->status == STATUS_EXPIRED || r->status == STATUS_INVALID ||
+        r->status == STATUS_CROSS_GROUP)
+        evaluation_dooms(s, x);
     if (r->status == STATUS_OK)
         told.argument = executed ? round->script_run.takes[i].denied : 0;
     answer(s, x, &told, fx);

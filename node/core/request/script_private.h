@@ -23,6 +23,8 @@ struct evaluation {
     struct round *round;   /* NULL: it waits */
     uint64_t after, index; /* this batch and this entry are applied before */
     unsigned tries;        /* whose checks failed, or whose list was old */
+    uint32_t releases;     /* locks.releases, when it met a lock */
+    bool locked;           /* ... it waits for another release */
     bool slow;
     bool answered;         /* it stays until its round ends */
     bool doomed;           /* it may not run again: one before it failed */
@@ -39,6 +41,7 @@ struct round {
     uint64_t after, index; /* the highest of its members' */
     instant began;         /* to run, */
     uint64_t seen;         /* ... when this entry was applied */
+    uint32_t releases;     /* ... and so many locks were released */
     bool spoiled;          /* a member was refused: nothing of it counts */
     bool broken;           /* one of its EXECs was not executed */
     uint64_t version;      /* before its entry, */
@@ -56,6 +59,7 @@ struct stage {
     struct round *rounds;
     struct round *front;        /* the one that others wait for; or NULL */
     bool look;                  /* may another one begin? */
+    uint32_t releases;          /* locks.releases, when that was asked */
     instant contended;          /* until then rounds hold */
     struct {
         instant until;          /* 0: it does not */

@@ -131,7 +131,7 @@ void evaluation_dooms(struct shard *s, const struct evaluation *x)
 void evaluation_refuse(struct shard *s, struct evaluation *x, enum status why,
                        struct effects *fx)
 {
-    if (status_retry(why) != RETRY_NO)
+    if (status_retry(why) != RETRY_NO || why == STATUS_CROSS_GROUP)
         evaluation_dooms(s, x);
     refuse_one(s, x, why, fx);
 }
@@ -246,7 +246,10 @@ static void choose(struct shard *s, struct stage *g, const struct replica *r)
     g->look = false;
     TAILQ_FOREACH(x, &g->all, in_stage) {
         const struct evaluation *first = g->front ? g->front->members[0] : NULL;
-        if (x->round || x->doomed || !is_next(x, x->slow ? NULL : g->front))
+        x->locked &= x->releases == r->participant.releases;
+        if (x->round || x->doomed || x->locked)
+            continue;
+        if (!is_next(x, x->slow ? NULL : g->front))
             continue;
         if (x->slow && !x->tries)
             round_begin(s, x);
@@ -275,8 +278,13 @@ bool script_queue_hold(const struct shard *s, const struct replica *r,
 
 void script_queue_applied(struct shard *s, const struct replica *r)
 {
-    if (stage_of(s, r->group))
-        wake(s, 0);
+    struct stage *g = stage_of(s, r->group);
+
+    if (!g)
+        return;
+    g->look |= g->releases != r->participant.releases;
+    g->releases = r->participant.releases;
+    wake(s, 0);
 }
 
 /* Refuse who may not, or need not, wait any longer. */

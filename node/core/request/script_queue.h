@@ -21,6 +21,9 @@
  * entry has been submitted. A script that lists keys for longer than a hold
  * lasts is rejected instead.
  *
+ * A script that meets a lock (txn/participant.h) waits for its release. Its
+ * next round holds the open batch too, and with that the next PREPARE.
+ *
  * Sessions are not checked here. A duplicate of an executed script runs again,
  * and its EXEC finds the cached reply when it is applied.
  *

@@ -173,7 +173,11 @@ bool redis_hold_read(struct loop *l, const struct effect *e)
     struct redis_client *c = cmd ? cmd->client : NULL;
     struct redis_held *x;
 
-    if (!c || conn_closing(c->conn) || has_room(c, cmd))
+    if (!c || conn_closing(c->conn))
+        return false;
+    /* It must not overtake an earlier read of its key that is held. */
+    if (has_room(c, cmd) &&
+        (STAILQ_EMPTY(&c->held) || TAILQ_FIRST(&c->cmds) == cmd))
         return false;
     if (STAILQ_EMPTY(&c->held))
         TAILQ_INSERT_TAIL(&redis_of(l)->holding, c, in_holding);

@@ -132,6 +132,11 @@ const char *redis_call_too_large(const struct operation *o)
                : NULL;
 }
 
+const char *redis_cmd_too_large(const struct redis_cmd *cmd)
+{
+    return cmd->crosses ? NULL : redis_call_too_large(&cmd->op);
+}
+
 /* ---- where there is nothing ---- */
 
 static enum status read_nothing(void *arg, struct slice key, uint32_t want,
@@ -220,7 +225,7 @@ void redis_call(struct redis_cmd *cmd, const struct redis_args *a)
 {
     struct redis *d = cmd->client->door;
     bool keys = redis_call_operation_of(cmd->client, cmd->what, a, &cmd->op);
-    const char *error = redis_call_too_large(&cmd->op);
+    const char *error = redis_cmd_too_large(cmd);
 
     if (cmd->op.op == OP_LOOK)
         cmd->op.flags |= OPERATION_PIECES;

@@ -48,6 +48,8 @@ bool redis_call_operation_of(struct redis_client *c,
 void redis_call_made(struct redis *d);
 /* Why a call of this size is not sent, as an error; NULL: it may be. */
 const char *redis_call_too_large(const struct operation *o);
+/* The same of cmd->op, which may be larger if it is for the coordinator. */
+const char *redis_cmd_too_large(const struct redis_cmd *cmd);
 
 /* Append what a CALL, a LOOK or an EXEC without checks answers where there is
  * no key at all. Else why it stops. */

@@ -6,15 +6,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
-#include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/commands/multi.h"
+#include "node/front/redis/reread.h"
 #include "node/front/redis/retry_private.h"
 #include "node/shell/post.h"
 #include "proto/base/log.h"
 #include "proto/call/eval.h"
-#include "proto/op/scan.h"
 
 enum {
     CMDS_ALL_MAX = 1 << 18,   /* on one loop: about 256 MiB */
@@ -108,12 +109,24 @@ void redis_count_read(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
 
-    if (cmd->is_read)
+    if (cmd->holds)
         return;
-    cmd->is_read = true;
+    cmd->is_read = cmd->holds = true;
     c->reads++;
     for (uint64_t left = cmd->buckets; left; left &= left - 1)
         c->reading[__builtin_ctzll(left)]++;
+}
+
+static void uncount_read(struct redis_cmd *cmd)
+{
+    struct redis_client *c = cmd->client;
+
+    if (!cmd->holds)
+        return;
+    cmd->holds = false;
+    c->reads--;
+    for (uint64_t left = cmd->buckets; left; left &= left - 1)
+        c->reading[__builtin_ctzll(left)]--;
 }
 
 static void settle(struct redis_cmd *cmd)
@@ -126,17 +139,15 @@ static void settle(struct redis_cmd *cmd)
     c->telling -= cmd->tells;
     if (cmd->is_retrying)
         redis_retry_ends(cmd);
-    if (!cmd->is_read)
-        return;
-    c->reads--;
-    for (uint64_t left = cmd->buckets; left; left &= left - 1)
-        c->reading[__builtin_ctzll(left)]--;
+    if (!cmd->outdated && !(cmd->buckets & (cmd->buckets - 1))) /* reread.h */
+        uncount_read(cmd);
 }
 
 static void remove_cmd(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
 
+    uncount_read(cmd);
     TAILQ_REMOVE(&c->cmds, cmd, next);
     c->count--;
     if (!c->count)
@@ -233,7 +244,7 @@ struct buf *redis_begin(struct redis_cmd *cmd)
     struct buf *out;
 
     assert(!cmd->done && !cmd->where);
-    if (TAILQ_FIRST(&c->cmds) != cmd) {
+    if (TAILQ_FIRST(&c->cmds) != cmd || cmd->outdated) {
         cmd->where = WHERE_OWN;
         return &cmd->reply;
     }
@@ -258,6 +269,10 @@ static void flush_early(struct redis_client *c)
     while ((cmd = TAILQ_FIRST(&c->cmds)) && cmd->done) {
         c->early -= cmd->reply.size;
         c->door->early -= cmd->reply.size;
+        if (cmd->outdated) {
+            redis_reread(cmd);
+            break;
+        }
         if (!out && !conn_closing(c->conn)) {
             out = conn_begin_bytes(c->conn);
             if (!out)
@@ -274,6 +289,7 @@ static void flush_early(struct redis_client *c)
 void redis_end(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
+    bool crossed = cmd->crosses;
 
     cmd->done = true;
     settle(cmd);
@@ -286,8 +302,10 @@ void redis_end(struct redis_cmd *cmd)
         if (cmd->where == WHERE_CONN)
             conn_end_bytes(c->conn);
         remove_cmd(cmd);
-        flush_early(c);
     }
+    flush_early(c);
+    if (c->retrying && TAILQ_FIRST(&c->cmds)->crosses != crossed)
+        redis_retry_soon(c->door); /* it has waited for this one */
     redis_part(c);
     redis_resume(c);
 }
@@ -327,7 +345,7 @@ static enum status check(const struct loop *l, const struct operation *o)
 }
 
 /* An EXEC of reads goes through the log, but may be repeated as they may. */
-static bool is_write(const struct redis_cmd *cmd, enum op op)
+bool redis_is_write(const struct redis_cmd *cmd, enum op op)
 {
     return operation_is_write(op) && !(op == OP_EXEC && cmd->is_read);
 }
@@ -358,8 +376,8 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     const char *why;
     struct operation_reply refused = {.status = check(l, o)};
     char keyspace[REDIS_KEYSPACE_SIZE];
-    bool write = is_write(cmd, o->op);
-    uint16_t slot = redis_slot(l, cmd->database, o->key);
+    bool write = redis_is_write(cmd, o->op);
+    uint16_t slot = redis_route(l, cmd->database, o);
     uint32_t group;
     struct request q = {
         .from = {origin_conn(c->generation, c->place, DOOR_REDIS),
@@ -372,6 +390,8 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         refused.status = authorize_allows(&c->pass, 0, cmd->what->name, &why);
     if (refused.status == STATUS_OK && write)
         refused.status = may_write(cmd, o);
+    else if (refused.status == STATUS_OK && o->flags & OPERATION_ABSENCE)
+        refused.status = redis_watch_ready(cmd, o->key);
     if (refused.status != STATUS_OK) {
         meter_refused(&l->meter, DOOR_REDIS, o->op, refused.status);
         redis_result(cmd, part, &refused);
@@ -382,9 +402,12 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
     if (cmd->database)
         q.keyspace = redis_keyspace(cmd->database, keyspace);
-    if (write)
-        redis_write_session(&c->door->senders, redis_write_place(cmd, part),
-                            group, now, shard_clock(l->shard), &q.session);
+    if (write) {
+        struct redis_write *w = redis_write_place(cmd, part);
+        w->crosses = cmd->crosses;
+        redis_write_session(&c->door->senders, w, group, now,
+                            shard_clock(l->shard), &q.session);
+    }
     if (o->op == OP_EVAL && !cmd->write.lost)
         q.operation.argument |= EVAL_FIRST;
     /* A void changes nothing, and a script's key need not be its sender's. */
@@ -402,9 +425,17 @@ void redis_part_operation(struct redis_cmd *cmd, uint32_t part,
     if (cmd->part_of) {
         *o = (struct operation){0};
         cmd->part_of(cmd, part, o);
+        redis_mark_route(cmd, o);
     } else {
         *o = cmd->op;
     }
+}
+
+void redis_parts_anew(struct redis_cmd *cmd)
+{
+    cmd->issued = cmd->answered = cmd->first = 0;
+    memset(cmd->over, 0, sizeof cmd->over);
+    redis_writes_forget(cmd); /* there may be more parts */
 }
 
 /* Are all parts asked for once more? */
@@ -416,9 +447,7 @@ static bool goes_on(struct redis_cmd *cmd)
         cmd->whole(cmd, &more);
     if (more == REDIS_DONE)
         return false;
-    cmd->issued = cmd->answered = cmd->first = 0;
-    memset(cmd->over, 0, sizeof cmd->over);
-    redis_writes_forget(cmd); /* there may be more parts */
+    redis_parts_anew(cmd);
     if (more == REDIS_LATER)
         redis_issue_later(cmd);
     else if (more == REDIS_MORE)
@@ -499,6 +528,8 @@ static void keep_operation(struct redis_cmd *cmd)
     uint8_t *at;
 
     buf_clear(&cmd->keep);
+    if (cmd->large)
+        return;
     if (o->value.size <= REDIS_LARGE_BYTES) {
         at = buf_grow(&cmd->keep, size);
     } else if (operation_lies_in(o, memory)) {
@@ -518,6 +549,7 @@ void redis_go(struct redis_cmd *cmd, redis_answer *answer)
     struct operation *o = &cmd->op;
 
     cmd->answer = answer;
+    redis_mark_route(cmd, o);
     cmd->follows = redis_may_follow(cmd);
     if (operation_is_write(o->op))
         redis_count_write(cmd);
@@ -602,96 +634,17 @@ void redis_go_parts(struct redis_cmd *cmd, uint32_t n_parts,
 
 /* ---- what comes back ---- */
 
+uint32_t redis_part_in(uint64_t id)
+{
+    return (uint32_t)(id >> (ID_BITS + GENERATION_BITS));
+}
+
 struct redis_cmd *redis_cmd_of(struct redis *d, uint64_t id)
 {
     uint32_t place = id & ((1u << ID_BITS) - 1);
-    uint32_t part = (uint32_t)(id >> (ID_BITS + GENERATION_BITS));
+    uint32_t part = redis_part_in(id);
     struct redis_cmd *cmd = place < d->n_cmds ? d->cmds[place] : NULL;
 
     return cmd && cmd->client && !cmd->done && id_of(cmd, part) == id ? cmd
                                                                       : NULL;
-}
-
-/* Nothing was ever written to that database, or it was dropped: then a write is
- * asked again, and makes it. */
-static void find_nothing(enum op op, struct operation_reply *r)
-{
-    static const uint8_t empty_page[SCAN_PAGE_HEADER_BYTES];
-
-    r->status = op == OP_GET ? STATUS_NOT_FOUND : STATUS_UNAVAILABLE;
-    if (op != OP_SCAN)
-        return;
-    r->status = STATUS_OK;
-    r->has_value = true;
-    r->value = slice_of(empty_page, sizeof empty_page);
-}
-
-/* The same of calls that only read; their answer goes to `room`. */
-static void look_at_nothing(struct redis_cmd *cmd, uint32_t part,
-                            struct buf *room, struct operation_reply *r)
-{
-    struct operation o;
-
-    redis_part_operation(cmd, part, &o);
-    r->status = redis_call_on_nothing(&o, room);
-    r->has_value = true;
-    r->value = buf_slice(room);
-}
-
-/* To what is no part of a command. */
-static void reply_by_tag(struct redis *d, const struct effect *e)
-{
-    const struct operation_reply *r = &e->reply.reply.operation;
-    uint32_t tag = e->reply.to.tag;
-
-    if (tag == REDIS_TAG_VOID)
-        redis_void_answered(d, e->reply.to.id, r);
-    else if (tag == REDIS_TAG_DATABASE)
-        redis_database_made(d, e->reply.to.id, r);
-    else if (tag == REDIS_TAG_ACL)
-        redis_acl_answered(d, e);
-    else if (tag == REDIS_TAG_NOTIFY)
-        redis_notify_set_answered(d, e);
-    else if (tag == REDIS_TAG_DEEDS)
-        redis_notify_answered(d, e);
-    else if (tag >= REDIS_TAG_AWAIT)
-        redis_block_answered(d, e);
-}
-
-void redis_reply(struct loop *l, const struct effect *e)
-{
-    const struct operation_reply *r = &e->reply.reply.operation;
-    uint64_t id = e->reply.to.id;
-    struct redis_cmd *cmd = redis_cmd_of(redis_of(l), id);
-    uint32_t part = (uint32_t)(id >> (ID_BITS + GENERATION_BITS));
-    enum op op = e->reply.op;
-    bool write = cmd && is_write(cmd, op);
-    struct operation_reply instead;
-    struct buf room = {0};
-
-    if (e->reply.to.tag) {
-        reply_by_tag(redis_of(l), e);
-        return;
-    }
-    if (!cmd)
-        return;
-    if (write)
-        redis_takes_written(cmd, r);
-    if (!write && !redis_takes(cmd, r->value.size)) {
-        instead = (struct operation_reply){.status = STATUS_BUSY};
-        r = &instead;
-    } else if (r->status == STATUS_NO_KEYSPACE) {
-        instead = *r;
-        if (op == OP_LOOK || (op == OP_EXEC && cmd->is_read))
-            look_at_nothing(cmd, part, &room, &instead);
-        else
-            find_nothing(op, &instead);
-        r = &instead;
-    } else if (op == OP_EXEC && cmd->is_read &&
-               status_retry(r->status) == RETRY_UNSAFE) {
-        instead = (struct operation_reply){.status = STATUS_TIMEOUT};
-        r = &instead;
-    }
-    redis_result(cmd, part, r);
-    buf_release(&room);
 }

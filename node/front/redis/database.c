@@ -4,7 +4,8 @@
  * CONFIG GET tells of are there for clients. The keyspace of one that was never
  * used is made by the first write to it; all its keys live together, in one
  * group (proto/slot.h), unless somebody made it by hand in another way. Until
- * then it is empty: reads do not make it, as tools look into all of them.
+ * then it is empty: reads do not make it, as tools look into all of them. WATCH
+ * does, since only a leader can tell later that a key has stayed absent.
  *
  * Each loop asks for a keyspace once at a time; that several do, here and on
  * other nodes, makes one all the same. A write waits for it as for a leader
@@ -17,10 +18,12 @@
 #include <stdio.h>
 
 #include "node/front/audit.h"
+#include "node/front/redis/across.h"
 #include "node/front/redis/admin/cluster.h"
 #include "proto/base/log.h"
 #include "proto/map/map_group.h"
 #include "proto/op/keyspace.h"
+#include "proto/op/round.h"
 #include "proto/slot.h"
 
 enum {
@@ -53,6 +56,30 @@ uint32_t redis_home(const struct loop *l, unsigned database)
     return k && keyspace_is_together(k->id)
                ? shard_map(l->shard)->owner[slot_in(k->id, slice_of("", 0))]
                : 0;
+}
+
+bool redis_is_spread(const struct loop *l, unsigned database)
+{
+    const struct map_keyspace *k = database ? keyspace_of(l, database) : NULL;
+
+    return !database || (k && !keyspace_is_together(k->id));
+}
+
+bool redis_is_atomic(const struct loop *l, unsigned database)
+{
+    return redis_has_rounds(l) &&
+           (!redis_is_spread(l, database) || keyspace_of(l, database)->atomic);
+}
+
+uint16_t redis_route(const struct loop *l, unsigned database,
+                     const struct operation *o)
+{
+    const struct map_keyspace *k;
+
+    if (!(o->flags & OPERATION_ANY_GROUP))
+        return redis_slot(l, database, o->key);
+    k = keyspace_of(l, database);
+    return round_slot(k ? k->id : 0);
 }
 
 bool redis_has(const struct redis_client *c, unsigned database,

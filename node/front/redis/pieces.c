@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/answer.h"
+#include "node/front/redis/reread.h"
 #include "proto/base/log.h"
 #include "proto/call/pieces.h"
 
@@ -114,7 +115,7 @@ bool redis_pieces_take(struct redis_cmd *cmd, const struct operation_reply *r)
         end(cmd);
         return true;
     }
-    if (TAILQ_FIRST(&c->cmds) != cmd) {
+    if (TAILQ_FIRST(&c->cmds) != cmd || cmd->outdated) {
         let_go(cmd);
         pieces_ask_anew(&cmd->op, (uint32_t)rng_next(&c->door->rng));
         wait_in_line(cmd);
@@ -166,6 +167,8 @@ void redis_pieces_turn(struct redis *d)
         cmd->waits = false;
         cmd->begun = node_now(); /* each piece has the time of a command */
         cmd->lost = cmd->hurried = false;
+        if (!pieces_goes_on(&cmd->op))
+            redis_outdate_behind(cmd);
         redis_hurry(d);
         redis_submit(cmd, 0, &cmd->op);
     }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "node/front/redis/across.h"
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
@@ -98,9 +99,22 @@ static bool is_alone(struct redis *d, const struct redis_command *what,
     return call_reads_any(&w);
 }
 
+static struct redis_plan plan_of(const struct redis_client *c,
+                                 const struct redis_command *what,
+                                 const struct redis_args *a)
+{
+    bool script = what->flags & REDIS_SCRIPT; /* it may use any key */
+
+    return (struct redis_plan){.buckets = script ? UINT64_MAX
+                                                 : buckets_of(c->door, what, a),
+                               .alone = script ? redis_eval_is_alone(c, a)
+                                               : is_alone(c->door, what, a),
+                               .crosses = redis_crosses(c, what, a)};
+}
+
 /* May a command that asks the shard begin? */
 static bool may_start(struct redis_client *c, const struct redis_command *what,
-                      uint64_t buckets, bool alone)
+                      struct redis_plan plan)
 {
     if (c->alone || c->retrying || c->count >= REDIS_CMDS_MAX ||
         c->kept >= REDIS_KEEP_BYTES) {
@@ -111,15 +125,16 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
         redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }
-    if (alone && c->count) {
+    if (c->count &&
+        (plan.alone || plan.crosses != TAILQ_FIRST(&c->cmds)->crosses)) {
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;
     }
     if (!(what->flags & REDIS_WRITE) || !c->reads)
         return true;
-    for (uint64_t left = buckets; left; left &= left - 1)
+    for (uint64_t left = plan.buckets; left; left &= left - 1)
         if (c->reading[__builtin_ctzll(left)]) {
-            c->stalled_for = buckets;
+            c->stalled_for = plan.buckets;
             redis_stall(c, REDIS_STALL_BUCKETS);
             return false;
         }
@@ -158,14 +173,14 @@ static bool is_muted(const struct redis_client *c)
 }
 
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
-                  const struct redis_args *a, uint64_t buckets, bool alone)
+                  const struct redis_args *a, struct redis_plan plan)
 {
     struct redis_cmd *cmd;
 
     if (redis_refuses(c->door))
         return redis_say_error(c, "CLUSTERDOWN this node is stopping: not "
                                   "executed");
-    if (!may_start(c, what, buckets, alone))
+    if (!may_start(c, what, plan))
         return false;
     cmd = redis_cmd_new(c, what);
     if (!cmd)
@@ -176,8 +191,9 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
         redis_end(cmd);
         return refused(c, what);
     }
-    cmd->buckets = buckets;
-    c->alone = alone;
+    cmd->buckets = plan.buckets;
+    cmd->crosses = plan.crosses;
+    c->alone = plan.alone;
     if (!(what->flags & REDIS_WRITE) && what->start != redis_get)
         redis_count_read(cmd); /* redis_go() looks whether a GET has to read */
     if (what->flags & REDIS_AS_CALL && redis_has_calls(c->door->l))
@@ -325,10 +341,7 @@ bool redis_run(struct redis_client *c, const struct redis_args *a)
         return false;
     if (!fits || what->now)
         return answer(c, what, a, NULL);
-    if (what->flags & REDIS_SCRIPT) /* it may use any key */
-        return redis_launch(c, what, a, UINT64_MAX, redis_eval_is_alone(c, a));
-    return redis_launch(c, what, a, buckets_of(c->door, what, a),
-                        is_alone(c->door, what, a));
+    return redis_launch(c, what, a, plan_of(c, what, a));
 }
 
 static const char *stranger_fault(const struct redis_client *c,

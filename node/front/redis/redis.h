@@ -19,6 +19,8 @@
  *     found out first; retry.c, retry_order.c;
  *   - what may have been executed is asked again too, and is executed once all
  *     the same: every write has a session; dedup.c.
+ *   - commands for the coordinator and others wait for each other: across.h;
+ *   - a read that is sent again takes later ones along: reread.h.
  * A command that has to wait stays unparsed in the connection's input.
  *
  * BOUNDS per client: CMDS_MAX commands and KEEP_BYTES of their arguments under
@@ -179,6 +181,7 @@ enum {
     REDIS_LARGE_BYTES = 240 << 10, /* goes in parts
                                       (node/core/request/large_write.c) */
     REDIS_GIVE_UP_MS = 10000,      /* then its outcome is unknown */
+    REDIS_GIVE_UP_ACROSS_MS = 30000,
 };
 
 /* An EFFECT_READ whose client has no room for the value. */
@@ -291,6 +294,7 @@ struct redis_write {
     struct request_id id;
     struct identity *by;    /* whose; NULL: it was not sent yet */
     bool lost;              /* it may have been executed */
+    bool crosses;           /* as its command */
     bool voided;            /* a void was sent in its place: retry.c */
 };
 
@@ -302,6 +306,9 @@ struct redis_cmd {
     uint32_t place, generation;
     unsigned protocol, database;
     bool done, is_retrying, issuing, is_read;
+    bool holds;                         /* counted in client->reading */
+    bool crosses;                       /* across.h */
+    bool outdated;                      /* reread.h */
     bool tells;                         /* counted in client->telling */
     bool follows;                       /* the SET before it: string.c */
     bool muted;                         /* its reply goes nowhere */
@@ -330,6 +337,7 @@ struct redis_cmd {
     redis_gather *gather;
     redis_whole *whole;                 /* NULL: they are one in any case */
     redis_joined *joined;
+    redis_release *anew;                /* forget what was read; may be NULL */
     struct buf gathered;
     size_t counted;                     /* of it, in door->gathered */
     struct redis_part *parts;           /* when their replies have an order */
@@ -454,7 +462,7 @@ static inline void redis_hurry(struct redis *d)
     d->hurry = 2;
 }
 
-/* As struct door has them: cmd.c, backpressure.c. */
+/* As struct door has them: results.c, backpressure.c. */
 void redis_reply(struct loop *l, const struct effect *e);
 bool redis_hold_read(struct loop *l, const struct effect *e);
 void redis_reading(struct loop *l, struct origin from, bool begins);
@@ -467,9 +475,13 @@ void redis_tick(struct loop *l);
 /* Make a client of a connection. */
 void redis_accept(struct redis *d, struct stream *stream, enum redis_port port);
 bool redis_run(struct redis_client *c, const struct redis_args *a);
-/* Begin one that asks the shard; its keys are in these buckets. */
+/* Begin one that asks the shard. */
+struct redis_plan {
+    uint64_t buckets; /* of its keys */
+    bool alone, crosses;
+};
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
-                  const struct redis_args *a, uint64_t buckets, bool alone);
+                  const struct redis_args *a, struct redis_plan plan);
 /* Write something when its turn comes; `now` gets no arguments. */
 bool redis_say(struct redis_client *c, redis_now *now);
 bool redis_say_error(struct redis_client *c, const char *text);
@@ -509,6 +521,10 @@ uint64_t redis_cmd_id(const struct redis_cmd *cmd);
 /* Of an origin's id; NULL: it has gone. */
 struct redis_cmd *redis_cmd_of(struct redis *d, uint64_t id);
 
+uint32_t redis_part_in(uint64_t id);
+
+/* Does this operation of it have a session? */
+bool redis_is_write(const struct redis_cmd *cmd, enum op op);
 /* What part `part` stands for. */
 void redis_part_operation(struct redis_cmd *cmd, uint32_t part,
                           struct operation *o);
@@ -518,6 +534,8 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
 /* Ask for the parts that it is time for; end the command behind the last. */
 void redis_issue(struct redis_cmd *cmd);
 void redis_part_answered(struct redis_cmd *cmd, uint32_t part);
+/* All are answered: now none has been asked for. */
+void redis_parts_anew(struct redis_cmd *cmd);
 
 /* ---- retry.c: what is asked again ---- */
 
@@ -550,6 +568,12 @@ uint16_t redis_slot(const struct loop *l, unsigned database, struct slice key);
 /* The group that has all keys of the database; 0: they are spread, or it has
  * none yet. */
 uint32_t redis_home(const struct loop *l, unsigned database);
+/* May its keys be in several groups? Are MSET, DEL and MGET atomic in it? */
+bool redis_is_spread(const struct loop *l, unsigned database);
+bool redis_is_atomic(const struct loop *l, unsigned database);
+/* The slot by which an operation is routed. */
+uint16_t redis_route(const struct loop *l, unsigned database,
+                     const struct operation *o);
 /* Are keys of the database in this group; if `told`, such as this client is
  * told of? (redis_tells(): only database 0 is a cluster's.) */
 bool redis_has(const struct redis_client *c, unsigned database,
@@ -587,7 +611,8 @@ void redis_fail(struct redis_cmd *cmd, const char *text);
 struct buf *redis_begin(struct redis_cmd *cmd);
 void redis_end(struct redis_cmd *cmd);
 
-/* Ask for cmd->op (whose slices are copied) and let `answer` reply. */
+/* Ask for cmd->op and let `answer` reply. Its slices are copied, unless the
+ * caller has put them into cmd->large. */
 void redis_go(struct redis_cmd *cmd, redis_answer *answer);
 /* Keep all arguments; redis_kept_arg() gives them. */
 void redis_keep(struct redis_cmd *cmd, const struct redis_args *a);

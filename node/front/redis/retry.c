@@ -12,10 +12,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pieces.h"
+#include "node/front/redis/reread.h"
 
 enum {
     RETRY_MS = 5000,
@@ -95,7 +97,7 @@ void redis_cmd_begins(struct redis_cmd *cmd)
 instant redis_attempt_ends(const struct redis_cmd *cmd,
                            const struct operation *o, bool own, instant now)
 {
-    instant end = instant_add(cmd->begun, MS(REDIS_GIVE_UP_MS));
+    instant end = instant_add(cmd->begun, redis_patience(cmd->crosses));
     duration attempt = MS(o->op == OP_EVAL ? SCRIPT_MS : ATTEMPT_MS);
 
     if (o->op == OP_SCAN)
@@ -188,6 +190,7 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
 static void come_back(struct redis_cmd *cmd)
 {
     struct redis *d = cmd->client->door;
+    const struct redis_cmd *first = TAILQ_FIRST(&cmd->client->cmds);
 
     if (cmd->is_retrying)
         return;
@@ -198,6 +201,8 @@ static void come_back(struct redis_cmd *cmd)
     if (TAILQ_EMPTY(&d->retrying))
         uv_timer_start(&d->retry, redis_on_retry, RETRY_EVERY_MS, 0);
     TAILQ_INSERT_TAIL(&d->retrying, cmd, in_retrying);
+    if (first->is_retrying && first->refused == STATUS_CROSS_GROUP)
+        redis_retry_soon(d); /* nothing is wrong with the cluster */
 }
 
 void redis_issue_later(struct redis_cmd *cmd)
@@ -206,8 +211,7 @@ void redis_issue_later(struct redis_cmd *cmd)
     come_back(cmd);
 }
 
-static void retry_later(struct redis_cmd *cmd, uint32_t part,
-                        enum status why)
+void redis_retry_later(struct redis_cmd *cmd, uint32_t part, enum status why)
 {
     if (cmd->n_again == cmd->again_cap) {
         cmd->again_cap = cmd->again_cap ? cmd->again_cap * 2 : 4;
@@ -242,6 +246,8 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     struct buf room = {0};
 
     redis_retry_ends(cmd);
+    if (cmd->is_read)
+        redis_outdate_behind(cmd);
     cmd->again = NULL;
     cmd->n_again = cmd->again_cap = cmd->dropped = 0;
     for (uint32_t i = 0; i < n && cmd->generation == generation; i++) {
@@ -335,6 +341,7 @@ static void retry_client(struct redis_client *c)
 {
     struct leaving x;
 
+    redis_escalate_followers(c);
     redis_look_behind(c);
     hold_without_room(c);
     x.n = redis_retry_schedule(c, x.cmds);
@@ -389,7 +396,7 @@ static bool is_mistimed(struct redis_write *w, const struct operation_reply *r)
 
 static bool may_retry(struct redis_cmd *cmd, uint32_t part)
 {
-    uint64_t limit = cmd->lost ? REDIS_GIVE_UP_MS : RETRY_MS;
+    uint64_t limit = cmd->lost ? redis_patience(cmd->crosses).ms : RETRY_MS;
 
     /* What was not executed can be asked of others than a node that stops. */
     if (!cmd->lost && (cmd->hurried || redis_refuses(cmd->client->door)))
@@ -417,9 +424,30 @@ static bool begins_anew(struct redis_cmd *cmd, uint32_t part,
     identity_answered(w->by, &w->id, r->status);
     redis_write_end(w);
     if (may_retry(cmd, part))
-        retry_later(cmd, part, never.status);
+        redis_retry_later(cmd, part, never.status);
     else
         finish_part(cmd, part, &never);
+    return true;
+}
+
+/* Does the coordinator have to run it? If an earlier attempt was lost, only the
+ * group can tell that it was not executed: a void asks. */
+static bool escalates(struct redis_cmd *cmd, uint32_t part,
+                      struct redis_write *w, const struct operation_reply *r)
+{
+    if (!redis_may_escalate(cmd, part, r->status))
+        return false;
+    if (w && w->lost && !is_decided(r)) {
+        if (!may_retry(cmd, part))
+            return false;
+        w->voided = true;
+        redis_retry_later(cmd, part, STATUS_UNKNOWN);
+        return true;
+    }
+    if (w && is_decided(r))
+        identity_answered(w->by, &w->id, r->status);
+    redis_escalate(cmd, part);
+    redis_retry_later(cmd, part, STATUS_CROSS_GROUP);
     return true;
 }
 
@@ -435,6 +463,8 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
         authorize_evaluated(&cmd->client->pass, r);
     if (cmd->op.op == OP_EVAL && redis_eval_goes_on(cmd, r))
         return;
+    if (escalates(cmd, part, w, r))
+        return;
     if (w && w->voided && is_decided(r)) {
         struct redis *d = cmd->client->door;
         if (!begins_anew(cmd, part, w, r))
@@ -448,11 +478,11 @@ void redis_result(struct redis_cmd *cmd, uint32_t part,
         w->lost = true;
     cmd->lost |= is_open(why) || why == STATUS_TIMEOUT;
     if (is_mistimed(w, r)) {
-        retry_later(cmd, part, why);
+        redis_retry_later(cmd, part, why);
         return;
     }
     if ((early || redis_is_worth_it(w, r)) && may_retry(cmd, part)) {
-        retry_later(cmd, part, why);
+        redis_retry_later(cmd, part, why);
         return;
     }
     if (redis_refuses(cmd->client->door) && redis_was_not_executed(why))

@@ -135,14 +135,16 @@ void retry_order_judge(struct retry_entry *v, unsigned n, retry_keys *keys)
 }
 
 /* Commands leave in their order, up to one that waits or has a void and so may
- * yet start over. Voids leave youngest first, so that no late copy is executed
- * after one. */
+ * yet start over, or that takes another route than the oldest. Voids leave
+ * youngest first, so that no late copy is executed after one. */
 unsigned retry_order_schedule(const struct retry_entry *v, unsigned n,
                               unsigned *order)
 {
     unsigned count = 0;
 
     for (unsigned i = 0; i < n; i++) {
+        if ((v[i].retrying || v[i].in_flight) && v[i].crosses != v[0].crosses)
+            break;
         if (v[i].retrying && (v[i].verdict == REDIS_RETRY_WAIT ||
                               v[i].verdict == REDIS_RETRY_VOID))
             break;

@@ -31,6 +31,7 @@ struct retry_entry {
     bool retrying;    /* some part is to be sent again */
     bool lost;
     bool voided;      /* a void has been sent for some part */
+    bool crosses;     /* it goes to the coordinator: across.h */
     bool in_the_way;  /* private */
     enum redis_verdict verdict; /* of one that is retrying */
 };

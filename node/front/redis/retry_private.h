@@ -5,6 +5,17 @@
 
 #include "node/front/redis/redis.h"
 
+/* ---- retry.c ---- */
+
+/* How long the outcome of a write is waited for. */
+static inline duration redis_patience(bool crosses)
+{
+    return MS(crosses ? REDIS_GIVE_UP_ACROSS_MS : REDIS_GIVE_UP_MS);
+}
+
+/* This part is to be asked for again. */
+void redis_retry_later(struct redis_cmd *cmd, uint32_t part, enum status why);
+
 /* ---- retry_queue.c: whether a command may be retried ---- */
 
 /* For each of the client's commands that is to be retried, decide whether the

@@ -115,7 +115,7 @@ static struct retry_entry *entries_of(struct redis_client *c, unsigned *n)
             .all_keys = cmd->what && cmd->what->flags & REDIS_ALONE,
             .executed = cmd->touched, .in_flight = is_out(cmd),
             .retrying = cmd->is_retrying, .lost = is_lost(cmd),
-            .voided = is_voided(cmd),
+            .voided = is_voided(cmd), .crosses = cmd->crosses,
             .verdict = (enum redis_verdict)cmd->verdict};
     return v;
 }

@@ -398,7 +398,8 @@ void redis_table_init(void)
         all[i].call = call_kind_named(slice_str(own[i].name));
     }
     for (unsigned i = 0; i < CALL_NEXT; i++)
-        if (call_kind(i) && !redis_command_find(slice_str(call_kind(i)->name)))
+        if (call_kind(i) && !(call_kind(i)->traits & CALL_INTERNAL) &&
+            !redis_command_find(slice_str(call_kind(i)->name)))
             list(call_row(call_kind(i)));
     for (unsigned i = 0; i < ARRAY_LEN(hidden); i++)
         table_add(&hidden[i]);

@@ -54,7 +54,7 @@ static bool ask(struct redis_client *c, unsigned database, struct given_up *e)
 {
     struct redis *d = c->door;
     instant now = node_now();
-    struct request q = {.operation = given_up_void(buf_slice(&e->key))};
+    struct request q = {.operation = given_up_void_for(e)};
     char keyspace[REDIS_KEYSPACE_SIZE];
     unsigned at = place_for(d), left;
     struct request_id id;

@@ -15,9 +15,16 @@ void call_stop(struct call *c, enum status why)
         c->stop = why;
 }
 
+static bool answers_too_much(const struct call *c)
+{
+    size_t size = c->out->size - c->begins;
+
+    return size > CALL_ANSWER_MAX && size > c->host->answer_max;
+}
+
 bool call_over(struct call *c)
 {
-    if (c->out->size - c->begins > CALL_ANSWER_MAX)
+    if (answers_too_much(c))
         call_stop(c, STATUS_TOO_LARGE);
     return c->stop != STATUS_OK || c->failed;
 }
@@ -25,7 +32,7 @@ bool call_over(struct call *c)
 bool call_lost(struct call *c)
 {
     return call_over(c) && (c->failed || c->stop != STATUS_INCOMPLETE ||
-                            c->out->size - c->begins > CALL_ANSWER_MAX);
+                            answers_too_much(c));
 }
 
 /* ---- errors ---- */

@@ -82,6 +82,8 @@ struct call_host {
      * the four at `offset`. May be NULL. */
     enum status (*page_patch)(struct call *c, uint64_t tree, uint32_t page,
                               size_t size, size_t offset, uint8_t **at);
+
+    size_t answer_max; /* 0: CALL_ANSWER_MAX */
 };
 
 struct call {
@@ -125,7 +127,7 @@ MUST_CHECK enum status call_run_piece(const struct call_host *host, void *on,
 void call_stop(struct call *c, enum status why);
 
 /* Has it stopped or failed? Loops that a host's answers do not bound ask this;
- * an answer beyond CALL_ANSWER_MAX stops it here. */
+ * an answer that is too large stops it here. */
 bool call_over(struct call *c);
 /* ... and would going on not even name what the host lacks? */
 bool call_lost(struct call *c);

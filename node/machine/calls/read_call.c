@@ -2,6 +2,7 @@
 #include "node/machine/calls/read_call.h"
 
 #include "node/machine/calls/piece.h"
+#include "node/machine/txn/lock_read.h"
 #include "proto/call/call_check.h"
 #include "proto/slot.h"
 
@@ -49,9 +50,11 @@ static enum status owns(void *arg, struct slice key)
     const struct read_call *l = ((struct looking *)arg)->l;
     uint16_t slot;
 
-    if (slice_equal(key, l->operation.key))
+    if (!l->locked && slice_equal(key, l->operation.key))
         return STATUS_OK;
     slot = slot_in(l->keyspace, key);
+    if (l->locked && slot_set_has(l->locked, slot))
+        return STATUS_BUSY;
     return has(l->slots, slot)    ? STATUS_OK
            : has(l->frozen, slot) ? STATUS_BUSY
                                   : STATUS_CROSS_GROUP;
@@ -121,6 +124,10 @@ enum status read_call_run(struct looker *k, const struct read_call *l,
         .pages_max = loop ? LOOP_PAGES : WORKER_PAGES};
     enum status st;
 
+    if (o->op == OP_LOCK) {
+        buf_clear(&k->answer);
+        return lock_read_run(l, where, read, k->walk, arg, &k->answer);
+    }
     if (!has(l->slots, slot_in(l->keyspace, o->key)))
         return STATUS_MOVED;
     if (loop && (o->value.size > LOOP_WORDS_BYTES || call_may_be_long(o)))

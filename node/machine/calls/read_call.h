@@ -6,15 +6,17 @@
 #define NODE_MACHINE_CALLS_READ_CALL_H
 
 #include "node/machine/calls/scratch_host.h"
+#include "proto/slot_set.h"
 
 /* What is asked, and what the group's state says beside its records. */
 struct read_call {
-    struct operation operation; /* one that operation_check() likes */
+    struct operation operation; /* a LOOK or a LOCK that was checked */
     uint32_t keyspace;
     uint64_t clock_ms;     /* what has a deadline up to here has expired */
     uint64_t now_ms;       /* times that are left are told as of this */
     const uint8_t *slots;  /* the group's, a bit each */
     const uint8_t *frozen; /* those that may be soon again; or NULL */
+    const struct slot_set *locked; /* by a round (state/locks.h); or NULL */
     struct call_piece *piece; /* only this of the answer (piece.h); or NULL */
 };
 
@@ -28,6 +30,7 @@ struct looker {
     uint64_t seed; /* for the scratch host */
     scratch_host_share *share; /* is given the `arg` of read_call_run(); may be
                                   NULL */
+    scratch_host_walk *walk;   /* the same; for a LOCK on a worker */
     struct scratch_host *draft;
     struct buf words;
     struct buf answer;
@@ -40,7 +43,7 @@ void looker_rest(struct looker *k);
 /* OK: k->answer has it, be it an error, which is never in pieces. Else:
  *   INCOMPLETE   on a loop: a worker has to
  *   MOVED        its first key is not the group's
- *   CROSS_GROUP  another one is not; BUSY: it may be soon
+ *   CROSS_GROUP  another one is not; BUSY: it may be soon, or one is locked
  *   TOO_LARGE    the answer is, or what it has to read
  *   or what `read` gives, CORRUPT, WRONG_VERSION */
 MUST_CHECK enum status read_call_run(struct looker *k,

@@ -1,212 +1,5 @@
 /* scratch_host.c - see scratch_host.h. */
-#include "node/machine/calls/scratch_host.h"
-
-#include <stdlib.h>
-#include <xxhash.h>
-
-/* A record; its bytes are the arena's, or those of a shared page. */
-struct known {
-    bool present, written;
-    uint8_t *data;
-    size_t have, size; /* of it; of the whole */
-    size_t room;
-    uint64_t turn;     /* in which it was written */
-};
-
-struct row {
-    uint64_t hash;
-    struct slice key;
-    struct known now, before; /* ... the call `changed` */
-    uint64_t changed, touched, born; /* numbers of calls */
-    struct row *next_changed;
-};
-
-struct scratch_host {
-    struct scratch_host_setup setup;
-    struct arena memory;
-    struct row **table; /* open addressing */
-    size_t n, slots;
-    struct buf key;
-    struct buf shared; /* pointers to blobs */
-    uint64_t call, pages, trees;
-    uint64_t turn, relied;
-    struct row *changed; /* by this call */
-    _Alignas(16) uint8_t first[16384];
-};
-
-enum { SLOTS_LEAST = 32 };
-
-struct scratch_host *scratch_host_new(const struct scratch_host_setup *setup)
-{
-    struct scratch_host *d = xcalloc(1, sizeof *d);
-
-    scratch_host_reset(d, setup);
-    return d;
-}
-
-static void forget(struct scratch_host *d)
-{
-    struct blob **pages = (void *)d->shared.data;
-
-    for (size_t i = 0; i < d->shared.size / sizeof(struct blob *); i++)
-        blob_unref(pages[i]);
-    buf_clear(&d->shared);
-    arena_release(&d->memory);
-}
-
-void scratch_host_free(struct scratch_host *d)
-{
-    if (!d)
-        return;
-    forget(d);
-    buf_release(&d->shared);
-    buf_release(&d->key);
-    free(d->table);
-    free(d);
-}
-
-void scratch_host_reset(struct scratch_host *d,
-                        const struct scratch_host_setup *setup)
-{
-    forget(d);
-    arena_init(&d->memory, d->first, sizeof d->first, setup->bytes_max);
-    d->setup = *setup;
-    if (d->slots == SLOTS_LEAST) {
-        memset(d->table, 0, SLOTS_LEAST * sizeof(struct row *));
-    } else {
-        free(d->table);
-        d->table = xcalloc(SLOTS_LEAST, sizeof(struct row *));
-    }
-    d->slots = SLOTS_LEAST;
-    d->n = 0;
-    d->trees = 0;
-    d->changed = NULL;
-}
-
-/* ---- rows ---- */
-
-static struct row **place_of(const struct scratch_host *d, uint64_t hash,
-                             struct slice key)
-{
-    for (size_t i = hash;; i++) {
-        struct row **at = &d->table[i & (d->slots - 1)];
-        if (!*at || ((*at)->hash == hash && slice_equal((*at)->key, key)))
-            return at;
-    }
-}
-
-static void grow(struct scratch_host *d)
-{
-    struct row **old = d->table;
-    size_t slots = d->slots;
-
-    d->slots *= 4;
-    d->table = xcalloc(d->slots, sizeof(struct row *));
-    for (size_t i = 0; i < slots; i++)
-        if (old[i])
-            *place_of(d, old[i]->hash, old[i]->key) = old[i];
-    free(old);
-}
-
-static uint64_t hash_of(const struct scratch_host *d, struct slice key)
-{
-    return XXH3_64bits_withSeed(key.data, key.size, d->setup.seed);
-}
-
-/* NULL: there is no room for it. */
-static inline struct row *row_of(struct scratch_host *d, uint64_t hash,
-                                 struct slice key)
-{
-    struct row **at = place_of(d, hash, key), *row = *at;
-
-    if (row)
-        return row;
-    row = arena_alloc(&d->memory, sizeof *row + key.size);
-    if (!row)
-        return NULL;
-    *row = (struct row){.hash = hash,
-                        .key = slice_of(row + 1, key.size),
-                        .now = {.present = true, .size = SIZE_MAX}};
-    memcpy(row + 1, key.data, key.size);
-    *at = row;
-    if (++d->n * 2 > d->slots)
-        grow(d);
-    return row;
-}
-
-static bool is_unread(const struct row *row)
-{
-    return row->now.size == SIZE_MAX;
-}
-
-/* Know at least `want` bytes of it. */
-static enum status load(struct scratch_host *d, struct row *row, uint32_t want)
-{
-    struct slice record;
-    enum status st;
-    uint8_t *copy;
-    size_t size;
-
-    if (!row->now.present || row->now.have >= MIN_OF(row->now.size, want))
-        return STATUS_OK;
-    st = d->setup.read(d->setup.arg, row->key, want, &record, &size);
-    if (st == STATUS_NOT_FOUND) {
-        row->now = (struct known){0};
-        return STATUS_OK;
-    }
-    if (st != STATUS_OK)
-        return st;
-    record.size = MIN_OF(record.size, want);
-    copy = arena_alloc(&d->memory, record.size);
-    if (!copy)
-        return STATUS_TOO_LARGE;
-    if (record.size)
-        memcpy(copy, record.data, record.size);
-    row->now = (struct known){.present = true, .data = copy,
-                              .have = record.size, .size = size};
-    return STATUS_OK;
-}
-
-/* Before it changes; true the first time in this call. */
-static bool save(struct scratch_host *d, struct row *row)
-{
-    if (row->changed == d->call)
-        return false;
-    row->changed = d->call;
-    row->before = row->now;
-    row->next_changed = d->changed;
-    d->changed = row;
-    return true;
-}
-
-/* Its record has `size` bytes, the first `kept` as they were; NULL: no room. */
-static uint8_t *rewrite(struct scratch_host *d, struct row *row, size_t size,
-                        size_t kept)
-{
-    struct known *k = &row->now;
-    bool first = save(d, row);
-
-    if (first || size > k->room) {
-        size_t room = first ? size : size + size / 2;
-        uint8_t *data = arena_alloc(&d->memory, room);
-        if (!data)
-            return NULL;
-        if (kept)
-            memcpy(data, k->data, kept);
-        k->data = data;
-        k->room = room;
-    }
-    k->present = k->written = true;
-    k->have = k->size = size;
-    k->turn = d->turn;
-    return k->data;
-}
-
-static void erase(struct scratch_host *d, struct row *row)
-{
-    save(d, row);
-    row->now = (struct known){.written = true};
-}
+#include "node/machine/calls/scratch_rows.h"
 
 /* ---- keys ---- */
 
@@ -229,15 +22,16 @@ static enum status key_row(struct call *c, struct slice key, uint32_t want,
 
     buf_clear(&d->key);
     layout_data_key_append(&d->key, d->setup.keyspace, key);
-    *out = row_of(d, hash_of(d, buf_slice(&d->key)), buf_slice(&d->key));
+    *out = scratch_rows_add(d, scratch_rows_hash(d, buf_slice(&d->key)),
+                            buf_slice(&d->key));
     if (!*out)
         return STATUS_TOO_LARGE;
-    unread = is_unread(*out);
+    unread = scratch_rows_is_unread(*out);
     if (unread && d->setup.owns)
         st = d->setup.owns(d->setup.arg, key);
     want = MIN_OF(MAX_OF(want, USUAL), HELD_WHOLE - LAYOUT_VALUE_HEADER_BYTES);
     if (st == STATUS_OK)
-        st = load(d, *out, want + LAYOUT_VALUE_HEADER_BYTES);
+        st = scratch_rows_load(d, *out, want + LAYOUT_VALUE_HEADER_BYTES);
     if (st == STATUS_OK)
         st = parse(*out, v);
     if (st == STATUS_OK && unread && d->setup.seen) {
@@ -278,7 +72,10 @@ static enum status write_key(struct call *c, struct slice key,
 
     if (st != STATUS_OK)
         return st;
-    at = rewrite(c->on, row, LAYOUT_VALUE_HEADER_BYTES + h->body.size, 0);
+    if (h->body.size > VALUE_BYTES_MAX)
+        return STATUS_VALUE_TOO_LARGE;
+    at = scratch_rows_rewrite(c->on, row,
+                              LAYOUT_VALUE_HEADER_BYTES + h->body.size, 0);
     if (!at)
         return STATUS_TOO_LARGE;
     if (h->body.size) /* it may be the body that is there */
@@ -313,6 +110,7 @@ bool call_lives_by_default(const struct call *c, const struct held *to,
     case CALL_SORT:
         return true;
     case CALL_COPY:
+    case CALL_ASSIGN:
         return false;
     default:
         return to->type && (made || c->kind->traits & CALL_STORES);
@@ -343,7 +141,7 @@ static enum status remove_key(struct call *c, struct slice key)
     enum status st = key_row(c, key, 0, &row, &v);
 
     if (st == STATUS_OK)
-        erase(c->on, row);
+        scratch_rows_erase(c->on, row);
     return st;
 }
 
@@ -371,7 +169,12 @@ static enum status rename_key(struct call *c, struct slice from,
 static void tell(struct call *c, struct slice key, enum key_event key_event)
 {
     const struct scratch_host *d = c->on;
+    struct layout_value v;
+    struct row *row;
 
+    if (d->setup.recycles && key_row(c, key, 0, &row, &v) == STATUS_OK &&
+        !row->events[1] && row->events[0] != key_event)
+        row->events[row->events[0] != 0] = (uint8_t)key_event;
     if (d->setup.key_event)
         d->setup.key_event(d->setup.arg, key, key_event);
 }
@@ -393,9 +196,9 @@ static struct row *page_row(struct scratch_host *d, uint64_t tree,
 {
     uint32_t keyspace = d->setup.keyspace;
     uint8_t key[LAYOUT_PAGE_KEY_BYTES];
-    struct row *row =
-        row_of(d, layout_page_hash(d->setup.seed, keyspace, tree, page),
-               layout_page_key(key, keyspace, tree, page));
+    struct row *row = scratch_rows_add(
+        d, layout_page_hash(d->setup.seed, keyspace, tree, page),
+        layout_page_key(key, keyspace, tree, page));
 
     if (row && row->touched != d->call) {
         row->touched = d->call;
@@ -407,12 +210,12 @@ static struct row *page_row(struct scratch_host *d, uint64_t tree,
 /* One that is shared counts as its copy would. */
 static enum status load_page(struct scratch_host *d, struct row *row)
 {
-    struct blob *page = d->setup.share && is_unread(row)
+    struct blob *page = d->setup.share && scratch_rows_is_unread(row)
                             ? d->setup.share(d->setup.arg, row->key)
                             : NULL;
 
     if (!page || page->size > d->memory.bytes_max - d->memory.bytes)
-        return load(d, row, HELD_WHOLE);
+        return scratch_rows_load(d, row, HELD_WHOLE);
     d->memory.bytes += page->size;
     buf_append(&d->shared, &page, sizeof(struct blob *));
     row->now = (struct known){.present = true, .data = blob_ref(page)->data,
@@ -439,7 +242,7 @@ static enum status write_page(struct call *c, uint64_t tree, uint32_t page,
 
     if (row && kept > row->now.have) /* a damaged tree used it twice */
         return STATUS_CORRUPT;
-    *at = row ? rewrite(c->on, row, size, kept) : NULL;
+    *at = row ? scratch_rows_rewrite(c->on, row, size, kept) : NULL;
     return *at ? STATUS_OK : STATUS_TOO_LARGE;
 }
 
@@ -448,7 +251,7 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
     struct row *row = page_row(c->on, tree, page);
 
     if (row)
-        erase(c->on, row);
+        scratch_rows_erase(c->on, row);
     return row ? STATUS_OK : STATUS_TOO_LARGE;
 }
 
@@ -463,24 +266,21 @@ enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
         plant, read_page, write_page, remove_page, tell};
     enum status st;
 
-    d->call++;
-    d->pages = 0;
-    d->changed = NULL;
-    st = call_run_piece(&host, d, w, chance, clock_ms, d->setup.piece, out);
-    for (; st != STATUS_OK && d->changed; d->changed = d->changed->next_changed)
-        d->changed->now = d->changed->before;
+    scratch_rows_begin(d);
+    if (d->setup.answer_max) {
+        d->host = host;
+        d->host.answer_max = d->setup.answer_max;
+    }
+    st = call_run_piece(d->setup.answer_max ? &d->host : &host, d, w, chance,
+                        clock_ms, d->setup.piece, out);
+    if (st != STATUS_OK)
+        scratch_host_take_back(d);
     return st;
 }
 
-bool scratch_host_wrote(const struct scratch_host *d)
+void scratch_host_limit(struct scratch_host *d, uint64_t pages_max)
 {
-    return d->changed;
-}
-
-void scratch_host_turn(struct scratch_host *d)
-{
-    d->turn++;
-    d->relied = UINT64_MAX;
+    d->setup.pages_max = pages_max;
 }
 
 uint64_t scratch_host_relied(const struct scratch_host *d)
@@ -531,7 +331,8 @@ static bool list_record(struct lister *x, struct slice key, struct slice record)
 static bool list_stored(void *arg, struct slice key, struct slice record)
 {
     struct lister *x = arg;
-    const struct row *row = *place_of(x->draft, hash_of(x->draft, key), key);
+    const struct row *row =
+        scratch_rows_find(x->draft, scratch_rows_hash(x->draft, key), key);
 
     return (row && row->now.written) || list_record(x, key, record);
 }

@@ -48,6 +48,8 @@ struct scratch_host_setup {
     uint64_t seed;      /* of its table: clients choose the keys */
     size_t bytes_max;   /* that it holds; beyond: TOO_LARGE */
     uint64_t pages_max; /* that one call reads or writes; the same */
+    bool recycles;      /* what is overwritten does not count in bytes_max */
+    size_t answer_max;  /* as struct call_host */
     struct call_piece *piece; /* as call_run_piece() takes it */
 };
 
@@ -67,8 +69,45 @@ MUST_CHECK enum status scratch_host_run(struct scratch_host *d,
                                         struct buf *out);
 /* Did the last call that ended OK write? */
 bool scratch_host_wrote(const struct scratch_host *d);
+/* The pages that it touched, and those that its other writes would fill. */
+uint64_t scratch_host_work(const struct scratch_host *d);
+
+/* Append the users' keys that it wrote, in order. */
+struct scratch_host_change {
+    struct slice key;  /* valid as long as the host */
+    uint8_t events[2]; /* enum key_event: the first two that it told */
+};
+void scratch_host_changes(const struct scratch_host *d, struct buf *out);
+
+/* Undo what it wrote. */
+void scratch_host_take_back(struct scratch_host *d);
+
+/* Another `pages_max`, for the next calls. */
+void scratch_host_limit(struct scratch_host *d, uint64_t pages_max);
+
+/* The record of a store key, as the calls so far have left it, until the next
+ * one. OK, NOT_FOUND, or as a call stops. */
+struct scratch_host_found {
+    struct slice record; /* `want` bytes of it, at least */
+    size_t size;
+    bool written;        /* or removed */
+};
+MUST_CHECK enum status scratch_host_find(struct scratch_host *d,
+                                         struct slice key, uint32_t want,
+                                         struct scratch_host_found *out);
+
+/* Give a store key a record, as a call of its own. OK, TOO_LARGE */
+MUST_CHECK enum status scratch_host_put(struct scratch_host *d,
+                                        struct slice key, struct slice record);
+
 /* Another script's calls begin. */
 void scratch_host_turn(struct scratch_host *d);
+
+/* Undo what they have written. */
+void scratch_host_drop_turn(struct scratch_host *d);
+
+/* By how many keys and bytes they let the keyspace grow, as quotas count. */
+void scratch_host_growth(struct scratch_host *d, int64_t *keys, int64_t *bytes);
 /* When the first key expires that they have found as an earlier turn wrote it;
  * UINT64_MAX: none does. */
 uint64_t scratch_host_relied(const struct scratch_host *d);

@@ -29,22 +29,34 @@ bool script_context_goes_on(struct script_context *c)
     const struct script_context_tools *t = c->tools;
 
     if (t->spent_ms(t->arg) - c->begun_ms >=
-        (c->slow ? SCRIPT_CONTEXT_SLOW_MS : SCRIPT_CONTEXT_QUICK_MS))
+        (c->limit_ms ? c->limit_ms
+         : c->slow   ? SCRIPT_CONTEXT_SLOW_MS
+                     : SCRIPT_CONTEXT_QUICK_MS))
         exceed(c, "ERR Script ended after 5 seconds: nothing was written");
     if (c->slow && t->killed(t->arg))
         exceed(c, "ERR Script killed by user with SCRIPT KILL...");
     return c->stop == STATUS_OK;
 }
 
+static void exceed_size(struct script_context *c, const char *error)
+{
+    if (c->slow && c->may_cross)
+        script_context_stop(c, STATUS_CROSS_GROUP, NULL);
+    exceed(c, error);
+}
+
 void script_context_out_of_memory(struct script_context *c)
 {
-    exceed(c, "ERR Script ended at 64 MiB of memory: nothing was written");
+    exceed_size(c, c->memory_max ? "ERR Script ended at its limit of memory: "
+                                   "nothing was written"
+                                 : "ERR Script ended at 64 MiB of memory: "
+                                   "nothing was written");
 }
 
 void script_context_too_large(struct script_context *c)
 {
-    exceed(c, "ERR Script would read, write or answer too much at once: "
-              "nothing was written");
+    exceed_size(c, "ERR Script would read, write or answer too much at once: "
+                   "nothing was written");
 }
 
 /* ---- calls ---- */
@@ -109,17 +121,13 @@ static void keep(struct script_context *c, const struct call_words *w,
     c->adds |= w->kind->traits & CALL_ADDS;
 }
 
-bool script_context_call(struct script_context *c, const struct call_words *w,
-                         uint32_t chance, struct buf *answer)
+static enum status run_and_keep(struct script_context *c,
+                                const struct call_words *w, uint32_t chance,
+                                struct buf *answer)
 {
-    const char *fault = fault_of(c, w);
     size_t bytes = 0;
     enum status st;
 
-    if (fault == script_context_no_right)
-        c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
-    if (fault)
-        return fail(answer, fault);
     for (uint32_t i = 1; i < w->n; i++)
         bytes += w->words[i].size;
     st = bytes > VALUE_BYTES_MAX
@@ -127,7 +135,21 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
              : scratch_host_run(c->draft, w, chance, c->clock_ms, answer);
     if (st == STATUS_OK && scratch_host_wrote(c->draft))
         keep(c, w, chance);
-    else if (st == STATUS_TOO_LARGE)
+    return st;
+}
+
+bool script_context_call(struct script_context *c, const struct call_words *w,
+                         uint32_t chance, struct buf *answer)
+{
+    const char *fault = fault_of(c, w);
+    enum status st;
+
+    if (fault == script_context_no_right)
+        c->denied |= w->kind->traits & CALL_WRITES ? USE_WRITE : USE_READ;
+    if (fault)
+        return fail(answer, fault);
+    st = (c->run_call ? c->run_call : run_and_keep)(c, w, chance, answer);
+    if (st == STATUS_TOO_LARGE)
         script_context_too_large(c);
     else if (st != STATUS_OK && st != STATUS_NOT_MET)
         script_context_stop(c, st, NULL);
@@ -193,6 +215,10 @@ static bool may_publish(const struct script_context *c, struct slice channel)
 static void publish(struct script_context *c, const struct slice *words,
                     uint32_t n, struct buf *answer)
 {
+    const struct slice message[] = {
+        words[0], slice_str(call_word_is(words[0], "SPUBLISH") ? "1" : "0"),
+        words[1], words[n - 1]};
+
     if (!may_publish(c, words[1])) {
         c->denied |= USE_WRITE;
         fail(answer, "ERR The user executing the script can't publish to the "
@@ -203,11 +229,7 @@ static void publish(struct script_context *c, const struct slice *words,
         script_context_too_large(c);
         return;
     }
-    buf_u8(c->messages, call_word_is(words[0], "SPUBLISH"));
-    for (uint32_t i = 1; i < n; i++) {
-        buf_u32(c->messages, (uint32_t)words[i].size);
-        buf_append(c->messages, words[i].data, words[i].size);
-    }
+    exec_message_append(message, c->messages);
     answer_integer(answer, 0);
 }
 
@@ -285,4 +307,58 @@ enum script_context_leave script_context_allows(const struct script_context *c,
     else
         return SCRIPT_CONTEXT_NO_COMMAND;
     return may ? SCRIPT_CONTEXT_ALLOWED : SCRIPT_CONTEXT_DENIED;
+}
+
+/* ---- steps ---- */
+
+static void run_step(struct script_context *c, const struct operation *o,
+                     struct buf *room, struct buf *answer)
+{
+    struct call_words w;
+    struct eval script;
+    enum status st =
+        o->op == OP_EVAL ? eval_decode(o, &script) : call_decode(o, room, &w);
+
+    if (st != STATUS_OK) {
+        script_context_stop(c, st, NULL);
+    } else if (o->op == OP_EVAL && script.flags & EVAL_UNKNOWN) {
+        fail(answer, eval_no_script);
+    } else if (o->op == OP_EVAL) {
+        c->tools->run(c->tools->interpreter, c, &script, answer);
+    } else if (w.kind->number == CALL_MESSAGE) {
+        const struct slice words[] = {
+            slice_str(call_word_is(w.words[1], "1") ? "SPUBLISH" : "PUBLISH"),
+            w.words[2], w.words[3]};
+        publish(c, words, ARRAY_LEN(words), answer);
+    } else if (w.kind->traits & CALL_INTERNAL) {
+        script_context_stop(c, STATUS_BAD_MESSAGE, NULL);
+    } else {
+        script_context_call(c, &w, call_chance_of(o), answer);
+    }
+}
+
+void script_context_step(struct script_context *c, const struct operation *o,
+                         struct buf *answer)
+{
+    struct buf room = {0};
+
+    run_step(c, o, &room, answer);
+    buf_release(&room);
+}
+
+void script_context_steps(struct script_context *c, const struct eval *multi,
+                          struct buf *answer)
+{
+    struct reader r = reader_of(multi->steps);
+    struct operation step;
+    struct buf room = {0};
+
+    answer_begin(answer, ANSWER_ARRAY, multi->n_steps);
+    while (operation_decode(&r, &step) == STATUS_OK &&
+           script_context_goes_on(c)) {
+        run_step(c, &step, &room, answer);
+        if (answer->size > VALUE_BYTES_MAX)
+            script_context_too_large(c);
+    }
+    buf_release(&room);
 }

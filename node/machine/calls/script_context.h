@@ -47,6 +47,16 @@ struct script_context {
     uint64_t clock_ms;
     struct rng rng;
     bool slow;
+    bool may_cross;          /* beyond a limit of size it stops with
+                                CROSS_GROUP: the coordinator's are higher */
+    bool lists_any;          /* KEYS and SCAN may cover all slots */
+    size_t memory_max;       /* 0: by `slow` */
+    uint64_t limit_ms;       /* 0: by `slow` */
+    /* Runs a call on `draft` and keeps what it wrote; as scratch_host_run().
+     * NULL: those that write go to `calls`. */
+    enum status (*run_call)(struct script_context *c,
+                            const struct call_words *w, uint32_t chance,
+                            struct buf *answer);
     uint64_t begun_ms;       /* by spent_ms() */
 
     enum status stop;        /* OK: it goes on. INCOMPLETE: it needs a slow
@@ -85,7 +95,9 @@ bool script_context_goes_on(struct script_context *c);
 
 static inline size_t script_context_memory_max(const struct script_context *c)
 {
-    return c->slow ? SCRIPT_CONTEXT_SLOW_MEMORY : SCRIPT_CONTEXT_QUICK_MEMORY;
+    return c->memory_max ? c->memory_max
+           : c->slow     ? SCRIPT_CONTEXT_SLOW_MEMORY
+                         : SCRIPT_CONTEXT_QUICK_MEMORY;
 }
 
 /* It would need more than that: it stops. */
@@ -104,5 +116,13 @@ void script_context_stop(struct script_context *c, enum status why,
 /* As script_context_command(), of a call whose arity fits. */
 bool script_context_call(struct script_context *c, const struct call_words *w,
                          uint32_t chance, struct buf *answer);
+
+/* Run an EVAL_SCRIPT, a CALL or a LOOK, and append its answer. */
+void script_context_step(struct script_context *c, const struct operation *o,
+                         struct buf *answer);
+
+/* Run the steps of a MULTI, and append the ARRAY of their answers. */
+void script_context_steps(struct script_context *c, const struct eval *multi,
+                          struct buf *answer);
 
 #endif

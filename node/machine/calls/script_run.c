@@ -1,7 +1,10 @@
 /* script_run.c - see script_run.h. */
 #include "node/machine/calls/script_run.h"
 
+#include <stdlib.h>
+
 #include "node/machine/calls/script_store.h"
+#include "node/machine/txn/txn_run.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
@@ -58,8 +61,13 @@ static enum status owns(void *arg, struct slice key)
 {
     struct running *x = arg;
 
-    if (!key.size || is_own(x, key))
+    if (!key.size)
         return STATUS_OK;
+    if (is_own(x, key))
+        return x->r->has_locks &&
+                       slot_set_has(&x->r->locked, slot_in(x->r->keyspace, key))
+                   ? STATUS_BUSY
+                   : STATUS_OK;
     if (!x->key.size)
         buf_append(&x->key, key.data, key.size);
     return STATUS_CROSS_GROUP;
@@ -96,6 +104,8 @@ static bool holds(struct running *x, const struct exec_check *check)
     if (st == STATUS_OK)
         st = layout_value_parse(record, &v);
     buf_release(&key);
+    if (exec_check_has_token(check)) /* only the coordinator can tell */
+        st = STATUS_CROSS_GROUP;
     if (st != STATUS_OK && st != STATUS_NOT_FOUND)
         script_context_stop(&x->context, st, NULL);
     if (v.expire_at_ms && v.expire_at_ms <= x->r->clock_ms)
@@ -104,50 +114,17 @@ static bool holds(struct running *x, const struct exec_check *check)
     return v.version == check->version && v.expire_at_ms == check->deadline;
 }
 
-static void run_script(struct running *x, const struct eval *e)
-{
-    if (e->flags & EVAL_UNKNOWN)
-        answer_text(&x->answer, ANSWER_ERROR, slice_str(eval_no_script));
-    else
-        x->tools->run(x->tools->interpreter, &x->context, e, &x->answer);
-}
-
-static void run_step(struct running *x, const struct operation *step,
-                     struct buf *room)
-{
-    struct call_words w;
-    struct eval script;
-    enum status st = step->op == OP_EVAL ? eval_decode(step, &script)
-                                         : call_decode(step, room, &w);
-
-    if (st != STATUS_OK)
-        script_context_stop(&x->context, st, NULL);
-    else if (step->op == OP_EVAL)
-        run_script(x, &script);
-    else
-        script_context_call(&x->context, &w, call_chance_of(step), &x->answer);
-    if (x->answer.size > VALUE_BYTES_MAX)
-        script_context_too_large(&x->context);
-}
-
 static void run_multi(struct running *x, const struct eval *e)
 {
     struct reader r = reader_of(e->checks);
     struct exec_check check;
-    struct operation step;
-    struct buf room = {0};
 
     while (exec_check_decode(&r, &check) == STATUS_OK)
         if (!holds(x, &check)) {
             answer_no_array(&x->answer);
             return;
         }
-    answer_begin(&x->answer, ANSWER_ARRAY, e->n_steps);
-    r = reader_of(e->steps);
-    while (operation_decode(&r, &step) == STATUS_OK &&
-           script_context_goes_on(&x->context))
-        run_step(x, &step, &room);
-    buf_release(&room);
+    script_context_steps(&x->context, e, &x->answer);
 }
 
 /* ---- one take ---- */
@@ -161,7 +138,7 @@ static void play(struct running *x, const struct take *t, const struct eval *e)
     else if (!eval_keys(t->operation, is_own, x))
         script_context_stop(c, STATUS_CROSS_GROUP, NULL);
     else if (e->kind == EVAL_SCRIPT)
-        run_script(x, e);
+        script_context_step(c, t->operation, &x->answer);
     else if (e->kind == EVAL_MULTI)
         run_multi(x, e);
     else
@@ -183,6 +160,9 @@ static bool break_off(struct running *x, struct take *t)
 
     if (foreign && c->eval->flags & EVAL_ANYWHERE && !t->logged) {
         buf_append(&x->r->elsewhere, x->key.data, x->key.size);
+    } else if (c->stop == STATUS_CROSS_GROUP && c->may_cross) {
+        t->crosses = true;
+        error = "";
     } else if (foreign) {
         error = "CROSSSLOT Script attempted to access a key of another group: "
                 "nothing was written";
@@ -203,6 +183,14 @@ static bool break_off(struct running *x, struct take *t)
     return true;
 }
 
+/* Without an earlier copy, CROSS_GROUP needs no entry. */
+static bool refuses_at_once(struct running *x, const struct take *t)
+{
+    if (t->crosses && !t->logged)
+        x->r->next = STATUS_CROSS_GROUP;
+    return t->crosses && !t->logged;
+}
+
 /* False: there is no room for it in this entry. */
 static bool conclude(struct running *x, struct take *t)
 {
@@ -213,9 +201,15 @@ static bool conclude(struct running *x, struct take *t)
         .clock_ms = c->clock_ms, .checks = buf_slice(&x->checks),
         .calls = buf_slice(&c->calls), .answer = buf_slice(&x->answer)};
 
-    exec_encode(&e, &t->exec);
+    if (t->crosses)
+        operation_reply_encode(
+            &(struct operation_reply){.status = STATUS_CROSS_GROUP}, &t->exec);
+    else
+        exec_encode(&e, &t->exec);
     t->answer = x->answer.size;
     t->denied = c->denied;
+    if (c->eval->kind == EVAL_MULTI && t->messages.size)
+        t->denied |= EXEC_PUBLISHED;
     t->lasts = scratch_host_relied(x->draft);
     x->ahead |= c->expired_ms > x->r->applied_clock_ms;
     x->acts |= c->n_calls || t->messages.size;
@@ -245,6 +239,7 @@ static bool run_take(struct running *x, struct take *t)
     x->n_checks = c->n_calls = 0;
     c->adds = c->lists = false;
     c->denied = 0;
+    c->may_cross = e.flags & EVAL_MAY_CROSS;
     c->eval = &e;
     c->messages = &t->messages;
     c->begun_ms = x->tools->spent_ms(x->tools->arg);
@@ -255,7 +250,8 @@ static bool run_take(struct running *x, struct take *t)
     scratch_host_turn(x->draft);
     play(x, t, &e);
     /* A stopped script's writes are still in the scratch host. */
-    return (!c->stop || break_off(x, t)) && conclude(x, t) && !c->stop;
+    return (!c->stop || (break_off(x, t) && !refuses_at_once(x, t))) &&
+           conclude(x, t) && !c->stop;
 }
 
 void script_run_run(struct script_run *r,
@@ -263,6 +259,10 @@ void script_run_run(struct script_run *r,
 {
     struct running x = {.r = r, .tools = tools};
 
+    if (r->remote) {
+        txn_run(r, tools);
+        return;
+    }
     x.draft = scratch_host_new(&(struct scratch_host_setup){
         .read = read_record, .walk = walk, .owns = owns, .seen = seen,
         .arg = &x,
@@ -292,4 +292,7 @@ void script_run_release(struct script_run *r)
         buf_release(&r->takes[i].messages);
     }
     buf_release(&r->elsewhere);
+    for (unsigned i = 0; i < r->n_writes; i++)
+        buf_release(&r->writes[i]);
+    free(r->writes);
 }

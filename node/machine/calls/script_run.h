@@ -16,18 +16,32 @@
 
 #include "node/machine/calls/script_context.h"
 #include "proto/base/time.h"
+#include "proto/slot_set.h"
 
 enum {
     SCRIPT_RUN_QUICK_BYTES = 16 << 20, /* of the scratch host */
     SCRIPT_RUN_SLOW_BYTES = 128 << 20,
 };
 
+struct remote;
+
+enum take_verdict {
+    TAKE_DECIDED,
+    TAKE_DEFERRED,  /* to the next round */
+    TAKE_POSTPONED, /* until a participant is available */
+};
+
 /* One evaluation. */
 struct take {
     const struct operation *operation; /* one that eval_decode() likes */
-    bool logged;       /* only the log can tell its answer */
+    bool logged; /* only the log can tell its answer */
+    uint64_t sender; /* txn_run.h: takes of one sender keep their order */
+    const char *fault; /* txn_run.h: it fails with this error; or NULL */
+
     /* What came of it: */
-    unsigned denied;   /* as struct script_context */
+    enum take_verdict verdict; /* txn_run.h. There `exec` is its reply */
+    bool crosses;      /* `exec` is an OUTCOME instead: CROSS_GROUP */
+    unsigned denied;   /* as struct script_context; EXEC_PUBLISHED */
     struct buf exec;   /* the value of its EXEC, */
     size_t answer;     /* ... which ends with an answer of so many bytes */
     uint64_t lasts;    /* its entry's time must be earlier: then a key expires
@@ -42,6 +56,8 @@ struct script_run {
     uint32_t keyspace;
     uint64_t default_ttl_ms;
     uint8_t slots[SLOT_COUNT / 8]; /* the group's */
+    bool has_locks;
+    struct slot_set locked;        /* with that: those that it cannot use */
     uint64_t clock_ms;             /* the scripts' */
     uint64_t applied_clock_ms;     /* of the records */
     uint64_t seed;
@@ -57,9 +73,18 @@ struct script_run {
     unsigned done;
     bool logged;      /* those go to the log; else their answers are enough */
     /* The status of the next one. OK: it is left for another run. INCOMPLETE:
-     * it needs a slow run. Otherwise it is rejected with this status. */
+     * it needs a slow run. BUSY: it has met a lock. Otherwise it is rejected
+     * with this status. */
     enum status next;
     struct buf elsewhere; /* with CROSS_GROUP: see EVAL_ANYWHERE */
+
+    /* Of a pass of a round across groups (txn/txn_run.h). */
+    struct remote *remote; /* NULL: it is none */
+    size_t writes_max;     /* of a slow one */
+    bool lacks;            /* the take behind `done` has guessed */
+    bool large;            /* the writes, of one take, need several entries */
+    struct buf *writes;    /* segments (proto/op/round.h), by participant */
+    unsigned n_writes;
 };
 
 /* `tools` are borrowed until return. */

@@ -192,7 +192,10 @@ static const char *find(struct listing *x)
     if (!eval_may(c->eval, USE_READ, buf_slice(&prefix))) {
         c->denied |= USE_READ;
         error = script_context_no_right;
-    } else if (!slot_is_decided(c->keyspace, buf_slice(&prefix))) {
+    } else if (!c->lists_any &&
+               !slot_is_decided(c->keyspace, buf_slice(&prefix))) {
+        if (c->may_cross)
+            script_context_stop(c, STATUS_CROSS_GROUP, NULL);
         error = "ERR KEYS and SCAN in a script need one of the databases 1 to "
                 "15, or a pattern with a hash tag before its first wildcard";
     } else if (prefix.size <= KEY_BYTES_MAX) {

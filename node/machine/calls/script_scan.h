@@ -1,9 +1,10 @@
 /* script_scan.h - KEYS and SCAN inside a script.
  *
  * They report keys as the script's context sees them: the group's records plus
- * the writes in its scratch host. All keys that can match must be in one slot,
- * and the script's sender must be allowed to read all of them. The pattern's
- * prefix decides both, and only keys with that prefix are visited.
+ * the writes in its scratch host. Within one group all keys that can match must
+ * be in one slot, and the script's sender must be allowed to read all of them.
+ * The pattern's prefix decides both, and only keys with that prefix are
+ * visited.
  *
  * SCAN orders keys by hash. A page holds the lowest hashes from its cursor on,
  * and the next cursor is the page's last hash plus one. A cursor is therefore a

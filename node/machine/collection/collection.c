@@ -258,6 +258,12 @@ void collection_end(struct collection *k, enum key_event key_event)
         call_key_event(c, k->key, KEY_EVENT_DEL);
 }
 
+void collection_set_deadline(struct collection *k, uint64_t deadline)
+{
+    k->deadline = deadline;
+    k->changed = true;
+}
+
 void collection_copy(struct call *c, struct slice from, struct slice to)
 {
     struct collection *source, *k;

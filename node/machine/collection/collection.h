@@ -41,6 +41,9 @@ void collection_end(struct collection *k, enum key_event key_event);
 /* It counts as changed, as it does behind any put but that of a member which is
  * there, with that score. */
 void collection_touch(struct collection *k);
+/* Its key gets this deadline when it ends; 0: none. That is a change. */
+void collection_set_deadline(struct collection *k, uint64_t deadline);
+
 /* The key `to` gets what the collection at `from` holds, and its deadline. */
 void collection_copy(struct call *c, struct slice from, struct slice to);
 

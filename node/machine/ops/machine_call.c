@@ -25,6 +25,7 @@ struct calling {
     struct apply_host host;
     struct buf words;        /* call_decode()'s */
     struct buf answer;       /* of the command */
+    struct buf messages;     /* of the command, as struct take has them */
     struct buf unheard;      /* of trials */
     uint64_t entry_work, entry_bytes, step_work;
     unsigned trials;         /* left */
@@ -43,6 +44,7 @@ void machine_calls_free(struct calling *x)
     buf_release(&x->host.charges);
     buf_release(&x->words);
     buf_release(&x->answer);
+    buf_release(&x->messages);
     buf_release(&x->unheard);
     page_prefetch_release(&x->prefetch);
     free(x);
@@ -110,6 +112,7 @@ void machine_step_end(struct machine_step *s)
     keep_little(&x->host.charges);
     keep_little(&x->words);
     keep_little(&x->answer);
+    keep_little(&x->messages);
     keep_little(&x->unheard);
 }
 
@@ -130,7 +133,24 @@ static bool note_written(void *arg, struct slice key)
     return true;
 }
 
-/* Nothing is named. But later commands of the step are told what may happen. */
+static void commit_need(struct noting *n, struct slice value)
+{
+    struct operation o;
+    struct commit c;
+    struct reader r;
+
+    if (commit_decode(value, &c) != STATUS_OK)
+        assert(!"a commit that was not checked");
+    r = reader_of(c.operations);
+    while (operation_decode(&r, &o) == STATUS_OK)
+        if (o.op != OP_CALL)
+            machine_fence_need(n->s, n->keyspace, &o);
+        else if (n->m->written.slots)
+            operation_named_keys(&o, note_written, n);
+}
+
+/* Nothing is named but a commit's fences. But later commands of the step are
+ * told what may happen. */
 enum status machine_call_need(struct machine *m, struct machine_step *s,
                               uint32_t keyspace, const struct operation *o)
 {
@@ -139,10 +159,12 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
     s->needs_calls++;
     if (s->peek.expect)
         page_prefetch_note(&calling_in(s)->prefetch, keyspace, o);
-    if (m->written.slots)
+    if (o->op == OP_COMMIT)
+        commit_need(&(struct noting){m, s, keyspace}, o->value);
+    else if (m->written.slots)
         operation_named_keys(o, note_written, &(struct noting){m, s, keyspace});
     /* A plain set may meet a deadline of it; a script's may have passed. */
-    if (o->op == OP_EXEC)
+    if (o->op != OP_CALL)
         s->needs_due = MIN_OF(s->needs_due, s->needs_clock_ms);
     else if (call_kind_of(o)->family <= FAMILY_STRING ||
              machine_default_ttl(m, keyspace))
@@ -260,8 +282,9 @@ static bool begin(struct calling *x, struct slice route, struct result *r)
 
     if (x->open)
         return true;
-    if (x->entry_work > APPLY_HOST_ENTRY_WORK ||
-        x->entry_bytes > APPLY_HOST_ENTRY_BYTES) {
+    if ((x->entry_work > APPLY_HOST_ENTRY_WORK ||
+         x->entry_bytes > APPLY_HOST_ENTRY_BYTES) &&
+        !h->doing->commit) {
         r->status = STATUS_BUSY;
         return false;
     }
@@ -271,6 +294,7 @@ static bool begin(struct calling *x, struct slice route, struct result *r)
     h->route = route;
     h->sum = (struct apply_host_sum){.previous = h->sum.previous};
     buf_clear(&x->answer);
+    buf_clear(&x->messages);
     x->began = apply_host_mark(h);
     x->open = true;
     return true;
@@ -285,7 +309,9 @@ static enum status count(const struct doing *d,
 
     if (!g || (!sum->keys && !sum->weight))
         return STATUS_OK;
-    st = keyspaces_room(g, sum->keys, sum->weight);
+    st = d->commit && !PLANTED(COMMIT_REFUSED)
+             ? STATUS_OK
+             : keyspaces_room(g, sum->keys, sum->weight);
     if (st == STATUS_OK)
         keyspaces_count(&d->m->keyspaces, g, sum->keys, sum->weight);
     return st;
@@ -310,6 +336,9 @@ static void end(struct calling *x, enum status st, struct slice answer,
         r->value = (struct piece){.where = PIECE_OUT, .offset = s->out.size,
                                   .size = (uint32_t)answer.size};
         buf_append(&s->out, answer.data, answer.size);
+        r->messages = (struct piece){.where = PIECE_OUT, .offset = s->out.size,
+                                     .size = (uint32_t)x->messages.size};
+        buf_append(&s->out, x->messages.data, x->messages.size);
         s->unwritten |= h->sum.wrote;
     }
     overlay_end(h->overlay);
@@ -333,18 +362,25 @@ void machine_call(struct doing *d, const struct operation *o, struct result *r)
  * key of another group is found whatever the others hold. */
 static enum status check(struct calling *x)
 {
+    const struct doing *d = x->host.doing;
     struct reader r = reader_of(x->exec.checks);
     bool hold = true, known = true;
     struct exec_check c;
 
     while (reader_left(&r) && exec_check_decode(&r, &c) == STATUS_OK) {
         uint64_t version, deadline;
+        bool stored;
         enum status st =
-            apply_host_header(&x->host, c.key, &version, &deadline);
+            apply_host_header(&x->host, c.key, &version, &deadline, &stored);
+        if (st == STATUS_BUSY && x->exec.clock_ms &&
+            machine_is_locked(d->m, d->keyspace, c.key))
+            return STATUS_NOT_MET; /* the script runs again, and waits */
         if (st != STATUS_OK && st != STATUS_INCOMPLETE)
             return st;
         known &= st == STATUS_OK;
-        hold &= version == c.version && deadline == c.deadline;
+        hold &= exec_check_has_token(&c)
+                    ? !stored
+                    : version == c.version && deadline == c.deadline;
     }
     if (!known)
         return STATUS_INCOMPLETE;
@@ -365,6 +401,8 @@ static enum status run_list(struct calling *x, struct reader *rest)
                 &x->answer);
         if (st != STATUS_OK && st != STATUS_NOT_MET)
             return st;
+        if (call_kind_of(&o)->number == CALL_MESSAGE)
+            exec_message_append((const void *)x->words.data, &x->messages);
         if (e->answer.size)
             buf_clear(&x->answer);
         if (x->answer.size > CALL_ANSWER_MAX)
@@ -406,6 +444,37 @@ void machine_exec(struct doing *d, const struct operation *o, struct result *r)
         d->s->executed = r->version = d->version;
     r->argument = r->status == STATUS_NOT_MET; /* unlike a void: given_up.h */
     r->open = r->status == STATUS_NOT_MET && e->clock_ms;
+}
+
+/* A call cannot stop here unless the store is damaged, or a recovery has taken
+ * its slot away. Then the others are still executed. */
+void machine_commit_calls(struct doing *d, const struct commit *c)
+{
+    struct calling *x = calling_of(d);
+    struct reader rest = reader_of(x->open ? x->exec.calls : c->operations);
+    bool first = !x->open;
+    struct operation o;
+    struct result unused;
+
+    while (first && operation_decode(&rest, &o) == STATUS_OK)
+        (void)machine_fence(d, &o);
+    if (first)
+        rest = reader_of(c->operations);
+    d->commit = c;
+    begin(x, slice_str(""), &unused);
+    while (reader_left(&rest)) {
+        x->exec.calls = slice_of(rest.at, reader_left(&rest));
+        buf_clear(&x->answer);
+        if (operation_decode(&rest, &o) == STATUS_OK && o.op == OP_CALL &&
+            run(x, &o, MIN_OF(c->clock_ms, d->s->clock_ms), &x->answer) ==
+                STATUS_INCOMPLETE) {
+            begin_to_wait(d, rest);
+            break;
+        }
+    }
+    if (!d->s->waits)
+        end(x, STATUS_OK, slice_str(""), &unused);
+    d->commit = NULL;
 }
 
 void machine_copy_tree(struct doing *d, const struct operation *o,

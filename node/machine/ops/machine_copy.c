@@ -70,10 +70,9 @@ void machine_copy(struct doing *d, const struct operation *o, struct result *r)
 {
     struct current from, to;
 
-    if (!machine_owns_key(d->m, d->keyspace, o->key, o->value)) {
-        r->status = machine_elsewhere(d->m, d->keyspace, o->value);
+    r->status = machine_may_use(d, o->key, o->value);
+    if (r->status != STATUS_OK)
         return;
-    }
     if (!look(d, o, &from, &to, r))
         return;
     if (o->op == OP_COPY && from.holds.tree) {

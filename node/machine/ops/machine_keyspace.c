@@ -106,6 +106,7 @@ void machine_purge(struct doing *d, uint32_t first, uint32_t last)
     }
     buf_release(&behind);
     forget_rows(d->s, first, last);
+    locks_drop(&d->m->locks, first, last, &d->s->set);
     keyspaces_purged_all(&d->m->keyspaces, first, last);
 }
 

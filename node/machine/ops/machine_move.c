@@ -13,13 +13,28 @@
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
-enum status machine_elsewhere(const struct machine *m, uint32_t keyspace,
-                              struct slice key)
+enum status machine_may_use(const struct doing *d, struct slice route,
+                            struct slice key)
 {
+    const struct machine *m = d->m;
+
+    if (machine_owns_key(m, d->keyspace, route, key))
+        return m->locks.n && !d->commit && !PLANTED(LOCKED_WRITE) &&
+                       machine_is_locked(m, d->keyspace, key)
+                   ? STATUS_BUSY
+                   : STATUS_OK;
     return m->move.phase == MOVE_FROZEN &&
-                   move_has(m->move.slots, slot_in(keyspace, key))
+                   move_has(m->move.slots, slot_in(d->keyspace, key))
                ? STATUS_BUSY
                : STATUS_CROSS_GROUP;
+}
+
+bool machine_moves_locks(const struct machine *m)
+{
+    struct slot_set moving;
+
+    memcpy(moving.bits, m->move.slots, sizeof moving.bits);
+    return locks_meet(&m->locks, &moving);
 }
 
 enum status machine_may_rename(const struct machine *m, uint32_t keyspace,
@@ -133,7 +148,9 @@ static enum status pass(struct doing *d, const struct move_step *s)
 static enum status freeze(struct doing *d, const struct move_step *s)
 {
     struct move *m = &d->m->move;
-    enum status st = pass(d, s);
+    enum status st = machine_moves_locks(d->m) && !PLANTED(LOCKED_FROZEN)
+                         ? STATUS_NOT_MET
+                         : pass(d, s);
 
     if (st != STATUS_OK)
         return st;

@@ -120,6 +120,11 @@ static bool sweep_line(struct doing *d, const struct sweep_line *told)
     if (d->m->move.phase != MOVE_NONE && !PLANTED(STAGED_IS_SWEPT) &&
         machine_is_away(d->m, slot_in(line->keyspace, line->user_key)))
         return false;
+    if (machine_is_locked(d->m, line->keyspace, line->user_key) &&
+        !PLANTED(LOCKED_SWEPT)) {
+        expiry_add(&d->m->expiry, line->deadline); /* for a later sweep */
+        return false;
+    }
     d->keyspace = line->keyspace;
     now = row ? deadline_now(s, row, line->kind) : told->held;
     due = now && !machine_live(now, s->clock_ms);

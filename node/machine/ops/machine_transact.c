@@ -105,11 +105,11 @@ static enum status compare(struct doing *d, struct slice route,
 {
     struct current now;
     uint64_t version;
-    enum status st;
+    enum status st = machine_may_use(d, route, c->key);
     int order;
 
-    if (!machine_owns_key(d->m, d->keyspace, route, c->key))
-        return machine_elsewhere(d->m, d->keyspace, c->key);
+    if (st != STATUS_OK)
+        return st;
     machine_current(d, c->key, &now);
     if (c->what == COMPARE_VERSION) {
         version = now.present ? now.v.version : 0;
@@ -181,17 +181,18 @@ static enum status one_group(struct doing *d, struct slice route,
                              const struct transaction *t, int64_t *place)
 {
     struct reader list = t->operations;
+    enum status st;
 
     for (unsigned i = 0; i < t->n_then + t->n_else; i++) {
         struct operation o;
         *place = i < t->n_then ? i : i - t->n_then;
         if (operation_decode(&list, &o) != STATUS_OK)
             return STATUS_CORRUPT; /* machine_needs() has read it */
-        if (!machine_owns_key(d->m, d->keyspace, route, o.key))
-            return machine_elsewhere(d->m, d->keyspace, o.key);
-        if (operation_has_target(o.op) &&
-            !machine_owns_key(d->m, d->keyspace, route, o.value))
-            return machine_elsewhere(d->m, d->keyspace, o.value);
+        st = machine_may_use(d, route, o.key);
+        if (st == STATUS_OK && operation_has_target(o.op))
+            st = machine_may_use(d, route, o.value);
+        if (st != STATUS_OK)
+            return st;
     }
     *place = 0;
     return STATUS_OK;

@@ -16,10 +16,10 @@ void part_header(uint8_t at[PART_HEADER_BYTES], uint32_t total, uint32_t from)
     put_u32(at + 4, from);
 }
 
-static bool makes_sense(const struct part *x)
+static bool makes_sense(const struct part *x, size_t most)
 {
-    return x->bytes.size && x->total <= VALUE_BYTES_MAX &&
-           x->at <= x->total && x->bytes.size <= x->total - x->at;
+    return x->bytes.size && x->total <= most && x->at <= x->total &&
+           x->bytes.size <= x->total - x->at;
 }
 
 bool part_decode(const struct operation *o, struct part *out)
@@ -30,7 +30,7 @@ bool part_decode(const struct operation *o, struct part *out)
     out->total = reader_u32(&r);
     out->at = reader_u32(&r);
     out->bytes = reader_bytes(&r, reader_left(&r));
-    return !r.failed && makes_sense(out);
+    return !r.failed && makes_sense(out, operation_value_max(o));
 }
 
 void gathered_free(struct gathered *g)
@@ -247,7 +247,7 @@ enum status parts_load(struct parts *p, struct slice key, struct slice value)
         return STATUS_CORRUPT;
     x.total = g->total;
     x.at = g->have;
-    if (!makes_sense(&x) || !goes_on(g, &x) ||
+    if (!makes_sense(&x, VALUE_BYTES_MAX) || !goes_on(g, &x) ||
         get_be32(key.data + HEAD_KEY_BYTES) != x.at / g->step)
         return STATUS_CORRUPT;
     gather(g, value);

@@ -178,10 +178,26 @@ void sessions_expect(const struct sessions *s)
     memory_prefetch(c->head, sizeof *c->head);
 }
 
+static struct slice reply_of(struct sessions *s, uint32_t client,
+                             uint64_t sequence)
+{
+    const struct session_row *row = session_result(s, client, sequence);
+    const uint8_t *at = row ? row->record->bytes.data + row->offset : NULL;
+
+    return at ? slice_of(at + RESULT_HEADER, get_u32(at + 16)) : slice_str("");
+}
+
+struct slice sessions_recall(struct sessions *s, const struct session *q)
+{
+    uint32_t client = session_find(s, q->client);
+
+    return client == SESSION_NOBODY ? slice_str("")
+                                    : reply_of(s, client, q->sequence);
+}
+
 enum status sessions_look(struct sessions *s, const struct session *q,
                           uint64_t clock, struct slice *reply)
 {
-    const struct session_row *row;
     uint32_t client;
 
     if (clock > q->not_after && !PLANTED(LATE_IS_EXECUTED))
@@ -191,12 +207,9 @@ enum status sessions_look(struct sessions *s, const struct session *q,
     client = session_find(s, q->client);
     if (client != SESSION_NOBODY) {
         session_touch(s, client, q->acknowledged);
-        row = session_result(s, client, q->sequence);
-        if (row) {
-            const uint8_t *at = row->record->bytes.data + row->offset;
-            *reply = slice_of(at + RESULT_HEADER, get_u32(at + 16));
+        *reply = reply_of(s, client, q->sequence);
+        if (reply->size)
             return STATUS_EXISTS;
-        }
         if (q->sequence < s->clients[client].acknowledged)
             return STATUS_STALE_REQUEST;
     }

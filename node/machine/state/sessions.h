@@ -91,6 +91,10 @@ MUST_CHECK enum status sessions_look(struct sessions *s,
                                      const struct session *q, uint64_t clock,
                                      struct slice *reply);
 
+/* The remembered reply of this write, until the next call; empty: none.
+ * Changes no state. */
+struct slice sessions_recall(struct sessions *s, const struct session *q);
+
 /* Append the reply's bytes to what this gives, then call
  * sessions_remembered(). Only after sessions_look() said OK. */
 struct buf *sessions_remember(struct sessions *s, const struct session *q);

@@ -2,12 +2,19 @@
 #include "node/shell/resources/memory_share.h"
 
 #include "proto/base/macros.h"
+#include "proto/limits.h"
 
 #define MIB (UINT64_C(1) << 20)
 
 uint64_t memory_usual(uint64_t machine)
 {
     return MIN_OF(MAX_OF(machine / 8, 448 * MIB), 16384 * MIB);
+}
+
+uint64_t memory_for_transaction(uint64_t told, uint64_t machine)
+{
+    return MIN_OF(MAX_OF(told ? told / 8 : machine / 32, 16 * MIB),
+                  (uint64_t)TRANSACTION_BYTES_MAX);
 }
 
 /* More than 128 MiB of tables would not fit the log, which keeps what is not

@@ -22,6 +22,11 @@ struct memory_share {
  * most. */
 uint64_t memory_usual(uint64_t machine);
 
+/* The size of the largest transaction (proto/limits.h). It needs several times
+ * that while it runs. An eighth of the memory that the node was `told`, or if
+ * that is 0 a 32nd of the machine's; at least 16 MiB. */
+uint64_t memory_for_transaction(uint64_t told, uint64_t machine);
+
 /* Divide `total` bytes, at least MEMORY_MIB_MIN. */
 struct memory_share memory_share_of(uint64_t total);
 

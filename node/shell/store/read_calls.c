@@ -11,10 +11,11 @@
 #include "node/shell/loop.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
+#include "node/store/store_iter.h"
 #include "node/store/store_view.h"
 #include "proto/call/pieces.h"
 
-struct store_reader store_reader_of(const struct store_view *view)
+struct store_reader store_reader_of(struct store_view *view)
 {
     return (struct store_reader){.store = store_view_store(view), .view = view};
 }
@@ -39,6 +40,25 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
     r->failed |= st != STATUS_OK && st != STATUS_NOT_FOUND &&
                  st != STATUS_INCOMPLETE && st != STATUS_STALLED;
     r->stalled |= st == STATUS_STALLED;
+    return st;
+}
+
+enum status store_reader_walk(void *arg, struct slice lower, struct slice upper,
+                              scratch_host_record *visit, void *visit_arg)
+{
+    const struct store_reader *r = arg;
+    const struct store_iter_options o = {.lower = lower, .upper = upper,
+                                         .tier = STORE_ANY,
+                                         .want = LAYOUT_VALUE_HEADER_BYTES};
+    struct store_iter *it = store_iter_new(r->view, &o);
+    enum status st;
+
+    store_iter_first(it);
+    while (store_iter_valid(it) &&
+           visit(visit_arg, store_iter_key(it), store_iter_value(it)))
+        store_iter_next(it);
+    st = store_iter_status(it);
+    store_iter_free(it);
     return st;
 }
 
@@ -69,6 +89,7 @@ struct look_job {
     struct origin from;
     struct read_call look; /* the shard keeps its operation until EVENT_READ */
     uint8_t slots[SLOT_COUNT / 8], frozen[SLOT_COUNT / 8];
+    struct slot_set locked;
     struct call_piece piece;
     struct looker looker;
 };
@@ -164,10 +185,13 @@ static void look_on_worker(struct loop *l, struct read_calls *k,
     j->token = e->read.token;
     j->from = e->read.from;
     j->looker.seed = k->looker.seed;
+    j->looker.walk = store_reader_walk;
     j->look = *look;
     j->look.slots = memcpy(j->slots, look->slots, sizeof j->slots);
     if (look->frozen)
         j->look.frozen = memcpy(j->frozen, look->frozen, sizeof j->frozen);
+    if (look->locked)
+        j->look.locked = memcpy(&j->locked, look->locked, sizeof j->locked);
     j->piece.from = (uint32_t)o->if_version;
     j->piece.bytes = pieces_goes_on(o) ? PIECE_BYTES : PIECE_FIRST_BYTES;
     if (o->flags & OPERATION_PIECES)

@@ -19,17 +19,19 @@ struct loop;
  * one thread, or inline, on the thread that owns the store. */
 struct store_reader {
     struct store *store;
-    const struct store_view *view; /* borrowed; NULL: `near` is used */
+    struct store_view *view;       /* borrowed; NULL: `near` is used */
     struct inline_reads *near;
     struct store_value value;      /* read last */
     bool failed;                   /* the store could not be read */
     bool stalled;                  /* ... or not just now */
 };
 
-struct store_reader store_reader_of(const struct store_view *view);
+struct store_reader store_reader_of(struct store_view *view);
 /* A scratch_host_read, whose `arg` is a struct store_reader. */
 enum status store_reader_read(void *arg, struct slice key, uint32_t want,
                               struct slice *record, size_t *size);
+/* The same `arg`, which has a view. */
+scratch_host_walk store_reader_walk;
 /* Before the view is given back. */
 void store_reader_release(struct store_reader *r);
 

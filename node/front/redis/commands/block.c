@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "node/front/redis/across.h"
 #include "node/front/redis/answer.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block_args.h"
@@ -50,6 +51,7 @@ struct redis_block {
     struct block_args plan;
     struct operation op;       /* that is asked for; its value is ... */
     struct buf value;
+    struct redis_spread spread; /* ... of its keys */
     enum status status;        /* of the last one, and ... */
     struct buf answer;
     struct block_key keys[];
@@ -229,10 +231,21 @@ bool redis_block_end(struct redis_client *c, bool error)
 
 /* ---- calls ---- */
 
+static bool add_key(void *arg, struct slice key)
+{
+    struct redis_block *b = arg;
+
+    redis_spread_add(b->cmd->client, &b->spread, key);
+    return !b->spread.several;
+}
+
 static void prepare(struct redis_block *b, const struct call_words *w)
 {
     buf_clear(&b->value);
     call_encode(w, (uint32_t)rng_next(&door_of(b)->rng), &b->value, &b->op);
+    b->spread = (struct redis_spread){0};
+    operation_keys(&b->op, add_key, b);
+    b->cmd->crosses = b->spread.several;
 }
 
 static void prepare_one(struct redis_block *b, uint32_t i)
@@ -281,7 +294,8 @@ static void prepare_first(struct redis_block *b, uint32_t i)
         return;
     }
     b->phase = PHASE_TRYING;
-    b->apart = may_go_apart(b) && is_spread(b);
+    b->apart = may_go_apart(b) && is_spread(b) &&
+               !redis_is_atomic(door_of(b)->l, b->cmd->database);
     if (b->apart)
         prepare_one(b, 0);
     else

@@ -1,60 +1,9 @@
-/* key.c - DEL, EXISTS, EXPIRE, TTL and the other commands about keys,
- * whatever they hold. */
+/* key.c - TYPE, EXPIRE, TTL and the other commands about one key, whatever it
+ * holds. */
 #include "node/front/redis/redis.h"
 
 #include "node/front/redis/call.h"
 #include "node/machine/calls/args.h"
-
-/* ---- how many of these ---- */
-
-static void del_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
-{
-    o->op = OP_DELETE;
-    o->key = redis_kept_arg(cmd, i + 1);
-}
-
-static void exists_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
-{
-    o->op = OP_GET;
-    o->flags = OPERATION_META;
-    o->key = redis_kept_arg(cmd, i + 1);
-}
-
-static bool count_gather(struct redis_cmd *cmd, uint32_t part,
-                         const struct operation_reply *r)
-{
-    (void)part;
-    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
-        return false;
-    cmd->sum += r->status == STATUS_OK;
-    return true;
-}
-
-static void count_joined(struct redis_cmd *cmd, struct buf *out)
-{
-    resp_integer(out, cmd->sum);
-}
-
-static bool answer_one(struct redis_cmd *cmd, const struct operation_reply *r,
-                       struct buf *out)
-{
-    if (!count_gather(cmd, 0, r))
-        return false;
-    count_joined(cmd, out);
-    return true;
-}
-
-void redis_del(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    if (a->n == 2) {
-        cmd->op = (struct operation){.op = OP_DELETE,
-                                     .key = redis_arg(a, 1)};
-        redis_go(cmd, answer_one);
-        return;
-    }
-    redis_keep(cmd, a);
-    redis_go_parts(cmd, a->n - 1, del_part, count_gather, count_joined);
-}
 
 static void ask_meta(struct redis_cmd *cmd, const struct redis_args *a,
                      redis_answer *answer)
@@ -62,16 +11,6 @@ static void ask_meta(struct redis_cmd *cmd, const struct redis_args *a,
     cmd->op = (struct operation){.op = OP_GET, .flags = OPERATION_META,
                                  .key = redis_arg(a, 1)};
     redis_go(cmd, answer);
-}
-
-void redis_exists(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    if (a->n == 2) {
-        ask_meta(cmd, a, answer_one);
-        return;
-    }
-    redis_keep(cmd, a);
-    redis_go_parts(cmd, a->n - 1, exists_part, count_gather, count_joined);
 }
 
 static bool answer_type(struct redis_cmd *cmd, const struct operation_reply *r,

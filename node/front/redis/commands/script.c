@@ -35,7 +35,7 @@ static struct answer_item item_of(const struct operation_reply *r)
 static void go(struct redis_cmd *cmd, redis_answer *answer)
 {
     struct redis *d = cmd->client->door;
-    const char *error = redis_call_too_large(&cmd->op);
+    const char *error = redis_cmd_too_large(cmd);
 
     if (error)
         redis_fail(cmd, error);
@@ -281,13 +281,14 @@ bool redis_eval_goes_on(struct redis_cmd *cmd, const struct operation_reply *r)
         return true;
     }
     if (r->status != STATUS_CROSS_GROUP || cmd->write.lost ||
-        !(cmd->op.argument & EVAL_ANYWHERE))
+        !(cmd->op.argument & EVAL_ANYWHERE) || cmd->crosses)
         return false;
     if (r->value.size) {
         buf_append(&cmd->gathered, r->value.data, r->value.size);
         cmd->op.key = buf_slice(&cmd->gathered);
         cmd->op.argument &= ~(uint64_t)EVAL_ANYWHERE;
-    } else if (identity_is_decided(r->status, r->clock) && !cmd->rerun) {
+    } else if (identity_is_decided(r->status, r->clock) && !cmd->rerun &&
+               !(cmd->op.argument & EVAL_MAY_CROSS)) {
         /* A key has left while it ran. Nothing was written, and that is its
          * session's result for good. The next run says where to go. */
         cmd->rerun = true;

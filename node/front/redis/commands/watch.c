@@ -4,11 +4,15 @@
  * could be answered first, and a write between the two would go unnoticed. */
 #include "node/front/redis/commands/multi.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/call/exec.h"
 
-enum { KEYS_BYTES_MAX = 4 << 20 };
+enum {
+    KEYS_BYTES_MAX = 4 << 20, /* before feature level 6 */
+    TEXT_SIZE = 80,
+};
 
 static struct slice key_of(const struct redis_watches *w, uint32_t i)
 {
@@ -29,10 +33,36 @@ bool redis_watches_encode(const struct redis_watches *w, unsigned database,
     for (uint32_t i = 0; i < w->n; i++) {
         if (w->v[i].database != database)
             return false;
-        exec_check_encode(&(struct exec_check){key_of(w, i), w->v[i].version,
-                                               w->v[i].deadline}, out);
+        exec_check_encode(&(struct exec_check){key_of(w, i),
+                                               w->v[i].seen.version,
+                                               w->v[i].seen.deadline}, out);
     }
     return true;
+}
+
+bool redis_watches_spread(const struct redis_client *c, struct redis_spread *s)
+{
+    const struct redis_watches *w = &c->multi->watches;
+    bool tokens = false;
+
+    for (uint32_t i = 0; i < w->n; i++) {
+        redis_spread_add(c, s, key_of(w, i));
+        tokens |= !w->v[i].seen.version && w->v[i].seen.deadline;
+    }
+    return tokens;
+}
+
+/* If the client may not make the database, its keys get no tokens. */
+enum status redis_watch_ready(struct redis_cmd *cmd, struct slice key)
+{
+    const struct operation write = {.op = OP_SET, .key = key};
+    struct redis_client *c = cmd->client;
+
+    return cmd->what->start == redis_watch && cmd->database &&
+                   !rights_lack_for(c->pass.who, RIGHTS_NO_KEYSPACE, &write) &&
+                   redis_database_ready(c, cmd->database) == STATUS_UNAVAILABLE
+               ? STATUS_UNAVAILABLE
+               : STATUS_OK;
 }
 
 void redis_watched_read(struct redis_cmd *cmd, uint32_t i, struct operation *o)
@@ -42,21 +72,28 @@ void redis_watched_read(struct redis_cmd *cmd, uint32_t i, struct operation *o)
     cmd->database = w->v[i].database;
     *o = (struct operation){.op = OP_GET, .flags = OPERATION_META,
                             .key = key_of(w, i)};
+    if (redis_has_rounds(cmd->client->door->l))
+        o->flags |= OPERATION_ABSENCE;
 }
 
 bool redis_watched_is(const struct redis_watched *w,
                       const struct operation_reply *r)
 {
-    return r->status == STATUS_OK
-               ? w->version == r->version && w->deadline == r->expire_at
-               : !w->version;
+    /* A database that was flushed has no keyspace, and so no tokens. */
+    return r->status == STATUS_NOT_FOUND && !r->expire_at
+               ? !w->seen.version
+               : key_state_holds(w->seen, r);
 }
 
 /* ---- WATCH ---- */
 
 /* What is watched already stays as it was first seen. Gives an error or NULL.*/
-static const char *add(struct redis_client *c, struct slice key)
+static const char *add(struct redis_client *c, struct slice key,
+                       char text[TEXT_SIZE])
 {
+    const struct loop *l = c->door->l;
+    size_t bytes = redis_has_rounds(l) ? l->node->transaction_bytes_max / 4
+                                       : KEYS_BYTES_MAX;
     struct redis_watches *w = &c->multi->watches;
     uint64_t hash = redis_key_hash(c->door->seed + c->database, key);
     uint32_t place = redis_keys_get(&w->places, hash);
@@ -64,8 +101,12 @@ static const char *add(struct redis_client *c, struct slice key)
     if (place && w->v[place - 1].database == c->database &&
         slice_equal(key_of(w, place - 1), key))
         return NULL;
-    if (w->n == EXEC_ITEMS_MAX || w->keys.size + key.size > KEYS_BYTES_MAX)
-        return "ERR at most 16384 keys, of 4 MiB in total, can be watched";
+    if (w->n == redis_multi_items_max(c) || w->keys.size + key.size > bytes) {
+        snprintf(text, TEXT_SIZE,
+                 "ERR at most %u keys, of %zu MiB in total, can be watched",
+                 redis_multi_items_max(c), bytes >> 20);
+        return text;
+    }
     if (w->n == w->cap) {
         w->cap = w->cap ? w->cap * 2 : 4;
         w->v = xrealloc(w->v, w->cap * sizeof *w->v);
@@ -90,11 +131,10 @@ static bool watch_gather(struct redis_cmd *cmd, uint32_t part,
     struct redis_watches *all = &cmd->client->multi->watches;
     struct redis_watched *w = &all->v[cmd->number + part];
 
-    if (r->status == STATUS_OK) {
-        w->version = r->version;
-        w->deadline = r->expire_at;
-    }
-    return r->status == STATUS_OK || r->status == STATUS_NOT_FOUND;
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    w->seen = key_state_of(r);
+    return true;
 }
 
 static void watch_joined(struct redis_cmd *cmd, struct buf *out)
@@ -111,12 +151,13 @@ void redis_watch(struct redis_cmd *cmd, const struct redis_args *a)
     struct redis_client *c = cmd->client;
     struct redis_watches *w = &redis_multi_of(c)->watches;
     const char *error = NULL;
+    char text[TEXT_SIZE];
 
     cmd->flags = w->broken;
     w->broken = true;
     cmd->number = w->n;
     for (uint32_t i = 1; i < a->n && !error; i++)
-        error = add(c, redis_arg(a, i));
+        error = add(c, redis_arg(a, i), text);
     if (!redis_multi_count(c)) {
         error = "TRYAGAIN not executed: the node's limit for the queued "
                 "commands and watched keys of all clients is reached";

@@ -18,7 +18,7 @@ void broadcast_message_add(struct buf *out,
 {
     buf_u8(out, (uint8_t)row->space);
     buf_u8(out, (uint8_t)row->database);
-    buf_u16(out, 0);
+    buf_u16(out, row->silent);
     buf_u32(out, (uint32_t)row->name.size);
     buf_u32(out, (uint32_t)row->text.size);
     buf_append(out, row->name.data, row->name.size);
@@ -34,13 +34,16 @@ void broadcast_message_set_id(struct buf *out, uint64_t id)
 bool broadcast_message_next(struct reader *r, struct broadcast_message_row *out)
 {
     uint32_t name_size, text_size;
+    uint16_t silent;
     uint8_t space;
 
     if (r->failed || !reader_left(r))
         return false;
     space = reader_u8(r);
     out->database = reader_u8(r);
-    if (reader_u16(r) || space >= SPACES ||
+    silent = reader_u16(r);
+    out->silent = silent;
+    if (silent > 1 || space >= SPACES ||
         out->database >= BROADCAST_MESSAGE_DATABASES)
         r->failed = true;
     out->space = (enum space)space;

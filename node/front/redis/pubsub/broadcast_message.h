@@ -4,11 +4,12 @@
  * Between nodes, each is a MAIL frame (feature level 5). Little-endian:
  *
  *   u8 kind | u8 cut | u16 0 | u32 n | u64 id | n rows, or n times u32
- *   row:  u8 space | u8 database | u16 0 | u32 name size | u32 text size |
- *         name | text
+ *   row:  u8 space | u8 database | u16 silent | u32 name size |
+ *         u32 text size | name | text
  *
  *   PUBLISH   deliver each row's text to the subscribers of its channel
- *             -> COUNTS: the number of receivers, for each row
+ *             -> COUNTS: the number of receivers, for each row. Those of a
+ *             silent row (feature level 6) are only counted
  *   LISTENERS -> COUNTS: the number of subscribers of each row's channel
  *   CHANNELS  one row -> NAMES: a row for each channel of its space that
  *             matches its name; `cut` if there are too many
@@ -61,6 +62,7 @@ struct broadcast_message_row {
     enum space space;
     unsigned database; /* that who publishes has selected */
     struct slice name, text;
+    bool silent;
 };
 
 struct broadcast_message {

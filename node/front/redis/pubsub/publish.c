@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/backpressure.h"
+#include "node/front/redis/commands/multi.h"
 #include "proto/base/log.h"
 
 enum {
@@ -87,8 +88,11 @@ void redis_publish(struct redis *d, unsigned database, bool sharded,
 static void start(struct redis_cmd *cmd, const struct redis_args *a,
                   enum space space)
 {
-    const struct broadcast_message_row row = {space, cmd->database,
-                                              redis_arg(a, 1), redis_arg(a, 2)};
+    const struct redis_multi *m = cmd->client->multi;
+    bool silent = m && m->published; /* by its leader */
+    const struct broadcast_message_row row = {
+        space, cmd->database, redis_arg(a, 1),
+        silent ? slice_str("") : redis_arg(a, 2), silent};
     struct redis *d = cmd->client->door;
     const char *fault = fault_of(d, &row);
 

@@ -218,7 +218,7 @@ bool redis_push(struct redis *d, struct delivery *x,
         if (is_for(&p, c)) {
             if (waits_for_room(d, x, message->name.size + message->text.size))
                 return false;
-            *count += give(&p, c, s->channel);
+            *count += message->silent || give(&p, c, s->channel);
         }
         *steps -= PUSH_STEPS;
         channels_pass_listener(&d->channels);

@@ -1,0 +1,52 @@
+/* shard_options.c - the defaults of a shard's options. See shard.h. */
+#include "node/core/shard.h"
+#include "node/machine/view.h"
+
+enum {
+    LOG_TRAILING = 4096,        /* flushed entries kept for slow followers */
+    VERIFY_EVERY_MS = 24 * 3600 * 1000,
+    VERIFY_PIECE_BYTES = 4 << 20, /* read within some 10 ms */
+    VERIFY_LEVEL = 2,
+};
+
+void shard_options_complete(struct shard_options *o)
+{
+    if (!o->shards)
+        o->shards = 1;
+    if (!o->election.ms)
+        o->election = MS(500);
+    if (!o->heartbeat.ms)
+        o->heartbeat = MS(100);
+    if (!o->pending_bytes_max)
+        o->pending_bytes_max = 64u << 20;
+    if (!o->entry_bytes_max)
+        o->entry_bytes_max = ENTRY_BYTES_MAX;
+    if (!o->part_bytes)
+        o->part_bytes = 120u << 10;
+    if (!o->view_bytes_max)
+        o->view_bytes_max = VIEW_BYTES_MAX;
+    if (!o->transaction_bytes_max)
+        o->transaction_bytes_max = TRANSACTION_BYTES_MAX;
+    if (!o->reads_max)
+        o->reads_max = 65536;
+    if (!o->forwards_max)
+        o->forwards_max = 65536;
+    if (!o->read_key_bytes_max)
+        o->read_key_bytes_max = 32u << 20;
+    if (!o->forwards_bytes_max)
+        o->forwards_bytes_max = 32u << 20;
+    if (!o->tail_bytes_max)
+        o->tail_bytes_max = 64u << 20;
+    if (!o->group_flush_bytes)
+        o->group_flush_bytes = 32u << 20;
+    if (!o->node_flush_bytes)
+        o->node_flush_bytes = 128u << 20;
+    if (!o->log_trailing)
+        o->log_trailing = LOG_TRAILING;
+    if (!o->verify_every.ms)
+        o->verify_every = MS(VERIFY_EVERY_MS);
+    if (!o->verify_bytes)
+        o->verify_bytes = VERIFY_PIECE_BYTES;
+    if (!o->verify_level)
+        o->verify_level = VERIFY_LEVEL;
+}

@@ -1,0 +1,256 @@
+/* commit.c - sends participants their COMMITs, also those of rounds that an
+ * earlier coordinator has left, and deletes decisions that are not needed any
+ * more. See coordinator.h.
+ *
+ * A decision is looked up through the log, behind every DECIDE that can still
+ * be committed. If it does not name the round, that round is aborted. */
+#include "node/core/txn/coordinator_private.h"
+
+#include <stdio.h>
+
+#include "proto/call/answer.h"
+
+enum {
+    COMMIT_MS = 2000, /* then it is sent again */
+    RESEND_MS = 20,
+    RESEND_MAX_MS = 500,
+    CLEAN_AFTER_MS = 1000,
+};
+
+struct partner *partner_of(struct coordinator *c, uint32_t group)
+{
+    for (unsigned i = 0; i < c->n_partners; i++)
+        if (c->partners[i].group == group)
+            return &c->partners[i];
+    c->partners =
+        xrealloc(c->partners, (c->n_partners + 1) * sizeof *c->partners);
+    c->partners[c->n_partners] =
+        (struct partner){.group = group, .patience = MS(TXN_PATIENCE_MS)};
+    return &c->partners[c->n_partners++];
+}
+
+void partner_release(struct partner *p)
+{
+    buf_release(&p->segments);
+    buf_release(&p->found);
+    buf_release(&p->rows);
+}
+
+/* ---- what it is to get ---- */
+
+void partner_commit(struct shard *s, struct partner *p, const struct commit *c)
+{
+    partner_release(p);
+    p->state = PARTNER_SENDING;
+    p->commit = *c;
+    p->ticket = p->segment = 0;
+    p->is_finished = false;
+    p->progress = p->again = s->now;
+    coordinator_wake(s, 0);
+}
+
+void partner_abort(struct shard *s, struct partner *p, struct round_id round)
+{
+    partner_commit(s, p, &(struct commit){.round = round});
+}
+
+void partner_resolve(struct shard *s, struct partner *p, struct round_id round)
+{
+    if (!round.number) {
+        p->state = PARTNER_IDLE;
+        return;
+    }
+    partner_abort(s, p, round);
+    p->has_garbage = p->has_staged = true;
+    if (!PLANTED(ABORT_UNCONFIRMED))
+        p->state = PARTNER_LOOKING_UP;
+}
+
+/* ---- sending ---- */
+
+void partner_send(struct shard *s, const struct coordinator *c,
+                  struct partner *p, enum op op, duration wait,
+                  struct effects *fx)
+{
+    static const struct session none;
+    const struct operation o = {.op = op, .argument = p->group,
+                                .value = buf_slice(&s->coordinators->value)};
+    const struct routed q = {.from = coordinator_origin(s, &p->ticket),
+                             .keyspace = c->keyspace, .operation = &o,
+                             .session = &none, .group = p->group,
+                             .deadline = instant_add(s->now, wait)};
+
+    p->sent = s->now;
+    requests_route(s, &q, fx);
+}
+
+/* Of several chunks the first is empty, and each other is a segment. */
+static struct slice operations_of(const struct partner *p)
+{
+    struct reader r = reader_of(buf_slice(&p->segments));
+    struct slice operations = slice_str("");
+    uint16_t place;
+
+    if (p->commit.chunks <= 1)
+        return buf_slice(&p->segments);
+    reader_bytes(&r, p->segment);
+    if (p->commit.chunk)
+        segment_read(&r, &place, &operations);
+    return operations;
+}
+
+static void send_chunk(struct shard *s, const struct coordinator *c,
+                       struct partner *p, struct effects *fx)
+{
+    struct buf *value = &s->coordinators->value;
+
+    buf_clear(value);
+    p->commit.operations = operations_of(p);
+    if (p->found.size)
+        buf_append(value, p->found.data, p->found.size);
+    else
+        commit_encode(&p->commit, value);
+    partner_send(s, c, p, OP_COMMIT, MS(COMMIT_MS + p->patience.ms), fx);
+}
+
+static void look_up(struct shard *s, struct coordinator *c, struct partner *p,
+                    struct effects *fx)
+{
+    uint32_t chunk = p->commit.chunk;
+    uint8_t key[DECISION_KEY_BYTES];
+    struct slice words[3] = {{0}, decision_key(c, p->group, chunk, key)};
+    struct buf calls = {0};
+    char place[12];
+
+    snprintf(place, sizeof place, "%u", chunk - 1);
+    words[2] = slice_str(place);
+    decision_call(chunk ? CALL_LINDEX : CALL_GET, words, chunk ? 3 : 2, &calls);
+    decision_propose(s, c, &calls, 1, &p->ticket, fx);
+}
+
+/* ---- answers ---- */
+
+static void on_looked_up(struct shard *s, struct partner *p,
+                         struct slice answer)
+{
+    struct reader r = reader_of(answer);
+    struct answer_item all, item;
+    struct commit c;
+
+    if (answer_read(&r, &all) || answer_read(&r, &item) ||
+        item.kind != ANSWER_BYTES || commit_decode(item.bytes, &c) ||
+        !round_id_equal(c.round, p->commit.round) ||
+        c.chunk != p->commit.chunk) {
+        partner_abort(s, p, p->commit.round);
+        return;
+    }
+    partner_commit(s, p, &c);
+    buf_append(&p->found, item.bytes.data, item.bytes.size);
+}
+
+/* The participant wants this chunk next. */
+static void go_to(struct partner *p, uint32_t chunk)
+{
+    if (p->found.size) {
+        p->state = PARTNER_LOOKING_UP;
+        p->commit.chunk = chunk;
+        return;
+    }
+    if (chunk < p->commit.chunk) /* it was recovered */
+        p->segment = p->commit.chunk = 0;
+    for (; p->commit.chunk < MIN_OF(chunk, p->commit.chunks - 1);
+         p->commit.chunk++)
+        if (p->commit.chunk)
+            p->segment += SEGMENT_HEADER_BYTES + operations_of(p).size;
+}
+
+void partner_told(struct shard *s, struct partner *p, const struct reply *r)
+{
+    uint64_t took = instant_since(s->now, p->sent).ms;
+    uint64_t silent = instant_since(s->now, p->progress).ms;
+
+    if (r->status != STATUS_OK && r->status != STATUS_NO_KEYSPACE) {
+        p->again = instant_add(s->now, MS(MIN_OF(RESEND_MS + silent / 8,
+                                                 (uint64_t)RESEND_MAX_MS)));
+    } else if (p->state == PARTNER_LOOKING_UP) {
+        on_looked_up(s, p, r->value);
+    } else if (r->argument && p->commit.chunks) {
+        p->progress = s->now;
+        go_to(p, (uint32_t)r->argument - 1);
+    } else {
+        partner_release(p);
+        p->state = PARTNER_IDLE;
+        p->is_finished = !r->version;
+        p->patience = MS(MIN_OF(MAX_OF(MAX_OF(4 * took, p->patience.ms * 7 / 8),
+                                       (uint64_t)TXN_PATIENCE_MS),
+                                (uint64_t)TXN_PATIENCE_MAX_MS));
+    }
+}
+
+/* ---- garbage ---- */
+
+static bool is_garbage(const struct partner *p)
+{
+    return p->state == PARTNER_IDLE && p->has_garbage && p->is_finished;
+}
+
+/* Decisions hold copies of users' data. */
+bool partners_clean(struct shard *s, struct coordinator *c, struct effects *fx)
+{
+    instant due = instant_add(c->idle_since, MS(CLEAN_AFTER_MS));
+    uint8_t keys[2][DECISION_KEY_BYTES];
+    struct buf calls = {0};
+    bool staged = false;
+    uint32_t n = 0;
+
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        n += is_garbage(&c->partners[i]);
+        staged |= is_garbage(&c->partners[i]) && c->partners[i].has_staged;
+    }
+    if (!n || c->cleaning || !coordinator_leader(s, c))
+        return c->cleaning;
+    if (!staged && (c->round || !instant_reached(s->now, due))) {
+        if (!c->round)
+            shard_wake_by(&s->coordinators->next, due);
+        return true;
+    }
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        uint32_t group = c->partners[i].group;
+        const struct slice words[] = {{0},
+                                      decision_key(c, group, false, keys[0]),
+                                      decision_key(c, group, true, keys[1])};
+        if (is_garbage(&c->partners[i]))
+            decision_call(CALL_DEL, words, ARRAY_LEN(words), &calls);
+    }
+    if (!decision_propose(s, c, &calls, n, &c->cleaning, fx))
+        return true;
+    for (unsigned i = 0; i < c->n_partners; i++)
+        if (is_garbage(&c->partners[i]))
+            c->partners[i].has_garbage = c->partners[i].has_staged = false;
+    return true;
+}
+
+bool partners_advance(struct shard *s, struct coordinator *c,
+                      struct effects *fx)
+{
+    bool sends = false;
+
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        struct partner *p = &c->partners[i];
+        if (p->state < PARTNER_LOOKING_UP)
+            continue;
+        if (!map_group_find(s->map, p->group) && p->ticket == 0 &&
+            instant_since(s->now, p->progress).ms > TXN_PATIENCE_MAX_MS)
+            partner_told(s, p, &(struct reply){.status = STATUS_NO_KEYSPACE});
+        sends = true;
+        if (p->ticket || p->state == PARTNER_IDLE)
+            continue;
+        if (!instant_reached(s->now, p->again))
+            shard_wake_by(&s->coordinators->next, p->again);
+        else if (p->state == PARTNER_SENDING)
+            send_chunk(s, c, p, fx);
+        else
+            look_up(s, c, p, fx);
+    }
+    return sends;
+}

@@ -1,0 +1,406 @@
+/* coordinator.c - the life of a coordinator, and its queue. See
+ * coordinator.h. */
+#include "node/core/txn/coordinator_private.h"
+
+#include <stdlib.h>
+
+#include "node/core/jobs/tenancy.h"
+#include "node/core/request/propose.h"
+#include "proto/slot.h"
+
+enum {
+    TXNS_MAX = 32768,    /* of a shard */
+    SWEEP_MS = 50,
+    POSTPONED_MS = 1000,
+    PAUSE_MS = 300,
+    LINGER_MS = 5000,    /* one that is deposed still sends its COMMITs */
+};
+
+struct coordinators *coordinators_new(void)
+{
+    struct coordinators *all = xcalloc(1, sizeof *all);
+
+    all->next = INSTANT_NEVER;
+    return all;
+}
+
+static void rounds_free(struct txn_round *round)
+{
+    while (round) {
+        struct txn_round *next = round->next;
+        script_run_release(&round->run);
+        free(round->run.takes);
+        remote_free(round->remote);
+        free(round);
+        round = next;
+    }
+}
+
+static void coordinator_free(struct coordinator *c)
+{
+    for (struct txn *x = TAILQ_FIRST(&c->queue), *next; x; x = next) {
+        next = TAILQ_NEXT(x, in_queue);
+        deferred_free(&x->request);
+    }
+    rounds_free(c->round);
+    for (unsigned i = 0; i < c->n_partners; i++)
+        partner_release(&c->partners[i]);
+    free(c->partners);
+    free(c);
+}
+
+void coordinators_free(struct coordinators *all)
+{
+    while (all->first) {
+        struct coordinator *c = all->first;
+        all->first = c->next;
+        coordinator_free(c);
+    }
+    rounds_free(all->spent);
+    deferred_clear(&all->answered);
+    uploads_expire(all, INSTANT_NEVER);
+    buf_release(&all->value);
+    free(all);
+}
+
+struct replica *coordinator_leader(const struct shard *s,
+                                   const struct coordinator *c)
+{
+    struct replica *r = shard_find(s, c->group);
+
+    return !c->ends.ms && r && r->raft && r->role == GROUP_LEADER &&
+                   r->id == c->replica && r->term == c->term &&
+                   ((r->given == c->given &&
+                     slots_own(r->slots, round_slot(c->keyspace))) ||
+                    PLANTED(ROUND_OUTLIVES_SLOT))
+               ? r
+               : NULL;
+}
+
+/* Each slot has four tags of two bytes. */
+static void find_tag(uint16_t slot, uint8_t tag[2])
+{
+    for (unsigned i = 0; i <= UINT16_MAX; i++) {
+        put_u16(tag, (uint16_t)i);
+        if (!memchr(tag, '}', 2) && slot_of(slice_of(tag, 2)) == slot)
+            return;
+    }
+    assert(!"a slot without a tag");
+}
+
+static struct coordinator *coordinator_of(struct shard *s,
+                                          const struct replica *r,
+                                          uint32_t keyspace)
+{
+    struct coordinator *c = s->coordinators->first;
+
+    while (c && (c->keyspace != keyspace || coordinator_leader(s, c) != r))
+        c = c->next;
+    if (c)
+        return c;
+    c = xmalloc(sizeof *c);
+    *c = (struct coordinator){.next = s->coordinators->first,
+                              .keyspace = keyspace, .group = r->group,
+                              .replica = r->id, .term = r->term,
+                              .given = r->given, .next_sweep = INSTANT_NEVER};
+    find_tag(round_slot(keyspace), c->tag);
+    TAILQ_INIT(&c->queue);
+    s->coordinators->first = c;
+    return c;
+}
+
+/* ---- answers ---- */
+
+void txn_answer(struct shard *s, struct coordinator *c, struct txn *x,
+                const struct reply *reply, struct effects *fx)
+{
+    const struct routed *q = &x->request.q;
+    enum status st = reply->status;
+
+    if (status_retry(st) != RETRY_NO || st == STATUS_INVALID) {
+        for (struct txn *y = x; !x->doomed && (y = TAILQ_NEXT(y, in_queue));)
+            y->doomed |= !y->in_round && txn_sender(y) == txn_sender(x);
+        c->next_sweep = s->now;
+        coordinator_wake(s, 0);
+    }
+    TAILQ_REMOVE(&c->queue, x, in_queue);
+    s->coordinators->n_txns--;
+    s->coordinators->bytes -= x->request.bytes;
+    deferred_push(&s->coordinators->answered, &x->request);
+    if (reply->clock)
+        replies_send(s, q->from, routed_op(q), reply, fx);
+    else
+        replies_refuse(s, q->from, routed_op(q), q->group, st, fx);
+}
+
+void txn_refuse(struct shard *s, struct coordinator *c, struct txn *x,
+                enum status why, struct effects *fx)
+{
+    txn_answer(s, c, x, &(struct reply){.status = why}, fx);
+}
+
+/* ---- what comes ---- */
+
+void txn_queue(struct shard *s, struct replica *r, const struct routed *q,
+               struct effects *fx)
+{
+    struct coordinators *all = s->coordinators;
+    enum status st = all->n_txns == TXNS_MAX ||
+                             all->bytes > s->o.pending_bytes_max
+                         ? STATUS_BUSY
+                         : tenancy_admit(s, r, q->keyspace, fx);
+    struct coordinator *c;
+    struct txn *x;
+
+    if (st == STATUS_OK && !round_takes(q->operation))
+        st = STATUS_INVALID;
+    if (st == STATUS_NO_KEYSPACE)
+        st = replies_no_keyspace(s, q->from.conn, q->keyspace);
+    if (st != STATUS_OK) {
+        replies_refuse(s, q->from, routed_op(q), q->group, st, fx);
+        return;
+    }
+    c = coordinator_of(s, r, q->keyspace);
+    x = deferred_new_in(sizeof *x, q);
+    TAILQ_INSERT_TAIL(&c->queue, x, in_queue);
+    all->n_txns++;
+    all->bytes += x->request.bytes;
+    shard_wake_by(&c->next_sweep, q->deadline);
+    coordinator_wake(s, 0);
+}
+
+/* It takes the place of a write in its session: proto/given_up.h. */
+static void propose_void(struct shard *s, struct replica *r,
+                         const struct routed *q, struct effects *fx)
+{
+    struct buf *value = &s->coordinators->value;
+    struct operation o = {.op = OP_OUTCOME};
+    struct routed outcome = *q;
+
+    buf_clear(value);
+    operation_reply_encode(&(struct operation_reply){.status = STATUS_NOT_MET},
+                           value);
+    o.value = buf_slice(value);
+    outcome.operation = &o;
+    outcome.asked = OP_DELETE;
+    propose_write(s, r, &outcome, fx);
+}
+
+bool coordinator_take(struct shard *s, struct replica *r,
+                      const struct routed *q, struct effects *fx)
+{
+    enum op op = q->operation->op;
+
+    if (!slots_own(r->slots, q->slot) || s->stopping)
+        replies_refuse(s, q->from, routed_op(q), q->group,
+                       s->stopping ? STATUS_UNAVAILABLE : STATUS_MOVED, fx);
+    else if (op == OP_DELETE)
+        propose_void(s, r, q, fx);
+    else if (op == OP_PART || op == OP_JOIN)
+        upload_take(s, r, q, fx);
+    else
+        txn_queue(s, r, q, fx);
+    return true;
+}
+
+/* One that is not idle has the present round, or is being finished. */
+bool coordinator_resolve(struct shard *s, struct replica *r,
+                         const struct routed *q, struct effects *fx)
+{
+    struct reader in = reader_of(q->operation->value);
+    uint32_t group = (uint32_t)q->operation->argument;
+    bool owns = slots_own(r->slots, q->slot);
+    struct partner *p;
+
+    if (owns && group && map_group_find(s->map, group)) {
+        p = partner_of(coordinator_of(s, r, q->keyspace), group);
+        if (p->state == PARTNER_IDLE)
+            partner_resolve(s, p, round_id_read(&in));
+    }
+    replies_refuse(s, q->from, OP_RESOLVE, q->group,
+                   owns ? STATUS_OK : STATUS_MOVED, fx);
+    return true;
+}
+
+void coordinator_told(struct shard *s, struct origin to, const struct reply *r,
+                      struct effects *fx)
+{
+    coordinator_wake(s, 0);
+    for (struct coordinator *c = s->coordinators->first; c; c = c->next) {
+        if (c->round && c->round->ticket == to.id)
+            decide_told(s, c, r, fx);
+        if (c->cleaning == to.id)
+            c->cleaning = 0;
+        for (unsigned i = 0; i < c->n_partners; i++) {
+            struct partner *p = &c->partners[i];
+            if (p->ticket != to.id)
+                continue;
+            p->ticket = 0;
+            if (p->state == PARTNER_LOCKING)
+                gather_told(s, c, p, r);
+            else
+                partner_told(s, p, r);
+            return;
+        }
+    }
+}
+
+void coordinator_on_evaluated(struct shard *s, const struct event *e)
+{
+    CONTAINER_OF(e->evaluated.script_run, struct txn_round, run)->ran = true;
+    coordinator_wake(s, 0);
+}
+
+/* ---- rounds ---- */
+
+void txn_round_dismiss(struct txn_round *round, unsigned from)
+{
+    for (unsigned i = from; i < round->n; i++)
+        round->members[i]->in_round = false;
+    round->n = MIN_OF(round->n, from);
+}
+
+void txn_round_end(struct shard *s, struct coordinator *c)
+{
+    struct coordinators *all = s->coordinators;
+    struct txn_round *round = c->round;
+
+    for (unsigned i = 0; i < c->n_partners; i++)
+        if (c->partners[i].state == PARTNER_LOCKING)
+            partner_abort(s, &c->partners[i], round->id);
+    txn_round_dismiss(round, 0);
+    if (all->slow == round)
+        all->slow = NULL;
+    round->next = all->spent;
+    all->spent = round;
+    c->round = NULL;
+    c->idle_since = s->now;
+    shard_wake_by(&c->next_sweep, instant_add(s->now, MS(SWEEP_MS)));
+    coordinator_wake(s, 0);
+}
+
+bool coordinator_pause(struct shard *s, struct replica *r)
+{
+    r->rounds_paused = instant_add(s->now, MS(PAUSE_MS));
+    for (struct coordinator *c = s->coordinators->first; c; c = c->next)
+        if (c->group == r->group && c->round)
+            return false;
+    return true;
+}
+
+/* ---- the turn ---- */
+
+/* Refuse who may not, or need not, wait any longer. */
+static void sweep(struct shard *s, struct coordinator *c, enum status all,
+                  struct effects *fx)
+{
+    instant soon = instant_add(s->now, MS(SWEEP_MS)), next = INSTANT_NEVER;
+
+    for (struct txn *x = TAILQ_FIRST(&c->queue), *behind; x; x = behind) {
+        instant end = x->request.q.deadline;
+        behind = TAILQ_NEXT(x, in_queue);
+        if (x->in_round)
+            continue;
+        if (x->postponed.ms)
+            end = instant_min(end, instant_add(x->postponed, MS(POSTPONED_MS)));
+        x->doomed |= all != STATUS_OK;
+        if (x->doomed)
+            txn_refuse(s, c, x, all ? all : STATUS_NOT_LEADER, fx);
+        else if (instant_reached(s->now, end))
+            txn_refuse(s, c, x,
+                       x->postponed.ms ? STATUS_UNAVAILABLE : STATUS_TIMEOUT,
+                       fx);
+        else
+            next = instant_min(next, end.ms > soon.ms ? end : soon);
+    }
+    c->next_sweep = next;
+}
+
+/* A round that may be decided is neither aborted nor refused: its entry tells,
+ * or the next coordinator finishes it. */
+static void step_down(struct shard *s, struct coordinator *c,
+                      struct effects *fx)
+{
+    struct txn_round *round = c->round;
+    const struct replica *r = shard_find(s, c->group);
+    bool moved = r && r->raft && r->role == GROUP_LEADER && r->term == c->term;
+
+    if (!c->ends.ms)
+        c->ends = instant_add(s->now, MS(LINGER_MS));
+    if (round && round->state == TXN_DECIDING &&
+        instant_reached(s->now, c->ends))
+        decide_told(s, c, NULL, fx);
+    else if (round && round->state < TXN_DECIDING &&
+             (round->state != TXN_RUNNING || round->ran))
+        txn_round_end(s, c);
+    sweep(s, c, moved ? STATUS_MOVED : STATUS_NOT_LEADER, fx);
+    if (!instant_reached(s->now, c->ends))
+        shard_wake_by(&s->coordinators->next, c->ends);
+}
+
+/* False: it has nothing left to do. */
+static bool advance(struct shard *s, struct coordinator *c, struct effects *fx)
+{
+    struct replica *r = coordinator_leader(s, c);
+    bool cleans, sends;
+
+    if (!r)
+        step_down(s, c, fx);
+    else if (instant_reached(s->now, c->next_sweep))
+        sweep(s, c, STATUS_OK, fx);
+    if (c->round && c->round->state == TXN_COMMITTING)
+        decide_advance(s, c, fx);
+    cleans = partners_clean(s, c, fx);
+    if (r && !c->round)
+        gather_begin(s, c, r, fx);
+    if (r && c->round && c->round->state <= TXN_RUNNING)
+        gather_advance(s, c, r, fx);
+    if (c->round && c->round->state > TXN_RUNNING)
+        decide_advance(s, c, fx);
+    sends = partners_advance(s, c, fx);
+    if (!TAILQ_EMPTY(&c->queue))
+        shard_wake_by(&s->coordinators->next, c->next_sweep);
+    return c->round || !TAILQ_EMPTY(&c->queue) ||
+           ((cleans || sends) &&
+            !(c->ends.ms && instant_reached(s->now, c->ends)));
+}
+
+void coordinator_turn(struct shard *s, struct effects *fx)
+{
+    struct coordinators *all = s->coordinators;
+    struct coordinator **at = &all->first, *c;
+
+    rounds_free(all->spent);
+    all->spent = NULL;
+    deferred_clear(&all->answered);
+    if (!instant_reached(s->now, all->next))
+        return;
+    all->next = INSTANT_NEVER;
+    uploads_expire(all, s->now);
+    while ((c = *at)) {
+        if (advance(s, c, fx)) {
+            at = &c->next;
+            continue;
+        }
+        *at = c->next;
+        coordinator_free(c);
+    }
+    if (all->value.cap > ENTRY_BYTES_MAX)
+        buf_release(&all->value);
+}
+
+void coordinator_look(struct shard *s)
+{
+    if (s->coordinators->first)
+        coordinator_wake(s, 0);
+}
+
+bool coordinator_is_busy(const struct shard *s)
+{
+    return s->coordinators->first;
+}
+
+instant coordinator_wake_at(const struct shard *s)
+{
+    return s->coordinators->next;
+}

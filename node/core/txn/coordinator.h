@@ -1,0 +1,63 @@
+/* coordinator.h - runs a keyspace's transactions across groups, at the leader
+ * of the group that owns its round_slot() (proto/op/round.h).
+ *
+ * Transactions wait in arrival order and run in ROUNDS of up to 256, one round
+ * at a time. So they never compete for locks.
+ *
+ *   GATHERING <-> RUNNING   lock and fetch; run a pass (machine/txn/txn_run.h)
+ *      |
+ *   STAGING                 only if the writes are too large for one entry
+ *      |
+ *   DECIDING                one entry: each OUTCOME, then the DECIDE
+ *      |
+ *   COMMITTING              until the participants have applied their shares
+ *
+ * The DECIDE is the commit point. A round that ends before it is aborted.
+ *
+ * A coordinator lasts as long as its leader's term and the group's slots stay
+ * the same. Its successor needs no recovery: a participant that still has locks
+ * names their round, and the stored decision says whether to commit or abort.
+ *
+ * A participant is used only when it has answered the last COMMIT. Until then,
+ * transactions that need it are postponed, for a second at most.
+ *
+ * Transactions of one sender run in order. If one is refused, or its outcome is
+ * unknown, those that wait behind it are refused. The queues of a shard are
+ * bounded in count and bytes; beyond that, the reply is BUSY. */
+#ifndef NODE_CORE_TXN_COORDINATOR_H
+#define NODE_CORE_TXN_COORDINATOR_H
+
+#include "node/core/request/routes.h"
+
+struct coordinators;
+
+/* Who asks, when a coordinator sends or proposes. */
+enum { COORDINATOR_TAG = 0x726f756e };
+
+struct coordinators *coordinators_new(void);
+void coordinators_free(struct coordinators *all);
+
+/* A request with OPERATION_ANY_GROUP, and an OP_RESOLVE: copied, or answered.*/
+route_serve coordinator_take, coordinator_resolve;
+
+/* The answer to the shard's own origin with COORDINATOR_TAG. */
+void coordinator_told(struct shard *s, struct origin to, const struct reply *r,
+                      struct effects *fx);
+
+/* Of a script run that has a `remote`. */
+void coordinator_on_evaluated(struct shard *s, const struct event *e);
+
+/* A consistent backup needs a moment without locks: coordinators of this group
+ * begin no round for a while. False: one has not finished its last yet. */
+bool coordinator_pause(struct shard *s, struct replica *r);
+
+/* A role has changed, or slots have moved. */
+void coordinator_look(struct shard *s);
+
+/* Is there any? */
+bool coordinator_is_busy(const struct shard *s);
+
+void coordinator_turn(struct shard *s, struct effects *fx);
+instant coordinator_wake_at(const struct shard *s);
+
+#endif

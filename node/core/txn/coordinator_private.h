@@ -1,0 +1,242 @@
+/* coordinator_private.h - shared by the files of coordinator.h.
+ *
+ *   coordinator.c  its life, and the queue
+ *   gather.c       a round until it is decided: locks, records, passes
+ *   decide.c       the decision in the group's log, and the replies
+ *   commit.c       the participants: COMMITs, and rounds of predecessors
+ *   upload.c       requests that come in parts */
+#ifndef NODE_CORE_TXN_COORDINATOR_PRIVATE_H
+#define NODE_CORE_TXN_COORDINATOR_PRIVATE_H
+
+#include <assert.h>
+#include <sys/queue.h>
+
+#include "node/core/order/deferred.h"
+#include "node/core/request/replies.h"
+#include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
+#include "node/machine/txn/remote.h"
+#include "node/machine/txn/txn_run.h"
+
+enum {
+    TXN_ROUND_MAX = 256,
+    TXN_AGAIN_MS = 5,      /* for what tells nobody when it is over */
+    TXN_PATIENCE_MS = 250, /* with a participant, at least */
+    TXN_PATIENCE_MAX_MS = 4000,
+};
+
+/* A transaction in the queue. It stays there until it is answered. */
+struct txn {
+    struct deferred_request request;
+    TAILQ_ENTRY(txn) in_queue;
+    instant postponed; /* since when; 0: it is not */
+    instant again;     /* ... and when it is tried again */
+    bool in_round;
+    bool doomed;       /* one before it was refused: so is it */
+    bool slow;         /* it needs a slow run, and a round of its own */
+};
+
+/* A group that is, or lately was, a participant. */
+struct partner {
+    uint32_t group;
+    enum {
+        PARTNER_IDLE,
+        PARTNER_LOCKING,    /* it takes part in the round at hand */
+        PARTNER_LOOKING_UP, /* `chunk` of `round` is read from the log */
+        PARTNER_SENDING,    /* ... is sent */
+    } state;
+    uint64_t ticket;        /* of what is not answered; 0: nothing */
+    instant sent, again;
+    instant progress;       /* when it last had a chunk, or began */
+    duration patience;
+    bool has_garbage;       /* its decision may be stored still */
+    bool has_staged;        /* ... with chunks: those go at once */
+    bool is_finished;       /* it has had no locks since that was */
+
+    struct commit commit;   /* without operations; `chunk` is the next one */
+    struct buf segments;    /* its share; empty if it was looked up */
+    size_t segment;         /* ... that of `chunk` begins here */
+    struct buf found;       /* the COMMIT that was looked up */
+
+    /* Of LOCKING. */
+    unsigned number;        /* remote.h */
+    struct buf rows;        /* pointers to those that are to be fetched */
+    size_t fetched, asked;  /* bytes of those */
+    bool has_all;           /* it has locked all its slots */
+    bool asked_all;
+};
+
+enum txn_round_state {
+    TXN_GATHERING,
+    TXN_RUNNING,
+    TXN_STAGING,
+    TXN_READY, /* to be decided */
+    TXN_DECIDING,
+    TXN_COMMITTING,
+};
+
+struct txn_round {
+    struct txn_round *next; /* once it has ended */
+    enum txn_round_state state;
+    struct round_id id;
+    instant began;
+    bool slow;
+    bool locks_all;
+    bool ran;               /* its pass has ended */
+    unsigned passes;
+    struct remote *remote;
+    struct script_run run;  /* the last pass */
+
+    uint64_t ticket;        /* of its entry that is not applied; 0: none */
+    unsigned staging;       /* the participant whose segments are staged, */
+    size_t staged;          /* ... up to here */
+    uint64_t clock_ms;      /* of the entry that has decided it */
+    unsigned n_results;     /* of the OUTCOMEs, so far */
+    uint8_t results[TXN_ROUND_MAX]; /* enum status */
+
+    unsigned n;
+    struct txn *members[TXN_ROUND_MAX];
+};
+
+struct coordinator {
+    struct coordinator *next;
+    uint32_t keyspace, group;
+    uint64_t replica, term;
+    uint32_t given;           /* replica.given when it began */
+    instant ends;             /* it is deposed, and goes then; 0: it is not */
+    uint8_t tag[2];           /* a hash tag of its slot */
+    TAILQ_HEAD(, txn) queue;
+    instant next_sweep;
+    struct txn_round *round;  /* NULL: none */
+    instant idle_since;
+    struct partner *partners;
+    unsigned n_partners;
+    uint64_t cleaning;        /* the ticket of an entry that deletes garbage */
+};
+
+struct upload;
+
+struct coordinators {
+    struct coordinator *first;
+    unsigned n_txns;
+    size_t bytes;
+    uint64_t tickets, last_round;
+    const struct txn_round *slow; /* only one at a time, for its memory */
+    struct txn_round *spent;      /* of this turn: effects may borrow */
+    struct deferred_queue answered;
+    struct upload *uploads;
+    struct buf value;             /* scratch */
+    instant next;
+};
+
+static inline void coordinator_wake(struct shard *s, unsigned ms)
+{
+    shard_wake_by(&s->coordinators->next, instant_add(s->now, MS(ms)));
+}
+
+/* A new origin of the coordinator's own; `*ticket` names it. */
+static inline struct origin coordinator_origin(struct shard *s,
+                                               uint64_t *ticket)
+{
+    *ticket = ++s->coordinators->tickets;
+    return (struct origin){.conn = ORIGIN_SELF, .id = *ticket,
+                           .tag = COORDINATOR_TAG};
+}
+
+static inline uint64_t txn_sender(const struct txn *x)
+{
+    struct origin from = x->request.q.from;
+
+    return from.conn * 31 + origin_sender(from);
+}
+
+/* ---- coordinator.c ---- */
+
+/* NULL: it is deposed. */
+struct replica *coordinator_leader(const struct shard *s,
+                                   const struct coordinator *c);
+
+/* Queue a request, which is copied, or refuse it. */
+void txn_queue(struct shard *s, struct replica *r, const struct routed *q,
+               struct effects *fx);
+
+/* It is answered, and gone on return. If it may be sent again, those of its
+ * sender behind it are doomed. */
+void txn_answer(struct shard *s, struct coordinator *c, struct txn *x,
+                const struct reply *reply, struct effects *fx);
+void txn_refuse(struct shard *s, struct coordinator *c, struct txn *x,
+                enum status why, struct effects *fx);
+
+/* The round's members from `from` on wait again. */
+void txn_round_dismiss(struct txn_round *round, unsigned from);
+
+/* End the round. Participants that have no COMMIT to get are sent an abort. */
+void txn_round_end(struct shard *s, struct coordinator *c);
+
+/* ---- gather.c ---- */
+
+/* Begin a round, if some transaction can run. */
+void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
+                  struct effects *fx);
+/* Go on with one that is GATHERING, or RUNNING. */
+void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
+                    struct effects *fx);
+void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
+                 const struct reply *r);
+
+/* ---- decide.c ---- */
+
+/* Go on with a round that is STAGING, READY or COMMITTING. */
+void decide_advance(struct shard *s, struct coordinator *c, struct effects *fx);
+/* A result of the round's entry. */
+void decide_told(struct shard *s, struct coordinator *c, const struct reply *r,
+                 struct effects *fx);
+
+/* The keys of a participant's decision in the script store's keyspace: its
+ * first chunk, a string; its other chunks, a list. */
+enum { DECISION_KEY_BYTES = 13 };
+struct slice decision_key(const struct coordinator *c, uint32_t group,
+                          bool staged, uint8_t room[DECISION_KEY_BYTES]);
+
+/* Append a call on such keys to `calls`. */
+void decision_call(unsigned number, const struct slice *words, uint32_t n,
+                   struct buf *calls);
+
+/* Propose `n` such calls as an entry; `*ticket` gets its reply. Takes `calls`.
+ * False: not now, and `*ticket` is 0. */
+bool decision_propose(struct shard *s, struct coordinator *c, struct buf *calls,
+                      uint32_t n, uint64_t *ticket, struct effects *fx);
+
+/* ---- commit.c ---- */
+
+/* Made if there is none; valid until another one is. */
+struct partner *partner_of(struct coordinator *c, uint32_t group);
+void partner_release(struct partner *p);
+
+/* Send an operation to it, with a new ticket. May be answered at once. */
+void partner_send(struct shard *s, const struct coordinator *c,
+                  struct partner *p, enum op op, duration wait,
+                  struct effects *fx);
+
+/* It is to get this COMMIT, whose `segments` it has; an abort of this round;
+ * whatever was decided for this round. */
+void partner_commit(struct shard *s, struct partner *p, const struct commit *c);
+void partner_abort(struct shard *s, struct partner *p, struct round_id round);
+void partner_resolve(struct shard *s, struct partner *p, struct round_id round);
+
+/* Delete garbage; send what is due. False: there is nothing left to do. */
+bool partners_clean(struct shard *s, struct coordinator *c, struct effects *fx);
+bool partners_advance(struct shard *s, struct coordinator *c,
+                      struct effects *fx);
+/* Of one that is not LOCKING. */
+void partner_told(struct shard *s, struct partner *p, const struct reply *r);
+
+/* ---- upload.c ---- */
+
+/* A PART or a JOIN. */
+void upload_take(struct shard *s, struct replica *r, const struct routed *q,
+                 struct effects *fx);
+/* Drop those that nobody has gone on with at `now`. */
+void uploads_expire(struct coordinators *all, instant now);
+
+#endif

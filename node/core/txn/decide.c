@@ -1,0 +1,405 @@
+/* decide.c - writes a round's decision into the coordinator's log, and answers
+ * its members. See coordinator.h.
+ *
+ * Each participant has one decision: the first chunk of its COMMIT. It is an
+ * ordinary key of the coordinator's slot, and so moves with that. The next
+ * round overwrites it only after that participant has granted new locks, which
+ * proves that it has finished the earlier round.
+ *
+ * All entries of a coordinator go ahead of the open batch, so they stand in the
+ * log in the order in which they were made. */
+#include "node/core/txn/coordinator_private.h"
+
+#include "node/core/request/propose.h"
+#include "proto/call/exec.h"
+
+/* ---- keys and calls ---- */
+
+struct slice decision_key(const struct coordinator *c, uint32_t group,
+                          bool staged, uint8_t room[DECISION_KEY_BYTES])
+{
+    room[0] = '{';
+    memcpy(room + 1, c->tag, sizeof c->tag);
+    room[3] = '}';
+    room[4] = staged ? 's' : 'd';
+    put_be32(room + 5, c->keyspace);
+    put_be32(room + 9, group);
+    return slice_of(room, DECISION_KEY_BYTES);
+}
+
+void decision_call(unsigned number, const struct slice *words, uint32_t n,
+                   struct buf *calls)
+{
+    struct buf value = {0};
+    struct operation o;
+
+    call_encode(&(struct call_words){call_kind(number), words, n}, 0, &value,
+                &o);
+    operation_encode(&o, calls);
+    buf_release(&value);
+}
+
+static struct command command_of(const struct coordinator *c, enum op op,
+                                 struct slice value)
+{
+    return (struct command){.slot = round_slot(c->keyspace),
+                            .keyspace = EVAL_SHELF_KEYSPACE,
+                            .operation = {.op = op, .value = value}};
+}
+
+static void add_own(struct entry_writer *entry, const struct command *c)
+{
+    if (!entry_writer_add(entry, c))
+        assert(!"a command without a session");
+}
+
+/* Takes `entry`. */
+static bool propose(struct shard *s, const struct coordinator *c,
+                    struct entry_writer *entry, uint64_t *ticket,
+                    struct effects *fx)
+{
+    struct replica *r = coordinator_leader(s, c);
+    struct waiter waiters[TXN_ROUND_MAX + 1];
+    struct origin from = coordinator_origin(s, ticket);
+    uint64_t stamp;
+    bool proposed;
+
+    for (unsigned i = 0; i < entry->count; i++)
+        waiters[i] = (struct waiter){.from = from, .op = OP_DECIDE,
+                                     .deadline = INSTANT_NEVER};
+    proposed = r && !s->log_full &&
+               propose_ahead(s, r, entry, waiters, &stamp, fx);
+    entry_writer_release(entry);
+    if (proposed)
+        return true;
+    *ticket = 0;
+    coordinator_wake(s, TXN_AGAIN_MS);
+    return false;
+}
+
+bool decision_propose(struct shard *s, struct coordinator *c, struct buf *calls,
+                      uint32_t n, uint64_t *ticket, struct effects *fx)
+{
+    struct buf *value = &s->coordinators->value;
+    struct entry_writer entry = {0};
+    uint8_t key[DECISION_KEY_BYTES];
+    struct command exec;
+
+    buf_clear(value);
+    exec_encode(&(struct exec){.n_calls = n, .calls = buf_slice(calls)}, value);
+    buf_release(calls);
+    exec = command_of(c, OP_EXEC, buf_slice(value));
+    exec.operation.key = decision_key(c, 0, false, key);
+    add_own(&entry, &exec);
+    return propose(s, c, &entry, ticket, fx);
+}
+
+/* ---- a participant's share ---- */
+
+static struct slice share_of(const struct txn_round *round, unsigned number)
+{
+    return number < round->run.n_writes ? buf_slice(&round->run.writes[number])
+                                        : slice_str("");
+}
+
+/* Its first chunk. That of a large round is empty, and the segments follow. */
+static struct commit commit_of(const struct txn_round *round, unsigned number)
+{
+    struct commit c = {round->id, round->run.clock_ms, 0, 1};
+    struct reader r = reader_of(share_of(round, number));
+    struct slice operations;
+    uint16_t place;
+
+    while (round->run.large && segment_read(&r, &place, &operations))
+        c.chunks++;
+    return c;
+}
+
+/* ---- before the decision ---- */
+
+static void fail_round(struct shard *s, struct coordinator *c, enum status why,
+                       struct effects *fx)
+{
+    struct txn_round *round = c->round;
+    unsigned n = round->n;
+
+    txn_round_end(s, c);
+    for (unsigned i = 0; i < n; i++)
+        txn_refuse(s, c, round->members[i], why, fx);
+}
+
+/* Append the next segment to its participant's list. */
+static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
+{
+    struct txn_round *round = c->round;
+    uint8_t key[DECISION_KEY_BYTES];
+    struct buf calls = {0}, chunk = {0};
+    struct slice words[3] = {{0}};
+    struct partner *p;
+    struct reader r;
+    uint16_t place;
+
+    while (round->staging < round->run.n_writes &&
+           round->staged == share_of(round, round->staging).size) {
+        round->staging++;
+        round->staged = 0;
+    }
+    if (round->staging == round->run.n_writes) {
+        round->state = TXN_READY;
+        return;
+    }
+    p = partner_of(c, remote_group(round->remote, round->staging)->id);
+    p->has_garbage = p->has_staged = true;
+    words[1] = decision_key(c, p->group, true, key);
+    if (!round->staged) {
+        p->commit = commit_of(round, round->staging);
+        decision_call(CALL_DEL, words, 2, &calls);
+    }
+    r = reader_of(share_of(round, round->staging));
+    reader_bytes(&r, round->staged);
+    segment_read(&r, &place, &p->commit.operations);
+    p->commit.chunk++;
+    commit_encode(&p->commit, &chunk);
+    words[2] = buf_slice(&chunk);
+    decision_call(CALL_RPUSH, words, 3, &calls);
+    buf_release(&chunk);
+    if (decision_propose(s, c, &calls, round->staged ? 1 : 2, &round->ticket,
+                         fx))
+        round->staged += SEGMENT_HEADER_BYTES + p->commit.operations.size;
+    else
+        p->commit.chunk--;
+}
+
+static void add_decisions(struct shard *s, struct coordinator *c,
+                          struct entry_writer *entry)
+{
+    const struct txn_round *round = c->round;
+    struct buf *value = &s->coordinators->value, header = {0};
+    uint8_t key[DECISION_KEY_BYTES];
+    struct command decide;
+
+    buf_clear(value);
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        struct partner *p = &c->partners[i];
+        struct commit first;
+        if (p->state != PARTNER_LOCKING)
+            continue;
+        first = commit_of(round, p->number);
+        buf_clear(&header);
+        commit_encode(&first, &header);
+        decision_encode(
+            &(struct decision){decision_key(c, p->group, false, key),
+                               buf_slice(&header),
+                               round->run.large ? slice_str("")
+                                                : share_of(round, p->number)},
+            value);
+        p->has_garbage = true;
+    }
+    decide = command_of(c, OP_DECIDE, buf_slice(value));
+    add_own(entry, &decide);
+    buf_release(&header);
+}
+
+static bool has_writes(const struct txn_round *round)
+{
+    for (unsigned i = 0; i < round->run.n_writes; i++)
+        if (round->run.writes[i].size)
+            return true;
+    return false;
+}
+
+static void decided(struct shard *s, struct coordinator *c, unsigned executed,
+                    struct effects *fx);
+
+/* A round without writes is logged too. Only a committed entry proves that no
+ * later coordinator has released its locks. */
+static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
+{
+    struct txn_round *round = c->round;
+    struct entry_writer entry = {0};
+    struct buf nothing = {0};
+    unsigned i = 0;
+
+    if (PLANTED(READS_UNDECIDED) && !has_writes(round)) {
+        round->clock_ms = round->run.clock_ms;
+        decided(s, c, round->n, fx);
+        return;
+    }
+    operation_reply_encode(&(struct operation_reply){0}, &nothing);
+    for (; i < round->n; i++) {
+        const struct session *session = &round->members[i]->request.session;
+        struct command outcome = command_of(
+            c, OP_OUTCOME,
+            buf_slice(session->sequence ? &round->run.takes[i].exec
+                                        : &nothing));
+        outcome.operation.argument = i > 0;
+        outcome.session = *session;
+        if (!entry_writer_add(&entry, &outcome))
+            break;
+    }
+    buf_release(&nothing);
+    if (i < round->n) { /* its sender has said that it needs no answer */
+        entry_writer_release(&entry);
+        txn_round_end(s, c);
+        txn_refuse(s, c, round->members[i], STATUS_STALE_REQUEST, fx);
+        return;
+    }
+    add_decisions(s, c, &entry);
+    round->state = TXN_DECIDING;
+    if (!propose(s, c, &entry, &round->ticket, fx))
+        round->state = TXN_READY;
+}
+
+/* ---- behind it ---- */
+
+static void answer_members(struct shard *s, struct coordinator *c,
+                           struct effects *fx)
+{
+    struct txn_round *round = c->round;
+
+    for (unsigned i = 0; i < round->n; i++) {
+        const struct take *t = &round->run.takes[i];
+        struct reply reply = {0};
+        if (operation_reply_decode(buf_slice(&t->exec), &reply.operation))
+            assert(!"it was encoded here");
+        reply.clock = round->clock_ms;
+        reply.argument |= reply.status == STATUS_OK ? t->denied : 0;
+        txn_answer(s, c, round->members[i], &reply, fx);
+    }
+    round->n = 0;
+}
+
+/* The first `executed` members are; the round has no others any more. */
+static void decided(struct shard *s, struct coordinator *c, unsigned executed,
+                    struct effects *fx)
+{
+    struct txn_round *round = c->round;
+
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        struct partner *p = &c->partners[i];
+        struct commit first;
+        if (p->state != PARTNER_LOCKING)
+            continue;
+        first = commit_of(round, p->number);
+        partner_commit(s, p, &first);
+        if (round->run.large) {
+            p->segments = round->run.writes[p->number];
+            round->run.writes[p->number] = (struct buf){0};
+        } else {
+            segments_join(share_of(round, p->number), executed, &p->segments);
+        }
+    }
+    for (unsigned i = 0; i < executed; i++) {
+        struct effect *e;
+        if (!round->run.takes[i].messages.size)
+            continue;
+        e = effects_add(fx, EFFECT_PUBLISH, c->group);
+        e->publish.keyspace = c->keyspace;
+        e->publish.messages = buf_slice(&round->run.takes[i].messages);
+    }
+    s->counts.rounds++;
+    s->counts.transactions += executed;
+    round->state = TXN_COMMITTING;
+    /* The next command of its sender would wait long for these locks. */
+    if (!round->run.large)
+        answer_members(s, c, fx);
+}
+
+/* Its entry may yet be committed. The participants ask who leads then. */
+static void leave_undecided(struct shard *s, struct coordinator *c,
+                            struct effects *fx)
+{
+    for (unsigned i = 0; i < c->n_partners; i++)
+        if (c->partners[i].state == PARTNER_LOCKING)
+            c->partners[i] = (struct partner){.group = c->partners[i].group,
+                                              .rows = c->partners[i].rows};
+    if (!c->ends.ms)
+        c->ends = s->now;
+    fail_round(s, c, STATUS_UNKNOWN, fx);
+}
+
+/* The first member that was not executed is refused as the log says. If it has
+ * a cached reply, it finds that when it comes to run again. */
+static void on_decided(struct shard *s, struct coordinator *c,
+                       const struct reply *r, struct effects *fx)
+{
+    struct txn_round *round = c->round;
+    unsigned executed = (unsigned)MIN_OF(r->argument, (uint64_t)round->n);
+    struct txn *next = executed < round->n ? round->members[executed] : NULL;
+    const struct reply refusal = {
+        .status = next ? round->results[executed] : STATUS_OK,
+        .clock = r->clock};
+
+    round->clock_ms = r->clock;
+    txn_round_dismiss(round, executed);
+    if (executed)
+        decided(s, c, executed, fx);
+    else
+        txn_round_end(s, c);
+    if (status_retry(refusal.status) != RETRY_NO ||
+        refusal.status == STATUS_INVALID)
+        txn_answer(s, c, next, &refusal, fx);
+}
+
+void decide_told(struct shard *s, struct coordinator *c, const struct reply *r,
+                 struct effects *fx)
+{
+    struct txn_round *round = c->round;
+    enum status st = r ? r->status : STATUS_UNKNOWN;
+
+    if (r && round->state == TXN_DECIDING && round->n_results < round->n) {
+        round->results[round->n_results++] = (uint8_t)st;
+        return;
+    }
+    round->ticket = 0;
+    if (round->state == TXN_STAGING && st != STATUS_OK)
+        fail_round(s, c, status_retry(st) == RETRY_SAFE ? st : STATUS_BUSY, fx);
+    else if (round->state == TXN_STAGING)
+        return;
+    else if (st == STATUS_OK)
+        on_decided(s, c, r, fx);
+    else if (status_retry(st) == RETRY_SAFE)
+        fail_round(s, c, st, fx);
+    else
+        leave_undecided(s, c, fx);
+}
+
+/* Those that are silent hold up only the transactions that need them. */
+static bool waits_for_commit(struct shard *s, const struct coordinator *c)
+{
+    const struct txn_round *round = c->round;
+    bool waits = false;
+
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        const struct partner *p = &c->partners[i];
+        instant end = instant_add(
+            p->progress,
+            round->run.large ? MS(TXN_PATIENCE_MAX_MS) : p->patience);
+        if (p->state != PARTNER_SENDING || !p->commit.chunks ||
+            !round_id_equal(p->commit.round, round->id) ||
+            instant_reached(s->now, end))
+            continue;
+        shard_wake_by(&s->coordinators->next, end);
+        waits = true;
+    }
+    return waits;
+}
+
+void decide_advance(struct shard *s, struct coordinator *c, struct effects *fx)
+{
+    struct txn_round *round = c->round;
+
+    if (round->state == TXN_COMMITTING && !waits_for_commit(s, c)) {
+        answer_members(s, c, fx);
+        txn_round_end(s, c);
+    } else if (round->ticket || round->state == TXN_COMMITTING) {
+        return;
+    } else if (s->log_full || (round->state == TXN_STAGING && s->nearly_full)) {
+        fail_round(s, c, STATUS_DISK_FULL, fx);
+    } else {
+        if (round->state == TXN_STAGING)
+            stage(s, c, fx);
+        if (c->round && round->state == TXN_READY)
+            decide(s, c, fx);
+    }
+}

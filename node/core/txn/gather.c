@@ -1,0 +1,402 @@
+/* gather.c - a round until it is decided: its members, their locks and records,
+ * and the passes that find out which those are. See coordinator.h. */
+#include "node/core/txn/coordinator_private.h"
+
+#include <stdlib.h>
+
+enum {
+    NAMED_KEYS_MAX = 1024,   /* of a round, unless they are one member's */
+    QUICK_BYTES = 1 << 20,   /* of its members' requests */
+    ASK_ITEMS = 4096,
+    ASK_BYTES = 256 << 10,
+    PASSES_TOGETHER = 8,     /* then the first member goes on alone */
+    PASSES_BEFORE_ALL = 12,  /* then it reads ahead, under all locks */
+    ROUND_MS = 10000,
+    RETRY_MS = 20,           /* a postponed transaction */
+    SLOW_PATIENCE_MS = 2000,
+    ROUNDS_A_MS_BITS = 16,
+};
+
+static const char too_slow[] =
+    "ERR Script ended after 10 seconds of reading keys of several groups: "
+    "nothing was written";
+static const char too_large[] =
+    "ERR Script would read, write or answer too much at once: nothing was "
+    "written";
+
+/* ---- members ---- */
+
+/* Senders whose next transaction has to wait. */
+struct waiting {
+    uint64_t senders[TXN_ROUND_MAX];
+    unsigned n;
+};
+
+static bool must_wait(struct shard *s, struct waiting *w, const struct txn *x)
+{
+    for (unsigned i = 0; i < w->n; i++)
+        if (w->senders[i] == txn_sender(x))
+            return true;
+    if (!x->doomed && instant_reached(s->now, x->again) &&
+        !(x->slow && s->coordinators->slow))
+        return false;
+    if (!instant_reached(s->now, x->again))
+        shard_wake_by(&s->coordinators->next, x->again);
+    w->senders[w->n++] = txn_sender(x);
+    return true;
+}
+
+/* A copy of one that was decided need not run. */
+static bool is_answered(struct shard *s, struct coordinator *c,
+                        struct replica *r, struct txn *x, struct effects *fx)
+{
+    struct deferred_request *request = &x->request;
+    struct slice cached = request->session.sequence
+                              ? sessions_recall(&r->machine.sessions,
+                                                &request->session)
+                              : slice_str("");
+    struct reply reply = {0};
+
+    if (!cached.size)
+        return false;
+    blob_unref(request->memory); /* it keeps the reply for this turn instead */
+    request->memory = blob_copy(cached);
+    if (operation_reply_decode(blob_slice(request->memory), &reply.operation))
+        assert(!"a cached reply that cannot be read");
+    txn_answer(s, c, x, &reply, fx);
+    return true;
+}
+
+struct naming {
+    struct remote *remote;
+    unsigned keys;
+};
+
+static bool want_key(void *arg, struct slice key)
+{
+    struct naming *n = arg;
+
+    if (key.size && key.size <= KEY_BYTES_MAX)
+        remote_want(n->remote, key);
+    n->keys++;
+    return true;
+}
+
+static struct txn_round *round_new(struct shard *s, struct coordinator *c,
+                                   const struct replica *r, bool slow)
+{
+    struct coordinators *all = s->coordinators;
+    struct txn_round *round = xcalloc(1, sizeof *round);
+
+    all->last_round =
+        MAX_OF(all->last_round + 1, r->clock.last_ms << ROUNDS_A_MS_BITS);
+    round->id = (struct round_id){all->last_round, rng_next(&s->rng)};
+    round->began = s->now;
+    round->slow = slow;
+    round->remote = remote_new(c->keyspace, rng_next(&s->rng),
+                               txn_records_max(s->o.transaction_bytes_max));
+    if (slow)
+        all->slow = round;
+    return round;
+}
+
+void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
+                  struct effects *fx)
+{
+    struct waiting waiting;
+    struct naming named = {0};
+    struct txn *x = TAILQ_FIRST(&c->queue), *next;
+    size_t bytes = 0;
+
+    if (x && (r->applied < r->lead_floor ||
+              !instant_reached(s->now, r->rounds_paused))) {
+        coordinator_wake(s, TXN_AGAIN_MS);
+        return;
+    }
+    for (waiting.n = 0; x && waiting.n < TXN_ROUND_MAX; x = next) {
+        next = TAILQ_NEXT(x, in_queue);
+        x->slow |= x->request.bytes > QUICK_BYTES;
+        if (must_wait(s, &waiting, x) || is_answered(s, c, r, x, fx))
+            continue;
+        bytes += x->request.bytes;
+        if (c->round && (x->slow || bytes > QUICK_BYTES))
+            break;
+        if (!c->round)
+            c->round = round_new(s, c, r, x->slow);
+        c->round->members[c->round->n++] = x;
+        x->in_round = true;
+        named.remote = c->round->remote;
+        if (bytes <= QUICK_BYTES) /* else a pass finds them, on its thread */
+            operation_keys(&x->request.operation, want_key, &named);
+        if (x->slow || c->round->n == TXN_ROUND_MAX ||
+            named.keys >= NAMED_KEYS_MAX)
+            break;
+    }
+}
+
+/* ---- locks and records ---- */
+
+/* The participant's number in this round. One that is not available is lost. */
+static unsigned join(struct coordinator *c, uint32_t group)
+{
+    struct remote *remote = c->round->remote;
+    unsigned known = remote_groups(remote);
+    unsigned number = remote_add_group(remote, group);
+    struct partner *p;
+
+    if (number < known)
+        return number;
+    p = partner_of(c, group);
+    remote_group(remote, number)->lost = p->state != PARTNER_IDLE;
+    if (p->state != PARTNER_IDLE)
+        return number;
+    p->state = PARTNER_LOCKING;
+    p->number = number;
+    p->rows.size = p->fetched = p->asked = 0;
+    p->has_all = p->asked_all = false;
+    return number;
+}
+
+static void join_all(const struct shard *s, struct coordinator *c,
+                     struct remote_row *list)
+{
+    c->round->locks_all = true;
+    for (unsigned i = 1; i < s->map->n_groups; i++) {
+        uint32_t group = s->map->groups[i].id;
+        unsigned number;
+        if (!map_slots_of(s->map, group))
+            continue;
+        number = join(c, group);
+        if (list)
+            remote_list_at(c->round->remote, list, number);
+    }
+}
+
+/* Give each row that is wanted to its participant. */
+static void distribute(const struct shard *s, struct coordinator *c)
+{
+    struct remote *remote = c->round->remote;
+    struct remote_wanted w;
+
+    while (remote_next(remote, &w)) {
+        const struct remote_group *g;
+        if (w.whom == REMOTE_OF_ALL) {
+            join_all(s, c, w.row);
+            continue;
+        }
+        if (w.whom != REMOTE_OF_GROUP)
+            w.number = join(c, slot_hints_group(s, w.slot));
+        if (w.whom == REMOTE_LIST_SLOT) {
+            remote_list_at(remote, w.row, w.number);
+            continue;
+        }
+        (void)remote_ask(w.row, w.number);
+        g = remote_group(remote, w.number);
+        if (!g->lost)
+            buf_append(&partner_of(c, g->id)->rows, &w.row,
+                       sizeof(struct remote_row *));
+    }
+}
+
+static struct remote_row *row_at(const struct partner *p, size_t at)
+{
+    return *(struct remote_row **)(void *)(p->rows.data + at);
+}
+
+static void ask(struct shard *s, struct coordinator *c, struct partner *p,
+                struct effects *fx)
+{
+    struct buf *value = &s->coordinators->value;
+    const struct txn_round *round = c->round;
+
+    p->asked_all = round->locks_all && !p->has_all;
+    buf_clear(value);
+    lock_request_begin(round->id, p->asked_all, value);
+    p->asked = p->fetched;
+    for (unsigned n = 0;
+         p->asked < p->rows.size && n < ASK_ITEMS && value->size < ASK_BYTES;
+         n++, p->asked += sizeof(struct remote_row *)) {
+        const struct lock_item item =
+            remote_ask(row_at(p, p->asked), p->number);
+        lock_item_encode(&item, value);
+    }
+    partner_send(s, c, p, OP_LOCK,
+                 MS(MAX_OF(p->patience.ms,
+                           round->slow ? (uint64_t)SLOW_PATIENCE_MS : 0)),
+                 fx);
+}
+
+/* False: they are malformed. */
+static bool take_records(struct remote *remote, struct partner *p,
+                         struct slice records)
+{
+    struct reader r = reader_of(records);
+    struct lock_record record;
+
+    if (!records.size && p->fetched < p->asked)
+        return false;
+    for (; reader_left(&r); p->fetched += sizeof(struct remote_row *))
+        if (p->fetched == p->asked || !lock_record_read(&r, &record) ||
+            !remote_fill(remote, row_at(p, p->fetched), &record))
+            return false;
+    return true;
+}
+
+void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
+                 const struct reply *r)
+{
+    struct coordinators *all = s->coordinators;
+    struct txn_round *round = c->round;
+    struct remote_group *g = remote_group(round->remote, p->number);
+    struct reader holder = reader_of(r->value);
+
+    if (r->status == STATUS_OK) {
+        g->grant = lock_grant_of(&r->operation);
+        p->has_all |= p->asked_all;
+        if (take_records(round->remote, p, r->value))
+            return;
+    }
+    g->lost = true;
+    if (r->status == STATUS_TIMEOUT)
+        p->patience =
+            MS(MIN_OF(2 * p->patience.ms, (uint64_t)TXN_PATIENCE_MAX_MS));
+    if (r->status == STATUS_STALE_REQUEST)
+        all->last_round = MAX_OF(all->last_round, r->version);
+    if (r->status == STATUS_NOT_MET && r->value.size == ROUND_ID_BYTES)
+        partner_resolve(s, p, round_id_read(&holder));
+    else
+        partner_abort(s, p, round->id);
+}
+
+/* True: all that is wanted has come, or will not. */
+static bool fetch(struct shard *s, struct coordinator *c, struct effects *fx)
+{
+    bool all = true;
+
+    distribute(s, c);
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        struct partner *p = &c->partners[i];
+        if (p->state != PARTNER_LOCKING)
+            continue;
+        if (!p->ticket && (p->fetched < p->rows.size ||
+                           (c->round->locks_all && !p->has_all))) {
+            ask(s, c, p, fx);
+            all = false; /* its answer may want more, and wakes us */
+        }
+        all &= !p->ticket || p->state != PARTNER_LOCKING;
+    }
+    return all;
+}
+
+/* ---- passes ---- */
+
+/* Why the first member cannot get further; NULL: it can. */
+static const char *fault_of(const struct shard *s,
+                            const struct txn_round *round)
+{
+    if (remote_is_full(round->remote))
+        return too_large;
+    return round->passes &&
+                   instant_since(s->now, round->began).ms >= ROUND_MS
+               ? too_slow
+               : NULL;
+}
+
+static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
+                     int64_t offset, struct effects *fx)
+{
+    const struct map_keyspace *k = map_keyspace_find(s->map, c->keyspace);
+    struct txn_round *round = c->round;
+    struct script_run *run = &round->run;
+    const char *fault = fault_of(s, round);
+
+    if (fault)
+        txn_round_dismiss(round, 1);
+    script_run_release(run);
+    free(run->takes);
+    *run = (struct script_run){
+        .keyspace = c->keyspace, .default_ttl_ms = k ? k->default_ttl_ms : 0,
+        .clock_ms = clock_stamp(&r->clock, s->now, offset),
+        .seed = round->id.random, .bytes_max = s->o.entry_bytes_max,
+        .slow = round->slow, .deadline = INSTANT_NEVER,
+        .remote = round->remote, .writes_max = s->o.transaction_bytes_max,
+        .n = round->n, .takes = xcalloc(round->n, sizeof(struct take))};
+    for (unsigned i = 0; i < remote_groups(round->remote); i++)
+        run->clock_ms = MAX_OF(run->clock_ms,
+                               remote_group(round->remote, i)->grant.clock_ms);
+    for (unsigned i = 0; i < round->n; i++)
+        run->takes[i] = (struct take){
+            .operation = &round->members[i]->request.operation,
+            .sender = txn_sender(round->members[i]), .fault = fault};
+    round->state = TXN_RUNNING;
+    round->ran = false;
+    round->passes++;
+    effects_add(fx, EFFECT_EVALUATE, c->group)->evaluate.script_run = run;
+}
+
+/* Members that are not decided wait again. Gives how many are left; those are
+ * the first, and so are their takes. */
+static unsigned keep_decided(struct shard *s, struct txn_round *round)
+{
+    struct take *takes = round->run.takes;
+    unsigned n = 0;
+
+    txn_round_dismiss(round, round->run.done);
+    for (unsigned i = 0; i < round->n; i++) {
+        struct txn *x = round->members[i];
+        const struct take t = takes[i];
+        if (t.verdict == TAKE_DECIDED) {
+            takes[i] = takes[n];
+            takes[n] = t;
+            round->members[n++] = x;
+            continue;
+        }
+        x->in_round = false;
+        if (t.verdict != TAKE_POSTPONED)
+            continue;
+        x->again = instant_add(s->now, MS(RETRY_MS));
+        if (!x->postponed.ms)
+            x->postponed = s->now;
+    }
+    round->n = n;
+    return n;
+}
+
+static void end_pass(struct shard *s, struct coordinator *c, struct effects *fx)
+{
+    struct txn_round *round = c->round;
+    const struct script_run *run = &round->run;
+    struct txn *next = round->members[MIN_OF(run->done, round->n - 1)];
+
+    if (run->lacks && !PLANTED(GUESS_COUNTS) &&
+        (round->passes < PASSES_TOGETHER || !run->done)) {
+        if (round->passes >= PASSES_TOGETHER)
+            txn_round_dismiss(round, 1);
+        if (round->passes >= PASSES_BEFORE_ALL)
+            remote_read_ahead(round->remote);
+        round->state = TXN_GATHERING;
+        return;
+    }
+    next->slow |= run->next == STATUS_INCOMPLETE;
+    if (keep_decided(s, round))
+        round->state = run->large ? TXN_STAGING : TXN_READY;
+    else
+        txn_round_end(s, c);
+    if (run->next != STATUS_OK && run->next != STATUS_INCOMPLETE)
+        txn_refuse(s, c, next, run->next, fx); /* it has had no thread */
+}
+
+void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
+                    struct effects *fx)
+{
+    int64_t offset;
+
+    if (c->round->state == TXN_RUNNING && c->round->ran)
+        end_pass(s, c, fx);
+    if (!c->round || c->round->state != TXN_GATHERING || !fetch(s, c, fx))
+        return;
+    if (coordinator_leader(s, c) && timekeeper_offset(s, r, &offset))
+        run_pass(s, c, r, offset, fx);
+    else
+        coordinator_wake(s, TXN_AGAIN_MS);
+}

@@ -1,0 +1,441 @@
+/* participant.c - see participant.h. */
+#include "node/core/txn/participant.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "node/core/jobs/jobs.h"
+#include "node/core/request/propose.h"
+#include "node/core/request/readpath.h"
+#include "node/core/request/replies.h"
+#include "node/core/shard_state.h"
+#include "node/machine/calls/read_call.h"
+#include "proto/backup/backup.h"
+#include "proto/call/call_keys.h"
+#include "proto/call/pieces.h"
+#include "proto/op/absence.h"
+#include "proto/slot.h"
+
+enum { RESOLVE_EVERY_MS = 250 };
+
+struct pending_lock {
+    uint32_t keyspace;
+    uint64_t seq; /* of the batch with its last PREPARE */
+    struct slot_set slots;
+};
+
+void participant_release(struct participant *p)
+{
+    free(p->pending);
+    *p = (struct participant){0};
+}
+
+static const struct slot_set *pending_of(const struct replica *r,
+                                         uint32_t keyspace)
+{
+    const struct participant *p = &r->participant;
+
+    for (unsigned i = 0; i < p->n_pending; i++)
+        if (p->pending[i].keyspace == keyspace &&
+            p->pending[i].seq > r->done_seq)
+            return &p->pending[i].slots;
+    return NULL;
+}
+
+/* ---- LOCK ---- */
+
+static void note_pending(struct replica *r, uint32_t keyspace,
+                         const struct slot_set *slots)
+{
+    struct participant *p = &r->participant;
+    struct pending_lock *x = NULL;
+
+    for (unsigned i = 0; i < p->n_pending; i++)
+        if (p->pending[i].seq > r->done_seq ? p->pending[i].keyspace == keyspace
+                                            : !x)
+            x = &p->pending[i];
+    if (!x) {
+        p->pending = xrealloc(p->pending, (p->n_pending + 1) * sizeof *x);
+        x = &p->pending[p->n_pending++];
+        x->seq = 0;
+    }
+    if (x->seq <= r->done_seq)
+        *x = (struct pending_lock){.keyspace = keyspace};
+    x->seq = r->proposals.open.seq;
+    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
+        x->slots.bits[i] |= slots->bits[i];
+}
+
+/* The slots to lock, beyond those in `held`. False: there are none. */
+static bool slots_of(const struct shard *s, const struct replica *r,
+                     uint32_t keyspace, const struct lock_request *request,
+                     const struct slot_set *held, struct slot_set *out)
+{
+    const uint8_t *leaving = mover_wants_freeze(s, r);
+    struct reader items = reader_of(request->items);
+    struct lock_item item;
+    struct slice key;
+    uint8_t any = 0;
+
+    memset(out->bits, request->all ? UINT8_MAX : 0, sizeof out->bits);
+    while (!request->all && lock_item_read(&items, &item))
+        if (lock_item_key(&item, &key))
+            slot_set_add(out, slot_in(keyspace, key));
+    for (unsigned i = 0; leaving && i < SLOT_SET_BYTES; i++)
+        out->bits[i] &= (uint8_t)~leaving[i];
+    for (unsigned i = 0; i < SLOT_SET_BYTES; i++) {
+        out->bits[i] &= r->machine.slots[i] & (uint8_t)~held->bits[i];
+        any |= out->bits[i];
+    }
+    return any;
+}
+
+/* `*after`: the batch to wait for. */
+static enum status prepare(struct shard *s, struct replica *r,
+                           uint32_t keyspace,
+                           const struct lock_request *request, uint64_t *after,
+                           struct effects *fx)
+{
+    static const struct slot_set none;
+    const struct lock *k = locks_held(&r->machine.locks, keyspace);
+    struct operation o = {.op = OP_PREPARE, .argument = keyspace};
+    struct slot_set slots;
+    struct buf value = {0};
+    bool proposed;
+
+    if (!slots_of(s, r, keyspace, request, k ? &k->slots : &none, &slots) && k)
+        return STATUS_OK;
+    prepare_encode(request->round, &slots, &value);
+    o.value = buf_slice(&value);
+    proposed = propose_own(s, r, &o, fx);
+    buf_release(&value);
+    if (!proposed)
+        return STATUS_BUSY;
+    note_pending(r, keyspace, &slots);
+    *after = r->proposals.open.seq;
+    return STATUS_OK;
+}
+
+static void refuse_lock(struct shard *s, const struct replica *r,
+                        struct origin to, uint32_t keyspace, enum status why,
+                        struct effects *fx)
+{
+    const struct lock *k = locks_find(&r->machine.locks, keyspace);
+    struct reply reply = {.status = why, .has_value = true};
+    struct buf holder = {0};
+
+    if (!k || (why != STATUS_NOT_MET && why != STATUS_STALE_REQUEST)) {
+        replies_refuse(s, to, OP_LOCK, r->group, why, fx);
+        return;
+    }
+    round_id_encode(k->round, &holder);
+    reply.value = buf_slice(&holder);
+    reply.version = k->finished;
+    replies_send(s, to, OP_LOCK, &reply, fx); /* to a shard, which copies it */
+    buf_release(&holder);
+}
+
+/* Tell the reader which keys have not been absent all the time. */
+static void judge_absences(struct shard *s, const struct replica *r,
+                           struct read *x, struct slice items)
+{
+    struct reader in = reader_of(items);
+    struct lock_item item;
+    struct slice key;
+
+    while (lock_item_read(&in, &item))
+        if (item.name.data[0] == LOCK_ABSENCE && lock_item_key(&item, &key) &&
+            !absence_holds(get_u64(item.name.data + 1),
+                           removals_last(s, r, x->keyspace, key)))
+            x->key[item.name.data - x->key] = LOCK_ABSENCE_BROKEN;
+}
+
+static struct lock_request request_of(const struct read *x)
+{
+    const struct operation o = read_operation(x);
+    struct lock_request request;
+
+    if (lock_request_decode(o.value, &request) != STATUS_OK)
+        assert(!"a request that was checked");
+    return request;
+}
+
+/* Read those whose PREPARE is in the store. */
+static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
+{
+    for (unsigned left = r->reads.locking.n; left; left--) {
+        struct read *x = read_list_pop(&r->reads.locking);
+        const struct lock *k = locks_held(&r->machine.locks, x->keyspace);
+        struct lock_request request;
+        enum status st;
+        if (x->after > r->done_seq || (k && k->changed > r->applied)) {
+            read_list_add(&r->reads.locking, x);
+            continue;
+        }
+        request = request_of(x);
+        st = locks_admit(&r->machine.locks, x->keyspace, request.round);
+        if (st == STATUS_OK && k) {
+            judge_absences(s, r, x, request.items);
+            readpath_ask_store(r, x, fx);
+            continue;
+        }
+        refuse_lock(s, r, x->from, x->keyspace, st ? st : STATUS_BUSY, fx);
+        read_free(&s->read_pool, x);
+    }
+}
+
+bool participant_lock(struct shard *s, struct replica *r,
+                      const struct routed *q, struct effects *fx)
+{
+    const struct request read = {.from = q->from, .operation = *q->operation,
+                                 .deadline = q->deadline};
+    struct lock_request request;
+    enum status st = lock_request_decode(q->operation->value, &request);
+    uint64_t after = 0;
+    struct read *x;
+
+    if (st == STATUS_OK)
+        st = tenancy_admit(s, r, q->keyspace, fx);
+    if (st == STATUS_OK)
+        st = locks_admit(&r->machine.locks, q->keyspace, request.round);
+    if (st == STATUS_OK)
+        st = prepare(s, r, q->keyspace, &request, &after, fx);
+    if (st != STATUS_OK) {
+        refuse_lock(s, r, q->from, q->keyspace, st, fx);
+        return true;
+    }
+    x = readpath_new(s, r, &read, q->keyspace, fx);
+    if (!x)
+        return true;
+    x->after = after;
+    shard_wake_by(&s->earliest, q->deadline);
+    read_list_add(&r->reads.locking, x);
+    read_locked(s, r, fx);
+    return true;
+}
+
+enum status participant_look(const struct replica *r, struct read *x,
+                             struct read_call *out)
+{
+    const struct lock *k = locks_held(&r->machine.locks, x->keyspace);
+
+    out->locked = k ? &k->slots : NULL;
+    if (x->op != OP_LOCK) {
+        if (x->stale || PLANTED(LOCKED_READ))
+            out->locked = NULL;
+        return STATUS_OK;
+    }
+    x->locked = k ? (uint16_t)slot_set_count(&k->slots) : 0;
+    return k && !k->chunk && k->changed <= r->applied &&
+                   round_id_equal(k->round, request_of(x).round)
+               ? STATUS_OK
+               : STATUS_BUSY;
+}
+
+void participant_grant(const struct shard *s, const struct read *x,
+                       struct reply *reply)
+{
+    const struct replica *r = shard_find(s, x->group);
+    struct lock_grant g = {.clock_ms = x->clock_ms, .slots = x->locked,
+                           .disk_full = s->nearly_full,
+                           .keys_left = INT64_MAX, .bytes_left = INT64_MAX};
+
+    if (r)
+        tenancy_room(s, r, x->keyspace, &g.keys_left, &g.bytes_left);
+    lock_grant_encode(&g, &reply->operation);
+}
+
+/* ---- COMMIT ---- */
+
+/* No key that the round saw expired may come back. */
+bool participant_commit(struct shard *s, struct replica *r,
+                        const struct routed *q, struct effects *fx)
+{
+    struct commit c;
+
+    (void)s, (void)fx;
+    if (commit_decode(q->operation->value, &c) == STATUS_OK)
+        clock_saw(&r->clock, c.clock_ms);
+    return false;
+}
+
+/* ---- other clients ---- */
+
+bool participant_is_locked(const struct replica *r)
+{
+    for (unsigned i = 0; i < r->participant.n_pending; i++)
+        if (r->participant.pending[i].seq > r->done_seq)
+            return true;
+    return locks_meet(&r->machine.locks, NULL);
+}
+
+struct meeting {
+    uint32_t keyspace;
+    const struct slot_set *held, *pending; /* either may be NULL */
+    unsigned keys;
+};
+
+static bool is_free(void *arg, struct slice key)
+{
+    struct meeting *m = arg;
+    uint16_t slot = slot_in(m->keyspace, key);
+
+    m->keys++;
+    return !(m->held && slot_set_has(m->held, slot)) &&
+           !(m->pending && slot_set_has(m->pending, slot));
+}
+
+/* A script waits when it meets a lock: script_queue.h. */
+bool participant_blocks(const struct replica *r, const struct routed *q)
+{
+    const struct lock *k = locks_held(&r->machine.locks, q->keyspace);
+    struct meeting m = {q->keyspace, k ? &k->slots : NULL,
+                        pending_of(r, q->keyspace), 0};
+    const struct operation *o = q->operation;
+
+    return (m.held || m.pending) && operation_is_write(o->op) &&
+           o->op != OP_EVAL && !(o->flags & OPERATION_ANY_GROUP) &&
+           !operation_keys(o, is_free, &m);
+}
+
+/* The machine is ahead of the store: it may have released locks whose writes
+ * cannot be read yet. */
+static bool is_releasing(const struct replica *r, const struct lock *k)
+{
+    return k->released > r->applied && !PLANTED(RELEASED_BEFORE_STORED);
+}
+
+/* A scan need not show what began after it. */
+static bool stops_scan(const struct replica *r, const struct lock *k,
+                       const struct read *x)
+{
+    return is_releasing(r, k) ||
+           (k->round.number && (k->began <= x->index || k->chunk));
+}
+
+static bool stops_backup(const struct replica *r, const struct read *x)
+{
+    const struct locks *l = &r->machine.locks;
+    struct backup_ask ask;
+
+    if (backup_ask_decode(slice_of(x->key, x->key_size), &ask) != STATUS_OK ||
+        ask.what != BACKUP_PIN)
+        return false;
+    for (unsigned i = 0; i < l->n; i++)
+        if (stops_scan(r, &l->v[i], x))
+            return true;
+    return false;
+}
+
+/* An earlier read of its connection may wait with one of its keys, which is not
+ * locked, and must not find a later value. */
+static bool follows_wide(const struct replica *r, const struct read *x)
+{
+    const struct read *y = r->participant.wide ? r->reads.locked.head : NULL;
+
+    while (y && !(y->wide && y->from.conn == x->from.conn &&
+                  origin_sender(y->from) == origin_sender(x->from)))
+        y = y->next;
+    return y;
+}
+
+static bool stops_read(const struct replica *r, const struct lock *k,
+                       struct read *x)
+{
+    const struct operation o = read_operation(x);
+    struct meeting m = {x->keyspace, k->round.number ? &k->slots : NULL};
+
+    if (pieces_goes_on(&o)) /* it reads a view from before */
+        return false;
+    x->wide = x->op == OP_LOOK && call_kind_of(&o)->last != 1;
+    return is_releasing(r, k) || (m.held && !operation_keys(&o, is_free, &m)) ||
+           follows_wide(r, x);
+}
+
+bool participant_keeps(struct replica *r, struct read *x)
+{
+    const struct lock *k = locks_find(&r->machine.locks, x->keyspace);
+
+    x->partial = r->machine.locks.partial;
+    if (!r->machine.locks.n || x->stale || PLANTED(LOCKED_READ) ||
+        !(x->backup          ? stops_backup(r, x)
+          : x->op == OP_SCAN ? k && stops_scan(r, k, x)
+                             : k && stops_read(r, k, x)))
+        return false;
+    r->participant.wide += x->wide;
+    read_list_add(&r->reads.locked, x);
+    return true;
+}
+
+/* ---- locks that stay ---- */
+
+static void watch_locks(struct shard *s, struct replica *r)
+{
+    for (unsigned i = 0; i < r->machine.locks.n; i++) {
+        struct lock *k = &r->machine.locks.v[i];
+        if (k->round.number && !k->seen.ms)
+            k->seen = instant_add(s->now, MS(!s->now.ms));
+        if (k->round.number && r->role == GROUP_LEADER)
+            shard_wake_by(&s->next_resolve,
+                          instant_add(s->now, MS(RESOLVE_EVERY_MS)));
+    }
+}
+
+void participant_applied(struct shard *s, struct replica *r, struct effects *fx)
+{
+    struct read_list waiting;
+    struct read *x;
+
+    watch_locks(s, r);
+    read_locked(s, r, fx);
+    if (r->participant.releases == r->machine.locks.releases)
+        return;
+    r->participant.releases = r->machine.locks.releases;
+    r->participant.wide = 0;
+    read_list_init(&waiting);
+    read_list_move(&waiting, &r->reads.locked);
+    while ((x = read_list_pop(&waiting)))
+        readpath_read(s, r, x, fx);
+}
+
+void participant_role(struct shard *s, struct replica *r)
+{
+    watch_locks(s, r);
+}
+
+static void ask_to_resolve(struct shard *s, uint32_t group,
+                           const struct lock *k, struct effects *fx)
+{
+    static const struct session none;
+    struct operation o = {.op = OP_RESOLVE, .argument = group};
+    struct routed q = {
+        .from = {.conn = ORIGIN_SELF}, .keyspace = k->keyspace,
+        .operation = &o, .session = &none, .slot = round_slot(k->keyspace),
+        .deadline = instant_add(s->now, MS(RESOLVE_EVERY_MS))};
+    struct buf value = {0};
+
+    round_id_encode(k->round, &value);
+    o.value = buf_slice(&value);
+    q.group = slot_hints_group(s, q.slot);
+    requests_route(s, &q, fx);
+    buf_release(&value);
+}
+
+void participant_turn(struct shard *s, struct effects *fx)
+{
+    if (!instant_reached(s->now, s->next_resolve))
+        return;
+    s->next_resolve = INSTANT_NEVER;
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        struct replica *r = s->replicas[i];
+        if (!r->raft || r->role != GROUP_LEADER)
+            continue;
+        watch_locks(s, r);
+        for (unsigned n = 0; n < r->machine.locks.n; n++) {
+            const struct lock *k = &r->machine.locks.v[n];
+            if (k->round.number &&
+                instant_since(s->now, k->seen).ms >= RESOLVE_AFTER_MS)
+                ask_to_resolve(s, r->group, k, fx);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+/* across.c - see across.h. */
+#include "node/front/redis/across.h"
+
+#include "node/front/redis/call.h"
+#include "node/front/redis/retry_private.h"
+#include "proto/call/eval.h"
+#include "proto/op/round.h"
+
+bool redis_has_rounds(const struct loop *l)
+{
+    return l->shard && shard_map(l->shard)->level >= LEVEL_OF_ROUNDS;
+}
+
+/* ---- before it begins ---- */
+
+void redis_spread_add(const struct redis_client *c, struct redis_spread *s,
+                      struct slice key)
+{
+    const struct loop *l = c->door->l;
+    uint32_t group;
+
+    if (s->several || !key.size || !redis_has_rounds(l) ||
+        !redis_is_spread(l, c->database))
+        return;
+    group = shard_map(l->shard)->owner[redis_slot(l, c->database, key)];
+    s->several = s->group && s->group != group;
+    s->group = group;
+}
+
+struct spreading {
+    const struct redis_client *c;
+    const struct redis_args *a;
+    struct redis_spread *s;
+};
+
+static bool add_key(void *arg, uint32_t place, unsigned use)
+{
+    const struct spreading *x = arg;
+
+    (void)use;
+    redis_spread_add(x->c, x->s, redis_arg(x->a, place));
+    return !x->s->several;
+}
+
+void redis_spread_add_all(const struct redis_client *c, struct redis_spread *s,
+                          const struct redis_command *what,
+                          const struct redis_args *a)
+{
+    redis_each_key(what, a, &c->door->words, add_key,
+                   &(struct spreading){c, a, s});
+}
+
+/* The coordinator logs such a call in several chunks. */
+static bool is_divisible(const struct call_kind *k)
+{
+    return k && (k->number == CALL_MSET || k->number == CALL_MSETNX ||
+                 k->number == CALL_DEL || k->number == CALL_UNLINK);
+}
+
+bool redis_crosses(const struct redis_client *c,
+                   const struct redis_command *what,
+                   const struct redis_args *a)
+{
+    bool script = what->flags & REDIS_SCRIPT;
+    struct redis_spread s = {0};
+
+    if (!(script || what->call) || (what->last == 1 && !redis_keys_move(what)))
+        return false;
+    if (what->start == redis_mget || what->start == redis_exists ||
+        !redis_has_rounds(c->door->l))
+        return false; /* those two take no locks: commands/several.c */
+    if ((what->start == redis_mset || what->start == redis_del) &&
+        (a->n == 1u + (unsigned)what->step ||
+         !redis_is_atomic(c->door->l, c->database)))
+        return false;
+    if (c->ends - c->taken > VALUE_BYTES_MAX)
+        return script || is_divisible(what->call);
+    redis_spread_add_all(c, &s, what, a);
+    return s.several;
+}
+
+void redis_mark_route(const struct redis_cmd *cmd, struct operation *o)
+{
+    if (o->op == OP_EVAL && !eval_is_of_shelf(o) &&
+        redis_has_rounds(cmd->client->door->l))
+        o->argument |= EVAL_MAY_CROSS;
+    if (cmd->crosses && round_takes(o))
+        o->flags = OPERATION_ANY_GROUP;
+}
+
+/* ---- when its group has refused it ---- */
+
+bool redis_may_escalate(struct redis_cmd *cmd, uint32_t part, enum status why)
+{
+    struct operation o;
+
+    if ((why != STATUS_CROSS_GROUP && why != STATUS_TOO_LARGE) ||
+        cmd->crosses || !redis_has_rounds(cmd->client->door->l))
+        return false;
+    redis_part_operation(cmd, part, &o);
+    if (!round_takes(&o) || o.flags & OPERATION_IF_VERSION)
+        return false;
+    return why == STATUS_CROSS_GROUP || o.op == OP_EXEC || o.op == OP_EVAL ||
+           (o.op == OP_CALL && is_divisible(call_kind_of(&o)));
+}
+
+void redis_escalate(struct redis_cmd *cmd, uint32_t part)
+{
+    struct redis_write *w = redis_write_of(cmd, part);
+
+    if (w)
+        redis_write_end(w);
+    cmd->crosses = true;
+    cmd->begun = node_now();
+    if (!cmd->part_of)
+        redis_mark_route(cmd, &cmd->op);
+}
+
+void redis_escalate_followers(struct redis_client *c)
+{
+    struct redis_cmd *cmd;
+    bool behind = false;
+
+    TAILQ_FOREACH(cmd, &c->cmds, next) {
+        if (behind && cmd->is_retrying && cmd->op.op == OP_EVAL &&
+            !cmd->write.lost && !cmd->write.voided &&
+            redis_may_escalate(cmd, 0, STATUS_CROSS_GROUP))
+            redis_escalate(cmd, 0);
+        behind |= cmd->crosses;
+    }
+}

@@ -1,0 +1,346 @@
+/* exec.c - EXEC: what is asked of the cluster, and the reply. See multi.h. */
+#include "node/front/redis/commands/multi.h"
+
+#include "node/front/redis/call.h"
+#include "proto/call/eval.h"
+
+enum {
+    REPLY_BYTES = 1 << 20, /* are written in one go; then no further guest is */
+};
+
+/* ---- what is asked ---- */
+
+static uint32_t calls_sent(const struct redis_multi *m)
+{
+    return m->n_calls + (uint32_t)(m->skips.size / sizeof(uint32_t));
+}
+
+/* Make m->request of its key and its value. The calls may be large, and are
+ * copied once. False: a watched key is of another database. */
+static bool encode(struct redis_client *c)
+{
+    struct redis_multi *m = c->multi;
+    struct buf checks = {0}, head = {0};
+    bool whole = !m->writes ||
+                 redis_watches_encode(&m->watches, c->database, &checks);
+    struct exec e = {.n_checks = m->writes ? m->watches.n : 0,
+                     .checks = buf_slice(&checks)};
+
+    if (m->writes)
+        redis_multi_add_messages(m);
+    e.n_calls = calls_sent(m);
+    buf_append(&head, m->key.data, m->key.size);
+    if (m->scripts)
+        eval_encode_multi(&e, &head);
+    else
+        exec_encode(&e, &head);
+    m->request = blob_new(head.size + m->calls.size);
+    memcpy(m->request->data, head.data, head.size);
+    if (m->calls.size)
+        memcpy(m->request->data + head.size, m->calls.data, m->calls.size);
+    buf_release(&checks);
+    buf_release(&head);
+    return whole;
+}
+
+static struct operation operation_of(const struct redis_multi *m)
+{
+    struct reader r = reader_of(blob_slice(m->request));
+    struct slice key = reader_bytes(&r, m->key.size);
+    struct slice value = reader_bytes(&r, reader_left(&r));
+
+    return m->scripts
+               ? eval_of_multi(key, value)
+               : (struct operation){.op = OP_EXEC, .key = key, .value = value};
+}
+
+/* A group checks tokens (proto/op/absence.h) only of an EXEC that it logs in
+ * one piece. */
+static bool crosses(const struct redis_client *c)
+{
+    const struct redis_multi *m = c->multi;
+    struct redis_spread s = m->spread;
+    size_t bytes = redis_multi_bytes(m);
+    bool tokens = m->writes && redis_watches_spread(c, &s);
+
+    return s.several || bytes > VALUE_BYTES_MAX ||
+           MAX_OF(m->n_calls + m->n_messages, m->watches.n) > EXEC_ITEMS_MAX ||
+           (tokens && (m->scripts || bytes > REDIS_LARGE_BYTES));
+}
+
+/* One without guests: all is in the answer. */
+static bool answer_all(struct redis_cmd *cmd, const struct operation_reply *r,
+                       struct buf *out)
+{
+    if (r->status != STATUS_NOT_MET)
+        return redis_answer_call(cmd, r, out);
+    redis_no_array(out, cmd->protocol);
+    return true;
+}
+
+/* Keep the calls' answers for replying. */
+static bool keep_answers(struct redis_multi *m, struct slice value)
+{
+    struct reader r = reader_of(value);
+    struct answer_item all;
+
+    if (answer_read(&r, &all) != STATUS_OK || all.n != calls_sent(m))
+        return false;
+    buf_append(&m->answers, value.data, value.size);
+    m->answers_at = value.size - reader_left(&r);
+    return true;
+}
+
+static bool answer_later(struct redis_cmd *cmd, const struct operation_reply *r,
+                         struct buf *out)
+{
+    struct redis_multi *m = cmd->client->multi;
+
+    if (r->status != STATUS_OK ||
+        (r->value.size && r->value.data[0] != ANSWER_ARRAY)) /* of scripts */
+        return answer_all(cmd, r, out);
+    m->published = r->argument & EXEC_PUBLISHED;
+    if (keep_answers(m, r->value))
+        m->phase = REDIS_REPLYING;
+    else
+        redis_status_error(out, STATUS_INTERNAL);
+    return true;
+}
+
+static void start_one(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    struct redis_client *c = cmd->client;
+    struct redis_multi *m = c->multi;
+
+    (void)a;
+    if (!encode(c)) {
+        redis_fail(cmd, "ERR not executed: a transaction that writes can watch "
+                        "only keys of its own database");
+        return;
+    }
+    cmd->op = operation_of(m);
+    if (cmd->op.value.size > REDIS_LARGE_BYTES)
+        cmd->large = blob_ref(m->request);
+    if (m->n_guests)
+        m->phase = REDIS_DECIDING;
+    redis_go(cmd, m->n_guests ? answer_later : answer_all);
+}
+
+/* One that watches and does not write: first its reads, if it has any, then the
+ * watched keys. Its `number` says which; `sum` counts those that changed. */
+enum { STEP_READS, STEP_WATCHED };
+
+static void looking_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    if (cmd->number == STEP_READS)
+        *o = operation_of(cmd->client->multi);
+    else
+        redis_watched_read(cmd, i, o);
+}
+
+static bool looking_gather(struct redis_cmd *cmd, uint32_t part,
+                           const struct operation_reply *r)
+{
+    struct redis_multi *m = cmd->client->multi;
+
+    if (cmd->number == STEP_READS)
+        return r->status == STATUS_OK && keep_answers(m, r->value);
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    cmd->sum += !redis_watched_is(&m->watches.v[part], r);
+    return true;
+}
+
+static void looking_whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    if (cmd->number == STEP_WATCHED)
+        return;
+    cmd->number = STEP_WATCHED;
+    cmd->crosses = false;
+    cmd->n_parts = cmd->client->multi->watches.n;
+    *more = REDIS_MORE;
+}
+
+static void looking_joined(struct redis_cmd *cmd, struct buf *out)
+{
+    if (cmd->sum)
+        redis_no_array(out, cmd->protocol);
+    else
+        cmd->client->multi->phase = REDIS_REPLYING;
+}
+
+static void start_looking(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    struct redis_multi *m = cmd->client->multi;
+
+    (void)a;
+    (void)encode(cmd->client);
+    m->phase = REDIS_DECIDING;
+    cmd->whole = looking_whole;
+    redis_go_parts(cmd, m->n_calls != 0, looking_part, looking_gather,
+                   looking_joined);
+}
+
+static void say_no_array(struct redis_client *c, const struct redis_args *a,
+                         struct buf *out)
+{
+    (void)a;
+    redis_no_array(out, c->protocol);
+}
+
+/* Why a guest would be refused now, maybe in `text`; NULL: none would. When
+ * they run it is too late: the rest has been executed. */
+static const char *guest_refusal(struct redis_client *c, char *text,
+                                 size_t size)
+{
+    struct reader r = reader_of(buf_slice(&c->multi->guests));
+    struct resp_parser parser = {0};
+    const char *refusal = NULL;
+
+    if (c->pass.who && c->pass.who->rights & RIGHT_ADMIN)
+        return NULL; /* as is everybody where there are no users */
+    while (!refusal && reader_left(&r)) {
+        struct redis_args a = {.parser = &parser};
+        struct reader rest;
+        size_t used = 0;
+        (void)reader_u32(&r);
+        rest = r;
+        if (resp_parse(&parser, reader_bytes(&rest, reader_left(&rest)),
+                       &used) != RESP_COMMAND)
+            break; /* run_guest() sees to that */
+        a.n = parser.n_args;
+        refusal = redis_refusal(c, redis_command_of(&a), &a, text, size);
+        reader_bytes(&r, used);
+    }
+    resp_parser_release(&parser);
+    return refusal;
+}
+
+/* False: it has to wait. If its phase is still OPEN all is said, or will be. */
+static bool decide(struct redis_client *c, const struct redis_args *a)
+{
+    static const struct redis_command
+        writing = {.name = "exec", .flags = REDIS_WRITE, .start = start_one},
+        reading = {.name = "exec", .flags = REDIS_READONLY, .start = start_one},
+        looking = {.name = "exec", .flags = REDIS_READONLY | REDIS_ALONE,
+                   .start = start_looking};
+    struct redis_multi *m = c->multi;
+    const char *refusal;
+    char text[240];
+
+    if (m->spoiled)
+        return redis_say_error(c, "EXECABORT Transaction discarded because of "
+                                  "previous errors.");
+    refusal = m->n_guests ? guest_refusal(c, text, sizeof text) : NULL;
+    if (refusal)
+        return redis_say_error(c, refusal);
+    if (m->watches.broken)
+        return redis_say(c, say_no_array);
+    if (m->watches.n && !m->writes)
+        return redis_launch(c, &looking, a,
+                            (struct redis_plan){UINT64_MAX, true, crosses(c)});
+    if (m->n_calls) /* a watched key may be in any bucket */
+        return redis_launch(
+            c, m->writes ? &writing : &reading, a,
+            (struct redis_plan){m->watches.n ? UINT64_MAX : m->buckets,
+                                m->alone || !m->key.size, crosses(c)});
+    m->phase = REDIS_REPLYING;
+    return true;
+}
+
+/* ---- replying ---- */
+
+static uint32_t calls_before_guest(const struct redis_multi *m)
+{
+    return m->guests_at < m->guests.size
+               ? get_u32(m->guests.data + m->guests_at)
+               : m->n_calls;
+}
+
+/* Their guests reply for them. */
+static void skip_messages(struct redis_multi *m, struct reader *answers)
+{
+    struct answer_item unused;
+
+    while (m->skips_at < m->skips.size &&
+           get_u32(m->skips.data + m->skips_at) == m->told &&
+           answer_read(answers, &unused) == STATUS_OK)
+        m->skips_at += sizeof(uint32_t);
+}
+
+/* All that stands before the next guest. */
+static void say_answers(struct redis_client *c, const struct redis_args *a,
+                        struct buf *out)
+{
+    struct redis_multi *m = c->multi;
+    struct reader r = reader_of(buf_slice(&m->answers));
+
+    (void)a;
+    if (!m->begun)
+        resp_array(out, m->n_calls + m->n_guests);
+    m->begun = true;
+    reader_bytes(&r, m->answers_at);
+    for (; m->told < calls_before_guest(m); m->told++) {
+        skip_messages(m, &r);
+        redis_write_next_answer(out, c->protocol, &r);
+    }
+    m->answers_at = m->answers.size - reader_left(&r);
+}
+
+static bool run_guest(struct redis_client *c)
+{
+    struct redis_multi *m = c->multi;
+    size_t at = m->guests_at + sizeof(uint32_t), size = 0;
+    struct resp_parser parser = {0};
+    struct slice rest = slice_of(m->guests.data + at, m->guests.size - at);
+    bool ran;
+
+    if (resp_parse(&parser, rest, &size) == RESP_COMMAND) {
+        ran = redis_run(c, &(struct redis_args){&parser, parser.n_args});
+    } else {
+        ran = true;
+        size = rest.size;
+        conn_close(c->conn, STATUS_INTERNAL, "a queued command is malformed");
+    }
+    if (ran)
+        m->guests_at = at + size;
+    resp_parser_release(&parser);
+    return ran;
+}
+
+static bool reply(struct redis_client *c)
+{
+    struct redis_multi *m = c->multi;
+    size_t enough = conn_pending(c->conn) + c->early + REPLY_BYTES;
+
+    while (!conn_closing(c->conn)) {
+        if ((!m->begun || m->told < calls_before_guest(m)) &&
+            !redis_say(c, say_answers))
+            return false;
+        if (m->guests_at == m->guests.size)
+            break;
+        if (conn_pending(c->conn) + c->early > enough) {
+            redis_yield(c);
+            return false;
+        }
+        if (!run_guest(c))
+            return false;
+    }
+    return true;
+}
+
+bool redis_multi_exec(struct redis_client *c, const struct redis_args *a)
+{
+    struct redis_multi *m = c->multi;
+
+    if (m->phase == REDIS_OPEN && !decide(c, a))
+        return false;
+    if (m->phase == REDIS_DECIDING && c->count) {
+        redis_stall(c, REDIS_STALL_EMPTY);
+        return false;
+    }
+    if (m->phase == REDIS_REPLYING && !reply(c))
+        return false;
+    redis_multi_end(c);
+    return true;
+}

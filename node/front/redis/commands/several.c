@@ -1,0 +1,330 @@
+/* several.c - MSET, DEL, UNLINK, MGET, EXISTS and TOUCH.
+ *
+ * In a keyspace that is not atomic (proto/map/map.h) each key is a part of its
+ * own. In an atomic one, a write is one call, and so is a read within a group.
+ *
+ * A read across groups takes no locks. It reads all keys, and then all their
+ * versions again. If none has changed, all values held at one moment between
+ * the two. After two failures the coordinator runs it. */
+#include "node/front/redis/redis.h"
+
+#include <stdlib.h>
+
+#include "node/front/redis/across.h"
+#include "node/front/redis/call.h"
+#include "node/front/redis/reread.h"
+#include "proto/op/absence.h"
+
+/* ---- writes ---- */
+
+static bool went_as_call(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    if (!redis_is_atomic(cmd->client->door->l, cmd->database))
+        return false;
+    redis_call(cmd, a);
+    return true;
+}
+
+static void del_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    o->op = OP_DELETE;
+    o->key = redis_kept_arg(cmd, i + 1);
+}
+
+static bool count_gather(struct redis_cmd *cmd, uint32_t part,
+                         const struct operation_reply *r)
+{
+    (void)part;
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    cmd->sum += r->status == STATUS_OK;
+    return true;
+}
+
+static void count_joined(struct redis_cmd *cmd, struct buf *out)
+{
+    resp_integer(out, cmd->sum);
+}
+
+static bool answer_one(struct redis_cmd *cmd, const struct operation_reply *r,
+                       struct buf *out)
+{
+    if (!count_gather(cmd, 0, r))
+        return false;
+    count_joined(cmd, out);
+    return true;
+}
+
+void redis_del(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    if (a->n == 2) {
+        cmd->op = (struct operation){.op = OP_DELETE,
+                                     .key = redis_arg(a, 1)};
+        redis_go(cmd, answer_one);
+        return;
+    }
+    if (went_as_call(cmd, a))
+        return;
+    redis_keep(cmd, a);
+    redis_go_parts(cmd, a->n - 1, del_part, count_gather, count_joined);
+}
+
+static void mset_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    o->op = OP_SET;
+    o->key = redis_kept_arg(cmd, 2 * i + 1);
+    o->value = redis_kept_arg(cmd, 2 * i + 2);
+}
+
+static bool mset_gather(struct redis_cmd *cmd, uint32_t part,
+                        const struct operation_reply *r)
+{
+    (void)cmd;
+    (void)part;
+    return r->status == STATUS_OK;
+}
+
+static void mset_joined(struct redis_cmd *cmd, struct buf *out)
+{
+    (void)cmd;
+    resp_simple(out, "OK");
+}
+
+/* Leave one pair per key, with the key's last value, and return their number.
+ * Parts are retried in any order, so no two may write the same key. */
+static uint32_t mset_merge_duplicates(struct redis_cmd *cmd)
+{
+    struct redis_keys kept = {0}; /* where each key stays */
+    uint32_t end = 1;
+
+    for (uint32_t i = 1; i < cmd->n_args; i += 2) {
+        struct slice key = redis_kept_arg(cmd, i);
+        uint64_t seed = cmd->client->door->seed;
+        uint32_t *at;
+        do
+            at = redis_keys_at(&kept, redis_key_hash(seed++, key));
+        while (*at && !slice_equal(key, redis_kept_arg(cmd, *at)));
+        if (!*at) {
+            *at = end;
+            end += 2;
+            redis_kept_move(cmd, *at, i);
+        }
+        redis_kept_move(cmd, *at + 1, i + 1);
+    }
+    redis_keys_release(&kept);
+    return end / 2;
+}
+
+void redis_mset(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    if (a->n % 2 == 0) {
+        redis_fail(cmd, "ERR wrong number of arguments for 'mset' command");
+        return;
+    }
+    if (a->n > 3 && went_as_call(cmd, a))
+        return;
+    redis_keep(cmd, a);
+    redis_go_parts(cmd, mset_merge_duplicates(cmd), mset_part, mset_gather,
+                   mset_joined);
+}
+
+/* ---- reads ---- */
+
+enum {
+    TRIES = 2,
+    CALL_KEYS_MAX = 4096, /* more are read key by key, also within a group */
+    CALL_BYTES_MAX = 1 << 20,
+};
+
+/* The `state` of an atomic read. */
+struct collecting {
+    enum { STEP_CALL, STEP_READ, STEP_CHECK } step;
+    unsigned failures;
+    bool changed;          /* this step has failed */
+    struct buf value;      /* of STEP_CALL, as is ... */
+    struct operation call;
+    struct key_state seen[];
+};
+
+static bool wants_values(const struct redis_cmd *cmd)
+{
+    return cmd->what->start == redis_mget;
+}
+
+static void read_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
+{
+    const struct collecting *x = cmd->state;
+
+    if (x && x->step == STEP_CALL) {
+        *o = x->call;
+        return;
+    }
+    o->op = OP_GET;
+    o->key = redis_kept_arg(cmd, i + 1);
+    o->flags = x ? OPERATION_ABSENCE : 0;
+    if (!wants_values(cmd) || (x && x->step == STEP_CHECK))
+        o->flags |= OPERATION_META;
+}
+
+static bool mget_gather(struct redis_cmd *cmd, uint32_t part,
+                        const struct operation_reply *r)
+{
+    struct redis_part *p = &cmd->parts[part];
+
+    /* As Redis: what is not a string is null. */
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND &&
+        r->status != STATUS_WRONG_TYPE)
+        return false;
+    if (cmd->gathered.size > RESP_COMMAND_MAX) {
+        cmd->failed = STATUS_TOO_LARGE;
+        cmd->complaint =
+            "the values exceed 32 MiB in total: request fewer keys at once";
+        return true;
+    }
+    p->at = (uint32_t)cmd->gathered.size;
+    if (r->status == STATUS_OK)
+        resp_bulk(&cmd->gathered, r->value);
+    else
+        resp_null(&cmd->gathered, cmd->protocol);
+    p->size = (uint32_t)cmd->gathered.size - p->at;
+    return true;
+}
+
+/* An answer that is too large for one reply may still come key by key. */
+static bool call_gather(struct redis_cmd *cmd, const struct operation_reply *r)
+{
+    struct collecting *x = cmd->state;
+
+    x->changed = r->status == STATUS_TOO_LARGE && !cmd->crosses;
+    return x->changed || redis_answer_call(cmd, r, &cmd->gathered);
+}
+
+static bool read_gather(struct redis_cmd *cmd, uint32_t part,
+                        const struct operation_reply *r)
+{
+    struct collecting *x = cmd->state;
+    bool found = r->status == STATUS_OK || r->status == STATUS_NOT_FOUND;
+
+    if (x && x->step == STEP_CALL)
+        return call_gather(cmd, r);
+    if (x && x->step == STEP_CHECK) {
+        x->changed |= !key_state_holds(x->seen[part], r);
+        return found;
+    }
+    if (x) /* a key of another type never passes the check */
+        x->seen[part] = found ? key_state_of(r) : (struct key_state){1, 0};
+    return wants_values(cmd) ? mget_gather(cmd, part, r)
+                             : count_gather(cmd, part, r);
+}
+
+static void begin_reading(struct redis_cmd *cmd)
+{
+    struct collecting *x = cmd->state;
+
+    buf_clear(&cmd->gathered);
+    cmd->sum = 0;
+    cmd->crosses = false;
+    cmd->n_parts = cmd->n_args - 1;
+    if (x)
+        x->step = STEP_READ;
+}
+
+static void begin_call(struct redis_cmd *cmd, bool crosses)
+{
+    struct collecting *x = cmd->state;
+    struct buf *room = &cmd->client->door->words;
+    struct slice *words;
+
+    buf_clear(room);
+    words = (void *)buf_grow(room, cmd->n_args * sizeof *words);
+    for (uint32_t i = 0; i < cmd->n_args; i++)
+        words[i] = redis_kept_arg(cmd, i);
+    buf_clear(&x->value);
+    call_encode(&(struct call_words){cmd->what->call, words, cmd->n_args}, 0,
+                &x->value, &x->call);
+    redis_call_made(cmd->client->door);
+    buf_clear(&cmd->gathered);
+    cmd->crosses = crosses;
+    cmd->n_parts = 1;
+    x->step = STEP_CALL;
+}
+
+static void read_whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    struct collecting *x = cmd->state;
+
+    if (x->step == STEP_READ) {
+        x->step = STEP_CHECK;
+    } else if (!x->changed) {
+        return;
+    } else {
+        if (x->step == STEP_CHECK && ++x->failures >= TRIES)
+            begin_call(cmd, true);
+        else
+            begin_reading(cmd);
+        redis_outdate_behind(cmd);
+    }
+    x->changed = false;
+    *more = REDIS_MORE;
+}
+
+static void read_joined(struct redis_cmd *cmd, struct buf *out)
+{
+    const struct collecting *x = cmd->state;
+
+    if (x && x->step == STEP_CALL) {
+        buf_append(out, cmd->gathered.data, cmd->gathered.size);
+    } else if (!wants_values(cmd)) {
+        count_joined(cmd, out);
+    } else {
+        resp_array(out, cmd->n_parts);
+        for (uint32_t i = 0; i < cmd->n_parts; i++)
+            buf_append(out, cmd->gathered.data + cmd->parts[i].at,
+                       cmd->parts[i].size);
+    }
+}
+
+static void release(struct redis_cmd *cmd)
+{
+    buf_release(&((struct collecting *)cmd->state)->value);
+}
+
+static void read_all(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    struct redis_spread s = {0};
+    uint32_t n = a->n - 1;
+
+    redis_keep(cmd, a);
+    cmd->anew = begin_reading;
+    cmd->n_parts = n;
+    if (wants_values(cmd))
+        cmd->parts = xcalloc(n, sizeof *cmd->parts);
+    if (n > 1 && redis_is_atomic(cmd->client->door->l, cmd->database)) {
+        cmd->state = xcalloc(1, sizeof(struct collecting) +
+                                    n * sizeof(struct key_state));
+        cmd->release = release;
+        cmd->whole = read_whole;
+        redis_spread_add_all(cmd->client, &s, cmd->what, a);
+        if (s.several || n > CALL_KEYS_MAX || cmd->keep.size > CALL_BYTES_MAX)
+            begin_reading(cmd);
+        else
+            begin_call(cmd, false);
+    }
+    redis_go_parts(cmd, cmd->n_parts, read_part, read_gather, read_joined);
+}
+
+void redis_mget(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    read_all(cmd, a);
+}
+
+void redis_exists(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    if (a->n > 2) {
+        read_all(cmd, a);
+        return;
+    }
+    cmd->op = (struct operation){.op = OP_GET, .flags = OPERATION_META,
+                                 .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_one);
+}

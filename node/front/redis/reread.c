@@ -1,0 +1,54 @@
+/* reread.c - see reread.h. */
+#include "node/front/redis/reread.h"
+
+#include "node/front/redis/retry_private.h"
+
+static bool has_one_key(const struct redis_cmd *cmd)
+{
+    return !cmd->part_of && cmd->what->last == 1;
+}
+
+static bool may_share_key(const struct redis_cmd *a, const struct redis_cmd *b)
+{
+    return a->buckets & b->buckets && a->database == b->database &&
+           (!has_one_key(a) || !has_one_key(b) ||
+            slice_equal(a->op.key, b->op.key));
+}
+
+/* Of a command without parts: nothing is read before it is sent again. */
+static bool is_unsent(const struct redis_cmd *cmd)
+{
+    return cmd->is_retrying || cmd->waits;
+}
+
+void redis_outdate_behind(struct redis_cmd *cmd)
+{
+    if (!cmd->part_of)
+        cmd->outdated = false;
+    for (struct redis_cmd *x = cmd; (x = TAILQ_NEXT(x, next));) {
+        if (!x->is_read || x->outdated || !may_share_key(cmd, x) ||
+            (x->part_of ? !x->anew : !x->answer || is_unsent(x)))
+            continue;
+        x->outdated = true;
+        redis_count_read(x);
+    }
+}
+
+void redis_reread(struct redis_cmd *cmd)
+{
+    cmd->done = cmd->outdated = cmd->touched = cmd->lost = false;
+    cmd->where = 0;
+    cmd->failed = STATUS_OK;
+    cmd->complaint = NULL;
+    cmd->sum = 0;
+    buf_clear(&cmd->reply);
+    redis_cmd_begins(cmd);
+    if (cmd->part_of) {
+        redis_parts_anew(cmd);
+        cmd->anew(cmd);
+        redis_issue_later(cmd);
+    } else {
+        redis_retry_later(cmd, 0, STATUS_MOVED);
+    }
+    redis_retry_soon(cmd->client->door);
+}

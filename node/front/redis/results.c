@@ -1,0 +1,94 @@
+/* results.c - gives each reply of the shard to whoever has asked, and answers
+ * for databases that have no keyspace. */
+#include "node/front/redis/redis.h"
+
+#include "node/front/redis/backpressure.h"
+#include "node/front/redis/call.h"
+#include "node/front/redis/commands/block.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
+#include "node/front/redis/retry_private.h"
+#include "proto/op/scan.h"
+
+/* Nothing was ever written to that database, or it was dropped: then a write is
+ * asked again, and makes it. */
+static void find_nothing(enum op op, struct operation_reply *r)
+{
+    static const uint8_t empty_page[SCAN_PAGE_HEADER_BYTES];
+
+    r->status = op == OP_GET ? STATUS_NOT_FOUND : STATUS_UNAVAILABLE;
+    if (op != OP_SCAN)
+        return;
+    r->status = STATUS_OK;
+    r->has_value = true;
+    r->value = slice_of(empty_page, sizeof empty_page);
+}
+
+/* The same of calls that only read; their answer goes to `room`. */
+static void look_at_nothing(struct redis_cmd *cmd, uint32_t part,
+                            struct buf *room, struct operation_reply *r)
+{
+    struct operation o;
+
+    redis_part_operation(cmd, part, &o);
+    r->status = redis_call_on_nothing(&o, room);
+    r->has_value = true;
+    r->value = buf_slice(room);
+}
+
+/* To what is no part of a command. */
+static void reply_by_tag(struct redis *d, const struct effect *e)
+{
+    const struct operation_reply *r = &e->reply.reply.operation;
+    uint32_t tag = e->reply.to.tag;
+
+    if (tag == REDIS_TAG_VOID)
+        redis_void_answered(d, e->reply.to.id, r);
+    else if (tag == REDIS_TAG_DATABASE)
+        redis_database_made(d, e->reply.to.id, r);
+    else if (tag == REDIS_TAG_ACL)
+        redis_acl_answered(d, e);
+    else if (tag == REDIS_TAG_NOTIFY)
+        redis_notify_set_answered(d, e);
+    else if (tag == REDIS_TAG_DEEDS)
+        redis_notify_answered(d, e);
+    else if (tag >= REDIS_TAG_AWAIT)
+        redis_block_answered(d, e);
+}
+
+void redis_reply(struct loop *l, const struct effect *e)
+{
+    const struct operation_reply *r = &e->reply.reply.operation;
+    uint64_t id = e->reply.to.id;
+    struct redis_cmd *cmd = redis_cmd_of(redis_of(l), id);
+    uint32_t part = redis_part_in(id);
+    enum op op = e->reply.op;
+    bool write = cmd && redis_is_write(cmd, op);
+    struct operation_reply instead;
+    struct buf room = {0};
+
+    if (e->reply.to.tag) {
+        reply_by_tag(redis_of(l), e);
+        return;
+    }
+    if (!cmd)
+        return;
+    if (write)
+        redis_takes_written(cmd, r);
+    if (!write && !redis_takes(cmd, r->value.size)) {
+        instead = (struct operation_reply){.status = STATUS_BUSY};
+        r = &instead;
+    } else if (r->status == STATUS_NO_KEYSPACE) {
+        instead = *r;
+        if (op == OP_LOOK || (op == OP_EXEC && cmd->is_read))
+            look_at_nothing(cmd, part, &room, &instead);
+        else
+            find_nothing(op, &instead);
+        r = &instead;
+    } else if (op == OP_EXEC && cmd->is_read &&
+               status_retry(r->status) == RETRY_UNSAFE) {
+        instead = (struct operation_reply){.status = STATUS_TIMEOUT};
+        r = &instead;
+    }
+    redis_result(cmd, part, r);
+    buf_release(&room);
+}

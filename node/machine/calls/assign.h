@@ -1,0 +1,40 @@
+/* assign.h - the internal calls ASSIGN and EXTRACT: a key's whole value.
+ *
+ * A command whose keys are in several groups cannot run in any of them. Its
+ * coordinator runs it, and each key that it has written gets the result by
+ * ASSIGN (txn/split.h). A large value takes several, one for each piece.
+ *
+ *   ASSIGN key head piece
+ *     head   u8 type, or ASSIGN_ABSENT | u8 1 if it is the first piece |
+ *            2 x u8 key event | u64 deadline | the collection's note
+ *     piece  a string's next bytes, or elements:
+ *            {u32 size | name | u32 size | value | the 64 bits of the score}
+ *
+ *   EXTRACT key   answers an ARRAY of BYTES: the head, then all pieces
+ *
+ * Pure. */
+#ifndef NODE_MACHINE_CALLS_ASSIGN_H
+#define NODE_MACHINE_CALLS_ASSIGN_H
+
+#include "proto/base/bytes.h"
+
+enum {
+    ASSIGN_ABSENT = 255,
+    ASSIGN_HEAD_BYTES = 12, /* without the note */
+    ASSIGN_PIECE_BYTES = 64 << 10, /* of elements, or one larger element */
+    ASSIGN_STRING_BYTES = 8 << 20, /* of a string: each piece rewrites it */
+};
+
+struct assign_head {
+    uint8_t type; /* enum layout_type */
+    bool first;
+    uint8_t events[2]; /* enum key_event */
+    uint64_t deadline;
+    struct slice note;
+};
+
+void assign_head_encode(const struct assign_head *h, struct buf *out);
+/* False: it is malformed. */
+MUST_CHECK bool assign_head_decode(struct slice bytes, struct assign_head *out);
+
+#endif

@@ -1,0 +1,146 @@
+/* machine_round.c - PREPARE, COMMIT, OUTCOME and DECIDE: a group's part in
+ * transactions across groups. See proto/op/round.h and state/locks.h. */
+#include "node/machine/machine_state.h"
+
+#include <assert.h>
+
+#include "proto/call/eval.h"
+#include "proto/slot.h"
+
+static bool decisions_are_whole(struct slice value)
+{
+    struct reader r = reader_of(value);
+    struct decision d;
+
+    while (decision_read(&r, &d))
+        continue;
+    return !r.failed;
+}
+
+enum status machine_round_known(const struct machine *m,
+                                const struct operation *o)
+{
+    struct operation_reply reply;
+    struct slot_set slots;
+    struct round_id round;
+    const char *why;
+    bool known;
+
+    (void)m;
+    if (o->op == OP_PREPARE)
+        known = prepare_decode(o->value, &round, &slots) == STATUS_OK;
+    else if (o->op == OP_COMMIT)
+        known = commit_check(o, &why) == STATUS_OK;
+    else if (o->op == OP_OUTCOME)
+        known = operation_reply_decode(o->value, &reply) == STATUS_OK &&
+                status_known(reply.status);
+    else
+        known = decisions_are_whole(o->value);
+    return known ? STATUS_OK : STATUS_WRONG_VERSION;
+}
+
+/* ---- a participant ---- */
+
+bool machine_is_locked(const struct machine *m, uint32_t keyspace,
+                       struct slice key)
+{
+    const struct lock *k = locks_held(&m->locks, keyspace);
+
+    return k && slot_set_has(&k->slots, slot_in(keyspace, key));
+}
+
+/* Slots that the group does not own are left out. */
+void machine_prepare(struct doing *d, const struct operation *o,
+                     struct result *r)
+{
+    uint32_t keyspace = (uint32_t)o->argument;
+    struct machine *m = d->m;
+    struct slot_set slots;
+    struct round_id round;
+
+    if (prepare_decode(o->value, &round, &slots) != STATUS_OK)
+        assert(!"a command that machine_needs() did not let pass");
+    r->status = keyspaces_is_purged(&m->keyspaces, keyspace)
+                    ? STATUS_NO_KEYSPACE
+                    : locks_admit(&m->locks, keyspace, round);
+    if (r->status != STATUS_OK)
+        return;
+    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
+        slots.bits[i] &= m->slots[i];
+    locks_take(&m->locks, keyspace, round, &slots, d->s->index, &d->s->set);
+}
+
+void machine_commit(struct doing *d, const struct operation *o,
+                    struct result *r)
+{
+    struct locks *locks = &d->m->locks;
+    struct lock *k = locks_held(locks, d->keyspace);
+    struct machine_step *s = d->s;
+    struct commit c;
+    bool holds, due;
+
+    if (commit_decode(o->value, &c) != STATUS_OK)
+        assert(!"a command that machine_needs() did not let pass");
+    if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace))
+        return;
+    holds = k && round_id_equal(k->round, c.round);
+    due = holds && c.chunks && c.chunk == k->chunk;
+    if (due)
+        machine_commit_calls(d, &c);
+    if (s->waits)
+        return;
+    if (due && c.chunk + 1 < c.chunks)
+        locks_advance(locks, k, s->index, &s->set);
+    else if (due || !c.chunks)
+        locks_finish(locks, d->keyspace, c.round, s->index, &s->set);
+    /* Reads that wait must see a state without these locks. */
+    s->ends |= holds;
+    k = locks_held(locks, d->keyspace);
+    r->version = k != NULL;
+    r->argument = k && round_id_equal(k->round, c.round) ? k->chunk + 1 : 0;
+}
+
+/* ---- the coordinator's group ---- */
+
+void machine_outcome(struct doing *d, const struct operation *o,
+                     struct result *r)
+{
+    struct machine_step *s = d->s;
+    struct operation_reply reply;
+
+    if (operation_reply_decode(o->value, &reply) != STATUS_OK)
+        assert(!"a command that machine_needs() did not let pass");
+    if (o->argument && s->executed != d->version - 1) {
+        r->status = STATUS_BUSY;
+        return;
+    }
+    s->executed = d->version;
+    *r = (struct result){.status = reply.status, .version = reply.version,
+                         .expire_at = reply.expire_at,
+                         .argument = reply.argument};
+    if (reply.has_value)
+        r->value = (struct piece){.where = PIECE_OUT, .offset = s->out.size,
+                                  .size = (uint32_t)reply.value.size};
+    buf_append(&s->out, reply.value.data, reply.value.size);
+}
+
+void machine_decide(struct doing *d, const struct operation *o,
+                    struct result *r)
+{
+    struct machine_step *s = d->s;
+    struct reader in = reader_of(o->value);
+    struct decision x;
+    struct piece unused;
+
+    r->argument = s->executed ? (s->executed & 1023) + 1 : 0;
+    if (s->unwritten) /* calls may have deleted these keys */
+        machine_calls_write(s, false);
+    d->keyspace = EVAL_SHELF_KEYSPACE;
+    while (r->argument && decision_read(&in, &x)) {
+        buf_clear(&s->replies);
+        buf_append(&s->replies, x.header.data, x.header.size);
+        segments_join(x.segments, (unsigned)r->argument, &s->replies);
+        machine_put_value(d, x.key, NULL, 0, d->version, 0,
+                          buf_slice(&s->replies), &unused);
+    }
+}

@@ -1,0 +1,146 @@
+/* locks.c - see locks.h. */
+#include "node/machine/state/locks.h"
+
+#include <stdlib.h>
+
+#include "node/store/layout.h"
+
+enum { FORMAT = 1, KEY_BYTES = 5 };
+
+void locks_release(struct locks *l)
+{
+    free(l->v);
+    *l = (struct locks){.partial = l->partial + 1,
+                        .releases = l->releases + 1};
+}
+
+static struct lock *find_or_add(struct locks *l, uint32_t keyspace)
+{
+    unsigned at = SORTED_PLACE(l->v, l->n, keyspace, keyspace);
+
+    if (at < l->n && l->v[at].keyspace == keyspace)
+        return &l->v[at];
+    l->v = xrealloc(l->v, (l->n + 1) * sizeof *l->v);
+    memmove(l->v + at + 1, l->v + at, (l->n++ - at) * sizeof *l->v);
+    l->v[at] = (struct lock){.keyspace = keyspace};
+    return &l->v[at];
+}
+
+static struct slice key_of(uint8_t at[KEY_BYTES], uint32_t keyspace)
+{
+    at[0] = LAYOUT_LOCK;
+    put_be32(at + 1, keyspace);
+    return slice_of(at, KEY_BYTES);
+}
+
+static void store(struct lock *k, uint64_t index, struct write_set *set)
+{
+    uint8_t key[KEY_BYTES];
+    struct buf value = {0};
+
+    k->changed = index;
+    buf_u32(&value, FORMAT);
+    buf_u32(&value, k->chunk);
+    buf_u64(&value, k->finished);
+    round_id_encode(k->round, &value);
+    if (k->round.number)
+        slot_set_encode(&k->slots, &value);
+    write_set_put(set, key_of(key, k->keyspace), buf_slice(&value));
+    buf_release(&value);
+}
+
+bool locks_meet(const struct locks *l, const struct slot_set *slots)
+{
+    for (unsigned i = 0; i < l->n; i++)
+        if (l->v[i].round.number &&
+            (!slots || slot_set_meets(&l->v[i].slots, slots)))
+            return true;
+    return false;
+}
+
+enum status locks_admit(const struct locks *l, uint32_t keyspace,
+                        struct round_id round)
+{
+    const struct lock *k = locks_find(l, keyspace);
+
+    if (!k)
+        return STATUS_OK;
+    if (round_id_equal(k->round, round))
+        return k->chunk ? STATUS_STALE_REQUEST : STATUS_OK;
+    if (round.number <= k->finished && !PLANTED(FINISHED_LOCKS_AGAIN))
+        return STATUS_STALE_REQUEST;
+    return k->round.number ? STATUS_NOT_MET : STATUS_OK;
+}
+
+void locks_take(struct locks *l, uint32_t keyspace, struct round_id round,
+                const struct slot_set *slots, uint64_t index,
+                struct write_set *set)
+{
+    struct lock *k = find_or_add(l, keyspace);
+
+    if (!k->round.number)
+        k->began = index;
+    k->round = round;
+    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
+        k->slots.bits[i] |= slots->bits[i];
+    store(k, index, set);
+}
+
+void locks_advance(struct locks *l, struct lock *k, uint64_t index,
+                   struct write_set *set)
+{
+    k->chunk++;
+    l->partial++;
+    store(k, index, set);
+}
+
+void locks_finish(struct locks *l, uint32_t keyspace, struct round_id round,
+                  uint64_t index, struct write_set *set)
+{
+    struct lock *k = find_or_add(l, keyspace);
+    uint64_t finished = MAX_OF(k->finished, round.number);
+
+    if (round_id_equal(k->round, round)) {
+        *k = (struct lock){.keyspace = keyspace, .released = index};
+        l->releases++;
+    } else if (finished == k->finished) {
+        return;
+    }
+    k->finished = finished;
+    store(k, index, set);
+}
+
+void locks_drop(struct locks *l, uint32_t first, uint32_t last,
+                struct write_set *set)
+{
+    uint8_t key[KEY_BYTES];
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < l->n; i++)
+        if (l->v[i].keyspace < first || l->v[i].keyspace > last)
+            l->v[n++] = l->v[i];
+        else
+            write_set_delete(set, key_of(key, l->v[i].keyspace));
+    l->releases += l->n - n;
+    l->n = n;
+}
+
+enum status locks_load(struct locks *l, struct slice key, struct slice value)
+{
+    struct reader r = reader_of(value);
+    uint32_t format = reader_u32(&r);
+    struct lock k = {0};
+
+    if (!r.failed && format != FORMAT)
+        return STATUS_WRONG_VERSION;
+    k.chunk = reader_u32(&r);
+    k.finished = reader_u64(&r);
+    k.round = round_id_read(&r);
+    if (r.failed || key.size != KEY_BYTES ||
+        slot_set_decode(reader_bytes(&r, reader_left(&r)), &k.slots))
+        return STATUS_CORRUPT;
+    k.keyspace = get_be32(key.data + 1);
+    if (!PLANTED(LOCKS_FORGOTTEN))
+        *find_or_add(l, k.keyspace) = k;
+    return STATUS_OK;
+}

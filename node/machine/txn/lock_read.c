@@ -1,0 +1,147 @@
+/* lock_read.c - see lock_read.h. */
+#include "node/machine/txn/lock_read.h"
+
+#include "proto/op/round.h"
+#include "proto/slot.h"
+
+enum {
+    LOOP_ITEMS = 512,
+    LOOP_BYTES = 256 << 10,
+    LIST_KEYS = 65536, /* that are visited for one reply */
+};
+
+struct reading {
+    const struct read_call *l;
+    struct buf *out;
+    uint32_t want;
+    unsigned visited;
+    bool more;
+};
+
+static bool is_locked(const struct read_call *l, struct slice key)
+{
+    uint16_t slot = slot_in(l->keyspace, key);
+
+    return slot_set_has(l->locked, slot) &&
+           l->slots[slot / 8] >> (slot % 8) & 1;
+}
+
+static void give(struct slice record, size_t size, uint32_t want,
+                 struct buf *out)
+{
+    record.size = MIN_OF(record.size, (size_t)want);
+    lock_record_encode(
+        &(struct lock_record){LOCK_PRESENT, (uint32_t)size, record}, out);
+}
+
+struct listing {
+    struct reading *x;
+    struct buf keys; /* u32 size | key */
+    size_t bytes;
+};
+
+/* The last key of a reply is where the next begins, so it is always listed. */
+static bool list_key(void *arg, struct slice key, struct slice record)
+{
+    struct listing *list = arg;
+    struct reading *x = list->x;
+    struct slice user = slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
+                                 key.size - LAYOUT_DATA_PREFIX_BYTES);
+
+    (void)record;
+    x->more = ++x->visited >= LIST_KEYS || list->bytes >= LOCK_REPLY_BYTES / 2;
+    if (is_locked(x->l, user) || x->more) {
+        buf_u32(&list->keys, (uint32_t)key.size);
+        buf_append(&list->keys, key.data, key.size);
+        list->bytes += key.size + x->want;
+    }
+    return !x->more;
+}
+
+static enum status list(struct reading *x, struct slice name,
+                        scratch_host_read *read, scratch_host_walk *walk,
+                        void *arg)
+{
+    struct reader r = reader_of(slice_of(name.data + 5, name.size - 5));
+    struct slice prefix = reader_bytes(&r, reader_u32(&r));
+    struct slice from = reader_bytes(&r, reader_left(&r)), record;
+    struct listing found = {.x = x};
+    struct buf end = {0}, bytes = {0};
+    enum status st;
+    size_t size;
+
+    layout_prefix_end(&end, prefix);
+    x->more = false;
+    st = walk(arg, slice_compare(from, prefix) > 0 ? from : prefix,
+              buf_slice(&end), list_key, &found);
+    buf_u8(&bytes, x->more);
+    r = reader_of(buf_slice(&found.keys));
+    while (st == STATUS_OK && reader_left(&r)) {
+        struct slice key = reader_bytes(&r, reader_u32(&r));
+        buf_u32(&bytes, (uint32_t)key.size);
+        buf_append(&bytes, key.data, key.size);
+        if (x->more && !reader_left(&r))
+            lock_record_encode(&(struct lock_record){LOCK_ELSEWHERE}, &bytes);
+        else if ((st = read(arg, key, x->want, &record, &size)) == STATUS_OK)
+            give(record, size, x->want, &bytes);
+    }
+    give(buf_slice(&bytes), bytes.size, UINT32_MAX, x->out);
+    buf_release(&found.keys);
+    buf_release(&end);
+    buf_release(&bytes);
+    return st;
+}
+
+static enum status read_one(struct reading *x, const struct lock_item *item,
+                            scratch_host_read *read, void *arg)
+{
+    enum { TOKEN_BYTES = 9 }; /* with its letter */
+    struct lock_record none = {LOCK_ELSEWHERE};
+    struct slice name = item->name, key, record = {0};
+    enum status st = STATUS_OK;
+    size_t size = 0;
+
+    if (lock_item_key(item, &key) && !is_locked(x->l, key)) {
+        lock_record_encode(&none, x->out);
+        return STATUS_OK;
+    }
+    if (name.data[0] == LOCK_ABSENCE)
+        name = slice_of(name.data + TOKEN_BYTES, name.size - TOKEN_BYTES);
+    if (name.data[0] != LOCK_ABSENCE_BROKEN)
+        st = read(arg, name, x->want, &record, &size);
+    none.state = LOCK_ABSENT;
+    if (st == STATUS_OK)
+        give(record, size, x->want, x->out);
+    else if (st == STATUS_NOT_FOUND)
+        lock_record_encode(&none, x->out);
+    return st == STATUS_NOT_FOUND ? STATUS_OK : st;
+}
+
+enum status lock_read_run(const struct read_call *l, enum read_call_where where,
+                          scratch_host_read *read, scratch_host_walk *walk,
+                          void *arg, struct buf *out)
+{
+    bool loop = where == READ_CALL_ON_LOOP;
+    struct reading x = {.l = l, .out = out};
+    struct lock_request request;
+    struct lock_item item;
+    enum status st = lock_request_decode(l->operation.value, &request);
+    struct reader r = reader_of(request.items);
+
+    for (unsigned n = 0; st == STATUS_OK && lock_item_read(&r, &item); n++) {
+        size_t before = out->size;
+        bool lists = item.name.data[0] == LOCK_LIST;
+        if (loop && (lists || n == LOOP_ITEMS))
+            return STATUS_INCOMPLETE;
+        x.want = MAX_OF(item.want, (uint32_t)LAYOUT_VALUE_HEADER_BYTES);
+        st = lists ? list(&x, item.name, read, walk, arg)
+                   : read_one(&x, &item, read, arg);
+        if (loop && out->size > LOOP_BYTES)
+            return STATUS_INCOMPLETE;
+        if (n && out->size > LOCK_REPLY_BYTES)
+            out->size = before;
+        if (out->size == before)
+            break;
+    }
+    return st;
+}

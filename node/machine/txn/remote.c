@@ -1,0 +1,499 @@
+/* remote.c - see remote.h. */
+#include "node/machine/txn/remote.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "proto/base/hash_table.h"
+#include "proto/slot.h"
+
+enum {
+    USUAL_BYTES = 4096 + LAYOUT_VALUE_HEADER_BYTES, /* as scratch_host.c */
+    SMALL_TREE_PAGES = 16, /* such a tree is fetched whole */
+    TREE_PASSES = 3,       /* that miss pages before reading ahead begins */
+    AHEAD_PAGES = 16,
+    AHEAD_BYTES = 64 << 10,
+    DOUBLINGS_MAX = 10,
+    NO_GROUP = UINT16_MAX,
+};
+
+enum row_state { UNKNOWN, ABSENT, PRESENT, ELSEWHERE };
+
+struct remote_row {
+    struct hash_table_item item;
+    struct slice name;
+    const uint8_t *data;
+    uint32_t have, size; /* of its record; of the whole */
+    uint32_t want;
+    uint16_t group;
+    uint8_t state;
+    bool wanted;         /* or asked for */
+    union {
+        struct { /* a row under the tree's owner key */
+            uint32_t pages, misses, pass;
+        } tree;
+        struct {
+            struct remote_row *whole; /* of one group's part; else NULL */
+            uint32_t slots;           /* that were locked when it began */
+            uint32_t left;            /* bytes; UINT32_MAX: all */
+        } list;
+    };
+};
+
+struct remote {
+    uint32_t keyspace;
+    uint64_t seed;
+    struct arena memory;
+    bool full;
+    struct hash_table rows;
+    struct buf all;    /* pointers to the rows in the table */
+    struct buf wanted; /* pointers to rows */
+    size_t taken;      /* bytes of those */
+    struct remote_group *groups;
+    unsigned n_groups;
+    uint32_t pass, reads_ahead;
+    const struct remote_row *missed[2]; /* first, in the last two passes */
+    uint32_t missed_in;
+    struct buf name;
+};
+
+struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max)
+{
+    struct remote *t = xcalloc(1, sizeof *t);
+
+    t->keyspace = keyspace;
+    t->seed = seed;
+    arena_init(&t->memory, NULL, 0, bytes_max);
+    return t;
+}
+
+void remote_free(struct remote *t)
+{
+    if (!t)
+        return;
+    hash_table_release(&t->rows);
+    arena_release(&t->memory);
+    buf_release(&t->all);
+    buf_release(&t->wanted);
+    buf_release(&t->name);
+    free(t->groups);
+    free(t);
+}
+
+unsigned remote_groups(const struct remote *t)
+{
+    return t->n_groups;
+}
+
+struct remote_group *remote_group(const struct remote *t, unsigned number)
+{
+    return &t->groups[number];
+}
+
+unsigned remote_add_group(struct remote *t, uint32_t id)
+{
+    for (unsigned i = 0; i < t->n_groups; i++)
+        if (t->groups[i].id == id)
+            return i;
+    t->groups = xrealloc(t->groups, (t->n_groups + 1) * sizeof *t->groups);
+    t->groups[t->n_groups] = (struct remote_group){.id = id};
+    return t->n_groups++;
+}
+
+bool remote_is_full(const struct remote *t)
+{
+    return t->full;
+}
+
+/* ---- rows ---- */
+
+/* NULL: there is no room. */
+static void *allocate(struct remote *t, size_t size)
+{
+    void *at = arena_alloc(&t->memory, size);
+
+    t->full |= !at;
+    return at;
+}
+
+static struct remote_row *row_new(struct remote *t, struct slice name)
+{
+    struct remote_row *row = allocate(t, sizeof *row + name.size);
+
+    if (row)
+        *row = (struct remote_row){
+            .name = slice_of(memcpy(row + 1, name.data, name.size), name.size),
+            .group = NO_GROUP};
+    return row;
+}
+
+static struct remote_row *find(struct remote *t, struct slice name, bool add)
+{
+    uint64_t hash = XXH3_64bits_withSeed(name.data, name.size, t->seed);
+    struct hash_table_item *i = hash_table_first(&t->rows, hash);
+    struct remote_row *row;
+
+    for (; i; i = hash_table_next(i)) {
+        row = CONTAINER_OF(i, struct remote_row, item);
+        if (slice_equal(row->name, name))
+            return row;
+    }
+    row = add ? row_new(t, name) : NULL;
+    if (row) {
+        hash_table_add(&t->rows, &row->item, hash);
+        buf_append(&t->all, &row, sizeof(struct remote_row *));
+    }
+    return row;
+}
+
+static struct remote_row *row_at(const struct buf *rows, size_t at)
+{
+    return *(struct remote_row **)(void *)(rows->data + at);
+}
+
+static struct slice data_key(struct remote *t, struct slice key)
+{
+    buf_clear(&t->name);
+    layout_data_key_append(&t->name, t->keyspace, key);
+    return buf_slice(&t->name);
+}
+
+static struct remote_row *tree_row(struct remote *t, uint64_t tree, bool add)
+{
+    uint8_t key[LAYOUT_OWNER_KEY_BYTES];
+
+    return find(t, layout_owner_key(key, t->keyspace, tree), add);
+}
+
+static void want(struct remote *t, struct remote_row *row, uint32_t bytes)
+{
+    if (!row)
+        return;
+    row->want = MAX_OF(row->want, bytes);
+    if (!row->wanted)
+        buf_append(&t->wanted, &row, sizeof(struct remote_row *));
+    row->wanted = true;
+}
+
+static bool is_lost(const struct remote *t, const struct remote_row *row)
+{
+    return row->state == ELSEWHERE ||
+           (row->group != NO_GROUP && t->groups[row->group].lost);
+}
+
+/* ---- reading ---- */
+
+void remote_pass(struct remote *t)
+{
+    t->pass++;
+}
+
+static void want_pages(struct remote *t, const struct remote_row *tree,
+                       uint32_t first, uint32_t end)
+{
+    uint64_t id = get_be64(tree->name.data + LAYOUT_DATA_PREFIX_BYTES);
+    uint8_t key[LAYOUT_PAGE_KEY_BYTES];
+
+    for (uint32_t page = first; page < end; page++) {
+        struct remote_row *row =
+            find(t, layout_page_key(key, t->keyspace, id, page), true);
+        if (row && row->state == UNKNOWN) {
+            row->group = tree->group;
+            want(t, row, HELD_WHOLE);
+        }
+    }
+}
+
+static enum status miss_page(struct remote *t, struct slice name)
+{
+    struct remote_row *tree =
+        tree_row(t, get_be64(name.data + LAYOUT_DATA_PREFIX_BYTES), false);
+    uint32_t page = get_be32(name.data + LAYOUT_OWNER_KEY_BYTES), near = 0;
+
+    if (!tree || page >= tree->tree.pages)
+        return STATUS_NOT_FOUND;
+    if (tree->tree.pass != t->pass) {
+        tree->tree.pass = t->pass;
+        if (tree->tree.pages <= SMALL_TREE_PAGES)
+            near = SMALL_TREE_PAGES;
+        else if (tree->tree.misses >= TREE_PASSES)
+            near = (uint32_t)AHEAD_PAGES
+                   << MIN_OF(tree->tree.misses - TREE_PASSES,
+                             (uint32_t)DOUBLINGS_MAX);
+        tree->tree.misses++;
+    }
+    want_pages(t, tree, page - MIN_OF(page, near),
+               page + 1 + MIN_OF(tree->tree.pages - page - 1, near));
+    return STATUS_INCOMPLETE;
+}
+
+enum status remote_read(struct remote *t, struct slice name, uint32_t bytes,
+                        struct slice *record, size_t *size)
+{
+    struct remote_row *row = find(t, name, !layout_is_page_key(name));
+
+    *size = 0;
+    if (row && is_lost(t, row))
+        return STATUS_UNAVAILABLE;
+    if (row && row->state == ABSENT)
+        return STATUS_NOT_FOUND;
+    if (row && row->state == PRESENT) {
+        *record = slice_of(row->data, row->have);
+        *size = row->size;
+        if (row->have >= MIN_OF(row->size, bytes))
+            return STATUS_OK;
+    }
+    if (layout_is_page_key(name))
+        return miss_page(t, name);
+    if (row && name.data[0] == LAYOUT_DATA && t->missed_in != t->pass) {
+        t->missed_in = t->pass;
+        t->missed[0] = t->missed[1];
+        t->missed[1] = row;
+    }
+    want(t, row, bytes > USUAL_BYTES ? HELD_WHOLE : USUAL_BYTES);
+    return STATUS_INCOMPLETE;
+}
+
+bool remote_group_of(struct remote *t, struct slice key, unsigned *number)
+{
+    const struct remote_row *row = find(t, data_key(t, key), false);
+
+    *number = row ? row->group : NO_GROUP;
+    return *number != NO_GROUP;
+}
+
+/* ---- lists ---- */
+
+static struct slice list_name(struct remote *t, uint32_t group,
+                              struct slice prefix, struct slice from)
+{
+    buf_clear(&t->name);
+    buf_u8(&t->name, LOCK_LIST);
+    buf_u32(&t->name, group);
+    buf_u32(&t->name, (uint32_t)prefix.size);
+    buf_append(&t->name, prefix.data, prefix.size);
+    buf_append(&t->name, from.data, from.size);
+    return buf_slice(&t->name);
+}
+
+static struct slice prefix_of(const struct remote_row *list)
+{
+    return slice_of(list->name.data + 9, get_u32(list->name.data + 5));
+}
+
+static struct slice user_part(struct slice key)
+{
+    return slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
+                    key.size - LAYOUT_DATA_PREFIX_BYTES);
+}
+
+/* Were all slots locked that may have such keys? */
+static enum status check_list(struct remote *t, const struct remote_row *list)
+{
+    struct slice prefix = prefix_of(list), record;
+    size_t size;
+    enum status st;
+
+    if (slot_is_decided(t->keyspace, user_part(prefix))) {
+        st = remote_read(t, prefix, 0, &record, &size);
+        return st == STATUS_NOT_FOUND ? STATUS_OK : st;
+    }
+    for (unsigned i = 0; i < t->n_groups; i++)
+        if (t->groups[i].lost)
+            return STATUS_UNAVAILABLE;
+    return list->state == UNKNOWN || list->list.slots == SLOT_COUNT
+               ? STATUS_OK
+               : STATUS_UNAVAILABLE;
+}
+
+enum status remote_walk(struct remote *t, struct slice prefix,
+                        scratch_host_record *visit, void *arg)
+{
+    struct remote_row *list =
+        find(t, list_name(t, 0, prefix, slice_str("")), true);
+    enum status st = list ? check_list(t, list) : STATUS_INCOMPLETE;
+
+    if (list && list->state == UNKNOWN && st != STATUS_UNAVAILABLE) {
+        list->list.left = UINT32_MAX;
+        want(t, list, LAYOUT_VALUE_HEADER_BYTES);
+        return STATUS_INCOMPLETE;
+    }
+    for (size_t at = 0; st == STATUS_OK && at < t->all.size;
+         at += sizeof(struct remote_row *)) {
+        const struct remote_row *row = row_at(&t->all, at);
+        if (row->state == PRESENT && row->name.size >= prefix.size &&
+            !memcmp(row->name.data, prefix.data, prefix.size) &&
+            !visit(arg, row->name, slice_of(row->data, row->have)))
+            break;
+    }
+    return st;
+}
+
+void remote_read_ahead(struct remote *t)
+{
+    const struct remote_row *a = t->missed[0], *b = t->missed[1];
+    struct remote_row *list;
+    size_t n = 0;
+
+    if (!a || t->missed_in != t->pass)
+        return;
+    while (n < MIN_OF(a->name.size, b->name.size) &&
+           a->name.data[n] == b->name.data[n])
+        n++;
+    /* Numbers that count up soon leave the digits that they share. */
+    while (n > LAYOUT_DATA_PREFIX_BYTES && a->name.data[n - 1] >= '0' &&
+           a->name.data[n - 1] <= '9')
+        n--;
+    if (n == LAYOUT_DATA_PREFIX_BYTES || t->reads_ahead > DOUBLINGS_MAX)
+        return;
+    list =
+        row_new(t, list_name(t, 0, slice_of(a->name.data, n), slice_str("")));
+    if (list)
+        list->list.left = (uint32_t)AHEAD_BYTES << t->reads_ahead++;
+    want(t, list, USUAL_BYTES);
+}
+
+static void want_part(struct remote *t, struct remote_row *whole,
+                      unsigned number, struct slice from, uint32_t left)
+{
+    struct remote_row *part =
+        row_new(t, list_name(t, t->groups[number].id, prefix_of(whole), from));
+
+    if (!part)
+        return;
+    part->group = (uint16_t)number;
+    part->list.whole = whole;
+    part->list.left = left;
+    want(t, part, whole->want);
+}
+
+void remote_list_at(struct remote *t, struct remote_row *list, unsigned number)
+{
+    list->state = ABSENT;
+    want_part(t, list, number, slice_str(""), list->list.left);
+}
+
+/* ---- fetching ---- */
+
+void remote_want(struct remote *t, struct slice key)
+{
+    struct remote_row *row = find(t, data_key(t, key), true);
+
+    if (row && row->state == UNKNOWN)
+        want(t, row, USUAL_BYTES);
+}
+
+bool remote_next(struct remote *t, struct remote_wanted *out)
+{
+    struct remote_row *row;
+    struct slice key;
+
+    if (t->taken == t->wanted.size) {
+        t->taken = t->wanted.size = 0;
+        return false;
+    }
+    row = row_at(&t->wanted, t->taken);
+    t->taken += sizeof(struct remote_row *);
+    *out = (struct remote_wanted){row, REMOTE_OF_GROUP, 0, row->group};
+    if (row->group != NO_GROUP)
+        return true;
+    if (lock_item_key(&(struct lock_item){0, row->name}, &key)) {
+        out->whom = REMOTE_OF_SLOT;
+    } else {
+        key = user_part(prefix_of(row));
+        out->whom = slot_is_decided(t->keyspace, key) ? REMOTE_LIST_SLOT
+                                                      : REMOTE_OF_ALL;
+    }
+    out->slot = slot_in(t->keyspace, key);
+    return true;
+}
+
+struct lock_item remote_ask(struct remote_row *row, unsigned number)
+{
+    row->group = (uint16_t)number;
+    return (struct lock_item){row->want, row->name};
+}
+
+/* Its pages are where its key is. */
+static bool note_tree(struct remote *t, const struct remote_row *row)
+{
+    struct layout_collection head;
+    struct remote_row *tree;
+    struct layout_value v;
+
+    if (layout_value_parse(slice_of(row->data, row->have), &v) != STATUS_OK)
+        return false;
+    if (!v.type || row->have < row->size)
+        return true;
+    if (layout_collection_parse(v.flags, v.bytes, &head) != STATUS_OK)
+        return false;
+    tree = head.tree ? tree_row(t, head.tree, true) : NULL;
+    if (tree) {
+        tree->group = row->group;
+        tree->tree.pages = head.pages;
+    }
+    return true;
+}
+
+static bool keep(struct remote *t, struct remote_row *row,
+                 const struct lock_record *record)
+{
+    uint8_t *copy;
+
+    if (record->state != LOCK_PRESENT) {
+        row->state = record->state == LOCK_ABSENT ? ABSENT : ELSEWHERE;
+        return true;
+    }
+    if (row->state == PRESENT && row->have >= record->bytes.size)
+        return true;
+    copy = allocate(t, record->bytes.size);
+    if (!copy)
+        return true;
+    if (record->bytes.size)
+        memcpy(copy, record->bytes.data, record->bytes.size);
+    row->state = PRESENT;
+    row->data = copy;
+    row->have = (uint32_t)record->bytes.size;
+    row->size = record->size;
+    return row->name.data[0] != LAYOUT_DATA || note_tree(t, row);
+}
+
+static bool fill_list(struct remote *t, struct remote_row *part,
+                      struct slice bytes)
+{
+    struct remote_row *whole = part->list.whole, *row;
+    bool first = part->name.size == whole->name.size;
+    struct reader r = reader_of(bytes);
+    uint32_t left = part->list.left;
+    bool more = reader_u8(&r);
+    struct slice key = {0};
+    struct lock_record record;
+
+    while (reader_left(&r) && !t->full) {
+        key = reader_bytes(&r, reader_u32(&r));
+        if (!lock_record_read(&r, &record) ||
+            key.size <= LAYOUT_DATA_PREFIX_BYTES || key.data[0] != LAYOUT_DATA)
+            return false;
+        row = record.state == LOCK_PRESENT ? find(t, key, true) : NULL;
+        if (!row)
+            continue;
+        row->group = part->group;
+        if (!keep(t, row, &record))
+            return false;
+    }
+    if (first)
+        whole->list.slots += t->groups[part->group].grant.slots;
+    if (left != UINT32_MAX)
+        left -= MIN_OF(left, (uint32_t)bytes.size);
+    if (more && left && key.size)
+        want_part(t, whole, part->group, key, left);
+    return !r.failed;
+}
+
+bool remote_fill(struct remote *t, struct remote_row *row,
+                 const struct lock_record *record)
+{
+    row->wanted = false;
+    return row->name.data[0] == LOCK_LIST ? fill_list(t, row, record->bytes)
+                                          : keep(t, row, record);
+}

@@ -1,0 +1,98 @@
+/* remote.h - the records that a round has fetched from its participants, and
+ * those that it still wants.
+ *
+ * Transactions read from here while they run (txn_run.h). What is missing
+ * becomes WANTED. Between two passes the coordinator asks for those rows by
+ * OP_LOCK (proto/op/round.h), which also locks their slots. A record that was
+ * fetched cannot change until the round ends.
+ *
+ * A script that finds each record through the one before would need a pass for
+ * each. So reading ahead grows with the number of passes: more pages of a tree
+ * that keeps missing some, and the keys whose prefix the missing keys share.
+ *
+ * Pure; one thread at a time. */
+#ifndef NODE_MACHINE_TXN_REMOTE_H
+#define NODE_MACHINE_TXN_REMOTE_H
+
+#include "node/machine/calls/scratch_host.h"
+#include "proto/op/round.h"
+
+struct remote;
+struct remote_row;
+
+/* A participant. They are numbered from 0, as they are first asked. */
+struct remote_group {
+    uint32_t id;
+    bool lost; /* its locks do not count, nor what it has sent */
+    struct lock_grant grant;
+};
+
+struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max);
+void remote_free(struct remote *t);
+
+unsigned remote_groups(const struct remote *t);
+/* Valid until one is added. */
+struct remote_group *remote_group(const struct remote *t, unsigned number);
+/* The number of the group with this id, which is added if it is new. */
+unsigned remote_add_group(struct remote *t, uint32_t id);
+
+/* Has it reached bytes_max? Then some record could not be kept. */
+bool remote_is_full(const struct remote *t);
+
+/* ---- for transactions ---- */
+
+/* A pass begins. */
+void remote_pass(struct remote *t);
+
+/* As scratch_host_read, of a name of OP_LOCK. INCOMPLETE: it is wanted now;
+ * `*size` is 0 unless it is known to be there. UNAVAILABLE: this round cannot
+ * get it. */
+MUST_CHECK enum status remote_read(struct remote *t, struct slice name,
+                                   uint32_t want, struct slice *record,
+                                   size_t *size);
+
+/* As scratch_host_walk, of the data keys with this prefix, in no order. The
+ * same statuses. */
+MUST_CHECK enum status remote_walk(struct remote *t, struct slice prefix,
+                                   scratch_host_record *visit, void *arg);
+
+/* The participant from which this user's key was fetched. False: none. */
+bool remote_group_of(struct remote *t, struct slice key, unsigned *number);
+
+/* ---- for the coordinator ---- */
+
+/* A transaction names this user's key. */
+void remote_want(struct remote *t, struct slice key);
+
+/* All slots are locked: want the keys near those that the last two passes have
+ * missed first. */
+void remote_read_ahead(struct remote *t);
+
+/* Whom to ask for a row. */
+struct remote_wanted {
+    struct remote_row *row;
+    enum {
+        REMOTE_OF_SLOT,   /* the owner of `slot` */
+        REMOTE_OF_GROUP,  /* the participant `number` */
+        REMOTE_OF_ALL,    /* a list: remote_list_at() each group */
+        REMOTE_LIST_SLOT, /* a list: remote_list_at() the owner of `slot` */
+    } whom;
+    uint16_t slot;
+    unsigned number;
+};
+
+/* The next row that is wanted, in the order of wanting. False: none. */
+bool remote_next(struct remote *t, struct remote_wanted *out);
+
+/* Want this participant's part of a list. */
+void remote_list_at(struct remote *t, struct remote_row *list, unsigned number);
+
+/* The row is asked of this participant, by that item. The name is borrowed. */
+struct lock_item remote_ask(struct remote_row *row, unsigned number);
+
+/* Its record has come; copies. The participant's `grant` is up to date. False:
+ * it is malformed. */
+MUST_CHECK bool remote_fill(struct remote *t, struct remote_row *row,
+                            const struct lock_record *record);
+
+#endif

@@ -1,0 +1,319 @@
+/* split.c - turns a transaction's calls into calls for its participants.
+ *
+ * A call whose keys share a slot is replayed as it is. Any other is replaced:
+ *
+ *   a move of one element       by a removal and an insertion
+ *   a pop from one of n keys    by the pop from that key
+ *   all else                    by an ASSIGN of each key that it wrote
+ *
+ * The replacements run on the scratch host too. The order of a set depends on
+ * how it was made, and later calls must find what the replicas will. */
+#include "node/machine/txn/txn_private.h"
+
+#include "node/machine/calls/assign.h"
+#include "proto/base/planted.h"
+#include "proto/slot.h"
+
+enum {
+    SEGMENT_BYTES = 128 << 10,
+    SEGMENT_WORK = 4096,
+    /* A chunk with one such call is still an element of a list. */
+    CALL_BYTES_MAX = VALUE_BYTES_MAX - 4096,
+    NOTHING_BYTES = 4 << 20,
+    POP_WORDS_MAX = 8,
+};
+
+/* ---- filing ---- */
+
+void split_file(struct pass *x, const struct operation *o, uint64_t work)
+{
+    struct script_run *r = x->r;
+    size_t size = operation_bytes(o);
+    struct segment *s;
+    struct buf *out;
+    unsigned to;
+
+    if (r->lacks && !PLANTED(GUESS_COUNTS))
+        return;
+    x->bytes += size;
+    x->work += work;
+    if (size > CALL_BYTES_MAX || x->bytes > r->writes_max ||
+        (!r->slow && x->bytes > SCRIPT_RUN_QUICK_BYTES))
+        script_context_too_large(&x->context);
+    if (x->context.stop || !remote_group_of(r->remote, o->key, &to))
+        return;
+    if (x->adds && remote_group(r->remote, to)->grant.disk_full)
+        script_context_stop(&x->context, STATUS_DISK_FULL, NULL);
+    s = &x->segments[to];
+    out = &r->writes[to];
+    if (s->take != x->take + 1)
+        *s = (struct segment){.began = out->size, .take = x->take + 1};
+    if (out->size == s->began || s->work > SEGMENT_WORK ||
+        out->size - s->at + size >
+            MIN_OF(r->bytes_max, (size_t)SEGMENT_BYTES)) {
+        s->at = out->size;
+        s->work = 0;
+        buf_u16(out, (uint16_t)x->place);
+        buf_u32(out, 0);
+    }
+    s->work += work;
+    operation_encode(o, out);
+    put_u32(out->data + s->at + 2,
+            (uint32_t)(out->size - s->at - SEGMENT_HEADER_BYTES));
+}
+
+void split_take_back(struct pass *x)
+{
+    for (unsigned i = 0; i < x->r->n_writes; i++)
+        if (x->segments[i].take == x->take + 1)
+            x->r->writes[i].size = x->segments[i].began;
+}
+
+static void file_call(struct pass *x, const struct call_words *w,
+                      uint32_t chance, uint64_t work)
+{
+    struct operation o;
+
+    buf_clear(&x->value);
+    call_encode(w, chance, &x->value, &o);
+    split_file(x, &o, work);
+}
+
+/* ---- running ---- */
+
+static enum status read_nothing(void *arg, struct slice key, uint32_t want,
+                                struct slice *record, size_t *size)
+{
+    (void)arg, (void)key, (void)want;
+    *record = slice_str("");
+    *size = 0;
+    return STATUS_NOT_FOUND;
+}
+
+/* The guess for a call that lacks a page: its keys are absent. */
+static enum status run_on_nothing(struct pass *x, const struct call_words *w,
+                                  struct buf *answer)
+{
+    const struct scratch_host_setup setup = {
+        .read = read_nothing, .seed = x->r->seed, .bytes_max = NOTHING_BYTES,
+        .pages_max = CALL_PAGES_MAX};
+    enum status st;
+
+    if (x->nothing)
+        scratch_host_reset(x->nothing, &setup);
+    else
+        x->nothing = scratch_host_new(&setup);
+    st = scratch_host_run(x->nothing, w, 0, x->r->clock_ms, answer);
+    if (st != STATUS_OK && st != STATUS_NOT_MET)
+        answer_null(answer);
+    return STATUS_NOT_MET;
+}
+
+/* Run a call in the place of another, and file it. */
+static enum status replay(struct pass *x, unsigned number,
+                          const struct slice *words, uint32_t n)
+{
+    const struct call_words w = {call_kind(number), words, n};
+    struct script_context *c = &x->context;
+    uint32_t chance = (uint32_t)rng_next(&c->rng);
+    enum status st;
+
+    buf_clear(&x->unheard);
+    st = scratch_host_run(c->draft, &w, chance, c->clock_ms, &x->unheard);
+    if (st == STATUS_OK)
+        file_call(x, &w, chance, scratch_host_work(c->draft));
+    return st == STATUS_NOT_MET ? STATUS_INTERNAL : st;
+}
+
+/* ---- whole values ---- */
+
+static enum status assign_pieces(struct pass *x,
+                                 const struct scratch_host_change *change,
+                                 struct slice extracted)
+{
+    struct reader r = reader_of(extracted);
+    struct answer_item all, item;
+    struct assign_head head;
+    struct buf bytes = {0};
+    enum status st = STATUS_OK;
+
+    if (answer_read(&r, &all) || answer_read(&r, &item) ||
+        !assign_head_decode(item.bytes, &head))
+        return STATUS_INTERNAL;
+    head.first = true;
+    while (st == STATUS_OK && !x->context.stop && reader_left(&r) &&
+           (st = answer_read(&r, &item)) == STATUS_OK) {
+        struct slice words[] = {slice_str("assign"), change->key, {0},
+                                item.bytes};
+        if (!reader_left(&r))
+            memcpy(head.events, change->events, sizeof head.events);
+        buf_clear(&bytes);
+        assign_head_encode(&head, &bytes);
+        words[2] = buf_slice(&bytes);
+        if (head.type == LAYOUT_TYPE_BYTES || head.type == ASSIGN_ABSENT ||
+            PLANTED(SPLIT_NOT_REPLAYED)) /* a string has only one form */
+            file_call(x, &(struct call_words){call_kind(CALL_ASSIGN), words, 4},
+                      (uint32_t)rng_next(&x->context.rng), 1);
+        else
+            st = replay(x, CALL_ASSIGN, words, 4);
+        head.first = false;
+    }
+    buf_release(&bytes);
+    return st;
+}
+
+static enum status assign_all(struct pass *x, const struct buf *changes)
+{
+    const struct scratch_host_change *v = (const void *)changes->data;
+    struct script_context *c = &x->context;
+    enum status st = STATUS_OK;
+    struct buf extracted = {0};
+
+    for (size_t i = 0; i < changes->size / sizeof *v && !st && !c->stop; i++) {
+        const struct slice words[] = {slice_str("extract"), v[i].key};
+        buf_clear(&extracted);
+        st = scratch_host_run(
+            c->draft, &(struct call_words){call_kind(CALL_EXTRACT), words, 2},
+            0, c->clock_ms, &extracted);
+        if (st == STATUS_OK && !x->r->lacks)
+            st = assign_pieces(x, &v[i], buf_slice(&extracted));
+    }
+    buf_release(&extracted);
+    return st;
+}
+
+/* ---- single elements ---- */
+
+static enum status move_element(struct pass *x, const struct call_words *w,
+                                struct slice answer)
+{
+    bool set = w->kind->number == CALL_SMOVE, sided = w->n > 4;
+    bool from_left = sided && call_word_is(w->words[3], "LEFT");
+    bool to_left = !sided || call_word_is(w->words[4], "LEFT");
+    struct slice from[] = {w->words[0], w->words[1], w->words[w->n - 1]};
+    struct slice to[] = {w->words[0], w->words[2], from[2]};
+    struct reader r = reader_of(answer);
+    struct answer_item moved;
+    enum status st = answer_read(&r, &moved);
+
+    if (!set)
+        to[2] = moved.bytes;
+    if (st == STATUS_OK)
+        st = replay(x, set ? CALL_SADD : to_left ? CALL_LPUSH : CALL_RPUSH, to,
+                    3);
+    return st ? st
+              : replay(x, set ? CALL_SREM : from_left ? CALL_LPOP : CALL_RPOP,
+                       from, set ? 3 : 2);
+}
+
+static enum status pop_one(struct pass *x, const struct call_words *w,
+                           struct slice key)
+{
+    uint32_t n = (uint32_t)w->kind->counted, rest = w->n - 1;
+    struct slice words[POP_WORDS_MAX];
+    int64_t keys;
+
+    memcpy(words, w->words, MAX_OF(n, 1u) * sizeof *words);
+    if (n && call_word_integer(w->words[n], &keys)) {
+        rest = n + 1 + (uint32_t)keys;
+        words[n] = slice_str("1");
+    }
+    words[++n] = key;
+    while (rest < w->n && n + 1 < POP_WORDS_MAX)
+        words[++n] = w->words[rest++];
+    return replay(x, w->kind->number, words, n + 1);
+}
+
+/* It has just run, and written. */
+static enum status replace(struct pass *x, const struct call_words *w,
+                           struct slice answer)
+{
+    struct scratch_host *draft = x->context.draft;
+    struct buf changes = {0};
+    enum status st;
+
+    scratch_host_changes(draft, &changes);
+    switch (w->kind->number) {
+    case CALL_SMOVE:
+    case CALL_LMOVE:
+    case CALL_BLMOVE:
+    case CALL_RPOPLPUSH:
+    case CALL_BRPOPLPUSH:
+        scratch_host_take_back(draft);
+        st = move_element(x, w, answer);
+        break;
+    case CALL_LMPOP:
+    case CALL_BLMPOP:
+    case CALL_BLPOP:
+    case CALL_BRPOP:
+    case CALL_ZMPOP:
+    case CALL_BZMPOP:
+    case CALL_BZPOPMIN:
+    case CALL_BZPOPMAX:
+        scratch_host_take_back(draft);
+        st = pop_one(
+            x, w,
+            ((const struct scratch_host_change *)(void *)changes.data)->key);
+        break;
+    default:
+        st = assign_all(x, &changes);
+    }
+    buf_release(&changes);
+    return st;
+}
+
+/* ---- a call ---- */
+
+struct slots {
+    const struct call_words *w;
+    uint32_t keyspace;
+    int slot; /* -1: none yet */
+};
+
+static bool is_same_slot(void *arg, uint32_t place, unsigned use)
+{
+    struct slots *s = arg;
+    int slot = slot_in(s->keyspace, s->w->words[place]);
+
+    (void)use;
+    if (s->slot < 0)
+        s->slot = slot;
+    return slot == s->slot;
+}
+
+static bool is_replayed(const struct pass *x, const struct call_words *w)
+{
+    struct slots s = {w, x->r->keyspace, -1};
+    bool each_key = w->kind->last == -1 && !(w->kind->traits & CALL_STORES);
+    size_t bytes = OPERATION_HEADER_BYTES + KEY_BYTES_MAX;
+
+    for (uint32_t i = 1; i < w->n; i++)
+        bytes += 4 + w->words[i].size;
+    return bytes <= (each_key ? SEGMENT_BYTES : CALL_BYTES_MAX) &&
+           call_keys(w, is_same_slot, &s) && !call_reads_any(w);
+}
+
+enum status split_call(struct script_context *c, const struct call_words *w,
+                       uint32_t chance, struct buf *answer)
+{
+    struct pass *x = CONTAINER_OF(c, struct pass, context);
+    bool replayed = w->kind->traits & CALL_WRITES && is_replayed(x, w);
+    size_t at = answer->size;
+    enum status st;
+
+    /* What a replica has to run at once is bounded as any call is. */
+    scratch_host_limit(c->draft, replayed ? CALL_PAGES_MAX : UINT64_MAX);
+    st = scratch_host_run(c->draft, w, chance, c->clock_ms, answer);
+    if (st == STATUS_INCOMPLETE)
+        return run_on_nothing(x, w, answer);
+    if (st != STATUS_OK || !scratch_host_wrote(c->draft))
+        return st;
+    if (++x->calls > TRANSACTION_ITEMS_MAX)
+        return STATUS_TOO_LARGE;
+    x->adds = w->kind->traits & CALL_ADDS;
+    if (replayed)
+        file_call(x, w, chance, scratch_host_work(c->draft));
+    else
+        st = replace(x, w, slice_of(answer->data + at, answer->size - at));
+    return st == STATUS_INCOMPLETE ? STATUS_OK : st;
+}

@@ -1,0 +1,189 @@
+/* transact.c - runs an OP_TRANSACT across groups.
+ *
+ * A machine of its own, which owns all slots, applies it to the records of the
+ * pass. Its changes then become calls. A key gets its version only when its
+ * group commits, so the reply has 0 for those that the transaction wrote. */
+#include "node/machine/txn/txn_private.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/machine/calls/assign.h"
+#include "node/machine/machine.h"
+
+#define OWN_INDEX (UINT64_C(1) << 52) /* beyond that of any log */
+#define OWN_VERSION (OWN_INDEX << 10)
+
+enum { REPLY_VERSION_AT = 8 }; /* in an encoded operation_reply */
+
+struct applying_alone {
+    struct pass *x;
+    struct machine machine;
+    struct machine_step step;
+};
+
+static enum status fetch(struct applying_alone *a)
+{
+    const struct slice *keys = view_keys(&a->step.view);
+    const uint32_t *wants = view_wants(&a->step.view);
+    unsigned n = a->step.view.asked;
+    struct fetched *records = xcalloc(n + 1, sizeof *records);
+    enum status st;
+    bool whole;
+
+    for (unsigned i = 0; i < n; i++) {
+        uint32_t least = wants[i] & FETCH_SMALL ? FETCH_SMALL_BYTES
+                                                : FETCH_CUT_BYTES;
+        struct scratch_host_found found;
+        if (pass_record(a->x, keys[i], MAX_OF(wants[i] & ~FETCH_SMALL, least),
+                        &found))
+            records[i] = (struct fetched){true, found.size, found.record};
+    }
+    st = machine_fetched(&a->step, records, &whole);
+    free(records);
+    return st;
+}
+
+/* `entry` is borrowed as long as the step. */
+static enum status apply(struct applying_alone *a, const struct operation *o,
+                         struct buf *entry, struct result *result)
+{
+    const struct script_run *r = a->x->r;
+    struct command c = {.keyspace = r->keyspace, .operation = *o};
+    struct entry_writer writer = {0};
+    uint64_t clock_ms;
+    enum status st;
+
+    c.operation.flags &= ~(uint32_t)OPERATION_ANY_GROUP;
+    if (!entry_writer_add(&writer, &c))
+        assert(!"a command without a session");
+    entry_writer_write(&writer, r->clock_ms,
+                       buf_grow(entry, entry_writer_size(&writer)));
+    entry_writer_release(&writer);
+    memset(a->machine.slots, UINT8_MAX, sizeof a->machine.slots);
+    /* In a counted keyspace every key is read, and so has a row. */
+    keyspaces_limit(&a->machine.keyspaces,
+                    &(struct keyspace_limits){
+                        .keyspace = r->keyspace, .changed = 1,
+                        .default_ttl_ms = r->default_ttl_ms});
+    machine_step_begin(&a->step, &a->machine, r->clock_ms);
+    st = machine_needs(&a->machine, &a->step, OWN_INDEX, buf_slice(entry));
+    if (st == STATUS_OK)
+        st = fetch(a);
+    return st ? st
+              : machine_apply(&a->machine, &a->step, OWN_INDEX,
+                              buf_slice(entry), result, 1, &clock_ms);
+}
+
+/* The record that the transaction has left; empty: none. */
+static const struct view_state *left(struct applying_alone *a, uint8_t kind,
+                                     struct slice key)
+{
+    struct buf *name = &a->x->name;
+    const struct view_row *row;
+
+    buf_clear(name);
+    layout_data_key_append(name, a->x->r->keyspace, key);
+    name->data[0] = kind;
+    row = view_find(&a->step.view, buf_slice(name));
+    return row && row->now.present ? &row->now : NULL;
+}
+
+static void present_fence(struct applying_alone *a, const struct operation *o)
+{
+    const struct view_state *fence = left(a, LAYOUT_FENCE, o->key);
+    struct scratch_host_found unused;
+    struct pass *x = a->x;
+
+    if (fence)
+        script_context_stop(
+            &x->context,
+            scratch_host_put(x->context.draft, buf_slice(&x->name),
+                             machine_bytes(&a->step, fence->record)),
+            NULL);
+    x->name.data[0] = LAYOUT_DATA; /* which tells its group */
+    pass_record(x, buf_slice(&x->name), 0, &unused);
+    x->adds = false;
+    split_file(x,
+               &(struct operation){.op = OP_GET, .key = o->key,
+                                   .flags = OPERATION_IF_FENCE,
+                                   .fence = o->fence},
+               1);
+}
+
+/* Nobody sees a key between two changes, so each gives it its last deadline. */
+static void change_key(struct applying_alone *a, const struct change *change)
+{
+    const struct view_state *now = left(a, LAYOUT_DATA, change->key);
+    struct assign_head head = {
+        .type = change->kind == CHANGE_PUT ? LAYOUT_TYPE_BYTES : ASSIGN_ABSENT,
+        .first = true, .events = {change->key_event, change->then}};
+    struct slice words[] = {slice_str(""), change->key, {0}, change->value};
+    struct call_words w = {call_kind(CALL_ASSIGN), words, 4};
+    struct buf bytes = {0}, answer = {0};
+    struct layout_value v;
+    char text[24];
+
+    if (now && !layout_value_parse(machine_bytes(&a->step, now->record), &v))
+        head.deadline = now->moved ? now->deadline : v.expire_at_ms;
+    assign_head_encode(&head, &bytes);
+    words[2] = buf_slice(&bytes);
+    if (change->kind == CHANGE_DEED) {
+        snprintf(text, sizeof text, "%" PRIu64, head.deadline);
+        words[2] = slice_str(text);
+        w.kind = call_kind(head.deadline ? CALL_PEXPIREAT : CALL_PERSIST);
+        w.n = head.deadline ? 3 : 2;
+    }
+    if (change->kind == CHANGE_PUT && change->type) /* it was copied */
+        script_context_stop(&a->x->context, STATUS_WRONG_TYPE, NULL);
+    else
+        script_context_call(&a->x->context, &w, 0, &answer);
+    buf_release(&bytes);
+    buf_release(&answer);
+}
+
+/* False: one has the version of an earlier transaction of this round. */
+static bool hide_versions(struct buf *replies)
+{
+    for (size_t at = 4; at < replies->size;
+         at += 4 + get_u32(replies->data + at)) {
+        uint8_t *version = replies->data + at + 4 + REPLY_VERSION_AT;
+        if (get_u64(version) == SCRATCH_HOST_VERSION)
+            return false;
+        if (get_u64(version) == OWN_VERSION)
+            put_u64(version, 0);
+    }
+    return true;
+}
+
+bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
+                  struct operation_reply *reply)
+{
+    struct applying_alone *a = xmalloc(sizeof *a);
+    struct result result = {0};
+    struct buf entry = {0};
+    const struct change *changes;
+    unsigned n;
+    bool known;
+
+    a->x = x;
+    machine_init(&a->machine, 1);
+    machine_step_init(&a->step, x->r->seed);
+    script_context_stop(&x->context, apply(a, o, &entry, &result), NULL);
+    *reply = machine_reply(&a->step, &result);
+    reply->version = 0;
+    buf_append(value, reply->value.data, reply->value.size);
+    known = hide_versions(value);
+    if (o->flags & OPERATION_IF_FENCE && result.status != STATUS_FENCED)
+        present_fence(a, o);
+    changes = machine_changes(&a->step, &n);
+    for (unsigned i = 0; i < n && !x->context.stop; i++)
+        change_key(a, &changes[i]);
+    machine_step_release(&a->step);
+    machine_release(&a->machine);
+    buf_release(&entry);
+    free(a);
+    return known;
+}

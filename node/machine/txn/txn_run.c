@@ -1,0 +1,307 @@
+/* txn_run.c - see txn_run.h. */
+#include "node/machine/txn/txn_private.h"
+
+#include <stdlib.h>
+
+#include "proto/base/planted.h"
+
+enum {
+    OUTCOME_BYTES = 128,  /* what an entry has around a reply, at most */
+    ROUND_WORK = 16384,   /* pages that the calls of one entry may touch */
+    GUESS_SLOW_MS = 250,  /* a slow take goes on so long after a guess */
+};
+
+/* ---- records ---- */
+
+/* A script may loop for ever on a wrong guess. It gets as much time again as it
+ * took to come here, so the passes of a long script double in length. */
+static void guess(struct pass *x)
+{
+    struct script_context *c = &x->context;
+    uint64_t spent;
+
+    if (x->r->lacks)
+        return;
+    x->r->lacks = true;
+    spent = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
+    if (c->slow)
+        c->limit_ms = spent + MAX_OF(spent, (uint64_t)GUESS_SLOW_MS);
+}
+
+static enum status read_record(void *arg, struct slice key, uint32_t want,
+                               struct slice *record, size_t *size)
+{
+    struct pass *x = arg;
+    enum status st = remote_read(x->r->remote, key, want, record, size);
+
+    if (st != STATUS_INCOMPLETE)
+        return st;
+    guess(x);
+    return *size || layout_is_page_key(key) ? st : STATUS_NOT_FOUND;
+}
+
+static enum status walk(void *arg, struct slice lower, struct slice upper,
+                        scratch_host_record *visit, void *visit_arg)
+{
+    struct pass *x = arg;
+    enum status st = remote_walk(x->r->remote, lower, visit, visit_arg);
+
+    (void)upper;
+    if (st != STATUS_INCOMPLETE)
+        return st;
+    guess(x);
+    return STATUS_OK;
+}
+
+bool pass_record(struct pass *x, struct slice key, uint32_t want,
+                 struct scratch_host_found *out)
+{
+    enum status st = scratch_host_find(x->context.draft, key, want, out);
+
+    if (st == STATUS_TOO_LARGE)
+        script_context_too_large(&x->context);
+    else if (st != STATUS_NOT_FOUND && st != STATUS_INCOMPLETE)
+        script_context_stop(&x->context, st, NULL);
+    return st == STATUS_OK;
+}
+
+/* ---- MULTI ---- */
+
+static bool was_always_absent(struct pass *x, const struct exec_check *check)
+{
+    struct scratch_host_found found;
+
+    buf_clear(&x->name);
+    buf_u8(&x->name, LOCK_ABSENCE);
+    buf_u64(&x->name, check->deadline);
+    layout_data_key_append(&x->name, x->r->keyspace, check->key);
+    return !pass_record(x, buf_slice(&x->name), 0, &found);
+}
+
+/* What an earlier take has written counts as changed. */
+static bool holds(struct pass *x, const struct exec_check *check)
+{
+    bool absent = !exec_check_has_token(check) || was_always_absent(x, check);
+    struct scratch_host_found found;
+    struct layout_value v = {0};
+
+    if (!eval_may(x->context.eval, USE_READ, check->key))
+        script_context_stop(&x->context, STATUS_DENIED, NULL);
+    buf_clear(&x->name);
+    layout_data_key_append(&x->name, x->r->keyspace, check->key);
+    if (pass_record(x, buf_slice(&x->name), LAYOUT_VALUE_HEADER_BYTES, &found))
+        script_context_stop(&x->context, layout_value_parse(found.record, &v),
+                            NULL);
+    if (v.expire_at_ms && v.expire_at_ms <= x->r->clock_ms)
+        v = (struct layout_value){0};
+    return absent && !found.written && v.version == check->version &&
+           (!v.version || v.expire_at_ms == check->deadline);
+}
+
+/* False: a watched key has changed. */
+static bool run_multi(struct pass *x, const struct eval *e, struct buf *answer)
+{
+    struct reader r = reader_of(e->checks);
+    struct exec_check check;
+    bool hold = true;
+
+    while (exec_check_decode(&r, &check) == STATUS_OK)
+        hold &= holds(x, &check);
+    if (hold || x->r->lacks)
+        script_context_steps(&x->context, e, answer);
+    return hold;
+}
+
+/* ---- one take ---- */
+
+/* A CALL, LOOK or EXEC has the rights that its frontend has checked. */
+static enum status decode(const struct operation *o, struct eval *out)
+{
+    struct exec list = {0};
+    enum status st;
+
+    if (o->op == OP_EVAL)
+        return eval_decode(o, out);
+    st = o->op == OP_EXEC ? exec_decode(o->value, &list) : STATUS_OK;
+    *out = (struct eval){.kind = EVAL_MULTI,
+                         .n_checks = list.n_checks, .checks = list.checks,
+                         .n_steps = list.n_calls, .steps = list.calls};
+    return st;
+}
+
+/* False: it has to wait for the next round. */
+static bool play(struct pass *x, const struct operation *o,
+                 const struct eval *e, struct buf *answer,
+                 struct operation_reply *reply)
+{
+    if (o->op == OP_TRANSACT)
+        return transact_run(x, o, answer, reply);
+    reply->has_value = true;
+    if (o->op == OP_CALL || o->op == OP_LOOK ||
+        (o->op == OP_EVAL && e->kind != EVAL_MULTI)) {
+        script_context_step(&x->context, o, answer);
+    } else if (run_multi(x, e, answer)) {
+        reply->argument = x->context.messages->size ? EXEC_PUBLISHED : 0;
+    } else if (o->op == OP_EVAL) {
+        answer_no_array(answer);
+    } else {
+        *reply = (struct operation_reply){.status = STATUS_NOT_MET,
+                                          .argument = 1};
+    }
+    return true;
+}
+
+/* Deletes are never refused. */
+static void check_limits(struct pass *x)
+{
+    const struct remote *t = x->r->remote;
+    int64_t keys, weight;
+
+    scratch_host_growth(x->context.draft, &keys, &weight);
+    for (unsigned i = 0; i < remote_groups(t); i++) {
+        const struct remote_group *g = remote_group(t, i);
+        if (!g->lost &&
+            ((keys > 0 && x->keys + keys > (int64_t)g->grant.keys_left) ||
+             (weight > 0 && x->weight + weight > (int64_t)g->grant.bytes_left)))
+            script_context_stop(&x->context, STATUS_QUOTA, NULL);
+    }
+    if (x->context.stop)
+        return;
+    x->keys += keys;
+    x->weight += weight;
+}
+
+/* Its context has stopped, for good. */
+static void fail(const struct pass *x, const struct take *t, struct buf *answer,
+                 struct operation_reply *reply)
+{
+    const struct script_context *c = &x->context;
+
+    buf_clear(answer);
+    *reply = (struct operation_reply){.status = c->stop};
+    if (c->stop != STATUS_INVALID)
+        return;
+    if (t->operation->op == OP_EVAL) {
+        answer_text(answer, ANSWER_ERROR, slice_str(c->error));
+        *reply = (struct operation_reply){.has_value = true};
+    } else {
+        reply->status = STATUS_TOO_LARGE;
+    }
+}
+
+/* That of an earlier take of its sender that has to wait; else DECIDED. */
+static enum take_verdict verdict_before(const struct pass *x)
+{
+    const struct take *takes = x->r->takes;
+
+    for (unsigned i = 0; x->place < x->take && i < x->take; i++)
+        if (takes[i].verdict != TAKE_DECIDED &&
+            takes[i].sender == takes[x->take].sender)
+            return TAKE_DEFERRED;
+    return TAKE_DECIDED;
+}
+
+static void begin(struct pass *x, struct take *t, const struct eval *e)
+{
+    struct script_context *c = &x->context;
+
+    scratch_host_turn(c->draft);
+    c->stop = STATUS_OK;
+    c->denied = 0;
+    c->eval = e;
+    c->messages = &t->messages;
+    if (!x->r->lacks || !c->slow)
+        c->begun_ms = c->tools->spent_ms(c->tools->arg);
+    x->calls = 0;
+}
+
+/* False: the pass ends before it. */
+static bool run_take(struct pass *x, struct take *t, struct buf *answer)
+{
+    struct script_context *c = &x->context;
+    struct script_run *r = x->r;
+    struct operation_reply reply = {0};
+    const size_t bytes = x->bytes;
+    const uint64_t work = x->work;
+    struct eval e;
+
+    begin(x, t, &e);
+    if (x->take && c->begun_ms >= SCRIPT_CONTEXT_QUICK_MS)
+        return false;
+    script_context_stop(c, decode(t->operation, &e), NULL);
+    if (t->fault)
+        script_context_stop(c, STATUS_INVALID, t->fault);
+    t->verdict = verdict_before(x);
+    if (!c->stop && t->verdict == TAKE_DECIDED &&
+        !play(x, t->operation, &e, answer, &reply))
+        t->verdict = TAKE_DEFERRED;
+    if (r->lacks && !PLANTED(GUESS_COUNTS))
+        return c->stop != STATUS_INCOMPLETE;
+    if (answer->size > CALL_ANSWER_MAX)
+        script_context_too_large(c);
+    if (!c->stop && t->verdict == TAKE_DECIDED)
+        check_limits(x);
+    if (c->stop == STATUS_UNAVAILABLE)
+        t->verdict = TAKE_POSTPONED;
+    r->large = x->bytes > r->bytes_max || x->work > ROUND_WORK;
+    x->bytes += OUTCOME_BYTES + answer->size;
+    if (c->stop == STATUS_INCOMPLETE ||
+        (x->place && (r->large || x->bytes > r->bytes_max))) {
+        r->next = x->place || !c->stop ? STATUS_OK : STATUS_INCOMPLETE;
+        r->large = false;
+        split_take_back(x);
+        return false;
+    }
+    if (c->stop || t->verdict != TAKE_DECIDED) {
+        scratch_host_drop_turn(c->draft);
+        split_take_back(x);
+        buf_clear(&t->messages);
+        fail(x, t, answer, &reply);
+        x->bytes = bytes + OUTCOME_BYTES + answer->size;
+        x->work = work;
+        r->large = false;
+    }
+    r->done = x->take + 1;
+    if (t->verdict != TAKE_DECIDED)
+        return true;
+    t->denied = c->denied | (unsigned)(reply.has_value ? reply.argument : 0);
+    reply.argument = reply.has_value ? 0 : reply.argument;
+    reply.value = buf_slice(answer);
+    operation_reply_encode(&reply, &t->exec);
+    x->place++;
+    return !r->large;
+}
+
+void txn_run(struct script_run *r, const struct script_context_tools *tools)
+{
+    size_t most = r->slow ? r->writes_max : SCRIPT_RUN_QUICK_BYTES;
+    struct pass x = {.r = r};
+    struct buf answer = {0};
+
+    r->n_writes = remote_groups(r->remote);
+    r->writes = xcalloc(r->n_writes + 1, sizeof *r->writes);
+    x.segments = xcalloc(r->n_writes + 1, sizeof *x.segments);
+    x.context = (struct script_context){
+        .tools = tools, .slow = r->slow, .keyspace = r->keyspace,
+        .clock_ms = r->clock_ms, .run_call = split_call, .lists_any = true,
+        .memory_max = r->slow ? MAX_OF(2 * most,
+                                       (size_t)SCRIPT_CONTEXT_SLOW_MEMORY)
+                              : 0,
+        .draft = scratch_host_new(&(struct scratch_host_setup){
+            .read = read_record, .walk = walk, .arg = &x, .recycles = true,
+            .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
+            .seed = r->seed, .answer_max = most,
+            .bytes_max = r->slow ? 3 * most : most})};
+    rng_init(&x.context.rng, r->seed);
+    remote_pass(r->remote);
+    for (; x.take < r->n && run_take(&x, &r->takes[x.take], &answer); x.take++)
+        buf_clear(&answer);
+    scratch_host_free(x.context.draft);
+    scratch_host_free(x.nothing);
+    buf_release(&x.context.value);
+    buf_release(&x.name);
+    buf_release(&x.value);
+    buf_release(&x.unheard);
+    buf_release(&answer);
+    free(x.segments);
+}

@@ -1,0 +1,182 @@
+/* assign.c - the internal calls: ASSIGN and EXTRACT (calls/assign.h), and
+ * MESSAGE (proto/call/exec.h). */
+#include "node/machine/calls/assign.h"
+
+#include <math.h>
+
+#include "node/machine/calls/functions.h"
+#include "node/machine/collection/collection.h"
+
+void assign_head_encode(const struct assign_head *h, struct buf *out)
+{
+    buf_u8(out, h->type);
+    buf_u8(out, h->first);
+    buf_append(out, h->events, sizeof h->events);
+    buf_u64(out, h->deadline);
+    buf_append(out, h->note.data, h->note.size);
+}
+
+bool assign_head_decode(struct slice bytes, struct assign_head *out)
+{
+    struct reader r = reader_of(bytes);
+
+    out->type = reader_u8(&r);
+    out->first = reader_u8(&r);
+    out->events[0] = reader_u8(&r);
+    out->events[1] = reader_u8(&r);
+    out->deadline = reader_u64(&r);
+    out->note = reader_bytes(&r, reader_left(&r));
+    return !r.failed &&
+           (out->type <= LAYOUT_TYPE_LAST || out->type == ASSIGN_ABSENT) &&
+           MAX_OF(out->events[0], out->events[1]) < KEY_EVENT_NEXT &&
+           out->note.size <= COLLECTION_NOTE_MAX;
+}
+
+/* ---- ASSIGN ---- */
+
+static void assign_string(struct call *c, const struct assign_head *head)
+{
+    struct slice key = c->words[1], piece = c->words[3];
+    struct held h;
+    uint8_t *whole;
+
+    if (call_read(c, key, head->first ? 0 : HELD_WHOLE, &h) && !head->first &&
+        (whole = call_alloc(c, h.body.size + piece.size))) {
+        memcpy(whole, h.body.data, h.body.size);
+        memcpy(whole + h.body.size, piece.data, piece.size);
+        piece = slice_of(whole, h.body.size + piece.size);
+    }
+    call_write(c, key,
+               &(struct held){.present = true, .deadline = head->deadline,
+                              .size = (uint32_t)piece.size, .body = piece});
+}
+
+static void assign_elements(struct call *c, const struct assign_head *head)
+{
+    struct slice key = c->words[1];
+    struct reader r = reader_of(c->words[3]);
+    struct collection *k = head->first ? collection_anew(c, key, head->type)
+                                       : collection_open(c, key, head->type);
+
+    while (k && reader_left(&r) && !call_lost(c)) {
+        struct element e;
+        uint64_t score;
+        e.name = reader_bytes(&r, reader_u32(&r));
+        e.value = reader_bytes(&r, reader_u32(&r));
+        score = reader_u64(&r);
+        memcpy(&e.score, &score, sizeof score);
+        if (r.failed || isnan(e.score))
+            call_syntax_error(c);
+        else if (head->type == LAYOUT_TYPE_LIST)
+            collection_insert(k, collection_count(k), e.value);
+        else
+            collection_put(k, &e);
+    }
+    if (!k)
+        return;
+    if (head->note.size)
+        collection_set_note(k, head->note);
+    collection_set_deadline(k, head->deadline);
+    collection_end(k, KEY_EVENT_NONE);
+}
+
+void call_assign(struct call *c)
+{
+    struct assign_head head;
+    struct held h;
+
+    if (!assign_head_decode(c->words[2], &head)) {
+        call_syntax_error(c);
+        return;
+    }
+    if (head.type == LAYOUT_TYPE_BYTES)
+        assign_string(c, &head);
+    else if (head.type != ASSIGN_ABSENT)
+        assign_elements(c, &head);
+    else if (call_read(c, c->words[1], 0, &h))
+        call_remove(c, c->words[1]);
+    else
+        head.events[0] = KEY_EVENT_NONE;
+    for (unsigned i = 0; i < 2 && head.events[i]; i++)
+        call_key_event(c, c->words[1], head.events[i]);
+    answer_ok(c->out);
+}
+
+/* ---- EXTRACT ---- */
+
+struct extracting {
+    struct call *c;
+    size_t piece; /* where the bytes of the open one begin */
+    uint32_t n;   /* items of the answer */
+};
+
+static void begin_item(struct extracting *x)
+{
+    answer_bytes(x->c->out, slice_str(""));
+    x->piece = x->c->out->size;
+    x->n++;
+}
+
+static void end_item(const struct extracting *x)
+{
+    struct buf *out = x->c->out;
+
+    put_u32(out->data + x->piece - 4, (uint32_t)(out->size - x->piece));
+}
+
+static bool extract_element(void *arg, const struct element *e)
+{
+    struct extracting *x = arg;
+    struct buf *out = x->c->out;
+
+    if (out->size > x->piece &&
+        out->size - x->piece + e->name.size + e->value.size >
+            ASSIGN_PIECE_BYTES) {
+        end_item(x);
+        begin_item(x);
+    }
+    buf_u32(out, (uint32_t)e->name.size);
+    buf_append(out, e->name.data, e->name.size);
+    buf_u32(out, (uint32_t)e->value.size);
+    buf_append(out, e->value.data, e->value.size);
+    buf_append(out, &e->score, sizeof e->score);
+    return !call_lost(x->c);
+}
+
+void call_extract(struct call *c)
+{
+    size_t array = answer_begin(c->out, ANSWER_ARRAY, 0);
+    struct assign_head head = {.type = ASSIGN_ABSENT};
+    struct extracting x = {.c = c};
+    struct collection *k = NULL;
+    struct held h;
+    struct reader r;
+
+    if (call_read(c, c->words[1], HELD_WHOLE, &h))
+        head = (struct assign_head){.type = h.type, .deadline = h.deadline};
+    if (h.type && (k = collection_open(c, c->words[1], h.type)))
+        head.note = collection_note(k);
+    begin_item(&x);
+    assign_head_encode(&head, c->out);
+    end_item(&x);
+    r = reader_of(h.type ? slice_str("") : h.body);
+    do {
+        struct slice bytes = reader_bytes(
+            &r, MIN_OF(reader_left(&r), (size_t)ASSIGN_STRING_BYTES));
+        begin_item(&x);
+        buf_append(c->out, bytes.data, bytes.size);
+        if (k)
+            collection_walk(k, 0, collection_count(k), false, extract_element,
+                            &x);
+        end_item(&x);
+    } while (reader_left(&r));
+    answer_count(c->out, array, x.n);
+}
+
+/* ---- MESSAGE ---- */
+
+/* Whoever runs a list of calls collects its messages. */
+void call_message(struct call *c)
+{
+    answer_integer(c->out, 0);
+}

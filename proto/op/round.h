@@ -1,0 +1,176 @@
+/* round.h - the operations of transactions across groups, as bytes.
+ *
+ * A request with OPERATION_ANY_GROUP goes to the COORDINATOR of its keyspace:
+ * the leader of the group that owns round_slot(). It runs such requests in
+ * ROUNDS, by two-phase commit. A group whose keys a round uses is one of its
+ * PARTICIPANTS. docs/internals/transactions.md describes the protocol.
+ *
+ * Between nodes; `argument` is the participant's group:
+ *
+ *   LOCK     round | u8 all | n times {u32 want | u32 size | name}
+ *            Locks the slots of the named keys, or all of the group's, and
+ *            reads the named records. Replies:
+ *              OK             the records (struct lock_record), a prefix of
+ *                             those named; struct lock_grant
+ *              NOT_MET        another round holds locks; the value is its id
+ *              STALE_REQUEST  this number has finished; `version` is the
+ *                             highest that has
+ *   COMMIT   round | u64 clock | u32 chunk | u32 chunks | operations
+ *            Also in the participant's log. If the round holds the locks and
+ *            this chunk is the next, executes its calls at `clock`. The last
+ *            chunk releases the locks. With no chunks it is an abort. The
+ *            reply's `argument` is the next chunk plus 1, or 0 if the round
+ *            holds no locks; `version` is 1 if any round does.
+ *   RESOLVE  round. Asks the coordinator to finish that round.
+ *
+ * Only in logs:
+ *
+ *   PREPARE  round | slots (slot_set.h); `argument` is the keyspace
+ *   OUTCOME  an operation_reply, which becomes the result of its session. With
+ *            `argument` 1 it is BUSY unless the command before it in its entry
+ *            is an OUTCOME that was executed just now
+ *   DECIDE   for each participant: u16 size | key | the header of a COMMIT |
+ *            u32 size | segments. Stores the COMMIT under that key in the
+ *            script store's keyspace, with the segments of the transactions
+ *            whose OUTCOME was executed in this entry. The reply's `argument`
+ *            is their number
+ *
+ *   round    u64 number | u64 random
+ *   segment  u16 place of its transaction | u32 size | operations
+ *
+ * The operations of a COMMIT are calls (calls.h), and GETs that only present a
+ * fence. Pure; decoders check bounds. */
+#ifndef PROTO_OP_ROUND_H
+#define PROTO_OP_ROUND_H
+
+#include "proto/op/operation.h"
+#include "proto/slot_set.h"
+
+enum {
+    LEVEL_OF_ROUNDS = 6, /* limits.h */
+    ROUND_ID_BYTES = 16,
+    COMMIT_HEADER_BYTES = ROUND_ID_BYTES + 16,
+    SEGMENT_HEADER_BYTES = 6,
+    LOCK_REPLY_BYTES = 1 << 20, /* or one larger record */
+};
+
+/* Numbers grow within a keyspace. The random half keeps ids unique when a
+ * recovery has made a group forget some. */
+struct round_id {
+    uint64_t number, random;
+};
+
+static inline bool round_id_equal(struct round_id a, struct round_id b)
+{
+    return a.number == b.number && a.random == b.random;
+}
+
+void round_id_encode(struct round_id id, struct buf *out);
+struct round_id round_id_read(struct reader *r);
+
+/* The coordinator's slot. In a keyspace whose keys live together it is their
+ * slot, so that no other group is involved. */
+uint16_t round_slot(uint32_t keyspace);
+
+/* Does `o` name keys that `owner[SLOT_COUNT]` puts in several groups? */
+bool round_is_needed(const uint32_t *owner, uint32_t keyspace,
+                     const struct operation *o);
+
+/* May a sender add OPERATION_ANY_GROUP to it? */
+bool round_takes(const struct operation *o);
+
+/* ---- LOCK ---- */
+
+/* The name of a record is its store key (node/store/layout.h), or begins with
+ * one of these. */
+enum lock_name {
+    /* u64 token (absence.h) | a data key. Absent if the key has been absent
+     * ever since. */
+    LOCK_ABSENCE = 'A',
+    LOCK_ABSENCE_BROKEN = 'B', /* the same, once its leader knows better */
+    /* u32 group | u32 size | a prefix of data keys | the key to begin at.
+     * The record is: u8 1 if there are more | n times {u32 size | data key |
+     * lock_record}, of the keys in locked slots. */
+    LOCK_LIST = 'L',
+};
+
+struct lock_request {
+    struct round_id round;
+    bool all;
+    struct slice items; /* lock_item_read() reads them in turn */
+};
+
+struct lock_item {
+    uint32_t want; /* bytes of each record */
+    struct slice name;
+};
+
+void lock_request_begin(struct round_id round, bool all, struct buf *out);
+void lock_item_encode(const struct lock_item *item, struct buf *out);
+/* Checks all items. BAD_MESSAGE */
+MUST_CHECK enum status lock_request_decode(struct slice value,
+                                           struct lock_request *out);
+/* False at the end, or if it is malformed (`r->failed`). */
+bool lock_item_read(struct reader *r, struct lock_item *out);
+
+/* The user's key whose slot an item locks. False: it names a page or a list. */
+bool lock_item_key(const struct lock_item *item, struct slice *key);
+
+/* u8 state | if PRESENT: u32 size of the whole | u32 size | bytes */
+struct lock_record {
+    enum { LOCK_ABSENT, LOCK_PRESENT, LOCK_ELSEWHERE } state;
+    uint32_t size;
+    struct slice bytes;
+};
+
+void lock_record_encode(const struct lock_record *record, struct buf *out);
+/* False: it is malformed. */
+MUST_CHECK bool lock_record_read(struct reader *r, struct lock_record *out);
+
+/* The other fields of a reply that is OK. */
+struct lock_grant {
+    uint64_t clock_ms;
+    uint32_t slots;                 /* that the round has locked here */
+    bool disk_full;
+    uint64_t keys_left, bytes_left; /* of the keyspace's limits */
+};
+
+void lock_grant_encode(const struct lock_grant *g, struct operation_reply *out);
+struct lock_grant lock_grant_of(const struct operation_reply *r);
+
+/* ---- PREPARE, COMMIT, DECIDE ---- */
+
+void prepare_encode(struct round_id round, const struct slot_set *slots,
+                    struct buf *out);
+/* BAD_MESSAGE */
+MUST_CHECK enum status prepare_decode(struct slice value,
+                                      struct round_id *round,
+                                      struct slot_set *slots);
+
+struct commit {
+    struct round_id round;
+    uint64_t clock_ms;
+    uint32_t chunk, chunks;
+    struct slice operations;
+};
+
+void commit_encode(const struct commit *c, struct buf *out);
+/* Does not look at the operations. BAD_MESSAGE */
+MUST_CHECK enum status commit_decode(struct slice value, struct commit *out);
+/* OK, or why it may not stand in a log. */
+MUST_CHECK enum status commit_check(const struct operation *o,
+                                    const char **why);
+
+struct decision {
+    struct slice key, header, segments;
+};
+
+void decision_encode(const struct decision *d, struct buf *out);
+/* These two give false at the end, or on malformed bytes (`r->failed`). */
+bool decision_read(struct reader *r, struct decision *out);
+bool segment_read(struct reader *r, uint16_t *place, struct slice *operations);
+
+/* Append the operations of the segments whose place is below `count`. */
+void segments_join(struct slice segments, unsigned count, struct buf *out);
+
+#endif
