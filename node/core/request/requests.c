@@ -85,7 +85,7 @@ static void pass_on(struct shard *s, const struct routed *q,
         replies_refuse(s, q->from, op, q->group, STATUS_BUSY, fx);
         return;
     }
-    if (write)
+    if (write && !operation_is(op, KIND_UNORDERED))
         chains_sent(&s->chains, q->from.conn, q->group, node);
     s->owners.writes_out += write;
     s->scans_passed_on += op == OP_SCAN;
@@ -104,7 +104,8 @@ static void pass_on(struct shard *s, const struct routed *q,
 /* A write that was passed on is answered, or nobody waits for it any more. */
 static void write_answered(struct shard *s, const struct forwarded *w)
 {
-    chains_answered(&s->chains, w->from.conn, w->group);
+    if (!operation_is(w->op, KIND_UNORDERED))
+        chains_answered(&s->chains, w->from.conn, w->group);
     slot_hints_answered(s, w);
 }
 
