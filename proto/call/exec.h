@@ -19,7 +19,8 @@
  * calls do what they did when it ran.
  *
  * A check of version 0 with another deadline holds if the key has no record at
- * all. Its leader has checked the rest of what it means: proto/op/absence.h.
+ * all. Its leader has checked the rest of what it means: proto/op/absence.h. It
+ * cannot if the EXEC comes in parts: that is CROSS_GROUP, for the coordinator.
  *
  * The call MESSAGE (1 if sharded, channel, text) answers 0. The leader
  * publishes such messages in the order of its log, and says so in the reply's

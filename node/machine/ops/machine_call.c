@@ -377,6 +377,8 @@ static enum status check(struct calling *x)
             return STATUS_NOT_MET; /* the script runs again, and waits */
         if (st != STATUS_OK && st != STATUS_INCOMPLETE)
             return st;
+        if (exec_check_has_token(&c) && d->s->command.operation.op == OP_JOIN)
+            return STATUS_CROSS_GROUP; /* no leader has seen it in its parts */
         known &= st == STATUS_OK;
         hold &= exec_check_has_token(&c)
                     ? !stored
