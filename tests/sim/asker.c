@@ -2,9 +2,13 @@
 #include "tests/sim/asker.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/call/eval.h"
+#include "proto/op/round.h"
 #include "tests/sim/rows.h"
 
 #define XXH_INLINE_ALL
@@ -13,7 +17,12 @@
 enum {
     SILENCE_MS = 1000,   /* after the deadline: the answer was lost */
     LONG_MS = 30000,     /* until not_after, at least */
+    CALL_TEXT_MAX = 4096,
+    CALL_WORDS = 16,
 };
+
+/* In the id of a read that is sent right behind a script. */
+#define FOLLOWER (UINT64_C(1) << 62)
 
 void asker_init(struct asker *x, struct rows *of, unsigned place,
                 const struct asker_kind *kind, void *row, unsigned number,
@@ -130,13 +139,48 @@ static bool is_of_group(enum op op)
     return op == OP_SCAN || op == OP_BACKUP;
 }
 
+static bool crosses(const struct asker *x)
+{
+    return x->of->c->o.across && x->kind->crosses && round_takes(&x->o);
+}
+
 static unsigned heard_of(const struct asker *x, uint32_t group, enum op op)
 {
+    if (x->o.flags & OPERATION_ANY_GROUP)
+        return x->keyspace.size ? HEARD_OTHER_COORDINATOR : HEARD_COORDINATOR;
     if (!x->of->c->o.slots || !group)
         return group;
     if (is_of_group(op))
         return HEARD_IN_PAGES + group;
     return x->kind->together ? HEARD_TOGETHER : group;
+}
+
+/* A request of its own: answers to earlier ones do not count. */
+static void begin(struct asker *x)
+{
+    x->id++;
+    x->open = x->twice = false;
+    x->first.known = false;
+    x->heard = heard_of(x, x->group, x->o.op);
+    x->floor_clock = x->of->heard[x->heard].clock;
+    x->floor_index = x->of->heard[x->heard].index;
+    x->fleeting = !asker_below(x, 12);
+    new_sequence(x);
+    again(x, 1);
+}
+
+/* By any node's map, which may be an old one. No keyspace of such a row has
+ * keys that live together, so all have the slots of "default". */
+static void choose_route(struct asker *x)
+{
+    const struct cluster *c = x->of->c;
+    const struct cluster_map *map = c->nodes[asker_below(x, c->o.nodes)].map;
+    uint64_t chance = asker_below(x, 8);
+
+    if (x->o.op == OP_EVAL)
+        x->o.argument |= EVAL_MAY_CROSS;
+    if (!chance || (chance > 1 && map && round_is_needed(map->owner, 0, &x->o)))
+        x->o.flags |= OPERATION_ANY_GROUP;
 }
 
 void asker_ask(struct asker *x, uint32_t group, const struct operation *o)
@@ -160,18 +204,59 @@ void asker_ask_in(struct asker *x, struct slice keyspace, bool exists,
     x->keyspace = keyspace;
     x->exists = exists;
     x->group = group;
-    x->id++;
     x->busy = true;
-    x->open = x->twice = false;
+    x->began = x->of->c->now;
     x->attempts = 0;
     x->last = STATUS_OK;
-    x->first.known = false;
-    x->heard = heard_of(x, group, o->op);
-    x->floor_clock = x->of->heard[x->heard].clock;
-    x->floor_index = x->of->heard[x->heard].index;
-    x->fleeting = !asker_below(x, 12);
-    new_sequence(x);
-    again(x, 1);
+    if (crosses(x))
+        choose_route(x);
+    begin(x);
+}
+
+static void add_call(struct buf *calls, const char *format, va_list args)
+{
+    struct slice words[CALL_WORDS] = {{0}};
+    char text[CALL_TEXT_MAX], *rest;
+    struct buf value = {0};
+    struct operation o;
+    uint32_t n = 0;
+
+    vsnprintf(text, sizeof text, format, args);
+    for (char *word = strtok_r(text, " ", &rest); word && n < CALL_WORDS;
+         word = strtok_r(NULL, " ", &rest))
+        words[n++] = slice_str(word);
+    call_encode(&(struct call_words){call_kind_named(words[0]), words, n}, 0,
+                &value, &o);
+    operation_encode(&o, calls);
+    buf_release(&value);
+}
+
+void asker_add_call(struct buf *calls, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    add_call(calls, format, args);
+    va_end(args);
+}
+
+void asker_call(struct asker *x, uint32_t group, uint32_t flags,
+                const char *format, ...)
+{
+    struct buf call = {0};
+    struct operation o;
+    struct reader in;
+    va_list args;
+
+    va_start(args, format);
+    add_call(&call, format, args);
+    va_end(args);
+    in = reader_of(buf_slice(&call));
+    if (operation_decode(&in, &o) != STATUS_OK)
+        rows_fail(x, "a call that cannot be read");
+    o.flags |= flags;
+    asker_ask(x, group, &o);
+    buf_release(&call);
 }
 
 /* Mostly who leads, as far as was heard. */
@@ -238,6 +323,15 @@ static void send(struct asker *x, struct sim_loop *l, instant deadline)
         q.session = x->session;
     q.from = (struct origin){
         .conn = (uint64_t)x->generation << 32 | x->place, .id = x->id};
+    loop_request(x->of->c, l, &q);
+    if (x->o.op != OP_EVAL || !(x->o.argument & EVAL_MAY_CROSS) || x->o.flags ||
+        asker_below(x, 4))
+        return;
+    /* The script may yet write this key, so the read has to wait for it. */
+    q.operation = (struct operation){
+        .op = OP_GET, .key = rows_key(x->of, rows_group(x), "follower")};
+    q.session = (struct session){0};
+    q.from.id |= FOLLOWER;
     loop_request(x->of->c, l, &q);
 }
 
@@ -374,6 +468,14 @@ static void finish(struct asker *x, const struct reply *r)
         if (!is_of_group(x->o.op))
             h->leader = x->of->c->nodes[x->at].id;
     }
+    cluster_say(x->of->c,
+                "%s: asker %u, sequence %" PRIu64 ", op %d%s of %.*s since "
+                "%" PRIu64 ": %s, version %" PRIu64 ", clock %" PRIu64,
+                rows_name(x), x->place, x->session.sequence, (int)x->o.op,
+                x->o.flags & OPERATION_ANY_GROUP ? " across" : "",
+                (int)MIN_OF(x->o.key.size, (size_t)40),
+                (const char *)x->o.key.data, x->began, status_name(r->status),
+                r->version, r->clock);
     x->busy = x->out = false;
     rows_count(x, r->status);
     x->kind->told(x, r);
@@ -408,6 +510,7 @@ static void refused(struct asker *x, const struct reply *r)
     case STATUS_TIMEOUT:
     case STATUS_DISK_FULL:
     case STATUS_MOVED: /* a door had a wrong map */
+    case STATUS_WRONG_VERSION: /* see outcome() */
         break;
     default:
         bad(x, r, "that is no answer to this");
@@ -421,6 +524,8 @@ static bool outcome(const struct asker *x, enum status st)
 {
     if (st == STATUS_NO_KEYSPACE && x->keyspace.size)
         return false; /* any node may say so, of a request that is executed */
+    if (st == STATUS_WRONG_VERSION && x->of->c->o.across)
+        return false; /* a node that joins has not heard of the level yet */
     if (st == STATUS_INVALID) /* the group is not in that node's map */
         return is_of_group(x->o.op) && x->of->c->o.regroups;
     return status_retry(st) == RETRY_NO;
@@ -432,6 +537,8 @@ void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
     bool write = operation_is_write(x->o.op);
     bool current = e->reply.to.conn >> 32 == x->generation && x->out;
 
+    if (e->reply.to.id & FOLLOWER && current && r->status == STATUS_NOT_FOUND)
+        bad(x, r, "a read has overtaken its script");
     if (e->reply.to.id != x->id || !x->busy)
         return; /* to one that has been answered */
     if (e->reply.op != x->o.op &&
@@ -458,14 +565,18 @@ void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
     }
     if (current)
         x->at = n->place;
-    if (outcome(x, r->status) ||
-        (r->status == STATUS_NO_KEYSPACE && !x->exists))
+    if (r->status == STATUS_CROSS_GROUP && crosses(x) && !x->o.flags) {
+        x->o.flags = OPERATION_ANY_GROUP;
+        begin(x);
+    } else if (outcome(x, r->status) ||
+               (r->status == STATUS_NO_KEYSPACE && !x->exists)) {
         finish(x, r);
-    else if (write && (r->status == STATUS_EXPIRED ||
-                       r->status == STATUS_INVALID))
+    } else if (write && (r->status == STATUS_EXPIRED ||
+                         r->status == STATUS_INVALID)) {
         too_late(x, r);
-    else
+    } else {
         refused(x, r);
+    }
 }
 
 void asker_died(struct asker *x, const struct sim_node *n)

@@ -6,6 +6,11 @@
  * answers are lost on purpose, requests are repeated after a node's death or
  * after silence, and some may be executed only for a moment (`fleeting`).
  *
+ * With the option `across`, the request of a kind that `crosses` goes to the
+ * coordinator (proto/op/round.h) if a node's map says so, if its group answers
+ * CROSS_GROUP, if the row has set OPERATION_ANY_GROUP, and sometimes for no
+ * reason.
+ *
  * What belongs to one rule of the data API (counters, locks, ...) is an
  * asker_kind: rows.h has the list. */
 #ifndef TESTS_SIM_ASKER_H
@@ -25,6 +30,7 @@ struct asker_kind {
      * last millisecond in which it may be executed. */
     bool momentary;
     bool together; /* its keyspace's keys live together, whatever their tags */
+    bool crosses;
 };
 
 /* What the first answer to a write was: all others have to be the same. */
@@ -45,6 +51,7 @@ struct asker {
 
     bool busy, out;        /* asks something; waits for an answer */
     uint64_t id;           /* of what is asked */
+    uint64_t began;        /* when, world time */
     uint32_t group;        /* whose its key was at first */
     unsigned heard;        /* place in rows.heard */
     struct slice keyspace; /* its row's; empty: "default" */
@@ -83,6 +90,12 @@ void asker_ask(struct asker *x, uint32_t group, const struct operation *o);
  * may say that there is NO_KEYSPACE. */
 void asker_ask_in(struct asker *x, struct slice keyspace, bool exists,
                   uint32_t group, const struct operation *o);
+/* Append the call that `format` gives, whose words are separated by blanks, to
+ * the calls of an EXEC. */
+void asker_add_call(struct buf *calls, const char *format, ...) PRINTF(2, 3);
+/* Ask for such a call by itself, with these flags. */
+void asker_call(struct asker *x, uint32_t group, uint32_t flags,
+                const char *format, ...) PRINTF(4, 5);
 /* For the judge's hooks. */
 void asker_replied(struct asker *x, struct sim_node *n,
                    const struct effect *e);

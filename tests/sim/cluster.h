@@ -231,6 +231,10 @@ struct cluster_options {
     bool writes_fail;        /* ... some fail, until a store is opened anew */
     bool lists;              /* scripts count by KEYS (row_evaluation.c);
                                 `level` has to be 0 */
+    bool across;             /* rows ask for transactions across groups;
+                                `level` has to be the newest */
+    size_t entry_bytes;      /* shard_options.entry_bytes_max; 0: half of
+                                SEGMENT_BYTES */
 };
 
 /* Called by the world; any may be NULL. */

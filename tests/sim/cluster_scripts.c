@@ -7,7 +7,11 @@
  *   i  increment             x  if that gave 1: it expires in 5 ms
  *   d  take 10 ms            k  count its marks, by KEYS
  *   a  add a mark: a key that begins with the counter's and "{n}"
- * Its answer is the number that it has read or written last. */
+ * Its answer is the number that it has read or written last.
+ *
+ * The source "j" is a job. It pops a number from its key, a list, and pushes it
+ * to the list that is its argument of that number, round the end. Its answer is
+ * that of the LPOP. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,6 +110,28 @@ static int64_t marks(struct script_context *c, uint8_t letter, struct slice key,
     return n + 1;
 }
 
+static void job(struct script_context *c, const struct eval *script,
+                struct reader words, struct buf *answer)
+{
+    const struct slice pop[] = {slice_str("lpop"), eval_word(&words),
+                                slice_str("1")};
+    struct answer_item all, item;
+    struct reader r;
+    struct slice to;
+    char text[32];
+
+    script_context_command(c, pop, ARRAY_LEN(pop), false, answer);
+    r = reader_of(buf_slice(answer));
+    if (answer_read(&r, &all) || answer_read(&r, &item) ||
+        item.kind != ANSWER_BYTES)
+        return;
+    snprintf(text, sizeof text, "%.*s", (int)item.bytes.size, item.bytes.data);
+    to = eval_word(&words);
+    for (uint64_t n = strtoull(text, NULL, 10) % (script->n_words - 2); n; n--)
+        to = eval_word(&words);
+    command(c, "rpush", to, text);
+}
+
 static void run(void *arg, struct script_context *c, const struct eval *script,
                 struct buf *answer)
 {
@@ -114,6 +140,10 @@ static void run(void *arg, struct script_context *c, const struct eval *script,
     struct slice source = eval_word(&r), key = source;
     int64_t n = 0;
 
+    if (slice_equal(source, slice_str("j"))) {
+        job(c, script, r, answer);
+        return;
+    }
     while (reader_left(&r))
         key = eval_word(&r);
     for (size_t i = 0; i < source.size && script_context_goes_on(c); i++)

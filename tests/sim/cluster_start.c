@@ -368,7 +368,8 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         .shard = l->index,
         .shards = n->n_loops,
         .seed = rng_next(&c->rng[STREAM_START]),
-        .entry_bytes_max = SEGMENT_BYTES / 2,
+        .entry_bytes_max =
+            c->o.entry_bytes ? c->o.entry_bytes : SEGMENT_BYTES / 2,
         .group_flush_bytes = c->o.flush_bytes,
         .node_flush_bytes = c->o.flush_bytes * 2,
         .log_trailing = c->o.trailing,

@@ -18,6 +18,8 @@ enum {
     READ_MS = 2000,
     LULL_EVERY_MS = 2500,   /* between faults: groups come to rest again */
     CONVERGED_MS = 15000,
+    UNLOCKED_MS = 15000,    /* after healing */
+    FINE_MS = 3000,         /* without faults no request takes so long */
     MOVED_MS = 120000,      /* nodes and replicas are where they belong */
     VIEW_BYTES = 2600, /* more than any one command of rows needs */
     FIRST_NODES_MAX = 5,    /* of which a cluster is made */
@@ -157,6 +159,36 @@ static enum wanders draw_types(struct course *x, uint64_t seed)
     return with[rng_below(&rng, ARRAY_LEN(with))];
 }
 
+/* Rows that have no part in transactions are mostly left out: their keys have
+ * the same slots, and so they would only wait. Gives what comes and goes. */
+static enum wanders draw_across(struct course *x, uint64_t seed)
+{
+    static const enum row_number rows[] = {
+        ROW_bank,  ROW_expiry, ROW_collections, ROW_pairs,
+        ROW_token, ROW_jobs,   ROW_evaluations};
+    unsigned victims = x->o.victims;
+    enum wanders what;
+    struct rng rng;
+
+    rng_init(&rng, seed * 0xd1342543de82ef95u + 29);
+    x->o.across = true;
+    x->o.segment_bytes = 0;
+    x->o.groups = MAX_OF(x->o.groups, 2u);
+    what = draw_types(x, seed);
+    if (rng_below(&rng, 2))
+        x->o.victims = victims;
+    for (unsigned i = 0; i < ROW_KINDS; i++)
+        if (i != ROW_leftovers && rng_below(&rng, 2))
+            x->askers[i] = 0;
+    for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
+        x->askers[rows[i]] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;
+    x->askers[ROW_backups] = rng_below(&rng, 4) ? 0 : ASKERS_OF_ROW_MAX;
+    x->o.lists = rng_below(&rng, 2);
+    x->o.entry_bytes = rng_below(&rng, 3) ? 600u << rng_below(&rng, 4) : 0;
+    x->o.part_bytes = rng_below(&rng, 2) ? 200 + rng_below(&rng, 800) : 0;
+    return what;
+}
+
 static struct course draw(uint64_t seed, enum wanders what)
 {
     static const unsigned nodes[] = {3, 3, 5, 3, 1, 5, 3, 5};
@@ -204,9 +236,13 @@ static struct course draw(uint64_t seed, enum wanders what)
     draw_lull(&x, seed);
     if (what == WANDER_TYPES)
         what = draw_types(&x, seed);
+    else if (what == WANDER_ACROSS)
+        what = draw_across(&x, seed);
     draw_moves(&x, seed, what != WANDER_SOME);
     draw_slots(&x, seed, what);
     draw_groups(&x, seed, what);
+    if (o->across)
+        o->level = FEATURE_LEVEL;
     return x;
 }
 
@@ -383,6 +419,28 @@ static void answer_askers(struct trial *t)
     }
 }
 
+/* 0: no group has locks of a transaction. */
+static uint32_t locked_group(struct trial *t)
+{
+    for (uint32_t g = 1; g < CLUSTER_GROUPS_MAX; g++) {
+        struct sim_node *n = trial_leader(t, g);
+        if (n && locks_meet(&trial_replica(n, g)->machine.locks, NULL))
+            return g;
+    }
+    return 0;
+}
+
+static void await_unlocked(struct trial *t)
+{
+    uint32_t group;
+
+    while ((group = locked_group(t))) {
+        if (t->c.now >= t->homes.healed_at + UNLOCKED_MS)
+            cluster_fail(&t->c, "group %u still has locks", group);
+        trial_run(t, 1);
+    }
+}
+
 /* Replicas compare what they have, or do not: each time that takes an entry, so
  * that they would never all be equal. */
 static void verify(struct trial *t, bool on)
@@ -419,6 +477,7 @@ static void calm(struct trial *t)
                      clients_waiting(&t->clients));
     answer_askers(t);
     verify(t, false);
+    await_unlocked(t);
     converge(t);
     homes_quiet(&t->homes, some_map(t));
     rows_quiet(&t->rows);
@@ -487,6 +546,16 @@ static void storm(struct trial *t, unsigned ms)
     calm(t);
 }
 
+/* Everybody asks and nothing goes wrong: contention starves no request. */
+static void fine_weather(struct trial *t)
+{
+    clients_run(&t->clients);
+    rows_run(&t->rows);
+    trial_run(t, FINE_MS + 500);
+    rows_none_waits(&t->rows, FINE_MS);
+    calm(t);
+}
+
 /* Under a storm's writes no data group rests (node/core/peer/quiesce.h). */
 static void lull(struct trial *t, unsigned ms)
 {
@@ -527,6 +596,8 @@ void course_run(struct trial *t, const struct course *x)
         faults_finale(&t->faults, x->finale_ms);
         storm(t, x->finale_ms);
     }
+    if (x->o.across)
+        fine_weather(t);
     if (x->lull_ms)
         lull(t, x->lull_ms);
     read_everything(t);

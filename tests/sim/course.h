@@ -3,6 +3,8 @@
  *   start, leaders -> [ storm: faults, clients -> heal: within ten election
  *   timeouts every group serves through every node -> all answered, replicas
  *   equal ] x rounds, and once more with the faults of a finale (faults.h) ->
+ *   with transactions across groups: a while without faults, in which none
+ *   starves ->
  *   perhaps a lull: few faults while nobody asks, so that groups rest ->
  *   everything read, nothing left over, history true
  *
@@ -41,6 +43,8 @@ enum wanders {
     WANDER_SLOTS, /* ... and slots; groups never */
     WANDER_GROUPS, /* all four */
     WANDER_TYPES, /* one of these three, and keys hold collections */
+    WANDER_ACROSS, /* the same, or disks are damaged; and transactions use keys
+                      of several groups */
 };
 struct course course_wandering(uint64_t seed, enum wanders what);
 /* The cluster that speed is measured with: 5 nodes, 8 groups. */

@@ -75,9 +75,17 @@ static struct slice value_text(unsigned value, char text[TEXT_MAX])
 }
 
 /* Names are in the order of their numbers. */
+static struct slice name_text(unsigned name, char text[TEXT_MAX])
+{
+    snprintf(text, TEXT_MAX, "%03u%0*d", name, (int)(name % 40), 0);
+    return slice_str(text);
+}
+
 static void add_name(struct wording *w, unsigned name)
 {
-    wording_add(w, "%03u%0*d", name, (int)(name % 40), 0);
+    char text[TEXT_MAX];
+
+    add_word(w, name_text(name, text));
 }
 
 static void add_elements(const struct model_step *s, struct wording *w)
@@ -186,6 +194,14 @@ static void find(const struct model *m, const struct model_step *s,
     }
 }
 
+static void settle(struct model *m, uint8_t type)
+{
+    m->type = type;
+    m->present = m->count;
+    if (!m->present)
+        m->deadline = 0;
+}
+
 void model_do(struct model *m, const struct model_step *s, struct buf *answer)
 {
     if (m->present && m->type != s->type) {
@@ -204,8 +220,105 @@ void model_do(struct model *m, const struct model_step *s, struct buf *answer)
         push(m, s, answer);
     else
         pop(m, s, answer);
-    m->type = s->type;
-    m->present = m->count;
-    if (!m->present)
-        m->deadline = 0;
+    settle(m, s->type);
+}
+
+/* ---- calls on two keys ---- */
+
+bool model_pair_fits(enum model_pair verb, const struct model *from,
+                     const struct model *to)
+{
+    if (verb <= MODEL_COPY)
+        return true;
+    return from->present && (!to->present || to->type == from->type) &&
+           (from->type == LAYOUT_TYPE_SET ||
+            (from->type == LAYOUT_TYPE_LIST && verb == MODEL_MOVE));
+}
+
+struct call_words model_pair_words(enum model_pair verb, uint8_t type,
+                                   unsigned name, const struct slice keys[2],
+                                   struct wording *w)
+{
+    static const char *const names[] = {"rename", "copy", "smove",
+                                        "sunionstore"};
+    bool list = verb == MODEL_MOVE && type == LAYOUT_TYPE_LIST;
+
+    wording_begin(w, list ? "lmove" : names[verb], keys[verb == MODEL_UNION]);
+    if (verb == MODEL_UNION)
+        add_word(w, keys[0]);
+    add_word(w, keys[1]);
+    if (verb == MODEL_COPY) {
+        add_word(w, slice_str("replace"));
+    } else if (list) {
+        add_word(w, slice_str("left"));
+        add_word(w, slice_str("right"));
+    } else if (verb == MODEL_MOVE) {
+        add_name(w, name);
+    }
+    return wording_end(w);
+}
+
+static void move(struct model *from, struct model *to, unsigned name,
+                 struct buf *answer)
+{
+    char text[TEXT_MAX];
+
+    if (from->type == LAYOUT_TYPE_LIST) {
+        answer_bytes(answer, value_text(from->v[0], text));
+        to->v[to->count++] = from->v[0];
+        memmove(from->v, from->v + 1, from->count-- * sizeof *from->v);
+    } else {
+        answer_integer(answer, from->v[name] != 0);
+        to->count += from->v[name] && !to->v[name];
+        to->v[name] |= from->v[name];
+        from->count -= from->v[name] != 0;
+        from->v[name] = 0;
+    }
+    settle(to, from->type);
+    settle(from, from->type);
+}
+
+void model_pair_do(enum model_pair verb, unsigned name, struct model *from,
+                   struct model *to, struct buf *answer)
+{
+    if (verb == MODEL_MOVE) {
+        move(from, to, name, answer);
+    } else if (verb == MODEL_UNION) {
+        for (unsigned i = 0; i < MODEL_NAMES; i++) {
+            to->count += from->v[i] && !to->v[i];
+            to->v[i] |= from->v[i];
+        }
+        settle(to, LAYOUT_TYPE_SET);
+        answer_integer(answer, to->count);
+    } else if (verb == MODEL_COPY) {
+        answer_integer(answer, from->present);
+        if (from->present)
+            *to = *from;
+    } else if (from->present) {
+        *to = *from;
+        *from = (struct model){0};
+        answer_ok(answer);
+    } else {
+        answer_text(answer, ANSWER_ERROR, slice_str("ERR no such key"));
+    }
+}
+
+void model_popped(struct model *m, struct slice told, struct buf *answer)
+{
+    char text[TEXT_MAX];
+
+    for (unsigned i = 0; i < MODEL_NAMES; i++) {
+        size_t at = answer->size;
+        if (!m->v[i])
+            continue;
+        answer_bytes(answer, name_text(i, text));
+        if (slice_equal(told, buf_slice(answer))) {
+            m->v[i] = 0;
+            m->count--;
+            settle(m, LAYOUT_TYPE_SET);
+            return;
+        }
+        answer->size = at;
+    }
+    answer_null(answer);
 }

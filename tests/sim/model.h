@@ -55,4 +55,28 @@ struct call_words model_words(const struct model_step *s, struct slice key,
 /* Do it, and append what the call has to answer (proto/call/answer.h). */
 void model_do(struct model *m, const struct model_step *s, struct buf *answer);
 
+/* ---- calls on two keys ---- */
+
+enum model_pair {
+    MODEL_RENAME,
+    MODEL_COPY,  /* with REPLACE */
+    MODEL_MOVE,  /* LMOVE from left to right, or SMOVE of `name` */
+    MODEL_UNION, /* SUNIONSTORE of both, to the second */
+    MODEL_PAIRS,
+};
+
+/* Do their types allow it? */
+bool model_pair_fits(enum model_pair verb, const struct model *from,
+                     const struct model *to);
+/* As model_words() and model_do(). */
+struct call_words model_pair_words(enum model_pair verb, uint8_t type,
+                                   unsigned name, const struct slice keys[2],
+                                   struct wording *w);
+void model_pair_do(enum model_pair verb, unsigned name, struct model *from,
+                   struct model *to, struct buf *answer);
+
+/* An SPOP was the last call of the answer `told`, and `answer` has all before
+ * it. Remove the member that it has chosen, and append that. */
+void model_popped(struct model *m, struct slice told, struct buf *answer);
+
 #endif

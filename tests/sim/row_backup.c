@@ -7,7 +7,10 @@
  * A backup whose views own every slot once has all steps that were acknowledged
  * before it began, and its bank adds up. If all groups say that they held still
  * it is of one moment: with a step it has all before it. The last such one
- * comes back into another cluster (restored.h). */
+ * comes back into another cluster (restored.h).
+ *
+ * With the option `across` the coordinator runs half of the steps, and only a
+ * backup of one moment has a bank that adds up. */
 #include "tests/sim/rows.h"
 
 #include <inttypes.h>
@@ -15,6 +18,7 @@
 
 #include "proto/backup/backup.h"
 #include "proto/backup/copy_item.h"
+#include "proto/op/round.h"
 #include "tests/sim/restored.h"
 
 enum { RELAYS = ASKERS_OF_ROW_MAX - 1, BETWEEN_MS = 1500 };
@@ -57,7 +61,11 @@ static void next_step(struct asker *x, const struct backups_row *s)
 
     snprintf(text, sizeof text, "%" PRIu64, step);
     o.value = slice_str(text);
-    asker_ask(x, group, &o);
+    if (x->of->c->o.across && asker_below(x, 2))
+        asker_call(x, group, OPERATION_ANY_GROUP, "set %s %s", o.key.data,
+                   text);
+    else
+        asker_ask(x, group, &o);
 }
 
 /* ---- what a backup has ---- */
@@ -108,7 +116,7 @@ static void check_bank(const struct asker *x, const struct taken *b,
     int64_t sum = 0;
 
     for (unsigned i = 0; i < BANK_ACCOUNTS; i++)
-        sum += number_in(x, b, rows_key(x->of, group, "bank%u", i));
+        sum += number_in(x, b, rows_account(x->of, group, i));
     if (sum)
         rows_fail(x, "a backup's accounts add up to %" PRId64, sum);
 }
@@ -120,7 +128,8 @@ static void check(const struct asker *x, struct backups_row *s)
     for (unsigned i = 0; i < RELAYS; i++)
         check_relay(x, s, i);
     for (uint32_t g = 1; g <= x->of->c->o.groups; g++)
-        check_bank(x, &s->now, g);
+        if (s->consistent || !x->of->c->o.across)
+            check_bank(x, &s->now, g);
     if (!s->consistent)
         return;
     s->last = s->now;
@@ -137,6 +146,14 @@ static void begin(struct asker *x, struct backups_row *s)
     for (unsigned i = 0; i < RELAYS; i++)
         s->floor[i] = s->steps[i];
     s->groups = homes_groups(x->of->homes);
+    /* Its HOLD pauses the coordinator; the others' locks then go. */
+    for (unsigned i = 1; x->of->c->o.across && i < s->groups.n; i++)
+        if (s->groups.v[i] == homes_of(x->of->homes, round_slot(0)) &&
+            asker_below(x, 4)) {
+            uint32_t first = s->groups.v[i];
+            s->groups.v[i] = s->groups.v[0];
+            s->groups.v[0] = first;
+        }
     s->answers = 0;
     s->slots = (struct slot_set){0};
     buf_clear(&s->now.items);
@@ -196,6 +213,11 @@ static void told_of_group(struct asker *x, struct backups_row *s,
     if (r->status != STATUS_OK && r->status != STATUS_NOT_MET &&
         r->status != STATUS_INVALID && r->status != STATUS_WRONG_VERSION)
         rows_fail(x, "told %s", status_name(r->status));
+    if (r->status == STATUS_NOT_MET && s->answers < s->groups.n &&
+        asker_below(x, 8)) { /* it has locks */
+        x->rest = 1 + asker_below(x, 30);
+        return;
+    }
     s->taking = r->status == STATUS_OK &&
                 (s->answers >= s->groups.n || take_view(x, s, r->value));
     if (s->taking && ++s->answers == all) {

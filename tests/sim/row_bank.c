@@ -1,5 +1,6 @@
 /* row_bank.c - transfers between accounts of one hash tag; or, in a keyspace
- * whose keys live together, of as many as there are groups. See rows.h.
+ * whose keys live together, and with the option `across`, of as many as there
+ * are groups. See rows.h.
  *
  * A transfer takes from one account, gives to the next and adds one to their
  * number, all in one transaction; some begin with compares, some fail on
@@ -46,8 +47,8 @@ static struct slice account(const struct rows *r, const struct bank *s,
                             uint32_t group, unsigned i)
 {
     if (s->together) /* each by itself would be somewhere else */
-        group = 1 + i % r->c->o.groups;
-    return rows_key(r, group, "bank%u", i);
+        return rows_key(r, rows_group_after(r, 1, i), "bank%u", i);
+    return rows_account(r, group, i);
 }
 
 static void add(struct banking *k, struct slice key, int64_t delta)
@@ -303,7 +304,8 @@ static void release(void *row)
 }
 
 const struct row_kind row_bank = {
-    {next, told}, sizeof(struct bank), init, quiet, release,
+    .asker = {next, told, .crosses = true}, .bytes = sizeof(struct bank),
+    .init = init, .quiet = quiet, .release = release,
 };
 
 const struct row_kind row_together = {

@@ -3,7 +3,12 @@
  *
  * Each asker has keys of its own, so it knows every answer; the second one's
  * are in a keyspace that is counted. Keys are also deleted, overwritten by
- * plain sets, renamed, and expire. One of which nobody knows is deleted. */
+ * plain sets, renamed, and expire. One of which nobody knows is deleted.
+ *
+ * With the option `across` an asker's keys are of several groups, and none
+ * expires: the coordinator's clock is not told. Values and elements also go
+ * from key to key. The counted keyspace then has a limit that is often
+ * reached. */
 #include "tests/sim/rows.h"
 
 #include "node/machine/collection/pager.h"
@@ -26,7 +31,11 @@ struct collector {
     unsigned n;                 /* what is asked is about so many: */
     unsigned keys[STEPS_MAX];
     struct model_step steps[STEPS_MAX];
-    bool renames;               /* ... the first one to the second */
+    uint32_t group;             /* ... of these boxes */
+    bool paired;                /* one call is about the first two: */
+    enum model_pair verb;
+    unsigned name;
+    bool pops;                  /* ... and an SPOP of the second follows */
 };
 
 struct collections {
@@ -39,10 +48,16 @@ static void init(struct rows *r UNUSED, void *row UNUSED)
 {
 }
 
+/* At first. */
+static uint32_t home_of(const struct rows *r, uint32_t group, unsigned key)
+{
+    return rows_group_after(r, group, r->c->o.across ? key : 0);
+}
+
 static struct slice key_of(const struct rows *r, uint32_t group,
                            unsigned number, unsigned key)
 {
-    return rows_key(r, group, "box%u-%u", number, key);
+    return rows_key(r, home_of(r, group, key), "box%u-%u", number, key);
 }
 
 static unsigned groups_of(const struct rows *r)
@@ -54,15 +69,18 @@ static unsigned groups_of(const struct rows *r)
 
 static void ask(struct asker *x, uint32_t group, const struct operation *o)
 {
-    asker_ask_in(x, slice_str(x->number == COUNTED ? counted : ""), true, group,
-                 o);
+    const struct collector *k = &((struct collections *)x->row)->of[x->number];
+    unsigned first = k->keys[k->paired && k->verb == MODEL_UNION];
+
+    asker_ask_in(x, slice_str(x->number == COUNTED ? counted : ""), true,
+                 home_of(x->of, group, first), o);
 }
 
 static void create(struct asker *x, struct collections *s)
 {
-    const struct keyspace_change c = {.action = KEYSPACE_CREATE,
-                                      .set = KEYSPACE_SET_KEYS,
-                                      .keys_max = 1000000};
+    const struct keyspace_change c = {
+        .action = KEYSPACE_CREATE, .set = KEYSPACE_SET_KEYS,
+        .keys_max = x->of->c->o.across ? 2 * groups_of(x->of) : 1000000};
     struct operation o = {.op = OP_KEYSPACE, .key = slice_str(counted)};
 
     keyspace_change_encode(&c, &s->value);
@@ -105,6 +123,21 @@ static void call_of(struct asker *x, uint32_t group, unsigned i,
     call_encode(&w, 0, &s->value, o);
 }
 
+/* Takes `calls`. */
+static void ask_calls(struct asker *x, uint32_t group, struct slice key,
+                      struct buf *calls, unsigned n)
+{
+    struct collections *s = x->row;
+    struct operation o = {.op = OP_EXEC, .key = key};
+
+    buf_clear(&s->value);
+    exec_encode(&(struct exec){.n_calls = n, .calls = buf_slice(calls)},
+                &s->value);
+    o.value = buf_slice(&s->value);
+    ask(x, group, &o);
+    buf_release(calls);
+}
+
 static void ask_exec(struct asker *x, uint32_t group)
 {
     struct collections *s = x->row;
@@ -119,30 +152,44 @@ static void ask_exec(struct asker *x, uint32_t group)
         call_of(x, group, i, &o);
         operation_encode(&o, &calls);
     }
-    buf_clear(&s->value);
-    exec_encode(&(struct exec){.n_calls = k->n, .calls = buf_slice(&calls)},
-                &s->value);
-    o = (struct operation){.op = OP_EXEC, .value = buf_slice(&s->value),
-                           .key = key_of(x->of, group, x->number, k->keys[0])};
-    ask(x, group, &o);
-    buf_release(&calls);
+    ask_calls(x, group, key_of(x->of, group, x->number, k->keys[0]), &calls,
+              k->n);
 }
 
-static void rename_of(struct asker *x, uint32_t group, struct operation *o)
+/* Which member an SPOP takes depends on how its set was made. */
+static void ask_pair(struct asker *x, uint32_t group)
 {
     struct collections *s = x->row;
     struct collector *k = &s->of[x->number];
+    const struct model *from = &k->boxes[group][k->keys[0]].is;
+    struct buf calls = {0};
+    struct slice keys[2];
     struct call_words w;
-    struct slice to;
+    struct operation o;
 
-    k->renames = true;
+    k->paired = true;
     k->n = 2;
     k->keys[1] = (k->keys[0] + 1) % KEYS;
-    to = key_of(x->of, group, x->number, k->keys[1]);
-    wording_begin(&s->words, "rename", o->key);
-    wording_add(&s->words, "%.*s", (int)to.size, (const char *)to.data);
-    w = wording_end(&s->words);
-    call_encode(&w, 0, &s->value, o);
+    k->verb = MODEL_RENAME;
+    if (x->of->c->o.across) {
+        k->name = (unsigned)asker_below(x, MODEL_NAMES);
+        do
+            k->verb = (enum model_pair)asker_below(x, MODEL_PAIRS);
+        while (!model_pair_fits(k->verb, from,
+                                &k->boxes[group][k->keys[1]].is));
+        k->pops = from->present && from->type == LAYOUT_TYPE_SET;
+    }
+    for (unsigned i = 0; i < 2; i++)
+        keys[i] = key_of(x->of, group, x->number, k->keys[i]);
+    w = model_pair_words(k->verb, from->type, k->name, keys, &s->words);
+    call_encode(&w, 0, &s->value, &o);
+    if (!k->pops) {
+        ask(x, group, &o);
+        return;
+    }
+    operation_encode(&o, &calls);
+    asker_add_call(&calls, "spop %s", keys[1].data);
+    ask_calls(x, group, o.key, &calls, 2);
 }
 
 static void next(struct asker *x)
@@ -162,7 +209,10 @@ static void next(struct asker *x)
         return;
     }
     k->n = 1;
-    k->renames = false;
+    k->group = group;
+    k->paired = k->pops = false;
+    if (x->of->c->o.across && what >= 2 && what < 12)
+        what = 3;
     k->keys[0] = (unsigned)asker_below(x, KEYS);
     for (unsigned i = 0; i < KEYS; i++)
         if (k->boxes[group][i].unknown) {
@@ -181,7 +231,8 @@ static void next(struct asker *x)
         o.flags = OPERATION_TTL;
         o.expire = 1 + asker_below(x, 3000);
     } else if (what == 3 || what == 4) {
-        rename_of(x, group, &o);
+        ask_pair(x, group);
+        return;
     } else if (what >= 32) {
         ask_exec(x, group);
         return;
@@ -202,30 +253,22 @@ static void expect(struct asker *x, const struct reply *r, enum status st)
                   status_name(r->status), status_name(st));
 }
 
-static void renamed(struct model *from, struct model *to, struct buf *answer)
-{
-    if (!from->present) {
-        answer_text(answer, ANSWER_ERROR, slice_str("ERR no such key"));
-        return;
-    }
-    *to = *from;
-    *from = (struct model){0};
-    answer_ok(answer);
-}
-
 static void told_calls(struct asker *x, const struct reply *r)
 {
     struct collections *s = x->row;
     struct collector *k = &s->of[x->number];
-    struct box *boxes = k->boxes[x->group];
+    struct box *boxes = k->boxes[k->group];
 
     expect(x, r, STATUS_OK);
     buf_clear(&s->expected);
     if (x->o.op == OP_EXEC)
         answer_begin(&s->expected, ANSWER_ARRAY, k->n);
-    if (k->renames)
-        renamed(&boxes[k->keys[0]].is, &boxes[k->keys[1]].is, &s->expected);
-    for (unsigned i = 0; i < k->n && !k->renames; i++)
+    if (k->paired)
+        model_pair_do(k->verb, k->name, &boxes[k->keys[0]].is,
+                      &boxes[k->keys[1]].is, &s->expected);
+    if (k->pops)
+        model_popped(&boxes[k->keys[1]].is, r->value, &s->expected);
+    for (unsigned i = 0; i < k->n && !k->paired; i++)
         model_do(&boxes[k->keys[i]].is, &k->steps[i], &s->expected);
     if (!slice_equal(r->value, buf_slice(&s->expected)))
         rows_fail(x, "%s of %.*s: another answer than its model's",
@@ -237,7 +280,7 @@ static void told(struct asker *x, const struct reply *r)
 {
     struct collections *s = x->row;
     struct collector *k = &s->of[x->number];
-    struct box *b = &k->boxes[x->group][k->keys[0]];
+    struct box *b = &k->boxes[k->group][k->keys[0]];
     /* A node that joins may not know the level yet, whatever others did. */
     bool unknown = r->status == STATUS_EXPIRED ||
                    r->status == STATUS_WRONG_VERSION;
@@ -247,12 +290,13 @@ static void told(struct asker *x, const struct reply *r)
         return;
     }
     for (unsigned i = 0; i < k->n; i++) {
-        struct box *one = &k->boxes[x->group][k->keys[i]];
+        struct box *one = &k->boxes[k->group][k->keys[i]];
         one->unknown |= unknown && x->o.op != OP_LOOK;
         if (!machine_live(one->is.deadline, r->clock))
             one->is = (struct model){0};
     }
-    if (unknown)
+    if (unknown || (r->status == STATUS_QUOTA && x->of->c->o.across &&
+                    x->number == COUNTED))
         return;
     if (x->o.op == OP_SET) {
         expect(x, r, STATUS_OK);
@@ -355,6 +399,6 @@ static void release(void *row)
 }
 
 const struct row_kind row_collections = {
-    .asker = {next, told}, .bytes = sizeof(struct collections), .init = init,
-    .quiet = quiet, .release = release,
+    .asker = {next, told, .crosses = true}, .bytes = sizeof(struct collections),
+    .init = init, .quiet = quiet, .release = release,
 };

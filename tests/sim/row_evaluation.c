@@ -115,6 +115,7 @@ static void release(void *row)
 }
 
 const struct row_kind row_evaluations = {
-    .asker = {next, told}, .bytes = sizeof(struct evaluations_row),
-    .init = init, .quiet = quiet, .release = release,
+    .asker = {next, told, .crosses = true},
+    .bytes = sizeof(struct evaluations_row), .init = init, .quiet = quiet,
+    .release = release,
 };

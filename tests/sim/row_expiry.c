@@ -3,11 +3,17 @@
  * Each asker has a key of its own in every group, so it knows what is there; a
  * key goes when the group's clock reaches its deadline, not earlier, not later.
  * A write says at which clock it was executed: its outcome is certain. A read
- * says a clock that its state is not behind. */
+ * says a clock that its state is not behind.
+ *
+ * With the option `across` the coordinator also moves deadlines, and renames a
+ * key to the asker's key in another group. Its clock is not told, but what it
+ * has found must hold from then on. */
 #include "tests/sim/rows.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+
+#include "proto/call/answer.h"
 
 /* What an asker knows of its key. */
 struct mortal {
@@ -20,6 +26,10 @@ struct mortal {
 struct dying {
     struct mortal of[CLUSTER_GROUPS_MAX];
     uint64_t number;  /* of the last value that was sent */
+    /* Of a transaction: */
+    uint64_t floor;   /* the clock of its key's group when it was asked */
+    uint64_t deadline;
+    uint32_t to;      /* the group that it renames to; 0: it sets `deadline` */
 };
 
 struct expiry_row {
@@ -105,6 +115,25 @@ static struct operation an_expire(struct asker *x, uint32_t group)
     return o;
 }
 
+static struct slice key_of(const struct asker *x, uint32_t group)
+{
+    return rows_key(x->of, group, "mortal%u", x->number);
+}
+
+static void ask_coordinator(struct asker *x, struct dying *k, uint32_t group)
+{
+    k->floor = x->of->heard[group].clock;
+    k->to = asker_below(x, 3) ? 0 : rows_group(x);
+    k->to = k->to == group ? 0 : k->to;
+    k->deadline = about(x->of, group) + some_ms(x);
+    if (k->to)
+        asker_call(x, group, OPERATION_ANY_GROUP, "rename %s %s",
+                   key_of(x, group).data, key_of(x, k->to).data);
+    else
+        asker_call(x, group, OPERATION_ANY_GROUP, "pexpireat %s %" PRIu64,
+                   key_of(x, group).data, k->deadline);
+}
+
 static void next(struct asker *x)
 {
     struct expiry_row *s = x->row;
@@ -115,6 +144,10 @@ static void next(struct asker *x)
     char text[24];
     struct operation o;
 
+    if (x->of->c->o.across && m->known && m->present && asker_below(x, 2)) {
+        ask_coordinator(x, k, group);
+        return;
+    }
     if (what < 5)
         o = (struct operation){.op = OP_GET};
     else if (what < 7)
@@ -123,7 +156,7 @@ static void next(struct asker *x)
         o = (struct operation){.op = OP_DELETE};
     else
         o = a_set(x, group, m->known);
-    o.key = rows_key(x->of, group, "mortal%u", x->number);
+    o.key = key_of(x, group);
     if (o.op == OP_SET) {
         snprintf(text, sizeof text, "%" PRIu64, ++k->number);
         o.value = slice_str(text);
@@ -233,6 +266,30 @@ static void told_expire(struct asker *x, struct mortal *m,
                   r->expire_at);
 }
 
+static void told_call(struct asker *x, struct dying *k, const struct reply *r)
+{
+    struct reader in = reader_of(r->value);
+    struct mortal *m = &k->of[x->group];
+    uint64_t latest = r->clock;
+    struct answer_item item;
+    bool found;
+
+    expect(x, r, STATUS_OK);
+    if (answer_read(&in, &item) != STATUS_OK)
+        rows_fail(x, "an answer that cannot be read");
+    found = k->to ? item.kind == ANSWER_STATUS : item.integer;
+    for (uint32_t g = 1; g < CLUSTER_GROUPS_MAX; g++)
+        latest = MAX_OF(latest, x->of->clock[g]);
+    if (found ? !alive(m, k->floor) : alive(m, latest))
+        rows_fail(x, "%s between clocks %" PRIu64 " and %" PRIu64
+                  ", deadline %" PRIu64, found ? "found" : "gone", k->floor,
+                  latest, m->deadline);
+    if (found && k->to)
+        k->of[k->to] = *m;
+    m->present = found && !k->to;
+    m->deadline = k->deadline;
+}
+
 /* Look again when its time is about to come. */
 static void rest(struct asker *x, const struct mortal *m)
 {
@@ -247,10 +304,12 @@ static void rest(struct asker *x, const struct mortal *m)
 static void told(struct asker *x, const struct reply *r)
 {
     struct expiry_row *s = x->row;
-    struct mortal *m = &s->of[x->number].of[x->group];
+    struct dying *k = &s->of[x->number];
+    struct mortal *m = &k->of[x->group];
 
     if (r->status == STATUS_EXPIRED) {
         m->known = false;
+        k->of[k->to].known &= x->o.op != OP_CALL;
         return;
     }
     switch (x->o.op) {
@@ -262,6 +321,9 @@ static void told(struct asker *x, const struct reply *r)
         break;
     case OP_EXPIRE:
         told_expire(x, m, r);
+        break;
+    case OP_CALL:
+        told_call(x, k, r);
         break;
     default:
         expect(x, r, alive(m, r->clock) ? STATUS_OK : STATUS_NOT_FOUND);

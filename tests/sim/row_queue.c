@@ -6,11 +6,16 @@
  * In the row `blocking` the list is mostly empty, and who finds it so pops no
  * more until he is woken (sleeper.h). Two are not woken for what one of them
  * will take; in calm weather nobody sleeps beside an element, and every wait
- * that is called off ends. */
+ * that is called off ends.
+ *
+ * In the row `jobs` scripts pop (cluster_scripts.c). They push the number to a
+ * list that they have not declared, in the group that the number names. So no
+ * element may be missing, even if nobody has heard of its pop. */
 #include "tests/sim/rows.h"
 
 #include <inttypes.h>
 
+#include "proto/call/eval.h"
 #include "tests/sim/model.h"
 #include "tests/sim/sleeper.h"
 #include "tests/sim/stored_calls.h"
@@ -66,6 +71,9 @@ static void ask(struct asker *x, unsigned n)
     w = wording_end(&s->words);
     buf_clear(&s->value);
     call_encode(&w, 0, &s->value, &o);
+    /* A commit has to wake those who wait, as any push does. */
+    if (x->of->c->o.across && !x->number && !asker_below(x, 3))
+        o.flags = OPERATION_ANY_GROUP;
     asker_ask(x, 1, &o);
 }
 
@@ -135,22 +143,29 @@ static void told(struct asker *x, const struct reply *r)
     }
 }
 
+/* Begins `on`. */
+static struct reader stored_list(struct rows *r, struct queue_row *s,
+                                 struct slice key, struct stored_calls *on)
+{
+    struct call_words w;
+
+    wording_begin(&s->words, "lrange", key);
+    wording_add(&s->words, "%d", 0);
+    wording_add(&s->words, "%d", -1);
+    w = wording_end(&s->words);
+    stored_calls_begin(on, r, 0, key);
+    return reader_of(stored_calls_run(on, &w));
+}
+
 static void quiet(struct rows *r, void *row)
 {
     struct queue_row *s = row;
     uint64_t last = s->popped, missing = 0;
     struct stored_calls on;
-    struct call_words w;
-    struct reader in;
+    struct reader in = stored_list(r, s, key_of(r, s), &on);
 
     for (size_t i = 0; i < s->fates.size; i++)
         missing += s->fates.data[i] == PUSHED;
-    wording_begin(&s->words, "lrange", key_of(r, s));
-    wording_add(&s->words, "%d", 0);
-    wording_add(&s->words, "%d", -1);
-    w = wording_end(&s->words);
-    stored_calls_begin(&on, r, 0, key_of(r, s));
-    in = reader_of(stored_calls_run(&on, &w));
     for (uint32_t n = count_of(r, &in); n; n--) {
         last = take(r, s, &in, last);
         missing -= s->fates.data[last - 1] == PUSHED;
@@ -174,6 +189,85 @@ static void release(void *row)
 const struct row_kind row_queue = {
     .asker = {next, told}, .bytes = sizeof(struct queue_row), .init = init,
     .quiet = quiet, .release = release,
+};
+
+/* ---- jobs ---- */
+
+static void jobs_init(struct rows *r UNUSED, void *row)
+{
+    ((struct queue_row *)row)->name = "jobs";
+}
+
+static struct slice done_key(const struct rows *r, uint64_t number)
+{
+    return rows_key(r, 1 + (uint32_t)(number % r->c->o.groups), "done");
+}
+
+static void jobs_next(struct asker *x)
+{
+    struct queue_row *s = x->row;
+    struct slice words[3 + CLUSTER_FIRST_GROUPS_MAX] = {
+        slice_str("j"), slice_str("1"), key_of(x->of, s)};
+    unsigned groups = x->of->c->o.groups;
+    struct operation o;
+
+    if (!x->number) {
+        if (s->fates.size < s->popped + AHEAD_MAX)
+            ask(x, 1 + (unsigned)asker_below(x, 2));
+        return;
+    }
+    for (unsigned i = 0; i < groups; i++)
+        words[3 + i] = done_key(x->of, i);
+    s->of[x->number].floor = s->popped;
+    buf_clear(&s->value);
+    if (eval_encode(words, 3 + groups, false, &s->value, &o))
+        rows_fail(x, "its script is refused");
+    asker_ask(x, 1, &o);
+}
+
+/* Of a list of numbers that are done; `seen` is by number - 1. */
+static void note_done(struct rows *r, struct queue_row *s, unsigned list,
+                      uint8_t *seen)
+{
+    struct stored_calls on;
+    struct reader in = stored_list(r, s, done_key(r, list), &on);
+    struct answer_item item;
+    uint64_t last = 0;
+
+    for (count_of(r, &in); answer_read(&in, &item) == STATUS_OK;) {
+        uint64_t n = (uint64_t)rows_number(r, item.bytes);
+        if (n <= last || n > s->fates.size || n % r->c->o.groups != list)
+            cluster_fail(r->c, "jobs: %" PRIu64 " was done after %" PRIu64, n,
+                         last);
+        seen[n - 1] = true;
+        last = n;
+    }
+    stored_calls_end(&on);
+}
+
+/* What is done was popped: then the queue has exactly the others. */
+static void jobs_quiet(struct rows *r, void *row)
+{
+    struct queue_row *s = row;
+    uint8_t *seen = xcalloc(s->fates.size + 1, 1);
+
+    for (unsigned i = 0; i < r->c->o.groups; i++)
+        note_done(r, s, i, seen);
+    for (size_t i = 0; i < s->fates.size; i++) {
+        if (s->fates.data[i] == POPPED && !seen[i])
+            cluster_fail(r->c, "jobs: %zu was popped, but not done", i + 1);
+        if (seen[i])
+            s->fates.data[i] = POPPED;
+    }
+    free(seen);
+    s->doubtful = 0;
+    quiet(r, row);
+}
+
+const struct row_kind row_jobs = {
+    .asker = {jobs_next, told, .crosses = true},
+    .bytes = sizeof(struct queue_row), .init = jobs_init, .quiet = jobs_quiet,
+    .release = release,
 };
 
 /* ---- blocking ---- */

@@ -84,16 +84,28 @@ unsigned rows_waiting(const struct rows *r)
     return n;
 }
 
+static _Noreturn void waited(const struct asker *x)
+{
+    rows_fail(x, "waited in vain for an answer to op %d, key %.*s: %u times, "
+              "the last refusal was %s",
+              (int)x->o.op, (int)MIN_OF(x->o.key.size, (size_t)40),
+              (const char *)x->o.key.data, x->attempts, status_name(x->last));
+}
+
 void rows_waited(const struct rows *r)
 {
     const struct asker *x = r->asker;
 
     while (!x->busy)
         x++;
-    rows_fail(x, "waited in vain for an answer to op %d, key %.*s: %u times, "
-              "the last refusal was %s",
-              (int)x->o.op, (int)MIN_OF(x->o.key.size, (size_t)40),
-              (const char *)x->o.key.data, x->attempts, status_name(x->last));
+    waited(x);
+}
+
+void rows_none_waits(const struct rows *r, uint64_t ms)
+{
+    for (unsigned i = 0; i < r->n; i++)
+        if (r->asker[i].busy && r->c->now > r->asker[i].began + ms)
+            waited(&r->asker[i]);
 }
 
 const char *rows_unsettled(struct rows *r)
@@ -257,6 +269,19 @@ struct slice rows_key(const struct rows *r, uint32_t group, const char *fmt,
     vsnprintf(text + n, sizeof kept[0] - (size_t)n, fmt, args);
     va_end(args);
     return slice_str(text);
+}
+
+uint32_t rows_group_after(const struct rows *r, uint32_t group, unsigned n)
+{
+    return 1 + (group - 1 + n) % r->c->o.groups;
+}
+
+/* A page of a scan has all accounts named "bank", and adds them up. */
+struct slice rows_account(const struct rows *r, uint32_t group, unsigned i)
+{
+    if (r->c->o.across)
+        return rows_key(r, rows_group_after(r, group, i), "branch%u", i);
+    return rows_key(r, group, "bank%u", i);
 }
 
 uint32_t rows_group(struct asker *x)

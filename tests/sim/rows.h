@@ -17,6 +17,9 @@
  *   queue       each element is popped once, in order           row_queue.c
  *   blocking    ... by those who wait until they are woken      row_queue.c
  *   leftovers   no page stays without a key that names it       row_leftover.c
+ *   pairs       counters of several groups have one history     row_pair.c
+ *   token       a key that is renamed is always found once      row_token.c
+ *   jobs        scripts move each element to a key that it names row_queue.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -45,7 +48,10 @@
     X(queue)                                                                   \
     X(leftovers)                                                               \
     X(evaluations)                                                             \
-    X(blocking)
+    X(blocking)                                                                \
+    X(pairs)                                                                   \
+    X(token)                                                                   \
+    X(jobs)
 
 enum row_number {
 #define X(name) ROW_##name,
@@ -90,10 +96,13 @@ ROW_LIST(X)
 
 /* What was heard of a group, by whomever; or, where slots move, of keys with
  * one tag, wherever they are: their clock and versions do not go back either.
- * Then pages of scans are of a group, and what lives together is by itself. */
+ * Then pages of scans are of a group, and what lives together is by itself. So
+ * are the coordinators: that of "default", and that of one other keyspace. */
 enum {
     HEARD_IN_PAGES = CLUSTER_GROUPS_MAX,
     HEARD_TOGETHER = 2 * CLUSTER_GROUPS_MAX,
+    HEARD_COORDINATOR,
+    HEARD_OTHER_COORDINATOR,
     HEARD_COUNT,
 };
 struct heard {
@@ -132,6 +141,8 @@ void rows_stop(struct rows *r);
 unsigned rows_waiting(const struct rows *r);
 /* It was too long: fail with what the first of them waits for. */
 _Noreturn void rows_waited(const struct rows *r);
+/* Fail if a request was asked more than `ms` ago, and is not answered. */
+void rows_none_waits(const struct rows *r, uint64_t ms);
 /* Replicas are equal: what has still to happen by itself? NULL: nothing. */
 const char *rows_unsettled(struct rows *r);
 /* Nobody waits, replicas are equal: what do the stores hold? */
@@ -156,6 +167,10 @@ uint64_t rows_latest(const struct rows *r, uint32_t group);
  * used again after several calls. */
 struct slice rows_key(const struct rows *r, uint32_t group, const char *fmt,
                       ...) PRINTF(3, 4);
+/* The group `n` places after this one, among those that there were at first. */
+uint32_t rows_group_after(const struct rows *r, uint32_t group, unsigned n);
+/* An account of the group's bank in "default"; as rows_key(). */
+struct slice rows_account(const struct rows *r, uint32_t group, unsigned i);
 uint32_t rows_group(struct asker *x); /* any that there was at first */
 uint32_t rows_group_now(const struct rows *r, struct rng *rng); /* that is */
 /* The group that has this key; 0: nobody, its slot is on its way. */

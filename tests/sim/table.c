@@ -11,11 +11,12 @@
  * FILE has a line NAME SEED per bug; NAME SEED LOSS if it takes one kind of
  * losses in all seeds (faults.h); NAME SEED moves if nodes and replicas have to
  * come and go in all of them, NAME SEED slots if slots do, too, NAME SEED
- * regroup if groups do as well, NAME SEED types if it takes collections; or
- * NAME PROGRAM TEST if only a unit test can show it (unit_row.h); # begins a
- * comment. --only NAME takes one bug, --max N tries fewer seeds, --jobs N runs
- * so many at once, --quiet is silent about what the first seed found. Ends with
- * 1 if a bug was not found, or if a seed that finds one fails without it. */
+ * regroup if groups do as well, NAME SEED types if it takes collections, NAME
+ * SEED across if it takes transactions across groups; or NAME PROGRAM TEST if
+ * only a unit test can show it (unit_row.h); # begins a comment. --only NAME
+ * takes one bug, --max N tries fewer seeds, --jobs N runs so many at once,
+ * --quiet is silent about what the first seed found. Ends with 1 if a bug was
+ * not found, or if a seed that finds one fails without it. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -124,6 +125,7 @@ static bool read_row(const char *line, struct row *r)
                  : !strcmp(loss, "slots")   ? WANDER_SLOTS
                  : !strcmp(loss, "regroup") ? WANDER_GROUPS
                  : !strcmp(loss, "types")   ? WANDER_TYPES
+                 : !strcmp(loss, "across")  ? WANDER_ACROSS
                                             : WANDER_SOME;
     return n == 2 || r->losses || r->wanders;
 }
