@@ -10,6 +10,7 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
 #include "proto/op/absence.h"
+#include "proto/op/round.h"
 
 enum { BUCKETS = 32768, CHECK_VERSION_BEFORE_KEY = 16 };
 
@@ -122,7 +123,17 @@ static bool note_written(void *arg, struct slice key)
     return true;
 }
 
-/* A COMMIT needs no look: who checks one of its keys waits for its locks. */
+static void note_calls(struct checking *x, struct slice calls)
+{
+    struct reader r = reader_of(calls);
+    struct operation o;
+
+    while (operation_decode(&r, &o) == STATUS_OK)
+        if (o.op == OP_CALL)
+            operation_named_keys(&o, note_written, x);
+}
+
+/* A COMMIT counts too: its locks go before its removals are noted. */
 static void note_command(struct checking *x, const struct command *c)
 {
     const struct operation *o = &c->operation;
@@ -130,6 +141,7 @@ static void note_command(struct checking *x, const struct command *c)
     struct reader r = reader_of(o->value);
     struct sweep_reader lines;
     struct sweep_line line;
+    struct commit commit;
     struct exec e;
 
     x->keyspace = c->keyspace;
@@ -139,9 +151,9 @@ static void note_command(struct checking *x, const struct command *c)
             note_written(x, line.of.user_key);
         }
     } else if (o->op == OP_EXEC && exec_decode(o->value, &e) == STATUS_OK) {
-        for (r = reader_of(e.calls); !operation_decode(&r, &inside);)
-            if (inside.op == OP_CALL)
-                operation_named_keys(&inside, note_written, x);
+        note_calls(x, e.calls);
+    } else if (o->op == OP_COMMIT && !commit_decode(o->value, &commit)) {
+        note_calls(x, commit.operations);
     } else if (o->op == OP_JOIN && !operation_decode(&r, &inside) &&
                (inside.op == OP_TRANSACT || operation_has_calls(inside.op))) {
         x->all_written = true; /* its keys are in its parts */
