@@ -325,7 +325,7 @@ static void send(struct asker *x, struct sim_loop *l, instant deadline)
         .conn = (uint64_t)x->generation << 32 | x->place, .id = x->id};
     loop_request(x->of->c, l, &q);
     if (x->o.op != OP_EVAL || !(x->o.argument & EVAL_MAY_CROSS) || x->o.flags ||
-        asker_below(x, 4))
+        !x->out /* the node has crashed */ || asker_below(x, 4))
         return;
     /* The script may yet write this key, so the read has to wait for it. */
     q.operation = (struct operation){

@@ -7,6 +7,7 @@
 #include "node/core/jobs/verify.h"
 #include "node/core/peer/peer_item.h"
 #include "node/core/request/large_write.h"
+#include "node/core/txn/coordinator.h"
 #include "tests/sim/invariants.h"
 
 #define XXH_INLINE_ALL
@@ -471,6 +472,7 @@ static void shard_empty(struct invariants *v, const struct sim_node *n,
     nothing(v, n, s->pending_bytes, "pending bytes");
     nothing(v, n, s->forwards.count, "forwarded requests");
     nothing(v, n, large_write_count(s), "large writes");
+    nothing(v, n, coordinator_is_busy(s), "coordinators");
     nothing(v, n, s->scans, "scans");
     nothing(v, n, s->scans_passed_on, "scans that were passed on");
     for (unsigned k = 0; k < s->n_replicas; k++) {

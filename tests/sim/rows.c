@@ -86,9 +86,10 @@ unsigned rows_waiting(const struct rows *r)
 
 static _Noreturn void waited(const struct asker *x)
 {
-    rows_fail(x, "waited in vain for an answer to op %d, key %.*s: %u times, "
+    rows_fail(x, "waited in vain for an answer to op %d%s, key %.*s: %u times, "
               "the last refusal was %s",
-              (int)x->o.op, (int)MIN_OF(x->o.key.size, (size_t)40),
+              (int)x->o.op, x->o.flags & OPERATION_ANY_GROUP ? " across" : "",
+              (int)MIN_OF(x->o.key.size, (size_t)40),
               (const char *)x->o.key.data, x->attempts, status_name(x->last));
 }
 
