@@ -502,9 +502,9 @@ enum coat_status coat_expire(struct coat_client *client, struct coat_bytes key,
  *     coat_transact(client, t, NULL, on_reply, user);
  *     coat_transaction_free(t);
  *
- * All its keys have to be in one group. That is true of keys that share a hash
- * tag, such as "{cart7}a" and "{cart7}b", and of all keys of a keyspace created
- * with COAT_KEYSPACE_TOGETHER.
+ * It may use any keys, and is faster if they are in one group: if they share a
+ * hash tag, as "{cart7}a" and "{cart7}b" do. Across groups, the version of what
+ * it has written is reported as 0.
  *
  * The functions that add conditions and operations copy their arguments and
  * report no errors: coat_transact() returns the first one. */
@@ -574,7 +574,7 @@ void coat_transaction_expire(struct coat_transaction *t, struct coat_bytes key,
  * If a condition caused the error, `number` is -1 for the first, -2 for the
  * second, ...
  *
- *   COAT_CROSS_GROUP  the keys are in several groups
+ *   COAT_CROSS_GROUP  keys of several groups, before `coatcheck upgrade`
  *   COAT_TOO_LARGE    more than 128 conditions and operations, 4 MiB in all, 32
  *                     MiB of values to look at, or 16 MiB of results; returned
  *                     at once or in the reply
@@ -630,8 +630,8 @@ enum coat_keyspace_set {
     COAT_KEYSPACE_KEYS = 1 << 0,  /* keys_max is given, */
     COAT_KEYSPACE_BYTES = 1 << 1, /* ... bytes_max, */
     COAT_KEYSPACE_TTL = 1 << 2,   /* ... default_ttl */
-    /* Only to create one: keep all its keys in one group, so that a transaction
-     * can use any of them. Its speed and size are then those of one group.
+    /* Only to create one: keep all its keys in one group. All transactions are
+     * fast then, but its speed and size are those of one group.
      * (Libraries older than this flag cannot watch a single key there:
      * COAT_WRONG_VERSION, nor scan or watch by a tag.) */
     COAT_KEYSPACE_TOGETHER = 1 << 3,

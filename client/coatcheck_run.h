@@ -13,8 +13,8 @@
  *
  * All commands about keys that the Redis listener has can be run, those of
  * strings too, and scripts by EVAL and EVAL_RO. Each is atomic and is executed
- * once, like any write; its keys have to be in one group, as those of a
- * transaction. Reads are linearizable. A command is ordered by its first key.
+ * once, like any write; it may use keys of any groups, as a transaction
+ * may. Reads are linearizable. A command is ordered by its first key.
  * Commands that wait (BLPOP and its kin), MULTI, EVALSHA and messages are the
  * Redis listener's alone.
  *
@@ -23,7 +23,7 @@
  * struct coat_answer takes about 60 bytes more for each. Above 4 MiB the answer
  * is fetched in pieces, and the timeout is that of each. If the leader changes
  * meanwhile it is read anew; the third time that is COAT_UNAVAILABLE. Other
- * answers have at most 16 MiB.
+ * answers, and those across groups, have at most 16 MiB.
  *
  * Other functions see such a key as one: they delete it, let it expire, list it
  * and watch it. Those that want its value end COAT_WRONG_TYPE. */
@@ -73,7 +73,7 @@ void coat_answer_free(struct coat_answer *answer);
  *
  *   COAT_INVALID      there is no such command, or it takes other words: see
  *                     coat_client_refusal()
- *   COAT_CROSS_GROUP  its keys are in several groups
+ *   COAT_CROSS_GROUP  keys of several groups, before `coatcheck upgrade`
  *   COAT_TOO_LARGE    it would read, write or answer too much at once */
 enum coat_status coat_run(struct coat_client *client,
                           const struct coat_bytes *words, size_t n,

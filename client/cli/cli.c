@@ -163,8 +163,9 @@ static const char *advice(enum coat_status status)
         [COAT_WRONG_TYPE] = "nothing was changed: `coatcheck run TYPE KEY` "
                             "shows the key's type; use `coatcheck run` for "
                             "collections",
-        [COAT_CROSS_GROUP] = "nothing was done: give all keys the same hash "
-                             "tag, as in {cart7}a {cart7}b",
+        [COAT_CROSS_GROUP] = "nothing was done: run `coatcheck upgrade`, or "
+                             "give all keys the same hash tag, as in {cart7}a "
+                             "{cart7}b",
         [COAT_TOO_LARGE] = "nothing was done: split it into smaller requests",
         [COAT_QUOTA] = "nothing was written: delete keys, or raise the limit "
                        "with `coatcheck keyspace alter`",

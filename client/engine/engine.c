@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/engine/across.h"
 #include "client/engine/detail.h"
 #include "client/engine/engine.h"
 #include "client/engine/retry.h"
@@ -158,6 +159,7 @@ static bool may_read(struct coat_client *c, const struct request *r,
     while (w && w->number > r->number)
         w = request_of(order_older(&w->order));
     return !w || (w->link == l && !order_wants_void(&w->order) &&
+                  w->order.crosses == r->order.crosses &&
                   (w->place == REQUEST_SENT || w->place == REQUEST_QUEUED));
 }
 
@@ -215,6 +217,8 @@ void engine_dispatch(struct coat_client *c, struct request *r)
         map_fetch_want(c);
         return;
     }
+    if (!r->attempts && !r->by)
+        across_plan(c, r);
     group = group_of(c, r);
     if (!c->routes.leader[group])
         map_fetch_want(c);
@@ -465,9 +469,11 @@ void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
     }
     if (r->order.voided && settle_void_won(r, o)) {
         engine_ready(c, r);
-        settle_renew(c, r);
+        settle_renew(c, r, STATUS_NOT_MET);
         return;
     }
+    if (across_escalates(c, r, o))
+        return;
     if (r->order.voided && settle_void_denied(r, o)) {
         engine_ready(c, r);
         return;

@@ -3,6 +3,7 @@
  * link.c       connections to nodes: sending, receiving, up and down
  * map_fetch.c  asks for the cluster map, keeps the nodes' peers up to date
  * engine.c     where a request goes next, and how it ends
+ * across.c     which requests go to the coordinator
  * settle.c     what was given up is decided before a later write goes out
  * fail_fast.c  ends what nobody is left to answer
  * leave.c      groups need not remember a client that has ended
@@ -248,8 +249,8 @@ struct slice settle_void_of(struct coat_client *c, const struct request *r);
 /* Does this answer to the write `r` say that its void was executed instead? */
 bool settle_void_won(const struct request *r, const struct outcome *o);
 /* Then `r`, which has come back, is as if it had been refused, and has no id.
- */
-void settle_renew(struct coat_client *c, struct request *r);
+ * The id that it had has this result. */
+void settle_renew(struct coat_client *c, struct request *r, enum status result);
 /* Does this answer to `r` deny its void, and is there a modest one? Then that
  * is sent from now on. */
 bool settle_void_denied(struct request *r, const struct outcome *o);

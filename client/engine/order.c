@@ -159,6 +159,7 @@ bool order_may_send(const struct order *o, const struct order_write *w,
         return false;
     x = order_older(w);
     if (x && (x->sent_on != connection || x->alone || w->alone ||
+              x->crosses != w->crosses ||
               (x->doubtful && !PLANTED(BEHIND_A_DOUBT))))
         return false;
     return !younger_open(w);
@@ -206,7 +207,7 @@ void order_doubt(struct order *o, struct order_write *w)
 
 void order_renew(struct order *o, struct order_write *w)
 {
-    assert(w->doubtful && w->voided && !w->sent_on);
+    assert(w->doubtful && !w->sent_on);
     w->doubtful = w->voided = false;
     o->doubts--;
 }

@@ -8,7 +8,7 @@
  * Invariant: when a write goes out, no younger one to its key has been executed
  * and no copy of one still can be; and each copy of an older one that can still
  * be executed is ahead of it on the same connection. So it goes out
- *   - when all older ones are on that connection, and none is doubtful;
+ *   - when all older ones are on that connection and route, and none is doubtful;
  *   - when no younger one is on its way or doubtful; and
  *   - never after a younger one has ended that was executed, or may have been:
  *     it is OVERTAKEN.
@@ -39,6 +39,8 @@ struct order_write {
     bool voided;         /* a void was sent: from then on only voids are */
     bool alone;          /* it can have no void, so it is never on its way
                             together with another; set after order_add */
+    bool crosses;        /* it goes to the coordinator, which keeps no order
+                            with groups; set before it is sent */
     const void *sent_on; /* the connection, NULL while not on its way */
 };
 
@@ -77,7 +79,8 @@ void order_refused(struct order *o, struct order_write *w);
 
 /* Nobody knows what became of a try of `w`. */
 void order_doubt(struct order *o, struct order_write *w);
-/* Its void, which has come back (order_refused), was executed in its place. */
+/* Its void, which has come back (order_refused), was executed in its place, or
+ * it was refused for good. */
 void order_renew(struct order *o, struct order_write *w);
 
 /* `w` ends, and was not refused for certain: what was sent of it may have been

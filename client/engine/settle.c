@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "client/engine/across.h"
 #include "client/engine/engine.h"
 #include "proto/codec/codec.h"
 
@@ -38,14 +39,14 @@ static bool ask(struct coat_client *c, struct given_up *e)
     const struct slice keyspace = slice_str(c->settings.keyspace);
     struct operate_request m = {
         .keyspace = keyspace,
-        .operation = given_up_void(buf_slice(&e->key)),
+        .operation = given_up_void_for(e),
         .session = {.sequence = 1},
     };
     struct request *r = request_take(&c->pool);
     struct buf room = {0};
 
     r->op = REQUEST_VOID;
-    r->slot = e->slot;
+    r->slot = e->any_group ? across_slot(c) : e->slot;
     r->consistency = CONSISTENCY_LINEARIZABLE;
     r->deadline = instant_add(engine_now(c), c->settings.timeout);
     r->user = e;
@@ -225,20 +226,22 @@ bool settle_void_denied(struct request *r, const struct outcome *o)
     return r->modest;
 }
 
-void settle_renew(struct coat_client *c, struct request *r)
+void settle_renew(struct coat_client *c, struct request *r, enum status result)
 {
-    identity_has_copies(r->by, &r->session);
-    identity_answered(r->by, &r->session, STATUS_NOT_MET);
+    if (r->order.doubtful)
+        identity_has_copies(r->by, &r->session);
+    identity_answered(r->by, &r->session, result);
     identity_forget(r->by, &r->session);
     r->by = NULL;
-    /* Its old copies may still be answered, with the void's result. */
+    /* Its old copies may still be answered, with that result. */
     (void)calls_take(&c->calls, r->id);
     if (calls_add(&c->calls, r->deadline, r, &r->id))
         assert(!"no room for a call where one was taken");
-    r->attempts--; /* that void was none of its own */
+    r->attempts--; /* that try does not count */
     r->pauses = r->quick = 0;
     r->refusal = STATUS_OK;
-    order_renew(&c->order, &r->order);
+    if (r->order.doubtful)
+        order_renew(&c->order, &r->order);
     engine_wake_key(c, r);
 }
 

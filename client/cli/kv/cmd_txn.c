@@ -1,4 +1,4 @@
-/* cmd_txn.c - the command txn: compare, then, else, over one group's keys. */
+/* cmd_txn.c - the command txn: compare, then, else, over any keys. */
 #include <argp.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,9 +35,9 @@ static error_t take(int key, char *arg UNUSED, struct argp_state *state)
 static const struct argp argp = {
     NULL, take, "CLAUSE...|-",
     "Execute a transaction atomically: if all conditions hold, the `then` "
-    "operations run, otherwise the `else` operations. Its keys must be in one "
-    "group. That is true of keys that share a hash tag, such as {cart7}a and "
-    "{cart7}b, and of all keys of a keyspace created with --together. Each "
+    "operations run, otherwise the `else` operations. It may use any keys, "
+    "and is faster if they share a hash tag, as {cart7}a and {cart7}b do. "
+    "Across groups, the version of what it has written is shown as 0. Each "
     "CLAUSE is one argument, or, with -, one line of standard input.\v"
     "Clauses:\n"
     "  if [value] KEY =|!= VALUE        byte by byte\n"
