@@ -160,7 +160,7 @@ def a_backlog_of_many_delayed_jobs_reaches_its_queue():
     move_backlog(17_000, 20)
 
 
-@test(full=True)
+@test(full=True, alone=ALONE)
 def a_backlog_of_large_delayed_jobs_reaches_its_queue():
     """The same with 9,000 jobs that have 19 MiB together."""
     move_backlog(9000, 2200)

@@ -520,13 +520,26 @@ void apply_on_applied(struct shard *s, const struct event *e,
     }
 }
 
+/* A large transaction writes as fast as a store takes it, and so stalls those of
+ * all replicas alike. */
+static bool is_flooded(const struct shard *s, const struct replica *r)
+{
+    for (unsigned i = 0; i < r->machine.locks.n; i++)
+        if (r->machine.locks.v[i].chunk)
+            return true;
+    return !instant_reached(s->now, r->staging_until);
+}
+
 /* A leader whose store has refused for longer than an election timeout gives
  * way to one whose store does not (SAFETY, Grey failure). */
 static void give_way(struct shard *s, struct replica *r, instant *since,
                      struct effects *fx)
 {
+    enum { FLOODED_TIMEOUTS = 10 };
+
     if (r->role != GROUP_LEADER ||
-        instant_since(s->now, *since).ms < s->o.election.ms)
+        instant_since(s->now, *since).ms <
+            s->o.election.ms * (is_flooded(s, r) ? FLOODED_TIMEOUTS : 1))
         return;
     *since = s->now; /* not again at once */
     log_warn("store_refuses", "group=%u", r->group);

@@ -124,6 +124,7 @@ struct replica {
     } hold;                    /* backup_barrier.h */
     struct participant participant;
     instant rounds_paused;     /* its coordinators begin none before */
+    instant staging_until;     /* it has staged a large round lately */
     uint64_t removals_from;    /* txn/removals.h: earlier tokens do not hold */
     struct watched *watched;   /* see watch/watches.h */
     struct group_jobs *jobs;   /* see jobs/jobs.h */

@@ -131,6 +131,7 @@ static void fail_round(struct shard *s, struct coordinator *c, enum status why,
 /* Append the next segment to its participant's list. */
 static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
 {
+    struct replica *leader = coordinator_leader(s, c);
     struct txn_round *round = c->round;
     uint8_t key[DECISION_KEY_BYTES];
     struct buf calls = {0}, chunk = {0};
@@ -150,6 +151,8 @@ static void stage(struct shard *s, struct coordinator *c, struct effects *fx)
     }
     p = partner_of(c, remote_group(round->remote, round->staging)->id);
     p->has_garbage = p->has_staged = true;
+    if (leader)
+        leader->staging_until = instant_add(s->now, MS(TXN_PATIENCE_MAX_MS));
     words[1] = decision_key(c, p->group, true, key);
     if (!round->staged) {
         p->commit = commit_of(round, round->staging);

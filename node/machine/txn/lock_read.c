@@ -5,7 +5,7 @@
 #include "proto/slot.h"
 
 enum {
-    LOOP_ITEMS = 512,
+    LOOP_ITEMS_BYTES = 16 << 10,
     LOOP_BYTES = 256 << 10,
     LIST_KEYS = 65536, /* that are visited for one reply */
 };
@@ -128,10 +128,12 @@ enum status lock_read_run(const struct read_call *l, enum read_call_where where,
     enum status st = lock_request_decode(l->operation.value, &request);
     struct reader r = reader_of(request.items);
 
+    if (loop && request.items.size > LOOP_ITEMS_BYTES)
+        return STATUS_INCOMPLETE;
     for (unsigned n = 0; st == STATUS_OK && lock_item_read(&r, &item); n++) {
         size_t before = out->size;
         bool lists = item.name.data[0] == LOCK_LIST;
-        if (loop && (lists || n == LOOP_ITEMS))
+        if (loop && lists)
             return STATUS_INCOMPLETE;
         x.want = MAX_OF(item.want, (uint32_t)LAYOUT_VALUE_HEADER_BYTES);
         st = lists ? list(&x, item.name, read, walk, arg)

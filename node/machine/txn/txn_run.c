@@ -8,13 +8,13 @@
 enum {
     OUTCOME_BYTES = 128,  /* what an entry has around a reply, at most */
     ROUND_WORK = 16384,   /* pages that the calls of one entry may touch */
-    GUESS_SLOW_MS = 250,  /* a slow take goes on so long after a guess */
+    GUESS_SLOW_MS = 750,  /* a slow take goes on so long after a guess */
 };
 
 /* ---- records ---- */
 
-/* A script may loop for ever on a wrong guess. It gets as much time again as it
- * took to come here, so the passes of a long script double in length. */
+/* A script may loop for ever on a wrong guess. It gets three times as long as
+ * it took to come here, so a long script needs few passes. */
 static void guess(struct pass *x)
 {
     struct script_context *c = &x->context;
@@ -25,7 +25,8 @@ static void guess(struct pass *x)
     x->r->lacks = true;
     spent = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
     if (c->slow)
-        c->limit_ms = spent + MAX_OF(spent, (uint64_t)GUESS_SLOW_MS);
+        c->limit_ms = MIN_OF(4 * spent + GUESS_SLOW_MS,
+                             (uint64_t)SCRIPT_CONTEXT_SLOW_MS);
 }
 
 static enum status read_record(void *arg, struct slice key, uint32_t want,
