@@ -7,7 +7,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/script_private.h"
 
-enum { TRIES_MAX = 8, CONTENDED_MS = 1000 };
+enum { TRIES_MAX = 8, LOCK_WAITS_MAX = 2, CONTENDED_MS = 1000 };
 
 /* Its members from `from` on wait again, unless they are answered. */
 static void dismiss(struct shard *s, struct round *round, unsigned from)
@@ -99,6 +99,7 @@ void round_run(struct shard *s, struct replica *r, struct round *round,
     for (unsigned i = 0; i < round->n; i++) {
         const struct deferred_request *x = round->members[i]->held;
         h->takes[i].operation = &x->operation;
+        h->takes[i].impatient = round->members[i]->lock_waits >= LOCK_WAITS_MAX;
         h->takes[i].logged =
             x->session.sequence && !(x->operation.argument & EVAL_FIRST);
     }
@@ -230,6 +231,7 @@ static void settle_next(struct shard *s, struct evaluation *x,
         x->slow = true;
     } else if (h->next == STATUS_BUSY) {
         x->locked = true;
+        x->lock_waits++;
         x->releases = releases;
         x->tries = MAX_OF(x->tries, 1u);
     } else if (h->elsewhere.size) {

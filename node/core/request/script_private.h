@@ -24,6 +24,7 @@ struct evaluation {
     uint64_t after, index; /* this batch and this entry are applied before */
     unsigned tries;        /* whose checks failed, or whose list was old */
     uint32_t releases;     /* locks.releases, when it met a lock */
+    unsigned lock_waits;   /* ... for how many it has waited */
     bool locked;           /* ... it waits for another release */
     bool slow;
     bool answered;         /* it stays until its round ends */

@@ -22,7 +22,9 @@
  * lasts is rejected instead.
  *
  * A script that meets a lock (txn/participant.h) waits for its release. Its
- * next round holds the open batch too, and with that the next PREPARE.
+ * next round holds the open batch too, and with that the next PREPARE. That
+ * fails if other scripts have their turn first. So at its third lock a script
+ * that may cross groups ends with CROSS_GROUP, and the coordinator runs it.
  *
  * Sessions are not checked here. A duplicate of an executed script runs again,
  * and its EXEC finds the cached reply when it is applied.

@@ -156,11 +156,12 @@ static bool break_off(struct running *x, struct take *t)
 {
     struct script_context *c = &x->context;
     bool foreign = c->stop == STATUS_CROSS_GROUP && x->key.size;
+    bool gives_up = c->stop == STATUS_BUSY && t->impatient;
     const char *error = c->stop == STATUS_INVALID ? c->error : NULL;
 
     if (foreign && c->eval->flags & EVAL_ANYWHERE && !t->logged) {
         buf_append(&x->r->elsewhere, x->key.data, x->key.size);
-    } else if (c->stop == STATUS_CROSS_GROUP && c->may_cross) {
+    } else if ((c->stop == STATUS_CROSS_GROUP || gives_up) && c->may_cross) {
         t->crosses = true;
         error = "";
     } else if (foreign) {

@@ -35,6 +35,7 @@ enum take_verdict {
 struct take {
     const struct operation *operation; /* one that eval_decode() likes */
     bool logged; /* only the log can tell its answer */
+    bool impatient; /* if it may cross, a lock makes it CROSS_GROUP */
     uint64_t sender; /* txn_run.h: takes of one sender keep their order */
     const char *fault; /* txn_run.h: it fails with this error; or NULL */
 
