@@ -376,7 +376,8 @@ static void go(struct cluster *c, struct asker *x)
     bool write = operation_is_write(x->o.op);
     bool momentary = write && x->kind->momentary;
     struct sim_node *n = momentary ? at_the_last_moment(x) : choose(x);
-    uint64_t ms = 300 + asker_below(x, 1500);
+    uint64_t ms = x->of->deadline_ms ? x->of->deadline_ms
+                                     : 300 + asker_below(x, 1500);
     struct sim_loop *l;
     instant deadline;
 

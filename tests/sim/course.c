@@ -166,7 +166,6 @@ static enum wanders draw_across(struct course *x, uint64_t seed)
     static const enum row_number rows[] = {
         ROW_bank,  ROW_expiry, ROW_collections, ROW_pairs,
         ROW_token, ROW_jobs,   ROW_evaluations};
-    unsigned victims = x->o.victims;
     enum wanders what;
     struct rng rng;
 
@@ -175,14 +174,14 @@ static enum wanders draw_across(struct course *x, uint64_t seed)
     x->o.segment_bytes = 0;
     x->o.groups = MAX_OF(x->o.groups, 2u);
     what = draw_types(x, seed);
-    if (rng_below(&rng, 2))
-        x->o.victims = victims;
     for (unsigned i = 0; i < ROW_KINDS; i++)
         if (i != ROW_leftovers && rng_below(&rng, 2))
             x->askers[i] = 0;
     for (unsigned i = 0; i < ARRAY_LEN(rows); i++)
         x->askers[rows[i]] = rng_below(&rng, 2) ? ASKERS_OF_ROW_MAX : 0;
     x->askers[ROW_backups] = rng_below(&rng, 4) ? 0 : ASKERS_OF_ROW_MAX;
+    if (x->askers[ROW_backups])
+        x->askers[ROW_bank] = ASKERS_OF_ROW_MAX;
     x->o.lists = rng_below(&rng, 2);
     x->o.entry_bytes = rng_below(&rng, 3) ? 600u << rng_below(&rng, 4) : 0;
     x->o.part_bytes = rng_below(&rng, 2) ? 200 + rng_below(&rng, 800) : 0;
@@ -551,8 +550,10 @@ static void fine_weather(struct trial *t)
 {
     clients_run(&t->clients);
     rows_run(&t->rows);
+    t->rows.deadline_ms = FINE_MS;
     trial_run(t, FINE_MS + 500);
     rows_none_waits(&t->rows, FINE_MS);
+    t->rows.deadline_ms = 0;
     calm(t);
 }
 

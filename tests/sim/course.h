@@ -43,8 +43,7 @@ enum wanders {
     WANDER_SLOTS, /* ... and slots; groups never */
     WANDER_GROUPS, /* all four */
     WANDER_TYPES, /* one of these three, and keys hold collections */
-    WANDER_ACROSS, /* the same, or disks are damaged; and transactions use keys
-                      of several groups */
+    WANDER_ACROSS, /* the same, and transactions cross groups */
 };
 struct course course_wandering(uint64_t seed, enum wanders what);
 /* The cluster that speed is measured with: 5 nodes, 8 groups. */

@@ -34,6 +34,7 @@ struct pairing {
     struct key_state flag;
     uint64_t watched;       /* counter 0 behind the flag */
     unsigned reads, adds;   /* a bit for each counter */
+    bool hurries;           /* to read what it has added, before the commit */
     uint64_t began, floor[COUNTERS];
 };
 
@@ -158,6 +159,11 @@ static void next(struct asker *x)
     unsigned counter = (unsigned)asker_below(x, COUNTERS);
     uint64_t what = asker_below(x, 12);
 
+    if (k->hurries) {
+        k->hurries = false;
+        ask_plain(x, 31 - (unsigned)__builtin_clz(k->adds), false);
+        return;
+    }
     if (k->watch == WATCH_EXEC)
         k->watch = WATCH_NONE;
     if (k->watch || what < 2)
@@ -219,6 +225,8 @@ static void told_numbers(struct asker *x, const struct reply *r)
                   "version %" PRIu64 " held", seen.place[0] / 2 - k->watched,
                   k->flag.version);
     buf_append(&s->history, &seen, sizeof seen);
+    k->hurries = k->adds && !k->watch && asker_below(x, 2);
+    x->rest = k->hurries ? 1 + asker_below(x, 8) : 0;
 }
 
 static void told(struct asker *x, const struct reply *r)

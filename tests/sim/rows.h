@@ -117,6 +117,7 @@ struct rows {
     struct homes *homes;
     bool running;
     unsigned pause_max;
+    unsigned deadline_ms; /* of each attempt; 0: a short one, at random */
     struct heard heard[HEARD_COUNT];
     uint64_t clock[CLUSTER_GROUPS_MAX]; /* the latest that was applied */
     void *row[ROW_KINDS];
