@@ -11,14 +11,14 @@ enum {
     ASK_BYTES = 256 << 10,
     PASSES_TOGETHER = 8,     /* then the first member goes on alone */
     PASSES_BEFORE_ALL = 12,  /* then it reads ahead, under all locks */
-    ROUND_MS = 10000,
+    ROUND_MS = 20000,
     RETRY_MS = 20,           /* a postponed transaction */
     SLOW_PATIENCE_MS = 2000,
     ROUNDS_A_MS_BITS = 16,
 };
 
 static const char too_slow[] =
-    "ERR Script ended after 10 seconds of reading keys of several groups: "
+    "ERR Script ended after 20 seconds of reading keys of several groups: "
     "nothing was written";
 static const char too_large[] =
     "ERR Script would read, write or answer too much at once: nothing was "

@@ -181,7 +181,7 @@ enum {
     REDIS_LARGE_BYTES = 240 << 10, /* goes in parts
                                       (node/core/request/large_write.c) */
     REDIS_GIVE_UP_MS = 10000,      /* then its outcome is unknown */
-    REDIS_GIVE_UP_ACROSS_MS = 30000,
+    REDIS_GIVE_UP_ACROSS_MS = 60000,
 };
 
 /* An EFFECT_READ whose client has no room for the value. */

@@ -43,6 +43,8 @@ struct redis_block {
     enum phase phase;
     enum ending ending;
     bool apart;                /* TRYING: key by key */
+    bool takes_whole;          /* TAKING: from any key, as groups wake it in
+                                  no order */
     uint32_t at;               /* the key that the call is for */
     uint64_t wakings;
 
@@ -294,8 +296,10 @@ static void prepare_first(struct redis_block *b, uint32_t i)
         return;
     }
     b->phase = PHASE_TRYING;
-    b->apart = may_go_apart(b) && is_spread(b) &&
-               !redis_is_atomic(door_of(b)->l, b->cmd->database);
+    b->apart = may_go_apart(b) && is_spread(b);
+    b->takes_whole =
+        b->apart && redis_is_atomic(door_of(b)->l, b->cmd->database);
+    b->apart &= !b->takes_whole;
     if (b->apart)
         prepare_one(b, 0);
     else
@@ -428,7 +432,10 @@ static void whole(struct redis_cmd *cmd, enum redis_more *more)
     } else {
         k->state = WAIT_UNASKED;
         k->again = instant_add(node_now(), MS(b->status ? AGAIN_MS : 0));
-        if (b->status == STATUS_OK)
+        if (b->takes_whole && b->answer.size &&
+            b->answer.data[0] == ANSWER_ERROR)
+            b->takes_whole = false; /* another key has got another type */
+        else if (b->status == STATUS_OK)
             k->await.after = k->version;
     }
     b->phase = PHASE_WAITING;
@@ -448,7 +455,11 @@ static void joined(struct redis_cmd *cmd, struct buf *out)
 static void take(struct redis_block *b, uint32_t i)
 {
     b->phase = PHASE_TAKING;
-    prepare_one(b, i);
+    b->at = i;
+    if (b->takes_whole)
+        prepare(b, &b->call);
+    else
+        prepare_one(b, i);
     b->cmd->begun = node_now();
     b->cmd->hurried = true;
     redis_hurry(door_of(b));
