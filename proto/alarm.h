@@ -81,7 +81,10 @@
       "if its data is lost, run `coatcheck node replace` with its old number") \
     X(LOG_DROPPED, log_dropped, warning,                                       \
       "log lines were dropped in the last minute: their reader is too slow",   \
-      "check the program that reads this node's standard error")
+      "check the program that reads this node's standard error")               \
+    X(SLOTS_LOCKED, slots_locked, critical,                                    \
+      "a transaction has kept slots locked for more than 30 s",                \
+      "restore the coordinating group's majority, or see `coatcheck recover`")
 
 enum alarm {
 #define X(constant, name, severity, meaning, advice) ALARM_##constant,

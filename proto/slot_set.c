@@ -26,9 +26,8 @@ bool slot_set_meets(const struct slot_set *a, const struct slot_set *b)
     return false;
 }
 
-/* The next run from `slot` on; false: there is none. */
-static bool next_run(const struct slot_set *s, unsigned slot, unsigned *first,
-                     unsigned *last)
+bool slot_set_run(const struct slot_set *s, unsigned slot, unsigned *first,
+                  unsigned *last)
 {
     while (slot < SLOT_COUNT && !(word_at(s, slot) >> slot % 64))
         slot += 64 - slot % 64;
@@ -45,13 +44,13 @@ void slot_set_encode(const struct slot_set *s, struct buf *out)
 {
     unsigned first, last, runs = 0;
 
-    for (unsigned at = 0; next_run(s, at, &first, &last); at = last + 1)
+    for (unsigned at = 0; slot_set_run(s, at, &first, &last); at = last + 1)
         runs++;
     if (runs * RUN_BYTES >= SLOT_SET_BYTES) {
         buf_append(out, s->bits, SLOT_SET_BYTES);
         return;
     }
-    for (unsigned at = 0; next_run(s, at, &first, &last); at = last + 1) {
+    for (unsigned at = 0; slot_set_run(s, at, &first, &last); at = last + 1) {
         buf_u16(out, (uint16_t)first);
         buf_u16(out, (uint16_t)last);
     }

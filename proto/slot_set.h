@@ -28,6 +28,9 @@ static inline void slot_set_add(struct slot_set *s, unsigned slot)
 unsigned slot_set_count(const struct slot_set *s);
 /* Have they a slot in common? */
 bool slot_set_meets(const struct slot_set *a, const struct slot_set *b);
+/* The next run of slots from `slot` on. False: there is none. */
+bool slot_set_run(const struct slot_set *s, unsigned slot, unsigned *first,
+                  unsigned *last);
 
 /* Append it, in SLOT_SET_BYTES at most: as runs (u16 first | u16 last, in their
  * order) if these are shorter, else as bits. Equal sets give equal bytes. */

@@ -160,9 +160,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: log lines were dropped in the last minute: their reader is too slow"
           description: "check the program that reads this node's standard error"
+      - alert: CoatcheckSlotsLocked
+        expr: coatcheck_alarm{alarm="slots_locked"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a transaction has kept slots locked for more than 30 s"
+          description: "restore the coordinating group's majority, or see `coatcheck recover`"
       # Those of a later release than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|log_dropped"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|log_dropped|slots_locked"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -30,6 +30,7 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="certificate_flawed"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="not_a_member"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="log_dropped"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="slots_locked"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="good", alarm="no_leader"}', values: '1 0+0x70'}
     promql_expr_test:
@@ -39,6 +40,7 @@ tests:
           - {labels: '{alertname="CoatcheckClockJump", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLogDamaged", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLogDropped", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckSlotsLocked", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 61m
         exp_samples:
@@ -65,6 +67,7 @@ tests:
           - {labels: '{alertname="CoatcheckCertificateFlawed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckNotAMember", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckLogDropped", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckSlotsLocked", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 67m

@@ -1,6 +1,8 @@
 /* vitals.c - see vitals.h. */
 #include "node/core/vitals.h"
 
+#include <stdio.h>
+
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
 #include "node/core/shard_state.h"
@@ -22,6 +24,69 @@ void vitals_received(struct replica *r, const struct message *m)
 {
     if (m->type == MESSAGE_APPEND && m->term == r->term)
         r->seen.commit = m->append.commit;
+}
+
+/* ---- locks ---- */
+
+static uint64_t age_of(const struct shard *s, const struct lock *k)
+{
+    return k->seen.ms ? instant_since(s->now, k->seen).ms : 0;
+}
+
+/* Of a leader: another replica may only lack the entry that releases them. */
+static void add_locks(const struct shard *s, const struct replica *r,
+                      struct shard_vitals *sum)
+{
+    struct lock_vitals *oldest = &sum->oldest_lock;
+
+    for (unsigned i = 0; i < r->machine.locks.n; i++) {
+        const struct lock *k = &r->machine.locks.v[i];
+        const struct map_keyspace *space;
+        unsigned slots;
+        if (!k->round.number)
+            continue;
+        slots = slot_set_count(&k->slots);
+        sum->locked_slots += slots;
+        sum->stuck_locks += age_of(s, k) > VITALS_LOCK_MS;
+        if (age_of(s, k) <= oldest->age_ms)
+            continue;
+        *oldest = (struct lock_vitals){
+            .group = r->group,
+            .coordinator = s->map->owner[round_slot(k->keyspace)],
+            .slots = slots, .round = k->round.number, .age_ms = age_of(s, k)};
+        space = map_keyspace_find(s->map, k->keyspace);
+        snprintf(oldest->keyspace, sizeof oldest->keyspace, "%s",
+                 space ? space->name : "?");
+    }
+}
+
+/* Room in `all` for a lock of this age. NULL: it is full of older ones. */
+static struct lock_status *place_for(struct buf *all, uint64_t age_ms)
+{
+    struct lock_status *v = (void *)all->data, *youngest = v;
+
+    if (all->size < STATUS_LOCKS_MAX * sizeof *v)
+        return (void *)buf_grow(all, sizeof *v);
+    for (unsigned i = 1; i < STATUS_LOCKS_MAX; i++)
+        if (v[i].age_ms < youngest->age_ms)
+            youngest = &v[i];
+    return youngest->age_ms < age_ms ? youngest : NULL;
+}
+
+void vitals_list_locks(const struct shard *s, struct buf *all)
+{
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        const struct replica *r = s->replicas[i];
+        for (unsigned n = 0; r->raft && n < r->machine.locks.n; n++) {
+            const struct lock *k = &r->machine.locks.v[n];
+            struct lock_status *to =
+                k->round.number ? place_for(all, age_of(s, k)) : NULL;
+            if (to)
+                *to = (struct lock_status){r->group, k->keyspace,
+                                           k->round.number, age_of(s, k),
+                                           k->slots};
+        }
+    }
 }
 
 /* ---- replicas ---- */
@@ -159,6 +224,7 @@ static void add_leader(const struct shard *s, const struct map_group *g,
     if (ahead_ms > VITALS_CLOCK_MS)
         note(&sum->ahead, g->id);
     sum->ahead_ms = MAX_OF(sum->ahead_ms, ahead_ms);
+    add_locks(s, r, sum);
 }
 
 void vitals_add(const struct shard *s, struct shard_vitals *sum)
@@ -166,6 +232,8 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
     latency_buckets_merge(&sum->counts.commit, &s->counts.commit);
     latency_buckets_merge(&sum->counts.read_round, &s->counts.read_round);
     sum->counts.leader_changes += s->counts.leader_changes;
+    sum->counts.rounds += s->counts.rounds;
+    sum->counts.transactions += s->counts.transactions;
     for (unsigned i = 0; i < s->map->n_groups; i++) {
         const struct map_group *g = &s->map->groups[i];
         const struct map_replica *row = map_replica_on(g, s->o.node);

@@ -11,6 +11,7 @@
 #include "proto/base/latency_buckets.h"
 #include "proto/limits.h"
 
+struct buf;
 struct message;
 struct replica;
 struct shard;
@@ -18,6 +19,7 @@ struct shard;
 enum {
     VITALS_LAG_ENTRIES = 256, /* more than is on its way while clients write */
     VITALS_SILENT_MS = 5000,  /* nodes gossip twice a second */
+    VITALS_LOCK_MS = 30000,   /* the largest transactions need about 20 s */
 };
 
 /* What a shard counts while it works. */
@@ -47,6 +49,14 @@ struct troubled {
     uint32_t group;
 };
 
+/* The slots that a round (proto/op/round.h) has locked in a group. */
+struct lock_vitals {
+    uint32_t group, coordinator;
+    char keyspace[KEYSPACE_NAME_MAX + 1];
+    unsigned slots;
+    uint64_t round, age_ms;
+};
+
 /* Of some shards; zeroed: of none. */
 struct shard_vitals {
     struct shard_counts counts;
@@ -63,6 +73,10 @@ struct shard_vitals {
     struct troubled thin;     /* led here; it has fewer replicas than wanted */
     struct troubled ahead;    /* led here; its clock is ahead, */
     uint64_t ahead_ms;        /* ... the furthest by so much */
+    /* In groups that are led here: */
+    uint64_t locked_slots;
+    unsigned stuck_locks;     /* older than VITALS_LOCK_MS */
+    struct lock_vitals oldest_lock;
     /* The map has a replica here, and that does not vote, knows no leader or is
      * behind it. */
     struct troubled unready;
@@ -77,6 +91,10 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum);
 /* Entries that the group's replica here has yet to get or to apply; if it
  * leads, and that is more: those that its slowest voter lacks. */
 uint64_t vitals_lag(const struct shard *s, uint32_t group);
+
+/* Add the locks of all its replicas to `all`, an array of struct lock_status.
+ * The STATUS_LOCKS_MAX oldest are kept. */
+void vitals_list_locks(const struct shard *s, struct buf *all);
 
 struct peer_vitals {
     uint32_t node;

@@ -66,6 +66,22 @@ static void judge_replicas(const struct shard_vitals *s, struct health *h)
                "has too few replicas");
 }
 
+static void judge_locks(const struct shard_vitals *s, struct health *h)
+{
+    const struct lock_vitals *k = &s->oldest_lock;
+    char more[32] = "";
+
+    if (!s->stuck_locks)
+        return;
+    if (s->stuck_locks > 1)
+        snprintf(more, sizeof more, " (and %u more)", s->stuck_locks - 1);
+    say(h->alarms[ALARM_SLOTS_LOCKED],
+        "group %" PRIu32 ": round %" PRIu64 " has locked %u slot%s of keyspace "
+        "%s for %" PRIu64 " s; group %" PRIu32 " coordinates it%s",
+        k->group, k->round, k->slots, k->slots == 1 ? "" : "s", k->keyspace,
+        k->age_ms / 1000, k->coordinator, more);
+}
+
 static void judge_clocks(const struct vitals *v, struct health *h)
 {
     int64_t skew_ms = v->clock_skew_ms < 0 ? -v->clock_skew_ms
@@ -179,6 +195,7 @@ void health_judge(const struct vitals *v, struct health *out)
     *out = (struct health){0};
     judge_ready(v, out);
     judge_replicas(&v->shards, out);
+    judge_locks(&v->shards, out);
     judge_peers(v, out);
     judge_clocks(v, out);
     judge_machine(v, out);

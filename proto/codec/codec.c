@@ -151,6 +151,30 @@ static void node_fill_lists(struct arena *a, const struct node_status *from,
         to->notes[i] = text(a, from->notes[i]);
 }
 
+static void locks_fill(struct arena *a, const struct node_status *from,
+                       Coat__Wire__NodeStatus *to)
+{
+    Coat__Wire__SlotLock *rows = take(a, from->n_locks, sizeof *rows);
+    struct buf slots = {0};
+
+    to->n_locks = from->n_locks;
+    to->locks = take(a, from->n_locks, sizeof(void *));
+    for (unsigned i = 0; i < from->n_locks; i++) {
+        const struct lock_status *k = &from->locks[i];
+        buf_clear(&slots);
+        slot_set_encode(&k->slots, &slots);
+        coat__wire__slot_lock__init(&rows[i]);
+        rows[i].group = k->group;
+        rows[i].keyspace = k->keyspace;
+        rows[i].round = k->round;
+        rows[i].age = k->age_ms;
+        rows[i].slots.data = (uint8_t *)text(a, buf_slice(&slots));
+        rows[i].slots.len = slots.size;
+        to->locks[i] = &rows[i];
+    }
+    buf_release(&slots);
+}
+
 static Coat__Wire__NodeMemory *memory_fill(struct arena *a,
                                            const struct node_memory *from)
 {
@@ -220,6 +244,7 @@ static void node_fill(struct arena *a, const struct node_status *from,
     to->memory = from->has_memory ? memory_fill(a, &from->memory) : NULL;
     to->health = from->has_health ? health_fill(a, &from->health) : NULL;
     node_fill_lists(a, from, to);
+    locks_fill(a, from, to);
 }
 
 void status_reply_encode(const struct status_reply *m, struct buf *out)
@@ -341,6 +366,27 @@ static bool health_read(const Coat__Wire__NodeHealth *from, struct arena *arena,
     return true;
 }
 
+static bool locks_read(const Coat__Wire__NodeStatus *from, struct arena *arena,
+                       struct node_status *to)
+{
+    size_t n = MIN_OF(from->n_locks, (size_t)STATUS_LOCKS_MAX);
+    struct lock_status *locks = arena_alloc(arena, n * sizeof *locks);
+
+    if (!locks)
+        return false;
+    for (size_t i = 0; i < n; i++) {
+        const Coat__Wire__SlotLock *k = from->locks[i];
+        locks[i] = (struct lock_status){.group = k->group,
+                                        .keyspace = k->keyspace,
+                                        .round = k->round, .age_ms = k->age};
+        if (slot_set_decode(of_binary(k->slots), &locks[i].slots) != STATUS_OK)
+            return false;
+    }
+    to->locks = locks;
+    to->n_locks = (unsigned)n;
+    return true;
+}
+
 static enum status node_read(const Coat__Wire__NodeStatus *from,
                              struct arena *arena, struct node_status *to)
 {
@@ -373,6 +419,8 @@ static enum status node_read(const Coat__Wire__NodeStatus *from,
         to->memory = memory_read(from->memory);
     to->has_health = from->health != NULL;
     if (from->health && !health_read(from->health, arena, &to->health))
+        return STATUS_BAD_MESSAGE;
+    if (!locks_read(from, arena, to))
         return STATUS_BAD_MESSAGE;
     return node_read_lists(from, arena, to);
 }

@@ -13,6 +13,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "proto/op/operation.h"
+#include "proto/slot_set.h"
 
 /* Cluster ids and data directory ids are 128 random bits. */
 enum { ID_BYTES = 16 };
@@ -183,6 +184,15 @@ struct node_health {
     unsigned n_alarms;
 };
 
+enum { STATUS_LOCKS_MAX = 256 };
+
+/* client.proto, SlotLock. */
+struct lock_status {
+    uint32_t group, keyspace;
+    uint64_t round, age_ms;
+    struct slot_set slots;
+};
+
 /* What one node reports of itself; see client.proto, NodeStatus. */
 struct node_status {
     uint32_t node; /* 0 before cluster init */
@@ -214,6 +224,8 @@ struct node_status {
     struct slice state;
     const struct slice *notes;
     unsigned n_notes;
+    const struct lock_status *locks;
+    unsigned n_locks;
     unsigned level;         /* of features that its program knows (limits.h) */
 };
 

@@ -13,6 +13,7 @@ from cluster import (Cluster, Hammer, Skipped, authority_of, die_with_parent,
                      expect, wait_until)
 from harness import test
 from scrape import fetch, metric
+from spread import Placement, connect
 from test_machines import set_clock, with_own_clocks
 
 
@@ -96,6 +97,59 @@ def alarms_tell_of_damaged_and_lost_replicas_until_they_are_made_anew():
         wait_until(lambda: c.cli("resume").code == 0, 30, "resume")
         wait_off(node, "lost", "quarantined")
         wait_ready(c, node)
+
+
+def strand_locks(c, leader, keys):
+    """While scripts have locked `keys`, kill their coordinator `leader` and one
+    more node of its group. Gives both, and a group that keeps its majority."""
+    seen = c.replicas_seen()
+    with contextlib.closing(connect(leader, 0)) as r:
+        for _ in range(10):  # each runs for 5 s
+            r.send("EVAL", "while true do end", len(keys), *keys)
+        lock = wait_until(lambda: c.status()["locks"], 30, "locks")[0]
+        nodes = {g: {n for h, n in seen if h == g} for g, _ in seen if g}
+        lost, group = next(
+            ({leader.number, n}, g) for g in nodes
+            for n in nodes[lock["coordinator"]] - {leader.number}
+            if len(nodes[g] - {leader.number, n}) == 2)
+        leader.kill()
+        c.nodes[min(lost - {leader.number})].kill()
+    return lost, group
+
+
+@test(full=True)
+def an_alarm_names_the_round_whose_coordinator_has_no_majority():
+    """Breaks if keys of a healthy group stay locked and nothing says why, or
+    if they stay locked after the coordinator's group is back."""
+    with Cluster(nodes=4, groups=4) as c:
+        c.wait_homes()
+        keys = Placement(c).apart(*"abcd")
+        with contextlib.closing(connect(c.nodes[1], 0)) as r:
+            expect(r.ask("MSET", *(w for k in keys for w in (k, "v"))) == "OK",
+                   "MSET")
+        leader, = (n for n in c.nodes.values() if
+                   metric(n, "coatcheck_coordinated_transactions_total") and
+                   metric(n, "coatcheck_coordinated_rounds_total"))
+        lost, group = strand_locks(c, leader, keys)
+        node = c.nodes[c.wait_leader(group)]
+        lock = wait_until(lambda: next((k for k in c.status()["locks"] if
+                                        k["group"] == group), None), 30, "lock")
+        wait_on(c, node, "slots_locked",
+                f"round {lock['round']} has locked 1 slot of keyspace default")
+        expect(f"group {lock['coordinator']} coordinates it" in
+               c.cli("status").text and
+               not c.leader_of(lock["coordinator"]), "the coordinator is named")
+        expect(metric(node, "coatcheck_locked_slots") >= 1 and
+               metric(node, "coatcheck_oldest_slot_lock_seconds") > 30,
+               "the gauges")
+        done = c.cli("recover", "--lost", ",".join(map(str, lost)))
+        expect(lock["round"] in done.text and "half applied" in done.text,
+               f"recover: {done.text}{done.err}")
+        for number in lost:
+            c.nodes[number].start().wait_ready()
+        wait_until(lambda: not c.status()["locks"], 60, "the locks go")
+        wait_off(node, "slots_locked")
+        expect(all(c.get(key) == b"v" for key in keys), "the keys are served")
 
 
 @contextlib.contextmanager

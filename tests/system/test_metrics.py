@@ -104,6 +104,7 @@ def metrics_tell_what_happened_and_are_those_of_the_manual():
             expect(total(name + "sum") / total(name + "count") <
                    total("uptime_seconds"), f"{name}sum is more than can be")
         text = fetch(first, "/metrics?groups=1")[1]
+    expect('op="lock"' not in text, "an operation between nodes has a series")
     compare_with_manual(text)
     compare_with_rules(text)
     promtool("check", "metrics", stdin=text)

@@ -6,11 +6,13 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/cli/admin/slot_locks.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/cluster/recover_force.h"
 #include "client/cli/cluster/recover_read.h"
 #include "client/cli/report.h"
 #include "proto/map/recover.h"
+#include "proto/op/round.h"
 
 enum { KEY_LOST = 300, KEY_FORCE, KEY_PREFER, KEY_NO_READ };
 
@@ -225,21 +227,38 @@ static void say_slots(const struct cli *cli, const struct claims_said *said)
                  "keys may be missing, however old");
 }
 
+static bool touches_data(const struct cluster_map *map,
+                         const struct recover_group *all)
+{
+    for (unsigned i = 1; i < map->n_groups; i++)
+        if (all[i].state != RECOVER_FINE)
+            return true;
+    return false;
+}
+
 /* Moves that --force ends: all, unless only the meta group needs it. */
 static unsigned moves_ended(const struct cluster_map *map,
                             const struct recover_group *all)
 {
-    for (unsigned i = 1; i < map->n_groups; i++)
-        if (all[i].state != RECOVER_FINE)
-            return map->n_moves;
-    return 0;
+    return touches_data(map, all) ? map->n_moves : 0;
+}
+
+/* The warning holds without locks, too: their entries may be the lost ones. */
+static void say_transactions(const struct cli *cli, const struct survey *s)
+{
+    slot_locks_print(s, 0, "unfinished transactions have locked these slots:\n",
+                     cli->out);
+    fputs("transactions across groups may be half applied: the last round of "
+          "each keyspace, and any whose writes are among those missing\n",
+          cli->out);
 }
 
 /* `said`: NULL if nobody knows. */
-static void say(const struct cli *cli, const struct cluster_map *map,
+static void say(const struct cli *cli, const struct survey *s,
                 const struct recover_group *all,
                 const struct claims_said *said, bool forced)
 {
+    const struct cluster_map *map = s->map;
     unsigned fine = 0, lost = 0, moves = moves_ended(map, all);
     char name[32];
 
@@ -266,6 +285,8 @@ static void say(const struct cli *cli, const struct cluster_map *map,
     else
         fprintf(cli->out, "some groups did not report their slots: in slots "
                 "that have moved, any key may be missing, however old\n");
+    if (map->level >= LEVEL_OF_ROUNDS && touches_data(map, all))
+        say_transactions(cli, s);
     fprintf(cli->out, "%u of %u groups have their majority, %u have lost it, "
             "%u are gone%s\n", fine, map->n_groups, lost,
             map->n_groups - fine - lost,
@@ -312,10 +333,11 @@ static json_t *group_json(const struct cluster_map *map,
     return j;
 }
 
-static void say_json(const struct cli *cli, const struct cluster_map *map,
+static void say_json(const struct cli *cli, const struct survey *s,
                      const struct recover_group *all,
                      const struct claims_said *said, bool changed)
 {
+    const struct cluster_map *map = s->map;
     json_t *j = json_object(), *groups = json_array();
 
     for (unsigned i = 0; i < map->n_groups; i++)
@@ -323,6 +345,7 @@ static void say_json(const struct cli *cli, const struct cluster_map *map,
     json_object_set_new(j, "groups", groups);
     json_object_set_new(j, "changed", json_boolean(changed));
     json_object_set_new(j, "moves_ended", json_integer(moves_ended(map, all)));
+    json_object_set_new(j, "locks", slot_locks_json(s, 0));
     if (said) {
         json_object_set_new(j, "slots_disputed", json_integer(said->disputed));
         json_object_set_new(j, "slots_sent", json_integer(said->sent));
@@ -396,13 +419,13 @@ static int force(struct cli *cli, const struct survey *s,
     if (code)
         return code;
     if (cli->output != OUTPUT_JSON)
-        say(cli, q->map, all, foreseen, true);
+        say(cli, s, all, foreseen, true);
     fflush(cli->out);
     code = recover_force(cli, s, q, &said);
     if (code)
         return code;
     if (cli->output == OUTPUT_JSON) {
-        say_json(cli, q->map, all, &said, true);
+        say_json(cli, s, all, &said, true);
         return 0;
     }
     if (said.disputed || said.sent || said.partly || said.empty)
@@ -465,9 +488,9 @@ static int judge(struct cli *cli, const struct survey *s,
                          "group has its majority; use `coatcheck node replace` "
                          "or `node remove` for lost nodes");
     else if (cli->output == OUTPUT_JSON)
-        say_json(cli, map, all, foreseen, false);
+        say_json(cli, s, all, foreseen, false);
     else
-        say(cli, map, all, foreseen, false);
+        say(cli, s, all, foreseen, false);
 out:
     buf_release(&why);
     free(all);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/cli/admin/alarms.h"
+#include "client/cli/admin/slot_locks.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/cli.h"
 #include "client/cli/report.h"
@@ -13,6 +14,7 @@
 #include "proto/map/map_recover.h"
 
 enum { KEY_MEMORY = 300 };
+enum { LOCK_SHOWN_MS = 1000 }; /* an ordinary round takes milliseconds */
 
 static const struct argp_option status_options[] = {
     {"memory", KEY_MEMORY, NULL, 0,
@@ -37,10 +39,11 @@ static const struct argp status_argp = {
     .args_doc = "",
     .children = cli_common,
     .doc =
-    "Show the state of all nodes and groups, and the active alarms. Exits with "
-    "3 if no node answers. With -o json, \"healthy\" is true if every node "
-    "answers and is ready, and every group has a leader and all of its "
-    "replicas, none of them far behind.",
+    "Show the state of all nodes and groups, the slots that transactions have "
+    "kept locked for a second or more, and the active alarms. Exits with 3 if "
+    "no node answers. With -o json, \"healthy\" is true if every node answers "
+    "and is ready, and every group has a leader and all of its replicas, none "
+    "of them far behind.",
 };
 
 static const char *text_of(struct slice s, char *to, size_t size)
@@ -349,6 +352,8 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
         fputc('\n', cli->out);
         print_groups(cli, s);
     }
+    slot_locks_print(s, LOCK_SHOWN_MS,
+                     "\nslots that transactions have locked:\n", cli->out);
     print_troubles(cli, s);
     alarms_print(s, cli->out);
 }
@@ -494,6 +499,7 @@ static void print_json(struct cli *cli, const struct survey *s, bool healthy)
     json_object_set_new(j, "notes", cluster_notes(s));
     json_object_set_new(j, "nodes", nodes);
     json_object_set_new(j, "groups", groups_json(s));
+    json_object_set_new(j, "locks", slot_locks_json(s, LOCK_SHOWN_MS));
     json_print(j, cli->out);
 }
 

@@ -154,8 +154,9 @@ SOURCE(requests)
     for (unsigned op = 1; op < OP_NEXT; op++) {
         const char *name = operation_kind((enum op)op)->name;
         char small[32] = "";
-        if (!operation_is((enum op)op, KIND_CLIENT | KIND_READ))
-            continue; /* a leader's own */
+        if (!operation_is((enum op)op, KIND_CLIENT | KIND_READ) ||
+            operation_is((enum op)op, KIND_UNORDERED))
+            continue; /* a node's own */
         for (unsigned i = 0; name[i] && i < sizeof small - 1; i++)
             small[i] = (char)tolower((unsigned char)name[i]);
         for (unsigned i = 0; i < ARRAY_LEN(asking_doors); i++) {
@@ -196,6 +197,17 @@ HISTOGRAM(commit_duration, v->shards.counts.commit)
 HISTOGRAM(read_round_duration, v->shards.counts.read_round)
 HISTOGRAM(apply_duration, v->meter.apply)
 HISTOGRAM(sync_duration, v->meter.sync)
+
+/* ---- transactions across groups ---- */
+
+NUMBER(transactions, v->shards.counts.transactions)
+NUMBER(rounds, v->shards.counts.rounds)
+NUMBER(locked_slots, v->shards.locked_slots)
+
+SOURCE(oldest_lock)
+{
+    expose_us(x, NULL, s->v->shards.oldest_lock.age_ms * 1000);
+}
 
 /* ---- groups and other nodes ---- */
 
@@ -381,6 +393,15 @@ static const struct metric metrics[] = {
      "Time to write a batch of committed entries into a store."},
     {"coatcheck_log_sync_duration_seconds", "histogram", sync_duration,
      "Time to write to the log, including fdatasync."},
+
+    {"coatcheck_coordinated_transactions_total", "counter", transactions,
+     "Transactions that coordinators on this node have decided."},
+    {"coatcheck_coordinated_rounds_total", "counter", rounds,
+     "Rounds in which those transactions were decided."},
+    {"coatcheck_locked_slots", "gauge", locked_slots,
+     "Slots that transactions have locked in the groups that this node leads."},
+    {"coatcheck_oldest_slot_lock_seconds", "gauge", oldest_lock,
+     "Age of the oldest of those locks; 0 if there is none."},
 
     {"coatcheck_groups", "gauge", roles, "Replicas on this node."},
     {"coatcheck_groups_without_leader", "gauge", leaderless,

@@ -47,6 +47,7 @@ struct status_post {
     unsigned n_inspect;
     struct node_memory memory; /* each loop adds its own */
     struct vitals vitals;      /* ... of these, too */
+    struct buf locks;          /* ... and of these: struct lock_status */
     /* the node's, from the main loop */
     enum init_state init;
     bool stopping, refused, mapless, map_unsaved;
@@ -237,6 +238,8 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
                          : x->mapless ? "without a map"
                                       : init_state_name(x->init));
     s->notes = notes;
+    s->locks = (void *)x->locks.data;
+    s->n_locks = (unsigned)(x->locks.size / sizeof *s->locks);
     health_judge(&x->vitals, &health);
     s->has_health = true;
     s->health = (struct node_health){slice_str(health.unready), alarms,
@@ -260,6 +263,7 @@ static void finish(struct loop *l, struct status_post *x)
         free(p->claims);
         free(p->replicas);
     }
+    buf_release(&x->locks);
     free(x->inspect);
     free(x);
 }
@@ -289,6 +293,7 @@ static void run_ask(struct loop *to, struct post *p)
     if (to->shard) {
         add_replicas(to, &x->parts[to->index], x->refused);
         shard_add_memory(to->shard, &x->memory);
+        vitals_list_locks(to->shard, &x->locks);
     }
     if (to->shard && x->claims)
         add_claims(to, &x->parts[to->index]);

@@ -50,6 +50,8 @@ void fake_status(struct fake_node *n, struct conn *c,
     m.node.has_health = n->health != NULL;
     if (n->health)
         m.node.health = *n->health;
+    m.node.locks = n->locks;
+    m.node.n_locks = n->n_locks;
     m.node.replicas = replicas;
     for (unsigned i = 0; !n->not_initialised && i < f->map->n_groups; i++) {
         const struct map_group *g = &f->map->groups[i];

@@ -86,6 +86,8 @@ struct fake_node {
     uint64_t resident_bytes;
     const struct node_memory *memory; /* NULL: it does not tell */
     const struct node_health *health; /* the same */
+    const struct lock_status *locks;
+    unsigned n_locks;
     uint64_t install_of; /* its replicas get stores of this size; each look
                             finds a tenth more of it */
     unsigned looks;

@@ -124,12 +124,67 @@ static void commits_and_rounds_take_from_stamp_to_stamp(void **state)
     trial_release(&t);
 }
 
+/* As if a PREPARE had been applied `age_ms` ago. */
+static void lock_slot(struct sim_node *n, uint32_t keyspace, uint64_t age_ms)
+{
+    struct locks *locks = &trial_replica(n, 1)->machine.locks;
+    struct slot_set slots = {0};
+    struct write_set set = {0};
+
+    slot_set_add(&slots, keyspace);
+    locks_take(locks, keyspace, (struct round_id){4711 + keyspace, 1}, &slots,
+               1, &set);
+    locks_find(locks, keyspace)->seen.ms = n->loops[0].shard->now.ms - age_ms;
+    write_set_release(&set);
+}
+
+/* Would break: a large transaction, or a follower that is cut off, would raise
+ * the alarm; it would name another round; a status would grow with the locks,
+ * or lack the oldest. */
+static void leaders_count_locks_and_name_the_oldest(void **state)
+{
+    struct sim_node *leader, *follower;
+    const struct lock_status *listed;
+    struct shard_vitals v;
+    struct buf all = {0};
+
+    (void)state;
+    begin();
+    trial_run(&t, VITALS_LOCK_MS);
+    leader = trial_elect(&t, 1);
+    follower = trial_other(&t, leader);
+    lock_slot(follower, 0, VITALS_LOCK_MS + 1);
+    v = vitals_of(follower);
+    assert_int_equal(v.locked_slots + v.stuck_locks, 0);
+    for (uint32_t i = 1; i <= STATUS_LOCKS_MAX; i++)
+        lock_slot(leader, i, i);
+    lock_slot(leader, STATUS_LOCKS_MAX + 1, VITALS_LOCK_MS);
+    assert_int_equal(vitals_of(leader).stuck_locks, 0);
+    lock_slot(leader, 0, VITALS_LOCK_MS + 1);
+    v = vitals_of(leader);
+    assert_int_equal(v.stuck_locks, 1);
+    assert_int_equal(v.locked_slots, STATUS_LOCKS_MAX + 2);
+    assert_int_equal(v.oldest_lock.round, 4711);
+    assert_int_equal(v.oldest_lock.coordinator, 1);
+    assert_string_equal(v.oldest_lock.keyspace, "default");
+    vitals_list_locks(leader->loops[0].shard, &all);
+    assert_int_equal(all.size, STATUS_LOCKS_MAX * sizeof *listed);
+    listed = (void *)all.data;
+    for (unsigned i = 0; i < STATUS_LOCKS_MAX; i++) {
+        assert_true(listed[i].age_ms > 2);
+        assert_true(slot_set_has(&listed[i].slots, listed[i].keyspace));
+    }
+    buf_release(&all);
+    trial_release(&t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_is_cut_off_knows_no_leader_and_is_not_ready),
         cmocka_unit_test(who_comes_back_is_behind_until_it_has_the_log),
         cmocka_unit_test(commits_and_rounds_take_from_stamp_to_stamp),
+        cmocka_unit_test(leaders_count_locks_and_name_the_oldest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

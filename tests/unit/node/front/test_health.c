@@ -60,6 +60,11 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
     must_raise(ALARM_STORE_DAMAGED, "group 4 cannot flush its store here");
     v.shards.disputed = (struct troubled){1, 4};
     must_raise(ALARM_REPLICAS_DIFFER, "group 4 has no majority that agrees");
+    v.shards.stuck_locks = 3;
+    v.shards.oldest_lock = (struct lock_vitals){2, 5, "carts", 7, 4711, 31900};
+    must_raise(ALARM_SLOTS_LOCKED,
+               "group 2: round 4711 has locked 7 slots of keyspace carts for "
+               "31 s; group 5 coordinates it (and 2 more)");
     v.peers[1] = (struct peer_vitals){.node = 3};
     must_raise(ALARM_NODE_DOWN, "node 3 is unreachable");
     v.peers[0].up = v.peers[1].up = false;

@@ -30,6 +30,10 @@ static const struct replica_status replicas[] = {
      {NULL, 0}},
 };
 static const uint32_t peers[] = {2, 3};
+static const struct lock_status locks[] = {
+    {7, 1u << 31, UINT64_MAX, 31000, {{[0] = 5, [SLOT_SET_BYTES - 1] = 128}}},
+    {8, 0, 1, 0, {{0}}},
+};
 
 static struct status_reply sample(const struct slice *notes)
 {
@@ -49,6 +53,7 @@ static struct status_reply sample(const struct slice *notes)
             .has_memory = true, .memory = {11, 12, 13, 14, 15, 1ull << 40},
             .peers_up = peers, .n_peers_up = 2,
             .state = slice_str("serving"), .notes = notes, .n_notes = 2,
+            .locks = locks, .n_locks = 2,
         },
     };
 }
@@ -118,6 +123,8 @@ static void a_status_reads_back_whole(void **state)
     assert_int_equal(out.node.n_notes, 2);
     assert_true(slice_equal(out.node.notes[0], slice_str("n1")));
     assert_int_equal(out.node.notes[1].size, 0);
+    assert_int_equal(out.node.n_locks, 2);
+    assert_memory_equal(out.node.locks, locks, sizeof locks);
     arena_release(&arena);
     buf_release(&b);
 }

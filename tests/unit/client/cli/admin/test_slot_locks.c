@@ -1,0 +1,118 @@
+/* test_slot_locks.c - locked slots in the commands status and recover. */
+#include "proto/op/round.h"
+#include "tests/unit/client/cli/run_cli.h"
+
+#include <jansson.h>
+
+/* An old lock of 17 slots in group 2, and a young one in group 3. */
+static struct lock_status locks[] = {{2, 0, 4711, 45000}, {3, 0, 4712, 3}};
+
+/* Three nodes, of which only node 1 reports locks. */
+static struct nodes *begin(uint32_t leader)
+{
+    struct nodes *t = nodes_prepare(3);
+
+    for (unsigned slot = 0; slot < 10; slot++)
+        slot_set_add(&locks[0].slots, slot);
+    for (unsigned slot = 100; slot <= 700; slot += 100)
+        slot_set_add(&locks[0].slots, slot);
+    slot_set_add(&locks[1].slots, SLOT_COUNT - 1);
+    t->f.nodes[0].locks = locks;
+    t->f.nodes[0].n_locks = ARRAY_LEN(locks);
+    t->f.leaders[2] = t->f.leaders[3] = leader;
+    t->f.map->owner[round_slot(0)] = 4;
+    return t;
+}
+
+/* Broken: an operator cannot tell which keys wait, or for which group; or sees
+ * the locks of every ordinary round. */
+static void status_shows_old_locks_and_their_coordinator(void **state)
+{
+    struct nodes *t = begin(1);
+    json_t *j, *expected;
+    struct run *r;
+
+    (void)state;
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "status");
+    assert_has(r->out, "\nslots that transactions have locked:\nGROUP");
+    assert_has(r->out, " default ");
+    assert_has(r->out, " 45 s ");
+    assert_has(r->out, " 4711 ");
+    assert_has(r->out, " group 4 ");
+    assert_has(r->out, " 0-9,100,200,300,400,500,...");
+    assert_null(strstr(r->out, " 4712 "));
+    free(r);
+    r = RUN("-e", t->f.endpoints, "-o", "json", "status");
+    j = json_loads(r->out, 0, NULL);
+    expected = json_loads(
+        "[{\"group\":2,\"keyspace\":\"default\",\"age_ms\":\"45000\","
+        "\"round\":\"4711\",\"coordinator\":4,\"locked\":17,\"slots\":["
+        "{\"first\":0,\"last\":9},{\"first\":100,\"last\":100},"
+        "{\"first\":200,\"last\":200},{\"first\":300,\"last\":300},"
+        "{\"first\":400,\"last\":400},{\"first\":500,\"last\":500},"
+        "{\"first\":600,\"last\":600},{\"first\":700,\"last\":700}]}]",
+        0, NULL);
+    assert_true(json_equal(json_object_get(j, "locks"), expected));
+    json_decref(expected);
+    json_decref(j);
+    free(r);
+    nodes_stop(t);
+}
+
+/* Broken: a follower that is cut off shows locks that were released. */
+static void only_the_leaders_locks_count(void **state)
+{
+    struct nodes *t = begin(2);
+    struct run *r;
+
+    (void)state;
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "status");
+    assert_null(strstr(r->out, "locked"));
+    free(r);
+    r = RUN("-e", t->f.endpoints, "-o", "json", "status");
+    assert_has(r->out, "\"locks\": []");
+    free(r);
+    nodes_stop(t);
+}
+
+/* Broken: a recovery leaves half a transaction without a word. */
+static void recover_lists_the_survivors_locks_and_warns(void **state)
+{
+    struct nodes *t = begin(2);
+    struct run *r;
+
+    (void)state;
+    t->f.map->level = t->f.nodes[0].level = LEVEL_OF_ROUNDS;
+    fake_stop(&t->f.nodes[1]);
+    fake_stop(&t->f.nodes[2]);
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "recover", "--lost", "2,3");
+    assert_int_equal(r->code, 0);
+    assert_has(r->out, "may be half applied");
+    assert_has(r->out, " 4711 ");
+    assert_has(r->out, " 16383");
+    free(r);
+    r = RUN("-e", t->f.endpoints, "-o", "json", "recover", "--lost", "2,3");
+    assert_has(r->out, "\"round\": \"4712\"");
+    free(r);
+    fake_thread_pause(&t->f);
+    t->f.map->level = LEVEL_OF_ROUNDS - 1;
+    fake_thread_start(&t->f);
+    r = RUN("-e", t->f.endpoints, "recover", "--lost", "2,3");
+    assert_int_equal(r->code, 0);
+    assert_null(strstr(r->out, "half applied"));
+    free(r);
+    nodes_stop(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(status_shows_old_locks_and_their_coordinator),
+        cmocka_unit_test(only_the_leaders_locks_count),
+        cmocka_unit_test(recover_lists_the_survivors_locks_and_warns),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
