@@ -4,7 +4,7 @@
 const { setTimeout: sleep } = require('timers/promises');
 const Redis = require('ioredis');
 
-const url = process.argv[2] ?? 'redis://127.0.0.1:7412/1';
+const url = process.argv[2] ?? 'redis://127.0.0.1:7412';
 const beat = (r, worker) => r.set(`alive:${worker}`, 1, 'PX', 1000);
 
 async function take(r, worker) {

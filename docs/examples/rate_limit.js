@@ -3,7 +3,7 @@
 const { randomUUID } = require('crypto');
 const { createClient } = require('redis');
 
-const url = process.argv[2] ?? 'redis://127.0.0.1:7412/1';
+const url = process.argv[2] ?? 'redis://127.0.0.1:7412';
 
 // TIME is the cluster's clock: those of the servers that ask do not matter.
 const SLIDING_WINDOW = `

@@ -5,7 +5,7 @@ import sys
 import redis
 
 IDLE_SECONDS = 1800
-url = sys.argv[1] if len(sys.argv) > 1 else "redis://127.0.0.1:7412/1"
+url = sys.argv[1] if len(sys.argv) > 1 else "redis://127.0.0.1:7412"
 r = redis.Redis.from_url(url, decode_responses=True)
 
 

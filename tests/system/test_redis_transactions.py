@@ -133,7 +133,7 @@ HSET $c-1 f one; HSET $c-2 f two; HSET $c-5 f five; SORT $a BY $b-*
 SORT_RO $a BY $b-* DESC GET # GET $c-*->f; SORT $a DESC STORE $b
 SORT $a BY $b-* LIMIT 1 4 GET $c-*->f GET $b-* STORE $d"""
 
-TRANSACTIONS = """
+MULTIS = """
 MULTI; SET $a 1; RPUSH $b x y; HSET $c f v; INCR $a; LMOVE $b $d LEFT LEFT
 RENAME $c $a; HGET $a f; MGET $a $b; PING; EXEC
 
@@ -179,7 +179,7 @@ def multi_key_commands_work_across_groups():
 def transactions_and_scripts_work_across_groups():
     """Breaks if MULTI, WATCH or a script is limited to one group, or if a
     script does not find keys that it computes or lists."""
-    compare("\n\n".join((TRANSACTIONS, SCRIPTS)))
+    compare("\n\n".join((MULTIS, SCRIPTS)))
 
 
 def fillings(key, n):

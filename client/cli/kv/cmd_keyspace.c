@@ -29,8 +29,8 @@ static const struct argp_option options[] = {
      "Time to live of keys that are set without one: 1500, 90s, 30m, 12h, 7d "
      "(0: none)", 0},
     {"together", KEY_TOGETHER, 0, 0,
-     "With create: keep all keys in one group, so that a transaction may name "
-     "any of them", 0},
+     "With create: keep all keys in one group, which makes transactions "
+     "faster", 0},
     {"multi-key", KEY_MULTI_KEY, "HOW", 0,
      "How the Redis commands MSET, MGET, DEL, UNLINK, EXISTS and TOUCH treat "
      "keys in several groups: atomic (the default for a new keyspace), or "
@@ -125,7 +125,7 @@ static const struct argp argp = {
     "removes it with all its data, and list shows all keyspaces.\v"
     "Only a keyspace that was created with --keys-max or --bytes-max (even 0) "
     "can be limited later. Keys are spread over all groups; with --together "
-    "they always share one group, so a transaction can use any of them, but "
+    "they always share one group, which makes transactions faster, but "
     "throughput is limited to that of one group.",
     cli_common, NULL, NULL};
 
