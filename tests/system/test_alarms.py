@@ -102,10 +102,11 @@ def alarms_tell_of_damaged_and_lost_replicas_until_they_are_made_anew():
 def strand_locks(c, leader, keys):
     """While scripts have locked `keys`, kill their coordinator `leader` and one
     more node of its group. Gives both, and a group that keeps its majority."""
+    script = "redis.call('mget', unpack(KEYS)) while true do end"
     seen = c.replicas_seen()
     with contextlib.closing(connect(leader, 0)) as r:
         for _ in range(10):  # each runs for 5 s
-            r.send("EVAL", "while true do end", len(keys), *keys)
+            r.send("EVAL", script, len(keys), *keys)
         lock = wait_until(lambda: c.status()["locks"], 30, "locks")[0]
         nodes = {g: {n for h, n in seen if h == g} for g, _ in seen if g}
         lost, group = next(
