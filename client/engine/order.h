@@ -8,7 +8,8 @@
  * Invariant: when a write goes out, no younger one to its key has been executed
  * and no copy of one still can be; and each copy of an older one that can still
  * be executed is ahead of it on the same connection. So it goes out
- *   - when all older ones are on that connection and route, and none is doubtful;
+ *   - when all older ones are on that connection and route, and none is
+ *   doubtful;
  *   - when no younger one is on its way or doubtful; and
  *   - never after a younger one has ended that was executed, or may have been:
  *     it is OVERTAKEN.

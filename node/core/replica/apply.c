@@ -520,8 +520,8 @@ void apply_on_applied(struct shard *s, const struct event *e,
     }
 }
 
-/* A large transaction writes as fast as a store takes it, and so stalls those of
- * all replicas alike. */
+/* A large transaction writes as fast as a store takes it, and so stalls those
+ * of all replicas alike. */
 static bool is_flooded(const struct shard *s, const struct replica *r)
 {
     for (unsigned i = 0; i < r->machine.locks.n; i++)
