@@ -116,6 +116,7 @@ def every_call_is_answered_as_a_real_redis_does():
     of the table is not compared."""
     with open(TABLE) as f:
         rows = set(re.findall(r"^    X\((\w+),", f.read(), re.M))
+    rows -= {"ASSIGN", "EXTRACT", "MESSAGE"}  # internal: no commands
     expect(rows == NAMES, f"in the table or the grammar alone: {rows ^ NAMES}")
     compare(SPREAD, [1, 2], 300)
     compare(ONE_GROUP, [3], 200)
