@@ -44,7 +44,7 @@ void partner_commit(struct shard *s, struct partner *p, const struct commit *c)
     p->state = PARTNER_SENDING;
     p->commit = *c;
     p->ticket = p->segment = 0;
-    p->is_finished = false;
+    p->is_finished = p->is_awaited = false;
     p->progress = p->again = s->now;
     coordinator_wake(s, 0);
 }

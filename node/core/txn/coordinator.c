@@ -265,9 +265,12 @@ void txn_round_end(struct shard *s, struct coordinator *c)
     struct coordinators *all = s->coordinators;
     struct txn_round *round = c->round;
 
-    for (unsigned i = 0; i < c->n_partners; i++)
-        if (c->partners[i].state == PARTNER_LOCKING)
-            partner_abort(s, &c->partners[i], round->id);
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        if (c->partners[i].state != PARTNER_LOCKING)
+            continue;
+        partner_abort(s, &c->partners[i], round->id);
+        c->partners[i].is_awaited = true;
+    }
     txn_round_dismiss(round, 0);
     if (all->slow == round)
         all->slow = NULL;

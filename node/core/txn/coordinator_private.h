@@ -52,6 +52,7 @@ struct partner {
     bool has_garbage;       /* its decision may be stored still */
     bool has_staged;        /* ... with chunks: those go at once */
     bool is_finished;       /* it has had no locks since that was */
+    bool is_awaited;        /* its abort holds up the next round */
 
     struct commit commit;   /* without operations; `chunk` is the next one */
     struct buf segments;    /* its share; empty if it was looked up */

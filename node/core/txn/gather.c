@@ -100,6 +100,22 @@ static struct txn_round *round_new(struct shard *s, struct coordinator *c,
     return round;
 }
 
+/* A round could not use participants that are still sent an abort. It would
+ * abort others in turn, and so on. */
+static bool waits_for_abort(struct shard *s, const struct coordinator *c)
+{
+    for (unsigned i = 0; i < c->n_partners; i++) {
+        const struct partner *p = &c->partners[i];
+        instant end = instant_add(p->progress, p->patience);
+        if (p->state != PARTNER_SENDING || !p->is_awaited ||
+            instant_reached(s->now, end))
+            continue;
+        shard_wake_by(&s->coordinators->next, end);
+        return true;
+    }
+    return false;
+}
+
 void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
                   struct effects *fx)
 {
@@ -113,6 +129,8 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
         coordinator_wake(s, TXN_AGAIN_MS);
         return;
     }
+    if (waits_for_abort(s, c))
+        return;
     for (waiting.n = 0; x && waiting.n < TXN_ROUND_MAX; x = next) {
         next = TAILQ_NEXT(x, in_queue);
         x->slow |= x->request.bytes > QUICK_BYTES;
