@@ -403,7 +403,7 @@ static void converge(struct trial *t)
             cluster_fail(&t->c, "waited in vain: %s", what);
         }
         homes_calm(&t->homes);
-        trial_run(t, 1);
+        trial_run(t, t->c.o.across ? 20 : 1); /* to look takes long */
     }
 }
 

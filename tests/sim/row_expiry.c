@@ -126,6 +126,9 @@ static void ask_coordinator(struct asker *x, struct dying *k, uint32_t group)
     k->to = asker_below(x, 3) ? 0 : rows_group(x);
     k->to = k->to == group ? 0 : k->to;
     k->deadline = about(x->of, group) + some_ms(x);
+    /* If the key expires before the commit, a later request has to notice. */
+    if (k->of[group].deadline && k->of[group].deadline < k->floor + 500)
+        k->deadline += 1000;
     if (k->to)
         asker_call(x, group, OPERATION_ANY_GROUP, "rename %s %s",
                    key_of(x, group).data, key_of(x, k->to).data);
@@ -148,7 +151,10 @@ static void next(struct asker *x)
         ask_coordinator(x, k, group);
         return;
     }
-    if (what < 5)
+    if (x->of->c->o.across && !m->present && asker_below(x, 2))
+        o = (struct operation){.op = OP_SET, .flags = OPERATION_TTL,
+                               .expire = 20 + asker_below(x, 200)};
+    else if (what < 5)
         o = (struct operation){.op = OP_GET};
     else if (what < 7)
         o = an_expire(x, group);
