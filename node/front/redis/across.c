@@ -110,7 +110,7 @@ void redis_escalate(struct redis_cmd *cmd, uint32_t part)
 
     if (w)
         redis_write_end(w);
-    cmd->crosses = true;
+    cmd->crosses = cmd->client->rerouted = true;
     cmd->begun = node_now();
     if (!cmd->part_of)
         redis_mark_route(cmd, &cmd->op);

@@ -151,7 +151,7 @@ static void remove_cmd(struct redis_cmd *cmd)
     TAILQ_REMOVE(&c->cmds, cmd, next);
     c->count--;
     if (!c->count)
-        c->alone = false;
+        c->alone = c->rerouted = false;
     pool_give(c->door, cmd);
 }
 

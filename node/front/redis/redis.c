@@ -125,8 +125,8 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
         redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }
-    if (c->count &&
-        (plan.alone || plan.crosses != TAILQ_FIRST(&c->cmds)->crosses)) {
+    if (c->count && (plan.alone || c->rerouted ||
+                     plan.crosses != TAILQ_FIRST(&c->cmds)->crosses)) {
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;
     }

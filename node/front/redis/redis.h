@@ -236,6 +236,7 @@ struct redis_client {
     struct room_taking taking;
     uint16_t reading[64];   /* reads under way, by bucket */
     bool alone;             /* one under way wants to be alone */
+    bool rerouted;          /* one has changed its route: across.h */
     struct redis_multi *multi; /* NULL: it has not used one; multi.h */
     struct redis_block *block; /* its command may block: block.h; or NULL */
     struct subscriber subscriber; /* pubsub_private.h, as are these two: */

@@ -245,6 +245,7 @@ static void begin_call(struct redis_cmd *cmd, bool crosses)
     redis_call_made(cmd->client->door);
     buf_clear(&cmd->gathered);
     cmd->crosses = crosses;
+    cmd->client->rerouted |= crosses;
     cmd->n_parts = 1;
     x->step = STEP_CALL;
 }
