@@ -86,6 +86,7 @@ static bool keep_answers(struct redis_multi *m, struct slice value)
 
     if (answer_read(&r, &all) != STATUS_OK || all.n != calls_sent(m))
         return false;
+    buf_clear(&m->answers);
     buf_append(&m->answers, value.data, value.size);
     m->answers_at = value.size - reader_left(&r);
     return true;
@@ -96,6 +97,7 @@ static bool answer_later(struct redis_cmd *cmd, const struct operation_reply *r,
 {
     struct redis_multi *m = cmd->client->multi;
 
+    m->phase = REDIS_DECIDING; /* a read may be answered again: reread.h */
     if (r->status != STATUS_OK ||
         (r->value.size && r->value.data[0] != ANSWER_ARRAY)) /* of scripts */
         return answer_all(cmd, r, out);
