@@ -214,17 +214,26 @@ bool participant_lock(struct shard *s, struct replica *r,
     return true;
 }
 
+/* The machine is ahead of the store: it may have released locks whose writes
+ * cannot be read yet. */
+static bool is_releasing(const struct replica *r, const struct lock *k)
+{
+    return k->released > r->applied && !PLANTED(RELEASED_BEFORE_STORED);
+}
+
 enum status participant_look(const struct replica *r, struct read *x,
                              struct read_call *out)
 {
-    const struct lock *k = locks_held(&r->machine.locks, x->keyspace);
+    const struct lock *k = locks_find(&r->machine.locks, x->keyspace);
 
-    out->locked = k ? &k->slots : NULL;
-    if (x->op != OP_LOCK) {
-        if (x->stale || PLANTED(LOCKED_READ))
-            out->locked = NULL;
-        return STATUS_OK;
-    }
+    if (x->stale || pieces_goes_on(&out->operation) ||
+        (x->op != OP_LOCK && PLANTED(LOCKED_READ)))
+        k = NULL;
+    out->locked = k && k->round.number ? &k->slots : NULL;
+    if (x->op != OP_LOCK) /* the store may have half of a large transaction */
+        return k && is_releasing(r, k) && x->partial != r->machine.locks.partial
+                   ? STATUS_BUSY
+                   : STATUS_OK;
     x->locked = k ? (uint16_t)slot_set_count(&k->slots) : 0;
     return k && !k->chunk && k->changed <= r->applied &&
                    round_id_equal(k->round, request_of(x).round)
@@ -296,13 +305,6 @@ bool participant_blocks(const struct replica *r, const struct routed *q)
     return (m.held || m.pending) && operation_is_write(o->op) &&
            o->op != OP_EVAL && !(o->flags & OPERATION_ANY_GROUP) &&
            !operation_keys(o, is_free, &m);
-}
-
-/* The machine is ahead of the store: it may have released locks whose writes
- * cannot be read yet. */
-static bool is_releasing(const struct replica *r, const struct lock *k)
-{
-    return k->released > r->applied && !PLANTED(RELEASED_BEFORE_STORED);
 }
 
 /* A scan need not show what began after it. */
