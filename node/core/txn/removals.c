@@ -122,7 +122,17 @@ static bool note_written(void *arg, struct slice key)
     return true;
 }
 
-/* A COMMIT needs no look: who checks one of its keys waits for its locks. */
+/* Of an EXEC or a COMMIT. */
+static struct slice calls_of(const struct operation *o)
+{
+    struct commit c;
+    struct exec e;
+
+    if (o->op == OP_COMMIT)
+        return commit_decode(o->value, &c) ? slice_str("") : c.operations;
+    return exec_decode(o->value, &e) ? slice_str("") : e.calls;
+}
+
 static void note_command(struct checking *x, const struct command *c)
 {
     const struct operation *o = &c->operation;
@@ -130,7 +140,6 @@ static void note_command(struct checking *x, const struct command *c)
     struct reader r = reader_of(o->value);
     struct sweep_reader lines;
     struct sweep_line line;
-    struct exec e;
 
     x->keyspace = c->keyspace;
     if (o->op == OP_SWEEP) {
@@ -138,8 +147,8 @@ static void note_command(struct checking *x, const struct command *c)
             x->keyspace = line.of.keyspace;
             note_written(x, line.of.user_key);
         }
-    } else if (o->op == OP_EXEC && exec_decode(o->value, &e) == STATUS_OK) {
-        for (r = reader_of(e.calls); !operation_decode(&r, &inside);)
+    } else if (o->op == OP_EXEC || o->op == OP_COMMIT) {
+        for (r = reader_of(calls_of(o)); !operation_decode(&r, &inside);)
             if (inside.op == OP_CALL)
                 operation_named_keys(&inside, note_written, x);
     } else if (o->op == OP_JOIN && !operation_decode(&r, &inside) &&
