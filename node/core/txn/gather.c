@@ -395,8 +395,13 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
         end_pass(s, c, fx);
     if (!c->round || c->round->state != TXN_GATHERING || !fetch(s, c, fx))
         return;
-    if (coordinator_leader(s, c) && timekeeper_offset(s, r, &offset))
+    if (remote_is_full(c->round->remote) && !c->round->slow) {
+        /* Other members may have filled it: the first gets its own round. */
+        c->round->members[0]->slow = true;
+        txn_round_end(s, c);
+    } else if (coordinator_leader(s, c) && timekeeper_offset(s, r, &offset)) {
         run_pass(s, c, r, offset, fx);
-    else
+    } else {
         coordinator_wake(s, TXN_AGAIN_MS);
+    }
 }
