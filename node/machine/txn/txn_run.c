@@ -235,8 +235,10 @@ static bool run_take(struct pass *x, struct take *t, struct buf *answer)
     if (!c->stop && t->verdict == TAKE_DECIDED &&
         !play(x, t->operation, &e, answer, &reply))
         t->verdict = TAKE_DEFERRED;
-    if (r->lacks && !PLANTED(GUESS_COUNTS))
+    if (r->lacks && !PLANTED(GUESS_COUNTS)) {
+        split_take_back(x); /* what it filed before its first guess */
         return c->stop != STATUS_INCOMPLETE;
+    }
     if (answer->size > CALL_ANSWER_MAX)
         script_context_too_large(c);
     if (!c->stop && t->verdict == TAKE_DECIDED)
