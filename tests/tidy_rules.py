@@ -184,6 +184,10 @@ TESTED_BY = {
     "node/core/move/move_transport.c": "mover",
     "node/core/request/routes.c": "requests",
     "node/core/request/script_batch.c": "script_queue",
+    "node/core/txn/commit.c": "coordinator",
+    "node/core/txn/decide.c": "coordinator",
+    "node/core/txn/gather.c": "coordinator",
+    "node/core/txn/upload.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",
     "node/shell/store/view_job.c": "scans",
 }

@@ -9,8 +9,8 @@ coat_unit_tests(
   codec/codec_plan codec/codec_stream codec/join codec/map_codec
   map/claims map/map map/map_change map/map_group map/map_initial map/map_move
   map/map_recover map/recover map/slot_balance
-  op/await op/keyspace op/operation op/operation_check op/scan op/scan_cover
-  op/watch
+  op/await op/keyspace op/operation op/operation_check op/round op/scan
+  op/scan_cover op/watch
   LIBS coat_proto)
 coat_unit_tests(
   base/arena base/blob base/bytes base/hash_table base/latency_buckets base/log

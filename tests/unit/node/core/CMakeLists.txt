@@ -19,6 +19,9 @@ coat_unit_tests(
   watch/move_marks watch/remember watch/watches
   LIBS coat_sim)
 coat_unit_tests(
+  txn/coordinator txn/participant txn/removals
+  LIBS coat_sim coat_caller)
+coat_unit_tests(
   effects placement shard_lookup
   control/balance control/dry_run control/plan_text control/planner
   control/planner_capacity control/planner_groups control/safety_check

@@ -11,14 +11,14 @@ coat_unit_tests(
   ops/machine_number ops/machine_part ops/machine_reclaim ops/machine_recover
   ops/machine_remember ops/machine_session ops/machine_sweep
   ops/machine_transact ops/machine_verify ops/machine_write
-  state/expiry state/keyspaces state/parts state/reclaim state/sessions
-  state/sessions_import state/tree_owner
+  state/expiry state/keyspaces state/locks state/parts state/reclaim
+  state/sessions state/sessions_import state/tree_owner
   LIBS coat_sim)
 coat_unit_tests(
   calls/args calls/call calls/dispatch calls/scratch_host
   collection/collection collection/packed collection/page collection/paged
   collection/pager collection/tree
-  types/float80 types/lcs types/number types/sort types/stream_id
+  types/assign types/float80 types/lcs types/number types/sort types/stream_id
   types/type_hash types/type_key types/type_list types/type_members
   types/type_set types/type_stream types/type_string types/type_zset
   types/zset_combine types/zset_range
@@ -31,7 +31,8 @@ coat_unit_tests(
 coat_unit_tests(
   apply_host overlay page_prefetch
   calls/piece calls/read_call
-  ops/machine_call
+  ops/machine_call ops/machine_round
+  txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)
 
 # For people: ninja calls_bench (see tests/bench/README.md).

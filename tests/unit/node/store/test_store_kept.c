@@ -5,7 +5,7 @@
 
 static void only_its_kinds_are_read(void **state)
 {
-    static const char *const want[] = {"h", "k1", "k2", "r", "ra", "rz"};
+    static const char *const want[] = {"h", "k1", "k2", "l", "r", "ra", "rz"};
     struct fixture *f = *state;
     struct write_set set = {0};
     struct write_record r;
@@ -21,12 +21,13 @@ static void only_its_kinds_are_read(void **state)
     put(f->store, "ra", "2");
     put(f->store, "r", "");
     put(f->store, "j", "no");
-    put(f->store, "l", "no");
+    put(f->store, "l", "locks");
+    put(f->store, "m", "no");
     put(f->store, "rb", "gone");
     del(f->store, "rb");
     assert_int_equal(store_kept(f->store, &set), STATUS_OK);
-    assert_int_equal(set.count, 6);
-    for (unsigned i = 0; i < 6; i++) {
+    assert_int_equal(set.count, ARRAY_LEN(want));
+    for (unsigned i = 0; i < ARRAY_LEN(want); i++) {
         assert_true(write_set_next(&set, &at, &r));
         assert_int_equal(r.op, WRITE_PUT);
         assert_true(slice_equal(r.key, slice_str(want[i])));

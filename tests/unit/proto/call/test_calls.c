@@ -65,9 +65,11 @@ static void keys_and_their_use_are_found(void **state UNUSED)
 /* Broken: a row's number or name finds another row. */
 static void rows_are_found(void **state UNUSED)
 {
-    for (unsigned number = 1; number < CALL_NEXT; number++)
-        assert_ptr_equal(call_kind_named(slice_str(call_kind(number)->name)),
-                         call_kind(number));
+    for (unsigned number = 1; number < CALL_NEXT; number++) {
+        const struct call_kind *k = call_kind(number);
+        assert_ptr_equal(call_kind_named(slice_str(k->name)),
+                         k->traits & CALL_INTERNAL ? NULL : k);
+    }
     assert_null(call_kind(0));
     assert_null(call_kind(CALL_NEXT));
     assert_null(call_kind_named(slice_of("get\0", 4)));

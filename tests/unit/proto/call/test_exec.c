@@ -34,7 +34,7 @@ static void it_reads_back_whole_or_not_at_all(void **state UNUSED)
     assert_true(check.version == 7 && check.deadline == 9);
     value.data[e.calls.data - value.data] = OP_SET;
     assert_int_equal(exec_decode(buf_slice(&value), &e), STATUS_BAD_MESSAGE);
-    put_u32(value.data, EXEC_ITEMS_MAX + 1);
+    put_u32(value.data, TRANSACTION_ITEMS_MAX + 1);
     assert_int_equal(exec_decode(buf_slice(&value), &e), STATUS_TOO_LARGE);
     buf_release(&checks);
     buf_release(&calls);

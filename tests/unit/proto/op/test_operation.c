@@ -94,7 +94,7 @@ static void what_is_unknown_is_refused(void **state)
     assert_int_equal(damaged(0, 0), STATUS_BAD_MESSAGE);
     assert_int_equal(damaged(0, OP_LAST + 1), STATUS_BAD_MESSAGE);
     assert_int_equal(damaged(1, 1), STATUS_BAD_MESSAGE);  /* must be 0 */
-    assert_int_equal(damaged(6, 2), STATUS_BAD_MESSAGE);  /* a flag */
+    assert_int_equal(damaged(6, 8), STATUS_BAD_MESSAGE);  /* a flag */
     assert_int_equal(damaged(11, 1), STATUS_BAD_MESSAGE); /* 16 MiB and more */
     assert_int_equal(damaged(2, 3), STATUS_BAD_MESSAGE);  /* a longer key */
 }

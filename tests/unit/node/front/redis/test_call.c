@@ -17,7 +17,10 @@ static void every_call_is_a_command(void **state UNUSED)
     for (unsigned i = 1; i < CALL_NEXT; i++) {
         snprintf(line, sizeof line, "%s\r\n", call_kind(i)->name);
         snprintf(expected, sizeof expected,
-                 "-ERR wrong number of arguments for '%s' command\r\n",
+                 call_kind(i)->traits & CALL_INTERNAL
+                     ? "-ERR unknown command '%s', with args beginning with: "
+                       "\r\n"
+                     : "-ERR wrong number of arguments for '%s' command\r\n",
                  call_kind(i)->name);
         talk(fd, line, expected);
     }

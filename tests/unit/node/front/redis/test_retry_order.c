@@ -130,7 +130,8 @@ static void begin(uint32_t keys)
     w.client.told = 4096;
     TAILQ_INIT(&w.door.retrying);
     TAILQ_INIT(&w.client.cmds);
-    w.head.done = true;
+    w.head = (struct redis_cmd){.client = &w.client, .what = &what,
+                                .op = {OP_GET, .key = slice_str("head")}};
     TAILQ_INSERT_TAIL(&w.client.cmds, &w.head, next);
     for (struct redis_cmd *cmd = w.cmds; cmd < w.cmds + CMDS; cmd++) {
         *cmd = (struct redis_cmd){.client = &w.client, .what = &what,
@@ -459,6 +460,26 @@ static void a_script_runs_anew_once_and_only_if_decided(void **state)
     }
 }
 
+/* Broken: a command reaches its group before the coordinator has run the one
+ * before it; or two wait for each other. */
+static void commands_leave_up_to_another_route(void **state UNUSED)
+{
+    struct retry_entry v[] = {{.retrying = true, .crosses = true},
+                              {.executed = true},
+                              {.retrying = true, .crosses = true},
+                              {.retrying = true},
+                              {.retrying = true, .crosses = true}};
+    unsigned order[ARRAY_LEN(v)];
+
+    assert_int_equal(retry_order_schedule(v, 5, order), 2);
+    assert_true(order[0] == 0 && order[1] == 2);
+    v[0] = (struct retry_entry){.in_flight = true};
+    assert_int_equal(retry_order_schedule(v, 5, order), 0);
+    v[4].verdict = REDIS_RETRY_VOID;
+    assert_int_equal(retry_order_schedule(v, 5, order), 1);
+    assert_int_equal(order[0], 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -471,6 +492,7 @@ int main(void)
         cmocka_unit_test(who_goes_back_to_waiting_is_not_sent_again),
         cmocka_unit_test(a_script_follows_its_key_that_has_moved),
         cmocka_unit_test(a_script_runs_anew_once_and_only_if_decided),
+        cmocka_unit_test(commands_leave_up_to_another_route),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,6 +18,8 @@ static void every_call_answers(void **state)
         const struct call_kind *kind = call_kind(number);
         int words = kind->arity < 0 ? -kind->arity : kind->arity;
         assert_non_null(call_function_of(number));
+        if (kind->traits & CALL_INTERNAL) /* ../types/test_assign.c */
+            continue;
         caller_says(c, "%s%.*s", kind->name, 2 * (words - 1), " 1 1 1 1 1 1 1");
         assert_true(answer_is_whole(buf_slice(&c->answer)));
     }

@@ -50,12 +50,22 @@ static void blocks_come_first_only_while_there_is_little(void **state)
     assert_int_equal(s.rows, 3072 * MIB);
 }
 
+static void a_transaction_takes_a_part_within_bounds(void **state)
+{
+    (void)state;
+    assert_int_equal(memory_for_transaction(0, 256 * MIB), 16 * MIB);
+    assert_int_equal(memory_for_transaction(0, 4096 * MIB), 128 * MIB);
+    assert_int_equal(memory_for_transaction(256 * MIB, 4096 * MIB), 32 * MIB);
+    assert_int_equal(memory_for_transaction(8192 * MIB, 0), 192 * MIB);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_node_takes_its_part_of_the_machine),
         cmocka_unit_test(all_parts_together_are_what_it_may_take),
         cmocka_unit_test(blocks_come_first_only_while_there_is_little),
+        cmocka_unit_test(a_transaction_takes_a_part_within_bounds),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -88,16 +88,23 @@ static void keys_of_several_groups_are_tried_in_turn(void **state UNUSED)
 }
 
 /* Broken: the job of a later key goes to a worker that is no more. Its end
- * comes in one packet with its commands, and is not read behind the PING. */
+ * comes in one packet with its commands, and is not read behind the PING. Only
+ * a keyspace that is not atomic tries keys one by one. */
 static void no_further_key_is_tried_for_who_has_gone(void **state UNUSED)
 {
     static const char *const lines[] = {"blpop a b c d e f g h 0\r\n",
                                         "blpop a b c d e f g h 0\r\nping\r\n"};
     int fd = talk_open();
+    char out[200];
 
-    talk(fd, "rpush h job\r\n", ":1\r\n");
+    assert_int_equal(daemon_cli(redis_daemon, out, sizeof out, "keyspace",
+                                "create", "db9", "--multi-key=per-key", NULL),
+                     0);
+    talk(fd, "select 9\r\nrpush h job\r\n", OK ":1\r\n");
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
         int gone = talk_open();
+        talk(gone, "select 9\r\nlpushx h job\r\nlpop h\r\n",
+             OK ":2\r\n$3\r\njob\r\n");
         assert_int_equal(kill(redis_daemon->pid, SIGSTOP), 0);
         assert_int_equal(send(gone, lines[i], strlen(lines[i]), MSG_MORE),
                          strlen(lines[i]));
@@ -107,6 +114,21 @@ static void no_further_key_is_tried_for_who_has_gone(void **state UNUSED)
         close(gone);
     }
     talk(fd, "lpop h\r\n", "$3\r\njob\r\n");
+    talk_close(fd);
+}
+
+/* Broken: what a transaction across groups has pushed wakes nobody. */
+static void a_commit_wakes_those_who_wait(void **state UNUSED)
+{
+    int fd = talk_open();
+    int mover = open_blocked(fd, "blmove b c left right 0\r\n", 1);
+    int taker = open_blocked(fd, "blpop c 0\r\n", 2);
+
+    talk(fd, "rpush a x\r\nrename a b\r\n", ":1\r\n" OK);
+    talk_expect(mover, "$1\r\nx\r\n");
+    hears(taker, "c x");
+    close(mover);
+    close(taker);
     talk_close(fd);
 }
 
@@ -187,6 +209,7 @@ int main(void)
         cmocka_unit_test(nothing_is_taken_for_who_has_gone),
         cmocka_unit_test(keys_of_several_groups_are_tried_in_turn),
         cmocka_unit_test(no_further_key_is_tried_for_who_has_gone),
+        cmocka_unit_test(a_commit_wakes_those_who_wait),
         cmocka_unit_test(what_one_moves_wakes_the_next),
         cmocka_unit_test(all_readers_of_a_stream_get_what_is_new),
         cmocka_unit_test(messages_pass_a_blocked_command),

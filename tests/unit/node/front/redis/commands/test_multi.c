@@ -9,6 +9,7 @@
 #define OK "+OK\r\n"
 #define Q "+QUEUED\r\n"
 #define ABORT "-EXECABORT Transaction discarded because of previous errors.\r\n"
+#define MESSAGE "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n"
 #define NOT_INSIDE "-ERR Command not allowed inside a transaction"
 
 static void a_command_that_fails_leaves_the_others_alone(void **state UNUSED)
@@ -99,19 +100,63 @@ static void transactions_keep_their_order_in_a_pipeline(void **state UNUSED)
     talk_close(fd);
 }
 
-/* Broken: half of it is done, or what is said behind it. */
-static void keys_of_several_groups_are_refused(void **state UNUSED)
+static void keys_may_be_in_several_groups(void **state UNUSED)
 {
     int fd = talk_open();
 
-    talk(fd, "multi\r\nclient setname n\r\n"
-             "mset e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1 m 1 n 1 o 1\r\nexec\r\n"
-             "exists e\r\nclient getname\r\n",
-         OK Q Q "-CROSSSLOT Keys in request don't hash to the same slot\r\n"
-         ":0\r\n$-1\r\n");
-    talk(fd, "select 3\r\nmulti\r\n"
-             "mset e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1 m 1 n 1 o 1\r\nexec\r\n",
-         OK OK Q "*1\r\n" OK);
+    talk(fd, "multi\r\nmset e 1 f 1 g 1 h 1 i 1 j 1\r\nclient setname n\r\n"
+             "lpush f x\r\nincr e\r\nexec\r\ndel e f g h i j\r\n",
+         OK Q Q Q Q "*4\r\n" OK OK "-WRONGTYPE Operation against a key holding "
+         "the wrong kind of value\r\n:2\r\n:6\r\n");
+    talk_close(fd);
+}
+
+/* Broken: what follows a script passes it on its way to the coordinator. */
+static void scripts_with_undeclared_keys_keep_their_order(void **state UNUSED)
+{
+    int fd = talk_open();
+    char expected[40];
+
+    for (unsigned i = 0; i < 30; i++)
+        talk_send(fd, i % 3 == 2
+                          ? "incr {b}s\r\n"
+                          : "eval \"for _, k in ipairs({'a', 'c', 'd'}) do "
+                            "redis.call('incr', '{' .. k .. '}s') end return "
+                            "redis.call('incr', '{b}s')\" 1 {a}s\r\n");
+    for (unsigned i = 1; i <= 30; i++) {
+        snprintf(expected, sizeof expected, ":%u\r\n", i);
+        talk_expect(fd, expected);
+    }
+    talk(fd, "get {a}s\r\n", "$2\r\n20\r\n");
+    talk_close(fd);
+}
+
+/* Broken: a message comes twice or not at all; a reply is out of its place. */
+static void a_message_is_published_once(void **state UNUSED)
+{
+    static const char *const middles[][2] = {
+        {"get none", "$-1\r\n"},
+        {"set m 1", OK},
+        {"mset k 1 l 1 m 1 n 1 o 1", OK},
+        {"eval \"return 7\" 1 m", ":7\r\n"},
+        {"eval \"return 7\" 5 k l m n o", ":7\r\n"}};
+    int fd = talk_open(), listener = talk_open();
+
+    talk(listener, "subscribe c\r\n",
+         "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
+    for (unsigned i = 0; i < ARRAY_LEN(middles); i++) {
+        talk_send(fd, "multi\r\npublish c 1\r\n");
+        talk_send(fd, middles[i][0]);
+        talk(fd, "\r\npublish c 2\r\npublish d 3\r\nget none\r\nexec\r\n",
+             OK Q Q Q Q Q "*5\r\n:1\r\n");
+        talk_expect(fd, middles[i][1]);
+        talk_expect(fd, ":1\r\n:0\r\n$-1\r\n");
+        talk_expect(listener, MESSAGE "1\r\n" MESSAGE "2\r\n");
+    }
+    talk(fd, "watch m\r\nset m 2\r\nmulti\r\nset m 3\r\npublish c 4\r\nexec\r\n"
+             "publish c 5\r\n", OK OK OK Q Q "*-1\r\n:1\r\n");
+    talk_expect(listener, MESSAGE "5\r\n");
+    talk_close(listener);
     talk_close(fd);
 }
 
@@ -128,27 +173,22 @@ static void send_large_set(int fd, size_t size)
     buf_release(&b);
 }
 
-/* Broken: a client has a node keep whatever it sends. */
-static void a_transaction_has_bounds(void **state UNUSED)
+/* Its bounds: ../test_across.c. */
+static void a_transaction_may_exceed_a_log_entry(void **state UNUSED)
 {
-    const char *excess = "-ERR a transaction has at most 16384 commands and "
-                         "16 MiB\r\n" ABORT;
     int fd = talk_open();
 
-    for (unsigned more = 0; more < 2; more++) {
-        talk(fd, "multi\r\n", OK);
-        send_large_set(fd, 9 << 20);
-        if (more)
-            send_large_set(fd, 9 << 20);
-        talk(fd, "exec\r\n", Q);
-        talk_expect(fd, more ? excess : "*1\r\n" OK);
-    }
     talk(fd, "multi\r\n", OK);
-    for (unsigned i = 0; i < EXEC_ITEMS_MAX; i++)
-        talk_send(fd, "incr q\r\n");
-    for (unsigned i = 0; i < EXEC_ITEMS_MAX; i++)
+    send_large_set(fd, 9 << 20);
+    talk(fd, "exec\r\nmulti\r\n", Q "*1\r\n" OK OK);
+    for (unsigned i = 0; i <= EXEC_ITEMS_MAX; i++)
+        talk_send(fd, "set q 1\r\n");
+    for (unsigned i = 0; i <= EXEC_ITEMS_MAX; i++)
         talk_expect(fd, Q);
-    talk(fd, "incr q\r\nexec\r\n", excess);
+    talk(fd, "incr q\r\nexec\r\n", Q "*16386\r\n");
+    for (unsigned i = 0; i <= EXEC_ITEMS_MAX; i++)
+        talk_expect(fd, OK);
+    talk(fd, "get q\r\n", ":2\r\n$1\r\n2\r\n");
     talk_close(fd);
 }
 
@@ -201,8 +241,10 @@ int main(void)
         cmocka_unit_test(a_discard_that_is_refused_spoils_all),
         cmocka_unit_test(commands_without_keys_have_their_places),
         cmocka_unit_test(transactions_keep_their_order_in_a_pipeline),
-        cmocka_unit_test(keys_of_several_groups_are_refused),
-        cmocka_unit_test(a_transaction_has_bounds),
+        cmocka_unit_test(keys_may_be_in_several_groups),
+        cmocka_unit_test(scripts_with_undeclared_keys_keep_their_order),
+        cmocka_unit_test(a_message_is_published_once),
+        cmocka_unit_test(a_transaction_may_exceed_a_log_entry),
         cmocka_unit_test(replies_of_commands_without_keys_wait_for_room),
     };
 

@@ -57,33 +57,21 @@ static void all_are_set_or_none(void **state)
     talk_close(fd);
 }
 
-/* Would break: a client would not know the error, or find half of it done. */
-static void keys_of_several_groups_are_refused(void **state)
+/* The three groups have some of these keys each. */
+static void keys_may_be_in_any_group(void **state)
 {
-    unsigned refused = 0;
     int fd = talk_open();
-    char line[100], reply[200];
+    char line[200];
 
     (void)state;
-    talk(fd, "set one 1\r\n", "+OK\r\n");
-    for (unsigned i = 0; i < 30; i++) { /* there are three groups */
-        snprintf(line, sizeof line, "copy one other%u\r\n", i);
-        talk_send(fd, line);
-        talk_read_reply(fd, reply, sizeof reply);
-        if (!strcmp(reply, ":1\r\n"))
-            continue;
-        assert_string_equal(reply, "-CROSSSLOT Keys in request don't hash to "
-                                   "the same slot\r\n");
-        refused++;
-        snprintf(line, sizeof line, "msetnx one%u 1 other%u 2\r\n", i, i);
-        talk_send(fd, line);
-        talk_read_reply(fd, reply, sizeof reply);
-        if (reply[0] == ':')
-            continue;
-        snprintf(line, sizeof line, "exists one%u other%u\r\n", i, i);
-        talk(fd, line, ":0\r\n");
+    talk(fd, "set one0 1\r\n", "+OK\r\n");
+    for (unsigned i = 0; i < 10; i++) {
+        snprintf(line, sizeof line,
+                 "rename one%u one%u\r\ncopy one%u two%u\r\n"
+                 "msetnx one%u 2 two%u 2\r\nmget one%u two%u\r\n",
+                 i, i + 1, i + 1, i, i, i, i, i);
+        talk(fd, line, "+OK\r\n:1\r\n:0\r\n*2\r\n$-1\r\n$1\r\n1\r\n");
     }
-    assert_true(refused > 0 && refused < 30);
     talk_close(fd);
 }
 
@@ -93,7 +81,7 @@ int main(void)
         cmocka_unit_test(keys_get_other_names),
         cmocka_unit_test(keys_are_copied),
         cmocka_unit_test(all_are_set_or_none),
-        cmocka_unit_test(keys_of_several_groups_are_refused),
+        cmocka_unit_test(keys_may_be_in_any_group),
     };
     return cmocka_run_group_tests(tests, redis_daemon_start,
                                   redis_daemon_stop);

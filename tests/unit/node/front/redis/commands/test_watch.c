@@ -5,11 +5,12 @@
 #define Q "+QUEUED\r\n"
 #define NIL "*-1\r\n"
 
-/* Of the three kinds: one that writes, one that reads, one without keys. */
+/* One that writes, also across groups; one that reads; one without keys. */
 static void executes(int fd, const char *before, const char *replies, bool does)
 {
     static const char *const kinds[][2] = {
         {"multi\r\nset {w}out 1\r\nexec\r\n", "*1\r\n" OK},
+        {"multi\r\nmset x 1 y 1 z 1\r\nexec\r\n", "*1\r\n" OK},
         {"multi\r\nget {w}none\r\nexec\r\n", "*1\r\n$-1\r\n"},
         {"multi\r\nping\r\nexec\r\n", "*1\r\n+PONG\r\n"}};
 
@@ -36,6 +37,8 @@ static void any_change_lets_the_transaction_fail(void **state UNUSED)
     executes(fd, "expire {w}h 1000\r\n", ":1\r\n", false);
     executes(fd, "del {w}s\r\n", ":1\r\n", false);
     executes(fd, "set {w}new 1\r\n", OK, false);
+    executes(fd, "set {w}new 1\r\ndel {w}new\r\n", OK ":1\r\n", false);
+    executes(fd, "set {w}other 1\r\ndel {w}other\r\n", OK ":1\r\n", true);
     executes(fd, "set {w}s 1\r\nwatch {w}s\r\n", OK OK, false);
     executes(fd, "set {w}s 1\r\nunwatch\r\n", OK OK, true);
     executes(fd, "set {w}s 1\r\nmulti\r\ndiscard\r\n", OK OK OK, true);
@@ -61,12 +64,12 @@ static void only_who_does_not_write_watches_anywhere(void **state UNUSED)
     talk(fd, "watch a b c d e f g h i j\r\nmulti\r\nget a\r\nexec\r\n"
              "watch a b c d e f g h i j\r\nmulti\r\nset a 1\r\nexec\r\n",
          OK OK Q "*1\r\n$-1\r\n"
-         OK OK Q "-CROSSSLOT Keys in request don't hash to the same slot\r\n");
+         OK OK Q "*1\r\n" OK);
     talk(fd, "watch a\r\nselect 4\r\nset a 1\r\nmulti\r\nget a\r\nexec\r\n",
          OK OK OK OK Q "*1\r\n$1\r\n1\r\n");
     talk(fd, "watch a\r\nselect 0\r\nmulti\r\nset a 1\r\nexec\r\n",
-         OK OK OK Q "-CROSSSLOT a transaction that writes can watch only keys "
-                    "of its own database\r\n");
+         OK OK OK Q "-ERR not executed: a transaction that writes can watch "
+                    "only keys of its own database\r\n");
     talk_close(fd);
 }
 

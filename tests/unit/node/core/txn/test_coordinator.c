@@ -1,0 +1,189 @@
+/* test_coordinator.c - rounds in a simulated cluster: gather.c, decide.c,
+ * commit.c and upload.c. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "node/core/txn/coordinator_private.h"
+#include "proto/given_up.h"
+#include "tests/unit/node/core/slot_moves.h"
+
+/* With `padding` bytes in each of four values. */
+static struct operation increments(int padding)
+{
+    return multi("incr %s; incr %s; set {%s}1 %0*d; set {%s}2 %0*d;"
+                 "set {%s}3 %0*d; set {%s}4 %0*d; incr %s",
+                 X, Y, Y, padding, 0, Y, padding, 0, Y, padding, 0, Z, padding,
+                 0, Z);
+}
+
+enum { LARGE = 12000 }; /* in parts, and in several entries */
+
+static void assert_incremented(const char *text, unsigned n)
+{
+    char expected[64];
+
+    snprintf(expected, sizeof expected, "[%u %u +OK +OK +OK +OK %u]", n, n, n);
+    assert_string_equal(text, expected);
+}
+
+static struct shard *coordinating(void)
+{
+    return leader_of(X)->loops[0].shard;
+}
+
+/* As a sender does, until it has a result. */
+static const char *insist(int padding, uint64_t sequence)
+{
+    for (;; trial_run(&sim, 100)) {
+        struct told *x = ask(leader_of(Y), 1, increments(padding), sequence);
+        text_of(x);
+        if (status_retry(x->r.status) == RETRY_NO)
+            return x->text;
+    }
+}
+
+static void waiting_transactions_share_rounds_in_order(void **state UNUSED)
+{
+    struct sim_node *other = trial_other(&sim, leader_of(X));
+
+    for (unsigned i = 0; i < 300; i++)
+        ask(other, 1, multi("incr %s; incr %s; incr %s", X, Y, Z), 1 + i);
+    for (unsigned i = 0; i < 300; i++)
+        assert_int_equal(strtol(text_of(&told[i]) + 1, NULL, 10), 1 + i);
+    assert_in_range(coordinating()->counts.rounds, 2, 10);
+    assert_string_equal(done(Z, on_key(OP_GET, Z))->text, "300");
+    trial_wait(&sim, 3000, is_idle, NULL, "the end of the coordinator");
+    trial_run(&sim, 100);
+    assert_int_equal(asking_rows(leader_of(X), group_of(X), LAYOUT_DATA), 1);
+}
+
+static void copies_of_a_request_are_executed_once(void **state UNUSED)
+{
+    static const uint64_t sequences[] = {1, 1, 2, 1, 3};
+    struct operation void_of = given_up_void(slice_str(Y));
+
+    for (unsigned i = 0; i < ARRAY_LEN(sequences); i++)
+        ask(leader_of(X), i, increments(1), sequences[i]);
+    for (unsigned i = 0; i < ARRAY_LEN(sequences); i++)
+        assert_incremented(text_of(&told[i]), (unsigned)sequences[i]);
+    assert_incremented(insist(1, 2), 2);
+    void_of.flags |= OPERATION_ANY_GROUP;
+    ask(leader_of(X), 1, increments(1), 4);
+    assert_string_equal(text_of(ask(leader_of(X), 2, void_of, 4)), "!NOT_MET");
+    assert_string_equal(text_of(&told[n_asked - 2]), "!NOT_MET");
+    assert_incremented(insist(1, 5), 4);
+}
+
+static bool has_reached(struct trial *trial UNUSED, void *state)
+{
+    const struct coordinator *c = coordinating()->coordinators->first;
+
+    return c && c->round && c->round->state >= *(enum txn_round_state *)state;
+}
+
+/* The leader of the key's group dies in each state of a round. */
+static void crash_in_each_state(const char *key, int padding)
+{
+    unsigned n = 0;
+
+    for (enum txn_round_state state = 0; state <= TXN_COMMITTING; state++) {
+        struct sim_node *victim = leader_of(key);
+        trial_wait(&sim, 10000, is_idle, NULL, "the end of all rounds");
+        ask(leader_of(X), 2, increments(padding), ++n);
+        trial_wait(&sim, 1000, has_reached, &state, "a state of a round");
+        start_crash(&sim.c, victim);
+        trial_run(&sim, 1500);
+        if (state % 2) /* a participant asks; else the next round finds out */
+            done(Z, on_key(OP_GET, Z));
+        assert_incremented(insist(padding, n), n);
+        start_node(&sim.c, victim);
+        trial_run(&sim, 3000);
+    }
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "6");
+    assert_string_equal(done(Z, on_key(OP_GET, Z))->text, "6");
+}
+
+static void the_next_coordinator_finishes_a_round(void **state UNUSED)
+{
+    crash_in_each_state(X, 1);
+}
+
+static void and_one_that_was_staged(void **state UNUSED)
+{
+    crash_in_each_state(X, LARGE);
+}
+
+static void a_participant_may_lose_its_leader(void **state UNUSED)
+{
+    crash_in_each_state(Y, LARGE);
+}
+
+static void rounds_go_on_while_their_slots_move(void **state UNUSED)
+{
+    uint64_t move = moves_map()->next_move;
+    unsigned n = 0;
+
+    moves_one(slot_of(slice_str(Y)), group_of(Z));
+    for (; !moves_is_over(&sim, &move); n++)
+        assert_incremented(insist(1, n + 1), n + 1);
+    move = moves_map()->next_move;
+    moves_one(round_slot(0), group_of(Z));
+    for (; !moves_is_over(&sim, &move); n++)
+        assert_incremented(insist(1, n + 1), n + 1);
+    assert_true(n > 2);
+    assert_incremented(insist(1, n), n);
+}
+
+static int start_without_copies(void **state UNUSED)
+{
+    crossing_begin(1);
+    return 0;
+}
+
+static void a_silent_group_stops_only_those_that_need_it(void **state UNUSED)
+{
+    struct sim_node *n = leader_of(X), *silent = leader_of(Y);
+    struct told *needs, *behind, *other;
+
+    trial_isolate(&sim, silent, true);
+    needs = ask(n, 1, multi("incr %s; incr %s", X, Y), 0);
+    behind = ask(n, 1, multi("incr %s", X), 0);
+    other = ask(n, 2, multi("incr %s; incr %s", X, Z), 0);
+    assert_string_equal(text_of(other), "[1 1]");
+    assert_false(needs->answered);
+    assert_string_equal(text_of(needs), "!UNAVAILABLE");
+    assert_string_equal(text_of(behind), "!NOT_LEADER");
+    trial_isolate(&sim, silent, false);
+    assert_string_equal(done(X, on_key(OP_GET, X))->text, "1");
+}
+
+/* Broken: a small transaction fails for what another one has read. */
+static void only_one_that_is_too_large_is_refused(void **state UNUSED)
+{
+    struct told *small, *large;
+
+    assert_incremented(insist(LARGE, 1), 1);
+    coordinating()->o.transaction_bytes_max = LARGE;
+    small = ask(leader_of(X), 1, multi("incr %s; incr %s", X, Z), 0);
+    large = ask(leader_of(X), 2, multi("mget {%s}1 {%s}2 {%s}3", Y, Y, Y), 0);
+    assert_string_equal(text_of(small), "[2 2]");
+    assert_string_equal(text_of(large), "!TOO_LARGE");
+    assert_string_equal(insist(LARGE, 2), "!TOO_LARGE");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CROSSING_TEST(waiting_transactions_share_rounds_in_order),
+        CROSSING_TEST(copies_of_a_request_are_executed_once),
+        CROSSING_TEST(the_next_coordinator_finishes_a_round),
+        CROSSING_TEST(and_one_that_was_staged),
+        CROSSING_TEST(a_participant_may_lose_its_leader),
+        CROSSING_TEST(rounds_go_on_while_their_slots_move),
+        cmocka_unit_test_setup_teardown(
+            a_silent_group_stops_only_those_that_need_it, start_without_copies,
+            crossing_end),
+        CROSSING_TEST(only_one_that_is_too_large_is_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

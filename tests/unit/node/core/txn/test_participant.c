@@ -1,0 +1,90 @@
+/* test_participant.c - locks, and the other clients of their group. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "node/core/txn/participant.h"
+#include "node/machine/calls/read_call.h"
+#include "proto/call/pieces.h"
+
+static void others_wait_for_the_commit_only_at_its_slots(void **state UNUSED)
+{
+    struct operation stale = on_key(OP_GET, Y);
+    struct told *read, *write, *behind;
+    char other[] = "a";
+
+    while (group_of(other) != group_of(Y) || other[0] == Y[0])
+        other[0]++;
+    stale.flags = OPERATION_STALE;
+    done(Y, on_key(OP_INCR, Y));
+    assert_int_equal(lock(5, Y)[0], LOCK_PRESENT);
+    read = ask(leader_of(Y), 1, on_key(OP_GET, Y), 0);
+    write = ask(leader_of(Y), 2, on_key(OP_INCR, Y), 0);
+    behind = ask(leader_of(Y), 2, on_key(OP_INCR, other), 0);
+    assert_string_equal(done(Y, on_key(OP_INCR, other))->text, "1");
+    assert_string_equal(done(Y, stale)->text, "1");
+    assert_string_equal(text_of(commit(5, Y, 0, 2, multi("set %s 10", Y))), "");
+    assert_false(read->answered || write->answered || behind->answered);
+    commit(5, Y, 1, 2, multi("incrby %s 10", Y));
+    assert_string_equal(text_of(read), "20");
+    assert_string_equal(text_of(write), "21");
+    assert_string_equal(text_of(behind), "2");
+}
+
+static void a_read_waits_until_the_commit_is_stored(void **state UNUSED)
+{
+    unsigned round = 0;
+
+    do {
+        lock(++round, Y);
+        commit(round, Y, 0, 1, multi("incr %s", Y));
+    } while (!catches_release(Y));
+    assert_int_equal(strtol(done(Y, on_key(OP_GET, Y))->text, NULL, 10), round);
+}
+
+static void locks_outlast_a_restart_until_they_are_resolved(void **state UNUSED)
+{
+    assert_int_equal(lock(5, Y)[0], LOCK_ABSENT);
+    assert_string_equal(lock(6, Y), "!NOT_MET");
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        start_crash(&sim.c, &sim.c.nodes[i]);
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        start_node(&sim.c, &sim.c.nodes[i]);
+    assert_true(participant_is_locked(replica_of(Y)));
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "!NOT_FOUND");
+    assert_string_equal(lock(5, Y), "!STALE_REQUEST");
+    text_of(commit(5, Y, 0, 1, multi("set %s late", Y)));
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "!NOT_FOUND");
+}
+
+/* A LOOK may run long after it was let through, if its client does not read. */
+static void a_late_look_sees_no_half_of_a_commit(void **state UNUSED)
+{
+    struct replica *r = replica_of(Y);
+    struct read x = {.op = OP_LOOK, .partial = r->machine.locks.partial};
+    struct read_call whole = {0}, piece = {0};
+    unsigned round = 0;
+
+    pieces_ask(&piece.operation, 7);
+    do {
+        lock(++round, Y);
+        text_of(commit(round, Y, 0, 2, multi("incr %s", Y)));
+        assert_int_equal(participant_look(r, &x, &whole), STATUS_OK);
+        assert_int_equal(participant_look(r, &x, &piece), STATUS_OK);
+        assert_non_null(whole.locked);
+        assert_null(piece.locked); /* it has a view from before */
+        commit(round, Y, 1, 2, multi("incr %s", Y));
+    } while (!catches_release(Y));
+    assert_int_equal(participant_look(r, &x, &whole), STATUS_BUSY);
+    assert_int_equal(participant_look(r, &x, &piece), STATUS_OK);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CROSSING_TEST(others_wait_for_the_commit_only_at_its_slots),
+        CROSSING_TEST(a_read_waits_until_the_commit_is_stored),
+        CROSSING_TEST(locks_outlast_a_restart_until_they_are_resolved),
+        CROSSING_TEST(a_late_look_sees_no_half_of_a_commit),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

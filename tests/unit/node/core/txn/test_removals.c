@@ -1,0 +1,108 @@
+/* test_removals.c - a watched key that is absent, and may have come and
+ * gone. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "proto/op/absence.h"
+
+static struct operation_reply look(void)
+{
+    struct operation o = on_key(OP_GET, Y);
+
+    o.flags = OPERATION_ABSENCE;
+    return done(Y, o)->r;
+}
+
+/* A MULTI that has watched Y. */
+static struct told *exec(const struct operation_reply *watched, uint32_t flags)
+{
+    struct buf check = {0};
+    struct operation o;
+    char line[16];
+
+    exec_check_encode(&(struct exec_check){slice_str(Y), 0, watched->argument},
+                      &check);
+    snprintf(line, sizeof line, "set {%s}out 1", Y);
+    o = typed_exec((struct exec){.n_checks = 1, .checks = buf_slice(&check)},
+                   line, &room);
+    o.key = slice_str(Y);
+    o.flags = flags;
+    buf_release(&check);
+    return ask(leader_of(Y), 1, o, 0);
+}
+
+/* By a read, by its group, and by the coordinator. */
+static void assert_holds(const struct operation_reply *watched, bool holds)
+{
+    const char *expected = holds ? "[+OK]" : "!NOT_MET";
+    const struct operation_reply now = look();
+
+    assert_int_equal(now.status, STATUS_NOT_FOUND);
+    assert_int_equal(key_state_holds(key_state_of(watched), &now), holds);
+    assert_string_equal(text_of(exec(watched, 0)), expected);
+    assert_string_equal(text_of(exec(watched, OPERATION_ANY_GROUP)), expected);
+}
+
+static void only_its_own_removal_counts(void **state UNUSED)
+{
+    struct operation_reply watched = look();
+
+    done(Y, multi("set {%s}other 1; del {%s}other %s", Y, Y, Y));
+    assert_holds(&watched, true);
+    done(Y, on_key(OP_INCR, Y));
+    done(Y, on_key(OP_DELETE, Y));
+    assert_holds(&watched, false);
+    watched = look();
+    assert_holds(&watched, true);
+    done(Y, multi("set %s 1 px 5", Y));
+    trial_run(&sim, 2000);
+    assert_holds(&watched, false);
+}
+
+static void a_removal_that_is_not_applied_yet_counts(void **state UNUSED)
+{
+    for (unsigned ms = 0; ms < 4; ms++) {
+        const struct operation_reply watched = look();
+        ask(leader_of(Y), 2, on_key(OP_INCR, Y), 0);
+        ask(leader_of(Y), 2, on_key(OP_DELETE, Y), 0);
+        if (ms)
+            trial_run(&sim, ms);
+        assert_string_equal(text_of(exec(&watched, 0)), "!NOT_MET");
+    }
+}
+
+static void so_does_that_of_a_commit(void **state UNUSED)
+{
+    struct operation_reply watched;
+    unsigned round = 0;
+
+    do {
+        watched = look();
+        lock(++round, Y);
+        commit(round, Y, 0, 1, multi("set %s 1; del %s", Y, Y));
+    } while (!catches_release(Y));
+    assert_string_equal(text_of(exec(&watched, 0)), "!NOT_MET");
+}
+
+/* Broken: a new leader has not seen the removal, and lets it pass. */
+static void a_token_ends_with_its_leader(void **state UNUSED)
+{
+    const struct operation_reply watched = look();
+    struct sim_node *leader = leader_of(Y);
+
+    start_crash(&sim.c, leader);
+    trial_run(&sim, 2000);
+    assert_holds(&watched, false);
+    start_node(&sim.c, leader);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CROSSING_TEST(only_its_own_removal_counts),
+        CROSSING_TEST(a_removal_that_is_not_applied_yet_counts),
+        CROSSING_TEST(so_does_that_of_a_commit),
+        CROSSING_TEST(a_token_ends_with_its_leader),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,97 @@
+/* test_several.c - MSET, DEL, MGET and EXISTS of keys in several groups. */
+#include "tests/unit/node/front/redis/answering.h"
+
+static void absent(unsigned number, uint64_t token, uint64_t removed)
+{
+    reply(number, (struct operation_reply){.status = STATUS_NOT_FOUND,
+                                           .argument = token,
+                                           .expire_at = removed});
+}
+
+static void a_read_counts_if_no_key_has_changed_since(void **state UNUSED)
+{
+    assert_begins("mget a b");
+    find(0, "1");
+    absent(1, 5, 3);
+    assert_asks("GET:a GET:b GET:a GET:b");
+    assert_true(asked[2].operation.flags & OPERATION_META);
+    find(2, "1");
+    absent(3, 7, 6); /* it came and went */
+    find(4, "2");
+    absent(5, 7, 6);
+    staged_hears(client, "");
+    find(6, "2");
+    absent(7, 9, 6);
+    staged_hears(client, "*2\r\n$1\r\n2\r\n$-1\r\n");
+}
+
+static void after_two_failures_the_coordinator_reads(void **state UNUSED)
+{
+    assert_true(says("get c") && says("exists a b"));
+    for (unsigned i = 0; i < 4; i++) {
+        find(1 + 2 * i, i % 2 ? "2" : "1");
+        news[0] = 0;
+        find(2 + 2 * i, "b");
+    }
+    assert_asks("LOOK*:a");
+    assert_false(says("get a")); /* it could find an earlier value */
+    answer(9, false, 2);
+    find(0, "c");
+    staged_hears(client, "$1\r\nc\r\n:2\r\n");
+    assert_begins("get a");
+}
+
+/* Broken: the GET has an earlier value than the MGET before it. */
+static void a_second_try_takes_later_reads_along(void **state UNUSED)
+{
+    assert_true(says("exists a b") && says("get a"));
+    find(2, "1");
+    for (unsigned i = 0; i < 4; i++) {
+        find(i ? 1 + 2 * i : 0, i ? "2" : "1");
+        news[0] = 0;
+        find(i ? 2 + 2 * i : 1, "b");
+    }
+    staged_hears(client, ":2\r\n");
+    assert_asks("GET:a");
+}
+
+static void within_a_group_it_is_one_call(void **state UNUSED)
+{
+    assert_begins("exists a d");
+    answer(0, false, 2);
+    assert_begins("mget a d");
+    refuse(1, STATUS_TOO_LARGE);
+    assert_asks("LOOK:a LOOK:a GET:a GET:d");
+    staged_hears(client, ":2\r\n");
+}
+
+static void a_write_is_one_call(void **state UNUSED)
+{
+    assert_true(says("mset a 1 b 2") && says("unlink b c"));
+    assert_asks("CALL*:a CALL*:b");
+}
+
+static void a_keyspace_may_treat_each_key_by_itself(void **state UNUSED)
+{
+    keyspace.atomic = false;
+    assert_begins("exists a b");
+    find(0, "1");
+    absent(1, 0, 0);
+    staged_hears(client, ":1\r\n");
+    assert_true(says("mset a 1 b 2 a 3") && says("del c b"));
+    assert_asks("GET:a GET:b SET:a SET:b DELETE:c DELETE:b");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ANSWERING(a_read_counts_if_no_key_has_changed_since),
+        ANSWERING(after_two_failures_the_coordinator_reads),
+        ANSWERING(a_second_try_takes_later_reads_along),
+        ANSWERING(within_a_group_it_is_one_call),
+        ANSWERING(a_write_is_one_call),
+        ANSWERING(a_keyspace_may_treat_each_key_by_itself),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

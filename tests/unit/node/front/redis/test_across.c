@@ -1,0 +1,145 @@
+/* test_across.c - which commands go to the coordinator, and when. */
+#include "tests/unit/node/front/redis/answering.h"
+
+#include "proto/call/exec.h"
+
+#define CROSSSLOT "-CROSSSLOT Keys in request don't hash to the same slot\r\n"
+
+static void commands_of_two_routes_wait_for_each_other(void **state UNUSED)
+{
+    assert_begins("smove a d m");
+    assert_false(says("smove a b m"));
+    answer(0, false, 0);
+    assert_begins("smove a b m");
+    assert_begins("sunionstore c b");
+    assert_false(says("get c"));
+    assert_asks("CALL:a CALL*:a CALL*:c");
+    answer(1, false, 1);
+    assert_false(says("get c"));
+    answer(2, false, 2);
+    assert_begins("get c");
+    staged_hears(client, ":0\r\n:1\r\n:2\r\n");
+}
+
+static void what_a_group_refuses_gets_a_new_session(void **state UNUSED)
+{
+    assert_true(says("smove a d m") && says("incr b"));
+    assert_asks("CALL:a INCR:b");
+    decide(0, STATUS_CROSS_GROUP);
+    refuse(1, STATUS_NOT_LEADER);
+    assert_asks("CALL*:a");
+    assert_memory_not_equal(&asked[2].session, &asked[0].session,
+                            offsetof(struct session, acknowledged));
+    assert_asks("");
+    answer(2, false, 1);
+    assert_asks("INCR:b");
+    staged_hears(client, ":1\r\n");
+}
+
+/* Broken: the last one reaches the coordinator before the SET its group. */
+static void nothing_begins_behind_a_change_of_route(void **state UNUSED)
+{
+    assert_begins("smove a d m");
+    assert_begins("set b 1");
+    decide(0, STATUS_CROSS_GROUP);
+    assert_asks("CALL:a SET:b CALL*:a");
+    assert_false(says("rename b c"));
+    answer(2, false, 1);
+    decide(1, STATUS_OK);
+    assert_begins("rename b c");
+    assert_begins("rename c b");
+}
+
+/* Broken: it is executed by its group and by the coordinator. */
+static void a_lost_attempt_is_made_void_first(void **state UNUSED)
+{
+    for (unsigned executed = 0; executed < 2; executed++) {
+        n_asked = 0;
+        assert_begins("smove a d m");
+        refuse(0, STATUS_UNKNOWN);
+        assert_asks("CALL:a CALL:a");
+        refuse(1, STATUS_CROSS_GROUP);
+        assert_asks(""); /* a void is the frontend's own request */
+        asked[n_asked++] = (struct request){.from = staged.asker,
+                                            .operation.op = OP_DELETE};
+        if (!executed) {
+            decide(2, STATUS_NOT_MET);
+            assert_asks("CALL:a");
+            decide(3, STATUS_CROSS_GROUP);
+            assert_asks("CALL*:a");
+        }
+        answer(n_asked - 1, false, 1);
+        staged_hears(client, ":1\r\n");
+    }
+    assert_int_equal(staged.asked, 2);
+}
+
+static void only_what_can_be_divided_goes_on_if_too_large(void **state UNUSED)
+{
+    assert_begins("del a d");
+    decide(0, STATUS_TOO_LARGE);
+    assert_asks("CALL:a CALL*:a");
+    decide(1, STATUS_TOO_LARGE);
+    assert_begins("sadd a m");
+    decide(2, STATUS_TOO_LARGE);
+    assert_asks("CALL:a");
+    assert_int_equal(client->count, 0);
+}
+
+static void before_the_upgrade_all_is_as_it_was(void **state UNUSED)
+{
+    staged.map.level = 5;
+    keyspace.atomic = false;
+    assert_begins("smove a b m");
+    decide(0, STATUS_CROSS_GROUP);
+    assert_begins("watch a");
+    assert_false(asked[1].operation.flags & OPERATION_ABSENCE);
+    decide(1, STATUS_NOT_FOUND);
+    assert_true(says("multi") && says("incr b") && says("exec"));
+    decide(2, STATUS_CROSS_GROUP);
+    staged_hears(client, CROSSSLOT OK OK Q CROSSSLOT);
+    assert_begins("mset a 1 b 2");
+    assert_asks("CALL:a GET:a EXEC:b SET:a SET:b");
+}
+
+/* Queue commands until one is refused so. Gives how many were not. */
+static unsigned queue_until(const char *error)
+{
+    unsigned n = 0;
+
+    assert_begins("multi");
+    do {
+        buf_clear(&client->conn->out);
+        assert_begins("incr a");
+    } while (client->conn->out.data[0] == '+' && ++n);
+    staged_hears(client, error);
+    assert_begins("exec");
+    assert_asks("");
+    return n;
+}
+
+/* Broken: a client has a node keep whatever it sends. */
+static void a_transaction_has_bounds(void **state UNUSED)
+{
+    assert_true(queue_until("-ERR a transaction has at most 1048576 commands "
+                            "and 1 MiB\r\n") > EXEC_ITEMS_MAX);
+    staged.map.level = 5;
+    assert_int_equal(queue_until("-ERR a transaction has at most 16384 "
+                                 "commands and 16 MiB\r\n"),
+                     EXEC_ITEMS_MAX);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ANSWERING(commands_of_two_routes_wait_for_each_other),
+        ANSWERING(what_a_group_refuses_gets_a_new_session),
+        ANSWERING(nothing_begins_behind_a_change_of_route),
+        ANSWERING(a_lost_attempt_is_made_void_first),
+        ANSWERING(only_what_can_be_divided_goes_on_if_too_large),
+        ANSWERING(before_the_upgrade_all_is_as_it_was),
+        ANSWERING(a_transaction_has_bounds),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,86 @@
+/* test_reread.c - pipelined reads of one key never go backwards. */
+#include "tests/unit/node/front/redis/answering.h"
+
+static void later_reads_of_its_key_are_read_again(void **state UNUSED)
+{
+    assert_true(says("get a") && says("get a") && says("get b") &&
+                says("get a"));
+    assert_asks("GET:a GET:a GET:b GET:a");
+    refuse(0, STATUS_NOT_LEADER);
+    find(1, "1");
+    find(2, "b");
+    assert_asks("GET:a");
+    find(4, "2");
+    assert_asks("GET:a");
+    find(5, "3");
+    find(3, "1");
+    assert_asks("GET:a");
+    assert_false(says("set a 9")); /* it must not see this */
+    find(6, "4");
+    staged_hears(client, "$1\r\n2\r\n$1\r\n3\r\n$1\r\nb\r\n$1\r\n4\r\n");
+    assert_true(!client->reads && !client->early && !client->kept);
+    assert_begins("set a 9");
+}
+
+/* Broken: a finished MGET is read again, and sees the SET behind it. */
+static void a_finished_read_of_several_keys_holds_them(void **state UNUSED)
+{
+    keyspace.atomic = false;
+    assert_true(says("get a") && says("mget b a"));
+    find(1, "b");
+    find(2, "1");
+    assert_false(says("set b 9"));
+    refuse(0, STATUS_MOVED);
+    assert_asks("GET:a GET:b GET:a GET:a");
+    find(3, "2");
+    assert_asks("GET:b GET:a");
+    find(4, "b");
+    find(5, "3");
+    staged_hears(client, "$1\r\n2\r\n*2\r\n$1\r\nb\r\n$1\r\n3\r\n");
+    assert_begins("set b 9");
+}
+
+/* Its EXEC is the request 3, after an outdated answer. */
+static void read_a_transaction_twice(void)
+{
+    assert_true(says("get a") && says("multi") && says("strlen a") &&
+                says("ping"));
+    assert_false(says("exec"));
+    refuse(0, STATUS_MOVED);
+    assert_asks("GET:a EXEC:a GET:a");
+    answer(1, true, 1);
+    find(2, "22");
+    assert_asks("EXEC:a");
+    staged_hears(client, "$2\r\n22\r\n" OK Q Q);
+}
+
+static void a_transaction_replies_with_its_last_answers(void **state UNUSED)
+{
+    read_a_transaction_twice();
+    answer(3, true, 2);
+    assert_begins("exec");
+    staged_hears(client, "*2\r\n:2\r\n+PONG\r\n");
+}
+
+/* Broken: an error, and then the outdated answers. */
+static void or_only_with_its_last_error(void **state UNUSED)
+{
+    read_a_transaction_twice();
+    decide(3, STATUS_DENIED);
+    assert_int_equal(client->conn->out.data[0], '-');
+    buf_clear(&client->conn->out);
+    assert_begins("exec");
+    staged_hears(client, "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ANSWERING(later_reads_of_its_key_are_read_again),
+        ANSWERING(a_finished_read_of_several_keys_holds_them),
+        ANSWERING(a_transaction_replies_with_its_last_answers),
+        ANSWERING(or_only_with_its_last_error),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,213 @@
+/* test_machine_round.c - PREPARE and COMMIT; OUTCOME and DECIDE. */
+#include "tests/unit/node/machine/calling.h"
+
+#include "proto/call/eval.h"
+#include "proto/op/keyspace.h"
+#include "tests/unit/node/machine/two_groups.h"
+
+static struct side g;
+static struct rig *const r = &g.r;
+static struct buf value, room;
+
+static int setup(void **state UNUSED)
+{
+    side_init(&g, 1, 1);
+    return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+    side_release(&g);
+    buf_release(&value);
+    buf_release(&room);
+    return 0;
+}
+
+/* Of `value`, which is used up. */
+static const struct result *apply(uint32_t keyspace, enum op op,
+                                  uint64_t argument, uint64_t clock)
+{
+    side_add(&g, keyspace,
+             &(struct operation){.op = op, .argument = argument,
+                                 .value = buf_slice(&value)},
+             NULL);
+    buf_clear(&value);
+    rig_close(r, clock);
+    side_run(&g);
+    return &r->results[0];
+}
+
+static enum status prepare(uint32_t keyspace, uint64_t round, const char *key)
+{
+    struct slot_set slots = {0};
+
+    slot_set_add(&slots, slot_of(slice_str(key)));
+    prepare_encode((struct round_id){round, 1}, &slots, &value);
+    return apply(0, OP_PREPARE, keyspace, 1000)->status;
+}
+
+/* At the round's time 1000. Gives the next chunk plus 1. */
+static uint64_t commit(uint64_t round, uint32_t chunk, uint32_t chunks,
+                       const char *line)
+{
+    struct operation o = typed_call(line, &room);
+
+    commit_encode(&(struct commit){{round, 1}, 1000, chunk, chunks}, &value);
+    operation_encode(&o, &value);
+    assert_int_equal(apply(0, OP_COMMIT, 1, 1000)->status, STATUS_OK);
+    return r->results[0].argument;
+}
+
+static void a_locked_slot_refuses_all_others(void **state UNUSED)
+{
+    struct operation copy = rig_op(OP_COPY, "b", "a", 0);
+
+    rig_says(r, "mset a 1 b 1");
+    assert_int_equal(prepare(0, 5, "a"), STATUS_OK);
+    side_restart(&g);
+    assert_int_equal(prepare(0, 6, "b"), STATUS_NOT_MET);
+    assert_string_equal(rig_says(r, "incr {a}other"), "!BUSY");
+    assert_string_equal(rig_says(r, "mset b 2 a 2"), "!BUSY");
+    assert_int_equal(rig_do(r, 1000, rig_op(OP_SET, "a", "2", 0))->status,
+                     STATUS_BUSY);
+    assert_int_equal(rig_do(r, 1000, copy)->status, STATUS_BUSY);
+    assert_string_equal(rig_says(r, "incr b"), "2");
+    commit(5, 0, 0, "incr a"); /* an abort */
+    assert_string_equal(rig_says(r, "incr a"), "2");
+    assert_int_equal(prepare(0, 5, "a"), STATUS_STALE_REQUEST);
+}
+
+static void each_chunk_is_applied_once_and_in_order(void **state UNUSED)
+{
+    prepare(0, 5, "a");
+    assert_int_equal(commit(4, 0, 1, "append a other"), 0);
+    assert_int_equal(r->results[0].version, 1);
+    assert_int_equal(commit(5, 1, 3, "append a early"), 1);
+    assert_int_equal(commit(5, 0, 3, "append a x"), 2);
+    side_restart(&g);
+    assert_int_equal(commit(5, 0, 3, "append a x"), 2);
+    assert_int_equal(commit(5, 1, 3, "append a y"), 3);
+    assert_string_equal(rig_says(r, "get a"), "!BUSY");
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(commit(5, 2, 3, "append a z"), 0);
+    assert_int_equal(r->results[0].version, 0);
+    assert_string_equal(rig_says(r, "get a"), "'xyz'");
+}
+
+/* Broken: the round has seen the key, and its commit does not. */
+static void a_locked_key_does_not_expire(void **state UNUSED)
+{
+    rig_says(r, "set a 7 pxat 1500");
+    prepare(0, 5, "a");
+    sweep_begin(&value);
+    sweep_add(&value, &(struct sweep_line){
+                          {1500, LAYOUT_DATA, 0, slice_str("a")},
+                          SWEEP_UNKNOWN});
+    assert_int_equal(apply(0, OP_SWEEP, 0, 2000)->argument, 0);
+    commit(5, 0, 1, "persist a");
+    assert_string_equal(rig_says(r, "get a"), "'7'");
+}
+
+static void a_purge_takes_the_locks_along(void **state UNUSED)
+{
+    prepare(3, 5, "a");
+    assert_string_equal(rig_says(r, "incr a"), "1");
+    keyspace_purge_encode(3, &value);
+    apply(0, OP_PURGE, 0, 1000);
+    assert_int_equal(prepare(3, 6, "a"), STATUS_NO_KEYSPACE);
+    commit_encode(&(struct commit){{5, 1}, 1000, 0, 0}, &value);
+    apply(3, OP_COMMIT, 1, 1000);
+    assert_false(locks_meet(&r->m.locks, NULL));
+    assert_int_equal(rig_rows(r, LAYOUT_LOCK), 0);
+}
+
+static void locked_slots_are_not_frozen(void **state UNUSED)
+{
+    uint8_t slots[MOVE_SLOT_BYTES] = {0};
+    struct move_wish wish = {.id = 1, .from = 1, .to = 2, .slots = slots};
+    struct side *target = xmalloc(sizeof *target);
+    struct move_next n;
+
+    side_init(target, 2, 1);
+    move_add_slot(slots, slot_of(slice_str("a")));
+    prepare(0, 5, "a");
+    while (n = move_next(&wish, &r->m.move, &target->r.m.move, true, false),
+           n.kind != MOVE_NEXT_STEP || n.step.kind != MOVE_STEP_FREEZE)
+        assert_true(sides_go_on(&g, target, &wish, 1000, true));
+    assert_int_equal(side_step(&g, 1000, &n.step), STATUS_NOT_MET);
+    commit(5, 0, 1, "set a 1");
+    assert_int_equal(side_step(&g, 1000, &n.step), STATUS_OK);
+    assert_int_equal(prepare(0, 6, "a"), STATUS_OK);
+    assert_int_equal(slot_set_count(&locks_held(&r->m.locks, 0)->slots), 0);
+    side_release(target);
+    free(target);
+}
+
+/* Three transactions with these sequence numbers, and the segments x, y and z.
+ * Gives the operations of the stored decision. */
+static const char *decide(const uint64_t sequences[3])
+{
+    static const uint8_t header[COMMIT_HEADER_BYTES];
+    static const char segments[] =
+        "\0\0\1\0\0\0x" "\1\0\1\0\0\0y" "\2\0\1\0\0\0z";
+    static char text[8];
+    struct layout_value v;
+
+    for (unsigned i = 0; i < 3; i++) {
+        operation_reply_encode(
+            &(struct operation_reply){.has_value = true, .argument = r->index,
+                                      .value = slice_str("said")},
+            &value);
+        side_add(&g, 0,
+                 &(struct operation){.op = OP_OUTCOME, .argument = i > 0,
+                                     .value = buf_slice(&value)},
+                 &(struct session){.sequence = sequences[i],
+                                   .not_after = 9000});
+        buf_clear(&value);
+    }
+    decision_encode(
+        &(struct decision){slice_str("d"), slice_of(header, sizeof header),
+                           slice_of(segments, sizeof segments - 1)},
+        &value);
+    apply(0, OP_DECIDE, 0, 1000);
+    buf_clear(&room);
+    layout_data_key_append(&room, EVAL_SHELF_KEYSPACE, slice_str("d"));
+    assert_int_equal(
+        layout_value_parse(
+            mem_row_value(mem_table_get(&r->store, buf_slice(&room))), &v),
+        STATUS_OK);
+    snprintf(text, sizeof text, "%.*s", (int)(v.bytes.size - sizeof header),
+             (const char *)v.bytes.data + sizeof header);
+    return text;
+}
+
+/* Broken: a retry is executed twice; one that has read its writes counts. */
+static void a_decision_ends_at_the_first_repeated_request(void **state UNUSED)
+{
+    assert_string_equal(decide((uint64_t[]){1, 2, 3}), "xyz");
+    assert_int_equal(r->results[3].argument, 3);
+    assert_string_equal(decide((uint64_t[]){4, 2, 5}), "x");
+    assert_int_equal(r->results[1].argument, 1); /* its first result */
+    assert_slice(rig_value(r, 1), "said");
+    assert_int_equal(r->results[2].status, STATUS_BUSY);
+    assert_int_equal(r->results[3].argument, 1);
+    assert_string_equal(decide((uint64_t[]){4, 5, 6}), "x");
+    assert_int_equal(r->results[3].argument, 0);
+    assert_string_equal(decide((uint64_t[]){5, 6, 4}), "xy");
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_locked_slot_refuses_all_others),
+        TEST(each_chunk_is_applied_once_and_in_order),
+        TEST(a_locked_key_does_not_expire),
+        TEST(a_purge_takes_the_locks_along),
+        TEST(locked_slots_are_not_frozen),
+        TEST(a_decision_ends_at_the_first_repeated_request),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

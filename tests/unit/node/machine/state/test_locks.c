@@ -1,0 +1,120 @@
+/* test_locks.c - which round may lock, and the record that says so. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/machine/state/locks.h"
+#include "tests/sim/mem_store.h"
+
+static const struct round_id early = {5, 1}, holder = {7, 1}, late = {9, 1};
+static struct locks l;
+static struct write_set set;
+
+static int release(void **state UNUSED)
+{
+    locks_release(&l);
+    write_set_release(&set);
+    set = (struct write_set){0};
+    return 0;
+}
+
+static struct slot_set only(unsigned slot)
+{
+    struct slot_set slots = {0};
+
+    slot_set_add(&slots, slot);
+    return slots;
+}
+
+static void take(uint32_t keyspace, unsigned slot)
+{
+    const struct slot_set slots = only(slot);
+
+    assert_int_equal(locks_admit(&l, keyspace, holder), STATUS_OK);
+    locks_take(&l, keyspace, holder, &slots, 10, &set);
+}
+
+static bool is_locked(unsigned slot)
+{
+    const struct slot_set slots = only(slot);
+
+    return locks_meet(&l, &slots);
+}
+
+static void one_round_locks_at_a_time_and_only_once(void **state UNUSED)
+{
+    take(3, 100);
+    take(3, 200);
+    assert_true(is_locked(100) && is_locked(200) && !is_locked(101));
+    assert_int_equal(locks_admit(&l, 3, late), STATUS_NOT_MET);
+    assert_int_equal(locks_admit(&l, 3, (struct round_id){7, 2}),
+                     STATUS_NOT_MET);
+    assert_int_equal(locks_admit(&l, 4, late), STATUS_OK);
+    locks_advance(&l, locks_held(&l, 3), 11, &set);
+    assert_int_equal(locks_admit(&l, 3, holder), STATUS_STALE_REQUEST);
+    locks_finish(&l, 3, holder, 12, &set);
+    assert_false(locks_meet(&l, NULL));
+    assert_int_equal(locks_admit(&l, 3, early), STATUS_STALE_REQUEST);
+    assert_int_equal(locks_admit(&l, 3, holder), STATUS_STALE_REQUEST);
+    assert_int_equal(locks_admit(&l, 3, late), STATUS_OK);
+}
+
+/* Broken: a PREPARE that comes after its abort locks for nothing; one round's
+ * abort releases another's locks. */
+static void an_abort_concerns_only_its_round(void **state UNUSED)
+{
+    take(3, 100);
+    locks_finish(&l, 3, late, 11, &set);
+    locks_finish(&l, 3, early, 12, &set);
+    take(3, 200);
+    assert_true(is_locked(100));
+    locks_finish(&l, 3, holder, 13, &set);
+    assert_int_equal(locks_admit(&l, 3, late), STATUS_STALE_REQUEST);
+}
+
+static void the_records_bring_it_back(void **state UNUSED)
+{
+    struct mem_table store = {0};
+    struct slice key, value;
+    struct buf bad = {0};
+
+    for (uint32_t keyspace = 4; keyspace; keyspace--)
+        take(keyspace, keyspace);
+    locks_advance(&l, locks_held(&l, 1), 11, &set);
+    locks_finish(&l, 4, holder, 12, &set);
+    locks_drop(&l, 2, 3, &set);
+    assert_int_equal(l.n, 2);
+    mem_table_apply(&store, &set);
+    locks_release(&l);
+    assert_int_equal(store.n, 2);
+    for (unsigned i = 2; i--;) {
+        key = mem_row_key(&store.v[i]);
+        value = mem_row_value(&store.v[i]);
+        assert_int_equal(locks_load(&l, key, value), STATUS_OK);
+    }
+    assert_true(is_locked(1) && !is_locked(2) && !is_locked(4));
+    assert_int_equal(locks_held(&l, 1)->chunk, 1);
+    assert_int_equal(locks_admit(&l, 4, holder), STATUS_STALE_REQUEST);
+
+    assert_int_equal(locks_load(&l, slice_of(key.data, 4), value),
+                     STATUS_CORRUPT);
+    for (size_t size = 0; size < 32; size++)
+        assert_int_equal(locks_load(&l, key, slice_of(value.data, size)),
+                         STATUS_CORRUPT);
+    buf_append(&bad, value.data, value.size);
+    bad.data[0]++;
+    assert_int_equal(locks_load(&l, key, buf_slice(&bad)),
+                     STATUS_WRONG_VERSION);
+    buf_release(&bad);
+    mem_table_release(&store);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(one_round_locks_at_a_time_and_only_once,
+                                  release),
+        cmocka_unit_test_teardown(an_abort_concerns_only_its_round, release),
+        cmocka_unit_test_teardown(the_records_bring_it_back, release),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

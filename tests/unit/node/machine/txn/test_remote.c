@@ -1,0 +1,176 @@
+/* test_remote.c - records that a round fetches, and how a participant reads
+ * them (lock_read.c). */
+#include "tests/unit/node/machine/txn/rounds.h"
+
+#define KEY(user) slice_of("d\0\0\0\0" user, 4 + sizeof(user))
+
+static void set(const char *key, const char *value)
+{
+    rig_do(rig_of(key), NOW, rig_op(OP_SET, key, value, 0));
+}
+
+static void set_long(const char *key, size_t size)
+{
+    char *value = memset(xcalloc(size + 1, 1), 'x', size);
+
+    set(key, value);
+    free(value);
+}
+
+static void a_long_value_comes_only_if_it_is_needed(void **state UNUSED)
+{
+    set_long("a", 100000);
+    assert_string_equal(across("strlen a; exists b"), "[100000 0]");
+    assert_int_equal(w.passes, 2);
+    assert_string_equal(across("exists a; copy a b; strlen b"),
+                        "[1 1 100000]");
+    assert_int_equal(w.passes, 3);
+}
+
+/* Broken: a script that walks a chain needs a pass for each link. */
+static void keys_near_those_that_were_missed_are_read_ahead(void **state UNUSED)
+{
+    char key[16], next[16];
+
+    for (unsigned i = 0; i < 200; i++) {
+        snprintf(key, sizeof key, "job:%u", i);
+        snprintf(next, sizeof next, "job:%u", i + 1);
+        set(key, next);
+    }
+    add_script("get", "job:0");
+    round_begin();
+    while (!round_pass())
+        remote_read_ahead(w.run.remote);
+    assert_string_equal(said(0), "'job:200'");
+    assert_in_range(w.passes, 3, 5);
+}
+
+static uint32_t keys_matching(const char *pattern)
+{
+    struct answer_item all;
+    struct reader r;
+
+    add_script("keys", pattern);
+    round_run();
+    r = reader_of(reply_of(0).value);
+    assert_int_equal(answer_read(&r, &all), STATUS_OK);
+    assert_int_equal(all.kind, ANSWER_ARRAY);
+    return all.n;
+}
+
+static void a_list_has_each_key_once(void **state UNUSED)
+{
+    static char key[20000];
+
+    for (unsigned i = 0; i < 70; i++) { /* three replies */
+        snprintf(key, sizeof key, "{a}%019000u", i);
+        set(key, "v");
+    }
+    across("mset b 1 c 1 {b}x 1");
+    assert_int_equal(keys_matching("{a}*"), 70);
+    assert_int_equal(remote_groups(w.run.remote), 1);
+    assert_int_equal(keys_matching("*"), 73);
+    assert_int_equal(keys_matching("?"), 2);
+}
+
+/* Broken: KEYS misses the keys of a slot that is moving. */
+static void a_list_needs_all_slots(void **state UNUSED)
+{
+    w.groups[0].m.slots[0] = 0;
+    add_script("keys", "*");
+    round_run();
+    assert_int_equal(w.takes[0].verdict, TAKE_POSTPONED);
+}
+
+static enum status filled(size_t room, struct lock_record record, bool *whole)
+{
+    struct remote_wanted x;
+    struct slice got;
+    size_t size;
+
+    remote_free(w.run.remote);
+    w.run.remote = remote_new(0, 1, room);
+    remote_want(w.run.remote, slice_str("a"));
+    assert_true(remote_next(w.run.remote, &x));
+    *whole = remote_fill(w.run.remote, x.row, &record);
+    return remote_read(w.run.remote, KEY("a"), 0, &got, &size);
+}
+
+static void a_record_may_be_elsewhere_malformed_or_too_large(void **state UNUSED)
+{
+    static uint8_t bytes[1000];
+    const struct lock_record record = {LOCK_PRESENT, sizeof bytes,
+                                       slice_of(bytes, sizeof bytes)};
+    bool whole;
+
+    assert_int_equal(filled(9999, (struct lock_record){LOCK_ELSEWHERE}, &whole),
+                     STATUS_UNAVAILABLE);
+    filled(9999, record, &whole);
+    assert_false(whole);
+    layout_value_header(bytes, &(struct layout_value){.version = 9});
+    assert_int_equal(filled(9999, record, &whole), STATUS_OK);
+    assert_true(whole && !remote_is_full(w.run.remote));
+    assert_int_equal(filled(999, record, &whole), STATUS_INCOMPLETE);
+    assert_true(remote_is_full(w.run.remote));
+}
+
+/* The states of the records in a reply, as digits; or its status. */
+static const char *states(enum read_call_where where, const struct slice *names,
+                          unsigned n)
+{
+    static char text[16];
+    struct rig *r = rig_of("a");
+    struct buf request = {0}, reply = {0};
+    struct slot_set locked = {0};
+    struct read_call l = {.slots = r->m.slots, .locked = &locked};
+    struct lock_record record;
+    struct reader in;
+    enum status st;
+
+    slot_set_add(&locked, slot_of(slice_str("a")));
+    slot_set_add(&locked, slot_of(slice_str("b")));
+    lock_request_begin((struct round_id){1}, false, &request);
+    for (unsigned i = 0; i < n; i++)
+        lock_item_encode(&(struct lock_item){UINT32_MAX, names[i]}, &request);
+    l.operation.value = buf_slice(&request);
+    st = lock_read_run(&l, where, read_stored, look_walk, &r->store, &reply);
+    in = reader_of(buf_slice(&reply));
+    for (n = 0; reader_left(&in) && lock_record_read(&in, &record); n++)
+        text[n] = (char)('0' + record.state);
+    text[n] = 0;
+    buf_release(&request);
+    buf_release(&reply);
+    return st ? status_name(st) : text;
+}
+
+static void a_participant_gives_locked_records_up_to_a_size(void **state UNUSED)
+{
+    const struct slice small[] = {
+        KEY("a"), KEY("{a}none"), KEY("d"), KEY("b"),
+        slice_of("A12345678d\0\0\0\0{a}", 17),
+        slice_of("B12345678d\0\0\0\0{a}", 17)};
+    const struct slice large[] = {KEY("{a}long"), KEY("a"), KEY("{a}long")};
+
+    set("a", "1");
+    set("d", "1");
+    set_long("{a}long", LOCK_REPLY_BYTES * 2 / 3);
+    assert_string_equal(states(READ_CALL_ON_LOOP, small, 6), "102201");
+    assert_string_equal(states(READ_CALL_ON_LOOP, large, 3), "INCOMPLETE");
+    assert_string_equal(states(READ_CALL_ON_WORKER, large, 3), "11");
+    set_long("{a}long", LOCK_REPLY_BYTES + 1);
+    assert_string_equal(states(READ_CALL_ON_WORKER, large, 3), "1");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ROUNDS_TEST(a_long_value_comes_only_if_it_is_needed),
+        ROUNDS_TEST(keys_near_those_that_were_missed_are_read_ahead),
+        ROUNDS_TEST(a_list_has_each_key_once),
+        ROUNDS_TEST(a_list_needs_all_slots),
+        ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_too_large),
+        ROUNDS_TEST(a_participant_gives_locked_records_up_to_a_size),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

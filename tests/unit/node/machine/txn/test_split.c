@@ -1,0 +1,146 @@
+/* test_split.c - calls across groups leave in those what they leave in one. */
+#include "tests/unit/node/machine/txn/rounds.h"
+
+static void assert_same_keys(const char *after)
+{
+    static const char *const looks[] = {
+        "type %s", "pexpiretime %s", "get %s", "lrange %s 0 -1",
+        "sort_ro %s alpha", "zrange %s 0 -1 withscores", "hlen %s",
+        "hget %s 0000001", "xrange %s - +"};
+    char line[64];
+
+    for (char key[] = "a"; key[0] <= 'c'; key[0]++)
+        for (unsigned i = 0; i < ARRAY_LEN(looks); i++) {
+            struct rig *r = rig_of(key);
+            snprintf(line, sizeof line, looks[i], key);
+            rig_call(r, line);
+            rig_call(&w.one, line);
+            rig_ends(r);
+            rig_ends(&w.one);
+            if (!slice_equal(rig_value(r, 0), rig_value(&w.one, 0)))
+                fail_msg("after %s: %s: %s", after, line, rig_said(r, 0));
+        }
+}
+
+static void both(const char *line)
+{
+    if (strchr(line, ';'))
+        rig_exec(&w.one, (struct exec){0}, line);
+    else
+        rig_call(&w.one, line);
+    assert_string_equal(across(line), rig_ends(&w.one));
+    assert_same_keys(line);
+}
+
+#define ALL_OF(...)                                                            \
+    for (const char *const *at = (const char *const[]){__VA_ARGS__, NULL};     \
+         *at; at++)                                                            \
+    both(*at)
+
+static void strings_and_whole_keys(void **state UNUSED)
+{
+    ALL_OF("mset a 1 b 2 a 3", "msetnx c 1 b 5", "pexpire a 700", "rename a c",
+           "rename a b", "renamenx c b", "copy c a", "copy b a replace",
+           "mget a b c", "del a b a", "msetnx a \"\" b 2", "lcs a c",
+           "unlink a b c", "hset a 0000001 v; pexpire a 9; rename a b",
+           "set a 1; incr a; lpush a x; rename a c; incr c; copy c a");
+}
+
+static void lists(void **state UNUSED)
+{
+    ALL_OF("rpush a 9 8 7 6 5 4 3 2 1 0 a b c", "lmove a b left right",
+           "lmove a b right left", "lmove a c left left", "rpoplpush c b",
+           "blmove a b right right 0", "brpoplpush a b 0", "lmove c a left left",
+           "blpop c b a 0", "brpop c a b 0", "lmpop 2 c b right count 2",
+           "blmpop 0 3 c a b left count 2", "set c x", "lmove a c left left",
+           "set 5 five; sort a alpha get * store c", "del b; sort b store c");
+}
+
+static void sets(void **state UNUSED)
+{
+    ALL_OF("sadd a 1 2 3 x; sadd b 3 4", "smove a b 3", "smove a c x",
+           "smove a c none", "smove c b x", "sunionstore c a b",
+           "sdiffstore c c a", "sintercard 2 b c", "sinterstore c a b",
+           "zadd c 1 x 2 1 -inf y", "zunionstore a 2 b c weights 2 3",
+           "zrangestore b a 1 -1", "zdiffstore c 2 a b", "bzpopmin c a 0",
+           "bzpopmax c a 0", "zmpop 2 c b max count 2", "bzmpop 0 2 c a min");
+}
+
+/* Broken: a stream forgets its last id, or goes when it is empty. */
+static void streams(void **state UNUSED)
+{
+    ALL_OF("xadd a 5-1 f v; xadd a 6-1 g w; xdel a 6-1", "copy a b",
+           "xread streams a b 0 0", "xadd b 6-1 f v", "xdel a 5-1",
+           "rename a c", "xadd c 6-* f v");
+}
+
+static void collections_of_many_pages(void **state UNUSED)
+{
+    static const char *const fills[] = {"rpush a", "hset a 0000001 v", "sadd a",
+                                        "zadd a"};
+
+    for (unsigned i = 0; i < ARRAY_LEN(fills); i++) {
+        rig_many(rig_of("a"), fills[i], 1200, 120);
+        rig_many(&w.one, fills[i], 1200, 120);
+        w.run.slow = true;
+        both("rename a b");
+        assert_in_range(w.passes, 3, 10);
+        both("copy b c replace");
+    }
+}
+
+/* Broken: the replicas pop other members than the client was told. */
+static void later_calls_find_what_the_replicas_will(void **state UNUSED)
+{
+    struct buf text = {0};
+    char told[600];
+
+    rig_many(rig_of("a"), "sadd a", 600, 20);
+    across("sunionstore b a c; spop b 595; sort b alpha");
+    snprintf(told, sizeof told, "%s]", rig_says(rig_of("b"), "sort b alpha"));
+    caller_text(reply_of(0).value, &text);
+    assert_memory_equal(text.data + text.size - strlen(told), told,
+                        strlen(told));
+    buf_release(&text);
+}
+
+static void notifications_are_those_of_the_command(void **state UNUSED)
+{
+    across("rpush a x y");
+    across("lmove a b left left");
+    assert_non_null(strstr(rig_key_events(rig_of("a")), ":a:lpop:"));
+    assert_non_null(strstr(rig_key_events(rig_of("b")), ":b:lpush:"));
+    across("rename a c");
+    assert_non_null(strstr(rig_key_events(rig_of("a")), ":a:rename_from:"));
+    assert_non_null(strstr(rig_key_events(rig_of("c")), ":c:rename_to:"));
+    across("mset a 1 b 2");
+    assert_string_equal(rig_key_events(rig_of("b")), "P:b:set:0 ");
+    across("del a b");
+    assert_string_equal(rig_key_events(rig_of("b")), "D:b:del:0 ");
+}
+
+static void a_default_ttl_is_given_to_new_values_only(void **state UNUSED)
+{
+    across("set c 1");
+    w.run.default_ttl_ms = 500;
+    across("mset a 1 b 2");
+    assert_string_equal(rig_says(rig_of("a"), "pttl a"), "500");
+    across("rename c b");
+    assert_string_equal(rig_says(rig_of("b"), "pttl b"), "-1");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ROUNDS_TEST(strings_and_whole_keys),
+        ROUNDS_TEST(lists),
+        ROUNDS_TEST(sets),
+        ROUNDS_TEST(streams),
+        ROUNDS_TEST(collections_of_many_pages),
+        ROUNDS_TEST(later_calls_find_what_the_replicas_will),
+        ROUNDS_TEST(notifications_are_those_of_the_command),
+        ROUNDS_TEST(a_default_ttl_is_given_to_new_values_only),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

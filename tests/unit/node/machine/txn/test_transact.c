@@ -1,0 +1,123 @@
+/* test_transact.c - OP_TRANSACT across groups. */
+#include "tests/unit/node/machine/txn/rounds.h"
+
+#define OP(name, k, v, ...)                                                    \
+    {.op = OP_##name, .key = slice_str(k), .value = slice_str(v), __VA_ARGS__}
+
+/* `c` may be NULL. A `fence` is for the key c. */
+static struct operation transaction(const struct compare *c, uint64_t fence,
+                                    const struct operation *v, unsigned n)
+{
+    struct buf *value = &w.values[w.n];
+
+    buf_clear(value);
+    transaction_begin(value, c != NULL, n, 0);
+    if (c)
+        transaction_compare_encode(value, c);
+    for (unsigned i = 0; i < n; i++)
+        operation_encode(&v[i], value);
+    return (struct operation){.op = OP_TRANSACT, .key = slice_str("c"),
+                              .flags = fence ? OPERATION_IF_FENCE : 0,
+                              .fence = fence, .value = buf_slice(value)};
+}
+
+static void both(const struct operation *v, unsigned n, enum status expected)
+{
+    const struct operation o = transaction(NULL, 0, v, n);
+    const struct result one = *rig_do(&w.one, NOW, o);
+
+    add(o);
+    round_run();
+    assert_int_equal(one.status, expected);
+    assert_int_equal(reply_of(0).status, expected);
+    assert_int_equal(reply_of(0).argument, one.argument);
+    assert_int_equal(reply_of(0).value.size, one.value.size);
+    for (char key[] = "a"; key[0] <= 'c'; key[0]++) {
+        struct layout_value x = {0}, y = {0};
+        assert_int_equal(rig_record(&w.one, key, &x),
+                         rig_record(rig_of(key), key, &y));
+        assert_true(slice_equal(x.bytes, y.bytes));
+        assert_int_equal(x.expire_at_ms, y.expire_at_ms);
+    }
+}
+
+static void it_leaves_what_it_leaves_in_one_group(void **state UNUSED)
+{
+    const struct operation first[] = {
+        OP(SET, "a", "1", .flags = OPERATION_TTL, .expire = 50),
+        OP(INCR, "a", "", .argument = 4), OP(APPEND, "b", "xy"),
+        OP(SET_RANGE, "b", "z", .argument = 3), OP(SET, "c", "gone"),
+        OP(DELETE, "c", "")};
+    const struct operation second[] = {
+        OP(EXPIRE, "b", "", .flags = OPERATION_TTL, .expire = 70),
+        OP(RENAME, "a", "c"), OP(COPY, "b", "a"), OP(APPEND, "a", "!"),
+        OP(GET, "b", "")};
+    const struct operation failing[] = {OP(SET, "c", "never"),
+                                        OP(INCR, "b", "", .argument = 1)};
+
+    both(first, ARRAY_LEN(first), STATUS_OK);
+    both(second, ARRAY_LEN(second), STATUS_OK);
+    both(failing, ARRAY_LEN(failing), STATUS_NOT_A_NUMBER);
+}
+
+/* Of the first operation. */
+static uint64_t version_told(unsigned take)
+{
+    const struct slice all = reply_of(take).value;
+    struct operation_reply r;
+
+    assert_int_equal(all.data[0], 1);
+    assert_int_equal(operation_reply_decode(
+                         slice_of(all.data + 8, get_u32(all.data + 4)), &r),
+                     STATUS_OK);
+    return r.version;
+}
+
+static void it_tells_no_version_that_is_not_known_yet(void **state UNUSED)
+{
+    const struct operation set = OP(SET, "a", "1"), get = OP(GET, "a", "");
+    struct compare same = {COMPARE_VERSION, RELATION_EQUAL, slice_str("a")};
+
+    add(transaction(NULL, 0, &set, 1));
+    add(transaction(NULL, 0, &get, 1));
+    round_run();
+    assert_int_equal(version_told(0), 0);
+    assert_int_equal(w.takes[1].verdict, TAKE_DEFERRED);
+    same.version = rig_version(rig_of("a"), 0);
+    add(transaction(&same, 0, &get, 1));
+    add(transaction(&same, 0, &set, 1));
+    add(transaction(&same, 0, &set, 1));
+    round_run();
+    assert_int_equal(version_told(0), same.version);
+    assert_int_equal(reply_of(1).value.data[0], 1);
+    assert_int_equal(reply_of(2).value.data[0], 0);
+}
+
+static void its_fence_holds_within_and_after_the_round(void **state UNUSED)
+{
+    const struct operation incr = OP(INCR, "a", "", .argument = 1);
+    const struct operation late =
+        OP(SET, "c", "v", .flags = OPERATION_IF_FENCE, .fence = 8);
+
+    add(transaction(NULL, 9, &incr, 1));
+    add(transaction(NULL, 8, &incr, 1));
+    round_run();
+    assert_int_equal(reply_of(0).status, STATUS_OK);
+    assert_int_equal(reply_of(1).status, STATUS_FENCED);
+    assert_int_equal(rig_do(rig_of("c"), NOW, late)->status, STATUS_FENCED);
+    add(transaction(NULL, 8, &incr, 1));
+    round_run();
+    assert_int_equal(reply_of(0).status, STATUS_FENCED);
+    assert_true(rig_holds(rig_of("a"), "a", "1"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ROUNDS_TEST(it_leaves_what_it_leaves_in_one_group),
+        ROUNDS_TEST(it_tells_no_version_that_is_not_known_yet),
+        ROUNDS_TEST(its_fence_holds_within_and_after_the_round),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

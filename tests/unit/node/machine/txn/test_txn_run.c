@@ -1,0 +1,130 @@
+/* test_txn_run.c - passes over several transactions: which of them count. */
+#include "tests/unit/node/machine/txn/rounds.h"
+
+static void each_sees_the_writes_before_it(void **state UNUSED)
+{
+    add_line("incr a; incr b");
+    add_line("rename a c");
+    add_line("incr c; get a");
+    round_run();
+    assert_int_equal(w.passes, 2);
+    assert_string_equal(said(0), "[1 1]");
+    assert_string_equal(said(2), "[2 null]");
+    assert_string_equal(rig_says(rig_of("c"), "get c"), "'2'");
+}
+
+/* Broken: the decision carries the writes of one that does not count. */
+static void one_that_guesses_leaves_no_writes(void **state UNUSED)
+{
+    size_t bytes;
+
+    add_line("incr a");
+    round_begin();
+    while (!round_pass())
+        continue;
+    bytes = w.run.writes[0].size;
+    add_line("incr a; incr b");
+    add_line("incr a");
+    assert_false(round_pass());
+    assert_int_equal(w.run.done, 1);
+    assert_int_equal(w.run.writes[0].size, bytes);
+}
+
+static void a_lost_group_holds_up_only_those_that_need_it(void **state UNUSED)
+{
+    w.lost = 1; /* that of b */
+    w.senders[2] = 7;
+    add_line("incr a; incr b");
+    add_line("incr c");
+    add_line("incr a; incr c");
+    round_run();
+    assert_int_equal(w.takes[0].verdict, TAKE_POSTPONED);
+    assert_int_equal(w.takes[1].verdict, TAKE_DEFERRED);
+    assert_string_equal(said(2), "[1 1]");
+    assert_string_equal(rig_says(rig_of("a"), "get a"), "'1'");
+}
+
+static void add_watching(const char *key, uint64_t version, uint64_t deadline)
+{
+    struct buf check = {0};
+
+    exec_check_encode(&(struct exec_check){slice_str(key), version, deadline},
+                      &check);
+    add(typed_exec((struct exec){.n_checks = 1, .checks = buf_slice(&check)},
+                   "incr c", &w.values[w.n]));
+    buf_release(&check);
+}
+
+static void a_key_written_in_the_round_counts_as_changed(void **state UNUSED)
+{
+    uint64_t version;
+
+    rig_says(rig_of("a"), "set a 1");
+    version = rig_version(rig_of("a"), 0);
+    add_watching("a", version, 0);
+    add_watching("a", version + 1, 0);
+    add_watching("b", 0, 77);
+    add_line("incr a; incr b; del b");
+    add_watching("a", version, 0);
+    add_watching("b", 0, 77);
+    round_run();
+    assert_string_equal(said(0), "[1]");
+    assert_string_equal(said(1), "!NOT_MET");
+    assert_string_equal(said(2), "[2]");
+    assert_string_equal(said(4), "!NOT_MET");
+    assert_string_equal(said(5), "!NOT_MET");
+}
+
+static void limits_refuse_only_what_adds(void **state UNUSED)
+{
+    w.grant.keys_left = 2;
+    add_line("mset a 1 b 1 c 1");
+    add_line("mset a 2 b 2");
+    add_line("set c 3");
+    add_line("rename a c");
+    round_run();
+    assert_string_equal(said(0), "!QUOTA");
+    assert_string_equal(said(1), "+OK");
+    assert_string_equal(said(2), "!QUOTA");
+    assert_string_equal(said(3), "+OK");
+    w.grant.disk_full = true;
+    assert_string_equal(across("del b; set a 1"), "!DISK_FULL");
+    assert_string_equal(across("del b c"), "2");
+}
+
+static void a_large_one_has_a_round_of_its_own(void **state UNUSED)
+{
+    static const char large[] = "incr a; incr b; incr a; incr b; incr a";
+
+    w.run.bytes_max = 100;
+    add_line("get c");
+    add_line(large);
+    round_run();
+    assert_true(w.run.done == 1 && !w.run.large && w.run.next == STATUS_OK);
+    add_line(large);
+    add_line("incr a");
+    round_run();
+    assert_true(w.run.done == 1 && w.run.large);
+    assert_string_equal(said(0), "[1 1 2 2 3]");
+    w.run.writes_max = 100;
+    add_line(large);
+    round_run();
+    assert_true(!w.run.done && w.run.next == STATUS_INCOMPLETE);
+    w.run.slow = true;
+    assert_string_equal(across(large), "!TOO_LARGE");
+    assert_string_equal(rig_says(rig_of("a"), "get a"), "'3'");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ROUNDS_TEST(each_sees_the_writes_before_it),
+        ROUNDS_TEST(one_that_guesses_leaves_no_writes),
+        ROUNDS_TEST(a_lost_group_holds_up_only_those_that_need_it),
+        ROUNDS_TEST(a_key_written_in_the_round_counts_as_changed),
+        ROUNDS_TEST(limits_refuse_only_what_adds),
+        ROUNDS_TEST(a_large_one_has_a_round_of_its_own),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,91 @@
+/* test_assign.c - ASSIGN with pieces that a test makes. Together with EXTRACT:
+ * ../txn/test_split.c. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/machine/calls/assign.h"
+#include "proto/call/key_event.h"
+#include "tests/unit/node/machine/calls/caller.h"
+
+#define BYTES(text) slice_of(text, sizeof(text) - 1)
+#define ELEMENT "\1\0\0\0f\1\0\0\0v"
+#define ZERO "\0\0\0\0\0\0\0\0"
+
+/* Of the key k. False: it has answered an error. */
+static bool assign(struct caller *c, struct assign_head head,
+                   struct slice piece)
+{
+    struct slice words[] = {slice_str("assign"), slice_str("k"), {0}, piece};
+    struct buf bytes = {0};
+    enum status st;
+
+    assign_head_encode(&head, &bytes);
+    words[2] = buf_slice(&bytes);
+    buf_clear(&c->answer);
+    buf_clear(&c->key_events);
+    st = scratch_host_run(c->draft,
+                          &(struct call_words){call_kind(CALL_ASSIGN), words, 4},
+                          0, c->clock_ms, &c->answer);
+    buf_release(&bytes);
+    return st == STATUS_OK;
+}
+
+static void the_first_piece_replaces_and_the_others_add(void **state)
+{
+    struct caller *c = *state;
+    struct assign_head head = {.first = true, .deadline = c->clock_ms + 50};
+
+    caller_says(c, "rpush k old");
+    assert_true(assign(c, head, BYTES("ab")));
+    head.first = false;
+    assert_true(assign(c, head, BYTES("cd")));
+    assert_says(c, "get k", "'abcd'");
+    assert_says(c, "pttl k", "50");
+    head = (struct assign_head){LAYOUT_TYPE_LIST, true};
+    assert_true(assign(c, head, BYTES(ELEMENT ZERO)));
+    head = (struct assign_head){LAYOUT_TYPE_LIST, false, {KEY_EVENT_COPY_TO}};
+    assert_true(assign(c, head, BYTES(ELEMENT ZERO)));
+    assert_string_equal(caller_key_events(c), "copy_to:k ");
+    assert_says(c, "lrange k 0 -1", "['v' 'v']");
+    assert_says(c, "pttl k", "-1");
+}
+
+static void only_a_key_that_was_there_is_reported_deleted(void **state)
+{
+    const struct assign_head head = {ASSIGN_ABSENT, true, {KEY_EVENT_DEL}};
+    struct caller *c = *state;
+
+    caller_says(c, "set k v");
+    assert_true(assign(c, head, BYTES("")));
+    assert_string_equal(caller_key_events(c), "del:k ");
+    assert_true(assign(c, head, BYTES("")));
+    assert_string_equal(caller_key_events(c), "");
+}
+
+static void a_malformed_one_changes_nothing(void **state)
+{
+    static const uint8_t note[1000];
+    struct assign_head head = {LAYOUT_TYPE_ZSET, true};
+    struct caller *c = *state;
+
+    caller_says(c, "set k v");
+    assert_false(assign(c, head, BYTES(ELEMENT ZERO ELEMENT)));
+    assert_false(assign(c, head, BYTES(ELEMENT "\0\0\0\0\0\0\xf8\x7f")));
+    head.note = slice_of(note, sizeof note);
+    assert_false(assign(c, head, BYTES(ELEMENT ZERO)));
+    assert_false(assign(c, (struct assign_head){LAYOUT_TYPE_LAST + 1, true},
+                        BYTES("")));
+    assert_false(assign(c, (struct assign_head){0, true, {0, KEY_EVENT_NEXT}},
+                        BYTES("")));
+    assert_says(c, "get k", "'v'");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(the_first_piece_replaces_and_the_others_add),
+        CALLER_TEST(only_a_key_that_was_there_is_reported_deleted),
+        CALLER_TEST(a_malformed_one_changes_nothing),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
