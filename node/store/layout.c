@@ -168,7 +168,7 @@ enum status layout_value_parse(struct slice value, struct layout_value *out)
 {
     if (value.size < LAYOUT_VALUE_HEADER_BYTES)
         return STATUS_CORRUPT;
-    if (value.data[0] != LAYOUT_VALUE_FORMAT &&
+    if ((value.data[0] != LAYOUT_VALUE_FORMAT || value.data[1]) &&
         (value.data[0] != LAYOUT_VALUE_TYPED || !value.data[1] ||
          value.data[1] > LAYOUT_TYPE_LAST ||
          get_u16(value.data + 2) & ~LAYOUT_TREE))
