@@ -6,9 +6,8 @@ foreach(part rpc raft node client proto wal)
 endforeach()
 
 # What stands in a store; and small things that are handed in.
-coat_fuzz(fuzz_record SOURCES fuzz_record.c
-  ${CMAKE_SOURCE_DIR}/node/store/layout.c ${CMAKE_SOURCE_DIR}/raft/members.c
-  LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/record)
+coat_fuzz(fuzz_record SOURCES fuzz_record.c ${CMAKE_SOURCE_DIR}/raft/members.c
+  LIBS coat_machine CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/record)
 coat_fuzz(fuzz_words SOURCES fuzz_words.c
   ${CMAKE_SOURCE_DIR}/client/stream/cursor.c
   LIBS coat_proto coat_checker CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/words)

@@ -65,6 +65,11 @@ static void call(struct shelf *const s[2], struct reader *r)
     for (uint32_t i = 1; i < w.n; i++)
         words[i] = (int)i == w.kind->first ? slice_str(vocabulary[how % KEYS])
                                            : any_word(r);
+    if (w.kind->number == CALL_ASSIGN) { /* its elements need not fit */
+        words[2] = reader_bytes(r, reader_u8(r));
+        words[3] = reader_bytes(r, reader_u8(r));
+        s[0]->damaged = true;
+    }
     st = shelf_run(s[0], &w);
     assert(st == STATUS_OK || st == STATUS_NOT_MET
                ? answer_is_whole(buf_slice(&s[0]->answer))

@@ -129,6 +129,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         machine_init(&m, 1);
     memset(m.slots, 0x55, sizeof m.slots); /* every other slot */
     move_release(&m.move);
+    locks_release(&m.locks);
     round_trip(entry);
     machine_foresee(entry, foreseen, NULL);
     run(&m, entry);

@@ -1,12 +1,12 @@
 /* fuzz_operation.c - any bytes as an operation, a transaction, a reply, a
- * session.
+ * session, a LOCK or the records that answer it.
  *
  * What is read has to be written as the same bytes; what operation_check()
  * accepts keeps to the limits, inside of a transaction too. */
 #include <stdlib.h>
 
 #include "proto/call/call_keys.h"
-#include "proto/op/operation.h"
+#include "proto/op/round.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -96,6 +96,37 @@ static void as_reply(struct slice bytes)
     buf_release(&b);
 }
 
+static void as_lock(struct slice bytes)
+{
+    struct lock_request request;
+    struct lock_item item;
+    struct buf b = {0};
+    struct reader r;
+    struct slice key;
+
+    if (lock_request_decode(bytes, &request) != STATUS_OK)
+        return;
+    r = reader_of(request.items);
+    while (lock_item_read(&r, &item)) {
+        need(!lock_item_key(&item, &key) || key.size <= KEY_BYTES_MAX);
+        lock_item_encode(&item, &b);
+    }
+    need(slice_equal(buf_slice(&b), request.items));
+    buf_release(&b);
+}
+
+static void as_records(struct slice bytes)
+{
+    struct reader r = reader_of(bytes);
+    struct lock_record record;
+    struct buf b = {0};
+
+    while (lock_record_read(&r, &record))
+        lock_record_encode(&record, &b);
+    need(!b.size || !memcmp(b.data, bytes.data, b.size));
+    buf_release(&b);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct slice bytes = slice_of(data, size);
@@ -105,6 +136,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     as_operation(bytes);
     as_transaction(bytes);
     as_reply(bytes);
+    as_lock(bytes);
+    as_records(bytes);
     if (session_decode(bytes, &s) == STATUS_OK && size) {
         session_encode(&s, &b);
         need(slice_equal(buf_slice(&b), bytes));

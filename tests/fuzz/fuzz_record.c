@@ -5,6 +5,7 @@
  * A checksum is put right first, so that what is behind it is reached. */
 #include <stdlib.h>
 
+#include "node/machine/state/locks.h"
 #include "node/store/layout.h"
 #include "raft/members.h"
 
@@ -66,6 +67,26 @@ static void fence(struct slice in)
         abort();
 }
 
+static void lock(struct slice in)
+{
+    const struct slice key = slice_of("l\0\0\0\7", 5);
+    struct locks l = {0}, again = {0};
+    struct write_set set = {0};
+    struct write_record r;
+    size_t at = 0;
+
+    if (locks_load(&l, key, in))
+        return;
+    locks_advance(&l, l.v, 1, &set);
+    if (!write_set_next(&set, &at, &r) || !slice_equal(r.key, key) ||
+        locks_load(&again, r.key, r.value) || again.v->chunk != l.v->chunk ||
+        locks_meet(&again, &l.v->slots) != locks_meet(&l, &l.v->slots))
+        abort();
+    write_set_release(&set);
+    locks_release(&again);
+    locks_release(&l);
+}
+
 static void members(struct slice in)
 {
     struct members m;
@@ -115,7 +136,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static void (*const kinds[])(struct slice) = {
         data_key, deadline_key, value, fence, members, group_record,
-        group_record_right};
+        group_record_right, lock};
 
     if (size)
         kinds[data[0] % ARRAY_LEN(kinds)](slice_of(data + 1, size - 1));
