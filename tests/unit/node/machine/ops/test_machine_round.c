@@ -29,6 +29,7 @@ static const struct result *apply(uint32_t keyspace, enum op op,
 {
     side_add(&g, keyspace,
              &(struct operation){.op = op, .argument = argument,
+                                 .key = slice_str(""),
                                  .value = buf_slice(&value)},
              NULL);
     buf_clear(&value);
@@ -160,6 +161,7 @@ static const char *decide(const uint64_t sequences[3])
             &value);
         side_add(&g, 0,
                  &(struct operation){.op = OP_OUTCOME, .argument = i > 0,
+                                     .key = slice_str(""),
                                      .value = buf_slice(&value)},
                  &(struct session){.sequence = sequences[i],
                                    .not_after = 9000});

@@ -86,7 +86,7 @@ static inline const struct slot_set *lock_slots(struct rig *r,
     struct buf value = {0};
 
     prepare_encode(w.id, slots, &value);
-    rig_do(r, NOW, (struct operation){.op = OP_PREPARE,
+    rig_do(r, NOW, (struct operation){.op = OP_PREPARE, .key = slice_str(""),
                                       .value = buf_slice(&value)});
     buf_release(&value);
     return &locks_held(&r->m.locks, 0)->slots;
@@ -249,7 +249,8 @@ static inline void round_commit(void)
         commit_encode(&(struct commit){w.id, NOW, 0, 1}, &value);
         segments_join(buf_slice(&w.run.writes[i]), TAKES, &value);
         rig_do(&w.groups[remote_group(w.run.remote, i)->id], NOW,
-               (struct operation){.op = OP_COMMIT, .value = buf_slice(&value)});
+               (struct operation){.op = OP_COMMIT, .key = slice_str(""),
+                                  .value = buf_slice(&value)});
         buf_release(&value);
     }
     w.n = 0;

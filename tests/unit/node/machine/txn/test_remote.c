@@ -96,7 +96,7 @@ static enum status filled(size_t room, struct lock_record record, bool *whole)
     return remote_read(w.run.remote, KEY("a"), 0, &got, &size);
 }
 
-static void a_record_may_be_elsewhere_malformed_or_too_large(void **state UNUSED)
+static void a_record_may_be_elsewhere_malformed_or_large(void **state UNUSED)
 {
     static uint8_t bytes[1000];
     const struct lock_record record = {LOCK_PRESENT, sizeof bytes,
@@ -168,7 +168,7 @@ int main(void)
         ROUNDS_TEST(keys_near_those_that_were_missed_are_read_ahead),
         ROUNDS_TEST(a_list_has_each_key_once),
         ROUNDS_TEST(a_list_needs_all_slots),
-        ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_too_large),
+        ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_large),
         ROUNDS_TEST(a_participant_gives_locked_records_up_to_a_size),
     };
 

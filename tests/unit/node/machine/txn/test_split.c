@@ -50,9 +50,10 @@ static void lists(void **state UNUSED)
 {
     ALL_OF("rpush a 9 8 7 6 5 4 3 2 1 0 a b c", "lmove a b left right",
            "lmove a b right left", "lmove a c left left", "rpoplpush c b",
-           "blmove a b right right 0", "brpoplpush a b 0", "lmove c a left left",
-           "blpop c b a 0", "brpop c a b 0", "lmpop 2 c b right count 2",
-           "blmpop 0 3 c a b left count 2", "set c x", "lmove a c left left",
+           "blmove a b right right 0", "brpoplpush a b 0",
+           "lmove c a left left", "blpop c b a 0", "brpop c a b 0",
+           "lmpop 2 c b right count 2", "blmpop 0 3 c a b left count 2",
+           "set c x", "lmove a c left left",
            "set 5 five; sort a alpha get * store c", "del b; sort b store c");
 }
 

@@ -22,9 +22,9 @@ static bool assign(struct caller *c, struct assign_head head,
     words[2] = buf_slice(&bytes);
     buf_clear(&c->answer);
     buf_clear(&c->key_events);
-    st = scratch_host_run(c->draft,
-                          &(struct call_words){call_kind(CALL_ASSIGN), words, 4},
-                          0, c->clock_ms, &c->answer);
+    st = scratch_host_run(
+        c->draft, &(struct call_words){call_kind(CALL_ASSIGN), words, 4}, 0,
+        c->clock_ms, &c->answer);
     buf_release(&bytes);
     return st == STATUS_OK;
 }
