@@ -72,15 +72,23 @@ static void a_removal_that_is_not_applied_yet_counts(void **state UNUSED)
 
 static void so_does_that_of_a_commit(void **state UNUSED)
 {
-    struct operation_reply watched;
-    unsigned round = 0;
+    static const uint8_t bytes[8000];
+    const char key[] = {'{', Y[0], '}', 0};
+    struct operation filler = on_key(OP_SET, key);
 
-    do {
-        watched = look();
-        lock(++round, Y);
+    filler.value = slice_of(bytes, sizeof bytes);
+    for (unsigned round = 1, caught = 0; caught < 2; round++) {
+        const struct operation_reply watched = look();
+        struct told *x;
+        lock(round, Y);
         commit(round, Y, 0, 1, multi("set %s 1; del %s", Y, Y));
-    } while (!catches_release(Y));
-    assert_string_equal(text_of(exec(&watched, 0)), "!NOT_MET");
+        caught += catches_release(Y);
+        x = exec(&watched, 0);
+        for (unsigned i = 0; i < 5; i++) /* a full batch does not wait */
+            ask(leader_of(Y), 2, filler, 0);
+        assert_string_equal(text_of(x), "!NOT_MET");
+        text_of(&told[n_asked - 1]);
+    }
 }
 
 /* Broken: a new leader has not seen the removal, and lets it pass. */
