@@ -193,7 +193,7 @@ static inline struct told *tell_group(const char *key, enum op op,
 {
     struct told *x = ask(trial_other(&sim, leader_of(key)), 9,
                          (struct operation){.op = op, .argument = group_of(key),
-                                            .key = slice_str(key),
+                                            .key = slice_str(""),
                                             .value = buf_slice(value)},
                          0);
 
