@@ -290,26 +290,32 @@ bool coordinator_pause(struct shard *s, struct replica *r)
 
 /* ---- the turn ---- */
 
-/* Refuse who may not, or need not, wait any longer. */
+/* Refuse who may not, or need not, wait any longer. Senders that were refused
+ * are remembered by a hash, so that many timeouts at once take linear time. */
 static void sweep(struct shard *s, struct coordinator *c, enum status all,
                   struct effects *fx)
 {
     instant soon = instant_add(s->now, MS(SWEEP_MS)), next = INSTANT_NEVER;
+    struct slot_set refused = {0};
 
     for (struct txn *x = TAILQ_FIRST(&c->queue), *behind; x; x = behind) {
+        uint16_t sender = txn_sender(x) * UINT64_C(0x9e3779b97f4a7c15) >> 50;
         instant end = x->request.q.deadline;
+        enum status why = all;
         behind = TAILQ_NEXT(x, in_queue);
         if (x->in_round)
             continue;
         if (x->postponed.ms)
             end = instant_min(end, instant_add(x->postponed, MS(POSTPONED_MS)));
-        x->doomed |= all != STATUS_OK;
-        if (x->doomed)
-            txn_refuse(s, c, x, all ? all : STATUS_NOT_LEADER, fx);
-        else if (instant_reached(s->now, end))
-            txn_refuse(s, c, x,
-                       x->postponed.ms ? STATUS_UNAVAILABLE : STATUS_TIMEOUT,
-                       fx);
+        if (!why && (x->doomed || slot_set_has(&refused, sender))) {
+            why = STATUS_NOT_LEADER;
+        } else if (!why && instant_reached(s->now, end)) {
+            why = x->postponed.ms ? STATUS_UNAVAILABLE : STATUS_TIMEOUT;
+            slot_set_add(&refused, sender);
+        }
+        x->doomed = why != STATUS_OK;
+        if (why)
+            txn_refuse(s, c, x, why, fx);
         else
             next = instant_min(next, end.ms > soon.ms ? end : soon);
     }

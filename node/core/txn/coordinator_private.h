@@ -62,6 +62,7 @@ struct partner {
     unsigned number;        /* remote.h */
     struct buf rows;        /* pointers to those that are to be fetched */
     size_t fetched, asked;  /* bytes of those */
+    bool has_granted;       /* so it has finished every earlier round */
     bool has_all;           /* it has locked all its slots */
     bool asked_all;
 };

@@ -153,7 +153,7 @@ static unsigned join(struct coordinator *c, uint32_t group)
     p->state = PARTNER_LOCKING;
     p->number = number;
     p->rows.size = p->fetched = p->asked = 0;
-    p->has_all = p->asked_all = false;
+    p->has_granted = p->has_all = p->asked_all = false;
     return number;
 }
 
@@ -252,6 +252,7 @@ void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
 
     if (r->status == STATUS_OK) {
         g->grant = lock_grant_of(&r->operation);
+        p->has_granted = true;
         p->has_all |= p->asked_all;
         if (take_records(round->remote, p, r->value))
             return;
@@ -377,6 +378,11 @@ static void end_pass(struct shard *s, struct coordinator *c, struct effects *fx)
         round->state = TXN_GATHERING;
         return;
     }
+    /* One that was never asked may still need its stored decision. */
+    for (unsigned i = 0; i < c->n_partners; i++)
+        if (c->partners[i].state == PARTNER_LOCKING &&
+            !c->partners[i].has_granted)
+            c->partners[i].state = PARTNER_IDLE;
     next->slow |= run->next == STATUS_INCOMPLETE;
     if (keep_decided(s, round))
         round->state = run->large ? TXN_STAGING : TXN_READY;

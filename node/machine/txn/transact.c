@@ -22,6 +22,7 @@ struct applying_alone {
     struct pass *x;
     struct machine machine;
     struct machine_step step;
+    bool meets_written; /* a key of an earlier transaction of this round */
 };
 
 static enum status fetch(struct applying_alone *a)
@@ -38,8 +39,10 @@ static enum status fetch(struct applying_alone *a)
                                                 : FETCH_CUT_BYTES;
         struct scratch_host_found found;
         if (pass_record(a->x, keys[i], MAX_OF(wants[i] & ~FETCH_SMALL, least),
-                        &found))
+                        &found)) {
             records[i] = (struct fetched){true, found.size, found.record};
+            a->meets_written |= found.written;
+        }
     }
     st = machine_fetched(&a->step, records, &whole);
     free(records);
@@ -158,6 +161,20 @@ static bool hide_versions(struct buf *replies)
     return true;
 }
 
+/* A version that is not known yet equals none, but has no order. */
+static bool orders_versions(const struct operation *o)
+{
+    struct transaction t;
+    struct compare c;
+
+    if (transaction_decode(o->value, &t) != STATUS_OK)
+        return false;
+    while (t.n_compares-- && transaction_compare(&t.compares, &c) == STATUS_OK)
+        if (c.what == COMPARE_VERSION && c.relation > RELATION_NOT_EQUAL)
+            return true;
+    return false;
+}
+
 bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
                   struct operation_reply *reply)
 {
@@ -169,13 +186,14 @@ bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
     bool known;
 
     a->x = x;
+    a->meets_written = false;
     machine_init(&a->machine, 1);
     machine_step_init(&a->step, x->r->seed);
     script_context_stop(&x->context, apply(a, o, &entry, &result), NULL);
     *reply = machine_reply(&a->step, &result);
     reply->version = 0;
     buf_append(value, reply->value.data, reply->value.size);
-    known = hide_versions(value);
+    known = hide_versions(value) && !(a->meets_written && orders_versions(o));
     if (o->flags & OPERATION_IF_FENCE && result.status != STATUS_FENCED)
         present_fence(a, o);
     changes = machine_changes(&a->step, &n);

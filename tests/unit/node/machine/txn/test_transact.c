@@ -91,6 +91,11 @@ static void it_tells_no_version_that_is_not_known_yet(void **state UNUSED)
     assert_int_equal(version_told(0), same.version);
     assert_int_equal(reply_of(1).value.data[0], 1);
     assert_int_equal(reply_of(2).value.data[0], 0);
+    same.relation = RELATION_AT_LEAST;
+    add(transaction(NULL, 0, &set, 1));
+    add(transaction(&same, 0, &set, 1));
+    round_run();
+    assert_int_equal(w.takes[1].verdict, TAKE_DEFERRED);
 }
 
 static void its_fence_holds_within_and_after_the_round(void **state UNUSED)
