@@ -171,7 +171,7 @@ static unsigned join(struct coordinator *c, uint32_t group)
     p->state = PARTNER_LOCKING;
     p->number = number;
     p->rows.size = p->fetched = p->asked = 0;
-    p->has_all = p->asked_all = false;
+    p->has_granted = p->has_all = p->asked_all = false;
     return number;
 }
 
@@ -270,6 +270,7 @@ void gather_told(struct shard *s, struct coordinator *c, struct partner *p,
 
     if (r->status == STATUS_OK) {
         g->grant = lock_grant_of(&r->operation);
+        p->has_granted = true;
         p->has_all |= p->asked_all;
         if (take_records(round->remote, p, r->value))
             return;
@@ -395,6 +396,11 @@ static void end_pass(struct shard *s, struct coordinator *c, struct effects *fx)
         round->state = TXN_GATHERING;
         return;
     }
+    /* One that was never asked may still need its stored decision. */
+    for (unsigned i = 0; i < c->n_partners; i++)
+        if (c->partners[i].state == PARTNER_LOCKING &&
+            !c->partners[i].has_granted)
+            c->partners[i].state = PARTNER_IDLE;
     next->slow |= run->next == STATUS_INCOMPLETE;
     if (keep_decided(s, round))
         round->state = run->large ? TXN_STAGING : TXN_READY;
@@ -413,8 +419,13 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
         end_pass(s, c, fx);
     if (!c->round || c->round->state != TXN_GATHERING || !fetch(s, c, fx))
         return;
-    if (coordinator_leader(s, c) && timekeeper_offset(s, r, &offset))
+    if (remote_is_full(c->round->remote) && !c->round->slow) {
+        /* Other members may have filled it: the first gets its own round. */
+        c->round->members[0]->slow = true;
+        txn_round_end(s, c);
+    } else if (coordinator_leader(s, c) && timekeeper_offset(s, r, &offset)) {
         run_pass(s, c, r, offset, fx);
-    else
+    } else {
         coordinator_wake(s, TXN_AGAIN_MS);
+    }
 }

@@ -10,7 +10,6 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
 #include "proto/op/absence.h"
-#include "proto/op/round.h"
 
 enum { BUCKETS = 32768, CHECK_VERSION_BEFORE_KEY = 16 };
 
@@ -123,17 +122,17 @@ static bool note_written(void *arg, struct slice key)
     return true;
 }
 
-static void note_calls(struct checking *x, struct slice calls)
+/* Of an EXEC or a COMMIT. */
+static struct slice calls_of(const struct operation *o)
 {
-    struct reader r = reader_of(calls);
-    struct operation o;
+    struct commit c;
+    struct exec e;
 
-    while (operation_decode(&r, &o) == STATUS_OK)
-        if (o.op == OP_CALL)
-            operation_named_keys(&o, note_written, x);
+    if (o->op == OP_COMMIT)
+        return commit_decode(o->value, &c) ? slice_str("") : c.operations;
+    return exec_decode(o->value, &e) ? slice_str("") : e.calls;
 }
 
-/* A COMMIT counts too: its locks go before its removals are noted. */
 static void note_command(struct checking *x, const struct command *c)
 {
     const struct operation *o = &c->operation;
@@ -141,8 +140,6 @@ static void note_command(struct checking *x, const struct command *c)
     struct reader r = reader_of(o->value);
     struct sweep_reader lines;
     struct sweep_line line;
-    struct commit commit;
-    struct exec e;
 
     x->keyspace = c->keyspace;
     if (o->op == OP_SWEEP) {
@@ -150,10 +147,10 @@ static void note_command(struct checking *x, const struct command *c)
             x->keyspace = line.of.keyspace;
             note_written(x, line.of.user_key);
         }
-    } else if (o->op == OP_EXEC && exec_decode(o->value, &e) == STATUS_OK) {
-        note_calls(x, e.calls);
-    } else if (o->op == OP_COMMIT && !commit_decode(o->value, &commit)) {
-        note_calls(x, commit.operations);
+    } else if (o->op == OP_EXEC || o->op == OP_COMMIT) {
+        for (r = reader_of(calls_of(o)); !operation_decode(&r, &inside);)
+            if (inside.op == OP_CALL)
+                operation_named_keys(&inside, note_written, x);
     } else if (o->op == OP_JOIN && !operation_decode(&r, &inside) &&
                (inside.op == OP_TRANSACT || operation_has_calls(inside.op))) {
         x->all_written = true; /* its keys are in its parts */
