@@ -71,12 +71,12 @@ planted_tests(
   node/core/watch/move_marks node/machine/move/move_storm
   node/machine/ops/machine_map node/machine/ops/machine_sweep
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
-  node/machine/view proto/given_up)
+  node/machine/state/locks node/machine/view proto/given_up)
 planted_tests(
   node/shell/turns
   WITH node/shell/turns.c)
 planted_tests(
-  node/machine/ops/machine_call
+  node/machine/ops/machine_call node/machine/ops/machine_round
   WITH tests/unit/node/machine/calls/caller.c)
 planted_tests(
   raft/group raft/group_forgot raft/group_receive raft/group_send
