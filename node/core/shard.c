@@ -77,6 +77,7 @@ static void on_moved(struct shard *s, struct replica *r, struct effects *fx)
 {
     slot_hints_moved(s, r);
     watches_moved(s, r, fx);
+    tenancy_tell_again(r); /* shares of limits have gone with the slots */
     removals_forget(s, r);
     coordinator_look(s);
 }
