@@ -2,6 +2,7 @@
 are in different groups. A real redis-server says what is right."""
 import collections
 import contextlib
+import hashlib
 import random
 import shlex
 import string
@@ -180,6 +181,29 @@ def transactions_and_scripts_work_across_groups():
     """Breaks if MULTI, WATCH or a script is limited to one group, or if a
     script does not find keys that it computes or lists."""
     compare("\n\n".join((MULTIS, SCRIPTS)))
+
+
+@test
+def a_script_that_is_loaded_in_a_transaction_runs_in_it():
+    """Breaks if EVALSHA is NOSCRIPT behind the SCRIPT LOAD of its MULTI."""
+    source = "return 'loaded in MULTI'"
+    compare(f"""MULTI; SCRIPT LOAD "{source}"
+            EVALSHA {hashlib.sha1(source.encode()).hexdigest()} 0; EXEC""")
+
+
+@test(full=True)
+def one_script_kill_ends_a_script_across_groups():
+    """Breaks if a script that is killed while it looks for its keys starts
+    again, or leaves a write or a lock."""
+    with Cluster(groups=2) as c:
+        c.wait_homes()
+        keys = Placement(c).apart("a", "b")
+        r, stuck = (connect(c.nodes[n], DATABASE) for n in (1, 2))
+        stuck.send("EVAL", "redis.call('mset', ARGV[1], 1, ARGV[2], 1) "
+                   "while true do end", 1, keys[0], *keys)
+        wait_until(lambda: r.ask("SCRIPT", "KILL") == "OK", 4, "it is killed")
+        fails(stuck.read(), "killed by user")
+        same(r.ask("EXISTS", *keys), 0)
 
 
 def fillings(key, n):

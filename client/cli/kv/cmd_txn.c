@@ -37,7 +37,7 @@ static const struct argp argp = {
     "Execute a transaction atomically: if all conditions hold, the `then` "
     "operations run, otherwise the `else` operations. It may use any keys, "
     "and is faster if they share a hash tag, as {cart7}a and {cart7}b do. "
-    "Across groups, the version of what it has written is shown as 0. Each "
+    "Across groups, it shows no versions of what it has written. Each "
     "CLAUSE is one argument, or, with -, one line of standard input.\v"
     "Clauses:\n"
     "  if [value] KEY =|!= VALUE        byte by byte\n"

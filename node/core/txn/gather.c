@@ -295,6 +295,8 @@ static bool fetch(struct shard *s, struct coordinator *c, struct effects *fx)
 static const char *fault_of(const struct shard *s,
                             const struct txn_round *round)
 {
+    if (round->run.killed)
+        return script_context_killed;
     if (remote_is_full(round->remote))
         return too_large;
     return round->passes &&

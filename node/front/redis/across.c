@@ -101,7 +101,9 @@ bool redis_may_escalate(struct redis_cmd *cmd, uint32_t part, enum status why)
     if (!round_takes(&o) || o.flags & OPERATION_IF_VERSION)
         return false;
     return why == STATUS_CROSS_GROUP || o.op == OP_EXEC || o.op == OP_EVAL ||
-           (o.op == OP_CALL && is_divisible(call_kind_of(&o)));
+           (o.op == OP_CALL && (is_divisible(call_kind_of(&o)) ||
+                                call_kind_of(&o)->traits &
+                                    (CALL_STORES | CALL_COPIES)));
 }
 
 void redis_escalate(struct redis_cmd *cmd, uint32_t part)

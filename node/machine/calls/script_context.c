@@ -18,6 +18,9 @@ void script_context_stop(struct script_context *c, enum status why,
     c->error = error;
 }
 
+const char script_context_killed[] =
+    "ERR Script killed by user with SCRIPT KILL...";
+
 /* The limits of a quick context are not limits of the script. */
 static void exceed(struct script_context *c, const char *error)
 {
@@ -34,7 +37,7 @@ bool script_context_goes_on(struct script_context *c)
                      : SCRIPT_CONTEXT_QUICK_MS))
         exceed(c, "ERR Script ended after 5 seconds: nothing was written");
     if (c->slow && t->killed(t->arg))
-        exceed(c, "ERR Script killed by user with SCRIPT KILL...");
+        exceed(c, script_context_killed);
     return c->stop == STATUS_OK;
 }
 

@@ -109,6 +109,8 @@ void script_context_too_large(struct script_context *c);
 
 /* The error for keys that its sender may not use. */
 extern const char script_context_no_right[];
+/* The error after a SCRIPT KILL. */
+extern const char script_context_killed[];
 
 /* The first reason stays; OK is none. */
 void script_context_stop(struct script_context *c, enum status why,

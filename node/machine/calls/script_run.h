@@ -82,6 +82,7 @@ struct script_run {
     struct remote *remote; /* NULL: it is none */
     size_t writes_max;     /* of a slow one */
     bool lacks;            /* the take behind `done` has guessed */
+    bool killed;           /* ... and got a SCRIPT KILL meanwhile */
     bool large;            /* the writes, of one take, need several entries */
     struct buf *writes;    /* segments (proto/op/round.h), by participant */
     unsigned n_writes;

@@ -236,6 +236,7 @@ static bool run_take(struct pass *x, struct take *t, struct buf *answer)
     if (!c->stop && t->verdict == TAKE_DECIDED &&
         !play(x, t->operation, &e, answer, &reply))
         t->verdict = TAKE_DEFERRED;
+    r->killed = r->lacks && r->slow && c->tools->killed(c->tools->arg);
     if (r->lacks && !PLANTED(GUESS_COUNTS)) {
         split_take_back(x); /* what it filed before its first guess */
         return c->stop != STATUS_INCOMPLETE;

@@ -305,6 +305,7 @@ static bool add(struct redis_client *c, const struct redis_command *what,
             added = add_script(c, what, a, out);
         else
             add_guest(c->multi, a);
+        redis_script_queued(c->door, what, a);
         if ((what->start == redis_publish_command ||
              what->start == redis_spublish_command) &&
             redis_has_rounds(c->door->l))

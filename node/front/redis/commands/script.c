@@ -311,6 +311,15 @@ static void load(struct redis_cmd *cmd, const struct redis_args *a)
     go_to_shelf(cmd, EVAL_LOAD, &source, 1, answer_script);
 }
 
+void redis_script_queued(struct redis *d, const struct redis_command *what,
+                         const struct redis_args *a)
+{
+    char sha[EVAL_SHA_BYTES];
+
+    if (what->start == load)
+        sources_add(sources_of(d), redis_arg(a, 2), sha);
+}
+
 /* On the shelf, or here. */
 static bool answer_exists(struct redis_cmd *cmd,
                           const struct operation_reply *r, struct buf *out)

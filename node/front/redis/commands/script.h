@@ -32,6 +32,11 @@ bool redis_eval_step(struct redis_client *c, const struct redis_command *what,
                      const struct redis_args *a, struct operation *o,
                      struct buf *out);
 
+/* A command is queued by MULTI. If it is SCRIPT LOAD, an EVALSHA that is queued
+ * behind it needs its source now. */
+void redis_script_queued(struct redis *d, const struct redis_command *what,
+                         const struct redis_args *a);
+
 /* The shard has answered an OP_EVAL. True: that is not its end; `cmd` goes on,
  * and may be gone on return. */
 bool redis_eval_goes_on(struct redis_cmd *cmd, const struct operation_reply *r);
