@@ -101,10 +101,36 @@ static void what_cannot_be_run_is_refused(void **state UNUSED)
                         "Redis protocol");
     assert_int_equal(coat_run_wait(s, WORDS(W("LLEN"), W("")), NULL, &a),
                      COAT_KEY_EMPTY);
-    assert_int_equal(coat_run_wait(s, WORDS(W("SUNION"), W("a"), W("b"), W("c"),
+    coat_disconnect(s);
+}
+
+/* Broken: CROSS_GROUP; a script that finds a foreign key runs twice; requests
+ * with one first key overtake each other on their different routes. */
+static void commands_take_keys_of_any_groups(void **state UNUSED)
+{
+    static const char script[] =
+        "for k in ('abcdef'):gmatch('.') do redis.call('append', k, 's') end";
+    struct coat_session *s = connect_to_node();
+    struct coat_client *c = coat_session_client(s);
+    struct coat_answer *a;
+
+    assert_int_equal(coat_run(c, WORDS(W("MSET"), W("a"), W("1"), W("b"),
+                                       W("2"), W("c"), W("3"), W("d"), W("4")),
+                              NULL, NULL, NULL), COAT_OK);
+    assert_int_equal(coat_run(c, WORDS(W("APPEND"), W("a"), W("x")), NULL, NULL,
+                              NULL), COAT_OK);
+    assert_int_equal(coat_run(c, WORDS(W("EVAL"), W(script), W("1"), W("a")),
+                              NULL, NULL, NULL), COAT_OK);
+    assert_int_equal(coat_run(c, WORDS(W("APPEND"), W("a"), W("y")), NULL, NULL,
+                              NULL), COAT_OK);
+    assert_int_equal(coat_run_wait(s, WORDS(W("MGET"), W("a"), W("b"), W("c"),
                                             W("d"), W("e"), W("f")),
-                                   NULL, NULL),
-                     COAT_CROSS_GROUP);
+                                   NULL, &a), COAT_OK);
+    assert_int_equal(a->n, 6);
+    assert_string_equal(a->items[0].bytes.data, "1xsy");
+    assert_string_equal(a->items[3].bytes.data, "4s");
+    assert_string_equal(a->items[5].bytes.data, "s");
+    coat_answer_free(a);
     coat_disconnect(s);
 }
 
@@ -113,6 +139,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(commands_are_run_in_order),
         cmocka_unit_test(what_cannot_be_run_is_refused),
+        cmocka_unit_test(commands_take_keys_of_any_groups),
     };
 
     return cmocka_run_group_tests(tests, start, stop);
