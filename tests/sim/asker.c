@@ -518,7 +518,7 @@ static void refused(struct asker *x, const struct reply *r)
     }
     if (r->hint_node && r->hint_group < CLUSTER_GROUPS_MAX)
         x->of->heard[r->hint_group].leader = r->hint_node;
-    again(x, 5 + asker_below(x, MIN_OF(x->attempts, 8u) * 40));
+    again(x, 5 + asker_below(x, MIN_OF(x->attempts, 8u) * 40ul));
 }
 
 static bool outcome(const struct asker *x, enum status st)
