@@ -46,6 +46,7 @@ static void cross(const struct coat_client *c, struct request *r,
 {
     o->flags = (o->flags & ~(uint32_t)OPERATION_PIECES) | OPERATION_ANY_GROUP;
     r->order.crosses = true;
+    r->modest = false; /* the coordinator takes plain voids */
     r->slot = across_slot(c);
 }
 
@@ -54,15 +55,30 @@ void across_plan(struct coat_client *c, struct request *r)
     struct operate_request m;
     struct operation *o = &m.operation;
 
+    if (r->follows ? r->order.doubtful : r->attempts || r->by)
+        return;
     if (!may_cross(c, r, &m))
         return;
-    if (round_is_needed(c->routes.map->owner, keyspace_of(c), o))
+    if (r->by)
+        settle_renew(c, r, NULL);
+    if (r->follows || round_is_needed(c->routes.map->owner, keyspace_of(c), o))
         cross(c, r, o);
     else if (o->op == OP_EVAL)
         o->argument |= EVAL_MAY_CROSS;
     else
         return;
     rewrite(r, &m);
+}
+
+/* The scripts behind one that crosses are refused, and probably cross too. If
+ * each found that out by itself, the last would be refused again and again. */
+static void take_along(const struct request *r)
+{
+    for (struct order_write *w = r->order.younger; w; w = w->younger) {
+        struct request *later = CONTAINER_OF(w, struct request, order);
+        later->follows |=
+            w->hash == r->order.hash && later->operation == OP_EVAL;
+    }
 }
 
 /* Of a doubtful write, only its group's log can tell that it was not done. */
@@ -76,7 +92,9 @@ bool across_escalates(struct coat_client *c, struct request *r,
         return false;
     engine_ready(c, r);
     if (r->by)
-        settle_renew(c, r, o->status);
+        settle_renew(c, r, o);
+    if (r->operation == OP_EVAL)
+        take_along(r);
     cross(c, r, &m.operation);
     rewrite(r, &m);
     r->refusal = STATUS_MOVED; /* should a later write have overtaken it */

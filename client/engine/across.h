@@ -11,7 +11,7 @@
 /* The slot of the coordinator. There is a map. */
 uint16_t across_slot(const struct coat_client *c);
 
-/* Choose the route of a request that has not been sent. There is a map. */
+/* Choose the route of a request that is about to be sent. There is a map. */
 void across_plan(struct coat_client *c, struct request *r);
 
 /* Does this reply send `r` to the coordinator? Then it is ready for that. */

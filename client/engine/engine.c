@@ -217,8 +217,7 @@ void engine_dispatch(struct coat_client *c, struct request *r)
         map_fetch_want(c);
         return;
     }
-    if (!r->attempts && !r->by)
-        across_plan(c, r);
+    across_plan(c, r);
     group = group_of(c, r);
     if (!c->routes.leader[group])
         map_fetch_want(c);
@@ -469,7 +468,7 @@ void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
     }
     if (r->order.voided && settle_void_won(r, o)) {
         engine_ready(c, r);
-        settle_renew(c, r, STATUS_NOT_MET);
+        settle_renew(c, r, o);
         return;
     }
     if (across_escalates(c, r, o))

@@ -249,8 +249,9 @@ struct slice settle_void_of(struct coat_client *c, const struct request *r);
 /* Does this answer to the write `r` say that its void was executed instead? */
 bool settle_void_won(const struct request *r, const struct outcome *o);
 /* Then `r`, which has come back, is as if it had been refused, and has no id.
- * The id that it had has this result. */
-void settle_renew(struct coat_client *c, struct request *r, enum status result);
+ * `o` is what ended the id that it had; NULL: each try was refused. */
+void settle_renew(struct coat_client *c, struct request *r,
+                  const struct outcome *o);
 /* Does this answer to `r` deny its void, and is there a modest one? Then that
  * is sent from now on. */
 bool settle_void_denied(struct request *r, const struct outcome *o);

@@ -226,18 +226,20 @@ bool settle_void_denied(struct request *r, const struct outcome *o)
     return r->modest;
 }
 
-void settle_renew(struct coat_client *c, struct request *r, enum status result)
+void settle_renew(struct coat_client *c, struct request *r,
+                  const struct outcome *o)
 {
     if (r->order.doubtful)
         identity_has_copies(r->by, &r->session);
-    identity_answered(r->by, &r->session, result);
+    if (o && identity_is_decided(o->status, o->clock))
+        identity_answered(r->by, &r->session, o->status);
     identity_forget(r->by, &r->session);
     r->by = NULL;
     /* Its old copies may still be answered, with that result. */
     (void)calls_take(&c->calls, r->id);
     if (calls_add(&c->calls, r->deadline, r, &r->id))
         assert(!"no room for a call where one was taken");
-    r->attempts--; /* that try does not count */
+    r->attempts -= o != NULL; /* that try does not count */
     r->pauses = r->quick = 0;
     r->refusal = STATUS_OK;
     if (r->order.doubtful)

@@ -108,6 +108,7 @@ static void what_cannot_be_run_is_refused(void **state UNUSED)
  * with one first key overtake each other on their different routes. */
 static void commands_take_keys_of_any_groups(void **state UNUSED)
 {
+    enum { SCRIPTS = 100 }; /* more than a request has attempts */
     static const char script[] =
         "for k in ('abcdef'):gmatch('.') do redis.call('append', k, 's') end";
     struct coat_session *s = connect_to_node();
@@ -119,17 +120,20 @@ static void commands_take_keys_of_any_groups(void **state UNUSED)
                               NULL, NULL, NULL), COAT_OK);
     assert_int_equal(coat_run(c, WORDS(W("APPEND"), W("a"), W("x")), NULL, NULL,
                               NULL), COAT_OK);
-    assert_int_equal(coat_run(c, WORDS(W("EVAL"), W(script), W("1"), W("a")),
-                              NULL, NULL, NULL), COAT_OK);
+    for (unsigned i = 0; i < SCRIPTS; i++)
+        assert_int_equal(coat_run(c, WORDS(W("EVAL"), W(script), W("1"),
+                                           W("a")), NULL, NULL, NULL), COAT_OK);
     assert_int_equal(coat_run(c, WORDS(W("APPEND"), W("a"), W("y")), NULL, NULL,
                               NULL), COAT_OK);
     assert_int_equal(coat_run_wait(s, WORDS(W("MGET"), W("a"), W("b"), W("c"),
                                             W("d"), W("e"), W("f")),
                                    NULL, &a), COAT_OK);
     assert_int_equal(a->n, 6);
-    assert_string_equal(a->items[0].bytes.data, "1xsy");
-    assert_string_equal(a->items[3].bytes.data, "4s");
-    assert_string_equal(a->items[5].bytes.data, "s");
+    assert_int_equal(a->items[0].bytes.size, SCRIPTS + 3);
+    assert_memory_equal(a->items[0].bytes.data, "1xs", 3);
+    assert_string_equal((const char *)a->items[0].bytes.data + SCRIPTS, "ssy");
+    assert_int_equal(a->items[3].bytes.size, SCRIPTS + 1);
+    assert_int_equal(a->items[5].bytes.size, SCRIPTS);
     coat_answer_free(a);
     coat_disconnect(s);
 }
