@@ -122,9 +122,6 @@ struct given_up *given_up_find_operation(struct given_ups *g,
 void given_up_add_operation(struct given_ups *g, struct identity *by,
                             const struct request_id *id,
                             const struct operation *o, instant now);
-struct given_up *given_up_find_operation(struct given_ups *g,
-                                         const struct operation *o,
-                                         instant now);
 
 /* Which write is to be asked for now; 0: none, or enough are. Then counts as
  * asked; `id` is what its void is sent with. */

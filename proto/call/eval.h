@@ -1,4 +1,5 @@
-/* eval.h - OP_EVAL: a Lua script, which the leader of its key's group runs.
+/* eval.h - OP_EVAL: a Lua script, which the leader of its key's group runs, or
+ * a coordinator (proto/op/round.h).
  *
  * It is a write like any other, with a session; but what stands in the log is
  * what came of it, an EXEC (exec.h). The reply is as that of a call (calls.h).

@@ -1,4 +1,5 @@
-/* exec.h - OP_EXEC: calls of one group that are executed at one moment.
+/* exec.h - OP_EXEC: calls that are executed at one moment, by one group or by a
+ * coordinator (proto/op/round.h).
  *
  * It is what MULTI ... EXEC becomes, and what a script wrote. `key` is any of
  * its keys: it routes. `value`:

@@ -1,4 +1,4 @@
-/* operation.h - one operation on one group's keys, as bytes.
+/* operation.h - one operation on keys, as bytes.
  *
  * The same bytes travel from a client to its node (inside OperateRequest), from
  * node to node (passed on) and in the Raft log (a command): one codec, no
@@ -47,7 +47,7 @@
  *              stays
  *   TRANSACT   `value` is a transaction (below); `key` is any of its keys, it
  *              routes. CROSS_GROUP if a key (of either list, or compared) is
- *              in a slot of another group
+ *              in a slot of another group, unless it has ANY_GROUP (round.h)
  *
  *   KEYSPACE   create, change or drop the keyspace named `key`: keyspace.h
  *   PART, JOIN a command that is too large for one entry:

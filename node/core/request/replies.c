@@ -48,6 +48,8 @@ static void tell_self(struct shard *s, struct origin to, enum op op,
         controller_decided(s, r);
     else if (op == OP_MOVE || op == OP_IMPORT || op == OP_DISCARD)
         mover_decided(s, (uint32_t)to.id, op, r);
+    if (op == OP_PURGE)
+        coordinator_purged(s, (uint32_t)to.id);
     if (r->status == STATUS_INVALID || r->status == STATUS_WRONG_NODE)
         log_warn("address_refused", "status=%s", status_name(r->status));
 }

@@ -291,6 +291,31 @@ bool coordinator_pause(struct shard *s, struct replica *r)
     return true;
 }
 
+/* Its locks are purged, so no participant needs a decision. */
+static void clean_all(struct shard *s, struct coordinator *c)
+{
+    for (unsigned i = 1; i < s->map->n_groups; i++) {
+        struct partner *p = partner_of(c, s->map->groups[i].id);
+        p->has_garbage = p->has_staged = true;
+        p->is_finished |= p->state == PARTNER_IDLE;
+    }
+    coordinator_wake(s, 0);
+}
+
+void coordinator_purged(struct shard *s, uint32_t group)
+{
+    const struct replica *r = shard_find(s, group);
+
+    if (!r || r->role != GROUP_LEADER || s->map->level < LEVEL_OF_ROUNDS)
+        return;
+    for (unsigned i = 0; i < s->map->n_keyspaces; i++) {
+        uint32_t id = s->map->keyspaces[i].id;
+        if (keyspaces_is_purged(&r->machine.keyspaces, id) &&
+            slots_own(r->slots, round_slot(id)))
+            clean_all(s, coordinator_of(s, r, id));
+    }
+}
+
 /* ---- the turn ---- */
 
 /* Refuse who may not, or need not, wait any longer. Senders that were refused

@@ -51,6 +51,10 @@ void coordinator_on_evaluated(struct shard *s, const struct event *e);
  * begin no round for a while. False: one has not finished its last yet. */
 bool coordinator_pause(struct shard *s, struct replica *r);
 
+/* The group has applied a PURGE: delete the decisions that earlier coordinators
+ * of dropped keyspaces have left there. */
+void coordinator_purged(struct shard *s, uint32_t group);
+
 /* A role has changed, or slots have moved. */
 void coordinator_look(struct shard *s);
 

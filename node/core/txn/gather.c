@@ -69,6 +69,7 @@ static bool is_answered(struct shard *s, struct coordinator *c,
 
 struct naming {
     struct remote *remote;
+    struct eval script; /* with its sender's rights; zeroed: all were checked */
     unsigned keys;
 };
 
@@ -76,10 +77,19 @@ static bool want_key(void *arg, struct slice key)
 {
     struct naming *n = arg;
 
-    if (key.size && key.size <= KEY_BYTES_MAX)
+    if (key.size && key.size <= KEY_BYTES_MAX &&
+        (eval_may(&n->script, USE_READ, key) ||
+         eval_may(&n->script, USE_WRITE, key)))
         remote_want(n->remote, key);
     n->keys++;
     return true;
+}
+
+static void want_named(struct naming *n, const struct operation *o)
+{
+    n->script = (struct eval){0};
+    if (o->op != OP_EVAL || eval_decode(o, &n->script) == STATUS_OK)
+        operation_keys(o, want_key, n);
 }
 
 static struct txn_round *round_new(struct shard *s, struct coordinator *c,
@@ -145,7 +155,7 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
         x->in_round = true;
         named.remote = c->round->remote;
         if (bytes <= QUICK_BYTES) /* else a pass finds them, on its thread */
-            operation_keys(&x->request.operation, want_key, &named);
+            want_named(&named, &x->request.operation);
         if (x->slow || c->round->n == TXN_ROUND_MAX ||
             named.keys >= NAMED_KEYS_MAX)
             break;

@@ -20,7 +20,6 @@
 
 enum {
     ASSIGN_ABSENT = 255,
-    ASSIGN_HEAD_BYTES = 12, /* without the note */
     ASSIGN_PIECE_BYTES = 64 << 10, /* of elements, or one larger element */
     ASSIGN_STRING_BYTES = 8 << 20, /* of a string: each piece rewrites it */
 };

@@ -4,6 +4,7 @@
 
 #include "node/core/txn/coordinator_private.h"
 #include "proto/given_up.h"
+#include "proto/op/keyspace.h"
 #include "tests/unit/node/core/slot_moves.h"
 
 /* With `padding` bytes in each of four values. */
@@ -170,6 +171,39 @@ static void only_one_that_is_too_large_is_refused(void **state UNUSED)
     assert_string_equal(insist(LARGE, 2), "!TOO_LARGE");
 }
 
+static void change_keyspace(enum keyspace_action action)
+{
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("jobs")};
+
+    buf_clear(&room);
+    keyspace_change_encode(&(struct keyspace_change){.action = action}, &room);
+    o.value = buf_slice(&room);
+    assert_int_equal(ask_op(leader_of(X), "", o, NULL)->status, STATUS_OK);
+    trial_run(&sim, 2000);
+}
+
+static void decisions_go_with_their_keyspace(void **state UNUSED)
+{
+    const struct cluster_map *map;
+    struct sim_node *victim;
+    uint32_t group;
+
+    change_keyspace(KEYSPACE_CREATE);
+    map = shard_map(coordinating());
+    group = map->owner[round_slot(
+        map_keyspace_named(map, slice_str("jobs"))->id)];
+    victim = trial_elect(&sim, group);
+    assert_int_equal(ask_op(victim, "jobs", increments(1), NULL)->status,
+                     STATUS_OK);
+    trial_run(&sim, 300); /* committed, but not cleaned up */
+    start_crash(&sim.c, victim);
+    start_node(&sim.c, victim);
+    trial_run(&sim, 5000);
+    assert_true(asking_rows(victim, group, LAYOUT_DATA) >= 3);
+    change_keyspace(KEYSPACE_DROP);
+    assert_int_equal(asking_rows(victim, group, LAYOUT_DATA), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +216,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             a_silent_group_stops_only_those_that_need_it, start_without_copies,
             crossing_end),
+        CROSSING_TEST(decisions_go_with_their_keyspace),
         CROSSING_TEST(only_one_that_is_too_large_is_refused),
     };
 
