@@ -163,7 +163,7 @@ def endless_scripts_end_and_hold_up_nobody():
         wait_until(lambda: r.ask("SCRIPT", "KILL") == "OK", 4, "it is killed")
         fails(stuck.read(), "killed by user")
         fails(r.ask("EVAL", "redis.call('del', 'k') local s = 'x' "
-                    "while true do s = s .. s end", 0), "64 MiB")
+                    "while true do s = s .. s end", 0), "limit of memory")
         busy = leader.cpu_seconds() + 0.2
         stuck.send("EVAL", ENDLESS, 1, "k")
         wait_until(lambda: leader.cpu_seconds() > busy, 30, "it runs")

@@ -175,7 +175,7 @@ static unsigned round_up(size_t *room)
     unsigned shift = 61 - (unsigned)__builtin_clzll(below);
 
     *room = ((below >> shift) + 1) << shift;
-    return shift * 4 + (below >> shift) % 4;
+    return shift * 4 + (unsigned)((below >> shift) % 4);
 }
 
 static uint8_t *take(struct scratch_host *d, size_t *room)
