@@ -9,6 +9,7 @@
 #include <assert.h>
 
 #include "node/front/redis/admin/clients.h"
+#include "node/front/redis/admin/durability.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/script.h"
@@ -261,6 +262,24 @@ static const struct redis_command own[] = {
     {"command", -1, L | S, 0, 0, 0, redis_command, NULL,
      "server", "2.8.13", "O(N)",
      "Describes the supported commands"},
+    {"wait", 3, N | ALONE, 0, 0, 0, NULL, redis_wait,
+     "generic", "3.0.0", "O(1)",
+     "Returns how many replicas are sure to have the earlier writes"},
+    {"waitaof", 4, N | ALONE, 0, 0, 0, NULL, redis_waitaof,
+     "generic", "7.2.0", "O(1)",
+     "Returns how many disks are sure to have the earlier writes"},
+    {"save", 1, A | N | NO_MULTI | ALONE, 0, 0, 0, NULL, redis_save,
+     "server", "1.0.0", "O(1)",
+     "Confirms that the earlier writes are on disk"},
+    {"bgsave", -1, A | N | ALONE, 0, 0, 0, NULL, redis_bgsave,
+     "server", "1.0.0", "O(1)",
+     "Confirms that the earlier writes are on disk"},
+    {"lastsave", 1, F | L | S, 0, 0, 0, redis_lastsave, NULL,
+     "server", "1.0.0", "O(1)",
+     "Returns the current time, as all writes are on disk"},
+    {"role", 1, F | L | S | N, 0, 0, 0, redis_role, NULL,
+     "server", "2.8.12", "O(1)",
+     "Returns master, as every node takes writes"},
     {"info", -1, L | S, 0, 0, 0, NULL, redis_info,
      "server", "1.0.0", "O(1)",
      "Returns information about the node"},

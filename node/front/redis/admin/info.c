@@ -89,6 +89,10 @@ static void info_persistence(struct redis_client *c, struct buf *b)
 {
     (void)c;
     line(b, "loading:0");
+    line(b, "rdb_changes_since_last_save:0");
+    line(b, "rdb_bgsave_in_progress:0");
+    line(b, "rdb_last_save_time:%" PRIu64, node_wall_ms() / 1000);
+    line(b, "rdb_last_bgsave_status:ok");
     line(b, "aof_enabled:1");
 }
 

@@ -55,6 +55,10 @@ static const struct {
     {"cluster", NEED_LOGIN},     {"function", NEED_LOGIN},
     {"multi", NEED_LOGIN},       {"exec", NEED_LOGIN},
     {"discard", NEED_LOGIN},     {"unwatch", NEED_LOGIN},
+    /* They change nothing: durability.h. */
+    {"wait", NEED_LOGIN},        {"waitaof", NEED_LOGIN},
+    {"save", NEED_LOGIN},        {"bgsave", NEED_LOGIN},
+    {"lastsave", NEED_LOGIN},    {"role", NEED_LOGIN},
     /* Only ever refused. */
     {"move", NEED_LOGIN},        {"swapdb", NEED_LOGIN},
 };

@@ -1,0 +1,96 @@
+/* durability.c - see durability.h. */
+#include "node/front/redis/admin/durability.h"
+
+/* How many copies beyond the first a write to any group is sure to have. */
+static unsigned sure_replicas(const struct cluster_map *map)
+{
+    unsigned least = REPLICA_COUNT_MAX;
+
+    for (unsigned i = 1; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        unsigned voters = 0;
+        for (unsigned k = 0; k < g->n_replicas; k++)
+            voters += g->replicas[k].state == REPLICA_ACTIVE;
+        if (g->state != GROUP_BORN) /* that has no keys */
+            least = MIN_OF(least, voters);
+    }
+    return least / 2;
+}
+
+/* NULL, or the error for the numbers of a WAIT or a WAITAOF. */
+static const char *fault_of(const struct redis_args *a)
+{
+    int64_t n;
+
+    for (uint32_t i = 1; i + 1 < a->n; i++)
+        if (!resp_to_integer(redis_arg(a, i), &n))
+            return "ERR value is not an integer or out of range";
+    if (!resp_to_integer(redis_arg(a, a->n - 1), &n))
+        return "ERR timeout is not an integer or out of range";
+    return n < 0 ? "ERR timeout is negative" : NULL;
+}
+
+static void tell_copies(struct redis_cmd *cmd, const struct redis_args *a,
+                        bool with_local)
+{
+    struct shard *shard = cmd->client->door->l->shard;
+    struct buf *out = redis_begin(cmd);
+
+    if (fault_of(a)) {
+        redis_error(out, fault_of(a));
+    } else if (!shard) {
+        redis_status_error(out, STATUS_NOT_INITIALISED);
+    } else {
+        if (with_local) {
+            resp_array(out, 2);
+            resp_integer(out, 1);
+        }
+        resp_integer(out, sure_replicas(shard_map(shard)));
+    }
+    redis_end(cmd);
+}
+
+void redis_wait(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    tell_copies(cmd, a, false);
+}
+
+void redis_waitaof(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    tell_copies(cmd, a, true);
+}
+
+void redis_save(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    (void)a;
+    resp_simple(redis_begin(cmd), "OK");
+    redis_end(cmd);
+}
+
+void redis_bgsave(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    if (a->n > 2 || (a->n == 2 && !redis_arg_is(a, 1, "SCHEDULE"))) {
+        redis_fail(cmd, "ERR syntax error");
+        return;
+    }
+    resp_simple(redis_begin(cmd), "Background saving started");
+    redis_end(cmd);
+}
+
+void redis_lastsave(struct redis_client *c, const struct redis_args *a,
+                    struct buf *out)
+{
+    (void)c, (void)a;
+    resp_integer(out, (int64_t)(node_wall_ms() / 1000));
+}
+
+/* As INFO has it: no Redis replica follows this node. */
+void redis_role(struct redis_client *c, const struct redis_args *a,
+                struct buf *out)
+{
+    (void)c, (void)a;
+    resp_array(out, 3);
+    resp_bulk_text(out, "master");
+    resp_integer(out, 0);
+    resp_array(out, 0);
+}
