@@ -64,6 +64,8 @@ HARMLESS = set("""ping echo hello auth select quit reset time command info
     client readonly readwrite cluster multi exec discard unwatch function
     unsubscribe punsubscribe sunsubscribe""".split())
 HARMLESS.add("psubscribe")  # each message is checked: test_push.c
+# These only report that the connection's writes are durable.
+HARMLESS.update("wait waitaof save bgsave lastsave role".split())
 # Words with which these name a key; for all others "1" is key and count.
 WORDS = {"object": "encoding k", "memory": "usage k", "xread": "streams k 0",
          "script": "load x", "pubsub": "channels"}
