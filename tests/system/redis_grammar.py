@@ -73,8 +73,14 @@ XTRIM stream (MAXLEN count|MINID id); XRANGE stream (-|id) (+|id) [COUNT count]
 XREVRANGE stream (+|id) (-|id) [COUNT count]
 XREAD [COUNT count] STREAMS stream (id|$)
 """
-PATTERNS = [p.strip() for p in re.split(r"[;\n]", PATTERNS) if p.strip()]
-NAMES = {p.split()[0] for p in PATTERNS}
+# Commands and options that came after Redis 7.0, as Valkey 9 has them. The
+# first line makes and removes keys for them.
+NEWER = """
+SET string text; HSET hash fields; SADD set names; DEL any; TYPE any
+"""
+PATTERNS, NEWER = ([p.strip() for p in re.split(r"[;\n]", text) if p.strip()]
+                   for text in (PATTERNS, NEWER))
+NAMES = {p.split()[0] for p in PATTERNS + NEWER}
 
 TYPED = {"string": ("s1", "s2"), "hash": ("h1", "h2"), "set": ("e1", "e2"),
          "zset": ("z1", "z2"), "list": ("l1", "l2"), "stream": ("x1",)}
@@ -87,12 +93,12 @@ ALL_KEYS = [*KEYS, "numbers", "float", "floats", "lex"]
 class Grammar:
     """Commands whose replies do not depend on the moment."""
 
-    def __init__(self, seed):
-        self.r = random.Random(seed)
+    def __init__(self, seed, patterns=PATTERNS):
+        self.r, self.patterns = random.Random(seed), patterns
         self.ms = 0
 
     def command(self):
-        pattern = self.r.choice(PATTERNS)
+        pattern = self.r.choice(self.patterns)
         while group := re.search(r"\[([^][()]*)\]|\(([^][()]*)\)", pattern):
             ways = [group[1], ""] if group[1] is not None \
                 else group[2].split("|")

@@ -6,45 +6,15 @@ import random
 import re
 import shutil
 import subprocess
-import tempfile
 import threading
 import time
 
-import redis_suite
-from cluster import Cluster, build_folder, die_with_parent, expect, \
-    free_base_port, program, wait_until
+from cluster import Cluster, expect, program, wait_until
 from harness import shared_cluster, skip, test
+from real_servers import RealRedis
 from resp import Error, Resp, encode, tool_options
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-
-
-class RealRedis:
-    """A redis-server to compare with: 7.0, as later ones differ."""
-
-    def __enter__(self):
-        server = redis_suite.server(build_folder())
-        self.folder = tempfile.mkdtemp(prefix="coatcheck-redis-")
-        self.port = free_base_port(1) + 13
-        self.process = subprocess.Popen(
-            [server, "--port", str(self.port), "--save", "",
-             "--bind", "127.0.0.1", "--dir", self.folder],
-            env={**os.environ, "LC_ALL": "C"},  # for SORT
-            stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)
-
-        def up():
-            try:
-                Resp(self.port).close()
-                return True
-            except OSError:
-                return False
-        wait_until(up, 30, "redis-server listens")
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-        shutil.rmtree(self.folder, ignore_errors=True)
 
 
 def redis_port(c, node=1):

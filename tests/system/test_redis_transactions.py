@@ -9,9 +9,9 @@ import string
 
 from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
+from real_servers import RealRedis
 from resp import Error, Resp
 from spread import Placement, connect
-from test_redis import RealRedis
 from test_redis_blocking import blocked
 from test_redis_multi import transaction
 from test_redis_types import Kinds, contents, difference

@@ -7,9 +7,9 @@ import re
 
 from cluster import expect
 from harness import shared_cluster, test
-from redis_grammar import ALL_KEYS, NAMES, Grammar
+from redis_grammar import ALL_KEYS, NAMES, NEWER, PATTERNS, Grammar
+from real_servers import REDIS_7, VALKEY_9, RealRedis
 from resp import Resp
-from test_redis import RealRedis
 
 TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                      "../../proto/call/call_table.h")
@@ -34,7 +34,9 @@ def pairs(items):
 def comparable(words, reply):
     """Without what Redis does not promise."""
     name, (kind, value) = words[0], reply
-    if name in BY_CHANCE and kind != b"-":
+    if kind == b"-":  # Valkey's errors leave out the other's name
+        return kind, value.replace("Redis ", "")
+    if name in BY_CHANCE:
         return kind, len(value) if isinstance(value, list) else value is None
     if name == "TTL" and kind == b":" and value > 0:
         return kind, "some time"
@@ -90,12 +92,12 @@ def contents(real, keys=ALL_KEYS):
             for words in ([name, key, *more], ["PEXPIRETIME", key])]
 
 
-def compare(database, seeds, rounds):
+def compare(database, seeds, rounds, package=REDIS_7, patterns=PATTERNS):
     c = shared_cluster()
-    with RealRedis() as server:
+    with RealRedis(package) as server:
         for seed in seeds:
             ours = Kinds(c.nodes[1 + seed % 3].redis_port)
-            real, grammar = Kinds(server.port), Grammar(seed)
+            real, grammar = Kinds(server.port), Grammar(seed, patterns)
             for r in ours, real:
                 r.pipeline([["HELLO", 2 + seed % 2], ["SELECT", database],
                             ["FLUSHDB"]])
@@ -122,8 +124,16 @@ def every_call_is_answered_as_a_real_redis_does():
     compare(ONE_GROUP, [3], 200)
 
 
+@test
+def newer_calls_are_answered_as_valkey_9_does():
+    """Breaks if a command or option that Redis 7.0 lacks differs."""
+    compare(SPREAD, [4, 5], 150, VALKEY_9, NEWER)
+
+
 @test(long=True)
 def many_calls_are_answered_as_a_real_redis_does():
     """The same for longer, with other seeds each time."""
     for database in (SPREAD, ONE_GROUP):
         compare(database, [random.randrange(1 << 30) for _ in range(10)], 1500)
+    compare(SPREAD, [random.randrange(1 << 30) for _ in range(10)], 1500,
+            VALKEY_9, NEWER)

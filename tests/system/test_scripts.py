@@ -4,10 +4,10 @@ import threading
 
 from cluster import Cluster, expect, wait_until
 from harness import test
+from real_servers import RealRedis
 from resp import Error, Resp
 from test_backup import WAITING, ask, folder, remove
 from test_moves import over
-from test_redis import RealRedis
 from test_users import guarded, is_error, redis_as
 
 # It adds one only if nothing comes between its two calls.

@@ -1,0 +1,69 @@
+"""real_servers.py - real Redis and Valkey servers to compare with.
+
+Redis 7.0 is Debian's. The others are conda-forge's, installed into the build
+folder when a test first asks for one. That needs micromamba; without it, such
+a test is skipped."""
+import fcntl
+import os
+import shutil
+import subprocess
+import tempfile
+
+import redis_suite
+from cluster import build_folder, die_with_parent, free_base_port, wait_until
+from harness import skip
+from resp import Resp
+
+REDIS_7, VALKEY_9 = "redis-server=7.0", "valkey-server=9.1"
+
+
+def server_program(package):
+    """The server of a package, such as "redis-server=8"."""
+    if package == REDIS_7:
+        return redis_suite.server(build_folder())
+    place = os.path.join(build_folder(), "servers", package)
+    program = os.path.join(place, "bin", package.split("=")[0])
+    os.makedirs(os.path.dirname(place), exist_ok=True)
+    with open(place + ".lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if os.path.exists(program):
+            return program
+        if not shutil.which("micromamba"):
+            skip(f"{package} needs micromamba")
+        done = subprocess.run(
+            ["micromamba", "create", "-yq", "-p", place, "--override-channels",
+             "-c", "conda-forge", package],
+            capture_output=True, text=True, timeout=600)
+    if done.returncode != 0:
+        skip(f"cannot install {package}: {done.stderr[-200:].strip()}")
+    return program
+
+
+class RealRedis:
+    """A running server, with its `port` and its `folder`."""
+
+    def __init__(self, package=REDIS_7, *options):
+        self.command = [server_program(package), *options]
+
+    def __enter__(self):
+        self.folder = tempfile.mkdtemp(prefix="coatcheck-redis-")
+        self.port = free_base_port(1) + 13
+        self.process = subprocess.Popen(
+            [*self.command, "--port", str(self.port), "--save", "",
+             "--bind", "127.0.0.1", "--dir", self.folder],
+            env={**os.environ, "LC_ALL": "C"},  # for SORT
+            stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)
+
+        def up():
+            try:
+                Resp(self.port).close()
+                return True
+            except OSError:
+                return False
+        wait_until(up, 30, "the real server listens")
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+        shutil.rmtree(self.folder, ignore_errors=True)
