@@ -1,0 +1,290 @@
+/* rdb_value.c - see rdb_value.h. Streams are in rdb_stream.c. */
+#include "proto/rdb/rdb_value.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/limits.h"
+#include "proto/rdb/rdb_pack.h"
+#include "proto/rdb/rdb_stream.h"
+
+const char rdb_cancelled[] = "reading was stopped";
+const char rdb_damaged_pack[] = "a listpack or ziplist is damaged";
+
+enum trait {
+    NODES = 1 << 0,        /* a quicklist: a count, then as many packs */
+    PLAIN_NODES = 1 << 1,  /* each node says whether it is packed */
+    BINARY_SCORE = 1 << 2,
+    DEADLINES = 1 << 3,    /* of hash fields */
+    EARLIEST = 1 << 4,     /* it starts with the earliest deadline */
+};
+
+static const struct encoding {
+    bool known;
+    uint8_t type, packing, traits;
+} encodings[UINT8_MAX + 1] = {
+    [RDB_CODE_STRING] = {true, RDB_STRING},
+    [RDB_CODE_LIST] = {true, RDB_LIST},
+    [RDB_CODE_SET] = {true, RDB_SET},
+    [RDB_CODE_ZSET] = {true, RDB_ZSET},
+    [RDB_CODE_HASH] = {true, RDB_HASH},
+    [5] = {true, RDB_ZSET, RDB_UNPACKED, BINARY_SCORE},
+    [RDB_CODE_MODULE] = {true, RDB_OTHER},
+    [9] = {true, RDB_HASH, RDB_ZIPMAP},
+    [10] = {true, RDB_LIST, RDB_ZIPLIST},
+    [11] = {true, RDB_SET, RDB_INTSET},
+    [12] = {true, RDB_ZSET, RDB_ZIPLIST},
+    [13] = {true, RDB_HASH, RDB_ZIPLIST},
+    [14] = {true, RDB_LIST, RDB_ZIPLIST, NODES},
+    [RDB_CODE_STREAM] = {true, RDB_STREAM},
+    [16] = {true, RDB_HASH, RDB_LISTPACK},
+    [17] = {true, RDB_ZSET, RDB_LISTPACK},
+    [18] = {true, RDB_LIST, RDB_LISTPACK, NODES | PLAIN_NODES},
+    [RDB_CODE_STREAM_2] = {true, RDB_STREAM},
+    [20] = {true, RDB_SET, RDB_LISTPACK},
+    [RDB_CODE_STREAM_3] = {true, RDB_STREAM},
+    [RDB_CODE_HASH_VALKEY] = {true, RDB_HASH, RDB_UNPACKED, DEADLINES},
+    [23] = {true, RDB_HASH, RDB_LISTPACK, DEADLINES},
+    [RDB_CODE_HASH_EXPIRING] = {true, RDB_HASH, RDB_UNPACKED,
+                                DEADLINES | EARLIEST},
+    [25] = {true, RDB_HASH, RDB_LISTPACK, DEADLINES | EARLIEST},
+    [RDB_CODE_STREAM_4] = {true, RDB_STREAM},
+    [RDB_CODE_STREAM_5] = {true, RDB_STREAM},
+    [RDB_CODE_ARRAY] = {true, RDB_OTHER},
+};
+
+enum rdb_type rdb_type_of(uint8_t code)
+{
+    return encodings[code].known ? encodings[code].type : RDB_OTHER;
+}
+
+const char *rdb_type_name(enum rdb_type type)
+{
+    static const char *const names[RDB_TYPES] = {
+        "string", "list", "set", "zset", "hash", "stream", "other"};
+
+    return names[type];
+}
+
+void rdb_parser_release(struct rdb_parser *p)
+{
+    buf_release(&p->name);
+    buf_release(&p->value);
+    buf_release(&p->pack);
+    buf_release(&p->pending);
+}
+
+void rdb_emit(struct rdb_parser *p, const struct rdb_item *item)
+{
+    if (p->visit && !p->in.error && !p->unsupported && !p->visit(p->arg, item))
+        rdb_fail(&p->in, rdb_cancelled);
+}
+
+struct slice rdb_text(struct rdb_parser *p, struct buf *scratch, size_t max)
+{
+    struct slice text = rdb_read_string_or_skip(&p->in, scratch, max);
+
+    if (text.data)
+        return text;
+    p->unsupported = "it has a value or element of more than 16 MiB";
+    return slice_str("");
+}
+
+/* ---- elements ---- */
+
+static void emit_element(struct rdb_parser *p, const struct rdb_item *item)
+{
+    if (isnan(item->score))
+        rdb_fail(&p->in, "a score is not a number");
+    rdb_emit(p, item);
+}
+
+static double score_of(struct slice text)
+{
+    char copy[UINT8_MAX + 1], *end;
+    double score;
+
+    if (!text.size || text.size >= sizeof copy)
+        return NAN;
+    memcpy(copy, text.data, text.size);
+    copy[text.size] = 0;
+    score = strtod(copy, &end);
+    return end == copy + text.size ? score : NAN;
+}
+
+static double read_score(struct rdb_in *in, bool binary)
+{
+    enum { NOT_A_NUMBER = 253, PLUS_INFINITY, MINUS_INFINITY };
+    uint8_t text[NOT_A_NUMBER], size;
+    double score;
+
+    if (binary) {
+        rdb_read(in, &score, sizeof score);
+        return score;
+    }
+    size = rdb_read_u8(in);
+    if (size >= NOT_A_NUMBER)
+        return size == NOT_A_NUMBER    ? NAN
+               : size == PLUS_INFINITY ? INFINITY
+                                       : -INFINITY;
+    rdb_read(in, text, size);
+    return score_of(slice_of(text, size));
+}
+
+/* Valkey writes a field's deadline after its value. Redis writes it first,
+ * relative to `earliest`. */
+static void read_element(struct rdb_parser *p, const struct encoding *e,
+                         uint64_t earliest)
+{
+    bool valkey = p->version >= RDB_VERSION_VALKEY_9;
+    struct rdb_item item = {0};
+
+    if (e->traits & DEADLINES && !valkey) {
+        item.time = rdb_read_length(&p->in);
+        item.time += item.time ? earliest - 1 : 0;
+    }
+    if (e->type != RDB_STRING && e->type != RDB_LIST)
+        item.name = rdb_text(p, &p->name, VALUE_BYTES_MAX);
+    if (e->type == RDB_ZSET)
+        item.score = read_score(&p->in, e->traits & BINARY_SCORE);
+    else if (e->type != RDB_SET)
+        item.value = rdb_text(p, &p->value, VALUE_BYTES_MAX);
+    if (e->traits & DEADLINES && valkey) {
+        item.time = rdb_read_u64(&p->in);
+        item.time = item.time == UINT64_MAX ? 0 : MAX_OF(item.time, 1u);
+    }
+    emit_element(p, &item);
+}
+
+static void read_pack(struct rdb_parser *p, const struct encoding *e)
+{
+    struct rdb_pack pack =
+        rdb_pack_open(rdb_text(p, &p->pack, RDB_PACK_BYTES_MAX), e->packing);
+
+    while (!p->in.error && rdb_pack_more(&pack)) {
+        struct rdb_atom name, value;
+        struct rdb_item item = {0};
+
+        if (e->type != RDB_LIST)
+            item.name = rdb_pack_text(&pack, &name);
+        if (e->type == RDB_ZSET)
+            item.score = score_of(rdb_pack_text(&pack, &value));
+        else if (e->type != RDB_SET)
+            item.value = rdb_pack_text(&pack, &value);
+        if (e->traits & DEADLINES)
+            item.time = (uint64_t)rdb_pack_integer(&pack);
+        if (!pack.r.failed)
+            emit_element(p, &item);
+    }
+    if (pack.r.failed && !p->unsupported)
+        rdb_fail(&p->in, rdb_damaged_pack);
+}
+
+static void read_node(struct rdb_parser *p, const struct encoding *e)
+{
+    enum { PLAIN = 1, PACKED = 2 };
+    uint64_t kind = e->traits & PLAIN_NODES ? rdb_read_length(&p->in) : PACKED;
+
+    if (kind == PACKED)
+        read_pack(p, e);
+    else if (kind == PLAIN)
+        read_element(p, e, 0);
+    else
+        rdb_fail(&p->in, "a list node has an unknown format");
+}
+
+static void read_collection(struct rdb_parser *p, const struct encoding *e)
+{
+    uint64_t earliest = e->traits & EARLIEST ? rdb_read_u64(&p->in) : 1;
+
+    if (e->packing && !(e->traits & NODES)) {
+        read_pack(p, e);
+        return;
+    }
+    for (uint64_t n = rdb_read_length(&p->in); n && !p->in.error; n--) {
+        if (e->packing)
+            read_node(p, e);
+        else
+            read_element(p, e, earliest);
+    }
+}
+
+/* ---- types that are only skipped ---- */
+
+void rdb_module_skip(struct rdb_parser *p)
+{
+    enum { END, SIGNED, UNSIGNED, FLOAT, DOUBLE, STRING };
+    uint8_t number[8];
+    uint64_t kind;
+
+    while ((kind = rdb_read_length(&p->in)) != END && !p->in.error) {
+        if (kind == SIGNED || kind == UNSIGNED)
+            rdb_read_length(&p->in);
+        else if (kind == FLOAT || kind == DOUBLE)
+            rdb_read(&p->in, number, kind == FLOAT ? 4 : 8);
+        else if (kind == STRING)
+            rdb_read_string_or_skip(&p->in, &p->value, 0);
+        else
+            rdb_fail(&p->in, "a module's data is damaged");
+    }
+}
+
+/* The ID of a module's type is its name, 6 bits per letter, and a version. */
+static void skip_module_value(struct rdb_parser *p)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                  "abcdefghijklmnopqrstuvwxyz0123456789-_";
+    uint64_t id = rdb_read_length(&p->in);
+    char name[10] = "";
+
+    for (unsigned i = 0; i < 9; i++)
+        name[i] = letters[id >> (58 - 6 * i) & 63];
+    snprintf(p->text, sizeof p->text, "it is module data (%s)", name);
+    p->unsupported = p->text;
+    rdb_module_skip(p);
+}
+
+static void skip_array(struct rdb_parser *p)
+{
+    enum { INTEGER = 1, DOUBLE = 2 };
+    uint64_t n = rdb_read_length(&p->in);
+
+    p->unsupported = "it is an array, a type that Coatcheck does not have";
+    if (rdb_read_length(&p->in)) /* the position of ARINSERT follows */
+        rdb_read_length(&p->in);
+    for (; n && !p->in.error; n--) {
+        uint64_t kind;
+
+        rdb_read_length(&p->in); /* the index */
+        kind = rdb_read_length(&p->in);
+        if (kind == INTEGER || kind == DOUBLE)
+            rdb_read_u64(&p->in);
+        else
+            rdb_read_string_or_skip(&p->in, &p->value, 0);
+    }
+}
+
+bool rdb_value_read(struct rdb_parser *p, uint8_t code, rdb_visit *visit,
+                    void *arg)
+{
+    const struct encoding *e = &encodings[code];
+
+    p->visit = visit;
+    p->arg = arg;
+    p->unsupported = NULL;
+    if (!e->known ||
+        (p->version >= RDB_VERSION_VALKEY_9 && code > RDB_CODE_HASH_VALKEY))
+        rdb_fail(&p->in, "the type of the value is unknown");
+    else if (code == RDB_CODE_MODULE)
+        skip_module_value(p);
+    else if (code == RDB_CODE_ARRAY)
+        skip_array(p);
+    else if (e->type == RDB_STREAM)
+        rdb_stream_read(p, code);
+    else if (e->type == RDB_STRING)
+        read_element(p, e, 0);
+    else
+        read_collection(p, e);
+    return !p->in.error;
+}

@@ -1,0 +1,122 @@
+/* rdb_value.h - parses a value in any encoding of Redis or Valkey into a
+ * sequence of items, without holding the value in memory.
+ *
+ *   string      one ELEMENT
+ *   list, set, sorted set, hash
+ *               an ELEMENT for each; there may be none
+ *   stream      an ELEMENT for each entry, by ID; then STREAM; then each GROUP,
+ *               followed by each of its CONSUMERs, followed by its PENDINGs
+ *
+ * The parser does not detect duplicate members, fields or names.
+ *
+ * Pure; any thread. */
+#ifndef PROTO_RDB_RDB_VALUE_H
+#define PROTO_RDB_RDB_VALUE_H
+
+#include "proto/rdb/rdb_io.h"
+
+enum rdb_type {
+    RDB_STRING,
+    RDB_LIST,
+    RDB_SET,
+    RDB_ZSET,
+    RDB_HASH,
+    RDB_STREAM,
+    RDB_OTHER, /* not supported */
+    RDB_TYPES,
+};
+
+/* The byte that precedes a value. */
+enum rdb_code {
+    RDB_CODE_STRING = 0,
+    RDB_CODE_LIST = 1,
+    RDB_CODE_SET = 2,
+    RDB_CODE_ZSET = 3,
+    RDB_CODE_HASH = 4,
+    RDB_CODE_MODULE = 7,
+    RDB_CODE_STREAM = 15,
+    RDB_CODE_STREAM_2 = 19,      /* adds the counters */
+    RDB_CODE_STREAM_3 = 21,      /* adds the consumers' active time */
+    RDB_CODE_HASH_VALKEY = 22,   /* Redis 7.4's release candidates differ */
+    RDB_CODE_HASH_EXPIRING = 24,
+    RDB_CODE_STREAM_4 = 26,      /* adds the IDs of XADD IDMP */
+    RDB_CODE_STREAM_5 = 27,      /* adds the entries that XNACK released */
+    RDB_CODE_ARRAY = 28,
+};
+
+enum {
+    RDB_PACK_BYTES_MAX = 128 << 20, /* of one listpack */
+    RDB_PENDING_MAX = 10000000,     /* in one group; each takes 40 bytes */
+};
+
+/* A stream ID: milliseconds << 64 | sequence number. */
+typedef unsigned __int128 rdb_id;
+
+enum rdb_item_kind {
+    RDB_ITEM_ELEMENT,
+    RDB_ITEM_STREAM,
+    RDB_ITEM_GROUP,
+    RDB_ITEM_CONSUMER,
+    RDB_ITEM_PENDING,
+};
+
+/* Unused fields are zero. Times are in milliseconds since 1970. */
+struct rdb_item {
+    enum rdb_item_kind kind;
+    struct slice name;  /* a member, field, group or consumer */
+    /* Of a string, list element or hash field. Of a stream entry: its fields
+     * and values in turn, {u32 size | bytes} each. */
+    struct slice value;
+    double score;       /* never NaN */
+    /* An entry's ID. STREAM: the last ID. GROUP: the last delivered ID. */
+    rdb_id id;
+    rdb_id max_deleted; /* STREAM */
+    /* A hash field's deadline, or 0. CONSUMER: when it was last seen. PENDING:
+     * the last delivery. */
+    uint64_t time;
+    uint64_t active_time; /* CONSUMER; UINT64_MAX: never */
+    /* STREAM: entries ever added. GROUP: entries read; UINT64_MAX: unknown.
+     * PENDING: deliveries. */
+    uint64_t count;
+};
+
+/* The item is valid during the call. False: stop, with rdb_cancelled. */
+typedef bool rdb_visit(void *arg, const struct rdb_item *item);
+extern const char rdb_cancelled[];
+
+/* Set `in` and `version`, and zero the rest. */
+struct rdb_parser {
+    struct rdb_in in;
+    unsigned version;
+    /* Why the last value cannot be used although it is intact; else NULL. It
+     * was read to its end, but not all of its items were visited. */
+    const char *unsupported;
+
+    rdb_visit *visit;
+    void *arg;
+    struct buf name, value, pack, pending;
+    char text[48];
+};
+
+void rdb_parser_release(struct rdb_parser *p);
+
+enum rdb_type rdb_type_of(uint8_t code);
+/* As TYPE reports it; "other". */
+const char *rdb_type_name(enum rdb_type type);
+
+/* Reads the value that follows `code`. `visit` may be NULL. False: see
+ * p->in.error. */
+MUST_CHECK bool rdb_value_read(struct rdb_parser *p, uint8_t code,
+                               rdb_visit *visit, void *arg);
+
+/* ---- within proto/rdb ---- */
+
+extern const char rdb_damaged_pack[];
+
+void rdb_emit(struct rdb_parser *p, const struct rdb_item *item);
+/* A string of more than `max` bytes is unsupported, and reads as empty. */
+struct slice rdb_text(struct rdb_parser *p, struct buf *scratch, size_t max);
+/* Skips what a module has written, up to its end mark. */
+void rdb_module_skip(struct rdb_parser *p);
+
+#endif

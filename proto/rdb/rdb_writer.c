@@ -1,0 +1,409 @@
+/* rdb_writer.c - see rdb_writer.h. */
+#include "proto/rdb/rdb_writer.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/rdb/rdb_pack.h"
+
+enum { NODE_ENTRIES = 100, NODE_BYTES = 4096 }; /* Redis' defaults */
+
+/* Redis refuses later deadlines of fields. */
+#define FIELD_DEADLINE_MAX ((UINT64_C(1) << 48) - 1)
+
+/* A GROUP, CONSUMER or PENDING item. Its name is in the writer's `names`. */
+struct kept {
+    enum rdb_item_kind kind;
+    size_t name_at, name_size;
+    rdb_id id;
+    uint64_t time, active_time, count;
+};
+
+void rdb_writer_start(struct rdb_writer *w, enum rdb_type type)
+{
+    w->type = type;
+    w->items = w->bytes = w->nodes = w->node.entries = 0;
+    w->has_deadlines = false;
+    w->earliest = FIELD_DEADLINE_MAX;
+    w->entries = (struct rdb_entries){0};
+    w->stream = (struct rdb_item){0};
+    buf_clear(&w->body);
+    buf_clear(&w->groups);
+    buf_clear(&w->names);
+}
+
+void rdb_writer_release(struct rdb_writer *w)
+{
+    buf_release(&w->body);
+    buf_release(&w->node.items);
+    buf_release(&w->node.names);
+    buf_release(&w->groups);
+    buf_release(&w->names);
+}
+
+static struct slice next_text(struct reader *r)
+{
+    return reader_bytes(r, reader_u32(r));
+}
+
+size_t rdb_item_bytes_max(enum rdb_type type, const struct rdb_item *item)
+{
+    size_t bytes = item->name.size + item->value.size + 128;
+    struct reader r = reader_of(item->value);
+
+    /* A listpack spends up to 10 bytes on a text, the item 4. */
+    while (type == RDB_STREAM && reader_left(&r) && !r.failed)
+        bytes += next_text(&r).size < 4096 ? 0 : 6;
+    return bytes;
+}
+
+/* ---- the entries of streams ---- */
+
+static void write_raw_id(struct buf *out, rdb_id id)
+{
+    put_be64(buf_grow(out, 8), (uint64_t)(id >> 64));
+    put_be64(buf_grow(out, 8), (uint64_t)id);
+}
+
+static void write_id(struct buf *out, rdb_id id)
+{
+    rdb_write_length(out, (uint64_t)(id >> 64));
+    rdb_write_length(out, (uint64_t)id);
+}
+
+/* Appends the entry's field names as listpack items; returns their number. */
+static uint64_t add_names(struct buf *items, struct slice entry)
+{
+    uint64_t n = 0;
+
+    for (struct reader r = reader_of(entry); reader_left(&r) && !r.failed;
+         n++) {
+        rdb_listpack_add_text(items, next_text(&r));
+        next_text(&r);
+    }
+    return n;
+}
+
+static void node_close(struct rdb_writer *w)
+{
+    if (!w->node.entries)
+        return;
+    w->node.items.data[0] = (uint8_t)w->node.entries; /* an item of one byte */
+    rdb_write_length(&w->body, sizeof(rdb_id));
+    write_raw_id(&w->body, w->node.base);
+    rdb_listpack_finish(buf_slice(&w->node.items), w->node.n_items, &w->body);
+    w->node.entries = 0;
+    w->nodes++;
+}
+
+static void node_open(struct rdb_writer *w, const struct rdb_item *first)
+{
+    struct buf *items = &w->node.items;
+    uint64_t n;
+
+    buf_clear(items);
+    buf_clear(&w->node.names);
+    n = add_names(&w->node.names, first->value);
+    rdb_listpack_add_integer(items, 0); /* entries */
+    rdb_listpack_add_integer(items, 0); /* deleted entries */
+    rdb_listpack_add_integer(items, (int64_t)n);
+    buf_append(items, w->node.names.data, w->node.names.size);
+    rdb_listpack_add_integer(items, 0);
+    w->node.n_items = n + 4;
+    w->node.base = first->id;
+}
+
+static void add_entry(struct rdb_writer *w, const struct rdb_item *entry)
+{
+    struct buf *items = &w->node.items;
+    uint64_t n, n_items;
+    size_t start;
+    bool same;
+
+    if (w->node.entries == NODE_ENTRIES ||
+        items->size + entry->value.size > NODE_BYTES)
+        node_close(w);
+    if (!w->node.entries++)
+        node_open(w, entry);
+    start = items->size;
+    n = add_names(items, entry->value);
+    same = slice_equal(slice_of(items->data + start, items->size - start),
+                       buf_slice(&w->node.names));
+    items->size = start;
+    rdb_listpack_add_integer(items, same ? RDB_ENTRY_SAME_FIELDS : 0);
+    rdb_listpack_add_integer(
+        items, (int64_t)((entry->id >> 64) - (w->node.base >> 64)));
+    rdb_listpack_add_integer(items, (int64_t)(entry->id - w->node.base));
+    if (!same)
+        rdb_listpack_add_integer(items, (int64_t)n);
+    for (struct reader r = reader_of(entry->value);
+         reader_left(&r) && !r.failed;) {
+        struct slice name = next_text(&r);
+
+        if (!same)
+            rdb_listpack_add_text(items, name);
+        rdb_listpack_add_text(items, next_text(&r));
+    }
+    n_items = same ? 3 + n : 4 + 2 * n;
+    rdb_listpack_add_integer(items, (int64_t)n_items);
+    w->node.n_items += n_items + 1;
+    if (!w->entries.count++)
+        w->entries.first = entry->id;
+    /* Until the STREAM item comes, the entries are all that is known. */
+    w->stream.id = entry->id;
+    w->stream.count++;
+}
+
+/* ---- adding ---- */
+
+static void write_score(struct buf *out, double score)
+{
+    enum { PLUS_INFINITY = 254, MINUS_INFINITY };
+    char text[32];
+
+    if (isinf(score)) {
+        buf_u8(out, score > 0 ? PLUS_INFINITY : MINUS_INFINITY);
+        return;
+    }
+    snprintf(text, sizeof text, "%.17g", score);
+    rdb_write_string(out, slice_str(text)); /* its length takes one byte */
+}
+
+static void add_element(struct rdb_writer *w, const struct rdb_item *item)
+{
+    if (w->type == RDB_HASH) {
+        rdb_write_length(&w->body, MIN_OF(item->time, FIELD_DEADLINE_MAX));
+        w->has_deadlines |= item->time != 0;
+        if (item->time)
+            w->earliest = MIN_OF(w->earliest, item->time);
+    }
+    if (w->type != RDB_STRING && w->type != RDB_LIST)
+        rdb_write_string(&w->body, item->name);
+    if (w->type == RDB_ZSET)
+        write_score(&w->body, item->score);
+    else if (w->type != RDB_SET)
+        rdb_write_string(&w->body, item->value);
+}
+
+static void keep(struct rdb_writer *w, const struct rdb_item *item)
+{
+    const struct kept k = {item->kind, w->names.size,     item->name.size,
+                           item->id,   item->time,        item->active_time,
+                           item->count};
+
+    buf_append(&w->groups, &k, sizeof k);
+    buf_append(&w->names, item->name.data, item->name.size);
+}
+
+void rdb_writer_add(struct rdb_writer *w, const struct rdb_item *item)
+{
+    enum { KEPT_BYTES = 41 }; /* the least that a pending entry needs */
+
+    if (item->kind == RDB_ITEM_STREAM)
+        w->stream = *item;
+    else if (item->kind != RDB_ITEM_ELEMENT)
+        keep(w, item);
+    else if (w->type == RDB_STREAM)
+        add_entry(w, item);
+    else
+        add_element(w, item);
+    w->items++;
+    w->bytes = w->body.size + (w->node.entries ? w->node.items.size : 0) +
+               w->names.size +
+               w->groups.size / sizeof(struct kept) * KEPT_BYTES;
+}
+
+/* ---- the groups of streams ---- */
+
+static const struct kept *kept_of(const struct rdb_writer *w, size_t *n)
+{
+    *n = w->groups.size / sizeof(struct kept);
+    return (const void *)w->groups.data;
+}
+
+/* The number of items of `kind` among those that belong to k[0]. */
+static size_t count_below(const struct kept *k, size_t n,
+                          enum rdb_item_kind kind)
+{
+    size_t count = 0;
+
+    for (size_t i = 1; i < n && k[i].kind > k[0].kind; i++)
+        count += k[i].kind == kind;
+    return count;
+}
+
+static struct slice name_of(const struct rdb_writer *w, const struct kept *k)
+{
+    return k->name_size ? slice_of(w->names.data + k->name_at, k->name_size)
+                        : slice_str("");
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    const struct kept *x = a, *y = b;
+
+    return (x->id > y->id) - (x->id < y->id);
+}
+
+/* The pending entries of the group k[0], by ID. */
+static void write_pending(const struct kept *k, size_t n, struct buf *out)
+{
+    size_t count = count_below(k, n, RDB_ITEM_PENDING), taken = 0;
+    struct kept *sorted = xcalloc(count + 1, sizeof *sorted);
+
+    for (size_t i = 1; taken < count; i++)
+        if (k[i].kind == RDB_ITEM_PENDING)
+            sorted[taken++] = k[i];
+    qsort(sorted, count, sizeof *sorted, compare_ids);
+    rdb_write_length(out, count);
+    for (size_t i = 0; i < count; i++) {
+        write_raw_id(out, sorted[i].id);
+        buf_u64(out, sorted[i].time);
+        rdb_write_length(out, sorted[i].count);
+    }
+    free(sorted);
+}
+
+static void write_groups(const struct rdb_writer *w, uint8_t code,
+                         struct buf *out)
+{
+    size_t n, groups = 0;
+    const struct kept *k = kept_of(w, &n);
+
+    for (size_t i = 0; i < n; i++)
+        groups += k[i].kind == RDB_ITEM_GROUP;
+    rdb_write_length(out, groups);
+    for (; n; n--, k++) {
+        if (k->kind == RDB_ITEM_PENDING) {
+            write_raw_id(out, k->id);
+            continue;
+        }
+        rdb_write_string(out, name_of(w, k));
+        if (k->kind == RDB_ITEM_GROUP) {
+            write_id(out, k->id);
+            if (code >= RDB_CODE_STREAM_2)
+                rdb_write_length(out, k->count);
+            write_pending(k, n, out);
+            rdb_write_length(out, count_below(k, n, RDB_ITEM_CONSUMER));
+        } else {
+            buf_u64(out, k->time);
+            if (code >= RDB_CODE_STREAM_3)
+                buf_u64(out, k->active_time);
+            rdb_write_length(out, count_below(k, n, RDB_ITEM_PENDING));
+        }
+    }
+}
+
+static uint8_t stream_code(const struct rdb_writer *w)
+{
+    bool counters =
+        w->stream.max_deleted || w->stream.count != w->entries.count;
+    size_t n;
+
+    for (const struct kept *k = kept_of(w, &n); n; n--, k++) {
+        if (k->kind == RDB_ITEM_CONSUMER && k->active_time != k->time)
+            return RDB_CODE_STREAM_3;
+        if (k->kind == RDB_ITEM_GROUP)
+            counters |= k->count != rdb_entries_read_estimate(
+                                        &w->entries, w->stream.id, k->id);
+    }
+    return counters ? RDB_CODE_STREAM_2 : RDB_CODE_STREAM;
+}
+
+/* The next payload repeats the current group and consumer. */
+static void keep_current(struct rdb_writer *w)
+{
+    struct rdb_writer next = {0};
+    const struct kept *current[2] = {NULL, NULL};
+    size_t n;
+
+    for (const struct kept *k = kept_of(w, &n); n; n--, k++) {
+        if (k->kind == RDB_ITEM_GROUP)
+            current[0] = k;
+        if (k->kind != RDB_ITEM_PENDING)
+            current[1] = k->kind == RDB_ITEM_CONSUMER ? k : NULL;
+    }
+    for (size_t i = 0; i < 2 && current[i]; i++) {
+        const struct kept *k = current[i];
+
+        keep(&next, &(struct rdb_item){.kind = k->kind, .name = name_of(w, k),
+                                       .id = k->id, .time = k->time,
+                                       .active_time = k->active_time,
+                                       .count = k->count});
+    }
+    buf_release(&w->groups);
+    buf_release(&w->names);
+    w->groups = next.groups;
+    w->names = next.names;
+}
+
+/* ---- finishing; each returns the version that it needs ---- */
+
+static unsigned write_stream(struct rdb_writer *w, struct buf *out)
+{
+    uint8_t code = stream_code(w);
+
+    node_close(w);
+    buf_u8(out, code);
+    rdb_write_length(out, w->nodes);
+    buf_append(out, w->body.data, w->body.size);
+    rdb_write_length(out, w->entries.count);
+    write_id(out, w->stream.id);
+    if (code >= RDB_CODE_STREAM_2) {
+        write_id(out, w->entries.first);
+        write_id(out, w->stream.max_deleted);
+        rdb_write_length(out, w->stream.count);
+    }
+    write_groups(w, code, out);
+    keep_current(w);
+    return code == RDB_CODE_STREAM     ? RDB_VERSION_REDIS_5
+           : code == RDB_CODE_STREAM_2 ? RDB_VERSION_REDIS_7
+                                       : RDB_VERSION_REDIS_7_2;
+}
+
+static unsigned write_hash(const struct rdb_writer *w, struct buf *out)
+{
+    struct rdb_in in = rdb_in_of(buf_slice(&w->body));
+    struct buf unused = {0}; /* plain strings are borrowed */
+
+    buf_u8(out, w->has_deadlines ? RDB_CODE_HASH_EXPIRING : RDB_CODE_HASH);
+    if (w->has_deadlines)
+        buf_u64(out, w->earliest);
+    rdb_write_length(out, w->items);
+    for (uint64_t i = 0; i < w->items; i++) {
+        uint64_t deadline = rdb_read_length(&in);
+
+        if (w->has_deadlines)
+            rdb_write_length(out, deadline ? deadline - w->earliest + 1 : 0);
+        rdb_write_string(out, rdb_read_string(&in, &unused, SIZE_MAX));
+        rdb_write_string(out, rdb_read_string(&in, &unused, SIZE_MAX));
+    }
+    return w->has_deadlines ? RDB_VERSION_REDIS_7_4 : RDB_VERSION_REDIS_2;
+}
+
+static unsigned write_plain(const struct rdb_writer *w, struct buf *out)
+{
+    static const uint8_t codes[RDB_TYPES] = {
+        [RDB_STRING] = RDB_CODE_STRING, [RDB_LIST] = RDB_CODE_LIST,
+        [RDB_SET] = RDB_CODE_SET,       [RDB_ZSET] = RDB_CODE_ZSET};
+
+    buf_u8(out, codes[w->type]);
+    if (w->type != RDB_STRING)
+        rdb_write_length(out, w->items);
+    buf_append(out, w->body.data, w->body.size);
+    return RDB_VERSION_REDIS_2;
+}
+
+void rdb_writer_finish(struct rdb_writer *w, struct buf *out)
+{
+    size_t start = out->size;
+    unsigned version = w->type == RDB_STREAM ? write_stream(w, out)
+                       : w->type == RDB_HASH ? write_hash(w, out)
+                                             : write_plain(w, out);
+
+    rdb_payload_finish(out, start, version);
+    w->items = w->bytes = w->nodes = 0;
+    w->entries = (struct rdb_entries){0};
+    buf_clear(&w->body);
+}

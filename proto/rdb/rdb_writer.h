@@ -1,0 +1,50 @@
+/* rdb_writer.h - builds the payload of DUMP from the items of a value.
+ *
+ * It uses the oldest format that can hold them, so that as many servers as
+ * possible accept the payload:
+ *
+ *   string, list, set, sorted set, hash           Redis 2.6
+ *   stream                                        Redis 5
+ *   ... whose counters cannot be derived          Redis 7.0
+ *   ... with a consumer's own active time         Redis 7.2, Valkey
+ *   hash with deadlines                           Redis 7.4; not Valkey
+ *
+ * Pure; any thread. */
+#ifndef PROTO_RDB_RDB_WRITER_H
+#define PROTO_RDB_RDB_WRITER_H
+
+#include "proto/rdb/rdb_stream.h"
+
+/* Zero-initialized is valid. */
+struct rdb_writer {
+    enum rdb_type type;
+    uint64_t items; /* added since the last payload */
+    size_t bytes;   /* about what the payload needs for them */
+    bool has_deadlines;
+
+    struct buf body;
+    uint64_t earliest;
+    struct rdb_entries entries;
+    uint64_t nodes;
+    struct {
+        struct buf items, names;
+        uint64_t entries, n_items;
+        rdb_id base;
+    } node;
+    struct rdb_item stream;
+    struct buf groups; /* GROUP, CONSUMER and PENDING items */
+    struct buf names;
+};
+
+void rdb_writer_start(struct rdb_writer *w, enum rdb_type type);
+/* Items come in the order of rdb_value.h. Copies. */
+void rdb_writer_add(struct rdb_writer *w, const struct rdb_item *item);
+/* Appends the payload to `out`. More items of the same value may follow; their
+ * payload is one for RESTORE APPEND. */
+void rdb_writer_finish(struct rdb_writer *w, struct buf *out);
+void rdb_writer_release(struct rdb_writer *w);
+
+/* An upper bound for what the item adds to a payload. */
+size_t rdb_item_bytes_max(enum rdb_type type, const struct rdb_item *item);
+
+#endif
