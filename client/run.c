@@ -11,13 +11,8 @@ static const char wrong_number[] = "wrong number of arguments for this command";
 
 static bool waits(const struct call_words *w)
 {
-    if (w->kind->number != CALL_XREAD)
-        return w->kind->traits & CALL_BLOCKS;
-    for (uint32_t i = 1; i < w->n && !call_word_is(w->words[i], "STREAMS");
-         i += 2)
-        if (call_word_is(w->words[i], "BLOCK"))
-            return true;
-    return false;
+    return w->kind->family == FAMILY_STREAM ? call_stream_option(w, "BLOCK")
+                                            : w->kind->traits & CALL_BLOCKS;
 }
 
 /* Why it cannot be sent, or NULL. */

@@ -23,6 +23,8 @@ add_library(coat_machine STATIC
   state/tree_owner.c state/written.c
   txn/lock_read.c txn/remote.c txn/split.c txn/transact.c txn/txn_run.c
   types/assign.c types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c
+  types/stream.c types/stream_consume.c types/stream_export.c
+  types/stream_group.c types/stream_info.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
   types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c
   types/zset_combine.c types/zset_range.c)

@@ -133,6 +133,8 @@
     X(COUNT_FORGOTTEN, "inner pages go on counting what was removed")          \
     X(PAGES_LEFT, "a page that its tree has let go stays in the store")        \
     X(EMPTY_KEY_STAYS, "a collection without elements keeps its key")          \
+    X(CLAIM_KEEPS_OWNER, "a claimed entry stays pending for its old consumer") \
+    X(DELIVERY_NOT_PENDING, "only the first entry of a batch is pending")      \
     /* calls */                                                                \
     X(PAGE_BY_CHANCE, "a limit counts the pages that are not in memory")       \
     X(CALL_HALF_TAKEN_BACK, "a call that is taken back leaves its pages")      \

@@ -175,6 +175,16 @@
     /* from feature level 6 on */                                              \
     X(ASSIGN, 144, "assign", assign, KEY, 4, W | A | I, 1, 1, 1, 0)            \
     X(EXTRACT, 145, "extract", extract, KEY, 2, I, 1, 1, 1, 0)                 \
-    X(MESSAGE, 146, "message", message, KEY, 4, I, 0, 0, 0, 0)
+    X(MESSAGE, 146, "message", message, KEY, 4, I, 0, 0, 0, 0)                 \
+    X(XGROUP, 147, "xgroup", xgroup, STREAM, -2, W, 2, 2, 1, 0)                \
+    X(XREADGROUP, 148, "xreadgroup", xreadgroup,                               \
+      STREAM, -7, W | T | B | O, 0, 0, 0, 0)                                   \
+    X(XACK, 149, "xack", xack, STREAM, -4, W | F, 1, 1, 1, 0)                  \
+    X(XPENDING, 150, "xpending", xpending, STREAM, -3, 0, 1, 1, 1, 0)          \
+    X(XCLAIM, 151, "xclaim", xclaim, STREAM, -6, W | T | F, 1, 1, 1, 0)        \
+    X(XAUTOCLAIM, 152, "xautoclaim", xautoclaim,                               \
+      STREAM, -6, W | T | F, 1, 1, 1, 0)                                       \
+    X(XINFO, 153, "xinfo", xinfo, STREAM, -2, 0, 2, 2, 1, 0)                   \
+    X(XSETID, 154, "xsetid", xsetid, STREAM, -3, W | A | F, 1, 1, 1, 0)
 
 #endif

@@ -137,6 +137,25 @@ bool call_reads_any(const struct call_words *w)
     return patterns;
 }
 
+uint32_t call_stream_option(const struct call_words *w, const char *name)
+{
+    bool grouped = w->kind->number == CALL_XREADGROUP;
+
+    if (!grouped && w->kind->number != CALL_XREAD)
+        return 0;
+    for (uint32_t i = 1; i < w->n;) {
+        struct slice word = w->words[i];
+        if (call_word_is(word, name))
+            return i;
+        if (call_word_is(word, "STREAMS"))
+            break;
+        i += grouped && call_word_is(word, "GROUP")   ? 3
+             : grouped && call_word_is(word, "NOACK") ? 1
+                                                      : 2;
+    }
+    return 0;
+}
+
 /* Keys that a count or an option names: from `*first` on; gives how many. */
 static uint32_t later_keys(const struct call_words *w, uint32_t *first)
 {
@@ -154,12 +173,10 @@ static uint32_t later_keys(const struct call_words *w, uint32_t *first)
         *first = sort_options(w, &patterns);
         return *first != 0;
     }
-    for (uint32_t i = 1; w->kind->number == CALL_XREAD && i < w->n; i += 2)
-        if (call_word_is(w->words[i], "STREAMS")) {
-            *first = i + 1;
-            return (w->n - *first) % 2 ? 0 : (w->n - *first) / 2;
-        }
-    return 0;
+    if (w->kind->first)
+        return 0;
+    *first = call_stream_option(w, "STREAMS") + 1;
+    return *first == 1 || (w->n - *first) % 2 ? 0 : (w->n - *first) / 2;
 }
 
 bool call_keys(const struct call_words *w, call_key *visit, void *arg)

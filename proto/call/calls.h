@@ -99,6 +99,9 @@ typedef bool call_key(void *arg, uint32_t place, unsigned use);
 bool call_keys(const struct call_words *w, call_key *visit, void *arg);
 /* Does it read keys that its words do not name: SORT with BY or GET? */
 bool call_reads_any(const struct call_words *w);
+/* The position of an option of XREAD or XREADGROUP, such as BLOCK or STREAMS.
+ * 0: it is absent, or this is another call. */
+uint32_t call_stream_option(const struct call_words *w, const char *name);
 
 /* Append the value of its operation to `value`, and make `out` that operation,
  * CALL or LOOK, which borrows from both. Its key is the first; of one without

@@ -55,7 +55,13 @@
     X(ZPOPMAX, 44, "zpopmax", ZSET)                                            \
     X(XADD, 45, "xadd", STREAM)                                                \
     X(XTRIM, 46, "xtrim", STREAM)                                              \
-    X(XDEL, 47, "xdel", STREAM)
+    X(XDEL, 47, "xdel", STREAM)                                                \
+    X(XGROUP_CREATE, 48, "xgroup-create", STREAM)                              \
+    X(XGROUP_SETID, 49, "xgroup-setid", STREAM)                                \
+    X(XGROUP_DESTROY, 50, "xgroup-destroy", STREAM)                            \
+    X(XGROUP_CREATECONSUMER, 51, "xgroup-createconsumer", STREAM)              \
+    X(XGROUP_DELCONSUMER, 52, "xgroup-delconsumer", STREAM)                    \
+    X(XSETID, 53, "xsetid", STREAM)
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* not told */

@@ -8,6 +8,8 @@ struct operation await_encode(const struct await *a, uint8_t room[AWAIT_BYTES])
     put_u16(room + 2, 0);
     put_u32(room + 4, a->takes);
     put_u32(room + 8, a->group);
+    if (a->kind == AWAIT_GROUP)
+        put_u64(room + 4, a->consumer_group);
     put_u64(room + 12, a->since);
     put_u64(room + 20, a->after);
     return (struct operation){.op = OP_AWAIT, .argument = a->id, .key = a->key,
@@ -20,12 +22,16 @@ enum status await_decode(const struct operation *o, struct await *out)
     bool of_group;
 
     if (o->flags || o->value.size != AWAIT_BYTES || get_u16(at + 2) ||
-        at[0] < AWAIT_ELEMENTS || at[0] > AWAIT_OVER)
+        at[0] < AWAIT_ELEMENTS || at[0] > AWAIT_GROUP)
         return STATUS_BAD_MESSAGE;
     *out = (struct await){.kind = (enum await_kind)at[0], .id = o->argument,
                           .key = o->key, .type = at[1],
                           .takes = get_u32(at + 4), .group = get_u32(at + 8),
                           .since = get_u64(at + 12), .after = get_u64(at + 20)};
+    if (out->kind == AWAIT_GROUP) {
+        out->consumer_group = get_u64(at + 4);
+        out->takes = out->group = 0;
+    }
     of_group = out->kind == AWAIT_DEEDS;
     if (of_group != (out->group != 0) || of_group != !o->key.size ||
         (out->kind == AWAIT_ELEMENTS && !(out->takes && out->type)))

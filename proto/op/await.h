@@ -18,6 +18,11 @@
  *             anew, a second at most
  *   CHANGE    `key` holds something of `type` with a version above `after`.
  *             The reply's version is that one
+ *   GROUP     the stream at `key` may have entries for a consumer group that
+ *             had none at the version `after`, or the key holds no stream. The
+ *             group is named by a u64 hash in the place of `takes` and `group`.
+ *             Its waits are woken one after the other: the next one when this
+ *             one says OVER, or after a second. From feature level 6 on
  *   DEEDS     `group` has applied something behind the version `after`; no
  *             key. The reply's version is the one up to which its value tells
  *             what was done. AWAIT_FROM_NOW, or a version that the leader has
@@ -46,6 +51,7 @@ enum await_kind {
     AWAIT_CHANGE = 2,
     AWAIT_DEEDS = 3,
     AWAIT_OVER = 4,
+    AWAIT_GROUP = 5,
 };
 
 enum {
@@ -63,6 +69,7 @@ struct await {
     uint8_t type;   /* as records have it: node/store/layout.h */
     uint32_t takes;
     uint32_t group;
+    uint64_t consumer_group;
     uint64_t since; /* on the group's clock */
     uint64_t after;
 };

@@ -23,11 +23,21 @@ enum {
     TOLD_TURN_BYTES = 4 << 20, /* of key events; the rest wait a turn */
 };
 
+/* The waits of one consumer group in a queue. */
+struct consumers {
+    struct hash_table_item by_name;
+    const struct queue *queue;
+    unsigned waits, woken;
+    unsigned served;   /* in a row; as many may be woken at once */
+    uint64_t empty_at; /* the group had nothing to read at this version */
+};
+
 struct wait {
     struct hash_table_item by_id;
     TAILQ_ENTRY(wait) in_queue;
     LIST_ENTRY(wait) in_all;
     struct queue *queue;
+    struct consumers *consumers; /* of GROUP */
     struct origin from;
     struct await asked; /* without its key */
     bool woken;
@@ -41,13 +51,15 @@ struct queue {
     TAILQ_ENTRY(queue) in_dirty;
     bool dirty;
     uint64_t claimed; /* by those who are woken */
+    uint64_t news;    /* later changes give consumer groups nothing */
+    unsigned consumer_groups;
     uint32_t group, keyspace;
     uint16_t slot, size;
     uint8_t key[];
 };
 
 struct blocked {
-    struct hash_table queues, ids;
+    struct hash_table queues, ids, consumers;
     LIST_HEAD(, wait) all;
     TAILQ_HEAD(, queue) dirty;
     size_t bytes;
@@ -97,6 +109,7 @@ static struct queue *queue_for(struct shard *s, const struct routed *r)
         return q;
     q = xcalloc(1, sizeof *q + key.size);
     TAILQ_INIT(&q->waits);
+    q->news = UINT64_MAX;
     q->group = r->group;
     q->keyspace = keyspace;
     q->slot = r->slot;
@@ -125,6 +138,48 @@ static void unmark(struct blocked *b, struct queue *q)
     q->dirty = false;
 }
 
+/* ---- consumer groups ---- */
+
+/* NULL: it is another kind of wait. */
+static struct consumers *join(struct blocked *b, struct queue *q,
+                              const struct await *a)
+{
+    uint64_t hash = q->by_key.hash ^ a->consumer_group;
+    struct hash_table_item *x;
+    struct consumers *c;
+
+    if (a->kind != AWAIT_GROUP)
+        return NULL;
+    x = hash_table_first(&b->consumers, hash);
+    while (x && CONTAINER_OF(x, struct consumers, by_name)->queue != q)
+        x = hash_table_next(x);
+    c = x ? CONTAINER_OF(x, struct consumers, by_name) : xcalloc(1, sizeof *c);
+    if (!x) {
+        c->queue = q;
+        hash_table_add(&b->consumers, &c->by_name, hash);
+        q->consumer_groups++;
+    }
+    c->waits++;
+    c->served = 0;
+    c->empty_at = MAX_OF(c->empty_at, a->after);
+    return c;
+}
+
+static void leave(struct blocked *b, const struct wait *w)
+{
+    if (!w->consumers || --w->consumers->waits)
+        return;
+    hash_table_remove(&b->consumers, &w->consumers->by_name);
+    w->queue->consumer_groups--;
+    free(w->consumers);
+}
+
+static bool has_turn(const struct consumers *c, uint64_t version)
+{
+    return MIN_OF(version, c->queue->news) > c->empty_at &&
+           c->woken < MAX_OF(c->served, 1u);
+}
+
 /* ---- waits ---- */
 
 static void ends_at(struct blocked *b, struct wait *w, instant until)
@@ -140,6 +195,10 @@ static void unclaim(struct blocked *b, struct wait *w)
         return;
     w->woken = false;
     w->queue->claimed -= w->asked.takes;
+    if (w->consumers) {
+        w->consumers->woken--;
+        w->consumers->served++;
+    }
     mark(b, w->queue);
 }
 
@@ -149,6 +208,7 @@ static void drop(struct blocked *b, struct wait *w)
     struct queue *q = w->queue;
 
     unclaim(b, w);
+    leave(b, w);
     TAILQ_REMOVE(&q->waits, w, in_queue);
     LIST_REMOVE(w, in_all);
     hash_table_remove(&b->ids, &w->by_id);
@@ -272,6 +332,7 @@ void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
 {
     struct blocked *b = s->blocked;
     struct reply now = {0};
+    struct consumers *consumers;
     struct await a;
     struct wait *w;
     bool answered;
@@ -308,6 +369,9 @@ void blocked_take(struct shard *s, struct replica *r, const struct routed *q,
     } else {
         w = wait_new(b, queue_for(s, q), &a);
     }
+    consumers = join(b, w->queue, &a);
+    leave(b, w);
+    w->consumers = consumers;
     w->from = q->from;
     w->asked = a;
     w->asked.key = slice_of(NULL, 0);
@@ -339,6 +403,19 @@ void blocked_confirmed(struct shard *s, const struct replica *r,
 
 /* ---- who is woken ---- */
 
+static void note_change(struct blocked *b, struct queue *q,
+                        const struct change *c)
+{
+    if (!q)
+        return;
+    if (c->key_event != KEY_EVENT_NONE || c->type != LAYOUT_TYPE_STREAM)
+        q->news = c->version;
+    else if (q->news == UINT64_MAX)
+        q->news = c->version - 1;
+    if (c->kind == CHANGE_PUT || q->consumer_groups)
+        mark(b, q);
+}
+
 void blocked_changed(struct shard *s, const struct replica *r,
                      const struct change *changes, unsigned n)
 {
@@ -349,9 +426,9 @@ void blocked_changed(struct shard *s, const struct replica *r,
     b->reowned = r->apply.steps[r->apply.step].reowned;
     mark(b, queue_find(s, r->group, 0, slice_of("", 0)));
     for (unsigned i = 0; i < n; i++)
-        if (changes[i].kind == CHANGE_PUT)
-            mark(b, queue_find(s, r->group, changes[i].keyspace,
-                               changes[i].key));
+        if (changes[i].kind <= CHANGE_EXPIRE)
+            note_change(b, queue_find(s, r->group, changes[i].keyspace,
+                                      changes[i].key), &changes[i]);
 }
 
 /* Will its door hear of it? If that is doubtful nothing is kept for it: each
@@ -367,7 +444,17 @@ static bool is_heard(struct shard *s, const struct wait *w)
            instant_since(s->now, p->heard).ms < SILENT_MS;
 }
 
-/* The key holds `v`, which has `count` elements. */
+/* Unlike other waits, those of consumer groups end if the stream is gone. */
+static bool is_due(const struct wait *w, const struct layout_value *v)
+{
+    if (w->consumers)
+        return v->type != LAYOUT_TYPE_STREAM ||
+               has_turn(w->consumers, v->version);
+    return v->version && w->asked.type == v->type &&
+           (w->asked.kind == AWAIT_ELEMENTS || v->version > w->asked.after);
+}
+
+/* The key holds `v`, which has `count` elements; all zero if it is absent. */
 static void wake(struct shard *s, struct queue *q, const struct layout_value *v,
                  uint64_t count, struct effects *fx)
 {
@@ -376,18 +463,22 @@ static void wake(struct shard *s, struct queue *q, const struct layout_value *v,
     for (struct wait *w = TAILQ_FIRST(&q->waits), *next; w; w = next) {
         bool takes = w->asked.kind == AWAIT_ELEMENTS;
         next = TAILQ_NEXT(w, in_queue);
-        if (w->woken || w->asked.type != v->type ||
-            (!takes && v->version <= w->asked.after))
+        if (w->woken || !is_due(w, v))
             continue;
-        if (takes && q->claimed >= count && !PLANTED(WOKEN_TOO_EARLY))
-            return;
+        if (takes && q->claimed >= count && !PLANTED(WOKEN_TOO_EARLY)) {
+            if (!q->consumer_groups)
+                return;
+            continue;
+        }
         replies_send(s, w->from, OP_AWAIT, &reply, fx);
-        if (!takes || !is_heard(s, w)) {
+        if (!(takes || w->consumers) || !is_heard(s, w)) {
             drop(s->blocked, w);
             continue;
         }
         w->woken = true;
         q->claimed += w->asked.takes;
+        if (w->consumers)
+            w->consumers->woken++;
         ends_at(s->blocked, w, instant_add(s->now, MS(AWAIT_CLAIM_MS)));
     }
 }
@@ -405,15 +496,19 @@ void blocked_on_read(struct shard *s, struct read *x, const struct event *e,
     struct layout_value v;
 
     read_free(&s->read_pool, x);
-    if (!q || st == STATUS_NOT_FOUND)
+    if (!q)
         return;
     if (st == STATUS_OK)
         st = layout_value_parse(e->read.record, &v);
     if (st == STATUS_OK && v.type != LAYOUT_TYPE_BYTES)
         st = layout_collection_parse(v.flags, v.bytes, &c);
-    if (st == STATUS_OK) {
-        if (machine_live(v.expire_at_ms, clock_ms))
-            wake(s, q, &v, c.count, fx);
+    if (st == STATUS_OK && machine_live(v.expire_at_ms, clock_ms)) {
+        wake(s, q, &v, c.count, fx);
+        return;
+    }
+    if (st == STATUS_OK || st == STATUS_NOT_FOUND) {
+        if (q->consumer_groups)
+            wake(s, q, &(struct layout_value){0}, 0, fx);
         return;
     }
     /* Who reads it for himself meets the error, and deals with it. */

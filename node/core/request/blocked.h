@@ -3,7 +3,7 @@
  *
  *            there is something for it          its pop is done, it waits
  *   WAITS ------------------------------> WOKEN  anew, or a second is over
- *     |      (ELEMENTS; others are gone)    +------------------------> gone
+ *     |      (ELEMENTS and GROUP only)      +------------------------> gone
  *     +-- deadline, OVER, the group or the slot is not led here ------> gone
  *
  * Each key has a queue, in the order of `since`. When a wait comes or a claim
@@ -11,6 +11,10 @@
  * key's header is read from the store; then as many are woken, from the front,
  * as will take what it has. So nobody is woken for what a new leader could take
  * back, and while nothing happens nothing is done.
+ *
+ * The header does not show what a consumer group has left to read, so its waits
+ * (GROUP) take turns to find out. Changes without a key event, such as XACK and
+ * XREADGROUP itself, wake none of them.
  *
  * Nothing of this is in the log, and nothing is lost with it: who is refused
  * asks the next leader with the same `since`.

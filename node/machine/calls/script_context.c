@@ -159,20 +159,14 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
     return c->stop == STATUS_OK;
 }
 
-/* Redis lets BLMPOP and BZMPOP through: they do not wait then. */
+/* BLMPOP, BZMPOP and XREADGROUP are let through: they do not wait then. */
 static const char *blocks(const struct call_words *w)
 {
-    unsigned number = w->kind->number;
-
-    for (uint32_t i = 1; number == CALL_XREAD && i < w->n; i += 2) {
-        if (call_word_is(w->words[i], "STREAMS"))
-            break;
-        if (call_word_is(w->words[i], "BLOCK"))
-            return "ERR xread command is not allowed with BLOCK option from "
-                   "scripts";
-    }
+    if (w->kind->number == CALL_XREAD && call_stream_option(w, "BLOCK"))
+        return "ERR xread command is not allowed with BLOCK option from "
+               "scripts";
     return w->kind->traits & CALL_BLOCKS && !w->kind->counted &&
-                   number != CALL_XREAD
+                   w->kind->family != FAMILY_STREAM
                ? "ERR This Redis command is not allowed from script"
                : NULL;
 }

@@ -4,11 +4,14 @@
  *
  *   a move of one element       by a removal and an insertion
  *   a pop from one of n keys    by the pop from that key
+ *   an XREADGROUP of n streams  by one for each stream
  *   all else                    by an ASSIGN of each key that it wrote
  *
  * The replacements run on the scratch host too. The order of a set depends on
  * how it was made, and later calls must find what the replicas will. */
 #include "node/machine/txn/txn_private.h"
+
+#include <stdlib.h>
 
 #include "node/machine/calls/assign.h"
 #include "proto/base/planted.h"
@@ -224,6 +227,23 @@ static enum status pop_one(struct pass *x, const struct call_words *w,
     return replay(x, w->kind->number, words, n + 1);
 }
 
+static enum status read_each(struct pass *x, const struct call_words *w)
+{
+    uint32_t first = call_stream_option(w, "STREAMS") + 1;
+    uint32_t n = (w->n - first) / 2;
+    struct slice *words = xcalloc(first + 2, sizeof *words);
+    enum status st = STATUS_OK;
+
+    memcpy(words, w->words, first * sizeof *words);
+    for (uint32_t i = 0; i < n && !st && !x->context.stop; i++) {
+        words[first] = w->words[first + i];
+        words[first + 1] = w->words[first + n + i];
+        st = replay(x, CALL_XREADGROUP, words, first + 2);
+    }
+    free(words);
+    return st;
+}
+
 /* It has just run, and written. */
 static enum status replace(struct pass *x, const struct call_words *w,
                            struct slice answer)
@@ -254,6 +274,10 @@ static enum status replace(struct pass *x, const struct call_words *w,
         st = pop_one(
             x, w,
             ((const struct scratch_host_change *)(void *)changes.data)->key);
+        break;
+    case CALL_XREADGROUP:
+        scratch_host_take_back(draft);
+        st = read_each(x, w);
         break;
     default:
         st = assign_all(x, &changes);

@@ -1,71 +1,16 @@
-/* type_stream.c - calls of streams, without groups of consumers.
- *
- * An entry's name is its id (stream_id.h), its value fields and values in turn:
- * {u32 size, the bytes} each. The stream's note:
- *
- *   the last id | the highest id that XDEL removed | u64 entries ever added
- *
- * Groups will need the last two, and cannot find them out later. */
+/* type_stream.c - calls on a stream's entries; stream.h has the format. */
+#include "node/machine/types/type_stream.h"
+
 #include "node/machine/calls/functions.h"
-
 #include "node/machine/calls/piece.h"
-#include "node/machine/collection/collection.h"
-#include "node/machine/types/stream_id.h"
 
-struct note {
-    stream_id last, deleted;
-    uint64_t added;
-};
-
-static struct note note_of(const struct collection *k)
-{
-    struct reader r = reader_of(collection_note(k));
-    struct note n;
-
-    n.last = stream_id_named(reader_bytes(&r, STREAM_ID_BYTES));
-    n.deleted = stream_id_named(reader_bytes(&r, STREAM_ID_BYTES));
-    n.added = reader_u64(&r);
-    return n;
-}
-
-static void set_note(struct collection *k, const struct note *n)
-{
-    uint8_t bytes[2 * STREAM_ID_BYTES + 8];
-
-    stream_id_name(bytes, n->last);
-    stream_id_name(bytes + STREAM_ID_BYTES, n->deleted);
-    put_u64(bytes + sizeof bytes - 8, n->added);
-    collection_set_note(k, slice_of(bytes, sizeof bytes));
-}
-
-static struct collection *open_stream(struct call *c, uint32_t i)
-{
-    return collection_open(c, c->words[i], LAYOUT_TYPE_STREAM);
-}
-
-static bool parse_id(struct call *c, struct slice text, uint64_t missing,
+bool stream_parse_id(struct call *c, struct slice text, uint64_t missing,
                      stream_id *out)
 {
     if (stream_id_parse(text, missing, out))
         return true;
     call_error(c, "ERR Invalid stream ID specified as stream command argument");
     return false;
-}
-
-static bool is_below(const void *arg, const struct element *e)
-{
-    return stream_id_named(e->name) < *(const stream_id *)arg;
-}
-
-/* How many entries have an id below this one; ... at most this one. */
-static uint64_t below(struct collection *k, stream_id id)
-{
-    return id ? collection_search(k, is_below, &id) : 0;
-}
-
-static uint64_t up_to(struct collection *k, stream_id id)
-{
-    return id == STREAM_ID_MAX ? collection_count(k) : below(k, id + 1);
 }
 
 /* ---- XADD, XTRIM ---- */
@@ -87,7 +32,7 @@ static uint32_t parse_threshold(struct call *c, uint32_t i, struct trim *t)
     t->about = i + 1 < c->n && call_is(c, i, "~");
     i += t->about || (i + 1 < c->n && call_is(c, i, "="));
     if (t->by == TRIM_ID)
-        parse_id(c, c->words[i], 0, &t->least);
+        stream_parse_id(c, c->words[i], 0, &t->least);
     else if (call_integer(c, i, NULL, &t->length) && t->length < 0)
         call_error(c, "ERR The MAXLEN argument must be >= 0.");
     return i;
@@ -130,14 +75,14 @@ static void check_trim(struct call *c, const struct trim *t)
 }
 
 /* With ~ entries go by hundreds, as they do in Redis. */
-static uint64_t trim(struct collection *k, const struct trim *t)
+static uint64_t trim(struct stream_state *s, const struct trim *t)
 {
     enum { AT_ONCE = 100, LIMIT_USUAL = 100 * AT_ONCE };
-    uint64_t count = collection_count(k), n = 0;
+    uint64_t count = s->length, n = 0;
     uint64_t limit = t->limited ? (uint64_t)t->limit : LIMIT_USUAL;
 
     if (t->by == TRIM_ID)
-        n = below(k, t->least);
+        n = stream_entries(s, t->least, STREAM_ID_MAX).at;
     else if (t->by == TRIM_LENGTH && count > (uint64_t)t->length)
         n = count - (uint64_t)t->length;
     if (t->about && limit)
@@ -145,8 +90,9 @@ static uint64_t trim(struct collection *k, const struct trim *t)
     if (t->about && n < count)
         n -= n % AT_ONCE;
     if (n) {
-        collection_cut(k, 0, n);
-        collection_end(k, KEY_EVENT_XTRIM);
+        collection_cut(s->k, 0, n);
+        s->length -= n;
+        stream_end(s, KEY_EVENT_XTRIM);
     }
     return n;
 }
@@ -154,14 +100,13 @@ static uint64_t trim(struct collection *k, const struct trim *t)
 void call_xtrim(struct call *c)
 {
     struct trim t = {0};
-    struct collection *k;
+    struct stream_state s;
 
     if (parse_trim(c, &t) < c->n)
         call_syntax_error(c);
     check_trim(c, &t);
-    k = c->failed ? NULL : open_stream(c, 1);
-    if (k)
-        answer_integer(c->out, (int64_t)trim(k, &t));
+    if (!c->failed && stream_open(c, c->words[1], &s))
+        answer_integer(c->out, (int64_t)trim(&s, &t));
 }
 
 /* The id that XADD is asked for. */
@@ -182,7 +127,7 @@ static void parse_wish(struct call *c, struct slice text, struct wish *w)
         w->kind = WISH_MS;
         text.size -= 2;
     }
-    parse_id(c, text, 0, &w->id);
+    stream_parse_id(c, text, 0, &w->id);
 }
 
 /* False: there is none, and the call has failed. */
@@ -222,12 +167,10 @@ static struct slice fields_of(struct call *c, uint32_t from)
 
 void call_xadd(struct call *c)
 {
-    uint8_t name[STREAM_ID_BYTES];
     struct trim t = {0};
     uint32_t i = parse_trim(c, &t);
     struct wish w = {0};
-    struct collection *k;
-    struct note note;
+    struct stream_state s;
 
     if (i < c->n)
         parse_wish(c, c->words[i], &w);
@@ -236,96 +179,137 @@ void call_xadd(struct call *c)
         call_arity_error(c);
     if (w.kind == WISH_EXACT && !w.id)
         call_error(c, "ERR The ID specified in XADD must be greater than 0-0");
-    k = c->failed ? NULL : open_stream(c, 1);
-    if (!k)
+    if (c->failed || !stream_open(c, c->words[1], &s))
         return;
-    if (t.only_existing && !collection_exists(k)) {
+    if (t.only_existing && !collection_exists(s.k)) {
         answer_null(c->out);
         return;
     }
-    note = note_of(k);
-    if (!next_id(c, &w, &note.last))
+    if (!next_id(c, &w, &s.last))
         return;
-    note.added++;
-    collection_put(k, &(struct element){.name = stream_id_name(name, note.last),
-                                        .value = fields_of(c, i + 1)});
-    set_note(k, &note);
-    collection_end(k, KEY_EVENT_XADD);
-    trim(k, &t);
-    stream_id_answer(c->out, note.last);
+    stream_append(&s, &(struct stream_entry){s.last, fields_of(c, i + 1)});
+    stream_end(&s, KEY_EVENT_XADD);
+    trim(&s, &t);
+    stream_id_answer(c->out, s.last);
 }
 
-/* ---- XDEL, XLEN ---- */
+/* ---- XDEL, XLEN, XSETID ---- */
 
 void call_xdel(struct call *c)
 {
-    struct collection *k = open_stream(c, 1);
     uint8_t name[STREAM_ID_BYTES];
+    struct stream_state s;
     int64_t gone = 0;
-    struct note note;
     stream_id id;
 
-    if (!k)
+    if (!stream_open(c, c->words[1], &s))
         return;
-    note = note_of(k);
-    for (uint32_t i = 2; i < c->n && collection_exists(k); i++) {
-        if (!parse_id(c, c->words[i], 0, &id))
+    for (uint32_t i = 2; i < c->n && collection_exists(s.k); i++) {
+        if (!stream_parse_id(c, c->words[i], 0, &id))
             return;
-        if (collection_remove(k, stream_id_name(name, id))) {
-            note.deleted = MAX_OF(note.deleted, id);
+        if (collection_remove(s.k, stream_id_name(name, id))) {
+            s.deleted = MAX_OF(s.deleted, id);
+            s.length--;
             gone++;
         }
     }
-    if (gone) {
-        set_note(k, &note);
-        collection_end(k, KEY_EVENT_XDEL);
-    }
+    if (gone)
+        stream_end(&s, KEY_EVENT_XDEL);
     answer_integer(c->out, gone);
 }
 
 void call_xlen(struct call *c)
 {
-    const struct collection *k = open_stream(c, 1);
+    struct stream_state s;
 
-    if (k)
-        answer_integer(c->out, (int64_t)collection_count(k));
+    if (stream_open(c, c->words[1], &s))
+        answer_integer(c->out, (int64_t)s.length);
+}
+
+static bool parse_setid(struct call *c, stream_id *last, stream_id *deleted,
+                        int64_t *added)
+{
+    stream_parse_id(c, c->words[2], 0, last);
+    for (uint32_t i = 3; i < c->n && !c->failed; i += 2) {
+        if (i + 1 < c->n && call_is(c, i, "ENTRIESADDED")) {
+            if (call_integer(c, i + 1, NULL, added) && *added < 0)
+                call_error(c, "ERR entries_added must be positive");
+        } else if (i + 1 == c->n || !call_is(c, i, "MAXDELETEDID")) {
+            call_syntax_error(c);
+        } else if (stream_parse_id(c, c->words[i + 1], 0, deleted) &&
+                   *last < *deleted) {
+            call_error(c, "ERR The ID specified in XSETID is smaller than the "
+                          "provided max_deleted_entry_id");
+        }
+    }
+    return !c->failed;
+}
+
+void call_xsetid(struct call *c)
+{
+    stream_id last = 0, deleted = 0;
+    int64_t added = STREAM_UNKNOWN;
+    struct stream_state s;
+
+    if (!parse_setid(c, &last, &deleted, &added) ||
+        !stream_open(c, c->words[1], &s))
+        return;
+    if (!collection_exists(s.k))
+        call_error(c, "ERR no such key");
+    else if (last < s.deleted)
+        call_error(c, "ERR The ID specified in XSETID is smaller than current "
+                      "max_deleted_entry_id");
+    else if (last < stream_id_at(&s, s.length - 1))
+        call_error(c, "ERR The ID specified in XSETID is smaller than the "
+                      "target stream top item");
+    else if (added != STREAM_UNKNOWN && (uint64_t)added < s.length)
+        call_error(c, "ERR The entries_added specified in XSETID is smaller "
+                      "than the target stream length");
+    s.last = last;
+    s.deleted = deleted ? deleted : s.deleted;
+    s.added = added == STREAM_UNKNOWN ? s.added : (uint64_t)added;
+    stream_end(&s, KEY_EVENT_XSETID);
+    answer_ok(c->out);
 }
 
 /* ---- XRANGE, XREVRANGE, XREAD ---- */
 
-static bool tell_entry(void *arg, const struct element *e)
+void stream_answer_entry(struct call *c, const struct stream_entry *e)
 {
-    struct reader r = reader_of(e->value);
-    struct call *c = arg;
+    struct reader r = reader_of(e->fields);
     uint32_t n = 0;
     size_t fields;
 
     answer_begin(c->out, ANSWER_ARRAY, 2);
-    stream_id_answer(c->out, stream_id_named(e->name));
+    stream_id_answer(c->out, e->id);
     fields = answer_begin(c->out, ANSWER_ARRAY, 0);
     for (; reader_left(&r) && !r.failed; n++)
         answer_bytes(c->out, reader_bytes(&r, reader_u32(&r)));
     answer_count(c->out, fields, n);
     if (r.failed)
         call_stop(c, STATUS_CORRUPT);
-    return !call_over(c);
 }
 
-/* At most `most` (0: all) of the places from `from` up to before `to`. */
-static void tell_entries(struct call *c, struct collection *k, uint64_t from,
-                         uint64_t to, uint64_t most)
+static bool tell_entry(void *arg, const struct element *e)
+{
+    stream_answer_entry(
+        arg, &(struct stream_entry){stream_id_named(e->name), e->value});
+    return !call_over(arg);
+}
+
+/* At most `most` (0: all) of the cursor's entries. */
+static void tell_entries(struct call *c, struct stream_cursor r, uint64_t most)
 {
     bool backwards = c->kind->number == CALL_XREVRANGE;
-    uint64_t n = from < to ? to - from : 0;
+    uint64_t n = stream_left(stream_limit(r, most));
 
-    n = most ? MIN_OF(n, most) : n;
     answer_begin(c->out, ANSWER_ARRAY, (uint32_t)n);
     if (c->stop == STATUS_OK)
-        piece_walk(c, k, backwards ? to - n : from, n, backwards, tell_entry,
-                   c);
+        piece_walk(c, r.s->k, backwards ? r.end - n : r.at, n, backwards,
+                   tell_entry, c);
 }
 
-static bool parse_end(struct call *c, struct slice text, bool is_last,
+bool stream_parse_end(struct call *c, struct slice text, bool is_last,
                       stream_id *out)
 {
     bool open = text.size > 1 && text.data[0] == '(';
@@ -336,7 +320,7 @@ static bool parse_end(struct call *c, struct slice text, bool is_last,
     }
     if (open)
         text = slice_of(text.data + 1, text.size - 1);
-    if (!parse_id(c, text, is_last ? UINT64_MAX : 0, out))
+    if (!stream_parse_id(c, text, is_last ? UINT64_MAX : 0, out))
         return false;
     if (open && *out == (is_last ? 0 : STREAM_ID_MAX))
         call_error(c, "ERR invalid %s ID for the interval",
@@ -349,13 +333,12 @@ static bool parse_end(struct call *c, struct slice text, bool is_last,
 void call_xrange(struct call *c)
 {
     bool backwards = c->kind->number == CALL_XREVRANGE;
-    struct collection *k;
+    struct stream_state s;
     stream_id first, last;
     int64_t most = INT64_MAX;
-    uint64_t from;
 
-    if (!parse_end(c, c->words[2 + backwards], false, &first) ||
-        !parse_end(c, c->words[3 - backwards], true, &last))
+    if (!stream_parse_end(c, c->words[2 + backwards], false, &first) ||
+        !stream_parse_end(c, c->words[3 - backwards], true, &last))
         return;
     for (uint32_t i = 4; i < c->n; i += 2) {
         if (i + 1 < c->n && call_is(c, i, "COUNT"))
@@ -363,15 +346,12 @@ void call_xrange(struct call *c)
         else
             call_syntax_error(c);
     }
-    k = c->failed ? NULL : open_stream(c, 1);
-    if (!k)
+    if (c->failed || !stream_open(c, c->words[1], &s))
         return;
-    if (most <= 0 && collection_exists(k)) {
+    if (most <= 0 && collection_exists(s.k))
         answer_no_array(c->out);
-        return;
-    }
-    from = below(k, first);
-    tell_entries(c, k, from, up_to(k, last), (uint64_t)most);
+    else
+        tell_entries(c, stream_entries(&s, first, last), (uint64_t)most);
 }
 
 static void parse_block(struct call *c, uint32_t i)
@@ -387,62 +367,93 @@ static void parse_block(struct call *c, uint32_t i)
         call_error(c, "ERR timeout is out of range");
 }
 
-/* Gives the place of XREAD's first key; 0: the call has failed. */
-static uint32_t read_options(struct call *c, int64_t *most)
+/* STREAMS stands before argument `first`. */
+static void parse_streams(struct call *c, uint32_t first, struct stream_read *o)
 {
-    for (uint32_t i = 1; !c->failed; i += 2) {
-        bool more = i + 1 < c->n;
-        if (more && call_is(c, i, "STREAMS") && (c->n - i) % 2)
-            return i + 1;
-        if (more && call_is(c, i, "STREAMS"))
-            call_error(c, "ERR Unbalanced XREAD list of streams: for each "
-                          "stream key an ID or '$' must be specified.");
-        else if (more && call_is(c, i, "BLOCK"))
-            parse_block(c, i + 1);
-        else if (more && call_is(c, i, "COUNT"))
-            call_integer(c, i + 1, NULL, most);
-        else if ((i + 2 < c->n && call_is(c, i, "GROUP")) ||
-                 call_is(c, i, "NOACK"))
-            call_error(c, "ERR The %s option is only supported by XREADGROUP. "
-                          "You called XREAD instead.",
-                       call_is(c, i, "GROUP") ? "GROUP" : "NOACK");
-        else
-            call_syntax_error(c);
-    }
-    return 0;
+    bool grouped = c->kind->number == CALL_XREADGROUP;
+
+    o->first = first;
+    o->n = (c->n - first) / 2;
+    if ((c->n - first) % 2)
+        call_error(c, "ERR Unbalanced %s list of streams: for each stream key "
+                      "an ID or '%c' must be specified.",
+                   grouped ? "'xreadgroup'" : "XREAD", grouped ? '>' : '$');
+    else if (grouped && !o->group)
+        call_error(c, "ERR Missing GROUP option for XREADGROUP");
 }
 
-/* Word `i` says behind which id is read. */
-static bool parse_seen(struct call *c, uint32_t i, stream_id *out)
+bool stream_parse_read(struct call *c, struct stream_read *out)
 {
+    int64_t most = 0;
+
+    *out = (struct stream_read){0};
+    for (uint32_t i = 1; !c->failed && !out->first; i++) {
+        bool more = i + 1 < c->n;
+        bool group = i + 2 < c->n && call_is(c, i, "GROUP");
+        if (more && call_is(c, i, "STREAMS")) {
+            parse_streams(c, i + 1, out);
+        } else if (more && call_is(c, i, "BLOCK")) {
+            parse_block(c, ++i);
+        } else if (more && call_is(c, i, "COUNT")) {
+            call_integer(c, ++i, NULL, &most);
+        } else if (!group && !call_is(c, i, "NOACK")) {
+            call_syntax_error(c);
+        } else if (c->kind->number == CALL_XREAD) {
+            call_error(c, "ERR The %s option is only supported by XREADGROUP. "
+                          "You called XREAD instead.",
+                       group ? "GROUP" : "NOACK");
+        } else if (group) {
+            out->group = i + 1;
+            i += 2;
+        } else {
+            out->no_ack = true;
+        }
+    }
+    out->count = (uint64_t)MAX_OF(most, 0);
+    return !c->failed;
+}
+
+/* Argument `i` says after which id is read. */
+static bool parse_seen(struct stream_state *s, uint32_t i, stream_id *out)
+{
+    struct call *c = s->call;
+
     *out = STREAM_ID_MAX;
     if (call_is(c, i, ">"))
         call_error(c, "ERR The > ID can be specified only when calling "
                       "XREADGROUP using the GROUP <group> <consumer> option.");
-    return !c->failed &&
-           (call_is(c, i, "$") || parse_id(c, c->words[i], 0, out));
+    else if (call_is(c, i, "+") && collection_exists(s->k) && !s->last)
+        call_error(c, "ERR the stream last element ID is 0-0");
+    else if (call_is(c, i, "+"))
+        *out = s->last - 1;
+    else if (!call_is(c, i, "$"))
+        stream_parse_id(c, c->words[i], 0, out);
+    return !c->failed;
 }
 
 void call_xread(struct call *c)
 {
-    int64_t most = 0;
-    uint32_t first = read_options(c, &most), n = (c->n - first) / 2, told = 0;
+    struct stream_read o;
     size_t streams = 0;
+    uint32_t told = 0;
 
-    for (uint32_t i = first; first && i < first + n; i++) {
-        struct collection *k = open_stream(c, i);
-        uint64_t from;
+    if (!stream_parse_read(c, &o))
+        return;
+    for (uint32_t i = o.first; i < o.first + o.n; i++) {
+        struct stream_cursor r;
+        struct stream_state s;
         stream_id seen;
-        if (!k || !parse_seen(c, i + n, &seen))
+        if (!stream_open(c, c->words[i], &s) || !parse_seen(&s, i + o.n, &seen))
             return;
-        from = up_to(k, seen);
-        if (from >= collection_count(k))
+        if (seen == STREAM_ID_MAX)
+            continue;
+        r = stream_entries(&s, seen + 1, STREAM_ID_MAX);
+        if (!stream_left(r))
             continue;
         if (!told++)
             streams = answer_begin(c->out, ANSWER_KEYED, 0);
         answer_bytes(c->out, c->words[i]);
-        tell_entries(c, k, from, collection_count(k),
-                     (uint64_t)MAX_OF(most, 0));
+        tell_entries(c, r, o.count);
     }
     if (told)
         answer_count(c->out, streams, told);

@@ -88,11 +88,11 @@ static void spec_moving(unsigned p, const struct redis_command *w,
         spec_number("keynumidx", 0, out);
         spec_number("firstkey", 1, out);
         spec_number("keystep", 1, out);
-    } else if (w->call && w->call->number == CALL_XREAD) {
+    } else if (w->call && w->call->family == FAMILY_STREAM) {
         spec_half(p, "begin_search", "keyword", 2, out);
         resp_bulk_text(out, "keyword");
         resp_bulk_text(out, "STREAMS");
-        spec_number("startfrom", 1, out);
+        spec_number("startfrom", w->call->number == CALL_XREAD ? 1 : 4, out);
         spec_range(p, -1, 1, 2, out);
     } else {
         spec_half(p, "begin_search", "unknown", 0, out);

@@ -5,6 +5,7 @@
 #include "node/front/redis/commands/block.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 #include "node/front/redis/across.h"
 #include "node/front/redis/answer.h"
@@ -21,7 +22,7 @@ enum {
 
 enum phase { PHASE_ENDS, PHASE_TRYING, PHASE_WAITING, PHASE_TAKING };
 enum wait_state { WAIT_UNASKED, WAIT_ASKED, WAIT_WOKEN };
-enum ending { ENDING_NONE, ENDING_TIMEOUT, ENDING_ERROR };
+enum ending { ENDING_NONE, ENDING_TIMEOUT, ENDING_ERROR, ENDING_DROPPED };
 
 struct block_key {
     struct await await;
@@ -113,6 +114,8 @@ static void ask(struct redis_block *b, uint32_t i, instant now)
 
     if (lacks_database(b)) {
         k->again = instant_add(now, MS(AGAIN_MS));
+        if (b->plan.group) /* it existed for the first attempt */
+            b->ending = ENDING_DROPPED;
         return;
     }
     k->state = WAIT_ASKED;
@@ -197,6 +200,8 @@ static void end_empty(struct redis_block *b)
     out = redis_begin(cmd);
     if (b->ending == ENDING_ERROR)
         redis_error(out, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+    else if (b->ending == ENDING_DROPPED)
+        redis_error(out, "NOGROUP the stream's keyspace was dropped");
     else
         redis_no_array(out, cmd->protocol);
     redis_end(cmd);
@@ -284,7 +289,7 @@ static bool is_spread(const struct redis_block *b)
  * last one the call itself. */
 static void prepare_first(struct redis_block *b, uint32_t i)
 {
-    for (; !b->plan.takes && i < b->plan.n; i++) {
+    for (; !b->plan.takes && !b->plan.group && i < b->plan.n; i++) {
         const struct slice words[] = {
             slice_str("xrevrange"), b->keys[i].await.key, slice_str("+"),
             slice_str("-"),         slice_str("COUNT"),   slice_str("1")};
@@ -340,6 +345,12 @@ static bool gather(struct redis_cmd *cmd, uint32_t part,
     for (uint32_t i = b->apart ? b->at : 0;
          b->phase == PHASE_TRYING && i < b->plan.n; i++)
         b->keys[i].await.since = r->clock;
+    /* XREADGROUP writes even if it finds nothing; that must not wake it. */
+    if (b->plan.group && b->phase == PHASE_TAKING)
+        b->keys[b->at].version = MAX_OF(b->keys[b->at].version, r->version);
+    else if (b->plan.group && !cmd->crosses)
+        for (uint32_t i = 0; i < b->plan.n; i++)
+            b->keys[i].await.after = r->version;
     return true;
 }
 
@@ -362,7 +373,7 @@ static bool take_id(struct redis_block *b)
     return true;
 }
 
-/* Who waits is not told that a key has got another type meanwhile. */
+/* Only XREADGROUP and moves report that a key has changed its type. */
 static bool has_found(const struct redis_block *b)
 {
     static const char wrong[] = "WRONGTYPE";
@@ -373,7 +384,8 @@ static bool has_found(const struct redis_block *b)
         return false;
     if (answer_read(&r, &x) != STATUS_OK)
         return true;
-    if (x.kind == ANSWER_ERROR && b->phase == PHASE_TAKING && !b->plan.moves)
+    if (x.kind == ANSWER_ERROR && b->phase == PHASE_TAKING &&
+        !b->plan.moves && !b->plan.group)
         return x.bytes.size < sizeof wrong ||
                memcmp(x.bytes.data, wrong, sizeof wrong - 1) != 0;
     return x.kind != ANSWER_NULL && x.kind != ANSWER_NO_ARRAY;
@@ -566,6 +578,7 @@ static struct redis_block *block_new(struct redis_cmd *cmd,
                                      const struct block_args *plan)
 {
     struct redis_block *b = xcalloc(1, sizeof *b + plan->n * sizeof *b->keys);
+    struct slice group = redis_kept_arg(cmd, plan->group);
 
     b->cmd = cmd;
     b->plan = *plan;
@@ -577,7 +590,10 @@ static struct redis_block *block_new(struct redis_cmd *cmd,
     b->call = (struct call_words){cmd->what->call, b->words, cmd->n_args};
     for (uint32_t i = 0; i < plan->n; i++)
         b->keys[i].await = (struct await){
-            .kind = plan->takes ? AWAIT_ELEMENTS : AWAIT_CHANGE,
+            .kind = plan->takes   ? AWAIT_ELEMENTS
+                    : plan->group ? AWAIT_GROUP
+                                  : AWAIT_CHANGE,
+            .consumer_group = XXH3_64bits(group.data, group.size),
             .id = rng_next(&door_of(b)->rng),
             .key = b->words[plan->first + i],
             .type = plan->type,

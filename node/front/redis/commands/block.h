@@ -1,4 +1,4 @@
-/* block.h - commands that block: BLPOP and its kin, XREAD BLOCK.
+/* block.h - commands that block: BLPOP and its kin, XREAD, XREADGROUP.
  *
  * A call never blocks. The door sends it; if it finds nothing the door asks the
  * leader of each key to say when there is something (proto/op/await.h), and

@@ -36,19 +36,28 @@ static bool parse_many(const struct call_words *w, struct block_args *out)
     return seconds(w->words[1], &out->timeout_ms);
 }
 
-/* [COUNT n] [BLOCK ms] STREAMS key... id... */
+/* [GROUP group consumer] [NOACK] [COUNT n] [BLOCK ms] STREAMS key... id... */
 static bool parse_read(const struct call_words *w, struct block_args *out)
 {
+    bool grouped = w->kind->number == CALL_XREADGROUP;
     int64_t ms = -1;
     uint32_t i = 1;
 
-    for (; i + 1 < w->n && !call_word_is(w->words[i], "STREAMS"); i += 2) {
-        if (call_word_is(w->words[i], "COUNT"))
-            out->count = i + 1;
-        else if (!call_word_is(w->words[i], "BLOCK") ||
-                 !call_word_integer(w->words[i + 1], &ms) || ms < 0)
+    for (; i + 1 < w->n && !call_word_is(w->words[i], "STREAMS"); i++) {
+        if (grouped && call_word_is(w->words[i], "GROUP")) {
+            out->group = i + 1;
+            i += 2;
+        } else if (grouped && call_word_is(w->words[i], "NOACK")) {
+            out->no_ack = true;
+        } else if (call_word_is(w->words[i], "COUNT")) {
+            out->count = ++i;
+        } else if (!call_word_is(w->words[i], "BLOCK") ||
+                   !call_word_integer(w->words[++i], &ms) || ms < 0) {
             return false;
+        }
     }
+    if (grouped && !out->group)
+        return false;
     if (ms < 0 || i + 1 >= w->n || (w->n - i - 1) % 2)
         return false;
     out->first = i + 1;
@@ -66,7 +75,7 @@ bool block_args_parse(const struct call_words *w, struct block_args *out)
                 : w->kind->family == FAMILY_ZSET ? LAYOUT_TYPE_ZSET
                                                  : LAYOUT_TYPE_STREAM,
         .moves = number == CALL_BLMOVE || number == CALL_BRPOPLPUSH};
-    if (number == CALL_XREAD)
+    if (w->kind->family == FAMILY_STREAM)
         return parse_read(w, out);
     if (w->kind->counted)
         return parse_many(w, out);
@@ -94,6 +103,13 @@ struct call_words block_args_one(const struct call_words *w,
         room[n++] = key;
         room[n++] = w->words[w->n - 1];
     }
+    if (b->group) {
+        room[n++] = slice_str("GROUP");
+        room[n++] = w->words[b->group];
+        room[n++] = w->words[b->group + 1];
+    }
+    if (b->no_ack)
+        room[n++] = slice_str("NOACK");
     if (b->count) {
         room[n++] = slice_str("COUNT");
         room[n++] = w->words[b->count];

@@ -5,14 +5,16 @@
 
 #include "proto/call/calls.h"
 
-enum { BLOCK_ONE_WORDS_MAX = 7 };
+enum { BLOCK_ONE_WORDS_MAX = 10 };
 
 struct block_args {
     uint8_t type;        /* enum layout_type: what it waits for */
     uint32_t first, n;   /* its keys that are waited for; of streams as many
                             ids follow */
     uint32_t count;      /* the place of the number behind COUNT; 0: none */
-    uint32_t takes;      /* elements, at most; 0: it only reads */
+    uint32_t takes;      /* elements, at most; 0: it reads streams */
+    uint32_t group;      /* the place of XREADGROUP's group; 0: none */
+    bool no_ack;
     bool moves;          /* what it takes, to another key */
     uint64_t timeout_ms; /* 0: for ever */
 };

@@ -47,7 +47,8 @@ static void a_wait_names_a_key_or_a_group(void **state UNUSED)
         {.kind = AWAIT_ELEMENTS, .key = k, .type = 4},
         {.kind = AWAIT_ELEMENTS, .key = k, .takes = 1},
         {.key = k},
-        {.kind = AWAIT_OVER + 1, .key = k}};
+        {.kind = AWAIT_GROUP},
+        {.kind = AWAIT_GROUP + 1, .key = k}};
     struct await back;
 
     for (unsigned i = 0; i < ARRAY_LEN(wrong); i++)
@@ -56,6 +57,11 @@ static void a_wait_names_a_key_or_a_group(void **state UNUSED)
         through((struct await){.kind = AWAIT_DEEDS, .group = 3}, &back),
         STATUS_OK);
     assert_int_equal(back.group, 3);
+    assert_int_equal(through((struct await){.kind = AWAIT_GROUP, .key = k,
+                                            .consumer_group = UINT64_MAX},
+                             &back),
+                     STATUS_OK);
+    assert_true(back.consumer_group == UINT64_MAX && !back.group);
 }
 
 /* Broken: half of an answer is told, and then all of it once more. */

@@ -1,0 +1,369 @@
+/* stream_consume.c - what consumers call: XREADGROUP, XACK, XCLAIM, XAUTOCLAIM.
+ *
+ * None of them reports a key event, except for a new consumer. */
+#include "node/machine/calls/functions.h"
+
+#include "node/machine/types/type_stream.h"
+#include "proto/base/planted.h"
+
+enum {
+    /* XREADGROUP takes about this much from one stream, so that a backlog never
+     * makes it fail. An entry counts with its pending rows. */
+    BATCH_BYTES = 8 << 20,
+    PENDING_ROWS_BYTES = 128,
+    ATTEMPTS_PER_CLAIM = 10,
+};
+
+/* A consumer at work. */
+struct consuming {
+    struct call *c;
+    struct stream_state s;
+    struct stream_group g;
+    struct stream_consumer x;
+    uint32_t n;   /* entries in the reply */
+    size_t bytes; /* of the batch */
+};
+
+static void begin(struct consuming *w, struct slice consumer)
+{
+    stream_find_consumer(&w->s, w->g.name, consumer, &w->x);
+    w->x.seen = (int64_t)w->c->clock_ms;
+}
+
+static void end(struct consuming *w)
+{
+    stream_end(&w->s, stream_put_consumer(&w->s, w->g.name, &w->x)
+                          ? KEY_EVENT_XGROUP_CREATECONSUMER
+                          : KEY_EVENT_NONE);
+}
+
+static void assign(struct consuming *w, stream_id id, int64_t time,
+                   uint64_t deliveries)
+{
+    stream_put_pending(
+        &w->s, w->g.name,
+        &(struct stream_pending){id, w->x.name, time, deliveries});
+}
+
+/* ---- XREADGROUP ---- */
+
+/* Counts the entry, unless the batch is full. */
+static bool joins_batch(struct consuming *w, const struct stream_entry *e)
+{
+    w->bytes += e->fields.size + PENDING_ROWS_BYTES +
+                2 * (w->g.name.size + w->x.name.size);
+    if (w->n && w->bytes > BATCH_BYTES)
+        return false;
+    w->n++;
+    return true;
+}
+
+static void read_new(struct consuming *w, const struct stream_read *o)
+{
+    struct stream_cursor r;
+    struct stream_entry e;
+    stream_id first;
+
+    if (w->g.last == STREAM_ID_MAX)
+        return;
+    r = stream_limit(stream_entries(&w->s, w->g.last + 1, STREAM_ID_MAX),
+                     o->count);
+    if (!stream_left(r))
+        return;
+    first = stream_id_at(&w->s, 0);
+    while (stream_next_entry(&r, &e) && joins_batch(w, &e)) {
+        stream_answer_entry(w->c, &e);
+        w->g.read = stream_read_after(&w->s, first, &w->g, e.id);
+        w->g.last = e.id;
+        if (o->no_ack || (PLANTED(DELIVERY_NOT_PENDING) && w->n > 1))
+            continue;
+        assign(w, e.id, w->x.seen, 1);
+        w->x.active = w->x.seen;
+    }
+    stream_put_group(&w->s, &w->g);
+}
+
+static void read_history(struct consuming *w, const struct stream_read *o,
+                         stream_id after)
+{
+    struct stream_cursor r = stream_limit(
+        stream_pendings(&w->s, w->g.name, &w->x.name, after + 1, STREAM_ID_MAX),
+        o->count);
+    struct stream_pending p;
+
+    while (stream_next_pending(&r, &p)) {
+        struct stream_entry e = {0};
+        bool there = stream_find_entry(&w->s, p.id, &e);
+        if (!joins_batch(w, &e))
+            break;
+        if (there) {
+            stream_answer_entry(w->c, &e);
+            assign(w, p.id, w->x.seen, p.deliveries + 1);
+        } else {
+            answer_begin(w->c->out, ANSWER_ARRAY, 2);
+            stream_id_answer(w->c->out, p.id);
+            answer_no_array(w->c->out);
+        }
+    }
+}
+
+/* ">" is the highest id. */
+static bool parse_after(struct call *c, uint32_t i, stream_id *out)
+{
+    char sign = call_is(c, i, "$") ? '$' : '+';
+
+    *out = STREAM_ID_MAX;
+    if (call_is(c, i, "$") || call_is(c, i, "+"))
+        call_error(c, "ERR The %c ID is meaningless in the context of "
+                      "XREADGROUP: you want to read the history of this "
+                      "consumer by specifying a proper ID, or use the > ID to "
+                      "get new messages. The %c ID would just return an empty "
+                      "result set.", sign, sign);
+    return call_is(c, i, ">") || stream_parse_id(c, c->words[i], 0, out);
+}
+
+/* Appends the key of argument `i` and its entries. False: it has nothing. */
+static bool read_stream(struct call *c, const struct stream_read *o, uint32_t i)
+{
+    struct consuming w = {.c = c};
+    size_t before = c->out->size, entries;
+    stream_id after;
+
+    if (!stream_open(c, c->words[i], &w.s))
+        return false;
+    if (!stream_find_group(&w.s, c->words[o->group], &w.g)) {
+        if (c->stop == STATUS_OK) /* else go on, to request the other keys */
+            call_error(c, "NOGROUP No such key '%.*s' or consumer group '%.*s' "
+                          "in XREADGROUP with GROUP option",
+                       STREAM_QUOTE(c->words[i]), STREAM_QUOTE(w.g.name));
+        return false;
+    }
+    if (!parse_after(c, i + o->n, &after))
+        return false;
+    begin(&w, c->words[o->group + 1]);
+    answer_bytes(c->out, c->words[i]);
+    entries = answer_begin(c->out, ANSWER_ARRAY, 0);
+    if (after == STREAM_ID_MAX)
+        read_new(&w, o);
+    else
+        read_history(&w, o, after);
+    end(&w);
+    if (c->failed)
+        return false;
+    answer_count(c->out, entries, w.n);
+    if (!w.n && after == STREAM_ID_MAX)
+        c->out->size = before;
+    return c->out->size > before;
+}
+
+void call_xreadgroup(struct call *c)
+{
+    struct stream_read o;
+    uint32_t n = 0;
+    size_t streams;
+
+    if (!stream_parse_read(c, &o))
+        return;
+    streams = answer_begin(c->out, ANSWER_KEYED, 0);
+    for (uint32_t i = 0; i < o.n && !call_lost(c); i++)
+        n += read_stream(c, &o, o.first + i);
+    if (c->failed)
+        return;
+    answer_count(c->out, streams, n);
+    if (!n) {
+        c->out->size = streams;
+        answer_no_array(c->out);
+    }
+}
+
+/* ---- XACK ---- */
+
+void call_xack(struct call *c)
+{
+    struct stream_state s;
+    struct stream_group g;
+    int64_t n = 0;
+    stream_id id;
+    bool there = stream_open(c, c->words[1], &s) &&
+                 stream_find_group(&s, c->words[2], &g);
+
+    for (uint32_t i = 3; there && i < c->n && !call_lost(c); i++)
+        n += stream_parse_id(c, c->words[i], 0, &id) &&
+             stream_remove_pending(&s, g.name, id);
+    if (n)
+        stream_end(&s, KEY_EVENT_NONE);
+    answer_integer(c->out, n);
+}
+
+/* ---- XCLAIM, XAUTOCLAIM ---- */
+
+struct claim {
+    int64_t min_idle, time;
+    int64_t deliveries; /* negative: count this one */
+    bool force, just_id;
+    stream_id last;
+};
+
+/* The entry exists. */
+static void claim_entry(struct consuming *w, const struct claim *how,
+                        const struct stream_pending *p)
+{
+    struct stream_entry e;
+
+    if (how->just_id)
+        stream_id_answer(w->c->out, p->id);
+    else if (stream_find_entry(&w->s, p->id, &e))
+        stream_answer_entry(w->c, &e);
+    assign(w, p->id, how->time,
+           how->deliveries >= 0 ? (uint64_t)how->deliveries
+                                : p->deliveries + !how->just_id);
+    w->x.active = w->x.seen;
+    w->n++;
+}
+
+static bool parse_claim(struct call *c, uint32_t i, struct claim *how)
+{
+    for (; i < c->n && !c->failed; i++) {
+        bool more = i + 1 < c->n;
+        if (call_is(c, i, "FORCE")) {
+            how->force = true;
+        } else if (call_is(c, i, "JUSTID")) {
+            how->just_id = true;
+        } else if (more && call_is(c, i, "IDLE")) {
+            call_integer(c, ++i, "ERR Invalid IDLE option argument for XCLAIM",
+                         &how->time);
+            how->time = (int64_t)(c->clock_ms - (uint64_t)how->time);
+        } else if (more && call_is(c, i, "TIME")) {
+            call_integer(c, ++i, "ERR Invalid TIME option argument for XCLAIM",
+                         &how->time);
+        } else if (more && call_is(c, i, "RETRYCOUNT")) {
+            call_integer(c, ++i,
+                         "ERR Invalid RETRYCOUNT option argument for XCLAIM",
+                         &how->deliveries);
+        } else if (more && call_is(c, i, "LASTID")) {
+            stream_parse_id(c, c->words[++i], 0, &how->last);
+        } else {
+            call_error(c, "ERR Unrecognized XCLAIM option '%.*s'",
+                       STREAM_QUOTE(c->words[i]));
+        }
+    }
+    if ((uint64_t)how->time > c->clock_ms) /* also if it is negative */
+        how->time = (int64_t)c->clock_ms;
+    return !c->failed;
+}
+
+static void claim_id(struct consuming *w, const struct claim *how, stream_id id)
+{
+    struct stream_pending p;
+    bool pending = stream_find_pending(&w->s, w->g.name, id, &p);
+
+    if (!pending)
+        p.deliveries = 1;
+    if (!stream_find_entry(&w->s, id, NULL))
+        stream_remove_pending(&w->s, w->g.name, id);
+    else if (pending ? stream_idle(w->c, p.time) >= how->min_idle : how->force)
+        claim_entry(w, how, &p);
+}
+
+void call_xclaim(struct call *c)
+{
+    struct claim how = {.time = -1, .deliveries = -1};
+    struct consuming w = {.c = c};
+    uint32_t options = 5;
+    size_t entries;
+    stream_id id;
+
+    while (options < c->n && stream_id_parse(c->words[options], 0, &id))
+        options++;
+    if (!stream_open_group(c, &w.s, &w.g) ||
+        !call_integer(c, 4, "ERR Invalid min-idle-time argument for XCLAIM",
+                      &how.min_idle) ||
+        !parse_claim(c, options, &how))
+        return;
+    if (how.last > w.g.last) {
+        w.g.last = how.last;
+        stream_put_group(&w.s, &w.g);
+    }
+    begin(&w, c->words[3]);
+    entries = answer_begin(c->out, ANSWER_ARRAY, 0);
+    for (uint32_t i = 5; i < options && !call_lost(c); i++)
+        if (stream_id_parse(c->words[i], 0, &id))
+            claim_id(&w, &how, id);
+    if (!c->failed)
+        answer_count(c->out, entries, w.n);
+    end(&w);
+}
+
+static bool parse_autoclaim(struct call *c, struct claim *how, stream_id *first,
+                            int64_t *count)
+{
+    call_integer(c, 4, "ERR Invalid min-idle-time argument for XAUTOCLAIM",
+                 &how->min_idle);
+    stream_parse_end(c, c->words[5], false, first);
+    for (uint32_t i = 6; i < c->n && !c->failed; i++) {
+        if (i + 1 < c->n && call_is(c, i, "COUNT"))
+            call_integer_in(c, ++i, 1, INT64_MAX / STREAM_ID_BYTES,
+                            "ERR COUNT must be > 0", count);
+        else if (call_is(c, i, "JUSTID"))
+            how->just_id = true;
+        else
+            call_syntax_error(c);
+    }
+    return !c->failed;
+}
+
+/* Moves the end of `out`, from `from` on, to the position `to`. */
+static void move_forward(struct buf *out, size_t from, size_t to)
+{
+    uint8_t item[64]; /* an id */
+    size_t size = out->size - from;
+
+    memcpy(item, out->data + from, size);
+    memmove(out->data + to + size, out->data + to, from - to);
+    memcpy(out->data + to, item, size);
+}
+
+/* The reply is [next id, claimed entries, deleted ids]. */
+void call_xautoclaim(struct call *c)
+{
+    struct claim how = {.time = (int64_t)c->clock_ms, .deliveries = -1};
+    struct consuming w = {.c = c};
+    struct stream_pending p;
+    struct stream_cursor r;
+    struct buf deleted = {0};
+    uint32_t n_deleted = 0;
+    int64_t count = 100;
+    size_t entries, next;
+    uint64_t attempts;
+    stream_id first;
+
+    if (!parse_autoclaim(c, &how, &first, &count) ||
+        !stream_open_group(c, &w.s, &w.g))
+        return;
+    begin(&w, c->words[3]);
+    attempts = (uint64_t)count * ATTEMPTS_PER_CLAIM;
+    r = stream_pendings(&w.s, w.g.name, NULL, first, STREAM_ID_MAX);
+    answer_begin(c->out, ANSWER_ARRAY, 3);
+    entries = answer_begin(c->out, ANSWER_ARRAY, 0);
+    while (attempts-- && w.n + n_deleted < count &&
+           stream_next_pending(&r, &p)) {
+        if (!stream_find_entry(&w.s, p.id, NULL)) {
+            stream_remove_pending(&w.s, w.g.name, p.id);
+            stream_cursor_shift(&r);
+            stream_id_answer(&deleted, p.id);
+            n_deleted++;
+        } else if (stream_idle(c, p.time) >= how.min_idle) {
+            claim_entry(&w, &how, &p);
+        }
+    }
+    if (!c->failed) {
+        answer_count(c->out, entries, w.n);
+        next = c->out->size;
+        stream_id_answer(c->out, stream_next_pending(&r, &p) ? p.id : 0);
+        move_forward(c->out, next, entries);
+        answer_begin(c->out, ANSWER_ARRAY, n_deleted);
+        buf_append(c->out, deleted.data, deleted.size);
+    }
+    buf_release(&deleted);
+    end(&w);
+}

@@ -1,0 +1,69 @@
+/* type_stream.h - arguments and replies that the calls on streams share. */
+#ifndef NODE_MACHINE_TYPES_TYPE_STREAM_H
+#define NODE_MACHINE_TYPES_TYPE_STREAM_H
+
+#include "node/machine/types/stream.h"
+
+/* An argument for "%.*s" in an error. */
+#define STREAM_QUOTE(word)                                                     \
+    (int)MIN_OF((word).size, (size_t)128), (const char *)(word).data
+
+/* The parsers return false if the call has failed. */
+
+/* As stream_id_parse(). */
+bool stream_parse_id(struct call *c, struct slice text, uint64_t missing,
+                     stream_id *out);
+/* One end of a range: "-", "+", an id, or "(" and an id that is left out. */
+bool stream_parse_end(struct call *c, struct slice text, bool is_last,
+                      stream_id *out);
+
+/* The options of XREAD and XREADGROUP. */
+struct stream_read {
+    uint32_t first, n; /* the keys; as many ids follow */
+    uint32_t group;    /* position of its name; the consumer's follows */
+    uint64_t count;    /* 0: no limit */
+    bool no_ack;
+};
+bool stream_parse_read(struct call *c, struct stream_read *out);
+
+/* Appends [id, [field, value, ...]]. */
+void stream_answer_entry(struct call *c, const struct stream_entry *e);
+
+/* Milliseconds since `time`; never negative. */
+static inline int64_t stream_idle(const struct call *c, int64_t time)
+{
+    return (uint64_t)time < c->clock_ms ? (int64_t)c->clock_ms - time : 0;
+}
+
+/* ---- stream_group.c ---- */
+
+struct stream_subcommand {
+    const char *name; /* in lower case */
+    int arity;
+    call_function *run;
+    const char *help;
+};
+
+/* Runs the subcommand of `command` that the call names, or HELP. */
+void stream_subcommand(struct call *c, const char *command,
+                       const struct stream_subcommand *subs, size_t n);
+void stream_subcommand_error(struct call *c, const char *command);
+/* Finds the group of a subcommand: argument 3. False: the call has failed. */
+bool stream_subcommand_group(struct stream_state *s, struct stream_group *out);
+
+/* Opens the key and group of arguments 1 and 2. False: the call has failed. */
+bool stream_open_group(struct call *c, struct stream_state *s,
+                       struct stream_group *g);
+
+/* ---- stream_info.c ---- */
+
+/* The group's `read` after it was given the entry `id`. `first` is the id of
+ * the stream's first entry. */
+int64_t stream_read_after(const struct stream_state *s, stream_id first,
+                          const struct stream_group *g, stream_id id);
+
+/* ---- stream_export.c ---- */
+
+call_function stream_export, stream_import;
+
+#endif
