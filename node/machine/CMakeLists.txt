@@ -7,6 +7,7 @@ add_library(coat_machine STATIC
   calls/scratch_host.c calls/scratch_rows.c calls/script_context.c
   calls/script_run.c calls/script_scan.c calls/script_store.c
   collection/collection.c collection/packed.c collection/page.c
+  collection/deadline_index.c collection/field_deadlines.c
   collection/paged.c collection/pager.c collection/tree.c
   collection/tree_change.c
   move/copy_page.c move/copy_run.c move/move.c move/move_cleanup.c
@@ -24,6 +25,7 @@ add_library(coat_machine STATIC
   txn/lock_read.c txn/remote.c txn/split.c txn/transact.c txn/txn_run.c
   types/assign.c types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
+  types/hash_fields.c types/type_hash_expiry.c
   types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c
   types/zset_combine.c types/zset_range.c)
 target_link_libraries(coat_machine PUBLIC coat_proto m)

@@ -137,7 +137,8 @@ static enum status look(struct apply_host *h, struct overlay_row *row,
     if (!overlay_is_fresh(h->overlay, row) &&
         (!h->doing->commit || PLANTED(COMMIT_BY_OWN_CLOCK)))
         clock_ms = h->doing->s->clock_ms;
-    out->expired = !machine_live(out->held.deadline, clock_ms);
+    v.expire_at_ms = out->held.deadline;
+    out->expired = layout_value_expired(&v, clock_ms);
     return STATUS_OK;
 }
 
@@ -263,6 +264,11 @@ static void list(struct apply_host *h, struct overlay_row *row,
     row->note.change = h->doing->s->n_made - 1;
 }
 
+static uint64_t fields_due(const struct held *held)
+{
+    return layout_fields_due(held->flags, held->body);
+}
+
 /* The key's record goes, but not its tree. */
 static enum status take_away(struct apply_host *h, struct found *f,
                              enum change_kind kind)
@@ -274,6 +280,7 @@ static enum status take_away(struct apply_host *h, struct found *f,
         return st;
     count(h, f->key, &f->held, &f->holds, -1);
     machine_due_move(h->doing, f->key, f->held.deadline, 0);
+    machine_fields_move(h->doing, f->key, fields_due(&f->held), 0);
     overlay_remove(h->overlay, f->row);
     list(h, f->row, kind, 0, (struct piece){0}, &old);
     return STATUS_OK;
@@ -285,13 +292,16 @@ static enum status clear(struct call *c, struct slice key, struct found *out)
     struct apply_host *h = c->on;
     struct machine_step *s = h->doing->s;
     enum status st = find(c, key, 0, out);
+    bool by_fields;
 
     if (st != STATUS_OK || !out->expired)
         return st;
+    by_fields = machine_ends_by_fields(out->held.flags, out->held.body,
+                                       out->held.deadline);
     st = take_away(h, out, CHANGE_EXPIRE);
     if (st != STATUS_OK)
         return st;
-    s->made[s->n_made - 1].key_event = KEY_EVENT_EXPIRED;
+    machine_tell_expiry(&s->made[s->n_made - 1], by_fields);
     out->row->note.change = UINT32_MAX; /* not this call's key event */
     machine_bury(h->doing, &out->holds);
     *out = (struct found){.row = out->row, .key = out->key};
@@ -327,6 +337,7 @@ static enum status put(struct apply_host *h, const struct found *f,
     if (holds.tree != f->holds.tree)
         machine_bury(h->doing, &f->holds);
     machine_due_move(h->doing, f->key, f->held.deadline, to->deadline);
+    machine_fields_move(h->doing, f->key, fields_due(&f->held), fields_due(to));
     if (!to->type) {
         value = tell(h, to->body);
         h->sum.bytes += to->body.size;

@@ -352,7 +352,8 @@ void machine_current(struct doing *d, struct slice key, struct current *out)
         assert(!"a record that was not checked");
     if (row->now.moved)
         out->v.expire_at_ms = row->now.deadline;
-    if (machine_live(out->v.expire_at_ms, s->clock_ms) ||
+    out->fields_due = layout_fields_due(out->v.flags, out->v.bytes);
+    if (!layout_value_expired(&out->v, s->clock_ms) ||
         PLANTED(EXPIRED_IS_THERE))
         return;
     machine_expired(d, key, out);

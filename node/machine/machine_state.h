@@ -26,6 +26,7 @@ struct current {
                                 something is written */
     struct piece value;      /* the same, does not move */
     struct layout_collection holds; /* of a string: zero */
+    uint64_t fields_due;     /* layout_fields_due() */
 };
 
 /* What quotas count of its value. */
@@ -180,7 +181,7 @@ void machine_expire(struct doing *d, const struct operation *o,
 void machine_expired(struct doing *d, struct slice key,
                      const struct current *c);
 /* Keep the index of deadlines: this one comes, or goes. `kind`: of the record,
- * LAYOUT_DATA or LAYOUT_FENCE. */
+ * LAYOUT_DATA or LAYOUT_FENCE; or LAYOUT_FIELDS. */
 void machine_due_add(struct doing *d, uint8_t kind, struct slice key,
                      uint64_t deadline);
 void machine_due_drop(struct doing *d, uint8_t kind, struct slice key,
@@ -188,6 +189,20 @@ void machine_due_drop(struct doing *d, uint8_t kind, struct slice key,
 /* ... and this: a record's deadline becomes another one (0: none). */
 void machine_due_move(struct doing *d, struct slice key, uint64_t from,
                       uint64_t to);
+/* The same for the earliest deadline of a hash's fields. */
+static inline void machine_fields_move(struct doing *d, struct slice key,
+                                       uint64_t from, uint64_t to)
+{
+    if (from && from != to)
+        machine_due_drop(d, LAYOUT_FIELDS, key, from);
+    if (to && from != to)
+        machine_due_add(d, LAYOUT_FIELDS, key, to);
+}
+/* Is it a hash whose last field expires before the key's own `deadline`? */
+bool machine_ends_by_fields(uint16_t flags, struct slice body,
+                            uint64_t deadline);
+/* Give the change that removes an expired key its key events. */
+void machine_tell_expiry(struct made_change *c, bool by_fields);
 
 /* ---- machine_call.c ---- */
 

@@ -220,7 +220,7 @@ static bool is_goal(struct slice key, struct slice record, struct goal *out)
         return false;
     out->keyspace = get_be32(key.data + 1);
     out->scored = v.type == LAYOUT_TYPE_ZSET;
-    return collection_roots(v.bytes, &out->head, &out->roots) &&
+    return collection_roots(v.flags, v.bytes, &out->head, &out->roots) &&
            out->head.pages >= PAGE_PREFETCH_PAGES_LEAST;
 }
 

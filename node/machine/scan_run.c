@@ -102,7 +102,7 @@ static bool stop(struct scan_run *r, struct slice key, bool taken)
 static bool wanted(struct scan_run *r, struct slice key,
                    const struct layout_value *v)
 {
-    if (v->expire_at_ms && v->expire_at_ms <= r->gone_ms)
+    if (layout_value_expired(v, r->gone_ms))
         return false;
     if (!slots_own(r->slots, slot_in(r->keyspace, key)) &&
         !PLANTED(SCAN_NOT_OWNED))

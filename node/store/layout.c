@@ -164,6 +164,12 @@ void layout_keyspace_end(struct buf *out, uint32_t keyspace)
     layout_prefix_end(out, slice_of(prefix, sizeof prefix));
 }
 
+static unsigned known_flags(uint8_t type)
+{
+    return LAYOUT_TREE |
+           (type == LAYOUT_TYPE_HASH ? LAYOUT_FIELD_DEADLINES : 0);
+}
+
 enum status layout_value_parse(struct slice value, struct layout_value *out)
 {
     if (value.size < LAYOUT_VALUE_HEADER_BYTES)
@@ -171,7 +177,7 @@ enum status layout_value_parse(struct slice value, struct layout_value *out)
     if ((value.data[0] != LAYOUT_VALUE_FORMAT || value.data[1]) &&
         (value.data[0] != LAYOUT_VALUE_TYPED || !value.data[1] ||
          value.data[1] > LAYOUT_TYPE_LAST ||
-         get_u16(value.data + 2) & ~LAYOUT_TREE))
+         get_u16(value.data + 2) & ~known_flags(value.data[1])))
         return STATUS_WRONG_VERSION;
     out->type = value.data[1];
     out->flags = get_u16(value.data + 2);
@@ -188,6 +194,8 @@ enum status layout_collection_parse(uint16_t flags, struct slice body,
     struct reader r = reader_of(body);
     bool tree = flags & LAYOUT_TREE;
 
+    if (flags & LAYOUT_FIELD_DEADLINES)
+        reader_bytes(&r, LAYOUT_FIELDS_BYTES);
     out->tree = tree ? reader_u64(&r) : 0;
     out->count = tree ? reader_u64(&r) : reader_u16(&r);
     out->bytes = tree ? reader_u64(&r) : reader_u16(&r);

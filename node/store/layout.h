@@ -31,6 +31,7 @@
  *   'w' keyspace:u32be tree:u64be  whose tree it is: u8 0, the user's key
  *   'x' deadline:u64be kind:u8 keyspace:u32be userkey
  *                                  a record of that kind may be due then; empty
+ *                                  (kind 'H': a field of the hash may be)
  *   'z' version:u64be keyspace:u32be tree:u64be
  *                                  the tree is dead since that version; u32:
  *                                  its pages have numbers below this
@@ -74,6 +75,8 @@ enum layout_kind {
     LAYOUT_DEADLINE = 'x',
     LAYOUT_DEAD = 'z',
 };
+/* Not a record's kind: that of a line 'x' about the fields of a hash. */
+enum { LAYOUT_FIELDS = 'H' };
 
 enum {
     LAYOUT_DATA_PREFIX_BYTES = 5, /* 'd' and the keyspace */
@@ -228,6 +231,7 @@ enum layout_type {
 
 enum layout_flag {
     LAYOUT_TREE = 1, /* a collection that has pages; else it is packed */
+    LAYOUT_FIELD_DEADLINES = 2, /* a hash with fields that expire; see below */
 };
 
 struct layout_value {
@@ -256,6 +260,50 @@ static inline void layout_value_header(uint8_t *at,
 MUST_CHECK enum status layout_value_parse(struct slice value,
                                           struct layout_value *out);
 
+/* ---- hashes with LAYOUT_FIELD_DEADLINES (feature level 6) ----
+ *
+ * Such a body has in front
+ *
+ *   u64 due  the earliest deadline of a field; it has a line in the index
+ *   u64 end  the latest, if all fields have one; else 0
+ *
+ * From `end` on the key is absent, whatever its own deadline says. */
+enum {
+    LAYOUT_FIELDS_BYTES = 16,
+    /* So much of a record tells whether it has expired. */
+    LAYOUT_EXPIRY_BYTES = LAYOUT_VALUE_HEADER_BYTES + LAYOUT_FIELDS_BYTES,
+};
+
+/* These two give 0 for any other record. */
+static inline uint64_t layout_fields_due(uint16_t flags, struct slice body)
+{
+    return flags & LAYOUT_FIELD_DEADLINES && body.size >= LAYOUT_FIELDS_BYTES
+               ? get_u64(body.data)
+               : 0;
+}
+
+static inline uint64_t layout_fields_end(uint16_t flags, struct slice body)
+{
+    return layout_fields_due(flags, body) ? get_u64(body.data + 8) : 0;
+}
+
+/* When the key expires, by its own deadline or with its last field; 0: never.*/
+static inline uint64_t layout_value_end(const struct layout_value *v)
+{
+    uint64_t end = layout_fields_end(v->flags, v->bytes);
+
+    return end && (!v->expire_at_ms || end < v->expire_at_ms) ? end
+                                                              : v->expire_at_ms;
+}
+
+static inline bool layout_value_expired(const struct layout_value *v,
+                                        uint64_t clock_ms)
+{
+    uint64_t end = layout_value_end(v);
+
+    return end && end <= clock_ms;
+}
+
 /* ---- collections ---- */
 
 /* How a collection's body begins. Who knows that much can count, delete and
@@ -267,10 +315,12 @@ struct layout_collection {
     uint64_t tree;  /* its id, group << 40 | number; 0: it is packed */
     uint64_t count; /* of elements */
     uint64_t bytes; /* what quotas count: of each element its name, value and
-                       score, and 4 */
+                       score or deadline, and 4 */
     uint32_t pages; /* their numbers are below this; some may have gone */
 };
 enum { LAYOUT_PACKED_HEAD_BYTES = 4, LAYOUT_TREE_HEAD_BYTES = 28 };
+/* So much of any record is enough for layout_value_check(). */
+enum { LAYOUT_HEADS_BYTES = LAYOUT_EXPIRY_BYTES + LAYOUT_TREE_HEAD_BYTES };
 
 /* Of a value that is no string. STATUS_CORRUPT: too short. */
 MUST_CHECK enum status layout_collection_parse(uint16_t flags,

@@ -175,6 +175,19 @@
     /* from feature level 6 on */                                              \
     X(ASSIGN, 144, "assign", assign, KEY, 4, W | A | I, 1, 1, 1, 0)            \
     X(EXTRACT, 145, "extract", extract, KEY, 2, I, 1, 1, 1, 0)                 \
-    X(MESSAGE, 146, "message", message, KEY, 4, I, 0, 0, 0, 0)
+    X(MESSAGE, 146, "message", message, KEY, 4, I, 0, 0, 0, 0)                 \
+    X(HEXPIRE, 147, "hexpire", hexpire, HASH, -6, W | F, 1, 1, 1, 0)           \
+    X(HPEXPIRE, 148, "hpexpire", hexpire, HASH, -6, W | F, 1, 1, 1, 0)         \
+    X(HEXPIREAT, 149, "hexpireat", hexpire, HASH, -6, W | F, 1, 1, 1, 0)       \
+    X(HPEXPIREAT, 150, "hpexpireat", hexpire, HASH, -6, W | F, 1, 1, 1, 0)     \
+    X(HPERSIST, 151, "hpersist", hpersist, HASH, -5, W | F, 1, 1, 1, 0)        \
+    X(HTTL, 152, "httl", httl, HASH, -5, F, 1, 1, 1, 0)                        \
+    X(HPTTL, 153, "hpttl", httl, HASH, -5, F, 1, 1, 1, 0)                      \
+    X(HEXPIRETIME, 154, "hexpiretime", httl, HASH, -5, F, 1, 1, 1, 0)          \
+    X(HPEXPIRETIME, 155, "hpexpiretime", httl, HASH, -5, F, 1, 1, 1, 0)        \
+    X(HSETEX, 156, "hsetex", hsetex, HASH, -6, W | A | F, 1, 1, 1, 0)          \
+    X(HGETEX, 157, "hgetex", hgetex, HASH, -5, W | T | F, 1, 1, 1, 0)          \
+    X(HGETDEL, 158, "hgetdel", hgetdel, HASH, -5, W | T | F, 1, 1, 1, 0)       \
+    X(HSWEEP, 159, "hsweep", hsweep, HASH, 3, W | I, 1, 1, 1, 0)
 
 #endif

@@ -55,7 +55,11 @@
     X(ZPOPMAX, 44, "zpopmax", ZSET)                                            \
     X(XADD, 45, "xadd", STREAM)                                                \
     X(XTRIM, 46, "xtrim", STREAM)                                              \
-    X(XDEL, 47, "xdel", STREAM)
+    X(XDEL, 47, "xdel", STREAM)                                                \
+    X(HEXPIRE, 48, "hexpire", HASH)                                            \
+    X(HPERSIST, 49, "hpersist", HASH)                                          \
+    X(HEXPIRED, 50, "hexpired", HASH) /* by the clock */                       \
+    X(HEXPIRED_AT_ONCE, 51, "hexpired", HASH) /* by a time in the past */
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* not told */

@@ -38,14 +38,15 @@ static uint64_t held_until(const struct mem_table *t,
     struct buf key = {0};
     const struct mem_row *row;
 
-    if (line->kind != LAYOUT_DATA)
+    if (line->kind == LAYOUT_FENCE)
         return SWEEP_UNKNOWN;
     layout_data_key_append(&key, line->keyspace, line->user_key);
     row = mem_table_get(t, buf_slice(&key));
     buf_release(&key);
     if (!row)
         return 0;
-    return sweep_held(mem_row_value(row));
+    return line->kind == LAYOUT_FIELDS ? sweep_fields_held(mem_row_value(row))
+                                       : sweep_held(mem_row_value(row));
 }
 
 /* The view is taken when the effect is carried out, as the daemon does. */

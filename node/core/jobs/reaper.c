@@ -12,11 +12,14 @@
 #include "node/core/jobs/jobs.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #include "node/core/request/propose.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
+#include "proto/call/answer.h"
+#include "proto/call/calls.h"
 #include "proto/op/keyspace.h"
 
 enum {
@@ -25,6 +28,7 @@ enum {
     LOOK_AHEAD_MS = 5000, /* clocks may change their mind meanwhile */
     PURGE_EVERY_MS = 500,
     STALLED_MS = 200,     /* after a look that the store could not serve */
+    SWEEP_FIELDS = 2048,  /* of hashes, shared among the lines of one sweep */
 };
 
 static void look_by(struct shard *s, instant t)
@@ -134,6 +138,36 @@ void reaper_applied(struct shard *s, struct replica *r)
 
 /* ---- sweeps ---- */
 
+/* If it comes to nothing the line stays, and is found again. */
+static void propose_fields(struct shard *s, struct replica *r,
+                           const struct layout_deadline *line, unsigned most,
+                           struct effects *fx)
+{
+    char text[12];
+    const struct slice words[] = {
+        slice_str(""), line->user_key,
+        slice_of(text, (size_t)snprintf(text, sizeof text, "%u", most))};
+    struct buf value = {0};
+    struct operation o;
+
+    call_encode(&(struct call_words){call_kind(CALL_HSWEEP), words, 3}, 0,
+                &value, &o);
+    (void)propose_own_key(s, r, line->keyspace, &o, fx);
+    buf_release(&value);
+}
+
+/* Fields that are left do not wait for the grid. */
+void reaper_fields_swept(struct shard *s, uint32_t group, struct slice answer)
+{
+    struct replica *r = shard_find(s, group);
+    struct reader in = reader_of(answer);
+    struct answer_item left;
+
+    if (r && answer_read(&in, &left) == STATUS_OK &&
+        left.kind == ANSWER_INTEGER && left.integer)
+        r->jobs->reaper.look_at = s->now;
+}
+
 /* Propose a sweep of the lines that were found: of all, or of those that are
  * stale; *alive is how many of the others there were. False: it came to
  * nothing. */
@@ -148,6 +182,7 @@ static bool propose_sweep(struct shard *s, struct replica *r,
     struct sweep_line line;
     struct slice last = {0};
     struct buf value = {0};
+    bool is_true;
 
     *alive = 0;
     sweep_begin(&value);
@@ -158,8 +193,10 @@ static bool propose_sweep(struct shard *s, struct replica *r,
             return false; /* the shell has looked at it */
         }
         line.held = e->due.held[i];
-        if (stale && (line.held == SWEEP_UNKNOWN ||
-                      line.held == line.of.deadline))
+        is_true = line.held == SWEEP_UNKNOWN || line.held == line.of.deadline;
+        if (!stale && is_true && line.of.kind == LAYOUT_FIELDS)
+            propose_fields(s, r, &line.of, SWEEP_FIELDS / e->due.n, fx);
+        if (stale && is_true)
             ++*alive;
         else
             sweep_add(&value, &line);

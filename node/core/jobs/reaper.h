@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/time.h"
 
 struct effects;
@@ -34,6 +35,8 @@ void reaper_on_due(struct shard *s, const struct event *e,
 void reaper_applied(struct shard *s, struct replica *r);
 /* A sweep that was proposed here was applied, or came to nothing. */
 void reaper_swept(struct shard *s, uint32_t group, bool ok);
+/* The answer to an HSWEEP that was proposed here. */
+void reaper_fields_swept(struct shard *s, uint32_t group, struct slice answer);
 /* The role has changed, or what is in the store. */
 void reaper_role(struct shard *s, struct replica *r);
 /* The map has changed. */

@@ -97,6 +97,11 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
         answer(s, q, STATUS_WRONG_VERSION,
                "the backup contains Redis data types: upgrade all nodes first",
                fx);
+    else if (s->map->level < SINCE_6 &&
+             copy_has_field_deadlines(buf_slice(&value)))
+        answer(s, q, STATUS_WRONG_VERSION,
+               "the backup contains hash fields that expire: upgrade all nodes "
+               "first", fx);
     else
         propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
     buf_release(&value);

@@ -412,7 +412,7 @@ void blocked_on_read(struct shard *s, struct read *x, const struct event *e,
     if (st == STATUS_OK && v.type != LAYOUT_TYPE_BYTES)
         st = layout_collection_parse(v.flags, v.bytes, &c);
     if (st == STATUS_OK) {
-        if (machine_live(v.expire_at_ms, clock_ms))
+        if (!layout_value_expired(&v, clock_ms))
             wake(s, q, &v, c.count, fx);
         return;
     }
@@ -443,7 +443,7 @@ static bool look(struct shard *s, const struct replica *r,
     e->read.token = (uint64_t)(uintptr_t)x;
     e->read.key = slice_of(x->key, x->key_size);
     e->read.from = x->from;
-    e->read.want = LAYOUT_VALUE_HEADER_BYTES + LAYOUT_TREE_HEAD_BYTES;
+    e->read.want = LAYOUT_HEADS_BYTES;
     return true;
 }
 

@@ -13,6 +13,7 @@
 #include "proto/base/planted.h"
 #include "proto/call/call_check.h"
 #include "proto/call/eval.h"
+#include "proto/slot.h"
 
 enum { IN_FLIGHT_ENTRIES = 4 }; /* submitted and not committed, per group */
 
@@ -145,20 +146,35 @@ static enum status add_here(struct shard *s, struct replica *r,
     return STATUS_OK;
 }
 
-bool propose_own(struct shard *s, struct replica *r,
-                 const struct operation *o, struct effects *fx)
+static bool add_own(struct shard *s, struct replica *r, const struct command *c,
+                    struct effects *fx)
 {
-    struct command c = {.operation = *o};
+    const struct operation *o = &c->operation;
     struct waiter w = {.from = {.conn = ORIGIN_SELF, .id = r->group},
                        .op = o->op, .deadline = INSTANT_NEVER};
 
     if (!r->raft || r->role != GROUP_LEADER || s->stopping || s->log_full)
         return false;
-    if (add_here(s, r, &c, &w, fx) != STATUS_OK)
+    if (add_here(s, r, c, &w, fx) != STATUS_OK)
         return false;
     if (o->op == OP_MOVE) /* clients may wait for it */
         submit(s, r, BATCHES_IN_FLIGHT_MAX, fx);
     return true;
+}
+
+bool propose_own(struct shard *s, struct replica *r,
+                 const struct operation *o, struct effects *fx)
+{
+    return add_own(s, r, &(struct command){.operation = *o}, fx);
+}
+
+bool propose_own_key(struct shard *s, struct replica *r, uint32_t keyspace,
+                     const struct operation *o, struct effects *fx)
+{
+    const struct command c = {.slot = slot_in(keyspace, o->key),
+                              .keyspace = keyspace, .operation = *o};
+
+    return add_own(s, r, &c, fx);
 }
 
 void propose_write(struct shard *s, struct replica *r, const struct routed *q,

@@ -24,6 +24,9 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
  * replies.c has who gets the answer. */
 bool propose_own(struct shard *s, struct replica *r,
                  const struct operation *o, struct effects *fx);
+/* The same for one about a key of this keyspace. */
+bool propose_own_key(struct shard *s, struct replica *r, uint32_t keyspace,
+                     const struct operation *o, struct effects *fx);
 
 /* Submit the open batch if it is time. */
 void propose_submit(struct shard *s, struct replica *r, struct effects *fx);

@@ -83,8 +83,7 @@ void readpath_ask_store(const struct replica *r, struct read *x,
     e->read.token = (uint64_t)(uintptr_t)x;
     e->read.key = slice_of(x->key, x->key_size);
     e->read.from = x->from;
-    e->read.want =
-        x->meta ? LAYOUT_VALUE_HEADER_BYTES + LAYOUT_TREE_HEAD_BYTES : 0;
+    e->read.want = x->meta ? LAYOUT_HEADS_BYTES : 0;
     e->read.look = x->op != OP_GET;
     e->read.keyspace = x->keyspace;
 }
@@ -149,7 +148,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         .clock_ms = expired_up_to(s, r, x),
         .slots = r->slots,
         .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
-    if (x->op == OP_LOOK && call_kind_of(&out->operation)->family == FAMILY_KEY)
+    if (x->op == OP_LOOK && read_call_tells_ttl(call_kind_of(&out->operation)))
         out->now_ms = shard_clock(s);
     return participant_look(r, x, out);
 }
@@ -520,8 +519,7 @@ void readpath_on_read(struct shard *s, const struct event *e,
     }
     if (reply.status == STATUS_OK)
         reply.status = layout_value_parse(e->read.record, &v);
-    if (reply.status == STATUS_OK &&
-        !machine_live(v.expire_at_ms, clock_ms))
+    if (reply.status == STATUS_OK && layout_value_expired(&v, clock_ms))
         reply.status = STATUS_NOT_FOUND; /* not swept yet */
     if (reply.status == STATUS_OK)
         give_value(x, e, &v, &reply);

@@ -34,6 +34,8 @@ static void tell_self(struct shard *s, struct origin to, enum op op,
 {
     if (op == OP_SWEEP)
         reaper_swept(s, (uint32_t)to.id, r->status == STATUS_OK);
+    else if (op == OP_CALL && r->status == STATUS_OK)
+        reaper_fields_swept(s, (uint32_t)to.id, r->value);
     else if (op == OP_RECLAIM)
         reclaimer_decided(s, (uint32_t)to.id, r->status == STATUS_OK);
     else if (op == OP_PURGE || op == OP_KEYSPACE)

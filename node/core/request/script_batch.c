@@ -116,21 +116,31 @@ static struct origin origin_of(const struct round *round, unsigned member)
 }
 
 /* A script goes by its own time only for what it has written itself. So one
- * that has read another's write runs again if that has expired meanwhile. */
-static void dismiss_outdated(struct shard *s, struct replica *r,
-                             struct round *round)
+ * that has read another's write runs again if that has expired meanwhile,
+ * and so does one that has read a hash's field. False: the round has ended. */
+static bool dismiss_outdated(struct shard *s, struct replica *r,
+                             struct round *round, struct effects *fx)
 {
+    struct evaluation *first = round->members[0];
     int64_t offset;
     uint64_t stamp;
 
     if (!timekeeper_offset(s, r, &offset))
-        return; /* nothing is proposed now */
+        return true; /* nothing is proposed now */
     /* Slots that are being taken bring their source's clock along. */
     stamp = MAX_OF(clock_peek(&r->clock, s->now, offset),
                    r->machine.move.clock);
     for (unsigned i = 1; i < round->n; i++)
         if (round->script_run.takes[i].lasts <= stamp)
             dismiss(s, round, i);
+    if (!round->n || round->spoiled || round->script_run.takes[0].lasts > stamp)
+        return true;
+    first->tries++;
+    dismiss(s, round, 0);
+    if (first->tries >= TRIES_MAX)
+        evaluation_refuse(s, first, STATUS_BUSY, fx);
+    round_end(s, round);
+    return false;
 }
 
 /* What it has read was changed: from now on rounds hold other writes back. */
@@ -185,8 +195,8 @@ void round_propose(struct shard *s, struct replica *r, struct round *round,
     struct waiter waiters[ROUND_MAX];
     struct entry_writer entry = {0};
 
-    dismiss_outdated(s, r, round);
-    if (!dismiss_overtaken(s, r, round, fx))
+    if (!dismiss_outdated(s, r, round, fx) ||
+        !dismiss_overtaken(s, r, round, fx))
         return;
     for (unsigned i = 0; i < round->n && !round->spoiled; i++) {
         const struct deferred_request *x = round->members[i]->held;

@@ -131,8 +131,8 @@ const char *args_getex(const struct call_words *w, struct operation *o,
 
 /* ---- EXPIRE ---- */
 
-static const char *expire_options(const struct call_words *w, uint32_t *flags,
-                                  struct args_error *room)
+const char *args_expire_options(const struct call_words *w, uint32_t *flags,
+                                struct args_error *room)
 {
     for (uint32_t i = 3; i < w->n; i++) {
         uint32_t flag = is(w, i, "NX")   ? OPERATION_EXPIRE_NX
@@ -173,7 +173,7 @@ const char *args_expire(const struct call_words *w, struct operation *o,
         o->flags = OPERATION_PERSIST | OPERATION_EXPIRE_XX;
         return NULL;
     }
-    error = expire_options(w, &o->flags, room);
+    error = args_expire_options(w, &o->flags, room);
     if (error)
         return error;
     if (!call_word_integer(w->words[2], &v))

@@ -42,6 +42,9 @@ const char *args_set(const struct call_words *w, struct operation *o,
 /* EXPIRE and its kin, PERSIST as an OP_EXPIRE. */
 const char *args_expire(const struct call_words *w, struct operation *o,
                         struct args_error *room);
+/* NX, XX, GT and LT from word 3 on, added to `*flags`. */
+const char *args_expire_options(const struct call_words *w, uint32_t *flags,
+                                struct args_error *room);
 /* GETEX as an OP_GET or an OP_EXPIRE. An error that lies in `room` is about its
  * time: Redis tells it only if the key holds a string. */
 const char *args_getex(const struct call_words *w, struct operation *o,

@@ -9,6 +9,7 @@
  *            2 x u8 key event | u64 deadline | the collection's note
  *     piece  a string's next bytes, or elements:
  *            {u32 size | name | u32 size | value | the 64 bits of the score}
+ *            A hash's field has its deadline there, or 0.
  *
  *   EXTRACT key   answers an ARRAY of BYTES: the head, then all pieces
  *

@@ -83,6 +83,9 @@ struct call_host {
     enum status (*page_patch)(struct call *c, uint64_t tree, uint32_t page,
                               size_t size, size_t offset, uint8_t **at);
 
+    /* The call has found a hash's field that expires then. May be NULL. */
+    void (*relies)(struct call *c, uint64_t deadline);
+
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
 };
 
@@ -144,6 +147,14 @@ void call_arity_error(struct call *c);
 static inline bool call_is(const struct call *c, uint32_t i, const char *word)
 {
     return i < c->n && call_word_is(c->words[i], word);
+}
+
+/* Is a hash's field with this deadline (0: none) still there? */
+static inline bool call_is_live(struct call *c, uint64_t deadline)
+{
+    if (deadline > c->clock_ms && c->host->relies)
+        c->host->relies(c, deadline);
+    return !deadline || deadline > c->clock_ms;
 }
 
 /* Word `i` as a number; false: the call has failed with Redis' usual error, or

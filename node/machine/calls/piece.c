@@ -18,6 +18,10 @@ static bool tell(void *arg, const struct element *e)
     size_t weight =
         ELEMENT_BYTES + e->name.size + (e->value.data ? e->value.size : 0);
 
+    if (!call_is_live(t->c, e->deadline)) { /* no piece consists of such */
+        t->at++;
+        return true;
+    }
     if (p->weight && p->weight + weight > p->bytes) {
         p->next = t->at;
         return false;

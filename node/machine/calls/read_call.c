@@ -141,8 +141,12 @@ enum status read_call_run(struct looker *k, const struct read_call *l,
         k->draft = scratch_host_new(&setup);
     st = run(k, &x, l->clock_ms);
     /* The group's clock stands still while nobody writes. */
-    if (st == STATUS_OK && x.deadline && l->now_ms > l->clock_ms &&
-        (w.kind->number == CALL_TTL || w.kind->number == CALL_PTTL))
-        st = run(k, &x, MIN_OF(l->now_ms, x.deadline - 1));
+    if (st == STATUS_OK && l->now_ms > l->clock_ms &&
+        read_call_tells_ttl(w.kind)) {
+        uint64_t end = MIN_OF(x.deadline ? x.deadline : UINT64_MAX,
+                              scratch_host_relied(k->draft));
+        if (end < UINT64_MAX)
+            st = run(k, &x, MIN_OF(l->now_ms, end - 1));
+    }
     return loop && st == STATUS_TOO_LARGE ? STATUS_INCOMPLETE : st;
 }

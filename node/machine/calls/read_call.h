@@ -20,6 +20,13 @@ struct read_call {
     struct call_piece *piece; /* only this of the answer (piece.h); or NULL */
 };
 
+/* Does it need `now_ms`? */
+static inline bool read_call_tells_ttl(const struct call_kind *kind)
+{
+    return kind->number == CALL_TTL || kind->number == CALL_PTTL ||
+           kind->number == CALL_HTTL || kind->number == CALL_HPTTL;
+}
+
 enum read_call_where {
     READ_CALL_ON_LOOP,   /* 256 pages and 1 MiB at most */
     READ_CALL_ON_WORKER, /* what an answer of CALL_ANSWER_MAX can need */

@@ -35,11 +35,20 @@ static enum status key_row(struct call *c, struct slice key, uint32_t want,
     if (st == STATUS_OK)
         st = parse(*out, v);
     if (st == STATUS_OK && unread && d->setup.seen) {
-        bool gone = v->expire_at_ms && v->expire_at_ms <= c->clock_ms;
+        bool gone = layout_value_expired(v, c->clock_ms);
         d->setup.seen(d->setup.arg, key, gone ? 0 : v->version,
                       gone ? 0 : v->expire_at_ms);
     }
     return st;
+}
+
+/* An earlier deadline than all that were there is this turn's own. */
+static void relies(struct call *c, uint64_t deadline)
+{
+    struct scratch_host *d = c->on;
+
+    if (deadline >= d->fields_due)
+        d->relied = MIN_OF(d->relied, deadline);
 }
 
 static enum status read_key(struct call *c, struct slice key, uint32_t want,
@@ -51,10 +60,16 @@ static enum status read_key(struct call *c, struct slice key, uint32_t want,
     enum status st = key_row(c, key, want, &row, &v);
 
     if (st != STATUS_OK || !row->now.present ||
-        (v.expire_at_ms && v.expire_at_ms <= c->clock_ms))
+        layout_value_expired(&v, c->clock_ms))
         return st;
     if (v.expire_at_ms && row->now.written && row->now.turn != d->turn)
         d->relied = MIN_OF(d->relied, v.expire_at_ms);
+    if (v.flags & LAYOUT_FIELD_DEADLINES &&
+        (!row->now.written || row->now.turn != d->turn)) {
+        d->fields_due =
+            MIN_OF(d->fields_due, layout_fields_due(v.flags, v.bytes));
+        (void)call_is_live(c, layout_fields_end(v.flags, v.bytes));
+    }
     *out = (struct held){
         .present = true, .type = v.type, .flags = v.flags,
         .version = v.version, .deadline = v.expire_at_ms, .body = v.bytes,
@@ -263,7 +278,7 @@ enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
 {
     static const struct call_host host = {
         read_key, write_meant, remove_key, expire_key, rename_key,
-        plant, read_page, write_page, remove_page, tell};
+        plant, read_page, write_page, remove_page, tell, .relies = relies};
     enum status st;
 
     scratch_rows_begin(d);

@@ -108,7 +108,8 @@ void scratch_host_drop_turn(struct scratch_host *d);
 
 /* By how many keys and bytes they let the keyspace grow, as quotas count. */
 void scratch_host_growth(struct scratch_host *d, int64_t *keys, int64_t *bytes);
-/* When the first key expires that they have found as an earlier turn wrote it;
+/* When the first key expires that they have found as an earlier turn wrote it,
+ * or the first field of a hash that they have found and may not have made;
  * UINT64_MAX: none does. */
 uint64_t scratch_host_relied(const struct scratch_host *d);
 /* Bytes that it holds. */

@@ -58,6 +58,7 @@ void scratch_host_reset(struct scratch_host *d,
     d->slots = SLOTS_LEAST;
     d->n = 0;
     d->trees = 0;
+    d->relied = d->fields_due = UINT64_MAX;
     d->undo.size = d->undo_call = 0;
     if (setup->recycles)
         memset(d->unused, 0, sizeof d->unused);
@@ -333,7 +334,7 @@ void scratch_host_turn(struct scratch_host *d)
         recycle(d, &undo_at(d, at)->was, &undo_at(d, at)->row->now);
     d->undo.size = d->undo_call = 0;
     d->turn++;
-    d->relied = UINT64_MAX;
+    d->relied = d->fields_due = UINT64_MAX;
 }
 
 void scratch_host_drop_turn(struct scratch_host *d)

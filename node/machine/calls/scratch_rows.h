@@ -34,6 +34,7 @@ struct scratch_host {
     struct buf shared;  /* pointers to blobs */
     uint64_t call, pages, written, trees;
     uint64_t turn, relied;
+    uint64_t fields_due; /* the earliest, of what was there before this turn */
     struct buf undo;    /* rows as they were before this turn, and behind */
     size_t undo_call;   /* ... so many bytes: before the last call */
     void *unused[SCRATCH_ROWS_SIZES]; /* lists of memory, by size */

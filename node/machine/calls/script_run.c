@@ -33,11 +33,16 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     struct running *x = arg;
     enum status st = x->tools->read(x->tools->arg, key, want, record, size);
     struct layout_value v;
+    uint64_t due;
 
-    if (st == STATUS_OK && key.data[0] == LAYOUT_DATA &&
-        layout_value_parse(*record, &v) == STATUS_OK)
-        x->ahead |= v.expire_at_ms > x->r->applied_clock_ms &&
-                    v.expire_at_ms <= x->r->clock_ms;
+    if (st != STATUS_OK || key.data[0] != LAYOUT_DATA ||
+        layout_value_parse(*record, &v) != STATUS_OK)
+        return st;
+    due = layout_fields_due(v.flags, v.bytes);
+    x->ahead |= v.expire_at_ms > x->r->applied_clock_ms &&
+                v.expire_at_ms <= x->r->clock_ms;
+    x->ahead |= due && due <= x->r->clock_ms &&
+                x->r->applied_clock_ms < x->r->clock_ms;
     return st;
 }
 
@@ -99,7 +104,7 @@ static bool holds(struct running *x, const struct exec_check *check)
     if (eval_may(x->context.eval, USE_READ, check->key))
         st = owns(x, check->key);
     if (st == STATUS_OK)
-        st = read_record(x, buf_slice(&key), LAYOUT_VALUE_HEADER_BYTES, &record,
+        st = read_record(x, buf_slice(&key), LAYOUT_EXPIRY_BYTES, &record,
                          &size);
     if (st == STATUS_OK)
         st = layout_value_parse(record, &v);
@@ -108,7 +113,7 @@ static bool holds(struct running *x, const struct exec_check *check)
         st = STATUS_CROSS_GROUP;
     if (st != STATUS_OK && st != STATUS_NOT_FOUND)
         script_context_stop(&x->context, st, NULL);
-    if (v.expire_at_ms && v.expire_at_ms <= x->r->clock_ms)
+    if (layout_value_expired(&v, x->r->clock_ms))
         v = (struct layout_value){0};
     seen(x, check->key, v.version, v.expire_at_ms);
     return v.version == check->version && v.expire_at_ms == check->deadline;

@@ -46,7 +46,8 @@ struct take {
     struct buf exec;   /* the value of its EXEC, */
     size_t answer;     /* ... which ends with an answer of so many bytes */
     uint64_t lasts;    /* its entry's time must be earlier: then a key expires
-                          that one before it has written, and it has read */
+                          that one before it has written, and it has read; or
+                          a hash's field that it has read */
     bool lists;        /* its entry rests on which keys there are. No check
                           covers that: it must come right behind the records */
     struct buf messages; /* to be published behind it: u8 sharded, then channel

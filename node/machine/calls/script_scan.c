@@ -165,8 +165,8 @@ static bool visit(void *arg, struct slice key, const struct layout_value *v)
     x->steps -= STEPS_A_KEY + (int64_t)key.size / 8;
     if (!is_wanted(x, key, v->type))
         return goes_on(x);
-    if (v->expire_at_ms && v->expire_at_ms <= c->clock_ms) {
-        c->expired_ms = MAX_OF(c->expired_ms, v->expire_at_ms);
+    if (layout_value_expired(v, c->clock_ms)) {
+        c->expired_ms = MAX_OF(c->expired_ms, layout_value_end(v));
         return goes_on(x);
     }
     add(x, key);

@@ -1,10 +1,12 @@
 /* cell.h - an element of a collection, and the bytes that stand for it.
  *
- *   [u64 hash] [score: the 64 bits of a double] u16 form | name | value
+ *   [u64 hash] [score: the 64 bits of a double] u16 form | name |
+ *   [u64 deadline] value
  *
  * Whether there are hash and score is known from where the cell stands. The
- * form's low 14 bits are the size of `name`; `value` is the rest. Bit 14 says
- * that the name is APART, bit 15 that the value is: in its place stands
+ * form's low 13 bits are the size of `name`; `value` is the rest. Bit 13 says
+ * that there is a deadline (feature level 6). Bit 14 says that the name is
+ * APART, bit 15 that the value is: in its place stands
  *
  *   u32 page | u32 size
  *
@@ -18,6 +20,7 @@ struct element {
     struct slice name;  /* field, member, a stream's id; not in lists */
     struct slice value; /* of hashes, lists, streams */
     double score;       /* of sorted sets; never NaN */
+    uint64_t deadline;  /* of a hash's field; 0: none */
 };
 
 /* False: enough. */
@@ -36,6 +39,7 @@ enum {
 
 enum cell_has { CELL_HASH = 1, CELL_SCORE = 2 };
 enum cell_apart { CELL_NAME_APART = 1 << 14, CELL_VALUE_APART = 1 << 15 };
+enum { CELL_DEADLINE = 1 << 13 };
 
 struct cell {
     struct element e; /* of what is apart: the 8 bytes that say where */
@@ -52,23 +56,26 @@ static inline size_t cell_form_at(unsigned has)
 /* False: it is damaged. Borrows. */
 static inline bool cell_read(struct slice bytes, unsigned has, struct cell *out)
 {
-    size_t name_at = cell_form_at(has) + 2, size;
+    size_t name_at = cell_form_at(has) + 2, size, value_at;
+    bool expires;
 
     if (bytes.size < name_at)
         return false;
     size = get_u16(bytes.data + name_at - 2);
     out->apart = size & (CELL_NAME_APART | CELL_VALUE_APART);
-    size -= out->apart;
-    if (size > bytes.size - name_at || size > COLLECTION_MEMBER_MAX)
+    expires = size & CELL_DEADLINE;
+    size &= CELL_DEADLINE - 1;
+    value_at = name_at + size + (expires ? 8 : 0);
+    if (value_at > bytes.size || size > COLLECTION_MEMBER_MAX)
         return false;
+    out->e.deadline = expires ? get_u64(bytes.data + value_at - 8) : 0;
     out->hash = has & CELL_HASH ? get_u64(bytes.data) : 0;
     out->e.score = 0;
     if (has & CELL_SCORE)
         memcpy(&out->e.score, bytes.data + name_at - 10, 8);
     out->e.name = slice_of(bytes.data + name_at, size);
-    out->e.value =
-        slice_of(bytes.data + name_at + size, bytes.size - name_at - size);
-    return !__builtin_isnan(out->e.score) &&
+    out->e.value = slice_of(bytes.data + value_at, bytes.size - value_at);
+    return !__builtin_isnan(out->e.score) && (!expires || out->e.deadline) &&
            (!(out->apart & CELL_NAME_APART) || size == CELL_APART_BYTES) &&
            (!(out->apart & CELL_VALUE_APART) ||
             out->e.value.size == CELL_APART_BYTES);
@@ -79,17 +86,21 @@ static inline struct slice cell_write(uint8_t *at, unsigned has,
                                       const struct cell *c)
 {
     size_t name_at = cell_form_at(has) + 2;
+    size_t value_at = name_at + c->e.name.size + (c->e.deadline ? 8 : 0);
 
     if (has & CELL_HASH)
         put_u64(at, c->hash);
     if (has & CELL_SCORE)
         memcpy(at + name_at - 10, &c->e.score, 8);
-    put_u16(at + name_at - 2, (uint16_t)(c->e.name.size | c->apart));
+    put_u16(at + name_at - 2, (uint16_t)(c->e.name.size | c->apart |
+                                         (c->e.deadline ? CELL_DEADLINE : 0)));
     if (c->e.name.size)
         memcpy(at + name_at, c->e.name.data, c->e.name.size);
+    if (c->e.deadline)
+        put_u64(at + value_at - 8, c->e.deadline);
     if (c->e.value.size)
-        memcpy(at + name_at + c->e.name.size, c->e.value.data, c->e.value.size);
-    return slice_of(at, name_at + c->e.name.size + c->e.value.size);
+        memcpy(at + value_at, c->e.value.data, c->e.value.size);
+    return slice_of(at, value_at + c->e.value.size);
 }
 
 /* The size of its name or value, wherever that is. */
@@ -104,7 +115,8 @@ static inline size_t cell_size_of(const struct cell *c, enum cell_apart part)
 static inline uint64_t cell_weight(const struct cell *c, unsigned has)
 {
     return cell_size_of(c, CELL_NAME_APART) +
-           cell_size_of(c, CELL_VALUE_APART) + (has & CELL_SCORE ? 12 : 4);
+           cell_size_of(c, CELL_VALUE_APART) + (has & CELL_SCORE ? 12 : 4) +
+           (c->e.deadline ? 8 : 0);
 }
 
 /* By score, then by name. */

@@ -3,13 +3,15 @@
 
 #include <assert.h>
 
+#include "node/machine/collection/field_deadlines.h"
 #include "node/machine/collection/packed.h"
 #include "node/machine/collection/paged.h"
 #include "proto/base/planted.h"
 
 enum {
     FORMAT = 1,
-    FRONT_MAX = LAYOUT_TREE_HEAD_BYTES + 2 + COLLECTION_NOTE_MAX,
+    FRONT_MAX =
+        LAYOUT_FIELDS_BYTES + LAYOUT_TREE_HEAD_BYTES + 2 + COLLECTION_NOTE_MAX,
 };
 
 struct collection {
@@ -19,6 +21,8 @@ struct collection {
     bool exists;    /* see collection_exists() */
     bool replaces;  /* made anew, and its key still holds something else */
     bool changed;
+    bool expiring;  /* fields may have deadlines */
+    bool dropped;   /* a change has done away with an expired field */
     struct packed packed; /* has the type in both shapes */
     struct paged *paged;  /* NULL: it is packed */
     uint32_t pages_told;  /* layout_collection.pages, as the host knows it */
@@ -77,6 +81,8 @@ static inline bool take_apart(uint16_t flags, struct slice body,
 
     if (layout_collection_parse(flags, body, head) != STATUS_OK)
         return false;
+    if (flags & LAYOUT_FIELD_DEADLINES)
+        reader_bytes(&r, LAYOUT_FIELDS_BYTES);
     reader_bytes(&r, head->tree ? LAYOUT_TREE_HEAD_BYTES
                                 : LAYOUT_PACKED_HEAD_BYTES);
     format = reader_u8(&r);
@@ -85,12 +91,12 @@ static inline bool take_apart(uint16_t flags, struct slice body,
     return !r.failed && format == FORMAT && note->size <= COLLECTION_NOTE_MAX;
 }
 
-bool collection_roots(struct slice body, struct layout_collection *head,
-                      struct paged_roots *out)
+bool collection_roots(uint16_t flags, struct slice body,
+                      struct layout_collection *head, struct paged_roots *out)
 {
     struct slice note, rest;
 
-    return take_apart(LAYOUT_TREE, body, head, &note, &rest) &&
+    return take_apart(flags, body, head, &note, &rest) &&
            paged_roots(rest, out);
 }
 
@@ -105,6 +111,7 @@ static enum status load(struct collection *k, const struct held *h)
         return STATUS_CORRUPT;
     k->exists = true;
     k->deadline = h->deadline;
+    k->expiring = h->flags & LAYOUT_FIELD_DEADLINES;
     k->pages_told = head.pages;
     if (note.size)
         k->note = call_keep(k->call, note);
@@ -179,27 +186,32 @@ void collection_set_note(struct collection *k, struct slice note)
 
 /* ---- writing ---- */
 
-static void write_record(struct collection *k)
+static void write_record(struct collection *k, struct field_bounds fields)
 {
     struct layout_collection head =
         k->paged ? paged_head(k->paged) : packed_head(&k->packed);
     struct held h = {.present = true, .type = k->packed.type,
                      .deadline = k->deadline};
-    uint8_t body[FRONT_MAX + PAGED_BYTES];
-    size_t size;
+    uint8_t body[FRONT_MAX + PAGED_BYTES_MAX];
+    size_t size = 0;
 
     if (call_over(k->call))
         return;
-    size = layout_collection_write(body, &head);
+    if (fields.due) {
+        h.flags = LAYOUT_FIELD_DEADLINES;
+        put_u64(body, fields.due);
+        put_u64(body + 8, fields.end);
+        size = LAYOUT_FIELDS_BYTES;
+    }
+    size += layout_collection_write(body + size, &head);
     body[size++] = FORMAT;
     body[size++] = (uint8_t)k->note.size;
     if (k->note.size)
         memcpy(body + size, k->note.data, k->note.size);
     size += k->note.size;
     if (k->paged) {
-        paged_save(k->paged, body + size);
-        h.flags = LAYOUT_TREE;
-        h.body = slice_of(body, size + PAGED_BYTES);
+        h.flags |= LAYOUT_TREE;
+        h.body = slice_of(body, size + paged_save(k->paged, body + size));
     } else {
         h.body = packed_body(&k->packed, slice_of(body, size));
     }
@@ -214,7 +226,7 @@ static void write_record(struct collection *k)
 static void abandon(struct collection *k)
 {
     if (k->paged && k->paged->pager.next != k->pages_told)
-        write_record(k);
+        write_record(k, (struct field_bounds){0});
     k->paged = NULL;
     k->pages_told = 0;
     packed_init(&k->packed, k->call, k->packed.type);
@@ -229,10 +241,17 @@ void collection_end(struct collection *k, enum key_event key_event)
 {
     struct call *c = k->call;
     bool anew = k->replaces, held = k->exists, stays;
+    struct field_bounds fields = {0};
     struct held h;
 
     if (!k->changed)
         return;
+    if (k->expiring)
+        fields = field_bounds_of(&k->packed, k->paged);
+    if (fields.end && fields.end <= c->clock_ms) { /* only expired ones stay */
+        abandon(k);
+        k->dropped = true;
+    }
     stays = collection_count(k) || k->packed.type == LAYOUT_TYPE_STREAM ||
             (PLANTED(EMPTY_KEY_STAYS) && held);
     if (anew) {
@@ -245,13 +264,16 @@ void collection_end(struct collection *k, enum key_event key_event)
     if (k->paged)
         paged_settle(k->paged);
     if (stays) {
-        write_record(k);
+        write_record(k, fields);
     } else {
         if (held || k->exists)
             call_remove(c, k->key);
         k->exists = false;
         k->deadline = 0;
     }
+    if (k->dropped && held && !anew)
+        call_key_event(c, k->key, KEY_EVENT_HEXPIRED);
+    k->dropped = false;
     if (key_event != KEY_EVENT_NONE && (stays || (held && !anew)))
         call_key_event(c, k->key, key_event);
     if (held && !stays)
@@ -276,6 +298,7 @@ void collection_copy(struct call *c, struct slice from, struct slice to)
     if (!source || !k)
         return;
     k->deadline = source->deadline;
+    k->expiring = source->expiring;
     k->note = source->note;
     if (source->paged)
         k->paged = paged_copy(source->paged, to);
@@ -358,11 +381,22 @@ static void rebuild(struct collection *k, uint32_t head, uint32_t from,
 
 /* ---- by name ---- */
 
+static bool is_expired(struct collection *k, struct slice name)
+{
+    uint64_t deadline;
+
+    return k->expiring &&
+           field_deadline_of(&k->packed, k->paged, name, &deadline) &&
+           !call_is_live(k->call, deadline);
+}
+
 bool collection_find(struct collection *k, struct slice name,
                      struct element *out)
 {
     uint32_t place;
 
+    if (is_expired(k, name))
+        return false;
     if (k->paged)
         return paged_find(k->paged, name, out);
     return packed_find(&k->packed, name, &place) &&
@@ -378,6 +412,8 @@ static struct element trimmed(enum layout_type type, const struct element *e)
         out.score = e->score;
     else if (type != LAYOUT_TYPE_SET)
         out.value = e->value;
+    if (type == LAYOUT_TYPE_HASH)
+        out.deadline = e->deadline;
     return out;
 }
 
@@ -386,6 +422,7 @@ bool collection_put(struct collection *k, const struct element *given)
     enum layout_type type = k->packed.type;
     struct element e = trimmed(type, given), old;
     uint32_t place = k->packed.page.n;
+    bool expired = is_expired(k, e.name);
     enum paged_put put;
 
     if (e.name.size > COLLECTION_MEMBER_MAX &&
@@ -394,6 +431,8 @@ bool collection_put(struct collection *k, const struct element *given)
                    COLLECTION_MEMBER_MAX);
         return false;
     }
+    k->dropped |= expired;
+    k->expiring |= e.deadline != 0;
     if (!k->paged) {
         bool there = packed_find(&k->packed, e.name, &place);
         if (there && (type == LAYOUT_TYPE_SET ||
@@ -403,22 +442,68 @@ bool collection_put(struct collection *k, const struct element *given)
             return false;
         k->changed = true;
         if (packed_splice(&k->packed, place, there, &e) || !unpack(k))
-            return !there;
+            return !there || expired;
     }
     put = paged_put(k->paged, &e);
     k->changed |= put != PAGED_SAME;
-    return put == PAGED_ADDED;
+    return put == PAGED_ADDED || expired;
 }
 
 bool collection_remove(struct collection *k, struct slice name)
 {
     uint32_t place;
-    bool there = k->paged ? paged_remove(k->paged, name)
-                          : packed_find(&k->packed, name, &place) &&
-                                packed_splice(&k->packed, place, 1, NULL);
+    bool there = !is_expired(k, name) &&
+                 (k->paged ? paged_remove(k->paged, name)
+                           : packed_find(&k->packed, name, &place) &&
+                                 packed_splice(&k->packed, place, 1, NULL));
 
     k->changed |= there;
     return there;
+}
+
+/* ---- deadlines of fields ---- */
+
+bool collection_has_deadlines(const struct collection *k)
+{
+    return k->expiring;
+}
+
+uint64_t collection_live_count(struct collection *k)
+{
+    return collection_count(k) -
+           (k->expiring ? field_count_expired(&k->packed, k->paged) : 0);
+}
+
+bool collection_field_deadline(struct collection *k, struct slice name,
+                               uint64_t *out)
+{
+    return field_deadline_of(&k->packed, k->paged, name, out) &&
+           call_is_live(k->call, *out);
+}
+
+void collection_set_field_deadline(struct collection *k, struct slice name,
+                                   uint64_t deadline)
+{
+    struct element e;
+
+    k->changed = k->expiring = true;
+    if (k->paged) {
+        paged_set_deadline(k->paged, name, deadline);
+    } else if (collection_find(k, name, &e)) {
+        e.name = name;
+        e.deadline = deadline;
+        collection_put(k, &e); /* a packed one copies before it changes */
+    }
+}
+
+uint64_t collection_remove_expired(struct collection *k, uint64_t most)
+{
+    uint64_t expired = collection_count(k) - collection_live_count(k);
+    uint32_t n = (uint32_t)(k->paged ? MIN_OF(expired, most) : expired);
+
+    k->changed |= n > 0;
+    field_remove_expired(&k->packed, k->paged, n);
+    return expired - n;
 }
 
 /* ---- by place ---- */

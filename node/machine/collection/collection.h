@@ -3,6 +3,7 @@
  * Small ones are packed into their key's record (packed.h), large ones are
  * counted trees of pages (paged.h). Calls do not know which. The record's body:
  *
+ *   [layout.h's due and end of a hash whose fields expire]
  *   layout_collection | u8 format: 1 | u8 size of the note | the note |
  *   what its shape keeps there
  *
@@ -49,7 +50,7 @@ void collection_copy(struct call *c, struct slice from, struct slice to);
 
 /* Of the body of a large one's record, without a call. False: it is damaged. */
 struct paged_roots;
-MUST_CHECK bool collection_roots(struct slice body,
+MUST_CHECK bool collection_roots(uint16_t flags, struct slice body,
                                  struct layout_collection *head,
                                  struct paged_roots *out);
 
@@ -98,6 +99,26 @@ void collection_insert(struct collection *k, uint64_t place,
 /* Lists: the one that is there gets another value. */
 void collection_replace(struct collection *k, uint64_t place,
                         struct slice value);
+
+/* ---- hashes: deadlines of fields ----
+ *
+ * collection_put() gives a field the element's deadline. BY NAME a field that
+ * has expired is absent. Until it is removed it keeps its PLACE, though: counts
+ * include it, and so do walks and scans, whose visits ask call_is_live(). */
+
+/* May a field have one? */
+bool collection_has_deadlines(const struct collection *k);
+/* Of any type: the count without expired fields. */
+uint64_t collection_live_count(struct collection *k);
+/* 0: it has none. False: there is no such field. It reads no value. */
+bool collection_field_deadline(struct collection *k, struct slice name,
+                               uint64_t *out);
+/* A field that is there gets this one; 0: none. */
+void collection_set_field_deadline(struct collection *k, struct slice name,
+                                   uint64_t deadline);
+/* Remove `most` expired fields, or all of a small hash; gives how many such are
+ * left. */
+uint64_t collection_remove_expired(struct collection *k, uint64_t most);
 
 /* ---- the rest ---- */
 

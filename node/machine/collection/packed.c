@@ -6,6 +6,7 @@
 enum {
     PAGE_ROOM = PAGE_HEAD_BYTES + PACKED_BYTES_MAX,
     PADDING_MAX = 512, /* of a body below 4 KiB */
+    FORM_KEPT = UINT16_MAX ^ CELL_DEADLINE,
 };
 
 void packed_init(struct packed *p, struct call *c, enum layout_type type)
@@ -142,7 +143,7 @@ bool packed_find(struct packed *p, struct slice name, uint32_t *place)
         struct slice s = page_string(&p->page, i);
         /* Most differ in their size or their last byte. */
         if (s.size >= name_at &&
-            (get_u16(s.data + name_at - 2) != name.size ||
+            ((size_t)(get_u16(s.data + name_at - 2) & FORM_KEPT) != name.size ||
              (last < s.size - name_at &&
               s.data[name_at + last] != name.data[last])))
             continue;

@@ -19,7 +19,7 @@
 enum {
     PACKED_COUNT_MAX = 128,
     PACKED_BYTES_MAX = 2048, /* as quotas count */
-    PACKED_FRONT_MAX = 80,   /* of a body, before the page */
+    PACKED_FRONT_MAX = 96,   /* of a body, before the page */
 };
 
 struct packed {

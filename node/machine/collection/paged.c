@@ -4,6 +4,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "node/machine/collection/deadline_index.h"
+
 static const enum cell_apart parts[] = {CELL_NAME_APART, CELL_VALUE_APART};
 
 /* ---- the record ---- */
@@ -72,7 +74,10 @@ struct paged *paged_load(struct call *c, enum layout_type type,
         t->root = roots.root[i];
         t->height = roots.height[i];
         t->count = t <= p->ordered ? (uint32_t)head->count : 0;
-        good = t->height <= TREE_HEIGHT_MAX && !t->height == !t->count;
+        if (i && type == LAYOUT_TYPE_HASH && rest.size >= PAGED_BYTES_MAX)
+            t->count = get_u32(rest.data + PAGED_BYTES);
+        good = t->height <= TREE_HEIGHT_MAX && !t->height == !t->count &&
+               t->count <= head->count;
     }
     if (!good) {
         call_stop(c, STATUS_CORRUPT);
@@ -96,7 +101,7 @@ struct layout_collection paged_head(const struct paged *p)
         .pages = p->pager.next};
 }
 
-void paged_save(const struct paged *p, uint8_t *at)
+size_t paged_save(const struct paged *p, uint8_t *at)
 {
     put_u64(at, p->seed);
     for (size_t i = 0; i < 2; i++) {
@@ -104,6 +109,10 @@ void paged_save(const struct paged *p, uint8_t *at)
         at[12 + 5 * i] = p->trees[i].height;
     }
     pager_save(&p->pager, at + 18);
+    if (p->type != LAYOUT_TYPE_HASH || !p->trees[1].count)
+        return PAGED_BYTES;
+    put_u32(at + PAGED_BYTES, p->trees[1].count);
+    return PAGED_BYTES_MAX;
 }
 
 /* ---- what is apart ---- */
@@ -262,6 +271,17 @@ static void rank(struct paged *p, struct slice name, double score, bool gets)
         pager_damaged(&p->pager);
 }
 
+/* A hash's field gets another deadline in the second tree; 0: none. */
+static void reindex(struct paged *p, uint64_t hash, uint64_t from, uint64_t to)
+{
+    if (from == to || p->type != LAYOUT_TYPE_HASH)
+        return;
+    if (from)
+        deadline_index_remove(&p->trees[1], from, hash);
+    if (to)
+        deadline_index_add(&p->trees[1], to, hash);
+}
+
 enum paged_put paged_put(struct paged *p, const struct element *e)
 {
     struct cell old;
@@ -276,8 +296,11 @@ enum paged_put paged_put(struct paged *p, const struct element *e)
             rank(p, e->name, old.e.score, false);
         rank(p, e->name, e->score, true);
     }
-    if (l != UNKNOWN)
+    if (l != UNKNOWN) {
+        reindex(p, p->sought ? p->hash : 0, l == FOUND ? old.e.deadline : 0,
+                e->deadline);
         store(p, e, l == FOUND ? &old : NULL);
+    }
     return l == FOUND ? PAGED_CHANGED : PAGED_ADDED;
 }
 
@@ -297,8 +320,63 @@ bool paged_remove(struct paged *p, struct slice name)
         return false;
     if (p->type == LAYOUT_TYPE_ZSET)
         rank(p, name, c.e.score, false);
+    reindex(p, c.hash, c.e.deadline, 0);
     remove_located(p, &c);
     return true;
+}
+
+/* ---- deadlines of fields ---- */
+
+bool paged_deadline(struct paged *p, struct slice name, uint64_t *out)
+{
+    struct cell c;
+
+    if (locate(p, name, &c) != FOUND)
+        return false;
+    *out = c.e.deadline;
+    return true;
+}
+
+/* What is apart stays where it is. */
+void paged_set_deadline(struct paged *p, struct slice name, uint64_t deadline)
+{
+    struct cell c;
+
+    if (locate(p, name, &c) != FOUND)
+        return;
+    if (MAX_OF(c.e.name.size, c.e.value.size) > CELL_INLINE_MAX)
+        pager_damaged(&p->pager);
+    reindex(p, c.hash, c.e.deadline, deadline);
+    p->bytes -= cell_weight(&c, p->ordered->has);
+    c.e.deadline = deadline;
+    p->bytes += cell_weight(&c, p->ordered->has);
+    p->sought = false;
+    tree_splice(&p->trees[0], &p->path, 1, &c);
+}
+
+static bool cut_field(void *arg, const struct cell *entry)
+{
+    struct paged *p = arg;
+    struct tree *t = &p->trees[0];
+    uint64_t deadline, hash;
+    struct cell c;
+
+    if (!deadline_index_read(entry, &deadline, &hash))
+        return pager_damaged(&p->pager);
+    if (!tree_seek_hash(t, hash, &p->path))
+        return !p->pager.refused;
+    for (; tree_cell(t, &p->path, &c) && c.hash == hash; p->path.steps[0].at++)
+        if (c.e.deadline == deadline) {
+            remove_located(p, &c);
+            return true;
+        }
+    return pager_damaged(&p->pager);
+}
+
+void paged_cut_earliest(struct paged *p, uint32_t n)
+{
+    p->sought = false;
+    tree_cut(&p->trees[1], 0, n, cut_field, p);
 }
 
 /* ---- by place ---- */
@@ -352,6 +430,7 @@ static bool cut_cell(void *arg, const struct cell *c)
     enum located l;
 
     if (p->type != LAYOUT_TYPE_ZSET) {
+        reindex(p, c->hash, c->e.deadline, 0);
         release(p, c);
         return true;
     }

@@ -1,7 +1,8 @@
 /* paged.h - a large collection: one or two trees (tree.h) in shared pages.
  *
  *   type        first tree           second tree
- *   hash, set   BY_HASH
+ *   hash        BY_HASH              BY_KEY: deadline_index.h
+ *   set         BY_HASH
  *   sorted set  BY_HASH, with score  BY_KEY, with score
  *   list        BY_PLACE
  *   stream      BY_KEY
@@ -9,6 +10,8 @@
  * Behind the note (collection.h) its record has
  *
  *   u64 seed | u32 root, u8 height: of each of two trees | spare (pager.h)
+ *
+ * and, if fields of a hash have deadlines, u32 how many.
  *
  * A name's hash is the upper 52 bits of its XXH3 (64 bits, as of xxHash 0.8)
  * with that seed. Hashes are the cursors of scans, and many clients keep those
@@ -23,6 +26,7 @@
 #include "node/machine/collection/tree.h"
 
 enum { PAGED_BYTES = 18 + PAGER_BYTES, PAGED_HASH_BITS = 52 };
+enum { PAGED_BYTES_MAX = PAGED_BYTES + 4 };
 #define PAGED_ANY_SIZE SIZE_MAX
 
 struct paged {
@@ -62,8 +66,8 @@ struct paged *paged_copy(struct paged *p, struct slice key);
 /* Before its record is written: tree_settle(). */
 void paged_settle(struct paged *p);
 struct layout_collection paged_head(const struct paged *p);
-/* Write PAGED_BYTES. */
-void paged_save(const struct paged *p, uint8_t *at);
+/* Write up to PAGED_BYTES_MAX; gives how many. */
+size_t paged_save(const struct paged *p, uint8_t *at);
 
 uint64_t paged_hash(uint64_t seed, struct slice name);
 
@@ -71,6 +75,12 @@ bool paged_find(struct paged *p, struct slice name, struct element *out);
 enum paged_put { PAGED_SAME, PAGED_CHANGED, PAGED_ADDED };
 enum paged_put paged_put(struct paged *p, const struct element *e);
 bool paged_remove(struct paged *p, struct slice name);
+
+/* Hashes. Expired fields count as any others here. False: there is none. */
+bool paged_deadline(struct paged *p, struct slice name, uint64_t *out);
+void paged_set_deadline(struct paged *p, struct slice name, uint64_t deadline);
+/* Remove the `n` fields with the earliest deadlines. */
+void paged_cut_earliest(struct paged *p, uint32_t n);
 
 bool paged_at(struct paged *p, uint32_t place, struct element *out);
 void paged_walk(struct paged *p, uint32_t from, uint32_t n, bool backwards,

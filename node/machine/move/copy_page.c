@@ -206,3 +206,17 @@ bool copy_has_types(struct slice page)
             return true;
     return false;
 }
+
+bool copy_has_field_deadlines(struct slice page)
+{
+    struct copy_reader r = copy_reader_of(page);
+    struct layout_value v;
+    struct copy_item i;
+
+    while (copy_next(&r, &i))
+        if (i.kind == COPY_RECORD && copy_item_is_data(&i) &&
+            layout_value_parse(i.value, &v) == STATUS_OK && v.type &&
+            v.flags & LAYOUT_FIELD_DEADLINES)
+            return true;
+    return false;
+}

@@ -59,12 +59,22 @@ static void add(struct slice key, struct buf *out)
     buf_append(out, key.data, key.size);
 }
 
-/* The record's line in the index of deadlines goes with it. */
+static void add_deadline(const struct layout_deadline *line, struct buf *out)
+{
+    struct buf key = {0};
+
+    if (!line->deadline)
+        return;
+    layout_deadline_key_append(&key, line);
+    add(buf_slice(&key), out);
+    buf_release(&key);
+}
+
+/* The record's lines in the index of deadlines go with it. */
 static enum status add_line(struct layout_deadline *line, struct slice value,
                             struct buf *out)
 {
-    struct buf key = {0};
-    struct layout_value v;
+    struct layout_value v = {0};
     struct layout_fence f;
     enum status st;
 
@@ -75,11 +85,10 @@ static enum status add_line(struct layout_deadline *line, struct slice value,
         st = layout_fence_parse(value, &f);
         line->deadline = st == STATUS_OK ? f.drop_after_ms : 0;
     }
-    if (line->deadline) {
-        layout_deadline_key_append(&key, line);
-        add(buf_slice(&key), out);
-        buf_release(&key);
-    }
+    add_deadline(line, out);
+    line->kind = LAYOUT_FIELDS;
+    line->deadline = layout_fields_due(v.flags, v.bytes);
+    add_deadline(line, out);
     return st;
 }
 

@@ -167,6 +167,8 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
     if (o->op != OP_CALL)
         s->needs_due = MIN_OF(s->needs_due, s->needs_clock_ms);
     else if (call_kind_of(o)->family <= FAMILY_STRING ||
+             (call_kind_of(o)->family == FAMILY_HASH &&
+              call_kind_level(call_kind_of(o)) > LEVEL_OF_CALLS) ||
              machine_default_ttl(m, keyspace))
         s->needs_due = MIN_OF(s->needs_due, s->needs_clock_ms + 1);
     return STATUS_OK;

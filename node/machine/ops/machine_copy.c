@@ -52,6 +52,7 @@ static void put_record(struct doing *d, const struct operation *o,
     struct piece value;
 
     if (o->op == OP_RENAME) {
+        machine_fields_move(d, o->key, from->fields_due, 0);
         machine_remove(d, o->key, from->row, deadline);
         c = machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, from);
         c->key_event = KEY_EVENT_RENAME_FROM;
@@ -59,6 +60,7 @@ static void put_record(struct doing *d, const struct operation *o,
     if (from->holds.tree)
         machine_tree_owner(d, from->holds.tree, o->value);
     machine_bury(d, &to->holds);
+    machine_fields_move(d, o->value, to->fields_due, from->fields_due);
     machine_put_same(d, o->value, to->row, to->v.expire_at_ms, d->version,
                      deadline, from, &value);
     c = machine_change(d, CHANGE_PUT, o->value, value, to);

@@ -69,13 +69,33 @@ void machine_due_move(struct doing *d, struct slice key, uint64_t from,
         machine_due_add(d, LAYOUT_DATA, key, to);
 }
 
+bool machine_ends_by_fields(uint16_t flags, struct slice body,
+                            uint64_t deadline)
+{
+    uint64_t end = layout_fields_end(flags, body);
+
+    return end && (!deadline || end < deadline);
+}
+
+void machine_tell_expiry(struct made_change *c, bool by_fields)
+{
+    c->key_event = by_fields ? KEY_EVENT_HEXPIRED : KEY_EVENT_EXPIRED;
+    c->then = by_fields ? KEY_EVENT_DEL : KEY_EVENT_NONE;
+}
+
 void machine_expired(struct doing *d, struct slice key,
                      const struct current *c)
 {
+    bool by_fields =
+        machine_ends_by_fields(c->v.flags, c->v.bytes, c->v.expire_at_ms);
+
     machine_bury(d, &c->holds);
+    machine_fields_move(d, key, c->fields_due, 0);
     machine_remove(d, key, c->row, c->v.expire_at_ms);
     if (!PLANTED(EXPIRY_UNTOLD))
-        machine_change(d, CHANGE_EXPIRE, key, (struct piece){0}, c);
+        machine_tell_expiry(
+            machine_change(d, CHANGE_EXPIRE, key, (struct piece){0}, c),
+            by_fields);
 }
 
 /* ---- EXPIRE ---- */
@@ -157,6 +177,7 @@ void machine_expire(struct doing *d, const struct operation *o,
         r->version = d->version;
         r->expire_at = 0;
         machine_bury(d, &c.holds);
+        machine_fields_move(d, o->key, c.fields_due, 0);
         machine_remove(d, o->key, c.row, c.v.expire_at_ms);
         machine_change(d, CHANGE_EXPIRE, o->key, (struct piece){0}, &c)
             ->key_event = KEY_EVENT_DEL;

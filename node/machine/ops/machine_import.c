@@ -81,15 +81,18 @@ static void count(struct doing *d, size_t key, const struct view_row *row,
     }
 }
 
-static uint64_t deadline_of(struct slice record)
-{
-    struct layout_value v;
+/* What the index of deadlines has of a record. */
+struct lines {
+    uint64_t key, fields;
+};
 
-    if (!record.size)
-        return 0;
-    if (layout_value_parse(record, &v) != STATUS_OK)
+static struct lines lines_of(struct slice record)
+{
+    struct layout_value v = {0};
+
+    if (record.size && layout_value_parse(record, &v) != STATUS_OK)
         assert(!"a record that was not checked");
-    return v.expire_at_ms;
+    return (struct lines){v.expire_at_ms, layout_fields_due(v.flags, v.bytes)};
 }
 
 static void import_data(struct doing *d, const struct copy_item *i, bool first)
@@ -100,11 +103,14 @@ static void import_data(struct doing *d, const struct copy_item *i, bool first)
     struct slice key = slice_of(i->key.data + LAYOUT_DATA_PREFIX_BYTES,
                                 i->key.size - LAYOUT_DATA_PREFIX_BYTES);
     size_t before = row && row->now.present ? row->now.size : 0;
-    uint64_t old = before ? deadline_of(machine_bytes(s, row->now.record)) : 0;
+    struct lines old = lines_of(before ? machine_bytes(s, row->now.record)
+                                       : slice_str(""));
+    struct lines new = lines_of(i->value);
 
     assert(first || row); /* machine_import_need() named it */
     count(d, key.size, row, i->value);
-    machine_due_move(d, key, old, deadline_of(i->value));
+    machine_due_move(d, key, old.key, new.key);
+    machine_fields_move(d, key, old.fields, new.fields);
     if (i->value.size)
         write_set_put(&s->set, i->key, i->value);
     else if (before)

@@ -10,7 +10,7 @@
 static struct slice record_key(struct machine_step *s,
                                const struct layout_deadline *line)
 {
-    if (line->kind == LAYOUT_DATA)
+    if (line->kind != LAYOUT_FENCE)
         return machine_data_key(s, line->keyspace, line->user_key);
     buf_clear(&s->key);
     layout_fence_key_append(&s->key, line->keyspace, line->user_key);
@@ -33,7 +33,7 @@ static bool claim_holds(const struct machine *m, const struct machine_step *s,
 /* Replicas do not read the same ones: a look takes nothing of what other
  * commands need, nor a place among it; and what is looked at is not shorter
  * than what is left of a record that is cut off. */
-_Static_assert((int)LAYOUT_VALUE_HEADER_BYTES <= (int)FETCH_CUT_BYTES &&
+_Static_assert((int)LAYOUT_HEADS_BYTES <= (int)FETCH_CUT_BYTES &&
                    (int)LAYOUT_FENCE_BYTES <= (int)FETCH_CUT_BYTES,
                "enough is left of what is cut off");
 
@@ -76,9 +76,11 @@ static uint64_t deadline_now(const struct machine_step *s,
     if (!row->now.present)
         return 0;
     /* machine_fetched() has looked at those of the store. */
-    if (kind == LAYOUT_DATA ? layout_value_parse(record, &v)
-                            : layout_fence_parse(record, &f))
+    if (kind != LAYOUT_FENCE ? layout_value_parse(record, &v)
+                             : layout_fence_parse(record, &f))
         assert(!"a record that was not checked");
+    if (kind == LAYOUT_FIELDS)
+        return layout_fields_due(v.flags, v.bytes);
     if (row->now.moved)
         return row->now.deadline;
     return kind == LAYOUT_DATA ? v.expire_at_ms : f.drop_after_ms;
@@ -127,10 +129,10 @@ static bool sweep_line(struct doing *d, const struct sweep_line *told)
     }
     d->keyspace = line->keyspace;
     now = row ? deadline_now(s, row, line->kind) : told->held;
-    due = now && !machine_live(now, s->clock_ms);
+    due = line->kind != LAYOUT_FIELDS && !machine_live(now, s->clock_ms);
     if (now == line->deadline && !due) {
-        /* The line is true, and early: whoever proposed it has passed it by and
-         * has to come back. */
+        /* The line is true, and early, or HSWEEP has left fields: whoever
+         * proposed it has passed it by and has to come back. */
         expiry_add(&d->m->expiry, line->deadline);
         return false;
     }

@@ -169,6 +169,7 @@ void machine_delete(struct doing *d, const struct operation *o,
         return;
     }
     machine_bury(d, &c.holds);
+    machine_fields_move(d, o->key, c.fields_due, 0);
     machine_remove(d, o->key, c.row, c.v.expire_at_ms);
     machine_change(d, CHANGE_DELETE, o->key, (struct piece){0}, &c);
 }

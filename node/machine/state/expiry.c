@@ -17,6 +17,15 @@ uint64_t sweep_held(struct slice record)
     return v.expire_at_ms;
 }
 
+uint64_t sweep_fields_held(struct slice record)
+{
+    struct layout_value v;
+
+    return layout_value_parse(record, &v) == STATUS_OK
+               ? layout_fields_due(v.flags, v.bytes)
+               : SWEEP_UNKNOWN;
+}
+
 void sweep_begin(struct buf *out)
 {
     buf_clear(out);
@@ -28,7 +37,7 @@ enum { LINE_TRUE = 'D', LINE_NONE = 'N', LINE_OTHER = 'O' };
 
 static uint8_t line_kind(const struct sweep_line *l)
 {
-    if (l->held == SWEEP_UNKNOWN)
+    if (l->held == SWEEP_UNKNOWN || l->of.kind == LAYOUT_FIELDS)
         return l->of.kind;
     assert(l->of.kind == LAYOUT_DATA);
     if (!l->held)
@@ -66,7 +75,7 @@ static enum status read_claim(struct reader *in, struct sweep_line *out)
     uint8_t kind = out->of.kind;
 
     out->held = SWEEP_UNKNOWN;
-    if (kind == LAYOUT_DATA || kind == LAYOUT_FENCE)
+    if (kind == LAYOUT_DATA || kind == LAYOUT_FENCE || kind == LAYOUT_FIELDS)
         return STATUS_OK;
     out->of.kind = LAYOUT_DATA;
     switch (kind) {

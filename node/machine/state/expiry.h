@@ -36,6 +36,11 @@
  * in any case: counted keyspaces, and entries that list what was before.
  * Whether the deadline has come is decided by the entry's clock, as ever.
  *
+ * FIELDS. A hash whose fields have deadlines has a line of the kind 'H' for the
+ * earliest. The leader proposes the call HSWEEP for it, which removes some
+ * expired fields and so moves the line, and then a SWEEP of the line. That only
+ * drops it if it is stale; else the leader comes back to it.
+ *
  * Pure. The bound is a help, never a reason to decide anything: replicas with
  * different bounds do the same. */
 #ifndef NODE_MACHINE_STATE_EXPIRY_H
@@ -63,8 +68,8 @@ enum {
  *   u32 lines | lines: u64 deadline | u8 kind | u32 keyspace | u16 size | key |
  *                      [u64 held]
  *
- * The kind is the record's, 'd' or 'f', in a line that claims nothing. One of a
- * data record may claim until when that is kept: 'D': until the line's
+ * The kind is the record's, 'd' or 'f', or 'H', in a line that claims nothing.
+ * One of a data record may claim until when that is kept: 'D': until the line's
  * deadline; 'N': there is no record, or without a deadline; 'O': until `held`,
  * which stands in such lines only. */
 
@@ -79,6 +84,8 @@ struct sweep_line {
 /* What a line may claim of this record, of which the header is enough. Nothing
  * of a collection: who removes it has to know its type and its tree. */
 uint64_t sweep_held(struct slice record);
+/* The deadline of its true line 'H'. For the leader only: it is no claim. */
+uint64_t sweep_fields_held(struct slice record);
 
 void sweep_begin(struct buf *out);
 /* `out` holds what sweep_begin() began. */

@@ -315,7 +315,7 @@ enum status remote_walk(struct remote *t, struct slice prefix,
 
     if (list && list->state == UNKNOWN && st != STATUS_UNAVAILABLE) {
         list->list.left = UINT32_MAX;
-        want(t, list, LAYOUT_VALUE_HEADER_BYTES);
+        want(t, list, LAYOUT_EXPIRY_BYTES);
         return STATUS_INCOMPLETE;
     }
     for (size_t at = 0; st == STATUS_OK && at < t->all.size;

@@ -90,10 +90,10 @@ static bool holds(struct pass *x, const struct exec_check *check)
         script_context_stop(&x->context, STATUS_DENIED, NULL);
     buf_clear(&x->name);
     layout_data_key_append(&x->name, x->r->keyspace, check->key);
-    if (pass_record(x, buf_slice(&x->name), LAYOUT_VALUE_HEADER_BYTES, &found))
+    if (pass_record(x, buf_slice(&x->name), LAYOUT_EXPIRY_BYTES, &found))
         script_context_stop(&x->context, layout_value_parse(found.record, &v),
                             NULL);
-    if (v.expire_at_ms && v.expire_at_ms <= x->r->clock_ms)
+    if (layout_value_expired(&v, x->r->clock_ms))
         v = (struct layout_value){0};
     return absent && !found.written && v.version == check->version &&
            (!v.version || v.expire_at_ms == check->deadline);

@@ -59,12 +59,15 @@ static void assign_elements(struct call *c, const struct assign_head *head)
                                        : collection_open(c, key, head->type);
 
     while (k && reader_left(&r) && !call_lost(c)) {
-        struct element e;
+        struct element e = {0};
         uint64_t score;
         e.name = reader_bytes(&r, reader_u32(&r));
         e.value = reader_bytes(&r, reader_u32(&r));
         score = reader_u64(&r);
-        memcpy(&e.score, &score, sizeof score);
+        if (head->type == LAYOUT_TYPE_HASH)
+            e.deadline = score;
+        else
+            memcpy(&e.score, &score, sizeof score);
         if (r.failed || isnan(e.score))
             call_syntax_error(c);
         else if (head->type == LAYOUT_TYPE_LIST)
@@ -129,6 +132,8 @@ static bool extract_element(void *arg, const struct element *e)
     struct extracting *x = arg;
     struct buf *out = x->c->out;
 
+    if (!call_is_live(x->c, e->deadline))
+        return true;
     if (out->size > x->piece &&
         out->size - x->piece + e->name.size + e->value.size >
             ASSIGN_PIECE_BYTES) {
@@ -139,7 +144,10 @@ static bool extract_element(void *arg, const struct element *e)
     buf_append(out, e->name.data, e->name.size);
     buf_u32(out, (uint32_t)e->value.size);
     buf_append(out, e->value.data, e->value.size);
-    buf_append(out, &e->score, sizeof e->score);
+    if (e->deadline)
+        buf_u64(out, e->deadline);
+    else
+        buf_append(out, &e->score, sizeof e->score);
     return !call_lost(x->c);
 }
 

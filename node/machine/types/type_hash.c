@@ -1,4 +1,5 @@
-/* type_hash.c - the calls of hashes. HSCAN, HRANDFIELD: type_members.c. */
+/* type_hash.c - the calls of hashes. HSCAN, HRANDFIELD: type_members.c;
+ * those about deadlines: type_hash_expiry.c. */
 #include <stdio.h>
 
 #include "node/machine/calls/functions.h"
@@ -32,11 +33,16 @@ void call_hset(struct call *c)
         answer_integer(c->out, added);
 }
 
-/* The field of the call gets this value. */
+/* The field of the call gets this value, and keeps its deadline. */
 static void set_field(struct call *c, struct collection *k, struct slice value,
                       enum key_event key_event)
 {
-    collection_put(k, &(struct element){.name = c->words[2], .value = value});
+    struct element e = {.name = c->words[2], .value = value};
+
+    if (collection_has_deadlines(k) &&
+        !collection_field_deadline(k, e.name, &e.deadline))
+        e.deadline = 0;
+    collection_put(k, &e);
     collection_end(k, key_event);
 }
 
@@ -148,6 +154,8 @@ static bool answer_field(void *arg, const struct element *e)
 {
     struct call *c = arg;
 
+    if (!call_is_live(c, e->deadline))
+        return true;
     if (c->kind->number != CALL_HVALS)
         answer_bytes(c->out, e->name);
     if (c->kind->number != CALL_HKEYS)
@@ -165,6 +173,6 @@ void call_hgetall(struct call *c)
         collection_want_only(k, 0);
     answer_begin(c->out,
                  c->kind->number == CALL_HGETALL ? ANSWER_MAP : ANSWER_ARRAY,
-                 (uint32_t)collection_count(k));
+                 (uint32_t)collection_live_count(k));
     piece_walk(c, k, 0, collection_count(k), false, answer_field, c);
 }

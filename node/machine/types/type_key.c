@@ -53,14 +53,19 @@ static bool is_later(uint64_t a, uint64_t b)
     return b && (!a || a > b);
 }
 
+bool key_may_expire(uint32_t flags, uint64_t was, uint64_t deadline)
+{
+    return !(flags & (was ? OPERATION_EXPIRE_NX : OPERATION_EXPIRE_XX) ||
+             (flags & OPERATION_EXPIRE_GT && !is_later(deadline, was)) ||
+             (flags & OPERATION_EXPIRE_LT && !is_later(was, deadline)));
+}
+
 bool key_give_deadline(struct call *c, const struct operation *o,
                        const struct held *h)
 {
     uint64_t was = h->deadline, deadline = key_deadline_of(c, o);
 
-    if (o->flags & (was ? OPERATION_EXPIRE_NX : OPERATION_EXPIRE_XX) ||
-        (o->flags & OPERATION_EXPIRE_GT && !is_later(deadline, was)) ||
-        (o->flags & OPERATION_EXPIRE_LT && !is_later(was, deadline)))
+    if (!key_may_expire(o->flags, was, deadline))
         return false;
     if (deadline && deadline <= c->clock_ms) {
         call_remove(c, o->key);
@@ -195,8 +200,10 @@ static const char *encoding_of(struct call *c, const struct held *h)
                : call_word_integer(h->body, &unused) ? "int"
                                                      : "embstr";
     case LAYOUT_TYPE_HASH:
-        return is_small(c, type, HASH_LISTPACK_ENTRIES) ? "listpack"
-                                                        : "hashtable";
+        return !(h->flags & LAYOUT_FIELD_DEADLINES) &&
+                       is_small(c, type, HASH_LISTPACK_ENTRIES)
+                   ? "listpack"
+                   : "hashtable";
     case LAYOUT_TYPE_SET:
         return is_small(c, type, INTSET_ENTRIES) ? "intset" : "hashtable";
     case LAYOUT_TYPE_ZSET:

@@ -6,6 +6,8 @@
 
 /* What its TTL or DEADLINE says (args.h); 0: it has neither. */
 uint64_t key_deadline_of(const struct call *c, const struct operation *o);
+/* Do these OPERATION_EXPIRE_* let the deadline `was` become `deadline`? */
+bool key_may_expire(uint32_t flags, uint64_t was, uint64_t deadline);
 /* Do to a key that holds `h` what this OP_EXPIRE does. False: one of its
  * conditions does not hold. */
 bool key_give_deadline(struct call *c, const struct operation *o,

@@ -23,7 +23,7 @@ void call_members_count(struct call *c)
     struct collection *k = open_own(c);
 
     if (k)
-        answer_integer(c->out, (int64_t)collection_count(k));
+        answer_integer(c->out, (int64_t)collection_live_count(k));
 }
 
 void call_members_have(struct call *c)
@@ -115,7 +115,8 @@ static bool answer_scanned(void *arg, const struct element *e)
         call_stop(c, STATUS_TOO_LARGE);
         return false;
     }
-    if (s->pattern && !glob_match(*s->pattern, e->name))
+    if ((s->pattern && !glob_match(*s->pattern, e->name)) ||
+        !call_is_live(c, e->deadline))
         return true;
     answer_bytes(c->out, e->name);
     if (c->kind->family == FAMILY_HASH)
@@ -218,11 +219,75 @@ static uint32_t *draw_different(struct call *c, uint32_t count, uint32_t n)
     return places;
 }
 
+/* The places of a hash's fields that have not expired. */
+struct live_places {
+    struct call *c;
+    uint32_t *v;
+    uint32_t n, most, at;
+};
+
+static bool note_live(void *arg, const struct element *e)
+{
+    struct live_places *x = arg;
+
+    if (x->n < x->most && call_is_live(x->c, e->deadline))
+        x->v[x->n++] = x->at;
+    x->at++;
+    return x->n < x->most;
+}
+
+/* Draw from all places, and pass over expired fields. False: that would take
+ * longer than a walk, or has found too few. */
+static bool sample_live(struct collection *k, uint32_t live, bool again,
+                        struct live_places *x)
+{
+    uint32_t count = (uint32_t)collection_count(k), *tried;
+    uint64_t tries = (2 * (uint64_t)x->most + 16) * (count / live + 1);
+    struct element e;
+
+    if (tries >= count || tries > 2 * (uint64_t)PICKS_MAX)
+        return false;
+    tried = again ? NULL : draw_different(x->c, count, (uint32_t)tries);
+    for (uint32_t i = 0; i < tries && x->n < x->most && !call_lost(x->c); i++) {
+        x->at = tried ? tried[i] : draw(x->c, count);
+        if (!collection_at(k, x->at, &e))
+            e.deadline = 0; /* the call runs again */
+        note_live(x, &e);
+    }
+    return x->n == x->most;
+}
+
+/* The places of `n` fields, in a hash of which only `live` have not expired.
+ * NULL: the call has stopped. */
+static uint32_t *draw_live(struct call *c, struct collection *k, uint32_t live,
+                           uint32_t n, bool again)
+{
+    struct live_places some = {c, call_alloc(c, n * sizeof *some.v), .most = n};
+    struct live_places all = {c, .most = live};
+    uint32_t *drawn;
+
+    if (!some.v || sample_live(k, live, again, &some))
+        return some.v;
+    all.v = call_alloc(c, live * sizeof *all.v);
+    if (all.v)
+        collection_walk(k, 0, collection_count(k), false, note_live, &all);
+    drawn = again ? NULL : draw_different(c, live, n);
+    if (all.n < live)
+        call_stop(c, STATUS_CORRUPT);
+    if (!all.v || call_over(c))
+        return NULL;
+    for (uint32_t i = 0; i < n; i++)
+        some.v[i] = all.v[drawn ? drawn[i] : draw(c, live)];
+    return some.v;
+}
+
 /* A fourth word has been checked: it asks for values or scores. */
 static bool answer_picked(void *arg, const struct element *e)
 {
     struct call *c = arg;
 
+    if (!call_is_live(c, e->deadline))
+        return true;
     answer_bytes(c->out, e->name);
     if (c->n == 4 && c->kind->family == FAMILY_HASH)
         answer_bytes(c->out, e->value);
@@ -242,12 +307,18 @@ static void answer_place(struct call *c, struct collection *k, uint32_t place)
 /* Answer with one of them, and give its place; or with null. */
 static uint32_t pick_one(struct call *c, struct collection *k)
 {
-    uint32_t place = collection_count(k) ? draw(c, collection_count(k)) : 0;
+    uint32_t live = (uint32_t)collection_live_count(k), place = 0;
+    const uint32_t *drawn;
 
-    if (collection_count(k))
-        answer_place(c, k, place);
-    else
+    if (!live) {
         answer_null(c->out);
+        return 0;
+    }
+    if (live == collection_count(k))
+        place = draw(c, live);
+    else if ((drawn = draw_live(c, k, live, 1, true)))
+        place = *drawn;
+    answer_place(c, k, place);
     return place;
 }
 
@@ -257,9 +328,10 @@ static uint32_t *pick(struct call *c, struct collection *k, uint64_t n,
                       bool again, enum answer_kind kind)
 {
     uint32_t count = (uint32_t)collection_count(k), *places = NULL;
+    uint32_t live = (uint32_t)collection_live_count(k);
 
-    if (!count || (!again && n >= count)) {
-        answer_begin(c->out, kind, count);
+    if (!live || (!again && n >= live)) {
+        answer_begin(c->out, kind, live);
         piece_walk(c, k, 0, count, false, answer_picked, c);
         return NULL;
     }
@@ -268,8 +340,12 @@ static uint32_t *pick(struct call *c, struct collection *k, uint64_t n,
         return NULL;
     }
     answer_begin(c->out, kind, (uint32_t)n);
-    if (n && !again)
+    if (n && live < count) {
+        places = draw_live(c, k, live, (uint32_t)n, again);
+        again = false; /* all are drawn */
+    } else if (n && !again) {
         places = draw_different(c, count, (uint32_t)n);
+    }
     for (uint32_t i = 0; i < n && (again || places) && !call_lost(c); i++)
         answer_place(c, k, again ? draw(c, count) : places[i]);
     return places;

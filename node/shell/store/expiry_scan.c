@@ -39,6 +39,7 @@ struct look_job {
     struct buf data_keys;
     struct slice *key;
     unsigned *line;       /* whose it is */
+    bool *of_fields;      /* that line is about a hash's fields */
     unsigned n_records;
     struct buf kept;      /* u32 record, u32 size, its bytes; each */
 };
@@ -80,21 +81,24 @@ static void list_records(struct look_job *j)
         j->held[i] = SWEEP_UNKNOWN;
         if (layout_deadline_key_parse(reader_bytes(&in, reader_u32(&in)),
                                       &line) != STATUS_OK ||
-            line.kind != LAYOUT_DATA)
+            (line.kind != LAYOUT_DATA && line.kind != LAYOUT_FIELDS))
             continue;
         layout_data_key_append(&j->data_keys, line.keyspace, line.user_key);
         j->key[j->n_records] = slice_of(j->data_keys.data + begin,
                                         j->data_keys.size - begin);
+        j->of_fields[j->n_records] = line.kind == LAYOUT_FIELDS;
         j->line[j->n_records++] = i;
     }
 }
 
 /* Errors are for who has to know the record: here nothing is known then. */
-static uint64_t held_until(enum status st, struct slice record)
+static uint64_t held_until(enum status st, struct slice record, bool of_fields)
 {
     if (st == STATUS_NOT_FOUND)
         return 0;
-    return st == STATUS_OK ? sweep_held(record) : SWEEP_UNKNOWN;
+    if (st != STATUS_OK)
+        return SWEEP_UNKNOWN;
+    return of_fields ? sweep_fields_held(record) : sweep_held(record);
 }
 
 /* Copies: what is pinned holds more than its own bytes. */
@@ -117,11 +121,12 @@ static size_t read_some(struct look_job *j, unsigned first, unsigned n)
     size_t bytes = 0;
 
     if (store_multi_get_some(store_view_store(j->job.view), j->job.view,
-                             j->key + first, n, LAYOUT_VALUE_HEADER_BYTES,
+                             j->key + first, n, LAYOUT_EXPIRY_BYTES,
                              STORE_ANY, values, statuses) != STATUS_OK)
         j->keep = false;
     for (unsigned i = 0; i < n; i++) {
-        j->held[j->line[first + i]] = held_until(statuses[i], values[i].bytes);
+        j->held[j->line[first + i]] =
+            held_until(statuses[i], values[i].bytes, j->of_fields[first + i]);
         bytes += values[i].bytes.size;
         if (statuses[i] == STATUS_OK && values[i].bytes.size == values[i].size)
             keep(j, first + i, values[i].bytes);
@@ -137,6 +142,7 @@ static void read_records(struct look_job *j)
     j->held = xcalloc(j->n, sizeof *j->held);
     j->key = xcalloc(j->n, sizeof *j->key);
     j->line = xcalloc(j->n, sizeof *j->line);
+    j->of_fields = xcalloc(j->n, sizeof *j->of_fields);
     list_records(j);
     for (unsigned i = 0; i < j->n_records;) {
         unsigned now = MIN_OF(n, j->n_records - i);
@@ -157,6 +163,7 @@ static void records_free(struct look_job *j)
     free(j->held);
     free(j->key);
     free(j->line);
+    free(j->of_fields);
     buf_release(&j->kept);
     buf_release(&j->data_keys);
 }
