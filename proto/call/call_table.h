@@ -185,6 +185,19 @@
     X(XAUTOCLAIM, 152, "xautoclaim", xautoclaim,                               \
       STREAM, -6, W | T | F, 1, 1, 1, 0)                                       \
     X(XINFO, 153, "xinfo", xinfo, STREAM, -2, 0, 2, 2, 1, 0)                   \
-    X(XSETID, 154, "xsetid", xsetid, STREAM, -3, W | A | F, 1, 1, 1, 0)
+    X(XSETID, 154, "xsetid", xsetid, STREAM, -3, W | A | F, 1, 1, 1, 0)        \
+    X(HEXPIRE, 155, "hexpire", hexpire, HASH, -6, W | F, 1, 1, 1, 0)           \
+    X(HPEXPIRE, 156, "hpexpire", hexpire, HASH, -6, W | F, 1, 1, 1, 0)         \
+    X(HEXPIREAT, 157, "hexpireat", hexpire, HASH, -6, W | F, 1, 1, 1, 0)       \
+    X(HPEXPIREAT, 158, "hpexpireat", hexpire, HASH, -6, W | F, 1, 1, 1, 0)     \
+    X(HPERSIST, 159, "hpersist", hpersist, HASH, -5, W | F, 1, 1, 1, 0)        \
+    X(HTTL, 160, "httl", httl, HASH, -5, F, 1, 1, 1, 0)                        \
+    X(HPTTL, 161, "hpttl", httl, HASH, -5, F, 1, 1, 1, 0)                      \
+    X(HEXPIRETIME, 162, "hexpiretime", httl, HASH, -5, F, 1, 1, 1, 0)          \
+    X(HPEXPIRETIME, 163, "hpexpiretime", httl, HASH, -5, F, 1, 1, 1, 0)        \
+    X(HSETEX, 164, "hsetex", hsetex, HASH, -6, W | A | F, 1, 1, 1, 0)          \
+    X(HGETEX, 165, "hgetex", hgetex, HASH, -5, W | T | F, 1, 1, 1, 0)          \
+    X(HGETDEL, 166, "hgetdel", hgetdel, HASH, -5, W | T | F, 1, 1, 1, 0)       \
+    X(HSWEEP, 167, "hsweep", hsweep, HASH, 3, W | I, 1, 1, 1, 0)
 
 #endif

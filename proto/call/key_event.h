@@ -61,7 +61,11 @@
     X(XGROUP_DESTROY, 50, "xgroup-destroy", STREAM)                            \
     X(XGROUP_CREATECONSUMER, 51, "xgroup-createconsumer", STREAM)              \
     X(XGROUP_DELCONSUMER, 52, "xgroup-delconsumer", STREAM)                    \
-    X(XSETID, 53, "xsetid", STREAM)
+    X(XSETID, 53, "xsetid", STREAM)                                            \
+    X(HEXPIRE, 54, "hexpire", HASH)                                            \
+    X(HPERSIST, 55, "hpersist", HASH)                                          \
+    X(HEXPIRED, 56, "hexpired", HASH) /* by the clock */                       \
+    X(HEXPIRED_AT_ONCE, 57, "hexpired", HASH) /* by a time in the past */
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* not told */
