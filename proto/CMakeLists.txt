@@ -39,6 +39,7 @@ add_library(coat_proto STATIC
   map/map_move.c map/map_recover.c map/recover.c map/slot_balance.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/watch.c
+  rdb/rdb_io.c
   $<TARGET_OBJECTS:coat_pb>)
 add_dependencies(coat_proto coat_pb)
 set_property(TARGET coat_proto PROPERTY POSITION_INDEPENDENT_CODE ON)

@@ -156,7 +156,7 @@ PURE_SYMBOLS = (
     r"strto(u?ll?|ull)|__isoc23_strtou?ll?|__ctype_b_loc|"
     r"strtod|"  # no locale is ever set: node/machine/ops/machine_number.c
     r"__errno_location|"  # for the range of what strtod has read
-    r"XXH.*|crc32_iscsi|crc16_t10dif.*|protobuf_c_.*|raft_.*|"
+    r"XXH.*|crc32_iscsi|crc64_jones_refl|crc16_t10dif.*|protobuf_c_.*|raft_.*|"
     r"__udivti3|__umodti3|__popcountdi2|__tls_get_addr")
 
 # ---- words ----
