@@ -3,7 +3,7 @@
 
 #include "client/engine/pieces.h"
 #include "client/operate.h"
-#include "proto/call/eval.h"
+#include "proto/call/function.h"
 
 enum { RUN_ANSWER_MAX = 1 << 30 }; /* as coatcheck_run.h says */
 
@@ -33,11 +33,24 @@ static const char *refusal(const struct call_words *w)
     return NULL;
 }
 
-/* Make `o`, which borrows from `value`; gives why not, or NULL. */
-static const char *encode(const struct slice *words, uint32_t n,
-                          uint32_t chance, struct buf *value,
-                          struct operation *o)
+/* Requests are routed, and canceled, by their slot in the client's keyspace.
+ * That of the default keyspace is also the slot of the library store. */
+static const char *encode_function(const struct coat_client *c,
+                                   const struct slice *words, uint32_t n,
+                                   struct buf *value, struct operation *o)
 {
+    const char *keyspace = c->settings.keyspace;
+
+    if (keyspace[0] && strcmp(keyspace, "default") != 0)
+        return "FUNCTION applies to all keyspaces: run it in the default one";
+    return n < 2 ? wrong_number : function_encode(words + 1, n - 1, value, o);
+}
+
+/* Make `o`, which borrows from `value`; gives why not, or NULL. */
+static const char *encode(struct coat_client *c, const struct slice *words,
+                          uint32_t n, struct buf *value, struct operation *o)
+{
+    uint32_t chance = (uint32_t)rng_next(&c->rng);
     struct call_words w = {call_kind_named(words[0]), words, n};
     bool reads = call_word_is(words[0], "EVAL_RO");
     const char *why;
@@ -45,6 +58,12 @@ static const char *encode(const struct slice *words, uint32_t n,
     if (reads || call_word_is(words[0], "EVAL"))
         return n < 3 ? wrong_number
                      : eval_encode(words + 1, n - 1, reads, value, o);
+    reads = call_word_is(words[0], "FCALL_RO");
+    if (reads || call_word_is(words[0], "FCALL"))
+        return n < 3 ? wrong_number
+                     : function_encode_call(words + 1, n - 1, reads, value, o);
+    if (call_word_is(words[0], "FUNCTION"))
+        return encode_function(c, words, n, value, o);
     why = refusal(&w);
     if (!why)
         call_encode(&w, chance, value, o);
@@ -59,7 +78,7 @@ static enum coat_status submit(struct coat_client *c, struct slice *words,
     struct operation o;
     enum coat_status rv;
 
-    c->why = encode(words, n, (uint32_t)rng_next(&c->rng), &value, &o);
+    c->why = encode(c, words, n, &value, &o);
     if (c->why)
         rv = COAT_INVALID;
     else if (o.op == OP_LOOK)

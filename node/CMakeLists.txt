@@ -9,6 +9,7 @@ pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 add_library(coat_shell STATIC
   shell/background.c shell/doors.c shell/failpoint.c shell/log_limit.c
   shell/log_writer.c shell/loop.c shell/node.c shell/scripts.c shell/start.c
+  shell/libraries.c
   shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
   shell/datadir/damaged_data.c shell/datadir/datadir.c shell/datadir/doubt.c
   shell/datadir/files.c shell/datadir/orphan_stores.c shell/datadir/removed.c
@@ -69,6 +70,7 @@ add_library(coat_front STATIC
   front/redis/commands/multi.c front/redis/commands/object.c
   front/redis/commands/rename.c front/redis/commands/scan.c
   front/redis/commands/scan_page.c front/redis/commands/script.c
+  front/redis/commands/function.c
   front/redis/commands/string.c front/redis/commands/watch.c
   front/redis/pubsub/broadcast.c front/redis/pubsub/broadcast_message.c
   front/redis/pubsub/channels.c front/redis/pubsub/deliveries.c

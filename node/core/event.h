@@ -85,6 +85,8 @@ struct request {
     instant deadline;           /* monotonic */
     struct blob *memory;        /* of a large operation: if all its slices lie
                                    here they need not be copied; or NULL */
+    bool internal_keyspace;     /* the shell's own read in
+                                   EVAL_SHELF_KEYSPACE, which has no name */
 };
 
 static inline enum read_mode read_mode_of(const struct operation *o)

@@ -9,6 +9,7 @@
 #include "proto/auth/access_change.h"
 #include "proto/backup/backup.h"
 #include "proto/base/log.h"
+#include "proto/call/function.h"
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
 
@@ -183,6 +184,7 @@ static bool describe(const struct operation *o, char *text, size_t size)
     struct access_change users;
     struct backup_ask backup;
     struct map_change map;
+    struct eval e;
 
     if (o->op == OP_KEYSPACE)
         snprintf(text, size, "keyspace_%s name=%s", keyspace_verb(o->value),
@@ -198,6 +200,10 @@ static bool describe(const struct operation *o, char *text, size_t size)
              backup_ask_decode(o->value, &backup) == STATUS_OK &&
              (backup.what == BACKUP_PIN || backup.what == BACKUP_HOLD))
         snprintf(text, size, "backup group=%u", backup.group);
+    else if (eval_is_of_libraries(o) && eval_decode(o, &e) == STATUS_OK &&
+             e.kind == EVAL_LIBRARIES_CHANGE)
+        snprintf(text, size, "function_%s",
+                 function_subcommand_name(function_subcommand_of(&e)));
     else
         return false;
     return true;

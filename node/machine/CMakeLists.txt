@@ -6,6 +6,7 @@ add_library(coat_machine STATIC
   calls/args.c calls/call.c calls/dispatch.c calls/piece.c calls/read_call.c
   calls/scratch_host.c calls/scratch_rows.c calls/script_context.c
   calls/script_run.c calls/script_scan.c calls/script_store.c
+  calls/library_set.c calls/library_store.c
   collection/collection.c collection/packed.c collection/page.c
   collection/paged.c collection/pager.c collection/tree.c
   collection/tree_change.c

@@ -18,10 +18,14 @@ struct interpreter {
     struct sandbox sandbox;
     int compiled;       /* in the registry: functions by their sources */
     unsigned n_compiled;
+    const struct library_set *libraries;
+    int opened;         /* in the registry: tables of callbacks by library, */
+    uint64_t version;   /* ... of this version of the set */
 
     /* Of the script at hand. */
-    struct slice source;
+    struct slice source;       /* or its function's name */
     const struct eval *script; /* NULL: it is only compiled */
+    struct buf *functions;     /* of a library that is being loaded */
     struct buf *answer;
     char where[96];     /* of its error; empty: unknown */
 };
@@ -80,7 +84,7 @@ static int note_error(lua_State *L)
 
 static void answer_error(lua_State *L, struct interpreter *i)
 {
-    char sha[EVAL_SHA_BYTES + 1] = "";
+    char name[LIBRARY_NAME_MAX + 1] = ""; /* or the SHA */
 
     if (lua_istable(L, -1)) {
         lua_pushliteral(L, "err");
@@ -94,9 +98,12 @@ static void answer_error(lua_State *L, struct interpreter *i)
                         : lua_toboolean(L, -1)  ? "true"
                                                 : "false");
     }
-    sha_of(i->source, sha);
+    if (i->script->flags & EVAL_FUNCTION)
+        memcpy(name, i->source.data, i->source.size);
+    else
+        sha_of(i->source, name);
     if (i->where[0])
-        lua_pushfstring(L, "%s script: %s, on %s.", lua_tostring(L, -1), sha,
+        lua_pushfstring(L, "%s script: %s, on %s.", lua_tostring(L, -1), name,
                         i->where);
     values_line(i->answer, ANSWER_ERROR, sandbox_string(L, -1));
 }
@@ -106,6 +113,9 @@ static bool refuse(struct interpreter *i, const char *error)
     values_line(i->answer, ANSWER_ERROR, slice_str(error));
     return false;
 }
+
+static const char writes_in_read_only[] =
+    "ERR Can not execute a script with write flag using *_ro command.";
 
 /* ---- a script ---- */
 
@@ -131,37 +141,45 @@ static bool compile(lua_State *L, struct interpreter *i, size_t skipped)
     return true;
 }
 
-/* Into the table on top. */
-static void set_words(lua_State *L, const char *name, struct reader *r,
-                      uint32_t n)
+static void push_words(lua_State *L, struct reader *r, uint32_t n)
 {
     lua_createtable(L, (int)n, 0);
     for (uint32_t k = 0; k < n; k++) {
         sandbox_push(L, eval_word(r));
         lua_rawseti(L, -2, (int)k + 1);
     }
-    lua_setfield(L, -2, name);
 }
 
-/* Its function is on top. The one before it may have used setfenv(). */
-static void call(lua_State *L, struct interpreter *i)
+/* Push the table of keys and the table of arguments. */
+static void push_arguments(lua_State *L, const struct eval *e)
 {
-    const struct eval *e = i->script;
     struct reader r = reader_of(e->words);
 
     eval_word(&r);
+    push_words(L, &r, e->n_keys);
+    push_words(L, &r, e->n_words - e->n_keys - 1);
+}
+
+/* Pop two values into KEYS and ARGV. An earlier script may have replaced the
+ * thread's globals with setfenv(). */
+static void set_globals(lua_State *L, const struct interpreter *i)
+{
     lua_rawgeti(L, LUA_REGISTRYINDEX, i->sandbox.globals);
-    set_words(L, "KEYS", &r, e->n_keys);
-    set_words(L, "ARGV", &r, e->n_words - e->n_keys - 1);
+    lua_insert(L, -3);
+    lua_setfield(L, -3, "ARGV");
+    lua_setfield(L, -2, "KEYS");
     lua_pop(L, 1);
     lua_rawgeti(L, LUA_REGISTRYINDEX, i->sandbox.stand_in);
-    lua_pushvalue(L, -1);
     lua_replace(L, LUA_GLOBALSINDEX);
-    lua_setfenv(L, -2);
+}
+
+/* A function and its `n` arguments are on top. */
+static void call(lua_State *L, struct interpreter *i, int n)
+{
     lua_pushcfunction(L, note_error);
-    lua_insert(L, -2);
+    lua_insert(L, -2 - n);
     i->where[0] = '\0';
-    if (!lua_pcall(L, 0, 1, -2))
+    if (!lua_pcall(L, n, 1, -2 - n))
         values_answer(L, i->answer);
     else if (i->sandbox.context->stop == STATUS_OK)
         answer_error(L, i);
@@ -179,17 +197,82 @@ static int play(lua_State *L)
     if (!compile(L, i, first.size))
         return 0;
     if (asked && first.size && !first.no_writes)
-        return refuse(i, "ERR Can not execute a script with write flag using "
-                         "*_ro command.");
+        return refuse(i, writes_in_read_only);
     i->sandbox.read_only = asked || first.no_writes;
     if (i->script) {
-        call(L, i);
+        push_arguments(L, i->script);
+        set_globals(L, i);
+        lua_pushvalue(L, LUA_GLOBALSINDEX);
+        lua_setfenv(L, -2);
+        call(L, i, 0);
         return 0;
     }
     sha_of(i->source, sha);
     answer_bytes(i->answer, slice_of(sha, sizeof sha));
     return 0;
 }
+
+/* ---- a function ---- */
+
+/* Push its callback; false: an error is answered instead. A library's code runs
+ * when the first of its functions is called. */
+static bool push_callback(lua_State *L, struct interpreter *i,
+                          const struct library_function *f)
+{
+    if (i->version != i->libraries->version) {
+        lua_newtable(L);
+        lua_rawseti(L, LUA_REGISTRYINDEX, i->opened);
+        i->version = i->libraries->version;
+    }
+    lua_rawgeti(L, LUA_REGISTRYINDEX, i->opened);
+    lua_rawgeti(L, 1, (int)f->library + 1);
+    if (lua_isnil(L, -1)) {
+        if (!library_open(L, i->libraries->libraries[f->library].code))
+            return refuse(i, lua_tostring(L, -1));
+        lua_pushvalue(L, -1);
+        lua_rawseti(L, 1, (int)f->library + 1);
+    }
+    library_push_key(L, f->name);
+    lua_rawget(L, -2);
+    return lua_isfunction(L, -1) || refuse(i, library_set_damaged);
+}
+
+static int run_function(lua_State *L)
+{
+    struct interpreter *i = interpreter_of(L);
+    const struct library_function *f =
+        library_set_find(i->libraries, i->source);
+
+    if (!f)
+        return refuse(i, i->libraries->damaged ? library_set_damaged
+                                               : "ERR Function not found");
+    i->source = f->name;
+    i->sandbox.read_only = f->flags & LIBRARY_NO_WRITES;
+    if (i->script->flags & EVAL_READ_ONLY && !i->sandbox.read_only)
+        return refuse(i, writes_in_read_only);
+    lua_settop(L, 0);
+    if (!push_callback(L, i, f))
+        return 0;
+    lua_pushnil(L); /* it must not see the last script's KEYS and ARGV */
+    lua_pushnil(L);
+    set_globals(L, i);
+    push_arguments(L, i->script);
+    call(L, i, 2);
+    return 0;
+}
+
+static int list_functions(lua_State *L)
+{
+    struct interpreter *i = interpreter_of(L);
+    const struct buf *functions = &i->sandbox.library.functions;
+
+    if (!library_open(L, i->source))
+        return refuse(i, lua_tostring(L, -1));
+    buf_append(i->functions, functions->data, functions->size);
+    return 0;
+}
+
+/* ---- runs ---- */
 
 static void tidy(struct interpreter *i, bool stopped)
 {
@@ -206,7 +289,8 @@ static void tidy(struct interpreter *i, bool stopped)
         buf_release(&s->text);
 }
 
-static void perform(struct interpreter *i, struct script_context *c)
+static void perform(struct interpreter *i, struct script_context *c,
+                    lua_CFunction what)
 {
     struct sandbox *s = &i->sandbox;
 
@@ -215,9 +299,11 @@ static void perform(struct interpreter *i, struct script_context *c)
         lua_newtable(s->L);
         i->compiled = luaL_ref(s->L, LUA_REGISTRYINDEX);
         i->n_compiled = 0;
+        lua_newtable(s->L);
+        i->opened = luaL_ref(s->L, LUA_REGISTRYINDEX);
     }
     sandbox_enter(s, c);
-    if (lua_cpcall(s->L, play, NULL))
+    if (lua_cpcall(s->L, what, NULL))
         script_context_stop(c, STATUS_INVALID,
                             "ERR Script has exceeded a limit of Lua: "
                             "nothing was written");
@@ -233,7 +319,12 @@ static void run(void *interpreter, struct script_context *c,
     i->source = eval_word(&r);
     i->script = script;
     i->answer = answer;
-    perform(i, c);
+    if (!(script->flags & EVAL_FUNCTION))
+        perform(i, c, play);
+    else if (i->libraries)
+        perform(i, c, run_function);
+    else
+        script_context_stop(c, STATUS_UNAVAILABLE, NULL);
 }
 
 static void only_compile(void *interpreter, struct script_context *c,
@@ -244,7 +335,25 @@ static void only_compile(void *interpreter, struct script_context *c,
     i->source = source;
     i->script = NULL;
     i->answer = answer;
-    perform(i, c);
+    perform(i, c, play);
+}
+
+static void load_library(void *interpreter, struct script_context *c,
+                         struct slice code, struct buf *functions,
+                         struct buf *answer)
+{
+    struct interpreter *i = interpreter;
+
+    i->source = code;
+    i->functions = functions;
+    i->answer = answer;
+    perform(i, c, list_functions);
+}
+
+void interpreter_use_libraries(struct interpreter *i,
+                               const struct library_set *set)
+{
+    i->libraries = set;
 }
 
 void interpreter_lend(struct interpreter *i, struct script_context_tools *tools)
@@ -252,4 +361,5 @@ void interpreter_lend(struct interpreter *i, struct script_context_tools *tools)
     tools->interpreter = i;
     tools->run = run;
     tools->compile = only_compile;
+    tools->load_library = load_library;
 }

@@ -1,4 +1,5 @@
-/* redis_api.c - the table `redis`, as Redis 7.0 has it for EVAL. */
+/* redis_api.c - the table `redis` of scripts and functions. The sandbox also
+ * gives it the name `server`, as Valkey does. */
 #include "node/script/sandbox.h"
 
 #include "node/script/sha.h"
@@ -231,6 +232,7 @@ void redis_api_open(lua_State *L)
         {"REPL_NONE", 0},           {"REPL_AOF", 1},
         {"REPL_SLAVE", 2},          {"REPL_REPLICA", 2},
         {"REPL_ALL", REPL_ALL},     {"REDIS_VERSION_NUM", 0x07000f},
+        {"VALKEY_VERSION_NUM", 0x090000},
     };
 
     luaL_register(L, "redis", functions);
@@ -240,5 +242,9 @@ void redis_api_open(lua_State *L)
     }
     lua_pushliteral(L, "7.0.15");
     lua_setfield(L, -2, "REDIS_VERSION");
+    lua_pushliteral(L, "9.0.0");
+    lua_setfield(L, -2, "VALKEY_VERSION");
+    lua_pushliteral(L, "valkey");
+    lua_setfield(L, -2, "SERVER_NAME");
     lua_pop(L, 1);
 }

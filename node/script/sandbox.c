@@ -201,6 +201,29 @@ static void stand_in(lua_State *L, int shown)
     lua_replace(L, real);
 }
 
+static void refuse_missing_fields(lua_State *L)
+{
+    lua_newtable(L);
+    lua_pushcfunction(L, refuse_global);
+    lua_setfield(L, -2, "__index");
+    lua_setmetatable(L, -2);
+}
+
+void sandbox_seal(lua_State *L)
+{
+    refuse_missing_fields(L);
+    stand_in(L, 0);
+}
+
+void sandbox_show_globals(lua_State *L, int reference)
+{
+    lua_rawgeti(L, LUA_REGISTRYINDEX, sandbox_of(L)->stand_in);
+    lua_getmetatable(L, -1);
+    lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
+    lua_setfield(L, -2, "__index");
+    lua_pop(L, 2);
+}
+
 static void protect(lua_State *L, struct sandbox *s)
 {
     static const char *const libraries[] = {
@@ -218,6 +241,10 @@ static void protect(lua_State *L, struct sandbox *s)
         stand_in(L, shown);
         lua_setglobal(L, libraries[i]);
     }
+    lua_getglobal(L, "redis");
+    lua_setglobal(L, "server");
+    library_push_globals(L);
+    s->library.globals = luaL_ref(L, LUA_REGISTRYINDEX);
     lua_pushliteral(L, "");
     lua_getmetatable(L, -1);
     lua_newtable(L);
@@ -232,10 +259,7 @@ static void protect(lua_State *L, struct sandbox *s)
     lua_setglobal(L, "_G");
     s->stand_in = luaL_ref(L, LUA_REGISTRYINDEX);
     lua_pushvalue(L, LUA_GLOBALSINDEX);
-    lua_newtable(L);
-    lua_pushcfunction(L, refuse_global);
-    lua_setfield(L, -2, "__index");
-    lua_setmetatable(L, -2);
+    refuse_missing_fields(L);
     s->globals = luaL_ref(L, LUA_REGISTRYINDEX);
 }
 
@@ -282,5 +306,6 @@ void sandbox_close(struct sandbox *s)
         lua_close(s->L);
     buf_release(&s->words);
     buf_release(&s->text);
+    buf_release(&s->library.functions);
     *s = (struct sandbox){0};
 }

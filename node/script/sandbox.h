@@ -24,6 +24,12 @@ struct sandbox {
     size_t collect_at;
     bool spoiled;        /* the script has changed what others would see */
     int globals, stand_in, reals; /* in the registry */
+    struct {                      /* library.c */
+        int globals;              /* in the registry: those of its code */
+        int callbacks;            /* there too, while that runs; else 0 */
+        struct buf functions;     /* that it has registered: library_set.h */
+        const char *refusal;      /* why it must not; static */
+    } library;
 
     /* Of the script at hand. */
     bool read_only;
@@ -70,6 +76,12 @@ bool sandbox_real(lua_State *L, int index);
 /* Raise an error if it is one. */
 void sandbox_writable(lua_State *L, int index);
 
+/* Replace the table on top with a stand-in, in which reading a missing field is
+ * an error. */
+void sandbox_seal(lua_State *L);
+/* Lua code sees the table with this registry reference as its globals. */
+void sandbox_show_globals(lua_State *L, int reference);
+
 /* The function `name` of the table on top becomes `guard`, ... */
 void sandbox_guard(lua_State *L, const char *name, lua_CFunction guard);
 /* ... which goes on with the former one so, on the same stack. */
@@ -110,6 +122,16 @@ void structs_open(lua_State *L);
 
 /* What table.sort calls if the script gives it no function. */
 int builtins_less(lua_State *L);
+
+/* ---- library.c ---- */
+
+/* Push the globals for a library's code. */
+void library_push_globals(lua_State *L);
+/* Run a library's code and push the table of its callbacks. False: an error
+ * reply is pushed instead. */
+bool library_open(lua_State *L, struct slice code);
+/* Push the key in that table for a valid function name. */
+void library_push_key(lua_State *L, struct slice name);
 
 /* ---- values.c ---- */
 

@@ -3,7 +3,9 @@
 
 #include "node/core/shard.h"
 #include "node/shell/door.h"
+#include "node/shell/libraries.h"
 #include "node/shell/node.h"
+#include "node/shell/scripts.h"
 #include "node/shell/stop.h"
 
 /* NULL: the origin is no door's client. */
@@ -59,10 +61,12 @@ void doors_reply(struct loop *l, const struct effect *e)
 {
     const struct door *d = door_of(l, e->reply.to.conn);
 
-    if (!d)
+    if (!d && e->reply.to.conn != LIBRARIES_CONN)
         return;
     meter_reply(&l->meter, e, l->node->id, node_last_us());
-    if (e->reply.op == OP_WATCH)
+    if (!d)
+        libraries_on_reply(scripts_libraries(l->node->scripts), l, e);
+    else if (e->reply.op == OP_WATCH)
         d->watch_reply(l, e);
     else if (e->reply.op == OP_GET && e->reply.reply.expire_at)
         reply_as_of_now(l, d, e);

@@ -8,11 +8,13 @@
 #include "node/machine/calls/script_run.h"
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
+#include "node/shell/libraries.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/stores.h"
 #include "node/store/store_view.h"
+#include "proto/call/function.h"
 
 enum { SLOW_NICENESS = 10 };
 
@@ -25,6 +27,8 @@ struct job {
     unsigned kills;              /* there had been when it came */
     struct store_reader reader;
     instant begun;
+    struct libraries_request request;
+    struct library_set *libraries; /* NULL: not needed, or not available */
 };
 
 struct pool {
@@ -42,6 +46,7 @@ struct scripts {
     bool stopped;
     atomic_uint kills;
     struct sources *sources;
+    struct libraries *libraries;
 };
 
 static void pool_init(struct pool *p, struct scripts *all)
@@ -61,12 +66,24 @@ struct scripts *scripts_new(void)
     pool_init(&s->quick, s);
     pool_init(&s->slow, s);
     s->sources = sources_new(SOURCES_BYTES_MAX);
+    s->libraries = libraries_new();
     return s;
 }
 
 struct sources *scripts_sources(const struct scripts *s)
 {
     return s->sources;
+}
+
+struct libraries *scripts_libraries(const struct scripts *s)
+{
+    return s->libraries;
+}
+
+static void job_free(struct job *j)
+{
+    library_set_unref(j->libraries);
+    free(j);
 }
 
 /* ---- on the threads ---- */
@@ -110,6 +127,7 @@ static void work(struct job *j, struct interpreter *lua)
                                          .killed = killed};
 
     interpreter_lend(lua, &tools);
+    interpreter_use_libraries(lua, j->libraries);
     j->begun = node_now();
     j->reader = store_reader_of(j->view);
     if (instant_reached(j->begun, j->script_run->deadline))
@@ -173,7 +191,7 @@ static void run_done(struct loop *to, struct post *p)
     struct job *j = CONTAINER_OF(p, struct job, post);
 
     tell(to, j->script_run);
-    free(j);
+    job_free(j);
 }
 
 /* False: there is no thread for it. */
@@ -201,6 +219,31 @@ static bool hand_over(struct scripts *s, struct job *j)
     return taken;
 }
 
+static void start(struct job *j)
+{
+    if (j->view && hand_over(j->from->node->scripts, j))
+        return;
+    store_view_unref(j->view);
+    j->script_run->next = STATUS_UNAVAILABLE;
+    run_done(j->from, &j->post);
+}
+
+static void on_libraries(struct libraries_request *q, struct library_set *set)
+{
+    struct job *j = CONTAINER_OF(q, struct job, request);
+
+    j->libraries = set;
+    start(j);
+}
+
+static bool calls_function(const struct script_run *r)
+{
+    for (unsigned i = 0; i < r->n; i++)
+        if (function_is_called(r->takes[i].operation))
+            return true;
+    return false;
+}
+
 void scripts_evaluate(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
@@ -208,12 +251,12 @@ void scripts_evaluate(struct loop *l, const struct effect *e)
 
     *j = (struct job){.post.run = run_done, .from = l,
                       .script_run = e->evaluate.script_run,
-                      .view = store ? store_view_take(store) : NULL};
-    if (store && hand_over(l->node->scripts, j))
-        return;
-    store_view_unref(j->view);
-    j->script_run->next = STATUS_UNAVAILABLE;
-    run_done(l, &j->post);
+                      .view = store ? store_view_take(store) : NULL,
+                      .request.done = on_libraries};
+    if (j->view && calls_function(j->script_run))
+        libraries_confirm(l->node->scripts->libraries, l, &j->request);
+    else
+        start(j);
 }
 
 unsigned scripts_kill(struct scripts *s)
@@ -237,12 +280,20 @@ static void pool_stop(struct pool *p)
     p->n_threads = 0;
     while ((j = next_job(p))) {
         store_view_unref(j->view);
-        free(j);
+        job_free(j);
     }
 }
 
 void scripts_stop(struct scripts *s)
 {
+    struct libraries_request *q = libraries_stop(s->libraries);
+
+    while (q) {
+        struct job *j = CONTAINER_OF(q, struct job, request);
+        q = q->next;
+        store_view_unref(j->view);
+        job_free(j);
+    }
     uv_mutex_lock(&s->lock);
     s->stopped = true;
     atomic_fetch_add(&s->kills, 1);

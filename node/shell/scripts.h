@@ -9,6 +9,7 @@
 #define NODE_SHELL_SCRIPTS_H
 
 struct effect;
+struct libraries;
 struct loop;
 struct scripts;
 struct sources;
@@ -25,5 +26,7 @@ unsigned scripts_kill(struct scripts *s);
 
 /* The sources that the node's doors have seen. */
 struct sources *scripts_sources(const struct scripts *s);
+/* The node's copy of the function libraries. */
+struct libraries *scripts_libraries(const struct scripts *s);
 
 #endif

@@ -63,6 +63,7 @@ enum lack {
     LACK_OPERATE,
     LACK_KEYSPACES,
     LACK_BACKUP,
+    LACK_LIBRARIES,
     LACK_ADMIN,
 };
 /* One word, and a phrase for who was denied. Static. */

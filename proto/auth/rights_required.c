@@ -22,6 +22,8 @@ static const struct {
     [LACK_KEYSPACES] = {"keyspaces", "that needs the right `keyspaces`"},
     [LACK_BACKUP] = {"backup", "that needs the right `operate` and read access "
                                "to all keys"},
+    [LACK_LIBRARIES] = {"libraries", "that needs read and write access to all "
+                                     "keys of all keyspaces"},
     [LACK_ADMIN] = {"admin", "only an admin may do that"},
 };
 
@@ -286,6 +288,12 @@ enum lack rights_lack_for(const struct holder *h, uint64_t keyspace,
     case OP_EXEC:
         return for_calls(h, keyspace, o);
     case OP_EVAL: /* its keys are looked at as it uses them */
+        /* A function runs with its caller's rights, on any key. */
+        if ((uint8_t)o->argument == EVAL_LIBRARIES_CHANGE)
+            return for_key(h, RIGHTS_OF_KEYS, RIGHTS_NO_KEYSPACE,
+                           slice_str(""))
+                       ? LACK_LIBRARIES
+                       : LACK_NOTHING;
         return (uint8_t)o->argument == EVAL_FLUSH
                    ? rights_lack(h, RIGHT_OPERATE)
                    : rights_lack_for_scripts(h);

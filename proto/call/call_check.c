@@ -5,6 +5,7 @@
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
 #include "proto/call/exec.h"
+#include "proto/call/function.h"
 #include "proto/op/round.h"
 
 /* ---- keys ---- */
@@ -244,6 +245,8 @@ unsigned call_level(const struct operation *o)
     struct exec list;
     struct eval e;
 
+    if (eval_is_of_libraries(o) || function_is_called(o))
+        return LEVEL_OF_FUNCTIONS;
     if (o->op == OP_EXEC && exec_decode(o->value, &list) == STATUS_OK)
         return level_of_list(list.checks, list.calls);
     if (o->op == OP_EVAL && eval_decode(o, &e) == STATUS_OK)

@@ -72,7 +72,7 @@ void eval_encode_shelf(enum eval_kind kind, const struct slice *words,
     buf_u32(value, 0);
     buf_u32(value, 0);
     add_words(value, words, n);
-    *out = made(kind, slice_str(EVAL_SHELF_KEY), from(value, at));
+    *out = made(kind, eval_shelf_key(kind), from(value, at));
 }
 
 void eval_encode_limited(const struct operation *o, struct slice grants,
@@ -134,6 +134,8 @@ static bool words_fit(const struct eval *e)
 {
     if (e->kind == EVAL_SCRIPT)
         return e->n_keys < e->n_words;
+    if (e->kind >= EVAL_LIBRARIES_READ)
+        return !e->n_keys && e->n_words;
     return !e->n_keys &&
            (e->kind == EVAL_EXISTS || e->n_words == (e->kind != EVAL_FLUSH));
 }
@@ -149,7 +151,11 @@ enum status eval_decode(const struct operation *o, struct eval *out)
         out->flags & ~(unsigned)EVAL_FLAGS_ALL ||
         !grants_are_whole(out->grants) ||
         (eval_is_of_shelf(o) &&
-         !slice_equal(o->key, slice_str(EVAL_SHELF_KEY))))
+         !slice_equal(o->key, eval_shelf_key(out->kind))))
+        return STATUS_BAD_MESSAGE;
+    /* Clients send these. They must not reach a coordinator. */
+    if (eval_is_of_libraries(o) &&
+        (o->flags || out->flags & ~(unsigned)EVAL_FIRST))
         return STATUS_BAD_MESSAGE;
     if (out->kind == EVAL_MULTI)
         return decode_multi(&r, exec_items_max(o), out);

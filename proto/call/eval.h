@@ -34,7 +34,10 @@ enum eval_kind {
     EVAL_EXISTS = 3, /* SHAs; an ARRAY of 0 and 1 */
     EVAL_SOURCE = 4, /* a SHA; the source, or NULL */
     EVAL_FLUSH = 5,
-    EVAL_KIND_LAST = EVAL_FLUSH,
+    /* FUNCTION, whose libraries are kept there too: function.h. */
+    EVAL_LIBRARIES_READ = 6,
+    EVAL_LIBRARIES_CHANGE = 7,
+    EVAL_KIND_LAST = EVAL_LIBRARIES_CHANGE,
 };
 
 enum eval_flag {
@@ -50,12 +53,15 @@ enum eval_flag {
     /* If one group cannot run it, for its keys or its size, it ends with
      * CROSS_GROUP. Its sender then asks the coordinator (proto/op/round.h). */
     EVAL_MAY_CROSS = 1 << 13,
-    EVAL_FLAGS_ALL = 0x3f00,
+    EVAL_FUNCTION = 1 << 14, /* FCALL: a function's name is its source */
+    EVAL_FLAGS_ALL = 0x7f00,
 };
 
 /* The script store is this key in a keyspace that no map has, and no name. */
 #define EVAL_SHELF_KEY "scripts"
 #define EVAL_SHELF_KEYSPACE UINT32_C(0x7fffffff)
+/* The library store is another key of that keyspace. */
+#define EVAL_LIBRARIES_KEY "functions"
 
 enum { EVAL_SHA_BYTES = 40 }; /* hexadecimal, small letters */
 extern const char eval_no_script[]; /* Redis' error */
@@ -73,6 +79,18 @@ struct eval {
 static inline bool eval_is_of_shelf(const struct operation *o)
 {
     return o->op == OP_EVAL && (uint8_t)o->argument >= EVAL_LOAD;
+}
+
+static inline bool eval_is_of_libraries(const struct operation *o)
+{
+    return o->op == OP_EVAL && (uint8_t)o->argument >= EVAL_LIBRARIES_READ;
+}
+
+/* The key of a request to the script store or the library store. */
+static inline struct slice eval_shelf_key(enum eval_kind kind)
+{
+    return slice_str(kind >= EVAL_LIBRARIES_READ ? EVAL_LIBRARIES_KEY
+                                                 : EVAL_SHELF_KEY);
 }
 
 static inline uint32_t eval_sender(const struct operation *o)

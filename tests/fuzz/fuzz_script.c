@@ -1,9 +1,13 @@
 /* fuzz_script.c - what scripts and their libraries parse.
  *
- * The first byte says what the rest is: the value of an OP_EVAL, a source, or
- * two arguments, with a newline between, of a script that gives them to a
- * parser. Whatever comes of it has to be fit for the log (theatre.c). */
+ * The first byte says what the rest is: the value of an OP_EVAL, a source, a
+ * library, the body of a FUNCTION DUMP, or two arguments, with a newline
+ * between, of a script that gives them to a parser. Whatever comes of it has to
+ * be fit for the log (theatre.c). */
 #include "tests/unit/node/script/theatre.h"
+
+#include "proto/call/function.h"
+#include "proto/rdb/rdb_io.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -18,6 +22,20 @@ static const char *const scripts[] = {
      "return redis.call('scan', 0, 'match', '{a}' .. ARGV[1])"),
 };
 
+static void make_function(struct operation *o, struct buf *value, bool dumped,
+                          struct slice rest)
+{
+    struct buf word = {0};
+
+    buf_append(&word, rest.data, rest.size);
+    if (dumped)
+        rdb_payload_finish(&word, 0, RDB_VERSION_REDIS_7);
+    if (function_encode((struct slice[]){slice_str(dumped ? "restore" : "load"),
+                                         buf_slice(&word)}, 2, value, o))
+        __builtin_trap();
+    buf_release(&word);
+}
+
 static void make(struct operation *o, struct buf *value, uint8_t what,
                  struct slice rest)
 {
@@ -29,8 +47,12 @@ static void make(struct operation *o, struct buf *value, uint8_t what,
 
     if (what >= 'A' && what <= 'A' + EVAL_KIND_LAST) {
         *o = (struct operation){.op = OP_EVAL, .argument = what - 'A',
-                                .key = slice_str(EVAL_SHELF_KEY),
+                                .key = eval_shelf_key(what - 'A'),
                                 .value = rest};
+        return;
+    }
+    if (what == 'L' || what == 'R') {
+        make_function(o, value, what == 'R', rest);
         return;
     }
     if (what >= 'a' && what < 'a' + ARRAY_LEN(scripts))

@@ -24,12 +24,13 @@ RELEASE = "bookworm"  # the one that has Redis 7.0
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 # Tests that look into the server's process, files or replication stream.
 TAGS = "-needs:debug -needs:repl -needs:save -needs:config-maxmemory"
-# What of a unit runs, where names and tags cannot say it: its text, and ours.
+# What of a unit runs, where names and tags cannot say it: its text, ours, and
+# how often it is replaced.
 PARTS = {
-    # Its tests run by FCALL and by EVAL under the same names.
-    "scripting": (b"is_eval {0 1}", b"is_eval {1}"),
+    # Valkey's errors use this name.
+    "functions": (b"redis.register_function", b"server.register_function", -1),
     # It is kept from other servers, though only its second half starts any.
-    "pubsubshard": (b" external:skip", b""),
+    "pubsubshard": (b" external:skip", b"", 1),
 }
 
 Skip = collections.namedtuple("Skip", "unit name reason")
@@ -127,7 +128,7 @@ def _choose_parts(folder, unit):
         path = pathlib.Path(folder, "tests", "unit", unit + ".tcl")
         text = path.read_bytes()
         expect(PARTS[unit][0] in text, f"{unit}.tcl has changed")
-        path.write_bytes(text.replace(*PARTS[unit], 1))
+        path.write_bytes(text.replace(*PARTS[unit]))
 
 
 def _remove_hash_tags(folder, unit):

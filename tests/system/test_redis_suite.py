@@ -11,7 +11,7 @@ from harness import test
 UNITS = ("type/string", "type/incr", "type/hash", "type/set", "type/zset",
          "type/list", "type/list-2", "type/list-3", "keyspace", "scan",
          "expire", "protocol", "multi", "sort", "pubsub", "pubsubshard",
-         "scripting")
+         "scripting", "functions")
 # They send tens of thousands of writes, one by one.
 SLOW = ("type/string", "type/hash", "type/set", "type/zset", "type/list-2",
         "type/list-3", "scan", "sort")

@@ -61,14 +61,14 @@ COMMANDS = """set k v; get k; del k; mget k; mset k v; incr k; append k v;
     recover --lost 3; txn THEN; run HGETALL k; run LPUSH k v; run EVAL x 0"""
 # Of Redis: about the connection, or what libraries ask before they begin.
 HARMLESS = set("""ping echo hello auth select quit reset time command info
-    client readonly readwrite cluster multi exec discard unwatch function
+    client readonly readwrite cluster multi exec discard unwatch
     unsubscribe punsubscribe sunsubscribe""".split())
 HARMLESS.add("psubscribe")  # each message is checked: test_push.c
 # These only report that the connection's writes are durable.
 HARMLESS.update("wait waitaof save bgsave lastsave role".split())
 # Words with which these name a key; for all others "1" is key and count.
 WORDS = {"object": "encoding k", "memory": "usage k", "xread": "streams k 0",
-         "script": "load x", "pubsub": "channels"}
+         "script": "load x", "pubsub": "channels", "function": "list"}
 
 
 @test

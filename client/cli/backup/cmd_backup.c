@@ -81,7 +81,8 @@ static const struct argp argp = {
     "any damage.\v"
     "A backup contains all keyspaces with their settings, all keys with "
     "deadlines and versions, fencing tokens, the sessions that let clients "
-    "retry writes safely, loaded scripts, notify-keyspace-events, and the "
+    "retry writes safely, loaded scripts, function libraries, "
+    "notify-keyspace-events, and the "
     "users with the hashes of their secrets. Only the owner of DIR can read "
     "it. The backup is complete once the file `manifest` exists, which is "
     "written last.",

@@ -21,6 +21,7 @@
 #include "client/cli/dump/collection_rows.h"
 #include "client/cli/dump/jsonl.h"
 #include "client/cli/dump/keyspace_rows.h"
+#include "client/cli/dump/library_rows.h"
 #include "client/cli/file/atomic_file.h"
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/range_options.h"
@@ -42,7 +43,8 @@ static const struct argp_option options[] = {
      "Continue an earlier dump of the same keys to this file (the position is "
      "kept in FILE.dumped)", 0},
     {"all-keyspaces", KEY_ALL, NULL, 0,
-     "Dump all keyspaces with their settings, so that load recreates them", 0},
+     "Dump all keyspaces with their settings, and the function libraries, so "
+     "that load recreates them", 0},
     {0},
 };
 
@@ -485,6 +487,7 @@ static int spaces_confirm(struct dump *d)
 
 static int spaces_dump(struct dump *d)
 {
+    struct buf libraries = {0};
     unsigned i = 0;
     int code = spaces_list(d);
 
@@ -497,10 +500,15 @@ static int spaces_dump(struct dump *d)
         return misfit(d); /* the one that it was in has gone */
     for (; !code && i < d->n_spaces && !(d->out && ferror(d->out)); i++)
         code = space_dump(d, &d->spaces[i]);
-    if (!code && !d->out)
+    if (!code)
+        code = library_rows_fetch(&d->keys, &libraries);
+    if (!code && !d->out && !libraries.size)
         code = nothing(d);
     if (!code && !d->out)
         code = spaces_begin(d, d->spaces + d->n_spaces);
+    if (!code && libraries.size) /* file_end() reports errors */
+        (void)fwrite(libraries.data, 1, libraries.size, d->out);
+    buf_release(&libraries);
     return code;
 }
 

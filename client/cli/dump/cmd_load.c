@@ -19,6 +19,7 @@
 #include "client/cli/dump/cmd_load_args.h"
 #include "client/cli/dump/collection_rows.h"
 #include "client/cli/dump/keyspace_rows.h"
+#include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/load_checkpoint.h"
 #include "client/cli/dump/load_expiry.h"
 #include "client/cli/dump/load_partial.h"
@@ -69,7 +70,7 @@ struct load {
     } *ring;                /* by row mod window */
     uint64_t saved;         /* first_open when it was remembered */
     uint64_t over;          /* rows whose deadline was over */
-    uint64_t made;          /* rows that make keyspaces */
+    uint64_t made;          /* rows that make keyspaces or libraries */
     uint64_t failed_row, failed_line;
     struct load_partial partial;
     enum coat_status failed;
@@ -410,6 +411,29 @@ static enum coat_status space_send(void *user, bool alter,
     return m->status;
 }
 
+/* A row without a key has been written, after all earlier rows. */
+static int row_made(struct load *l)
+{
+    l->ring[l->count % l->args->window] =
+        (struct slot){.load = l, .row = l->count, .done = true};
+    l->first_open = l->whole.rows = ++l->count;
+    l->whole.sum = l->rows.sum;
+    l->made++;
+    return EXIT_DONE;
+}
+
+static int library_write(struct load *l)
+{
+    int code;
+
+    drain(l);
+    if (l->failed)
+        return EXIT_DONE;
+    code = library_row_load(l->cli, &l->rows.fields, l->rows.line);
+    uv_update_time(&l->loop);
+    return code ? code : row_made(l);
+}
+
 /* The row makes a keyspace. */
 static int space_write(struct load *l)
 {
@@ -431,12 +455,7 @@ static int space_write(struct load *l)
         if (note)
             fprintf(l->cli->err, "coatcheck: load: keyspace %s: %s\n", name,
                     note);
-        l->ring[l->count % l->args->window] =
-            (struct slot){.load = l, .row = l->count, .done = true};
-        l->first_open = l->whole.rows = ++l->count;
-        l->whole.sum = l->rows.sum;
-        l->made++;
-        return EXIT_DONE;
+        return row_made(l);
     }
     snprintf(what, sizeof what, "load: line %" PRIu64 ": keyspace %s",
              l->rows.line, name);
@@ -473,6 +492,8 @@ static int row_take(struct load *l)
         return row_error(l, unfinished);
     if (is_space(l))
         return space_write(l);
+    if (!l->columns.key && !l->columns.value && library_row_is(f))
+        return library_write(l);
     if (!(collection ? columns_read_key
                      : columns_read)(&l->columns, f, &l->record))
         why = l->columns.why;

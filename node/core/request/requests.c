@@ -299,8 +299,8 @@ static void take(struct shard *s, const struct request *q, bool waited,
     if (!k && st == STATUS_OK)
         return;
     if (k) {
-        routed.keyspace =
-            eval_is_of_shelf(&q->operation) ? EVAL_SHELF_KEYSPACE : k->id;
+        bool internal = q->internal_keyspace || eval_is_of_shelf(&q->operation);
+        routed.keyspace = internal ? EVAL_SHELF_KEYSPACE : k->id;
         st = locate(s, &routed);
     }
     if (st != STATUS_OK) {

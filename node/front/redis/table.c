@@ -12,6 +12,7 @@
 #include "node/front/redis/admin/durability.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/function.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 
@@ -244,6 +245,12 @@ static const struct redis_command own[] = {
     {"evalsha_ro", -3, SCRIPT, 0, 0, 0, NULL, redis_eval,
      "scripting", "7.0.0", "O(N)",
      "Runs a read-only script by its SHA"},
+    {"fcall", -3, SCRIPT, 0, 0, 0, NULL, redis_eval,
+     "scripting", "7.0.0", "O(N)",
+     "Calls a function"},
+    {"fcall_ro", -3, SCRIPT, 0, 0, 0, NULL, redis_eval,
+     "scripting", "7.0.0", "O(N)",
+     "Calls a read-only function"},
     {"script", -2, N, 0, 0, 0, NULL, redis_script,
      "scripting", "2.6.0", "O(N)",
      "Loads, checks, flushes and kills scripts"},
@@ -286,9 +293,9 @@ static const struct redis_command own[] = {
     {"config", -2, A | L, 0, 0, 0, redis_config, NULL,
      "server", "2.0.0", "O(N)",
      "Reports the settings that clients commonly ask for"},
-    {"function", -2, N, 0, 0, 0, redis_function, NULL,
-     "scripting", "7.0.0", "O(1)",
-     "Accepts LIST and FLUSH; functions are not supported"},
+    {"function", -2, N, 0, 0, 0, NULL, redis_function,
+     "scripting", "7.0.0", "O(N)",
+     "Manages function libraries"},
     {"client", -2, L, 0, 0, 0, redis_client_command, NULL,
      "connection", "2.4.0", "O(1)",
      "Inspects and manages connections"},
@@ -455,6 +462,8 @@ const struct redis_command *redis_command_of(const struct redis_args *a)
 
     if (what && what->start == redis_script)
         return redis_script_row(what, a);
+    if (what && what->start == redis_function)
+        return redis_function_row(what, a);
     if (what && what->now == redis_acl && a->n > 1)
         return redis_arg_is(a, 1, "SETUSER")   ? &acl_setuser
                : redis_arg_is(a, 1, "DELUSER") ? &acl_deluser

@@ -20,6 +20,8 @@ void script_context_stop(struct script_context *c, enum status why,
 
 const char script_context_killed[] =
     "ERR Script killed by user with SCRIPT KILL...";
+const char script_context_too_slow[] =
+    "ERR Script ended after 5 seconds: nothing was written";
 
 /* The limits of a quick context are not limits of the script. */
 static void exceed(struct script_context *c, const char *error)
@@ -35,7 +37,7 @@ bool script_context_goes_on(struct script_context *c)
         (c->limit_ms ? c->limit_ms
          : c->slow   ? SCRIPT_CONTEXT_SLOW_MS
                      : SCRIPT_CONTEXT_QUICK_MS))
-        exceed(c, "ERR Script ended after 5 seconds: nothing was written");
+        exceed(c, script_context_too_slow);
     if (c->slow && t->killed(t->arg))
         exceed(c, script_context_killed);
     return c->stop == STATUS_OK;
@@ -251,6 +253,7 @@ static const struct other {
     {"PUNSUBSCRIBE"}, {"QUIT"}, {"RANDOMKEY"}, {"READONLY"}, {"READWRITE"},
     {"RESET"}, {"SCRIPT"}, {"SELECT"}, {"SSUBSCRIBE"}, {"SUBSCRIBE"},
     {"SUNSUBSCRIBE"}, {"SWAPDB"}, {"UNSUBSCRIBE"}, {"UNWATCH"}, {"WATCH"},
+    {"FCALL"}, {"FCALL_RO"}, {"FUNCTION"},
 };
 
 static const struct other *other_named(struct slice name)

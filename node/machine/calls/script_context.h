@@ -37,6 +37,11 @@ struct script_context_tools {
     /* Append the SHA of a source, as BYTES; or an ERROR, why it is no script.*/
     void (*compile)(void *interpreter, struct script_context *c,
                     struct slice source, struct buf *answer);
+    /* Run a library's code, and append what it registers to `functions`, as
+     * library_set.h stores it; or else append an ERROR to `answer`. */
+    void (*load_library)(void *interpreter, struct script_context *c,
+                         struct slice code, struct buf *functions,
+                         struct buf *answer);
 };
 
 struct script_context {
@@ -111,6 +116,8 @@ void script_context_too_large(struct script_context *c);
 extern const char script_context_no_right[];
 /* The error after a SCRIPT KILL. */
 extern const char script_context_killed[];
+/* The error at the time limit. */
+extern const char script_context_too_slow[];
 
 /* The first reason stays; OK is none. */
 void script_context_stop(struct script_context *c, enum status why,

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/machine/calls/library_store.h"
 #include "node/machine/calls/script_store.h"
 #include "node/machine/txn/txn_run.h"
 #include "proto/base/planted.h"
@@ -141,6 +142,8 @@ static void play(struct running *x, const struct take *t, const struct eval *e)
         script_context_step(c, t->operation, &x->answer);
     else if (e->kind == EVAL_MULTI)
         run_multi(x, e);
+    else if (eval_is_of_libraries(t->operation))
+        library_store_serve(c, &x->answer);
     else
         script_store_serve(c, &x->answer);
     if (x->n_checks > EXEC_ITEMS_MAX ||

@@ -38,6 +38,7 @@ coat_unit_tests(
   cli/cluster/recover_read
   cli/dump/beside cli/dump/cmd_dump cli/dump/cmd_load cli/dump/jsonl
   cli/dump/keyspace_rows
+  cli/dump/library_rows
   cli/file/atomic_file cli/file/columns cli/file/csv cli/file/fields
   cli/file/json_parts cli/file/rows cli/file/text_in
   cli/kv/bench cli/kv/cmd_bench cli/kv/cmd_change cli/kv/cmd_keys

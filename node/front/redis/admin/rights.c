@@ -45,6 +45,12 @@ static const struct {
     {"script", NEED_LOGIN},      {"script|load", NEED_SCRIPTS},
     {"script|exists", NEED_SCRIPTS},
     {"script|flush", NEED_OPERATE}, {"script|kill", NEED_OPERATE},
+    {"fcall", NEED_SCRIPTS},     {"fcall_ro", NEED_SCRIPTS},
+    {"function|list", NEED_SCRIPTS}, {"function|stats", NEED_SCRIPTS},
+    {"function|dump", NEED_SCRIPTS}, {"function|kill", NEED_OPERATE},
+    /* A function runs with its caller's rights, on any key. */
+    {"function|load", NEED_EVERYWHERE}, {"function|restore", NEED_EVERYWHERE},
+    {"function|delete", NEED_EVERYWHERE}, {"function|flush", NEED_EVERYWHERE},
     /* About the connection; and what libraries ask before they begin. */
     {"echo", NEED_LOGIN},        {"hello", NEED_LOGIN},
     {"auth", NEED_LOGIN},        {"select", NEED_LOGIN},

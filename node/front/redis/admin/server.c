@@ -528,35 +528,3 @@ void redis_config(struct redis_client *c, const struct redis_args *a,
 
     redis_sub(subs, ARRAY_LEN(subs), "config", c, a, out);
 }
-
-/* ---- FUNCTION: there are none, and none can be loaded ---- */
-
-static void function_flush(struct redis_client *c, const struct redis_args *a,
-                           struct buf *out)
-{
-    (void)c;
-    if (a->n == 2 || (a->n == 3 && (redis_arg_is(a, 2, "SYNC") ||
-                                    redis_arg_is(a, 2, "ASYNC"))))
-        resp_simple(out, "OK");
-    else
-        redis_error(out, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-}
-
-static void function_list(struct redis_client *c, const struct redis_args *a,
-                          struct buf *out)
-{
-    (void)c;
-    (void)a;
-    resp_array(out, 0);
-}
-
-void redis_function(struct redis_client *c, const struct redis_args *a,
-                    struct buf *out)
-{
-    static const struct redis_sub subs[] = {
-        {"FLUSH", "flush", -2, function_flush},
-        {"LIST", "list", -2, function_list},
-    };
-
-    redis_sub(subs, ARRAY_LEN(subs), "function", c, a, out);
-}

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/commands/function.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "proto/call/eval.h"
@@ -298,6 +299,8 @@ static bool add(struct redis_client *c, const struct redis_command *what,
     bool added = true;
     char text[120];
 
+    if (!error)
+        error = redis_function_queue(c, what);
     if (!error && !c->multi->spoiled) { /* else it is never executed */
         if (what->call)
             added = add_call(c, what, a, out);

@@ -55,6 +55,7 @@ struct redis_multi {
     bool spoiled;         /* a command was refused: EXECABORT */
     bool writes, alone;
     bool scripts;         /* it has some: all of it is one OP_EVAL */
+    bool changes_libraries; /* function.h */
     uint32_t n_calls, n_guests;
     uint32_t n_messages;  /* they do not count as calls */
     uint64_t buckets;

@@ -2,10 +2,12 @@
 #include "node/front/redis/commands/script.h"
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/commands/function.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/retry_private.h"
 #include "node/script/sources.h"
 #include "node/shell/scripts.h"
+#include "proto/call/function.h"
 
 static struct sources *sources_of(const struct redis *d)
 {
@@ -122,6 +124,10 @@ static const char *operation_of(struct redis *d,
 
     (void)redis_call_words(NULL, a, &d->words);
     words = (void *)d->words.data;
+    buf_clear(&d->value);
+    if (redis_is_fcall(what))
+        return function_encode_call(words + 1, a->n - 1,
+                                    strchr(what->name, '_'), &d->value, o);
     if (is_by_sha(what)) {
         known = sha_typed(words[1], sha) &&
                 sources_find(sources_of(d), sha, &source);
@@ -129,7 +135,6 @@ static const char *operation_of(struct redis *d,
     } else {
         sources_add(sources_of(d), words[1], sha);
     }
-    buf_clear(&d->value);
     error = eval_encode(words + 1, a->n - 1, strchr(what->name, '_'), &d->value,
                         o);
     if (!known)
@@ -367,7 +372,7 @@ static void flush(struct redis_cmd *cmd, const struct redis_args *a)
         go_to_shelf(cmd, EVAL_FLUSH, NULL, 0, redis_answer_call);
 }
 
-static void kill_all(struct redis_cmd *cmd, const struct redis_args *a)
+void redis_script_kill(struct redis_cmd *cmd, const struct redis_args *a)
 {
     (void)a;
     if (!redis_fail_without_messages(cmd))
@@ -384,7 +389,7 @@ const struct redis_command *redis_script_row(const struct redis_command *what,
         {.name = "script|flush", .arity = -2, .flags = ASKS | REDIS_ALONE,
          .start = flush},
         {.name = "script|kill", .arity = 2, .flags = REDIS_HIDDEN,
-         .start = kill_all},
+         .start = redis_script_kill},
     };
 
     for (size_t i = 0; a->n > 1 && i < ARRAY_LEN(rows); i++)

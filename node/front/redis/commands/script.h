@@ -1,7 +1,8 @@
-/* script.h - EVAL, EVALSHA and SCRIPT.
+/* script.h - EVAL, EVALSHA, FCALL and SCRIPT.
  *
  * A script goes to its group as one OP_EVAL (proto/call/eval.h), always with
- * its source; sessions and asking again are those of any write.
+ * its source, or with its function's name; sessions and asking again are those
+ * of any write.
  *
  * The node keeps the sources that it has seen. SCRIPT LOAD also puts one on the
  * cluster's shelf, where a node that lacks it looks before it says NOSCRIPT.
@@ -13,8 +14,8 @@
 #include "node/front/redis/pubsub/broadcast_message.h"
 #include "node/front/redis/redis.h"
 
-/* Of all four rows with REDIS_SCRIPT; and of SCRIPT. */
-redis_start redis_eval, redis_script;
+/* Of all rows with REDIS_SCRIPT; of SCRIPT; of SCRIPT and FUNCTION KILL. */
+redis_start redis_eval, redis_script, redis_script_kill;
 /* The row of SCRIPT, or that of its subcommand. */
 const struct redis_command *redis_script_row(const struct redis_command *what,
                                              const struct redis_args *a);

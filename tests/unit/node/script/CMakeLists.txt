@@ -2,11 +2,12 @@
 add_library(coat_theatre STATIC theatre.c)
 target_link_libraries(coat_theatre PUBLIC coat_script coat_caller)
 foreach(what interpreter sandbox builtins patterns values redis_api json msgpack
-    structs shebang sha sources)
+    structs shebang sha sources library)
   coat_unit_test(unit_node_script_${what} SOURCES test_${what}.c
     LIBS coat_theatre)
 endforeach()
-foreach(what script_context script_store script_run script_scan)
+foreach(what script_context script_store script_run script_scan
+    library_set library_store)
   coat_unit_test(unit_node_machine_calls_${what}
     SOURCES ../machine/calls/test_${what}.c LIBS coat_theatre)
 endforeach()

@@ -49,7 +49,7 @@ coat_unit_tests(resources/meter security/password_worker LIBS coat_shell)
 coat_unit_tests(wal/disk WITH bare.c LIBS coat_daemon_test)
 coat_unit_tests(failpoint WITH ${root}/node/shell/failpoint.c LIBS coat_base)
 coat_unit_tests(
-  scripts
+  libraries scripts
   WITH ${root}/tests/unit/node/front/redis/talk.c
   LIBS coat_daemon_test)
 if(COAT_SYSTEMD)

@@ -1,0 +1,37 @@
+/* test_library_rows.c - libraries in a dump. test_functions.py has the round
+ * trip through a cluster. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "client/cli/dump/library_rows.h"
+
+/* Would break: a user's row with such fields is run as code. */
+static void a_row_with_a_key_is_no_library(void **state UNUSED)
+{
+    static const char *const rows[] = {
+        "{\"library\":\"a\",\"code\":\"x\"}",
+        "{\"library\":\"a\",\"code_base64\":\"eA==\"}",
+        "{\"library\":\"a\",\"code\":\"x\",\"key\":\"k\"}",
+        "{\"library\":\"a\",\"code\":\"x\",\"key_base64\":\"eA==\"}",
+        "{\"library\":\"a\"}", "{\"code\":\"x\"}"};
+    struct fields f = {0};
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        assert_null(fields_of_object(&f, slice_str(rows[i])));
+        assert_int_equal(library_row_is(&f), i < 2);
+    }
+    fields_release(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_row_with_a_key_is_no_library),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
