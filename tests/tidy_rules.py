@@ -189,5 +189,6 @@ TESTED_BY = {
     "node/core/txn/gather.c": "coordinator",
     "node/core/txn/upload.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",
+    "node/machine/types/dump.c": "restore",
     "node/shell/store/view_job.c": "scans",
 }

@@ -27,6 +27,7 @@ add_library(coat_machine STATIC
   types/assign.c types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c
   types/stream.c types/stream_consume.c types/stream_export.c
   types/stream_group.c types/stream_info.c
+  types/dump.c types/restore.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c
   types/hash_fields.c types/type_hash_expiry.c
   types/type_set.c types/type_stream.c types/type_string.c types/type_zset.c

@@ -198,6 +198,10 @@
     X(HSETEX, 164, "hsetex", hsetex, HASH, -6, W | A | F, 1, 1, 1, 0)          \
     X(HGETEX, 165, "hgetex", hgetex, HASH, -5, W | T | F, 1, 1, 1, 0)          \
     X(HGETDEL, 166, "hgetdel", hgetdel, HASH, -5, W | T | F, 1, 1, 1, 0)       \
-    X(HSWEEP, 167, "hsweep", hsweep, HASH, 3, W | I, 1, 1, 1, 0)
+    X(HSWEEP, 167, "hsweep", hsweep, HASH, 3, W | I, 1, 1, 1, 0)               \
+    X(DUMP, 168, "dump", key_dump, KEY, 2, 0, 1, 1, 1, 0)                      \
+    X(RESTORE, 169, "restore", key_restore, KEY, -4, W | A, 1, 1, 1, 0)        \
+    X(RESTORE_ASKING, 170, "restore-asking", key_restore,                      \
+      KEY, -4, W | A, 1, 1, 1, 0)
 
 #endif

@@ -28,6 +28,16 @@ enum {
     CALL_WORDS_MAX = 1 << 20, /* with the name */
 };
 
+/* What DUMP and RESTORE say when they exceed any limit. */
+#define CALL_DUMP_LIMIT                                                        \
+    "DUMP returns at most 16 MiB; read this key in ranges, or use coatcheck "  \
+    "dump"
+#define CALL_RESTORE_LIMIT                                                     \
+    "RESTORE takes at most 16 MiB, which may expand to 64 MiB, 2097152 "       \
+    "elements and 65536 pages; write this key with smaller commands (in "      \
+    "RedisShake, lower target_redis_proto_max_bulk_len), or load an RDB file " \
+    "with coatcheck load"
+
 enum call_family {
     FAMILY_KEY,
     FAMILY_STRING,

@@ -65,7 +65,8 @@
     X(HEXPIRE, 54, "hexpire", HASH)                                            \
     X(HPERSIST, 55, "hpersist", HASH)                                          \
     X(HEXPIRED, 56, "hexpired", HASH) /* by the clock */                       \
-    X(HEXPIRED_AT_ONCE, 57, "hexpired", HASH) /* by a time in the past */
+    X(HEXPIRED_AT_ONCE, 57, "hexpired", HASH) /* by a time in the past */      \
+    X(RESTORE, 58, "restore", KEY)
 
 enum key_event {
     KEY_EVENT_NONE = 0, /* not told */

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/call/calls.h"
+
 enum { ARGS_KEPT = 1024, WORDS_KEPT = 4096 };
 
 /* Where the parser stands; always at the first byte of the thing named. */
@@ -249,6 +251,7 @@ static enum resp_result parse_count(struct resp_parser *p, struct slice bytes,
     p->wanted = n > 0 ? (uint32_t)n : 0;
     if (n > RESP_ARGS_MAX) {
         *size = next;
+        p->refused_payload = false;
         return refuse(p, IN_LENGTH, "a command of %u arguments exceeds the "
                                     "limit of %u", p->wanted, RESP_ARGS_MAX);
     }
@@ -282,6 +285,15 @@ static enum resp_result take_length(struct resp_parser *p, struct slice bytes,
     return RESP_COMMAND;
 }
 
+/* RESTORE or RESTORE-ASKING, with its key and TTL. */
+static bool is_restore(const struct resp_parser *p, struct slice bytes)
+{
+    enum { SIZE = sizeof "restore" - 1 };
+
+    return p->n_args == 3 && p->args[0].size >= SIZE &&
+           call_word_is(slice_of(bytes.data + p->args[0].at, SIZE), "restore");
+}
+
 static enum resp_result parse_length(struct resp_parser *p,
                                      struct slice bytes, size_t *size)
 {
@@ -291,6 +303,7 @@ static enum resp_result parse_length(struct resp_parser *p,
     if (r != RESP_COMMAND)
         return r;
     *size = next;
+    p->refused_payload = p->bulk > RESP_BULK_MAX && is_restore(p, bytes);
     if (p->bulk > RESP_BULK_MAX)
         return refuse(p, IN_BULK, "an argument of %u bytes exceeds the limit "
                                   "of %u", p->bulk, RESP_BULK_MAX);

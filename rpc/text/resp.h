@@ -46,6 +46,7 @@ struct resp_parser {
     struct resp_arg *args;
     uint32_t n_args;
     char error[80];
+    bool refused_payload; /* with `error`: it was too large for RESTORE */
 
     uint32_t cap;
     uint32_t at;       /* everything before is parsed */

@@ -10,6 +10,7 @@
 
 #include "node/machine/calls/functions.h"
 #include "node/machine/collection/collection.h"
+#include "proto/rdb/rdb_io.h"
 #include "tests/unit/node/machine/calls/shelf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -26,6 +27,7 @@ static const char *const vocabulary[] = {
     "LT", "CH", "INCR", "BYSCORE", "BYLEX", "REV", "MIN", "MAX", "SUM",
     "WEIGHTS", "AGGREGATE", "STREAMS", "BLOCK", "NOMKSTREAM", "BY", "GET",
     "STORE", "ALPHA", "DESC", "REPLACE", "EX", "PXAT", "KEEPTTL", "PERSIST",
+    "ABSTTL", "IDLETIME", "FREQ", "APPEND",
     "ENCODING", "IDX", "LEN", "BIT"};
 
 static struct slice long_word(size_t size)
@@ -49,6 +51,19 @@ static struct slice any_word(struct reader *r)
     return slice_str(vocabulary[how]);
 }
 
+/* Any bytes, with the checksum that RESTORE requires. */
+static struct slice any_payload(struct reader *r)
+{
+    static struct buf payload;
+    struct slice body = reader_bytes(r, reader_u8(r));
+
+    buf_clear(&payload);
+    buf_reserve(&payload, 1);
+    buf_append(&payload, body.data, body.size);
+    rdb_payload_finish(&payload, 0, RDB_VERSION_REDIS_MAX);
+    return buf_slice(&payload);
+}
+
 static void call(struct shelf *const s[2], struct reader *r)
 {
     struct slice words[WORDS_MAX];
@@ -70,6 +85,8 @@ static void call(struct shelf *const s[2], struct reader *r)
         words[3] = reader_bytes(r, reader_u8(r));
         s[0]->damaged = true;
     }
+    if (w.kind->number == CALL_RESTORE)
+        words[3] = any_payload(r);
     st = shelf_run(s[0], &w);
     assert(st == STATUS_OK || st == STATUS_NOT_MET
                ? answer_is_whole(buf_slice(&s[0]->answer))

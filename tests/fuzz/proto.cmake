@@ -8,3 +8,5 @@ coat_fuzz(fuzz_access SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_access.c
   LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/access)
 coat_fuzz(fuzz_backup SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_backup.c
   LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/backup)
+coat_fuzz(fuzz_rdb SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_rdb.c
+  LIBS coat_proto CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/rdb)

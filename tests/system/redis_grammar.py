@@ -13,6 +13,8 @@ TTL any; PTTL none; EXPIRETIME any; PEXPIRETIME any
 EXPIRE any (-1|x) [(NX|XX)]; PEXPIRE any 0 [(GT|LT)]
 EXPIREAT any (1|far) [(NX|XX|GT|LT)]; PEXPIREAT any (1|4102444800000)
 RENAME any any; RENAMENX any any; COPY any any [REPLACE]
+DUMP none; RESTORE any (0|0|-1|x) payload [REPLACE] [IDLETIME count] [FREQ 5]
+RESTORE-ASKING any (1|4102444800000) payload ABSTTL [REPLACE] [FREQ number]
 SORT (list|set|zset) ALPHA [DESC] [LIMIT index index] [STORE list]
 SORT numbers BY nosort [GET #] [GET s*] [GET h*->m1]; SORT_RO list ALPHA [DESC]
 SORT numbers [DESC] [LIMIT index index]; RPUSH numbers (1|2|-3|4.5|1e3)
@@ -80,7 +82,7 @@ SET string text; HSET hash fields; SADD set names; DEL any; TYPE any
 """
 PATTERNS, NEWER = ([p.strip() for p in re.split(r"[;\n]", text) if p.strip()]
                    for text in (PATTERNS, NEWER))
-NAMES = {p.split()[0] for p in PATTERNS + NEWER}
+NAMES = {p.split()[0].replace("-", "_") for p in PATTERNS + NEWER}
 
 TYPED = {"string": ("s1", "s2"), "hash": ("h1", "h2"), "set": ("e1", "e2"),
          "zset": ("z1", "z2"), "list": ("l1", "l2"), "stream": ("x1",)}
@@ -88,6 +90,16 @@ KEYS = [key for keys in TYPED.values() for key in keys]
 LITERAL = ("x", "foo", "inf", "none", "nosort", "numbers", "float", "floats",
            "lex")
 ALL_KEYS = [*KEYS, "numbers", "float", "floats", "lex"]
+
+
+def dump_payload(body):
+    """With the version of Redis 5 and the checksum that RESTORE requires."""
+    body, crc = body + b"\x09\0", 0
+    for byte in body:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x95AC9329AC4BC9B5 if crc & 1 else 0)
+    return body + crc.to_bytes(8, "little")
 
 
 class Grammar:
@@ -122,6 +134,11 @@ class Grammar:
 
     def any(self):
         return self.r.choice(KEYS)
+
+    def payload(self):
+        return self.r.choice([b"no payload at all", *map(dump_payload, (
+            b"\0\xc0\7", b"\1\2\1a\0", b"\2\1\2m1", b"\3\1\2m1\xfe",
+            b"\4\1\2m1\1x"))])
 
     def far(self):
         return 4102444800

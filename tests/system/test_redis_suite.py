@@ -10,6 +10,7 @@ from harness import test
 
 UNITS = ("type/string", "type/incr", "type/hash", "type/set", "type/zset",
          "type/list", "type/list-2", "type/list-3", "keyspace", "scan",
+         "dump",
          "expire", "protocol", "multi", "sort", "pubsub", "pubsubshard",
          "scripting", "functions")
 # They send tens of thousands of writes, one by one.

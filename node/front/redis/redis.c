@@ -385,7 +385,9 @@ static size_t take(struct redis_client *c, struct slice bytes, size_t *wanted)
         return size;
     case RESP_REFUSED:
         snprintf(text, sizeof text, "ERR not executed: %s", c->parser.error);
-        if (!answer(c, NULL, &a, text))
+        if (!answer(c, NULL, &a,
+                    c->parser.refused_payload
+                        ? "ERR not executed: " CALL_RESTORE_LIMIT : text))
             return 0;
         resp_refused_told(&c->parser);
         return size;

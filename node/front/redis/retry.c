@@ -110,7 +110,7 @@ instant redis_attempt_ends(const struct redis_cmd *cmd,
 void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
                          enum status why)
 {
-    char text[200];
+    char text[320];
 
     if (cmd->changed && cmd->part_of && status_retry(why) != RETRY_UNSAFE) {
         snprintf(text, sizeof text,

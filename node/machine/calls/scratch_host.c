@@ -126,6 +126,8 @@ bool call_lives_by_default(const struct call *c, const struct held *to,
         return true;
     case CALL_COPY:
     case CALL_ASSIGN:
+    case CALL_RESTORE:
+    case CALL_RESTORE_ASKING:
         return false;
     default:
         return to->type && (made || c->kind->traits & CALL_STORES);

@@ -12,7 +12,7 @@ coat_unit_tests(
   map/map_recover map/recover map/slot_balance
   op/await op/keyspace op/operation op/operation_check op/round op/scan
   op/scan_cover op/watch
-  rdb/rdb_io
+  rdb/rdb rdb/rdb_io
   LIBS coat_proto)
 coat_unit_tests(
   base/arena base/blob base/bytes base/hash_table base/latency_buckets base/log

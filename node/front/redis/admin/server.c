@@ -161,6 +161,13 @@ void redis_readonly(struct redis_client *c, const struct redis_args *a,
     resp_simple(out, "OK");
 }
 
+void redis_asking(struct redis_client *c, const struct redis_args *a,
+                  struct buf *out)
+{
+    (void)c, (void)a;
+    resp_simple(out, "OK");
+}
+
 static bool name_fits(struct slice name)
 {
     for (size_t i = 0; i < name.size; i++)

@@ -21,6 +21,7 @@ coat_unit_tests(
   types/assign types/float80 types/lcs types/number types/sort types/stream_id
   types/type_hash types/type_key types/type_list types/type_members
   types/type_set types/type_stream types/type_string types/type_zset
+  types/restore
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(

@@ -1,0 +1,114 @@
+/* dump.c - DUMP: a key's value in the format of Redis (proto/rdb/). */
+#include "node/machine/calls/functions.h"
+#include "node/machine/types/hash_fields.h"
+#include "node/machine/types/stream.h"
+#include "proto/rdb/rdb_writer.h"
+
+struct dumping {
+    struct call *c;
+    struct rdb_writer writer;
+};
+
+static void too_large(struct call *c)
+{
+    call_error(c, "ERR not executed: " CALL_DUMP_LIMIT);
+}
+
+static bool add(struct dumping *d, const struct rdb_item *item)
+{
+    if (!call_over(d->c))
+        rdb_writer_add(&d->writer, item);
+    if (d->writer.bytes > 2 * (size_t)CALL_ANSWER_MAX) /* it is an estimate */
+        too_large(d->c);
+    return !call_lost(d->c);
+}
+
+static bool add_element(void *arg, const struct element *e)
+{
+    return add(arg, &(struct rdb_item){.name = e->name, .value = e->value,
+                                       .score = e->score, .time = e->deadline});
+}
+
+static void add_consumers(struct dumping *d, struct stream_state *s,
+                          struct slice group)
+{
+    struct stream_cursor consumers = stream_consumers(s, group, slice_str(""));
+    struct stream_consumer x;
+    struct stream_pending p;
+
+    while (stream_next_consumer(&consumers, &x)) {
+        struct stream_cursor pending =
+            stream_pendings(s, group, &x.name, 0, STREAM_ID_MAX);
+
+        add(d, &(struct rdb_item){.kind = RDB_ITEM_CONSUMER, .name = x.name,
+                                  .time = (uint64_t)x.seen,
+                                  .active_time = (uint64_t)x.active});
+        while (stream_next_pending(&pending, &p))
+            add(d, &(struct rdb_item){.kind = RDB_ITEM_PENDING, .id = p.id,
+                                      .time = (uint64_t)p.time,
+                                      .count = p.deliveries});
+    }
+}
+
+static void add_stream(struct dumping *d)
+{
+    struct stream_state s;
+    struct stream_cursor rows;
+    struct stream_entry e;
+    struct stream_group g;
+
+    if (!stream_open(d->c, d->c->words[1], &s))
+        return;
+    rows = stream_entries(&s, 0, STREAM_ID_MAX);
+    while (stream_next_entry(&rows, &e))
+        add(d, &(struct rdb_item){.id = e.id, .value = e.fields});
+    add(d, &(struct rdb_item){.kind = RDB_ITEM_STREAM, .id = s.last,
+                              .max_deleted = s.deleted, .count = s.added});
+    rows = stream_groups(&s, slice_str(""));
+    while (stream_next_group(&rows, &g)) {
+        add(d, &(struct rdb_item){.kind = RDB_ITEM_GROUP, .name = g.name,
+                                  .id = g.last, .count = (uint64_t)g.read});
+        add_consumers(d, &s, g.name);
+    }
+}
+
+static void add_value(struct dumping *d, const struct held *h)
+{
+    static const enum rdb_type types[LAYOUT_TYPE_LAST + 1] = {
+        [LAYOUT_TYPE_BYTES] = RDB_STRING, [LAYOUT_TYPE_HASH] = RDB_HASH,
+        [LAYOUT_TYPE_SET] = RDB_SET,      [LAYOUT_TYPE_ZSET] = RDB_ZSET,
+        [LAYOUT_TYPE_LIST] = RDB_LIST,    [LAYOUT_TYPE_STREAM] = RDB_STREAM};
+    struct collection *k;
+
+    if (h->type > LAYOUT_TYPE_LAST) {
+        call_stop(d->c, STATUS_CORRUPT);
+        return;
+    }
+    rdb_writer_start(&d->writer, types[h->type]);
+    if (h->type == LAYOUT_TYPE_BYTES)
+        add(d, &(struct rdb_item){.value = h->body});
+    else if (h->type == LAYOUT_TYPE_STREAM)
+        add_stream(d);
+    else if ((k = collection_open(d->c, d->c->words[1], h->type)))
+        hash_fields_walk(d->c, k, add_element, d); /* all, of other types */
+}
+
+void call_key_dump(struct call *c)
+{
+    struct dumping d = {.c = c};
+    struct buf payload = {0};
+    struct held h;
+
+    if (call_read(c, c->words[1], HELD_WHOLE, &h))
+        add_value(&d, &h);
+    if (d.writer.items && !call_over(c))
+        rdb_writer_finish(&d.writer, &payload);
+    if (payload.size + 5 > CALL_ANSWER_MAX)
+        too_large(c);
+    else if (payload.size)
+        answer_bytes(c->out, buf_slice(&payload));
+    else
+        answer_null(c->out);
+    buf_release(&payload);
+    rdb_writer_release(&d.writer);
+}

@@ -1,0 +1,278 @@
+/* restore.c - RESTORE: a key's value from the format of Redis (proto/rdb/).
+ *
+ * The option APPEND is our own. It adds the payload's elements to the key, so
+ * that a value of any size can arrive in several commands. */
+#include "node/machine/calls/functions.h"
+#include "node/machine/types/hash_fields.h"
+#include "node/machine/types/stream.h"
+#include "proto/rdb/rdb_value.h"
+
+/* Compression and a stream's shared field names make a payload stand for far
+ * more than its size. */
+enum { EXPANDED_BYTES_MAX = 64 << 20, ITEMS_MAX = 1 << 21 };
+
+struct restoring {
+    struct call *c;
+    bool replace, absolute, append;
+    uint64_t deadline;
+    enum rdb_type type;
+    uint64_t items, bytes;
+
+    struct collection *k; /* NULL: the payload is only verified */
+    struct stream_state stream;
+    struct slice group, consumer;
+};
+
+static void too_large(struct call *c)
+{
+    call_error(c, "ERR not executed: " CALL_RESTORE_LIMIT);
+}
+
+static void bad_data(struct call *c, const char *why)
+{
+    call_error(c, "ERR Bad data format: %s", why);
+}
+
+static void unsupported(struct call *c, const char *why)
+{
+    call_error(c, "ERR the value cannot be restored: %s", why);
+}
+
+/* What is read after the call has stopped proves nothing. */
+static void require(struct restoring *r, bool condition, const char *why)
+{
+    if (!condition && r->c->stop == STATUS_OK)
+        bad_data(r->c, why);
+}
+
+/* ---- arguments ---- */
+
+/* IDLETIME and FREQ are checked, but neither is tracked. */
+static bool parse_options(struct restoring *r)
+{
+    struct call *c = r->c;
+    int64_t idle = -1, freq = -1;
+
+    for (uint32_t i = 4; i < c->n && !c->failed; i++) {
+        bool more = i + 1 < c->n;
+
+        if (call_is(c, i, "REPLACE") && !r->append) {
+            r->replace = true;
+        } else if (call_is(c, i, "APPEND") && !r->replace) {
+            r->append = true;
+        } else if (call_is(c, i, "ABSTTL")) {
+            r->absolute = true;
+        } else if (call_is(c, i, "IDLETIME") && more && freq < 0) {
+            if (call_integer(c, ++i, NULL, &idle) && idle < 0)
+                call_error(c, "ERR Invalid IDLETIME value, must be >= 0");
+        } else if (call_is(c, i, "FREQ") && more && idle < 0) {
+            if (call_integer(c, ++i, NULL, &freq) && (freq < 0 || freq > 255))
+                call_error(c, "ERR Invalid FREQ value, must be >= 0 and <= "
+                              "255");
+        } else {
+            call_syntax_error(c);
+        }
+    }
+    return !c->failed;
+}
+
+static bool parse_ttl(struct restoring *r)
+{
+    struct call *c = r->c;
+    int64_t ttl;
+
+    if (!call_integer(c, 2, NULL, &ttl))
+        return false;
+    if (ttl < 0)
+        call_error(c, "ERR Invalid TTL value, must be >= 0");
+    else if ((uint64_t)ttl > OPERATION_EXPIRE_MAX)
+        call_error(c, "ERR invalid expire time in 'restore' command");
+    r->deadline = (uint64_t)ttl + (ttl && !r->absolute ? c->clock_ms : 0);
+    return !c->failed;
+}
+
+/* ---- items ---- */
+
+/* Redis writes -1 for "unknown". */
+static int64_t known(uint64_t n, int64_t otherwise)
+{
+    return n <= OPERATION_EXPIRE_MAX ? (int64_t)n : otherwise;
+}
+
+static void put_counters(struct restoring *r, const struct rdb_item *item)
+{
+    struct stream_state *s = &r->stream;
+
+    require(r, item->id >= s->last, "the last ID of the stream would decrease");
+    s->deleted = MAX_OF(s->deleted, item->max_deleted);
+    s->last = MAX_OF(item->id, s->deleted);
+    s->added = MAX_OF(s->added, MIN_OF(item->count, (uint64_t)INT64_MAX));
+}
+
+/* With APPEND, a group or consumer of an earlier payload may come again. */
+static void put_stream_item(struct restoring *r, const struct rdb_item *item)
+{
+    struct stream_state *s = &r->stream;
+    bool added;
+
+    switch (item->kind) {
+    case RDB_ITEM_ELEMENT:
+        require(r, item->id > s->last, "the IDs of a stream are not in order");
+        stream_append(s, &(struct stream_entry){item->id, item->value});
+        break;
+    case RDB_ITEM_STREAM:
+        put_counters(r, item);
+        break;
+    case RDB_ITEM_GROUP:
+        r->group = call_keep(r->c, item->name);
+        added = stream_put_group(
+            s, &(struct stream_group){r->group, item->id,
+                                      known(item->count, STREAM_UNKNOWN)});
+        require(r, added || r->append, "a consumer group occurs twice");
+        break;
+    case RDB_ITEM_CONSUMER:
+        r->consumer = call_keep(r->c, item->name);
+        added = stream_put_consumer(
+            s, r->group,
+            &(struct stream_consumer){
+                r->consumer, known(item->time, 0),
+                known(item->active_time, STREAM_UNKNOWN)});
+        require(r, added || r->append, "a consumer occurs twice");
+        break;
+    case RDB_ITEM_PENDING:
+        added = stream_put_pending(
+            s, r->group,
+            &(struct stream_pending){
+                item->id, r->consumer, known(item->time, 0),
+                MIN_OF(item->count, (uint64_t)INT64_MAX)});
+        require(r, added && item->id, "a pending ID is 0-0 or occurs twice");
+        break;
+    }
+}
+
+static void put_string(struct restoring *r, struct slice value)
+{
+    call_write(r->c, r->c->words[1],
+               &(struct held){.present = true, .deadline = r->deadline,
+                              .size = (uint32_t)value.size, .body = value});
+    call_key_event(r->c, r->c->words[1], KEY_EVENT_RESTORE);
+}
+
+static bool has_expired(const struct restoring *r)
+{
+    return r->deadline && r->deadline <= r->c->clock_ms;
+}
+
+static bool put_item(void *arg, const struct rdb_item *item)
+{
+    struct restoring *r = arg;
+    const struct element e = {.name = item->name, .value = item->value,
+                              .score = item->score, .deadline = item->time};
+
+    r->bytes += item->name.size + item->value.size;
+    if (++r->items > ITEMS_MAX || r->bytes > EXPANDED_BYTES_MAX)
+        too_large(r->c);
+    else if (item->name.size + item->value.size > VALUE_BYTES_MAX)
+        unsupported(r->c, "it has an element of more than 16 MiB");
+    else if (has_expired(r))
+        return true;
+    else if (r->type == RDB_STRING)
+        put_string(r, item->value);
+    else if (r->type == RDB_STREAM)
+        put_stream_item(r, item);
+    else if (r->type == RDB_LIST)
+        collection_insert(r->k, collection_count(r->k), item->value);
+    else
+        require(r, hash_fields_put(r->c, r->k, &e), /* any named element */
+                "a member or field occurs twice");
+    return !call_lost(r->c);
+}
+
+/* ---- the value ---- */
+
+static bool open_collection(struct restoring *r)
+{
+    static const enum layout_type types[RDB_TYPES] = {
+        [RDB_LIST] = LAYOUT_TYPE_LIST, [RDB_SET] = LAYOUT_TYPE_SET,
+        [RDB_ZSET] = LAYOUT_TYPE_ZSET, [RDB_HASH] = LAYOUT_TYPE_HASH};
+    struct call *c = r->c;
+
+    if (r->type != RDB_STREAM)
+        r->k = (r->append ? collection_open
+                          : collection_anew)(c, c->words[1], types[r->type]);
+    else if ((r->append ? stream_open : stream_anew)(c, c->words[1],
+                                                     &r->stream))
+        r->k = r->stream.k;
+    return r->k;
+}
+
+static void read_value(struct restoring *r, struct rdb_parser *p, uint8_t code)
+{
+    bool ok = rdb_value_read(p, code, put_item, r);
+
+    if (p->in.error == rdb_too_large)
+        too_large(r->c);
+    else if (!ok && p->in.error != rdb_cancelled)
+        bad_data(r->c, p->in.error);
+    else if (p->unsupported)
+        unsupported(r->c, p->unsupported);
+    else if (ok && !rdb_at_end(&p->in))
+        bad_data(r->c, "more data follows the value");
+    else if (ok && !r->items)
+        bad_data(r->c, "the collection is empty");
+}
+
+static void restore(struct restoring *r, struct rdb_parser *p, bool exists)
+{
+    struct call *c = r->c;
+    uint8_t code = rdb_read_u8(&p->in);
+    bool is_collection;
+
+    r->type = rdb_type_of(code);
+    is_collection = r->type != RDB_STRING && r->type != RDB_OTHER;
+    if (r->append && r->type == RDB_STRING)
+        call_error(c, "ERR RESTORE APPEND needs the payload of a collection");
+    /* The fields that came before may all have expired. */
+    if (r->append && !exists && !has_expired(r) &&
+        code != RDB_CODE_HASH_EXPIRING)
+        call_error(c, "ERR no such key");
+    if (c->failed || (is_collection && !has_expired(r) && !open_collection(r)))
+        return;
+    read_value(r, p, code);
+    if (call_over(c))
+        return;
+    if (r->k)
+        collection_set_deadline(r->k, r->deadline);
+    if (r->stream.k) {
+        stream_end(&r->stream, KEY_EVENT_RESTORE);
+    } else if (r->k) {
+        collection_end(r->k, KEY_EVENT_RESTORE);
+    } else if (has_expired(r) && exists) {
+        call_remove(c, c->words[1]);
+        call_key_event(c, c->words[1], KEY_EVENT_DEL);
+    }
+    answer_ok(c->out);
+}
+
+void call_key_restore(struct call *c)
+{
+    struct restoring r = {.c = c};
+    struct rdb_parser p = {0};
+    struct slice body;
+    struct held h;
+
+    if (!parse_options(&r))
+        return;
+    if (call_read(c, c->words[1], 0, &h) && !r.replace && !r.append)
+        call_error(c, "BUSYKEY Target key name already exists.");
+    if (call_over(c) || !parse_ttl(&r))
+        return;
+    if (!rdb_payload_open(c->words[3], &body, &p.version)) {
+        call_error(c, "ERR DUMP payload version or checksum are wrong");
+        return;
+    }
+    p.in = rdb_in_of(body);
+    p.in.expand_budget = EXPANDED_BYTES_MAX;
+    restore(&r, &p, h.present);
+    rdb_parser_release(&p);
+}

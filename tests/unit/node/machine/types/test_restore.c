@@ -1,0 +1,156 @@
+/* test_restore.c - DUMP and RESTORE. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "proto/rdb/rdb_io.h"
+#include "tests/unit/node/machine/calls/caller.h"
+
+#define BYTES(text) slice_of(text, sizeof(text) - 1)
+
+/* RESTORE k ttl payload option; the reply as text. */
+static const char *restore_payload(struct caller *c, const char *ttl,
+                                   struct slice payload, const char *option)
+{
+    const struct slice words[] = {slice_str("RESTORE"), slice_str("k"),
+                                  slice_str(ttl), payload, slice_str(option)};
+    struct buf answer = {0};
+    enum status st = scratch_host_run(
+        c->draft, &(struct call_words){call_kind(CALL_RESTORE), words, 5}, 0,
+        c->clock_ms, &answer);
+
+    assert_true(st == STATUS_OK || st == STATUS_NOT_MET);
+    buf_clear(&c->text);
+    caller_text(buf_slice(&answer), &c->text);
+    buf_u8(&c->text, 0);
+    buf_release(&answer);
+    return (const char *)c->text.data;
+}
+
+static void restores(struct caller *c, const char *ttl, struct slice body,
+                     const char *option, const char *reply)
+{
+    struct buf payload = {0};
+    const char *got;
+
+    buf_append(&payload, body.data, body.size);
+    rdb_payload_finish(&payload, 0, RDB_VERSION_REDIS_7_4);
+    got = restore_payload(c, ttl, buf_slice(&payload), option);
+    buf_release(&payload);
+    if (!strstr(got, reply))
+        fail_msg("%s", got);
+}
+
+/* The key `from` is copied to k, and then gives the same payload. */
+static void round_trip(struct caller *c, const char *from)
+{
+    struct buf first = {0};
+
+    caller_says(c, "DUMP %s", from);
+    buf_append(&first, c->answer.data, c->answer.size);
+    assert_string_equal(
+        restore_payload(c, "0", slice_of(first.data + 5, first.size - 5),
+                        "REPLACE"),
+        "+OK");
+    caller_says(c, "DUMP k");
+    assert_true(slice_equal(buf_slice(&first), buf_slice(&c->answer)));
+    buf_release(&first);
+}
+
+static void every_type_is_restored_from_its_dump(void **state)
+{
+    static const char *const lines[] = {
+        "SET a 1", "RPUSH b x y", "SADD c x", "ZADD d -inf x 0.1 y",
+        "HSET e f v g w", "HPEXPIRE e 500 FIELDS 1 g", "XADD f 1 a b",
+        "XADD f 2 c d", "XGROUP CREATE f g 0",
+        "XREADGROUP GROUP g me STREAMS f >", "XDEL f 1"};
+    struct caller *c = *state;
+
+    for (size_t i = 0; i < ARRAY_LEN(lines); i++)
+        assert_true(caller_says(c, "%s", lines[i])[0] != '-');
+    for (char key[2] = "a"; key[0] < 'f'; key[0]++)
+        round_trip(c, key);
+    assert_says(c, "HPTTL k FIELDS 2 f g", "[-1 500]");
+    round_trip(c, "f");
+    assert_says(c, "XPENDING k g", "[2 '1-0' '2-0' [['me' '2']]]");
+    assert_says(c, "DUMP none", "null");
+}
+
+/* Broken: a bad payload would damage the key that it was to replace. */
+static void a_refused_payload_changes_nothing(void **state)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "SET k old", "+OK");
+    restores(c, "0", BYTES("\0\1v"), "ABSTTL", "-BUSYKEY");
+    restores(c, "0", BYTES("\2\2\1a\1a"), "REPLACE", "occurs twice");
+    restores(c, "0", BYTES("\3\2\1a\0011\1a\0012"), "REPLACE", "occurs twice");
+    restores(c, "0", BYTES("\4\2\1f\0\1f\0"), "REPLACE", "occurs twice");
+    restores(c, "0", BYTES("\3\1\1a\xfd"), "REPLACE", "not a number");
+    restores(c, "0", BYTES("\1\0"), "REPLACE", "is empty");
+    restores(c, "0", BYTES("\0\1vv"), "REPLACE", "more data");
+    restores(c, "0", BYTES("\7\1\0"), "REPLACE", "module data");
+    restores(c, "0", BYTES("\100"), "REPLACE", "type of the value is unknown");
+    restores(c, "0", BYTES("\1\1\1a"), "APPEND", "-WRONGTYPE");
+    restores(c, "-1", BYTES("\0\1v"), "REPLACE", "Invalid TTL");
+    assert_says(c, "GET k", "'old'");
+}
+
+static void what_has_expired_is_not_restored(void **state)
+{
+    struct caller *c = *state;
+
+    restores(c, "1", BYTES("\1\1\1a"), "ABSTTL", "+OK");
+    restores(c, "0", BYTES("\26\1\1\1f\1v"), "ABSTTL", "+OK");
+    assert_says(c, "EXISTS k", "0");
+    restores(c, "70", BYTES("\26\2\1\1f\1v\0\1g\1w"), "REPLACE", "+OK");
+    assert_says(c, "HKEYS k", "['g']");
+    assert_says(c, "PTTL k", "70");
+}
+
+/* Broken: a key that is deleted while it is being loaded would come back with
+ * only its last elements. */
+static void append_needs_the_key(void **state)
+{
+    struct caller *c = *state;
+
+    restores(c, "0", BYTES("\1\1\1b"), "APPEND", "no such key");
+    restores(c, "0", BYTES("\1\1\1a"), "REPLACE", "+OK");
+    restores(c, "0", BYTES("\1\1\1b"), "APPEND", "+OK");
+    assert_says(c, "LRANGE k 0 -1", "['a' 'b']");
+}
+
+/* Each element is compressed to 1/88. Together they pass 64 MiB. */
+static void compression_cannot_make_unbounded_work(void **state)
+{
+    enum { ELEMENTS = 5, COPIES = 60000 };
+    struct buf body = {0};
+
+    buf_append(&body, "\1\5", 2);
+    for (unsigned i = 0; i < ELEMENTS; i++) {
+        buf_u8(&body, 0xc3);
+        rdb_write_length(&body, 2 + 3 * COPIES);
+        rdb_write_length(&body, 1 + 264 * COPIES);
+        buf_append(&body, "\0x", 2);
+        for (unsigned k = 0; k < COPIES; k++)
+            buf_append(&body, "\xe0\xff\0", 3);
+    }
+    restores(*state, "1", buf_slice(&body), "ABSTTL", "expand to 64 MiB");
+    buf_release(&body);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CALLER_TEST(every_type_is_restored_from_its_dump),
+        CALLER_TEST(a_refused_payload_changes_nothing),
+        CALLER_TEST(what_has_expired_is_not_restored),
+        CALLER_TEST(append_needs_the_key),
+        CALLER_TEST(compression_cannot_make_unbounded_work),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
