@@ -1,6 +1,7 @@
 """data.py - figures of the data API beyond single keys.
 
   load      `coatcheck load` of KEYS lines with values of 128 bytes
+  rdb       the same keys from an RDB file; then as hashes of four fields
   scan      `coatcheck scan` of KEYS warm values of one group
   watchers  what 1,000 watches on disjoint prefixes cost writers whose every
             key is in one of them
@@ -52,6 +53,32 @@ def load(o):
         rate, cpu = load_file(c, o, path)
         print(f"load: {rate:.0f} keys/s (aim: 40,000), {cpu:.1f} us of server "
               "CPU each", flush=True)
+
+
+def rdb_file(o, path, hashes):
+    """The keys of lines(), in a file without a checksum."""
+    def text(data):
+        return b"\x80" + len(data).to_bytes(4, "big") + data
+
+    order = list(range(o.keys))
+    random.Random(1).shuffle(order)
+    value = text(b"v" * o.value_size) if not hashes else b"\4" + b"".join(
+        text(b"f%d" % i) + text(b"v" * (o.value_size // 4)) for i in range(4))
+    with open(path, "wb") as f:
+        f.write(b"REDIS0009")
+        for i in order:
+            f.write(bytes([4 * hashes]) + text(b"key:%012d" % i) + value)
+        f.write(b"\xff" + bytes(8))
+
+
+def rdb(o):
+    for name in "strings", "hashes":
+        with Cluster(nodes=3, groups=o.groups) as c:
+            path = os.path.join(c.folder, "dump.rdb")
+            rdb_file(o, path, name == "hashes")
+            rate, cpu = load_file(c, o, path)
+            print(f"rdb, {name}: {rate:.0f} keys/s (aim: 100,000), {cpu:.1f} "
+                  "us of server CPU each", flush=True)
 
 
 def scan(o):
@@ -175,8 +202,8 @@ def argparse_like(o, **changes):
 
 
 def main():
-    figures_of = {"load": load, "scan": scan, "watchers": watchers,
-                  "expiry": expiry}
+    figures_of = {"load": load, "rdb": rdb, "scan": scan,
+                  "watchers": watchers, "expiry": expiry}
     p = common.arguments(__doc__.split("\n")[0])
     p.add_argument("only", nargs="*", help=f"of {', '.join(figures_of)}")
     p.add_argument("--duration", type=int,

@@ -23,6 +23,7 @@
 #include "client/cli/dump/load_checkpoint.h"
 #include "client/cli/dump/load_expiry.h"
 #include "client/cli/dump/load_partial.h"
+#include "client/cli/dump/rdb_load.h"
 #include "client/cli/file/columns.h"
 #include "client/cli/file/rows.h"
 #include "client/cli/progress.h"
@@ -168,24 +169,14 @@ static int state_load(struct load *l)
     return why ? misfit(l, why) : EXIT_DONE;
 }
 
-/* Is this the cluster that has the rows which were passed over? Its map tells,
- * and the client's timer runs until that is there. */
+/* Is this the cluster that has the rows which were passed over? */
 static int state_check_cluster(struct load *l)
 {
-    struct coat_client *c = l->client;
-    instant end = instant_add(engine_now(c), c->settings.timeout);
+    int code = load_await_map(l->cli, l->client, &l->loop);
 
-    while (!c->routes.map) {
-        if (map_fetch_is_denied(c, 0))
-            return cli_fail(l->cli, "load", (enum coat_status)c->denial.status,
-                            c->denial.text);
-        if (reach_is_hopeless(c, 0))
-            return cli_fail(l->cli, "load", COAT_CONNECTION, c->trouble);
-        if (instant_reached(engine_now(c), end))
-            return cli_fail(l->cli, "load", COAT_TIMEOUT, c->trouble);
-        uv_run(&l->loop, UV_RUN_ONCE);
-    }
-    return load_checkpoint_claim(&l->whole, c->routes.map->cluster)
+    if (code)
+        return code;
+    return load_checkpoint_claim(&l->whole, l->client->routes.map->cluster)
                ? EXIT_DONE
                : misfit(l, "its rows were loaded into another cluster");
 }
@@ -582,6 +573,13 @@ static int file_open(struct load *l)
                          l->args->path, strerror(errno));
     rows_open(&l->rows, fd, l->args->encoding);
     l->open = true;
+    (void)text_in_more(&l->rows.in); /* finds out what the file is */
+    if (l->rows.in.is_rdb)
+        return EXIT_DONE;
+    if (a->dry_run || a->one_database || a->skip_unsupported)
+        return cli_error(l->cli, EXIT_USAGE,
+                         "load: --dry-run, --database and --skip-unsupported "
+                         "need an RDB file, and %s is not one", a->path);
     if (is_input)
         return EXIT_DONE;
     l->whole.size = (uint64_t)st.st_size;
@@ -677,9 +675,9 @@ int cmd_load(struct cli *cli, int argc, char **argv)
     l.columns.one_keyspace = cli->keyspace != NULL;
     l.ring = xcalloc(a.window, sizeof *l.ring);
     code = file_open(&l);
-    if (!code)
-        code = client_open(&l);
-    if (!code) {
+    if (!code && l.rows.in.is_rdb) {
+        code = rdb_load(cli, &a, &l.rows.in);
+    } else if (!code && !(code = client_open(&l))) {
         progress_begin(&l.progress, cli->err, cli->err_is_terminal, "keys");
         load_catch_signals();
         code = finish(&l, rows_write(&l));

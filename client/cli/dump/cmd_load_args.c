@@ -14,6 +14,9 @@ enum {
     KEY_VALUE,
     KEY_ENCODING,
     KEY_PAST,
+    KEY_DRY_RUN,
+    KEY_DATABASE,
+    KEY_SKIP_UNSUPPORTED,
 };
 
 static const struct argp_option options[] = {
@@ -33,6 +36,14 @@ static const struct argp_option options[] = {
      "The file's encoding, if it is not Unicode: windows-1252, latin1, ...", 1},
     {"past", KEY_PAST, NULL, 0,
      "Accept rows whose deadline has passed; they delete their keys", 2},
+    {"dry-run", KEY_DRY_RUN, NULL, 0,
+     "RDB: report what the file holds and what cannot be loaded, without "
+     "contacting a cluster", 3},
+    {"database", KEY_DATABASE, "N", 0,
+     "RDB: load only this database; with -k, into that keyspace", 3},
+    {"skip-unsupported", KEY_SKIP_UNSUPPORTED, NULL, 0,
+     "RDB: leave out module data and keys that exceed a limit, and list them",
+     3},
     {0},
 };
 
@@ -62,6 +73,17 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_PAST:
         a->past = true;
         return 0;
+    case KEY_DRY_RUN:
+        a->dry_run = true;
+        return 0;
+    case KEY_DATABASE:
+        a->one_database = true;
+        if (!parse_u64(arg, &a->database))
+            argp_error(state, "--database must be a number, not '%s'", arg);
+        return 0;
+    case KEY_SKIP_UNSUPPORTED:
+        a->skip_unsupported = true;
+        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
             argp_error(state, "expected only one file");
@@ -86,7 +108,10 @@ static const struct argp argp = {
     "of such objects; or a table (CSV, TSV) whose first line has these names. "
     "Use --key and --value for other field names. The file may be compressed "
     "with gzip, and may be UTF-16. A row with a keyspace field goes to that "
-    "keyspace; the output of dump --all-keyspaces recreates its keyspaces.\v"
+    "keyspace; the output of dump --all-keyspaces recreates its keyspaces.\n\n"
+    "FILE may also be an RDB file of Redis or Valkey. It is verified before "
+    "anything is written. Database 0 goes to the keyspace default, and "
+    "databases 1 to 15 go to db1 to db15.\v"
     "Stops at the first row that cannot be written, and says which; all rows "
     "before it were written. --resume continues from that row.",
     cli_common, NULL, NULL};

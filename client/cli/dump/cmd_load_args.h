@@ -9,6 +9,9 @@ struct load_args {
     const char *path, *key, *value, *encoding;
     bool resume, past;
     uint64_t window;
+    /* Only for RDB files. */
+    bool dry_run, skip_unsupported, one_database;
+    uint64_t database;
 };
 
 /* False: they are wrong, and the user has been told. */

@@ -8,6 +8,8 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "proto/rdb/rdb_file.h"
+
 static bool fail(struct text_in *t, const char *why)
 {
     if (!t->why[0])
@@ -95,6 +97,10 @@ static bool choose_decoder(struct text_in *t)
     t->checked = true;
     if (why)
         return fail(t, why);
+    t->is_rdb = t->raw.size >= RDB_MAGIC_BYTES &&
+                rdb_file_may_start_with(buf_slice(&t->raw));
+    if (t->is_rdb)
+        return true;
     if (told)
         t->encoding = told;
     if (!t->encoding && t->as_is)
@@ -180,7 +186,10 @@ static void read_on(struct text_in *t)
             t->ended = true;
         else if (!t->checked && !t->gzip && is_gzip(t))
             gzip_begin(t);
-    } while (!t->ended && !t->checked && t->raw.size < MARK_MAX);
+    } while (!t->ended && !t->checked &&
+             t->raw.size < (rdb_file_may_start_with(buf_slice(&t->raw))
+                                ? RDB_MAGIC_BYTES
+                                : MARK_MAX));
 }
 
 /* Where in lines `t->text` ends. */

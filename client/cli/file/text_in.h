@@ -36,6 +36,7 @@ struct text_in {
     bool checked;    /* it is known whether it is packed, and its encoding */
     const char *encoding;
     bool as_is;      /* what tells no encoding is taken byte by byte */
+    bool is_rdb;     /* an RDB file: no text, and taken byte by byte */
     struct buf raw;  /* read and not decoded yet */
     struct buf text; /* decoded; `at`: taken up to there */
     size_t at;

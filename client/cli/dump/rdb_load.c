@@ -1,0 +1,541 @@
+/* rdb_load.c - see rdb_load.h.
+ *
+ * Records are written in any order. The checkpoint counts those before the
+ * first that is not known to be written; loading one twice is harmless. */
+#include "client/cli/dump/rdb_load.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <uv.h>
+
+#include "client/cli/dump/beside.h"
+#include "client/cli/dump/library_rows.h"
+#include "client/cli/dump/load_checkpoint.h"
+#include "client/cli/dump/load_expiry.h"
+#include "client/cli/dump/load_partial.h"
+#include "client/cli/dump/rdb_check.h"
+#include "client/cli/progress.h"
+#include "client/engine/engine.h"
+#include "proto/call/calls.h"
+#include "proto/rdb/rdb_writer.h"
+
+enum {
+    SAVE_EVERY = 20000,
+    PATIENCE_MS = 60000,
+    PART_BYTES = 200 << 10, /* of one command, unless an element is larger */
+    PART_ITEMS = 1000,
+    PARTS_OUTSTANDING = 16, /* of one key */
+};
+
+/* A record that is being written. */
+struct slot {
+    struct load *load;
+    struct buf key;
+    uint64_t database;
+    unsigned outstanding; /* commands; one more until its last one is sent */
+    unsigned parts;       /* RESTORE commands so far */
+    bool is_key;          /* it counts as a key that was written */
+};
+
+struct load {
+    struct cli *cli;
+    const struct load_args *args;
+    struct rdb_input in;
+    struct rdb_summary summary;
+    uv_loop_t loop;
+    struct coat_client *client;
+    char keyspace[KEYSPACE_NAME_MAX + 1]; /* the client's */
+    bool has_default_ttl;                 /* ... and it has one */
+
+    struct slot *ring; /* by record number modulo the window */
+    struct slot *current;
+    uint64_t count;    /* records read */
+    struct load_checkpoint done;
+    uint64_t saved;    /* done.rows when it was saved */
+    struct rdb_writer writer;
+    struct buf payload;
+
+    struct progress progress;
+    uint64_t written, expired, skipped;
+    int library_code; /* the exit code, if one could not be installed */
+    enum coat_status failed;
+    char what[RDB_NAME_SIZE], detail[COAT_ERROR_MAX];
+};
+
+static bool goes_on(const struct load *l)
+{
+    return !l->failed && !load_interrupted();
+}
+
+static void drain(struct load *l)
+{
+    while (coat_outstanding(l->client))
+        uv_run(&l->loop, UV_RUN_ONCE);
+}
+
+/* ---- the checkpoint ---- */
+
+static bool has_checkpoint(const struct load *l)
+{
+    return strcmp(l->args->path, "-") != 0 && l->in.copy < 0;
+}
+
+static void checkpoint_save(struct load *l)
+{
+    if (has_checkpoint(l))
+        load_checkpoint_write(l->args->path, &l->done, l->in.text->offset);
+    l->saved = l->done.rows;
+}
+
+/* Its sum covers the whole file, and the options that select records. */
+static int checkpoint_start(struct load *l)
+{
+    const struct load_args *a = l->args;
+    const uint64_t options[] = {a->one_database, a->database};
+    struct load_checkpoint was = {0};
+    const char *why = NULL;
+
+    l->done.size = l->in.size;
+    l->done.sum =
+        (uint32_t)rdb_crc64(l->summary.checksum, options, sizeof options);
+    snprintf(l->done.keyspace, sizeof l->done.keyspace, "%s",
+             l->cli->keyspace ? l->cli->keyspace : "");
+    if (a->resume && !load_checkpoint_read(a->path, &was))
+        why = "it cannot be read";
+    else if (was.rows && (was.sum != l->done.sum ||
+                          strcmp(was.keyspace, l->done.keyspace) != 0))
+        why = "the earlier load had another file, --database or -k";
+    if (was.rows)
+        memcpy(l->done.cluster, was.cluster, sizeof was.cluster);
+    if (!why &&
+        !load_checkpoint_claim(&l->done, l->client->routes.map->cluster))
+        why = "its keys were loaded into another cluster";
+    if (why)
+        return cli_error(l->cli, EXIT_USAGE,
+                         "load: %s.loaded does not match %s: %s; delete it to "
+                         "start again", a->path, a->path, why);
+    l->done.rows = was.rows;
+    return EXIT_DONE;
+}
+
+/* ---- commands ---- */
+
+static void slot_release(struct slot *s)
+{
+    struct load *l = s->load;
+
+    if (--s->outstanding)
+        return;
+    l->written += s->is_key;
+    while (l->done.rows < l->count &&
+           !l->ring[l->done.rows % l->args->window].outstanding)
+        l->done.rows++;
+}
+
+static void slot_fail(struct slot *s, enum coat_status status,
+                      const char *detail)
+{
+    struct load *l = s->load;
+
+    if (l->failed)
+        return;
+    l->failed = status;
+    rdb_key_name(buf_slice(&s->key), s->database, l->what);
+    snprintf(l->detail, sizeof l->detail, "%s", detail);
+}
+
+/* uv_stop(): a timer may end a request, and libuv runs timers before a poll
+ * that nothing would wake then. */
+static void on_set(const struct coat_reply *r, void *user)
+{
+    struct slot *s = user;
+
+    uv_stop(&s->load->loop);
+    if (r->status)
+        slot_fail(s, r->status, r->detail);
+    else
+        slot_release(s);
+}
+
+static void on_run(const struct coat_reply *r, void *user)
+{
+    struct coat_answer *a = r->status ? NULL : coat_answer_of(r->value);
+    const char *error = a ? load_expiry_error(a) : NULL;
+    struct slot *s = user;
+
+    if (error) {
+        uv_stop(&s->load->loop);
+        slot_fail(s, COAT_INVALID, error);
+    } else {
+        on_set(r, s);
+    }
+    coat_answer_free(a);
+}
+
+/* Takes the result of a submission. True: try again. */
+static bool must_retry(struct load *l, enum coat_status status)
+{
+    if (status == COAT_BUSY && coat_outstanding(l->client)) {
+        uv_run(&l->loop, UV_RUN_ONCE);
+        return true;
+    }
+    if (status)
+        slot_fail(l->current, status, "");
+    l->current->outstanding++; /* a failed one stays open for good */
+    return false;
+}
+
+static struct coat_bytes current_key(const struct load *l)
+{
+    return COAT_BYTES(l->current->key.data, l->current->key.size);
+}
+
+/* The library keeps the order of one key's commands. */
+static void run(struct load *l, const struct coat_bytes *words, size_t n)
+{
+    while (must_retry(l, coat_run(l->client, words, n, NULL, on_run,
+                                  l->current)))
+        ;
+}
+
+static void run_on_key(struct load *l, const char *command)
+{
+    const struct coat_bytes words[] = {COAT_STR(command), current_key(l)};
+
+    run(l, words, ARRAY_LEN(words));
+}
+
+static void send_string(struct load *l, struct slice value)
+{
+    const struct coat_write with = {.deadline = l->in.file.deadline};
+
+    while (must_retry(l, coat_set_with(l->client, current_key(l),
+                                       COAT_BYTES(value.data, value.size),
+                                       &with, NULL, on_set, l->current)))
+        ;
+    if (l->has_default_ttl && !with.deadline)
+        run_on_key(l, "PERSIST");
+}
+
+static void send_part(struct load *l)
+{
+    struct slot *s = l->current;
+    char deadline[24];
+
+    snprintf(deadline, sizeof deadline, "%" PRIu64, l->in.file.deadline);
+    buf_clear(&l->payload);
+    rdb_writer_finish(&l->writer, &l->payload);
+    while (s->outstanding > PARTS_OUTSTANDING && !l->failed)
+        uv_run(&l->loop, UV_RUN_ONCE);
+    if (l->failed) {
+        s->outstanding++;
+        return;
+    }
+    run(l,
+        (struct coat_bytes[]){COAT_STR("RESTORE"), current_key(l),
+                              COAT_STR(deadline),
+                              COAT_BYTES(l->payload.data, l->payload.size),
+                              COAT_STR("ABSTTL"),
+                              s->parts ? COAT_STR("APPEND")
+                                       : COAT_STR("REPLACE")},
+        6);
+    s->parts++;
+}
+
+static bool take_item(void *arg, const struct rdb_item *item)
+{
+    struct load *l = arg;
+    struct rdb_writer *w = &l->writer;
+
+    if (w->type == RDB_STRING) {
+        send_string(l, item->value);
+        l->current->is_key = true;
+        return true;
+    }
+    if (w->items == PART_ITEMS ||
+        (w->items &&
+         w->bytes + item->name.size + item->value.size > PART_BYTES))
+        send_part(l);
+    rdb_writer_add(w, item);
+    return goes_on(l);
+}
+
+/* ---- keyspaces ---- */
+
+static void on_created(const struct coat_reply *r, void *user)
+{
+    struct load *l = user;
+
+    uv_stop(&l->loop);
+    if (r->status && r->status != COAT_EXISTS) {
+        l->failed = r->status;
+        snprintf(l->detail, sizeof l->detail, "%s", r->detail);
+    }
+}
+
+static const struct map_keyspace *keyspace_named(const struct load *l,
+                                                 const char *name)
+{
+    return map_keyspace_named(l->client->routes.map, slice_str(name));
+}
+
+/* As the first write of a Redis client does. */
+static void create_keyspaces(struct load *l)
+{
+    const struct coat_keyspace settings = {.set = COAT_KEYSPACE_TOGETHER};
+
+    for (unsigned database = 1; database < RDB_INPUT_DATABASES && !l->failed;
+         database++) {
+        char room[KEYSPACE_NAME_MAX + 1];
+        const char *name = rdb_input_keyspace(&l->in, database, room);
+
+        if (!(l->summary.databases >> database & 1) || keyspace_named(l, name))
+            continue;
+        snprintf(l->what, sizeof l->what, "creating the keyspace %s", name);
+        l->failed = coat_keyspace_create(l->client, name, &settings, NULL,
+                                         on_created, l);
+        drain(l);
+    }
+}
+
+static void enter_database(struct load *l, uint64_t database)
+{
+    char room[KEYSPACE_NAME_MAX + 1];
+    const char *name = rdb_input_keyspace(&l->in, database, room);
+    const struct map_keyspace *k;
+
+    if (!strcmp(name, l->keyspace))
+        return;
+    drain(l);
+    snprintf(l->keyspace, sizeof l->keyspace, "%s", name);
+    map_fetch_keyspace(l->client, strcmp(name, "default") ? name : "");
+    k = keyspace_named(l, name);
+    l->has_default_ttl = k && k->default_ttl_ms;
+}
+
+/* ---- records ---- */
+
+/* False: the load ends, and the key may be incomplete. */
+static bool write_key(struct load *l)
+{
+    const struct rdb_file *f = &l->in.file;
+    struct slot *s = l->current;
+
+    if (l->in.expired || f->unsupported) {
+        ++*(l->in.expired ? &l->expired : &l->skipped);
+        return rdb_input_value(&l->in, NULL, NULL);
+    }
+    enter_database(l, f->database);
+    buf_append(&s->key, f->text.data, f->text.size);
+    rdb_writer_start(&l->writer, rdb_type_of(f->code));
+    if (!rdb_input_value(&l->in, take_item, l))
+        return false;
+    if (f->unsupported) {
+        l->skipped++;
+        if (s->parts)
+            run_on_key(l, "DEL");
+    } else if (l->writer.items) {
+        send_part(l);
+        s->is_key = true;
+    }
+    return true;
+}
+
+static bool write_library(struct load *l)
+{
+    char what[64];
+
+    snprintf(what, sizeof what, "load: the function library at offset %" PRIu64,
+             l->in.file.offset);
+    l->library_code =
+        library_install(l->cli, buf_slice(&l->in.file.text), what);
+    uv_update_time(&l->loop);
+    return !l->library_code;
+}
+
+static bool write_record(struct load *l)
+{
+    const struct rdb_file *f = &l->in.file;
+    struct slot *s = &l->ring[l->count % l->args->window];
+
+    while (l->count - l->done.rows >= l->args->window && !l->failed)
+        uv_run(&l->loop, UV_RUN_ONCE);
+    if (l->failed)
+        return false;
+    buf_clear(&s->key);
+    *s = (struct slot){l, s->key, f->database, .outstanding = 1};
+    l->current = s;
+    l->count++;
+    if (f->kind != RDB_RECORD_KEY && f->unsupported)
+        l->skipped++;
+    else if (!(f->kind == RDB_RECORD_KEY ? write_key : write_library)(l))
+        return false;
+    slot_release(s);
+    return true;
+}
+
+/* Replies are taken while the file is read. */
+static bool before_read(void *arg, int fd UNUSED)
+{
+    struct load *l = arg;
+
+    uv_run(&l->loop, UV_RUN_NOWAIT);
+    progress_at(&l->progress, l->written, l->in.text->offset, l->in.size);
+    return goes_on(l);
+}
+
+static void write_records(struct load *l)
+{
+    l->in.text->await = before_read;
+    l->in.text->arg = l;
+    while (goes_on(l) && rdb_input_next(&l->in)) {
+        if (l->count < l->done.rows) {
+            l->count++;
+            if (l->in.in_key && !rdb_input_value(&l->in, NULL, NULL))
+                break;
+        } else if (!write_record(l)) {
+            break;
+        }
+        if (l->count % 256 == 0)
+            (void)before_read(l, -1);
+        if (l->done.rows - l->saved >= SAVE_EVERY)
+            checkpoint_save(l);
+    }
+    l->in.text->await = NULL;
+    drain(l);
+}
+
+/* ---- the whole ---- */
+
+static void report_incomplete(const struct load *l, enum exit_code code)
+{
+    char name[RDB_NAME_SIZE];
+
+    for (uint64_t i = l->done.rows; i < l->count; i++) {
+        const struct slot *s = &l->ring[i % l->args->window];
+
+        if (!s->outstanding || s->parts <= s->is_key)
+            continue;
+        rdb_key_name(buf_slice(&s->key), s->database, name);
+        (void)cli_error(l->cli, code, "load: the %s may be incomplete, and its "
+                        "old content may be lost: load it again", name);
+    }
+}
+
+static int report_stop(struct load *l)
+{
+    const char *advice =
+        has_checkpoint(l) ? "some keys may be written: continue with --resume"
+                          : "some keys may be written: load the input again";
+    char what[RDB_NAME_SIZE + 8];
+    int code;
+
+    if (l->library_code)
+        return l->library_code;
+    if (l->failed) {
+        snprintf(what, sizeof what, "load: %s", l->what);
+        return cli_fail_advising(l->cli, what, l->failed, l->detail,
+                                 l->count ? advice : NULL);
+    }
+    if (load_interrupted())
+        return cli_error(l->cli, EXIT_UNKNOWN, "load: interrupted; %s", advice);
+    code = rdb_input_result(&l->in, "some keys may be written");
+    if (!code && l->in.file.checksum != l->summary.checksum)
+        code = cli_error(l->cli, EXIT_USAGE, "load: %s changed while it was "
+                         "being loaded: load it again", l->args->path);
+    return code;
+}
+
+static int write_all(struct load *l)
+{
+    int code;
+
+    progress_begin(&l->progress, l->cli->err, l->cli->err_is_terminal, "keys");
+    load_catch_signals();
+    checkpoint_save(l); /* if the load is killed, this file shows it */
+    if (!l->cli->keyspace)
+        create_keyspaces(l);
+    write_records(l);
+    progress_end(&l->progress, l->written);
+    if (l->expired)
+        fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
+                "and were not written\n", l->expired);
+    if (l->skipped)
+        fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " unsupported records "
+                "were skipped\n", l->skipped);
+    code = report_stop(l);
+    if (code)
+        checkpoint_save(l);
+    else if (has_checkpoint(l))
+        beside_drop(l->args->path, "loaded");
+    report_incomplete(l, (enum exit_code)code);
+    return code;
+}
+
+static int connect_client(struct load *l)
+{
+    struct coat_options o = cli_options(l->cli);
+    char error[COAT_ERROR_MAX];
+    int code;
+
+    o.requests_max = (unsigned)l->args->window;
+    if (!l->cli->timeout_given)
+        o.timeout = PATIENCE_MS;
+    o.fail_fast = 1; /* until a node has answered */
+    l->client = coat_client_new(&l->loop, &o, error, sizeof error);
+    if (!l->client)
+        return cli_error(l->cli, EXIT_USAGE, "load: %s", error);
+    code = load_await_map(l->cli, l->client, &l->loop);
+    l->client->settings.fail_fast = false;
+    if (!code &&
+        l->client->routes.map->level < call_kind_level(call_kind(CALL_RESTORE)))
+        return cli_error(l->cli, EXIT_REFUSED, "load: RDB files need feature "
+                         "level 6: upgrade all nodes, and run `coatcheck "
+                         "upgrade`; nothing was written");
+    return code;
+}
+
+static int second_pass(struct load *l)
+{
+    int code;
+
+    if (uv_loop_init(&l->loop))
+        abort(); /* it fails only for lack of memory */
+    l->ring = xcalloc(l->args->window, sizeof *l->ring);
+    code = rdb_input_rewind(&l->in);
+    if (!code)
+        code = connect_client(l);
+    if (!code)
+        code = checkpoint_start(l);
+    if (!code)
+        code = write_all(l);
+    if (l->client)
+        coat_client_close(l->client, NULL, NULL);
+    while (uv_run(&l->loop, UV_RUN_DEFAULT))
+        ;
+    (void)uv_loop_close(&l->loop);
+    for (uint64_t i = 0; i < l->args->window; i++)
+        buf_release(&l->ring[i].key);
+    free(l->ring);
+    rdb_writer_release(&l->writer);
+    buf_release(&l->payload);
+    return code;
+}
+
+int rdb_load(struct cli *cli, const struct load_args *args,
+             struct text_in *text)
+{
+    struct load l = {.cli = cli, .args = args};
+    int code;
+
+    if (args->key || args->value || args->encoding)
+        return cli_error(cli, EXIT_USAGE, "load: --key, --value and --encoding "
+                                          "do not apply to an RDB file");
+    code = rdb_input_open(&l.in, cli, args, text);
+    if (!code)
+        code = rdb_check(&l.in, &l.summary);
+    if (!code && !args->dry_run)
+        code = second_pass(&l);
+    rdb_input_close(&l.in);
+    return code;
+}

@@ -1,0 +1,327 @@
+"""test_rdb.py - data from real servers and back to them: RDB files, DUMP and
+RESTORE, MIGRATE."""
+import gzip
+import os
+import random
+import signal
+import subprocess
+import time
+
+from cluster import (Cluster, die_with_parent, expect, free_base_port, program,
+                     wait_until)
+from harness import test
+from real_servers import REDIS_7, VALKEY_9, RealRedis
+from resp import Error, Resp
+
+PLAIN = "a real server connects without TLS"
+FAR = 4102444800000
+DATABASES = 0, 5
+NUMBERS = [sign * (1 << bits) for bits in (0, 4, 7, 12, 15, 23, 31, 62)
+           for sign in (1, -1)]
+# A listpack changes the encoding of a string near each of these sizes.
+TEXTS = [b"t" * size for size in (0, 63, 64, 125, 126, 4095, 4096, 16377,
+                                  16378, 16379, 70000)]
+# The keys whose DUMP a server does not accept, as docs/reference/redis.md says.
+GROUPS = b"stream 6", b"stream 2500"
+FIELDS = b"fields 6", b"fields 2500"
+REFUSED = {"redis-server=6.2": (*GROUPS, b"stream empty"), REDIS_7: GROUPS,
+           "redis-server=7.2": (), "redis-server=7.4": (),
+           "redis-server=8": (b"stream 16378",),
+           "valkey-server=9.0": FIELDS,
+           VALKEY_9: (*FIELDS, b"stream 16378")}
+LIBRARY = "#!lua name=kept\n" \
+    "redis.register_function('answer', function() return 42 end)"
+
+
+def run(r, commands):
+    wrong = [got for got in r.pipeline(commands) if isinstance(got, Error)]
+    expect(not wrong, f"{wrong[:3]}")
+
+
+def has(r, command):
+    return r.ask("COMMAND", "INFO", command) != [None]
+
+
+def flat(pairs):
+    return [word for pair in pairs for word in pair]
+
+
+def streams(n):
+    key = f"stream {n}"
+    yield from (["XADD", key, f"{1 + i // 3}-{i % 3 * 70000}", "f", i,
+                 *(["odd", "x"] if i % 7 == 1 else [])] for i in range(n))
+    yield ["XGROUP", "CREATE", key, "busy", 0]
+    yield ["XGROUP", "CREATE", key, "idle", "$"]
+    for name, count in ("ann", n // 2), ("bob", 1), ("ann", n // 3):
+        yield ["XREADGROUP", "GROUP", "busy", name, "COUNT", count, "STREAMS",
+               key, ">"]
+    yield ["XCLAIM", key, "busy", "cat", 0, "1-70000", "RETRYCOUNT", 7]
+    yield ["XDEL", key, "1-0"]  # it stays pending
+
+
+def fill(r):
+    """Every type, in each of its encodings."""
+    commands = [["SET", f"number {n}", n] for n in NUMBERS] + [
+        ["SET", b"binary \xff\0", random.Random(1).randbytes(300000)],
+        ["SET", "compressed", "abc" * 9000], ["SET", "empty", ""],
+        ["PFADD", "visitors", *range(100)],
+        ["RPUSH", "sizes", *NUMBERS, *TEXTS],
+        *(["XADD", f"stream {len(text)}", "18446744073709551615-1", "f", text]
+          for text in TEXTS),
+        ["XGROUP", "CREATE", "stream empty", "g", "$", "MKSTREAM"],
+        ["XADD", "stream plain", "1-1", "f", "v"],
+        ["ZADD", "scores", *flat((s, s) for s in ("inf", "-inf", "1e-300", 0.1,
+                                                  2 ** 53))]]
+    for width in 15, 31, 62:
+        commands.append(["SADD", f"intset {width}", -1, (1 << width) - 1])
+    for n in 6, 2500:
+        names = [f"m{i}" for i in range(n)]
+        commands += [
+            ["RPUSH", f"list {n}", *names], ["SADD", f"set {n}", *names],
+            ["HSET", f"hash {n}", *flat(enumerate(names))],
+            ["ZADD", f"zset {n}", *flat((i / 7, m)
+                                        for i, m in enumerate(names))],
+            ["PEXPIREAT", f"list {n}", FAR + n], *streams(n)]
+        if has(r, "HPEXPIREAT"):
+            commands += [["HSET", f"fields {n}", *flat(enumerate(names))]] + [
+                ["HPEXPIREAT", f"fields {n}", FAR + i, "FIELDS", 1, i]
+                for i in range(1, n, 2)]
+    run(r, commands + [["PEXPIREAT", "empty", FAR]])
+
+
+def stream_of(r, key, details):
+    """`details`: with what Redis 6.2 does not record."""
+    def record(pairs, names, more=""):
+        found = dict(zip(pairs[::2], pairs[1::2]))
+        return [found[name.encode()]
+                for name in (names + " " + more * details).split()]
+
+    def group(g):
+        *facts, consumers = record(g, "name last-delivered-id pending") + \
+            record(g, "", "entries-read") + record(g, "consumers")
+        return facts, [record(x, "name seen-time pending") for x in consumers]
+
+    groups, *facts = record(
+        r.ask("XINFO", "STREAM", key, "FULL", "COUNT", 0),
+        "groups entries length last-generated-id",
+        "entries-added max-deleted-entry-id")
+    return facts, list(map(group, groups))
+
+
+def value_of(r, key, details):
+    kind = r.ask("TYPE", key)
+    if kind == "stream":
+        return stream_of(r, key, details)
+    if kind == "zset":
+        got = r.ask("ZRANGE", key, 0, -1, "WITHSCORES")
+        return list(zip(got[::2], map(float, got[1::2])))
+    if kind == "hash":
+        got = r.ask("HGETALL", key)
+        fields = sorted(got[::2])
+        return dict(zip(got[::2], got[1::2])), key.startswith(b"fields") and \
+            r.ask("HPEXPIRETIME", key, "FIELDS", len(fields), *fields)
+    if kind == "set":
+        return set(r.ask("SMEMBERS", key))
+    return r.ask("GET", key) if kind == "string" else \
+        r.ask("LRANGE", key, 0, -1)
+
+
+def contents(r, details=True):
+    """Deadlines count only in years, because Redis 6.2 has no PEXPIRETIME and
+    MIGRATE sends them as TTLs."""
+    return {key: (value_of(r, key, details), r.ask("TTL", key) // 31536000)
+            for key in r.ask("KEYS", "*")}
+
+
+def expect_same(got, wanted):
+    wrong = [key for key in {*got, *wanted} if got.get(key) != wanted.get(key)]
+    expect(wanted and not wrong, "".join(
+        f"\n{key}: {str(got.get(key))[-300:]}"
+        f"\n  not {str(wanted.get(key))[-300:]}" for key in wrong[:3]))
+
+
+def save(real):
+    r = Resp(real.port)
+    expect(r.ask("SAVE") == "OK", "SAVE")
+    return os.path.join(real.folder, "dump.rdb")
+
+
+def load(c, *arguments, code=0, says="", **how):
+    done = c.cli("load", *arguments, **how)
+    expect(done.code == code and says in done.err,
+           f"load {arguments}: {done.code} {done.err}")
+    return done
+
+
+def there_and_back(package):
+    """Breaks if a key changes on its way through an RDB file, or through DUMP
+    and RESTORE in either direction."""
+    with RealRedis(package) as real, Cluster(1, 2) as c:
+        theirs, ours = Resp(real.port), Resp(c.nodes[1].redis_port)
+        new = has(theirs, "FCALL")
+        fill(theirs)
+        run(theirs, [["SELECT", 5], *streams(6), ["SELECT", 0]] +
+            [["FUNCTION", "LOAD", LIBRARY]] * new)
+        run(ours, [["RPUSH", "set 2500", "is replaced"]])
+        load(c, save(real))
+        for database in reversed(DATABASES):
+            for r in theirs, ours:
+                run(r, [["SELECT", database]])
+            wanted = contents(theirs, new)
+            expect_same(contents(ours, new), wanted)
+        expect(ours.ask("PEXPIRETIME", "list 2500") == FAR + 2500, "deadline")
+        expect(not new or ours.ask("FCALL", "answer", 0) == 42, "the library")
+
+        def copy(source, target, refused=()):
+            for key in wanted:
+                ttl, payload = source.pipeline([["PTTL", key], ["DUMP", key]])
+                got = target.ask("RESTORE", key, max(ttl, 0), payload,
+                                 "REPLACE")
+                expect(got == "OK" or key in refused, f"{key}: {got}")
+            expect_same(contents(target, new), wanted)
+
+        # A server must survive a full check of what DUMP writes.
+        run(theirs, [["CONFIG", "SET", "sanitize-dump-payload", "yes"]])
+        copy(theirs, ours)
+        copy(ours, theirs, REFUSED[package])
+
+
+def register(package, full):
+    def run_test():
+        there_and_back(package)
+    run_test.__doc__ = there_and_back.__doc__
+    run_test.__name__ = "data_comes_from_and_returns_to_" + \
+        package.replace("-server=", "_").replace(".", "_")
+    test(run_test, full=full)
+
+
+for each in REFUSED:
+    register(each, full=each != REDIS_7)
+
+
+@test
+def a_file_is_verified_before_anything_is_written():
+    """Breaks if a bad file is loaded in part, or if an option of load does not
+    apply to RDB files."""
+    with RealRedis(REDIS_7, "--databases", "20") as real, Cluster(1, 1) as c:
+        theirs, ours = Resp(real.port), Resp(c.nodes[1].redis_port)
+        soon = int(time.time() * 1000) + 300
+        run(theirs, [["SET", "a", "value"], ["RPUSH", "b", 1],
+                     ["SET", "over", 1, "PXAT", soon]])
+        with open(save(real), "rb") as f:
+            good = f.read()
+        load(c, "-", stdin=good[:-12], code=2, says="truncated")
+        load(c, "-", stdin=good.replace(b"value", b"VALUE"), code=2,
+             says="checksum is wrong")
+        run(theirs, [["SETRANGE", "huge", 16 << 20, "x"],
+                     ["ZADD", "wide", 2, "m" * 5000,
+                      *flat((3, i) for i in range(1500))],
+                     ["SELECT", 17], ["SET", "high", 1]])
+        path = save(real)
+        said = load(c, path, code=4, says="3 of its records").err
+        expect(all(f'"{key}"' in said for key in ("huge", "wide", "high")),
+               said)
+        expect(ours.ask("DBSIZE") == 0, "nothing is written")
+        wait_until(lambda: time.time() * 1000 > soon, 5, "the key expires")
+        load(c, path, "--skip-unsupported", says="3 unsupported")
+        expect(sorted(ours.ask("KEYS", "*")) == [b"a", b"b"], "the rest")
+        load(c, path, "--database", "17", "-k", "default")
+        expect(ours.ask("GET", "high") == b"1", "database 17")
+        expect(c.cli("keyspace", "create", "db1", "--default-ttl",
+                     "1h").code == 0,
+               "a keyspace")
+        load(c, "-", "-k", "db1", stdin=gzip.compress(good),
+             says="1 keys had expired" * (b"over" in good))
+        expect(ours.pipeline([["SELECT", 1], ["TTL", "a"], ["TTL", "b"]]) ==
+               ["OK", -1, -1], "keys get no default TTL")
+
+
+@test(full=True)
+def what_redis_8_adds_is_loaded_or_named():
+    """Breaks if the parser loses its place after a type that we do not have."""
+    with RealRedis("redis-server=8") as real, Cluster(1, 1) as c:
+        theirs, ours = Resp(real.port), Resp(c.nodes[1].redis_port)
+        run(theirs, [
+            ["VADD", "vectors", "VALUES", 1, 1, "a"],
+            ["ARSET", "array", 0, "x", 1, 3.5, "long" * 9],
+            ["ARINSERT", "ring", "x", "y"],
+            ["XADD", "s", "1-1", "f", "v"], ["XGROUP", "CREATE", "s", "g", 0],
+            ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"],
+            ["XNACK", "s", "g", "FAIL", "IDS", 1, "1-1"],
+            ["XADD", "s", "IDMP", "producer", "once", "*", "f", "v"]])
+        path = save(real)
+        load(c, path, code=4, says='"vectors" in database 0: it is module data '
+             "(vectorset)")
+        load(c, path, "--skip-unsupported", says="3 unsupported")
+        expect(ours.ask("XLEN", "s") == 2, "the entries")
+        expect(ours.ask("XAUTOCLAIM", "s", "g", "d", 10 ** 9, 0, "JUSTID")[1] ==
+               [b"1-1"], "a released entry can be claimed at once")
+
+
+@test(plain=PLAIN)
+def migrate_and_cluster_import_bring_keys_in():
+    """Breaks if a tool that sends RESTORE fails, if a restored list wakes no
+    client, or if the error for a large payload names no way out."""
+    with RealRedis() as real, Cluster(1, 2) as c, \
+            RealRedis(REDIS_7, "--cluster-enabled", "yes", "--cluster-port",
+                      str(free_base_port(1) + 14)) as clustered:
+        port = c.nodes[1].redis_port
+        theirs, ours, waiter = Resp(real.port), Resp(port), Resp(port)
+        fill(theirs)
+        theirs.ask("DEL", b"binary \xff\0")  # redis-cli cuts a key at a NUL
+        wanted = contents(theirs)
+        done = subprocess.run(
+            ["redis-cli", "--cluster", "import", f"127.0.0.1:{port}",
+             "--cluster-from", f"127.0.0.1:{real.port}"], capture_output=True,
+            timeout=120)
+        expect(done.returncode == 0, f"{done.stdout[-500:]} {done.stderr}")
+        expect_same(contents(ours), wanted)
+
+        node = Resp(clustered.port)  # it sends RESTORE-ASKING
+        run(node, [["CLUSTER", "ADDSLOTSRANGE", 0, 16383]])
+        wait_until(lambda: node.ask("RPUSH", "jobs", "x") == 1, 30, "a cluster")
+        waiter.send("BLPOP", "jobs", 0)
+        run(node, [["MIGRATE", "127.0.0.1", port, "jobs", 0, 30000]])
+        expect(waiter.read() == [b"jobs", b"x"], "the list arrives")
+        for size in (16 << 20) - 5, (16 << 20) + 1:
+            said = ours.ask("RESTORE", "k", 0, bytes(size))
+            expect("16 MiB" in said and said.endswith("coatcheck load"), said)
+
+
+@test(full=True)
+def a_killed_load_is_resumed_with_bounded_memory():
+    """Breaks if --resume skips or repeats a part of a large key, if an
+    interrupted load does not name that key, or if load keeps it in memory."""
+    with RealRedis() as real, Cluster(1, 1) as c:
+        theirs, ours = Resp(real.port), Resp(c.nodes[1].redis_port)
+        run(theirs, [["MSET", *flat((i, i) for i in range(30000))],
+                     ["SELECT", 1],
+                     ["EVAL", "for i = 1, 10000 do redis.call('RPUSH', KEYS[1],"
+                      " i .. string.rep('x', 15000)) end", 1, "long"]])
+        path = save(real)
+        run(ours, [["SELECT", 1]])
+        for stop in signal.SIGKILL, signal.SIGINT:
+            ours.ask("DEL", "long")
+            with subprocess.Popen(
+                    [program("coatcheck"), "-e", c.endpoints, "load", path,
+                     "--resume"], stderr=subprocess.PIPE, text=True,
+                    preexec_fn=die_with_parent) as loader:
+                wait_until(lambda: ours.ask("LLEN", "long"), 120, "it begins")
+                loader.send_signal(stop)
+                said = loader.stderr.read()
+        expect('"long" in database 1 may be incomplete' in said, said)
+        load(c, path, "--resume", "--database", "1", code=2, says="not match")
+        with subprocess.Popen(
+                [program("coatcheck"), "-e", c.endpoints, "load", path,
+                 "--resume"], stderr=subprocess.PIPE, text=True) as loader:
+            wait_until(lambda: ours.ask("LLEN", "long") > 8000, 120, "most")
+            loader.send_signal(signal.SIGSTOP)
+            with open(f"/proc/{loader.pid}/status") as f:
+                peak = [int(x.split()[1]) for x in f if x.startswith("VmHWM")]
+            loader.send_signal(signal.SIGCONT)
+            said = loader.stderr.read()
+        expect(said.startswith("1 keys in") and not loader.returncode, said)
+        expect(max(peak, default=0) < 75000, f"{peak} KiB for a key of 150 MB")
+        expect(ours.pipeline([["LLEN", "long"], ["SELECT", 0], ["DBSIZE"]]) ==
+               [10000, "OK", 30000], "everything, once")
+        expect(not os.path.exists(path + ".loaded"), "the checkpoint is gone")
